@@ -6,8 +6,8 @@
 
 const TEST = '\\.test\\.ts$';
 const BASE = '^src/base/';
-/** The protocol and the store both use the table of commands (ADR 0025), and rights. */
-const CORE_SHARED = '^src/core/([^/]+\\.ts$|commands/|access/)';
+/** The protocol and the store both use the table of commands (ADR 0025), rights and members. */
+const CORE_SHARED = '^src/core/([^/]+\\.ts$|commands/|access/|roster/)';
 const PORTS = '^src/ports/';
 /** What puts the runtime together: the command line and the library. */
 const COMPOSITION_ROOT = '^src/(main\\.ts$|index\\.ts$|cli/|embedded/)';
@@ -20,7 +20,7 @@ const NODE_FOLDER = '^src/node/[^/]+/';
 const nodeFolders = (...names) => `^src/node/(${names.join('|')})/`;
 
 /** The folders of src/node that handle requests. */
-const REQUEST_PATH = nodeFolders('clients', 'requests', 'forwarding', 'pubsub');
+const REQUEST_PATH = nodeFolders('clients', 'requests', 'forwarding', 'pubsub', 'waiters');
 /** The folders that keep the node and its replicas running. */
 const UPKEEP = nodeFolders(
   'replication',

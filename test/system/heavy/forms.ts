@@ -93,6 +93,10 @@ function formsWithoutToken({ type, name, parts }: Argument): Form[] {
 const withoutMember = (command: string, slot: Slot): Slot =>
   command.startsWith('member|') && slot.name === 'id' ? { ...slot, word: '99' } : slot;
 
+/** Unlike the blocking commands, WAIT takes whole milliseconds. */
+const inOwnUnit = (command: string, slot: Slot): Slot =>
+  command === 'wait' && slot.word === '0.001' ? fixed('1') : slot;
+
 export function formsOf({ name, syntax, arity, keys, group }: Command<unknown>): Form[] {
   const isKeyCount = (at: number): boolean => at === keys[3] && group !== 'scripting';
   const [first, last, step] = keys;
@@ -110,7 +114,7 @@ export function formsOf({ name, syntax, arity, keys, group }: Command<unknown>):
           ? { ...slot, kind: 'key', word: `key:${at}` }
           : isKeyCount(at)
             ? fixed('1')
-            : widened(name, withoutMember(name, slot)),
+            : widened(name, withoutMember(name, inOwnUnit(name, slot))),
       ),
     );
 }

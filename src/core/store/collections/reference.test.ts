@@ -6,9 +6,8 @@ import { ReferenceStore } from '../../../../sim/check/reference/store.ts';
 import { STREAM_CALLS } from '../../../../sim/run/calls/streams.ts';
 import { ZSET_CALLS } from '../../../../sim/run/calls/zsets.ts';
 import { drawCall, encodeCall } from '../../../../sim/run/random-calls.ts';
-import { SIMULATED_SCRIPTS } from '../../../../sim/world/scripts.ts';
+import { STORE_SCRIPTS as scripts } from '../../../../sim/world/scripts.ts';
 import { Streams } from '../../../../sim/world/streams.ts';
-import { buildRing } from '../../router/ring.ts';
 import { OPERATION } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
 import { GROUP, Replica, SETTINGS, textOf } from '../fixture.ts';
@@ -23,7 +22,6 @@ test.each([
 ])('commands on keys with the letter $favourite.letter', ({ favourite, wanted }) => {
   const stream = new Streams('1').stream(favourite.letter);
   const settings = { ...SETTINGS, groupCount: 1, scriptBudget: 100_000 };
-  const scripts = { ...SIMULATED_SCRIPTS, ringOf: buildRing, ran() {} };
   const replica = Replica.formed(settings, { expiredPerEntryMax: EXPIRED_PER_ENTRY, scripts });
   const reference = new ReferenceStore(settings, GROUP, EXPIRED_PER_ENTRY);
   const setting = {

@@ -1,12 +1,11 @@
 /** Large collections in the rest of the store. reference.test.ts compares the commands' replies. */
 import { expect, test } from 'vitest';
-import { SIMULATED_SCRIPTS } from '../../../../sim/world/scripts.ts';
+import { STORE_SCRIPTS as scripts } from '../../../../sim/world/scripts.ts';
 import { concatBytes } from '../../../base/bytes.ts';
 import type { Millis } from '../../../base/units.ts';
 import { COMMAND_FLAG } from '../../command.ts';
 import { encodeCommandList } from '../../commands/list.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/rows.ts';
-import { buildRing } from '../../router/ring.ts';
 import { TX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
@@ -41,8 +40,6 @@ const names = (count: number, bytes = 8): string[] =>
   Array.from({ length: count }, (_, n) => `${n}`.padStart(bytes, 'm'));
 
 const pagesOf = ({ state }: Replica): number => state.pages.count;
-
-const scripts = { ...SIMULATED_SCRIPTS, ringOf: buildRing, ran() {} };
 
 /** Four elements fill a page. */
 function withList(count: number, settings = {}): Replica {

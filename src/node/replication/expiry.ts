@@ -22,7 +22,7 @@ import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import { hasDiskSpace } from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
-import { stampOf } from './log-clock.ts';
+import { pauseOf, stampOf } from './log-clock.ts';
 import { stepRaft } from './step-raft.ts';
 
 const IDLE_ENTRIES_MAX = 32;
@@ -148,5 +148,7 @@ export function expiryDeadline(node: NodeState, group: Group): number {
   if (isFreeingDue(node, group)) return node.now + 1;
   const due = earliestDeadline(group.store);
   if (!Number.isFinite(due)) return Number.POSITIVE_INFINITY;
-  return Math.max(node.now + 1, node.now + due - stampOf(node, group) + 1);
+  const left = due - stampOf(node, group);
+  const wait = left === 0 ? Math.min(pauseOf(node, group), node.config.heartbeatMs) : left;
+  return node.now + Math.max(0, wait) + 1;
 }

@@ -43,6 +43,13 @@ export function stampOf(node: NodeState, group: Group): number {
     : nextStamp(group.raft, leading, node.wall, node.now);
 }
 
+/** For how long a leader's log time will stand still, because the clocks are behind it or unknown. */
+export function pauseOf(node: NodeState, group: Group): number {
+  const leading = group.raft.leading!;
+  const median = clusterTime(group.raft, leading, node.wall, node.now);
+  return stampOf(node, group) - Math.max(median, leading.stampFloor);
+}
+
 /** Runs before a turn's proposals. Without an offset it checks only once for each heartbeat. */
 export function followClocks(node: NodeState, group: Group): void {
   const { raft, logClock: clock } = group;

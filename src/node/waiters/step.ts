@@ -43,7 +43,7 @@ export function serveWaiters(node: NodeState): void {
   const { waiters, config } = node;
   if (isIdle(waiters) || node.phase !== 'serving') return;
   waiters.tick(node.now);
-  if (isLeaving(node)) for (const waiter of waiters.all) waiter.review();
+  if (isLeaving(node)) for (const waiter of waiters.all) if (!waiter.isAttempting) waiter.review();
   waiters.requests.step(node);
   waiters.returns.step(node, new Budget(config.turnWorkMax));
   startArrived(node, new Budget(config.turnWorkMax));

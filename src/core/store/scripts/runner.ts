@@ -24,6 +24,10 @@ export const BUDGETS_PER_REQUEST = 8;
 /** The work of hashing one byte with SHA-1. */
 const SHA_WORK = 5;
 
+/** Hashing and compiling cannot pause. */
+const SOURCE_BYTES_MAX = 1024 * 1024;
+
+const TOO_LARGE = 'ERR The script is larger than 1 MiB. Pass its data as arguments.';
 const NO_ROOM = 'OOM The loaded scripts have no room for this one. Use SCRIPT FLUSH or free data.';
 const NOTHING: Script = { sha: '', source: new Uint8Array(0) };
 
@@ -63,6 +67,10 @@ export class ScriptRunner implements Scripts {
     const { budget, config } = this.#state;
     const before = budget.spent;
     const source = isBySha ? null : args.view(1);
+    if (source !== null && source.length > SOURCE_BYTES_MAX) {
+      out.error(TOO_LARGE);
+      return;
+    }
     const record = source === null ? this.#named(args, 1) : this.#recordOf(source);
     const script = { sha: this.#shaOf(record), source: source ?? sourceIn(record) };
     const fault = record.exists ? null : source === null ? NO_SCRIPT : this.#compile(script);
@@ -83,6 +91,10 @@ export class ScriptRunner implements Scripts {
   }
 
   load(source: Uint8Array, out: RespWriter): void {
+    if (source.length > SOURCE_BYTES_MAX) {
+      out.error(TOO_LARGE);
+      return;
+    }
     const record = this.#recordOf(source);
     const sha = this.#shaOf(record);
     let fault = record.exists ? null : this.#compile({ sha, source });

@@ -35,6 +35,14 @@ const run = (replica: Replica, ...commands: string[][]): string =>
 
 const SET = "redis.call('set', 'k', 'v')";
 
+test('a source of more than 1 MiB is refused', () => {
+  const source = 'return 1'.padEnd(2 ** 20 + 1);
+  const refusal = /^-ERR The script is larger than 1 MiB/;
+  expect(run(formed(), evalOf(source))).toMatch(refusal);
+  expect(run(formed(), ['SCRIPT', 'LOAD', source])).toMatch(refusal);
+  expect(run(formed(), evalOf(source.slice(0, -1)))).toBe(':1');
+});
+
 describe('a script that exceeds a limit', () => {
   test.each([
     ['a loop', 'while true do end', STATUS.SCRIPT_WORK_LIMIT],

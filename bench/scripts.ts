@@ -106,7 +106,9 @@ async function compare(load: Load, servers: readonly LocalContestant[]) {
     }
   }
   const [ours, theirs] = [...micros.values()] as [number[], number[]];
-  return [median(ours), median(theirs), median(ours.map((own, round) => own / theirs[round]!))];
+  const ratio = median(ours.map((own, round) => own / theirs[round]!));
+  const noise = theirs.slice(1).map((later, round) => later / theirs[round]!);
+  return [median(ours), median(theirs), ratio, Math.min(...noise), Math.max(...noise)];
 }
 
 const folder = await mkdtemp(join(tmpdir(), 'apex-kv-bench-'));
@@ -119,6 +121,7 @@ try {
     await send(port, [[['SCRIPT', 'LOAD', UNLOCK]]], `$40\r\n${SHA}\r\n`);
   }
   const rows = [['', 'CPU µs, one node', 'CPU µs, the other server', `ratio (limit ${RATIO_MAX})`]];
+  rows[0]!.push('the other ÷ its last round, least', 'most');
   for (const load of LOADS) {
     const figures = await compare(load, servers);
     const name = `${load.words[0]}, ${load.connections} connections × ${load.pipeline}`;

@@ -24,7 +24,8 @@ function setup() {
     proposals: { waiting },
     store: { appliedIndex: 7, appliedTerm: 3 },
   };
-  const node = { config: { id: 1 }, groups: [group], records: [], now: 100 };
+  const connections = { logins: { users: { isKnown: true } } };
+  const node = { config: { id: 1 }, connections, groups: [group], records: [], now: 100 };
   const stalledWork = new StalledWorkCheck();
   return {
     raft,

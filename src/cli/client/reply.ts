@@ -91,7 +91,8 @@ export function mistake(code: Mistake['code'], message: string): Mistake {
 
 /** The row as it is: OK, its value, (nil) or its error. */
 export function replyOf({ status, value, revision, type }: Row): Result | Refused {
-  if (status === 'WRONG_TYPE') return refused('WRONG_TYPE', `the key holds a ${type}, not a string`);
+  if (status === 'WRONG_TYPE')
+    return refused('WRONG_TYPE', `the key holds a ${type}, not a string`);
   const isResult = status === 'NOT_FOUND' || status === 'CONDITION_FAILED';
   if (isErrorCode(status) && !isResult) return refused(status, errorRow(status).meaning);
   const shown = status === 'VALUE' ? value : null;

@@ -25,10 +25,13 @@ import { violate } from '../online/violate.ts';
 const COPIES_MAX = 4;
 /** No value in a random run is longer. */
 const VALUE_BYTES = 128 * 1024;
+/** A collection that outgrows its record gets its first pages in one slice. */
+const SLICE_PAGES_MAX = 32;
 
 interface GroupSeen {
   readonly appliedIndex: number;
   readonly keys: number;
+  readonly pages: number;
   readonly installed: number;
   readonly rebuild: Group['rebuild'];
 }
@@ -50,7 +53,7 @@ export class TurnBudgetCheck {
     const most = Math.ceil(config.turnWorkMax / WORK.KEY) + 1;
     const requests = counters.gets + counters.puts;
     const rows = storeOut.reads.count + storeOut.writes.count;
-    const { newKeys, entryBytes, isReplaced } = this.#changes(node);
+    const { newKeys, newPages, entryBytes, isReplaced } = this.#changes(node);
     const expired = 2 * WORK.KEY * config.expiredPerEntryMax;
     const resultBytes = Math.max(largestOf(storeOut.reads), largestOf(storeOut.writes));
     const slice = COPIES_MAX * Math.max(VALUE_BYTES, entryBytes, resultBytes) + expired;
@@ -61,6 +64,7 @@ export class TurnBudgetCheck {
     if (!isReplaced) {
       judge('results', rows - this.#keptRows, most);
       judge('new keys', newKeys, most);
+      judge('new pages', newPages, most + SLICE_PAGES_MAX);
       judge('units of work', storeBudget.spent, config.turnWorkMax + slice);
     }
     this.#requests = requests;
@@ -70,23 +74,27 @@ export class TurnBudgetCheck {
 
   #changes({ groups }: NodeState) {
     let newKeys = 0;
+    let newPages = 0;
     let entryBytes = 0;
     let isReplaced = false;
     for (const group of groups) {
       const { store, raft, install, rebuild } = group;
       const { appliedIndex } = store;
-      const now = { appliedIndex, keys: liveKeys(store), installed: install.lastIndex, rebuild };
+      const pages = store.pages.count;
+      const keys = liveKeys(store) - pages;
+      const now = { appliedIndex, keys, pages, installed: install.lastIndex, rebuild };
       const before = this.#groups.get(group) ?? now;
       this.#groups.set(group, now);
       isReplaced ||= before.installed !== now.installed || before.rebuild !== rebuild;
       newKeys += Math.max(0, now.keys - before.keys);
+      newPages += Math.max(0, now.pages - before.pages);
       // An entry's checksum is one slice. Only the last entry that began can exceed the budget.
       const last = Math.min(appliedIndex + 1, lastIndex(raft.log));
       for (let index = Math.max(appliedIndex, raft.log.baseIndex + 1); index <= last; index++) {
         entryBytes = Math.max(entryBytes, entryAt(raft.log, index as LogIndex).length);
       }
     }
-    return { newKeys, entryBytes, isReplaced };
+    return { newKeys, newPages, entryBytes, isReplaced };
   }
 }
 

@@ -164,8 +164,9 @@ export class MemberRoutes {
     if (plan === true) return json(200, { steps, isRecorded: false } satisfies MemberPlan);
     note(wordsOf(change).join(' '));
     // The others will ask it at its new address, where it does not answer yet.
-    const heir = change.kind === 'move' && change.id === view.leader ? heirIn(view) : null;
-    if (heir !== null) await this.#transfer(heir);
+    const successor =
+      change.kind === 'move' && change.id === view.leader ? successorIn(view) : null;
+    if (successor !== null) await this.#transfer(successor);
     const problem = await this.#record(change, caller);
     return problem ?? json(200, { steps, isRecorded: true } satisfies MemberPlan);
   }
@@ -185,7 +186,7 @@ export class MemberRoutes {
   async #lead({ to }: Body, { note }: Who): Promise<Answer> {
     const view = this.#view(await this.#reports());
     if (view.leader === null) return unavailable('no leader answers');
-    const id = to ?? heirIn(view);
+    const id = to ?? successorIn(view);
     if (id === null) return refused({ code: 'UNSAFE_CHANGE', detail: 'no other voter answers' });
     const target = view.members.find((member) => member.id === id);
     if (target?.role !== 'voter' || target.state !== 'active') {
@@ -229,7 +230,7 @@ interface Who {
 }
 
 /** The voter that can take over soonest. */
-function heirIn({ members }: MembersView): NodeId | null {
+function successorIn({ members }: MembersView): NodeId | null {
   const able = members.filter(
     (it) => it.role === 'voter' && it.state === 'active' && it.isReachable && !it.isLeader,
   );

@@ -8,7 +8,7 @@ import { KeysPage } from './keys/page.tsx';
 import { HOME_URL, type Live, live } from './live.ts';
 import { me } from './login.ts';
 import logo from './logo.svg';
-import { dashboardOf, heirsIn, isRemoved } from './moving.ts';
+import { dashboardOf, isRemoved, successorsIn } from './moving.ts';
 import type { PageProps } from './page-props.ts';
 import { LatencyPage } from './pages/latency.tsx';
 import { Account, LoginForm, refreshMe } from './pages/login.tsx';
@@ -147,7 +147,7 @@ function Sidebar({ current, state }: { current: Page; state: Live }) {
   );
 }
 
-function Heirs({ nodes }: { nodes: readonly NodeAddress[] }) {
+function Successors({ nodes }: { nodes: readonly NodeAddress[] }) {
   const links = nodes.map(({ node, url }, at) => (
     <span key={node}>
       {at === 0 ? ' Other dashboards: ' : ', '}
@@ -162,7 +162,7 @@ function Connection({ state: { view, isLost, url, home, receivedAt } }: { state:
     return (
       <Notice tone="bad" title="No node answers">
         The page keeps trying. {view !== null && `It shows the cluster as of ${clock(receivedAt)}.`}
-        {view !== null && <Heirs nodes={heirsIn(view, home)} />}
+        {view !== null && <Successors nodes={successorsIn(view, home)} />}
       </Notice>
     );
   }
@@ -170,7 +170,7 @@ function Connection({ state: { view, isLost, url, home, receivedAt } }: { state:
     return (
       <Notice tone="warn" title={`Node ${view.self} is not a member`}>
         It serves no keys, and its view may be old.
-        <Heirs nodes={heirsIn(view, view.self)} />
+        <Successors nodes={successorsIn(view, view.self)} />
       </Notice>
     );
   }

@@ -26,7 +26,7 @@ export const isRemoved = ({ self, problems }: ClusterView): boolean =>
   problems.some(({ code, nodes }) => code === 'NOT_A_MEMBER' && nodes.includes(self));
 
 /** The other nodes, ready ones first. */
-export function heirsIn({ nodes }: ClusterView, gone: number | null): NodeView[] {
+export function successorsIn({ nodes }: ClusterView, gone: number | null): NodeView[] {
   const rank = ({ figures }: NodeView): number => (figures === null ? 1 : figures.ready ? 0 : 2);
   return nodes.filter(({ node }) => node !== gone).sort((left, right) => rank(left) - rank(right));
 }
@@ -38,18 +38,18 @@ const isDirect = ({ nodes }: ClusterView, home: number | null): boolean =>
 /** Takes each view of the node that served the page. */
 export function followMembers(view: ClusterView): void {
   allowed ??= new Set(view.nodes.map(({ url }) => url));
-  const [heir] = heirsIn(view, view.self);
+  const [successor] = successorsIn(view, view.self);
   if (!isRemoved(view)) wasMember = true;
   if (!mayLeave() || !wasMember) return;
   if (!isRemoved(view)) {
     if (!view.nodes.every(({ url }) => isAllowed(url))) location.reload();
-  } else if (heir && isDirect(view, view.self)) location.assign(dashboardOf(heir.url));
+  } else if (successor && isDirect(view, view.self)) location.assign(dashboardOf(successor.url));
 }
 
 /** No node has answered. One that runs, but lets the page read nothing, has removed the page's node. */
 export async function moveIfShutOut({ view, home }: Live): Promise<void> {
   if (view === null || !mayLeave() || !isDirect(view, home)) return;
-  for (const { url } of heirsIn(view, home).filter((heir) => isAllowed(heir.url))) {
+  for (const { url } of successorsIn(view, home).filter((successor) => isAllowed(successor.url))) {
     const outcome = (mode: RequestMode): Promise<string> =>
       fetch(`${url}/api/v1/status?quiet`, {
         mode,

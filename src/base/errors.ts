@@ -79,7 +79,7 @@ const AVAILABILITY = {
   QUORUM_LOST: notApplied(
     EXIT.UNAVAILABLE,
     'A quorum of the stores that hold the data is missing. The cluster serves no requests and discards no data.',
-    'Start one of the nodes named in the message on its original directory. Do not empty any directory, and do not restart the nodes that run. No tool can recreate the missing data.',
+    'Start one of the nodes named in the message on its original directory. Do not empty any directory, and do not restart the nodes that run. If those are destroyed, `kv recover` makes a backup from the rest.',
   ),
   UNAVAILABLE: notApplied(
     EXIT.UNAVAILABLE,
@@ -370,7 +370,7 @@ const NODES = {
   SNAPSHOT_DAMAGED: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
     'A snapshot does not match its recorded hash.',
-    'A node with peers fetches a new one from the leader. A single node needs a backup of its directory.',
+    'A node with peers fetches a new one from the leader. For a single node, restore a backup.',
   ),
   DISK_FAILED: unknown(
     EXIT.ERROR,
@@ -399,6 +399,70 @@ const NODES = {
   ),
 } as const;
 
+/** Backup and restore. */
+const BACKUPS = {
+  RESTORING: notApplied(
+    EXIT.UNAVAILABLE,
+    'A restore is filling the cluster, or was interrupted. Clients are refused until one ends.',
+    'Wait for `kv restore`, or run it again.',
+  ),
+  BAD_PLACE: notApplied(
+    EXIT.USAGE,
+    'The file, folder or bucket cannot be used for this command.',
+    'Correct what the message names; docs/backup.md describes the places.',
+  ),
+  PLACE_FAILED: notApplied(
+    EXIT.UNAVAILABLE,
+    'Reading or writing the file, folder or bucket failed.',
+    'Check the space, the permissions and the connection, and run the command again.',
+  ),
+  BACKUP_NOT_FOUND: notApplied(
+    EXIT.NOT_FOUND,
+    'The place has no backup of that cluster, or none for that time.',
+    '`kv backup list` shows what can be restored.',
+  ),
+  BACKUP_AMBIGUOUS: notApplied(
+    EXIT.USAGE,
+    'The place has backups of several clusters, or the clocks showed that time more than once.',
+    'Add one of the choices in the message.',
+  ),
+  BACKUP_DAMAGED: notApplied(
+    EXIT.VIOLATION_FOUND,
+    'A file of the backup is damaged, cut off or missing.',
+    'Use another copy of the file, or restore a time that `kv backup verify` finds intact.',
+  ),
+  BACKUP_GAP: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'The node no longer has the log entries that follow the archive.',
+    '`kv backup follow` records the gap and takes a snapshot. Give it a faster place or more buffer.',
+  ),
+  BACKUP_DIVERGED: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'The log of the cluster does not continue the archive: the cluster has lost committed entries.',
+    'Keep the archive, and follow into a new place.',
+  ),
+  CLUSTER_NOT_EMPTY: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'A whole backup is restored only into a cluster without keys.',
+    'Start a new cluster on empty directories, or bring back some keys with `--match`.',
+  ),
+  CLOCK_BEHIND: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    "The cluster's clock is before the end of the backup, so new revisions might be too low.",
+    "Set the nodes' clocks. If the old cluster's were wrong, add `--trust-clock`.",
+  ),
+  RESTORE_FAILED: unknown(
+    EXIT.ERROR,
+    'The cluster refused a part of a restore, or does not hold what was written.',
+    'Remove the cause that the message names, and run `kv restore` again.',
+  ),
+  RESTORE_CONFLICT: applied(
+    EXIT.PRECONDITION_FAILED,
+    'Some keys exist with other values than in the backup, and were left as they are.',
+    'Check the listed keys. `--overwrite` replaces them.',
+  ),
+} as const;
+
 /** Findings of diagnostic tools. */
 const TOOLS = {
   CLUSTER_UNHEALTHY: notApplied(
@@ -420,6 +484,7 @@ export const ERRORS = {
   ...SECURITY,
   ...MEMBERSHIP,
   ...NODES,
+  ...BACKUPS,
   ...TOOLS,
 } as const;
 

@@ -176,6 +176,8 @@ export const STATUS = {
   SCRIPT_MEMORY_LIMIT: 41,
   /** A request with the flag NO_GROWTH would have added data. */
   DISK_FULL: 42,
+  /** The group is closed by a restore, and the request is not one of that restore. */
+  RESTORING: 43,
 } as const;
 export type Status = (typeof STATUS)[keyof typeof STATUS];
 

@@ -1,5 +1,6 @@
 /** Carries out an operator's requests. */
 import { unreachable } from '../base/assert.ts';
+import { ZERO_INDEX } from '../base/units.ts';
 import { ENTRY_KIND } from '../core/entry.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
 import type { AdminRequest } from './contract.ts';
@@ -9,6 +10,7 @@ import { checkLevel, levelSetBy } from './replication/feature-level.ts';
 import { stepRaft } from './replication/step-raft.ts';
 import { transferLeadership } from './replication/transfer.ts';
 import { entryOf } from './requests/batch.ts';
+import { pinSnapshot } from './snapshots/snapshots.ts';
 import { findGroup, type NodeState } from './state.ts';
 
 export function runAdminRequest(node: NodeState, request: AdminRequest): void {
@@ -27,6 +29,15 @@ export function runAdminRequest(node: NodeState, request: AdminRequest): void {
     }
     case 'snapshot':
       group.saving.isWanted = true;
+      break;
+    case 'snapshot-through':
+      group.saving.backupIndex = Math.max(group.saving.backupIndex, request.index);
+      break;
+    case 'pin':
+      pinSnapshot(node, group, request.index, request.isPinned);
+      break;
+    case 'confirm':
+      stepRaft(node, group, { kind: 'read', id: group.readRounds.nextId++, minIndex: ZERO_INDEX });
       break;
     case 'propose':
       for (const command of request.commands) propose(node, group, command);

@@ -31,6 +31,17 @@ export type AdminRequest =
   | { readonly kind: 'stop' }
   | { readonly kind: 'transfer'; readonly group: GroupId; readonly target: NodeId }
   | { readonly kind: 'snapshot'; readonly group: GroupId }
+  /** For a backup: a snapshot at this index or later, at the pace that spares clients. */
+  | { readonly kind: 'snapshot-through'; readonly group: GroupId; readonly index: number }
+  /** Keeps the snapshot file at this index while a backup reads it. */
+  | {
+      readonly kind: 'pin';
+      readonly group: GroupId;
+      readonly index: number;
+      readonly isPinned: boolean;
+    }
+  /** Starts a read round without reads. */
+  | { readonly kind: 'confirm'; readonly group: GroupId }
   /** Commands for a group that this node leads. Their results are dropped. */
   | {
       readonly kind: 'propose';

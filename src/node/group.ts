@@ -192,6 +192,8 @@ interface Pace {
 /** When to take the next local snapshot, and the progress of the running one. */
 interface Saving {
   isWanted: boolean;
+  /** A backup waits for a snapshot at this index or later. */
+  backupIndex: number;
   /** The newest file is unreadable, so take another even if nothing has changed. */
   isDamaged: boolean;
   /** The last attempt failed on a full disk, and there is no newer snapshot yet. */
@@ -277,6 +279,7 @@ export function newGroup({ raft, store, files, hashes }: GroupParts): Group {
     unsynced: { held: new HeldMessages(), turnTicket: 0, tickets: [], marks: [] },
     saving: {
       isWanted: false,
+      backupIndex: 0,
       isDamaged: false,
       isOutOfSpace: false,
       retryAt: millis(0),

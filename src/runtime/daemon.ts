@@ -30,6 +30,7 @@ import type { BrowserOptions } from './api/api.ts';
 import type { Grammar } from './api/consoles.ts';
 import { History } from './api/history.ts';
 import { latencyOf } from './api/status.ts';
+import { restoreWarnings } from './backup/warnings.ts';
 import { type Clock, SYSTEM_CLOCK } from './clock.ts';
 import type { DaemonDisk } from './disk/contract.ts';
 import { disableCopyOnWrite } from './disk/copy-on-write.ts';
@@ -318,6 +319,7 @@ export class Daemon {
         ...this.#memory.warnings,
         ...(this.tls?.certificates.warnings ?? []),
         ...shortageWarnings(node),
+        ...restoreWarnings(node),
       ],
     });
     return metrics;

@@ -5,6 +5,7 @@
  * Each type of value has its own way to get a key, so a command cannot mistake one for another.
  */
 import type { Arguments } from './arguments.ts';
+import type { WholeGroup } from './backup.ts';
 import type { Collection, CollectionType, Span } from './collection.ts';
 import type { Scripts } from './scripts.ts';
 
@@ -40,6 +41,7 @@ export interface KeySpace {
   /** A record of the catalog. `name` must not change. */
   catalog(name: Uint8Array): StringKey;
   readonly scripts: Scripts;
+  readonly group: WholeGroup;
   /** The revision that the request gets if it changes anything. */
   readonly revision: number;
   /** 0 for a missing key. */

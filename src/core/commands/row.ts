@@ -50,6 +50,8 @@ export const COMMAND = {
   CATALOG: 1 << 20,
   /** It runs other commands, so its entry carries the caller's rights. */
   SCRIPT: 1 << 21,
+  /** It is a step of a restore. Word 2 is its group. */
+  RESTORES: 1 << 27,
   /** It changes no key, but goes through the log like a write. Word 1 is its channel. */
   PUBLISHES: 1 << 28,
 } as const;

@@ -28,8 +28,8 @@ export interface ScriptForm {
 export interface Scripts {
   /** The words are valid, and `keys` of them are KEYS. */
   run(args: Arguments, keys: number, form: ScriptForm, out: RespWriter): void;
-  /** Keeps the script until SCRIPT FLUSH. Writes its SHA-1 or an error. */
-  load(source: Uint8Array, out: RespWriter): void;
+  /** A pinned script stays until SCRIPT FLUSH. Writes its SHA-1 or an error. */
+  load(source: Uint8Array, out: RespWriter, isPinned: boolean): void;
   has(args: Arguments, word: number): boolean;
   flush(): void;
 }
@@ -46,7 +46,7 @@ const evaluate =
     } else scripts.run(args, keys, form, out);
   };
 
-const load: Run = (args, { scripts }, out) => scripts.load(args.view(2), out);
+const load: Run = (args, { scripts }, out) => scripts.load(args.view(2), out, true);
 
 const exists: Run = (args, { scripts }, out) => {
   out.array(args.count - 2);

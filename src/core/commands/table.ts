@@ -1,6 +1,7 @@
 /** The commands on keys, which apply can run. protocol/resp/table.ts adds those that a node answers. */
 import { KEY_BYTES_MAX } from '../types.ts';
 import type { Arguments } from './arguments.ts';
+import { BACKUP_COMMANDS } from './backup.ts';
 import { BITFIELD_COMMANDS } from './bitfield.ts';
 import { BITMAP_COMMANDS } from './bitmaps.ts';
 import { BLOCKING_COMMANDS } from './blocking.ts';
@@ -45,6 +46,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...PUBLISH_COMMANDS,
   ...USER_COMMANDS,
   ...MEMBER_COMMANDS,
+  ...BACKUP_COMMANDS,
   ...SCRIPT_COMMANDS,
 ];
 

@@ -79,6 +79,26 @@ const setuser: Run = (args, keys, out) => {
   out.raw('+OK\r\n');
 };
 
+/** Sets the users of another cluster's record, and keeps the others. Returns an error, or null. */
+export function mergeUsers(keys: KeySpace, given: Uint8Array): string | null {
+  const tooLong = `ERR All users together have at most ${USERS_BYTES_MAX} bytes of rules`;
+  if (given.length > USERS_BYTES_MAX) return tooLong;
+  keys.charge(TEXT_WORK * given.length);
+  const lines = new Map(readLines(keys).map((line) => [nameIn(line), line]));
+  for (const { name, rules } of latin1(given).split('\n').map(readLine)) {
+    const account = isUserName(name) ? accountOf(rules) : null;
+    const isValid = account !== null && account.passwords.length <= PASSWORDS_MAX;
+    if (!isValid || accountOf(rulesOf(account)) === null) return 'ERR A user is not valid';
+    const old = lines.get(name);
+    const created = old === undefined ? keys.revision : readLine(old).created;
+    lines.set(name, writeLine({ name, created, rules: rulesOf(account) }));
+  }
+  const record = recordOf([...lines.values()]);
+  if (record.length > USERS_BYTES_MAX) return tooLong;
+  keys.replace(keys.catalog(USERS_RECORD), latin1Bytes(record));
+  return null;
+}
+
 const deluser: Run = (args, keys, out) => {
   if (args.count > USER_WORDS_MAX) return out.error('ERR too many users');
   const names = new Set<string>();

@@ -59,7 +59,7 @@ export function endReads({ leading, commitIndex }: RaftState, out: RaftOut): voi
   leading.reads = leading.reads.filter(({ index }) => index <= commitIndex);
 }
 
-function isConfirmed(state: RaftState, leading: LeaderState, round: number): boolean {
+export function isConfirmed(state: RaftState, leading: LeaderState, round: number): boolean {
   return hasQuorum(
     currentConfiguration(state),
     (member) =>

@@ -33,6 +33,8 @@ export interface RingPoint {
 }
 
 export class Ring {
+  /** One more than the highest group. */
+  readonly groups: number;
   /** The points in order, as halves, each with its group. */
   readonly #high: Uint32Array;
   readonly #low: Uint32Array;
@@ -48,6 +50,7 @@ export class Ring {
     this.#high = Uint32Array.from(sorted, (point) => point.high);
     this.#low = Uint32Array.from(sorted, (point) => point.low);
     this.#group = Uint32Array.from(sorted, (point) => point.group);
+    this.groups = this.#group.reduce((count, group) => Math.max(count, group + 1), 0);
     const first = this.#group[0]! as GroupId;
     this.#only = this.#group.every((group) => group === first) ? first : null;
   }

@@ -24,6 +24,8 @@ export type SnapshotsEvent =
   | { readonly kind: 'discard'; readonly index: LogIndex }
   /** The WAL's mark for `index` is durable, so older files can be removed. */
   | { readonly kind: 'release'; readonly index: LogIndex }
+  /** A backup begins or ends to read the file at `index`. It is not released meanwhile. */
+  | { readonly kind: 'pin'; readonly index: LogIndex; readonly isPinned: boolean }
   /** As the leader of `term`, sends the newest snapshot to `to`. May be repeated. */
   | { readonly kind: 'send'; readonly to: Member; readonly term: Term }
   /** This node has stepped down. */

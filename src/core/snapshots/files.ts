@@ -119,6 +119,11 @@ export function release(state: SnapshotsState, index: LogIndex): void {
   if (index > state.releasedIndex) state.releasedIndex = index;
 }
 
+export function pin({ pins }: SnapshotsState, index: LogIndex, isPinned: boolean): void {
+  if (isPinned) pins.push(index);
+  else if (pins.includes(index)) pins.splice(pins.indexOf(index), 1);
+}
+
 /** Removes the released files that are not being read. */
 export function removeReleased(state: SnapshotsState, out: SnapshotsOut): void {
   const old = state.files.filter((file) => file.index < state.releasedIndex);
@@ -128,5 +133,6 @@ export function removeReleased(state: SnapshotsState, out: SnapshotsOut): void {
 export function isBeingRead(state: SnapshotsState, file: SnapshotFile): boolean {
   if (state.load?.index === file.index || state.receiving?.identity.index === file.index)
     return true;
+  if (state.pins.includes(file.index)) return true;
   return state.transfers.some((transfer) => transfer.file === file);
 }

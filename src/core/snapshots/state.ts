@@ -96,6 +96,8 @@ export interface SnapshotsState {
   readonly files: SnapshotFile[];
   /** Files below this index are removed once they are not being read. */
   releasedIndex: LogIndex;
+  /** The index of a file, for each backup that reads one. */
+  readonly pins: LogIndex[];
   /** Files whose removal is in flight. */
   readonly removals: string[];
   readonly own: Lane;
@@ -130,6 +132,7 @@ export function initSnapshots(config: SnapshotsConfig): SnapshotsState {
     failure: null,
     files: [],
     releasedIndex: 0 as LogIndex,
+    pins: [],
     removals: [],
     own: newLane('own', ownTemporary(config.group)),
     incoming: newLane('incoming', incomingTemporary(config.group)),

@@ -18,7 +18,7 @@ import type { Core } from '../core.ts';
 import type { DiskCompletion } from '../disk.ts';
 import { checkSnapshots } from './check.ts';
 import type { SnapshotsEvent } from './event.ts';
-import { dropFile, listed, open, release, removed, removeReleased } from './files.ts';
+import { dropFile, listed, open, pin, release, removed, removeReleased } from './files.ts';
 import { beginLoad, loadRead } from './load.ts';
 import { decodeAnswer, decodeChunk, MESSAGE_TYPE } from './message.ts';
 import type { SnapshotsOut } from './out.ts';
@@ -109,6 +109,9 @@ function dispatch(
       break;
     case 'release':
       release(state, event.index);
+      break;
+    case 'pin':
+      pin(state, event.index, event.isPinned);
       break;
     case 'send':
       askToSend(state, out, event);

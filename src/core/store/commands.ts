@@ -32,6 +32,7 @@ import {
 } from './changes.ts';
 import { isAtCommandsLevel, select } from './databases.ts';
 import { hasPassed, isLarge, NO_DEADLINE, readRecord } from './record.ts';
+import { isRestoring } from './restore.ts';
 import { newSessionId } from './session-ids.ts';
 import type { Session } from './sessions.ts';
 import { logicalBytes, type StoreState } from './state.ts';
@@ -50,6 +51,7 @@ export function execute(
   lane: ResultLane,
 ): void {
   if (!isWellFormed(view)) pushStatus(lane, STATUS.MALFORMED);
+  else if (isRestoring(state) && usesDatabase(view.operation)) pushStatus(lane, STATUS.RESTORING);
   else if (view.database === 0 || !usesDatabase(view.operation) || !isAtCommandsLevel(state)) {
     executeSelected(state, bytes, view, lane);
   } else if (view.database >= DATABASES) pushStatus(lane, STATUS.MALFORMED);

@@ -16,6 +16,7 @@ import { DATABASES, KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
 import { isAtCommandsLevel, select } from './databases.ts';
 import { addFirstKey } from './first-key.ts';
 import { hasPassed, readRecord } from './record.ts';
+import { isRestoring } from './restore.ts';
 import type { ReadBatch, ReadTimes, StoreState } from './state.ts';
 import { PHASE } from './transactions/progress.ts';
 import { runTransaction } from './transactions/run.ts';
@@ -56,10 +57,12 @@ export class ReadCursor {
 
   #answerSome(state: StoreState, lane: ResultLane): boolean {
     const { table, budget } = state;
+    const isOpen = !isRestoring(state);
     const found = this.#lookAhead(state);
     for (let row = 0; row < found; row++) {
       if (budget.isSpent) return false;
-      if (table.ahead.getCommandBytes[row] !== 0) this.#answerPrefetchedGet(state, row, lane);
+      const isGet = isOpen && table.ahead.getCommandBytes[row] !== 0;
+      if (isGet) this.#answerPrefetchedGet(state, row, lane);
       else if (!this.#answerNext(state, lane)) return false;
     }
     // The next read is malformed, so those after it cannot be decoded either.
@@ -144,7 +147,8 @@ function answer(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
   const hasPayload = read.flags === 0 && read.keyBytes === 0;
   const database = read.database !== 0 && isAtCommandsLevel(state) ? read.database : 0;
   const isInDatabase = isValidGet(read) || (read.operation === OPERATION.READ && hasPayload);
-  if (isInDatabase && database < DATABASES) {
+  if (isInDatabase && isRestoring(state)) lane.push(STATUS.RESTORING, 0, NONE, 0, 0);
+  else if (isInDatabase && database < DATABASES) {
     select(state, database);
     if (read.operation === OPERATION.GET) get(state, bytes, lane);
     else runTransaction(state, bytes, read, lane);

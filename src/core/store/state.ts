@@ -21,6 +21,7 @@ import { Pages } from './collections/pages.ts';
 import { Sum } from './digest.ts';
 import type { ReadCursor } from './reads.ts';
 import { newRecordView, type RecordView } from './record.ts';
+import type { RestoreView } from './restore.ts';
 import { Sessions } from './sessions.ts';
 import { Slab } from './slab.ts';
 import type { SnapshotFault } from './snapshot-format.ts';
@@ -148,6 +149,7 @@ export interface StoreState {
   expiredKeys: number;
   /** Advances whenever the catalog may have changed. */
   catalogChanges: number;
+  readonly restore: RestoreView;
   /** Snapshots begun so far. */
   snapshotCount: number;
   /** The snapshot was abandoned since the last slice. */
@@ -281,6 +283,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     changes: null,
     expiredKeys: 0,
     catalogChanges: 0,
+    restore: { changes: 0, attempt: null },
     snapshotCount: 0,
     snapshotAbandoned: false,
     loading: null,

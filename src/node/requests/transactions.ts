@@ -48,6 +48,10 @@ export function ownerOfCommands(ring: Ring, request: RoutedRequest): GroupId | n
   let byChannel: GroupId | null = null;
   for (let left = list.commands; left > 0; left--) {
     const command = list.next();
+    if (hasFlag(command, COMMAND.RESTORES)) {
+      const named = list.args.integer(2) ?? -1;
+      if (named >= 0 && named < ring.groups && owners.add(named as GroupId).size > 1) return null;
+    }
     if (hasFlag(command, COMMAND.PUBLISHES)) {
       byChannel ??= ring.ownerOf(list.args.view(1), 0, list.args.bytes[1]!);
     }

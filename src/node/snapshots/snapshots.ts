@@ -286,6 +286,7 @@ function isDue(node: NodeState, group: Group): boolean {
   if (group.store.paused !== null) return false;
   if (!maySnapshot(group) || node.now < group.saving.retryAt) return false;
   if (group.saving.isOutOfSpace && !hasSpaceAgain(node, group)) return false;
+  if (isAwaitedByBackup(group)) return true;
   return isLogLong(node, group) || group.saving.isDamaged || isWanted(group);
 }
 
@@ -295,6 +296,9 @@ const hasSpaceAgain = ({ space, config }: NodeState, { store }: Group): boolean 
 
 const isWanted = ({ store, raft, saving }: Group): boolean =>
   saving.isWanted && store.appliedIndex > raft.snapshotIndex;
+
+const isAwaitedByBackup = ({ store, raft, saving: { backupIndex } }: Group): boolean =>
+  backupIndex > raft.snapshotIndex && backupIndex <= store.appliedIndex;
 
 function beginSave(node: NodeState, group: Group): void {
   beginPace(node, group, group.saving.isWanted || group.saving.isDamaged);
@@ -349,6 +353,10 @@ function abandon(node: NodeState, group: Group): void {
   stepFiles(node, group, { kind: 'save-abort' });
   group.saving.isWanted = true;
   group.saving.sliceFactor = Math.min(group.saving.sliceFactor * 2, SLICE_FACTOR_MAX);
+}
+
+export function pinSnapshot(node: NodeState, group: Group, index: number, isPinned: boolean): void {
+  stepFiles(node, group, { kind: 'pin', index: logIndex(index), isPinned });
 }
 
 export function tickSnapshots(node: NodeState): void {

@@ -1,7 +1,7 @@
 /** Who may use which route. callers.ts finds the user, and origins.ts has the rules for browsers. */
 import type { IncomingMessage } from 'node:http';
 import type { Failure } from '../../base/errors.ts';
-import { RIGHT } from '../../core/access/rights.ts';
+import { ACCESS, EVERY_DATABASE, RIGHT, type Rights } from '../../core/access/rights.ts';
 import { securityOf } from '../tls/http.ts';
 import { type Answer, refusal, withHeaders } from './answer.ts';
 import { type Caller, type Callers, isProven } from './callers.ts';
@@ -23,9 +23,10 @@ export interface Rule {
    * logs       an admin who may see all keys and channels, from an allowed origin
    * settings   an admin
    * members    an admin, from an allowed origin
+   * backup     a user with the right backup, or an admin who may read all keys, from an allowed origin
    * peer       only another node
    */
-  readonly needs: 'nothing' | 'user' | 'keys' | 'logs' | 'settings' | 'members' | 'peer';
+  readonly needs: 'nothing' | 'user' | 'keys' | 'logs' | 'settings' | 'members' | 'backup' | 'peer';
   /** Other nodes and their dashboards may use it too. */
   readonly isShared?: boolean;
 }
@@ -58,11 +59,16 @@ export class Gate {
     const caller = await this.#callers.identify(request);
     if ('code' in caller) return denial(caller, request);
     const { needs } = rule;
-    const isPrivate = needs === 'keys' || needs === 'logs' || needs === 'members';
+    const isPrivate = needs !== 'user' && needs !== 'settings';
     const reason = isPrivate ? this.#whyForbidden(request, caller, rule) : null;
     if (reason !== null) return refusal(403, 'HTTP_FORBIDDEN', reason);
     const { name, rights } = caller.user;
     if (needs === 'user' || needs === 'keys') return caller;
+    if (needs === 'backup') {
+      if (mayBackUp(rights)) return caller;
+      this.#callers.forbid(request, caller, needs);
+      return refusal(403, 'FORBIDDEN', `backups need the right backup, which ${name} lacks`);
+    }
     if (rights.has(RIGHT.ADMIN) && (needs !== 'logs' || rights.seesEverything)) return caller;
     this.#callers.forbid(request, caller, needs);
     const wanted = rights.has(RIGHT.ADMIN) ? 'to see all keys and channels' : 'admin';
@@ -75,8 +81,7 @@ export class Gate {
     const address = this.#anonymousFrom === 'anywhere' ? null : (socket.remoteAddress ?? '');
     const source: Source = { address, headers, isEncrypted: securityOf(request).isEncrypted };
     const members = this.#members.addresses(source.isEncrypted);
-    const subject = needs === 'members' ? 'changes of members' : undefined;
-    const reason = isProven(caller) ? null : whyNotLocal(source, members, subject);
+    const reason = isProven(caller) ? null : whyNotLocal(source, members, SUBJECTS[needs]);
     if (reason !== null) return reason;
     // Only our own page has a token.
     const isOurPage = isProven(caller) && caller.proof === 'token';
@@ -89,6 +94,15 @@ export class Gate {
       : `a change needs the header ${CHANGE_HEADER}`;
   }
 }
+
+const SUBJECTS: Partial<Record<Rule['needs'], string>> = {
+  members: 'changes of members',
+  backup: 'backups',
+};
+
+export const mayBackUp = (rights: Rights): boolean =>
+  rights.has(RIGHT.BACKUP) ||
+  (rights.has(RIGHT.ADMIN) && rights.allowsKeys(ACCESS.READ, EVERY_DATABASE, ''));
 
 const ONLY_PEERS = refusal(403, 'FORBIDDEN', 'only the nodes of this cluster may use this route');
 

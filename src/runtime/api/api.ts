@@ -1,5 +1,6 @@
 /** The routes of the dashboard and its API. docs/api.md describes them. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { BackupRoutes } from '../backup/routes.ts';
 import type { Clock } from '../clock.ts';
 import { DoctorRoutes, type DoctorSources } from '../doctor/routes.ts';
 import type { DaemonLog } from '../log/log.ts';
@@ -115,6 +116,7 @@ export class Api {
       ...loginRoutes({ log: sources.log, callers, logins, members }),
       ...new MemberRoutes(sources, members, this.#links).routes(),
       ...new DoctorRoutes(sources, members).routes(),
+      ...new BackupRoutes(sources, members).routes(),
       ...keyRoutes(new Keys(featureLevel), this.#links),
       consoleRoute(this.#consoles),
     ];

@@ -75,6 +75,17 @@ export function encodeFields(args: Arguments, first: number, keys: KeySpace): Sp
   return { source: value, at: 0, bytes: size };
 }
 
+/** The fields and values of an entry, in turns. */
+export function wordsOfEntry({ source, at: start }: Span): Uint8Array[] {
+  const count = getNumber(source, start);
+  let at = start + numberBytes(count);
+  return Array.from({ length: count }, () => {
+    const length = getNumber(source, at);
+    at += numberBytes(length) + length;
+    return source.subarray(at - length, at);
+  });
+}
+
 /** Writes the current entry. */
 export function writeEntry({ key, value }: Cells, keys: KeySpace, out: RespWriter): void {
   const { source } = value;

@@ -82,12 +82,13 @@ export class ScriptRunner implements Scripts {
     config.scripts.ran(args, budget.spent - before, !this.#context.progress.isRead);
   }
 
-  load(source: Uint8Array, out: RespWriter): void {
+  load(source: Uint8Array, out: RespWriter, isPinned: boolean): void {
     const record = this.#recordOf(source);
     const sha = this.#shaOf(record);
     let fault = record.exists ? null : this.#compile({ sha, source });
-    if (record.exists) this.library.pin(record);
-    else if (fault === null && !this.library.add(record, source, true, this.#spareBytes())) {
+    if (record.exists) {
+      if (isPinned) this.library.pin(record);
+    } else if (fault === null && !this.library.add(record, source, isPinned, this.#spareBytes())) {
       fault = NO_ROOM;
     }
     if (fault === null) out.string(sha);

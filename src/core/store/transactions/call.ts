@@ -2,6 +2,7 @@
 
 import { WORK } from '../../budget.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import type { WholeGroup } from '../../commands/backup.ts';
 import {
   type Collection,
   type CollectionType,
@@ -39,8 +40,9 @@ export class StoreCall implements ScriptCall, KeySpace {
   args: Arguments;
   isInScript = false;
   clockMs = 0;
-  /** The first request sets it. */
+  /** The first request sets these two. */
   runner: ScriptRunner | null = null;
+  wholeGroup: WholeGroup | null = null;
   readonly payload = new Payload();
   readonly rows = new Rows();
   readonly out = new RespWriter();
@@ -71,6 +73,10 @@ export class StoreCall implements ScriptCall, KeySpace {
 
   get scripts(): ScriptRunner {
     return this.runner!;
+  }
+
+  get group(): WholeGroup {
+    return this.wholeGroup!;
   }
 
   select(database: number): void {

@@ -48,6 +48,8 @@ export function exceedsQuota(state: StoreState, draft: Draft): boolean {
  */
 export function commit(state: StoreState, draft: Draft): boolean {
   const selected = state.table.database;
+  // Only the start of a restore skips revisions.
+  if (state.revision < draft.revision - 1) state.revision = draft.revision - 1;
   if (state.revision < draft.revision) nextRevision(state);
   state.pages.commit();
   const isDone = prepareKeys(state, draft) && commitKeys(state, draft);

@@ -13,6 +13,7 @@ import { RESULT_HEAD_BYTES } from '../../commands/rows.ts';
 import type { ResultLane } from '../../results.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
+import { admitWords, DraftGroup } from '../restore.ts';
 import { ScriptRunner } from '../scripts/runner.ts';
 import type { StoreState } from '../state.ts';
 import { commit, endDraft } from './commit.ts';
@@ -46,6 +47,12 @@ export function runWords(
     list.end();
     return;
   }
+  const admission = admitWords(state, list, valueAt, valueAt + valueBytes);
+  if (admission !== STATUS.OK) {
+    lane.push(admission, 0, NONE, 0, 0);
+    list.end();
+    return;
+  }
   list.restart(valueAt, valueAt + valueBytes);
   context.draft.begin(state, context.logTime);
   context.hasDatabases = true;
@@ -56,6 +63,7 @@ export function runWords(
   progress.isRead = isRead;
   progress.mustNotGrow = (flags & COMMAND_FLAG.NO_GROWTH) !== 0;
   call.runner ??= new ScriptRunner(state);
+  call.wholeGroup ??= new DraftGroup(state, context.draft);
   progress.commandsLeft = list.commands;
   continueWords(state, lane);
 }

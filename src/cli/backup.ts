@@ -1,0 +1,208 @@
+/** `kv backup`: takes backups of a running cluster, archives its log, and looks into both. */
+import { isUtf8 } from 'node:buffer';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Address, addressText } from '../client/address.ts';
+import { type AccessFlags, accessOf } from './access-flags.ts';
+import {
+  addresses,
+  databaseNumber,
+  type OutputForm,
+  outputOption,
+  timeoutOption,
+} from './arguments.ts';
+import { findArchives } from './backup/archive.ts';
+import { BackupError, runAction } from './backup/failure.ts';
+import {
+  chooseArchive,
+  clusterOption,
+  freeName,
+  moment,
+  msOf,
+  PLACE,
+  spanOption,
+  stopSignal,
+  withPlaceFlags,
+  writtenText,
+} from './backup/flags.ts';
+import { Follower } from './backup/follower.ts';
+import { takeFull } from './backup/full.ts';
+import { historyOf, type KeyEvent } from './backup/history.ts';
+import { listingText, rowsOf } from './backup/listing.ts';
+import { fullName, shortId } from './backup/manifest.ts';
+import { serveMetrics } from './backup/metrics.ts';
+import { locate, type PlaceFlags } from './backup/place.ts';
+import { countText, type Progress } from './backup/progress.ts';
+import { Source } from './backup/source.ts';
+import { type Moment, timeText } from './backup/time.ts';
+import { holesOf, holeText } from './backup/timeline.ts';
+import { verifyArchive } from './backup/verify.ts';
+import { escapeControls, printable, printableJson } from './client/quoting.ts';
+import { nodesIn, withNodeFlags } from './http-nodes.ts';
+import { parseSize } from './quantities.ts';
+
+const TIMEOUT_MS = 60_000;
+const SHOWN_BYTES_MAX = 200;
+/** The last time that a Date can hold. A key may expire later. */
+const DATE_MS_MAX = 8.64e15;
+
+interface Flags extends AccessFlags, PlaceFlags {
+  readonly force?: true;
+  readonly timeout: number;
+  readonly cluster?: string;
+  readonly output?: OutputForm;
+  readonly interval: number;
+  readonly snapshotEvery: number;
+  readonly keep: number;
+  readonly buffer: number;
+  readonly metrics?: Address;
+  readonly db: number;
+  readonly since?: Moment;
+  readonly until?: Moment;
+}
+
+type Action = (command: Command, flags: Flags, progress: Progress) => Promise<void>;
+
+export function register(program: Command): void {
+  const backup = program.command('backup').description('back up a running cluster');
+  const add = (name: string, description: string, action: Action): Command => {
+    const command = backup.command(name).description(description).argument('<place>', PLACE);
+    return command.action(() => runAction((progress) => action(command, command.opts(), progress)));
+  };
+  const commands = [
+    withNodeFlags(add('create', 'write a consistent backup', create))
+      .option('--force', 'replace a file of that name')
+      .addOption(timeoutOption(TIMEOUT_MS)),
+    withNodeFlags(add('follow', 'archive every write, for a restore to any moment', follow))
+      .addOption(spanOption('--interval <duration>', 'how often the log is stored', '5s'))
+      .addOption(spanOption('--snapshot-every <duration>', 'how often a snapshot is taken', '6h'))
+      .addOption(spanOption('--keep <duration>', 'how far back a restore can go', '7d'))
+      .addOption(
+        new Option('--buffer <size>', 'log to hold while the place is down')
+          .argParser(size)
+          .default(size('256MiB'), '256MiB'),
+      )
+      .option('--metrics <address>', 'serve /metrics at this HOST:PORT', (it) => addresses(it)[0]),
+    add('list', 'show what can be restored', list)
+      .addOption(clusterOption())
+      .addOption(outputOption('table on a terminal, else raw')),
+    add('verify', 'read and replay everything, and name each fault', verify).addOption(
+      clusterOption(),
+    ),
+    add('history', "print a key's changes, with their times", history)
+      .argument('<key>', 'the key')
+      .option('--db <number>', "the key's database", databaseNumber, 0)
+      .option('--since <time>', 'leave out earlier changes', moment)
+      .option('--until <time>', 'leave out later changes', moment)
+      .addOption(clusterOption())
+      .addOption(outputOption('raw').choices(['raw', 'jsonl'])),
+  ];
+  for (const command of commands) withPlaceFlags(command);
+}
+
+function size(text: string): number {
+  const bytes = parseSize(text);
+  if (bytes === null || bytes === 0)
+    throw new InvalidArgumentError('Expected a size such as 64MiB.');
+  return bytes;
+}
+
+const sourceOf = async (command: Command, flags: Flags): Promise<Source> =>
+  await Source.open(nodesIn(command, undefined), await accessOf(flags));
+
+const archivesOf = async ({ args }: Command, flags: Flags) =>
+  await findArchives(await locate(args[0]!, flags), flags.cluster);
+
+const create: Action = async (command, flags, progress) => {
+  const location = await locate(command.args[0]!, flags);
+  const source = await sourceOf(command, flags);
+  const usual = fullName(source.cluster, 'create', Date.now());
+  const { place } = location;
+  const name = await freeName(location, usual, flags.force === true);
+  const signal = stopSignal();
+  try {
+    const taking = { source, progress, patienceMs: flags.timeout, signal };
+    const written = await takeFull({ place, name, origin: 'create' }, taking);
+    progress.print(escapeControls(writtenText(place.pathOf(name), written)));
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    progress.say('interrupted; nothing was kept');
+    process.exitCode = signal.reason;
+  }
+};
+
+const follow: Action = async (command, flags, progress) => {
+  const { place, file } = await locate(`${command.args[0]!.replace(/(?<=.)\/*$/, '/')}`, flags);
+  if (file !== null) throw new BackupError('BAD_PLACE', 'an archive needs a folder or a prefix');
+  const source = await sourceOf(command, flags);
+  const { interval: intervalMs, snapshotEvery: snapshotEveryMs, keep: keepMs, metrics } = flags;
+  const options = { intervalMs, snapshotEveryMs, keepMs, bufferBytes: flags.buffer };
+  const follower = await Follower.open(place, source, options, progress);
+  const server = metrics === undefined ? null : await serveMetrics(follower, metrics);
+  const stop = stopSignal();
+  const served = metrics === undefined ? '' : `, metrics at ${addressText(metrics)}`;
+  progress.say(`archiving cluster ${shortId(source.cluster)} to ${place.pathOf('')}${served}`);
+  await follower.run(stop).finally(() => server?.close().closeAllConnections());
+  progress.say('stopped; everything that was read is stored');
+};
+
+const list: Action = async (command, flags, progress) => {
+  const rows = (await archivesOf(command, flags)).flatMap(rowsOf);
+  progress.print(listingText(rows, flags.output ?? (process.stdout.isTTY ? 'table' : 'raw')));
+};
+
+const verify: Action = async (command, flags, progress) => {
+  let count = 0;
+  for (const archive of await archivesOf(command, flags)) {
+    const faults = await verifyArchive(archive, progress);
+    for (const gap of holesOf(archive).filter(({ isGap }) => isGap)) {
+      progress.print(`gap: ${holeText(gap)}`);
+    }
+    for (const fault of faults) progress.print(`fault: ${escapeControls(fault)}`);
+    const files = `${countText(archive.fulls.length, 'snapshot')} and ${countText(archive.logs.length, 'log file')}`;
+    if (faults.length === 0) progress.print(`ok: cluster ${archive.id}, ${files}`);
+    count += faults.length;
+  }
+  if (count > 0) throw new BackupError('BACKUP_DAMAGED', `found ${countText(count, 'fault')}`);
+};
+
+const history: Action = async (command, flags, progress) => {
+  const archive = chooseArchive(await archivesOf(command, flags));
+  const since = flags.since === undefined ? 0 : msOf('--since', flags.since, progress);
+  const until = flags.until === undefined ? Infinity : msOf('--until', flags.until, progress);
+  for (const hole of holesOf(archive).filter(({ from, to }) => to >= since && from <= until)) {
+    progress.say(`note: the archive lacks ${holeText(hole)}`);
+  }
+  for (const { error } of archive.unreadable) progress.say(`note: ${error.detail}`);
+  const report = (event: KeyEvent): void =>
+    progress.print(flags.output === 'jsonl' ? eventJson(event) : eventText(event));
+  const key = Buffer.from(command.args[1]!);
+  await historyOf(archive, { key, database: flags.db, since, until, progress, report });
+};
+
+const expiryText = (ms: number): string => (ms > DATE_MS_MAX ? `${ms}` : timeText(ms));
+
+function eventText({ time, event, state }: KeyEvent): string {
+  if (state === null)
+    return `${timeText(time)}\t${event}${event === 'snapshot' ? '\tmissing' : ''}`;
+  const { type, value, expiresAt } = state;
+  const shown =
+    typeof value === 'number'
+      ? countText(value, 'element')
+      : printable(value.subarray(0, SHOWN_BYTES_MAX)) +
+        (value.length > SHOWN_BYTES_MAX ? `… (${value.length} bytes)` : '');
+  const expiry = expiresAt === null ? [] : [`expires ${expiryText(expiresAt)}`];
+  return [timeText(time), event, type, shown, ...expiry].join('\t');
+}
+
+function eventJson({ time, event, state }: KeyEvent): string {
+  if (state === null) return printableJson({ time: timeText(time), event, type: null });
+  const { type, revision, value, expiresAt } = state;
+  const content =
+    typeof value === 'number'
+      ? { elements: value }
+      : isUtf8(value)
+        ? { value: `${value}` }
+        : { valueBase64: value.toString('base64') };
+  const expires = expiresAt === null ? null : expiryText(expiresAt);
+  return printableJson({ time: timeText(time), event, type, revision, ...content, expires });
+}

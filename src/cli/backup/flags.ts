@@ -1,0 +1,95 @@
+/** The flags and choices that `kv backup`, `kv restore` and `kv recover` share. */
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Archive, endOf } from './archive.ts';
+import { BackupError } from './failure.ts';
+import type { Written } from './full.ts';
+import { timeOfFull } from './manifest.ts';
+import type { Location } from './place.ts';
+import { countText, type Progress, sizeText } from './progress.ts';
+import { type Moment, parseMoment, parseSpan, timeText } from './time.ts';
+
+export const PLACE = 'a file, a folder or s3://BUCKET/PREFIX';
+const S3_HEADING = 'S3, with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY:';
+
+export function withPlaceFlags(command: Command): Command {
+  const options = [
+    new Option('--s3-endpoint <url>', 'the server (env: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL)'),
+    new Option('--s3-region <name>', "the bucket's region (env: AWS_REGION)"),
+  ];
+  for (const option of options) command.addOption(option.helpGroup(S3_HEADING));
+  return command;
+}
+
+export const clusterOption = (): Option =>
+  new Option('--cluster <id>', 'which cluster, if the place has backups of several').argParser(
+    (id) => {
+      if (/^[0-9a-f]{1,32}$/i.test(id)) return id;
+      throw new InvalidArgumentError('Expected the id that `kv backup list` shows.');
+    },
+  );
+
+export function moment(text: string): Moment {
+  const parsed = parseMoment(text);
+  if (typeof parsed === 'string') throw new InvalidArgumentError(`${parsed}.`);
+  return parsed;
+}
+
+/** Says how a time without a zone was read. */
+export function msOf(flag: string, { ms, assumedZone }: Moment, progress: Progress): number {
+  if (assumedZone !== null)
+    progress.say(`${flag} is read in the zone ${assumedZone}: ${timeText(ms)}`);
+  return ms;
+}
+
+export function spanOption(flags: string, description: string, usual: string): Option {
+  const parse = (text: string): number => {
+    const ms = parseSpan(text);
+    if (ms !== null && ms >= 100) return ms;
+    throw new InvalidArgumentError(
+      'Expected a duration such as 5s, 30m, 12h or 7d, at least 100ms.',
+    );
+  };
+  return new Option(flags, description).argParser(parse).default(parse(usual), usual);
+}
+
+/** The only archive that passes all `preferences`. One that none would pass is ignored. */
+export function chooseArchive(
+  archives: readonly Archive[],
+  ...preferences: ((archive: Archive) => boolean)[]
+): Archive {
+  const nameless = archives.find(({ id }) => id === '')?.unreadable ?? [];
+  let left = archives.filter(({ id }) => id !== '');
+  if (left.length === 0) throw nameless[0]!.error;
+  for (const prefers of preferences) if (left.some(prefers)) left = left.filter(prefers);
+  // A file that cannot be read may be of any cluster.
+  if (left.length === 1) return { ...left[0]!, unreadable: [...left[0]!.unreadable, ...nameless] };
+  const choices = left.map((it) => `--cluster ${it.id}, which ends at ${timeText(endOf(it))}`);
+  throw new BackupError('BACKUP_AMBIGUOUS', `there are several clusters: ${choices.join('; ')}`);
+}
+
+/** The name of a new full backup. `usual` is its name in a folder. */
+export async function freeName({ place, file }: Location, usual: string, isForced: boolean) {
+  const taken = await place.list(file ?? usual);
+  if (file === null || isForced || !taken.some(({ name }) => name === file)) return file ?? usual;
+  throw new BackupError('BAD_PLACE', `${place.pathOf(file)} exists; --force replaces it`);
+}
+
+export function writtenText(path: string, { manifest, bytes }: Written): string {
+  const keys = countText(
+    manifest.groups.reduce((sum, group) => sum + group.keys, 0),
+    'key',
+  );
+  return `${path}: ${keys} as of ${timeText(timeOfFull(manifest))}, ${sizeText(bytes)}`;
+}
+
+/** The first signal aborts, so that a partial file is removed. The second ends the process. */
+export function stopSignal(): AbortSignal {
+  const stop = new AbortController();
+  for (const [signal, status] of [
+    ['SIGINT', 130],
+    ['SIGTERM', 143],
+  ] as const) {
+    process.on(signal, () => (stop.signal.aborted ? process.exit(status) : stop.abort(status)));
+  }
+  return stop.signal;
+}

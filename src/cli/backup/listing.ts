@@ -1,0 +1,60 @@
+/** `kv backup list`: the backups of a place, the periods that it can restore, and its gaps. */
+import type { OutputForm } from '../arguments.ts';
+import { escapeControls, printableJson } from '../client/quoting.ts';
+import { tableText } from '../output.ts';
+import type { Archive } from './archive.ts';
+import { timeOfFull } from './manifest.ts';
+import { sizeText } from './progress.ts';
+import { timeText } from './time.ts';
+import { holesOf, periodsOf } from './timeline.ts';
+
+interface Row {
+  readonly cluster: string;
+  readonly kind: 'full' | 'recovered' | 'log' | 'gap' | 'missing' | 'damaged';
+  readonly from: string | null;
+  readonly to: string | null;
+  readonly keys: number | null;
+  readonly bytes: number | null;
+  readonly file: string | null;
+}
+
+export function rowsOf(archive: Archive): Row[] {
+  const row = (kind: Row['kind'], from: number, to: number, rest: Partial<Row> = {}): Row => {
+    const times = { from: from === 0 ? null : timeText(from), to: to === 0 ? null : timeText(to) };
+    return { cluster: archive.id, kind, ...times, keys: null, bytes: null, file: null, ...rest };
+  };
+  const fulls = archive.fulls.map(({ manifest, bytes, name }) => {
+    const keys = manifest.groups.reduce((sum, group) => sum + group.keys, 0);
+    const [kind, time] = [
+      manifest.origin === 'recover' ? 'recovered' : 'full',
+      timeOfFull(manifest),
+    ] as const;
+    return row(kind, time, time, { keys, bytes, file: name });
+  });
+  const periods = periodsOf(archive).map(({ from, to }) => {
+    const logs = archive.logs.filter(
+      (it) => it.time - it.offset > from && it.from - it.offset < to,
+    );
+    return row('log', from, to, { bytes: logs.reduce((sum, { bytes }) => sum + bytes, 0) });
+  });
+  const holes = holesOf(archive).map((it) => row(it.isGap ? 'gap' : 'missing', it.from, it.to));
+  const unreadable = archive.unreadable.map(({ name }) => row('damaged', 0, 0, { file: name }));
+  const rows = [...unreadable, ...fulls, ...periods, ...holes];
+  return rows.sort((left, right) => (left.from ?? '').localeCompare(right.from ?? ''));
+}
+
+export function listingText(rows: readonly Row[], form: OutputForm): string {
+  if (form === 'json') return printableJson(rows, 2);
+  if (form === 'jsonl') return rows.map((row) => printableJson(row)).join('\n');
+  const cells = rows.map(({ cluster, kind, from, to, keys, bytes, file }) => {
+    const size = bytes !== null && form === 'table' ? sizeText(bytes) : bytes;
+    return [cluster, kind, from, to, keys, size, file].map((it) => escapeControls(`${it ?? ''}`));
+  });
+  if (form === 'raw') return cells.map((row) => row.join('\t')).join('\n');
+  const columns = ['CLUSTER', 'KIND', 'FROM', 'TO', 'KEYS', 'SIZE', 'FILE'].map((title) => ({
+    title,
+    isNumber: title === 'KEYS' || title === 'SIZE',
+    isGood: null,
+  }));
+  return tableText(columns, cells, process.stdout).trimEnd();
+}

@@ -1,0 +1,256 @@
+/**
+ * Which moments an archive can restore, and from which files.
+ *
+ * A group's log files form *runs* without holes. A run can be restored from its first snapshot on.
+ * Log time never goes back, but the clocks may have: then two log times had one time by the clocks.
+ */
+import { type Archive, endOf, type Full, type LogFile } from './archive.ts';
+import { BackupError } from './failure.ts';
+import { clockOf, headName, type LogRange, timeInName, timeOfFull } from './manifest.ts';
+import { timeText } from './time.ts';
+
+export interface Run {
+  readonly group: number;
+  /** It has the entries after this index, through `index`. */
+  readonly after: number;
+  index: number;
+  /** The head adds a range without a file: the time since the last entry. */
+  readonly ranges: (LogFile | LogRange)[];
+  /** The backups that it continues, oldest first. */
+  readonly bases: Full[];
+}
+
+/** Log times from `from` through `time`. */
+export interface Stretch {
+  readonly run: Run;
+  readonly from: number;
+  time: number;
+  readonly offset: number;
+}
+
+/** Times by the clocks. */
+export interface Period {
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface Hole extends Period {
+  readonly group: number;
+  readonly after: number;
+  readonly until: number;
+  /** `follow` has recorded it. Otherwise files are missing. */
+  readonly isGap: boolean;
+}
+
+export interface GroupPlan {
+  readonly group: number;
+  /** Any of them will do. The newest is first. */
+  readonly bases: readonly Full[];
+  readonly logs: readonly LogFile[];
+  /** The log time to stop at. */
+  readonly time: number;
+}
+
+export interface Plan {
+  readonly archive: Archive;
+  readonly groups: readonly GroupPlan[];
+  /** By the clocks. */
+  readonly time: number;
+}
+
+export const stateIn = ({ manifest }: Full, group: number) => manifest.groups[group]!;
+export const logsIn = ({ ranges }: Run): LogFile[] => ranges.filter((range) => 'name' in range);
+
+export function groupsOf({ fulls, head, logs }: Archive): number[] {
+  const known = head?.groups.length ?? fulls[0]?.manifest.groups.length;
+  const length = known ?? logs.reduce((count, { group }) => Math.max(count, group + 1), 0);
+  return Array.from({ length }, (_, group) => group);
+}
+
+export function runsOf({ logs, head, fulls }: Archive, group: number): Run[] {
+  const ranges: Run['ranges'] = logs.filter((log) => log.group === group);
+  const mark = head?.groups[group];
+  if (mark !== undefined) ranges.push({ ...mark, after: mark.index, from: mark.time });
+  ranges.sort((a, b) => a.after - b.after || a.index - b.index || a.time - b.time);
+  const runs: Run[] = [];
+  for (const range of ranges) {
+    const { after, index } = range;
+    if (after > (runs.at(-1)?.index ?? -1))
+      runs.push({ group, after, index, ranges: [], bases: [] });
+    const run = runs.at(-1)!;
+    run.ranges.push(range);
+    run.index = Math.max(run.index, index);
+  }
+  for (const full of fulls.filter(({ manifest }) => manifest.origin !== 'recover')) {
+    const { index } = stateIn(full, group);
+    runs.find((run) => run.after <= index && index <= run.index)?.bases.push(full);
+  }
+  return runs;
+}
+
+export function stretchesOf(run: Run): Stretch[] {
+  if (run.bases.length === 0) return [];
+  const { time: from, offset: first } = stateIn(run.bases[0]!, run.group);
+  const stretches: Stretch[] = [{ run, from, time: from, offset: first }];
+  for (const { time, offset } of run.ranges) {
+    const last = stretches.at(-1)!;
+    if (time <= last.time) continue;
+    if (offset === last.offset) last.time = time;
+    else stretches.push({ run, from: last.time, time, offset });
+  }
+  return stretches;
+}
+
+const periodOf = ({ from, time, offset }: Stretch): Period => ({
+  from: from - offset,
+  to: time - offset,
+});
+
+/** The periods in which all groups can be restored to any moment. */
+export function periodsOf(archive: Archive): Period[] {
+  const each = groupsOf(archive).map((it) =>
+    runsOf(archive, it).flatMap(stretchesOf).map(periodOf),
+  );
+  const overlap = (left: Period, right: Period): Period[] => {
+    const [from, to] = [Math.max(left.from, right.from), Math.min(left.to, right.to)];
+    return from <= to ? [{ from, to }] : [];
+  };
+  return each
+    .slice(1)
+    .reduce((all, own) => all.flatMap((a) => own.flatMap((b) => overlap(a, b))), each[0] ?? []);
+}
+
+export function holesOf(archive: Archive): Hole[] {
+  return groupsOf(archive).flatMap((group) => {
+    const runs = runsOf(archive, group);
+    const head = archive.head?.groups[group];
+    return runs.flatMap((run, at): Hole[] => {
+      const before = runs[at - 1];
+      const after = Math.max(before?.index ?? 0, head?.first ?? (before ? 0 : run.after));
+      if (after >= run.after) return [];
+      const isGap = head?.gaps.some((gap) => gap.after <= after && gap.until >= run.after) ?? false;
+      const start = run.ranges[0]!;
+      const from = before === undefined ? 0 : clockOf(before.ranges.at(-1)!);
+      return [{ group, after, until: run.after, isGap, from, to: start.from - start.offset }];
+    });
+  });
+}
+
+export function holeText({ group, after, until, from, to }: Hole): string {
+  const times = from === 0 ? `before ${timeText(to)}` : `${timeText(from)} to ${timeText(to)}`;
+  return `entries ${after + 1} to ${until} of group ${group} (${times})`;
+}
+
+/** What is wrong without reading any data. */
+export function faultsOf(archive: Archive): string[] {
+  const { place, id, head, logs, fulls, unreadable } = archive;
+  const present = new Set([...fulls, ...unreadable].map(({ name }) => name));
+  const expected = head?.bases ?? (logs.length > 0 ? [headName(id)] : []);
+  const missingLogs = holesOf(archive).filter(({ isGap }) => !isGap);
+  return [
+    ...unreadable.map(({ error }) => error.detail),
+    ...expected.filter((it) => !present.has(it)).map((it) => `${place.pathOf(it)} is missing`),
+    ...missingLogs.map((hole) => {
+      const name = `${id}-log-${hole.group}-${`${hole.after}`.padStart(12, '0')}-*`;
+      return `${place.pathOf(name)} is missing: ${holeText(hole)}`;
+    }),
+  ];
+}
+
+function planIn(run: Run, time: number): GroupPlan {
+  const { group } = run;
+  const bases = run.bases.filter((base) => stateIn(base, group).time <= time).reverse();
+  return { group, bases, logs: logsIn(run).filter(({ from }) => from <= time), time };
+}
+
+function planOfFull(archive: Archive, full: Full): Plan {
+  const groups = full.manifest.groups.map(({ group, time }) => ({
+    group,
+    bases: [full],
+    logs: [],
+    time,
+  }));
+  return { archive, groups, time: timeOfFull(full.manifest) };
+}
+
+/** Never an older state than the archive should have: that needs `--at`. */
+export function planLatest(archive: Archive): Plan {
+  const ends = groupsOf(archive).map((group) => runsOf(archive, group).at(-1));
+  const full = archive.fulls.at(-1);
+  const isAhead = (run: Run | undefined, group: number): boolean =>
+    run !== undefined && run.ranges.at(-1)!.time > (full ? stateIn(full, group).time : 0);
+  const stretches = ends.map((run) => run && stretchesOf(run).at(-1));
+  let plan = full === undefined ? null : planOfFull(archive, full);
+  if (ends.some(isAhead)) {
+    const known = stretches.filter((stretch) => stretch !== undefined);
+    const groups = known.map(({ run, time }) => planIn(run, time));
+    const time = Math.min(...known.map(clockOf));
+    plan = known.length === ends.length ? { archive, groups, time } : null;
+  }
+  const lacksHead = archive.head === null && archive.logs.length > 0;
+  const mayBeNewer = ({ name }: { name: string }): boolean =>
+    (timeInName(name) ?? Number.POSITIVE_INFINITY) > plan!.time;
+  if (plan !== null && !lacksHead && !archive.unreadable.some(mayBeNewer)) return plan;
+  throw notCovered(archive, 'the latest state', faultsOf(archive));
+}
+
+export function covers(archive: Archive, ms: number): boolean {
+  const isFull = archive.fulls.some(({ manifest }) => timeOfFull(manifest) === ms);
+  return isFull || periodsOf(archive).some(({ from, to }) => from <= ms && ms <= to);
+}
+
+/** `occurrence` counts from 1 among the times that the clocks showed `ms`. */
+export function planAt(archive: Archive, ms: number, occurrence: number | null): Plan {
+  const choices = groupsOf(archive).map((group) =>
+    runsOf(archive, group)
+      .flatMap(stretchesOf)
+      .filter(({ from, time, offset }) => from <= ms + offset && ms + offset <= time),
+  );
+  if (choices.length === 0 || choices.some(({ length }) => length === 0)) {
+    const full = archive.fulls.findLast(({ manifest }) => timeOfFull(manifest) === ms);
+    if (full !== undefined) return planOfFull(archive, full);
+    const isLate = ms > endOf(archive);
+    throw notCovered(archive, timeText(ms), isLate ? [] : faultsOf(archive));
+  }
+  const most = choices.reduce((all, own) => (own.length > all.length ? own : all));
+  if (occurrence === null ? most.length > 1 : occurrence > most.length) throw ambiguity(ms, most);
+  const groups = choices.map((own) => {
+    const { run, offset } = own[Math.min(occurrence ?? 1, own.length) - 1]!;
+    return planIn(run, ms + offset);
+  });
+  return { archive, groups, time: ms };
+}
+
+function ambiguity(ms: number, stretches: readonly Stretch[]): BackupError {
+  const choices = stretches.map((stretch, at) => {
+    const { from, to } = periodOf(stretch);
+    return `--occurrence ${at + 1}, while they ran from ${timeText(from)} to ${timeText(to)}`;
+  });
+  const cause = stretches.length > 1 ? 'the clocks were set back, and showed' : 'the clocks showed';
+  const times = stretches.length > 1 ? `${stretches.length} times` : 'once';
+  return new BackupError(
+    'BACKUP_AMBIGUOUS',
+    `${cause} ${timeText(ms)} ${times}: ${choices.join('; ')}`,
+  );
+}
+
+function notCovered(archive: Archive, what: string, faults: readonly string[]): BackupError {
+  const periods = periodsOf(archive);
+  const points = archive.fulls
+    .map(({ manifest }) => timeOfFull(manifest))
+    .filter((ms) => !periods.some(({ from, to }) => from <= ms && ms <= to));
+  const choices = [...points.map((ms) => ({ from: ms, to: ms })), ...periods]
+    .sort((left, right) => left.from - right.from)
+    .map(({ from, to }) => (from === to ? timeText(to) : `${timeText(from)} to ${timeText(to)}`));
+  const gaps = holesOf(archive).filter(({ isGap }) => isGap);
+  const causes = [...faults.slice(0, 3), ...gaps.slice(-3).map((it) => `gap: ${holeText(it)}`)];
+  const parts = [
+    `${what} cannot be restored`,
+    ...causes,
+    ...(choices.length > 0 ? [`--at takes ${choices.slice(-5).join(', ')}`] : []),
+  ];
+  return new BackupError(
+    faults.length > 0 ? 'BACKUP_DAMAGED' : 'BACKUP_NOT_FOUND',
+    parts.join('; '),
+  );
+}

@@ -1,0 +1,45 @@
+/** `kv recover`: makes a backup from the data directories that survived a lost quorum. */
+import { resolve } from 'node:path';
+import type { Command } from 'commander';
+import { directoriesIn } from './backup/directory.ts';
+import { BackupError, runAction } from './backup/failure.ts';
+import { freeName, PLACE, withPlaceFlags, writtenText } from './backup/flags.ts';
+import { fullName } from './backup/manifest.ts';
+import { locate, type PlaceFlags } from './backup/place.ts';
+import type { Progress } from './backup/progress.ts';
+import { recover } from './backup/survivors.ts';
+import { escapeControls } from './client/quoting.ts';
+
+interface Flags extends PlaceFlags {
+  readonly to?: string;
+  readonly force?: true;
+}
+
+export function register(program: Command): void {
+  const command = program
+    .command('recover')
+    .description('make a backup from the directories of stopped nodes, after a lost quorum')
+    .argument('<directories...>', "each a node's directory, or its --wal-dir; none is changed")
+    .option('--to <place>', `${PLACE}; without it, only say what may be missing`)
+    .option('--force', 'replace a file of that name');
+  withPlaceFlags(command).action((paths: string[], flags: Flags) =>
+    runAction((progress) => run(paths, flags, progress)),
+  );
+}
+
+async function run(paths: string[], flags: Flags, progress: Progress): Promise<void> {
+  const location = flags.to === undefined ? null : await locate(flags.to, flags);
+  const folder = `${resolve(location?.place.pathOf('') ?? '/')}/`;
+  const inside = paths.flatMap(directoriesIn).find((it) => folder.startsWith(`${resolve(it)}/`));
+  if (inside !== undefined && !flags.to!.startsWith('s3://')) {
+    throw new BackupError('BAD_PLACE', `--to is inside ${inside}, which must stay as it is`);
+  }
+  const destination = async (cluster: string, time: number) => {
+    if (location === null) return null;
+    const usual = fullName(cluster, 'recover', time);
+    return { place: location.place, name: await freeName(location, usual, flags.force === true) };
+  };
+  const result = await recover({ paths, progress, destination });
+  if (result === null) progress.say('nothing was written; name a place with --to');
+  else progress.print(escapeControls(writtenText(result.place.pathOf(result.name), result)));
+}

@@ -1,0 +1,212 @@
+/** `kv restore`: fills an empty cluster from a backup, or brings some keys back into a running one. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Command } from 'commander';
+import { ApexClient } from '../../clients/js/apex_kv.mjs';
+import { type Access, clientOptionsOf } from '../client/access.ts';
+import { type Address, addressText } from '../client/address.ts';
+import { endpointsOf } from '../client/endpoints.ts';
+import { type AccessFlags, accessOf, nodesOption, withAccess } from './access-flags.ts';
+import { addresses, databaseNumber, integerWithin, timeoutOption } from './arguments.ts';
+import { type Archive, findArchives } from './backup/archive.ts';
+import { BackupError, expecting, runAction } from './backup/failure.ts';
+import {
+  chooseArchive,
+  clusterOption,
+  moment,
+  msOf,
+  PLACE,
+  withPlaceFlags,
+} from './backup/flags.ts';
+import { shortId } from './backup/manifest.ts';
+import { type MatchReport, restoreMatching } from './backup/match.ts';
+import { locate, type PlaceFlags } from './backup/place.ts';
+import { countText, type Progress, sizeText } from './backup/progress.ts';
+import { Target } from './backup/target.ts';
+import { type Moment, timeText } from './backup/time.ts';
+import { covers, type Plan, planAt, planLatest } from './backup/timeline.ts';
+import { restoreWhole, type SettingsChange, type WholeReport } from './backup/whole.ts';
+import { denialIn, HTTP_HINT, httpAsk } from './http-client.ts';
+import { httpAddressOrExit } from './http-nodes.ts';
+
+const TIMEOUT_MS = 60_000;
+const RETRY_AFTER_MS = 250;
+
+interface Flags extends AccessFlags, PlaceFlags {
+  readonly nodes: readonly Address[];
+  readonly http?: readonly Address[];
+  readonly at?: Moment;
+  readonly occurrence?: number;
+  readonly cluster?: string;
+  readonly match?: string;
+  readonly db?: number;
+  readonly overwrite?: true;
+  readonly dryRun?: true;
+  readonly keepUsers?: true;
+  readonly trustClock?: true;
+  readonly timeout: number;
+}
+
+export function register(program: Command): void {
+  const command = program
+    .command('restore')
+    .description('fill an empty cluster from a backup, or bring back some keys')
+    .argument('<place>', PLACE)
+    .option('--at <time>', 'as it was then, such as "2026-03-01 14:03:05" or "10m ago"', moment)
+    .option(
+      '--occurrence <n>',
+      'which one, if the clocks showed that time again',
+      integerWithin(1, 999),
+    )
+    .option(
+      '--match <pattern>',
+      'only the keys that match this Redis pattern, into a running cluster',
+    )
+    .option('--db <number>', 'with --match: only in this database', databaseNumber)
+    .option('--overwrite', 'with --match: replace keys that have another value')
+    .option('--dry-run', 'show what would change, and write nothing')
+    .option('--keep-users', "leave the cluster's users as they are")
+    .option('--trust-clock', "restore although the cluster's clock is before the backup's end")
+    .addOption(clusterOption())
+    .addOption(nodesOption())
+    .option('--http <addresses>', 'for settings, if not at the client ports + 2000', addresses)
+    .addOption(timeoutOption(TIMEOUT_MS));
+  withPlaceFlags(withAccess(command)).action((place: string, flags: Flags) => {
+    const { at, occurrence, match, db, overwrite, keepUsers, trustClock } = flags;
+    if (occurrence !== undefined && at === undefined)
+      command.error('error: --occurrence needs --at');
+    if (match === undefined && (overwrite || db !== undefined)) {
+      command.error('error: --overwrite and --db need --match');
+    }
+    if (match !== undefined && (keepUsers || trustClock)) {
+      command.error('error: --keep-users and --trust-clock have no effect with --match');
+    }
+    const http = () => flags.http ?? flags.nodes.map((node) => httpAddressOrExit(node, command));
+    return runAction((progress) => restore(place, flags, http, progress));
+  });
+}
+
+async function restore(
+  place: string,
+  flags: Flags,
+  http: () => readonly Address[],
+  progress: Progress,
+) {
+  const archives = await findArchives(await locate(place, flags), flags.cluster);
+  const access = await accessOf(flags);
+  const { timeout: timeoutMs, match } = flags;
+  const client = new ApexClient(flags.nodes, { ...clientOptionsOf(access), timeoutMs });
+  try {
+    const target = new Target(client);
+    const plan = await planOf(archives, flags, target, progress);
+    const job = { plan, target, progress, isDryRun: flags.dryRun === true };
+    progress.say(`reading cluster ${plan.archive.id} as of ${timeText(plan.time)}`);
+    if (match === undefined) {
+      const changeSettings = (change: SettingsChange) =>
+        configure(http(), access, change, timeoutMs);
+      const choices = {
+        trustsClock: flags.trustClock === true,
+        keepsUsers: flags.keepUsers === true,
+      };
+      reportWhole(
+        await restoreWhole({ ...job, ...choices, changeSettings }),
+        job.isDryRun,
+        progress,
+      );
+    } else {
+      const [pattern, database] = [Buffer.from(match), flags.db ?? null];
+      const overwrites = flags.overwrite === true;
+      reportMatch(
+        await restoreMatching({ ...job, pattern, database, overwrites }),
+        flags,
+        progress,
+      );
+    }
+  } finally {
+    await client.close();
+  }
+}
+
+/** `follow` may already archive the new, empty cluster. Only --match wants the target's own. */
+async function planOf(
+  archives: Archive[],
+  flags: Flags,
+  target: Target,
+  progress: Progress,
+): Promise<Plan> {
+  const ms = flags.at === undefined ? null : msOf('--at', flags.at, progress);
+  const status = archives.length > 1 ? await target.status(0).catch(expecting('FORBIDDEN')) : null;
+  const own = status === null || status instanceof BackupError ? null : shortId(status.cluster);
+  const isOwn = ({ id }: Archive): boolean => id === own;
+  const hasTime = (archive: Archive): boolean => ms !== null && covers(archive, ms);
+  const archive =
+    flags.match === undefined
+      ? chooseArchive(archives, (it) => !isOwn(it), hasTime)
+      : chooseArchive(archives, hasTime, isOwn);
+  return ms === null ? planLatest(archive) : planAt(archive, ms, flags.occurrence ?? null);
+}
+
+function reportWhole(report: WholeReport | null, isDryRun: boolean, progress: Progress): void {
+  if (report === null) {
+    progress.print(
+      `${isDryRun ? 'would end' : 'ended'} the earlier restore, which has all its keys`,
+    );
+    return;
+  }
+  const { keys, expired, scripts, users, settings } = report;
+  for (const [name, value] of Object.entries(settings)) {
+    const text = name === 'quota' ? sizeText(value as number) : value;
+    progress.print(`${isDryRun ? 'would set' : 'set'} ${name} to ${text}`);
+  }
+  const parts = `${countText(keys, 'key')}, ${countText(scripts, 'script')} and ${countText(users, 'user')}`;
+  progress.print(
+    `${isDryRun ? 'would restore' : 'restored'} ${parts}; ${expired} had expired since`,
+  );
+}
+
+function reportMatch(report: MatchReport, { dryRun, at }: Flags, progress: Progress): void {
+  const { restored, overwritten, equal, conflict, expired } = report;
+  const [verb, other] = dryRun ? ['would restore', 'overwrite'] : ['restored', 'overwrote'];
+  const left = `${equal} equal, ${conflict} in conflict, ${expired} expired`;
+  progress.say(`${verb} ${countText(restored, 'key')} and ${other} ${overwritten}; ${left}`);
+  if (restored + overwritten + equal + conflict + expired === 0) {
+    const advice = at === undefined ? '; name a time before the mistake with --at' : '';
+    throw new BackupError('BACKUP_NOT_FOUND', `no key matched the pattern at that time${advice}`);
+  }
+  if (conflict === 0 || dryRun) return;
+  throw new BackupError(
+    'RESTORE_CONFLICT',
+    `${countText(conflict, 'key has', 'keys have')} another value`,
+  );
+}
+
+/** Only the leader takes settings. Setting them twice is harmless. */
+async function configure(
+  nodes: readonly Address[],
+  access: Access,
+  change: SettingsChange,
+  timeoutMs: number,
+) {
+  const headers = { 'x-apex-kv': 'restore', 'content-type': 'application/json', host: 'localhost' };
+  const request = {
+    path: '/api/v1/config',
+    headers,
+    body: JSON.stringify(change),
+    timeoutMs,
+    access,
+  };
+  for (const giveUpAt = performance.now() + timeoutMs; ; await sleep(RETRY_AFTER_MS)) {
+    const reasons: string[] = [];
+    for await (const node of endpointsOf(nodes)) {
+      const page = await httpAsk(node, request);
+      if ('status' in page && page.status === 200) return;
+      const denial = 'status' in page ? denialIn(page) : null;
+      if (denial !== null) throw new BackupError(denial.code, denial.detail);
+      reasons.push(
+        `${addressText(node)}: ${'reason' in page ? page.reason : `HTTP ${page.status}`}`,
+      );
+    }
+    if (performance.now() < giveUpAt) continue;
+    const cause = `no leader takes the backup's settings (${reasons.join('; ')})`;
+    throw new BackupError('UNAVAILABLE', `${cause}. ${HTTP_HINT}`);
+  }
+}

@@ -1,0 +1,102 @@
+/**
+ * A group that is being restored refuses its clients (ADR 0035).
+ *
+ * The store decides that, not the node. A new leader takes requests before it has applied its log,
+ * so only the log's order shows whether a restore had begun.
+ */
+import { latin1 } from '../commands/arguments.ts';
+import { attemptIn, RESTORE_RECORD, type WholeGroup } from '../commands/backup.ts';
+import type { ListReader } from '../commands/list.ts';
+import { COMMAND } from '../commands/row.ts';
+import { DATABASES, type Settings, STATUS } from '../types.ts';
+import { readCatalog } from './catalog.ts';
+import { SHARDS } from './shard.ts';
+import type { StoreState } from './state.ts';
+import type { Draft } from './transactions/draft.ts';
+import { countUnexpired } from './transactions/key-walk.ts';
+
+/** The record `restore` as it was when `catalogChanges` had this value. */
+export interface RestoreView {
+  changes: number;
+  /** Null: the group is open. */
+  attempt: string | null;
+}
+
+/** Call it only between commands. */
+export function isRestoring(state: StoreState): boolean {
+  const { restore } = state;
+  if (restore.changes !== state.catalogChanges) readRestore(state);
+  return restore.attempt !== null;
+}
+
+function readRestore(state: StoreState): void {
+  const record = readCatalog(state, RESTORE_RECORD);
+  const [word, attempt] = record === null ? [] : latin1(record.value).split(' ');
+  state.restore.changes = state.catalogChanges;
+  state.restore.attempt = word === 'filling' ? attempt! : null;
+}
+
+/** The status that refuses the payload in [at, end), which `list` has validated, or OK. */
+export function admitWords(state: StoreState, list: ListReader, at: number, end: number): number {
+  if ((list.flags & COMMAND.RESTORES) === 0) {
+    return (list.flags & COMMAND.CATALOG) === 0 && isRestoring(state)
+      ? STATUS.RESTORING
+      : STATUS.OK;
+  }
+  list.begin(list.bytes, at, end);
+  list.skipConditions();
+  if (list.next().name !== 'backup|fill') return list.commands > 1 ? STATUS.MALFORMED : STATUS.OK;
+  const isCurrent = isRestoring(state) && state.restore.attempt === attemptIn(list.args);
+  return isCurrent ? STATUS.OK : STATUS.RESTORING;
+}
+
+export class DraftGroup implements WholeGroup {
+  readonly #state: StoreState;
+  readonly #draft: Draft;
+
+  constructor(state: StoreState, draft: Draft) {
+    this.#state = state;
+    this.#draft = draft;
+  }
+
+  get id(): number {
+    return this.#state.config.group;
+  }
+
+  get settings(): Settings {
+    return this.#state.settings!;
+  }
+
+  get isEmpty(): boolean {
+    return this.#databases().length === 0;
+  }
+
+  *countKeys(): Generator<void, number, void> {
+    const draft = this.#draft;
+    let keys = 0;
+    for (const database of this.#databases()) {
+      draft.database = database;
+      for (let shard = 0; shard < SHARDS; shard++) {
+        if (draft.budget.isSpent) yield;
+        keys += countUnexpired(draft, shard);
+      }
+    }
+    return keys;
+  }
+
+  flushAll(): void {
+    this.#draft.flushAll();
+  }
+
+  raiseRevision(floor: number): void {
+    this.#draft.revision = Math.max(this.#draft.revision, floor + 1);
+  }
+
+  /** Those with keys. */
+  #databases(): number[] {
+    const used = this.#state.tables.filter(
+      ({ database, keys }) => database < DATABASES && keys > 0,
+    );
+    return used.map(({ database }) => database);
+  }
+}

@@ -1,0 +1,218 @@
+/**
+ * /api/v1/backup: a group's position, its snapshot file and its log, for `kv backup`.
+ *
+ * A node never keeps its log for a reader. It keeps only the snapshot file that it is sending.
+ */
+import { createReadStream } from 'node:fs';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type GroupId, logIndex } from '../../base/units.ts';
+import { lastIndex, termAt } from '../../core/raft/log.ts';
+import { isConfirmed } from '../../core/raft/reads.ts';
+import { clusterTime } from '../../core/raft/time.ts';
+import { findFile, isSaving } from '../../core/snapshots/state.ts';
+import { storedBytes } from '../../core/store/state.ts';
+import type { AdminRequest } from '../../node/contract.ts';
+import { type Group, isLeading } from '../../node/group.ts';
+import { stampOf } from '../../node/replication/log-clock.ts';
+import { findGroup, type NodeState } from '../../node/state.ts';
+import { mayBackUp } from '../api/access.ts';
+import { type Answer, json, refusal, STREAM_HEADERS } from '../api/answer.ts';
+import type { Exchange, Route } from '../api/api.ts';
+import { addressOf, type Caller } from '../api/callers.ts';
+import type { Members } from '../api/members.ts';
+import type { DaemonLog } from '../log/log.ts';
+import { streamLog } from './log-stream.ts';
+import { BACKUP_PATH, type BackupSource, type LogPosition } from './types.ts';
+
+/** For each group: snapshots and logs that are being sent, and positions that wait. */
+const READERS_MAX = 8;
+const READ_BYTES = 128 * 1024;
+const POSITION_WITHIN_MS = 3000;
+const LOOK_EVERY_MS = 5;
+const PEER_POSITION_PATH = '/api/v1/peer/position';
+
+export interface BackupSources {
+  readonly node: NodeState;
+  readonly directory: string;
+  readonly log: DaemonLog;
+  readonly ask: (request: AdminRequest) => void;
+}
+
+type Serve = (group: Group, exchange: Exchange, caller: Caller) => Promise<Answer | null>;
+
+const unavailable = (detail: string): Answer => refusal(503, 'UNAVAILABLE', detail);
+
+function numberIn({ query }: Exchange, name: string): number | null {
+  const text = query.get(name) ?? '';
+  return /^\d{1,16}$/.test(text) && Number.isSafeInteger(Number(text)) ? Number(text) : null;
+}
+
+export class BackupRoutes {
+  readonly #sources: BackupSources;
+  readonly #readers = new Map<GroupId, number>();
+
+  readonly #members: Members;
+
+  constructor(sources: BackupSources, members: Members) {
+    this.#sources = sources;
+    this.#members = members;
+  }
+
+  routes(): Route[] {
+    const ofGroup = (name: string, method: string, serve: Serve): Route => ({
+      path: `${BACKUP_PATH}/${name}`,
+      methods: [method],
+      needs: 'backup',
+      answer: (exchange, caller) => this.#inGroup(exchange, caller!, serve),
+    });
+    return [
+      { path: BACKUP_PATH, methods: ['GET'], needs: 'backup', answer: () => this.#describe() },
+      ofGroup('position', 'GET', (group, { search }) =>
+        isLeading(group) ? this.#position(group) : this.#askLeader(group, search),
+      ),
+      {
+        ...ofGroup('', 'GET', (it) => this.#position(it)),
+        path: PEER_POSITION_PATH,
+        needs: 'peer',
+      },
+      ofGroup('snapshot', 'POST', (...args) => this.#snapshot(...args)),
+      ofGroup('log', 'GET', (...args) => this.#log(...args)),
+    ];
+  }
+
+  get #isServing(): boolean {
+    const { phase, stopping, roster } = this.#sources.node;
+    return phase === 'serving' && stopping === null && roster.standing === 'member';
+  }
+
+  #describe(): Answer {
+    const { node } = this.#sources;
+    const settings = node.groups.find(({ store }) => store.settings !== null)?.store.settings;
+    if (!this.#isServing || !settings) return unavailable('this node does not serve');
+    const leads = Array.from({ length: settings.groupCount }, (_, id) => {
+      const group = findGroup(node, id as GroupId);
+      return group !== null && isLeading(group);
+    });
+    const source = { cluster: settings.clusterId, node: node.config.id, leads };
+    return json(200, source satisfies BackupSource);
+  }
+
+  async #inGroup(exchange: Exchange, caller: Caller, serve: Serve): Promise<Answer | null> {
+    const { node } = this.#sources;
+    const id = numberIn(exchange, 'group') as GroupId | null;
+    if (id === null) return refusal(400, 'MALFORMED', 'the query needs a group');
+    const group = findGroup(node, id);
+    if (!this.#isServing || group === null || group.rebuild !== null) {
+      return unavailable(`this node does not serve group ${id}`);
+    }
+    if (exchange.query.get('cluster') !== node.cluster) {
+      return refusal(409, 'WRONG_CLUSTER', `this node belongs to cluster ${node.cluster}`);
+    }
+    const readers = this.#readers.get(id) ?? 0;
+    if (readers >= READERS_MAX) {
+      return refusal(503, 'OVERLOADED', `this node already serves ${READERS_MAX} backups`);
+    }
+    this.#readers.set(id, readers + 1);
+    try {
+      return await serve(group, exchange, caller);
+    } finally {
+      this.#readers.set(id, this.#readers.get(id)! - 1);
+    }
+  }
+
+  /** A caller without a login may reach only the node on its own machine. */
+  async #askLeader({ raft }: Group, search: string): Promise<Answer> {
+    const leader = this.#members.peers.find(({ node }) => node === raft.leader);
+    if (leader === undefined) return refusal(503, 'NO_LEADER', 'this node knows no leader');
+    const answer = await this.#members.get(leader, PEER_POSITION_PATH + search);
+    if (answer !== null && 'index' in answer) return json(200, answer);
+    return unavailable(`the leader, node ${leader.node}, gives no position on its HTTP port`);
+  }
+
+  /** A read index (raft/reads.ts) for the leader's whole log. */
+  async #position(group: Group): Promise<Answer> {
+    const { node, ask } = this.#sources;
+    const { raft, store } = group;
+    const { leading, currentTerm: term } = raft;
+    if (leading === null) return refusal(503, 'NOT_LEADER', 'this node does not lead');
+    // An idle node's times are those of its last turn, which is at most a heartbeat ago.
+    const isTimed = clusterTime(raft, leading, node.wall, node.now) > 0;
+    const [index, round, time] = [lastIndex(raft.log), leading.round + 1, stampOf(node, group)];
+    ask({ kind: 'confirm', group: group.id });
+    const giveUpAt = performance.now() + POSITION_WITHIN_MS;
+    while (isTimed && raft.leading === leading && performance.now() < giveUpAt) {
+      if (store.appliedIndex >= index && isConfirmed(raft, leading, round)) {
+        const position = { index: store.appliedIndex, term, offset: store.clockOffset };
+        return json(200, {
+          ...position,
+          time: Math.max(time, store.logTime),
+        } satisfies LogPosition);
+      }
+      await sleep(LOOK_EVERY_MS);
+    }
+    return unavailable('the leader has not heard from a quorum');
+  }
+
+  /** Answers 202 until there is a snapshot at `index` or later. */
+  async #snapshot(group: Group, exchange: Exchange, caller: Caller): Promise<Answer | null> {
+    const { node, directory, ask } = this.#sources;
+    const index = numberIn(exchange, 'index');
+    if (index === null) return refusal(400, 'MALFORMED', 'the query needs an index');
+    const { raft, store, files } = group;
+    const file = raft.snapshotIndex < index ? null : findFile(files, raft.snapshotIndex);
+    if (file === null || file.status === 'damaged') {
+      if (store.appliedIndex < index) return unavailable('this node is behind');
+      const neededBytes = storedBytes(store) + node.config.diskReserveBytes;
+      if (!isSaving(files) && node.space.freeBytes < neededBytes) {
+        return refusal(503, 'DISK_FULL', 'this node has no space for another snapshot');
+      }
+      ask({ kind: 'snapshot-through', group: group.id, index });
+      return json(202, {});
+    }
+    const { response } = exchange;
+    const pin = { kind: 'pin', group: group.id, index: file.index } as const;
+    ask({ ...pin, isPinned: true });
+    this.#note(exchange, caller, `the snapshot of group ${group.id}`);
+    response.writeHead(200, { ...STREAM_HEADERS, 'content-type': 'application/octet-stream' });
+    const stream = createReadStream(join(directory, file.name), { highWaterMark: READ_BYTES });
+    stream.on('data', () => this.#mayRead(caller) || response.destroy());
+    // The reader notices a broken stream by its length, and asks another node.
+    await pipeline(stream, response).catch(() => response.destroy());
+    ask({ ...pin, isPinned: false });
+    return null;
+  }
+
+  async #log(group: Group, exchange: Exchange, caller: Caller): Promise<Answer | null> {
+    const [after, term] = [numberIn(exchange, 'after'), numberIn(exchange, 'term')];
+    if (after === null || term === null) {
+      return refusal(400, 'MALFORMED', 'the query needs after and term');
+    }
+    const { raft, store } = group;
+    if (after > store.appliedIndex) return unavailable('this node is behind');
+    const ownTerm = termAt(raft.log, logIndex(after));
+    if (ownTerm === null) {
+      return refusal(410, 'BACKUP_GAP', `its log starts after entry ${raft.log.baseIndex}`);
+    }
+    if (ownTerm !== term) {
+      return refusal(409, 'BACKUP_DIVERGED', `its entry ${after} has term ${ownTerm}, not ${term}`);
+    }
+    this.#note(exchange, caller, `the log of group ${group.id}`);
+    const mayGoOn = () => this.#isServing && group.rebuild === null && this.#mayRead(caller);
+    await streamLog(exchange.response, group, after, mayGoOn);
+    return null;
+  }
+
+  #mayRead({ user, isValid }: Caller): boolean {
+    const { users } = this.#sources.node.connections.logins;
+    const current = users.find(user.name);
+    return users.isKnown && isValid() && current !== null && mayBackUp(current.rights);
+  }
+
+  #note({ request }: Exchange, caller: Caller, what: string): void {
+    const [user, address] = [caller.user.name, addressOf(request)];
+    const line = { component: 'http', event: 'backup.read', user, address } as const;
+    this.#sources.log.info(line, `${user} at ${address} reads ${what}`);
+  }
+}

@@ -1,0 +1,22 @@
+/** What the routes of backups and `kv backup` share. docs/api.md describes them. */
+
+export const BACKUP_PATH = '/api/v1/backup';
+
+/** The log's stream is a series of chunks: this many bytes of length, then whole entries. */
+export const CHUNK_HEAD_BYTES = 4;
+
+export interface BackupSource {
+  readonly cluster: string;
+  readonly node: number;
+  /** By group: whether this node leads it. */
+  readonly leads: readonly boolean[];
+}
+
+/** The log through `index` is committed, and has every entry from before `time`. */
+export interface LogPosition {
+  readonly index: number;
+  readonly term: number;
+  /** Log time, and how far that is ahead of the clocks. */
+  readonly time: number;
+  readonly offset: number;
+}

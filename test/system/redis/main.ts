@@ -1,13 +1,15 @@
 /**
  * Tests Redis' protocol on a cluster of three real nodes. Ends with 0 if everything held.
  *
- *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-setups] [programs] [haproxy]
- *                              [exporter] [logins] [lua] [--seed N] [--commands N] [--level 3|4]
+ *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-collections] [import-setups]
+ *                              [programs] [haproxy] [exporter] [logins] [lua]
+ *                              [--seed N] [--commands N] [--level 3|4] [--nodes 1|3]
  *
- * The differential test sends that many commands at each feature level, or only at the given one.
+ * The differential test sends that many commands at the given level. Without one it sends them at
+ * level 4, and half as many at level 3. One node runs it much faster than three.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -18,7 +20,9 @@ import { differential } from './differential.ts';
 import { exporter } from './exporter.ts';
 import { behindHaproxy } from './haproxy.ts';
 import { importFromRedis } from './import.ts';
+import { importBelowLevel, importCollections } from './import-collections.ts';
 import { importFromSetups } from './import-setups.ts';
+import { install } from './install.ts';
 import { logins } from './logins.ts';
 import { luaDifferential } from './lua.ts';
 import { programs } from './programs.ts';
@@ -30,6 +34,7 @@ const { values, positionals } = parseArgs({
     seed: { type: 'string', default: '1' },
     commands: { type: 'string', default: '40000' },
     level: { type: 'string' },
+    nodes: { type: 'string', default: '3' },
   },
 });
 
@@ -45,29 +50,34 @@ let booted: Promise<Cluster> | undefined;
 
 /** The cluster at the highest level, which the parts use in turn. */
 function shared(): Promise<Cluster> {
-  booted ??= Cluster.boot({ name: 'redis', folder }, false);
+  booted ??= Cluster.boot({ name: 'redis', folder, size: Number(values.nodes) }, false);
   return booted;
 }
 
 /** A new cluster forms at the highest level. One that opens a release's data stays at its level. */
 async function bootAt(level: number): Promise<Cluster> {
-  const at = { name: 'redis', folder: join(folder, `level-${level}`) };
-  mkdirSync(at.folder);
+  const at = { name: 'redis', folder: mkdtempSync(join(folder, `level-${level}-`)) };
   await unpackReleasedData(RELEASES.find((it) => it.featureLevel === level)!, at.folder);
   return await Cluster.boot(at, false);
 }
 
+/** Each level mostly waits for round trips, so they run together. */
 async function differentials(): Promise<string> {
-  const outcomes: string[] = [];
-  for (const level of levels) {
-    const older = level === FEATURE_LEVEL_MAX ? null : await bootAt(level);
-    try {
-      outcomes.push(await differential(older ?? (await shared()), { seed, commands, level }));
-    } finally {
-      await older?.close();
-    }
-  }
-  return outcomes.join('; ');
+  const newest = levels.includes(FEATURE_LEVEL_MAX) ? await shared() : null;
+  const older = levels.includes(TRANSACTIONS_LEVEL) ? await bootAt(TRANSACTIONS_LEVEL) : null;
+  const runs = levels.map((level, at) => {
+    const plan = { seed, level, commands: at === 0 ? commands : commands / 2 };
+    return differential(level === FEATURE_LEVEL_MAX ? newest! : older!, plan);
+  });
+  await Promise.allSettled(runs);
+  await older?.close();
+  return (await Promise.all(runs)).join('; ');
+}
+
+async function collectionImports(): Promise<string> {
+  const older = await bootAt(TRANSACTIONS_LEVEL);
+  const refused = await importBelowLevel(older).finally(() => older.close());
+  return `${await importCollections(await shared())}; ${refused}`;
 }
 
 const PARTS = new Map<string, () => Promise<string>>([
@@ -75,6 +85,7 @@ const PARTS = new Map<string, () => Promise<string>>([
   ['pubsub', () => shared().then((it) => pubSubDifferential(it, seed, commands / PER_PUBSUB_STEP))],
   ['lua', () => shared().then((it) => luaDifferential(it, seed, commands * SCRIPTS_PER_COMMAND))],
   ['import', () => shared().then(importFromRedis)],
+  ['import-collections', collectionImports],
   ['import-setups', () => shared().then(importFromSetups)],
   ['programs', () => shared().then(programs)],
   ['haproxy', () => shared().then(behindHaproxy)],
@@ -99,9 +110,13 @@ if (needsRedis && spawnSync('redis-server', ['--version']).status !== 0) {
 
 const folder = mkdtempSync(join(tmpdir(), 'apex-kv-redis-'));
 let failed = 0;
+// It goes on beside the first parts. Those that need it report a failure.
+if (names.includes('programs')) install(folder).catch(() => {});
 for (const name of names) {
+  const since = performance.now();
   try {
-    console.log(`ok    ${name}: ${await PARTS.get(name)!()}`);
+    const outcome = await PARTS.get(name)!();
+    console.log(`ok    ${name} (${Math.round((performance.now() - since) / 1000)} s): ${outcome}`);
   } catch (error) {
     failed++;
     console.log(`FAIL  ${name}: ${(error as Error).stack}`);

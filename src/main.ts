@@ -20,6 +20,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['backup', () => import('./cli/backup.ts')],
   ['restore', () => import('./cli/restore.ts')],
   ['recover', () => import('./cli/recover.ts')],
+  ['export', () => import('./cli/export.ts')],
   ['tls', () => import('./cli/tls.ts')],
   ['user', () => import('./cli/user.ts')],
   ['member', () => import('./cli/member.ts')],

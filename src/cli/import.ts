@@ -1,10 +1,10 @@
 /**
- * `kv import`: copies the keys of a running Redis into a cluster, with their expiry.
+ * `kv import`: copies keys into a cluster, from a running Redis or from a file.
  *
- * It overwrites keys and deletes none, so it can be repeated. The keys that it cannot take go to
- * stdout, one a line. Progress and errors go to stderr.
+ * It replaces keys and deletes none, so it can be repeated. The keys of Redis that it cannot take
+ * go to stdout, one a line. Progress and errors go to stderr.
  */
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import type { Address } from '../client/address.ts';
 import {
@@ -14,56 +14,68 @@ import {
   nodesOption,
   withAccess,
 } from './access-flags.ts';
-import { databaseNumber, timeoutOption } from './arguments.ts';
+import { addresses, databaseNumber, timeoutOption } from './arguments.ts';
+import { countText, type Progress } from './backup/progress.ts';
+import { FileImport, formatOfName } from './files/from-file.ts';
+import { FileFault } from './files/records.ts';
+import { TextFile } from './files/text-file.ts';
 import { RedisImport } from './import/from-redis.ts';
 import { Source } from './import/source.ts';
 import { Target } from './import/target.ts';
-import { addTlsFlags, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
+import { addTlsFlags, NEED_TLS, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
 import { parseRedisUrl, URL_FORM } from './import/url.ts';
-import { exitOnClosedStdout } from './output.ts';
-import { TransferFailure } from './transfer/failure.ts';
-import { keysText, ProgressLine } from './transfer/progress.ts';
+import { notesOn, runTransfer, TransferFailure } from './transfer/failure.ts';
 
 const TIMEOUT_MS = 30_000;
 
 interface ImportFlags extends TlsFlags, Omit<AccessFlags, 'tls'> {
   readonly toTls?: true;
   readonly to: readonly Address[];
+  readonly nodes?: readonly Address[];
   readonly db?: number;
   readonly match: string;
+  readonly encoding?: string;
+  readonly dryRun?: true;
   readonly timeout: number;
 }
 
 export function register(program: Command): void {
   const command = program
     .command('import')
-    .description('copy the keys of a running Redis, with their expiry')
-    .argument('<url>', `${URL_FORM}; REDISCLI_AUTH may hold the password`)
+    .description('copy the keys of a running Redis, or of a file in JSON lines or CSV')
+    .argument('<source>', `a file, - for standard input, or ${URL_FORM}`)
     .addOption(nodesOption('--to <addresses>'))
-    .option('--db <number>', "copy only the URL's database, or 0, into this one", databaseNumber)
+    .option('--nodes <addresses>', 'the same as --to', addresses)
+    .option('--db <number>', "the target of a file, or of the URL's database or 0", databaseNumber)
     .option('--match <pattern>', 'copy only the keys that match this Redis pattern', '*')
-    .addOption(timeoutOption(TIMEOUT_MS));
-  // Here --tls is redis-cli's flag, for the source.
+    .option('--encoding <name>', "a file's, such as windows-1252 (default: UTF-8 or 16)", encoding)
+    .option('--dry-run', 'only check the file')
+    .addOption(timeoutOption(TIMEOUT_MS))
+    .addHelpText('after', "\nREDISCLI_AUTH may hold Redis' password.");
+  // With a URL, --tls is redis-cli's flag, for the source.
   const toTls = new Option('--to-tls', 'connect to the cluster with TLS (env: APEX_TLS)');
   addTlsFlags(command).addOption(toTls.helpGroup(ACCESS_HEADING));
-  withAccess(command, ['tls']).action(async (url: string, flags: ImportFlags) => {
-    exitOnClosedStdout(EXIT.ERROR);
-    const progress = new ProgressLine();
-    try {
-      process.exitCode = await fromRedis(url, flags, progress);
-    } catch (error) {
-      progress.erase();
-      if (!(error instanceof TransferFailure)) throw error;
-      progress.say(`error: ${error.message}`);
-      process.exitCode = error.exit;
-    }
+  withAccess(command, ['tls']).action((source: string, flags: ImportFlags) => {
+    const from = source.includes('://') ? fromRedis : fromFile;
+    return runTransfer((progress) => from(source, flags, progress));
   });
 }
 
-async function fromRedis(text: string, flags: ImportFlags, progress: ProgressLine) {
+function encoding(name: string): string {
+  try {
+    return new TextDecoder(name).encoding;
+  } catch {
+    throw new InvalidArgumentError('Expected a name such as windows-1252 or shift_jis.');
+  }
+}
+
+const usage = (message: string): TransferFailure => new TransferFailure(EXIT.USAGE, message);
+
+async function fromRedis(text: string, flags: ImportFlags, progress: Progress): Promise<number> {
   const url = parseRedisUrl(text);
   // The message leaves out the text, which may hold a password.
-  if (url === null) throw new TransferFailure(EXIT.USAGE, `the source must be ${URL_FORM}.`);
+  if (url === null) throw usage(`the source must be ${URL_FORM}.`);
+  if (flags.dryRun || flags.encoding) throw usage('--dry-run and --encoding are only for a file.');
   const access = await accessOf({ ...flags, tls: flags.toTls });
   const source = new Source(url, tlsOptionsOf(flags, url.usesTls), flags.timeout);
   let target: Target | null = null;
@@ -71,16 +83,63 @@ async function fromRedis(text: string, flags: ImportFlags, progress: ProgressLin
   try {
     const { REDISCLI_AUTH = '' } = process.env;
     const survey = await source.open(REDISCLI_AUTH);
-    target = await Target.open(flags.to, flags.timeout, access);
+    target = await Target.open(flags.nodes ?? flags.to, flags.timeout, access);
     copy = new RedisImport(source, target, progress);
     await copy.run(survey, { source: url.database, target: flags.db ?? null }, flags.match);
-    progress.say(`copied ${keysText(copy.copied)}, skipped ${copy.skipped}`);
+    progress.say(`copied ${countText(copy.copied, 'key')}, skipped ${copy.skipped}`);
     return copy.skipped === 0 ? EXIT.OK : EXIT.ERROR;
   } catch (error) {
-    if (copy?.copied) progress.say(`copied ${keysText(copy.copied)}; it is safe to import again`);
+    if (copy?.copied) progress.say(`copied ${countText(copy.copied, 'key')}; ${REPEATABLE}`);
     throw error;
   } finally {
     source.close();
     await target?.close();
   }
+}
+
+const REPEATABLE = 'it is safe to import again';
+
+async function fromFile(path: string, flags: ImportFlags, progress: Progress): Promise<number> {
+  const stray = NEED_TLS.find((name) => flags[name] !== undefined);
+  if (stray !== undefined)
+    throw usage(`--${stray} is only for Redis. See --tls-ca for the cluster.`);
+  const access = await accessOf({ ...flags, tls: flags.toTls ?? flags.tls });
+  const refusing = (error: unknown): never => {
+    throw failureOf(path, error);
+  };
+  const file = await TextFile.open(path, flags.encoding ?? 'utf-8').catch(refusing);
+  const wish = { format: formatOfName(path), db: flags.db ?? null, pattern: flags.match };
+  const copy = new FileImport(file, wish, progress);
+  let target: Target | null = null;
+  try {
+    if (!flags.dryRun) target = await Target.open(flags.nodes ?? flags.to, flags.timeout, access);
+    const hasLevel = (await target?.connection.isAtLevel()) ?? true;
+    await copy.check(notesOn(progress), hasLevel).catch(refusing);
+    if (target !== null) await copy.write(target.writer);
+    progress.say(target === null ? `checked ${countText(copy.keys, 'key')}` : copy.summary);
+    return EXIT.OK;
+  } catch (error) {
+    if (copy.imported > 0) progress.say(`${copy.summary}; ${REPEATABLE}`);
+    if (!(error instanceof FileFault)) throw error;
+    throw new TransferFailure(EXIT.ERROR, `${path} has changed since it was checked.`);
+  } finally {
+    await file.close();
+    await target?.close();
+  }
+}
+
+/** For an error before the first write. */
+function failureOf(path: string, error: unknown): unknown {
+  const name = path === '-' ? 'standard input' : path;
+  if (error instanceof FileFault) {
+    const place = error.line === null ? name : `${name}, line ${error.line}`;
+    return new TransferFailure(EXIT.ERROR, `${place}: ${error.message}. Nothing was imported.`);
+  }
+  const { code, syscall, message } = error as NodeJS.ErrnoException;
+  // A URL without its scheme may hold a password.
+  if (code === 'ENOENT' && /@|:\d+(\/\d*)?$/.test(path)) {
+    return usage(`the source must be a file, or ${URL_FORM}.`);
+  }
+  if (syscall === undefined) return error;
+  return new TransferFailure(EXIT.ERROR, `cannot read ${name}: ${message.split(',')[0]}.`);
 }

@@ -1,9 +1,9 @@
 /** Copies the keys of a running Redis into a cluster. */
 import { encodeUtf8 } from '../../base/text.ts';
+import { countText, type Progress } from '../backup/progress.ts';
 import { printable } from '../client/quoting.ts';
 import { KeyChanged } from '../transfer/pages.ts';
 import { whyTooLarge } from '../transfer/parts.ts';
-import { keysText, type ProgressLine } from '../transfer/progress.ts';
 import {
   CHANGED,
   type Expiry,
@@ -24,7 +24,7 @@ export class RedisImport {
   skipped = 0;
   readonly #source: Source;
   readonly #target: Target;
-  readonly #progress: ProgressLine;
+  readonly #progress: Progress;
   readonly #reader: KeyReader;
   #total = 0;
   /** Redis' database that is being copied. Null: the first one. */
@@ -33,7 +33,7 @@ export class RedisImport {
   #whyNoCollections: Promise<string | null> | null = null;
 
   /** Both sides are open. */
-  constructor(source: Source, target: Target, progress: ProgressLine) {
+  constructor(source: Source, target: Target, progress: Progress) {
     this.#source = source;
     this.#target = target;
     this.#progress = progress;
@@ -45,9 +45,9 @@ export class RedisImport {
     const { copies, notes } = await planOf(survey, wish, () => connection.isAtLevel());
     for (const note of [...notes, ...survey.notes]) this.#progress.say(`note: ${note}`);
     this.#total = copies.reduce((total, { keys }) => total + keys, 0);
-    this.#progress.say(`Redis has ${keysText(this.#total)}`);
+    this.#progress.say(`Redis has ${countText(this.#total, 'key')}`);
     for (const [at, { index, keys, target }] of copies.entries()) {
-      if (copies.length > 1) this.#progress.say(`database ${index}: ${keysText(keys)}`);
+      if (copies.length > 1) this.#progress.say(`database ${index}: ${countText(keys, 'key')}`);
       await this.#source.select(index);
       connection.database = target;
       this.#database = at === 0 ? null : index;
@@ -55,13 +55,13 @@ export class RedisImport {
         await this.#copySmall(items);
         for (const each of skipped) this.#skip(each);
         for (const each of large) await this.#copyLarge(each);
-        this.#progress.show(() => this.#counts);
+        this.#progress.show(this.#counts, 0, 0);
       }
     }
   }
 
   get #counts(): string {
-    return `copied ${this.copied} of about ${keysText(this.#total)}, skipped ${this.skipped}`;
+    return `copied ${this.copied} of about ${countText(this.#total, 'key')}, skipped ${this.skipped}`;
   }
 
   async #checkLevel(): Promise<string | null> {
@@ -96,7 +96,7 @@ export class RedisImport {
         await upload.add(part);
         if (part.type === 'stream') count += part.entries.length;
         else count += part.elements.length / (type === 'hash' || type === 'zset' ? 2 : 1);
-        this.#progress.show(() => `${this.#counts}; ${name}: ${count} of ${length}`);
+        this.#progress.show(`${this.#counts}; ${name}: ${count} of ${length}`, 0, 0);
       }
     } catch (error) {
       if (!(error instanceof KeyChanged)) throw error;
@@ -136,9 +136,8 @@ export class RedisImport {
 
   #skip({ key, type, reason }: Skipped): void {
     this.skipped++;
-    this.#progress.erase();
     const cells = [printable(key), printable(Buffer.from(type)), reason];
     if (this.#database !== null) cells.push(`database ${this.#database}`);
-    process.stdout.write(`${cells.join('\t')}\n`);
+    this.#progress.print(cells.join('\t'));
   }
 }

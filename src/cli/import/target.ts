@@ -1,4 +1,4 @@
-/** The cluster as the target of an import from Redis. */
+/** The cluster as the target of an import. */
 import type { Expiry as WrittenExpiry } from '../../../clients/js/apex_kv.mjs';
 import { EXIT } from '../../base/errors.ts';
 import type { Access } from '../../client/access.ts';
@@ -15,11 +15,11 @@ export class Target {
   /** Keys keep the exact time of their expiry. Otherwise they keep their remaining time. */
   clocksAgree = false;
   readonly connection: ClusterConnection;
-  readonly #writer: KeyWriter;
+  readonly writer: KeyWriter;
 
   private constructor(connection: ClusterConnection, writer: KeyWriter) {
     this.connection = connection;
-    this.#writer = writer;
+    this.writer = writer;
   }
 
   static async open(to: readonly Address[], timeoutMs: number, access: Access): Promise<Target> {
@@ -33,13 +33,13 @@ export class Target {
     const db = this.connection.database;
     await Promise.all(
       items.map(({ key, parts, expiry }) =>
-        this.#writer.write({ db, key }, parts, this.expiryOf(expiry)),
+        this.writer.write({ db, key }, parts, this.expiryOf(expiry)),
       ),
     );
   }
 
   begin(key: Uint8Array): Upload {
-    return this.#writer.begin({ db: this.connection.database, key });
+    return this.writer.begin({ db: this.connection.database, key });
   }
 
   expiryOf(expiry: Expiry | null): WrittenExpiry {
@@ -63,6 +63,6 @@ export class Target {
 
   async close(): Promise<void> {
     this.connection.close();
-    await this.#writer.close();
+    await this.writer.close();
   }
 }

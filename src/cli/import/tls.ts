@@ -17,7 +17,7 @@ export interface TlsFlags {
   readonly insecure?: true;
 }
 
-const NEED_TLS = ['cacert', 'cacertdir', 'cert', 'key', 'sni', 'insecure'] as const;
+export const NEED_TLS = ['cacert', 'cacertdir', 'cert', 'key', 'sni', 'insecure'] as const;
 
 export function addTlsFlags(command: Command): Command {
   return command

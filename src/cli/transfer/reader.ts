@@ -102,12 +102,15 @@ export class KeyReader {
   }
 
   /** Read a batch's large keys before you ask for the next batch. */
-  async *batches(pattern: Uint8Array): AsyncGenerator<Batch> {
+  async *batches(
+    pattern: Uint8Array,
+    isWanted: (key: Uint8Array) => boolean = () => true,
+  ): AsyncGenerator<Batch> {
     let cursor = '0';
     do {
       const [page] = await this.#ask([['SCAN', cursor, 'MATCH', pattern, 'COUNT', `${PAGE_KEYS}`]]);
       cursor = textOf(page!.items[0]!)!;
-      yield* this.batchesOf(valuesOf(page!.items[1]!));
+      yield* this.batchesOf(valuesOf(page!.items[1]!).filter(isWanted));
     } while (cursor !== '0');
   }
 

@@ -83,6 +83,12 @@ export class Rights {
     return accessToPrefix(this.channels, EVERY_DATABASE, prefix) !== 0;
   }
 
+  /** The keys and prefixes that the user may read. */
+  get readable(): readonly Grant[] {
+    if ((this.#everywhere & ACCESS.READ) !== 0) return [EVERYTHING];
+    return this.keys.filter(({ access }) => (access & ACCESS.READ) !== 0);
+  }
+
   /** Whether the user may see what any other client sends. */
   get seesEverything(): boolean {
     return (this.#everywhere & ACCESS.READ) !== 0 && this.allowsChannels('');

@@ -1,6 +1,6 @@
 /** /api/v1/login for the dashboard, and /api/v1/peer/, where nodes share logins. */
 
-import { ACCESS, EVERY_DATABASE, RIGHT } from '../../core/access/rights.ts';
+import { EVERY_DATABASE, RIGHT } from '../../core/access/rights.ts';
 import type { User } from '../../core/access/users.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import type { DaemonLog } from '../log/log.ts';
@@ -99,10 +99,7 @@ async function objectIn(transfer: Transfer): Promise<object> {
 }
 
 function describe({ name, rights }: User): Pick<Me, 'user' | 'isAdmin' | 'readable'> {
-  const grants = rights.allowsKeys(ACCESS.READ, EVERY_DATABASE, '')
-    ? [{ name: '', isPrefix: true, database: EVERY_DATABASE }]
-    : rights.keys.filter(({ access }) => (access & ACCESS.READ) !== 0);
-  const readable = grants.map(({ name: text, isPrefix, database }) => ({
+  const readable = rights.readable.map(({ name: text, isPrefix, database }) => ({
     name: encodeKey(latin1Bytes(text)),
     isPrefix,
     db: database === EVERY_DATABASE ? null : database,

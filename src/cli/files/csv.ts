@@ -1,0 +1,226 @@
+/** Strings as rows of CSV. docs/export.md has the format. */
+import { isUtf8 } from 'node:buffer';
+import { Readable } from 'node:stream';
+import { CsvError, parse } from 'csv-parse';
+import { parse as parseAll } from 'csv-parse/sync';
+import { stringify } from 'csv-stringify/sync';
+import { VALUE_BYTES_MAX } from '../../core/types.ts';
+import { guarded, UNSAFE_CHARACTER, unguarded } from './cells.ts';
+import {
+  atLine,
+  bufferOf,
+  bytesOfBase64,
+  databaseIn,
+  expiryIn,
+  FileFault,
+  type KeyRecord,
+  type Note,
+  plainName,
+  type ReadRecord,
+  shown,
+  timeText,
+} from './records.ts';
+import { countLineEnds, type TextFile } from './text-file.ts';
+
+const HEADER = ['db', 'key', 'value', 'expires_at', 'base64'];
+const COLUMNS = [...HEADER.map(plainName), 'ttl'];
+const DELIMITERS = [',', ';', '\t', '|'];
+const TITLE_LINES_MAX = 100;
+/** Excel cuts a longer cell. */
+const CELL_LENGTH_MAX = 32_767;
+
+export class CsvWriter {
+  readonly #delimiter: string;
+  readonly #note: Note;
+
+  constructor(delimiter: string, note: Note) {
+    this.#delimiter = delimiter;
+    this.#note = note;
+  }
+
+  get header(): string {
+    return this.#lines([HEADER]);
+  }
+
+  /** They must be strings. */
+  rows(records: readonly KeyRecord[]): string {
+    return this.#lines(records.map((record) => this.#row(record)));
+  }
+
+  #row({ db, key, part, expiresAt }: KeyRecord): string[] {
+    const encoded: string[] = [];
+    const cell = (name: string, bytes: Uint8Array): string => {
+      const text = isUtf8(bytes) ? bufferOf(bytes).toString() : null;
+      if (text !== null && !UNSAFE_CHARACTER.test(text)) return guarded(text);
+      encoded.push(name);
+      return guarded(bufferOf(bytes).toString('base64'));
+    };
+    const { value } = part as { value: Uint8Array };
+    const cells = [cell('key', key), value.length === 0 ? '' : cell('value', value)];
+    if (cells.some(({ length }) => length > CELL_LENGTH_MAX)) {
+      const name = shown(bufferOf(key).toString());
+      this.#note(
+        'long',
+        `some cells, as for ${name}, are too long for Excel, which would cut them`,
+      );
+    }
+    const time = expiresAt === null ? '' : guarded(timeText(expiresAt));
+    return [`${db}`, ...cells, time, encoded.join(' ')];
+  }
+
+  /** A spreadsheet may split at several delimiters at once. */
+  #lines(rows: string[][]): string {
+    const delimiter = this.#delimiter;
+    return stringify(rows, { delimiter, record_delimiter: '\r\n', quoted_match: /[,;\t\n]/ });
+  }
+}
+
+interface Header {
+  readonly line: number;
+  /** The characters before it. */
+  readonly offset: number;
+  readonly delimiter: string;
+  readonly cells: readonly string[];
+  readonly names: readonly string[];
+}
+
+export async function* readCsv(file: TextFile, note: Note): AsyncGenerator<ReadRecord> {
+  const header = await findHeader(file, note);
+  const { delimiter, cells, names } = header;
+  // If the header has spaces around its names, they are layout.
+  const trim = cells.some((cell) => cell.trim() !== cell);
+  /** Where the next row starts. The parser counts the lines on which rows end. */
+  let next = header.line;
+  const starts: number[] = [];
+  const parser = parse({
+    ...{ delimiter, trim, record_delimiter: '\n', relax_column_count: true },
+    max_record_size: 2 * VALUE_BYTES_MAX,
+    on_record: (row: string[]) => {
+      starts.push(next);
+      next += row.reduce((lines, cell) => lines + countLineEnds(cell), 1);
+      return row;
+    },
+  });
+  const source = Readable.from(after(header.offset, file.chunks()), { highWaterMark: 1 });
+  source.on('error', (error) => parser.destroy(error)).pipe(parser);
+  const isName = (cell: string, at: number): boolean => plainName(cell) === (names[at] ?? '');
+  try {
+    for await (const row of parser as AsyncIterable<string[]>) {
+      const line = starts.shift()!;
+      if (line === header.line || row.every((cell) => cell.trim() === '')) continue;
+      if (row.every(isName)) note('header', `line ${line} repeats the header, and is ignored`);
+      else yield atLine(line, () => recordOf(row, header, line, note));
+    }
+  } catch (error) {
+    throw error instanceof CsvError ? faultOf(error, header, next) : error;
+  } finally {
+    source.destroy();
+  }
+}
+
+async function* after(offset: number, chunks: AsyncIterable<string>): AsyncGenerator<string> {
+  let left = offset;
+  for await (const chunk of chunks) {
+    if (chunk.length > left) yield chunk.slice(left);
+    left = Math.max(0, left - chunk.length);
+  }
+}
+
+async function findHeader(file: TextFile, note: Note): Promise<Header> {
+  const start: string = (await file.chunks().next()).value;
+  const lines = start.split('\n', TITLE_LINES_MAX);
+  let offset = 0;
+  for (const [at, text] of lines.entries()) {
+    for (const delimiter of DELIMITERS) {
+      const cells = cellsOf(text, delimiter);
+      const names = cells.map(plainName);
+      if (!names.includes('key') || !names.includes('value')) continue;
+      const header = { line: at + 1, offset, delimiter, cells, names };
+      checkHeader(header, note);
+      if (/[\p{L}\d]/u.test(start.slice(0, offset))) {
+        note('title', `the text above the header in line ${at + 1} is ignored`);
+      }
+      return header;
+    }
+    offset += text.length + 1;
+  }
+  const first = Math.max(
+    0,
+    lines.findIndex((text) => text.trim() !== ''),
+  );
+  const remedy = 'Add a line that names the columns, such as: key,value';
+  throw new FileFault(`no header with the columns key and value was found. ${remedy}`, first + 1);
+}
+
+function cellsOf(line: string, delimiter: string): string[] {
+  try {
+    const cells = parseAll(line, { delimiter, relax_quotes: true })[0] ?? [];
+    return cells.map((cell) => cell.replace(/^(\s*)"(.*)"(\s*)$/, '$1$2$3'));
+  } catch {
+    return [];
+  }
+}
+
+function checkHeader({ cells, names, line }: Header, note: Note): void {
+  for (const [at, name] of names.entries()) {
+    if (!COLUMNS.includes(name)) {
+      if (name !== '') note(name, `the column ${shown(cells[at]!)} is ignored`);
+    } else if (names.indexOf(name) < at) {
+      throw new FileFault(`the header has the column ${shown(cells[at]!)} twice`, line);
+    }
+  }
+}
+
+function recordOf(row: readonly string[], header: Header, line: number, note: Note): ReadRecord {
+  const { names, delimiter } = header;
+  const width = names.findLastIndex((name) => name !== '') + 1;
+  const isShort = row.length <= Math.max(names.indexOf('key'), names.indexOf('value'));
+  if (isShort || row.slice(width).some((cell) => cell.trim() !== '')) {
+    const remedy = isShort
+      ? `Separate key and value with ${shown(delimiter)}, or remove the line`
+      : `Put a cell that contains ${shown(delimiter)} in double quotes`;
+    throw new FileFault(`it has ${row.length} of the header's ${width} cells. ${remedy}`);
+  }
+  const cell = (name: string): string => row[names.indexOf(name)] ?? '';
+  const encoded = cell('base64').toLowerCase().match(/\S+/g) ?? [];
+  if (!encoded.every((name) => name === 'key' || name === 'value')) {
+    throw new FileFault(`base64 is ${shown(cell('base64'))}, but may only name key and value`);
+  }
+  checkCells(cell('key'), cell('value'), (topic, text) => note(topic, `line ${line}: ${text}`));
+  const bytes = (name: 'key' | 'value'): Uint8Array => {
+    const text = unguarded(cell(name));
+    return (encoded as string[]).includes(name) ? bytesOfBase64(text) : Buffer.from(text);
+  };
+  return {
+    line,
+    db: databaseIn(cell('db')),
+    key: bytes('key'),
+    part: { type: 'string', value: bytes('value') },
+    expiresAt: expiryIn({ at: unguarded(cell('expiresat')), ttl: cell('ttl') }, note),
+    end: 'last',
+  };
+}
+
+function checkCells(key: string, value: string, note: Note): void {
+  if (key.trim() === '') throw new FileFault('the key is missing. Add it, or remove the line');
+  if (key.trim() !== key && unguarded(key) === key) {
+    const remedy = 'Remove them, or keep them with an apostrophe before the key';
+    throw new FileFault(`the key ${shown(key)} has spaces around it. ${remedy}`);
+  }
+  if (value.trim() !== value && unguarded(value) === value) {
+    note('spaces', `the spaces around ${shown(value)} are kept, like those of any value`);
+  }
+  const rounded = [key, value].find((cell) => /^\d([.,]\d+)?E\+\d\d$/.test(cell));
+  if (rounded !== undefined) note('rounded', `a spreadsheet may have rounded ${shown(rounded)}`);
+}
+
+/** `line` is where the faulty row starts. */
+function faultOf(error: CsvError, header: Header, line: number): FileFault {
+  const { code, lines } = error as CsvError & { lines?: number };
+  if (code === 'CSV_QUOTE_NOT_CLOSED' || code === 'CSV_MAX_RECORD_SIZE') {
+    const cause = code === 'CSV_MAX_RECORD_SIZE' ? ', or the row has over 16 MiB' : '';
+    return new FileFault(`a double quote is never closed${cause}`, line);
+  }
+  const remedy = 'Put the whole cell in double quotes, and write each one inside it twice';
+  return new FileFault(`a double quote is out of place. ${remedy}`, header.line + (lines ?? 1) - 1);
+}

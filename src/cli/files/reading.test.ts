@@ -1,0 +1,139 @@
+/** Files as people and programs save them. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { afterAll, expect, test } from 'vitest';
+import { guarded, unguarded } from './cells.ts';
+import { readCsv } from './csv.ts';
+import { readJsonLines } from './json-reader.ts';
+import { jsonLine } from './json-writer.ts';
+import { FileFault } from './records.ts';
+import { TextFile } from './text-file.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'apex-kv-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+/** The records as an export would write them, or the fault. */
+async function read(reader: typeof readCsv, content: string | Buffer, encoding = 'utf-8') {
+  const path = join(folder, 'file');
+  writeFileSync(path, content);
+  let [file, text]: [TextFile | null, string] = [null, ''];
+  try {
+    file = await TextFile.open(path, encoding);
+    for await (const record of reader(file, () => {})) text += jsonLine(record);
+    return text;
+  } catch (error) {
+    if (!(error instanceof FileFault)) throw error;
+    return `${error.line}: ${error.message}`;
+  } finally {
+    await file?.close();
+  }
+}
+
+const CSV = 'key,value,expires_at\ncafé,"a\nb",\n007,\'tis,2090-01-02T03:04:05Z\n';
+const KEYS =
+  '{"db":0,"key":"café","type":"string","value":"a\\nb"}\n' +
+  '{"db":0,"key":"007","type":"string","value":"\'tis","expiresAt":"2090-01-02T03:04:05.000Z"}\n';
+const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
+
+test.each([
+  ['plain', CSV],
+  ['semicolons', CSV.replaceAll(',', ';')],
+  ['tabs in UTF-16', utf16(`\ufeff${CSV.replaceAll(',', '\t')}`)],
+  ['big-endian UTF-16 without a mark', utf16(CSV).swap16()],
+  ['a byte-order mark and CRLF', `\ufeff${CSV.replaceAll('\n', '\r\n')}`],
+  ['CR', CSV.replaceAll('\n', '\r')],
+  ['empty rows', `\n,,\n${CSV}\n , ,\n`],
+  ['a title', `sep=,\nKeys of the "shop, 2026\n\n${CSV}`],
+  ['other letter case', CSV.replace('key,value,expires_at', 'KEY,Value,Expires At')],
+  ['spaces after commas', CSV.replaceAll(',', ', ')],
+  [
+    'another spelling of the time',
+    CSV.replace('2090-01-02T03:04:05Z', '2 Jan 2090 04:04:05 +01:00'),
+  ],
+  ['a repeated header', `${CSV}\ufeffkey,value,expires_at`],
+])('CSV gives the same keys: %s', async (_, content) => {
+  expect(await read(readCsv, content)).toBe(KEYS);
+});
+
+test('another encoding must be named', async () => {
+  const content = Buffer.from(CSV, 'latin1');
+  expect(await read(readCsv, content)).toMatch(/^2: it is not valid UTF-8.*--encoding/);
+  expect(await read(readCsv, content, 'windows-1252')).toBe(KEYS);
+});
+
+test('a line end or a character may lie between two chunks', async () => {
+  for (const pad of [0, 1, 2]) {
+    const value = `${'x'.repeat(256 * 1024 - 17 + pad)}é\nz`;
+    const text = await read(readCsv, `key,value\r\nk,"${value.replace('\n', '\r\n')}"`);
+    expect(JSON.parse(text).value === value).toBe(true);
+  }
+});
+
+test.each([
+  ['a,b\n', /^1: no header/],
+  ['key,value,Key\n', /^1: .* twice/],
+  [`Title\n${CSV}k,1,5,\n`, /^6: cannot use "5"/],
+  [`${CSV}k,a,,b\n`, /^5: it has 4 of the header's 3 cells.*double quotes/],
+  [`${CSV}Total\n`, /^5: it has 1 of/],
+  [`${CSV},v,\n`, /^5: the key is missing/],
+  [`${CSV}k ,v,\n`, /^5: .*spaces around/],
+  [`${CSV}k,"v\nl,w\n`, /^5: a double quote is never closed/],
+  [`Title\n${CSV}k,5" disk\n`, /^6: a double quote is out of place/],
+  [`${CSV}k,v,01/02/2090\n`, /^5: .*two readings/],
+  ['db,key,value\n16,k,v', /^2: the database "16"/],
+  ['key,value,ttl\nk,v,1.500', /^2: the ttl/],
+  ['key,value,base64\nk,a-b,value', /^2: "a-b" is not valid base64/],
+  ['PK\x03\x04', /workbook/],
+])('the CSV %j is refused: %s', async (content, message) => {
+  expect(await read(readCsv, content)).toMatch(message);
+});
+
+test.each([
+  ...['=1+1', '+49 30', '-5', '@x', '\t=1', ' a', '007', '1e5', '1,5', '12345678901234567890'],
+  ...['2026-01-02', '1/2', '12:30', 'MARCH1', 'Dez 3', 'Mon, Jan 5', 'TRUE', '#N/A', '5%', 'EUR 5'],
+])('a spreadsheet gets %j with an apostrophe', (text) => {
+  expect(guarded(text)).toBe(`'${text}`);
+});
+
+test('plain text gets none, and any text reads back unchanged', () => {
+  for (const text of ['user:1', 'Zürich', '{"a":1}', '42']) expect(guarded(text)).toBe(text);
+  const texts = fc.string({ unit: fc.constantFrom("'", '=', '0', '7', 'a', ' ', 'TRUE') });
+  fc.assert(fc.property(texts, (text) => unguarded(guarded(text)) === text));
+});
+
+test('JSON as people write it: any letter case, numbers with all digits, objects', async () => {
+  const lines = [
+    '{"Key":1.50,"VALUE":12345678901234567890}',
+    '',
+    '{"key":"z","type":"ZSet","value":{"a":"1e2"}}',
+  ];
+  expect(await read(readJsonLines, utf16(`\ufeff${lines.join('\r\n')}`))).toBe(
+    '{"db":0,"key":"1.50","type":"string","value":"12345678901234567890"}\n' +
+      '{"db":0,"key":"z","type":"zset","value":[["a",100]]}\n',
+  );
+});
+
+const MORE = '{"key":"k","type":"list","value":["a"],"more":true}';
+const stream = (ids: string[], rest: object = {}): string => {
+  const value = ids.map((id) => ({ id, fields: { a: 'b' } }));
+  return JSON.stringify({ key: 'k', type: 'stream', value, ...rest });
+};
+
+test.each([
+  ['\n{"key":"k","value":"v",}', /^2: it is not valid JSON at character 24/],
+  ['[{"key":"k"}]', /^1: .*jq -c/],
+  ['{"key":"k"}', /^1: the line has no "value"/],
+  ['{"key":"k","value":{"a":1}}', /^1: .*Name a "type"/],
+  ['{"key":"k","value":"\\ud800"}', /^1: .*surrogate/],
+  ['{"key":"k","type":"set","value":[]}', /^1: a set cannot be empty/],
+  ['{"key":"k","type":"zset","value":[["a","1,5"]]}', /^1: the score "1,5"/],
+  [MORE, /^1: .*cut off/],
+  [`${MORE}\n{"key":"l","value":""}`, /^2: line 1 has "more"/],
+  [stream(['2-0', '1-5']), /^1: ids must rise/],
+  [stream(['2-0'], { lastId: '1-0' }), /^1: .*beyond "lastId"/],
+  [stream(['1-0'], { pending: [{ id: '1-0', group: 'g', consumer: 'c' }] }), /^1: the group/],
+])('the JSON %j is refused: %s', async (content, message) => {
+  expect(await read(readJsonLines, content)).toMatch(message);
+});

@@ -26,5 +26,5 @@ export const guarded = (text: string): string => (isAtRisk(text) ? `'${text}` : 
 export const unguarded = (cell: string): string =>
   cell.startsWith("'") && isAtRisk(cell) ? cell.slice(1) : cell;
 
-/** Spreadsheets drop or change these. Tabs and line feeds survive. */
-export const UNSAFE_CHARACTER = /[^\P{Cc}\t\n]|[\u2028\u2029\ufeff\ufffe\uffff]/u;
+/** Spreadsheets drop or change these. LibreOffice loses even tabs. */
+export const UNSAFE_CHARACTER = /[^\P{Cc}\n]|[\u2028\u2029\ufeff\ufffe\uffff]/u;

@@ -71,7 +71,7 @@ export class CsvWriter {
   /** A spreadsheet may split at several delimiters at once. */
   #lines(rows: string[][]): string {
     const delimiter = this.#delimiter;
-    return stringify(rows, { delimiter, record_delimiter: '\r\n', quoted_match: /[,;\t\n]/ });
+    return stringify(rows, { delimiter, record_delimiter: '\r\n', quoted_match: /[,;\n]/ });
   }
 }
 

@@ -64,8 +64,9 @@ const wholeIn = (text: string): number =>
   Number(/^\+?(\d+)(?:[.,]0{1,2})?$/.exec(text.trim())?.[1]);
 
 export function databaseIn(text: string): number {
-  const db = text.trim() === '' ? 0 : wholeIn(text);
-  if (db < DATABASES) return db;
+  const isPlain = /^\s*(\d(\.\d+)?E\+0[01])?\s*$/i.test(text);
+  const db = isPlain ? Number(text) : wholeIn(text);
+  if (Number.isInteger(db) && db < DATABASES) return db;
   throw new FileFault(`the database ${shown(text)} is not a number from 0 to 15`);
 }
 

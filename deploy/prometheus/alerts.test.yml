@@ -508,3 +508,33 @@ tests:
               remedy: >-
                 Look for access.login-failed in the logs, which names the user and the address. Update
                 that program's password, or block the address.
+
+  - interval: 1m
+    input_series:
+      - { series: 'apex_backup_age_seconds{job="kv-backup",instance="a"}', values: 3+60x20 }
+      - { series: 'apex_backup_age_seconds{job="kv-backup",instance="b"}', values: 3x20 }
+      - { series: 'apex_backup_age_seconds{job="kv-backup",instance="c"}', values: 3 3 stale }
+      - { series: 'apex_backup_gaps_total{job="kv-backup",instance="a"}', values: 0x20 }
+      - { series: 'apex_backup_gaps_total{job="kv-backup",instance="b"}', values: 0x5 1x15 }
+    alert_rule_test:
+      - alertname: ApexBackupStale
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "kv-backup", instance: "a" }
+            exp_annotations:
+              summary: The archive of a lacks more than five minutes of writes.
+              remedy: The log of kv backup follow says whether the place or the cluster fails.
+      - alertname: ApexBackupDown
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "kv-backup", instance: "c" }
+            exp_annotations:
+              summary: kv backup follow does not run at c.
+              remedy: Its log says why it has ended. Start it again.
+      - alertname: ApexBackupGap
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "kv-backup", instance: "b" }
+            exp_annotations:
+              summary: The archive of b has a new gap, to which no restore can go.
+              remedy: kv backup list shows it. If the place was down, raise --buffer.

@@ -237,3 +237,35 @@ groups:
           remedy: >-
             Look for access.login-failed in the logs, which names the user and the address. Update that
             program's password, or block the address.
+
+      - alert: ApexBackupStale
+        expr: apex_backup_age_seconds > 300
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The archive of {{ $labels.instance }} lacks more than five minutes of writes.
+          remedy: >-
+            The log of kv backup follow says whether the place or the cluster fails.
+
+      # An archive is remembered for a day.
+      - alert: ApexBackupDown
+        expr: |
+          group by (job, instance) (last_over_time(apex_backup_age_seconds[1d]))
+            unless group by (job, instance) (apex_backup_age_seconds)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            kv backup follow does not run at {{ $labels.instance }}.
+          remedy: >-
+            Its log says why it has ended. Start it again.
+
+      - alert: ApexBackupGap
+        expr: increase(apex_backup_gaps_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The archive of {{ $labels.instance }} has a new gap, to which no restore can go.
+          remedy: >-
+            kv backup list shows it. If the place was down, raise --buffer.

@@ -20,16 +20,18 @@ trap 'rm -r "$scratch"' EXIT
 set -x
 hadolint Dockerfile
 check-jsonschema --builtin-schema vendor.compose-spec docker-compose.yml
-kubernetes-validate --strict deploy/kubernetes/apex-kv.yaml deploy/kubernetes/closed/settings.yaml
+kubernetes-validate --strict deploy/kubernetes/{apex-kv,backup,closed/settings}.yaml
 promtool check config --lint-fatal scripts/prometheus.yml
 promtool test rules deploy/prometheus/alerts.test.yml
 go run -C scripts/deploy/dashboard-schema . <deploy/grafana/dashboard.json
 
 # `verify` needs an executable that exists. It only warns of unknown keys, so any output fails.
-sed 's|/usr/local/bin/kv|/bin/true|' deploy/systemd/apex-kv.service >"$scratch/apex-kv.service"
-systemd-analyze verify "$scratch/apex-kv.service" 2>&1 | tee "$scratch/warnings"
-test ! -s "$scratch/warnings"
-systemd-analyze security --offline=true --threshold=20 "$scratch/apex-kv.service" | tail -n 1
+for unit in apex-kv.service apex-kv-backup.service; do
+  sed 's|/usr/local/bin/kv|/bin/true|' "deploy/systemd/$unit" >"$scratch/$unit"
+  systemd-analyze verify "$scratch/$unit" 2>&1 | tee "$scratch/warnings"
+  test ! -s "$scratch/warnings"
+  systemd-analyze security --offline=true --threshold=20 "$scratch/$unit" | tail -n 1
+done
 
 shellcheck scripts/deploy/*.sh test/system/deploy/*.sh deploy/kubernetes/*.sh
 ruff check --no-cache scripts/bench-graph.py

@@ -37,7 +37,7 @@ export class Draft {
   hasPublished = false;
   isInScript = false;
   /** The revision of every changed key. */
-  readonly revision: number;
+  revision: number;
   /** For scripts: the caller's rights, and whether the request may exceed the quota a little. */
   readonly request = { rights: '', hasMargin: false };
   readonly #before: Before;
@@ -57,6 +57,11 @@ export class Draft {
 
   get isChanged(): boolean {
     return this.#changes.length > 0 || this.hasPublished;
+  }
+
+  /** Keys that have expired count. */
+  get isEmpty(): boolean {
+    return this.#before.keys.databases.slice(0, DATABASES).every(({ size }) => size === 0);
   }
 
   get clockMs(): number {

@@ -38,6 +38,7 @@ const EVERY_KEY = bytesOf('*');
 
 /** Checks one database that has keys. The applied index selects it. */
 export function checkReaders(state: StoreState, reference: ReferenceStore): void {
+  if (reference.isRestoring) return checkClosed(state);
   const databases = reference.keys.databases.slice(0, DATABASES);
   const used = [...databases.keys()].filter((database) => databases[database]!.size > 0);
   const database = used[(state.appliedIndex >>> 1) % used.length] ?? 0;
@@ -60,6 +61,14 @@ export function checkReaders(state: StoreState, reference: ReferenceStore): void
     database,
     [...keys].filter(([, stored]) => isPresent(stored)).map(([key]) => key),
   );
+}
+
+function checkClosed(state: StoreState): void {
+  const get = encodeCommand({ operation: OPERATION.GET, key: bytesOf(ABSENT) });
+  const count = readCommandOf(0, encodeTransaction([{ operation: TX.COUNT }]));
+  const { status } = readOf(state, [get, count]);
+  if (status[0] === STATUS.RESTORING && status[1] === STATUS.RESTORING) return;
+  violate('linearizable', 'a group that is being restored answers a read');
 }
 
 function readOf(state: StoreState, commands: readonly Uint8Array[], stampNow = 0): ResultLane {

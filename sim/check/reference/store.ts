@@ -23,11 +23,13 @@ import { ReferenceSessions } from './sessions.ts';
 import { runTransaction } from './transaction.ts';
 import { transactionOf } from './transaction-payload.ts';
 import { type Calculated, integerSum, overwritten } from './values.ts';
+import { attemptIn, refusalOf } from './words/backup.ts';
 
 const RESULT_BYTES_MAX = 15 * 1024 * 1024;
 const DISK_MARGIN_BYTES = 64 * 1024;
 const ABSENT = 0xffff_ffff;
 const MALFORMED = answer(STATUS.MALFORMED);
+const RESTORING = answer(STATUS.RESTORING);
 
 export class ReferenceStore {
   readonly keys: KeySpace;
@@ -74,8 +76,13 @@ export class ReferenceStore {
     this.time = time;
   }
 
+  get isRestoring(): boolean {
+    return attemptIn(this.keys) !== null;
+  }
+
   /** The result of a GET at the current log time. */
   get(key: string, database = 0): Answer {
+    if (this.isRestoring) return RESTORING;
     const stored = new Draft(this).find(key, database);
     if (stored === null) return answer(STATUS.NOT_FOUND);
     if (typeof stored.value !== 'string') return answer(STATUS.WRONG_TYPE);
@@ -84,6 +91,7 @@ export class ReferenceStore {
 
   /** The result of a READ. `now`: the time that TTL counts from. */
   read(payload: string, { database = 0, now = this.time } = {}): Answer {
+    if (this.isRestoring) return RESTORING;
     const transaction = transactionOf(payload);
     if (transaction?.commands.every(({ operation }) => operation < 16) !== true) return MALFORMED;
     const draft = new Draft(this, now);
@@ -95,6 +103,7 @@ export class ReferenceStore {
   readCommands(payload: string): Answer {
     const list = commandListOf(payload);
     if (list === null || list.commands.some(({ words }) => mayWrite(words))) return MALFORMED;
+    if (this.isRestoring) return RESTORING;
     const draft = new Draft(this);
     return this.#withinLimits(draft, () => runCommandList(draft, list));
   }
@@ -119,6 +128,7 @@ export class ReferenceStore {
     const { operation, value } = command;
     switch (operation) {
       case OPERATION.TRANSACTION: {
+        if (this.isRestoring) return RESTORING;
         const transaction = transactionOf(value);
         if (transaction === null) return MALFORMED;
         return this.#write(command, (draft) => runTransaction(draft, transaction));
@@ -126,6 +136,9 @@ export class ReferenceStore {
       case OPERATION.COMMANDS: {
         const list = commandListOf(value);
         if (list === null) return MALFORMED;
+        const lines = list.commands.map(({ words }) => words);
+        const refusal = refusalOf(this.keys, lines);
+        if (refusal !== null) return answer(refusal);
         return this.#write(command, (draft) => runCommandList(draft, list));
       }
       case OPERATION.OPEN_SESSION: {
@@ -140,6 +153,7 @@ export class ReferenceStore {
       case OPERATION.CLOSE_SESSION:
         return MALFORMED;
       default:
+        if (this.isRestoring) return RESTORING;
         if (operation === OPERATION.COMPARE_AND_SWAP && splitSwap(value) === null) return MALFORMED;
         this.#removeIfExpired(command);
         return this.#write(command, (draft) => runOnKey(draft, command));
@@ -151,7 +165,7 @@ export class ReferenceStore {
     draft.database = databaseOf(command, this.settings);
     const mayGrow = (command.flags & COMMAND_FLAG.NO_GROWTH) === 0;
     const result = this.#withinLimits(draft, () => run(draft), mayGrow);
-    if (draft.isChanged) this.revision++;
+    if (draft.isChanged) this.revision = draft.revision;
     return result;
   }
 

@@ -23,7 +23,7 @@ export const withGrants = (command: Command): Command =>
     .option('--db <number>', 'those three only in this database (default: in all)', databaseNumber)
     .option('--channel <prefix>', 'publish and subscribe on such channels; repeatable', prefixes)
     .option('--all', 'every key and channel')
-    .option('--backup', 'read every key')
+    .option('--backup', 'read every key, and take backups')
     .option('--admin', 'manage users, settings and nodes; granting it includes --all');
 
 /** `app:*` means the same as `app:`. */

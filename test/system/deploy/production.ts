@@ -20,6 +20,7 @@ import { eventually, REPOSITORY, run, runTest, step } from './processes.ts';
 import {
   CURL,
   copy,
+  distribute,
   execute,
   follow,
   forgetWrites,
@@ -180,7 +181,7 @@ async function loseLeader(): Promise<void> {
   await eventually(() => follow('One node is down'));
   await observe('ALERTS{alertname="ApexNodeDown"}');
   // Prometheus has followed the change of authority.
-  await observe('sum(up) == 2');
+  await observe('sum(up{job="apex-kv"}) == 2');
   await leader.powerOn();
   await verify();
 }
@@ -189,7 +190,7 @@ async function loseQuorum(): Promise<void> {
   await on('kv2').powerOff();
   await on('kv3').powerOff();
   await eventually(async () => {
-    assert.match(await follow('The quorum is lost'), /QUORUM_LOST.*\nstill here\n$/s);
+    assert.match(await follow('The quorum is lost', 0), /QUORUM_LOST.*\nstill here\n$/s);
   });
   await observe('ALERTS{alertname="ApexQuorumLost"}');
   await on('kv2').powerOn();
@@ -198,15 +199,24 @@ async function loseQuorum(): Promise<void> {
   await verify();
 }
 
+/** The archive has run since the start, through all the changes and failures. */
 async function backUpAndRestore(): Promise<void> {
-  await follow('Back up');
-  await monitor('kv client kv1:7001 PUT after-backup yes');
-  // As after the loss of a disk.
+  assert.match(await follow('Back up', 1), /^ok: cluster .*\ntoday.apexkv: /);
+  // Only kv1 keeps the writes after this.
+  await follow('Restore', 0, 'monitor');
+  await write();
+  await verify();
   await on('kv2').run('systemctl stop apex-kv; rm -r /var/lib/apex-kv');
+  assert.match(await follow('The quorum is lost', 1), /writes after .* may be missing/);
+  copy('kv1', 'recovered.apexkv', 'monitor');
+  await monitor('install -m 600 -o apex-kv recovered.apexkv /var/lib/apex-kv-backup');
+  distribute('admin.password');
   await follow('Restore');
   await verify();
-  await assert.rejects(monitor('kv client kv1:7001 GET after-backup'), /status 3/);
-  await write();
+  assert.match(await monitor('kv config get'), /2147483648/);
+  await monitor('kv client kv1:7001 --user app --password-file app.password GET app:greeting');
+  await eventually(() => monitor('test $(ls /var/lib/apex-kv-backup/*-head.apexkv | wc -l) = 2'));
+  await monitor('systemctl disable --now apex-kv-backup');
 }
 
 async function printLogs(): Promise<void> {
@@ -230,6 +240,7 @@ await runTest(TOOLS, async (folder, defer) => {
   defer(() => process.exitCode === 1 && printLogs());
   await step('install and form the cluster', formCluster);
   await step('start Prometheus', () => follow('Monitor'));
+  await step('start the archive', () => follow('Back up', 0));
   await step('upgrade', upgrade);
   await step('replace a node', replace);
   await step('every panel and alert has data', watch);

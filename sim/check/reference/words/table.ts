@@ -7,6 +7,7 @@
  */
 import type { Draft } from '../draft.ts';
 import { scriptRows } from '../scripts/rows.ts';
+import { BACKUP_ROWS } from './backup.ts';
 import { BITMAP_ROWS } from './bitmaps.ts';
 import { EXPIRY_ROWS } from './expiry.ts';
 import { HASH_ROWS } from './hashes.ts';
@@ -58,6 +59,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...PUBLISH_ROWS,
     ...USER_ROWS,
     ...MEMBER_ROWS,
+    ...BACKUP_ROWS,
   }).map(([name, [arity, access, run]]) => [
     name,
     { arity, access, run, nameWords: name.split(' ').length },

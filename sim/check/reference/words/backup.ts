@@ -1,0 +1,49 @@
+/**
+ * The start and the end of a restore, as docs/protocol/commands.md describes them. The simulator
+ * names the right group and a valid revision, and restores no users.
+ */
+import { STATUS } from '../../../../src/core/types.ts';
+import type { Draft } from '../draft.ts';
+import { CATALOG, type KeySpace, NEVER } from '../key-space.ts';
+import { fail, OK, type Rows, upper } from './row.ts';
+
+const RECORD = 'restore';
+
+/** Null: the group is open. */
+export function attemptIn(keys: KeySpace): string | null {
+  const record = keys.databases[CATALOG]!.get(RECORD)?.value as string | undefined;
+  return record?.startsWith('filling ') ? record.slice('filling '.length) : null;
+}
+
+/** The status that refuses a list of commands, or null. */
+export function refusalOf(keys: KeySpace, commands: readonly (readonly string[])[]): number | null {
+  const attempt = attemptIn(keys);
+  const has = (...names: string[]) => commands.some(([name]) => names.includes(upper(name)));
+  if (!has('BACKUP')) return attempt === null || has('ACL', 'MEMBER') ? null : STATUS.RESTORING;
+  const [name, verb, , own] = commands[0]!;
+  if (upper(`${name} ${verb}`) === 'BACKUP FILL') return own === attempt ? null : STATUS.RESTORING;
+  return commands.length > 1 ? STATUS.MALFORMED : null;
+}
+
+function begin(draft: Draft, _group: string, attempt: string, floor: string) {
+  const [phase, current] = draft.text(RECORD, CATALOG)?.split(' ') ?? [];
+  if (current === attempt) return OK;
+  if (phase !== 'filling' && !draft.isEmpty) fail('CLUSTER_NOT_EMPTY the group holds keys');
+  draft.revision = Math.max(draft.revision, Number(floor) + 1);
+  draft.flush('all');
+  draft.put(RECORD, `filling ${attempt}`, NEVER, CATALOG);
+  return OK;
+}
+
+function end(draft: Draft, _group: string, attempt: string) {
+  const [phase, current] = draft.text(RECORD, CATALOG)?.split(' ') ?? [];
+  if (current !== attempt) fail('this attempt is not the current one');
+  if (phase === 'filling') draft.put(RECORD, `done ${attempt}`, NEVER, CATALOG);
+  return OK;
+}
+
+export const BACKUP_ROWS: Rows = {
+  'BACKUP BEGIN': [5, 'free', begin],
+  'BACKUP FILL': [4, 'free', () => OK],
+  'BACKUP END': [4, 'free', end],
+};

@@ -1,0 +1,80 @@
+/** A group that is being restored refuses its clients, whatever happens to its nodes. */
+import { expect, test } from 'vitest';
+import { startScenario } from './directed.ts';
+import { ScriptedRedisClient } from './redis-client.ts';
+
+const OK = '+OK\r\n';
+const FLOOR = 2 ** 47;
+const CLOSED = expect.stringMatching(/^-.*RESTORING/);
+
+function start() {
+  const scenario = startScenario(3, {}, { clients: 0 });
+  scenario.converge();
+  const ask = (...lines: string[]): string[] =>
+    new ScriptedRedisClient(scenario, scenario.awaitLeader()).ask(...lines);
+  const fill = (attempt: string, line: string): string =>
+    ask('MULTI', `BACKUP FILL 0 ${attempt}`, line, 'EXEC').at(-1)!;
+  const revisions = () => scenario.replicas().map(({ store }) => store.revision);
+  return { scenario, ask, fill, revisions };
+}
+
+type Scenario = ReturnType<typeof start>['scenario'];
+
+test.each<[string, (scenario: Scenario) => void]>([
+  [
+    'a new leader',
+    (scenario) => {
+      const old = scenario.awaitLeader();
+      scenario.kill(old);
+      scenario.awaitNewLeader(old);
+      scenario.start(old);
+    },
+  ],
+  [
+    'a power loss after a snapshot',
+    (scenario) => {
+      for (const id of [1, 2, 3]) scenario.snapshot(id);
+      scenario.until(() => [1, 2, 3].every((id) => scenario.snapshotIndex(id) > 0));
+      scenario.powerCycle([1, 2, 3]);
+    },
+  ],
+  ['a replaced disk', (scenario) => scenario.replaceDisk(scenario.follower())],
+])('a restore keeps clients out, and its revisions high, through %s', (_, fault) => {
+  const { scenario, ask, fill, revisions } = start();
+  expect(ask(`BACKUP BEGIN 0 one ${FLOOR}`)).toEqual([OK]);
+  expect(fill('one', 'SET a 1')).toBe(`*2\r\n${OK}${OK}`);
+  fault(scenario);
+  scenario.converge();
+  for (const id of [1, 2, 3]) {
+    const client = new ScriptedRedisClient(scenario, id);
+    expect(client.ask('GET a', 'SET b 2', 'DBSIZE', 'FLUSHALL')).toEqual(Array(4).fill(CLOSED));
+  }
+  expect(ask('BACKUP END 0 one', 'MGET a b')).toEqual([OK, '*2\r\n$1\r\n1\r\n$-1\r\n']);
+  scenario.converge();
+  expect(revisions()).toEqual(Array(3).fill(FLOOR + 3));
+  scenario.finish();
+});
+
+test('a second attempt drops the keys of the first, and locks it out', () => {
+  const { scenario, ask, fill, revisions } = start();
+  ask(`BACKUP BEGIN 0 one ${FLOOR}`);
+  fill('one', 'SET a 1');
+  expect(ask('BACKUP BEGIN 0 two 5')).toEqual([OK]);
+  expect(fill('one', 'SET b 1')).toEqual(CLOSED);
+  expect(ask('BACKUP END 0 one')[0]).toMatch(/not the current one/);
+  fill('two', 'SET c 1');
+  expect(ask('BACKUP BEGIN 0 two 5', 'BACKUP END 0 two', 'BACKUP END 0 two')).toEqual([OK, OK, OK]);
+  expect(fill('two', 'SET d 1')).toEqual(CLOSED);
+  expect(ask('KEYS *')).toEqual(['*1\r\n$1\r\nc\r\n']);
+  expect(Math.max(...revisions())).toBeGreaterThan(FLOOR);
+  scenario.finish();
+});
+
+test('a restore does not begin in a group that holds a key', () => {
+  const { scenario, ask, revisions } = start();
+  ask('SELECT 7', 'SET a 1');
+  expect(ask(`BACKUP BEGIN 0 one ${FLOOR}`)[0]).toMatch(/CLUSTER_NOT_EMPTY/);
+  expect(ask('SELECT 7', 'GET a')).toEqual([OK, '$1\r\n1\r\n']);
+  expect(Math.max(...revisions())).toBeLessThan(FLOOR);
+  scenario.finish();
+});

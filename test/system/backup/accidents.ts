@@ -1,0 +1,142 @@
+/** A FLUSHALL by mistake, a damaged archive, and a lost quorum. */
+import assert from 'node:assert/strict';
+import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { rangeInName } from '../../../src/cli/backup/manifest.ts';
+import { until } from '../harness/cluster.ts';
+import { PATIENCE_MS } from '../harness/redis-server.ts';
+import { ARCHIVER, type Lab, repeat, type Tool, timeText } from './lab.ts';
+
+async function follow({ source }: Lab, archive: string): Promise<Tool> {
+  const follower = source.start(['backup', 'follow', archive, '--interval', '100ms'], ARCHIVER);
+  await follower.untilSaid(/took the snapshot/);
+  return follower;
+}
+
+const logsIn = (archive: string): string[] =>
+  readdirSync(archive)
+    .filter((name) => rangeInName(name) !== null)
+    .sort();
+
+export async function mistake(lab: Lab): Promise<string> {
+  const { source, folder, isShort } = lab;
+  const { client } = source;
+  const archive = join(folder, 'mistake');
+  const follower = await follow(lab, archive);
+  const names = Array.from({ length: isShort ? 200 : 20_000 }, (_, at) => `user:${at}`);
+  await client.call(['MSET', 'cache:1', 'x', ...names.flatMap((name) => [name, `${name}'s`])]);
+  await client.call(['HSET', 'user:all', ...names.flatMap((name) => [name, 'here'])]);
+  const at = Date.now() + 100;
+  await sleep(600);
+  await client.put('user:0', 'too late');
+  await sleep(at + 1000 - Date.now());
+  await client.call(['FLUSHALL']);
+  const flushedAt = Date.now();
+  await client.put('user:1', 'newer');
+  const stop = repeat(() => client.call(['INCR', 'other']));
+  await until('the archive has the mistake', PATIENCE_MS, async () =>
+    logsIn(archive).some((name) => rangeInName(name)!.time > flushedAt),
+  );
+
+  const history = await source.kv(['backup', 'history', archive, 'user:0']);
+  assert.match(history, /user:0's\n.*too late\n\S+\tflush\w*\n$/);
+  const words = ['restore', archive, '--at', timeText(at), '--match', 'user:*'];
+  const first = await source.attempt(words);
+  assert.equal(first.out, 'conflict\t0\tuser:1\n', first.complaints);
+  assert.notEqual(first.status, 0);
+  const expected = names.map((name) => `${name}'s`);
+  assert.deepEqual(await client.call(['MGET', ...names]), expected.with(1, 'newer'));
+  await source.kv([...words, '--overwrite']);
+  const others = await stop();
+  assert.deepEqual(await client.call(['MGET', ...names]), expected);
+  assert.equal(await client.call(['HLEN', 'user:all']), names.length);
+  assert.equal(await client.get('other'), `${others}`);
+  assert.equal(await source.count(), names.length + 2);
+  await follower.finish();
+  return `${names.length + 1} keys came back during ${others} other writes`;
+}
+
+const DAMAGES: Readonly<Record<string, (file: string) => void>> = {
+  'a flipped bit': (file) => {
+    const bytes = readFileSync(file);
+    bytes[30]! ^= 4;
+    writeFileSync(file, bytes);
+  },
+  'a cut file': (file) => truncateSync(file, readFileSync(file).length >> 1),
+  'a missing file': (file) => rmSync(file),
+};
+
+export async function damage(lab: Lab): Promise<string> {
+  const { source, target, folder, isShort } = lab;
+  const archive = join(folder, 'damage');
+  const follower = await follow(lab, archive);
+  const stop = repeat((turn) => source.client.put(`key:${turn}`, 'value'));
+  await until('five log files', PATIENCE_MS, async () => logsIn(archive).length >= 5);
+  await stop();
+  await follower.finish();
+  const logs = logsIn(archive);
+  const base = readdirSync(archive).find((name) => name.includes('-base-'))!;
+  const kinds = Object.keys(DAMAGES);
+  // The short form damages one copy in all three ways.
+  const trials = isShort
+    ? [kinds.map((kind, at) => [kind, [base, logs[1]!, logs[3]!][at]!] as const)]
+    : kinds.flatMap((kind) => [base, logs[2]!, logs.at(-1)!].map((it) => [[kind, it] as const]));
+  for (const [turn, trial] of trials.entries()) {
+    const copy = `${archive}-${turn}`;
+    cpSync(archive, copy, { recursive: true });
+    for (const [kind, name] of trial) DAMAGES[kind]!(join(copy, name));
+    const verified = await source.attempt(['backup', 'verify', copy]);
+    assert.equal(verified.status, 10, `${trial}: ${verified.out}`);
+    for (const [kind, name] of trial) {
+      // Only the start of a missing log file's name is known.
+      const named = verified.out.includes(`fault: ${join(copy, name.slice(0, 31))}`);
+      assert(named, `${kind}, ${name}:\n${verified.out}`);
+    }
+    const restored = await target.attempt(['restore', copy]);
+    assert.match(restored.complaints, /BACKUP_DAMAGED/, `${trial}`);
+    assert.equal(await target.count(), 0);
+  }
+  return `${trials.flat().length} faults were named, and no restore wrote a key`;
+}
+
+export async function lostQuorum({ source, target, folder, isShort }: Lab): Promise<string> {
+  const { cluster, client } = source;
+  const acknowledgedAt: number[] = [];
+  let token = 0;
+  const stop = repeat(async (turn) => {
+    token = await client.put(`key:${turn}`, `${turn}`);
+    acknowledgedAt.push(Date.now());
+  });
+  const writeMore = (count: number): Promise<void> => {
+    const wanted = acknowledgedAt.length + count;
+    return until('more writes', PATIENCE_MS, async () => acknowledgedAt.length >= wanted);
+  };
+  await writeMore(isShort ? 200 : 5000);
+  // The survivor is a follower that fails first, so it lacks writes.
+  const survivor = cluster.others(await source.leader())[0]!;
+  await cluster.end(survivor, 'SIGKILL');
+  await writeMore(100);
+  await cluster.close();
+  await client.close();
+  await stop().catch(() => {});
+  for (const id of cluster.others(survivor)) cluster.wipe(id);
+
+  const file = join(folder, 'recovered.apexkv');
+  const report = await source.kv(['recover', cluster.directory(survivor), '--to', file]);
+  const moment = Date.parse(/writes after (\S+) may be missing/.exec(report)![1]!);
+  const owed = acknowledgedAt.filter((ms) => ms < moment).length;
+  const tokens = [token];
+  let kept = 0;
+  for (let turn = 0; turn < 2; turn++) {
+    await target.flush();
+    await target.kv(['restore', file]);
+    kept = await target.count();
+    const turns = Array.from({ length: Math.max(owed, kept) }, (_, at) => `${at}`);
+    assert.deepEqual(await target.client.call(['MGET', ...turns.map((it) => `key:${it}`)]), turns);
+    tokens.push(await target.client.put('lock', 'mine'));
+    assert(tokens.at(-1)! > tokens.at(-2)!, `the tokens are ${tokens}`);
+  }
+  const writes = `${owed} of ${acknowledgedAt.length} writes came before the reported moment`;
+  return `${writes}, and ${kept} were kept; the tokens are ${tokens.join(', ')}`;
+}

@@ -1,0 +1,161 @@
+/** Full backups: under load and a failover, their cost by size, and what writers notice of them. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { readdirSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ARCHIVER, type Cost, type Lab, repeat, Site } from './lab.ts';
+
+const DATABASES = [0, 3, 15];
+const BATCH = 1000;
+const SCRIPT = "return redis.call('GET', KEYS[1])";
+/** So that no key expires during a run. */
+const FIRST_DEADLINE = Date.now() + 86_400_000;
+
+const keyOf = (at: number): string => `key:${at}`;
+const textOf = (at: number): string => `${Math.sin(at)}:${Math.cos(at)}`;
+const deadlineOf = (at: number): number => (at % 10 === 0 ? -1 : FIRST_DEADLINE + at);
+
+/** Works on the numbers below `keys`, a batch at a time. */
+async function inBatches(keys: number, work: (batch: number[], db: number) => Promise<unknown>) {
+  let next = 0;
+  const worker = async (): Promise<void> => {
+    while (next * BATCH < keys) {
+      const turn = next++;
+      const batch = Array.from({ length: BATCH }, (_, at) => turn * BATCH + at);
+      await work(batch, DATABASES[turn % DATABASES.length]!);
+    }
+  };
+  await Promise.all([worker(), worker(), worker()]);
+}
+
+function fill({ client }: Site, keys: number): Promise<void> {
+  const expiry = (at: number) => (deadlineOf(at) < 0 ? [] : ['PXAT', deadlineOf(at)]);
+  const set = (at: number) => ['SET', keyOf(at), textOf(at), ...expiry(at)];
+  return inBatches(keys, (batch, db) => client.callAll(batch.map(set), { db }));
+}
+
+async function compare(site: Site, keys: number, everyNthBatch = 1): Promise<void> {
+  const counts = await Promise.all(DATABASES.map((db) => site.count(db)));
+  assert.equal(counts[0]! + counts[1]! + counts[2]!, keys);
+  await inBatches(keys, async (batch, db) => {
+    if ((batch[0]! / BATCH) % everyNthBatch !== 0) return;
+    const deadlines = batch.map((at) => ['PEXPIRETIME', keyOf(at)]);
+    const replies = await site.client.callAll([['MGET', ...batch.map(keyOf)], ...deadlines], { db });
+    assert.deepEqual(replies, [batch.map(textOf), ...batch.map(deadlineOf)]);
+  });
+}
+
+/** Each write of the load changes two keys at once, so a backup must show them equal. */
+export async function underLoad({ source, target, folder, isShort }: Lab): Promise<string> {
+  const keys = isShort ? 30_000 : 1_000_000;
+  const { cluster, client } = source;
+  await fill(source, keys);
+  const sha = (await client.call(['SCRIPT', 'LOAD', SCRIPT])) as string;
+  let acknowledged = -1;
+  const stop = repeat(async (turn) => {
+    await client.call(['MSET', 'left', turn, 'right', turn], { db: 1 });
+    acknowledged = turn;
+  });
+  while (acknowledged < 0) await sleep(10);
+  const [file, before] = [join(folder, 'full.apexkv'), acknowledged];
+  const leader = await source.leader();
+  const backup = source.start(['backup', 'create', file], ARCHIVER);
+  const isBegun = () => readdirSync(folder).some((name) => name.includes('partial'));
+  while (backup.isRunning && !isBegun()) await sleep(5);
+  if (!isShort) await sleep(200);
+  const when = backup.isRunning ? 'during' : 'after';
+  assert(isShort || when === 'during', 'the backup had ended before the kill');
+  await cluster.end(leader, 'SIGKILL');
+  await backup.succeed();
+  cluster.start(leader);
+  await stop();
+
+  await target.kv(['restore', file]);
+  await compare(target, keys);
+  const [left, right] = await target.client.getMany(['left', 'right'], { db: 1 });
+  assert.equal(left, right);
+  assert(Number(left) >= before, `write ${before} was acknowledged, and the backup ends at ${left}`);
+  assert.equal(await target.client.call(['EVALSHA', sha, 1, keyOf(1)]), textOf(1));
+  const usersOf = (site: Site) => site.client.call(['ACL', 'LIST']);
+  assert.deepEqual(await usersOf(target), await usersOf(source));
+  const restored = target.connect(ARCHIVER);
+  assert.equal(await restored.get(keyOf(1)).finally(() => restored.close()), textOf(1));
+
+  const again = await target.attempt(['restore', file]);
+  assert.match(again.complaints, /CLUSTER_NOT_EMPTY/);
+  await cluster.untilReady();
+  return `${keys} keys; the leader was killed ${when} the backup`;
+}
+
+const costText = ({ seconds, cpuSeconds, peakMiB }: Cost): string =>
+  `${seconds.toFixed(1)} s, ${cpuSeconds.toFixed(1)} s of CPU, ${peakMiB.toFixed(0)} MiB`;
+
+/** On lone nodes, because three copies of ten million keys need much memory. */
+export async function bySize({ folder }: Lab): Promise<string> {
+  const costs: Cost[][] = [];
+  for (const keys of [1_000_000, 10_000_000]) {
+    const [file, nodes] = [join(folder, `${keys}.apexkv`), join(folder, `${keys}`)];
+    const onNode = async (use: (site: Site) => Promise<Cost>): Promise<Cost> => {
+      const site = await Site.boot(nodes, 1, ['--quota', '4GiB']);
+      return await use(site).finally(async () => {
+        await site.close();
+        rmSync(nodes, { recursive: true });
+      });
+    };
+    const backup = await onNode(async (site) => {
+      await fill(site, keys);
+      return await site.start(['backup', 'create', file]).succeed();
+    });
+    const restore = await onNode(async (site) => {
+      const cost = await site.start(['restore', file]).succeed();
+      await compare(site, keys, 50);
+      return cost;
+    });
+    const size = `${(statSync(file).size / 2 ** 20).toFixed(0)} MiB`;
+    console.log(`    ${keys} keys, ${size}: backup ${costText(backup)}; restore ${costText(restore)}`);
+    costs.push([backup, restore]);
+  }
+  const growthOf = (figure: keyof Cost) =>
+    Math.max(...[0, 1].map((at) => costs[1]![at]![figure] / costs[0]![at]![figure]));
+  const [cpu, memory] = [growthOf('cpuSeconds'), growthOf('peakMiB')];
+  const text = `ten times the keys take ${cpu.toFixed(1)} times the CPU and ${memory.toFixed(1)} times the memory`;
+  assert(cpu <= 11 && memory <= 11, text);
+  return text;
+}
+
+const TURNS = 7;
+const WRITERS = 8;
+const median = (list: number[]): number => list.toSorted((a, b) => a - b)[list.length >> 1]!;
+
+/** Each backup is followed by an equally long time without one. */
+export async function latency({ source, folder }: Lab): Promise<string> {
+  await fill(source, 1_000_000);
+  const value = randomBytes(64);
+  let times: number[] = [];
+  const write = (writer: number) => async (turn: number) => {
+    const start = performance.now();
+    await source.client.put(`load:${writer}:${turn % 1000}`, value);
+    times.push(performance.now() - start);
+  };
+  const stops = Array.from({ length: WRITERS }, (_, writer) => repeat(write(writer)));
+  const p99During = async (what: () => Promise<unknown>): Promise<number> => {
+    times = [];
+    await what();
+    return times.sort((a, b) => a - b)[Math.floor(times.length * 0.99)]!;
+  };
+  await sleep(3000);
+  const [busy, calm]: [number[], number[]] = [[], []];
+  const words = ['backup', 'create', join(folder, 'latency.apexkv'), '--force'];
+  for (let turn = 0; turn < TURNS; turn++) {
+    const start = performance.now();
+    busy.push(await p99During(() => source.kv(words, ARCHIVER)));
+    calm.push(await p99During(() => sleep(performance.now() - start)));
+  }
+  await Promise.all(stops.map((stop) => stop()));
+  const figures = (list: number[]) => list.map((ms) => ms.toFixed(1)).join(' ');
+  const ratio = median(busy) / median(calm);
+  const text = `p99 in ms: ${figures(busy)} during a backup, ${figures(calm)} without; ratio of the medians ${ratio.toFixed(2)}`;
+  assert(ratio <= 2, text);
+  return text;
+}

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { ApexClient } from '../../clients/js/apex_kv.mjs';
 import { type Access, clientOptionsOf } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
-import { endpointsOf } from '../client/endpoints.ts';
+import { endpointsOf, routesOf } from '../client/endpoints.ts';
 import { type AccessFlags, accessOf, nodesOption, withAccess } from './access-flags.ts';
 import { addresses, databaseNumber, integerWithin, timeoutOption } from './arguments.ts';
 import { type Archive, findArchives } from './backup/archive.ts';
@@ -94,7 +94,8 @@ async function restore(
   const archives = await findArchives(await locate(place, flags), flags.cluster);
   const access = await accessOf(flags);
   const { timeout: timeoutMs, match } = flags;
-  const client = new ApexClient(flags.nodes, { ...clientOptionsOf(access), timeoutMs });
+  const routes = await routesOf(flags.nodes, access);
+  const client = new ApexClient(routes.addresses, { ...clientOptionsOf(routes.access), timeoutMs });
   try {
     const target = new Target(client);
     const plan = await planOf(archives, flags, target, progress);

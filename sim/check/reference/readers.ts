@@ -38,7 +38,11 @@ const EVERY_KEY = bytesOf('*');
 
 /** Checks one database that has keys. The applied index selects it. */
 export function checkReaders(state: StoreState, reference: ReferenceStore): void {
-  if (reference.isRestoring) return checkClosed(state);
+  if (reference.isRestoring) checkClosed(state);
+  else checkOpen(state, reference);
+}
+
+function checkOpen(state: StoreState, reference: ReferenceStore): void {
   const databases = reference.keys.databases.slice(0, DATABASES);
   const used = [...databases.keys()].filter((database) => databases[database]!.size > 0);
   const database = used[(state.appliedIndex >>> 1) % used.length] ?? 0;

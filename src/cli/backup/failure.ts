@@ -1,7 +1,8 @@
-import type { ErrorCode, Failure } from '../../base/errors.ts';
+import { type ErrorCode, EXIT, type Failure } from '../../base/errors.ts';
 import { AccessError } from '../../client/access.ts';
-import { exitOnClosedStdout, printFailure } from '../output.ts';
-import { Progress } from './progress.ts';
+import { printFailure } from '../output.ts';
+import { runTransfer } from '../transfer/failure.ts';
+import type { Progress } from './progress.ts';
 
 /** Ends a command of backup or restore. */
 export class BackupError extends Error implements Failure {
@@ -30,15 +31,13 @@ export const expecting =
   };
 
 /** Runs a command, and prints its failure. */
-export async function runAction(action: (progress: Progress) => Promise<void>): Promise<void> {
-  exitOnClosedStdout(1);
-  const progress = new Progress();
-  try {
-    await action(progress);
-    progress.erase();
-  } catch (error) {
-    progress.erase();
-    if (!isFailure(error)) throw error;
-    process.exitCode = printFailure(error);
-  }
-}
+export const runAction = (action: (progress: Progress) => Promise<void>): Promise<void> =>
+  runTransfer(async (progress) => {
+    try {
+      await action(progress).finally(() => progress.erase());
+      return Number(process.exitCode ?? EXIT.OK);
+    } catch (error) {
+      if (!isFailure(error)) throw error;
+      return printFailure(error);
+    }
+  });

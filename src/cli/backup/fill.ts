@@ -1,9 +1,10 @@
 /** Writes a replica's keys and scripts to a closed cluster, by the ring of that cluster. */
 import { buildRing, type Ring } from '../../core/router/ring.ts';
-import { commandsOf, sizeOf, type Words } from './commands.ts';
+import { CollectionCommands } from '../transfer/commands.ts';
 import type { Item, LoadedScript } from './contents.ts';
 import { BackupError } from './failure.ts';
-import { type GroupStatus, type Target, Window } from './target.ts';
+import { partsOf } from './parts.ts';
+import { type GroupStatus, type Target, Window, type Words } from './target.ts';
 
 const BATCH_COMMANDS = 1000;
 const BATCH_BYTES = 256 * 1024;
@@ -105,6 +106,22 @@ export class Filler {
     await this.#window.add(1, () => this.#target.write(database, [guard, ...commands]));
   }
 }
+
+function* commandsOf({ key, value, expiresAt }: Item): Generator<Words> {
+  if (value instanceof Uint8Array) {
+    yield expiresAt === null ? ['SET', key, value] : ['SET', key, value, 'PXAT', expiresAt];
+    return;
+  }
+  const commands = new CollectionCommands();
+  for (const part of partsOf(value)) {
+    for (const words of commands.of(part)) yield words.map((word) => word ?? key);
+  }
+  for (const words of commands.last()) yield words.map((word) => word ?? key);
+  if (expiresAt !== null) yield ['PEXPIREAT', key, expiresAt];
+}
+
+const sizeOf = (words: Words): number =>
+  words.reduce<number>((sum, word) => sum + (word instanceof Uint8Array ? word.length : 20) + 4, 8);
 
 const newBatch = (group: number, database: number): Batch => ({
   group,

@@ -6,7 +6,8 @@ import { Target } from './target.ts';
 import { holesOf, periodsOf, planAt, planLatest } from './timeline.ts';
 import { verifyArchive } from './verify.ts';
 
-const faultsIn = async (place: MemoryPlace) => verifyArchive(await archiveIn(place), new Transcript());
+const faultsIn = async (place: MemoryPlace) =>
+  verifyArchive(await archiveIn(place), new Transcript());
 
 /** A time by the node's clock, after all earlier writes and before all later ones. */
 async function momentOf({ client }: LoneNode): Promise<number> {

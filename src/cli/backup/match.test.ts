@@ -39,17 +39,25 @@ test('a changed key is a conflict, until it is overwritten', async () => {
   expect(await dump(node.client)).toEqual({ ...before, '0 new': changed['0 new'] });
 });
 
-test.each([1, 1500])('a list of %d loses to a client that creates its key first', async (length) => {
-  const { node, before, restore } = await start(['RPUSH', 'list', ...Array(length).fill('x'.repeat(300))]);
-  class Raced extends Target {
-    override async write(...args: Parameters<Target['write']>) {
-      if (args[1].some(([name]) => name === 'RPUSH')) await node.run('SET list first');
-      return await super.write(...args);
+test.each([1, 2000])(
+  'a list of %d loses to a client that creates its key first',
+  async (length) => {
+    const { node, before, restore } = await start([
+      'RPUSH',
+      'list',
+      ...Array(length).fill('x'.repeat(300)),
+    ]);
+    class Raced extends Target {
+      override upload(...args: Parameters<Target['upload']>) {
+        // The client keeps the order of its calls.
+        void node.run('SET list first');
+        return super.upload(...args);
+      }
     }
-  }
-  await node.run('DEL list');
-  expect(await restore({ target: new Raced(node.client) })).toEqual({ ...NONE, conflict: 1 });
-  expect(await dump(node.client)).toEqual({ '0 list': ['string', '-1', 'first'] });
-  await restore({ overwrites: true });
-  expect(await dump(node.client)).toEqual(before);
-});
+    await node.run('DEL list');
+    expect(await restore({ target: new Raced(node.client) })).toEqual({ ...NONE, conflict: 1 });
+    expect(await dump(node.client)).toEqual({ '0 list': ['string', '-1', 'first'] });
+    await restore({ overwrites: true });
+    expect(await dump(node.client)).toEqual(before);
+  },
+);

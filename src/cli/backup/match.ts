@@ -1,34 +1,18 @@
-/**
- * Restores the keys that match a pattern into a cluster that serves. It deletes nothing.
- *
- * Each key appears at once, and without `overwrite` only if it is still missing then. A collection
- * that needs several requests is built under another name, which expires if this command is killed.
- */
-import { randomBytes } from 'node:crypto';
+/** Restores the keys that match a pattern into a cluster that serves. It deletes nothing. */
 import { Glob } from '../../base/glob.ts';
-import type { Collection } from '../../core/commands/collection.ts';
-import { KEY_BYTES_MAX } from '../../core/types.ts';
 import { printable } from '../client/quoting.ts';
-import {
-  buildingCommands,
-  commandsOf,
-  isSameReply,
-  probesOf,
-  sizeOf,
-  type Words,
-} from './commands.ts';
 import { type Item, itemsOf, type KeyFilter } from './contents.ts';
 import { BackupError, expecting } from './failure.ts';
+import { partsOf } from './parts.ts';
+import { isSameReply, probesOf } from './probes.ts';
 import type { Progress } from './progress.ts';
 import { replicaAt } from './replica.ts';
 import { type Target, Window } from './target.ts';
 import type { Plan } from './timeline.ts';
 
-const REQUEST_BYTES = 256 * 1024;
 /** Each key counts at least KEY_WEIGHT of these, so that a running cluster is not flooded. */
 const BYTES_AT_ONCE = 4 * 1024 * 1024;
 const KEY_WEIGHT = 16 * 1024;
-const STAGING_MS = 600_000;
 
 export type Verdict = 'restored' | 'overwritten' | 'equal' | 'conflict' | 'expired';
 export type MatchReport = Record<Verdict, number>;
@@ -100,56 +84,10 @@ async function compare(target: Target, item: Item): Promise<'missing' | 'equal' 
 }
 
 /** False: a client has created the key meanwhile. */
-async function write(job: MatchJob, item: Item): Promise<boolean> {
-  const { database, key, value } = item;
-  if (!(value instanceof Uint8Array) && item.bytes > REQUEST_BYTES) return stage(job, item, value);
-  const commands = [...(value instanceof Uint8Array ? [] : [['DEL', key]]), ...commandsOf(item)];
-  const conditions = job.overwrites ? [] : [{ key, revision: 0 }];
-  return (await job.target.write(database, commands, conditions)) !== null;
-}
-
-async function stage({ target, overwrites }: MatchJob, item: Item, value: Collection) {
-  const { database, key, expiresAt } = item;
-  const name = await stagingName(target, item);
-  const keep = ['PEXPIRE', name, STAGING_MS];
-  const vanished = () =>
-    new BackupError('RESTORE_FAILED', `a client removed ${printable(name)} while it was built`);
-  let isBegun = false;
-  for (const commands of batchesOf(buildingCommands(value, name))) {
-    const [existed] = (await target.write(database, [keep, ...commands, keep]))!;
-    if (isBegun && existed === 0n) throw vanished();
-    isBegun = true;
-  }
-  const expiry = expiresAt === null ? ['PERSIST', name] : ['PEXPIREAT', name, expiresAt];
-  const ending = [expiry, [overwrites ? 'RENAME' : 'RENAMENX', name, key], ['DEL', name]];
-  const [existed, renamed] = (await target.ask(database, ending))!;
-  if (existed === 0n) throw vanished();
-  return renamed !== 0n;
-}
-
-/** It starts with the key, so rights on a prefix cover it. It must be in the key's group. */
-async function stagingName(target: Target, { database, key }: Item): Promise<Buffer> {
-  for (;;) {
-    const suffix = Buffer.from(`:kv-restore-${randomBytes(8).toString('hex')}`);
-    const name = Buffer.concat([key.subarray(0, KEY_BYTES_MAX - suffix.length), suffix]);
-    const both = [
-      ['TYPE', key],
-      ['TYPE', name],
-    ];
-    if (Array.isArray(await target.ask(database, both).catch(expecting('CROSSSLOT')))) return name;
-  }
-}
-
-function* batchesOf(commands: Iterable<Words>): Generator<Words[]> {
-  let batch: Words[] = [];
-  let bytes = 0;
-  for (const words of commands) {
-    if (batch.length > 0 && bytes + sizeOf(words) > REQUEST_BYTES) {
-      yield batch;
-      [batch, bytes] = [[], 0];
-    }
-    batch.push(words);
-    bytes += sizeOf(words);
-  }
-  yield batch;
+async function write({ target, overwrites }: MatchJob, item: Item): Promise<boolean> {
+  const { database: db, key, value, expiresAt } = item;
+  const upload = target.upload({ db, key, onlyIfMissing: !overwrites });
+  if (value instanceof Uint8Array) await upload.add({ type: 'string', value });
+  else for (const part of partsOf(value)) await upload.add(part);
+  return await upload.finish(expiresAt === null ? {} : { expiresAtMs: expiresAt });
 }

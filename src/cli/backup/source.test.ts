@@ -31,7 +31,9 @@ test('the stream of the log ends when its reader loses the right', async () => {
   };
   await read().catch(() => {});
   expect(text).not.toContain('a secret');
-  for (const call of [source.log(mark, signal), source.snapshot(mark, () => {})].map((it) => it.catch((error) => error))) {
+  for (const call of [source.log(mark, signal), source.snapshot(mark, () => {})].map((it) =>
+    it.catch((error) => error),
+  )) {
     expect(await call).toEqual(code('FORBIDDEN'));
   }
 });

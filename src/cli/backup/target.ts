@@ -3,11 +3,14 @@ import {
   type ApexClient,
   ApexError,
   type RevisionCondition,
+  type Word,
 } from '../../../clients/js/apex_kv.mjs';
 import { isErrorCode } from '../../base/errors.ts';
 import type { Durability } from '../../core/types.ts';
-import type { Words } from './commands.ts';
+import { type Destination, Upload } from '../transfer/writer.ts';
 import { BackupError } from './failure.ts';
+
+export type Words = readonly Word[];
 
 /** The reply of BACKUP STATUS. */
 export interface GroupStatus {
@@ -32,6 +35,11 @@ export class Target {
   async status(group: number): Promise<GroupStatus> {
     const fields = await this.#client.call(['BACKUP', 'STATUS', group]).catch(asBackupError);
     return Object.fromEntries(fields as Map<string, unknown>) as unknown as GroupStatus;
+  }
+
+  /** Its methods throw TransferFailure or AccessError. */
+  upload(to: Destination): Upload {
+    return new Upload(this.#client, to);
   }
 
   /** One transaction, with errors as replies. Null: a condition failed. */

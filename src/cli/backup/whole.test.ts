@@ -11,7 +11,11 @@ const code = (name: string): unknown => expect.objectContaining({ code: name });
 
 test('a restore brings back every type, the scripts and the users, but not the members', async () => {
   const [source, target] = await boot();
-  await source.run(...EVERY_TYPE, 'ACL SETUSER ann on >secret ~a:* +@read', ['EVAL', 'return 2', 0]);
+  await source.run(...EVERY_TYPE, 'ACL SETUSER ann on >secret ~a:* +@read', [
+    'EVAL',
+    'return 2',
+    0,
+  ]);
   const sha = await source.run(['SCRIPT', 'LOAD', 'return 1']);
   await target.run('ACL SETUSER bob on nopass', 'ACL SETUSER ann off');
   const members = () => target.members[0]!.daemon.node.state.groups[0]!.store.configuration;
@@ -20,7 +24,10 @@ test('a restore brings back every type, the scripts and the users, but not the m
   expect(report).toEqual({ keys: 12, expired: 0, scripts: 2, users: 2, settings: {} });
   expect(await dump(target.client)).toEqual(await dump(source.client));
   expect(await target.run(`EVALSHA ${sha} 0`)).toBe(1);
-  const users = [...((await source.run('ACL LIST')) as string[]), expect.stringMatching(/^user bob/)];
+  const users = [
+    ...((await source.run('ACL LIST')) as string[]),
+    expect.stringMatching(/^user bob/),
+  ];
   expect(await target.run('ACL LIST')).toEqual(expect.arrayContaining(users));
   expect(members()).toEqual(before);
 });

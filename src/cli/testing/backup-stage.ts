@@ -81,9 +81,10 @@ export class LoneNode extends Stage {
     await node.boot(1, { knobs: { settings: { ...DEFAULT_SETTINGS, ...settings }, ...knobs } });
     const { listeners, daemon } = node.members[0]!;
     const { state } = daemon.node;
-    await until(() => state.phase === 'serving' && state.groups.every((it) => it.store.settings));
+    const { groupCount = 1 } = settings;
+    await until(() => state.groups.filter(({ store }) => store.settings).length === groupCount);
     // A session belongs to one group.
-    const sessions = (settings.groupCount ?? 1) === 1;
+    const sessions = groupCount === 1;
     node.client = new ApexClient(HOST, listeners.ports.port, { environment: false, sessions });
     cleanups.push(() => node.client.close());
     return node;
@@ -116,7 +117,11 @@ export class LoneNode extends Stage {
   /** The returned `stop` stores everything that was acknowledged. */
   async follow(place: Place, given: Partial<FollowOptions> = {}) {
     const usual = { intervalMs: 20, snapshotEveryMs: 1e9, keepMs: 1e9, bufferBytes: 1e9 };
-    const [progress, source, abort] = [new Transcript(), await this.source(), new AbortController()];
+    const [progress, source, abort] = [
+      new Transcript(),
+      await this.source(),
+      new AbortController(),
+    ];
     const follower = await Follower.open(place, source, { ...usual, ...given }, progress);
     const running = follower.run(abort.signal);
     const stop = (): Promise<void> => {

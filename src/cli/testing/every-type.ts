@@ -60,7 +60,10 @@ export async function dump(client: ApexClient): Promise<Record<string, unknown>>
     for await (const key of client.scanBytes({ db })) {
       const type = `${await ask('TYPE', key)}`;
       const [command, ...rest] = READS[type]!;
-      const replies = [await ask('PEXPIRETIME', key), await ask(...command.split(' '), key, ...rest)];
+      const replies = [
+        await ask('PEXPIRETIME', key),
+        await ask(...command.split(' '), key, ...rest),
+      ];
       all[`${db} ${plain(key)}`] = plain([type, ...replies]);
     }
   }

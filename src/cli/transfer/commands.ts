@@ -53,8 +53,11 @@ export class CollectionCommands {
     const all = [...entries, ...[...deleted].map((id) => ({ id, fields: ['', ''] }))];
     if (deleted.size > 0) all.sort((left, right) => Number(idNumber(left.id) - idNumber(right.id)));
     for (const { id, fields } of all) yield ['XADD', KEY, id, ...fields];
-    for (const { id, group, consumer, deliveredAt, deliveries } of pending) {
-      const state = ['IDLE', Math.max(0, Date.now() - deliveredAt), 'RETRYCOUNT', deliveries];
+    for (const { id, group, consumer, deliveredAt, isByCluster, deliveries } of pending) {
+      const time = isByCluster
+        ? ['TIME', deliveredAt]
+        : ['IDLE', Math.max(0, Date.now() - deliveredAt)];
+      const state = [...time, 'RETRYCOUNT', deliveries];
       yield ['XCLAIM', KEY, group, consumer, 0, id, ...state, 'FORCE', 'JUSTID'];
     }
     let trimmed = 0;

@@ -50,6 +50,8 @@ export interface PendingEntry {
   readonly consumer: Bytes;
   /** Unix milliseconds, by this machine's clock. */
   readonly deliveredAt: number;
+  /** It is by the clocks of a cluster instead, as in a backup. */
+  readonly isByCluster?: boolean;
   readonly deliveries: string;
 }
 

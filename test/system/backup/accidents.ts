@@ -117,9 +117,8 @@ export async function lostQuorum({ source, target, folder, isShort }: Lab): Prom
   const survivor = cluster.others(await source.leader())[0]!;
   await cluster.end(survivor, 'SIGKILL');
   await writeMore(100);
-  await cluster.close();
-  await client.close();
-  await stop().catch(() => {});
+  await stop();
+  await source.close();
   for (const id of cluster.others(survivor)) cluster.wipe(id);
 
   const file = join(folder, 'recovered.apexkv');

@@ -41,7 +41,9 @@ async function compare(site: Site, keys: number, everyNthBatch = 1): Promise<voi
   await inBatches(keys, async (batch, db) => {
     if ((batch[0]! / BATCH) % everyNthBatch !== 0) return;
     const deadlines = batch.map((at) => ['PEXPIRETIME', keyOf(at)]);
-    const replies = await site.client.callAll([['MGET', ...batch.map(keyOf)], ...deadlines], { db });
+    const replies = await site.client.callAll([['MGET', ...batch.map(keyOf)], ...deadlines], {
+      db,
+    });
     assert.deepEqual(replies, [batch.map(textOf), ...batch.map(deadlineOf)]);
   });
 }
@@ -75,7 +77,10 @@ export async function underLoad({ source, target, folder, isShort }: Lab): Promi
   await compare(target, keys);
   const [left, right] = await target.client.getMany(['left', 'right'], { db: 1 });
   assert.equal(left, right);
-  assert(Number(left) >= before, `write ${before} was acknowledged, and the backup ends at ${left}`);
+  assert(
+    Number(left) >= before,
+    `write ${before} was acknowledged, and the backup ends at ${left}`,
+  );
   assert.equal(await target.client.call(['EVALSHA', sha, 1, keyOf(1)]), textOf(1));
   const usersOf = (site: Site) => site.client.call(['ACL', 'LIST']);
   assert.deepEqual(await usersOf(target), await usersOf(source));
@@ -113,7 +118,9 @@ export async function bySize({ folder }: Lab): Promise<string> {
       return cost;
     });
     const size = `${(statSync(file).size / 2 ** 20).toFixed(0)} MiB`;
-    console.log(`    ${keys} keys, ${size}: backup ${costText(backup)}; restore ${costText(restore)}`);
+    console.log(
+      `    ${keys} keys, ${size}: backup ${costText(backup)}; restore ${costText(restore)}`,
+    );
     costs.push([backup, restore]);
   }
   const growthOf = (figure: keyof Cost) =>

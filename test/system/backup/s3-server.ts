@@ -8,9 +8,10 @@ import { demand } from '../harness/verdict.ts';
 import { KEYS_OF_S3, Tool } from './lab.ts';
 
 const OWN = fileURLToPath(new URL('../../../build/rclone/bin/rclone', import.meta.url));
+const { RCLONE, PATH } = process.env;
 
 export class S3Server {
-  readonly #program = process.env.RCLONE || (existsSync(OWN) ? OWN : 'rclone');
+  readonly #program = RCLONE || (existsSync(OWN) ? OWN : 'rclone');
   readonly #folder: string;
   readonly #address: string;
   #process: Tool | null = null;
@@ -42,7 +43,7 @@ export class S3Server {
     const key = ['--auth-key', Object.values(KEYS_OF_S3).join(',')];
     const words = ['serve', 's3', 'buckets', '--addr', this.#address, ...key, '--config', ''];
     const logFile = join(folder, `s3-${Date.now()}.log`);
-    const env = { PATH: process.env.PATH, HOME: folder };
+    const env = { PATH, HOME: folder };
     this.#process = new Tool(0, words, { logFile, folder, env }, [this.#program]);
     await this.#process.untilSaid(/Starting s3 server/);
   }

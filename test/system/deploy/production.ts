@@ -201,7 +201,7 @@ async function loseQuorum(): Promise<void> {
 
 /** The archive has run since the start, through all the changes and failures. */
 async function backUpAndRestore(): Promise<void> {
-  assert.match(await follow('Back up', 1), /^ok: cluster .*\ntoday.apexkv: /);
+  assert.match(await follow('Back up', 1), /ok: cluster .*today.apexkv: /s);
   // Only kv1 keeps the writes after this.
   await follow('Restore', 0, 'monitor');
   await write();

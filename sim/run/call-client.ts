@@ -4,6 +4,7 @@
  * 1. It shares its keys with transaction-client.ts. transaction-results.ts checks each reply.
  * 2. Most calls in the group of its session use the session, and it retries those that write.
  * 3. It acknowledges results late, so that they pile up in the store.
+ * 4. Now and then it sends a lone INDEX command, which goes to every group.
  */
 import { asciiBytes } from '../../src/base/text.ts';
 import { newRequestView, type RequestView } from '../../src/core/protocol/client.ts';
@@ -16,16 +17,18 @@ import type { Answer } from '../check/reference/answer.ts';
 import { textIn } from '../check/reference/commands.ts';
 import type { Stream } from '../world/streams.ts';
 import { TYPE_CALLS, type TypeCalls } from './calls/index.ts';
-import { CheckedKeys, checkRefusalOf } from './checked-keys.ts';
+import { noteTokens } from './calls/leases.ts';
+import { CheckedKeys, checkRefusalOf, drawDatabase } from './checked-keys.ts';
 import { ClientSession } from './client-session.ts';
 import { type Attempt, type ClientOptions, Pipeline, type Refusal } from './pipeline.ts';
-import { type DrawnCall, drawCall, encodeCall, nameOf } from './random-calls.ts';
+import { type DrawnCall, drawCall, encodeCall, INDEXED, nameOf } from './random-calls.ts';
 import { scriptMixOf } from './random-scripts.ts';
 import { checkRefusal } from './reply-checks.ts';
 import { Retries } from './retries.ts';
 
 const NO_KEY = new Uint8Array(0);
 const SESSION_PERMILLE = 800;
+const INDEX_PERMILLE = 60;
 const ACKNOWLEDGING_PERMILLE = 100;
 
 interface Call {
@@ -81,6 +84,7 @@ export class CallClient {
 
   #next(): Attempt {
     if (this.#session.id === 0 && !this.#session.isOpening) return this.#opening();
+    if (this.#stream.permille(INDEX_PERMILLE)) return this.#indexing();
     if (this.#due.length === 0) this.#due.push(...this.#retries.take());
     const call = this.#due.shift() ?? this.#draw();
     if (call.sequence > 0 && (call.tries > 0 || this.#stream.permille(ACKNOWLEDGING_PERMILLE))) {
@@ -107,6 +111,23 @@ export class CallClient {
         opened(0);
       },
       lost: () => opened(0),
+    };
+  }
+
+  /** The reference learns its effect from the log. */
+  #indexing(): Attempt {
+    const stream = this.#stream;
+    const words = ['INDEX', stream.pick(['ADD', 'ADD', 'REMOVE']), stream.pick(INDEXED)];
+    const commands = [{ database: drawDatabase(stream), protocol: 2, words } as const];
+    const value = encodeCall({ commands, conditions: [] });
+    const needs = { level: COMMANDS_LEVEL, hasSeveralGroups: false };
+    return {
+      view: { ...newRequestView(), command: REQUEST.CALL, value },
+      answered: ({ value }) => {
+        if (!/^(\+OK|:[01])\r\n$/.test(value!)) violate('client-oracle', `INDEX replied ${value}`);
+      },
+      refused: (refusal) => checkRefusalOf(needs, refusal, this.#options.cluster),
+      lost: () => {},
     };
   }
 
@@ -154,6 +175,7 @@ export class CallClient {
     const { probes } = this.#options.cluster;
     probes.sometimes('script-missing', answer.value!.includes('-NOSCRIPT'));
     probes.sometimes('script-across-groups', answer.value!.includes('a non local key'));
+    noteTokens(this.#revisions, call.drawn, answer);
     if (answer.status === STATUS.CONDITION_FAILED) {
       const { database, key } = conditions[answer.value!.charCodeAt(3)]!;
       this.#revisions.set(nameOf(database, key), answer.revision);

@@ -21,12 +21,13 @@ import type { Cluster } from './cluster.ts';
 const DUE_SOON_MS = 5_000;
 
 /**
- * Whether a leader holds garbage, or a key that has expired by its own clock or soon will. After a clock step,
- * log time may stall. Then only keys that have already expired count.
+ * Whether a leader holds garbage, an incomplete index, or a key that has expired by its own clock or
+ * soon will. After a clock step, log time may stall. Then only keys that have already expired count.
  */
 function isKeyDue(node: NodeState, group: Group): boolean {
   if (!isLeading(group)) return false;
-  if (hasGarbage(group.store) && node.space.level !== 'exhausted') return true;
+  const hasPageWork = hasGarbage(group.store) || group.store.indexes.isBuilding;
+  if (hasPageWork && node.space.level !== 'exhausted') return true;
   const stamp = stampOf(node, group);
   const soonMs = stamp > group.store.logTime ? DUE_SOON_MS : 0;
   return earliestDeadline(group.store) < stamp + soonMs;

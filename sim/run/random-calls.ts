@@ -4,6 +4,7 @@ import { mayWrite } from '../check/reference/command-list.ts';
 import { bytesOf } from '../check/reference/commands.ts';
 import type { Stream } from '../world/streams.ts';
 import { TYPE_CALLS, type TypeCalls } from './calls/index.ts';
+import { withToken } from './calls/leases.ts';
 import { drawDatabase } from './checked-keys.ts';
 import { drawScriptCommand, type ScriptMix } from './random-scripts.ts';
 import type { TransactionSetting } from './random-transactions.ts';
@@ -68,6 +69,14 @@ const GENERAL_TEMPLATES = [
   'DBSIZE',
   'KEYS pattern',
   'SCAN cursor scanning scanning',
+  'RANGE key-prefix',
+  'RANGE key-prefix ranging ranging',
+  'RANGE key-prefix ranging ranging ranging ranging',
+  'RANGE key-prefix WITHCOUNT ranging ranging',
+  'INDEX ADD indexed',
+  'INDEX ADD indexed',
+  'INDEX REMOVE indexed',
+  'INDEX LIST',
   'FLUSHDB flushing',
   'FLUSHALL flushing',
 ];
@@ -77,6 +86,9 @@ export const TEMPLATES = [...GENERAL_TEMPLATES, ...TYPE_TEMPLATES];
 /** What also happens to the large collections. */
 const ON_LARGE = /^(DEL |RENAME|COPY|MOVE|PEXPIRE |GETSET|SET key value$|OBJECT|MEMORY)/;
 const LARGE_TEMPLATES = [...TYPE_TEMPLATES, ...GENERAL_TEMPLATES.filter((it) => ON_LARGE.test(it))];
+
+/** They overlap, and cover all, some or none of what RANGE asks for. */
+export const INDEXED = ['', '{', '{a}', '{k}', '{a}l', '{k}l'];
 
 const I64_MAX = '9223372036854775807';
 const I64_MIN = '-9223372036854775808';
@@ -109,7 +121,19 @@ const CHOICES: Readonly<Record<string, readonly string[]>> = {
   database: ['0', '0', '1', '1', '15', '16', '-1', '?'],
   copying: ['', 'REPLACE', 'DB database'],
   samples: ['', '', 'SAMPLES number', '?'],
-  pattern: ['*1', '*[0-2]', '{*}?'],
+  pattern: ['*1', '*[0-2]', '{*}?', '{a}l*', '{k}l*'],
+  ranging: [
+    '',
+    'REV',
+    'Rev',
+    'KEYSONLY',
+    'LIMIT index',
+    'LIMIT 2',
+    'bound key',
+    'bound key:l',
+    '?',
+  ],
+  bound: ['FROM', 'AFTER', 'TO', 'Before'],
   cursor: ['0', '0', '4503599627370496', '?'],
   scanning: ['', 'COUNT number', 'MATCH pattern', 'TYPE STRING', 'TYPE LIST'],
   flushing: ['', '', 'ASYNC', '?'],
@@ -124,7 +148,7 @@ const LARGE_PERMILLE = 150;
 const MANY = [1, 2, 3, 40, 140];
 const TIMES_MS = [-5, 0, 20, 400, 1_400, 3_000];
 /** Between entries these count from a time that no checker knows. So only writes have them. */
-const TIMED = /^(P?TTL |XINFO CONSUMERS|XPENDING .* idle)/;
+const TIMED = /^(P?TTL |LEASE INFO|XINFO CONSUMERS|XPENDING .* idle)/;
 const FAVOURITE_PERMILLE = 700;
 const FLUSH_PERMILLE = 250;
 
@@ -138,6 +162,7 @@ export interface CallSetting extends Pick<TransactionSetting, 'prefix' | 'wall'>
   readonly scripts: ScriptMix;
   /** The command is on the large collections. */
   readonly isLarge?: boolean;
+  readonly isInScript?: boolean;
   /** The type of most commands. Consumer groups, for one, need many commands on the same key. */
   readonly favourite?: TypeCalls | null;
 }
@@ -185,7 +210,7 @@ export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean)
       const all = own.isLarge ? LARGE_TEMPLATES : TEMPLATES;
       do template = stream.pick(isFavoured ? own.favourite.templates : all);
       while (!(isWrite || READS.has(template)) || !isAllowed(stream, own, template, database));
-      return expand(stream, own, template);
+      return withToken(setting.revisions, database, expand(stream, own, template));
     };
     const words = stream.permille(setting.scripts.permille)
       ? drawScriptCommand(stream, {
@@ -193,7 +218,7 @@ export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean)
           isWrite,
           isOneGroup: setting.isOneGroup,
           expand: (template) => expand(stream, setting, template),
-          command: () => command(insideScript(stream, setting)),
+          command: () => command({ ...insideScript(stream, setting), isInScript: true }),
         })
       : command({ ...setting, isLarge: stream.permille(LARGE_PERMILLE) });
     return { database, protocol: stream.pick([2, 3]), words };
@@ -216,6 +241,7 @@ function insideScript(stream: Stream, setting: CallSetting): CallSetting {
 
 function isAllowed(stream: Stream, setting: CallSetting, template: string, database: number) {
   if (/[ -]key/.test(template)) return true;
+  if (setting.isInScript && template.startsWith('INDEX')) return false;
   if (!setting.isOneGroup || !template.startsWith('FLUSH')) return setting.isOneGroup;
   const sparesOthers = template.startsWith('FLUSHDB') && database > 0;
   return (setting.mayFlush || sparesOthers) && stream.permille(FLUSH_PERMILLE);
@@ -234,6 +260,8 @@ function expand(stream: Stream, setting: CallSetting, template: string): string[
     if (word === '') return [];
     if (word === 'empty') return [''];
     if (word === 'key' || word.startsWith('key:')) return [drawKey(stream, setting, word.slice(4))];
+    if (word === 'key-prefix') return [setting.prefix + stream.pick(['', '', '', 'l', '1'])];
+    if (word === 'indexed') return [stream.pick(INDEXED)];
     if (word === 'serial') return [`${stream.below(setting.isLarge ? 400 : 8)}`];
     if (word.startsWith('many*')) {
       const length = setting.isLarge ? stream.pick(MANY) : 1 + stream.below(3);

@@ -88,6 +88,7 @@ export class ReferenceChecker {
     const answers = commands.map((command) =>
       command === null ? answer(STATUS.MALFORMED) : this.#apply(store!, command),
     );
+    if (store?.endEntry() === true) this.transactions.changed(store);
     const statuses = answers.map(({ status }) => status);
     this.#advanceChain(header, statuses, store && this.#witness!.follow(entry, answers, store));
   }

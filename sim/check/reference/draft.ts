@@ -4,6 +4,7 @@
  */
 import { bytesOf } from './commands.ts';
 import { matchesGlob } from './glob.ts';
+import { scanned, startOf } from './indexes.ts';
 import {
   DATABASES,
   type KeySpace,
@@ -12,6 +13,7 @@ import {
   type StoredKey,
   type Value,
 } from './key-space.ts';
+import { Lease } from './lease.ts';
 
 const PAGE_KEYS_MAX = 65_536;
 const PAGE_BYTES_MAX = 1024 * 1024;
@@ -22,6 +24,7 @@ export interface Before {
   readonly time: number;
   readonly revision: number;
   readonly clockOffset: number;
+  readonly group: number;
   /** Null: there is only one group. */
   readonly owns: ((key: string) => boolean) | null;
 }
@@ -36,6 +39,10 @@ export class Draft {
   database = 0;
   hasPublished = false;
   isInScript = false;
+  /** A guard has failed. */
+  skipsRest = false;
+  /** The leases that have left their keys. */
+  readonly ended: { readonly database: number; readonly lease: Lease }[] = [];
   /** The revision of every changed key. */
   readonly revision: number;
   /** For scripts: the caller's rights, and whether the request may exceed the quota a little. */
@@ -63,6 +70,10 @@ export class Draft {
     return Math.max(0, this.#now - this.#before.clockOffset);
   }
 
+  get group(): number {
+    return this.#before.group;
+  }
+
   get isSplit(): boolean {
     return this.#before.owns !== null;
   }
@@ -77,6 +88,7 @@ export class Draft {
 
   undo(): void {
     this.hasPublished = false;
+    this.ended.length = 0;
     for (const { database, key, old } of this.#changes.splice(0).reverse()) {
       this.#before.keys.set(database, key, old);
     }
@@ -112,6 +124,20 @@ export class Draft {
     this.#change(database, key, { value, revision: this.revision, deadline });
   }
 
+  /** Writes a later state of the key's lease, if it has one. */
+  continueLease(key: string, lease: Lease, deadline: number): void {
+    const isHeld = this.find(key) !== null;
+    const { length } = this.ended;
+    this.put(key, lease, deadline);
+    if (isHeld) this.ended.length = length;
+  }
+
+  /** Gives the target the source's value and deadline. */
+  copy({ value, deadline }: StoredKey, target: string, database = this.database): void {
+    this.remove(target, database);
+    this.put(target, value, deadline, database);
+  }
+
   /** Writes a value and keeps the key's deadline. */
   rewrite(key: string, value: Value): void {
     this.put(key, value, this.find(key)?.deadline ?? NEVER);
@@ -136,7 +162,9 @@ export class Draft {
   flush(scope: 'database' | 'all'): void {
     for (const [database, keys] of this.#before.keys.databases.entries()) {
       if (scope === 'database' ? database !== this.database : database >= DATABASES) continue;
+      const { length } = this.ended;
       for (const key of [...keys.keys()]) this.#change(database, key, null);
+      this.ended.length = length;
     }
   }
 
@@ -167,18 +195,26 @@ export class Draft {
     return this.#live([...this.#before.keys.databases[this.database]!.keys()]).length;
   }
 
+  /** In the order of their bytes. */
+  keysWith(prefix: string, database = this.database): string[] {
+    const all = [...this.#before.keys.databases[database]!.keys()];
+    return all.filter((key) => key.startsWith(prefix) && this.find(key, database) !== null).sort();
+  }
+
   /** The first key at or after a hash, or else the first of all. */
   keyAt(hash: bigint): string | null {
     return this.#live([...this.#from(hash), ...this.#from(0n)])[0] ?? null;
   }
 
   /** Visits `count` keys, expired ones included, and returns those that exist and match. */
-  page(from: bigint, count: number, pattern: string): Page {
+  page(from: bigint, count: number, pattern: string, prefix = ''): Page {
     const { keys } = this.#before;
     const visited: string[] = [];
     let bytes = 0;
     let cursor = 0n;
-    for (const key of this.#from(from)) {
+    const all = [...keys.databases[this.database]!.keys()];
+    const among = scanned(this, all, prefix || startOf(pattern), Math.min(count, PAGE_KEYS_MAX));
+    for (const key of this.#from(from, among)) {
       const isFull = visited.length >= Math.min(count, PAGE_KEYS_MAX) || bytes >= PAGE_BYTES_MAX;
       if (isFull && keys.hashOf(key) !== keys.hashOf(visited.at(-1)!)) {
         cursor = keys.hashOf(key);
@@ -193,7 +229,10 @@ export class Draft {
   }
 
   #change(database: number, key: string, stored: StoredKey | null): void {
-    this.#changes.push({ database, key, old: this.#before.keys.set(database, key, stored) });
+    const isSame = stored !== null && this.find(key, database)?.value === stored.value;
+    const old = this.#before.keys.set(database, key, stored);
+    this.#changes.push({ database, key, old });
+    if (old?.value instanceof Lease && !isSame) this.ended.push({ database, lease: old.value });
   }
 
   #live(keys: readonly string[]): string[] {
@@ -201,10 +240,10 @@ export class Draft {
   }
 
   /** The keys whose hash is at least `cursor`, by (hash, key). */
-  #from(cursor: bigint): string[] {
+  #from(cursor: bigint, among?: readonly string[]): string[] {
     const { keys } = this.#before;
     const first = BigInt.asUintN(64, cursor);
-    return [...keys.databases[this.database]!.keys()]
+    return [...(among ?? keys.databases[this.database]!.keys())]
       .filter((key) => keys.hashOf(key) >= first)
       .sort((left, right) => keys.compare(left, right));
   }

@@ -9,6 +9,7 @@ export const DATABASES = 16;
 /** The catalog and the loaded scripts follow the databases. */
 const TABLES = 18;
 export const CATALOG = 16;
+export const INDEXES_RECORD = 'indexes';
 export const KEY_OVERHEAD = 64;
 export const VALUE_BYTES_MAX = 8 * 1024 * 1024;
 /** The deadline of a key that does not expire. */
@@ -90,6 +91,8 @@ export class KeySpace {
       const { value } = stored;
       keys.set(key, stored);
       this.size++;
+      // An index has pages too.
+      this.hasHadCollections ||= database === CATALOG && key === INDEXES_RECORD;
       this.logicalBytes += quotaOf(key, value);
       if (typeof value === 'string') {
         const element = this.#elementOf(database, key, value, stored);

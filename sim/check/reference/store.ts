@@ -3,7 +3,7 @@
  * and not from its code. The simulator and the store's property tests compare the real store with
  * it. Keys and values are Latin-1 strings.
  *
- * For each log entry, call `beginEntry`, then `apply` for each command.
+ * For each log entry, call `beginEntry`, then `apply` for each command, then `endEntry`.
  *
  * A new Redis command belongs in words/table.ts. A new operation needs a row in `RULES` of
  * operands.ts and a case in `#run`. src/core/store/plan.ts generates it for the property tests.
@@ -15,7 +15,9 @@ import { type Answer, answer } from './answer.ts';
 import { commandListOf, mayWrite, runCommandList } from './command-list.ts';
 import { bytesOf, type TextCommand } from './commands.ts';
 import { Draft } from './draft.ts';
-import { CATALOG, KeySpace, NEVER, VALUE_BYTES_MAX } from './key-space.ts';
+import { buildStep } from './indexes.ts';
+import { CATALOG, KeySpace, NEVER, type Place, VALUE_BYTES_MAX } from './key-space.ts';
+import { Lease } from './lease.ts';
 import { databaseOf, isValidCommand, LEVEL, settingsAfter } from './operands.ts';
 import { Stopped } from './scripts/family.ts';
 import { SCRIPTS } from './scripts/library.ts';
@@ -39,15 +41,16 @@ export class ReferenceStore {
   /** Hears of each command that runs. A retry in a session does not run. */
   onExecuted: (command: TextCommand, result: Answer) => void = () => {};
   readonly owns: ((key: string) => boolean) | null;
+  readonly group: number;
   #term = 0;
-  readonly #group: number;
+
   readonly #expiredPerEntryMax: number;
 
   constructor(settings: Settings, group: number, expiredPerEntryMax: number) {
     this.keys = new KeySpace(settings.tableSeed);
     this.settings = settings;
     this.sessions = new ReferenceSessions(this);
-    this.#group = group;
+    this.group = group;
     const ring = buildRing(settings.groupCount);
     this.owns = ring.isSplit ? (key) => ring.ownerOf(bytesOf(key), 0, key.length) === group : null;
     this.#expiredPerEntryMax = expiredPerEntryMax;
@@ -58,9 +61,31 @@ export class ReferenceStore {
     this.sessions.beginEntry(stamp - this.time, this.#expiredPerEntryMax);
     this.#term = term;
     this.time = stamp;
-    const due = this.keys.expired(stamp).slice(0, this.#expiredPerEntryMax);
-    for (const { database, key } of due) this.keys.set(database, key, null);
+    const due = this.keys.expired(stamp);
+    let left = this.#expiredPerEntryMax;
+    for (const place of due) if (left > 0) left -= this.#expire(place);
     if (due.length > 0) this.#noteExpiry();
+  }
+
+  /** Goes on with an index. Returns whether there was one to build. */
+  endEntry(): boolean {
+    const draft = new Draft(this);
+    buildStep(draft, this.keys, this.#expiredPerEntryMax);
+    if (draft.isChanged) this.revision++;
+    return draft.isChanged;
+  }
+
+  /** Returns what it counts towards the entry's limit: a lease also counts the names that it lists. */
+  #expire({ database, key }: Place): number {
+    const value = this.keys.set(database, key, null)?.value;
+    if (!(value instanceof Lease)) return Number(value !== undefined);
+    this.#release(database, value);
+    return 1 + value.attached.size;
+  }
+
+  #release(database: number, lease: Lease): void {
+    const stored = this.keys.databases[database]!;
+    for (const key of lease.keysAmong((it) => stored.get(it))) this.keys.set(database, key, null);
   }
 
   /**
@@ -152,12 +177,14 @@ export class ReferenceStore {
     const mayGrow = (command.flags & COMMAND_FLAG.NO_GROWTH) === 0;
     const result = this.#withinLimits(draft, () => run(draft), mayGrow);
     if (draft.isChanged) this.revision++;
+    for (const { database, lease } of draft.ended) this.#release(database, lease);
     return result;
   }
 
   /** Undoes the changes if they, their result or a script exceed a limit. */
   #withinLimits(draft: Draft, run: () => Answer, mayGrow = true): Answer {
     const before = this.#keyBytes();
+    const catalogBefore = this.keys.bytesIn(CATALOG);
     try {
       const result = run();
       if (result.value!.length > RESULT_BYTES_MAX) throw new Stopped(STATUS.TRANSACTION_TOO_LARGE);
@@ -166,8 +193,8 @@ export class ReferenceStore {
       if (!mayGrow && this.#keyBytes() > before + diskMargin) throw new Stopped(STATUS.DISK_FULL);
       const { quotaBytes } = this.settings;
       const margin = Math.min(Math.floor(quotaBytes / 16), 16 * 1024 * 1024);
-      if (this.keys.logicalBytes <= quotaBytes + (draft.request.hasMargin ? margin : 0))
-        return result;
+      const bytes = this.keys.logicalBytes - this.keys.bytesIn(CATALOG) + catalogBefore;
+      if (bytes <= quotaBytes + (draft.request.hasMargin ? margin : 0)) return result;
       throw new Stopped(STATUS.QUOTA_EXCEEDED);
     } catch (thrown) {
       if (!(thrown instanceof Stopped)) throw thrown;
@@ -184,7 +211,7 @@ export class ReferenceStore {
     const database = databaseOf(command, this.settings);
     const deadline = this.keys.databases[database]!.get(command.key)?.deadline ?? NEVER;
     if (deadline >= this.time) return;
-    this.keys.set(database, command.key, null);
+    this.#expire({ database, key: command.key });
     this.#noteExpiry();
   }
 
@@ -196,7 +223,7 @@ export class ReferenceStore {
   #drawId(): number {
     if (this.settings.featureLevel < LEVEL.SESSIONS) return this.revision;
     const words = new BigUint64Array(4);
-    words.set([this.#group, this.#term, this.time, this.revision].map(BigInt));
+    words.set([this.group, this.#term, this.time, this.revision].map(BigInt));
     let id = Number(BigInt.asUintN(53, this.keys.hashOfBytes(new Uint8Array(words.buffer))));
     while (id === 0 || this.sessions.all.has(id)) id = id === 2 ** 53 - 1 ? 1 : id + 1;
     return id;

@@ -149,7 +149,7 @@ function move(draft: Draft, command: TextTxCommand, stored: StoredKey): string {
     return row(STATUS.CONDITION_FAILED, stored.revision);
   }
   if (target === key) return row(STATUS.OK, stored.revision);
-  draft.put(target, stored.value, stored.deadline);
+  draft.copy(stored, target);
   if (operation === TX.RENAME) draft.remove(key);
   return done(draft, true);
 }
@@ -170,7 +170,7 @@ function overwrite(draft: Draft, { key, value }: TextTxCommand, offset: number):
 }
 
 function page(draft: Draft, { number, second, value, expected }: TextTxCommand): string {
-  const { cursor, keys } = draft.page(number, Number(second), value);
+  const { cursor, keys } = draft.page(number, Number(second), value, expected);
   const found = keys.filter((key) => key.startsWith(expected));
   return bigEndian(cursor, 8) + bigEndian(found.length, 4) + found.map(sized).join('');
 }

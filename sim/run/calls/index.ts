@@ -9,6 +9,7 @@
  * No script names a large key, because the reference counts no fuel.
  */
 import { HASH_CALLS } from './hashes.ts';
+import { LEASE_CALLS } from './leases.ts';
 import { LIST_CALLS } from './lists.ts';
 import { SET_CALLS } from './sets.ts';
 import { STREAM_CALLS } from './streams.ts';
@@ -28,4 +29,5 @@ export const TYPE_CALLS: readonly TypeCalls[] = [
   SET_CALLS,
   ZSET_CALLS,
   STREAM_CALLS,
+  LEASE_CALLS,
 ];

@@ -105,6 +105,10 @@ function allowsSpan(rights: Rights, { name, flags }: Row, args: Arguments, datab
   if ((flags & COMMAND.WRITES) !== 0) {
     return rights.allowsKeys(ACCESS.WRITE, name === 'flushdb' ? database : EVERY_DATABASE, '');
   }
+  if (name === 'range') {
+    const prefix = latin1(args.view(1).subarray(0, PATTERN_BYTES_MAX));
+    return rights.allowsKeys(ACCESS.READ, database, prefix);
+  }
   // INFO has the same count.
   if (name === 'dbsize') return true;
   let pattern = name === 'keys' ? 1 : 0;

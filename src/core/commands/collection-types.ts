@@ -27,5 +27,14 @@ export const STREAM: CollectionType = {
   staysEmpty: true,
 };
 
+/** leases.ts has the cells. */
+export const LEASE: CollectionType = {
+  code: TYPE.LEASE,
+  name: 'lease',
+  orders: [BYTES, POSITION],
+  metaBytes: 8,
+  staysEmpty: true,
+};
+
 /** By code. */
-export const COLLECTION_TYPES = [null, HASH, LIST, SET, ZSET, STREAM] as const;
+export const COLLECTION_TYPES = [null, HASH, LIST, SET, ZSET, STREAM, LEASE] as const;

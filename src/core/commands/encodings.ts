@@ -29,7 +29,7 @@ function isCompact(cells: Cells): boolean {
 }
 
 export function encodingOf({ type, cells }: Collection): string {
-  if (type.code === TYPE.STREAM) return 'stream';
+  if (type.code === TYPE.STREAM || type.code === TYPE.LEASE) return type.name;
   if (type.code === TYPE.LIST) {
     const bytes = cells.bytes - CELL_OVERHEAD_BYTES * cells.count;
     return bytes + 2 * cells.count <= LISTPACK_LIST_BYTES_MAX ? 'listpack' : 'quicklist';

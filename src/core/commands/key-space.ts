@@ -6,11 +6,16 @@
  */
 import type { Arguments } from './arguments.ts';
 import type { Collection, CollectionType, Span } from './collection.ts';
+import type { OrderedKeys } from './ranges/ordered-keys.ts';
 import type { Scripts } from './scripts.ts';
 
 /** It stays current while the request runs. */
 export interface StringKey {
   readonly exists: boolean;
+  /** A TYPE. */
+  readonly type: number;
+  /** 0 if it is missing. */
+  readonly revision: number;
 }
 
 export interface KeySpace {
@@ -18,6 +23,8 @@ export interface KeySpace {
   string(args: Arguments, word: number): StringKey | null;
   /** A key of any type, only for `replace` and `remove`. */
   anyKey(args: Arguments, word: number): StringKey;
+  /** The same for a name that is no word. `name` must not change. */
+  named(name: Uint8Array): StringKey;
   /** The key that a word names. Null: it has another type. */
   collection(args: Arguments, word: number, type: CollectionType): Collection | null;
   /** The TYPE of the key that a word names. Null: it is missing. */
@@ -40,6 +47,8 @@ export interface KeySpace {
   /** A record of the catalog. `name` must not change. */
   catalog(name: Uint8Array): StringKey;
   readonly scripts: Scripts;
+  readonly ordered: OrderedKeys;
+  readonly database: number;
   /** The revision that the request gets if it changes anything. */
   readonly revision: number;
   /** 0 for a missing key. */
@@ -55,6 +64,13 @@ export interface KeySpace {
   /** Sets the value and removes the expiry. `value` must not change afterwards. */
   replace(key: StringKey, value: Uint8Array): void;
   remove(key: StringKey): void;
+  /** Gives a key the request's revision, if it exists. */
+  touch(key: StringKey): void;
+  /** The key must exist for these two. -1: it does not expire. */
+  timeToLive(key: StringKey): number;
+  expireIn(key: StringKey, ms: number): void;
+  /** The request's later commands fail without running. Inside a script it does nothing. */
+  skipRest(): void;
   /** Sends word 2 to the channel in word 1. Like a change, it gives the request a revision. */
   publish(args: Arguments, isShard: boolean): void;
   /**

@@ -8,11 +8,13 @@ import { EXPIRY_COMMANDS } from './expiry.ts';
 import { HASH_COMMANDS } from './hashes.ts';
 import { DATABASE_COMMANDS, KEY_COMMANDS } from './keys.ts';
 import { LCS_COMMANDS } from './lcs.ts';
+import { LEASE_COMMANDS } from './leases.ts';
 import { LISTING_COMMANDS } from './listing.ts';
 import { LIST_COMMANDS } from './lists.ts';
 import { CommandIndex, hasArity } from './lookup.ts';
 import { MEMBER_COMMANDS } from './members.ts';
 import { PUBLISH_COMMANDS } from './publish.ts';
+import { RANGE_COMMANDS } from './ranges/table.ts';
 import { type Command, someKey } from './row.ts';
 import { SCRIPT_COMMANDS } from './scripts.ts';
 import { SET_COMMANDS } from './set.ts';
@@ -42,6 +44,8 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...ZSET_COMMANDS,
   ...STREAM_COMMANDS,
   ...SORT_COMMANDS,
+  ...LEASE_COMMANDS,
+  ...RANGE_COMMANDS,
   ...PUBLISH_COMMANDS,
   ...USER_COMMANDS,
   ...MEMBER_COMMANDS,

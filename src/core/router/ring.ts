@@ -75,6 +75,15 @@ export class Ring {
     return { high, low, group: this.ownerOfPoint(high, low) };
   }
 
+  /** Whether the bytes have a tag. Then all keys that start with them have its group. */
+  static hasTag(bytes: Uint8Array): boolean {
+    for (let open = bytes.indexOf(OPEN); open >= 0; open = bytes.indexOf(OPEN, open + 2)) {
+      const close = bytes.indexOf(CLOSE, open + 1);
+      if (close !== open + 1) return close >= 0;
+    }
+    return false;
+  }
+
   #hashKey(bytes: Uint8Array, from: number, to: number): void {
     let open = indexOfByte(bytes, OPEN, from, to);
     while (open >= 0) {

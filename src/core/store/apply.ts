@@ -2,7 +2,7 @@
  * Applies one committed entry.
  *
  *   check the entry → advance time → remove expired items → commands, reads at their ordinals
- *   → free and seal pages → hash chain → applied index
+ *   → build an index → free and seal pages → hash chain → applied index
  *
  * 1. Entries arrive in order, once each, and their stamps never decrease. Apply checks the CRCs
  *    again, so memory corruption stops this node before it diverges.
@@ -101,7 +101,8 @@ export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): 
   state.table.ahead.reset();
   state.scratch.transaction.rows.release();
   const isRead = isApplied && reads?.answerThrough(state, run.ordinal, out.reads) !== false;
-  const isDone = isRead && (state.pages.isUnused || endPages(state, run));
+  const hasPageWork = !state.pages.isUnused || state.indexes.isBuilding;
+  const isDone = isRead && (!hasPageWork || endPages(state, run));
   state.paused = isDone ? null : run;
   if (!isDone) return;
   advanceChain(state, header, out.writes, run.firstRow);
@@ -112,6 +113,7 @@ export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): 
 }
 
 function endPages(state: StoreState, run: EntryRun): boolean {
+  if (run.ending === null && state.indexes.isBuilding) state.indexes.build();
   run.ending ??= endEntry(state);
   return run.ending.next().done === true;
 }
@@ -329,6 +331,7 @@ function removeExpiredKeys(state: StoreState): void {
     state.table = table;
     table.locateRecord(table.firstToExpire());
     removeRecord(state, CHANGE.EXPIRE);
+    removed += state.endedLeases.release();
     state.budget.spent += WORK.KEY;
   }
   state.table = selected;

@@ -10,6 +10,7 @@ import { assert } from '../../base/assert.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { WORK } from '../budget.ts';
+import { TYPE } from '../commands/collection.ts';
 import { CHANGE, type ChangedKey } from './change-lane.ts';
 import { dropTree } from './collections/garbage.ts';
 import { rootsOfTyped } from './collections/typed-value.ts';
@@ -53,8 +54,14 @@ export function storeRecord(state: StoreState): void {
   } else {
     const address = allocateRecord(slab, units, valueBytes);
     writeRecord(state, address, NO_OFFSET);
-    table.store(address);
+    storeAt(state, address);
   }
+}
+
+function storeAt({ table, indexes }: StoreState, address: number): void {
+  const isNew = table.address === 0;
+  table.store(address);
+  if (isNew && indexes.isUsed) indexes.note(table, true);
 }
 
 /**
@@ -107,7 +114,7 @@ export function storeEdited(state: StoreState, address: number, edits: ValueEdit
     table.beginRewrite();
     table.endRewrite(editRecord(state, address, edits));
   } else {
-    table.store(editRecord(state, address, edits));
+    storeAt(state, editRecord(state, address, edits));
   }
 }
 
@@ -115,6 +122,7 @@ export function storeEdited(state: StoreState, address: number, edits: ValueEdit
 export function takeRecord(state: StoreState): number {
   state.budget.spent += WORK.KEY;
   savePreimage(state);
+  if (state.indexes.isUsed) state.indexes.note(state.table, false);
   return state.table.take();
 }
 
@@ -123,11 +131,16 @@ export function noteDeleted(state: StoreState, key: ChangedKey): void {
   state.changes?.push(CHANGE.DELETE, state.revision, state.table.database, key);
 }
 
-/** Makes the trees of the record located last garbage. No draft may have opened it. */
-export function dropStoredTrees({ table, slab, pages, scratch: { record } }: StoreState): void {
+/**
+ * Makes the trees of the record located last garbage. No draft may have opened it. If it is a lease,
+ * the caller must release its keys afterwards (ended-leases.ts).
+ */
+export function dropStoredTrees({ table, slab, pages, scratch, endedLeases }: StoreState): void {
+  const { record } = scratch;
   if (table.typedKeys === 0 || table.address === 0) return;
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
   if (!record.isTyped) return;
+  if (record.bytes[record.valueAt] === TYPE.LEASE) endedLeases.noteStored(record);
   for (const root of rootsOfTyped(record.bytes, record.valueAt)) {
     dropTree(pages, root, table.database);
   }
@@ -152,6 +165,7 @@ export function removeRecord(state: StoreState, kind: number = CHANGE.DELETE): v
     changes.push(kind, state.revision, table.database, changed);
   }
   savePreimage(state);
+  if (state.indexes.isUsed) state.indexes.note(table, false);
   table.remove();
 }
 
@@ -167,6 +181,7 @@ export function flushTable(state: StoreState): void {
   const { table, tables } = state;
   state.changes?.push(CHANGE.FLUSH, state.revision, table.database, NO_KEY);
   state.budget.spent += TABLE_WORK;
+  state.indexes.flush(table.database);
   retireTable(state, table);
   state.table = newTable(state, table.database);
   tables[tables.indexOf(table)] = state.table;
@@ -178,6 +193,7 @@ export function replaceTables(state: StoreState, tables: Table[]): void {
   state.catalogChanges++;
   state.tables = tables;
   state.table = tables[0]!;
+  state.indexes.load();
 }
 
 /** Queues a table to be freed incrementally. */

@@ -10,6 +10,7 @@ import { KEY_OVERHEAD_BYTES, PAGES } from '../types.ts';
 import { BLOCK_UNITS, UNIT_BYTES } from './blocks.ts';
 import { checkTrees } from './collections/check.ts';
 import { Sum } from './digest.ts';
+import { checkIndexes } from './indexes/check.ts';
 import { roomUnitsMax } from './large-records.ts';
 import { NO_DEADLINE, newRecordView, readRecord, unitsOfRecord } from './record.ts';
 import { SHARDS, type Shard, shardOf } from './shard.ts';
@@ -28,7 +29,10 @@ const sealedTables = ({ tables, paused }: StoreState): Table[] =>
 
 export function checkWholeStore(state: StoreState): void {
   checkCounters(state);
-  if (state.paused === null) checkTrees(state);
+  if (state.paused === null) {
+    checkTrees(state);
+    state.budget.exempt(() => checkIndexes(state));
+  }
   for (const table of sealedTables(state)) {
     let logicalBytes = 0;
     for (let shard = 0; shard < SHARDS; shard++) logicalBytes += checkShard(state, table, shard);

@@ -158,6 +158,7 @@ function remove(state: StoreState, bytes: Uint8Array, view: CommandView, lane: R
   lane.push(STATUS.OK, nextRevision(state), NONE, 0, 0);
   dropStoredTrees(state);
   removeRecord(state);
+  state.endedLeases.release();
 }
 
 function increment(
@@ -255,6 +256,7 @@ function findLiveRecord(state: StoreState, bytes: Uint8Array, view: CommandView)
   if (!hasPassed(record.deadline, state.logTime)) return true;
   if (isAtCommandsLevel(state)) nextRevision(state);
   removeRecord(state, CHANGE.EXPIRE);
+  state.endedLeases.release();
   table.locate(bytes, view.keyAt, keyEnd);
   return false;
 }
@@ -282,8 +284,10 @@ function writeValue(state: StoreState, lane: ResultLane): void {
   }
   write.revision = nextRevision(state);
   lane.push(STATUS.OK, write.revision, NONE, 0, 0);
-  if (state.scratch.record.isTyped) dropStoredTrees(state);
+  const { isTyped } = state.scratch.record;
+  if (isTyped) dropStoredTrees(state);
   storeRecord(state);
+  if (isTyped) state.endedLeases.release();
 }
 
 /** Writes head and tail for INCREMENT and APPEND. Keeps the deadline. */

@@ -99,6 +99,16 @@ export class ExpiryHeap {
     return expired;
   }
 
+  /** The records whose deadline has passed at `time`, in an order that differs between replicas. */
+  *expired(time: number): Iterable<number> {
+    for (const left = [0]; left.length > 0; ) {
+      const index = left.pop()!;
+      if (index >= this.count || !(time > this.#deadlines[index]!)) continue;
+      yield this.#addresses[index]!;
+      left.push(2 * index + 1, 2 * index + 2);
+    }
+  }
+
   /** Whether the heap has the record at the index that the record stores. */
   contains(address: number): boolean {
     const index = heapIndex(this.#slab.bytesAt(address), this.#slab.offsetAt(address));

@@ -19,6 +19,8 @@ import type { EntryRun } from './apply.ts';
 import type { ChangeLane } from './change-lane.ts';
 import { Pages } from './collections/pages.ts';
 import { Sum } from './digest.ts';
+import { EndedLeases } from './ended-leases.ts';
+import { KeyIndexes } from './indexes/key-indexes.ts';
 import type { ReadCursor } from './reads.ts';
 import { newRecordView, type RecordView } from './record.ts';
 import { Sessions } from './sessions.ts';
@@ -135,6 +137,8 @@ export interface StoreState {
 
   readonly slab: Slab;
   readonly pages: Pages;
+  readonly indexes: KeyIndexes;
+  readonly endedLeases: EndedLeases;
   /** The stores of a node share it. */
   readonly budget: Budget;
   /** The entry or the reads that stopped at the budget (step.ts). */
@@ -255,10 +259,13 @@ export function clearStoreOut(out: StoreOut, keepsRows = false): void {
 /** A placeholder until entry 1 sets the table seed. No key is stored under it. */
 const NO_SEED = '0000000000000000';
 
+/** The parts that refer to the whole state. */
+type Linked = 'pages' | 'indexes' | 'endedLeases';
+
 export function initStore(config: StoreConfig, budget = new Budget()): StoreState {
   const slab = new Slab(config.allocate, config.regionBytes, config.keyLookup);
   const table = new Table(slab, tableHash(NO_SEED));
-  const state: Omit<StoreState, 'pages'> & { pages: Pages | null } = {
+  const state: Omit<StoreState, Linked> & { [Part in Linked]: StoreState[Part] | null } = {
     config,
     settings: null,
     configuration: null,
@@ -274,6 +281,8 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     sessions: new Sessions(),
     slab,
     pages: null,
+    indexes: null,
+    endedLeases: null,
     budget,
     paused: null,
     retired: [],
@@ -291,6 +300,8 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     scratch: newScratch(budget),
   };
   state.pages = new Pages(state as StoreState);
+  state.indexes = new KeyIndexes(state as StoreState);
+  state.endedLeases = new EndedLeases(state as StoreState);
   return state as StoreState;
 }
 

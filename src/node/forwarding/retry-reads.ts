@@ -14,6 +14,7 @@
 import { newCommandView, readCommand } from '../../core/command.ts';
 import { isRead } from '../../core/types.ts';
 import type { Group } from '../group.ts';
+import { wholeOf } from '../requests/all-groups.ts';
 import type { RoutedRequest, Rows } from '../requests/batch.ts';
 import { park } from '../requests/park.ts';
 import type { Requester } from '../requests/requester.ts';
@@ -43,12 +44,13 @@ export function retryReads(
   if (group.store.paused !== null) stream.readsFromLog = false;
   const later = outstanding.filter(({ sequence }) => sequence > batch.sequence);
   if (later.length < nextSequence - 1 - batch.sequence) return;
-  const parked = new Set(group.routing.parked.map(({ requester }) => requester));
+  const parked = new Set(group.routing.parked.map(({ requester }) => wholeOf(requester)));
   const reads: ForwardedRequest[] = [];
   /** For each requester, the position in `reads` of its first read to retry. */
   const first = new Map<Requester, number>();
   for (const forwarded of requestsOf([batch, ...later])) {
-    const { requester, operation } = forwarded.request;
+    const { operation } = forwarded.request;
+    const requester = wholeOf(forwarded.request.requester);
     if (!isRead(operation) || parked.has(requester)) {
       first.delete(requester);
       continue;
@@ -59,7 +61,7 @@ export function retryReads(
     if (first.has(requester)) reads.push(forwarded);
   }
   for (const [at, { rows, row, request }] of reads.entries()) {
-    if (at < (first.get(request.requester) ?? reads.length)) continue;
+    if (at < (first.get(wholeOf(request.requester)) ?? reads.length)) continue;
     rows.slot[row] = RETRIED;
     park(node, group, request);
   }

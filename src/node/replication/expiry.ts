@@ -5,8 +5,8 @@
  * 1. An idle leader proposes as many as the expired keys need, a few at a time.
  * 2. Expired keys count towards the quota until they are removed. So near the quota, writes are
  *    preceded by enough entries to free what they may add.
- * 3. Only an entry frees the pages of deleted collections. An idle leader proposes one at a time
- *    until none is left.
+ * 3. Only an entry frees the pages of deleted collections, or builds an index. An idle leader
+ *    proposes one at a time until that is done, or a few for an index.
  */
 import { type CommandView, newCommandView, readCommand } from '../../core/command.ts';
 import { ListReader } from '../../core/commands/list.ts';
@@ -26,13 +26,16 @@ import { stampOf } from './log-clock.ts';
 import { stepRaft } from './step-raft.ts';
 
 const IDLE_ENTRIES_MAX = 32;
+const BUILD_ENTRIES = 4;
 /** Enough for the largest entry of writes, at the default of 256 keys for each. */
 const ROOM_ENTRIES_MAX = 4096;
 /** The smallest command has 16 bytes, and its key counts 64 more. */
 const GROWTH_PER_BYTE_MAX = 5;
 
 export function tickExpiry(node: NodeState, group: Group): void {
-  if (isFreeingDue(node, group)) proposeEmpty(node, group, 1);
+  if (isPageWorkDue(node, group)) {
+    proposeEmpty(node, group, group.store.indexes.isBuilding ? BUILD_ENTRIES : 1);
+  }
   if (!isExpiryDue(node, group)) return;
   const { config } = group.store;
   const most = IDLE_ENTRIES_MAX * config.expiredPerEntryMax;
@@ -107,12 +110,12 @@ function growthOfWords(entry: Uint8Array, { valueAt, valueBytes }: CommandView):
 const hasSpaceFor = (node: NodeState, bytes: number): boolean =>
   hasQueueSpace(node, bytes) && hasLogSpace(node, bytes) && hasDiskSpace(node, bytes);
 
-/** Rule 3. It waits for a snapshot that lags, which needs the freed pages' pre-images. */
-function isFreeingDue(node: NodeState, group: Group): boolean {
+/** Rule 3. It waits for a snapshot that lags, which needs the pages' pre-images. */
+function isPageWorkDue(node: NodeState, group: Group): boolean {
   const { store } = group;
-  if (!mayExpire(group) || !hasGarbage(store)) return false;
+  if (!mayExpire(group) || !(store.indexes.isBuilding || hasGarbage(store))) return false;
   const isLagging = 8 * (store.snapshot?.pendingBytes ?? 0) > store.config.preimageBytesMax;
-  return !isLagging && hasSpaceFor(node, ENTRY_HEADER_BYTES);
+  return !isLagging && hasSpaceFor(node, BUILD_ENTRIES * ENTRY_HEADER_BYTES);
 }
 
 /** Whether a key is past its deadline and no entry in flight would remove it. */
@@ -145,7 +148,7 @@ function proposeEmpty(node: NodeState, group: Group, entries: number): void {
 /** Log time advances with the clock, so a span of log time converts directly to a delay. */
 export function expiryDeadline(node: NodeState, group: Group): number {
   if (!mayExpire(group)) return Number.POSITIVE_INFINITY;
-  if (isFreeingDue(node, group)) return node.now + 1;
+  if (isPageWorkDue(node, group)) return node.now + 1;
   const due = earliestDeadline(group.store);
   if (!Number.isFinite(due)) return Number.POSITIVE_INFINITY;
   return Math.max(node.now + 1, node.now + due - stampOf(node, group) + 1);

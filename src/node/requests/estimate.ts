@@ -8,6 +8,7 @@ import { WORK } from '../../core/budget.ts';
 import { DATABASE_AT, newCommandView, readCommand } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
 import { ListReader } from '../../core/commands/list.ts';
+import { limitIn, RANGE_BYTES_MAX } from '../../core/commands/ranges/range.ts';
 import {
   COMMAND,
   type Command,
@@ -155,10 +156,17 @@ export class Estimator {
       this.#key.database = list.database;
       const isSlow = hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW);
       if (command.group === 'scripting') work += scriptWork(node, command, list.args);
+      else if (command.name === 'range') work += this.#rangeWork(node, list.args);
       else work += isSlow ? openWorkMax : WORK.KEY + this.#commandWork(node, command, list.args);
     }
     list.end();
     return work + restWork(work, openWorkMax, list.commands);
+  }
+
+  #rangeWork(node: NodeState, args: Arguments): number {
+    const keys = limitIn(args) + 1;
+    const bytes = this.#sizes.hasLarge(node) ? RANGE_BYTES_MAX : keys * LARGE_BYTES;
+    return WORK.KEY * keys + Math.min(bytes, RANGE_BYTES_MAX);
   }
 
   #copyWork(node: NodeState, key: KeyName): number {

@@ -20,12 +20,13 @@ import { levelRefusal } from '../replication/feature-level.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { addWaiter, takeWait } from '../waiters/arrival.ts';
 import { batchAlike, startsAlike } from './alike.ts';
+import { isForAllGroups, partsOf } from './all-groups.ts';
 import type { RoutedRequest } from './batch.ts';
 import { ageOf } from './freshness.ts';
 import { park, requestOf, takeParked } from './park.ts';
 import { addToBatch } from './propose.ts';
 import { refuseOne } from './requester.ts';
-import { isForAllGroups, partsOf, withSources } from './script-groups.ts';
+import { withSources } from './script-groups.ts';
 import { noteWrite } from './throttle.ts';
 import { ownerOfCommands, ownerOfTransaction } from './transactions.ts';
 
@@ -102,13 +103,30 @@ function routeCommand(
   const flags = node.connections.out.requests.flags[row]!;
   const mayNeedOthers = node.ring!.isSplit && isCommandList(operation);
   const whole = mayNeedOthers ? withSources(node, group, request) : request;
-  if ((flags & FLAG.STALE) !== 0 && isRead(operation)) readStale(node, group, connection, whole);
-  else if ((flags & FLAG.REDIRECT) !== 0 && !isLeading(group)) {
+  const isStale = (flags & FLAG.STALE) !== 0 && isRead(operation);
+  if (!isStale && (flags & FLAG.REDIRECT) !== 0 && !isLeading(group)) {
     node.connections.redirect(connection, slot, group.raft.leader);
   } else if (mayNeedOthers && isForAllGroups(request)) {
-    for (const each of partsOf(node.groups, group, request)) execute(node, each.group, each.part);
-  } else execute(node, group, whole);
+    executeInAll(node, connection, partsOf(node.groups, group, request), isStale);
+  } else if (isStale) readStale(node, group, connection, whole);
+  else execute(node, group, whole);
   if (!isRead(operation)) noteWrite(node.throttle.turn, connection, request.bytes);
+}
+
+function executeInAll(
+  node: NodeState,
+  connection: Connection,
+  parts: ReturnType<typeof partsOf>,
+  isStale: boolean,
+): void {
+  const { slots } = connection;
+  for (const { group, part } of parts) {
+    if (!isStale) execute(node, group, part);
+    else if (slots.isOpen(part.slot)) readStale(node, group, connection, part);
+  }
+  const { slot } = parts[0]!.part;
+  if (!isStale || !slots.isOpen(slot)) return;
+  slots.staleMs[slots.at(slot)] = Math.max(...parts.map(({ group }) => ageOf(node, group)));
 }
 
 function count(node: NodeState, operation: number): void {

@@ -1,138 +1,20 @@
 /**
- * Scripts in a cluster of several groups. Each group has its own loaded scripts.
- *
- * 1. A request that has only SCRIPT LOAD and SCRIPT FLUSH goes to every group, and is answered when
- *    all have answered. Both commands can safely run twice.
- * 2. EVALSHA becomes EVAL if this node finds the script only in another group.
+ * Each group has its own loaded scripts. So EVALSHA becomes EVAL if this node finds the script only
+ * in another group.
  */
-import type { ErrorCode } from '../../base/errors.ts';
-import type { GroupId, LogIndex } from '../../base/units.ts';
-import { encodeCommand, newCommandView, readCommand } from '../../core/command.ts';
+import { encodeCommand } from '../../core/command.ts';
 import { Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
 import { CommandList, LIST_HEAD_BYTES } from '../../core/commands/list.ts';
 import { COMMAND, hasFlag } from '../../core/commands/row.ts';
-import { RESULT_HEAD_BYTES } from '../../core/commands/rows.ts';
 import { SHA_BYTES } from '../../core/commands/scripts.ts';
-import { ResultLane } from '../../core/results.ts';
 import { loadedSource } from '../../core/store/scripts/library.ts';
 import { TX_BYTES_MAX } from '../../core/transaction.ts';
-import { OPERATION, STATUS } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import type { RoutedRequest } from './batch.ts';
-import type { Requester } from './requester.ts';
-import { listOf } from './transactions.ts';
+import { listOf, viewOf, withCommand } from './transactions.ts';
 
-const MINUS = 0x2d;
-
-export function isForAllGroups(request: RoutedRequest): boolean {
-  const list = request.operation === OPERATION.COMMANDS ? listOf(request) : null;
-  if (list === null || list.conditions > 0) return false;
-  for (let left = list.commands; left > 0; left--) {
-    const { name } = list.next();
-    if (name !== 'script|load' && name !== 'script|flush') return false;
-  }
-  return true;
-}
-
-/** One request for each group. Only that for `home` keeps the session, which belongs to that group. */
-export function partsOf(groups: readonly Group[], home: Group, request: RoutedRequest) {
-  const outcome = new Outcome(request.requester, groups.length);
-  const view = viewOf(request);
-  const value = request.source.subarray(view.valueAt, view.valueAt + view.valueBytes);
-  const bare = withCommand(request, encodeCommand({ operation: view.operation, value }));
-  return groups.map((group) => {
-    const requester = new Part(outcome, group === home);
-    return { group, part: { ...(group === home ? request : bare), requester } };
-  });
-}
-
-/** Collects the groups' answers. A failure wins over the home group's result. */
-class Outcome {
-  readonly client: Requester;
-  readonly #parts: number;
-  readonly #results = new ResultLane();
-  #ended = 0;
-  #refused = 0;
-  #code: ErrorCode = 'UNAVAILABLE';
-  #hasFailed = false;
-
-  constructor(client: Requester, parts: number) {
-    this.client = client;
-    this.#parts = parts;
-  }
-
-  complete(slot: number, lane: ResultLane, row: number, isHome: boolean): void {
-    const value = lane.value(row);
-    const isFailure = lane.status[row] !== STATUS.VALUE || value[RESULT_HEAD_BYTES] === MINUS;
-    if (isFailure || (isHome && !this.#hasFailed)) {
-      this.#results.push(lane.status[row]!, lane.revision[row]!, value, 0, value.length);
-    }
-    this.#hasFailed ||= isFailure;
-    this.#end(slot);
-  }
-
-  refuse(slot: number, code: ErrorCode): void {
-    this.#refused++;
-    this.#code = code;
-    this.#end(slot);
-  }
-
-  #end(slot: number): void {
-    if (++this.#ended < this.#parts) return;
-    if (this.#refused === this.#parts) this.client.refuse(slot, this.#code);
-    else if (this.#refused > 0) this.client.endUnknown(slot);
-    else this.client.complete(slot, this.#results, this.#results.count - 1);
-  }
-}
-
-/** It stands for the client in one group. A result may come twice: from the leader and from the log. */
-class Part implements Requester {
-  readonly kind = 'client';
-  readonly origin = null;
-  readonly id: number;
-  readonly #outcome: Outcome;
-  readonly #isHome: boolean;
-  #hasEnded = false;
-
-  constructor(outcome: Outcome, isHome: boolean) {
-    this.id = outcome.client.id;
-    this.#outcome = outcome;
-    this.#isHome = isHome;
-  }
-
-  isOpen(slot: number): boolean {
-    return !this.#hasEnded && this.#outcome.client.isOpen(slot);
-  }
-
-  complete(slot: number, lane: ResultLane, row: number): void {
-    if (this.isOpen(slot)) this.#outcome.complete(slot, lane, row, this.#isHome);
-    this.#hasEnded = true;
-  }
-
-  refuse(slot: number, code: ErrorCode): void {
-    if (this.isOpen(slot)) this.#outcome.refuse(slot, code);
-    this.#hasEnded = true;
-  }
-
-  endUnknown(slot: number): void {
-    if (this.isOpen(slot)) this.#outcome.client.endUnknown(slot);
-  }
-
-  noteEntry(group: GroupId, index: LogIndex): void {
-    this.#outcome.client.noteEntry(group, index);
-  }
-
-  noteWrite(group: GroupId, index: LogIndex): void {
-    this.#outcome.client.noteWrite(group, index);
-  }
-
-  lastEntry(group: GroupId): LogIndex {
-    return this.#outcome.client.lastEntry(group);
-  }
-}
-
-/** Rule 2. Returns the request itself if nothing changes. */
+/** Returns the request itself if nothing changes. */
 export function withSources(node: NodeState, group: Group, request: RoutedRequest): RoutedRequest {
   const list = listOf(request);
   if (list === null || (list.flags & COMMAND.SCRIPT) === 0) return request;
@@ -171,16 +53,3 @@ function wordsWithSource({ groups }: NodeState, group: Group, name: string, args
   }
   return null;
 }
-
-function viewOf({ source, at, bytes }: RoutedRequest) {
-  const view = newCommandView();
-  readCommand(source, at, at + bytes, view);
-  return view;
-}
-
-const withCommand = (request: RoutedRequest, source: Uint8Array): RoutedRequest => ({
-  ...request,
-  source,
-  at: 0,
-  bytes: source.length,
-});

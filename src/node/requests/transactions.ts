@@ -2,9 +2,10 @@
 
 import type { GroupId } from '../../base/units.ts';
 import { COMMAND_FLAG, FLAGS_AT, newCommandView, readCommand } from '../../core/command.ts';
+import type { Arguments } from '../../core/commands/arguments.ts';
 import { ListReader } from '../../core/commands/list.ts';
-import { COMMAND, hasFlag, someKey } from '../../core/commands/row.ts';
-import type { Ring } from '../../core/router/ring.ts';
+import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
+import { Ring } from '../../core/router/ring.ts';
 import { hasTarget, isWriting, TX, TxReader, usesKey } from '../../core/transaction.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import type { RoutedRequest } from './batch.ts';
@@ -30,13 +31,16 @@ export function listOf({ source, at, bytes }: RoutedRequest): ListReader | null 
   return list;
 }
 
+export const isOnAllIndexes = ({ group, name }: Command, args: Arguments): boolean =>
+  group === 'index' && (name !== 'range' || !Ring.hasTag(args.view(1)));
+
 /**
  * The group of the commands' keys, or else of their first channel. Null: the keys belong to several,
- * or a command spans all keys.
+ * or a command spans all keys. A request for all groups (all-groups.ts) has the group of sessions.
  */
 export function ownerOfCommands(ring: Ring, request: RoutedRequest): GroupId | null {
   const list = listOf(request)!;
-  if ((list.flags & COMMAND.SPANS_KEYS) !== 0) return null;
+
   if ((list.flags & COMMAND.CATALOG) !== 0) return CATALOG_GROUP;
   const owners = new Set<GroupId>();
   const isOther = (at: number, count: number): boolean =>
@@ -48,6 +52,11 @@ export function ownerOfCommands(ring: Ring, request: RoutedRequest): GroupId | n
   let byChannel: GroupId | null = null;
   for (let left = list.commands; left > 0; left--) {
     const command = list.next();
+    if (isOnAllIndexes(command, list.args)) {
+      if (list.commands + list.conditions > 1) return null;
+    } else if (command.name === 'range') {
+      if (isOther(list.args.at[1]!, list.args.bytes[1]!)) return null;
+    } else if (hasFlag(command, COMMAND.SPANS_KEYS)) return null;
     if (hasFlag(command, COMMAND.PUBLISHES)) {
       byChannel ??= ring.ownerOf(list.args.view(1), 0, list.args.bytes[1]!);
     }
@@ -119,3 +128,16 @@ export function spaceOperation(request: RoutedRequest): number {
   }
   return OPERATION.DELETE;
 }
+
+export function viewOf({ source, at, bytes }: RoutedRequest) {
+  const view = newCommandView();
+  readCommand(source, at, at + bytes, view);
+  return view;
+}
+
+export const withCommand = (request: RoutedRequest, source: Uint8Array): RoutedRequest => ({
+  ...request,
+  source,
+  at: 0,
+  bytes: source.length,
+});

@@ -26,7 +26,7 @@ export interface Found {
 type Find = (words: readonly string[]) => Found;
 
 const BY_SOURCE = new Map<string, Known>(Object.values(FAMILY).map((it) => [it.source, it]));
-const ON_ALL_KEYS = ['DBSIZE', 'KEYS', 'SCAN', 'FLUSHDB', 'FLUSHALL'];
+const ON_ALL_KEYS = ['DBSIZE', 'KEYS', 'SCAN', 'RANGE', 'FLUSHDB', 'FLUSHALL'];
 
 export const shaOf = (source: string): string => sha1Hex(bytesOf(source), 0, source.length);
 

@@ -12,9 +12,9 @@ const del: Run = (draft, ...keys) => keys.filter((key) => draft.remove(key)).len
 const exists: Run = (draft, ...keys) => keys.filter((key) => draft.find(key) !== null).length;
 
 const rename: Run = (draft, key, target) => {
-  const { value, deadline } = draft.find(key) ?? fail('no such key');
+  const stored = draft.find(key) ?? fail('no such key');
   if (key === target) return OK;
-  draft.put(target, value, deadline);
+  draft.copy(stored, target);
   draft.remove(key);
   return OK;
 };
@@ -32,7 +32,7 @@ function copyTo(draft: Draft, key: string, target: Place, mayReplace: boolean): 
   const stored = draft.find(key);
   const isFree = mayReplace || draft.find(target.key, target.database) === null;
   if (stored === null || !isFree) return false;
-  draft.put(target.key, stored.value, stored.deadline, target.database);
+  draft.copy(stored, target.key, target.database);
   return true;
 }
 

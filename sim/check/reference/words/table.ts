@@ -11,9 +11,11 @@ import { BITMAP_ROWS } from './bitmaps.ts';
 import { EXPIRY_ROWS } from './expiry.ts';
 import { HASH_ROWS } from './hashes.ts';
 import { KEY_ROWS } from './keys.ts';
+import { LEASE_ROWS, SKIPPED } from './leases.ts';
 import { LIST_ROWS } from './lists.ts';
 import { MEMBER_ROWS } from './members.ts';
 import { PUBLISH_ROWS } from './publish.ts';
+import { RANGE_ROWS } from './ranges.ts';
 import { type Access, ErrorReply, type Reply, type Run, upper } from './row.ts';
 import { SET_ROWS } from './sets.ts';
 import { SORT_ROWS } from './sort.ts';
@@ -55,6 +57,8 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...ZSET_ROWS,
     ...STREAM_ROWS,
     ...SORT_ROWS,
+    ...LEASE_ROWS,
+    ...RANGE_ROWS,
     ...PUBLISH_ROWS,
     ...USER_ROWS,
     ...MEMBER_ROWS,
@@ -74,6 +78,7 @@ export function rowOf(words: readonly string[]): Row | null {
 
 /** Runs a valid command. Returns its reply in that version of RESP. */
 export function replyTo(draft: Draft, words: readonly string[], protocol: number): string {
+  if (draft.skipsRest) return `-${SKIPPED}\r\n`;
   const { run, nameWords } = rowOf(words)!;
   try {
     return encode(run(draft, ...words.slice(nameWords)), protocol);

@@ -6,12 +6,12 @@ import { TableIterator } from '../iterator.ts';
 import { newRecordView, readRecord } from '../record.ts';
 import type { StoreState } from '../state.ts';
 import type { Table } from '../table.ts';
-import { addOwned, ROOTS_AT, stackIn } from './garbage.ts';
+import { addOwned, namesRoot, ROOTS_AT, stackIn } from './garbage.ts';
 import { CHILD, cellHeadOf, childBytesOf, getU48, PAGE, PAGE_BYTES, quotaOfCell } from './page.ts';
 import { META_ID, type Pages } from './pages.ts';
 import { rootsOfTyped } from './typed-value.ts';
 
-/** Every record of table PAGES belongs to exactly one key, or is garbage. */
+/** Every record of table PAGES belongs to exactly one key or to the indexes, or is garbage. */
 export function checkTrees({ pages, tables }: StoreState): void {
   if (pages.isUnused) return;
   const bytes = pages.slab.bytesAt(pages.meta());
@@ -22,6 +22,11 @@ export function checkTrees({ pages, tables }: StoreState): void {
     const roots = rootsIn(tables.find((table) => table.database === database));
     checkRoots(pages, first, roots);
     if (first !== 0) left.push(first);
+  }
+  const names = namesRoot(pages);
+  if (names !== 0) {
+    checkRoots(pages, names, new Set([names]));
+    left.push(names);
   }
   const seen = [META_ID];
   while (left.length > 0) {

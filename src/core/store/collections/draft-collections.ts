@@ -84,11 +84,17 @@ export class DraftCollections implements Workspace {
 
   /** Call it before a key loses its value. */
   discard(key: DraftKey): void {
+    if (key.type === TYPE.LEASE) this.endLease(key);
     const isStored = key.exists && key.type !== TYPE.STRING && key.collection === null;
     if (isStored && key.value[key.valueAt + TYPED.TREES] !== 0) this.of(key);
     key.collection?.drop();
     key.collection = null;
     key.type = TYPE.STRING;
+  }
+
+  /** Its keys go when the request is committed. */
+  endLease(key: DraftKey): void {
+    this.#draft.workBytes += this.#state.endedLeases.note(this.of(key).cells, key.database);
   }
 
   noteChange(collection: OpenCollection): void {
@@ -112,6 +118,7 @@ export class DraftCollections implements Workspace {
   end(): void {
     const open = this.#open;
     if (open.length === 0) return;
+    this.#state.endedLeases.forget();
     if (open.length > KEPT_MAX) open.length = KEPT_MAX;
     while (open.length > 0) {
       const collection = open.pop()!;

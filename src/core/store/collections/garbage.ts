@@ -6,7 +6,8 @@
  * 2. The roots of each database form a list. So a flush pushes only the first root, and freeing a
  *    root pushes the next.
  *
- *   meta page   2 u16 ids on the stack · 4 u32 next id · 16 u32 first root of each database · 80 ids
+ *   meta page   2 u16 ids on the stack · 4 u32 next id · 8 u32 root of the indexed names
+ *               16 u32 first root of each database · 80 ids
  */
 import { getU16, getU32, putU16, putU32 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
@@ -18,6 +19,7 @@ import type { Pages } from './pages.ts';
 /** Each entry frees this many records, plus two for each that it has added. */
 export const FREED_PER_ENTRY = 1024;
 
+const NAMES_ROOT_AT = 8;
 export const ROOTS_AT = PAGE.BODY;
 const STACK_AT = ROOTS_AT + 4 * DATABASES;
 const STACK_IDS_MAX = Math.floor((PAGE_BYTES - STACK_AT) / 4);
@@ -32,6 +34,14 @@ function writeField(pages: Pages, address: number, offset: number, id: number): 
   const at = pages.pageAt(address) + offset;
   pages.changePart(address, at, 4);
   putU32(pages.slab.bytesAt(address), at, id);
+}
+
+/** The root of indexes/name-tree.ts, which is in no list. 0: there is none yet. */
+export const namesRoot = (pages: Pages): number =>
+  pages.isUnused ? 0 : readField(pages, pages.meta(), NAMES_ROOT_AT);
+
+export function setNamesRoot(pages: Pages, root: number): void {
+  writeField(pages, pages.meta(), NAMES_ROOT_AT, root);
 }
 
 export function linkRoot(pages: Pages, root: number, database: number): void {

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { REPLIES_AT } from '../../../../sim/check/reference/command-list.ts';
 import { RIGHTS } from '../../../../sim/check/reference/scripts/family.ts';
 import { ReferenceStore } from '../../../../sim/check/reference/store.ts';
+import { LEASE_CALLS, noteTokens } from '../../../../sim/run/calls/leases.ts';
 import { STREAM_CALLS } from '../../../../sim/run/calls/streams.ts';
 import { ZSET_CALLS } from '../../../../sim/run/calls/zsets.ts';
 import { drawCall, encodeCall } from '../../../../sim/run/random-calls.ts';
@@ -20,6 +21,7 @@ const EXPIRED_PER_ENTRY = 1;
 test.each([
   { favourite: ZSET_CALLS, wanted: [/^\*\d{3}/m, /^,-inf/m] },
   { favourite: STREAM_CALLS, wanted: [/^-BUSYGROUP/m, /pel-count\r\n:[1-9]/] },
+  { favourite: LEASE_CALLS, wanted: [/^-NOLEASE Not run/m, /keys\r\n:[1-9]/, /more\r\n:1/] },
 ])('commands on keys with the letter $favourite.letter', ({ favourite, wanted }) => {
   const stream = new Streams('1').stream(favourite.letter);
   const settings = { ...SETTINGS, groupCount: 1, scriptBudget: 100_000 };
@@ -28,7 +30,7 @@ test.each([
   const reference = new ReferenceStore(settings, GROUP, EXPIRED_PER_ENTRY);
   const setting = {
     prefix: '{k}',
-    revisions: new Map(),
+    revisions: new Map<string, number>(),
     mayFlush: false,
     isOneGroup: true,
     scripts: { permille: 100, hasRunaways: false },
@@ -42,6 +44,8 @@ test.each([
     const operation = OPERATION.COMMANDS;
     reference.beginEntry({ term: 1, stamp: wall });
     const expected = reference.apply({ ...PLAIN, operation, value: textOf(value) });
+    reference.endEntry();
+    noteTokens(setting.revisions, drawn, expected);
     expect(replica.one({ operation, value }, wall), JSON.stringify(drawn)).toEqual(expected);
     expect(logicalBytes(replica.state)).toBe(reference.keys.logicalBytes);
     replies += expected.value!.slice(REPLIES_AT);

@@ -10,6 +10,7 @@ import {
   TYPE,
 } from '../../commands/collection.ts';
 import type { KeySpace, StringKey } from '../../commands/key-space.ts';
+import type { OrderedKeys } from '../../commands/ranges/ordered-keys.ts';
 import type { Run } from '../../commands/row.ts';
 import { Rows } from '../../commands/rows.ts';
 import { Payload } from '../../commands/steps.ts';
@@ -38,6 +39,8 @@ export class StoreCall implements ScriptCall, KeySpace {
   /** The words of the running command, which may be a script's. */
   args: Arguments;
   isInScript = false;
+  /** A guard has failed. */
+  skipsRest = false;
   clockMs = 0;
   /** The first request sets it. */
   runner: ScriptRunner | null = null;
@@ -73,6 +76,10 @@ export class StoreCall implements ScriptCall, KeySpace {
     return this.runner!;
   }
 
+  get ordered(): OrderedKeys {
+    return this.#draft.ordered;
+  }
+
   select(database: number): void {
     this.#draft.database = database;
   }
@@ -80,6 +87,7 @@ export class StoreCall implements ScriptCall, KeySpace {
   begin(seed: number): void {
     this.#random = seed | 0;
     this.#choice = seed | 0;
+    this.skipsRest = false;
   }
 
   /** Runs a command with the words in `args`, or returns its job. */
@@ -131,6 +139,10 @@ export class StoreCall implements ScriptCall, KeySpace {
     const key = this.#find(args, word);
     this.#draft.countLookup(key);
     return key;
+  }
+
+  named(name: Uint8Array): StringKey {
+    return this.#draft.find(name, 0, name.length, this.database);
   }
 
   collection(args: Arguments, word: number, type: CollectionType): Collection | null {
@@ -205,6 +217,23 @@ export class StoreCall implements ScriptCall, KeySpace {
 
   remove(key: StringKey): void {
     if (key.exists) this.#draft.remove(key as DraftKey);
+  }
+
+  touch(key: StringKey): void {
+    if (key.exists) this.#draft.setDeadline(key as DraftKey, (key as DraftKey).deadline);
+  }
+
+  timeToLive(key: StringKey): number {
+    const { deadline } = key as DraftKey;
+    return deadline === NO_DEADLINE ? -1 : Math.max(1, deadline - this.#draft.now);
+  }
+
+  expireIn(key: StringKey, ms: number): void {
+    this.#draft.setDeadline(key as DraftKey, this.#draft.logTime + ms);
+  }
+
+  skipRest(): void {
+    this.skipsRest ||= !this.isInScript;
   }
 
   publish(args: Arguments, isShard: boolean): void {

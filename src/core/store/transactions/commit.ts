@@ -50,7 +50,8 @@ export function commit(state: StoreState, draft: Draft): boolean {
   const selected = state.table.database;
   if (state.revision < draft.revision) nextRevision(state);
   state.pages.commit();
-  const isDone = prepareKeys(state, draft) && commitKeys(state, draft);
+  const isDone =
+    prepareKeys(state, draft) && commitKeys(state, draft) && state.endedLeases.releaseSome();
   select(state, selected);
   return isDone;
 }
@@ -88,13 +89,17 @@ function prepareKey(state: StoreState, draft: Draft, key: DraftKey): boolean {
 function commitKeys(state: StoreState, draft: Draft): boolean {
   if (draft.committedCount === 0) flushTables(state, draft);
   while (draft.committedCount < draft.changedCount) {
-    commitKey(state, draft, draft.changed[draft.committedCount++]!);
+    const key = draft.changed[draft.committedCount++]!;
+    commitKey(state, draft, key);
+    if (key.database === CATALOG) state.indexes.follow();
     if (state.budget.isSpent) break;
   }
   return draft.committedCount === draft.changedCount;
 }
 
 function flushTables(state: StoreState, draft: Draft): void {
+  // Their keys go with the tables. A pause for them would flush a second time.
+  if (draft.changedCount === 0) state.endedLeases.forget();
   for (let database = 0; draft.flushed >>> database !== 0; database++) {
     if (!draft.isFlushed(database)) continue;
     select(state, database);

@@ -19,6 +19,8 @@ import { DraftCollections } from '../collections/draft-collections.ts';
 import { dropDatabase } from '../collections/garbage.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
 import { tableOf } from '../databases.ts';
+import { DraftOrder } from '../indexes/draft-order.ts';
+import type { KeyIndexes } from '../indexes/key-indexes.ts';
 import { hasPassed, isLarge, NO_DEADLINE, newRecordView, readRecord } from '../record.ts';
 import type { StoreState } from '../state.ts';
 import { logicalBytesOf, type Table } from '../table.ts';
@@ -125,6 +127,19 @@ export class Draft {
   get collections(): DraftCollections {
     this.#collections ??= new DraftCollections(this.#state!, this);
     return this.#collections;
+  }
+
+  get indexes(): KeyIndexes {
+    return this.#state!.indexes;
+  }
+
+  get ordered(): DraftOrder {
+    return new DraftOrder(this.#state!, this);
+  }
+
+  /** The time that a time to live counts from. */
+  get now(): number {
+    return this.#state!.scratch.transaction.now;
   }
 
   /** A long command must pause now, or stop for good. */
@@ -266,6 +281,7 @@ export class Draft {
       target.origin = source.origin;
       target.deadline = source.deadline;
     } else {
+      if (source.type === TYPE.LEASE) this.collections.endLease(source);
       this.setCollection(target, this.collections.of(source), source.deadline);
       source.collection = null;
       source.type = TYPE.STRING;

@@ -13,9 +13,16 @@ export interface Hashed {
   readonly hashLow: number;
 }
 
+/** Some of a table's records, by (hash, key). */
+export interface Records {
+  /** 0 at the end. */
+  address: number;
+  next(): void;
+}
+
 const NONE = new Uint8Array(0);
 
-const compareHashes = (left: Hashed, right: Hashed): number =>
+export const compareHashes = (left: Hashed, right: Hashed): number =>
   left.hashHigh - right.hashHigh || left.hashLow - right.hashLow;
 
 const nameOf = ({ key, keyAt, keyBytes }: DraftKey): Uint8Array =>
@@ -52,6 +59,7 @@ export class KeyWalk implements Hashed {
   readonly #draft: Draft;
   readonly #table: Table;
   readonly #iterator: TableIterator;
+  readonly #records: Records;
   readonly #record = newRecordView();
   readonly #from: Hashed;
   /** The changed keys that are still to come, among the first `#sorted` of the draft's. */
@@ -60,11 +68,13 @@ export class KeyWalk implements Hashed {
   /** The last shard that was found to have a key that has not expired. */
   #liveShard = -1;
 
-  constructor(draft: Draft, from: Hashed) {
+  /** `records` stands for the table. */
+  constructor(draft: Draft, from: Hashed, records: Records | null = null) {
     this.#draft = draft;
     this.#from = from;
     this.#table = draft.table;
     this.#iterator = new TableIterator(this.#table);
+    this.#records = records ?? this.#iterator;
     if (!draft.isFlushed(draft.database)) this.#iterator.seek(from.hashHigh, from.hashLow);
     draft.workBytes += KEY_OVERHEAD_BYTES * draft.changedCount;
   }
@@ -85,7 +95,7 @@ export class KeyWalk implements Hashed {
     this.isAtEnd = change === null && !hasRecord;
     if (this.isAtEnd) return true;
     const order = change === null ? -1 : hasRecord ? this.#compareRecordWith(change) : 1;
-    if (order <= 0) this.#iterator.next();
+    if (order <= 0) this.#records.next();
     if (order < 0) {
       const record = this.#record;
       const exists = !hasPassed(record.deadline, draft.logTime);
@@ -111,7 +121,7 @@ export class KeyWalk implements Hashed {
   /** Reads the iterator's record, and may put its hash into the table's fields. False: no record. */
   #readRecord(isHashed: boolean): boolean {
     const table = this.#table;
-    const { address } = this.#iterator;
+    const { address } = this.#records;
     if (address === 0) return false;
     readRecord(table.slab.bytesAt(address), table.slab.offsetAt(address), this.#record);
     if (isHashed) table.hashRecord(address);

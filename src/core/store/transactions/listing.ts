@@ -9,9 +9,12 @@
  */
 import { getU32BE, putU32BE } from '../../../base/bytes.ts';
 import { Glob } from '../../../base/glob.ts';
+import { splitPattern } from '../../access/rights.ts';
 import { WORK } from '../../budget.ts';
+import { latin1, latin1Bytes } from '../../commands/arguments.ts';
 import { SCAN_BYTES_MAX, SCAN_KEYS_MAX, type TxReader } from '../../transaction.ts';
 import { KEY_BYTES_MAX, KEY_OVERHEAD_BYTES, STATUS } from '../../types.ts';
+import { recordsWith } from '../indexes/prefix-records.ts';
 import { SHARDS } from '../shard.ts';
 import type { TxContext } from './context.ts';
 import { countUnexpired, type Hashed, KeyWalk } from './key-walk.ts';
@@ -40,7 +43,8 @@ const positionOf = ({ bytes, numberAt }: TxReader): Hashed => ({
 });
 
 /** The row's value: u64 next cursor, u32 keys, then a u32 length and the bytes of each key. */
-function* writePage({ budget, call, command, draft, rows }: TxContext): Listing {
+function* writePage(context: TxContext): Listing {
+  const { budget, call, command, draft, rows } = context;
   const { wantedType } = call;
   const { bytes, valueAt, valueBytes } = command;
   const glob = new Glob(bytes.subarray(valueAt, valueAt + valueBytes));
@@ -48,8 +52,12 @@ function* writePage({ budget, call, command, draft, rows }: TxContext): Listing 
   rows.push(STATUS.VALUE, 0);
   const headAt = rows.used;
   for (let word = 0; word < 3; word++) rows.appendU32(0);
-  const walk = new KeyWalk(draft, positionOf(command));
+  const from = positionOf(command);
   let keysLeft = Math.min(command.second, SCAN_KEYS_MAX);
+  const records = draft.indexes.isUsed
+    ? yield* recordsWith(draft, prefixOf(command), from, keysLeft)
+    : null;
+  const walk = new KeyWalk(draft, from, records);
   let bytesLeft = SCAN_BYTES_MAX;
   let found = 0;
   for (;;) {
@@ -76,6 +84,12 @@ function* writePage({ budget, call, command, draft, rows }: TxContext): Listing 
   putU32BE(rows.bytes, headAt, cursor.hashHigh);
   putU32BE(rows.bytes, headAt + 4, cursor.hashLow);
   putU32BE(rows.bytes, headAt + 8, found);
+}
+
+/** What all keys of the page start with: its prefix, or else the start of its pattern. */
+function prefixOf({ bytes, expectedAt, expectedBytes, valueAt, valueBytes }: TxReader): Uint8Array {
+  if (expectedBytes > 0) return bytes.subarray(expectedAt, expectedAt + expectedBytes);
+  return latin1Bytes(splitPattern(latin1(bytes.subarray(valueAt, valueAt + valueBytes))).start);
 }
 
 function hasPrefix({ bytes, expectedAt, expectedBytes }: TxReader, walk: KeyWalk): boolean {

@@ -106,6 +106,7 @@ test.each([1_500, SETTINGS.quotaBytes])('commands under a quota of %d bytes', (q
     const expected = isWrite
       ? reference.apply({ ...NO_SESSION, operation: OPERATION.COMMANDS, value: text })
       : reference.readCommands(text);
+    if (isWrite) reference.endEntry();
     const actual = isWrite
       ? replica.one({ operation: OPERATION.COMMANDS, value }, wall)
       : replica.read([{ operation: OPERATION.READ_COMMANDS, value }])[0]!;
@@ -155,6 +156,7 @@ test.each([
     const expected = isWrite
       ? reference.apply({ ...NO_SESSION, ...write, value: text })
       : reference.readCommands(text);
+    if (isWrite) reference.endEntry();
     const actual = isWrite
       ? replica.one({ ...write, value }, wall)
       : replica.read([{ operation: OPERATION.READ_COMMANDS, value }])[0]!;

@@ -7,6 +7,7 @@ import { putU32BE } from '../../../base/bytes.ts';
 import { clearList } from '../../../base/lists.ts';
 import { WORK } from '../../budget.ts';
 import { COMMAND_FLAG, type CommandView } from '../../command.ts';
+import { SKIPPED_TEXT } from '../../commands/leases.ts';
 import { CONDITION_KIND } from '../../commands/list.ts';
 import { COMMAND, hasFlag } from '../../commands/row.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/rows.ts';
@@ -152,6 +153,7 @@ function beginCommand(context: TxContext): void {
   out.isResp3 = list.isResp3;
   budget.spent += WORK.KEY;
   if (hasFlag(command, COMMAND.WRITES)) progress.onlyFrees &&= hasFlag(command, COMMAND.FREES);
-  if (command.run !== null) progress.job = call.start(command.run, out);
+  if (call.skipsRest) out.error(SKIPPED_TEXT);
+  else if (command.run !== null) progress.job = call.start(command.run, out);
   else progress.reply = beginSteps(context, command.translate!);
 }

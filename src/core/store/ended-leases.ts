@@ -1,0 +1,104 @@
+/**
+ * Removes the keys of leases that have ended, in the revision in which they ended (ADR 0039).
+ *
+ * Whatever takes a lease's place notes its cells here, and calls `release` before the revision
+ * advances again. Between commands nothing is noted.
+ */
+import { getU16, getU32 } from '../../base/bytes.ts';
+import { WORK } from '../budget.ts';
+import { copyOf, ORDER, TYPE } from '../commands/collection.ts';
+import { LEASE } from '../commands/collection-types.ts';
+import { revisionIn } from '../commands/leases.ts';
+import { CHANGE } from './change-lane.ts';
+import { dropStoredTrees, removeRecord } from './changes.ts';
+import { Cursor } from './collections/cursor.ts';
+import { storedSpace } from './collections/stored-space.ts';
+import { SMALL_HEAD_BYTES, TYPED } from './collections/typed-value.ts';
+import { select } from './databases.ts';
+import { hasPassed, type RecordView, readRecord } from './record.ts';
+import type { StoreState } from './state.ts';
+
+interface Attached {
+  readonly database: number;
+  readonly name: Uint8Array;
+  readonly revision: number;
+  /** A CHANGE. */
+  readonly kind: number;
+}
+
+export class EndedLeases {
+  readonly #state: StoreState;
+  readonly #attached: Attached[] = [];
+
+  constructor(state: StoreState) {
+    this.#state = state;
+  }
+
+  /** `cells` is a lease's first sequence. Returns the work that its keys will cost. */
+  note(cells: Cursor, database: number, kind: number = CHANGE.DELETE): number {
+    let work = 0;
+    for (let has = cells.seek(cells.count - 1); has; has = cells.previous()) {
+      const name = copyOf(cells.key).source;
+      this.#attached.push({ database, name, revision: revisionIn(cells.value), kind });
+      work += WORK.KEY + name.length;
+    }
+    this.#state.budget.spent += work;
+    return work;
+  }
+
+  /** The same for a lease of the selected table that no draft has opened. */
+  noteStored({ bytes, valueAt, deadline }: RecordView): void {
+    const state = this.#state;
+    const cells = new Cursor(storedSpace(state), ORDER.BYTES);
+    const at = valueAt + TYPED.META + LEASE.metaBytes;
+    if ((bytes[valueAt + TYPED.TREES]! & 1) === 0) {
+      cells.count = getU16(bytes, at);
+      cells.leaf = bytes;
+      cells.start = at + SMALL_HEAD_BYTES;
+      cells.end = cells.start + getU16(bytes, at + 2);
+    } else {
+      cells.setRoot(getU32(bytes, at));
+      cells.count = getU32(bytes, at + 4);
+    }
+    const kind = hasPassed(deadline, state.logTime) ? CHANGE.EXPIRE : CHANGE.DELETE;
+    this.note(cells, state.table.database, kind);
+  }
+
+  /** Returns the number of keys that were noted. It does not pause, so it is for one lease. */
+  release(): number {
+    const count = this.#attached.length;
+    while (this.#attached.length > 0) this.#remove(this.#attached.pop()!);
+    return count;
+  }
+
+  /** False: the budget is spent first. Call it again then. */
+  releaseSome(): boolean {
+    while (this.#attached.length > 0) {
+      this.#remove(this.#attached.pop()!);
+      if (this.#state.budget.isSpent) break;
+    }
+    return this.#attached.length === 0;
+  }
+
+  forget(): void {
+    if (this.#attached.length > 0) this.#attached.length = 0;
+  }
+
+  #remove({ database, name, revision, kind }: Attached): void {
+    const state = this.#state;
+    const selected = state.table.database;
+    select(state, database);
+    const { table, slab } = state;
+    const { record } = state.scratch;
+    state.budget.spent += WORK.KEY + name.length;
+    if (table.locate(name, 0, name.length)) {
+      readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+      const isLease = record.isTyped && record.bytes[record.valueAt] === TYPE.LEASE;
+      if (record.revision === revision && !isLease) {
+        if (kind !== CHANGE.EXPIRE) dropStoredTrees(state);
+        removeRecord(state, kind);
+      }
+    }
+    select(state, selected);
+  }
+}

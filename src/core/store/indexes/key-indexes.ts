@@ -1,0 +1,159 @@
+/**
+ * Keeps the tree of names equal to the tables (ADR 0038).
+ *
+ * 1. An index holds each stored key with its prefix whose hash its build has passed, also one that
+ *    has expired.
+ * 2. Only adding and removing a record changes the tree. Both are final, so nothing is undone.
+ * 3. `declared` and the tree's totals are copies of replicated state. `load` reads them again.
+ */
+import { WORK } from '../../budget.ts';
+import type { Span } from '../../commands/collection.ts';
+import {
+  COMPLETE,
+  type Declared,
+  INDEXES_RECORD,
+  lineOf,
+  readDeclared,
+  startsWith,
+  writeDeclared,
+} from '../../commands/ranges/declared.ts';
+import { CATALOG } from '../../types.ts';
+import { readCatalog } from '../catalog.ts';
+import { nextRevision, storeRecord } from '../changes.ts';
+import { Part } from '../collections/cursor.ts';
+import { storedSpace } from '../collections/stored-space.ts';
+import { select, tableOf } from '../databases.ts';
+import { TableIterator } from '../iterator.ts';
+import { NO_DEADLINE, recordKeyAt, recordKeyBytes } from '../record.ts';
+import type { StoreState } from '../state.ts';
+import type { Table } from '../table.ts';
+import { NameTree } from './name-tree.ts';
+
+/**
+ * A step of the build has this many points for each key that an entry may expire. A key that it
+ * adds costs as many, any other 1, and each 64 bytes of a name 1 more.
+ */
+const ADDED_POINTS = 16;
+const POINT_BYTES = 64;
+const NONE = new Uint8Array(0);
+
+export class KeyIndexes {
+  declared: readonly Declared[] = [];
+  isUsed = false;
+  isBuilding = false;
+  readonly #state: StoreState;
+  readonly #name = new Part();
+  #tree: NameTree | null = null;
+
+  constructor(state: StoreState) {
+    this.#state = state;
+  }
+
+  get tree(): NameTree {
+    this.#tree ??= new NameTree(storedSpace(this.#state));
+    return this.#tree;
+  }
+
+  /** Call it after the tables were replaced. */
+  load(): void {
+    this.#tree = null;
+    this.#use(this.#read());
+  }
+
+  /** Call it after a request has changed the catalog. */
+  follow(): void {
+    const list = this.#read();
+    const kept = new Set(list.map(lineOf));
+    for (const index of this.declared) if (!kept.has(lineOf(index))) this.tree.clear(index);
+    this.#state.pages.commit();
+    this.#use(list);
+  }
+
+  /** The record that the table located last is new, or is about to go. */
+  note({ database, hashHigh, address }: Table, isNew: boolean): void {
+    const name = this.#nameAt(address);
+    for (const index of this.declared) {
+      const isHeld = index.database === database && hashHigh < index.built;
+      if (!isHeld || !startsWith(name, index.prefix)) continue;
+      if (isNew) this.tree.add(index, name);
+      else this.tree.remove(index, name);
+      this.#state.pages.commit();
+    }
+    this.#name.source = NONE;
+  }
+
+  flush(database: number): void {
+    for (const index of this.declared) if (index.database === database) this.tree.clear(index);
+    this.#state.pages.commit();
+  }
+
+  /** One step for the first index that is not complete. It takes a revision. */
+  build(): void {
+    const index = this.declared.find(({ built }) => built < COMPLETE)!;
+    const built = this.#addSome(index);
+    this.#state.pages.commit();
+    this.#use(this.declared.map((each) => (each === index ? { ...each, built } : each)));
+    this.#write();
+  }
+
+  /** Returns the hash at which to go on. Keys that share it are added together. */
+  #addSome(index: Declared): number {
+    const { config, budget } = this.#state;
+    const table = tableOf(this.#state, index.database);
+    const walk = new TableIterator(table);
+    let pointsLeft = ADDED_POINTS * config.expiredPerEntryMax;
+    let lastHash = -1;
+    for (walk.seek(index.built, 0); walk.address !== 0; walk.next()) {
+      table.hashRecord(walk.address);
+      if (pointsLeft <= 0 && table.hashHigh !== lastHash) break;
+      lastHash = table.hashHigh;
+      const name = this.#nameAt(walk.address);
+      const isAdded = startsWith(name, index.prefix);
+      if (isAdded) this.tree.add(index, name);
+      pointsLeft -= (isAdded ? ADDED_POINTS : 1) + Math.floor(name.bytes / POINT_BYTES);
+      budget.spent += WORK.KEY / 2 + name.bytes;
+    }
+    this.#name.source = NONE;
+    return walk.address === 0 ? COMPLETE : table.hashHigh;
+  }
+
+  #nameAt(address: number): Span {
+    const { slab } = this.#state;
+    const name = this.#name;
+    name.source = slab.bytesAt(address);
+    name.at = recordKeyAt(name.source, slab.offsetAt(address));
+    name.bytes = recordKeyBytes(name.source, slab.offsetAt(address));
+    return name;
+  }
+
+  #use(list: readonly Declared[]): void {
+    this.declared = list;
+    this.isUsed = list.length > 0;
+    this.isBuilding = list.some(({ built }) => built < COMPLETE);
+  }
+
+  #read(): Declared[] {
+    return readDeclared(readCatalog(this.#state, INDEXES_RECORD)?.value ?? NONE);
+  }
+
+  #write(): void {
+    const state = this.#state;
+    const { write } = state.scratch;
+    const value = writeDeclared(this.declared);
+    select(state, CATALOG);
+    state.table.locate(INDEXES_RECORD, 0, INDEXES_RECORD.length);
+    write.key = INDEXES_RECORD;
+    write.keyAt = 0;
+    write.keyBytes = INDEXES_RECORD.length;
+    write.head = value;
+    write.headAt = 0;
+    write.headBytes = value.length;
+    write.tail = NONE;
+    write.tailBytes = 0;
+    write.deadline = NO_DEADLINE;
+    write.revision = nextRevision(state);
+    write.isTyped = false;
+    storeRecord(state);
+    select(state, 0);
+  }
+}

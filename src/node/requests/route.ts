@@ -29,6 +29,9 @@ import { refuseOne } from './requester.ts';
 import { withSources } from './script-groups.ts';
 import { noteWrite } from './throttle.ts';
 import { ownerOfCommands, ownerOfTransaction } from './transactions.ts';
+import { mayHoldRequests } from './users.ts';
+
+const REMOVED = 'this node was removed from the cluster';
 
 export function routeRequests(node: NodeState): void {
   endStaleStreams(node);
@@ -89,10 +92,13 @@ function routeCommand(
     refuseOne(node, request.requester, slot, group);
     return;
   }
-  const isServing = node.phase === 'serving' && node.connections.logins.users.isKnown;
+  const flags = node.connections.out.requests.flags[row]!;
+  const { isKnown } = node.connections.logins.users;
+  const isServing = node.phase === 'serving' && (isKnown || mayHold(node, flags));
   const isMember = node.roster.standing === 'member';
   if (group === null || !isServing || !isMember || isClosing(node.stopping)) {
-    node.connections.refuse(connection.id, slot, { code: 'UNAVAILABLE', detail: null });
+    const detail = node.roster.standing === 'removed' ? REMOVED : null;
+    node.connections.refuse(connection.id, slot, { code: 'UNAVAILABLE', detail });
     return;
   }
   count(node, operation);
@@ -100,34 +106,24 @@ function routeCommand(
     addWaiter(node, connection, wait, request);
     return;
   }
-  const flags = node.connections.out.requests.flags[row]!;
+  const send = isKnown ? execute : park;
   const mayNeedOthers = node.ring!.isSplit && isCommandList(operation);
   const whole = mayNeedOthers ? withSources(node, group, request) : request;
   const isStale = (flags & FLAG.STALE) !== 0 && isRead(operation);
   if (!isStale && (flags & FLAG.REDIRECT) !== 0 && !isLeading(group)) {
     node.connections.redirect(connection, slot, group.raft.leader);
   } else if (mayNeedOthers && isForAllGroups(request)) {
-    executeInAll(node, connection, partsOf(node.groups, group, request), isStale);
+    const parts = partsOf(node.groups, group, request);
+    if (isStale) readStaleInAll(node, connection, parts);
+    else for (const each of parts) send(node, each.group, each.part);
   } else if (isStale) readStale(node, group, connection, whole);
-  else execute(node, group, whole);
+  else send(node, group, whole);
   if (!isRead(operation)) noteWrite(node.throttle.turn, connection, request.bytes);
 }
 
-function executeInAll(
-  node: NodeState,
-  connection: Connection,
-  parts: ReturnType<typeof partsOf>,
-  isStale: boolean,
-): void {
-  const { slots } = connection;
-  for (const { group, part } of parts) {
-    if (!isStale) execute(node, group, part);
-    else if (slots.isOpen(part.slot)) readStale(node, group, connection, part);
-  }
-  const { slot } = parts[0]!.part;
-  if (!isStale || !slots.isOpen(slot)) return;
-  slots.staleMs[slots.at(slot)] = Math.max(...parts.map(({ group }) => ageOf(node, group)));
-}
+/** A client that takes a stale read or a redirect is better served by another node. */
+const mayHold = (node: NodeState, flags: number): boolean =>
+  (flags & (FLAG.STALE | FLAG.REDIRECT)) === 0 && mayHoldRequests(node);
 
 function count(node: NodeState, operation: number): void {
   if (isRead(operation)) node.counters.gets++;
@@ -191,9 +187,25 @@ function readStale(
   group.batch.staleReads.rows.push(request.requester, request.slot);
 }
 
-/** Once there is a leader, parked requests run before new ones. */
+/** The reply is as old as its oldest part. */
+function readStaleInAll(
+  node: NodeState,
+  connection: Connection,
+  parts: ReturnType<typeof partsOf>,
+): void {
+  const { slots } = connection;
+  const { slot } = parts[0]!.part;
+  for (const { group, part } of parts) {
+    readStale(node, group, connection, part);
+    if (!slots.isOpen(slot)) return;
+  }
+  slots.staleMs[slots.at(slot)] = Math.max(...parts.map(({ group }) => ageOf(node, group)));
+}
+
+/** Once there is a leader and the users are current, parked requests run before new ones. */
 function unpark(node: NodeState, group: Group): void {
   if (group.routing.parked.length === 0 || isAwaitingOutcomes(group)) return;
+  if (!node.connections.logins.users.isKnown) return;
   if (isTransferring(group) || (!isLeading(group) && group.raft.leader === NOBODY)) return;
   for (const parked of takeParked(group)) {
     // A request that was refused meanwhile must not be applied.

@@ -4,8 +4,6 @@ import { SIMULATED_SCRIPTS } from '../../../../sim/world/scripts.ts';
 import { concatBytes } from '../../../base/bytes.ts';
 import type { Millis } from '../../../base/units.ts';
 import { COMMAND_FLAG } from '../../command.ts';
-import { encodeCommandList } from '../../commands/list.ts';
-import { RESULT_HEAD_BYTES } from '../../commands/rows.ts';
 import { buildRing } from '../../router/ring.ts';
 import { TX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
@@ -21,21 +19,10 @@ import {
   rowsOf,
   transaction,
 } from '../fixture.ts';
+import { call, reply, type Words } from '../fixture-words.ts';
 import { contentDigest, logicalBytes } from '../state.ts';
 import { store } from '../step.ts';
 import { FREED_PER_ENTRY, hasGarbage } from './garbage.ts';
-
-type Words = string | string[];
-
-const call = (...commands: Words[]): Command => ({
-  operation: OPERATION.COMMANDS,
-  value: encodeCommandList(
-    commands.map((it) => ({ words: typeof it === 'string' ? it.split(' ') : it })),
-  ),
-});
-
-const reply = (replica: Replica, ...commands: Words[]): string =>
-  replica.one(call(...commands)).value.slice(RESULT_HEAD_BYTES);
 
 const names = (count: number, bytes = 8): string[] =>
   Array.from({ length: count }, (_, n) => `${n}`.padStart(bytes, 'm'));

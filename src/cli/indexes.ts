@@ -1,0 +1,102 @@
+/** `kv index`: declares the prefixes whose keys can be read in order. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Command } from 'commander';
+import { AccessError } from '../client/access.ts';
+import { addIndex, findIndex, type IndexRow, listIndexes, removeIndex } from '../client/ranges.ts';
+import { databaseNumber, type OutputForm, outputOption } from './arguments.ts';
+import { nestedJson } from './client/nested.ts';
+import { printable, printableJson } from './client/quoting.ts';
+import { exitOnClosedStdout, tableText } from './output.ts';
+import { type ClusterFlags, withClient, withCluster } from './ranges/cluster.ts';
+
+const POLL_MS = 100;
+const LINE_EVERY_MS = 1000;
+
+interface Flags extends ClusterFlags {
+  readonly db?: number;
+  readonly wait?: boolean;
+  readonly output?: OutputForm;
+}
+
+export function register(program: Command): void {
+  const index = program
+    .command('index')
+    .description('manage the prefixes whose keys can be read in order');
+  const onPrefix = (name: string, description: string): Command =>
+    index
+      .command(name)
+      .description(description)
+      .argument('<prefix>', "what the keys start with; '' for all keys")
+      .option('--db <number>', 'the database, 0 to 15 (default: 0)', databaseNumber);
+  onPrefix('add', 'index the keys with a prefix, and wait until that is done')
+    .option('--no-wait', 'return at once; the cluster builds it all the same')
+    .action(add);
+  onPrefix('remove', 'remove an index; its keys stay').action(remove);
+  index
+    .command('list')
+    .description('show the indexes and their progress')
+    .addOption(outputOption('table on a terminal, else raw'))
+    .action(list);
+  for (const command of index.commands) withCluster(command);
+}
+
+const shown = (prefix: Uint8Array | string): string => printable(Buffer.from(prefix)) || '""';
+
+const add = (prefix: string, flags: Flags): Promise<void> =>
+  withClient(flags, async (client) => {
+    const { db = 0 } = flags;
+    await addIndex(client, db, prefix);
+    for (let lineAt = performance.now(); ; await sleep(POLL_MS)) {
+      const index = await findIndex(client, db, prefix);
+      if (index === null) throw new AccessError('NOT_FOUND', 'another command has removed the index');
+      const progress = `building the index of ${shown(prefix)}: ${index.percent} %\n`;
+      if (index.keys !== null || flags.wait === false) {
+        const done = `indexed ${shown(prefix)}: ${index.keys} ${index.keys === 1 ? 'key' : 'keys'}\n`;
+        process.stdout.write(index.keys === null ? progress : done);
+        return;
+      }
+      if (performance.now() - lineAt < LINE_EVERY_MS) continue;
+      lineAt = performance.now();
+      process.stderr.write(progress);
+    }
+  });
+
+const remove = (prefix: string, flags: Flags): Promise<void> =>
+  withClient(flags, async (client) => {
+    await removeIndex(client, flags.db ?? 0, prefix);
+    process.stdout.write(`removed the index of ${shown(prefix)}\n`);
+  });
+
+const list = (flags: Flags): Promise<void> =>
+  withClient(flags, async (client) => {
+    const form = flags.output ?? (process.stdout.isTTY ? 'table' : 'raw');
+    exitOnClosedStdout();
+    process.stdout.write(indexesText(await listIndexes(client), form));
+  });
+
+const COLUMNS = ['PREFIX', 'DB', 'STATE', 'KEYS'].map((title) => ({
+  title,
+  isNumber: title === 'DB' || title === 'KEYS',
+  isGood: null,
+}));
+
+const cellsOf = ({ prefix, database, percent, keys }: IndexRow): string[] => [
+  shown(prefix),
+  `${database}`,
+  keys === null ? `building, ${percent} %` : 'complete',
+  `${keys ?? '-'}`,
+];
+
+function indexesText(indexes: readonly IndexRow[], form: OutputForm): string {
+  const objects = indexes.map((index) => ({ ...index, prefix: nestedJson(index.prefix) }));
+  switch (form) {
+    case 'table':
+      return tableText(COLUMNS, indexes.map(cellsOf), process.stdout);
+    case 'raw':
+      return indexes.map((index) => `${cellsOf(index).join('\t')}\n`).join('');
+    case 'json':
+      return `${printableJson(objects, 2)}\n`;
+    case 'jsonl':
+      return objects.map((object) => `${printableJson(object)}\n`).join('');
+  }
+}

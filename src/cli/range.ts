@@ -1,0 +1,102 @@
+/** `kv range PREFIX`: prints the keys of an index in order, page after page. */
+import { once } from 'node:events';
+import { type Command, Option } from 'commander';
+import type { ApexClient } from '../../clients/js/apex_kv.mjs';
+import { BOUND_NAMES, type RangeRequest, type RangeRow, readRange } from '../client/ranges.ts';
+import { databaseNumber, integerWithin, outputOption } from './arguments.ts';
+import { nestedJson } from './client/nested.ts';
+import { printable, printableJson } from './client/quoting.ts';
+import { exitOnClosedStdout } from './output.ts';
+import { type ClusterFlags, withClient, withCluster } from './ranges/cluster.ts';
+
+const PAGE_KEYS = 1000;
+const FORMS = ['text', 'json', 'jsonl', 'raw'] as const;
+
+interface Flags extends ClusterFlags, Partial<Record<(typeof BOUND_NAMES)[number], string>> {
+  readonly db?: number;
+  readonly reverse?: true;
+  readonly limit?: number;
+  readonly keysOnly?: true;
+  readonly count?: true;
+  readonly output?: (typeof FORMS)[number];
+}
+
+export function register(program: Command): void {
+  const command = program
+    .command('range')
+    .description('print keys and values in order; the prefix needs an index (kv index add)')
+    .argument('<prefix>', 'what the keys start with')
+    .option('--from <key>', 'only this key and later ones')
+    .option('--after <key>', 'only later keys')
+    .option('--to <key>', 'only this key and earlier ones')
+    .option('--before <key>', 'only earlier keys')
+    .option('--reverse', 'the last key first')
+    .option('--limit <number>', 'at most this many keys', integerWithin(1, Number.MAX_SAFE_INTEGER))
+    .option('--keys-only', 'leave out the values')
+    .addOption(new Option('--count', 'print only the number of keys').conflicts('limit'))
+    .option('--db <number>', 'the database, 0 to 15 (default: 0)', databaseNumber)
+    .addOption(outputOption('text').choices(FORMS));
+  withCluster(command).action((prefix: string, flags: Flags) =>
+    withClient(flags, (client) => print(client, prefix, flags)),
+  );
+}
+
+async function* pagesOf(client: ApexClient, first: RangeRequest, most: number) {
+  for (let left = most, { bounds } = first; left > 0; ) {
+    const limit = Math.min(left, PAGE_KEYS);
+    const { rows, hasMore } = await readRange(client, { ...first, bounds, limit });
+    yield rows;
+    if (!hasMore) return;
+    left -= rows.length;
+    bounds = [...first.bounds, [first.isReverse ? 'before' : 'after', rows.at(-1)!.key]];
+  }
+}
+
+async function write(output: string | Uint8Array): Promise<void> {
+  if (!process.stdout.write(output)) await once(process.stdout, 'drain');
+}
+
+async function print(client: ApexClient, prefix: string, flags: Flags): Promise<void> {
+  const { db = 0, output: form = 'text', limit = Number.POSITIVE_INFINITY } = flags;
+  const request: RangeRequest = {
+    db,
+    prefix,
+    bounds: BOUND_NAMES.flatMap((name) => (flags[name] === undefined ? [] : [[name, flags[name]]])),
+    limit: 0,
+    isReverse: flags.reverse === true,
+    hasValues: flags.keysOnly !== true,
+    hasCount: flags.count === true,
+  };
+  exitOnClosedStdout();
+  if (request.hasCount) return write(`${(await readRange(client, request)).count}\n`);
+  let printed = 0;
+  for await (const rows of pagesOf(client, request, limit)) {
+    const parts = rows.map((row) => {
+      if (form !== 'json') return LINES[form](row, request.hasValues);
+      return `${printed++ === 0 ? '[' : ','}\n  ${jsonOf(row, request.hasValues)}`;
+    });
+    await write(Buffer.concat(parts.map((part) => Buffer.from(part))));
+  }
+  if (form === 'json') await write(printed === 0 ? '[]\n' : '\n]\n');
+}
+
+const jsonOf = ({ key, value, revision, type }: RangeRow, hasValues: boolean): string =>
+  printableJson({
+    key: nestedJson(key),
+    ...(hasValues ? { value: nestedJson(value) } : {}),
+    revision,
+    type,
+  });
+
+const TAB = Buffer.from('\t');
+const NEWLINE = Buffer.from('\n');
+
+const LINES = {
+  text({ key, value, type }: RangeRow, hasValues: boolean): string {
+    const shown = value === null ? `(${type})` : printable(value);
+    return `${printable(key)}${hasValues ? `\t${shown}` : ''}\n`;
+  },
+  jsonl: (row: RangeRow, hasValues: boolean): string => `${jsonOf(row, hasValues)}\n`,
+  raw: ({ key, value }: RangeRow): Buffer =>
+    Buffer.concat(value === null ? [key, NEWLINE] : [key, TAB, value, NEWLINE]),
+};

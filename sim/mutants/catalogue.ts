@@ -9,6 +9,7 @@ import { MEMBER_MUTANTS } from './members.ts';
 import { MEMBERSHIP_MUTANTS } from './membership.ts';
 import type { Mutant } from './mutant.ts';
 import { PUBSUB_MUTANTS } from './pubsub.ts';
+import { RANGE_MUTANTS } from './ranges.ts';
 import { REDIS_MUTANTS } from './redis.ts';
 import { REPAIR_MUTANTS } from './repair.ts';
 import { REPLICATION_MUTANTS } from './replication.ts';
@@ -32,6 +33,7 @@ const BUGS: readonly Mutant[] = [
   ...WAITER_MUTANTS,
   ...SCRIPT_MUTANTS,
   ...COLLECTION_MUTANTS,
+  ...RANGE_MUTANTS,
   ...WAL_MUTANTS,
   ...SWIM_MUTANTS,
   ...REPAIR_MUTANTS,

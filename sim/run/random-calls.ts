@@ -121,7 +121,7 @@ const CHOICES: Readonly<Record<string, readonly string[]>> = {
   database: ['0', '0', '1', '1', '15', '16', '-1', '?'],
   copying: ['', 'REPLACE', 'DB database'],
   samples: ['', '', 'SAMPLES number', '?'],
-  pattern: ['*1', '*[0-2]', '{*}?', '{a}l*', '{k}l*'],
+  pattern: ['*1', '*[0-2]', '{*}?', '\\{a}l*', '\\{k}l*'],
   ranging: [
     '',
     'REV',

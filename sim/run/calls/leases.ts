@@ -20,7 +20,7 @@ export const LEASE_CALLS: TypeCalls = {
   choices: {
     'lease-ms': ['20', '400', '1400', '3000', '3000', 'ms'],
     granting: ['', 'OWNER member', 'Owner me', 'OWNER me', 'VALUE value', 'VALUE value', 'VALUE'],
-    attached: ['1 key', '1 key', '2 key key', '2 key key:s', '3 key key:z key:l', '2 key'],
+    attached: ['1 key', '1 key', '2 key key', '2 key key:s', '3 key key:z key:l', '2 ?'],
   },
 };
 

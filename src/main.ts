@@ -15,6 +15,8 @@ const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['serve', () => import('./cli/serve.ts')],
   ['client', () => import('./cli/client.ts')],
   ['bench', () => import('./cli/bench.ts')],
+  ['range', () => import('./cli/range.ts')],
+  ['index', () => import('./cli/indexes.ts')],
   ['config', () => import('./cli/config.ts')],
   ['import', () => import('./cli/import.ts')],
   ['tls', () => import('./cli/tls.ts')],

@@ -126,6 +126,16 @@ const REQUESTS = {
     'The key holds another type of value than the operation needs.',
     'Check the key with TYPE, and use the commands of that type or another key.',
   ),
+  NO_INDEX: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'No index of this database covers the prefix, so its keys have no order. RANGE calls it NOINDEX.',
+    'Add one with `kv index add PREFIX`, or list the keys with SCAN.',
+  ),
+  INDEX_BUILDING: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'The index that covers the prefix is still being built. RANGE calls it BUILDING.',
+    'Retry when it is complete. `kv index add PREFIX` waits for that.',
+  ),
   NOT_A_FLOAT: notApplied(
     EXIT.ERROR,
     'The value, or the amount to add, is not a decimal number.',

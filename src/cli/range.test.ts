@@ -93,6 +93,10 @@ test('HTTP does the same', async () => {
     { key: 'app:hash', value: null, type: 'hash' },
   ];
   expect(await http('app', page)).toMatchObject([200, { keys, more: true, count: 3 }]);
+  expect(await http('app', 'GET /api/v1/branches?prefix=app:')).toEqual([
+    200,
+    { branches: [{ prefix: 'app:n/', count: 1_200 }], more: false },
+  ]);
   expect(await http('app', 'GET /api/v1/range?prefix=app:&limit=x')).toMatchObject([400, {}]);
   expect(await http('app', 'GET /api/v1/range?prefix=')).toMatchObject([403, {}]);
   expect(await http('admin', 'DELETE /api/v1/indexes?prefix=app:')).toEqual([200, {}]);

@@ -187,7 +187,7 @@ export const SCRIPTS = 17;
 export const PAGES = 18;
 /** The tables with keys, which are all but PAGES. */
 export const TABLES = 18;
-/** Only this group has a catalog. */
+/** Only this group's catalog has the users and the members. */
 export const CATALOG_GROUP = 0 as GroupId;
 export const KEY_BYTES_MAX = 64 * 1024;
 export const VALUE_BYTES_MAX = 8 * 1024 * 1024;

@@ -153,6 +153,25 @@ export function keyTests(site: Site): void {
       assert(readFileSync(await download.path()).equals(buffer));
     }));
 
+  test('with an index the keys come in order and the tree is exact, and a lease can be opened', () =>
+    site.visit(async (page) => {
+      const keys = Array.from({ length: 2500 }, (_, at) => `o/${at < 2400 ? 'a' : 'b'}/${at}`);
+      await client.call(['MSET', ...keys.flatMap((key) => [key, ''])]);
+      await client.call(['LEASE', 'GRANT', 'o/a', 600_000, 'OWNER', 'me', 'VALUE', MARKUP]);
+      await client.call(['INDEX', 'ADD', 'o/']);
+      await until(() => client.call(['RANGE', 'o/']).then(Boolean, () => false));
+      await page.goto(site.url(2, 'keys'));
+      await page.getByLabel('Prefix', { exact: true }).fill('o/');
+      await see(page, 'The first 2,000 of 2,501 keys, in order.');
+      await until(async () => /b\/\s*100$/.test(await textOf(page.locator('.tree'))));
+      await link(page, 'o/a').click();
+      await see(page, MARKUP);
+      await button(page, 'Find more').click();
+      await see(page, '1–100 of 2,501');
+      await client.callAll([['INDEX', 'REMOVE', 'o/'], ['DEL', 'o/a', ...keys]]);
+      await see(page, 'The lease has ended');
+    }));
+
   test('with a million keys the document has at most 200 rows, and a prefix finds its keys', () =>
     site.visit(async (page) => {
       for (let group = 0; group < 250; group++) {
@@ -170,6 +189,7 @@ export function keyTests(site: Site): void {
       await see(page, '101–200 of');
       console.log(`${await rows()} rows for ${await client.count()} keys`);
       assert((await rows()) > 100 && (await rows()) <= 200);
+      await see(page, 'A sample of');
       await checkView(page, 'keys-million');
       await page.getByLabel('Prefix', { exact: true }).fill('t77:123');
       await until(async () => (await page.locator('.list li').count()) === 11);

@@ -235,6 +235,9 @@ function keyRoutes(keys: Keys, links: Links): Route[] {
     { ...DATA, path: '/api/v1/keys', answer: by('list') },
     { ...DATA, path: '/api/v1/describe', methods: ['POST'], answer: by('describe') },
     { ...DATA, path: '/api/v1/elements', methods: [...READING, 'POST'], answer: by('elements') },
+    { ...DATA, path: '/api/v1/range', answer: by('range') },
+    { ...DATA, path: '/api/v1/branches', answer: by('branches') },
+    { ...DATA, path: '/api/v1/indexes', methods, answer: by('indexes') },
     { ...DATA, path: '/api/v1/kv/*', methods, answer: by('one') },
   ];
 }

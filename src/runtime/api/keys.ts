@@ -1,5 +1,5 @@
 /**
- * /api/v1/kv/KEY, /api/v1/keys, /api/v1/databases and the routes in collections/: the store over HTTP.
+ * /api/v1/kv/KEY, /api/v1/keys, /api/v1/databases and the routes in collections/ and ranges.ts: the store over HTTP.
  *
  * 1. Requests go through the JavaScript client to this node, as the caller's user. So they are
  *    linearizable, forwarded, checked and limited like all others.
@@ -14,6 +14,7 @@ import {
   type PutExpiry,
 } from '../../../clients/js/apex_kv.mjs';
 import { EXIT, type ExitStatus, errorRow, isErrorCode } from '../../base/errors.ts';
+import { AccessError } from '../../client/access.ts';
 import { countKeys } from '../../client/databases.ts';
 import type { Link } from '../../client/link.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
@@ -22,6 +23,7 @@ import { type Answer, json, LOGIN_ENDED, MISSING, refusal, withHeaders } from '.
 import type { Exchange } from './api.ts';
 import { describeKeys, elements } from './collections/routes.ts';
 import { bytesParameter, decodeKey, encodeKey } from './key-text.ts';
+import { branches, indexes, range } from './ranges.ts';
 import type { BodyLimit } from './transfer.ts';
 import type { DatabaseCounts, KeyPage } from './types.ts';
 
@@ -35,6 +37,8 @@ const VALUE_LIMIT: BodyLimit = {
 };
 
 const STATUS_OF_EXIT: ReadonlyMap<ExitStatus, number> = new Map([
+  [EXIT.NOT_FOUND, 404],
+  [EXIT.PRECONDITION_FAILED, 409],
   [EXIT.UNAVAILABLE, 503],
   [EXIT.NOT_AUTHORISED, 403],
   [EXIT.OVERLOADED, 503],
@@ -86,6 +90,18 @@ export class Keys {
 
   elements(exchange: KeyExchange): Promise<Answer> {
     return this.#inDatabase(exchange, (db) => elements(exchange, db));
+  }
+
+  range(exchange: KeyExchange): Promise<Answer> {
+    return this.#inDatabase(exchange, (db) => range(exchange, db));
+  }
+
+  branches(exchange: KeyExchange): Promise<Answer> {
+    return this.#inDatabase(exchange, (db) => branches(exchange, db));
+  }
+
+  indexes(exchange: KeyExchange): Promise<Answer> {
+    return this.#inDatabase(exchange, (db) => indexes(exchange, db));
   }
 
   count({ link }: KeyExchange): Promise<Answer> {
@@ -157,7 +173,7 @@ export class Keys {
     try {
       return await work();
     } catch (error) {
-      if (error instanceof ApexError) return refusalOf(error);
+      if (error instanceof ApexError || error instanceof AccessError) return refusalOf(error);
       throw error;
     } finally {
       this.#requests--;
@@ -186,7 +202,7 @@ function expiryOf(text: string | null): PutExpiry | null {
 }
 
 /** The client has a few codes of its own, for bad arguments and for a closed client. */
-function refusalOf({ code, detail }: ApexError): Answer {
+function refusalOf({ code, detail }: ApexError | AccessError): Answer {
   if (isErrorCode(code))
     return refusal(STATUS_OF_EXIT.get(errorRow(code).exit) ?? 400, code, detail);
   if (code === 'BAD_ARGUMENT') return refusal(400, 'MALFORMED', detail);

@@ -47,11 +47,11 @@ interface EditorProps {
   readonly isNew: boolean;
   readonly canSave: boolean;
   readonly onChange: (key: string, exists: boolean) => void;
-  /** The key turns out to hold a collection. */
-  readonly onCollection: () => void;
+  /** The key turns out to hold a collection or a lease. */
+  readonly onOtherType: (kind: 'collection' | 'lease') => void;
 }
 
-function useEditing({ place, isNew, onChange, onCollection }: EditorProps) {
+function useEditing({ place, isNew, onChange, onOtherType }: EditorProps) {
   const { db, key } = place;
   const slot = JSON.stringify([db, isNew ? null : key]);
   const [draft, setDraft] = useState(unsaved.get(slot) ?? (isNew ? draftOf(ABSENT) : null));
@@ -76,9 +76,10 @@ function useEditing({ place, isNew, onChange, onCollection }: EditorProps) {
       try {
         edit(draftOf(isNew ? ABSENT : await read(place)));
       } catch (failure) {
-        if (errorBodyOf(failure).code !== 'WRONG_TYPE') throw failure;
+        const { code, detail } = errorBodyOf(failure);
+        if (code !== 'WRONG_TYPE') throw failure;
         unsaved.delete(slot);
-        onCollection();
+        onOtherType(detail.endsWith(' lease') ? 'lease' : 'collection');
       }
     });
   useEffect(() => void (draft === null && load()), []);

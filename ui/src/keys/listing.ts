@@ -1,11 +1,13 @@
 /**
- * Finds the keys with a prefix. The store has no order, so this scans it page by page and sorts
- * what it found. It stops after a batch, and continues on request.
+ * Finds the keys with a prefix. Without an index the store has no order, so this scans it page by page
+ * and sorts what it found. It stops after a batch, and continues on request.
  */
 import { useEffect, useState } from 'preact/hooks';
 import type { ErrorBody } from '../../../src/runtime/api/types.ts';
 import { errorBodyOf } from '../api.ts';
-import { scan } from './store.ts';
+import { compareBytes } from '../../../src/base/bytes.ts';
+import { decodeKey } from '../../../src/runtime/api/key-text.ts';
+import { readNames, scan } from './store.ts';
 
 const BATCH_KEYS = 2000;
 const BATCH_CHARACTERS = 2_000_000;
@@ -20,8 +22,10 @@ export interface Listing {
   readonly db: number;
   readonly prefix: string;
   readonly keys: readonly string[];
-  /** Null: these are all. */
+  /** A scan's cursor, or the last key from an index. Null: these are all. */
   readonly cursor: string | null;
+  /** The number of all keys with the prefix. Null: they do not come from an index. */
+  readonly indexed: number | null;
   readonly visited: number;
   readonly isBusy: boolean;
   readonly error: ErrorBody | null;
@@ -32,6 +36,7 @@ const started = (db: number, prefix: string): Listing => ({
   prefix,
   keys: [],
   cursor: '0',
+  indexed: null,
   visited: 0,
   isBusy: true,
   error: null,
@@ -40,11 +45,29 @@ const started = (db: number, prefix: string): Listing => ({
 /** Numbers sort by value: `user:9` comes before `user:10`. */
 const { compare } = new Intl.Collator('en', { numeric: true });
 
+const byBytes = (left: string, right: string): number =>
+  compareBytes(decodeKey(left), decodeKey(right));
+
+/** Null: no index has the keys. */
+async function fromIndex(from: Listing): Promise<Listing | null> {
+  const after = from.indexed === null ? null : from.cursor;
+  const page = await readNames(from, after, BATCH_KEYS);
+  if (page === null) return null;
+  const names = page.keys.map(({ key }) => key);
+  // The page's own changes may have added later keys.
+  const before = after === null ? [] : from.keys.filter((key) => byBytes(key, after) <= 0);
+  const cursor = page.more ? names.at(-1)! : null;
+  const indexed = before.length + page.count!;
+  return { ...from, keys: [...before, ...names], cursor, indexed, isBusy: false };
+}
+
 async function* batch(from: Listing): AsyncGenerator<Listing> {
   let listing = from;
   let visits = VISITS_MIN;
   let characters = 0;
   try {
+    const ordered = from.visited === 0 ? await fromIndex(from) : null;
+    if (ordered !== null) return yield ordered;
     while (listing.isBusy && listing.cursor !== null) {
       const page = await scan(listing, listing.cursor, visits);
       const keys =
@@ -94,9 +117,10 @@ export function useListing(db: number, prefix: string) {
     setListing((old) => {
       if (old.db !== db) return old;
       const others = old.keys.filter((each) => each !== key);
+      const order = old.indexed === null ? compare : byBytes;
       return {
         ...old,
-        keys: exists && key.startsWith(old.prefix) ? [...others, key].sort(compare) : others,
+        keys: exists && key.startsWith(old.prefix) ? [...others, key].sort(order) : others,
       };
     });
   return {

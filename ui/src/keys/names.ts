@@ -1,6 +1,7 @@
 /** Keys as people see and type them, and the tree of their prefixes. */
 import { printable } from '../../../src/cli/client/quoting.ts';
 import { decodeKey, encodeKey } from '../../../src/runtime/api/key-text.ts';
+import type { Branches } from '../../../src/runtime/api/range-types.ts';
 
 const SHOWN_LENGTH_MAX = 600;
 /** A prefix ends with one of these. */
@@ -31,10 +32,24 @@ export interface Branch {
   readonly count: number | null;
 }
 
-/** The path to `prefix`, and then its children among `keys`, largest first. */
+type Counted = Branches['branches'];
+
+/** The children of `prefix` among `keys`. */
+export function countBranches(prefix: string, keys: readonly string[]): Counted {
+  const counts = new Map<string, number>();
+  for (const key of keys) {
+    const length = key.slice(prefix.length).search(SEPARATOR);
+    if (length < 0) continue;
+    const child = key.slice(0, prefix.length + length + 1);
+    counts.set(child, (counts.get(child) ?? 0) + 1);
+  }
+  return [...counts].map(([child, count]) => ({ prefix: child, count }));
+}
+
+/** The path to `prefix`, and then its children, largest first. */
 export function branchesOf(
   prefix: string,
-  keys: readonly string[],
+  counted: Counted,
 ): { path: Branch[]; children: Branch[] } {
   const ends = [...prefix.matchAll(SEPARATOR)].map(({ index }) => index + 1);
   const path = ends.map((end, depth) => {
@@ -45,14 +60,7 @@ export function branchesOf(
       count: null,
     };
   });
-  const counts = new Map<string, number>();
-  for (const key of keys) {
-    const length = key.slice(prefix.length).search(SEPARATOR);
-    if (length < 0) continue;
-    const child = key.slice(0, prefix.length + length + 1);
-    counts.set(child, (counts.get(child) ?? 0) + 1);
-  }
-  const children = [...counts].map(([child, count]) => {
+  const children = counted.map(({ prefix: child, count }) => {
     return { prefix: child, name: child.slice(ends.at(-1) ?? 0), depth: ends.length, count };
   });
   return { path, children: children.sort((left, right) => right.count - left.count) };

@@ -1,15 +1,16 @@
 /** The key that is open, or a new one: its name, and the editor for its type. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { KeyType } from '../../../src/runtime/api/collections/types.ts';
+import { COLLECTION_TYPES, type KeyType } from '../../../src/runtime/api/collections/types.ts';
 import { Select } from '../parts/basics.tsx';
 import { linkWith } from '../route.ts';
 import { Collection } from './collections/collection.tsx';
 import { ElementForm } from './collections/form.tsx';
 import { KINDS } from './collections/kinds.ts';
 import { Editor } from './editor.tsx';
+import { Lease } from './lease.tsx';
 import { plainKey, shownKey, typedKey } from './names.ts';
 
-const TYPES = Object.entries(KINDS).map(([type, { title }]) => [type as KeyType, title] as const);
+const TYPES = (['string', ...COLLECTION_TYPES] as const).map((type) => [type, KINDS[type].title] as const);
 
 interface OpenKeyProps {
   readonly db: number;
@@ -24,7 +25,7 @@ interface OpenKeyProps {
 export function OpenKey({ db, name, prefix, hasCollections, onChange }: OpenKeyProps) {
   const [typed, setTyped] = useState(plainKey(prefix));
   const [type, setType] = useState<KeyType>('string');
-  const [isCollection, setCollection] = useState(false);
+  const [other, setOther] = useState<'collection' | 'lease' | null>(null);
   const place = { db, key: name ?? typedKey(typed) };
   const canSave = name !== null || typed !== '';
   const nameField = useRef<HTMLInputElement>(null);
@@ -52,16 +53,17 @@ export function OpenKey({ db, name, prefix, hasCollections, onChange }: OpenKeyP
           Close
         </a>
       </div>
-      {isCollection && (
-        <Collection place={place} onChange={onChange} onString={() => setCollection(false)} />
+      {other === 'lease' && <Lease place={place} />}
+      {other === 'collection' && (
+        <Collection place={place} onChange={onChange} onString={() => setOther(null)} />
       )}
-      {!isCollection && type === 'string' && (
+      {other === null && type === 'string' && (
         <Editor
           place={place}
           isNew={name === null}
           canSave={canSave}
           onChange={onChange}
-          onCollection={() => setCollection(true)}
+          onOtherType={setOther}
         />
       )}
       {type !== 'string' && (

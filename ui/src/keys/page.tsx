@@ -1,22 +1,20 @@
 /** The prefix tree, the list of keys, and the editor of the chosen key. */
 import { useMemo, useState } from 'preact/hooks';
 import { DATABASES } from '../../../src/core/types.ts';
-import { compact, count, plural } from '../format.ts';
+import { count, plural } from '../format.ts';
 import type { PageProps } from '../page-props.ts';
 import { Card, Empty, Failure, Pager } from '../parts/basics.tsx';
-import { Icon } from '../parts/icon.tsx';
 import { linkWith, replaceQuery } from '../route.ts';
 import { DatabaseSelect, useKeyCounts } from './databases.tsx';
 import { Facts, useFacts } from './facts.tsx';
 import { KEYS_MAX, type Listing, useListing } from './listing.ts';
-import { type Branch, branchesOf, plainKey, shownKey, typedKey } from './names.ts';
+import { plainKey, shownKey, typedKey } from './names.ts';
 import { OpenKey } from './open-key.tsx';
 import { ReadableKeys, useReadable } from './readable.tsx';
+import { Tree } from './tree.tsx';
 
 /** Together with the tree's rows, at most 200 are in the document. */
 const LIST_ROWS = 100;
-const PATH_ROWS = 20;
-const CHILD_ROWS = 70;
 
 export function KeysPage({ view, query }: PageProps) {
   const db = Math.max(0, Math.min(DATABASES - 1, Number(query.get('db')) | 0));
@@ -84,39 +82,6 @@ export function KeysPage({ view, query }: PageProps) {
   );
 }
 
-function Tree({ listing, total }: { listing: Listing; total: number }) {
-  const { prefix, keys, cursor } = listing;
-  const { path, children } = useMemo(() => branchesOf(prefix, keys), [keys]);
-  const above = path.slice(-PATH_ROWS);
-  const row = (branch: Branch, depth: number) => (
-    <li key={branch.prefix} style={{ paddingLeft: `${10 * Math.min(depth, 6)}px` }}>
-      <a href={linkWith({ prefix: branch.prefix })} aria-current={branch.prefix === prefix}>
-        <Icon name="folder" />
-        <span>{branch.prefix === '' ? 'all keys' : shownKey(branch.name)}</span>
-        {branch.count !== null && (
-          <small>
-            {compact(branch.count)}
-            {cursor !== null && branch.prefix !== '' && '+'}
-          </small>
-        )}
-      </a>
-    </li>
-  );
-  return (
-    <Card title="Prefixes" class="tree">
-      <ul class="rows">
-        {row({ prefix: '', name: '', depth: 0, count: total }, 0)}
-        {[...above, ...children.slice(0, CHILD_ROWS)].map((branch) =>
-          row(branch, branch.depth + 1),
-        )}
-      </ul>
-      {children.length > CHILD_ROWS && (
-        <p class="hint">and {count(children.length - CHILD_ROWS)} more</p>
-      )}
-    </Card>
-  );
-}
-
 function List(props: {
   listing: Listing;
   total: number;
@@ -124,12 +89,13 @@ function List(props: {
   onMore: () => void;
 }) {
   const { listing, total, current, onMore } = props;
-  const { prefix, keys, cursor, visited, isBusy, error } = listing;
+  const { prefix, keys, cursor, visited, indexed, isBusy, error } = listing;
   const [page, setPage] = useState(0);
   const first = Math.min(page, Math.max(0, Math.ceil(keys.length / LIST_ROWS) - 1)) * LIST_ROWS;
   const shown = useMemo(() => keys.slice(first, first + LIST_ROWS), [keys, first]);
   const facts = useFacts(listing.db, shown);
   const share = Math.min(99, (100 * visited) / Math.max(1, total));
+  const searched = share < 1 ? 'under 1' : share.toFixed(0);
   return (
     <Card
       title="Keys"
@@ -161,8 +127,9 @@ function List(props: {
       {cursor !== null && error === null && (
         <div class="toolbar partial" aria-busy={isBusy}>
           <small class="grow">
-            {plural(keys.length, 'key')} found in {share < 1 ? 'under 1' : share.toFixed(0)} % of
-            the database.
+            {indexed === null
+              ? `${plural(keys.length, 'key')} found in ${searched} % of the database.`
+              : `The first ${count(keys.length)} of ${plural(indexed, 'key')}, in order.`}
             {keys.length >= KEYS_MAX && ' Type a longer prefix to find others.'}
           </small>
           <button type="button" disabled={isBusy || keys.length >= KEYS_MAX} onClick={onMore}>

@@ -1,5 +1,6 @@
 /** The page's calls to the store. Keys are percent-encoded throughout. */
 import type { Descriptions } from '../../../src/runtime/api/collections/types.ts';
+import type { Branches, RangeView } from '../../../src/runtime/api/range-types.ts';
 import type { KeyPage } from '../../../src/runtime/api/types.ts';
 import { ApiError, call, callJson } from '../api.ts';
 
@@ -83,3 +84,25 @@ export function scan(
 ): Promise<KeyPage> {
   return callJson(`keys?prefix=${prefix}&db=${db}`, { query: { cursor, count: `${count}` } });
 }
+
+const NO_RANGE = ['NO_INDEX', 'INDEX_BUILDING', 'FEATURE_LEVEL_TOO_LOW'];
+
+/** The next names in order, with the count of all that are left. Null: no index has them. */
+export function readNames(
+  { db, prefix }: { db: number; prefix: string },
+  after: string | null,
+  limit: number,
+): Promise<RangeView | null> {
+  const path = `range?prefix=${prefix}&db=${db}${after === null ? '' : `&after=${after}`}`;
+  return callJson<RangeView>(path, { query: { limit: `${limit}`, keysOnly: '', count: '' } }).catch(
+    (error) => {
+      if (after === null && error instanceof ApiError && NO_RANGE.includes(error.body.code)) {
+        return null;
+      }
+      throw error;
+    },
+  );
+}
+
+export const readBranches = ({ db, prefix }: { db: number; prefix: string }): Promise<Branches> =>
+  callJson(`branches?prefix=${prefix}&db=${db}`);

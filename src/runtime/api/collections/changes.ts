@@ -21,7 +21,8 @@ const BASE64 = /^[A-Za-z\d+/]*={0,2}$/;
 const REMOVING = { hash: 'HDEL', set: 'SREM', zset: 'ZREM' };
 
 const DONE = json(200, {});
-export const NO_COLLECTION = refusal(409, 'WRONG_TYPE', 'the key holds a string');
+export const noCollection = (type: string): Answer =>
+  refusal(409, 'WRONG_TYPE', `the key holds a ${type}`);
 export const CHANGED = refusal(
   412,
   'CONDITION_FAILED',
@@ -92,7 +93,7 @@ async function edit(key: StoredKey, change: Edit, match: Uint8Array | null): Pro
     const facts = await key.facts();
     if (facts === null) return CHANGED;
     const { type, size, revision } = facts;
-    if (type === 'string') return NO_COLLECTION;
+    if (type === 'string' || type === 'lease') return noCollection(type);
     const old = await findAgain(key, { type, match }, change);
     if (old === null) return CHANGED;
     const isRemoval = change.op === 'remove';

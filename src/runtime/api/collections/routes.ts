@@ -3,7 +3,7 @@ import { type Answer, json, LOGIN_ENDED, MISSING, refusal } from '../answer.ts';
 import { bytesParameter, decodeKey } from '../key-text.ts';
 import type { KeyExchange } from '../keys.ts';
 import type { BodyLimit } from '../transfer.ts';
-import { applyChange, CHANGED, NO_COLLECTION } from './changes.ts';
+import { applyChange, CHANGED, noCollection } from './changes.ts';
 import { elementOf, findAgain, isStart, readGroups, readPage } from './reading.ts';
 import { StoredKey } from './stored-key.ts';
 import {
@@ -51,7 +51,7 @@ async function read(key: StoredKey, query: URLSearchParams, match: Uint8Array | 
   const facts = await key.facts();
   if (facts === null) return MISSING;
   const { type, size } = facts;
-  if (type === 'string') return NO_COLLECTION;
+  if (type === 'string' || type === 'lease') return noCollection(type);
   const [ref, from] = [query.get('ref'), query.get('from')];
   if (ref !== null) {
     const found = await findAgain(key, { type, match }, { ref, digest: query.get('digest') ?? '' });

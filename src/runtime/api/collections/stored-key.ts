@@ -1,8 +1,11 @@
 /** One key of the store, as one user sees it. */
 import type { ApexClient, RawReply, Word } from '../../../../clients/js/apex_kv.mjs';
+import { encodeKey } from '../key-text.ts';
 import type { CollectionType, KeyFacts } from './types.ts';
 
 const LENGTHS = { hash: 'HLEN', list: 'LLEN', set: 'SCARD', zset: 'ZCARD', stream: 'XLEN' };
+
+const LEASE_VALUE_BYTES = 256;
 
 export class StoredKey {
   readonly name: Uint8Array;
@@ -21,6 +24,7 @@ export class StoredKey {
     const reads = (['length', 'ttl'] as const).map((op) => ({ op, key }));
     const [length, ttl] = (await this.#client.transaction([], reads, { db: this.#db })).results;
     if (length!.status === 'NOT_FOUND') return null;
+    if (length!.type === 'lease') return await this.#leaseFacts(ttl!.revision);
     const type = length!.type as CollectionType | undefined;
     const size = Number(type === undefined ? length!.value : await this.call([LENGTHS[type], key]));
     const ttlMs = Number(ttl!.value);
@@ -30,6 +34,19 @@ export class StoredKey {
       ttlMs: ttlMs > 0 ? ttlMs : null,
       revision: ttl!.revision,
     };
+  }
+
+  async #leaseFacts(revision: number): Promise<KeyFacts | null> {
+    const info = (await this.call(['LEASE', 'INFO', this.name])) as Map<RawReply, RawReply> | null;
+    if (info === null) return null;
+    const [token, ttl, owner, value, keys] = info.values();
+    const lease = {
+      token: Number(token),
+      owner: encodeKey(owner as Buffer),
+      value: encodeKey((value as Buffer).subarray(0, LEASE_VALUE_BYTES)),
+    };
+    const ttlMs = Number(ttl) > 0 ? Number(ttl) : null;
+    return { type: 'lease', size: Number(keys), ttlMs, revision, lease };
   }
 
   call(words: readonly Word[]): Promise<RawReply> {

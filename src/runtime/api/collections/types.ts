@@ -7,12 +7,14 @@ export type KeyType = 'string' | CollectionType;
 export const DESCRIBED_KEYS_MAX = 100;
 
 export interface KeyFacts {
-  readonly type: KeyType;
-  /** A string's bytes, or a collection's elements. */
+  readonly type: KeyType | 'lease';
+  /** A string's bytes, a collection's elements, or a lease's attached keys. */
   readonly size: number;
   /** Null: it does not expire. */
   readonly ttlMs: number | null;
   readonly revision: number;
+  /** Only of a lease. The texts are percent-encoded, and the value is cut to 256 bytes. */
+  readonly lease?: { readonly token: number; readonly owner: string; readonly value: string };
 }
 
 export interface Descriptions {

@@ -91,7 +91,7 @@ test('a full lease takes new keys only in place of those that have left', () => 
   const lease = `lease ${grant(replica, 'lease 100')}`;
   expect(register(replica, lease, names(LEASE_KEYS_MAX))).toBe(OK + OK);
   expect(register(replica, lease, ['key1', 'key1'])).toBe(OK + OK);
-  expect(register(replica, lease, ['new'])).toMatch(/^-ERR A lease has at most .*\n-NOLEASE /);
+  expect(register(replica, lease, ['new'])).toMatch(/^-ERR A lease has at most .*\r\n-NOLEASE /);
   reply(replica, 'DEL key0');
   expect(register(replica, lease, ['new'])).toBe(OK + OK);
   expect(reply(replica, `LEASE REVOKE ${lease}`)).toBe(`:${LEASE_KEYS_MAX}\r\n`);

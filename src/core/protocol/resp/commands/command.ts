@@ -26,6 +26,8 @@ const NAMED_MAX = 1024;
 /** The ACL categories that are not called like their group. */
 const GROUP_CATEGORIES: Readonly<Record<string, string | null>> = {
   generic: 'keyspace',
+  index: 'keyspace',
+  lease: 'keyspace',
   transactions: 'transaction',
   'sorted-set': 'sortedset',
   server: null,

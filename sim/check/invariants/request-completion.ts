@@ -15,7 +15,9 @@
 import type { NodeId } from '../../../src/base/units.ts';
 import type { ProtocolState } from '../../../src/core/protocol/state.ts';
 import { type Group, isLeading } from '../../../src/node/group.ts';
+import { wholeOf } from '../../../src/node/requests/all-groups.ts';
 import type { Rows } from '../../../src/node/requests/batch.ts';
+import type { Requester } from '../../../src/node/requests/requester.ts';
 import { findGroup, type NodeState } from '../../../src/node/state.ts';
 import { Waiter } from '../../../src/node/waiters/waiter.ts';
 import { violate } from '../online/violate.ts';
@@ -48,15 +50,27 @@ export function checkRequestsTracked({
     violate('liveness', `node ${config.id} blocks a Redis client that has all its replies`);
   }
   if (open === 0) return;
-  let held = 0;
-  for (const group of groups) {
-    for (const { requester, slot } of group.routing.parked) if (requester.isOpen(slot)) held++;
-    for (const { count, requester, slot } of rowsOf(group)) {
-      for (let row = 0; row < count; row++) if (requester[row]!.isOpen(slot[row]!)) held++;
-    }
-  }
+  const held = countHeld(groups);
   if (held === open) return;
   violate('liveness', `of ${open} open requests, node ${config.id} will answer ${held}`);
+}
+
+/** The parts of a request for all groups count once together. */
+function countHeld(groups: readonly Group[]): number {
+  let held = 0;
+  const split = new Set<string>();
+  const note = (requester: Requester, slot: number): void => {
+    if (!requester.isOpen(slot)) return;
+    if (wholeOf(requester) === requester) held++;
+    else split.add(`${requester.id} ${slot}`);
+  };
+  for (const group of groups) {
+    for (const { requester, slot } of group.routing.parked) note(requester, slot);
+    for (const { count, requester, slot } of rowsOf(group)) {
+      for (let row = 0; row < count; row++) note(requester[row]!, slot[row]!);
+    }
+  }
+  return held + split.size;
 }
 
 function rowsOf({ batch, proposals, readRounds, routing }: Group): Rows[] {

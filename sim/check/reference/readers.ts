@@ -1,10 +1,12 @@
 /**
  * Checks reads on a replica against the reference store (checker: linearizable). GET returns
  * exactly the unexpired keys, with their values and revisions. A READ of their TTLs and
- * their count equals the reference's. A scan returns each once, at any page size.
+ * their count equals the reference's. A scan returns each once, at any page size. Each index gives the
+ * reference's ranges.
  */
 
 import { encodeCommand } from '../../../src/core/command.ts';
+import { encodeCommandList } from '../../../src/core/commands/list.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
 import {
   clearStoreOut,
@@ -21,7 +23,10 @@ import {
 } from '../../../src/core/transaction-objects.ts';
 import { OPERATION, STATUS } from '../../../src/core/types.ts';
 import { violate } from '../online/violate.ts';
+import { REPLIES_AT } from './command-list.ts';
 import { bytesOf, textIn } from './commands.ts';
+import { Draft } from './draft.ts';
+import { indexesIn } from './indexes.ts';
 import type { StoredKey } from './key-space.ts';
 import { DATABASES } from './key-space.ts';
 import type { ReferenceStore } from './store.ts';
@@ -55,6 +60,7 @@ export function checkReaders(state: StoreState, reference: ReferenceStore): void
   });
   checkGet(ABSENT, null, lane, asked.length);
   checkTtlsAndCount(state, reference, database, asked);
+  checkRanges(state, reference, asked[state.appliedIndex % asked.length] ?? '');
   checkScan(
     state,
     database,
@@ -111,6 +117,19 @@ function checkTtlsAndCount(
   if (valueIn(readOf(state, [readCommandOf(database, payload)], stampNow), 0) === expected.value)
     return;
   violate('linearizable', 'the TTLs or the number of keys differ from the reference');
+}
+
+function checkRanges(state: StoreState, reference: ReferenceStore, bound: string): void {
+  const options = [['KEYSONLY'], ['AFTER', bound, 'LIMIT', '3'], ['TO', bound, 'LIMIT', '3', 'REV']];
+  for (const { database, prefix } of indexesIn(new Draft(reference))) {
+    const value = encodeCommandList(
+      options.map((more) => ({ database, words: ['RANGE', prefix, 'WITHCOUNT', ...more] })),
+    );
+    const lane = readOf(state, [encodeCommand({ operation: OPERATION.READ_COMMANDS, value })]);
+    const expected = reference.readCommands(textIn(value, 0, value.length)).value!;
+    if (valueIn(lane, 0).slice(REPLIES_AT) === expected.slice(REPLIES_AT)) continue;
+    violate('linearizable', `the range ${prefix} of database ${database} differs from the reference`);
+  }
 }
 
 /** Scans with page sizes 1, 2, 3, … to vary the page boundaries. */

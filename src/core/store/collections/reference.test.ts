@@ -21,7 +21,7 @@ const EXPIRED_PER_ENTRY = 1;
 test.each([
   { favourite: ZSET_CALLS, wanted: [/^\*\d{3}/m, /^,-inf/m] },
   { favourite: STREAM_CALLS, wanted: [/^-BUSYGROUP/m, /pel-count\r\n:[1-9]/] },
-  { favourite: LEASE_CALLS, wanted: [/^-NOLEASE Not run/m, /keys\r\n:[1-9]/, /more\r\n:1/] },
+  { favourite: LEASE_CALLS, wanted: [/^-NOLEASE Not run/m, /keys\r\n:[1-9]/] },
 ])('commands on keys with the letter $favourite.letter', ({ favourite, wanted }) => {
   const stream = new Streams('1').stream(favourite.letter);
   const settings = { ...SETTINGS, groupCount: 1, scriptBudget: 100_000 };

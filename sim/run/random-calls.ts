@@ -121,6 +121,8 @@ const KEYS_PER_TYPE = 2;
 /** How often a command gets a key that was meant for another type, and how often the large keys. */
 const OTHER_KEY_PERMILLE = 80;
 const LARGE_PERMILLE = 150;
+const GROWING = { largePermille: 800, addingPermille: 400, counts: [1, 3, 40, 100, 140] };
+const ADDING = /^(HSET|[LR]PUSH|SADD|ZADD|XADD) .*many\*/;
 const MANY = [1, 2, 3, 40, 140];
 const TIMES_MS = [-5, 0, 20, 400, 1_400, 3_000];
 /** Between entries these count from a time that no checker knows. So only writes have them. */
@@ -140,6 +142,8 @@ export interface CallSetting extends Pick<TransactionSetting, 'prefix' | 'wall'>
   readonly isLarge?: boolean;
   /** The type of most commands. Consumer groups, for one, need many commands on the same key. */
   readonly favourite?: TypeCalls | null;
+  /** Most commands are on the large collections, and many add to them. */
+  readonly isGrowing?: boolean;
 }
 
 interface Condition {
@@ -171,19 +175,22 @@ const READS = new Set(
 );
 
 export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean): DrawnCall {
-  const usual = drawDatabase(stream);
+  const usual = setting.isGrowing ? 0 : drawDatabase(stream);
   const conditions = Array.from({ length: stream.pick([0, 0, 0, 1, 2]) }, () => {
     const [key] = expand(stream, setting, 'key') as [string];
     const revision = stream.permille(300) ? null : (setting.revisions.get(nameOf(usual, key)) ?? 0);
     return { database: usual, key, revision };
   });
+  const largePermille = setting.isGrowing ? GROWING.largePermille : LARGE_PERMILLE;
   const commands = Array.from({ length: stream.pick([1, 1, 2, 3, 6]) }, (): Command => {
     const database = stream.permille(750) ? usual : drawDatabase(stream);
     const command = (own: CallSetting): string[] => {
       let template: string;
       const isFavoured = own.favourite && stream.permille(FAVOURITE_PERMILLE);
       const all = own.isLarge ? LARGE_TEMPLATES : TEMPLATES;
-      do template = stream.pick(isFavoured ? own.favourite.templates : all);
+      const isAdding = isWrite && own.isGrowing && stream.permille(GROWING.addingPermille);
+      const some = isFavoured ? own.favourite.templates : all;
+      do template = stream.pick(isAdding ? some.filter((it) => ADDING.test(it)) : some);
       while (!(isWrite || READS.has(template)) || !isAllowed(stream, own, template, database));
       return expand(stream, own, template);
     };
@@ -195,7 +202,7 @@ export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean)
           expand: (template) => expand(stream, setting, template),
           command: () => command(insideScript(stream, setting)),
         })
-      : command({ ...setting, isLarge: stream.permille(LARGE_PERMILLE) });
+      : command({ ...setting, isLarge: stream.permille(largePermille) });
     return { database, protocol: stream.pick([2, 3]), words };
   });
   if (isWrite && !commands.some(({ words }) => mayWrite(words))) {
@@ -236,7 +243,8 @@ function expand(stream: Stream, setting: CallSetting, template: string): string[
     if (word === 'key' || word.startsWith('key:')) return [drawKey(stream, setting, word.slice(4))];
     if (word === 'serial') return [`${stream.below(setting.isLarge ? 400 : 8)}`];
     if (word.startsWith('many*')) {
-      const length = setting.isLarge ? stream.pick(MANY) : 1 + stream.below(3);
+      const counts = setting.isGrowing ? GROWING.counts : MANY;
+      const length = setting.isLarge ? stream.pick(counts) : 1 + stream.below(3);
       return Array.from({ length }, () => expand(stream, setting, word.slice(5))).flat();
     }
     if (word === 'unix-ms') return [`${setting.wall + stream.pick(TIMES_MS)}`];

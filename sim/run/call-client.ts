@@ -185,6 +185,8 @@ export class CallClient {
     const { probes } = this.#options.cluster;
     probes.sometimes('script-missing', answer.value!.includes('-NOSCRIPT'));
     probes.sometimes('script-across-groups', answer.value!.includes('a non local key'));
+    probes.sometimes('range-read', /keys\r\n\*[1-9]/.test(answer.value!));
+    probes.sometimes('guard-failed', answer.value!.includes('-NOLEASE Not run'));
     noteTokens(this.#revisions, call.drawn, answer);
     if (answer.status === STATUS.CONDITION_FAILED) {
       const { database, key } = conditions[answer.value!.charCodeAt(3)]!;

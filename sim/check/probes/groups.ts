@@ -227,6 +227,7 @@ function observeState(group: Group, seen: GroupSeen, context: ProbeContext): voi
     probes.sometimes('snapshot-installed', true);
     const scripts = group.store.tables.find(({ database }) => database === SCRIPTS);
     probes.sometimes('scripts-installed', (scripts?.keys ?? 0) > 0);
+    probes.sometimes('index-installed', group.store.indexes.isUsed);
     seen.installedIndex = group.install.lastIndex;
     context.restored(group);
   }

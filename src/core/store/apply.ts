@@ -113,9 +113,13 @@ export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): 
 }
 
 function endPages(state: StoreState, run: EntryRun): boolean {
-  if (run.ending === null && state.indexes.isBuilding) state.indexes.build();
-  run.ending ??= endEntry(state);
+  run.ending ??= state.indexes.isBuilding ? buildAndEnd(state) : endEntry(state);
   return run.ending.next().done === true;
+}
+
+function* buildAndEnd(state: StoreState): Job {
+  yield* state.indexes.build();
+  yield* endEntry(state);
 }
 
 /**

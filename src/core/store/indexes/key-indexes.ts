@@ -7,7 +7,7 @@
  * 3. `declared` and the tree's totals are copies of replicated state. `load` reads them again.
  */
 import { WORK } from '../../budget.ts';
-import type { Span } from '../../commands/collection.ts';
+import type { Job, Span } from '../../commands/collection.ts';
 import {
   COMPLETE,
   type Declared,
@@ -87,17 +87,17 @@ export class KeyIndexes {
     this.#state.pages.commit();
   }
 
-  /** One step for the first index that is not complete. It takes a revision. */
-  build(): void {
+  /** One step for the first index that is not complete. It takes a revision, and may pause. */
+  *build(): Job {
     const index = this.declared.find(({ built }) => built < COMPLETE)!;
-    const built = this.#addSome(index);
+    const built = yield* this.#addSome(index);
     this.#state.pages.commit();
     this.#use(this.declared.map((each) => (each === index ? { ...each, built } : each)));
     this.#write();
   }
 
   /** Returns the hash at which to go on. Keys that share it are added together. */
-  #addSome(index: Declared): number {
+  *#addSome(index: Declared): Generator<void, number, void> {
     const { config, budget } = this.#state;
     const table = tableOf(this.#state, index.database);
     const walk = new TableIterator(table);
@@ -112,6 +112,7 @@ export class KeyIndexes {
       if (isAdded) this.tree.add(index, name);
       pointsLeft -= (isAdded ? ADDED_POINTS : 1) + Math.floor(name.bytes / POINT_BYTES);
       budget.spent += WORK.KEY / 2 + name.bytes;
+      if (budget.isSpent) yield;
     }
     this.#name.source = NONE;
     return walk.address === 0 ? COMPLETE : table.hashHigh;

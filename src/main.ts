@@ -14,6 +14,7 @@ keepDebuggerClosed();
 const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['serve', () => import('./cli/serve.ts')],
   ['client', () => import('./cli/client.ts')],
+  ['watch', () => import('./cli/watch.ts')],
   ['bench', () => import('./cli/bench.ts')],
   ['config', () => import('./cli/config.ts')],
   ['import', () => import('./cli/import.ts')],

@@ -16,6 +16,7 @@ import { SCRIPT_MUTANTS } from './scripts.ts';
 import { SNAPSHOT_MUTANTS } from './snapshots.ts';
 import { SWIM_MUTANTS } from './swim.ts';
 import { WAITER_MUTANTS } from './waiters.ts';
+import { WATCH_MUTANTS } from './watch.ts';
 import { WAL_MUTANTS } from './wal.ts';
 
 const BUGS: readonly Mutant[] = [
@@ -30,6 +31,7 @@ const BUGS: readonly Mutant[] = [
   ...ACCESS_MUTANTS,
   ...PUBSUB_MUTANTS,
   ...WAITER_MUTANTS,
+  ...WATCH_MUTANTS,
   ...SCRIPT_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...WAL_MUTANTS,

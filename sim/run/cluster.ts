@@ -31,6 +31,7 @@ import { checkWhole } from '../check/invariants/state-hash.ts';
 import type { TransactionResults } from '../check/invariants/transaction-results.ts';
 import { checkWaiters } from '../check/invariants/waiters.ts';
 import { OnlineCheck } from '../check/online/check.ts';
+import type { Journal } from '../check/reference/journal.ts';
 import {
   checkGroups,
   checkMachines,
@@ -206,6 +207,10 @@ export class Cluster {
 
   transactionResults(group: GroupId): TransactionResults {
     return this.#online.transactionResults(group);
+  }
+
+  journal(group: GroupId): Journal {
+    return this.#online.journal(group);
   }
 
   /** Checks the full state of every replica. Call it after the cluster has converged. */

@@ -267,7 +267,9 @@ function drawSizes(stream: Stream, appendBytesMax: number) {
   // With 1, every small flush that follows another closely waits.
   const missCredit = stream.pick([1, 4, WAL_SIZES.missCredit]);
   const messageBytesMax = stream.pick([12_000, NODE_DEFAULTS.messageBytesMax]);
-  return { ...sizes, messageBytesMax, logSizes: { ...sizes.logSizes, missCredit } };
+  const historyBytesMax = stream.pick([4_096, 65_536, 4 * 1024 * 1024]);
+  const logSizes = { ...sizes.logSizes, missCredit };
+  return { ...sizes, messageBytesMax, historyBytesMax, logSizes };
 }
 
 /** The smallest budget is two or three keys, so most entries and transactions take several turns. */

@@ -46,6 +46,7 @@ import { isWholeSchedule, type NemesisFault, WHOLE_SCHEDULE } from './schedule.t
 import { type Stall, whyStalled } from './stall.ts';
 import { TransactionClient } from './transaction-client.ts';
 import { UserClients } from './user-clients.ts';
+import { WatchClients } from './watch-clients.ts';
 
 export interface RunResult {
   readonly seed: string;
@@ -132,6 +133,7 @@ class Run {
   readonly #heavy: HeavyClients;
   readonly #pubsub: PubSubClients;
   readonly #queues: QueueClients;
+  readonly #watches: WatchClients;
   readonly #users: UserClients;
   readonly #malformed: MalformedClients;
   readonly #transactions: readonly TransactionClient[];
@@ -169,6 +171,7 @@ class Run {
     this.#heavy = new HeavyClients(world, this.#scenario.reachable);
     this.#pubsub = new PubSubClients(this.#scenario);
     this.#queues = new QueueClients(this.#scenario);
+    this.#watches = new WatchClients(this.#scenario);
     this.#users = new UserClients(this.#cluster, this.#scenario.reachable);
     const { connectionsMax } = config.node.limits;
     this.#malformed = new MalformedClients({
@@ -270,6 +273,7 @@ class Run {
     this.#heavy.start();
     this.#pubsub.start();
     this.#queues.start();
+    this.#watches.start();
     this.#users.start();
     this.#malformed.start(this.#config.workload.rudeMs);
     const transactionMs = world.streams.stream('transactions').pick(TRANSACTION_INTERVALS_MS);
@@ -286,6 +290,7 @@ class Run {
     this.#operator.end();
     this.#pubsub.finish(this.#stall === null);
     this.#queues.finish(this.#stall === null);
+    this.#watches.finish(this.#stall === null);
     if (this.#stall === null) this.#scenario.checkTransactions();
     if (this.#cluster.lost.size === 0) runFinalScenarios(this.#scenario);
     this.#cluster.checkFullStates();
@@ -322,6 +327,7 @@ class Run {
     this.#heavy.end();
     this.#pubsub.end();
     this.#queues.end();
+    this.#watches.end();
     this.#users.end();
     this.#malformed.end();
     for (const client of [...this.#transactions, this.#calls, ...this.#redis]) client.end();

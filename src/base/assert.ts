@@ -25,6 +25,7 @@ export const CHECKERS = [
   'access',
   'membership',
   'delivery',
+  'watch',
   'linearizable',
   'queue-bound',
   'memory-bound',

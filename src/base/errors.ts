@@ -204,6 +204,24 @@ const REQUESTS = {
 } as const;
 
 /** Exactly-once sessions. */
+const WATCHES = {
+  COMPACTED: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    "The node's history of changes no longer reaches back to the watch's cursor.",
+    'Read the keys again, and watch from there. If that happens often, raise `--watch-history`.',
+  ),
+  BAD_CURSOR: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    "The watch's cursor is malformed, from another cluster, or ahead of this one.",
+    'Read the keys again, and watch from there.',
+  ),
+  WATCH_DISABLED: notApplied(
+    EXIT.ERROR,
+    'The node keeps no history of changes, which watches and client tracking need.',
+    'Restart it with a `--watch-history` above 0.',
+  ),
+} as const;
+
 const SESSIONS = {
   SESSION_EXPIRED: unknown(
     EXIT.OUTCOME_UNKNOWN,
@@ -416,6 +434,7 @@ const TOOLS = {
 export const ERRORS = {
   ...AVAILABILITY,
   ...REQUESTS,
+  ...WATCHES,
   ...SESSIONS,
   ...SECURITY,
   ...MEMBERSHIP,

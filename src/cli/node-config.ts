@@ -29,6 +29,7 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
     advertised: flags.advertise === null ? null : addressText(flags.advertise, flags.port),
     server: `apex-kv/${version}`,
     settings: { ...DEFAULT_SETTINGS, ...askedOf(flags) },
+    historyBytesMax: flags.watchHistory,
     limits: { ...limits, connectionsMax: Math.min(limits.connectionsMax, CLIENTS_MAX) },
   };
 }

@@ -15,6 +15,7 @@ import {
   SCRIPT_BUDGET_DEFAULT,
 } from '../core/settings.ts';
 import type { Durability } from '../core/types.ts';
+import { NODE_DEFAULTS } from '../node/config.ts';
 import type { AnonymousFrom } from '../runtime/api/origins.ts';
 import { LOG_FORMATS, type LogFormat } from '../runtime/log/formats.ts';
 import {
@@ -35,6 +36,8 @@ import { parseCount, parseInteger, parseSize } from './quantities.ts';
 import { serveHttpOptions } from './serve-http.ts';
 import { readServeTls, type ServeTls, serveTlsOptions } from './serve-tls.ts';
 
+const HISTORY_BYTES_MIN = 64 * 1024;
+
 export interface ServeFlags {
   readonly id: NodeId;
   readonly port: number;
@@ -51,6 +54,7 @@ export interface ServeFlags {
   readonly durability: Durability | null;
   readonly quota: number | null;
   readonly scriptBudget: number | null;
+  readonly watchHistory: number;
   readonly logFormat: LogFormat;
   readonly raftTrace: string | null;
   /** Null: native if it is built. */
@@ -124,6 +128,9 @@ function serveOptions(): Option[] {
       '--script-budget <steps>',
       `work that one script may do in a new cluster (default: "${SCRIPT_BUDGET_DEFAULT / 1e6}M")`,
     ).argParser(scriptSteps),
+    new Option('--watch-history <size>', 'memory for the changes that watches resume from; 0: none')
+      .argParser(sizeOrZero)
+      .default(NODE_DEFAULTS.historyBytesMax, '"64MiB"'),
     new Option('--log-format <format>', 'format of log lines').choices(LOG_FORMATS).default('json'),
     new Option('--raft-trace <file>', 'append Raft events as JSON lines, for an external checker'),
     new Option('--net <kind>', 'network implementation (default: native if it is built)').choices(
@@ -190,6 +197,12 @@ function size(text: string): number {
   const bytes = parseSize(text);
   if (bytes === null || bytes < 1) throw new InvalidArgumentError('Expected a size such as 64MiB.');
   return bytes;
+}
+
+function sizeOrZero(text: string): number {
+  const bytes = parseSize(text);
+  if (bytes === 0 || (bytes !== null && bytes >= HISTORY_BYTES_MIN)) return bytes;
+  throw new InvalidArgumentError('Expected 0, or a size of at least 64KiB.');
 }
 
 function boolean(text: string): boolean {

@@ -102,6 +102,11 @@ export interface NodeConfig extends RaftTuning {
   readonly subscriptionBytesMax: number;
   /** Messages that wait for subscribers. Beyond it, subscribers are closed (pubsub/fan-out.ts). */
   readonly messageBytesMax: number;
+  /** The history of changes, for watches and client tracking. 0 turns both off. */
+  readonly historyBytesMax: number;
+  /** The memory of this node's watchers, and of its tracked keys (watch/). */
+  readonly watcherBytesMax: number;
+  readonly trackingBytesMax: number;
   readonly limits: ConnectionLimits;
 }
 
@@ -159,6 +164,9 @@ export const NODE_DEFAULTS = {
   waitingBytesMax: 64 * MIB,
   subscriptionBytesMax: 256 * MIB,
   messageBytesMax: 64 * MIB,
+  historyBytesMax: 64 * MIB,
+  watcherBytesMax: 64 * MIB,
+  trackingBytesMax: 128 * MIB,
   limits: {
     connectionsMax: 10_000,
     pipelineMax: 4096,

@@ -42,6 +42,8 @@ import { newDiskProgress } from './storage/stalled-disk.ts';
 import { nodeDeadline } from './tick.ts';
 import { turn } from './turn.ts';
 import { Waiters } from './waiters/state.ts';
+import { watchingServer } from './watch/server.ts';
+import { WatchState } from './watch/state.ts';
 
 export class Node implements NodeDriver {
   readonly state: NodeState;
@@ -55,6 +57,7 @@ export class Node implements NodeDriver {
   ) {
     const estimator = new Estimator();
     const roster = new Roster(config);
+    const nonce = 1 + Math.floor(ports.entropy.word() / 2);
     const state: NodeState = {
       config,
       ports,
@@ -66,7 +69,7 @@ export class Node implements NodeDriver {
       previousTurnAt: 0 as Millis,
       awakeSince: 0 as Millis,
       wall: 0,
-      nonce: 1 + Math.floor(ports.entropy.word() / 2),
+      nonce,
       streams: 0,
       inputs: [],
       frame: newPeerFrameView(),
@@ -100,6 +103,7 @@ export class Node implements NodeDriver {
           level: () => knownLevel(state),
           members: () => listMembers(state),
           pubsub: pubSubServer(() => state),
+          watching: watchingServer(() => state),
           addressOf: (id) => redirectAddress(state, id),
         },
       }),
@@ -108,6 +112,7 @@ export class Node implements NodeDriver {
       memberWatch: newMemberWatch(),
       pubsub: newPubSub(config),
       waiters: new Waiters(),
+      watch: new WatchState(config, nonce),
       served: new ServedStreams(config.forwardReplyBytesMax, config.forwardKeptBytesMax),
       forwarded: new ResultLane(),
       foreign: new Map(),

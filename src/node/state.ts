@@ -36,6 +36,7 @@ import type { DiskRouter } from './storage/disk-router.ts';
 import type { DiskSpace } from './storage/disk-space.ts';
 import type { DiskProgress } from './storage/stalled-disk.ts';
 import type { Waiters } from './waiters/state.ts';
+import type { WatchState } from './watch/state.ts';
 
 /** The top-level states of charts/lifecycle.ts. */
 export type Phase =
@@ -130,6 +131,7 @@ export interface NodeState {
   readonly memberWatch: MemberWatch;
   readonly pubsub: PubSubState;
   readonly waiters: Waiters;
+  readonly watch: WatchState;
   readonly served: ServedStreams;
   /** The leader's results for requests that this node forwarded. */
   readonly forwarded: ResultLane;

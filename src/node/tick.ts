@@ -27,6 +27,7 @@ import { snapshotsDeadline, tickSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState, Phase } from './state.ts';
 import { reclaimDeadline } from './storage/reclaim.ts';
 import { waitersDeadline } from './waiters/step.ts';
+import { watchDeadline } from './watch/step.ts';
 
 interface Timer {
   /** The phase in which the timer runs. */
@@ -55,6 +56,7 @@ const TIMERS: readonly Timer[] = [
   { phase: 'serving', tick: null, deadline: throttleDeadline },
   { phase: 'serving', tick: null, deadline: waitersDeadline },
   { phase: 'any', tick: null, deadline: pubSubDeadline },
+  { phase: 'any', tick: null, deadline: watchDeadline },
   { phase: 'any', tick: null, deadline: stoppingDeadline },
   { phase: 'any', tick: null, deadline: ({ connections }) => connections.silenceDeadline },
 ];

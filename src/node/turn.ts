@@ -33,6 +33,7 @@ import { reclaimMemory } from './storage/reclaim.ts';
 import { transferIfDiskStalled } from './storage/stalled-disk.ts';
 import { tickMachines } from './tick.ts';
 import { followChanges, serveWaiters } from './waiters/step.ts';
+import { serveWatchers } from './watch/step.ts';
 
 export interface TurnTime {
   readonly now: Millis;
@@ -71,6 +72,7 @@ export function turn(node: NodeState, time: TurnTime): void {
   followChanges(node); // note the changed keys that clients wait for
   node.served.flush(node); // reply to peers that forwarded requests
   sendReplies(node); // reply to clients
+  serveWatchers(node); // send changes to watchers, and invalidations to caches
   servePubSub(node); // send messages to subscribers, and their counts to peers
   node.peers?.flush(node.now); // send one frame per peer
   reclaimMemory(node); // compact memory, now that no result points into it

@@ -28,6 +28,7 @@ import { checkState, isNewChain } from '../invariants/state-hash.ts';
 import { checkCommitted, checkUnchanged } from '../invariants/state-machine-safety.ts';
 import type { TransactionResults } from '../invariants/transaction-results.ts';
 import { checkRequest } from '../invariants/valid-raft-requests.ts';
+import type { Journal } from '../reference/journal.ts';
 import { messagesIn } from './frames.ts';
 import {
   type GroupRecord,
@@ -139,6 +140,10 @@ export class OnlineCheck {
 
   transactionResults(group: GroupId): TransactionResults {
     return this.#records(group).group.reference.transactions;
+  }
+
+  journal(group: GroupId): Journal {
+    return this.#records(group).group.reference.journal;
   }
 
   /** Checks the full state of a replica that has applied all committed entries. */

@@ -26,6 +26,7 @@ import { TransactionResults } from '../invariants/transaction-results.ts';
 import { violate } from '../online/violate.ts';
 import { type Answer, answer } from './answer.ts';
 import { commandsOf, type TextCommand, textIn } from './commands.ts';
+import { Journal } from './journal.ts';
 import { LEVEL } from './operands.ts';
 import { checkReaders } from './readers.ts';
 import type { StoredSession } from './sessions.ts';
@@ -46,6 +47,7 @@ interface Chain {
 
 export class ReferenceChecker {
   readonly transactions = new TransactionResults();
+  readonly journal = new Journal();
   #index = 0;
   #store: ReferenceStore | null = null;
   #witness: Witness | null = null;
@@ -76,6 +78,7 @@ export class ReferenceChecker {
     if (header.kind === ENTRY_KIND.FORMATION) {
       const { settings } = decodeFormation(entry, ENTRY_HEADER_BYTES, entry.length)!;
       this.#store = new ReferenceStore(settings, header.group, this.#expiredPerEntryMax);
+      this.journal.follow(this.#store);
       this.#witness = new Witness(header.group, this.#expiredPerEntryMax);
       this.#store.onExecuted = (command, result) => this.transactions.applied(command, result);
     }

@@ -51,6 +51,8 @@ export class KeySpace {
   readonly digest = new Sum();
   readonly collections = new Map<StoredKey, Place>();
   hasHadCollections = false;
+  /** Hears of each call of `set`, after it. */
+  onSet: (place: Place, old: StoredKey | null, stored: StoredKey | null) => void = () => {};
   readonly #databases = Array.from({ length: TABLES }, () => new Map<string, StoredKey>());
   readonly #elements = new Map<StoredKey, Element>();
   readonly #hash: Wyhash;
@@ -100,6 +102,7 @@ export class KeySpace {
         this.hasHadCollections = true;
       }
     }
+    this.onSet({ database, key }, old, stored);
     return old;
   }
 

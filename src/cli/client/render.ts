@@ -8,6 +8,7 @@
 import { ApexError, type Metrics } from '../../../clients/js/apex_kv.mjs';
 import { EXIT, type ExitStatus, errorRow, isErrorCode } from '../../base/errors.ts';
 import { decodeUtf8, isUtf8 } from '../../base/text.ts';
+import { jsonField } from '../../client/json-field.ts';
 import { hanging, leavesOf, nestedJson, nestedLines } from './nested.ts';
 import { escapeControls, printable } from './quoting.ts';
 import {
@@ -156,12 +157,12 @@ function exitOfStatus(status: string, isMissFailure: boolean): ExitStatus {
 
 /** What `-o json` prints of a command. Bytes that are not UTF-8 come as base64. */
 export function replyObject({ name, key }: Label, reply: Reply): object {
-  const head = { command: name, ...textOf('key', key) };
+  const head = { command: name, ...jsonField('key', key) };
   switch (reply.kind) {
     case 'result': {
       const { status, value, line, revision } = reply;
       const isExplained = status === 'CONDITION_FAILED' && value === null && line !== null;
-      const fields = isExplained ? { message: line } : textOf('value', value);
+      const fields = isExplained ? { message: line } : jsonField('value', value);
       return { ...head, status, ...fields, ...revisionOf(revision) };
     }
     case 'list': {
@@ -177,8 +178,8 @@ export function replyObject({ name, key }: Label, reply: Reply): object {
     }
     case 'message': {
       const { channel, pattern, value } = reply;
-      const source = { ...textOf('pattern', pattern), ...textOf('channel', channel) };
-      return { ...head, ...source, ...textOf('message', value) };
+      const source = { ...jsonField('pattern', pattern), ...jsonField('channel', channel) };
+      return { ...head, ...source, ...jsonField('message', value) };
     }
     case 'mistake':
       return { error: { code: reply.code, message: reply.message } };
@@ -211,11 +212,6 @@ function keysOf({ keys, cursor }: Keys): object {
     keys: keys.filter((key) => isUtf8(key)).map((key) => decodeUtf8(key)),
     ...(binary.length === 0 ? {} : { keysBase64: binary.map(base64Of) }),
   };
-}
-
-function textOf(name: string, bytes: Uint8Array | null): object {
-  if (bytes === null) return {};
-  return isUtf8(bytes) ? { [name]: decodeUtf8(bytes) } : { [`${name}Base64`]: base64Of(bytes) };
 }
 
 const base64Of = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');

@@ -107,6 +107,8 @@ export interface Collection {
   readonly meta: DataView;
   /** Counts as a change. */
   touch(): void;
+  /** Adds a keyspace notification of a stream to those of the running command. */
+  notify(event: string): void;
 }
 
 /** A command that may take long. It has `if (keys.isDue) yield;` in each loop. */

@@ -15,6 +15,8 @@ export interface Published {
   readonly isShard: boolean;
   readonly channel: Uint8Array;
   readonly payload: Uint8Array;
+  /** Only in a keyspace notification: the key that a subscriber must be allowed to read. */
+  readonly about: { readonly database: number; readonly key: Uint8Array } | null;
 }
 
 /** Replicas do not know the subscribers. The client's node replaces the 0 with their number. */

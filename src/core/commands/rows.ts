@@ -27,9 +27,19 @@ export class Rows {
   /** Only with replies: an observed key existed or was written. */
   isTouched = false;
   #isSingleUnread = false;
+  #lane: ResultLane | null = null;
+  #row = 0;
+
+  /** The revision of the whole request, if it has changed something. */
+  get requestRevision(): number {
+    const isFailed = this.#lane?.status[this.#row] === STATUS.CONDITION_FAILED;
+    return isFailed ? 0 : (this.#lane?.revision[this.#row] ?? 0);
+  }
 
   /** Starts before the first row. Until then, `status` is that of the whole request. */
   begin(lane: ResultLane, row: number, isTransaction: boolean): void {
+    this.#lane = lane;
+    this.#row = row;
     this.status = lane.status[row]!;
     this.source = lane.values;
     this.valueAt = lane.valueAt[row]! | 0;
@@ -77,6 +87,7 @@ export class Rows {
 
   /** Starts a result without rows. */
   beginEmpty(): void {
+    this.#lane = null;
     this.status = STATUS.VALUE;
     this.#isSingleUnread = false;
     this.end = this.at;

@@ -12,6 +12,7 @@ import { LISTING_COMMANDS } from './listing.ts';
 import { LIST_COMMANDS } from './lists.ts';
 import { CommandIndex, hasArity } from './lookup.ts';
 import { MEMBER_COMMANDS } from './members.ts';
+import { NOTIFICATION_COMMANDS } from './notifications.ts';
 import { PUBLISH_COMMANDS } from './publish.ts';
 import { type Command, someKey } from './row.ts';
 import { SCRIPT_COMMANDS } from './scripts.ts';
@@ -45,6 +46,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...PUBLISH_COMMANDS,
   ...USER_COMMANDS,
   ...MEMBER_COMMANDS,
+  ...NOTIFICATION_COMMANDS,
   ...SCRIPT_COMMANDS,
 ];
 

@@ -39,6 +39,7 @@ import { firstToExpire, isAtCommandsLevel, newTable } from './databases.ts';
 import { addFirstKey } from './first-key.ts';
 import { dropExcessValues, dropSilentValues, mayKeep, mustAcknowledge } from './kept-results.ts';
 import { LOOK_AHEAD_KEYS } from './look-ahead.ts';
+import { Notifier } from './notifier.ts';
 import { ReadCursor } from './reads.ts';
 import { compactSome, freeSome } from './reclaim.ts';
 import { hasPassed } from './record.ts';
@@ -80,8 +81,7 @@ export function applyEntry(
 ): void {
   const header = validateEntry(state, entry);
   state.budget.spent += WORK.KEY + entry.length;
-  state.changes = out.changes;
-  state.scratch.transaction.call.messages.target = out.messages;
+  reportTo(state, out);
   advanceTime(state, header.stamp);
   removeExpiredKeys(state);
   expireSessions(state);
@@ -95,6 +95,15 @@ export function applyEntry(
   continueEntry(state, run, out);
 }
 
+function reportTo(state: StoreState, out: StoreOut): void {
+  const { messages } = state.scratch.transaction.call;
+  const isNotifying = out.notifications !== 0 && out.messages !== null;
+  state.changes = out.changes;
+  state.history = out.history;
+  state.notifier = isNotifying ? new Notifier(out.notifications, messages) : null;
+  messages.target = out.messages;
+}
+
 export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): void {
   const { header, reads } = run;
   const isApplied = header.kind !== ENTRY_KIND.COMMANDS || applyCommands(state, run, out);
@@ -105,7 +114,10 @@ export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): 
   state.paused = isDone ? null : run;
   if (!isDone) return;
   advanceChain(state, header, out.writes, run.firstRow);
+  state.history?.commit(state.revision);
   state.changes = null;
+  state.history = null;
+  state.notifier = null;
   state.appliedTerm = header.term;
   state.appliedIndex = header.index;
   freeSome(state, FREED_PER_ENTRY + 2 * header.count);

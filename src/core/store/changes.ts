@@ -24,6 +24,7 @@ import {
   unitsOfRecord,
   writeRecordHead,
 } from './record.ts';
+import { isReporting, reportRemoval, reportWrite } from './reports.ts';
 import type { Session } from './sessions.ts';
 import type { StoreState } from './state.ts';
 import type { Table } from './table.ts';
@@ -42,7 +43,7 @@ export function storeRecord(state: StoreState): void {
   const units = recordUnits(write.keyBytes, valueBytes, write.deadline);
   // The value is hashed and copied.
   state.budget.spent += WORK.KEY + write.keyBytes + 2 * valueBytes;
-  state.changes?.push(CHANGE.SET, write.revision, table.database, write);
+  reportWrite(state);
   if (table.address !== 0) savePreimage(state);
   if (canOverwriteInPlace(state, units)) {
     const { address } = table;
@@ -100,8 +101,7 @@ function writeRecord({ slab, table, scratch }: StoreState, address: number, keyA
  */
 export function storeEdited(state: StoreState, address: number, edits: ValueEdits | null): void {
   const { table } = state;
-  const { write } = state.scratch;
-  state.changes?.push(CHANGE.SET, write.revision, table.database, write);
+  reportWrite(state);
   if (table.address !== 0) savePreimage(state);
   if (address === table.address) {
     table.beginRewrite();
@@ -120,7 +120,7 @@ export function takeRecord(state: StoreState): number {
 
 /** Reports the removal of a key whose record was taken. */
 export function noteDeleted(state: StoreState, key: ChangedKey): void {
-  state.changes?.push(CHANGE.DELETE, state.revision, state.table.database, key);
+  reportRemoval(state, CHANGE.DELETE, key);
 }
 
 /** Makes the trees of the record located last garbage. No draft may have opened it. */
@@ -139,17 +139,17 @@ export function dropStoredTrees({ table, slab, pages, scratch: { record } }: Sto
  * of a key that has not expired.
  */
 export function removeRecord(state: StoreState, kind: number = CHANGE.DELETE): void {
-  const { table, slab, changes } = state;
+  const { table, slab } = state;
   state.budget.spent += WORK.KEY;
   if (kind === CHANGE.EXPIRE) {
     state.expiredKeys++;
     dropStoredTrees(state);
   }
-  if (changes !== null) {
+  if (isReporting(state)) {
     const key = slab.bytesAt(table.address);
     const at = slab.offsetAt(table.address);
     const changed = { key, keyAt: recordKeyAt(key, at), keyBytes: recordKeyBytes(key, at) };
-    changes.push(kind, state.revision, table.database, changed);
+    reportRemoval(state, kind, changed);
   }
   savePreimage(state);
   table.remove();
@@ -159,13 +159,13 @@ export function removeRecord(state: StoreState, kind: number = CHANGE.DELETE): v
 export function noteExpired(state: StoreState, key: ChangedKey): void {
   state.expiredKeys++;
   dropStoredTrees(state);
-  state.changes?.push(CHANGE.EXPIRE, state.revision, state.table.database, key);
+  reportRemoval(state, CHANGE.EXPIRE, key);
 }
 
 /** Replaces the selected table by an empty one. The old one is freed later. */
 export function flushTable(state: StoreState): void {
   const { table, tables } = state;
-  state.changes?.push(CHANGE.FLUSH, state.revision, table.database, NO_KEY);
+  reportRemoval(state, CHANGE.FLUSH, NO_KEY);
   state.budget.spent += TABLE_WORK;
   retireTable(state, table);
   state.table = newTable(state, table.database);

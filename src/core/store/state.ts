@@ -19,6 +19,8 @@ import type { EntryRun } from './apply.ts';
 import type { ChangeLane } from './change-lane.ts';
 import { Pages } from './collections/pages.ts';
 import { Sum } from './digest.ts';
+import type { History } from './history.ts';
+import type { Notifier } from './notifier.ts';
 import type { ReadCursor } from './reads.ts';
 import { newRecordView, type RecordView } from './record.ts';
 import { Sessions } from './sessions.ts';
@@ -142,8 +144,10 @@ export interface StoreState {
   /** Tables swapped out, waiting to be freed in slices; the oldest first. */
   retired: RetiredTable[];
   snapshot: SnapshotWriter | null;
-  /** Where apply reports its changes. Null between entries, or if nobody listens. */
+  /** Where apply reports its changes. Each is null between entries, or if nobody listens. */
   changes: ChangeLane | null;
+  history: History | null;
+  notifier: Notifier | null;
   /** Keys that this replica has removed because they expired. */
   expiredKeys: number;
   /** Advances whenever the catalog may have changed. */
@@ -209,8 +213,12 @@ export interface StoreOut {
   readonly reads: ResultLane;
   /** Set it to learn what entries change. */
   changes: ChangeLane | null;
+  /** Set it to have an entry's changes kept, with their values. */
+  history: History | null;
   /** Set it to get what entries publish. Its owner empties it. */
   messages: Published[] | null;
+  /** The classes of keyspace notifications that are added to `messages`. */
+  notifications: number;
   /** The snapshot's next bytes. They must not be modified. */
   snapshot: Uint8Array | null;
   /** `snapshot` is the last slice. */
@@ -228,7 +236,9 @@ export function newStoreOut(headroom?: Headroom, bytesMax?: number): StoreOut {
   return {
     writes: new ResultLane(undefined, bytesMax, true),
     changes: null,
+    history: null,
     messages: null,
+    notifications: 0,
     reads: new ResultLane(headroom, bytesMax),
     snapshot: null,
     snapshotDone: false,
@@ -279,6 +289,8 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     retired: [],
     snapshot: null,
     changes: null,
+    history: null,
+    notifier: null,
     expiredKeys: 0,
     catalogChanges: 0,
     snapshotCount: 0,

@@ -44,6 +44,7 @@ function bench(...ids: number[]) {
     status: NO_SERVER.status,
     level: () => 0,
     pubsub: NO_SERVER.pubsub,
+    watching: NO_SERVER.watching,
   };
   const connections = new Connections({
     nodeId: 1,

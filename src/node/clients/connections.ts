@@ -172,8 +172,12 @@ export class Connections {
     this.#partial.forget(connection);
     this.intake.forget(connection);
     this.#activity.monitors.connections.delete(id);
-    if (connection.protocol.resp !== null) this.#local.pubsub.leave(connection.protocol.resp);
-    connection.protocol.resp?.waiting?.review();
+    const { resp } = connection.protocol;
+    if (resp !== null) {
+      this.#local.pubsub.leave(resp);
+      this.#local.watching.leave(resp);
+      resp.waiting?.review();
+    }
     this.#rows.delete(id);
   }
 

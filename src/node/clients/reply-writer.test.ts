@@ -52,6 +52,7 @@ class Fixture {
       status: () => expect.unreachable(),
       level: () => 0,
       pubsub: NO_SERVER.pubsub,
+      watching: NO_SERVER.watching,
     };
     this.connections = new Connections({
       access: NO_ACCESS,

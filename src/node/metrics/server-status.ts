@@ -43,6 +43,8 @@ export function serverStatus(node: NodeState): ServerStatus {
     connectionsEvicted: connections.evicted,
     slowReadersClosed: connections.slowReadersClosed,
     blockedClients: node.waiters.blocked,
+    trackingClients: node.watch.trackers.byConnection.size,
+    trackedKeys: node.watch.trackers.names.size,
     usersRevision: connections.logins.users.revision,
     topics: node.pubsub.subscribers.topics.byKind.map(({ size }) => size),
     expiredKeys: sum(({ store }) => store.expiredKeys),

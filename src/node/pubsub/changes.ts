@@ -21,7 +21,7 @@ import type { Subscriber } from './subscribers.ts';
 
 const NO_ROOM = 'OOM too many subscriptions on this connection or node. End some first.';
 /** A follower hears of a raised level within this many heartbeats. */
-const LEVEL_HEARTBEATS = 3;
+export const LEVEL_HEARTBEATS = 3;
 
 /** The changes of one turn share a round. */
 interface Batch {
@@ -151,14 +151,14 @@ export const hasPubSub = (node: NodeState): boolean =>
 
 const knowsUsers = ({ connections }: NodeState): boolean => connections.logins.users.isKnown;
 
-function readIndexes(node: NodeState, round: number): number[] | null {
+export function readIndexes(node: NodeState, round: number): number[] | null {
   if (!hasPubSub(node)) return null;
   const indexes = node.groups.map((group) => node.pubsub.links.readIndex(node, group, round));
   return indexes.every((index) => index !== null) ? indexes : null;
 }
 
 /** A paused entry has published only some of its messages. */
-const hasApplied = ({ groups, pausedJob }: NodeState, indexes: readonly number[]): boolean =>
+export const hasApplied = ({ groups, pausedJob }: NodeState, indexes: readonly number[]): boolean =>
   pausedJob === null &&
   groups.every(
     ({ store, rebuild }, at) => rebuild === null && store.appliedIndex >= (indexes[at] ?? 0),

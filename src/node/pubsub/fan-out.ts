@@ -12,6 +12,7 @@ import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { Published } from '../../core/commands/publish.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import { TOPIC, writeMessageHead } from '../../core/protocol/resp/pubsub.ts';
+import { maySee } from './keyspace.ts';
 import { LARGE_PIECE_BYTES, type Outgoing } from './outgoing.ts';
 import type { Subscribers } from './subscribers.ts';
 import type { Topic } from './topics.ts';
@@ -121,7 +122,7 @@ export class FanOut {
       if (isBehind) this.#subscribers.close(subscriber, 'lagging');
       this.#subscribers.checkRights(subscriber);
       let work = ADD_WORK;
-      if (!subscriber.hasLeft) {
+      if (!subscriber.hasLeft && maySee(subscriber.rights, message)) {
         const { isResp3 } = subscriber.listener;
         let pieces = encoded[Number(isResp3)] ?? null;
         if (pieces === null) {

@@ -54,7 +54,7 @@ export class Outgoing {
       const { pieces, listener } = subscriber;
       budget.spent += SEND_WORK + subscriber.pieceBytes + 8 * WORK.STEP * pieces.length;
       this.drop(subscriber);
-      if (!connections.push(listener.connection, this.#join(pieces))) {
+      if (!connections.push(listener.connection, joinPieces(this.#joined, pieces))) {
         subscribers.close(subscriber, 'slow');
       } else if (subscriber.isAnswered) {
         subscriber.change = null;
@@ -65,10 +65,11 @@ export class Outgoing {
       if (subscriber.bytes === 0 && subscriber.change === null) subscribers.leave(subscriber);
     }
   }
+}
 
-  #join(pieces: readonly Uint8Array[]): readonly Uint8Array[] {
+/** Copies neighbouring small pieces into one. */
+export function joinPieces(arena: Arena, pieces: readonly Uint8Array[]): readonly Uint8Array[] {
     if (pieces.length < 2) return pieces;
-    const arena = this.#joined;
     const joined: Uint8Array[] = [];
     for (const piece of pieces) {
       if (piece.length < LARGE_PIECE_BYTES) {
@@ -82,4 +83,3 @@ export class Outgoing {
     if (arena.pendingBytes > 0) joined.push(arena.take());
     return joined;
   }
-}

@@ -10,6 +10,7 @@
 import { clearList } from '../../base/lists.ts';
 import { Budget } from '../../core/budget.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
+import { NOTIFICATIONS_LOST } from '../../core/store/notifier.ts';
 import type { Member } from '../../core/types.ts';
 import type { NodeState } from '../state.ts';
 import { hasPubSub } from './changes.ts';
@@ -18,11 +19,16 @@ import { closeSubscribers, faultOf } from './gaps.ts';
 import type { PubSubState } from './state.ts';
 import type { Subscriber } from './subscribers.ts';
 
-const isIdle = ({ subscribers, changes, fanOut, links }: PubSubState): boolean =>
+/** Watches learn the commit index from the same receipts as subscriptions. */
+const hasRounds = ({ pubsub, watch }: NodeState): boolean =>
+  pubsub.changes.isWaiting || watch.rounds.isWaiting;
+
+const isQuiet = ({ subscribers, fanOut, links }: PubSubState): boolean =>
   subscribers.byConnection.size + subscribers.leaving.size === 0 &&
-  !changes.isWaiting &&
   fanOut.isEmpty &&
   links.deadline === Number.POSITIVE_INFINITY;
+
+const isIdle = (node: NodeState): boolean => isQuiet(node.pubsub) && !hasRounds(node);
 
 const hasEnded = ({ phase }: NodeState): boolean => phase === 'failed' || phase === 'stopped';
 
@@ -30,7 +36,7 @@ const hasEnded = ({ phase }: NodeState): boolean => phase === 'failed' || phase 
 export function servePubSub(node: NodeState): void {
   const { pubsub, connections } = node;
   if (pubsub.remotes.byNode.size > 0 && !hasEnded(node)) pubsub.remotes.step(node);
-  if (isIdle(pubsub) || hasEnded(node)) {
+  if (isIdle(node) || hasEnded(node)) {
     clearList(pubsub.published);
     return;
   }
@@ -45,8 +51,8 @@ export function servePubSub(node: NodeState): void {
   connections.flush(node.now);
   const isListening = subscribers.byConnection.size > 0;
   node.storeOut.messages = isListening ? pubsub.published : null;
-  const intervalMs = changes.isWaiting ? heartbeatMs : electionTimeoutMs;
-  if (hasPubSub(node)) links.send(node, isListening ? intervalMs : null);
+  const idleMs = isListening ? electionTimeoutMs : null;
+  if (hasPubSub(node)) links.send(node, hasRounds(node) ? heartbeatMs : idleMs);
   else links.deadline = Number.POSITIVE_INFINITY;
 }
 
@@ -60,16 +66,19 @@ function disconnect({ connections }: NodeState, { listener, closedFor }: Subscri
 }
 
 function takeMessages(node: NodeState): void {
-  const { published, fanOut } = node.pubsub;
+  const { published, fanOut, keyspace, subscribers } = node.pubsub;
   const fault = faultOf(node);
   if (fault !== null) closeSubscribers(node, fault);
-  for (const message of published) fanOut.addMessage(message);
+  for (const message of published) {
+    if (message !== NOTIFICATIONS_LOST) fanOut.addMessage(message);
+    else for (const topic of keyspace) subscribers.closeTopic(topic, 'lagging');
+  }
   clearList(published);
 }
 
 export function pubSubDeadline(node: NodeState): number {
   const { pubsub, now, config } = node;
-  if (isIdle(pubsub) || hasEnded(node)) return Number.POSITIVE_INFINITY;
+  if (isIdle(node) || hasEnded(node)) return Number.POSITIVE_INFINITY;
   const { subscribers, changes, fanOut, outgoing, links } = pubsub;
   const hasWork = fanOut.hasWork || outgoing.hasReady || changes.hasArrivals;
   if (hasWork || subscribers.leaving.size > 0) return now;

@@ -162,6 +162,10 @@ export class Subscribers {
     this.#end(subscriber);
   }
 
+  closeTopic(topic: Topic, reason: CloseReason): void {
+    for (const subscriber of this.of(topic)) this.close(subscriber, reason);
+  }
+
   /** Those that still wait for their first subscription have missed nothing. */
   closeAll(reason: CloseReason): void {
     for (const subscriber of this.byConnection.values()) {

@@ -21,6 +21,7 @@ import { noteApplied } from '../repair/hash-checks.ts';
 import { rebuildIfQuarantined } from '../repair/rebuild.ts';
 import { isTooNew, TOO_NEW } from '../replication/feature-level.ts';
 import { failNode, type NodeState } from '../state.ts';
+import { prepareReports } from '../watch/entries.ts';
 import { beginRetry, isRetryDue, retryNext } from './expiring-reads.ts';
 import {
   hasSafeReads,
@@ -100,6 +101,7 @@ function applyEntry(node: NodeState, group: Group, index: LogIndex, entry: Uint8
         ? answeringForwarded(node, stream, entry)
         : NO_ANSWERS;
   const firstRow = node.storeOut.writes.count;
+  prepareReports(node, group);
   runJob(node, group, { kind: 'apply', entry, reads }, () => {
     answer();
     const { requests } = node.waiters;

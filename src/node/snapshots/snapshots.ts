@@ -184,6 +184,7 @@ function finishInstall(node: NodeState, group: Group, done: LoadEnd): void {
   }
   endWaiting(node, group, meta);
   closeSubscribers(node, 'gap');
+  node.watch.history.clear();
   noteSnapshot(node, group);
   stopSaving(node, group);
   const stamp = group.store.logTime;

@@ -31,6 +31,7 @@ import {
   type NodeStatus,
   TOKEN_HEADER,
 } from './types.ts';
+import { Watches } from './watches.ts';
 
 /** How browsers reach the nodes. */
 export interface BrowserOptions {
@@ -87,6 +88,7 @@ export class Api {
   readonly #logins: Logins;
   readonly #consoles: Consoles | undefined;
   readonly #events: Events;
+  readonly #watches = new Watches();
   readonly #routes: readonly Route[];
 
   constructor(sources: ApiSources) {
@@ -116,6 +118,7 @@ export class Api {
       ...new MemberRoutes(sources, members, this.#links).routes(),
       ...new DoctorRoutes(sources, members).routes(),
       ...keyRoutes(new Keys(featureLevel), this.#links),
+      watchRoute(this.#watches, this.#links),
       consoleRoute(this.#consoles),
     ];
   }
@@ -137,6 +140,7 @@ export class Api {
 
   close(): void {
     this.#consoles?.close();
+    this.#watches.close();
     this.#logins.close();
     this.#members.close();
     this.#links.close();
@@ -238,6 +242,14 @@ function keyRoutes(keys: Keys, links: Links): Route[] {
     { ...DATA, path: '/api/v1/kv/*', methods, answer: by('one') },
   ];
 }
+
+const watchRoute = (watches: Watches, links: Links): Route => ({
+  ...DATA,
+  path: '/api/v1/watch',
+  methods: ['GET'],
+  answer: (exchange, caller) =>
+    watches.open({ ...exchange, link: links.of(caller!), isAllowed: caller!.isValid }),
+});
 
 const NO_CONSOLE: ErrorBody = {
   code: 'UNKNOWN_COMMAND',

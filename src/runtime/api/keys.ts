@@ -143,10 +143,8 @@ export class Keys {
   }
 
   async #inDatabase({ query }: Exchange, work: (db: number) => Promise<Answer>): Promise<Answer> {
-    const text = query.get('db') ?? '0';
-    const db = /^\d{1,2}$/.test(text) ? Number(text) : DATABASES;
-    if (db >= DATABASES) return refusal(400, 'MALFORMED', 'db is a number from 0 to 15');
-    return await this.#guarded(() => work(db));
+    const db = databaseIn(query);
+    return typeof db === 'number' ? await this.#guarded(() => work(db)) : db;
   }
 
   async #guarded(work: () => Promise<Answer>): Promise<Answer> {
@@ -163,6 +161,12 @@ export class Keys {
       this.#requests--;
     }
   }
+}
+
+export function databaseIn(query: URLSearchParams): number | Answer {
+  const text = query.get('db') ?? '0';
+  const db = /^\d{1,2}$/.test(text) ? Number(text) : DATABASES;
+  return db < DATABASES ? db : refusal(400, 'MALFORMED', 'db is a number from 0 to 15');
 }
 
 /** A string says what is wrong. A condition that we cannot check must not be ignored. */

@@ -159,6 +159,24 @@ export interface KeyPage {
   readonly cursor: string | null;
 }
 
+/** The data of the event `change` of /api/v1/watch: one revision. */
+export interface WatchChange {
+  readonly cursor: string;
+  readonly group: number;
+  readonly revision: number;
+  readonly events: readonly WatchEvent[];
+}
+
+export interface WatchEvent {
+  readonly kind: 'put' | 'delete' | 'expire' | 'flush';
+  /** Percent-encoded. It is empty for a flush. */
+  readonly key: string;
+  /** Only for a put. A value that is not UTF-8 comes as base64. */
+  readonly type?: string;
+  readonly value?: string;
+  readonly valueBase64?: string;
+}
+
 export interface DatabaseCounts {
   /** By database. Below feature level 4 there is only database 0. */
   readonly keys: readonly number[];

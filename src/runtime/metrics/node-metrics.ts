@@ -7,6 +7,7 @@ import { STAGES } from '../../node/metrics/stages.ts';
 import type { NodeState } from '../../node/state.ts';
 import { registerDistribution } from './distribution-metric.ts';
 import { registerPubSubMetrics } from './pubsub-metrics.ts';
+import { registerWatchMetrics } from './watch-metrics.ts';
 
 const MICROS = 1e6;
 const MEMBER_STATES: readonly MemberState[] = ['alive', 'suspect', 'dead', 'left'];
@@ -24,6 +25,7 @@ export function registerNodeMetrics(registry: Registry, node: NodeState): void {
   registerFailures(registry, node);
   registerMembers(registry, node);
   registerPubSubMetrics(registry, node);
+  registerWatchMetrics(registry, node);
 }
 
 function registerDurations(registry: Registry, node: NodeState): void {

@@ -13,6 +13,7 @@ import { HASH_ROWS } from './hashes.ts';
 import { KEY_ROWS } from './keys.ts';
 import { LIST_ROWS } from './lists.ts';
 import { MEMBER_ROWS } from './members.ts';
+import { NOTIFICATION_ROWS } from './notifications.ts';
 import { PUBLISH_ROWS } from './publish.ts';
 import { type Access, ErrorReply, type Reply, type Run, upper } from './row.ts';
 import { SET_ROWS } from './sets.ts';
@@ -58,6 +59,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...PUBLISH_ROWS,
     ...USER_ROWS,
     ...MEMBER_ROWS,
+    ...NOTIFICATION_ROWS,
   }).map(([name, [arity, access, run]]) => [
     name,
     { arity, access, run, nameWords: name.split(' ').length },

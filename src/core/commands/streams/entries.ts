@@ -128,7 +128,7 @@ const xadd: Run = (args, keys, out) => {
   stream.meta.setBigInt64(META.ADDED, addedOf(stream) + 1n);
   copyId(NEW_KEY.source, 0, stream.meta, META.LAST_ID);
   stream.cells.append(NEW_KEY, value);
-  trimming.trim(stream.cells);
+  if (trimming.trim(stream.cells) > 0) stream.notify('xtrim');
   writeIdIn(out, NEW_KEY);
 };
 

@@ -161,6 +161,7 @@ export class Group {
     if (known !== null) return { ...known, seenMs: nowMs };
     const number = nextNumber(this.stream);
     this.owned.add(packed([this.#number, number]), name);
+    this.stream.notify('xgroup-createconsumer');
     return { number, name, seenMs: nowMs, activeMs: NEVER };
   }
 

@@ -24,6 +24,7 @@ import { COUNTED } from './activity/counts.ts';
 import { startListing } from './commands/keys-in-pages.ts';
 import { abortQueue, endTransaction, enqueue } from './commands/multi.ts';
 import { isInSubscribedMode, subscribedModeFault } from './commands/subscribe.ts';
+import { trackKeys } from './commands/tracking.ts';
 import { guardSteps, guardWords } from './commands/watch.ts';
 import { type AnyCommand, refuse, WAIT } from './local.ts';
 import { withReceivers } from './receivers.ts';
@@ -59,7 +60,8 @@ export function dispatch(state: RespState, out: ProtocolOut): boolean {
   const { args } = out.call;
   beginCommand(state);
   const isPlain = state.queue === null && state.watch === null && state.subscriptions === null;
-  if (isPlain && (tryGetOrSet(state, out) || tryWords(state, out))) return true;
+  const isFast = isPlain && state.tracking === null;
+  if (isFast && (tryGetOrSet(state, out) || tryWords(state, out))) return true;
   // A web page can make a browser send HTTP to this port.
   if (args.is(0, 'POST') || args.is(0, 'HOST:')) return false;
   return runCommand(state, out);
@@ -69,9 +71,12 @@ export function dispatch(state: RespState, out: ProtocolOut): boolean {
 export function runCommand(state: RespState, out: ProtocolOut): boolean {
   const { call } = out;
   call.begin(state);
-  const reply = replyTo(call, state, findCommand(call.args));
+  const command = findCommand(call.args);
+  const { queue } = state;
+  const reply = replyTo(call, state, command);
   if (reply === WAIT) call.gate.beginWait(state.login, call.args.copy());
-  else submit(state, out, reply);
+  else if (state.tracking === null) submit(state, out, reply);
+  else submit(state, out, trackKeys(call, state, { command, queue, reply }));
   return !call.closes;
 }
 

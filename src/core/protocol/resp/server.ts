@@ -1,6 +1,7 @@
 /** What the commands that a node answers can ask it. */
 import { NO_PUBSUB, type PubSub } from './pubsub.ts';
 import type { RespState } from './state.ts';
+import { NO_WATCHING, type Watching } from './watching.ts';
 
 export interface Server {
   /** The cluster's feature level. 0: this node does not know it yet. */
@@ -8,6 +9,7 @@ export interface Server {
   status(): ServerStatus;
   members(): readonly ListedMember[];
   readonly pubsub: PubSub;
+  readonly watching: Watching;
 }
 
 export interface ListedMember {
@@ -78,6 +80,8 @@ export interface ServerStatus {
   readonly connectionsEvicted: number;
   readonly slowReadersClosed: number;
   readonly blockedClients: number;
+  readonly trackingClients: number;
+  readonly trackedKeys: number;
   /** The channels, patterns and shard channels that this node's clients have subscribed to. */
   readonly topics: readonly number[];
   /** The rest describes this node's replica, which may lag behind. */
@@ -100,6 +104,7 @@ export const NO_SERVER: Server = {
   level: () => 0,
   members: () => [],
   pubsub: NO_PUBSUB,
+  watching: NO_WATCHING,
   status: () => ({
     server: '',
     nodeId: 0,
@@ -116,6 +121,8 @@ export const NO_SERVER: Server = {
     connectionsEvicted: 0,
     slowReadersClosed: 0,
     blockedClients: 0,
+    trackingClients: 0,
+    trackedKeys: 0,
     topics: [0, 0, 0],
     usersRevision: 0,
     expiredKeys: 0,

@@ -19,6 +19,7 @@ import { Parser } from './parser.ts';
 import type { Subscriptions } from './pubsub.ts';
 import type { Server } from './server.ts';
 import type { Wait, Waiting } from './waits.ts';
+import type { Tracking } from './watching.ts';
 
 /** Bits that a RESP request adds to the FLAG bits of its row. */
 export const RESP_FLAG = {
@@ -106,6 +107,7 @@ export interface RespState {
   /** What the request with BLOCKS waits for, until the node has routed it. Then the node's side of it. */
   wait: Wait | null;
   waiting: Waiting | null;
+  tracking: Tracking | null;
 }
 
 export function newRespState(login: Login, now: number): RespState {
@@ -133,6 +135,7 @@ export function newRespState(login: Login, now: number): RespState {
     subscriptions: null,
     wait: null,
     waiting: null,
+    tracking: null,
   };
 }
 

@@ -5,6 +5,7 @@ import { error, type Reply, refusal, wrongArity } from '../../commands/replies.t
 import { COMMAND, hasFlag, hasKeys } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
 import { ACL_COMMANDS } from './commands/acl.ts';
+import { CHANGES_COMMANDS } from './commands/changes.ts';
 import { CLIENT_COMMANDS } from './commands/clients.ts';
 import { describingCommands } from './commands/command.ts';
 import { CONFIG_COMMANDS } from './commands/config.ts';
@@ -14,6 +15,7 @@ import { MULTI_COMMANDS } from './commands/multi.ts';
 import { LOCAL_SCRIPT_COMMANDS, SERVER_COMMANDS } from './commands/server.ts';
 import { SLOWLOG_COMMANDS } from './commands/slowlog.ts';
 import { SUBSCRIBE_COMMANDS } from './commands/subscribe.ts';
+import { TRACKING_COMMANDS } from './commands/tracking.ts';
 import { helpCommands } from './help.ts';
 import type { AnyCommand } from './local.ts';
 
@@ -22,6 +24,8 @@ export const COMMANDS: readonly AnyCommand[] = [
   ...MULTI_COMMANDS,
   ...CONNECTION_COMMANDS,
   ...CLIENT_COMMANDS,
+  ...TRACKING_COMMANDS,
+  ...CHANGES_COMMANDS,
   ...SERVER_COMMANDS,
   ...LOCAL_SCRIPT_COMMANDS,
   ...CONFIG_COMMANDS,

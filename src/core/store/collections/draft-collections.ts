@@ -97,6 +97,10 @@ export class DraftCollections implements Workspace {
     if (collection.key !== null) this.#draft.noteCells(collection.key, collection);
   }
 
+  notify(event: string, key: DraftKey): void {
+    this.#draft.notifier?.noteStreamEvent(event, key);
+  }
+
   /** Deletes the keys that the command has emptied, and the fresh collections that it has left. */
   endCommand(): void {
     const touched = this.#touched;

@@ -57,6 +57,10 @@ export class OpenCollection implements Collection, Owner {
     this.#space.noteChange(this);
   }
 
+  notify(event: string): void {
+    if (this.key !== null) this.#space.notify(event, this.key);
+  }
+
   openEmpty(): void {
     if (this.type.metaBytes > 0) this.#metaBytes.fill(0);
     for (const sequence of this.sequences) sequence.openSmall(EMPTY.source, 0, 0, 0);

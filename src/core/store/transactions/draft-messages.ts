@@ -15,7 +15,11 @@ export class DraftMessages {
     this.#count++;
     if (this.target === null) return;
     const [channel, payload] = [new Uint8Array(args.view(1)), new Uint8Array(args.view(2))];
-    this.#kept.push({ isShard, channel, payload });
+    this.keep({ isShard, channel, payload, about: null });
+  }
+
+  keep(message: Published): void {
+    this.#kept.push(message);
   }
 
   commit(): void {

@@ -19,6 +19,7 @@ import { DraftCollections } from '../collections/draft-collections.ts';
 import { dropDatabase } from '../collections/garbage.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
 import { tableOf } from '../databases.ts';
+import type { Notifier } from '../notifier.ts';
 import { hasPassed, isLarge, NO_DEADLINE, newRecordView, readRecord } from '../record.ts';
 import type { StoreState } from '../state.ts';
 import { logicalBytesOf, type Table } from '../table.ts';
@@ -97,6 +98,7 @@ export class Draft {
   committedCount = 0;
   /** The records that the commit took from renamed keys, by origin. 0: it is stored again. */
   readonly taken = new Map<DraftKey, number>();
+  notifier: Notifier | null = null;
   #state: StoreState | null = null;
   #collections: DraftCollections | null = null;
   /** By row of the index. Those beyond its count are spare. */
@@ -135,6 +137,7 @@ export class Draft {
   /** Starts in the store's selected database. */
   begin(state: StoreState, logTime: number): void {
     this.#state = state;
+    this.notifier = state.notifier;
     this.database = state.table.database;
     this.logTime = logTime;
     this.clockOffset = state.clockOffset;
@@ -172,6 +175,7 @@ export class Draft {
       key.collection = null;
     }
     this.#collections?.end();
+    this.notifier?.endRequest();
     this.#state?.pages.rollBack();
     if (this.taken.size > 0) this.#freeTaken();
     this.#index.clear();
@@ -201,6 +205,7 @@ export class Draft {
   /** Call it after each command that runs from its words. */
   endCommand(): void {
     this.#collections?.endCommand();
+    this.notifier?.endCommand();
   }
 
   countLookup({ exists }: DraftKey): void {
@@ -331,6 +336,7 @@ export class Draft {
   }
 
   #noteChange(key: DraftKey, exists: boolean): void {
+    this.notifier?.noteChange(key);
     const isString = key.type === TYPE.STRING;
     const valueBytes = isString ? key.valueBytes : this.collections.of(key).bytes;
     const logicalBytes = exists ? key.keyBytes + valueBytes + KEY_OVERHEAD_BYTES : 0;

@@ -86,6 +86,7 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
     if (!mayCommit(state, run, lane)) return true;
   }
   if (draft.isChanged && !commit(state, draft)) return false;
+  draft.notifier?.commit();
   lane.push(STATUS.VALUE, draft.isChanged ? draft.revision : 0, rows.bytes, 0, rows.used);
   return true;
 }
@@ -139,6 +140,7 @@ export function runSteps(context: TxContext): number {
     progress.isInStep = !runStep(context);
     budget.spent += WORK.KEY + rows.used - used;
     if (progress.isInStep) return RUN.PAUSED;
+    draft.notifier?.endStep(command);
     if (rows.isTooLarge || draft.workBytes > TX_WORK_BYTES_MAX) return RUN.TOO_LARGE;
   }
   return RUN.DONE;

@@ -1,8 +1,14 @@
-/** CONFIG, for Redis' settings that programs read or set. A change lasts until the node stops. */
+/**
+ * CONFIG, for Redis' settings that programs read or set. A change lasts until the node stops, except
+ * for the keyspace notifications, which the store keeps.
+ */
 import { Glob } from '../../../../base/glob.ts';
-import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
-import { error, OK, SYNTAX_ERROR } from '../../../commands/replies.ts';
+import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
+import { classesText, readClasses } from '../../../commands/notifications.ts';
+import { error, NEXT_REPLY, OK, SYNTAX_ERROR } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY } from '../../../commands/row.ts';
+import { storeCommand } from '../../../commands/table.ts';
+import { COMMANDS_LEVEL } from '../../../settings.ts';
 import { VALUE_BYTES_MAX } from '../../../types.ts';
 import { SLOW_ENTRIES_MAX } from '../activity/slow-log.ts';
 import { ADMIN, type Answer, inOrder, localCommands, SECRET } from '../local.ts';
@@ -77,14 +83,39 @@ const CONSTANTS = {
   databases: '16',
   maxmemory: '0',
   'maxmemory-policy': 'noeviction',
-  'notify-keyspace-events': '',
   'proto-max-bulk-len': `${VALUE_BYTES_MAX}`,
   'replica-read-only': 'yes',
   save: '',
   timeout: '0',
 };
 
+const NOTIFY = 'notify-keyspace-events';
+
+const hasCatalog = (call: Call): boolean =>
+  call.mayAskStore && call.server.level() >= COMMANDS_LEVEL;
+
+function askCatalog({ list }: Call, ...words: string[]): void {
+  const args = Arguments.of(['NOTIFICATIONS', ...words].map(latin1Bytes));
+  list.add(args, storeCommand(args)!.flags, 0, false);
+}
+
+const NOTIFICATIONS: Setting = {
+  get: ({ server }) => classesText(server.watching.notifications()),
+  parse(args, word, call) {
+    const classes = readClasses(args.view(word));
+    if (typeof classes === 'string') return classes;
+    if (hasCatalog(call)) {
+      if (call.gate.isSeeding) return 'the cluster is starting. Try again';
+      askCatalog(call, 'SET', classesText(classes));
+    } else if (classes !== call.server.watching.notifications()) {
+      return call.mayAskStore ? 'it needs feature level 4' : 'use NOTIFICATIONS SET here';
+    }
+    return () => {};
+  },
+};
+
 const SETTINGS: ReadonlyMap<string, Setting> = new Map([
+  [NOTIFY, NOTIFICATIONS],
   ...Object.entries(CONSTANTS).map(([name, value]) => [name, fixed(() => value)] as const),
   ['maxclients', fixed(({ server }) => `${server.status().connectionsMax}`)],
   [
@@ -125,20 +156,25 @@ const NAMES = [...SETTINGS.keys()].map((name) => ({ name, text: latin1Bytes(name
 const get: Answer = (call) => {
   const { args } = call;
   const found = new Map<string, readonly [name: string, setting: Setting]>();
+  let asksStore = false;
   for (let word = 2; word < args.count; word++) {
     const typed = args.quoted(word);
     const pattern = typed.toLowerCase();
+    // A pattern is answered from this replica, so that it needs no leader.
+    asksStore ||= pattern === NOTIFY && hasCatalog(call);
     const glob = new Glob(latin1Bytes(pattern));
     for (const { name, text } of NAMES) {
       if (!glob.matches(text, 0, text.length) || found.has(name)) continue;
       found.set(name, [pattern === name ? typed : name, SETTINGS.get(name)!]);
     }
   }
-  return (out) => {
+  if (asksStore) askCatalog(call, 'GET');
+  return (out, rows) => {
     out.map(found.size);
     for (const [name, setting] of found.values()) {
       out.string(name);
-      out.string(setting.get(call));
+      if (asksStore && setting === NOTIFICATIONS) NEXT_REPLY(out, rows);
+      else out.string(setting.get(call));
     }
   };
 };
@@ -152,12 +188,14 @@ const set: Answer = (call) => {
     const name = args.quoted(word);
     const setting = SETTINGS.get(name.toLowerCase());
     if (setting === undefined) {
+      call.list.clear();
       return error(`ERR Unknown option or number of arguments for CONFIG SET - '${name}'`);
     }
     const change = changes.has(setting)
       ? 'duplicate parameter'
       : setting.parse(args, word + 1, call);
     if (typeof change === 'string') {
+      call.list.clear();
       return error(`ERR CONFIG SET failed (possibly related to argument '${name}') - ${change}`);
     }
     changes.set(setting, change);
@@ -179,6 +217,6 @@ export const CONFIG_COMMANDS = localCommands('server', [
   ['CONFIG|GET pattern [pattern ...]', -3, LOCAL | ADMIN, NO_KEY, get,
     'Returns the settings that programs ask for'],
   ['CONFIG|SET setting value [setting value ...]', -4, LOCAL | ADMIN | SECRET, NO_KEY, set,
-    "Changes this node's slow log, and accepts settings for encodings"],
+    "Changes keyspace notifications or this node's slow log, and accepts settings for encodings"],
   ['CONFIG|RESETSTAT', 2, LOCAL | ADMIN, NO_KEY, resetstat, "Resets this node's counters in INFO"],
 ]);

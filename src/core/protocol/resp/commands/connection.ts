@@ -154,9 +154,11 @@ const reset: Answer = (call, state) => {
   state.name = '';
   state.queue = null;
   state.watch = null;
+  state.tracking = null;
   const { connections } = call.activity.monitors;
   return inOrder(call, (out) => {
     connections.delete(state.connection);
+    call.server.watching.leave(state);
     out.raw('+RESET\r\n');
   });
 };

@@ -40,6 +40,7 @@ function sectionsOf(status: ServerStatus, counts: Counts): Readonly<Record<strin
       connected_clients: status.connections,
       maxclients: status.connectionsMax,
       blocked_clients: status.blockedClients,
+      tracking_clients: status.trackingClients,
     },
     Memory: {
       used_memory: storeBytes,
@@ -87,6 +88,7 @@ function statsOf(status: ServerStatus, counts: Counts): Fields {
     pubsub_channels: status.topics[TOPIC.CHANNEL]!,
     pubsub_patterns: status.topics[TOPIC.PATTERN]!,
     pubsubshard_channels: status.topics[TOPIC.SHARD]!,
+    tracking_total_keys: status.trackedKeys,
     total_error_replies: counts.errorReplies,
   };
 }

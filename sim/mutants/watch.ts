@@ -1,0 +1,52 @@
+/** Bugs that leave a watcher with a gap that it is not told of. */
+import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+
+const rows: readonly MutantRow[] = [
+  {
+    id: 'WATCH1',
+    tier: 2,
+    violates: [],
+    also: ['watch'],
+    note: 'an expiry does not enter the history',
+    edits: [
+      {
+        file: 'src/core/store/reports.ts',
+        find: 'state.history?.remove(kind,',
+        replace: 'if (kind !== CHANGE.EXPIRE) state.history?.remove(kind,',
+      },
+    ],
+  },
+  {
+    id: 'WATCH2',
+    tier: 2,
+    violates: [],
+    also: ['watch'],
+    note: 'the history goes on after a snapshot has replaced entries',
+    edits: [
+      { file: 'src/node/snapshots/snapshots.ts', find: 'node.watch.history.clear();', replace: '' },
+      {
+        file: 'src/core/store/history.ts',
+        find: 'if (this.latest[group] !== UNKNOWN) this.clear();',
+        replace: 'if (this.latest[group] !== UNKNOWN) return void (this.latest[group] = revision);',
+      },
+    ],
+  },
+  {
+    id: 'WATCH3',
+    tier: 2,
+    violates: [],
+    also: ['watch'],
+    note: 'progress is sent before the events that it covers',
+    edits: [
+      {
+        file: 'src/node/watch/delivery.ts',
+        find: 'watcher.position = interest.skip(watcher.position, history.end);',
+        replace:
+          'watcher.position = interest.skip(watcher.position, history.end);\n' +
+          'if (watcher.wantsProgress) pushProgress(node, { ...watcher, revisions: history.latest }, 1);',
+      },
+    ],
+  },
+];
+
+export const WATCH_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

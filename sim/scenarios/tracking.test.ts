@@ -1,0 +1,135 @@
+/** Client tracking and keyspace notifications for writes at other nodes. */
+import { expect, test } from 'vitest';
+import { type RespReply, textOf } from '../../src/core/protocol/resp/client.ts';
+import type { NodeKnobs } from '../run/config.ts';
+import { startScenario } from './directed.ts';
+import { ScriptedRedisClient } from './redis-client.ts';
+
+const shown = (reply: RespReply): string =>
+  reply.items.length > 0 ? reply.items.map(shown).join(' ') : `${textOf(reply)}`;
+
+const next = (client: ScriptedRedisClient, count = 1): string[] => client.read(count).map(shown);
+
+function start(knobs: Partial<NodeKnobs> = {}) {
+  const scenario = startScenario(3, knobs, { clients: 0 });
+  scenario.request((native) => native.remove('k'));
+  scenario.converge();
+  const leader = scenario.awaitLeader();
+  const [one, other] = scenario.others(leader) as unknown as [number, number];
+  const connect = (node: number) => new ScriptedRedisClient(scenario, node);
+  const track = (options = '', ...first: string[]) => {
+    const client = connect(one);
+    const replies = client.ask(...first, 'HELLO 3', `CLIENT TRACKING ON ${options}`.trim());
+    expect(replies.at(-1)).toBe('+OK\r\n');
+    return client;
+  };
+  return { scenario, leader, one, other, connect, track, writer: connect(other) };
+}
+
+test('a key that was read is invalidated once, by a write, an expiry or a flush', () => {
+  const { track, writer } = start();
+  const reader = track();
+  reader.ask('GET a', 'MULTI', 'HGET h f', 'EXEC');
+  writer.ask('SET unread 1', 'SET a 1');
+  expect(next(reader)).toEqual(['invalidate a']);
+  writer.ask('SET a 2', 'HSET h f v');
+  expect(next(reader)).toEqual(['invalidate h']);
+  writer.ask('SET t v PX 200');
+  reader.ask('SET own 1');
+  reader.ask('GET t');
+  expect(next(reader)).toEqual(['invalidate t']);
+  writer.ask('FLUSHALL');
+  expect(next(reader)).toEqual(['invalidate null']);
+});
+
+test('OPTIN, OPTOUT and BCAST choose the keys, and NOLOOP leaves out own writes', () => {
+  const { track, writer } = start();
+  const [optIn, optOut] = [track('OPTIN'), track('OPTOUT')];
+  const broadcast = track('BCAST PREFIX p NOLOOP');
+  optIn.ask('GET a', 'CLIENT CACHING YES', 'MULTI', 'PTTL b', 'GET b', 'EXEC', 'GET a');
+  optOut.ask('CLIENT CACHING NO', 'GET a', 'GET b');
+  broadcast.ask('SET p1 own', 'MSET p2 own p3 own');
+  writer.ask('SET a 1', 'SET b 1', 'SET p2 1');
+  expect([optIn, optOut, broadcast].flatMap((client) => next(client))).toEqual([
+    'invalidate b',
+    'invalidate b',
+    'invalidate p2',
+  ]);
+});
+
+test('REDIRECT sends to a subscriber, and says when that has gone', () => {
+  const { scenario, one, connect, track, writer } = start();
+  const listener = connect(one);
+  const id = listener.ask('CLIENT ID')[0]!.slice(1, -2);
+  listener.ask('SUBSCRIBE __redis__:invalidate');
+  const reader = track(`REDIRECT ${id}`);
+  reader.ask('MGET a b');
+  writer.ask('SET a 1');
+  expect(next(listener)).toEqual(['message __redis__:invalidate a']);
+  listener.connection.close(false);
+  scenario.until(() => scenario.state(one).connections.find(Number(id)) === null);
+  writer.ask('SET b 1');
+  expect(next(reader)).toEqual([`tracking-redir-broken ${id}`]);
+});
+
+test('an invalidation waits for the reply to a read that is under way', () => {
+  const { scenario, leader, one, track, writer } = start();
+  const reader = track();
+  const held = scenario.hold(one, leader);
+  reader.send(['GET k']);
+  const { trackers } = scenario.state(one).watch;
+  scenario.until(() => trackers.names.has('k'));
+  writer.ask('SET k 1');
+  scenario.until(() => !trackers.names.has('k'));
+  scenario.release(held);
+  expect(next(reader, 2)).toEqual(['1', 'invalidate k']);
+});
+
+test('a full table invalidates its oldest keys', () => {
+  const reader = start({ trackingBytesMax: 1000 }).track();
+  reader.ask('GET a', 'GET b', 'GET c', 'GET d');
+  expect(next(reader)).toEqual(['invalidate a']);
+});
+
+test('a node that is cut off has the whole cache dropped', () => {
+  const { scenario, one, track } = start();
+  const reader = track();
+  reader.ask('GET k');
+  scenario.isolate(one);
+  expect(next(reader)).toEqual(['invalidate null']);
+});
+
+test('a user hears only of its keys, and drops its cache when its rights change', () => {
+  const { scenario, one, connect, track, writer } = start();
+  writer.ask('ACL SETUSER u on nopass ~app/* &* +@all', 'CONFIG SET notify-keyspace-events EA');
+  scenario.converge();
+  const reader = track('BCAST', 'AUTH u any');
+  const subscriber = connect(one);
+  subscriber.ask('AUTH u any', 'SUBSCRIBE __keyevent@0__:set');
+  writer.ask('SET secret 1', 'SET app/a 1');
+  expect(next(reader)).toEqual(['invalidate app/a']);
+  expect(next(subscriber)).toEqual(['message __keyevent@0__:set app/a']);
+  const foreign = connect(one).ask('CLIENT ID')[0]!.slice(1, -2);
+  expect(reader.ask(`CLIENT TRACKING ON BCAST REDIRECT ${foreign}`)[0]).toMatch(/does not exist/);
+  writer.ask('ACL SETUSER u resetkeys');
+  expect(next(reader)).toEqual(['invalidate null']);
+});
+
+test('notifications are set once for all nodes, and follow only committed requests', () => {
+  const { scenario, leader, one, connect, writer } = start();
+  expect(writer.ask('CONFIG SET notify-keyspace-events AKn')).toEqual(['+OK\r\n']);
+  scenario.kill(one);
+  scenario.start(one);
+  scenario.converge();
+  const subscriber = connect(one);
+  subscriber.send(['CONFIG GET notify-keyspace-events', 'PSUBSCRIBE __keyspace@0__:*']);
+  expect(next(subscriber, 2)[0]).toBe('notify-keyspace-events AnK');
+  const runaway = "redis.call('SET', 'never', 1) local t = {} while true do t[#t + 1] = {} end";
+  expect(writer.ask(['EVAL', runaway, '0'])[0]).toMatch(/^-/);
+  connect(leader).ask('SET a 1', 'RPUSH l x', 'LMOVE l m LEFT RIGHT', 'RENAME a b', 'PEXPIRE b 50');
+  const events = next(subscriber, 13).map((text) => text.split('__:').at(-1));
+  expect(events.join(', ')).toBe(
+    'a new, a set, l new, l rpush, m new, m rpush, l lpop, l del, ' +
+      'b new, a rename_from, b rename_to, b expire, b expired',
+  );
+});

@@ -1,0 +1,95 @@
+/** `kv watch KEY` and `kv watch --prefix PREFIX`: prints changes as they happen. */
+import { once } from 'node:events';
+import { constants } from 'node:os';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { EXIT } from '../base/errors.ts';
+import type { Address } from '../client/address.ts';
+import type { Change } from '../core/protocol/resp/watch-pushes.ts';
+import { readCursor } from '../core/protocol/resp/watching.ts';
+import { type AccessFlags, accessOf, nodesOption, withAccess } from './access-flags.ts';
+import { databaseNumber, duration, integerWithin, outputOption } from './arguments.ts';
+import { escapeControls } from './client/quoting.ts';
+import { exitOnClosedStdout, printFailure } from './output.ts';
+import { Follower } from './watch/follower.ts';
+import { jsonLine, textLines } from './watch/lines.ts';
+
+const TIMEOUT_MS = 30_000;
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+
+interface WatchFlags extends AccessFlags {
+  readonly nodes: readonly Address[];
+  readonly prefix?: string;
+  readonly after?: string;
+  readonly db?: number;
+  readonly values: boolean;
+  readonly count?: number;
+  readonly timeout: number;
+  readonly output?: 'text' | 'jsonl';
+}
+
+function cursor(text: string): string {
+  if (readCursor(text) !== null) return text;
+  throw new InvalidArgumentError('Expected a cursor such as 3f9c2a71:1042, or a revision.');
+}
+
+export function register(program: Command): void {
+  const command = program
+    .command('watch')
+    .description('print every change of a key, or of the keys with a prefix')
+    .argument('[key]', 'the key to watch')
+    .option('--prefix <prefix>', 'watch all keys that start with this; "" is every key')
+    .option('--after <cursor>', 'begin after this cursor or revision (default: now)', cursor)
+    .option('--db <number>', 'the database, 0 to 15 (default: 0)', databaseNumber)
+    .option('--no-values', 'leave out the values')
+    .option('--count <n>', 'exit after this many revisions', integerWithin(1, 1e15))
+    .addOption(nodesOption())
+    .addOption(
+      new Option('--timeout <duration>', 'how long to try while no node serves the watch')
+        .argParser(duration)
+        .default(TIMEOUT_MS, `${TIMEOUT_MS / 1000}s`),
+    )
+    .addOption(outputOption('text').choices(['text', 'jsonl']));
+  withAccess(command).action(async (key: string | undefined, flags: WatchFlags) => {
+    if ((key === undefined) === (flags.prefix === undefined)) {
+      command.error('error: name either a key or --prefix', { exitCode: EXIT.USAGE });
+    }
+    exitOnClosedStdout();
+    process.exitCode = await watch(key, flags);
+  });
+}
+
+const note = (text: string): void => void process.stderr.write(`${escapeControls(text)}\n`);
+
+async function watch(key: string | undefined, flags: WatchFlags): Promise<number> {
+  const { stdout } = process;
+  const stop = new AbortController();
+  const { signal } = stop;
+  let left = flags.count ?? Number.POSITIVE_INFINITY;
+  const print = async (changes: readonly Change[]): Promise<void> => {
+    const shown = changes.slice(0, left);
+    left -= shown.length;
+    const hasRoom = stdout.write(shown.map(flags.output === 'jsonl' ? jsonLine : textLines).join(''));
+    if (left === 0) {
+      follower.cursor = shown.at(-1)!.cursor;
+      stop.abort(EXIT.OK);
+    } else if (!hasRoom) await once(stdout, 'drain', { signal }).catch(() => {});
+  };
+  const follower: Follower = new Follower(
+    { nodes: flags.nodes, access: await accessOf(flags), timeoutMs: flags.timeout },
+    {
+      name: Buffer.from(key ?? flags.prefix!),
+      isPrefix: key === undefined,
+      database: flags.db ?? 0,
+      after: flags.after ?? null,
+      hasValues: flags.values,
+    },
+    { signal, note, print },
+  );
+  const abort = (name: NodeJS.Signals): void => stop.abort(128 + constants.signals[name]);
+  for (const name of SIGNALS) process.once(name, abort);
+  const end = await follower.run();
+  for (const name of SIGNALS) process.off(name, abort);
+  const isLost = end?.code === 'COMPACTED' || end?.code === 'BAD_CURSOR';
+  if (follower.cursor !== null && !isLost) note(`to go on from here: --after ${follower.cursor}`);
+  return end === null ? signal.reason : printFailure(end);
+}

@@ -1,0 +1,60 @@
+/** One watch on a connection of its own, for `kv watch` and the HTTP API. */
+import { type ErrorCode, isErrorCode } from '../base/errors.ts';
+import { encodeCommands, type RespReply, textOf } from '../core/protocol/resp/client.ts';
+import {
+  type WatchNews,
+  type WatchOptions,
+  WatchReader,
+  watchIdOf,
+  watchWords,
+} from '../core/protocol/resp/watch-pushes.ts';
+import type { RespConnection } from './resp-connection.ts';
+import { accessErrorOf } from './resp-login.ts';
+
+/** A node sends progress every second, and says within 5 s why it cannot. */
+const SILENCE_MS_MAX = 7000;
+const RESUMED: readonly string[] = ['UNAVAILABLE', 'NO_LEADER', 'OVERLOADED'];
+
+export interface WatchEnd {
+  readonly code: ErrorCode;
+  readonly detail: string;
+}
+
+export type WatchStep = Exclude<WatchNews, { kind: 'end' }>;
+
+/** Whether another attempt with the same cursor may succeed. */
+export const isResumable = ({ code }: WatchEnd): boolean => RESUMED.includes(code);
+
+/** Returns why the watch has ended. The node holds further changes back until `take` resolves. */
+export async function watchOn(
+  connection: RespConnection,
+  options: WatchOptions & { readonly database: number },
+  take: (steps: readonly WatchStep[]) => void | Promise<void>,
+): Promise<WatchEnd> {
+  const select = options.database === 0 ? [] : [['SELECT', `${options.database}`]];
+  connection.write(encodeCommands([['HELLO', '3'], ...select, watchWords('w', options)]));
+  const reader = new WatchReader();
+  for (;;) {
+    const replies = await connection.readSome(SILENCE_MS_MAX);
+    if (replies.length === 0) return { code: 'UNAVAILABLE', detail: connection.lostBecause! };
+    const refused = replies.find(({ kind }) => kind === '-');
+    if (refused !== undefined) return refusalIn(refused);
+    const news = replies.flatMap((reply) => (watchIdOf(reply) === null ? [] : reader.read(reply)));
+    const steps = news.filter((each) => each.kind !== 'end');
+    if (steps.length > 0) await take(steps);
+    const end = news.find((each) => each.kind === 'end');
+    if (end === undefined) continue;
+    return { code: isErrorCode(end.code) ? end.code : 'UNAVAILABLE', detail: end.detail };
+  }
+}
+
+function refusalIn(reply: RespReply): WatchEnd {
+  const denial = accessErrorOf(reply);
+  if (denial !== null) return denial;
+  const [, code = '', ...words] = textOf(reply)!.split(' ');
+  if (isErrorCode(code)) return { code, detail: words.join(' ') };
+  const detail = [code, ...words].join(' ');
+  if (code === 'unknown') return { code: 'UNKNOWN_COMMAND', detail: 'this version has no watches' };
+  if (code === 'DB') return { code: 'FEATURE_LEVEL_TOO_LOW', detail };
+  return { code: 'MALFORMED', detail };
+}

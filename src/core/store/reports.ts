@@ -1,0 +1,37 @@
+/** Tells those who listen about each change of a table: waiters, the history and subscribers. */
+import { CHANGE, type ChangedKey } from './change-lane.ts';
+import { DEL, EXPIRED, eventOfOperation, NEW } from './key-events.ts';
+import type { Notifier } from './notifier.ts';
+import type { StoreState } from './state.ts';
+import { PHASE } from './transactions/progress.ts';
+
+export const isReporting = ({ changes, history, notifier }: StoreState): boolean =>
+  history !== null || changes !== null || notifier !== null;
+
+/** A draft has named its own events, except for expiry. */
+const isDraft = ({ scratch }: StoreState): boolean =>
+  scratch.transaction.progress.phase === PHASE.COMMIT;
+
+/** `scratch.write` is about to be stored in the slot located last. */
+export function reportWrite(state: StoreState): void {
+  const { database } = state.table;
+  const { write } = state.scratch;
+  state.changes?.push(CHANGE.SET, write.revision, database, write);
+  state.history?.put(database, write);
+  if (state.notifier !== null && !isDraft(state)) notifyWrite(state, state.notifier);
+}
+
+function notifyWrite({ table, scratch: { write, command } }: StoreState, notifier: Notifier): void {
+  if (table.address === 0) notifier.notify(NEW, table.database, write);
+  notifier.notify(eventOfOperation(command.operation), table.database, write);
+}
+
+export function reportRemoval(state: StoreState, kind: number, key: ChangedKey): void {
+  const { revision, notifier } = state;
+  const { database } = state.table;
+  state.changes?.push(kind, revision, database, key);
+  state.history?.remove(kind, revision, database, key);
+  if (notifier === null) return;
+  if (kind === CHANGE.EXPIRE) notifier.notify(EXPIRED, database, key);
+  else if (kind === CHANGE.DELETE && !isDraft(state)) notifier.notify(DEL, database, key);
+}

@@ -1,0 +1,96 @@
+/**
+ * Gives watchers their events. It runs only when they have been woken for the whole history.
+ *
+ * 1. A watcher gets one batch, and then waits behind the others.
+ * 2. Watchers at the same position share the batch's bytes.
+ * 3. Only a watcher that has had every change gets `progress` and `synced`.
+ */
+import { type Budget, WORK } from '../../core/budget.ts';
+import { allowsScope } from '../../core/protocol/resp/watching.ts';
+import { ageOf } from '../requests/freshness.ts';
+import type { NodeState } from '../state.ts';
+import type { Outlet } from './outlets.ts';
+import { endCompacted, endWatcher, pushCursor, pushEvents, pushProgress } from './pushes.ts';
+import type { Watcher } from './watcher.ts';
+
+/** A state that is older than this many election timeouts gives no progress. */
+const FRESH_TIMEOUTS = 4;
+
+export function deliver(node: NodeState, queue: Set<Watcher>, budget: Budget): void {
+  for (const watcher of queue) {
+    if (budget.isSpent) return;
+    queue.delete(watcher);
+    budget.spent += WORK.KEY + checkRights(node, watcher.outlet);
+    if (watcher.hasEnded) continue;
+    if (watcher.outlet.hasRoom(node)) budget.spent += serve(node, watcher);
+    else node.watch.watchers.stall(watcher);
+  }
+}
+
+/** Ends the connection's watchers that it may no longer have. Returns the work. */
+export function checkRights(node: NodeState, outlet: Outlet): number {
+  const { login, isResp3 } = outlet.observer;
+  if (login.rights === outlet.rights && isResp3) return 0;
+  outlet.rights = login.rights;
+  let work = 0;
+  for (const watcher of outlet.watchers.values()) {
+    const isAllowed = isResp3 && allowsScope(login.rights, watcher.request);
+    work += isAllowed ? WORK.KEY : endWatcher(node, watcher, 'FORBIDDEN');
+  }
+  return work;
+}
+
+function serve(node: NodeState, watcher: Watcher): number {
+  const { history, watchers } = node.watch;
+  const interest = watcher.interest!;
+  watcher.position = interest.skip(watcher.position, history.end);
+  if (watcher.position < history.start) {
+    if (!history.holds(watcher.revisions)) return endCompacted(node, watcher);
+    watcher.position = interest.skip(history.start, history.end);
+  }
+  const work = watcher.position < history.end ? sendBatch(node, watcher) : 0;
+  if (watcher.position < history.end) {
+    watchers.enqueue(watcher);
+    return work;
+  }
+  return work + settle(node, watcher);
+}
+
+function sendBatch(node: NodeState, watcher: Watcher): number {
+  const { history, record, out, shared } = node.watch;
+  const { position, revisions } = watcher;
+  const interest = watcher.interest!;
+  const mayShare = position >= watcher.startedAt;
+  const isShared = mayShare && interest.batch?.from === position;
+  const source = { record, end: history.end, out, turnWorkMax: node.config.turnWorkMax };
+  const after = mayShare ? null : revisions;
+  const batch = isShared ? interest.batch! : interest.read(source, position, after);
+  if (mayShare && !isShared && interest.count > 1) {
+    interest.batch = batch;
+    shared.push(interest);
+  }
+  watcher.position = batch.to;
+  const work = isShared ? 0 : batch.work;
+  if (batch.count === 0) return work;
+  if (batch.isWhole) revisions[batch.group] = batch.revision;
+  return work + pushEvents(node, watcher, batch);
+}
+
+/** The watcher has caught up. */
+function settle(node: NodeState, watcher: Watcher): number {
+  const { history, watchers } = node.watch;
+  for (let group = 0; group < history.latest.length; group++) {
+    watcher.revisions[group] = history.latest[group]!;
+  }
+  let work = 0;
+  for (; watcher.syncs > 0 && watcher.outlet.hasRoom(node); watcher.syncs--) {
+    work += pushCursor(node, watcher, 'synced');
+  }
+  if (watcher.syncs > 0) watchers.stall(watcher);
+  else watchers.rest(watcher);
+  if (!watcher.wantsProgress) return work;
+  watcher.wantsProgress = false;
+  const ageMs = Math.max(...node.groups.map((group) => ageOf(node, group)));
+  const isFresh = ageMs <= FRESH_TIMEOUTS * node.config.electionTimeoutMs;
+  return work + (isFresh ? pushProgress(node, watcher, Math.ceil(ageMs)) : 0);
+}

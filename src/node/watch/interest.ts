@@ -1,0 +1,137 @@
+/** What the watchers of the same keys share: where their changes are, and the encoded events. */
+import { WORK } from '../../core/budget.ts';
+import { latin1Bytes } from '../../core/commands/arguments.ts';
+import { COLLECTION_TYPES } from '../../core/commands/collection-types.ts';
+import type { RespWriter } from '../../core/commands/writer.ts';
+import type { WatchRequest } from '../../core/protocol/resp/watching.ts';
+import { CHANGE } from '../../core/store/change-lane.ts';
+import { type HistoryReader, NO_VALUE_BYTES } from '../../core/store/history.ts';
+import { matchesKey, type Named } from './name-index.ts';
+import type { Watcher } from './watcher.ts';
+
+export const RECORD_WORK = 32 * WORK.STEP;
+/** Parts of a turn's budget. With four times the bytes, a batch ends even inside a revision. */
+const BATCH_BYTES_SHARE = 128;
+const BATCH_WORK_SHARE = 8;
+
+const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
+
+/** By CHANGE, and by TYPE. */
+const HEADS = ['', 'put', 'delete', 'expire', 'flush'].map((kind) => `*5\r\n${bulk(kind)}`);
+const TYPES = COLLECTION_TYPES.map((type) => bulk(type?.name ?? 'string'));
+
+/** The events of one group between two positions of the history. */
+export interface Batch {
+  readonly from: number;
+  readonly to: number;
+  readonly count: number;
+  readonly bytes: Uint8Array;
+  /** Those of the last event. */
+  readonly group: number;
+  readonly revision: number;
+  /** False: the next batch has more of that revision. */
+  readonly isWhole: boolean;
+  readonly work: number;
+}
+
+/** What a batch is made with. */
+export interface Source {
+  readonly record: HistoryReader;
+  readonly end: number;
+  readonly out: RespWriter;
+  readonly turnWorkMax: number;
+}
+
+export const interestName = ({ database, isPrefix, hasValues, name }: WatchRequest): string =>
+  `${database} ${Number(isPrefix)}${Number(hasValues)}${name}`;
+
+export class Interest implements Named {
+  readonly name: Uint8Array;
+  readonly isPrefix: boolean;
+  readonly database: number;
+  readonly hasValues: boolean;
+  /** Its watchers, and those of them that have had every change. */
+  count = 0;
+  readonly idle = new Set<Watcher>();
+  /** The last batch of this turn. */
+  batch: Batch | null = null;
+  /** The positions of all its changes from the first of them on, while a watcher has work. */
+  #matches: number[] = [];
+
+  constructor({ name, isPrefix, database, hasValues }: WatchRequest) {
+    this.name = latin1Bytes(name);
+    this.isPrefix = isPrefix;
+    this.database = database;
+    this.hasValues = hasValues;
+  }
+
+  addMatch(position: number, matchesMax: number): void {
+    if (this.#matches.length >= matchesMax) this.#matches = this.#matches.slice(-matchesMax >> 1);
+    this.#matches.push(position);
+  }
+
+  dropMatches(): void {
+    if (this.#matches.length > 0) this.#matches = [];
+  }
+
+  /** False: the changes from this position on must be searched for. */
+  knows(position: number): boolean {
+    return this.#matches.length > 0 && position >= this.#matches[0]!;
+  }
+
+  /** Moves a position past the changes of other keys, as far as that needs no search. */
+  skip(position: number, end: number): number {
+    return this.knows(position) ? (this.#matches[this.#rankOf(position)] ?? end) : position;
+  }
+
+  /** Leaves out the changes through the revisions in `after`. */
+  read(source: Source, from: number, after: readonly number[] | null): Batch {
+    const { record, end, out, turnWorkMax } = source;
+    const [bytesMax, workMax] = [turnWorkMax / BATCH_BYTES_SHARE, turnWorkMax / BATCH_WORK_SHARE];
+    const isKnown = this.knows(from);
+    let rank = isKnown ? this.#rankOf(from) : 0;
+    let [to, count, group, revision, work, isWhole] = [from, 0, 0, 0, 0, true];
+    for (; to < end; to = isKnown ? (this.#matches[++rank] ?? end) : record.next) {
+      record.read(to);
+      const isSame = count > 0 && record.revision === revision && record.group === group;
+      if (!isSame && (out.mark >= bytesMax || work >= workMax)) break;
+      work += RECORD_WORK;
+      if (!isKnown && !this.#covers(record)) continue;
+      if (after !== null && record.revision <= after[record.group]!) continue;
+      isWhole = !isSame || out.mark < 4 * bytesMax;
+      if (!isWhole || (count > 0 && record.group !== group)) break;
+      this.#write(record, out);
+      count++;
+      group = record.group;
+      revision = record.revision;
+    }
+    work += 2 * out.mark;
+    return { from, to, count, bytes: out.arena.take(), group, revision, isWhole, work };
+  }
+
+  #covers(record: HistoryReader): boolean {
+    if (record.database !== this.database) return false;
+    return record.kind === CHANGE.FLUSH || matchesKey(this, record);
+  }
+
+  #write(record: HistoryReader, out: RespWriter): void {
+    const { kind, bytes, keyAt, keyBytes, valueBytes } = record;
+    out.raw(HEADS[kind]!);
+    out.integer(record.revision);
+    out.bulk(bytes, keyAt, keyBytes);
+    out.raw(kind === CHANGE.SET ? TYPES[record.type]! : '_\r\n');
+    if (valueBytes === NO_VALUE_BYTES || !this.hasValues) out.raw('_\r\n');
+    else out.bulk(bytes, keyAt + keyBytes, valueBytes);
+  }
+
+  /** The number of matches before the position. */
+  #rankOf(position: number): number {
+    let low = 0;
+    for (let high = this.#matches.length; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (this.#matches[middle]! < position) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}

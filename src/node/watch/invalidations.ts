@@ -1,0 +1,104 @@
+/**
+ * Sends the invalidations of client tracking.
+ *
+ * Whenever a connection may miss one, it is told to drop its whole cache: after a gap in the history
+ * or a change of its rights, and again and again while this node cannot follow the log.
+ */
+import { Budget, WORK } from '../../core/budget.ts';
+import type { RespState } from '../../core/protocol/resp/state.ts';
+import { COMMANDS_LEVEL } from '../../core/settings.ts';
+import type { Connection } from '../clients/connection.ts';
+import { knownLevel } from '../replication/feature-level.ts';
+import type { NodeState } from '../state.ts';
+import { SEND_WORK, unsentBytesMax } from './outlets.ts';
+import type { Tracker } from './tracker.ts';
+
+const CHANNEL = '__redis__:invalidate';
+const VISIT_WORK = 16 * WORK.STEP;
+
+export function serveTrackers(node: NodeState, isBlind: boolean): void {
+  const { watch, config, connections, now } = node;
+  const { trackers } = watch;
+  for (const tracker of trackers.asking) {
+    tracker.slot = connections.find(tracker.observer.connection)!.slots.tail;
+  }
+  const isFollowed = trackers.follow(new Budget(config.turnWorkMax));
+  trackers.asking.clear();
+  if (now >= trackers.checkAt) checkTrackers(node);
+  if (isBlind && now >= trackers.dropAt) {
+    trackers.invalidateAll();
+    trackers.dropAt = now + config.electionTimeoutMs;
+  }
+  const budget = new Budget(config.turnWorkMax);
+  for (const tracker of connections.logins.users.isKnown || isBlind ? [...trackers.due] : []) {
+    if (budget.isSpent) break;
+    if (!trackers.due.delete(tracker)) continue;
+    budget.spent += VISIT_WORK + send(node, tracker);
+    if (tracker.hasPending && !tracker.hasLeft) trackers.due.add(tracker);
+  }
+  watch.hasWork ||= !isFollowed || budget.isSpent;
+}
+
+function checkTrackers(node: NodeState): void {
+  const { trackers } = node.watch;
+  trackers.checkAt = node.now + node.config.heartbeatMs;
+  const level = knownLevel(node);
+  for (const tracker of trackers.byConnection.values()) {
+    // It has asked before the node knew its level.
+    if (level > 0 && level < COMMANDS_LEVEL) node.connections.kill(tracker.observer.connection);
+    else if (checkRights(tracker)) trackers.due.add(tracker);
+  }
+}
+
+/** True: they have changed. */
+function checkRights(tracker: Tracker): boolean {
+  const { rights } = tracker.observer.login;
+  if (rights === tracker.rights) return false;
+  tracker.rights = rights;
+  tracker.invalidateAll();
+  return true;
+}
+
+/** Returns the work. */
+function send(node: NodeState, tracker: Tracker): number {
+  const { connections, ports } = node;
+  const own = connections.find(tracker.observer.connection)!;
+  const { tracking } = tracker.observer;
+  const redirect = tracking?.redirect ?? 0;
+  const target = redirect === 0 ? own : connections.find(redirect);
+  const resp = target?.protocol.resp ?? null;
+  const isBroken = resp === null || resp.login.user?.name !== own.protocol.login.user?.name;
+  if (ports.net.unsentBytes(isBroken ? own.id : resp.connection) >= unsentBytesMax(node)) return 0;
+  checkRights(tracker);
+  const keys = tracker.take(answeredSlots(own));
+  if (keys?.size === 0 || tracking === null) return 0;
+  if (!isBroken) return pushKeys(node, resp, keys, redirect !== 0);
+  tracking.isRedirectBroken = true;
+  if (!tracker.observer.isResp3) return 0;
+  node.watch.out.raw(`>2\r\n$21\r\ntracking-redir-broken\r\n:${redirect}\r\n`);
+  return push(node, own.id);
+}
+
+/** A blocking command is the connection's last, and may wait for ever. */
+const answeredSlots = ({ slots, protocol }: Connection): number =>
+  slots.pending === 1 && protocol.resp!.waiting !== null ? slots.tail : slots.head;
+
+function pushKeys(node: NodeState, to: RespState, keys: Set<string> | null, isRedirected: boolean) {
+  const { out } = node.watch;
+  if (to.isResp3) out.raw('>2\r\n$10\r\ninvalidate\r\n');
+  else if (isRedirected && to.subscriptions !== null) {
+    out.array(3);
+    out.string('message');
+    out.string(CHANNEL);
+  } else return 0;
+  if (keys === null) out.raw(to.isResp3 ? '_\r\n' : '$-1\r\n');
+  else out.array(keys.size);
+  for (const key of keys ?? []) out.string(key);
+  return push(node, to.connection) + 32 * WORK.STEP * (keys?.size ?? 0);
+}
+
+function push({ watch, connections }: NodeState, id: number): number {
+  const bytes = watch.out.arena.take();
+  if (!connections.push(id, [bytes])) connections.kill(id);
+  return SEND_WORK + WORK.STEP * bytes.length;
+}

@@ -1,0 +1,63 @@
+/** The pushes of a watch (docs/protocol/watch.md). Each function returns the work of sending it. */
+import { errorRow } from '../../base/errors.ts';
+import type { RespWriter } from '../../core/commands/writer.ts';
+import { cursorText } from '../../core/protocol/resp/watching.ts';
+import type { NodeState } from '../state.ts';
+import type { Batch } from './interest.ts';
+import type { EndCode } from './state.ts';
+import type { Watcher } from './watcher.ts';
+
+export const cursorOf = ({ cluster }: NodeState, revisions: readonly number[]): string =>
+  cursorText(cluster!, revisions);
+
+/** `more`: how many elements follow the name. */
+function begin({ watch: { out } }: NodeState, { head }: Watcher, name: string, more: number) {
+  out.push(3 + more);
+  out.raw(head);
+  out.string(name);
+  return out;
+}
+
+const finish = ({ watch }: NodeState, { outlet }: Watcher, out: RespWriter): number =>
+  watch.watchers.outlets.add(outlet, out.arena.take());
+
+export function pushCursor(node: NodeState, watcher: Watcher, name: 'start' | 'synced'): number {
+  const out = begin(node, watcher, name, 1);
+  out.string(cursorOf(node, watcher.revisions));
+  return finish(node, watcher, out);
+}
+
+export function pushProgress(node: NodeState, watcher: Watcher, ageMs: number): number {
+  const out = begin(node, watcher, 'progress', 2);
+  out.string(cursorOf(node, watcher.revisions));
+  out.integer(ageMs);
+  return finish(node, watcher, out);
+}
+
+export function pushEvents(node: NodeState, watcher: Watcher, batch: Batch): number {
+  const out = begin(node, watcher, 'events', 3);
+  out.integer(batch.group);
+  if (batch.isWhole) out.string(cursorOf(node, watcher.revisions));
+  else out.null();
+  out.array(batch.count);
+  node.watch.events += batch.count;
+  return finish(node, watcher, out) + node.watch.watchers.outlets.add(watcher.outlet, batch.bytes);
+}
+
+/** Removes the watcher too. */
+export function endWatcher(node: NodeState, watcher: Watcher, code: EndCode, detail = ''): number {
+  const { watchers, ended } = node.watch;
+  watchers.remove(watcher);
+  ended[code]++;
+  if (!watcher.outlet.observer.isResp3) return 0;
+  const out = begin(node, watcher, 'end', 2);
+  out.string(code);
+  out.string(detail || errorRow(code).meaning);
+  return finish(node, watcher, out);
+}
+
+export function endCompacted(node: NodeState, watcher: Watcher): number {
+  const oldest = cursorOf(node, node.watch.history.floors);
+  const detail = `the history of node ${node.config.id} begins after ${oldest}`;
+  return endWatcher(node, watcher, 'COMPACTED', detail);
+}

@@ -1,0 +1,39 @@
+/** What the commands of watches and client tracking ask of the node. */
+import type { Watching } from '../../core/protocol/resp/watching.ts';
+import type { NodeState } from '../state.ts';
+import { notificationClasses } from './entries.ts';
+
+/** `getNode` is asked only when a command runs, because the node holds the result. */
+export const watchingServer = (getNode: () => NodeState): Watching => ({
+  get isEnabled() {
+    return getNode().config.historyBytesMax > 0;
+  },
+  watch(observer, request) {
+    const { watchers, rounds } = getNode().watch;
+    if (watchers.find(observer, request.id) !== null) return false;
+    rounds.add(watchers.add(observer, request), 0);
+    return true;
+  },
+  sync(observer, id) {
+    const { watchers, rounds } = getNode().watch;
+    const watcher = watchers.find(observer, id);
+    if (watcher !== null) rounds.add(watcher, 1);
+    return watcher !== null;
+  },
+  unwatch(observer, id) {
+    const { watchers } = getNode().watch;
+    const watcher = watchers.find(observer, id);
+    if (watcher !== null) watchers.remove(watcher);
+    return watcher !== null;
+  },
+  track: (observer) => getNode().watch.trackers.update(observer),
+  noteReads: (observer, keys) => getNode().watch.trackers.noteReads(observer, keys),
+  noteWrites: (observer, keys) => getNode().watch.trackers.noteWrites(observer, keys),
+  leave({ connection }) {
+    const { watchers, trackers } = getNode().watch;
+    const own = watchers.outlets.byConnection.get(connection)?.watchers.values() ?? [];
+    for (const watcher of own) watchers.remove(watcher);
+    trackers.remove(connection);
+  },
+  notifications: () => notificationClasses(getNode()),
+});

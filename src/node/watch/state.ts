@@ -1,0 +1,59 @@
+/** A node's state for watches and client tracking. step.ts is the place to begin reading. */
+import { RespWriter } from '../../core/commands/writer.ts';
+import { History, HistoryReader } from '../../core/store/history.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import type { NodeConfig } from '../config.ts';
+import type { Interest } from './interest.ts';
+import { Rounds } from './rounds.ts';
+import { Trackers } from './trackers.ts';
+import type { Watcher } from './watcher.ts';
+import { Watchers } from './watchers.ts';
+
+const END_CODES = [
+  'COMPACTED',
+  'BAD_CURSOR',
+  'FORBIDDEN',
+  'UNAVAILABLE',
+  'NO_LEADER',
+  'OVERLOADED',
+  'FEATURE_LEVEL_TOO_LOW',
+  'WATCH_DISABLED',
+] as const;
+export type EndCode = (typeof END_CODES)[number];
+
+export class WatchState {
+  readonly history: History;
+  readonly watchers: Watchers;
+  readonly trackers: Trackers;
+  readonly rounds = new Rounds();
+  readonly record: HistoryReader;
+  readonly out = new RespWriter();
+  /** The interests that have a batch of this turn. */
+  readonly shared: Interest[] = [];
+  /** The history's count of gaps when the watchers were last checked. */
+  gaps = 0;
+  /** Why all watchers are being ended, or null. */
+  ending: EndCode | null = null;
+  /** When progress is due, and the watchers that the last time has not reached yet. */
+  progressAt = 0;
+  unticked: Iterator<Watcher> | null = null;
+  /** The next turn has work at once. */
+  hasWork = false;
+  /** The classes of keyspace notifications, and the catalog that they were read from. */
+  notifications = 0;
+  catalog: { readonly store: StoreState; readonly changes: number } | null = null;
+  /** Since the start: events sent, and watchers that the node has ended. */
+  events = 0;
+  readonly ended = Object.fromEntries(END_CODES.map((code) => [code, 0])) as Record<
+    EndCode,
+    number
+  >;
+
+  constructor({ historyBytesMax, trackingBytesMax }: NodeConfig, seed: number) {
+    this.history = new History(historyBytesMax);
+    this.record = new HistoryReader(this.history);
+    this.watchers = new Watchers(this.history, seed);
+    this.trackers = new Trackers(this.history, trackingBytesMax, seed);
+    this.out.isResp3 = true;
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * The part of a turn that serves watches and client tracking (ADR 0037).
+ *
+ *   stores → history → watchers.ts → delivery.ts → outlets.ts      rounds.ts: WATCH and SYNC
+ *                    → trackers.ts → invalidations.ts              server.ts: what commands ask
+ *
+ * Every node applies every entry once, and so has each change once and in order. Where that fails or
+ * may take long, its watchers are ended, and go on from their cursors at another node.
+ */
+import { clearList } from '../../base/lists.ts';
+import { Budget, WORK } from '../../core/budget.ts';
+import { isClosing } from '../lifecycle/stopping.ts';
+import { faultOf } from '../pubsub/gaps.ts';
+import type { NodeState } from '../state.ts';
+import { checkRights, deliver } from './delivery.ts';
+import { followGroup, notificationClasses } from './entries.ts';
+import { serveTrackers } from './invalidations.ts';
+import { endCompacted, endWatcher } from './pushes.ts';
+import type { EndCode } from './state.ts';
+
+/** Progress is due after this many election timeouts. */
+const PROGRESS_TIMEOUTS = 2;
+
+const hasWatchers = ({ watch: { watchers, rounds } }: NodeState): boolean =>
+  watchers.all.size > 0 || rounds.isWaiting || rounds.hasArrivals;
+
+const isIdle = (node: NodeState): boolean =>
+  (!hasWatchers(node) && node.watch.trackers.byConnection.size === 0) ||
+  node.phase === 'failed' ||
+  node.phase === 'stopped';
+
+/** It runs after the replies. */
+export function serveWatchers(node: NodeState): void {
+  const { watch, pubsub, waiters, connections } = node;
+  const wantsCommits = !isIdle(node) || (pubsub.keyspace.size > 0 && notificationClasses(node) > 0);
+  if (wantsCommits && node.phase === 'serving') waiters.commits.ask(node);
+  if (isIdle(node)) return;
+  if (node.pausedJob === null) for (const group of node.groups) followGroup(node, group);
+  const fault = faultOfNode(node);
+  watch.hasWork = false;
+  if (hasWatchers(node)) stepWatchers(node, fault);
+  if (watch.trackers.byConnection.size > 0) serveTrackers(node, fault !== null);
+  connections.flush(node.now);
+}
+
+/** Why this node cannot follow the log now, or null. */
+function faultOfNode(node: NodeState): EndCode | null {
+  const fault = faultOf(node);
+  if (fault !== null) return fault === 'no-leader' ? 'NO_LEADER' : 'UNAVAILABLE';
+  const groupCount = node.groups[0]?.store.settings?.groupCount ?? -1;
+  return isClosing(node.stopping) || node.groups.length !== groupCount ? 'UNAVAILABLE' : null;
+}
+
+function stepWatchers(node: NodeState, fault: EndCode | null): void {
+  const { watch, config } = node;
+  const { watchers, history, rounds, shared } = watch;
+  const newBudget = (): Budget => new Budget(config.turnWorkMax);
+  if (watch.gaps !== history.gaps || fault !== null) watch.ending = fault ?? 'UNAVAILABLE';
+  watch.gaps = history.gaps;
+  if (watch.ending === null && !watchers.follow(newBudget())) watch.ending = 'COMPACTED';
+  if (watch.ending !== null) endAll(node, watch.ending, newBudget());
+  const mayServe = watch.ending === null && fault === null;
+  const isFollowed = watchers.position === history.end;
+  // Nothing is shown by rights that may be out of date.
+  const isCurrent = mayServe && isFollowed && node.connections.logins.users.isKnown;
+  rounds.step(node, isCurrent, newBudget());
+  if (isCurrent) {
+    tick(node, newBudget());
+    resumeStalled(node);
+    deliver(node, watchers.due, newBudget());
+    deliver(node, watchers.searching, newBudget());
+  }
+  for (const interest of shared) interest.batch = null;
+  clearList(shared);
+  watchers.outlets.send(node);
+  if (!node.ports.net.keepsBytes) watch.out.arena.rewind();
+  if (isCurrent) resumeStalled(node);
+  const hasTurns = watchers.due.size + watchers.searching.size > 0 || watch.unticked !== null;
+  watch.hasWork = watch.ending !== null || rounds.isUnfinished || (isCurrent && hasTurns);
+  watch.hasWork ||= mayServe && !isFollowed;
+}
+
+/** Those that still wait for their start have missed nothing. */
+function endAll(node: NodeState, code: EndCode, budget: Budget): void {
+  const { watch } = node;
+  for (const watcher of watch.watchers.all) {
+    if (watcher.interest === null) continue;
+    if (budget.isSpent) return;
+    const work = code === 'COMPACTED' ? endCompacted(node, watcher) : endWatcher(node, watcher, code);
+    budget.spent += WORK.KEY + work;
+  }
+  watch.ending = null;
+  watch.watchers.position = watch.history.end;
+}
+
+/** Asks each watcher for progress, and ends those that have lost their rights. */
+function tick(node: NodeState, budget: Budget): void {
+  const { watch, now, config } = node;
+  if (watch.unticked === null && now >= watch.progressAt) {
+    watch.progressAt = now + PROGRESS_TIMEOUTS * config.electionTimeoutMs;
+    watch.unticked = watch.watchers.all.values();
+  }
+  while (watch.unticked !== null && !budget.isSpent) {
+    const { done, value: watcher } = watch.unticked.next();
+    if (done === true) watch.unticked = null;
+    else {
+      budget.spent += 4 * WORK.KEY + checkRights(node, watcher.outlet);
+      watcher.wantsProgress = true;
+      watch.watchers.rouse(watcher);
+    }
+  }
+}
+
+function resumeStalled(node: NodeState): void {
+  const { watchers } = node.watch;
+  for (const outlet of watchers.outlets.full) {
+    if (!outlet.hasRoom(node)) continue;
+    watchers.outlets.full.delete(outlet);
+    for (const watcher of outlet.stalled) watchers.enqueue(watcher);
+    outlet.stalled.clear();
+  }
+}
+
+export function watchDeadline(node: NodeState): number {
+  if (isIdle(node)) return Number.POSITIVE_INFINITY;
+  const { watch, now, config } = node;
+  return watch.hasWork || watch.rounds.hasArrivals ? now : now + config.heartbeatMs;
+}

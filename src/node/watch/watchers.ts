@@ -1,0 +1,140 @@
+/**
+ * This node's watchers, and which of them have work.
+ *
+ *   starting → idle ⇄ due ⇄ stalled
+ *
+ * 1. One pass over the new changes wakes the idle watchers that they concern. So a watcher costs
+ *    nothing while other keys change.
+ * 2. A watcher that must search the history waits in a queue of its own, and delays no other.
+ */
+import { type Budget, WORK } from '../../core/budget.ts';
+import type { Observer, WatchRequest } from '../../core/protocol/resp/watching.ts';
+import { CHANGE } from '../../core/store/change-lane.ts';
+import { type History, HistoryReader } from '../../core/store/history.ts';
+import { Interest, interestName, RECORD_WORK } from './interest.ts';
+import { NameIndex } from './name-index.ts';
+import { Outlet, Outlets } from './outlets.ts';
+import { Watcher } from './watcher.ts';
+
+const WAKE_WORK = 16 * WORK.STEP;
+/** Positions that all interests, and that one, may keep. */
+const MATCHES_MAX = 1024 * 1024;
+const OWN_MATCHES_MAX = 16 * 1024;
+
+export class Watchers {
+  readonly all = new Set<Watcher>();
+  readonly outlets = new Outlets();
+  /** Both are served in turn. */
+  readonly due = new Set<Watcher>();
+  readonly searching = new Set<Watcher>();
+  bytes = 0;
+  /** Rule 1 has passed the changes before this position. */
+  position = 0;
+  readonly #interests = new Map<string, Interest>();
+  readonly #index: NameIndex<Interest>;
+  readonly #history: History;
+  readonly #record: HistoryReader;
+  #wakeWork = 0;
+
+  constructor(history: History, seed: number) {
+    this.#history = history;
+    this.#record = new HistoryReader(history);
+    this.#index = new NameIndex(seed);
+  }
+
+  find({ connection }: Observer, id: string): Watcher | null {
+    return this.outlets.byConnection.get(connection)?.watchers.get(id) ?? null;
+  }
+
+  add(observer: Observer, request: WatchRequest): Watcher {
+    const { byConnection } = this.outlets;
+    const outlet = byConnection.get(observer.connection) ?? new Outlet(observer);
+    const watcher = new Watcher(outlet, request);
+    byConnection.set(observer.connection, outlet);
+    outlet.watchers.set(request.id, watcher);
+    outlet.bytes += watcher.bytes;
+    this.bytes += watcher.bytes;
+    this.all.add(watcher);
+    return watcher;
+  }
+
+  /** Its position is set, and rule 1 has reached the end of the history. */
+  start(watcher: Watcher): void {
+    const name = interestName(watcher.request);
+    const interest = this.#interests.get(name) ?? new Interest(watcher.request);
+    if (interest.count++ === 0) this.#index.add(interest);
+    this.#interests.set(name, interest);
+    watcher.interest = interest;
+    this.enqueue(watcher);
+  }
+
+  remove(watcher: Watcher): void {
+    const { outlet, interest, request } = watcher;
+    watcher.hasEnded = true;
+    for (const set of [this.all, this.due, this.searching, outlet.stalled]) set.delete(watcher);
+    outlet.watchers.delete(request.id);
+    outlet.bytes -= watcher.bytes;
+    this.bytes -= watcher.bytes;
+    if (outlet.stalled.size === 0) this.outlets.full.delete(outlet);
+    if (outlet.watchers.size === 0) this.outlets.byConnection.delete(outlet.observer.connection);
+    if (interest === null) return;
+    interest.idle.delete(watcher);
+    if (--interest.count > 0) return;
+    this.#interests.delete(interestName(request));
+    this.#index.remove(interest);
+  }
+
+  enqueue(watcher: Watcher): void {
+    const { interest, position } = watcher;
+    const isKnown = position === this.position || interest!.knows(position);
+    (isKnown ? this.due : this.searching).add(watcher);
+  }
+
+  /** It has had every change. */
+  rest(watcher: Watcher): void {
+    const interest = watcher.interest!;
+    interest.idle.add(watcher);
+    if (interest.idle.size === interest.count) interest.dropMatches();
+  }
+
+  /** Makes an idle watcher due, so that it gets a push other than events. */
+  rouse(watcher: Watcher): void {
+    if (watcher.interest?.idle.delete(watcher) !== true) return;
+    watcher.position = this.position;
+    this.due.add(watcher);
+  }
+
+  stall(watcher: Watcher): void {
+    watcher.outlet.stalled.add(watcher);
+    this.outlets.full.add(watcher.outlet);
+  }
+
+  /** Rule 1. False: the history has dropped changes that it had not passed. */
+  follow(budget: Budget): boolean {
+    const { start, end } = this.#history;
+    const record = this.#record;
+    if (this.#interests.size === 0) this.position = end;
+    else if (this.position < start) return false;
+    for (; this.position < end && !budget.isSpent; this.position = record.next) {
+      record.read(this.position);
+      if (record.kind !== CHANGE.FLUSH) budget.spent += this.#index.find(record, this.#wake);
+      else for (const interest of this.#interests.values()) this.#wake(interest);
+      budget.spent += RECORD_WORK + this.#wakeWork;
+      this.#wakeWork = 0;
+    }
+    return true;
+  }
+
+  readonly #wake = (interest: Interest): void => {
+    this.#wakeWork += WAKE_WORK * (1 + interest.idle.size);
+    if (interest.database !== this.#record.database) return;
+    const share = Math.min(OWN_MATCHES_MAX, MATCHES_MAX / this.#interests.size);
+    interest.addMatch(this.position, share);
+    if (interest.idle.size === 0) return;
+    for (const watcher of interest.idle) {
+      watcher.position = this.position;
+      this.due.add(watcher);
+    }
+    interest.idle.clear();
+  };
+}

@@ -28,16 +28,26 @@ export function etcdMissing(): string | null {
   return findGo() === null ? 'go is not installed, and the etcd load needs it' : null;
 }
 
-export async function startEtcd(folder: string): Promise<Contestant> {
+/** Builds a package of bench/etcd-load, and returns the program's path. */
+export function buildLoad(folder: string, source: string): string {
   const program = join(folder, 'etcd-load');
-  const { status, stderr } = spawnSync(findGo()!, ['build', '-o', program, '.'], {
+  const { status, stderr } = spawnSync(findGo()!, ['build', '-o', program, source], {
     cwd: SOURCE,
     encoding: 'utf8',
   });
   if (status !== 0 || !existsSync(program)) throw new Error(`etcd-load: ${stderr}`);
-  const ports = await freePorts(2 * NODES, PEER_PORTS);
-  const cluster = new EtcdNodes(folder, ports);
+  return program;
+}
+
+export async function startEtcdNodes(folder: string): Promise<EtcdNodes> {
+  const cluster = new EtcdNodes(folder, await freePorts(2 * NODES, PEER_PORTS));
   await cluster.start();
+  return cluster;
+}
+
+export async function startEtcd(folder: string): Promise<Contestant> {
+  const program = buildLoad(folder, '.');
+  const cluster = await startEtcdNodes(folder);
   const ask = async (op: Operation | 'fill', shape: Shape, operations: number) => {
     const { connections, pipeline, keys, valueBytes } = shape;
     const numbers = { connections, pipeline, ops: operations, keys, 'value-bytes': valueBytes };

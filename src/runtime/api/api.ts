@@ -247,8 +247,7 @@ const watchRoute = (watches: Watches, links: Links): Route => ({
   ...DATA,
   path: '/api/v1/watch',
   methods: ['GET'],
-  answer: (exchange, caller) =>
-    watches.open({ ...exchange, link: links.of(caller!), isAllowed: caller!.isValid }),
+  answer: (exchange, caller) => watches.open(exchange, () => links.stream(caller!), caller!.isValid),
 });
 
 const NO_CONSOLE: ErrorBody = {

@@ -33,6 +33,11 @@ export class Links {
     };
   }
 
+  /** A new connection as the caller's user. */
+  stream({ proof, user }: Caller): Duplex {
+    return this.#open(proof === 'none' ? null : user.name);
+  }
+
   close(): void {
     this.#isClosed = true;
     for (const client of this.#clients.values()) void client.close();

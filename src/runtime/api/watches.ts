@@ -4,12 +4,16 @@
  * 1. Each stream is a watch on a connection to this node, as the caller's user.
  * 2. An event's id is its cursor, so an EventSource resumes by itself.
  * 3. An EventSource gives up at any status but 200. So it gets a passing fault as an event.
+ * 4. Making JSON happens on the node's thread, outside its budgets. So all streams share one rate,
+ *    and take small slices.
  */
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
+import { Duplex, Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ErrorCode } from '../../base/errors.ts';
 import { jsonField } from '../../client/json-field.ts';
-import type { RespConnection } from '../../client/resp-connection.ts';
+import { RespConnection } from '../../client/resp-connection.ts';
 import {
   isResumable,
   type WatchEnd,
@@ -18,12 +22,15 @@ import {
 } from '../../client/watch.ts';
 import type { Change } from '../../core/protocol/resp/watch-pushes.ts';
 import { readCursor } from '../../core/protocol/resp/watching.ts';
-import { type Answer, errorBody, refusal, STREAM_HEADERS } from './answer.ts';
+import { errorBody, refusal, STREAM_HEADERS } from './answer.ts';
+import type { Exchange } from './api.ts';
 import { encodeKey } from './key-text.ts';
-import { bytesParameter, databaseIn, type KeyExchange } from './keys.ts';
+import { bytesParameter, databaseIn } from './keys.ts';
 import type { WatchChange } from './types.ts';
 
-export const WATCHES_MAX = 256;
+const WATCHES_MAX = 128;
+const BYTES_PER_MS = 1024;
+const SLICE_BYTES = 16 * 1024;
 const RETRY_MS = 500;
 const EVENT_STREAM = 'text/event-stream';
 const LOGIN_ENDED: WatchEnd = { code: 'AUTH_REQUIRED', detail: 'the login has ended' };
@@ -35,7 +42,7 @@ const STATUS_OF_CODE: Partial<Record<ErrorCode, number>> = {
   FORBIDDEN: 403,
 };
 
-function optionsOf({ search, query, request }: KeyExchange) {
+function optionsOf({ search, query, request }: Exchange) {
   const [key, prefix] = [bytesParameter(search, 'key'), bytesParameter(search, 'prefix')];
   if ((key === null) === (prefix === null)) {
     return refusal(400, 'MALFORMED', 'name either a key or a prefix');
@@ -53,11 +60,17 @@ function optionsOf({ search, query, request }: KeyExchange) {
 export class Watches {
   readonly #connections = new Set<RespConnection>();
 
-  async open(exchange: KeyExchange): Promise<Answer | null> {
-    const { request, response, link, isAllowed } = exchange;
+  #nextSliceAt = 0;
+
+  async open(exchange: Exchange, connect: () => Duplex, isAllowed: () => boolean) {
+    const { request, response } = exchange;
     const options = optionsOf(exchange);
     if ('status' in options) return options;
-    const connection = await link.openResp();
+    const local = connect();
+    const readable = Readable.from(this.#slices(local), { objectMode: false, highWaterMark: 0 });
+    const connection = new RespConnection(Duplex.from({ readable, writable: local }), {
+      timeoutMs: 0,
+    });
     const gone = new AbortController();
     let end: WatchEnd = { code: 'OVERLOADED', detail: `this node has ${WATCHES_MAX} watch streams` };
     response.once('close', () => {
@@ -85,6 +98,19 @@ export class Watches {
 
   close(): void {
     for (const connection of this.#connections) connection.close();
+  }
+
+  async *#slices(local: Duplex): AsyncGenerator<Buffer> {
+    for await (const bytes of local as AsyncIterable<Buffer>) {
+      for (let at = 0; at < bytes.length; at += SLICE_BYTES) {
+        const slice = bytes.subarray(at, at + SLICE_BYTES);
+        const now = performance.now();
+        const waitMs = Math.max(0, this.#nextSliceAt - now);
+        this.#nextSliceAt = now + waitMs + slice.length / BYTES_PER_MS;
+        if (waitMs >= 1) await sleep(waitMs);
+        yield slice;
+      }
+    }
   }
 }
 

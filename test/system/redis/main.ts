@@ -2,7 +2,7 @@
  * Tests Redis' protocol on a cluster of three real nodes. Ends with 0 if everything held.
  *
  *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-collections] [import-setups]
- *                              [programs] [haproxy] [exporter] [logins] [lua]
+ *                              [programs] [haproxy] [exporter] [logins] [lua] [changes]
  *                              [--seed N] [--commands N] [--level 3|4] [--nodes 1|3]
  *
  * The differential test sends that many commands at the given level. Without one it sends them at
@@ -16,6 +16,7 @@ import { parseArgs } from 'node:util';
 import { FEATURE_LEVEL_MAX, TRANSACTIONS_LEVEL } from '../../../src/core/settings.ts';
 import { Cluster } from '../harness/cluster.ts';
 import { RELEASES, unpackReleasedData } from '../integration/released.ts';
+import { changesDifferential } from './changes-differential.ts';
 import { differential } from './differential.ts';
 import { exporter } from './exporter.ts';
 import { behindHaproxy } from './haproxy.ts';
@@ -42,6 +43,7 @@ const SCRIPTS_PER_COMMAND = 0.15;
 const LEVELS = [FEATURE_LEVEL_MAX, TRANSACTIONS_LEVEL];
 /** A step of the pub/sub test waits for all its replies, so it has fewer. */
 const PER_PUBSUB_STEP = 40;
+const PER_CHANGE = 20;
 const seed = Number(values.seed);
 const commands = Number(values.commands);
 const levels = values.level === undefined ? LEVELS : [Number(values.level)];
@@ -83,6 +85,7 @@ async function collectionImports(): Promise<string> {
 const PARTS = new Map<string, () => Promise<string>>([
   ['differential', differentials],
   ['pubsub', () => shared().then((it) => pubSubDifferential(it, seed, commands / PER_PUBSUB_STEP))],
+  ['changes', () => shared().then((it) => changesDifferential(it, seed, commands / PER_CHANGE))],
   ['lua', () => shared().then((it) => luaDifferential(it, seed, commands * SCRIPTS_PER_COMMAND))],
   ['import', () => shared().then(importFromRedis)],
   ['import-collections', collectionImports],
@@ -102,7 +105,8 @@ if (!Number.isSafeInteger(seed) || !(commands > 0) || !levels.every((it) => LEVE
   console.error(`--seed and --commands take whole numbers, and --level ${LEVELS.join(' or ')}.`);
   process.exit(2);
 }
-const needsRedis = names.some((name) => !['differential', 'pubsub', 'lua'].includes(name));
+const USE_REFERENCE = ['differential', 'pubsub', 'changes', 'lua'];
+const needsRedis = names.some((name) => !USE_REFERENCE.includes(name));
 if (needsRedis && spawnSync('redis-server', ['--version']).status !== 0) {
   console.error('redis-server is missing. Install the packages redis-server and redis-tools.');
   process.exit(1);

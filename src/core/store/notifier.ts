@@ -80,7 +80,7 @@ export class Notifier {
 
   /** Call it before `key.exists` changes. */
   noteChange(key: Key): void {
-    if (!this.#changed.has(key)) this.#changed.set(key, key.exists);
+    if (key.database < DATABASES && !this.#changed.has(key)) this.#changed.set(key, key.exists);
   }
 
   /** An event of a stream that follows the command's own. */

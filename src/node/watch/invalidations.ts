@@ -23,7 +23,8 @@ export function serveTrackers(node: NodeState, isBlind: boolean): void {
     tracker.slot = connections.find(tracker.observer.connection)!.slots.tail;
   }
   const isFollowed = trackers.follow(new Budget(config.turnWorkMax));
-  trackers.asking.clear();
+  // A request that is parsed and not routed has no slot yet.
+  if (connections.out.requests.count === 0) trackers.asking.clear();
   if (now >= trackers.checkAt) checkTrackers(node);
   if (isBlind && now >= trackers.dropAt) {
     trackers.invalidateAll();

@@ -22,6 +22,7 @@ const READER_BYTES = 32;
 const INVALIDATION_WORK = 32 * WORK.STEP;
 /** Prefixes may use this part of the table. */
 const PREFIX_SHARE = 4;
+const EVICTED_SHARE = 256;
 
 const bytesOf = (names: readonly { readonly length: number }[]): number =>
   names.reduce((sum, { length }) => sum + NAME_BYTES + 2 * length, 0);
@@ -123,13 +124,18 @@ export class Trackers {
       record.read(this.#position);
       budget.spent += RECORD_WORK + this.#invalidateRecord();
     }
+    if (this.#bytes > this.#bytesMax) this.#evict(budget);
+    return !budget.isSpent;
+  }
+
+  /** It frees a share at once, because finding a Map's first entry can take long. */
+  #evict(budget: Budget): void {
     for (const key of this.names.keys()) {
-      if (this.#bytes <= this.#bytesMax || budget.isSpent) break;
+      if (this.#bytes <= this.#bytesMax - this.#bytesMax / EVICTED_SHARE || budget.isSpent) break;
       for (const tracker of this.#takeReaders(key)) this.#invalidate(tracker, key, 0);
       budget.spent += WORK.KEY;
     }
     if (this.#bytes > 2 * this.#bytesMax) this.invalidateAll();
-    return !budget.isSpent;
   }
 
   #invalidateRecord(): number {

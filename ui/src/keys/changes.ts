@@ -9,7 +9,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ErrorBody, WatchChange, WatchEvent } from '../../../src/runtime/api/types.ts';
 import { ApiError, call, errorBodyOf } from '../api.ts';
 
-export const ROWS_MAX = 30;
+const ROWS_MAX = 30;
 const READ_EVERY_MS = 200;
 const RETRY_MS = 1000;
 const PASSING = ['UNAVAILABLE', 'NO_LEADER', 'OVERLOADED'];

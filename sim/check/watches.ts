@@ -60,7 +60,9 @@ export class WatchCheck {
     if (isFlush && journal.hasSurvivor(revision, this.scope.database)) {
       this.#fail(`gets a flush at revision ${revision}, which has left keys`);
     }
-    const expected = this.#changesOf(journal, revision).flatMap((it) => this.#eventsOf(it, isFlush));
+    const expected = this.#changesOf(journal, revision).flatMap((it) =>
+      this.#eventsOf(it, isFlush),
+    );
     const got = events.slice(Number(isFlush)).map(shown);
     const isPutFirst = events.some(
       (event, at) => event.kind === 'expire' && at > 0 && isPutOf(events[at - 1]!, event),

@@ -16,8 +16,8 @@ import { SCRIPT_MUTANTS } from './scripts.ts';
 import { SNAPSHOT_MUTANTS } from './snapshots.ts';
 import { SWIM_MUTANTS } from './swim.ts';
 import { WAITER_MUTANTS } from './waiters.ts';
-import { WATCH_MUTANTS } from './watch.ts';
 import { WAL_MUTANTS } from './wal.ts';
+import { WATCH_MUTANTS } from './watch.ts';
 
 const BUGS: readonly Mutant[] = [
   ...ELECTION_MUTANTS,

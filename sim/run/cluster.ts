@@ -31,7 +31,6 @@ import { checkWhole } from '../check/invariants/state-hash.ts';
 import type { TransactionResults } from '../check/invariants/transaction-results.ts';
 import { checkWaiters } from '../check/invariants/waiters.ts';
 import { OnlineCheck } from '../check/online/check.ts';
-import type { Journal } from '../check/reference/journal.ts';
 import {
   checkGroups,
   checkMachines,
@@ -40,6 +39,7 @@ import {
 } from '../check/online/node-checks.ts';
 import { RecoverySchedule, recoverFrom } from '../check/online/recovery.ts';
 import { ClusterProbes } from '../check/probes/cluster.ts';
+import type { Journal } from '../check/reference/journal.ts';
 import { StepSpec } from '../check/steps/spec.ts';
 import { TimeoutDraws } from '../check/steps/timers.ts';
 import type { Failure } from '../world/faults.ts';

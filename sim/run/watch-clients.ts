@@ -88,7 +88,8 @@ export class WatchClients {
 
   end(): void {
     this.#isOver = true;
-    for (const { caller } of this.#clients) if (caller?.isOver === false) caller.connection.read(true);
+    for (const { caller } of this.#clients)
+      if (caller?.isOver === false) caller.connection.read(true);
   }
 
   /** Once the nodes work again, each of their watchers catches up or is ended. */

@@ -71,7 +71,13 @@ test('a follower pushes each change of a prefix, and a transaction whole', () =>
   const { one, watch, writer } = start();
   writer.ask('SET a/old 0');
   const [prefix, key] = [watch(one, 'PREFIX a/'), watch(one, 'KEY a/1 NOVALUES')];
-  writer.ask('SET a/1 x', 'SET b y', 'APPEND a/1 y', 'HSET a/h f v', `SET a/10 ${'v'.repeat(4097)}`);
+  writer.ask(
+    'SET a/1 x',
+    'SET b y',
+    'APPEND a/1 y',
+    'HSET a/h f v',
+    `SET a/10 ${'v'.repeat(4097)}`,
+  );
   writer.ask('MULTI', 'SET a/2 z', 'SET a/2 zz', 'DEL a/1', 'SET b z', 'EXEC', 'RENAME a/2 b');
   writer.ask('SELECT 1', 'SET a/1 other', 'FLUSHDB', 'SELECT 0', 'SET a/t v PX 20');
   expect(prefix.next(8)).toEqual([

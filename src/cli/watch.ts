@@ -68,7 +68,9 @@ async function watch(key: string | undefined, flags: WatchFlags): Promise<number
   const print = async (changes: readonly Change[]): Promise<void> => {
     const shown = changes.slice(0, left);
     left -= shown.length;
-    const hasRoom = stdout.write(shown.map(flags.output === 'jsonl' ? jsonLine : textLines).join(''));
+    const hasRoom = stdout.write(
+      shown.map(flags.output === 'jsonl' ? jsonLine : textLines).join(''),
+    );
     if (left === 0) {
       follower.cursor = shown.at(-1)!.cursor;
       stop.abort(EXIT.OK);

@@ -69,17 +69,17 @@ export class Outgoing {
 
 /** Copies neighbouring small pieces into one. */
 export function joinPieces(arena: Arena, pieces: readonly Uint8Array[]): readonly Uint8Array[] {
-    if (pieces.length < 2) return pieces;
-    const joined: Uint8Array[] = [];
-    for (const piece of pieces) {
-      if (piece.length < LARGE_PIECE_BYTES) {
-        const at = arena.reserve(piece.length);
-        copyBytes(arena.bytes, at, piece, 0, piece.length);
-        continue;
-      }
-      if (arena.pendingBytes > 0) joined.push(arena.take());
-      joined.push(piece);
+  if (pieces.length < 2) return pieces;
+  const joined: Uint8Array[] = [];
+  for (const piece of pieces) {
+    if (piece.length < LARGE_PIECE_BYTES) {
+      const at = arena.reserve(piece.length);
+      copyBytes(arena.bytes, at, piece, 0, piece.length);
+      continue;
     }
     if (arena.pendingBytes > 0) joined.push(arena.take());
-    return joined;
+    joined.push(piece);
   }
+  if (arena.pendingBytes > 0) joined.push(arena.take());
+  return joined;
+}

@@ -113,7 +113,8 @@ function start(node: NodeState, watcher: Watcher): number {
   const { request, outlet } = watcher;
   const { after } = request;
   const { login, isResp3 } = outlet.observer;
-  if (!isResp3 || !allowsScope(login.rights, request)) return endWatcher(node, watcher, 'FORBIDDEN');
+  if (!isResp3 || !allowsScope(login.rights, request))
+    return endWatcher(node, watcher, 'FORBIDDEN');
   const fault = after === null ? null : faultOfCursor(node, after);
   if (fault !== null) return endWatcher(node, watcher, 'BAD_CURSOR', fault);
   watcher.revisions = [...(after?.revisions ?? history.latest)];

@@ -86,7 +86,8 @@ function endAll(node: NodeState, code: EndCode, budget: Budget): void {
   for (const watcher of watch.watchers.all) {
     if (watcher.interest === null) continue;
     if (budget.isSpent) return;
-    const work = code === 'COMPACTED' ? endCompacted(node, watcher) : endWatcher(node, watcher, code);
+    const work =
+      code === 'COMPACTED' ? endCompacted(node, watcher) : endWatcher(node, watcher, code);
     budget.spent += WORK.KEY + work;
   }
   watch.ending = null;

@@ -247,7 +247,8 @@ const watchRoute = (watches: Watches, links: Links): Route => ({
   ...DATA,
   path: '/api/v1/watch',
   methods: ['GET'],
-  answer: (exchange, caller) => watches.open(exchange, () => links.stream(caller!), caller!.isValid),
+  answer: (exchange, caller) =>
+    watches.open(exchange, () => links.stream(caller!), caller!.isValid),
 });
 
 const NO_CONSOLE: ErrorBody = {

@@ -14,12 +14,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ErrorCode } from '../../base/errors.ts';
 import { jsonField } from '../../client/json-field.ts';
 import { RespConnection } from '../../client/resp-connection.ts';
-import {
-  isResumable,
-  type WatchEnd,
-  type WatchStep,
-  watchOn,
-} from '../../client/watch.ts';
+import { isResumable, type WatchEnd, type WatchStep, watchOn } from '../../client/watch.ts';
 import type { Change } from '../../core/protocol/resp/watch-pushes.ts';
 import { readCursor } from '../../core/protocol/resp/watching.ts';
 import { errorBody, refusal, STREAM_HEADERS } from './answer.ts';
@@ -72,7 +67,10 @@ export class Watches {
       timeoutMs: 0,
     });
     const gone = new AbortController();
-    let end: WatchEnd = { code: 'OVERLOADED', detail: `this node has ${WATCHES_MAX} watch streams` };
+    let end: WatchEnd = {
+      code: 'OVERLOADED',
+      detail: `this node has ${WATCHES_MAX} watch streams`,
+    };
     response.once('close', () => {
       gone.abort();
       connection.close();
@@ -89,7 +87,11 @@ export class Watches {
     if (!isAllowed()) end = LOGIN_ENDED;
     const isRetried = isResumable(end) && request.headers.accept?.includes(EVENT_STREAM) === true;
     if (!response.headersSent && !isRetried && !gone.signal.aborted) {
-      return refusal(STATUS_OF_CODE[end.code] ?? (isResumable(end) ? 503 : 400), end.code, end.detail);
+      return refusal(
+        STATUS_OF_CODE[end.code] ?? (isResumable(end) ? 503 : 400),
+        end.code,
+        end.detail,
+      );
     }
     write(response, `event: end\ndata: ${JSON.stringify(errorBody(end.code, end.detail))}\n\n`);
     response.end();

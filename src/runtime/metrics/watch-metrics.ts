@@ -8,7 +8,11 @@ export function registerWatchMetrics(registry: Registry, { watch }: NodeState): 
   const gauges: readonly (readonly [string, string, () => number])[] = [
     ['apex_watchers', 'Watches of keys and prefixes.', () => watchers.all.size],
     ['apex_watch_history_bytes', 'Memory of the history of changes.', () => history.bytes],
-    ['apex_tracking_clients', 'Connections with CLIENT TRACKING.', () => trackers.byConnection.size],
+    [
+      'apex_tracking_clients',
+      'Connections with CLIENT TRACKING.',
+      () => trackers.byConnection.size,
+    ],
     ['apex_tracking_keys', 'Keys that they may have cached.', () => trackers.names.size],
   ];
   for (const [name, help, read] of gauges) {

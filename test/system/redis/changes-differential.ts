@@ -165,7 +165,9 @@ function trackingOf({ writer: far, listener: near }: Side, steps: readonly Track
       const keys: string[][] = [];
       const sent = commands.map((words) => words.map((word) => (word === 'id' ? id : word)));
       // A flush is applied at this node before tracking is turned on again.
-      const parts = commands.some(([name]) => name === 'FLUSHALL') ? sent.map((it) => [it]) : [sent];
+      const parts = commands.some(([name]) => name === 'FLUSHALL')
+        ? sent.map((it) => [it])
+        : [sent];
       for (const part of parts) {
         if (isOwn) reader!.write(encodeCommands(part));
         else await ask(writer!, part);

@@ -8,7 +8,7 @@ import { shownKey } from './names.ts';
 
 const VALUE_CHARACTERS_MAX = 200;
 
-function valueOf({ type = '', value, valueBase64 }: ChangeRow): string {
+function valueText({ type = '', value, valueBase64 }: ChangeRow): string {
   if (value !== undefined) {
     const start = printable(new TextEncoder().encode(value.slice(0, VALUE_CHARACTERS_MAX)));
     return value.length > VALUE_CHARACTERS_MAX ? `${start}…` : start;
@@ -40,7 +40,7 @@ export function Feed(props: { db: number; prefix: string; listener: Listener }) 
                     <a href={linkWith({ key: row.key, new: null })}>{shownKey(row.key)}</a>
                   )}
                 </td>
-                <td class="mono">{valueOf(row)}</td>
+                <td class="mono">{valueText(row)}</td>
               </tr>
             ))}
           </tbody>

@@ -229,7 +229,8 @@ export function trackKeys(call: Call, state: RespState, translated: Translated):
   };
 }
 
-const OPTIONS = '[REDIRECT id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]';
+const OPTIONS =
+  '[REDIRECT id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]';
 
 // biome-ignore format: a table
 export const TRACKING_COMMANDS = localCommands('connection', [

@@ -16,6 +16,7 @@ export type Form = readonly Slot[];
 
 /** Words for the placeholders for which `1` is invalid, or selects little. A form is made for each. */
 const WORDS: Readonly<Record<string, readonly string[]>> = {
+  classes: ['e'],
   command: ['MGET'],
   cursor: ['0'],
   end: ['-1'],

@@ -230,7 +230,7 @@ export function trackKeys(call: Call, state: RespState, translated: Translated):
 }
 
 const OPTIONS =
-  '[REDIRECT id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]';
+  '[REDIRECT id] [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]';
 
 // biome-ignore format: a table
 export const TRACKING_COMMANDS = localCommands('connection', [

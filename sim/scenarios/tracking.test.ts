@@ -1,6 +1,7 @@
 /** Client tracking and keyspace notifications for writes at other nodes. */
 import { expect, test } from 'vitest';
 import { type RespReply, textOf } from '../../src/core/protocol/resp/client.ts';
+import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import type { NodeKnobs } from '../run/config.ts';
 import { startScenario } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
@@ -101,7 +102,7 @@ test('a node that is cut off has the whole cache dropped', () => {
 
 test('a user hears only of its keys, and drops its cache when its rights change', () => {
   const { scenario, one, connect, track, writer } = start();
-  writer.ask('ACL SETUSER u on nopass ~app/* &* +@all', 'CONFIG SET notify-keyspace-events EA');
+  writer.ask('ACL SETUSER u reset on nopass ~app/* &* +@all', 'CONFIG SET notify-keyspace-events EA');
   scenario.converge();
   const reader = track('BCAST', 'AUTH u any');
   const subscriber = connect(one);
@@ -111,12 +112,13 @@ test('a user hears only of its keys, and drops its cache when its rights change'
   expect(next(subscriber)).toEqual(['message __keyevent@0__:set app/a']);
   const foreign = connect(one).ask('CLIENT ID')[0]!.slice(1, -2);
   expect(reader.ask(`CLIENT TRACKING ON BCAST REDIRECT ${foreign}`)[0]).toMatch(/does not exist/);
-  writer.ask('ACL SETUSER u resetkeys');
+  writer.ask('ACL SETUSER u reset on nopass +@all');
   expect(next(reader)).toEqual(['invalidate null']);
 });
 
 test('notifications are set once for all nodes, and follow only committed requests', () => {
-  const { scenario, leader, one, connect, writer } = start();
+  const settings = { ...DEFAULT_SETTINGS, quotaBytes: 10_000 };
+  const { scenario, leader, one, connect, writer } = start({ settings });
   expect(writer.ask('CONFIG SET notify-keyspace-events AKn')).toEqual(['+OK\r\n']);
   scenario.kill(one);
   scenario.start(one);
@@ -124,8 +126,8 @@ test('notifications are set once for all nodes, and follow only committed reques
   const subscriber = connect(one);
   subscriber.send(['CONFIG GET notify-keyspace-events', 'PSUBSCRIBE __keyspace@0__:*']);
   expect(next(subscriber, 2)[0]).toBe('notify-keyspace-events AnK');
-  const runaway = "redis.call('SET', 'never', 1) local t = {} while true do t[#t + 1] = {} end";
-  expect(writer.ask(['EVAL', runaway, '0'])[0]).toMatch(/^-/);
+  const tooLarge = writer.ask('MULTI', 'SET never 1', 'SETRANGE large 20000 v', 'EXEC');
+  expect(tooLarge.at(-1)).toMatch(/^-OOM/);
   connect(leader).ask('SET a 1', 'RPUSH l x', 'LMOVE l m LEFT RIGHT', 'RENAME a b', 'PEXPIRE b 50');
   const events = next(subscriber, 13).map((text) => text.split('__:').at(-1));
   expect(events.join(', ')).toBe(

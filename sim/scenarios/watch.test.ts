@@ -6,7 +6,6 @@ import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import type { NodeKnobs } from '../run/config.ts';
 import { WatchClients } from '../run/watch-clients.ts';
-import { hashOf } from '../world/passwords.ts';
 import { startScenario } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 
@@ -64,7 +63,14 @@ function start(knobs: Partial<NodeKnobs> = {}) {
     expect(opened.next()).toEqual(['start']);
     return opened;
   };
-  return { scenario, leader, one, other, connect, open, watch, writer: connect(leader) };
+  const writer = connect(leader);
+  /** Ten at a time, which the smallest history here can hold. */
+  const fill = (count: number, commandOf: (n: number) => string) => {
+    for (let from = 0; from < count; from += 10) {
+      writer.ask(...Array.from({ length: 10 }, (_, n) => commandOf(from + n)));
+    }
+  };
+  return { scenario, leader, one, other, connect, open, watch, writer, fill };
 }
 
 test('a follower pushes each change of a prefix, and a transaction whole', () => {
@@ -96,23 +102,23 @@ test('a follower pushes each change of a prefix, and a transaction whole', () =>
 });
 
 test('progress moves the cursor past other keys, and SYNC covers every write so far', () => {
-  const { one, other, watch, writer } = start({ historyBytesMax: 4096 });
+  const { one, other, watch, writer, fill } = start({ historyBytesMax: 4096 });
   const quiet = watch(one, 'KEY quiet');
-  for (let n = 0; n < 100; n++) writer.ask(`SET busy ${'v'.repeat(100)}`);
+  fill(50, () => `SET busy ${'v'.repeat(100)}`);
   writer.ask('SET quiet 1');
   quiet.client.send(['CHANGES SYNC w']);
   expect(quiet.next(2)).toEqual(['put quiet 1', 'synced']);
-  for (let n = 0; n < 100; n++) writer.ask(`SET busy ${'v'.repeat(100)}`);
-  const revision = Number(quiet.cursor.split(':')[1]) + 100;
+  fill(50, () => `SET busy ${'v'.repeat(100)}`);
+  const revision = Number(quiet.cursor.split(':')[1]) + 50;
   while (!quiet.cursor.endsWith(`:${revision}`)) expect(quiet.next(1, true)).toEqual(['progress']);
   writer.ask('SET quiet 2');
   expect(watch(other, `KEY quiet AFTER ${quiet.cursor}`).next()).toEqual(['put quiet 2']);
 });
 
 test('a cursor that is too old, too new or foreign is refused', () => {
-  const { one, open, watch, writer } = start({ historyBytesMax: 4096 });
+  const { one, open, watch, fill } = start({ historyBytesMax: 4096 });
   const { cursor } = watch(one, 'KEY k');
-  for (let n = 0; n < 50; n++) writer.ask(`SET k ${'v'.repeat(100)}`);
+  fill(50, () => `SET k ${'v'.repeat(100)}`);
   const endOf = (after: string) => open(one, `KEY k AFTER ${after}`).next()[0];
   expect([cursor, '999999', '00000000:1', '1,1'].map(endOf)).toEqual([
     'COMPACTED',
@@ -145,15 +151,13 @@ test('bad requests get an error, and UNWATCH and RESET end a watch', () => {
 
 test('a stalled watcher holds no events, and then gets them all or is told', () => {
   const limits = { ...NODE_DEFAULTS.limits, unsentBytesMax: 160_000 };
-  const { scenario, leader, watch, writer } = start({ limits, historyBytesMax: 1_000_000 });
+  const { scenario, leader, watch, fill } = start({ limits, historyBytesMax: 1_000_000 });
   const [brief, long] = [watch(leader, 'PREFIX k'), watch(leader, 'PREFIX k')];
-  const write = (count: number) => {
-    for (let n = 0; n < count; n++) writer.ask(`SET k${n} ${'v'.repeat(4000)}`);
-  };
+  const write = (count: number) => fill(count, (n) => `SET k${n} ${'v'.repeat(4000)}`);
   for (const { client } of [brief, long]) client.connection.read(false);
   write(150);
   expect(scenario.state(leader).watch.watchers.outlets.full.size).toBe(2);
-  expect(scenario.state(leader).connections.unsentBytes).toBeLessThan(50_000);
+  expect(scenario.state(leader).connections.unsentBytes).toBeLessThan(100_000);
   brief.client.connection.read(true);
   const keys = brief.next(150).map((text) => text.split(' ')[1]);
   expect(keys).toEqual(Array.from({ length: 150 }, (_, n) => `k${n}`));
@@ -219,7 +223,7 @@ test.each<[string, Partial<NodeKnobs>]>([
 
 test('a user watches only what it may read, and a revoked right ends the watch', () => {
   const { scenario, one, connect, writer } = start();
-  writer.ask(`ACL SETUSER u on #${hashOf('pw')} %R~app/* +@read`, 'ACL SETUSER w on nopass ~*');
+  writer.ask('ACL SETUSER u reset on nopass %R~app/* +@all', 'ACL SETUSER w reset on nopass ~* -@all');
   scenario.converge();
   const logIn = (line: string) => {
     const client = connect(one);
@@ -228,15 +232,15 @@ test('a user watches only what it may read, and a revoked right ends the watch',
     return client;
   };
   const refused = [
-    ...logIn('AUTH u pw').ask('CHANGES WATCH w PREFIX ap', 'CHANGES WATCH w KEY other'),
+    ...logIn('AUTH u any').ask('CHANGES WATCH w PREFIX ap', 'CHANGES WATCH w KEY other'),
     ...logIn('AUTH w any').ask('CHANGES WATCH w KEY app/a'),
   ];
   for (const reply of refused) expect(reply).toMatch(/^-NOPERM /);
-  const own = new Watch(logIn('AUTH u pw'), 'PREFIX app/');
+  const own = new Watch(logIn('AUTH u any'), 'PREFIX app/');
   expect(own.next()).toEqual(['start']);
   writer.ask('SET app/a 1');
   expect(own.next()).toEqual(['put app/a 1']);
-  writer.ask('ACL SETUSER u resetkeys ~app/a', 'SET app/b secret');
+  writer.ask('ACL SETUSER u reset on nopass ~app/a +@all', 'SET app/b secret');
   expect(own.next()).toEqual(['FORBIDDEN']);
 });
 

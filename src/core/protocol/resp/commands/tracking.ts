@@ -229,8 +229,7 @@ export function trackKeys(call: Call, state: RespState, translated: Translated):
   };
 }
 
-const OPTIONS =
-  '[REDIRECT id] [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]';
+const OPTIONS = '[REDIRECT id] [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]';
 
 // biome-ignore format: a table
 export const TRACKING_COMMANDS = localCommands('connection', [

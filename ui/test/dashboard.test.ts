@@ -1,6 +1,7 @@
 /** `npm run test:ui`: every page in Chromium, against one real cluster. */
 import { after, suite } from 'node:test';
 import { Site } from './browser.ts';
+import { changeTests } from './changes.ts';
 import { clusterTests, failureTests } from './cluster.ts';
 import { collectionTests } from './collections.ts';
 import { consoleTests } from './console.ts';
@@ -16,6 +17,7 @@ after(() => site.close());
 suite('overview, ring, latency and logs', () => clusterTests(site));
 suite('console', () => consoleTests(site));
 suite('collections', () => collectionTests(site));
+suite('live changes', () => changeTests(site));
 suite('behind nginx', () => proxyTests(site));
 suite('login', () => loginTests(site));
 suite('simulator', () => simulatorTests(site));

@@ -19,8 +19,8 @@ import type { Change } from '../../core/protocol/resp/watch-pushes.ts';
 import { readCursor } from '../../core/protocol/resp/watching.ts';
 import { errorBody, refusal, STREAM_HEADERS } from './answer.ts';
 import type { Exchange } from './api.ts';
-import { encodeKey } from './key-text.ts';
-import { bytesParameter, databaseIn } from './keys.ts';
+import { bytesParameter, encodeKey } from './key-text.ts';
+import { databaseIn } from './keys.ts';
 import type { WatchChange } from './types.ts';
 
 const WATCHES_MAX = 128;

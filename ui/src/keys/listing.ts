@@ -38,7 +38,7 @@ const started = (db: number, prefix: string): Listing => ({
 });
 
 /** Numbers sort by value: `user:9` comes before `user:10`. */
-const { compare } = new Intl.Collator('en', { numeric: true });
+export const { compare } = new Intl.Collator('en', { numeric: true });
 
 async function* batch(from: Listing): AsyncGenerator<Listing> {
   let listing = from;

@@ -8,7 +8,9 @@ import { Icon } from '../parts/icon.tsx';
 import { linkWith, replaceQuery } from '../route.ts';
 import { DatabaseSelect, useKeyCounts } from './databases.tsx';
 import { Facts, useFacts } from './facts.tsx';
+import { Feed } from './feed.tsx';
 import { KEYS_MAX, type Listing, useListing } from './listing.ts';
+import { useLiveListing } from './live-listing.ts';
 import { type Branch, branchesOf, plainKey, shownKey, typedKey } from './names.ts';
 import { OpenKey } from './open-key.tsx';
 import { ReadableKeys, useReadable } from './readable.tsx';
@@ -24,7 +26,14 @@ export function KeysPage({ view, query }: PageProps) {
   const prefix = query.get('prefix') ?? readable?.find(({ isPrefix }) => isPrefix)?.name ?? '';
   const key = query.get('key');
   const isEditing = key !== null || query.has('new');
-  const { listing, note, more, refresh } = useListing(db, prefix);
+  const { listing: scanned, note, more, refresh: rescan } = useListing(db, prefix);
+  const isLive = query.has('live');
+  const shown = { scope: isLive ? `${db} ${prefix}` : null, openKey: key };
+  const { listing, version, listener, refresh } = useLiveListing(scanned, shown, rescan);
+  const toggleLive = (): void => {
+    if (isLive) refresh();
+    replaceQuery({ live: isLive ? null : '' });
+  };
   const isBlank = listing.error !== null && listing.keys.length === 0 && !isEditing;
   const stored = Math.max(...view.nodes.map(({ figures }) => figures?.keys ?? 0));
   const counts = useKeyCounts([stored, listing.isBusy]);
@@ -50,12 +59,16 @@ export function KeysPage({ view, query }: PageProps) {
         <button type="button" onClick={refresh}>
           Refresh
         </button>
+        <button type="button" aria-pressed={isLive} onClick={toggleLive}>
+          Live
+        </button>
         <a class="button primary" href={linkWith({ key: null, new: '' })}>
           New key
         </a>
       </form>
       {readable !== null && <ReadableKeys readable={readable} />}
       {listing.error !== null && <Failure error={listing.error} />}
+      {isLive && <Feed db={db} prefix={prefix} listener={listener} />}
       <div class={`keys ${isEditing ? 'editing' : ''}`} hidden={isBlank}>
         <Tree listing={listing} total={total} />
         <List
@@ -68,7 +81,7 @@ export function KeysPage({ view, query }: PageProps) {
         <section class="card editor" aria-label="Value">
           {isEditing ? (
             <OpenKey
-              key={JSON.stringify([db, key])}
+              key={JSON.stringify([db, key, version])}
               db={db}
               name={key}
               prefix={prefix}

@@ -102,7 +102,10 @@ test('a node that is cut off has the whole cache dropped', () => {
 
 test('a user hears only of its keys, and drops its cache when its rights change', () => {
   const { scenario, one, connect, track, writer } = start();
-  writer.ask('ACL SETUSER u reset on nopass ~app/* &* +@all', 'CONFIG SET notify-keyspace-events EA');
+  writer.ask(
+    'ACL SETUSER u reset on nopass ~app/* &* +@all',
+    'CONFIG SET notify-keyspace-events EA',
+  );
   scenario.converge();
   const reader = track('BCAST', 'AUTH u any');
   const subscriber = connect(one);

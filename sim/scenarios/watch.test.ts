@@ -223,7 +223,10 @@ test.each<[string, Partial<NodeKnobs>]>([
 
 test('a user watches only what it may read, and a revoked right ends the watch', () => {
   const { scenario, one, connect, writer } = start();
-  writer.ask('ACL SETUSER u reset on nopass %R~app/* +@all', 'ACL SETUSER w reset on nopass ~* -@all');
+  writer.ask(
+    'ACL SETUSER u reset on nopass %R~app/* +@all',
+    'ACL SETUSER w reset on nopass ~* -@all',
+  );
   scenario.converge();
   const logIn = (line: string) => {
     const client = connect(one);

@@ -18,6 +18,7 @@ import { SNAPSHOT_MUTANTS } from './snapshots.ts';
 import { SWIM_MUTANTS } from './swim.ts';
 import { WAITER_MUTANTS } from './waiters.ts';
 import { WAL_MUTANTS } from './wal.ts';
+import { WATCH_MUTANTS } from './watch.ts';
 
 const BUGS: readonly Mutant[] = [
   ...ELECTION_MUTANTS,
@@ -31,6 +32,7 @@ const BUGS: readonly Mutant[] = [
   ...ACCESS_MUTANTS,
   ...PUBSUB_MUTANTS,
   ...WAITER_MUTANTS,
+  ...WATCH_MUTANTS,
   ...SCRIPT_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...RANGE_MUTANTS,

@@ -39,6 +39,7 @@ import {
 } from '../check/online/node-checks.ts';
 import { RecoverySchedule, recoverFrom } from '../check/online/recovery.ts';
 import { ClusterProbes } from '../check/probes/cluster.ts';
+import type { Journal } from '../check/reference/journal.ts';
 import { StepSpec } from '../check/steps/spec.ts';
 import { TimeoutDraws } from '../check/steps/timers.ts';
 import type { Failure } from '../world/faults.ts';
@@ -206,6 +207,10 @@ export class Cluster {
 
   transactionResults(group: GroupId): TransactionResults {
     return this.#online.transactionResults(group);
+  }
+
+  journal(group: GroupId): Journal {
+    return this.#online.journal(group);
   }
 
   /** Checks the full state of every replica. Call it after the cluster has converged. */

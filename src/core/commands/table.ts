@@ -13,6 +13,7 @@ import { LISTING_COMMANDS } from './listing.ts';
 import { LIST_COMMANDS } from './lists.ts';
 import { CommandIndex, hasArity } from './lookup.ts';
 import { MEMBER_COMMANDS } from './members.ts';
+import { NOTIFICATION_COMMANDS } from './notifications.ts';
 import { PUBLISH_COMMANDS } from './publish.ts';
 import { RANGE_COMMANDS } from './ranges/table.ts';
 import { type Command, someKey } from './row.ts';
@@ -49,6 +50,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...PUBLISH_COMMANDS,
   ...USER_COMMANDS,
   ...MEMBER_COMMANDS,
+  ...NOTIFICATION_COMMANDS,
   ...SCRIPT_COMMANDS,
 ];
 

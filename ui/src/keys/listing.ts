@@ -43,7 +43,7 @@ const started = (db: number, prefix: string): Listing => ({
 });
 
 /** Numbers sort by value: `user:9` comes before `user:10`. */
-const { compare } = new Intl.Collator('en', { numeric: true });
+export const { compare } = new Intl.Collator('en', { numeric: true });
 
 const byBytes = (left: string, right: string): number =>
   compareBytes(decodeKey(left), decodeKey(right));

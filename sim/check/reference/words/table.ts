@@ -14,6 +14,7 @@ import { KEY_ROWS } from './keys.ts';
 import { LEASE_ROWS, SKIPPED } from './leases.ts';
 import { LIST_ROWS } from './lists.ts';
 import { MEMBER_ROWS } from './members.ts';
+import { NOTIFICATION_ROWS } from './notifications.ts';
 import { PUBLISH_ROWS } from './publish.ts';
 import { RANGE_ROWS } from './ranges.ts';
 import { type Access, ErrorReply, type Reply, type Run, upper } from './row.ts';
@@ -62,6 +63,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...PUBLISH_ROWS,
     ...USER_ROWS,
     ...MEMBER_ROWS,
+    ...NOTIFICATION_ROWS,
   }).map(([name, [arity, access, run]]) => [
     name,
     { arity, access, run, nameWords: name.split(' ').length },

@@ -42,7 +42,11 @@ const nameOf = (n: number): string => `users/${`${n}`.padStart(9, '0')}`;
 function run(replica: Replica, commands: readonly Command[]): number {
   const event: StoreEvent = commands.some(({ operation }) => isRead(operation))
     ? { kind: 'read', batch: readBatch(commands), times: timesAt(0) }
-    : { kind: 'apply', entry: commandsEntry(replica.state.appliedIndex + 1, 0, commands), reads: null };
+    : {
+        kind: 'apply',
+        entry: commandsEntry(replica.state.appliedIndex + 1, 0, commands),
+        reads: null,
+      };
   const before = process.threadCpuUsage();
   const { reads } = replica.step(event);
   const { user, system } = process.threadCpuUsage(before);
@@ -56,7 +60,10 @@ function indexed(count: number): Replica {
     { ...STORE_DEFAULTS, regionBytes: 64 * 1024 * 1024 },
   );
   for (let from = 0; from < count; from += FEW) {
-    run(replica, Array.from({ length: FEW }, (_, n) => put(nameOf(from + n), VALUE)));
+    run(
+      replica,
+      Array.from({ length: FEW }, (_, n) => put(nameOf(from + n), VALUE)),
+    );
   }
   const steps = [run(replica, [call('INDEX ADD users/')])];
   while (replica.state.indexes.isBuilding) steps.push(run(replica, []));
@@ -69,13 +76,16 @@ function indexed(count: number): Replica {
   return replica;
 }
 
-const reading = (words: string): Command[] => [{ ...call(words), operation: OPERATION.READ_COMMANDS }];
+const reading = (words: string): Command[] => [
+  { ...call(words), operation: OPERATION.READ_COMMANDS },
+];
 const passing = (key: string): Command[] => [put(key, VALUE), keyed(OPERATION.DELETE, key)];
 
 /** Each takes a key that has ten others on both sides. */
 const LOADS: Readonly<Record<string, (key: string) => Command[]>> = {
   'RANGE of 10': (key) => reading(`RANGE users/ FROM ${key} LIMIT 10`),
-  'RANGE of 10, REV and WITHCOUNT': (key) => reading(`RANGE users/ TO ${key} LIMIT 10 REV WITHCOUNT`),
+  'RANGE of 10, REV and WITHCOUNT': (key) =>
+    reading(`RANGE users/ TO ${key} LIMIT 10 REV WITHCOUNT`),
   'PUT and DEL of an indexed key': (key) => passing(`${key}+`),
   'PUT and DEL of another key': (key) => passing(`+${key}`),
 };

@@ -8,7 +8,11 @@ import type { Scenario } from './scenario.ts';
 const NAMES = Array.from({ length: 60 }, (_, n) => `k/${10 + n}`);
 
 function start(groupCount: number): Scenario {
-  const scenario = startScenario(3, { settings: { ...DEFAULT_SETTINGS, groupCount } }, { clients: 0 });
+  const scenario = startScenario(
+    3,
+    { settings: { ...DEFAULT_SETTINGS, groupCount } },
+    { clients: 0 },
+  );
   scenario.request((client) => client.put('first', ''));
   scenario.converge();
   return scenario;
@@ -20,7 +24,9 @@ const fieldIn = (reply: string, name: string): number =>
 
 function awaitIndexes(scenario: Scenario): void {
   const groups = () => [1, 2, 3].flatMap((id) => scenario.state(id).groups);
-  scenario.until(() => groups().every(({ store }) => store.indexes.isUsed && !store.indexes.isBuilding));
+  scenario.until(() =>
+    groups().every(({ store }) => store.indexes.isUsed && !store.indexes.isBuilding),
+  );
 }
 
 test('an idle leader builds an index to its end', () => {
@@ -38,7 +44,10 @@ describe.each(['leader', 'follower'] as const)('with four groups, at the %s', (p
     const scenario = start(4);
     const client = new ScriptedRedisClient(scenario, scenario[place]()!);
     client.ask(`HELLO ${protocol}`, ...NAMES.map((name) => `SET ${name} v`));
-    expect(client.ask('RANGE k/', 'INDEX ADD k/')).toEqual([expect.stringMatching(/^-NOINDEX /), '+OK\r\n']);
+    expect(client.ask('RANGE k/', 'INDEX ADD k/')).toEqual([
+      expect.stringMatching(/^-NOINDEX /),
+      '+OK\r\n',
+    ]);
     awaitIndexes(scenario);
     expect(fieldIn(client.ask('INDEX LIST')[0]!, 'keys')).toBe(NAMES.length);
     for (const isReverse of [false, true]) {
@@ -72,8 +81,11 @@ describe.each(['leader', 'follower'] as const)('with four groups, at the %s', (p
   test('a transaction can have ranges and leases of one hash tag only', () => {
     const scenario = start(4);
     const client = new ScriptedRedisClient(scenario, scenario[place]()!);
-    const other = ['{b}', '{c}', '{d}'].find((it) => scenario.groupOf(it) !== scenario.groupOf('{a}'));
-    const exec = (...commands: string[]): string => client.ask('MULTI', ...commands, 'EXEC').at(-1)!;
+    const other = ['{b}', '{c}', '{d}'].find(
+      (it) => scenario.groupOf(it) !== scenario.groupOf('{a}'),
+    );
+    const exec = (...commands: string[]): string =>
+      client.ask('MULTI', ...commands, 'EXEC').at(-1)!;
     const token = client.ask('INDEX ADD {', 'LEASE GRANT {a}lock 60000')[1]!.slice(1, -2);
     const guard = `LEASE GUARD {a}lock ${token}`;
     expect(exec(guard, 'SET {a}k/10 v', 'RANGE {a}k')).toMatch(/k\/10.*revisions\r\n\*2\r\n/s);
@@ -92,5 +104,8 @@ test('on an idle cluster a lease expires with its keys, and its holder writes no
   expect(client.ask('EXISTS a b')).toEqual([':2\r\n']);
   scenario.until(() => scenario.state(scenario.leader()!).groups[0]!.store.table.keys === 1);
   const replies = client.ask('MULTI', `LEASE GUARD lock ${token}`, 'SET a 1', 'EXEC', 'EXISTS a b');
-  expect(replies.slice(3)).toEqual([expect.stringMatching(/^\*2\r\n-NOLEASE .*\r\n-NOLEASE /), ':0\r\n']);
+  expect(replies.slice(3)).toEqual([
+    expect.stringMatching(/^\*2\r\n-NOLEASE .*\r\n-NOLEASE /),
+    ':0\r\n',
+  ]);
 });

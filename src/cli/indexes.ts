@@ -48,7 +48,8 @@ const add = (prefix: string, flags: Flags): Promise<void> =>
     await addIndex(client, db, prefix);
     for (let lineAt = performance.now(); ; await sleep(POLL_MS)) {
       const index = await findIndex(client, db, prefix);
-      if (index === null) throw new AccessError('NOT_FOUND', 'another command has removed the index');
+      if (index === null)
+        throw new AccessError('NOT_FOUND', 'another command has removed the index');
       const progress = `building the index of ${shown(prefix)}: ${index.percent} %\n`;
       if (index.keys !== null || flags.wait === false) {
         const done = `indexed ${shown(prefix)}: ${index.keys} ${index.keys === 1 ? 'key' : 'keys'}\n`;

@@ -35,7 +35,14 @@ async function kv(user: 'admin' | 'app', line: string): Promise<string> {
     user === 'admin'
       ? ['--tls-cert', certFile!, '--tls-key', keyFile!]
       : ['--user', 'app', '--password-file', stage.passwordFile];
-  const cluster = ['--nodes', addressText(stage.address(1)), '--timeout', '1m', '--tls-ca', caFile!];
+  const cluster = [
+    '--nodes',
+    addressText(stage.address(1)),
+    '--timeout',
+    '1m',
+    '--tls-ca',
+    caFile!,
+  ];
   const args = [...line.split(' '), ...cluster, ...login];
   const status = await runProgram(newProgram([indexes, range]), args).finally(() => {
     for (const spy of spies) spy.mockRestore();
@@ -69,7 +76,9 @@ test('an admin adds an index, and a user reads the own keys in order', async () 
     '0 "app:\\u{1b}"\t"a\\nb"\napp:hash\t(hash)\n',
   );
   expect(await kv('app', 'range app: --count --after app:n/0009 --to app:n/0020')).toBe('0 11\n');
-  expect(JSON.parse((await kv('app', 'range app:n/000 --from app:n/0008 -o json')).slice(2))).toEqual(
+  expect(
+    JSON.parse((await kv('app', 'range app:n/000 --from app:n/0008 -o json')).slice(2)),
+  ).toEqual(
     ['8', '9'].map((value) => {
       return { key: `app:n/000${value}`, value, revision: expect.any(Number), type: 'string' };
     }),

@@ -70,9 +70,11 @@ export async function readRange(client: ApexClient, request: RangeRequest): Prom
   const [keys, more, count, revisions] = fieldsOf(await call(client, request.db, words));
   const pairs = (revisions as bigint[]).map(Number);
   return {
-    rows: (keys as [Buffer, Buffer | null, bigint, Buffer][]).map(([key, value, revision, type]) => {
-      return { key, value, revision: Number(revision), type: `${type}` };
-    }),
+    rows: (keys as [Buffer, Buffer | null, bigint, Buffer][]).map(
+      ([key, value, revision, type]) => {
+        return { key, value, revision: Number(revision), type: `${type}` };
+      },
+    ),
     hasMore: more === 1n,
     count: numberOrNull(count),
     revisions: pairs.flatMap((group, at) => (at % 2 ? [] : [{ group, revision: pairs[at + 1]! }])),

@@ -168,7 +168,10 @@ export function keyTests(site: Site): void {
       await see(page, MARKUP);
       await button(page, 'Find more').click();
       await see(page, '1–100 of 2,501');
-      await client.callAll([['INDEX', 'REMOVE', 'o/'], ['DEL', 'o/a', ...keys]]);
+      await client.callAll([
+        ['INDEX', 'REMOVE', 'o/'],
+        ['DEL', 'o/a', ...keys],
+      ]);
       await see(page, 'The lease has ended');
     }));
 

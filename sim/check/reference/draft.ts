@@ -42,7 +42,7 @@ export class Draft {
   /** A guard has failed. */
   skipsRest = false;
   /** The leases that have left their keys. */
-  readonly ended: { readonly database: number; readonly lease: Lease }[] = [];
+  readonly ended: { readonly database: number; readonly old: StoredKey }[] = [];
   /** The revision of every changed key. */
   readonly revision: number;
   /** For scripts: the caller's rights, and whether the request may exceed the quota a little. */
@@ -232,7 +232,7 @@ export class Draft {
     const isSame = stored !== null && this.find(key, database)?.value === stored.value;
     const old = this.#before.keys.set(database, key, stored);
     this.#changes.push({ database, key, old });
-    if (old?.value instanceof Lease && !isSame) this.ended.push({ database, lease: old.value });
+    if (old?.value instanceof Lease && !isSame) this.ended.push({ database, old });
   }
 
   #live(keys: readonly string[]): string[] {

@@ -27,7 +27,7 @@ export class Journal {
   /** The reference changes keys first, and may undo that. Then it takes the revision. */
   follow(store: ReferenceStore): void {
     this.#store = store;
-    store.keys.onSet = (place, before, stored) => {
+    store.keys.onSet = (place, before, stored, isExpiry) => {
       const noted: Revision = this.#revisions.get(store.revision + 1) ?? {
         keys: new Map(),
         sizes: [],
@@ -35,7 +35,7 @@ export class Journal {
       this.#revisions.set(store.revision + 1, noted);
       const name = `${place.database} ${place.key}`;
       const { old } = noted.keys.get(name) ?? { old: before };
-      const wasExpired = old !== null && old.deadline < store.time;
+      const wasExpired = old !== null && (isExpiry || old.deadline < store.time);
       if (old === stored) noted.keys.delete(name);
       else noted.keys.set(name, { ...place, old, stored, wasExpired });
       noted.sizes[place.database] = store.keys.databases[place.database]!.size;

@@ -53,7 +53,12 @@ export class KeySpace {
   readonly collections = new Map<StoredKey, Place>();
   hasHadCollections = false;
   /** Hears of each call of `set`, after it. */
-  onSet: (place: Place, old: StoredKey | null, stored: StoredKey | null) => void = () => {};
+  onSet: (
+    place: Place,
+    old: StoredKey | null,
+    stored: StoredKey | null,
+    isExpiry: boolean,
+  ) => void = () => {};
   readonly #databases = Array.from({ length: TABLES }, () => new Map<string, StoredKey>());
   readonly #elements = new Map<StoredKey, Element>();
   readonly #hash: Wyhash;
@@ -78,8 +83,8 @@ export class KeySpace {
     return bytes;
   }
 
-  /** Null removes the key. Returns what it held before. */
-  set(database: number, key: string, stored: StoredKey | null): StoredKey | null {
+  /** Null removes the key. Returns what it held before. `isExpiry`: its lease has expired. */
+  set(database: number, key: string, stored: StoredKey | null, isExpiry = false): StoredKey | null {
     const keys = this.#databases[database]!;
     const old = keys.get(key) ?? null;
     if (old !== null) {
@@ -105,7 +110,7 @@ export class KeySpace {
         this.hasHadCollections = true;
       }
     }
-    this.onSet({ database, key }, old, stored);
+    this.onSet({ database, key }, old, stored, isExpiry);
     return old;
   }
 

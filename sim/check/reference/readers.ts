@@ -120,7 +120,11 @@ function checkTtlsAndCount(
 }
 
 function checkRanges(state: StoreState, reference: ReferenceStore, bound: string): void {
-  const options = [['KEYSONLY'], ['AFTER', bound, 'LIMIT', '3'], ['TO', bound, 'LIMIT', '3', 'REV']];
+  const options = [
+    ['KEYSONLY'],
+    ['AFTER', bound, 'LIMIT', '3'],
+    ['TO', bound, 'LIMIT', '3', 'REV'],
+  ];
   for (const { database, prefix } of indexesIn(new Draft(reference))) {
     const value = encodeCommandList(
       options.map((more) => ({ database, words: ['RANGE', prefix, 'WITHCOUNT', ...more] })),
@@ -128,7 +132,10 @@ function checkRanges(state: StoreState, reference: ReferenceStore, bound: string
     const lane = readOf(state, [encodeCommand({ operation: OPERATION.READ_COMMANDS, value })]);
     const expected = reference.readCommands(textIn(value, 0, value.length)).value!;
     if (valueIn(lane, 0).slice(REPLIES_AT) === expected.slice(REPLIES_AT)) continue;
-    violate('linearizable', `the range ${prefix} of database ${database} differs from the reference`);
+    violate(
+      'linearizable',
+      `the range ${prefix} of database ${database} differs from the reference`,
+    );
   }
 }
 

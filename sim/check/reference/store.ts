@@ -16,7 +16,14 @@ import { commandListOf, mayWrite, runCommandList } from './command-list.ts';
 import { bytesOf, type TextCommand } from './commands.ts';
 import { Draft } from './draft.ts';
 import { buildStep } from './indexes.ts';
-import { CATALOG, KeySpace, NEVER, type Place, VALUE_BYTES_MAX } from './key-space.ts';
+import {
+  CATALOG,
+  KeySpace,
+  NEVER,
+  type Place,
+  type StoredKey,
+  VALUE_BYTES_MAX,
+} from './key-space.ts';
 import { Lease } from './lease.ts';
 import { databaseOf, isValidCommand, LEVEL, settingsAfter } from './operands.ts';
 import { Stopped } from './scripts/family.ts';
@@ -77,15 +84,17 @@ export class ReferenceStore {
 
   /** Returns what it counts towards the entry's limit: a lease also counts the names that it lists. */
   #expire({ database, key }: Place): number {
-    const value = this.keys.set(database, key, null)?.value;
-    if (!(value instanceof Lease)) return Number(value !== undefined);
-    this.#release(database, value);
-    return 1 + value.attached.size;
+    const old = this.keys.set(database, key, null);
+    if (!(old?.value instanceof Lease)) return Number(old !== null);
+    this.#release(database, old);
+    return 1 + old.value.attached.size;
   }
 
-  #release(database: number, lease: Lease): void {
+  #release(database: number, { value, deadline }: StoredKey): void {
     const stored = this.keys.databases[database]!;
-    for (const key of lease.keysAmong((it) => stored.get(it))) this.keys.set(database, key, null);
+    for (const key of (value as Lease).keysAmong((name) => stored.get(name))) {
+      this.keys.set(database, key, null, deadline < this.time);
+    }
   }
 
   /**
@@ -176,8 +185,8 @@ export class ReferenceStore {
     draft.database = databaseOf(command, this.settings);
     const mayGrow = (command.flags & COMMAND_FLAG.NO_GROWTH) === 0;
     const result = this.#withinLimits(draft, () => run(draft), mayGrow);
+    for (const { database, old } of draft.ended) this.#release(database, old);
     if (draft.isChanged) this.revision++;
-    for (const { database, lease } of draft.ended) this.#release(database, lease);
     return result;
   }
 

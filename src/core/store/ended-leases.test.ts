@@ -2,6 +2,8 @@
 import { expect, test } from 'vitest';
 import { STORE_SCRIPTS } from '../../../sim/world/scripts.ts';
 import { LEASE_KEYS_MAX } from '../commands/leases.ts';
+import { classOfLetter } from '../commands/notifications.ts';
+import type { Published } from '../commands/publish.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import { CHANGE, ChangeLane } from './change-lane.ts';
 import { checkWholeStore } from './check.ts';
@@ -85,6 +87,23 @@ test.each(Object.keys(ENDINGS).flatMap((name) => [3, 300].map((count) => [name, 
     checkWholeStore(replica.state);
   },
 );
+
+test('watchers and subscribers hear once of each key that goes with a lease', () => {
+  const replica = Replica.formed();
+  const lease = `lease ${grant(replica, 'lease 100')}`;
+  register(replica, lease, ['old']);
+  const [changes, messages] = [new ChangeLane(), [] as Published[]];
+  const notifications = classOfLetter('K') | classOfLetter('g');
+  Object.assign(replica.out, { changes, messages, notifications });
+  reply(replica, `LEASE ATTACH ${lease} 1 new`, 'SET new v', 'DEL lease');
+  const changed = Array.from({ length: changes.count }, (_, row) => textOf(changes.key(row)));
+  expect(changed).toEqual(['lease', 'old']);
+  expect(messages.map((it) => `${textOf(it.channel).slice(15)} ${textOf(it.payload)}`)).toEqual([
+    'old del',
+    'lease del',
+    'new del',
+  ]);
+});
 
 test('a full lease takes new keys only in place of those that have left', () => {
   const replica = Replica.formed();

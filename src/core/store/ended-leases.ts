@@ -9,6 +9,7 @@ import { WORK } from '../budget.ts';
 import { copyOf, ORDER, TYPE } from '../commands/collection.ts';
 import { LEASE } from '../commands/collection-types.ts';
 import { revisionIn } from '../commands/leases.ts';
+import { EXPIRY, TX } from '../transaction.ts';
 import { CHANGE } from './change-lane.ts';
 import { dropStoredTrees, removeRecord } from './changes.ts';
 import { Cursor } from './collections/cursor.ts';
@@ -16,7 +17,9 @@ import { storedSpace } from './collections/stored-space.ts';
 import { SMALL_HEAD_BYTES, TYPED } from './collections/typed-value.ts';
 import { select } from './databases.ts';
 import { hasPassed, type RecordView, readRecord } from './record.ts';
+import { reportReleased } from './reports.ts';
 import type { StoreState } from './state.ts';
+import type { Draft } from './transactions/draft.ts';
 
 interface Attached {
   readonly database: number;
@@ -64,6 +67,21 @@ export class EndedLeases {
     this.note(cells, state.table.database, kind);
   }
 
+  /**
+   * Removes from the draft the keys that it has attached itself. Otherwise watchers would get a
+   * write and a removal of them in one revision.
+   */
+  settle(draft: Draft): void {
+    for (let at = this.#attached.length - 1; at >= 0; at--) {
+      const { database, name, revision } = this.#attached[at]!;
+      if (revision !== draft.revision) continue;
+      const key = draft.find(name, 0, name.length, database);
+      if (key.revision !== revision || key.type === TYPE.LEASE) continue;
+      draft.remove(key);
+      draft.notifier?.endStep({ operation: TX.DELETE, expiry: EXPIRY.NONE });
+    }
+  }
+
   /** Returns the number of keys that were noted. It does not pause, so it is for one lease. */
   release(): number {
     const count = this.#attached.length;
@@ -95,8 +113,12 @@ export class EndedLeases {
       readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
       const isLease = record.isTyped && record.bytes[record.valueAt] === TYPE.LEASE;
       if (record.revision === revision && !isLease) {
-        if (kind !== CHANGE.EXPIRE) dropStoredTrees(state);
-        removeRecord(state, kind);
+        const isExpiry = kind === CHANGE.EXPIRE || hasPassed(record.deadline, state.logTime);
+        if (!isExpiry) {
+          dropStoredTrees(state);
+          reportReleased(state, { key: name, keyAt: 0, keyBytes: name.length });
+        }
+        removeRecord(state, isExpiry ? CHANGE.EXPIRE : CHANGE.DELETE);
       }
     }
     select(state, selected);

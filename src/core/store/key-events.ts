@@ -101,6 +101,8 @@ export const COMMAND_EVENTS: ReadonlyMap<string, Events> = new Map([
   ...named('t', 'xadd xtrim xdel xsetid'),
   ...named('t', 'xgroup-create xgroup-setid xgroup-destroy xgroup-delconsumer'),
   ...shared('xgroup|createconsumer xreadgroup xack xclaim xautoclaim', always('t')),
+  ...shared('lease|grant lease|renew', () => [EXPIRE]),
+  ...shared('lease|attach lease|revoke', () => []),
 ]);
 
 /** An empty result of these only deletes the target. */

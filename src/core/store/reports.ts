@@ -26,6 +26,11 @@ function notifyWrite({ table, scratch: { write, command } }: StoreState, notifie
   notifier.notify(eventOfOperation(command.operation), table.database, write);
 }
 
+/** A key is about to go with its lease. The draft that ended the lease has not named it. */
+export function reportReleased(state: StoreState, key: ChangedKey): void {
+  if (isDraft(state)) state.notifier?.notify(DEL, state.table.database, key);
+}
+
 export function reportRemoval(state: StoreState, kind: number, key: ChangedKey): void {
   const { revision, notifier } = state;
   const { database } = state.table;

@@ -5,8 +5,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ErrorBody } from '../../../src/runtime/api/types.ts';
 import { errorBodyOf } from '../api.ts';
-import { compareBytes } from '../../../src/base/bytes.ts';
-import { decodeKey } from '../../../src/runtime/api/key-text.ts';
+
 import { readNames, scan } from './store.ts';
 
 const BATCH_KEYS = 2000;
@@ -43,10 +42,15 @@ const started = (db: number, prefix: string): Listing => ({
 });
 
 /** Numbers sort by value: `user:9` comes before `user:10`. */
-export const { compare } = new Intl.Collator('en', { numeric: true });
+const { compare } = new Intl.Collator('en', { numeric: true });
 
-const byBytes = (left: string, right: string): number =>
-  compareBytes(decodeKey(left), decodeKey(right));
+/** `unescape` gives one character for each byte. */
+function byBytes(left: string, right: string): number {
+  const [a, b] = [unescape(left), unescape(right)];
+  return a < b ? -1 : Number(a > b);
+}
+
+export const orderOf = ({ indexed }: Listing) => (indexed === null ? compare : byBytes);
 
 /** Null: no index has the keys. */
 async function fromIndex(from: Listing): Promise<Listing | null> {
@@ -117,7 +121,7 @@ export function useListing(db: number, prefix: string) {
     setListing((old) => {
       if (old.db !== db) return old;
       const others = old.keys.filter((each) => each !== key);
-      const order = old.indexed === null ? compare : byBytes;
+      const order = orderOf(old);
       return {
         ...old,
         keys: exists && key.startsWith(old.prefix) ? [...others, key].sort(order) : others,

@@ -1,7 +1,7 @@
 /** Keeps the list and the open key current with the changes that arrive. */
 import { useMemo, useState } from 'preact/hooks';
 import type { Listener } from './changes.ts';
-import { compare, type Listing } from './listing.ts';
+import { type Listing, orderOf } from './listing.ts';
 
 /** Later changes of further keys show only after Refresh. */
 const KEYS_MAX = 5000;
@@ -49,7 +49,8 @@ export function useLiveListing(
   const keys = useMemo(() => {
     if (!isSeen) return scanned.keys;
     const added = [...seen.keys].filter(([, exists]) => exists).map(([key]) => key);
-    return [...scanned.keys.filter((key) => !seen.keys.has(key)), ...added].sort(compare);
+    const others = scanned.keys.filter((key) => !seen.keys.has(key));
+    return [...others, ...added].sort(orderOf(scanned));
   }, [scanned.keys, seen, isSeen]);
   return { listing: { ...scanned, keys }, version, listener, refresh };
 }

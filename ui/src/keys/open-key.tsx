@@ -10,7 +10,9 @@ import { Editor } from './editor.tsx';
 import { Lease } from './lease.tsx';
 import { plainKey, shownKey, typedKey } from './names.ts';
 
-const TYPES = (['string', ...COLLECTION_TYPES] as const).map((type) => [type, KINDS[type].title] as const);
+const TYPES = (['string', ...COLLECTION_TYPES] as const).map(
+  (type) => [type, KINDS[type].title] as const,
+);
 
 interface OpenKeyProps {
   readonly db: number;

@@ -21,7 +21,11 @@ function useIndexed(listing: Listing): Branches | null {
     let isWanted = isNeeded;
     setFound(null);
     // Without them the tree shows its sample, and says so.
-    if (isNeeded) readBranches(listing).then((next) => isWanted && setFound(next), () => {});
+    if (isNeeded)
+      readBranches(listing).then(
+        (next) => isWanted && setFound(next),
+        () => {},
+      );
     return () => {
       isWanted = false;
     };

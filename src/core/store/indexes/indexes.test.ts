@@ -45,21 +45,42 @@ test('ranges and scans agree with the reference while keys and indexes come and 
   const replica = Replica.formed({}, CONFIG);
   const reference = new ReferenceStore(SETTINGS, GROUP, CONFIG.expiredPerEntryMax);
   // Long names need blobs, and equal starts defeat the separators.
-  const starts = ['a', 'a/', 'a\xff', 'a\xff\xff', 'b', `a/${'x'.repeat(200)}`, `a${'y'.repeat(300)}`];
-  const key = (): string => stream.pick(starts) + stream.pick(['', '\0', `${stream.below(300)}`, `${stream.below(300)}`]);
+  const starts = [
+    'a',
+    'a/',
+    'a\xff',
+    'a\xff\xff',
+    'b',
+    `a/${'x'.repeat(200)}`,
+    `a${'y'.repeat(300)}`,
+  ];
+  const key = (): string =>
+    stream.pick(starts) + stream.pick(['', '\0', `${stream.below(300)}`, `${stream.below(300)}`]);
   const some = (count: number): string[] => Array.from({ length: count }, key);
   const prefix = (): string => stream.pick(['', 'a', 'a/', 'a\xff', 'a/1']);
   const option = (): string[] =>
-    stream.pick([['REV'], ['LIMIT', `${stream.below(9)}`], [stream.pick(['FROM', 'AFTER', 'TO', 'BEFORE']), key()]]);
+    stream.pick([
+      ['REV'],
+      ['LIMIT', `${stream.below(9)}`],
+      [stream.pick(['FROM', 'AFTER', 'TO', 'BEFORE']), key()],
+    ]);
   const query = (): Words =>
     stream.permille(800)
       ? ['RANGE', prefix(), 'WITHCOUNT', 'LIMIT', '30', ...option(), ...option()]
-      : ['SCAN', stream.pick(['0', `${2 ** 52}`]), 'MATCH', `${stream.pick(['a/1', 'a\xff'])}*`, 'COUNT', '20'];
+      : [
+          'SCAN',
+          stream.pick(['0', `${2 ** 52}`]),
+          'MATCH',
+          `${stream.pick(['a/1', 'a\xff'])}*`,
+          'COUNT',
+          '20',
+        ];
   const writes: readonly (() => Command)[] = [
     () => call(['MSET', ...some(40).flatMap((name) => [name, 'v'])], query()),
     () => call(['DEL', ...some(30)], query()),
     () => call(...some(20).map((name) => ['SET', name, 'e', 'PX', '3'])),
-    () => call(['SET', 'a/big', 'x'.repeat(20_000)], ['RENAME', 'a/big', key()], ['SADD', key(), 'm']),
+    () =>
+      call(['SET', 'a/big', 'x'.repeat(20_000)], ['RENAME', 'a/big', key()], ['SADD', key(), 'm']),
     () => put(key(), 'native'),
     () => keyed(OPERATION.DELETE, key()),
     () => call(['INDEX', stream.permille(700) ? 'ADD' : 'REMOVE', prefix()], 'INDEX LIST'),
@@ -117,7 +138,11 @@ function workOf(replica: Replica, command: Words): number {
 
 test('the work of a range, KEYS and SCAN hardly depends on the other keys', () => {
   const [few, many] = [indexed(names(200)), indexed(names(8_000))];
-  for (const command of ['RANGE k/ FROM k/00100 LIMIT 10 WITHCOUNT', 'KEYS k/0010*', 'SCAN 0 MATCH k/0010*']) {
+  for (const command of [
+    'RANGE k/ FROM k/00100 LIMIT 10 WITHCOUNT',
+    'KEYS k/0010*',
+    'SCAN 0 MATCH k/0010*',
+  ]) {
     expect(reply(many, command).match(/k\/0010\d/g), command).toHaveLength(10);
     expect(workOf(many, command), command).toBeLessThan(1.5 * workOf(few, command));
   }
@@ -147,7 +172,11 @@ test('a read waits only for a due key that it would show or count', () => {
   reply(replica, 'PEXPIRE k/00009 5', 'SET other v PX 5');
   const ranges = ['LIMIT 3', 'TO k/00008 WITHCOUNT', 'REV LIMIT 1', 'LIMIT 3 WITHCOUNT'];
   const batch = readBatch(ranges.map((words) => read(`RANGE k/ ${words}`)));
-  const { reads } = replica.step({ kind: 'read', batch, times: { stampNow: 9, logTime: 0, sentAt: 9 } });
+  const { reads } = replica.step({
+    kind: 'read',
+    batch,
+    times: { stampNow: 9, logTime: 0, sentAt: 9 },
+  });
   const { VALUE, EXPIRY_PENDING } = STATUS;
   expect([...reads.status.subarray(0, 4)]).toEqual([VALUE, VALUE, EXPIRY_PENDING, EXPIRY_PENDING]);
 });

@@ -48,7 +48,10 @@ export function exceedsQuota(state: StoreState, draft: Draft): boolean {
  */
 export function commit(state: StoreState, draft: Draft): boolean {
   const selected = state.table.database;
-  if (state.revision < draft.revision) nextRevision(state);
+  if (state.revision < draft.revision) {
+    state.endedLeases.settle(draft);
+    nextRevision(state);
+  }
   state.pages.commit();
   const isDone =
     prepareKeys(state, draft) && commitKeys(state, draft) && state.endedLeases.releaseSome();

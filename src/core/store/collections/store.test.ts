@@ -1,10 +1,9 @@
 /** Large collections in the rest of the store. reference.test.ts compares the commands' replies. */
 import { expect, test } from 'vitest';
-import { SIMULATED_SCRIPTS } from '../../../../sim/world/scripts.ts';
+import { STORE_SCRIPTS as scripts } from '../../../../sim/world/scripts.ts';
 import { concatBytes } from '../../../base/bytes.ts';
 import type { Millis } from '../../../base/units.ts';
 import { COMMAND_FLAG } from '../../command.ts';
-import { buildRing } from '../../router/ring.ts';
 import { TX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
@@ -28,8 +27,6 @@ const names = (count: number, bytes = 8): string[] =>
   Array.from({ length: count }, (_, n) => `${n}`.padStart(bytes, 'm'));
 
 const pagesOf = ({ state }: Replica): number => state.pages.count;
-
-const scripts = { ...SIMULATED_SCRIPTS, ringOf: buildRing, ran() {} };
 
 /** Four elements fill a page. */
 function withList(count: number, settings = {}): Replica {
@@ -179,6 +176,24 @@ test('a script that runs out of fuel inside a command leaves the collection as i
   expect(replica.one(call(['EVAL', script, '0'])).status).toBe(STATUS.SCRIPT_WORK_LIMIT);
   expect(reply(replica, 'LRANGE k 0 -1') === before).toBe(true);
   checkWholeStore(replica.state);
+});
+
+test('a list keeps its elements when compaction moves its pages', () => {
+  const replica = withList(0);
+  const elements = names(4000, 230);
+  for (let from = 0; from < elements.length; from += 4) {
+    const four = elements.slice(from, from + 4);
+    reply(replica, ['RPUSH', 'k', ...four], ['RPUSH', 'gone', ...four, ...four]);
+  }
+  const { pages } = replica.state;
+  const addresses = () => Array.from({ length: 3000 }, (_, id) => pages.addressOf(id + 1));
+  const before = addresses();
+  reply(replica, 'DEL gone');
+  while (hasGarbage(replica.state)) reply(replica, 'DEL gone');
+  replica.step({ kind: 'background', budget: 10_000 });
+  expect(addresses().some((address, n) => address !== 0 && address !== before[n])).toBe(true);
+  checkWholeStore(replica.state);
+  expect(reply(replica, 'LRANGE k 0 -1').match(/m+\d+/g)).toEqual(elements);
 });
 
 test('random members are evenly spread, and distinct for a positive count', () => {

@@ -62,6 +62,13 @@ func (c *Client) Stale() *Client {
 	return &view
 }
 
+// fresh returns a view whose reads are linearizable.
+func (c *Client) fresh() *Client {
+	view := *c
+	view.stale = false
+	return &view
+}
+
 // Close refuses new calls, waits for the unfinished ones, and closes the connections.
 // It always returns nil.
 func (c *Client) Close() error {
@@ -85,6 +92,16 @@ func (c *Client) bounded(ctx context.Context) (context.Context, context.CancelFu
 		return ctx, func() {}
 	}
 	return context.WithTimeout(ctx, c.timeout)
+}
+
+// pause returns early if the context ends.
+func pause(ctx context.Context, duration time.Duration) {
+	timer := time.NewTimer(duration)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+	case <-timer.C:
+	}
 }
 
 // run returns when all calls have ended.

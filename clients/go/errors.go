@@ -3,6 +3,7 @@ package apexkv
 import (
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // Every [*Error] matches exactly one of these outcomes with [errors.Is].
@@ -41,6 +42,11 @@ func (e *Error) Unwrap() []error {
 
 func notApplied(code, message string) *Error {
 	return &Error{Code: code, Message: message, Outcome: ErrNotApplied}
+}
+
+func hasCode(err error, codes ...string) bool {
+	var failure *Error
+	return errors.As(err, &failure) && slices.Contains(codes, failure.Code)
 }
 
 func badArgument(format string, args ...any) *Error {

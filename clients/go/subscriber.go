@@ -1,6 +1,6 @@
 package apexkv
 
-// One connection of a subscription. It speaks RESP3, and never reopens.
+// One connection of a subscription or a watch. It speaks RESP3, and never reopens.
 
 import (
 	"bufio"
@@ -27,18 +27,30 @@ var (
 	}
 )
 
+// value is a reply or a push.
+type value struct {
+	kind   byte
+	leaves []string // At any depth.
+	nulls  []int    // The positions of the leaves that are null, in order.
+}
+
+func (v value) isNull(at int) bool {
+	_, found := slices.BinarySearch(v.nulls, at)
+	return found
+}
+
 type subscriber struct {
 	conn    net.Conn
 	reader  *bufio.Reader
 	close   context.CancelFunc
 	silence time.Duration // How long a read waits.
-	live    bool
+	pings   bool // Whether a silent node gets a PING.
 	learn   func(leaves []string) // Nil if the client keeps to its addresses.
 	askAt   time.Time             // When to ask for the members again. Zero until the node has listed them.
 }
 
-// attempt returns when the node has confirmed every channel and pattern.
-func (s *Subscription) attempt(ctx context.Context, address string) (*subscriber, error) {
+// attempt returns when the node has confirmed the feed's commands.
+func (s *stream) attempt(ctx context.Context, address string) (*subscriber, error) {
 	life, cancel := context.WithCancel(context.Background())
 	it := &subscriber{close: cancel, silence: s.options.ConnectTimeout}
 	if !s.options.DisableRedirects {
@@ -54,7 +66,7 @@ func (s *Subscription) attempt(ctx context.Context, address string) (*subscriber
 	if it.conn = conn; !late.Stop() {
 		err = errSilent
 	} else if err == nil {
-		err = it.start(login, s.topics, s.options.StallTimeout)
+		err = it.start(login, s.feed, s.options.StallTimeout)
 	}
 	if !detach() {
 		err = errSilent
@@ -65,10 +77,10 @@ func (s *Subscription) attempt(ctx context.Context, address string) (*subscriber
 	return it, err
 }
 
-func (s *subscriber) start(login []string, topics Topics, stall time.Duration) error {
+func (s *subscriber) start(login []string, feed feed, stall time.Duration) error {
 	// This finds a node that requires TLS, before it gets a password in plain text.
 	s.send("PING")
-	if kind, _, err := s.next(); err != nil && (kind != '-' || strings.HasPrefix(causeOf(err).Code, "TLS_")) {
+	if it, err := s.next(); err != nil && (it.kind != '-' || strings.HasPrefix(causeOf(err).Code, "TLS_")) {
 		return err
 	}
 	hello := []string{"HELLO", "3"}
@@ -77,54 +89,38 @@ func (s *subscriber) start(login []string, topics Topics, stall time.Duration) e
 	}
 	s.silence = loginStalls * min(stall, Forever/loginStalls)
 	s.send(hello...)
-	if _, _, err := s.next(); err != nil {
+	if _, err := s.next(); err != nil {
 		return err
 	}
 	s.silence = stall
 	if s.learn != nil {
 		s.send(memberList...)
-		if kind, leaves, err := s.next(); kind == '*' {
-			s.learn(leaves)
-		} else if err != nil && kind != '-' {
+		if it, err := s.next(); it.kind == '*' {
+			s.learn(it.leaves)
+		} else if err != nil && it.kind != '-' {
 			return err
 		}
 	}
-	for name, names := range map[string][]string{"subscribe": topics.Channels, "psubscribe": topics.Patterns} {
-		if len(names) > 0 {
-			s.send(append([]string{strings.ToUpper(name)}, names...)...)
-		}
-		for left := len(names); left > 0; {
-			if _, leaves, err := s.next(); err != nil {
-				return err
-			} else if len(leaves) > 0 && leaves[0] == name {
-				left--
-			}
-		}
-	}
-	s.live = true
-	return nil
+	return feed.confirm(s)
 }
 
 // listen returns why the connection ended.
-func (s *subscriber) listen(deliver func(item)) error {
+func (s *subscriber) listen(feed feed, deliver func(item)) error {
 	for {
 		if !s.askAt.IsZero() && !time.Now().Before(s.askAt) {
 			s.askAt = time.Time{}
 			s.send(memberList...)
 		}
-		switch kind, leaves, err := s.next(); {
-		case kind == '-' && causeOf(err).Code == "FORBIDDEN": // A user who may not PING still gets an answer.
+		switch it, err := s.next(); {
+		case it.kind == '-' && causeOf(err).Code == "FORBIDDEN": // A user who may not PING still gets an answer.
 		case err != nil:
 			return err
-		case kind == '*' && s.learn != nil:
-			s.learn(leaves)
-		case kind != '>':
-		case len(leaves) == 3 && leaves[0] == "message":
-			deliver(item{message: Message{Channel: leaves[1], Data: leaves[2]}})
-		case len(leaves) == 4 && leaves[0] == "pmessage":
-			deliver(item{message: Message{Pattern: leaves[1], Channel: leaves[2], Data: leaves[3]}})
-		default:
-			return errors.New("the node ended the subscription")
+		case it.kind == '*' && s.learn != nil:
+			s.learn(it.leaves)
+		case it.kind == '>':
+			if err := feed.pushed(it, deliver); err != nil {
+				return err
+			}
 		}
 	}
 }
@@ -141,7 +137,7 @@ func (s *subscriber) send(words ...string) {
 
 // Read asks a silent node once whether it is alive.
 func (s *subscriber) Read(into []byte) (int, error) {
-	for pinged := !s.live; ; pinged = true {
+	for pinged := !s.pings; ; pinged = true {
 		_ = s.conn.SetReadDeadline(time.Now().Add(s.silence))
 		if count, err := s.conn.Read(into); count > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
 			return count, err
@@ -152,43 +148,46 @@ func (s *subscriber) Read(into []byte) (int, error) {
 	}
 }
 
-// next reads one value, and returns its type and its leaves at any depth. An error reply is an error.
-func (s *subscriber) next() (kind byte, leaves []string, err error) {
+// next reads one value. An error reply is an error.
+func (s *subscriber) next() (it value, err error) {
 	for left, room := 1, replyBytesMax; left > 0; left-- {
 		head, err := s.reader.ReadSlice('\n')
 		if err != nil {
-			return 0, nil, err
+			return value{}, err
 		} else if room -= len(head); len(head) < 3 {
-			return 0, nil, errNotResp
+			return value{}, errNotResp
 		}
-		if kind == 0 {
-			kind = head[0]
+		if it.kind == 0 {
+			it.kind = head[0]
+		}
+		if head[0] == '_' {
+			it.nulls = append(it.nulls, len(it.leaves))
 		}
 		line := string(head[1 : len(head)-2])
 		switch count, err := strconv.Atoi(line); {
 		case room >= 0 && strings.IndexByte("+-:_,#(", head[0]) >= 0:
-			leaves = append(leaves, line)
+			it.leaves = append(it.leaves, line)
 		case err != nil || count < 0 || count > room || strings.IndexByte("$=*>~%", head[0]) < 0:
-			return 0, nil, errNotResp
+			return value{}, errNotResp
 		case head[0] == '$' || head[0] == '=':
 			bulk := make([]byte, count+2)
 			if _, err := io.ReadFull(s.reader, bulk); err != nil {
-				return 0, nil, err
+				return value{}, err
 			}
-			leaves, room = append(leaves, string(bulk[:count])), room-count
+			it.leaves, room = append(it.leaves, string(bulk[:count])), room-count
 		case head[0] == '%':
 			left += 2 * count
 		default:
 			left += count
 		}
 	}
-	if kind != '-' {
-		return kind, leaves, nil
+	if it.kind != '-' {
+		return it, nil
 	}
 	for pattern, code := range respCodes {
-		if regexp.MustCompile(pattern).MatchString(leaves[0]) {
-			return kind, nil, notApplied(code, leaves[0])
+		if regexp.MustCompile(pattern).MatchString(it.leaves[0]) {
+			return it, notApplied(code, it.leaves[0])
 		}
 	}
-	return kind, nil, notApplied("UNAVAILABLE", leaves[0])
+	return it, notApplied("UNAVAILABLE", it.leaves[0])
 }

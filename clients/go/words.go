@@ -7,10 +7,16 @@ import (
 	"context"
 	"math/big"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 )
 
 const respVersion = 3
+
+// ownCodes has the error replies that the calls on ranges and leases report with a code of their own.
+var ownCodes = map[string]string{
+	"NOINDEX": "NO_INDEX", "BUILDING": "INDEX_BUILDING", "NOLEASE": "LEASE_LOST", "WRONGTYPE": "WRONG_TYPE",
+}
 
 // Set is a reply whose items have no order.
 type Set []any
@@ -30,46 +36,86 @@ func (c *Client) CallBytes(ctx context.Context, words ...string) (any, error) {
 	return c.call(ctx, wordsCall(c.database, words)).reply(false)
 }
 
-// reply is the reply of an ended call with words.
+// ask runs a command on ranges or leases, in a CALL or a READ_CALL. Its strings are bytes.
+func (c *Client) ask(ctx context.Context, operation string, command byte, words ...string) (any, error) {
+	it := wordsCall(c.database, words)
+	it.operation, it.command = operation, command
+	reply, err := c.call(ctx, it).reply(false)
+	return reply, withOwnCode(err)
+}
+
+func withOwnCode(err error) error {
+	if failure, ok := err.(*Error); ok && failure.Code == "COMMAND_FAILED" {
+		if word, rest, _ := strings.Cut(failure.Message, " "); ownCodes[word] != "" {
+			return notApplied(ownCodes[word], rest)
+		}
+	}
+	return err
+}
+
+// reply is the reply of an ended call with one command.
 func (c *call) reply(asText bool) (any, error) {
+	replies, err := c.replies(asText)
+	if err != nil {
+		return nil, err
+	}
+	return c.only(replies)
+}
+
+// replies returns at least one.
+func (c *call) replies(asText bool) (replies []any, err error) {
 	if c.err != nil {
 		return nil, c.err
 	}
 	reader := respReader{rest: c.answer.value, asText: asText}
-	value := reader.reply()
-	failure, failed := value.(*Error)
-	switch {
-	case reader.broken || len(reader.rest) > 0:
-		return nil, c.unreadable()
-	case reader.notText:
-		failure = notApplied("NOT_TEXT", "the reply is not UTF-8; use CallBytes")
-	case !failed:
-		return value, nil
+	for !reader.broken && (len(replies) == 0 || len(reader.rest) > 0) {
+		replies = append(replies, reader.reply())
 	}
+	if reader.broken {
+		return nil, c.unreadable()
+	} else if reader.notText {
+		return nil, c.withOutcome(notApplied("NOT_TEXT", "the reply is not UTF-8; use CallBytes"))
+	}
+	return replies, nil
+}
+
+func (c *call) only(replies []any) (any, error) {
+	if len(replies) != 1 {
+		return nil, c.unreadable()
+	} else if failure, failed := replies[0].(*Error); failed {
+		return nil, c.withOutcome(failure)
+	}
+	return replies[0], nil
+}
+
+func (c *call) withOutcome(failure *Error) *Error {
 	if c.answer.revision != 0 { // A script may have written before it failed.
 		failure.Outcome = ErrResultLost
 	}
-	return nil, failure
+	return failure
 }
 
-func wordsCall(database byte, words []string) *call {
+func wordsCall(database byte, commands ...[]string) *call {
 	it := &call{operation: "call", command: cmdCall}
-	// No conditions, one command, and no rights.
-	it.payload = appendStrings(be.AppendUint32(be.AppendUint32(nil, 0), 1), "")
-	it.payload = be.AppendUint32(append(it.payload, database, respVersion, 0, 0), uint32(len(words)))
-	for _, word := range words {
-		if it.err = (&Command{value: word}).validate(); it.err != nil {
+	// No conditions, and no rights.
+	it.payload = appendStrings(be.AppendUint32(be.AppendUint32(nil, 0), uint32(len(commands))), "")
+	for _, words := range commands {
+		if len(words) == 0 {
+			it.err = badArgument("a command needs at least its name")
 			return it
 		}
-		it.payload = appendStrings(it.payload, word)
+		it.payload = be.AppendUint32(append(it.payload, database, respVersion, 0, 0), uint32(len(words)))
+		for _, word := range words {
+			if it.err = (&Command{value: word}).validate(); it.err != nil {
+				return it
+			}
+			it.payload = appendStrings(it.payload, word)
+		}
 	}
-	switch {
-	case len(words) == 0:
-		it.err = badArgument("a command needs at least its name")
-	case len(it.payload) > transactionBytesMax:
+	if len(it.payload) > transactionBytesMax {
 		it.err = notApplied("TRANSACTION_TOO_LARGE", "the request exceeds 16 MiB; split it")
-	case len(words) > 1:
-		it.keyHash = hashKey(words[1]) // Most commands have their key there.
+	} else if len(commands[0]) > 1 {
+		it.keyHash = hashKey(commands[0][1]) // Most commands have their key there.
 	}
 	return it
 }

@@ -256,19 +256,150 @@ export interface Message {
   data: Buffer;
 }
 
-/** Messages may have been missed. The subscription works again, so read now what they announce. */
+/** Messages or changes may have been missed. The connection works again, so read the state now. */
 export interface Gap {
   kind: 'gap';
   reason: string;
 }
 
 /** Use it with `for await`. Leaving the loop with `break` closes it. */
-export interface Subscription extends AsyncIterableIterator<Message | Gap> {
-  /** Rejects if no node takes the subscription again within `timeoutMs`. The next call tries again. */
-  next(): Promise<IteratorResult<Message | Gap, undefined>>;
+export interface Subscription<T = Message | Gap> extends AsyncIterableIterator<T> {
+  /** Rejects if no node takes it again within `timeoutMs`. The next call tries again. */
+  next(): Promise<IteratorResult<T, undefined>>;
   /** Ends the loop. Closing the client does not. */
   close(): void;
   [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** A key with its state. */
+export interface Item {
+  /** Bytes that are not UTF-8 show as U+FFFD. */
+  key: string;
+  keyBytes: Buffer;
+  /** Null unless the key holds a string and values were asked for. */
+  value: Buffer | null;
+  revision: number;
+  /** As TYPE names it. */
+  type: string;
+}
+
+/** The changes of one transaction share a revision. A value above 4 KiB is null: read the key. */
+export interface Change extends Omit<Item, 'type'> {
+  /** A `put` may have changed only the expiry. A `flush` has an empty key, and removes all keys. */
+  kind: 'put' | 'delete' | 'expire' | 'flush';
+  /** Null unless it is a `put`. */
+  type: string | null;
+}
+
+export interface Update {
+  kind: 'update';
+  /** Whole transactions, in order. It is empty about once a second, to report progress. */
+  changes: Change[];
+  /** Pass it as `after` to go on behind these changes. */
+  cursor: string;
+}
+
+/** Give a key or a prefix. */
+export interface WatchTarget {
+  key?: Bytes | undefined;
+  prefix?: Bytes | undefined;
+  /** A cursor or a revision. Default: now. */
+  after?: string | number | undefined;
+  /** False leaves the values out. */
+  values?: boolean | undefined;
+}
+
+/** It resumes at another node by itself. A gap comes only if the history no longer has its cursor. */
+export type Watch = Subscription<Update | Gap>;
+
+export interface MirrorEntry extends Omit<Item, 'type'> {
+  value: Buffer;
+}
+
+/** The strings of one prefix, kept current in the background. Iterating gives those of one moment. */
+export interface Mirror extends Iterable<MirrorEntry> {
+  readonly size: number;
+  /** It has every write that was acknowledged more than this long ago. About 1,000 at most if all is well. */
+  readonly staleMs: number;
+  /** Why it falls behind, once a call has failed. It keeps trying. */
+  readonly error: ApexError | null;
+  /** Null if the key is missing. Throws NOT_TEXT if the value is not UTF-8. */
+  get(key: Bytes): string | null;
+  getEntry(key: Bytes): MirrorEntry | null;
+  /** Waits until it has changed since this last resolved. False once it is closed. */
+  changed(): Promise<boolean>;
+  /** Closing the client ends it too. The keys stay readable. */
+  close(): void;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** Keys in the order of their bytes. The bounds are whole keys, and all of them hold. */
+export interface Range {
+  /** It must start with a prefix of `kv index add`. */
+  prefix: Bytes;
+  /** ≥, >, ≤ and <, also in reverse. */
+  from?: Bytes | undefined;
+  after?: Bytes | undefined;
+  to?: Bytes | undefined;
+  before?: Bytes | undefined;
+  reverse?: boolean | undefined;
+  /** For one page, 0 to 10,000. A page also ends at 1 MiB. Default: 100. */
+  limit?: number | undefined;
+  keysOnly?: boolean | undefined;
+  withCount?: boolean | undefined;
+}
+
+export interface RangePage {
+  items: Item[];
+  /** The rest of the range, or null. */
+  next: Range | null;
+  /** With `withCount`: the keys within the bounds, whatever the limit. */
+  count: number | null;
+  /** The page shows the store at this cursor. A watch can go on after it. */
+  cursor: string;
+}
+
+export interface LeaseTerms {
+  /** How long the lease outlives its last renewal. Default: 15,000. */
+  ttlMs?: number | undefined;
+  /** What `holder` and `observe` show, such as a leader's address. At most 64 KiB. */
+  value?: Bytes | undefined;
+}
+
+export type GuardedOptions<Raw extends boolean = false> = Omit<WordsOptions<Raw>, 'db' | 'stale'>;
+
+/**
+ * A lease or a lock that this program got. It renews itself until it is released or lost.
+ * Its calls take effect only while the cluster has it, and otherwise reject with LEASE_LOST.
+ */
+export interface Lease {
+  readonly name: string;
+  /** The fencing token. Every later holder of the name has a higher one. */
+  readonly token: number;
+  /** Aborts at the release or loss. Without renewals, that is a fifth of `ttlMs` before it can expire. */
+  readonly signal: AbortSignal;
+  readonly isHeld: boolean;
+  put(key: Bytes, value: Bytes, options?: GuardedOptions): Promise<void>;
+  /** Writes a key that vanishes with the lease. */
+  attach(key: Bytes, value: Bytes, options?: GuardedOptions): Promise<void>;
+  setValue(value: Bytes, options?: GuardedOptions): Promise<void>;
+  call<Raw extends boolean = false>(
+    words: readonly Word[],
+    options?: GuardedOptions<Raw>,
+  ): Promise<ReplyOf<Raw>>;
+  /** One transaction. Returns a reply for each command, with errors as values. */
+  callAll<Raw extends boolean = false>(
+    commands: readonly (readonly Word[])[],
+    options?: GuardedOptions<Raw>,
+  ): Promise<ReplyOf<Raw>[]>;
+  /** False if it had ended before. If this rejects, the lease expires by itself. */
+  release(): Promise<boolean>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+export interface Holder {
+  token: number;
+  value: Buffer;
 }
 
 export interface Metrics {
@@ -371,6 +502,25 @@ export declare class ApexClient {
   publish(channel: Bytes, message: Bytes, options?: CallOptions): Promise<number>;
   /** Opens a connection of its own. It gets every message that is published after this resolves. */
   subscribe(topics: Topics, options?: Omit<CallOptions, 'db'>): Promise<Subscription>;
+  /** Opens a connection of its own. It gets every change after this resolves, or after `after`. */
+  watch(target: WatchTarget, options?: CallOptions): Promise<Watch>;
+  /** Resolves when it has all keys. The deadline is for each page. */
+  mirror(prefix: Bytes, options?: CallOptions): Promise<Mirror>;
+  /** One page. Fails with NO_INDEX or INDEX_BUILDING unless a complete index covers the prefix. */
+  range(range: Range, options?: ReadOptions): Promise<RangePage>;
+  /** Waits until it has the lock, or until `signal`. The deadline is for each attempt. */
+  lock(name: Bytes, options?: CallOptions & LeaseTerms): Promise<Lease>;
+  /** Null if another still holds the lock after `waitMs`, which is 0 by default. */
+  tryLock(
+    name: Bytes,
+    options?: CallOptions & LeaseTerms & { waitMs?: number | undefined },
+  ): Promise<Lease | null>;
+  /** A lease to attach keys to. Its name is the prefix and a random id. */
+  lease(prefix: Bytes, options?: CallOptions & LeaseTerms): Promise<Lease>;
+  /** Null if the lock is free. */
+  holder(name: Bytes, options?: ReadOptions): Promise<Holder | null>;
+  /** Yields the holder, and again when it or its value has changed. It may skip a brief one. */
+  observe(name: Bytes, options?: CallOptions): AsyncGenerator<Holder | null, void>;
   /** Sends one request, with the usual retries, and returns the node's result as it is. */
   send(request: SingleRequest, options?: ReadOptions): Promise<Result>;
   ping(options?: CallOptions): Promise<void>;
@@ -425,6 +575,10 @@ export type ErrorCode =
   | 'BAD_CERTIFICATE'
   | 'SCRIPT_WORK_LIMIT'
   | 'SCRIPT_MEMORY_LIMIT'
+  | 'WATCH_DISABLED'
+  | 'NO_INDEX'
+  | 'INDEX_BUILDING'
+  | 'LEASE_LOST'
   | 'BAD_ARGUMENT'
   | 'CANCELLED'
   | 'CLOSED'

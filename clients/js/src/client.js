@@ -1,9 +1,12 @@
 /** The calls of a client: arguments to requests, and results to values. apex_kv.d.ts documents them. */
-const { isUtf8 } = require('node:buffer');
 const { ApexError, badArgument, errorOf, failure, named } = require('./errors.js');
+const { Lock, uniqueName } = require('./locks.js');
+const { Mirror } = require('./mirror.js');
 const { Pool, split } = require('./pool.js');
+const { readRange } = require('./ranges.js');
 const { bare, COMMAND, swap, withKey, withValue } = require('./requests.js');
 const { evalWords } = require('./script.js');
+const { TopicFeed } = require('./topics.js');
 const {
   amountText,
   checkPositive,
@@ -14,7 +17,8 @@ const {
   PUT_EXPIRY,
   SCAN_FILTER,
 } = require('./transactions.js');
-const { decodeReplies, decodeReply, encodeWords } = require('./words.js');
+const { WatchFeed } = require('./watch.js');
+const { decodeReplies, decodeReply, encodeWords, textOf } = require('./words.js');
 
 /** @import * as Api from '../apex_kv.js' */
 /** @import { Request } from './requests.js' */
@@ -26,6 +30,8 @@ const ROW_ERRORS = {
   OUT_OF_RANGE: 'the sum would be infinite',
   WRONG_TYPE: 'the key holds a collection; use call with the commands of its type',
 };
+
+const LEASE_TERMS = ['ttlMs', 'value'];
 
 /** @implements {Client} */
 class ApexClient {
@@ -251,7 +257,55 @@ class ApexClient {
 
   /** @type {Client['subscribe']} */
   async subscribe(topics, options) {
-    return await this.#pool.subscribe(topics, options);
+    return await this.#pool.listen(new TopicFeed(topics), options);
+  }
+
+  /** @type {Client['watch']} */
+  async watch(target, options) {
+    const feed = new WatchFeed(target, this.#pool.databaseOf(options));
+    return /** @type {Api.Watch} */ (await this.#pool.listen(feed, options));
+  }
+
+  /** @type {Client['mirror']} */
+  async mirror(prefix, options = {}) {
+    return await new Mirror(this, this.#pool, prefix, options).open(options);
+  }
+
+  /** @type {Client['range']} */
+  range(range, options) {
+    return readRange(this.#pool, range, options);
+  }
+
+  /** @type {Client['lock']} */
+  async lock(name, options) {
+    const [terms = {}, call] = split(options, LEASE_TERMS);
+    const lock = new Lock(this.#pool, name, call);
+    return /** @type {Api.Lease} */ (await lock.acquire(terms, Number.POSITIVE_INFINITY));
+  }
+
+  /** @type {Client['tryLock']} */
+  async tryLock(name, options) {
+    const [terms = {}, call] = split(options, [...LEASE_TERMS, 'waitMs']);
+    return await new Lock(this.#pool, name, call).acquire(terms, terms.waitMs ?? 0);
+  }
+
+  /** @type {Client['lease']} */
+  async lease(prefix, options) {
+    return await this.lock(uniqueName(prefix), options);
+  }
+
+  /** @type {Client['holder']} */
+  async holder(name, options) {
+    return await new Lock(this.#pool, name, options).holder();
+  }
+
+  /** @param {Api.Bytes} name @param {Api.CallOptions} [options] */
+  async *observe(name, options) {
+    try {
+      yield* new Lock(this.#pool, name, options).observe();
+    } catch (error) {
+      throw named(error, 'observe');
+    }
   }
 
   /** @type {Client['send']} */
@@ -324,7 +378,7 @@ class ApexClient {
 }
 
 /** These cannot fail, or name themselves. That saves `get` and `put` a promise for each call. */
-const UNWRAPPED = ['constructor', 'address', 'close', 'scan', 'scanBytes', 'get', 'put'];
+const UNWRAPPED = ['constructor', 'address', 'close', 'scan', 'scanBytes', 'observe', 'get', 'put'];
 
 // Every call names itself in its errors, whichever layer made them.
 for (const name of Object.getOwnPropertyNames(ApexClient.prototype)) {
@@ -375,13 +429,6 @@ function needed(condition) {
 function asFailedCondition(error) {
   if (!(error instanceof ApexError) || error.code !== 'CONDITION_FAILED_VALUE_DROPPED') throw error;
   return { status: 'CONDITION_FAILED', revision: 0, staleMs: 0, value: Buffer.alloc(0) };
-}
-
-/** @param {Buffer} bytes */
-function textOf(bytes) {
-  const text = bytes.toString();
-  if (!text.includes('\ufffd') || isUtf8(bytes)) return text;
-  throw errorOf(failure('NOT_TEXT', 'the bytes are not UTF-8; use getBytes or scanBytes'));
 }
 
 module.exports = { ApexClient };

@@ -67,6 +67,11 @@ function badArgument(message) {
   return errorOf(failure('BAD_ARGUMENT', message));
 }
 
+/** @param {unknown} error @param {Api.ErrorCode[]} codes */
+function hasCode(error, ...codes) {
+  return error instanceof ApexError && codes.includes(error.code);
+}
+
 /**
  * Names the call in its error. An error of a socket or a timer has no frame of the caller, so the
  * stack is taken again here, where V8 can follow the chain of `await`.
@@ -88,5 +93,6 @@ module.exports = {
   failure,
   errorOf,
   badArgument,
+  hasCode,
   named,
 };

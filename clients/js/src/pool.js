@@ -12,10 +12,12 @@ const {
 } = require('./options.js');
 const { bare, COMMAND, DATABASE_SHIFT, FLAG, isCall } = require('./requests.js');
 const { Subscription } = require('./subscription.js');
+const { decodeReply, encodeWords, withOwnCode } = require('./words.js');
 
 /** @import * as Api from '../apex_kv.js' */
 /** @import { Reply } from './replies.js' */
 /** @import { Request } from './requests.js' */
+/** @import { Feed } from './subscriber.js' */
 
 const CALL_OPTIONS = ['timeoutMs', 'signal', 'stale', 'db'];
 const CLOSED = failure('CLOSED', 'the client is closed');
@@ -73,11 +75,40 @@ class Pool {
     return options?.timeoutMs ?? this.#options.timeoutMs;
   }
 
-  /** @param {Api.Topics} topics @param {Api.CallOptions | undefined} options */
-  subscribe(topics, options) {
+  /**
+   * @param {string} operation @param {readonly (readonly Api.Word[])[]} commands
+   * @param {Api.ReadOptions | undefined} options @param {number} command CALL or READ_CALL
+   */
+  callWords(operation, commands, options, command = COMMAND.CALL) {
+    const db = this.databaseOf(options);
+    const encoded = encodeWords(commands, { conditions: [], db, isStale: false });
+    const request = { ...encoded, command, isWrite: command === COMMAND.CALL };
+    return /** @type {Promise<Api.Result>} */ (this.call(operation, request, options));
+  }
+
+  /**
+   * The raw reply of a command on ranges or leases.
+   * @param {string} operation @param {Api.Word[]} words
+   * @param {Api.ReadOptions | undefined} options @param {number} [command]
+   */
+  async ask(operation, words, options, command) {
+    try {
+      const result = await this.callWords(operation, [words], options, command);
+      return /** @type {Api.RawReply} */ (decodeReply(result, true));
+    } catch (error) {
+      throw withOwnCode(error);
+    }
+  }
+
+  /** @template T @param {Feed<T>} feed @param {Api.CallOptions | undefined} options */
+  listen(feed, options) {
     if (this.#closed !== null) throw errorOf(CLOSED);
     if (options !== undefined) checkCall(bare(COMMAND.PING), options);
-    return Subscription.open(this.#members, this.#options, topics, options);
+    return Subscription.open(this.#members, this.#options, feed, options);
+  }
+
+  get isClosed() {
+    return this.#closed !== null;
   }
 
   close() {

@@ -4,6 +4,8 @@ const { failure } = require('./errors.js');
 /** @import { Bytes } from '../apex_kv.js' */
 /** @typedef {{ type: string, strings: Buffer[] }} Value `strings` has the leaves, at any depth */
 
+/** The leaf of a null. Only its identity tells it from an empty string. */
+const NULL = Buffer.alloc(0);
 const VALUE_BYTES_MAX = 64 * 1024 * 1024;
 /** @type {[RegExp, string][]} */
 const CODES = [
@@ -65,7 +67,7 @@ function read(bytes) {
     const type = bytes.toString('latin1', value.end, value.end + 1);
     const line = bytes.subarray(value.end + 1, lineEnd);
     value.end = lineEnd + 2;
-    if ('+-:_,#('.includes(type)) value.strings.push(line);
+    if ('+-:_,#('.includes(type)) value.strings.push(type === '_' ? NULL : line);
     else if (!'$=*>~%'.includes(type) || !/^\d+$/.test(`${line}`)) {
       throw new RangeError('the server does not speak RESP3');
     } else if (type === '$' || type === '=') {
@@ -85,4 +87,4 @@ function leavesOf(bytes) {
   }
 }
 
-module.exports = { PushParser, encodeCommand, leavesOf, refusalOf };
+module.exports = { NULL, PushParser, encodeCommand, leavesOf, refusalOf };

@@ -71,6 +71,12 @@ function keyLength(key) {
   throw errorOf(failure('KEY_TOO_LARGE', `the key has ${length} bytes; the limit is 64 KiB`));
 }
 
+/** For a key that is used later, when the caller may have reused its bytes. @param {Bytes} key */
+function copyKey(key) {
+  keyLength(key);
+  return Buffer.from(key);
+}
+
 /** @param {Bytes} value */
 function valueLength(value) {
   const length = lengthOf('value', value);
@@ -180,6 +186,7 @@ module.exports = {
   FLAG,
   DATABASE_SHIFT,
   checkPayload,
+  copyKey,
   keyLength,
   valueLength,
   putString,

@@ -1,4 +1,4 @@
-/** One connection of a subscription. It logs in, subscribes and notices silence. It never reopens. */
+/** One connection of a subscription or a watch. It logs in and notices silence. It never reopens. */
 const { failureOf, silenceOf } = require('./dialer.js');
 const { failure } = require('./errors.js');
 const { ASK_EVERY_MS, MEMBER_LIST } = require('./members.js');
@@ -6,17 +6,30 @@ const { DURATION_MS_MAX, LOGIN_STALLS, parseAddress } = require('./options.js');
 const { encodeCommand, PushParser, refusalOf } = require('./pushes.js');
 const { Queue } = require('./queue.js');
 
-/** @import { Bytes, Message } from '../apex_kv.js' */
+/** @import { Bytes, Operation } from '../apex_kv.js' */
 /** @import { Dialer } from './dialer.js' */
 /** @import { Failure } from './errors.js' */
 /** @import { Members } from './members.js' */
 /** @import { Address, Options } from './options.js' */
 /** @import { Value } from './pushes.js' */
-/** @typedef {{ channels: readonly Bytes[], patterns: readonly Bytes[] }} Topics */
+/**
+ * What the connections ask for, and what their pushes mean.
+ * @template T
+ * @typedef {object} Feed
+ * @property {Operation} operation
+ * @property {string} noun
+ * @property {boolean} hasProgress the node speaks every second, so it needs no PING
+ * @property {boolean} isLive the node has confirmed the commands of `begin`
+ * @property {() => Bytes[][]} begin the commands for a new connection
+ * @property {(strings: Buffer[], items: Queue<T>) => Failure | null} pushed a failure ends the connection
+ * @property {(reason: string) => void} lost a connection that was live has ended
+ */
 
+const PROGRESS_SLACK_MS = 2000;
 const PING = encodeCommand(['PING']);
 const ASK = encodeCommand(MEMBER_LIST);
 
+/** @template T */
 class Subscriber {
   /**
    * The first PING finds a node that requires TLS, before it gets a password in plain text.
@@ -25,15 +38,14 @@ class Subscriber {
   #phase = 'ping';
   /** Why the connection ended. @type {Failure | null} */
   loss = null;
-  /** The socket is not read while one waits here. @type {Queue<Message>} */
-  messages = new Queue();
+  /** The socket is not read while one waits here. @type {Queue<T>} */
+  items = new Queue();
   #options;
-  #topics;
+  #feed;
   #socket;
   #parser = new PushParser();
   /** @type {Bytes[]} */
   #hello = ['HELLO', '3'];
-  #unconfirmed;
   #heardAt = performance.now();
   #isPinged = false;
   #members;
@@ -43,14 +55,13 @@ class Subscriber {
 
   /**
    * @param {string} address @param {Options} options
-   * @param {{ dialer: Dialer, members: Members }} shared @param {Topics} topics
+   * @param {{ dialer: Dialer, members: Members }} shared @param {Feed<T>} feed
    */
-  constructor(address, options, { dialer, members }, topics) {
+  constructor(address, options, { dialer, members }, feed) {
     this.#members = members;
     this.address = address;
     this.#options = options;
-    this.#topics = topics;
-    this.#unconfirmed = topics.channels.length + topics.patterns.length;
+    this.#feed = feed;
     this.#socket = dialer
       .connect(/** @type {Address} */ (parseAddress(address)), options, (login) => {
         if (login !== null) this.#hello.push('AUTH', login.user, login.password);
@@ -66,7 +77,6 @@ class Subscriber {
       .on('close', () => this.close('the node closed the connection'));
   }
 
-  /** The node has confirmed every channel and pattern. */
   get isLive() {
     return this.#phase === 'live';
   }
@@ -75,7 +85,9 @@ class Subscriber {
   async poll(limitMs) {
     const { connectTimeoutMs, stallTimeoutMs } = this.#options;
     const limits = { ping: connectTimeoutMs, hello: LOGIN_STALLS * stallTimeoutMs };
-    const silenceMs = Reflect.get(limits, this.#phase) ?? stallTimeoutMs;
+    const { hasProgress } = this.#feed;
+    const silenceMs =
+      Reflect.get(limits, this.#phase) ?? stallTimeoutMs + (hasProgress ? PROGRESS_SLACK_MS : 0);
     const leftMs = this.#heardAt + silenceMs - performance.now();
     this.#socket.resume();
     const hasHeard = await new Promise((resolve) => {
@@ -85,12 +97,17 @@ class Subscriber {
       this.#wake = () => resolve(clearTimeout(timer) ?? true);
     });
     if (hasHeard || performance.now() < this.#heardAt + silenceMs) return;
-    if (!this.isLive || this.#isPinged) this.close(silenceOf(this.#socket, silenceMs));
+    if (!this.isLive || this.#isPinged || hasProgress) this.close(silenceOf(this.#socket, silenceMs));
     else {
       this.#socket.write(PING);
       this.#isPinged = true;
       this.#heardAt = performance.now();
     }
+  }
+
+  /** @param {readonly Bytes[]} words */
+  send(words) {
+    this.#socket.write(encodeCommand(words));
   }
 
   /** @param {string} reason */
@@ -118,7 +135,7 @@ class Subscriber {
       this.#askAt = Number.POSITIVE_INFINITY;
       this.#socket.write(ASK);
     }
-    if (this.messages.length > 0) this.#socket.pause();
+    if (this.items.length > 0) this.#socket.pause();
     this.#wake();
   }
 
@@ -136,30 +153,18 @@ class Subscriber {
       if (!isAnswer) return this.#end(refusal);
     }
     if (this.#phase === 'ping') {
-      this.#socket.write(encodeCommand(this.#hello.splice(0)));
+      this.send(this.#hello.splice(0));
       this.#phase = 'hello';
     } else if (this.#phase === 'hello' && this.#options.redirects) {
       this.#socket.write(ASK);
       this.#phase = 'members';
     } else if (this.#phase === 'hello' || this.#phase === 'members') {
-      const { channels, patterns } = this.#topics;
-      if (channels.length > 0) this.#socket.write(encodeCommand(['SUBSCRIBE', ...channels]));
-      if (patterns.length > 0) this.#socket.write(encodeCommand(['PSUBSCRIBE', ...patterns]));
+      for (const words of this.#feed.begin()) this.send(words);
       this.#phase = 'subscribe';
-    } else if (type === '>') this.#pushed(strings);
-  }
-
-  /** @param {Buffer[]} strings */
-  #pushed(strings) {
-    const kind = String(strings[0]);
-    if (kind === 'subscribe' || kind === 'psubscribe') {
-      if (--this.#unconfirmed === 0) this.#phase = 'live';
-    } else if (kind !== 'message' && kind !== 'pmessage') this.close(`the node sent ${kind}`);
-    else if (this.isLive) {
-      const pattern = kind === 'pmessage' ? String(strings[1]) : null;
-      // A view would keep the whole chunk in memory.
-      const data = Buffer.from(/** @type {Buffer} */ (strings.at(-1)));
-      this.messages.push({ kind: 'message', channel: String(strings.at(-2)), pattern, data });
+    } else if (type === '>') {
+      const cause = this.#feed.pushed(strings, this.items);
+      if (this.#feed.isLive) this.#phase = 'live';
+      if (cause !== null) this.#end(cause);
     }
   }
 }

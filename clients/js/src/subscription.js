@@ -1,53 +1,49 @@
 /**
- * A subscription: one subscriber after another, with a gap between them. It works only while the
- * program waits for a message (clients/conformance/README.md).
+ * A subscription or a watch: one subscriber after another. It works only while the program waits
+ * for an item (clients/conformance/README.md).
  */
 const { setTimeout: sleep } = require('node:timers/promises');
 const { CANCELLED } = require('./calls.js');
 const { Dialer } = require('./dialer.js');
-const { badArgument, errorOf, failure, named } = require('./errors.js');
-const { checkNames } = require('./options.js');
+const { errorOf, failure, named } = require('./errors.js');
 const { Rejections } = require('./rejections.js');
-const { keyLength } = require('./requests.js');
 const { Route } = require('./route.js');
 const { Subscriber } = require('./subscriber.js');
 
 /** @import * as Api from '../apex_kv.js' */
 /** @import { Members } from './members.js' */
 /** @import { Options } from './options.js' */
-/** @import { Topics } from './subscriber.js' */
+/** @import { Feed } from './subscriber.js' */
 
-/** @implements {Api.Subscription} */
+/** @template T @implements {Api.Subscription<T>} */
 class Subscription {
   #options;
-  #topics;
+  #feed;
   #members;
   #route;
   #rejections;
   #dialer = new Dialer();
-  /** @type {Subscriber | null} */
+  /** @type {Subscriber<T> | null} */
   #subscriber = null;
-  /** Why messages may have been missed, until the program is told. */
-  #gap = '';
   #closing = new AbortController();
   /** Calls of `next` take turns. @type {Promise<unknown>} */
   #turn = Promise.resolve();
 
-  /** @param {Members} members @param {Options} options @param {Topics} topics */
-  constructor(members, options, topics) {
+  /** @param {Members} members @param {Options} options @param {Feed<T>} feed */
+  constructor(members, options, feed) {
     this.#members = members;
     this.#options = options;
-    this.#topics = topics;
+    this.#feed = feed;
     this.#route = new Route(members, options);
     this.#rejections = new Rejections(members.given);
   }
 
   /**
-   * @param {Members} members @param {Options} options @param {Api.Topics} topics
+   * @template T @param {Members} members @param {Options} options @param {Feed<T>} feed
    * @param {Api.CallOptions} [call]
    */
-  static async open(members, options, topics, { timeoutMs = options.timeoutMs, signal } = {}) {
-    const subscription = new Subscription(members, options, checkTopics(topics));
+  static async open(members, options, feed, { timeoutMs = options.timeoutMs, signal } = {}) {
+    const subscription = new Subscription(members, options, feed);
     const close = () => subscription.close();
     signal?.addEventListener('abort', close);
     try {
@@ -62,7 +58,13 @@ class Subscription {
   next() {
     const item = this.#turn.then(() => this.#next());
     this.#turn = item.catch(() => {});
-    return item.catch((error) => Promise.reject(named(error, 'subscribe')));
+    return item.catch((error) => Promise.reject(named(error, this.#feed.operation)));
+  }
+
+  /** Sends a command if a connection is live. @param {() => Api.Bytes[] | null} command */
+  send(command) {
+    const words = this.#subscriber?.isLive && this.#subscriber.loss === null ? command() : null;
+    if (words !== null) this.#subscriber?.send(words);
   }
 
   /** @returns {Promise<IteratorReturnResult<undefined>>} */
@@ -73,7 +75,7 @@ class Subscription {
 
   close() {
     this.#closing.abort();
-    this.#subscriber?.close('the subscription was closed');
+    this.#subscriber?.close('it was closed');
   }
 
   [Symbol.asyncIterator]() {
@@ -84,7 +86,7 @@ class Subscription {
     this.close();
   }
 
-  /** @returns {Promise<IteratorResult<Api.Message | Api.Gap, undefined>>} */
+  /** @returns {Promise<IteratorResult<T, undefined>>} */
   async #next() {
     while (!this.#closing.signal.aborted) {
       const subscriber = this.#subscriber;
@@ -92,13 +94,11 @@ class Subscription {
         await this.#subscribe(this.#options.timeoutMs);
         continue;
       }
-      const reason = this.#gap;
-      this.#gap = '';
-      const value = reason === '' ? subscriber.messages.shift() : gapOf(reason);
+      const value = subscriber.items.shift();
       if (value !== undefined) return { done: false, value };
       if (subscriber.loss === null) await subscriber.poll(Number.POSITIVE_INFINITY);
       else {
-        this.#gap = `lost ${subscriber.address}: ${subscriber.loss.message}`;
+        this.#feed.lost(`lost ${subscriber.address}: ${subscriber.loss.message}`);
         this.#subscriber = null;
         this.#route.moveOn();
       }
@@ -116,7 +116,7 @@ class Subscription {
     while (!signal.aborted && leftMs() > 0) {
       const address = this.#route.target;
       const shared = { dialer: this.#dialer, members: this.#members };
-      const subscriber = new Subscriber(address, this.#options, shared, this.#topics);
+      const subscriber = new Subscriber(address, this.#options, shared, this.#feed);
       this.#subscriber = subscriber;
       while (!subscriber.isLive && subscriber.loss === null && leftMs() > 0) {
         await subscriber.poll(leftMs());
@@ -142,34 +142,10 @@ class Subscription {
     const why = [...reasons.values()].join('; ') || 'no answer';
     const late = failure(
       'UNAVAILABLE',
-      `no node took the subscription within ${timeoutMs} ms (${why})`,
+      `no node took the ${this.#feed.noun} within ${timeoutMs} ms (${why})`,
     );
     throw errorOf(this.#rejections.latest ?? late);
   }
-}
-
-/** @param {string} reason @returns {Api.Gap} */
-function gapOf(reason) {
-  return { kind: 'gap', reason };
-}
-
-/** @param {Api.Topics} given @returns {Topics} */
-function checkTopics(given) {
-  checkNames(given, ['channels', 'patterns']);
-  const { channels = [], patterns = [] } = given;
-  if (
-    !Array.isArray(channels) ||
-    !Array.isArray(patterns) ||
-    channels.length + patterns.length === 0
-  ) {
-    throw badArgument('subscribe takes lists of channels and patterns, with at least one item');
-  }
-  /** @param {Api.Bytes} name */
-  const copy = (name) => {
-    keyLength(name);
-    return Buffer.from(name);
-  };
-  return { channels: channels.map(copy), patterns: patterns.map(copy) };
 }
 
 module.exports = { Subscription };

@@ -11,6 +11,14 @@ const PROTOCOL = 3;
 /** The `txt:` before a verbatim string. */
 const FORMAT_BYTES = 4;
 
+/** Error replies that the calls on ranges and leases report with a code of their own. */
+const OWN_CODES = new Map([
+  ['NOINDEX', 'NO_INDEX'],
+  ['BUILDING', 'INDEX_BUILDING'],
+  ['NOLEASE', 'LEASE_LOST'],
+  ['WRONGTYPE', 'WRONG_TYPE'],
+]);
+
 /** @param {readonly Api.Word[]} words @returns {Api.Bytes[]} */
 function bytesOf(words) {
   if (!Array.isArray(words) || words.length === 0) {
@@ -163,4 +171,25 @@ function decodeReply(result, isRaw) {
   throw result.revision === 0 ? reply : errorOf(failure(reply.code, reply.detail, 'applied'));
 }
 
-module.exports = { encodeWords, decodeReplies, decodeReply };
+/** @param {unknown} error */
+function withOwnCode(error) {
+  if (!(error instanceof ApexError) || error.code !== 'COMMAND_FAILED') return error;
+  const [word = '', ...rest] = error.detail.split(' ');
+  const code = OWN_CODES.get(word);
+  return code === undefined ? error : errorOf(failure(code, rest.join(' ')));
+}
+
+/** The fields of a raw reply that is a map. @param {Api.RawReply} reply @returns {Record<string, Api.RawReply>} */
+function fieldsOf(reply) {
+  if (reply instanceof Map) return Object.fromEntries(reply);
+  throw errorOf(failure('MALFORMED', 'the result cannot be read; upgrade this client'));
+}
+
+/** @param {Buffer} bytes */
+function textOf(bytes) {
+  const text = bytes.toString();
+  if (!text.includes('\ufffd') || isUtf8(bytes)) return text;
+  throw errorOf(failure('NOT_TEXT', 'the bytes are not UTF-8; use getBytes or scanBytes'));
+}
+
+module.exports = { encodeWords, decodeReplies, decodeReply, fieldsOf, textOf, withOwnCode };

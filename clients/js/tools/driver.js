@@ -1,4 +1,5 @@
 /** Runs the calls that the conformance runner sends as JSON lines (clients/conformance/README.md). */
+const { once } = require('node:events');
 const { createInterface } = require('node:readline');
 const {
   ApexClient,
@@ -18,15 +19,22 @@ const {
  *   keys: Buffer[], value: Buffer, expected: Buffer | null, by: string, prefix?: Buffer,
  *   pattern?: Buffer, condition: Api.Condition, conditions: Api.KeyCondition[],
  *   commands: Api.Command[], calls: Line[], words: Buffer[], source: string, readOnly?: boolean,
- *   channels?: string[], patterns?: string[] }} Line
+ *   channels?: string[], patterns?: string[], cursor?: string, values?: boolean, waitMs?: number,
+ *   range: Api.Range }} Line
  */
 
-const HEX_FIELDS = ['key', 'value', 'expected', 'prefix', 'pattern'];
+const HEX_FIELDS = ['key', 'value', 'expected', 'prefix', 'pattern', 'from', 'after', 'to', 'before'];
 
 /** @type {Map<string, { client: ApexClient, events: Api.ClientEvent[] }>} */
 const clients = new Map();
 /** @type {Map<ApexClient, Api.Subscription>} */
 const subscriptions = new Map();
+/**
+ * @typedef {{ watch: Api.Watch, mirror: Api.Mirror, lease: Api.Lease,
+ *   observer?: AsyncGenerator<Api.Holder | null, void> }} Kept
+ * @type {Map<ApexClient, Kept>}
+ */
+const kept = new Map();
 /** @type {Map<number, AbortController>} */
 const running = new Map();
 
@@ -34,6 +42,20 @@ const running = new Map();
 const hex = (bytes) => bytes?.toString('hex') ?? null;
 /** @param {string} text */
 const unhex = (text) => Buffer.from(text, 'hex');
+
+/** @param {ApexClient} client */
+function keptBy(client) {
+  if (!kept.has(client)) kept.set(client, /** @type {Kept} */ ({}));
+  return /** @type {Kept} */ (kept.get(client));
+}
+
+/** @param {Api.Item | Api.Change} item */
+function itemOf({ keyBytes, value, revision, type }) {
+  return { key: hex(keyBytes), value: hex(value), revision, type };
+}
+
+/** @param {Api.Holder | null} holder */
+const holderOf = (holder) => holder && { token: holder.token, value: hex(holder.value) };
 
 /** @param {Api.RawReply} reply @returns {unknown} */
 function describe(reply) {
@@ -103,6 +125,73 @@ const CALLS = {
     return { channel: item.channel, pattern: item.pattern, data: hex(item.data) };
   },
   unsubscribe: async (client) => subscriptions.get(client)?.close(),
+  watch: async (client, { key, prefix, cursor, values }, options) => {
+    keptBy(client).watch = await client.watch({ key, prefix, after: cursor, values }, options);
+  },
+  update: async (client) => {
+    const { value: item } = await keptBy(client).watch.next();
+    if (item?.kind !== 'update') return item?.kind;
+    const changes = item.changes.map((it) => ({ kind: it.kind, ...itemOf(it) }));
+    return { changes, cursor: item.cursor };
+  },
+  unwatch: async (client) => keptBy(client).watch.close(),
+  mirror: async (client, { prefix = '' }, options) => {
+    keptBy(client).mirror = await client.mirror(prefix, options);
+  },
+  mirrored: async (client) => {
+    const { mirror } = keptBy(client);
+    const entries = Object.fromEntries([...mirror].map((it) => [hex(it.keyBytes), hex(it.value)]));
+    return { entries, staleMs: mirror.staleMs, error: mirror.error?.code ?? null };
+  },
+  mirrorGet: async (client, { key }) => {
+    const entry = keptBy(client).mirror.getEntry(key);
+    return entry && { value: hex(entry.value), revision: entry.revision };
+  },
+  changed: (client) => keptBy(client).mirror.changed(),
+  unmirror: async (client) => keptBy(client).mirror.close(),
+  range: async (client, { range }, options) => {
+    const pages = [];
+    for (let rest = /** @type {Api.Range | null} */ (range); rest !== null; ) {
+      const { items, count, cursor, next } = await client.range(rest, options);
+      pages.push({ items: items.map(itemOf), count, cursor });
+      rest = next;
+    }
+    return pages;
+  },
+  lock: async (client, { key, ttlMs, value, waitMs }, options) => {
+    const terms = { ...options, ttlMs, value };
+    const lease = await (waitMs === undefined
+      ? client.lock(key, terms)
+      : client.tryLock(key, { ...terms, waitMs }));
+    if (lease !== null) keptBy(client).lease = lease;
+    return lease?.token;
+  },
+  lease: async (client, { prefix = '', ttlMs }, options) => {
+    keptBy(client).lease = await client.lease(prefix, { ...options, ttlMs });
+    return keptBy(client).lease.name;
+  },
+  held: async (client) => keptBy(client).lease.isHeld,
+  ended: async (client) => {
+    const { signal } = keptBy(client).lease;
+    if (!signal.aborted) await once(signal, 'abort');
+    throw signal.reason;
+  },
+  release: (client) => keptBy(client).lease.release(),
+  guardedPut: (client, { key, value }, options) => keptBy(client).lease.put(key, value, options),
+  attach: (client, { key, value }, options) => keptBy(client).lease.attach(key, value, options),
+  setValue: (client, { value }, options) => keptBy(client).lease.setValue(value, options),
+  guardedCall: async (client, { words }, options) =>
+    describe(await keptBy(client).lease.call(words, { ...options, raw: true })),
+  guardedAll: async (client, { calls }, options) => {
+    const commands = calls.map(({ words }) => words);
+    return describe(await keptBy(client).lease.callAll(commands, { ...options, raw: true }));
+  },
+  holder: (client, { key }, options) => client.holder(key, options).then(holderOf),
+  observe: async (client, { key }) => {
+    const its = keptBy(client);
+    its.observer ??= client.observe(key);
+    return holderOf((await its.observer.next()).value ?? null);
+  },
   pipeline: (client, { calls }, options) =>
     Promise.all(calls.map((call) => settle(start(client, call, options)))),
   close: (client) => client.close(),

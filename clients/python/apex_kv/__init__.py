@@ -6,10 +6,16 @@ from ._blocking import ApexClient
 from ._blocking_subscription import Subscription
 from ._commands import Command, Condition, Data, Flag, Result, Status
 from ._errors import ApexError, NotAppliedError, ResultLostError, UnknownOutcomeError
+from ._lease import AsyncLease, Lease
+from ._locks import Holder
+from ._mirror import AsyncMirror, Mirror
 from ._options import Event, Options, Tls
+from ._ranges import Item, Range, RangePage
 from ._requests import Entry, TransactionResult
 from ._scripts import Script
-from ._subscriber import Gap, Message
+from ._subscriber import Gap
+from ._topics import Message
+from ._watch import Change, Update
 from ._wire import Metrics
 from ._words import Word
 
@@ -37,5 +43,5 @@ __all__ = [
     "Tls",
     "TransactionResult",
     "UnknownOutcomeError",
-    "Word",
+    "Word", "AsyncLease", "Lease", "Holder", "AsyncMirror", "Mirror", "Item", "Range", "RangePage", "Change", "Update",
 ]

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import os
 import time
 from collections.abc import AsyncIterator, Iterable, Sequence
 from typing import Any
 
-from . import _requests, _words
+from . import _locks, _requests, _words
 from ._access import with_environment
 from ._asyncio_pool import AsyncPool
 from ._asyncio_subscription import AsyncSubscription
@@ -19,7 +20,14 @@ from ._members import Members
 from ._options import Options, check_seconds, parse_addresses
 from ._requests import Conditions, Entry, Request, T, TransactionResult
 from ._scripts import Evaluation, Script, lacks_script
-from ._subscriber import Subscriber
+from ._flows import Host, run_async
+from ._lease import AsyncLease
+from ._locks import TTL_SECONDS, Holder
+from ._mirror import AsyncMirror
+from ._ranges import Range, RangePage, read_range
+from ._subscriber import Delivery, Feed, Gap, Subscriber
+from ._topics import Message, TopicFeed
+from ._watch import Update, WatchFeed
 from ._wire import Answer, Metrics
 from ._words import Word
 
@@ -203,13 +211,71 @@ class AsyncApexClient:
         patterns: Iterable[Data] = (),
         *,
         timeout: float | None = None,
-    ) -> AsyncSubscription:
+    ) -> AsyncSubscription[Message | Gap]:
         """Opens a connection of its own. It gets every message that is published from now on."""
-        if self._pool.closed:
-            raise NotAppliedError("CLOSED", "The client is closed. Create a new one.")
-        subscriber = Subscriber(self._members, self._options, channels, patterns)
-        subscriber.deadline = asyncio.get_running_loop().time() + self._seconds(timeout)
-        return await AsyncSubscription(subscriber, self._options.connect_timeout)._open()
+        return await self._listen(TopicFeed(channels, patterns), timeout)
+
+    async def watch(
+        self,
+        key: Data | None = None,
+        *,
+        prefix: Data | None = None,
+        after: str | int | None = None,
+        values: bool = True,
+        timeout: float | None = None,
+    ) -> AsyncSubscription[Update | Gap]:
+        """Every change of a key or a prefix, from now on or after a cursor or a revision.
+
+        It resumes at another node by itself. A `Gap` says that the history had lost its cursor.
+        """
+        return await self._listen(WatchFeed(key, prefix, self._options.db, after, values), timeout)
+
+    async def mirror(self, prefix: Data, *, timeout: float | None = None) -> AsyncMirror:
+        """A local mapping of the strings of a prefix. `timeout` applies to each page."""
+        return await AsyncMirror(self._host(), prefix, timeout)._start()
+
+    async def range(self, keys: Range, *, stale: bool = False, timeout: float | None = None) -> RangePage:
+        """One page. Raises NO_INDEX or INDEX_BUILDING unless a complete index covers the prefix."""
+        return await self._call(read_range(keys, self._options.db, stale), timeout)
+
+    async def lock(
+        self, name: Data, *, ttl: float = TTL_SECONDS, value: Data = b"", timeout: float | None = None
+    ) -> AsyncLease:
+        """Waits until it has the lock, which outlives its last renewal by `ttl` seconds.
+
+        `holder` and `observe` show the `value`. `timeout` applies to each attempt.
+        """
+        lease = await self.try_lock(name, ttl=ttl, value=value, wait=math.inf, timeout=timeout)
+        assert lease is not None
+        return lease
+
+    async def try_lock(
+        self,
+        name: Data,
+        *,
+        ttl: float = TTL_SECONDS,
+        value: Data = b"",
+        wait: float = 0,
+        timeout: float | None = None,
+    ) -> AsyncLease | None:
+        """Like `lock`, but returns None if another still holds it after `wait` seconds."""
+        tenure = await run_async(_locks.acquire(self._host(), name, ttl, value, wait, timeout))
+        return None if tenure is None else AsyncLease(tenure)
+
+    async def lease(self, prefix: Data, *, ttl: float = TTL_SECONDS, timeout: float | None = None) -> AsyncLease:
+        """A lease to attach keys to. Its name is the prefix and a random id."""
+        return await self.lock(_locks.unique_name(prefix), ttl=ttl, timeout=timeout)
+
+    async def holder(self, name: Data, *, stale: bool = False, timeout: float | None = None) -> Holder | None:
+        """Who has the lock, or None if it is free."""
+        return await self._call(_locks.holder(name, self._options.db, stale), timeout)
+
+    async def observe(self, name: Data, *, timeout: float | None = None) -> AsyncIterator[Holder | None]:
+        """The holder, and again when it or its value has changed. It may skip a brief one."""
+        known = await self.holder(name, timeout=timeout)
+        while True:
+            yield known
+            known = await run_async(_locks.next_holder(self._host(), name, known, timeout))
 
     async def ping(self, *, timeout: float | None = None) -> None:
         """Checks that a node answers."""
@@ -275,6 +341,16 @@ class AsyncApexClient:
                 raise
         left = max(deadline - time.monotonic(), 0.001)
         return await self._call(evaluation.request(with_source=True), left)
+
+    async def _listen(self, feed: Feed[Delivery], timeout: float | None) -> AsyncSubscription[Delivery]:
+        if self._pool.closed:
+            raise NotAppliedError("CLOSED", "The client is closed. Create a new one.")
+        subscriber = Subscriber(self._members, self._options, feed)
+        subscriber.deadline = asyncio.get_running_loop().time() + self._seconds(timeout)
+        return await AsyncSubscription(subscriber, self._options.connect_timeout)._open()
+
+    def _host(self) -> Host:
+        return Host(self._options, lambda: self._pool.closed, self._call, self._run, self._listen, asyncio.sleep)
 
     def _seconds(self, timeout: float | None) -> float:
         return self._options.timeout if timeout is None else check_seconds("timeout", timeout)

@@ -4,20 +4,22 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 import os
+import time
 from collections.abc import Callable
-from typing import cast
+from typing import Any, Generic, cast
 
 from ._channel import Channel
 from ._errors import NotAppliedError, bad_argument
 from ._sockets import Dialer, tune
-from ._subscriber import Gap, Message, Subscriber
+from ._subscriber import Delivery, Subscriber
 
 
-class AsyncSubscription:
-    """Messages and gaps, in the event loop that subscribed. Use `async for`, or `receive`."""
+class AsyncSubscription(Generic[Delivery]):
+    """Messages or updates, and gaps, in one event loop. Use `async for`, or `receive`."""
 
-    def __init__(self, subscriber: Subscriber, connect_timeout: float) -> None:
+    def __init__(self, subscriber: Subscriber[Delivery], connect_timeout: float) -> None:
         self._subscriber = subscriber
         self._dialer = Dialer(connect_timeout)
         self._owner = os.getpid(), asyncio.get_running_loop()
@@ -25,23 +27,21 @@ class AsyncSubscription:
         self._socket: _Socket | None = None
         self._closed = False
 
-    async def __aenter__(self) -> AsyncSubscription:
+    async def __aenter__(self) -> AsyncSubscription[Delivery]:
         return self
 
     async def __aexit__(self, *_: object) -> None:
         self.close()
 
-    def __aiter__(self) -> AsyncSubscription:
+    def __aiter__(self) -> AsyncSubscription[Delivery]:
         return self
 
-    async def __anext__(self) -> Message | Gap:
-        items = self._subscriber.items
-        await self._wait(lambda: bool(items))
-        if self._closed:
+    async def __anext__(self) -> Delivery:
+        if (item := await self._take(math.inf)) is None:
             raise StopAsyncIteration
-        return items.popleft()
+        return item
 
-    async def receive(self) -> Message | Gap:
+    async def receive(self) -> Delivery:
         """The next item. Cancelling the call loses none.
 
         Raises if no node takes the subscription again in the client's time. The next call tries
@@ -60,15 +60,21 @@ class AsyncSubscription:
             self._socket.close()
         self._changed.set()
 
-    async def _open(self) -> AsyncSubscription:
+    async def _open(self) -> AsyncSubscription[Delivery]:
         try:
-            await self._wait(lambda: self._subscriber.live)
+            await self._wait(lambda: self._subscriber.live or bool(self._subscriber.items))
         except BaseException:
             self.close()
             raise
         return self
 
-    async def _wait(self, done: Callable[[], bool]) -> None:
+    async def _take(self, until: float) -> Delivery | None:
+        """`until` is by `time.monotonic`."""
+        items = self._subscriber.items
+        await self._wait(lambda: bool(items) or time.monotonic() >= until, until)
+        return items.popleft() if items and not self._closed else None
+
+    async def _wait(self, done: Callable[[], bool], until: float = math.inf) -> None:
         loop, subscriber = asyncio.get_running_loop(), self._subscriber
         if self._owner != (os.getpid(), loop):
             raise bad_argument(
@@ -86,7 +92,8 @@ class AsyncSubscription:
             if failure is not None:
                 raise failure
             self._changed.clear()
-            timer = loop.call_at(subscriber.wake_at(), self._changed.set)
+            at = min(subscriber.wake_at(), loop.time() + until - time.monotonic())
+            timer = loop.call_at(at, self._changed.set)
             try:
                 await self._changed.wait()
             finally:
@@ -95,7 +102,7 @@ class AsyncSubscription:
 
 class _Socket(asyncio.Protocol):
     def __init__(
-        self, subscriber: Subscriber, channel: Channel, dialer: Dialer, changed: asyncio.Event
+        self, subscriber: Subscriber[Any], channel: Channel, dialer: Dialer, changed: asyncio.Event
     ) -> None:
         self.channel = channel
         self._subscriber = subscriber

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import math
 import os
 import time
 import weakref
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from . import _requests, _words
+from . import _locks, _requests, _words
 from ._access import with_environment
 from ._blocking_pool import BlockingPool
 from ._blocking_subscription import Subscription
@@ -19,7 +20,14 @@ from ._members import Members
 from ._options import Options, check_seconds, parse_addresses
 from ._requests import Conditions, Entry, Request, T, TransactionResult
 from ._scripts import Evaluation, Script, lacks_script
-from ._subscriber import Subscriber
+from ._flows import Host, run_blocking
+from ._lease import Lease
+from ._locks import TTL_SECONDS, Holder
+from ._mirror import Mirror
+from ._ranges import Range, RangePage, read_range
+from ._subscriber import Delivery, Feed, Gap, Subscriber
+from ._topics import Message, TopicFeed
+from ._watch import Update, WatchFeed
 from ._wire import Answer, Metrics
 from ._words import Word
 
@@ -194,13 +202,71 @@ class ApexClient:
         patterns: Iterable[Data] = (),
         *,
         timeout: float | None = None,
-    ) -> Subscription:
+    ) -> Subscription[Message | Gap]:
         """Opens a connection of its own. It gets every message that is published from now on."""
-        if self._pool.closed:
-            raise NotAppliedError("CLOSED", "The client is closed. Create a new one.")
-        subscriber = Subscriber(self._members, self._options, channels, patterns)
-        subscriber.deadline = time.monotonic() + self._seconds(timeout)
-        return Subscription(subscriber, self._options.connect_timeout)
+        return self._listen(TopicFeed(channels, patterns), timeout)
+
+    def watch(
+        self,
+        key: Data | None = None,
+        *,
+        prefix: Data | None = None,
+        after: str | int | None = None,
+        values: bool = True,
+        timeout: float | None = None,
+    ) -> Subscription[Update | Gap]:
+        """Every change of a key or a prefix, from now on or after a cursor or a revision.
+
+        It resumes at another node by itself. A `Gap` says that the history had lost its cursor.
+        """
+        return self._listen(WatchFeed(key, prefix, self._options.db, after, values), timeout)
+
+    def mirror(self, prefix: Data, *, timeout: float | None = None) -> Mirror:
+        """A local mapping of the strings of a prefix. `timeout` applies to each page."""
+        return Mirror(self._host(), prefix, timeout)
+
+    def range(self, keys: Range, *, stale: bool = False, timeout: float | None = None) -> RangePage:
+        """One page. Raises NO_INDEX or INDEX_BUILDING unless a complete index covers the prefix."""
+        return self._call(read_range(keys, self._options.db, stale), timeout)
+
+    def lock(
+        self, name: Data, *, ttl: float = TTL_SECONDS, value: Data = b"", timeout: float | None = None
+    ) -> Lease:
+        """Waits until it has the lock, which outlives its last renewal by `ttl` seconds.
+
+        `holder` and `observe` show the `value`. `timeout` applies to each attempt.
+        """
+        lease = self.try_lock(name, ttl=ttl, value=value, wait=math.inf, timeout=timeout)
+        assert lease is not None
+        return lease
+
+    def try_lock(
+        self,
+        name: Data,
+        *,
+        ttl: float = TTL_SECONDS,
+        value: Data = b"",
+        wait: float = 0,
+        timeout: float | None = None,
+    ) -> Lease | None:
+        """Like `lock`, but returns None if another still holds it after `wait` seconds."""
+        tenure = run_blocking(_locks.acquire(self._host(), name, ttl, value, wait, timeout))
+        return None if tenure is None else Lease(tenure)
+
+    def lease(self, prefix: Data, *, ttl: float = TTL_SECONDS, timeout: float | None = None) -> Lease:
+        """A lease to attach keys to. Its name is the prefix and a random id."""
+        return self.lock(_locks.unique_name(prefix), ttl=ttl, timeout=timeout)
+
+    def holder(self, name: Data, *, stale: bool = False, timeout: float | None = None) -> Holder | None:
+        """Who has the lock, or None if it is free."""
+        return self._call(_locks.holder(name, self._options.db, stale), timeout)
+
+    def observe(self, name: Data, *, timeout: float | None = None) -> Iterator[Holder | None]:
+        """The holder, and again when it or its value has changed. It may skip a brief one."""
+        known = self.holder(name, timeout=timeout)
+        while True:
+            yield known
+            known = run_blocking(_locks.next_holder(self._host(), name, known, timeout))
 
     def ping(self, *, timeout: float | None = None) -> None:
         """Checks that a node answers."""
@@ -265,6 +331,16 @@ class ApexClient:
                 raise
         left = max(deadline - time.monotonic(), 0.001)
         return self._call(evaluation.request(with_source=True), left)
+
+    def _listen(self, feed: Feed[Delivery], timeout: float | None) -> Subscription[Delivery]:
+        if self._pool.closed:
+            raise NotAppliedError("CLOSED", "The client is closed. Create a new one.")
+        subscriber = Subscriber(self._members, self._options, feed)
+        subscriber.deadline = time.monotonic() + self._seconds(timeout)
+        return Subscription(subscriber, self._options.connect_timeout)
+
+    def _host(self) -> Host:
+        return Host(self._options, lambda: self._pool.closed, self._call, self._run, self._listen, time.sleep)
 
     def _seconds(self, timeout: float | None) -> float:
         return self._options.timeout if timeout is None else check_seconds("timeout", timeout)

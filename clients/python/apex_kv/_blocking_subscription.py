@@ -8,21 +8,23 @@ import os
 import socket
 import time
 from collections.abc import Callable
+from typing import Generic
 
 from ._blocking_link import WAIT_SECONDS_MAX, raise_if_foreign, wait_for
 from ._channel import Channel
 from ._errors import NotAppliedError
 from ._sockets import Dialer, tune
-from ._subscriber import Gap, Message, Subscriber
+from ._subscriber import Delivery, Subscriber
 
 
-class Subscription:
-    """Messages and gaps, for one thread at a time. Iterate over it, or call `receive`.
+class Subscription(Generic[Delivery]):
+    """Messages or updates, and gaps, for one thread at a time. Iterate over it, or call `receive`.
 
-    Any thread or signal handler may close it. A forked child subscribes again, and gets a `Gap`.
+    Any thread or signal handler may close it. A forked child connects again: a watch goes on, and
+    a subscription gets a `Gap`.
     """
 
-    def __init__(self, subscriber: Subscriber, connect_timeout: float) -> None:
+    def __init__(self, subscriber: Subscriber[Delivery], connect_timeout: float) -> None:
         self._subscriber = subscriber
         self._dialer = Dialer(connect_timeout)
         self._pid = os.getpid()
@@ -30,26 +32,26 @@ class Subscription:
         self._socket: socket.socket | None = None
         self._changing = self._waiting = self._closed = False
         try:
-            self._wait(lambda: subscriber.live, math.inf)
+            self._wait(lambda: subscriber.live or bool(subscriber.items), math.inf)
         except BaseException:
             self.close()
             raise
 
-    def __enter__(self) -> Subscription:
+    def __enter__(self) -> Subscription[Delivery]:
         return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def __iter__(self) -> Subscription:
+    def __iter__(self) -> Subscription[Delivery]:
         return self
 
-    def __next__(self) -> Message | Gap:
+    def __next__(self) -> Delivery:
         if (item := self._take(math.inf)) is None:
             raise StopIteration
         return item
 
-    def receive(self, timeout: float | None = None) -> Message | Gap | None:
+    def receive(self, timeout: float | None = None) -> Delivery | None:
         """The next item, or None after `timeout` seconds. A connect in progress finishes first.
 
         Raises if no node takes the subscription again in the client's time. The next call tries
@@ -69,10 +71,11 @@ class Subscription:
             with contextlib.suppress(OSError):
                 sock.shutdown(socket.SHUT_RDWR)  # Wakes the thread that waits.
 
-    def _take(self, until: float) -> Message | Gap | None:
+    def _take(self, until: float) -> Delivery | None:
         items = self._subscriber.items
         if self._pid != os.getpid():
-            items.clear()
+            if not self._subscriber.feed.resumes:
+                items.clear()
             self._subscriber.lost("the process forked", time.monotonic())
             self._pid = os.getpid()
         if not items:

@@ -5,7 +5,10 @@ During a rotation one node may reject what the others accept.
 
 from ._errors import ApexError
 
-_BY_NODES = {"AUTH_REQUIRED", "AUTH_FAILED", "TLS_REQUIRED", "TLS_FAILED", "FEATURE_LEVEL_TOO_LOW"}
+_BY_NODES = {
+    *("AUTH_REQUIRED", "AUTH_FAILED", "TLS_REQUIRED", "TLS_FAILED"),
+    *("FEATURE_LEVEL_TOO_LOW", "WATCH_DISABLED"),
+}
 _BY_FILES = {"BAD_CERTIFICATE", "BAD_ARGUMENT"}
 # One address may stand for several nodes.
 _REJECTIONS_MIN = 3

@@ -1,25 +1,27 @@
-"""A subscription as a state machine without I/O. Its connections speak RESP3.
+"""A subscription or a watch as a state machine without I/O. Its connections speak RESP3.
 
 clients/conformance/README.md specifies the behaviour. The owner drives it as it would a lane, but
 only while the program waits and `items` is empty.
 """
 
+import contextlib
 import math
 import re
 from collections import deque
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from copy import copy
 from dataclasses import dataclass
+from typing import Generic, Protocol, TypeVar
 
 from ._channel import LOGIN_STALLS, Channel
-from ._commands import Data, to_key
-from ._errors import ApexError, NotAppliedError, bad_argument
+from ._errors import ApexError, NotAppliedError
 from ._members import ASK_EVERY_SECONDS, MEMBER_LIST, Members
 from ._options import Options
 from ._rejections import Rejections
 from ._route import Route
 
 _VALUE_BYTES_MAX = 64 << 20
+_PROGRESS_SLACK_SECONDS = 2
 _CODES = {
     "^NOAUTH": "AUTH_REQUIRED",
     "^WRONGPASS": "AUTH_FAILED",
@@ -30,38 +32,44 @@ _CODES = {
 }
 
 
-@dataclass(frozen=True, slots=True)
-class Message:
-    """A published message."""
+class _Null(bytes):
+    pass
 
-    channel: str
-    data: bytes
-    pattern: str | None = None
-    """The pattern that matched. None for a subscribed channel."""
+
+NULL = _Null()
+"""The leaf of a null. Only its identity tells it from an empty string."""
+
+Delivery = TypeVar("Delivery")
 
 
 @dataclass(frozen=True, slots=True)
 class Gap:
-    """Messages may have been missed. The subscription works again, so read what they announce."""
+    """Messages or changes may have been missed. The connection works again, so read the state."""
 
     reason: str
 
 
-class Subscriber:
-    def __init__(
-        self,
-        members: Members,
-        options: Options,
-        channels: Iterable[Data],
-        patterns: Iterable[Data],
-    ) -> None:
-        if isinstance(channels, Data) or isinstance(patterns, Data):
-            raise bad_argument("subscribe takes lists of channels and patterns.")
-        names = {b"SUBSCRIBE": [*map(to_key, channels)], b"PSUBSCRIBE": [*map(to_key, patterns)]}
-        self._topics = sum(map(len, names.values()))
-        if not self._topics:
-            raise bad_argument("Give at least one channel or pattern.")
-        self._request = b"".join(_command([name, *its]) for name, its in names.items() if its)
+class Feed(Protocol[Delivery]):
+    """What the connections ask for, and what their pushes mean."""
+
+    noun: str
+    resumes: bool
+    """It goes on from a cursor, and the node reports progress every second."""
+    items: deque[Delivery]
+
+    def begin(self) -> list[list[bytes]]:
+        """The commands for a new connection."""
+
+    def pushed(self, strings: list[bytes]) -> bool:
+        """Returns whether the node has confirmed them. An `ApexError` ends the connection."""
+
+    def lost(self, reason: str) -> None:
+        """A connection that was live has ended."""
+
+
+class Subscriber(Generic[Delivery]):
+    def __init__(self, members: Members, options: Options, feed: Feed[Delivery]) -> None:
+        self.feed = feed
         self._options = options
         self._route = Route(members, options)
         self._rejections = Rejections(members.given)
@@ -69,19 +77,16 @@ class Subscriber:
         """When to ask for the members again. Never, until the node has listed them."""
         self._input = bytearray()
         self._phase = "ping"
-        self._unconfirmed = 0
         self._pinged = False
-        self._gap = ""
         self._pause_until = 0.0
         self._refusal: ApexError | None = None
         self.deadline: float | None = None
         """For subscribing."""
         self.channel: Channel | None = None
-        self.items: deque[Message | Gap] = deque()
+        self.items = feed.items
 
     @property
     def live(self) -> bool:
-        """The node has confirmed every channel and pattern."""
         return self.channel is not None and self._phase == "live"
 
     def wake_at(self) -> float:
@@ -92,7 +97,8 @@ class Subscriber:
         """Returns why it cannot subscribe, when it is time to say so. It then tries again."""
         if self.channel is not None and now >= self._silent_at(self.channel):
             if self.live and not self._pinged:
-                self.channel.plain += _command([b"PING"])
+                # Also without a PING, the second half leaves time to read what has arrived.
+                self.send(None if self.feed.resumes else [b"PING"])
                 self.channel.heard_at, self._pinged = now, True
             else:
                 self.lost(self.channel.silence(), now)
@@ -100,7 +106,8 @@ class Subscriber:
             self.deadline = self.deadline or now + self._options.timeout
             if self._refusal is not None or now >= self.deadline:
                 reasons = self._route.unreachable() or "no reply"
-                late = NotAppliedError("UNAVAILABLE", f"No node took the subscription ({reasons}).")
+                noun = self.feed.noun
+                late = NotAppliedError("UNAVAILABLE", f"No node took the {noun} ({reasons}).")
                 error = copy(self._refusal or self._rejections.latest or late)
                 self._refusal = self.deadline = None
                 return error
@@ -132,17 +139,25 @@ class Subscriber:
         except ValueError:
             self.lost("the server does not speak RESP3", now)
 
+    def send(self, words: list[bytes] | None) -> None:
+        if self.channel is not None and words is not None:
+            self.channel.plain += _command(words)
+            with contextlib.suppress(ApexError):  # The next step reports it.
+                self.channel.seal()
+
     def lost(self, reason: str, now: float) -> None:
         self._end(NotAppliedError("UNAVAILABLE", reason), now)
 
     def _silent_at(self, channel: Channel) -> float:
         stall = self._options.stall_timeout
         limits = {"ping": self._options.connect_timeout, "hello": LOGIN_STALLS * stall}
+        if self.feed.resumes:
+            stall = (stall + _PROGRESS_SLACK_SECONDS) / (2 if self.live else 1)
         return channel.heard_at + limits.get(self._phase, stall)
 
     def _dial(self, now: float) -> None:
         self._input.clear()
-        self._phase, self._unconfirmed, self._ask_at = "ping", self._topics, math.inf
+        self._phase, self._ask_at = "ping", math.inf
         self.channel = Channel(self._route.target, now)
         self.channel.read_files(self._options)
         # This finds a node that requires TLS, before it gets a password in plain text.
@@ -153,7 +168,7 @@ class Subscriber:
             return
         address = self.channel.address
         if self.live:
-            self._gap = f"lost {address}: {cause.message}"
+            self.feed.lost(f"lost {address}: {cause.message}")
         else:
             self._route.connect_failed(cause.message, now)
             error = NotAppliedError(cause.code, f"{address}: {cause.message}")
@@ -168,7 +183,7 @@ class Subscriber:
             self._route.members.learn(channel.address, strings)
             self._ask_at = now + ASK_EVERY_SECONDS
         elif kind == b"-" and self._phase != "members":
-            text = _text(strings[0])
+            text = lossy_text(strings[0])
             code = next((it for key, it in _CODES.items() if re.search(key, text)), "UNAVAILABLE")
             # A user who may not PING still gets an answer.
             answers = {"ping": not code.startswith("TLS_"), "live": code == "FORBIDDEN"}
@@ -182,34 +197,19 @@ class Subscriber:
             channel.plain += _command(MEMBER_LIST)
             self._phase = "members"
         elif self._phase in ("hello", "members"):
-            channel.plain += self._request
+            channel.plain += b"".join(map(_command, self.feed.begin()))
             self._phase = "subscribe"
-        elif kind == b">":
-            self._pushed(strings, now)
-
-    def _pushed(self, strings: list[bytes], now: float) -> None:
-        match strings:
-            case [b"subscribe" | b"psubscribe", *_]:
-                self._unconfirmed -= 1
-                if self._unconfirmed == 0:
-                    self._confirmed()
-            case [b"message" | b"pmessage", *pattern, channel, data]:
-                if self.live:
-                    matched = _text(pattern[0]) if pattern else None
-                    self.items.append(Message(_text(channel), data, matched))
-            case _:
-                self.lost("the node ended the subscription", now)
+        elif kind == b">" and self.feed.pushed(strings) and not self.live:
+            self._confirmed()
 
     def _confirmed(self) -> None:
-        if self._gap:
-            self.items.append(Gap(self._gap))
-        self._phase, self._gap, self.deadline = "live", "", None
+        self._phase, self.deadline = "live", None
         self._route.served()
         self._rejections.opened()
         self._rejections.clear()
 
 
-def _text(data: bytes) -> str:
+def lossy_text(data: bytes) -> str:
     return data.decode(errors="replace")
 
 
@@ -223,7 +223,7 @@ def _take_value(data: bytearray) -> tuple[bytes, list[bytes]] | None:
     while left and (end := data.find(b"\r\n", at)) >= 0:
         kind, line, at, left = data[at], bytes(data[at + 1 : end]), end + 2, left - 1
         if kind in b"+-:_,#(":
-            strings.append(line)
+            strings.append(NULL if kind in b"_" else line)
         elif kind not in b"$=*>~%" or not line.isdigit():
             raise ValueError
         elif kind in b"$=":

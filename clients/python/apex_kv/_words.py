@@ -1,43 +1,65 @@
 """Redis commands as words (docs/protocol/commands.md), and their replies in RESP3. No I/O."""
 
 import struct
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any
 
 from . import _wire
 from ._commands import Data, to_value
 from ._errors import ApexError, NotAppliedError, ResultLostError, bad_argument
-from ._requests import Request, check_payload
+from ._requests import Request, T, check_payload
 from ._wire import Answer, WireError
 
 Word = Data | int | float
 
 _RESP_VERSION = 3
 _FORMAT_BYTES = len("txt:")
+_OWN_CODES = {
+    "NOINDEX": "NO_INDEX",
+    "BUILDING": "INDEX_BUILDING",
+    "NOLEASE": "LEASE_LOST",
+    "WRONGTYPE": "WRONG_TYPE",
+}
 
 
 def call(words: Sequence[Word], db: int, stale: bool, as_text: bool) -> Request[Any]:
-    if not words:
-        raise bad_argument("A command needs at least its name.")
-    parts = [_bytes_of(word) for word in words]
-    # No conditions, one command, and no rights.
-    payload = struct.pack(">IIIBBxxI", 0, 1, 0, db, _RESP_VERSION, len(parts))
-    payload += b"".join(map(_wire.string, parts))
-    key = parts[1] if len(parts) > 1 else None  # Most commands have their key there.
+    return _request("call", [words], db, lambda it: _only(_replies(it, as_text)[0], it), stale)
+
+
+def ask(operation: str, words: Sequence[Word], db: int) -> Request[Any]:
+    """A command on ranges or leases. Its errors have codes of their own."""
+    return _request(operation, [words], db, lambda it: _own(_replies(it, False)[0]))
+
+
+def query(
+    operation: str, words: Sequence[Word], db: int, read: Callable[[Any], T], stale: bool
+) -> Request[T]:
+    """The same for a command that only reads."""
+    request = ask(operation, words, db)
+
+    def convert(answer: Answer) -> T:
+        try:
+            return read(request.read(answer))
+        except (KeyError, TypeError) as error:
+            raise WireError(f"a reply has the wrong shape ({error})") from None
+
+    return Request(operation, _wire.READ_CALL, request.key, request.payload, convert, stale)
+
+
+def guarded(
+    commands: Sequence[Sequence[Word]], db: int, single: bool, as_text: bool
+) -> Request[Any]:
+    """The guard comes first. The result is the other replies, or with `single` the only one."""
 
     def read(answer: Answer) -> Any:
-        try:
-            reply = _RespReader(answer.value, as_text).reply()
-        except UnicodeDecodeError:
-            kind = ResultLostError if answer.revision else NotAppliedError
-            raise kind("NOT_TEXT", "The reply is not UTF-8. Use call_bytes.") from None
-        if isinstance(reply, ApexError):
-            # A script may have written before it failed.
-            raise ResultLostError(reply.code, reply.message) if answer.revision else reply
-        return reply
+        verdict, *replies = _replies(answer, as_text)
+        _own(verdict)
+        if len(replies) != len(commands) - 1:
+            raise WireError("a reply is missing")
+        return _only(replies[0], answer) if single else replies
 
-    return Request("call", _wire.CALL, key, check_payload(payload), read, stale)
+    return _request("guarded", commands, db, read)
 
 
 def publish(channel: Data, message: Data) -> Request[int]:
@@ -53,6 +75,48 @@ def leaves_of(value: bytes) -> list[bytes]:
         return []
 
 
+def _request(
+    operation: str,
+    commands: Sequence[Sequence[Word]],
+    db: int,
+    read: Callable[[Answer], T],
+    stale: bool = False,
+) -> Request[T]:
+    payload = struct.pack(">III", 0, len(commands), 0)  # No conditions, and no rights.
+    key = None
+    for words in commands:
+        if not words or isinstance(words, Data):
+            raise bad_argument("A command is a list of words, and needs at least its name.")
+        parts = [_bytes_of(word) for word in words]
+        payload += struct.pack(">BBxxI", db, _RESP_VERSION, len(parts))
+        payload += b"".join(map(_wire.string, parts))
+        if key is None and len(parts) > 1:
+            key = parts[1]  # Most commands have their key there.
+    return Request(operation, _wire.CALL, key, check_payload(payload), read, stale)
+
+
+def _replies(answer: Answer, as_text: bool) -> list[Any]:
+    try:
+        return _RespReader(answer.value, as_text).all()
+    except UnicodeDecodeError:
+        kind = ResultLostError if answer.revision else NotAppliedError
+        raise kind("NOT_TEXT", "The reply is not UTF-8. Use call_bytes.") from None
+
+
+def _only(reply: Any, answer: Answer) -> Any:
+    if isinstance(reply, ApexError):
+        # A script may have written before it failed.
+        raise ResultLostError(reply.code, reply.message) if answer.revision else reply
+    return reply
+
+
+def _own(reply: Any) -> Any:
+    if isinstance(reply, ApexError):
+        word, _, rest = reply.message.partition(" ")
+        raise NotAppliedError(_OWN_CODES[word], rest) if word in _OWN_CODES else reply
+    return reply
+
+
 def _bytes_of(word: Word) -> bytes:
     if isinstance(word, bool):
         raise bad_argument("A word is text, bytes or a number, not a bool.")
@@ -64,6 +128,13 @@ class _RespReader:
         self._data = data
         self._as_text = as_text
         self._at = 0
+
+    def all(self) -> list[Any]:
+        """At least one."""
+        replies = [self.reply()]
+        while self._at < len(self._data):
+            replies.append(self.reply())
+        return replies
 
     def reply(self) -> Any:
         head = self._take(self._data.index(b"\r\n", self._at) - self._at).decode(errors="replace")

@@ -22,6 +22,7 @@ from apex_kv import (
     Event,
     Gap,
     Options,
+    Range,
     Result,
     Script,
     Status,
@@ -33,6 +34,7 @@ IS_ASYNC = "--async" in sys.argv
 clients: dict[str, Any] = {}
 events: dict[str, list[Event]] = {}
 subscriptions: dict[str, Any] = {}
+kept: dict[tuple[str, str], Any] = {}
 tasks: dict[int, asyncio.Task[None]] = {}
 unhex = bytes.fromhex
 
@@ -111,7 +113,7 @@ def command(line: Json) -> Any:
     return getattr(Command, line["op"])(**arguments(line))
 
 
-async def call(client: Any, method: str, *words: bytes, **named: Any) -> Any:
+async def call(client: Any, method: str, *words: Any, **named: Any) -> Any:
     """Runs a call of the asyncio client, or one of the blocking client in a new thread."""
     if IS_ASYNC:
         result = getattr(client, method)(*words, **named)
@@ -154,6 +156,87 @@ def open_client(line: Json) -> None:
     )
 
 
+def item(it: Any) -> Json:
+    return {"key": it.key.hex(), "value": hexed(it.value), "revision": it.revision, "type": it.type}
+
+
+def holder(it: Any) -> Json | None:
+    return None if it is None else {"token": it.token, "value": it.value.hex()}
+
+
+async def follow(client: Any, line: Json, named: Json) -> Any:
+    """The ops on watches, mirrors and ranges."""
+    name = line["client"]
+    watch: Any = kept.get((name, "watch"))
+    mirror: Any = kept.get((name, "mirror"))
+    match op := line["op"]:
+        case "watch":
+            named |= {"after": line.get("cursor"), "values": line.get("values", True)}
+            kept[name, op] = await call(client, op, **named)
+        case "update":
+            if isinstance(it := await call(watch, "receive"), Gap):
+                return "gap"
+            changes = [{"kind": one.kind, **item(one)} for one in it.changes]
+            return {"changes": changes, "cursor": it.cursor}
+        case "unwatch":
+            watch.close()
+        case "mirror":
+            kept[name, op] = await call(client, op, **named)
+        case "mirrored":
+            stale_ms, error = mirror.staleness * 1000, mirror.error
+            entries = {key.hex(): value.hex() for key, value in mirror.items()}
+            return {"entries": entries, "staleMs": stale_ms, "error": error and error.code}
+        case "mirrorGet":
+            return RESULTS["getEntry"](mirror.get_item(named["key"]))
+        case "changed":
+            return await call(mirror, op)
+        case "unmirror":
+            mirror.close()
+        case "range":
+            given: Json = {
+                "from_" if field == "from" else snake(field): unhex(it) if isinstance(it, str) else it
+                for field, it in line["range"].items()
+            }
+            pages, rest = [], Range(**given)
+            while rest is not None:
+                page = await call(client, op, rest, **named)
+                pages.append({"items": [*map(item, page.items)], "count": page.count, "cursor": page.cursor})
+                rest = page.next
+            return pages
+    return None
+
+
+async def hold(client: Any, line: Json, named: Json) -> Any:
+    """The ops on leases."""
+    name = line["client"]
+    lease: Any = kept.get((name, "lease"))
+    match op := line["op"]:
+        case "lock":
+            named |= {"wait": line["waitMs"] / 1000} if "waitMs" in line else {}
+            got = await call(client, "try_lock" if "wait" in named else op, named.pop("key"), **named)
+            kept[name, "lease"] = got or lease
+            return got and got.token
+        case "lease":
+            kept[name, op] = await call(client, op, **named)
+            return kept[name, op].name.decode()
+        case "held":
+            return lease.held
+        case "ended":
+            await call(lease, "wait_ended")
+            raise lease.error
+        case "guardedCall":
+            return describe(await call(lease, "call_bytes", *map(unhex, line["words"]), **named))
+        case "guardedAll":
+            commands = [[*map(unhex, it["words"])] for it in line["calls"]]
+            return describe(await call(lease, "call_all", commands, **named))
+        case "holder":
+            return holder(await call(client, op, named.pop("key"), **named))
+        case "observe":
+            observer = kept.setdefault((name, op), client.observe(named["key"]))
+            return holder(await call(observer, "__anext__" if IS_ASYNC else "__next__"))
+    return await call(lease, "put" if op == "guardedPut" else snake(op), **named)
+
+
 async def perform(line: Json) -> Any:
     op = line["op"]
     if op == "open":
@@ -169,6 +252,10 @@ async def perform(line: Json) -> Any:
             for event in events[line["client"]]
         ]
     client, named = clients[line["client"]], arguments(line)
+    if re.fullmatch("(un)?watch|update|(un)?mirror.*|changed|range", op):
+        return await follow(client, line, named)
+    if re.fullmatch("lock|lease|held|ended|release|guarded.*|attach|setValue|holder|observe", op):
+        return await hold(client, line, named)
     if op == "pipeline":
         results = await call(client, op, commands=map(command, line["calls"]), **named)
         return [piped(it["op"], result) for it, result in zip(line["calls"], results, strict=True)]

@@ -246,8 +246,23 @@ macro_rules! calls {
             /// on. Patterns are as in Redis. Closing the client does not close it.
             pub $($async)? fn subscribe<T: AsRef<[u8]>>(&self, channels: &[T], patterns: &[T]) -> Result<$subscription> {
                 let settings = self.pool.settings()?;
-                let subscriber = subscription::Subscriber::new(settings, self.pool.timeout, channels, patterns)?;
-                $subscription::open(subscriber)$(.$await)?
+                let feed = subscription::topics::TopicFeed::new(channels, patterns)?;
+                $subscription::open(subscription::Subscriber::new(settings, self.pool.timeout, feed))$(.$await)?
+            }
+
+            /// Opens a connection of its own, which gets every change of the target. Closing the
+            /// client does not close it.
+            pub $($async)? fn watch(&self, target: Target) -> Result<$subscription<Watched>> {
+                let settings = self.pool.settings()?;
+                let feed = $crate::watch::WatchFeed::new(target, self.pool.database)?;
+                $subscription::open(subscription::Subscriber::new(settings, self.pool.timeout, feed))$(.$await)?
+            }
+
+            /// One page. It fails with `NO_INDEX` or `INDEX_BUILDING` unless a complete index
+            /// covers the prefix.
+            pub $($async)? fn range(&self, range: &Range) -> Result<RangePage> {
+                let answer = self.request(range.request(self.pool.database))$(.$await)??;
+                range.page(&answer.reply().map_err(Error::with_own_code)?)
             }
 
             /// Checks that a node answers.

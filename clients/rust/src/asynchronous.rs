@@ -18,7 +18,7 @@ use crate::lane::Lane;
 use crate::pool::{Link, Pool, lock};
 use crate::request::Request;
 use crate::wire::Answer;
-use crate::{Access, Error, Options, Result, Scan};
+use crate::{Access, AsyncWatch, Error, Options, Result, Scan};
 
 /// How often a caller that waits checks that the lane's task still runs.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -38,6 +38,9 @@ pub struct AsyncApexClient {
 }
 
 crate::api::calls!(AsyncApexClient, AsyncSubscription, async, await);
+crate::mirror::mirror!(AsyncApexClient, AsyncWatch, AsyncMirror, asynchronous, async, await);
+crate::lease::lease!(AsyncApexClient, AsyncLease, asynchronous, async, await);
+crate::lease::locks::locks!(AsyncApexClient, AsyncWatch, AsyncLease, AsyncObserver, asynchronous, async, await);
 
 impl AsyncApexClient {
     /// Creates a client for one `HOST:PORT`, or several with commas. The first call connects.

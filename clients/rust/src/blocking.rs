@@ -13,7 +13,7 @@ use crate::options::DURATION_MAX;
 use crate::pool::{Link, Pool, lock};
 use crate::request::Request;
 use crate::wire::Answer;
-use crate::{Access, Error, Options, Result, Scan};
+use crate::{Access, Error, Options, Result, Scan, Watch};
 
 /// A socket's buffer holds this much, so writing it does not block and needs no other thread.
 const INLINE_BYTES_MAX: usize = 8 << 10;
@@ -28,6 +28,9 @@ pub struct ApexClient {
 }
 
 crate::api::calls!(ApexClient, Subscription);
+crate::mirror::mirror!(ApexClient, Watch, Mirror, blocking);
+crate::lease::lease!(ApexClient, Lease, blocking);
+crate::lease::locks::locks!(ApexClient, Watch, Lease, Observer, blocking);
 
 impl ApexClient {
     /// Creates a client for one `HOST:PORT`, or several with commas. The first call connects.

@@ -49,6 +49,19 @@ impl Error {
         Self::NotApplied(Failure::new(code, message))
     }
 
+    /// The calls on ranges and leases report these error replies with a code of their own.
+    pub(crate) fn with_own_code(self) -> Self {
+        let (code, rest) = match self.message().split_once(' ') {
+            _ if self.code() != "COMMAND_FAILED" => return self,
+            Some(("NOINDEX", rest)) => ("NO_INDEX", rest),
+            Some(("BUILDING", rest)) => ("INDEX_BUILDING", rest),
+            Some(("NOLEASE", rest)) => ("LEASE_LOST", rest),
+            Some(("WRONGTYPE", rest)) => ("WRONG_TYPE", rest),
+            _ => return self,
+        };
+        Self::not_applied(code, rest)
+    }
+
     pub(crate) fn bad_argument(message: impl Into<String>) -> Self {
         Self::not_applied("BAD_ARGUMENT", message)
     }

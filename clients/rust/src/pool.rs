@@ -69,6 +69,10 @@ impl<L: Link> Pool<L> {
         Self { links: Arc::clone(&self.links), stale: true, ..*self }
     }
 
+    pub fn fresh(&self) -> Self {
+        Self { links: Arc::clone(&self.links), stale: false, ..*self }
+    }
+
     /// What a subscription takes over.
     pub fn settings(&self) -> Result<(Members, Options, Access)> {
         let mut settings = Err(Error::bad_argument(INHERITED));

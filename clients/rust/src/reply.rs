@@ -56,11 +56,35 @@ impl Reply {
     pub fn as_integer(&self) -> Option<i64> {
         if let Self::Integer(number) = self { Some(*number) } else { None }
     }
+
+    pub(crate) fn as_u64(&self) -> Option<u64> {
+        self.as_integer()?.try_into().ok()
+    }
+
+    pub(crate) fn items(&self) -> Option<&[Reply]> {
+        if let Self::Array(items) = self { Some(items) } else { None }
+    }
+
+    pub(crate) fn field(&self, name: &str) -> Option<&Reply> {
+        let Self::Map(pairs) = self else { return None };
+        pairs.iter().find(|(key, _)| key.as_text() == Some(name)).map(|(_, value)| value)
+    }
 }
 
 impl Answer {
     pub(crate) fn reply(self) -> Result<Reply> {
-        match read(&mut self.value.as_slice()) {
+        self.only(read(&mut self.value.as_slice()))
+    }
+
+    pub(crate) fn replies(&self) -> Result<Vec<Reply>> {
+        let mut rest = self.value.as_slice();
+        let replies = std::iter::from_fn(|| (!rest.is_empty()).then(|| read(&mut rest)));
+        replies.collect::<Option<_>>().ok_or_else(|| unreadable(self.command))
+    }
+
+    /// Makes one of the replies the result of the call.
+    pub(crate) fn only(&self, reply: Option<Reply>) -> Result<Reply> {
+        match reply {
             // A script may have written before it failed.
             Some(Reply::Error(Error::NotApplied(why))) if self.revision != 0 => {
                 Err(Error::ResultLost(why))

@@ -71,20 +71,27 @@ impl Request {
     }
 
     pub fn words(database: u8, words: &[impl AsRef<[u8]>]) -> Result<Self> {
-        if words.is_empty() {
-            return Err(Error::bad_argument("a command needs at least its name"));
-        }
-        // No conditions, one command, and no rights.
-        let mut payload = [0, 1, 0].map(u32::to_be_bytes).concat();
-        payload.extend([database, RESP_VERSION, 0, 0]);
-        payload.extend((words.len() as u32).to_be_bytes());
-        for word in words {
-            check_sizes(&[], [word.as_ref(), &[]])?;
-            wire::put_strings(&mut payload, &[word.as_ref()]);
+        Self::commands(database, &[words])
+    }
+
+    pub fn commands<T: AsRef<[u8]>>(database: u8, commands: &[impl AsRef<[T]>]) -> Result<Self> {
+        // No conditions, and no rights.
+        let mut payload = [0, commands.len() as u32, 0].map(u32::to_be_bytes).concat();
+        for words in commands.iter().map(AsRef::as_ref) {
+            if words.is_empty() {
+                return Err(Error::bad_argument("a command needs at least its name"));
+            }
+            payload.extend([database, RESP_VERSION, 0, 0]);
+            payload.extend((words.len() as u32).to_be_bytes());
+            for word in words {
+                check_sizes(&[], [word.as_ref(), &[]])?;
+                wire::put_strings(&mut payload, &[word.as_ref()]);
+            }
         }
         check_payload(&payload)?;
         // Most commands have their key there.
-        let key_hash = words.get(1).map_or(0, |key| fnv1a(key.as_ref()));
+        let key = commands.first().and_then(|words| words.as_ref().get(1));
+        let key_hash = key.map_or(0, |key| fnv1a(key.as_ref()));
         Ok(Self { payload, key_hash, ..Self::bare("call", wire::CALL) })
     }
 

@@ -1,4 +1,4 @@
-//! A subscription as a state machine without I/O. Its connections speak RESP3.
+//! A subscription or a watch as a state machine without I/O. Its connections speak RESP3.
 //!
 //! clients/conformance/README.md specifies the behaviour. `blocking` and `asynchronous` drive it,
 //! but only while the program waits and `items` is empty.
@@ -7,6 +7,7 @@
 pub mod asynchronous;
 pub mod blocking;
 pub mod resp;
+pub mod topics;
 
 use std::collections::VecDeque;
 use std::process;
@@ -18,27 +19,21 @@ use crate::rejections::Rejections;
 use crate::route::Route;
 use crate::{Access, Error, Options, Result};
 
-/// What a subscription yields.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Delivery {
-    /// A published message.
-    Message(Message),
-    /// Messages may have been missed. The subscription works again, so read what they announce.
-    Gap {
-        /// Why the connection ended.
-        reason: String,
-    },
-}
+const PROGRESS_SLACK: Duration = Duration::from_secs(2);
 
-/// A published message.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Message {
-    /// Where it was published.
-    pub channel: String,
-    /// The pattern that matched. `None` for a subscribed channel.
-    pub pattern: Option<String>,
-    /// What was published.
-    pub data: Vec<u8>,
+/// What the connections ask for, and what their pushes mean.
+pub trait Feed<T>: Send + Sync {
+    fn noun(&self) -> &'static str;
+    /// The node speaks every second, so it needs no PING.
+    fn has_progress(&self) -> bool;
+    /// Writes the commands for a new connection.
+    fn begin(&mut self, out: &mut Vec<u8>);
+    /// Whether the node has confirmed them. An error ends the connection.
+    fn pushed(&mut self, push: &resp::Value<'_>, items: &mut VecDeque<T>) -> Result<bool>;
+    /// A connection that was live has ended.
+    fn lost(&mut self, _reason: String) {}
+    /// Asks a live connection for proof that the items are current.
+    fn sync(&mut self, _out: &mut Vec<u8>, _now: Instant) {}
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -47,8 +42,7 @@ enum Phase {
     Ping,
     Hello,
     Members,
-    /// With the number of confirmations to come.
-    Subscribe(usize),
+    Subscribe,
     Live,
 }
 
@@ -62,18 +56,16 @@ struct Connection {
     ask_at: Option<Instant>,
 }
 
-pub struct Subscriber {
+pub struct Subscriber<T> {
     options: Options,
     access: Access,
     route: Route,
     rejections: Rejections,
-    request: Vec<u8>,
-    topics: usize,
+    feed: Box<dyn Feed<T>>,
     connection: Option<Connection>,
     /// Counts the connections.
     dials: u64,
-    items: VecDeque<Delivery>,
-    gap: Option<String>,
+    items: VecDeque<T>,
     refusal: Option<Error>,
     pause_until: Instant,
     /// For subscribing.
@@ -81,42 +73,37 @@ pub struct Subscriber {
     pid: u32,
 }
 
-impl Subscriber {
-    pub fn new<T: AsRef<[u8]>>(
+impl<T> Subscriber<T> {
+    pub fn new(
         (members, options, access): (Members, Options, Access),
         timeout: Duration,
-        channels: &[T],
-        patterns: &[T],
-    ) -> Result<Self> {
-        let mut request = Vec::new();
-        for (name, names) in [("SUBSCRIBE", channels), ("PSUBSCRIBE", patterns)] {
-            let words = [name.as_bytes()].into_iter().chain(names.iter().map(AsRef::as_ref));
-            if !names.is_empty() {
-                resp::write(&mut request, &words.collect::<Vec<_>>());
-            }
-        }
-        if request.is_empty() {
-            return Err(Error::bad_argument("give at least one channel or pattern"));
-        }
-        Ok(Self {
+        feed: impl Feed<T> + 'static,
+    ) -> Self {
+        Self {
             options,
             access,
             route: Route::new(members.clone()),
             rejections: Rejections::new(members.addresses().given),
-            request,
-            topics: channels.len() + patterns.len(),
+            feed: Box::new(feed),
             connection: None,
             dials: 0,
             items: VecDeque::new(),
-            gap: None,
             refusal: None,
             pause_until: Instant::now(),
             deadline: Some(Instant::now() + timeout),
             pid: process::id(),
-        })
+        }
     }
 
-    /// The node has confirmed every channel and pattern.
+    fn sync(&mut self, now: Instant) {
+        if let Some(it) = self.connection.as_mut().filter(|it| it.phase == Phase::Live) {
+            self.feed.sync(it.channel.plain(), now);
+            if let Err(error) = it.channel.seal() {
+                self.end(error, now);
+            }
+        }
+    }
+
     fn is_live(&self) -> bool {
         self.connection.as_ref().is_some_and(|it| it.phase == Phase::Live)
     }
@@ -140,6 +127,7 @@ impl Subscriber {
         let limit = match connection.phase {
             Phase::Ping => self.options.connect_timeout,
             Phase::Hello => self.options.stall_timeout * LOGIN_STALLS,
+            _ if self.feed.has_progress() => self.options.stall_timeout + PROGRESS_SLACK,
             _ => self.options.stall_timeout,
         };
         Some(connection.heard_at + limit)
@@ -155,7 +143,7 @@ impl Subscriber {
         if self.silent_at().is_some_and(|at| now >= at)
             && let Some(it) = &mut self.connection
         {
-            if it.phase == Phase::Live && !it.is_pinged {
+            if it.phase == Phase::Live && !it.is_pinged && !self.feed.has_progress() {
                 resp::write(it.channel.plain(), &[b"PING"]);
                 (it.heard_at, it.is_pinged) = (now, true);
             } else {
@@ -167,7 +155,7 @@ impl Subscriber {
             let deadline = *self.deadline.get_or_insert(now + self.options.timeout);
             if self.refusal.is_some() || now >= deadline {
                 self.deadline = None;
-                let late = format!("no node took the subscription ({})", self.route.trouble());
+                let late = format!("no node took the {} ({})", self.feed.noun(), self.route.trouble());
                 let known = self.refusal.take().or_else(|| self.rejections.latest.clone());
                 return Err(known.unwrap_or(Error::not_applied("UNAVAILABLE", late)));
             }
@@ -211,9 +199,10 @@ impl Subscriber {
         }
         it.input.extend_from_slice(&it.channel.unseal(bytes)?);
         let mut rest = it.input.as_slice();
-        while let Some((kind, leaves)) = resp::read(&mut rest)? {
+        while let Some(value) = resp::read(&mut rest)? {
+            let (kind, leaves) = (value.kind, &value.leaves);
             if kind == b'*' && self.options.redirects {
-                self.route.members.learn(&self.route.target, &leaves);
+                self.route.members.learn(&self.route.target, leaves);
                 it.ask_at = Some(now + ASK_EVERY);
             } else if let (b'-', [text]) = (kind, leaves.as_slice()) {
                 let refusal = resp::refusal(text);
@@ -225,7 +214,7 @@ impl Subscriber {
                     _ => return Err(refusal),
                 }
             }
-            match (it.phase, kind, leaves.as_slice()) {
+            match (it.phase, kind) {
                 (Phase::Ping, ..) => {
                     let login = it.channel.login.take();
                     let mut words: Vec<&[u8]> = vec![b"HELLO", b"3"];
@@ -239,31 +228,17 @@ impl Subscriber {
                     resp::write(it.channel.plain(), &MEMBER_LIST);
                     it.phase = Phase::Members;
                 }
-                (Phase::Hello | Phase::Members, ..) => {
-                    it.channel.plain().extend_from_slice(&self.request);
-                    it.phase = Phase::Subscribe(self.topics);
+                (Phase::Hello | Phase::Members, _) => {
+                    self.feed.begin(it.channel.plain());
+                    it.phase = Phase::Subscribe;
                 }
-                (Phase::Subscribe(1), b'>', [b"subscribe" | b"psubscribe", ..]) => {
-                    self.items.extend(self.gap.take().map(|reason| Delivery::Gap { reason }));
-                    (it.phase, self.deadline) = (Phase::Live, None);
-                    self.route.served();
-                    self.rejections.opened();
-                    self.rejections.clear();
-                }
-                (Phase::Subscribe(left), b'>', [b"subscribe" | b"psubscribe", ..]) => {
-                    it.phase = Phase::Subscribe(left - 1);
-                }
-                (Phase::Live, b'>', [b"message" | b"pmessage", pattern @ .., channel, data]) => {
-                    let text = |bytes: &&[u8]| String::from_utf8_lossy(bytes).into_owned();
-                    let (channel, pattern) = (text(channel), pattern.first().map(text));
-                    let message = Message { channel, pattern, data: data.to_vec() };
-                    self.items.push_back(Delivery::Message(message));
-                }
-                (Phase::Live, b'>', _) => {
-                    return Err(Error::not_applied(
-                        "UNAVAILABLE",
-                        "the node ended the subscription",
-                    ));
+                (phase, b'>') => {
+                    if self.feed.pushed(&value, &mut self.items)? && phase != Phase::Live {
+                        (it.phase, self.deadline) = (Phase::Live, None);
+                        self.route.served();
+                        self.rejections.opened();
+                        self.rejections.clear();
+                    }
                 }
                 _ => {}
             }
@@ -285,7 +260,7 @@ impl Subscriber {
         let Some(connection) = self.connection.take() else { return };
         let message = format!("{}: {}", self.route.target, cause.message());
         if connection.phase == Phase::Live {
-            self.gap = Some(format!("lost {message}"));
+            self.feed.lost(format!("lost {message}"));
         } else {
             self.route.connect_failed(cause.message(), now);
             let error = Error::not_applied(cause.code(), message);

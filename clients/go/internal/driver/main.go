@@ -38,8 +38,12 @@ type line struct {
 	Op, Client, Is, Source        string
 	Addresses, Channels, Patterns []string
 	Options                       options
-	Key, Value, Prefix, Pattern   data
-	Expected                      *data
+	Key, Value, Pattern   data
+	Expected, Prefix                      *data
+	Cursor string
+	Values *bool
+	WaitMs *time.Duration
+	Range keyRange
 	Keys, Words                   []data
 	By                            json.Number
 	Stale, ReadOnly               bool
@@ -261,7 +265,14 @@ func call(ctx context.Context, client *apexkv.Client, l line) (any, error) {
 	case "transaction":
 		return transaction(ctx, client, l)
 	}
-	return nil, errors.New("unknown op " + l.Op)
+	return follow(ctx, client, l)
+}
+
+func (l line) prefix() string {
+	if l.Prefix == nil {
+		return ""
+	}
+	return string(*l.Prefix)
 }
 
 func (l line) subscription() *apexkv.Subscription {
@@ -319,7 +330,7 @@ func getMany(ctx context.Context, client *apexkv.Client, l line) (any, error) {
 
 func scan(ctx context.Context, client *apexkv.Client, l line) (any, error) {
 	keys := []string{}
-	for key, err := range client.Scan(ctx, string(l.Prefix), string(l.Pattern)) {
+	for key, err := range client.Scan(ctx, l.prefix(), string(l.Pattern)) {
 		if err != nil {
 			return nil, err
 		}

@@ -2,15 +2,15 @@
 
 use std::pin::Pin;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use std::{fmt, io};
 
 use tokio::io::Interest;
 use tokio::net::TcpStream;
 use tokio::time::{sleep_until, timeout_at};
 
-use super::{Delivery, Subscriber};
-use crate::Result;
+use super::Subscriber;
+use crate::{Delivery, Result, Watched};
 use crate::dial::Dialer;
 
 enum Socket {
@@ -18,17 +18,20 @@ enum Socket {
     Open(TcpStream),
 }
 
-/// Messages and gaps, on a connection of its own. Drop it to close it.
-pub struct AsyncSubscription {
-    subscriber: Subscriber,
+/// Changes of a key or a prefix. It resumes at another node by itself.
+pub type AsyncWatch = AsyncSubscription<Watched>;
+
+/// Messages or updates, and gaps, on a connection of its own. Drop it to close it.
+pub struct AsyncSubscription<T = Delivery> {
+    subscriber: Subscriber<T>,
     dialer: Arc<Dialer>,
     /// With the id of its connection.
     socket: Option<(u64, Socket)>,
     buffer: Vec<u8>,
 }
 
-impl AsyncSubscription {
-    pub(crate) async fn open(subscriber: Subscriber) -> Result<Self> {
+impl<T> AsyncSubscription<T> {
+    pub(crate) async fn open(subscriber: Subscriber<T>) -> Result<Self> {
         let dialer = Arc::new(Dialer::new(subscriber.options.connect_timeout));
         let mut it = Self { subscriber, dialer, socket: None, buffer: vec![0; 64 << 10] };
         while !it.subscriber.is_live() && it.subscriber.items.is_empty() {
@@ -41,7 +44,7 @@ impl AsyncSubscription {
     ///
     /// It fails if no node takes the subscription again within the client's timeout. The next call
     /// tries again.
-    pub async fn receive(&mut self) -> Result<Delivery> {
+    pub async fn receive(&mut self) -> Result<T> {
         self.subscriber.check_process()?;
         loop {
             if let Some(item) = self.subscriber.items.pop_front() {
@@ -49,6 +52,15 @@ impl AsyncSubscription {
             }
             self.advance().await?;
         }
+    }
+
+    pub(crate) async fn receive_timeout(&mut self, timeout: Duration) -> Result<Option<T>> {
+        tokio::time::timeout(timeout, self.receive()).await.ok().transpose()
+    }
+
+    pub(crate) fn sync(&mut self) {
+        self.subscriber.sync(Instant::now());
+        self.socket.take_if(|(id, _)| Some(*id) != self.subscriber.connection_id());
     }
 
     /// Reading comes first: a node is not silent just because the program was busy.
@@ -106,7 +118,7 @@ impl AsyncSubscription {
     }
 }
 
-impl fmt::Debug for AsyncSubscription {
+impl<T> fmt::Debug for AsyncSubscription<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("AsyncSubscription").finish_non_exhaustive()
     }

@@ -5,28 +5,31 @@ use std::net::TcpStream;
 use std::time::{Duration, Instant};
 use std::{fmt, mem, thread};
 
-use super::{Delivery, Subscriber};
-use crate::Result;
+use super::Subscriber;
+use crate::{Delivery, Result, Watched};
 use crate::dial::Dialer;
 use crate::options::DURATION_MAX;
 
 /// A socket takes no timeout of zero.
 const WAIT_MIN: Duration = Duration::from_millis(1);
 
-/// Messages and gaps, on a connection of its own. It is an endless [`Iterator`]; drop it to close it.
+/// Changes of a key or a prefix. It resumes at another node by itself.
+pub type Watch = Subscription<Watched>;
+
+/// Messages or updates, and gaps, on a connection of its own. It is an endless [`Iterator`]; drop it to close it.
 ///
 /// A call fails if no node takes the subscription again within the client's timeout. The next call
 /// tries again.
-pub struct Subscription {
-    subscriber: Subscriber,
+pub struct Subscription<T = Delivery> {
+    subscriber: Subscriber<T>,
     dialer: Dialer,
     /// With the id of its connection.
     stream: Option<(u64, TcpStream)>,
     buffer: Vec<u8>,
 }
 
-impl Subscription {
-    pub(crate) fn open(subscriber: Subscriber) -> Result<Self> {
+impl<T> Subscription<T> {
+    pub(crate) fn open(subscriber: Subscriber<T>) -> Result<Self> {
         let dialer = Dialer::new(subscriber.options.connect_timeout);
         let mut it = Self { subscriber, dialer, stream: None, buffer: vec![0; 64 << 10] };
         while !it.subscriber.is_live() && it.subscriber.items.is_empty() {
@@ -36,7 +39,7 @@ impl Subscription {
     }
 
     /// Waits for the next item.
-    pub fn receive(&mut self) -> Result<Delivery> {
+    pub fn receive(&mut self) -> Result<T> {
         loop {
             if let Some(item) = self.receive_timeout(DURATION_MAX)? {
                 return Ok(item);
@@ -45,7 +48,7 @@ impl Subscription {
     }
 
     /// The next item, or `None` after the timeout. A connect in progress finishes first.
-    pub fn receive_timeout(&mut self, timeout: Duration) -> Result<Option<Delivery>> {
+    pub fn receive_timeout(&mut self, timeout: Duration) -> Result<Option<T>> {
         self.subscriber.check_process()?;
         let until = Instant::now() + timeout.min(DURATION_MAX);
         while self.subscriber.items.is_empty() {
@@ -55,6 +58,11 @@ impl Subscription {
             }
         }
         Ok(self.subscriber.items.pop_front())
+    }
+
+    pub(crate) fn sync(&mut self) {
+        self.subscriber.sync(Instant::now());
+        self.flush();
     }
 
     /// Reading comes first: a node is not silent just because the program was busy.
@@ -70,11 +78,16 @@ impl Subscription {
         }
         let is_waiting = self.subscriber.items.is_empty();
         let result = if is_waiting { self.subscriber.step(Instant::now()) } else { Ok(()) };
-        self.stream.take_if(|(id, _)| Some(*id) != self.subscriber.connection_id());
-        if let Some((_, stream)) = &self.stream {
-            send(&mut self.subscriber, stream);
-        }
+        self.flush();
         result
+    }
+
+    /// After a failure, reads still bring the remaining messages, and then the end or silence.
+    fn flush(&mut self) {
+        self.stream.take_if(|(id, _)| Some(*id) != self.subscriber.connection_id());
+        if let (Some((_, stream)), Some(output)) = (&mut self.stream, self.subscriber.output()) {
+            let _ = stream.write_all(&mem::take(output));
+        }
     }
 
     fn exchange(&mut self, id: u64, wait: Duration) -> io::Result<()> {
@@ -100,22 +113,15 @@ impl Subscription {
     }
 }
 
-/// After a failure, reads still bring the remaining messages, and then the end or silence.
-fn send(subscriber: &mut Subscriber, mut stream: &TcpStream) {
-    if let Some(output) = subscriber.output() {
-        let _ = stream.write_all(&mem::take(output));
-    }
-}
-
-impl Iterator for Subscription {
-    type Item = Result<Delivery>;
+impl<T> Iterator for Subscription<T> {
+    type Item = Result<T>;
 
     fn next(&mut self) -> Option<Self::Item> {
         Some(self.receive())
     }
 }
 
-impl fmt::Debug for Subscription {
+impl<T> fmt::Debug for Subscription<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Subscription").finish_non_exhaustive()
     }

@@ -4,8 +4,18 @@ use crate::{Error, Result};
 
 const VALUE_BYTES_MAX: usize = 64 << 20;
 
-/// A value's type, and its leaves at any depth.
-type Value<'a> = (u8, Vec<&'a [u8]>);
+/// A reply or a push.
+pub struct Value<'a> {
+    pub kind: u8,
+    /// At any depth.
+    pub leaves: Vec<&'a [u8]>,
+    /// The positions of the leaves that are null, in order.
+    pub nulls: Vec<usize>,
+}
+
+pub fn text(leaf: &[u8]) -> String {
+    String::from_utf8_lossy(leaf).into_owned()
+}
 
 pub fn write(out: &mut Vec<u8>, words: &[&[u8]]) {
     out.extend(format!("*{}\r\n", words.len()).bytes());
@@ -20,6 +30,7 @@ pub fn read<'a>(bytes: &mut &'a [u8]) -> Result<Option<Value<'a>>> {
     let length = bytes.len();
     let incomplete = || if length > VALUE_BYTES_MAX { Err(broken()) } else { Ok(None) };
     let (mut rest, mut leaves, mut left) = (*bytes, Vec::new(), 1_usize);
+    let mut nulls = Vec::new();
     while left > 0 {
         let Some(end) = rest.windows(2).position(|pair| pair == b"\r\n") else {
             return incomplete();
@@ -29,7 +40,11 @@ pub fn read<'a>(bytes: &mut &'a [u8]) -> Result<Option<Value<'a>>> {
         (rest, left) = (rest.get(2..).unwrap_or_default(), left - 1);
         let count = str::from_utf8(line).ok().and_then(|it| it.parse::<usize>().ok());
         match (kind, count.filter(|count| *count <= VALUE_BYTES_MAX)) {
-            (b'+' | b'-' | b':' | b'_' | b',' | b'#' | b'(', _) => leaves.push(line),
+            (b'+' | b'-' | b':' | b',' | b'#' | b'(', _) => leaves.push(line),
+            (b'_', _) => {
+                nulls.push(leaves.len());
+                leaves.push(line);
+            }
             (b'$' | b'=', Some(count)) => match rest.split_off(..count + 2) {
                 Some(bulk) => leaves.extend(bulk.get(..count)),
                 None => return incomplete(),
@@ -41,7 +56,7 @@ pub fn read<'a>(bytes: &mut &'a [u8]) -> Result<Option<Value<'a>>> {
     }
     let kind = bytes.first().copied().unwrap_or_default();
     *bytes = rest;
-    Ok(Some((kind, leaves)))
+    Ok(Some(Value { kind, leaves, nulls }))
 }
 
 /// What an error reply means.

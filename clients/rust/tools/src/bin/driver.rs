@@ -6,7 +6,7 @@ use std::time::Duration;
 use std::{env, io, thread};
 
 use apex_kv::{
-    Access, Command, Condition, Delivery, Error, Event, Hook, Options, Reply, Result, Row, Script,
+    Change, Holder, Item, LeaseOptions, Range, Target, Watched, Access, Command, Condition, Delivery, Error, Event, Hook, Options, Reply, Result, Row, Script,
     Status, Tls, Transaction, Ttl,
 };
 use serde_json::{Value, json};
@@ -162,12 +162,154 @@ fn piped((call, row): (&Value, Result<Row>)) -> Value {
     }))
 }
 
+fn target(line: &Value) -> Target {
+    let it = line.get("prefix").map_or(Target::key(unhex(&line["key"])), |it| Target::prefix(unhex(it)));
+    if line["values"] == false { it.without_values() } else { it }.after(text(&line["cursor"]))
+}
+
+fn watched(item: Watched) -> Value {
+    let Watched::Update(update) = item else { return json!("gap") };
+    let change = |it: Change| {
+        let kind = format!("{:?}", it.kind).to_lowercase();
+        json!({ "kind": kind, "key": hex(it.key), "value": it.value.map(hex), "revision": it.revision, "type": it.type_name })
+    };
+    json!({ "changes": update.changes.into_iter().map(change).collect::<Value>(), "cursor": update.cursor })
+}
+
+fn range(given: &Value) -> Range {
+    let [from, after, to, before] = ["from", "after", "to", "before"].map(|it| given.get(it).map(unhex));
+    let [reverse, keys_only, with_count] = ["reverse", "keysOnly", "withCount"].map(|it| given[it] == true);
+    let all = Range::prefix(unhex(&given["prefix"]));
+    let limit = given["limit"].as_u64().map_or(all.limit, |it| it as u32);
+    Range { from, after, to, before, reverse, limit, keys_only, with_count, ..all }
+}
+
+fn item(it: Item) -> Value {
+    json!({ "key": hex(it.key), "value": it.value.map(hex), "revision": it.revision, "type": it.type_name })
+}
+
+fn holder(it: Option<Holder>) -> Value {
+    json!(it.map(|it| json!({ "token": it.token, "value": hex(it.value) })))
+}
+
+/// One value for each client.
+struct Kept<T>(Mutex<BTreeMap<String, T>>);
+
+impl<T> Kept<T> {
+    const fn new() -> Self {
+        Self(Mutex::new(BTreeMap::new()))
+    }
+
+    fn put(&self, name: &str, value: T) -> Value {
+        let old = self.0.lock().unwrap().insert(name.into(), value);
+        drop(old);
+        Value::Null
+    }
+
+    fn take(&self, name: &str) -> Option<T> {
+        self.0.lock().unwrap().remove(name)
+    }
+}
+
+impl<T> Kept<Arc<T>> {
+    fn get(&self, name: &str) -> Arc<T> {
+        Arc::clone(&self.0.lock().unwrap()[name])
+    }
+}
+
 macro_rules! perform {
-    ($module:ident, $client:ty, $subscription:ty $(, $async:tt, $await:tt)?) => { mod $module {
+    ($module:ident, $client:ident, $subscription:ident, $mirror:ident, $lease:ident, $observer:ident $(, $async:tt, $await:tt)?) => { mod $module {
+        use apex_kv::{$client, $lease, $mirror, $observer, $subscription};
+
         use super::*;
 
         static CLIENTS: Mutex<BTreeMap<String, ($client, Events)>> = Mutex::new(BTreeMap::new());
-        static SUBSCRIPTIONS: Mutex<BTreeMap<String, $subscription>> = Mutex::new(BTreeMap::new());
+        static SUBSCRIPTIONS: Kept<$subscription> = Kept::new();
+        static WATCHES: Kept<$subscription<Watched>> = Kept::new();
+        static MIRRORS: Kept<Arc<$mirror>> = Kept::new();
+        static LEASES: Kept<Arc<$lease>> = Kept::new();
+        static OBSERVERS: Kept<$observer> = Kept::new();
+
+        /// The ops on watches, mirrors and ranges.
+        $($async)? fn follow(client: &$client, line: &Value) -> Result<Value> {
+            let name = text(&line["client"]);
+            Ok(match text(&line["op"]) {
+                "watch" => WATCHES.put(name, client.watch(target(line))$(.$await)??),
+                "update" => {
+                    let mut watch = WATCHES.take(name).unwrap();
+                    let item = watch.receive()$(.$await)?;
+                    WATCHES.put(name, watch);
+                    watched(item?)
+                }
+                "unwatch" => json!(drop(WATCHES.take(name))),
+                "mirror" => MIRRORS.put(name, Arc::new(client.mirror(unhex(&line["prefix"]))$(.$await)??)),
+                "mirrored" => {
+                    let mirror = MIRRORS.get(name);
+                    let stale_ms = mirror.staleness().as_secs_f64() * 1000.0;
+                    let entries = mirror.read(BTreeMap::clone).into_iter().map(|(key, it)| (hex(key), hex(it.value)));
+                    let error = mirror.error().map(|it| it.code().to_owned());
+                    json!({ "entries": entries.collect::<Value>(), "staleMs": stale_ms, "error": error })
+                }
+                "mirrorGet" => json!(MIRRORS.get(name).get(unhex(&line["key"]))
+                    .map(|it| json!({ "value": hex(it.value), "revision": it.revision }))),
+                "changed" => json!(MIRRORS.get(name).changed()$(.$await)?),
+                "unmirror" => json!(drop(MIRRORS.take(name))),
+                "range" => {
+                    let (mut pages, mut rest) = (Vec::new(), Some(range(&line["range"])));
+                    while let Some(range) = rest {
+                        let page = client.range(&range)$(.$await)??;
+                        let items: Value = page.items.into_iter().map(item).collect();
+                        pages.push(json!({ "items": items, "count": page.count, "cursor": page.cursor }));
+                        rest = page.next;
+                    }
+                    json!(pages)
+                }
+                _ => hold(client, line)$(.$await)??,
+            })
+        }
+
+        /// The ops on leases.
+        $($async)? fn hold(client: &$client, line: &Value) -> Result<Value> {
+            let (name, key, value) = (text(&line["client"]), unhex(&line["key"]), unhex(&line["value"]));
+            let ttl = millis(&line["ttlMs"]).unwrap_or(LeaseOptions::default().ttl);
+            let options = LeaseOptions { ttl, value: value.clone() };
+            let words = |it: &Value| list(&it["words"]).map(unhex).collect::<Vec<_>>();
+            Ok(match text(&line["op"]) {
+                "lock" => {
+                    let lease = match millis(&line["waitMs"]) {
+                        Some(wait) => client.try_lock(key, &options, wait)$(.$await)??,
+                        None => Some(client.lock(key, &options)$(.$await)??),
+                    };
+                    let Some(lease) = lease else { return Ok(Value::Null) };
+                    LEASES.put(name, Arc::new(lease));
+                    json!(LEASES.get(name).token())
+                }
+                "lease" => {
+                    LEASES.put(name, Arc::new(client.lease(unhex(&line["prefix"]), &options)$(.$await)??));
+                    json!(String::from_utf8_lossy(LEASES.get(name).name()))
+                }
+                "held" => json!(LEASES.get(name).check().is_ok()),
+                "ended" => return Err(LEASES.get(name).ended()$(.$await)?),
+                "release" => json!(LEASES.get(name).release()$(.$await)??),
+                "guardedPut" => json!(LEASES.get(name).put(key, value)$(.$await)??),
+                "attach" => json!(LEASES.get(name).attach(key, value)$(.$await)??),
+                "setValue" => json!(LEASES.get(name).set_value(value)$(.$await)??),
+                "guardedCall" => describe(LEASES.get(name).call(&words(line))$(.$await)??),
+                "guardedAll" => {
+                    let commands: Vec<_> = list(&line["calls"]).map(words).collect();
+                    let commands: Vec<_> = commands.iter().map(Vec::as_slice).collect();
+                    describe(Reply::Array(LEASES.get(name).call_all(&commands)$(.$await)??))
+                }
+                "holder" => holder(client.holder(key)$(.$await)??),
+                "observe" => {
+                    let mut observer = OBSERVERS.take(name).unwrap_or_else(|| client.observe(key));
+                    let found = observer.receive()$(.$await)?;
+                    OBSERVERS.put(name, observer);
+                    holder(found?)
+                }
+                op => panic!("unknown op {op}"),
+            })
+        }
 
         pub $($async)? fn perform(line: &Value) -> Result<Value> {
             let name = text(&line["client"]);
@@ -207,17 +349,15 @@ macro_rules! perform {
                 "subscribe" => {
                     let [channels, patterns] =
                         ["channels", "patterns"].map(|it| list(&line[it]).map(text).collect::<Vec<_>>());
-                    let subscription = client.subscribe(&channels, &patterns)$(.$await)??;
-                    SUBSCRIPTIONS.lock().unwrap().insert(name.into(), subscription);
-                    Value::Null
+                    SUBSCRIPTIONS.put(name, client.subscribe(&channels, &patterns)$(.$await)??)
                 }
                 "receive" => {
-                    let mut subscription = SUBSCRIPTIONS.lock().unwrap().remove(name).unwrap();
+                    let mut subscription = SUBSCRIPTIONS.take(name).unwrap();
                     let delivery = subscription.receive()$(.$await)?;
-                    SUBSCRIPTIONS.lock().unwrap().insert(name.into(), subscription);
+                    SUBSCRIPTIONS.put(name, subscription);
                     delivered(delivery?)
                 }
-                "unsubscribe" => json!(drop(SUBSCRIPTIONS.lock().unwrap().remove(name))),
+                "unsubscribe" => json!(drop(SUBSCRIPTIONS.take(name))),
                 "getMany" => {
                     let keys: Vec<_> = list(&line["keys"]).map(unhex).collect();
                     json!(client.get_many(&keys)$(.$await)??)
@@ -270,14 +410,14 @@ macro_rules! perform {
                     let values: Vec<_> = done.rows.into_iter().map(|row| row.ok()?.value.map(hex)).collect();
                     json!({ "succeeded": done.succeeded, "values": values })
                 }
-                op => panic!("unknown op {op}"),
+                _ => follow(&client, line)$(.$await)??,
             })
         }
     } };
 }
 
-perform!(blocking, apex_kv::ApexClient, apex_kv::Subscription);
-perform!(asynchronous, apex_kv::AsyncApexClient, apex_kv::AsyncSubscription, async, await);
+perform!(blocking, ApexClient, Subscription, Mirror, Lease, Observer);
+perform!(asynchronous, AsyncApexClient, AsyncSubscription, AsyncMirror, AsyncLease, AsyncObserver, async, await);
 
 fn lines() -> impl Iterator<Item = Value> {
     io::stdin().lines().map(|line| serde_json::from_str(&line.unwrap()).unwrap())

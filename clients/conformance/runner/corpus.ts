@@ -6,6 +6,10 @@ import { join } from 'node:path';
 import { CALLS } from '../scripts/calls.ts';
 import { FAULTS } from '../scripts/faults.ts';
 import { LIMITS } from '../scripts/limits.ts';
+import { LOCKS } from '../scripts/locks.ts';
+import { MIRRORS } from '../scripts/mirrors.ts';
+import { RANGES } from '../scripts/ranges.ts';
+import { WATCHES } from '../scripts/watches.ts';
 import { LOGINS } from '../scripts/logins.ts';
 import { LUA } from '../scripts/lua.ts';
 import { MEMBERS } from '../scripts/members.ts';
@@ -29,7 +33,13 @@ export const SCRIPTS: readonly Script[] = [
   ...LUA,
   ...SUBSCRIPTIONS,
   ...MEMBERS,
+  ...WATCHES,
+  ...RANGES,
+  ...MIRRORS,
+  ...LOCKS,
 ];
+
+const SECONDS = 6;
 
 export const PATIENT = {
   timeoutMs: PATIENCE_MS,
@@ -59,11 +69,12 @@ export async function* runOnReal(
   scripts: readonly Script[],
   drivers: readonly Driver[],
   cluster: Cluster,
+  seconds = SECONDS,
 ): AsyncGenerator<Verdict> {
   for (const script of scripts.filter(({ on }) => on !== 'fake')) {
     const backend = new RealBackend(cluster, drivers.length);
     yield* await Promise.all(
-      drivers.map((driver) => runScript(script, driver, backend).finally(() => backend.leave())),
+      drivers.map((driver) => runScript(script, driver, backend, seconds).finally(() => backend.leave())),
     );
     await backend.repair();
   }
@@ -73,18 +84,20 @@ export async function runScript(
   script: Script,
   driver: Driver,
   backend: Backend,
+  seconds = 0,
 ): Promise<Verdict> {
   const on = backend instanceof FakeBackend ? 'fake' : 'real';
   const names = { script: script.name, driver: driver.name, on } as const;
   const server = await ScriptedServer.open(backend);
   const folder = mkdtempSync(join(tmpdir(), 'apex-kv-script-'));
   const hung = Promise.withResolvers<never>();
-  const timer = setTimeout(() => hung.reject(new Error('the script hangs')), PATIENCE_MS + 5000);
+  const timer = setTimeout(() => hung.reject(new Error('the script hangs')), PATIENCE_MS + 5000 + 2000 * seconds);
   try {
     const run = script.run({
       server,
       backend,
       folder,
+      seconds,
       key: `${driver.name}/${script.name}:`,
       open: (options, addresses = server.addresses) =>
         driver.open(addresses, { ...PATIENT, ...options }),

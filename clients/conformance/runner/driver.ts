@@ -21,7 +21,7 @@ export interface Event {
   readonly attempts?: number;
 }
 
-const HEX_FIELDS = ['key', 'keys', 'value', 'expected', 'prefix', 'pattern', 'words'];
+const HEX_FIELDS = ['key', 'keys', 'value', 'expected', 'prefix', 'pattern', 'words', 'from', 'after', 'to', 'before'];
 
 export const hex = (bytes: string | Uint8Array): string => Buffer.from(bytes).toString('hex');
 
@@ -84,6 +84,10 @@ export class Driver {
     const client = new Client(this, `client ${this.#id}`);
     await client.must({ op: 'open', addresses, options });
     return client;
+  }
+
+  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#child.kill(signal);
   }
 
   async stop(): Promise<void> {

@@ -3,8 +3,11 @@
  * only when all of them have asked for it.
  */
 import net from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Backend, Link } from './backend.ts';
 import { frameCutter, redirect, redirectOf } from './frames.ts';
+
+const KILL_EVERY_MS = 3000;
 
 /** Three node processes, with the ids 1 to 3. test/system/clients provides them. */
 export interface Cluster {
@@ -56,6 +59,27 @@ export class RealBackend implements Backend {
 
   async leader(): Promise<number> {
     return (await this.#cluster.untilLeader()) - 1;
+  }
+
+  /** The nodes themselves, without the scripted server. */
+  addresses(first = 0): string[] {
+    const nodes = this.#cluster.ids.map((id) => this.#cluster.address(id));
+    const all = nodes.map(({ host, port }) => `${host}:${port}`);
+    return [...all.splice(first), ...all];
+  }
+
+  /** Kills and restarts the nodes in the order in which clients move on, one every 3 s. */
+  killInTurn(seconds: number): Promise<void> {
+    return this.#together(async (cluster) => {
+      const began = performance.now();
+      for (let kills = 0; kills * KILL_EVERY_MS < seconds * 1000; kills++) {
+        await sleep(Math.max(0, began + kills * KILL_EVERY_MS - performance.now()));
+        const id = cluster.ids[kills % cluster.ids.length]!;
+        await cluster.end(id, 'SIGKILL');
+        cluster.start(id);
+        await cluster.untilReady();
+      }
+    });
   }
 
   killLeader(): Promise<void> {

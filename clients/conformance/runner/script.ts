@@ -1,5 +1,6 @@
 /** What a script is, and the words that scripts are written in. */
 
+import assert from 'node:assert/strict';
 import { errorRow, isErrorCode } from '../../../src/base/errors.ts';
 import { STATUS } from '../../../src/core/types.ts';
 import type { ClientOptions } from '../../js/apex_kv.js';
@@ -7,6 +8,7 @@ import type { Backend } from './backend.ts';
 import { type Call, type Client, hex } from './driver.ts';
 import * as frames from './frames.ts';
 import { untilWithin } from './polling.ts';
+import { RealBackend } from './real-backend.ts';
 import type { Fate, Rule, ScriptedServer } from './server.ts';
 
 /** Only catches hangs. A script that tests a timeout sets its own. */
@@ -17,6 +19,8 @@ export interface World {
   readonly backend: Backend;
   /** A key that no other run uses. */
   readonly key: string;
+  /** For how long a script under load runs. */
+  readonly seconds: number;
   /** An empty folder. */
   readonly folder: string;
   /** A new client, by default of all three addresses. */
@@ -48,6 +52,8 @@ export const subscribe = (channels: string[], patterns: string[] = []): Call => 
   patterns,
 });
 export const RECEIVE: Call = { op: 'receive' };
+
+export const UPDATE: Call = { op: 'update' };
 
 export const bytes = (text: string | Buffer) => ({ bytes: hex(text) });
 export const integer = (digits: number | string) => ({ integer: `${digits}` });
@@ -98,6 +104,16 @@ export function holdReplies(server: ScriptedServer, command: string): () => void
   const { promise: after, resolve } = Promise.withResolvers<void>();
   server.rule = (request) => (request.command === command ? { ...SERVE, after } : undefined);
   return resolve;
+}
+
+export function realOf({ backend }: World): RealBackend {
+  assert(backend instanceof RealBackend, 'the script needs real nodes');
+  return backend;
+}
+
+/** A client of the real nodes, since the scripted server passes no watch on. It starts at the leader. */
+export async function direct(world: World, options?: ClientOptions): Promise<Client> {
+  return await world.open(options, realOf(world).addresses(await world.backend.leader()));
 }
 
 /** A client that is connected, has a session, and may pipeline. */

@@ -3,9 +3,23 @@ import type { Socket } from 'node:net';
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
+export type Resp = string | number | null | readonly Resp[] | { readonly [field: string]: Resp };
+
 /** One character for each byte. */
-export const push = (...items: (string | number)[]): string =>
-  `>${items.length}\r\n${items.map((it) => (typeof it === 'number' ? `:${it}\r\n` : bulk(it))).join('')}`;
+export function resp(it: Resp): string {
+  if (it === null) return '_\r\n';
+  if (typeof it !== 'object') return typeof it === 'number' ? `:${it}\r\n` : bulk(it);
+  if (Array.isArray(it)) return `*${it.length}\r\n${it.map(resp).join('')}`;
+  return `%${Object.keys(it).length}\r\n${Object.entries(it).flat().map(resp).join('')}`;
+}
+
+export const push = (...items: Resp[]): string => `>${resp(items).slice(1)}`;
+
+/** The libraries name their watch `w`. */
+export const watchPush = (...items: Resp[]): string => push('watch', 'w', ...items);
+export const cursorAt = (revision: number): string => `0123abcd:${revision}`;
+export const events = (revision: number | null, ...list: Resp[]): string =>
+  watchPush('events', 0, revision === null ? null : cursorAt(revision), list);
 
 /** The reply to MEMBER LIST. Each row has one more element than today's nodes send. */
 export function listing(addresses: readonly string[], state = 'active'): string {
@@ -52,5 +66,11 @@ export class FakeSubscriber {
 function usualReply([name, ...names]: readonly string[]): string {
   if (name === 'PING') return '+PONG\r\n';
   if (name === 'HELLO') return HELLO;
+  if (name === 'SELECT') return '+OK\r\n';
+  if (name === 'CHANGES' && names[0] === 'SYNC') return ':1\r\n';
+  if (name === 'CHANGES') {
+    const after = names.includes('AFTER') ? names[names.indexOf('AFTER') + 1]! : cursorAt(1);
+    return `+OK\r\n${watchPush('start', after)}`;
+  }
   return names.map((one, at) => push(name!.toLowerCase(), one, at + 1)).join('');
 }

@@ -21,7 +21,8 @@ export async function corpus(run: Run): Promise<void> {
   for await (const verdict of runOnFake(scripts, drivers)) verdicts.push(verdict);
   if (scripts.some(({ on }) => on !== 'fake')) {
     const cluster = await run.cluster();
-    for await (const verdict of runOnReal(scripts, drivers, cluster)) verdicts.push(verdict);
+    const real = runOnReal(scripts, drivers, cluster, run.options.seconds ?? undefined);
+    for await (const verdict of real) verdicts.push(verdict);
   }
   const failures = verdicts.filter(({ state }) => state === 'failed');
   for (const { driver, script, on, detail } of failures) {

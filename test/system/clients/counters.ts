@@ -50,7 +50,7 @@ export async function count(client: Client, key: string, over: AbortSignal, rest
   return { asked, errors: [...errors] };
 }
 
-async function killLeaders(cluster: Cluster, seconds: number): Promise<number> {
+export async function killLeaders(cluster: Cluster, seconds: number): Promise<number> {
   const began = performance.now();
   const kills = Math.ceil((seconds * 1000) / KILL_EVERY_MS);
   for (let kill = 1; kill <= kills; kill++) {

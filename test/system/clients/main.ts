@@ -6,6 +6,8 @@ import { BUILT, isInstalled } from '../../../clients/conformance/runner/shell.ts
 import { bench } from './bench.ts';
 import { corpus } from './corpus.ts';
 import { counters } from './counters.ts';
+import { lockCommand } from './lock-command.ts';
+import { locks } from './locks.ts';
 import { install, snippets, tests } from './packages.ts';
 import { pubsub } from './pubsub.ts';
 import { released } from './released.ts';
@@ -21,6 +23,8 @@ const STAGES = {
   install,
   snippets,
   counters,
+  locks,
+  'kv-lock': lockCommand,
   rollout,
   released,
   bench,
@@ -78,7 +82,7 @@ await program
   .option('--script <text>', 'corpus, released: only the scripts with this in their name', '')
   .option(
     '--seconds <n>',
-    'counters, rollout: the duration (60); bench: that of one measurement (1)',
+    'counters, locks, rollout: the duration (60); corpus: that of the mirror under kills (6); bench: that of one measurement (1)',
     positive,
   )
   .option('--write-docs', 'corpus, bench: rewrite their tables in docs/clients.md')

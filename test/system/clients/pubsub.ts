@@ -26,7 +26,7 @@ export async function pubsub(run: Run): Promise<void> {
   );
   try {
     const tls = { caFile: cluster.authority.ca };
-    await setUser(cluster, { tls }, 'app', 'on >secret &app:* +@all -@admin');
+    await setUser(cluster, { tls }, 'app', 'on >secret &app:* ~app:* +@all -@admin');
     const leader = await cluster.untilLeader();
     const [first] = addressesOf(cluster).splice(leader - 1, 1);
     const addresses = [...new Set([first!, ...addressesOf(cluster)])];
@@ -46,6 +46,11 @@ export async function pubsub(run: Run): Promise<void> {
         await client.must({ op: 'unsubscribe' });
       });
     }
+    for (const [at, client] of clients.entries()) {
+      await run.check(`${drivers[at]!.name}: watches, mirrors and locks, and the rights on keys`, () =>
+        coordinate(client, `app:${at}:`),
+      );
+    }
     const streams = clients.map((client, at) => new Stream(client, `app:numbers ${at}`));
     const untilFlowing = () => until('numbers arrive', () => streams.every((it) => it.isFlowing));
     await untilFlowing();
@@ -63,6 +68,21 @@ export async function pubsub(run: Run): Promise<void> {
   } finally {
     await cluster.close();
   }
+}
+
+async function coordinate(client: Client, prefix: string): Promise<void> {
+  for (const call of [{ op: 'watch', prefix: '' }, { op: 'mirror', prefix: 'other' }, { op: 'lock', key: 'other' }]) {
+    await client.expect(call, 'FORBIDDEN not-applied');
+  }
+  await client.must({ op: 'mirror', prefix });
+  await client.must({ op: 'lock', key: `${prefix}lock`, ttlMs: PATIENT.timeoutMs });
+  await client.expect({ op: 'guardedPut', key: 'other', value: '' }, 'FORBIDDEN not-applied');
+  await client.must({ op: 'attach', key: `${prefix}key`, value: '' });
+  const entry = () => client.must({ op: 'mirrorGet', key: `${prefix}key` });
+  await until('the mirror has the key', async () => (await entry()) !== null);
+  await client.expect({ op: 'release' }, true);
+  await until('the key went with its lease', async () => (await entry()) === null);
+  await client.must({ op: 'unmirror' });
 }
 
 class Stream {

@@ -1,0 +1,117 @@
+/** `kv lock NAME -- COMMAND`: runs a program while it holds a lock (docs/locks.md). */
+import { once } from 'node:events';
+import { hostname } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Command, Option } from 'commander';
+import { ApexClient, ApexError, type Lease } from '../../clients/js/apex_kv.mjs';
+import { EXIT, failure, isErrorCode } from '../base/errors.ts';
+import { clientOptionsOf } from '../client/access.ts';
+import type { Address } from '../client/address.ts';
+import { type AccessFlags, accessOf, nodesOption, withAccess } from './access-flags.ts';
+import { databaseNumber, duration, timeoutOption } from './arguments.ts';
+import { escapeControls } from './client/quoting.ts';
+import { runGuarded, STOP_SIGNALS, statusAfter } from './lock/program.ts';
+import { printFailure } from './output.ts';
+
+const TTL_MS = 15_000;
+const TIMEOUT_MS = 15_000;
+const CLOSE_WITHIN_MS = 1000;
+/** The library reports a loss a fifth of the time to live before the lock can expire. */
+const KILL_AFTER_SHARE = 1 / 10;
+
+interface Flags extends AccessFlags {
+  readonly nodes: readonly Address[];
+  readonly db: number;
+  readonly ttl: number;
+  readonly value?: string;
+  /** True: for ever. */
+  readonly wait?: number | boolean;
+  readonly killAfter?: number;
+  readonly timeout: number;
+}
+
+export function register(program: Command): void {
+  const command = program
+    .command('lock')
+    .description('run a program while holding a lock')
+    .usage('[options] <name> [-- command ...]')
+    .argument('<name>', "the lock's key")
+    .argument('[command...]', 'gets APEX_LOCK_NAME and APEX_LOCK_TOKEN; without one, print the token and hold the lock until a signal')
+    .addOption(nodesOption())
+    .option('--db <number>', "the lock's database", databaseNumber, 0)
+    .addOption(new Option('--ttl <duration>', 'how long the lock outlives its last renewal').argParser(duration).default(TTL_MS, `${TTL_MS / 1000}s`))
+    .option('--value <text>', 'what others see of the holder (default: the host and process id)')
+    .option('--wait <duration>', 'give up after this long (default: never)', duration)
+    .option('--no-wait', 'give up if another holds the lock')
+    .option('--kill-after <duration>', 'from SIGTERM to SIGKILL when the lock is lost (default: a tenth of --ttl)', duration)
+    .addOption(timeoutOption(TIMEOUT_MS));
+  withAccess(command).action(async (name: string, words: string[], flags: Flags) => {
+    const access = clientOptionsOf(await accessOf(flags));
+    const client = new ApexClient(flags.nodes, { ...access, db: flags.db, timeoutMs: flags.timeout });
+    try {
+      process.exitCode = await run(client, name, words, flags);
+    } catch (error) {
+      if (!(error instanceof ApexError)) throw error;
+      const { code, detail } = error;
+      if (!isErrorCode(code)) note(`${code} ${detail}`);
+      process.exitCode = isErrorCode(code) ? printFailure({ code, detail }) : EXIT.ERROR;
+    }
+    // A renewal may still be in flight to a silent node.
+    await Promise.race([client.close(), sleep(CLOSE_WITHIN_MS)]);
+    process.exit();
+  });
+}
+
+async function run(client: ApexClient, name: string, words: string[], flags: Flags): Promise<number> {
+  const stopping = new AbortController();
+  const stop = (signal: NodeJS.Signals) => stopping.abort(signal);
+  for (const signal of STOP_SIGNALS) process.on(signal, stop);
+  const lease = await acquire(client, name, flags, stopping.signal).catch((error) => {
+    if (stopping.signal.aborted) return null;
+    throw error;
+  });
+  if (stopping.signal.aborted) {
+    if (lease !== null) await release(lease);
+    return statusAfter(stopping.signal.reason);
+  }
+  if (lease === null) return printFailure(failure('LOCK_HELD', await holderText(client, name)));
+  const status = await (words.length === 0
+    ? hold(lease, stopping.signal)
+    : runGuarded(words, lease, flags.killAfter ?? KILL_AFTER_SHARE * flags.ttl));
+  if (!lease.isHeld) return printFailure(failure('LOCK_LOST', lease.signal.reason.detail));
+  if (await release(lease)) return status;
+  return printFailure(failure('LOCK_LOST', `${name} was removed while the program ran`));
+}
+
+/** False if the cluster no longer had it. */
+function release(lease: Lease): Promise<boolean> {
+  return lease.release().catch((error: Error) => {
+    note(`the lock could not be released, and expires by itself: ${error.message}`);
+    return true;
+  });
+}
+
+async function acquire(client: ApexClient, name: string, flags: Flags, signal: AbortSignal): Promise<Lease | null> {
+  const { ttl: ttlMs, wait = true, value = `${hostname()} ${process.pid}` } = flags;
+  const lease = await client.tryLock(name, { ttlMs, value, signal });
+  if (lease !== null || wait === false) return lease;
+  if (process.stderr.isTTY) note(`waiting: ${await holderText(client, name)}`);
+  const waitMs = wait === true ? Number.POSITIVE_INFINITY : wait;
+  return await client.tryLock(name, { ttlMs, value, signal, waitMs });
+}
+
+async function hold(lease: Lease, stop: AbortSignal): Promise<number> {
+  process.stdout.write(`${lease.token}\n`);
+  const either = AbortSignal.any([stop, lease.signal]);
+  if (!either.aborted) await once(either, 'abort');
+  return stop.aborted ? statusAfter(stop.reason) : EXIT.ERROR;
+}
+
+async function holderText(client: ApexClient, name: string): Promise<string> {
+  const holder = await client.holder(name).catch(() => null);
+  return `${name} is held${holder === null ? '' : ` by "${holder.value}", with the token ${holder.token}`}`;
+}
+
+function note(text: string): void {
+  process.stderr.write(`${escapeControls(text)}\n`);
+}

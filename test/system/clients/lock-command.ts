@@ -1,0 +1,84 @@
+/** `kv lock` with real programs and signals. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { PATIENT } from '../../../clients/conformance/runner/corpus.ts';
+import { until } from '../../../clients/conformance/runner/script.ts';
+import { ApexClient } from '../../../clients/js/apex_kv.mjs';
+import { EXIT } from '../../../src/base/errors.ts';
+import { LAUNCHER } from '../harness/node-process.ts';
+import type { Run } from './run.ts';
+
+const LONG = ['--ttl', '10m'];
+/** It ignores SIGTERM, and so does its child. Both keep the output open for as long as they run. */
+const STUBBORN = ['--', 'sh', '-c', 'trap "" TERM; sleep 300 & echo started; wait'];
+
+function kvLock(addresses: readonly string[], args: readonly string[]) {
+  const env = { ...process.env, APEX_NODES: addresses.join() };
+  const child = spawn(LAUNCHER, ['lock', '--timeout', '90s', ...args], { env });
+  const seen = { stdout: '', stderr: '' };
+  for (const name of ['stdout', 'stderr'] as const) {
+    child[name].on('data', (text) => {
+      seen[name] += text;
+    });
+  }
+  // `close` also waits for every process that shares the output.
+  let end: (typeof seen & { status: number | null }) | null = null;
+  const closed = once(child, 'close').then(([status]) => {
+    end = { status, ...seen };
+    return end;
+  });
+  return {
+    child,
+    started: (text = '\n') => until('it has started', () => seen.stdout.includes(text) || end !== null),
+    ended: () => until('it has ended', () => end !== null).then(() => closed),
+  };
+}
+
+export async function lockCommand(run: Run): Promise<void> {
+  const addresses = await run.addresses();
+  const client = new ApexClient(addresses, PATIENT);
+  const kv = (...args: string[]) => kvLock(addresses, args);
+  await run.check('kv lock passes on input, output and the status, and releases', async () => {
+    const it = kv('a', ...LONG, '--', 'sh', '-c', 'echo "$APEX_LOCK_NAME $APEX_LOCK_TOKEN $1"; read x; exit $x', '-', '--ttl');
+    await it.started();
+    const holder = await client.holder('a');
+    it.child.stdin.end('42\n');
+    assert.deepEqual(await it.ended(), { status: 42, stdout: `a ${holder?.token} --ttl\n`, stderr: '' });
+    assert.equal((await kv('a', ...LONG, '--no-wait', '--', './missing').ended()).status, 127);
+    assert.equal(await client.holder('a'), null);
+  });
+  await run.check('kv lock waits or gives up, and passes on signals', async () => {
+    const holder = kv('b', ...LONG, '--value', 'first');
+    await holder.started();
+    const waiter = kv('b', ...LONG, '--', 'sh', '-c', 'trap "exit 3" HUP; sleep 300 & echo started; wait');
+    for (const flags of [['--no-wait'], ['--wait', '100ms']]) {
+      const { status, stdout, stderr } = await kv('b', ...flags, '--', 'echo', 'ran').ended();
+      assert.deepEqual([status, stdout], [EXIT.PRECONDITION_FAILED, '']);
+      assert.match(stderr, /^LOCK_HELD b is held by "first"/);
+    }
+    holder.child.kill('SIGINT');
+    assert.equal((await holder.ended()).status, 130);
+    await waiter.started();
+    waiter.child.kill('SIGHUP');
+    assert.equal((await waiter.ended()).status, 3);
+  });
+  await run.check('kv lock stops all of the program when the lock is lost', async () => {
+    const it = kv('c', '--ttl', '3s', ...STUBBORN);
+    await it.started();
+    await client.delete('c');
+    const { status, stderr } = await it.ended();
+    assert.match(stderr, /^LOCK_LOST /);
+    assert.equal(status, EXIT.OUTCOME_UNKNOWN);
+  });
+  await run.check('the program does not outlive a kv lock that is killed', async () => {
+    const it = kv('d', ...LONG, '--', 'sh', '-c', 'trap "" USR2; sleep 300 & trap "echo signalled" USR2; echo; wait; wait');
+    await it.started();
+    // Once it passes a signal on, it has also told its watchdog.
+    it.child.kill('SIGUSR2');
+    await it.started('signalled');
+    it.child.kill('SIGKILL');
+    await it.ended();
+  });
+  await client.close();
+}

@@ -36,18 +36,33 @@ export function register(program: Command): void {
     .description('run a program while holding a lock')
     .usage('[options] <name> [-- command ...]')
     .argument('<name>', "the lock's key")
-    .argument('[command...]', 'gets APEX_LOCK_NAME and APEX_LOCK_TOKEN; without one, print the token and hold the lock until a signal')
+    .argument(
+      '[command...]',
+      'gets APEX_LOCK_NAME and APEX_LOCK_TOKEN; without one, print the token and hold the lock until a signal',
+    )
     .addOption(nodesOption())
     .option('--db <number>', "the lock's database", databaseNumber, 0)
-    .addOption(new Option('--ttl <duration>', 'how long the lock outlives its last renewal').argParser(duration).default(TTL_MS, `${TTL_MS / 1000}s`))
+    .addOption(
+      new Option('--ttl <duration>', 'how long the lock outlives its last renewal')
+        .argParser(duration)
+        .default(TTL_MS, `${TTL_MS / 1000}s`),
+    )
     .option('--value <text>', 'what others see of the holder (default: the host and process id)')
     .option('--wait <duration>', 'give up after this long (default: never)', duration)
     .option('--no-wait', 'give up if another holds the lock')
-    .option('--kill-after <duration>', 'from SIGTERM to SIGKILL when the lock is lost (default: a tenth of --ttl)', duration)
+    .option(
+      '--kill-after <duration>',
+      'from SIGTERM to SIGKILL when the lock is lost (default: a tenth of --ttl)',
+      duration,
+    )
     .addOption(timeoutOption(TIMEOUT_MS));
   withAccess(command).action(async (name: string, words: string[], flags: Flags) => {
     const access = clientOptionsOf(await accessOf(flags));
-    const client = new ApexClient(flags.nodes, { ...access, db: flags.db, timeoutMs: flags.timeout });
+    const client = new ApexClient(flags.nodes, {
+      ...access,
+      db: flags.db,
+      timeoutMs: flags.timeout,
+    });
     try {
       process.exitCode = await run(client, name, words, flags);
     } catch (error) {
@@ -62,7 +77,12 @@ export function register(program: Command): void {
   });
 }
 
-async function run(client: ApexClient, name: string, words: string[], flags: Flags): Promise<number> {
+async function run(
+  client: ApexClient,
+  name: string,
+  words: string[],
+  flags: Flags,
+): Promise<number> {
   const stopping = new AbortController();
   const stop = (signal: NodeJS.Signals) => stopping.abort(signal);
   for (const signal of STOP_SIGNALS) process.on(signal, stop);
@@ -91,7 +111,12 @@ function release(lease: Lease): Promise<boolean> {
   });
 }
 
-async function acquire(client: ApexClient, name: string, flags: Flags, signal: AbortSignal): Promise<Lease | null> {
+async function acquire(
+  client: ApexClient,
+  name: string,
+  flags: Flags,
+  signal: AbortSignal,
+): Promise<Lease | null> {
   const { ttl: ttlMs, wait = true, value = `${hostname()} ${process.pid}` } = flags;
   const lease = await client.tryLock(name, { ttlMs, value, signal });
   if (lease !== null || wait === false) return lease;

@@ -7,14 +7,14 @@ import { CALLS } from '../scripts/calls.ts';
 import { FAULTS } from '../scripts/faults.ts';
 import { LIMITS } from '../scripts/limits.ts';
 import { LOCKS } from '../scripts/locks.ts';
-import { MIRRORS } from '../scripts/mirrors.ts';
-import { RANGES } from '../scripts/ranges.ts';
-import { WATCHES } from '../scripts/watches.ts';
 import { LOGINS } from '../scripts/logins.ts';
 import { LUA } from '../scripts/lua.ts';
 import { MEMBERS } from '../scripts/members.ts';
+import { MIRRORS } from '../scripts/mirrors.ts';
+import { RANGES } from '../scripts/ranges.ts';
 import { RETRIES } from '../scripts/retries.ts';
 import { SUBSCRIPTIONS } from '../scripts/subscriptions.ts';
+import { WATCHES } from '../scripts/watches.ts';
 import { WORDS } from '../scripts/words.ts';
 import type { Backend } from './backend.ts';
 import type { Driver } from './driver.ts';
@@ -74,7 +74,9 @@ export async function* runOnReal(
   for (const script of scripts.filter(({ on }) => on !== 'fake')) {
     const backend = new RealBackend(cluster, drivers.length);
     yield* await Promise.all(
-      drivers.map((driver) => runScript(script, driver, backend, seconds).finally(() => backend.leave())),
+      drivers.map((driver) =>
+        runScript(script, driver, backend, seconds).finally(() => backend.leave()),
+      ),
     );
     await backend.repair();
   }
@@ -91,7 +93,10 @@ export async function runScript(
   const server = await ScriptedServer.open(backend);
   const folder = mkdtempSync(join(tmpdir(), 'apex-kv-script-'));
   const hung = Promise.withResolvers<never>();
-  const timer = setTimeout(() => hung.reject(new Error('the script hangs')), PATIENCE_MS + 5000 + 2000 * seconds);
+  const timer = setTimeout(
+    () => hung.reject(new Error('the script hangs')),
+    PATIENCE_MS + 5000 + 2000 * seconds,
+  );
   try {
     const run = script.run({
       server,

@@ -21,7 +21,19 @@ export interface Event {
   readonly attempts?: number;
 }
 
-const HEX_FIELDS = ['key', 'keys', 'value', 'expected', 'prefix', 'pattern', 'words', 'from', 'after', 'to', 'before'];
+const HEX_FIELDS = [
+  'key',
+  'keys',
+  'value',
+  'expected',
+  'prefix',
+  'pattern',
+  'words',
+  'from',
+  'after',
+  'to',
+  'before',
+];
 
 export const hex = (bytes: string | Uint8Array): string => Buffer.from(bytes).toString('hex');
 

@@ -2,7 +2,18 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Call, hex } from '../runner/driver.ts';
-import { answer, call, direct, get, integer, PATIENCE_MS, put, refuse, type Script, until } from '../runner/script.ts';
+import {
+  answer,
+  call,
+  direct,
+  get,
+  integer,
+  PATIENCE_MS,
+  put,
+  refuse,
+  type Script,
+  until,
+} from '../runner/script.ts';
 import type { Fate, ScriptedServer } from '../runner/server.ts';
 import { cursorAt, events, watchPush } from '../runner/subscribers.ts';
 
@@ -13,7 +24,12 @@ const TOKEN = answer(':7\r\n', 7);
 const OK = answer('+OK\r\n', 8);
 
 /** It needs no renewal while the script runs. */
-const lock = (key: string, more = {}): Call => ({ op: 'lock', key, ttlMs: 10 * PATIENCE_MS, ...more });
+const lock = (key: string, more = {}): Call => ({
+  op: 'lock',
+  key,
+  ttlMs: 10 * PATIENCE_MS,
+  ...more,
+});
 const guardedPut = (key: string, value: string): Call => ({ op: 'guardedPut', key, value });
 
 /** Answers the LEASE commands, and returns the list of their verbs so far. */
@@ -36,7 +52,9 @@ export const LOCKS: Script[] = [
       // A busy machine may lose a short lease. Then a longer one is tried.
       for (let ttlMs = 450; ; ttlMs *= 2) {
         const renewals = [OK, refuse('QUOTA_EXCEEDED'), OK, OK];
-        const verbs = serveLeases(server, (verb) => (verb === 'GRANT' ? TOKEN : (renewals.shift() ?? answer('-NOLEASE No.\r\n'))));
+        const verbs = serveLeases(server, (verb) =>
+          verb === 'GRANT' ? TOKEN : (renewals.shift() ?? answer('-NOLEASE No.\r\n')),
+        );
         await client.expect(lock('a', { ttlMs }), 7);
         const { error } = await client.start({ op: 'ended' });
         assert.equal(error?.code, 'LEASE_LOST');
@@ -81,7 +99,9 @@ export const LOCKS: Script[] = [
       const locked = client.expect(lock('a'), 7);
       await untilGrants(2);
       assert.equal(server.subscribers[0]!.commands.at(-1), 'CHANGES WATCH w KEY a NOVALUES');
-      server.subscribers[0]!.send(events(2, ['put', 2, 'a', 'lease', null]) + watchPush('progress', cursorAt(3), 0));
+      server.subscribers[0]!.send(
+        events(2, ['put', 2, 'a', 'lease', null]) + watchPush('progress', cursorAt(3), 0),
+      );
       await sleep(400);
       assert.equal(verbs.length, 2);
       server.subscribers[0]!.send(events(4, ['expire', 4, 'a', null, null]));

@@ -2,7 +2,18 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Call, type Client, hex } from '../runner/driver.ts';
-import { answer, call, direct, increment, put, realOf, refuse, type Script, times, until } from '../runner/script.ts';
+import {
+  answer,
+  call,
+  direct,
+  increment,
+  put,
+  realOf,
+  refuse,
+  type Script,
+  times,
+  until,
+} from '../runner/script.ts';
 import { cursorAt, events, type Resp, resp, watchPush } from '../runner/subscribers.ts';
 import { addIndex } from './ranges.ts';
 
@@ -17,7 +28,8 @@ const LARGE = 'x'.repeat(5000);
 
 const hexOf = (entries: Record<string, string>) =>
   Object.fromEntries(Object.entries(entries).map((pair) => pair.map(hex)));
-const page = (more: number, ...keys: Resp[]) => answer(resp({ keys, more, count: null, revisions: [0, 1] }));
+const page = (more: number, ...keys: Resp[]) =>
+  answer(resp({ keys, more, count: null, revisions: [0, 1] }));
 
 /** The mirror, once it claims to have every write so far. */
 async function fresh(client: Client): Promise<Mirrored> {
@@ -33,7 +45,10 @@ async function fresh(client: Client): Promise<Mirrored> {
 
 async function stored(client: Client, prefix: string): Promise<Record<string, string>> {
   const keys = await client.must<string[]>({ op: 'scan', prefix });
-  const values = await client.must<string[]>({ op: 'getMany', keys: keys.map((key) => Buffer.from(key, 'hex')) });
+  const values = await client.must<string[]>({
+    op: 'getMany',
+    keys: keys.map((key) => Buffer.from(key, 'hex')),
+  });
   return Object.fromEntries(keys.map((key, at) => [key, hex(values[at]!)]));
 }
 
@@ -65,8 +80,12 @@ export const MIRRORS: Script[] = [
       };
       const holds = async (entries: Record<string, string>) =>
         assert.deepEqual((await client.must<Mirrored>(MIRRORED)).entries, hexOf(entries));
-      const pages = [page(1, ['a', 'listed', 5, 'string'], ['b', 'listed', 1, 'string']), page(0, ['c', null, 1, 'list'])];
-      server.rule = ({ command }) => (command === 'READ_CALL' ? (pages.shift() ?? refuse('FORBIDDEN')) : undefined);
+      const pages = [
+        page(1, ['a', 'listed', 5, 'string'], ['b', 'listed', 1, 'string']),
+        page(0, ['c', null, 1, 'list']),
+      ];
+      server.rule = ({ command }) =>
+        command === 'READ_CALL' ? (pages.shift() ?? refuse('FORBIDDEN')) : undefined;
       const opened = client.must({ op: 'mirror', prefix: '' });
       await untilSync();
       node().send(events(4, ['put', 3, 'a', 'string', 'older'], ['delete', 4, 'b', null, null]));
@@ -83,7 +102,10 @@ export const MIRRORS: Script[] = [
       server.subscriberRule = (words) =>
         words.includes('AFTER') ? `+OK\r\n${watchPush('end', 'COMPACTED', 'No.')}` : undefined;
       server.cutConnections();
-      await until('the listing fails', async () => (await client.must<Mirrored>(MIRRORED)).error === 'FORBIDDEN');
+      await until(
+        'the listing fails',
+        async () => (await client.must<Mirrored>(MIRRORED)).error === 'FORBIDDEN',
+      );
       pages.push(page(0, ['e', 'new', 1, 'string']));
       await untilSync();
       await holds({ a: 'listed', large: LARGE });
@@ -113,7 +135,10 @@ export const MIRRORS: Script[] = [
     async run(world) {
       const [client, prefix] = [await direct(world, { db: 5 }), world.key];
       const [lone, gone] = [`${prefix}lone`, `${prefix}gone`];
-      await client.pipeline([put(gone, ''), ...times(1100, (at) => put(`${prefix}${at}`, at === 0 ? LARGE : `${at}`))]);
+      await client.pipeline([
+        put(gone, ''),
+        ...times(1100, (at) => put(`${prefix}${at}`, at === 0 ? LARGE : `${at}`)),
+      ]);
       const expected = await stored(client, prefix);
       await client.must(call('RPUSH', `${prefix}list`, 'x'));
       await client.must({ op: 'mirror', prefix });
@@ -125,7 +150,10 @@ export const MIRRORS: Script[] = [
       await client.must(call('RENAME', gone, lone));
       await client.expect({ op: 'changed' }, true);
       await client.expect({ op: 'mirrorGet', key: gone }, null);
-      await client.expect({ op: 'mirrorGet', key: lone }, await client.must({ op: 'getEntry', key: lone }));
+      await client.expect(
+        { op: 'mirrorGet', key: lone },
+        await client.must({ op: 'getEntry', key: lone }),
+      );
       await client.must({ op: 'unmirror' });
       await client.must(call('INDEX', 'REMOVE', prefix));
     },
@@ -137,7 +165,8 @@ export const MIRRORS: Script[] = [
       const client = await open();
       const pages = [page(0, ['a', '', 1, 'string']), page(0, ['b', '', 3, 'string'])];
       server.rule = ({ command }) => (command === 'READ_CALL' ? pages.shift() : undefined);
-      server.subscriberRule = ([, verb]) => (verb === 'SYNC' ? `:1\r\n${watchPush('synced', cursorAt(1))}` : undefined);
+      server.subscriberRule = ([, verb]) =>
+        verb === 'SYNC' ? `:1\r\n${watchPush('synced', cursorAt(1))}` : undefined;
       await client.must({ op: 'mirror', prefix: '' });
       server.subscribers[0]!.send(events(2, ['flush', 2, '', null, null]));
       await client.expect({ op: 'changed' }, true);
@@ -163,16 +192,24 @@ export const MIRRORS: Script[] = [
         const askedAt = performance.now();
         acknowledgedAt.push(askedAt);
         const { entries, staleMs } = await client.must<Mirrored>(MIRRORED);
-        const [left, right] = ['left', 'right'].map((name) => Number(`${Buffer.from(entries[hex(prefix + name)] ?? '', 'hex')}`));
+        const [left, right] = ['left', 'right'].map((name) =>
+          Number(`${Buffer.from(entries[hex(prefix + name)] ?? '', 'hex')}`),
+        );
         assert.equal(left, right, 'the mirror shows half a transaction');
         const promised = acknowledgedAt.filter((at) => at < askedAt - staleMs).length;
-        assert(left! >= promised, `the mirror has ${left} rounds, but its freshness promises ${promised}`);
+        assert(
+          left! >= promised,
+          `the mirror has ${left} rounds, but its freshness promises ${promised}`,
+        );
         await sleep(20);
       }
       await kills;
       // The last keys with a time to live must be gone before the two are compared.
       await until('the brief keys have expired', async () => {
-        const values = await client.must<unknown[]>({ op: 'getMany', keys: times(50, (at) => `${prefix}${at}`) });
+        const values = await client.must<unknown[]>({
+          op: 'getMany',
+          keys: times(50, (at) => `${prefix}${at}`),
+        });
         return !values.includes('brief');
       });
       assert.deepEqual((await fresh(client)).entries, await stored(client, prefix));

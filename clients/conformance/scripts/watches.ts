@@ -2,7 +2,17 @@
 import assert from 'node:assert/strict';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Client, hex } from '../runner/driver.ts';
-import { call, direct, increment, put, type Script, sums, times, UPDATE, until } from '../runner/script.ts';
+import {
+  call,
+  direct,
+  increment,
+  put,
+  type Script,
+  sums,
+  times,
+  UPDATE,
+  until,
+} from '../runner/script.ts';
 import { cursorAt, events, watchPush } from '../runner/subscribers.ts';
 
 interface Change {
@@ -18,15 +28,29 @@ interface Update {
   readonly cursor: string;
 }
 
-const written = (revision: number, key: string | Buffer, value: string | null, type = 'string') => ({
+const written = (
+  revision: number,
+  key: string | Buffer,
+  value: string | null,
+  type = 'string',
+) => ({
   kind: 'put',
   key: hex(key),
   value: value === null ? null : hex(value),
   revision,
   type,
 });
-const removed = (kind: string, revision: number, key: string) => ({ kind, key: hex(key), value: null, revision, type: null });
-const update = (revision: number, ...changes: Change[]) => ({ changes, cursor: cursorAt(revision) });
+const removed = (kind: string, revision: number, key: string) => ({
+  kind,
+  key: hex(key),
+  value: null,
+  revision,
+  type: null,
+});
+const update = (revision: number, ...changes: Change[]) => ({
+  changes,
+  cursor: cursorAt(revision),
+});
 const ending = (code: string) => `+OK\r\n${watchPush('end', code, 'No.')}`;
 
 /** The next changes. A gap fails. */
@@ -69,7 +93,10 @@ export const WATCHES: Script[] = [
       const binary = Buffer.from('a/\xff', 'latin1');
       await client.expect(UPDATE, update(3, written(2, binary, ''), written(3, 'a/large', null)));
       const first = [removed('flush', 4, ''), written(4, 'a/list', null, 'list')];
-      await client.expect(UPDATE, update(4, ...first, removed('expire', 4, 'a/b'), removed('delete', 4, 'a/c')));
+      await client.expect(
+        UPDATE,
+        update(4, ...first, removed('expire', 4, 'a/b'), removed('delete', 4, 'a/c')),
+      );
       await client.expect(UPDATE, update(9));
       await client.must({ op: 'unwatch' });
       await until('the connections are closed', () => server.sockets.size === 0);
@@ -83,17 +110,28 @@ export const WATCHES: Script[] = [
     async run({ server, open }) {
       const client = await open({ backoffMaxMs: 10 });
       await client.must({ op: 'watch', key: 'a' });
-      const ends = ['', '>5\r\n$5\r\nwat', 'nonsense\r\n', watchPush('end', 'NO_LEADER', 'No.'), watchPush('novel', 'x')];
+      const ends = [
+        '',
+        '>5\r\n$5\r\nwat',
+        'nonsense\r\n',
+        watchPush('end', 'NO_LEADER', 'No.'),
+        watchPush('novel', 'x'),
+      ];
       let revision = 1;
       for (const end of ends) {
         const node = server.subscribers.at(-1)!;
-        const next = client.expect(UPDATE, update(revision + 1, written(revision + 1, 'a', 'whole')));
+        const next = client.expect(
+          UPDATE,
+          update(revision + 1, written(revision + 1, 'a', 'whole')),
+        );
         node.send(events(null, ['put', revision + 1, 'a', 'string', 'half']) + end);
         if (!end.endsWith('\n')) node.socket.end();
         const resumed = `CHANGES WATCH w KEY a AFTER ${cursorAt(revision)}`;
         await until(resumed, () => server.subscribers.at(-1)!.commands.at(-1) === resumed);
         assert.notEqual(server.subscribers.at(-1)!.node, node.node);
-        server.subscribers.at(-1)!.send(events(++revision, ['put', revision, 'a', 'string', 'whole']));
+        server.subscribers
+          .at(-1)!
+          .send(events(++revision, ['put', revision, 'a', 'string', 'whole']));
         await next;
         server.subscribers.at(-1)!.send(watchPush('progress', cursorAt(++revision), 0));
         await client.expect(UPDATE, update(revision));
@@ -106,7 +144,8 @@ export const WATCHES: Script[] = [
     on: 'fake',
     async run({ server, open }) {
       const client = await open({ backoffMaxMs: 10 });
-      server.subscriberRule = ([name], node) => (name === 'CHANGES' && node < 2 ? ending('COMPACTED') : undefined);
+      server.subscriberRule = ([name], node) =>
+        name === 'CHANGES' && node < 2 ? ending('COMPACTED') : undefined;
       await client.must({ op: 'watch', key: 'a', cursor: '5' });
       server.subscribers.at(-1)!.send(events(6, ['put', 6, 'a', 'string', '']));
       await client.expect(UPDATE, update(6, written(6, 'a', '')));
@@ -164,7 +203,11 @@ export const WATCHES: Script[] = [
       const [client, { key }] = [await direct(world, { db: 3 }), world];
       const [a, b] = [`${key}a`, `${key}b`];
       await client.must({ op: 'watch', prefix: key });
-      await client.must({ op: 'transaction', conditions: [], commands: [put(a, ''), put(b, 'x'.repeat(5000))] });
+      await client.must({
+        op: 'transaction',
+        conditions: [],
+        commands: [put(a, ''), put(b, 'x'.repeat(5000))],
+      });
       const first = await take(client, 1);
       const { revision } = first.changes[0]!;
       assert.deepEqual(first.changes, [written(revision, a, ''), written(revision, b, null)]);
@@ -197,7 +240,10 @@ export const WATCHES: Script[] = [
       await Promise.all([add(), world.backend.killLeader()]);
       await add();
       const { changes } = await take(client, 300);
-      assert.deepEqual(changes.map(({ value }) => value), sums(300).map(hex));
+      assert.deepEqual(
+        changes.map(({ value }) => value),
+        sums(300).map(hex),
+      );
       await client.must({ op: 'unwatch' });
     },
   },

@@ -47,7 +47,12 @@ class Lock {
     const until = performance.now() + waitMs;
     valueLength(value);
     const [name, bytes, owner] = [this.#name, Buffer.from(value), randomUUID()];
-    const terms = { name, owner, ttlMs: Math.ceil(checkDuration('ttlMs', ttlMs)), db: this.#call.db };
+    const terms = {
+      name,
+      owner,
+      ttlMs: Math.ceil(checkDuration('ttlMs', ttlMs)),
+      db: this.#call.db,
+    };
     const grant = async () => {
       for (let grants = 1; ; grants++) {
         const sentAt = performance.now();
@@ -74,7 +79,8 @@ class Lock {
     let known = await this.holder();
     const other = async () => {
       const it = await this.holder();
-      const isSame = it && known ? it.token === known.token && it.value.equals(known.value) : it === known;
+      const isSame =
+        it && known ? it.token === known.token && it.value.equals(known.value) : it === known;
       return isSame ? undefined : it;
     };
     for (;;) {

@@ -162,7 +162,9 @@ class Mirror {
   async #apply(changes) {
     const entries = this.#draft ?? this.#entries;
     const lasts = new Map(changes.map((change) => [nameOf(change.keyBytes), change]));
-    const news = [...lasts].filter(([name, it]) => it.revision >= (entries.get(name)?.revision ?? 0));
+    const news = [...lasts].filter(
+      ([name, it]) => it.revision >= (entries.get(name)?.revision ?? 0),
+    );
     const read = await Promise.all(
       news.map(([, it]) =>
         it.type === 'string' && it.value === null ? this.#read(it.keyBytes) : entryOf(it),

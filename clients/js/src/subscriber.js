@@ -97,7 +97,8 @@ class Subscriber {
       this.#wake = () => resolve(clearTimeout(timer) ?? true);
     });
     if (hasHeard || performance.now() < this.#heardAt + silenceMs) return;
-    if (!this.isLive || this.#isPinged || hasProgress) this.close(silenceOf(this.#socket, silenceMs));
+    if (!this.isLive || this.#isPinged || hasProgress)
+      this.close(silenceOf(this.#socket, silenceMs));
     else {
       this.#socket.write(PING);
       this.#isPinged = true;

@@ -23,7 +23,17 @@ const {
  *   range: Api.Range }} Line
  */
 
-const HEX_FIELDS = ['key', 'value', 'expected', 'prefix', 'pattern', 'from', 'after', 'to', 'before'];
+const HEX_FIELDS = [
+  'key',
+  'value',
+  'expected',
+  'prefix',
+  'pattern',
+  'from',
+  'after',
+  'to',
+  'before',
+];
 
 /** @type {Map<string, { client: ApexClient, events: Api.ClientEvent[] }>} */
 const clients = new Map();

@@ -16,15 +16,15 @@ from ._asyncio_subscription import AsyncSubscription
 from ._call import Call, by_lane, outcomes_of
 from ._commands import Command, Condition, Data, Result, to_text
 from ._errors import ApexError, NotAppliedError
-from ._members import Members
-from ._options import Options, check_seconds, parse_addresses
-from ._requests import Conditions, Entry, Request, T, TransactionResult
-from ._scripts import Evaluation, Script, lacks_script
 from ._flows import Host, run_async
 from ._lease import AsyncLease
 from ._locks import TTL_SECONDS, Holder
+from ._members import Members
 from ._mirror import AsyncMirror
+from ._options import Options, check_seconds, parse_addresses
 from ._ranges import Range, RangePage, read_range
+from ._requests import Conditions, Entry, Request, T, TransactionResult
+from ._scripts import Evaluation, Script, lacks_script
 from ._subscriber import Delivery, Feed, Gap, Subscriber
 from ._topics import Message, TopicFeed
 from ._watch import Update, WatchFeed
@@ -234,12 +234,19 @@ class AsyncApexClient:
         """A local mapping of the strings of a prefix. `timeout` applies to each page."""
         return await AsyncMirror(self._host(), prefix, timeout)._start()
 
-    async def range(self, keys: Range, *, stale: bool = False, timeout: float | None = None) -> RangePage:
+    async def range(
+        self, keys: Range, *, stale: bool = False, timeout: float | None = None
+    ) -> RangePage:
         """One page. Raises NO_INDEX or INDEX_BUILDING unless a complete index covers the prefix."""
         return await self._call(read_range(keys, self._options.db, stale), timeout)
 
     async def lock(
-        self, name: Data, *, ttl: float = TTL_SECONDS, value: Data = b"", timeout: float | None = None
+        self,
+        name: Data,
+        *,
+        ttl: float = TTL_SECONDS,
+        value: Data = b"",
+        timeout: float | None = None,
     ) -> AsyncLease:
         """Waits until it has the lock, which outlives its last renewal by `ttl` seconds.
 
@@ -262,15 +269,21 @@ class AsyncApexClient:
         tenure = await run_async(_locks.acquire(self._host(), name, ttl, value, wait, timeout))
         return None if tenure is None else AsyncLease(tenure)
 
-    async def lease(self, prefix: Data, *, ttl: float = TTL_SECONDS, timeout: float | None = None) -> AsyncLease:
+    async def lease(
+        self, prefix: Data, *, ttl: float = TTL_SECONDS, timeout: float | None = None
+    ) -> AsyncLease:
         """A lease to attach keys to. Its name is the prefix and a random id."""
         return await self.lock(_locks.unique_name(prefix), ttl=ttl, timeout=timeout)
 
-    async def holder(self, name: Data, *, stale: bool = False, timeout: float | None = None) -> Holder | None:
+    async def holder(
+        self, name: Data, *, stale: bool = False, timeout: float | None = None
+    ) -> Holder | None:
         """Who has the lock, or None if it is free."""
         return await self._call(_locks.holder(name, self._options.db, stale), timeout)
 
-    async def observe(self, name: Data, *, timeout: float | None = None) -> AsyncIterator[Holder | None]:
+    async def observe(
+        self, name: Data, *, timeout: float | None = None
+    ) -> AsyncIterator[Holder | None]:
         """The holder, and again when it or its value has changed. It may skip a brief one."""
         known = await self.holder(name, timeout=timeout)
         while True:
@@ -342,7 +355,9 @@ class AsyncApexClient:
         left = max(deadline - time.monotonic(), 0.001)
         return await self._call(evaluation.request(with_source=True), left)
 
-    async def _listen(self, feed: Feed[Delivery], timeout: float | None) -> AsyncSubscription[Delivery]:
+    async def _listen(
+        self, feed: Feed[Delivery], timeout: float | None
+    ) -> AsyncSubscription[Delivery]:
         if self._pool.closed:
             raise NotAppliedError("CLOSED", "The client is closed. Create a new one.")
         subscriber = Subscriber(self._members, self._options, feed)
@@ -350,7 +365,14 @@ class AsyncApexClient:
         return await AsyncSubscription(subscriber, self._options.connect_timeout)._open()
 
     def _host(self) -> Host:
-        return Host(self._options, lambda: self._pool.closed, self._call, self._run, self._listen, asyncio.sleep)
+        return Host(
+            self._options,
+            lambda: self._pool.closed,
+            self._call,
+            self._run,
+            self._listen,
+            asyncio.sleep,
+        )
 
     def _seconds(self, timeout: float | None) -> float:
         return self._options.timeout if timeout is None else check_seconds("timeout", timeout)

@@ -16,15 +16,15 @@ from ._blocking_subscription import Subscription
 from ._call import Call, outcomes_of
 from ._commands import Command, Condition, Data, Result, to_text
 from ._errors import ApexError, NotAppliedError
-from ._members import Members
-from ._options import Options, check_seconds, parse_addresses
-from ._requests import Conditions, Entry, Request, T, TransactionResult
-from ._scripts import Evaluation, Script, lacks_script
 from ._flows import Host, run_blocking
 from ._lease import Lease
 from ._locks import TTL_SECONDS, Holder
+from ._members import Members
 from ._mirror import Mirror
+from ._options import Options, check_seconds, parse_addresses
 from ._ranges import Range, RangePage, read_range
+from ._requests import Conditions, Entry, Request, T, TransactionResult
+from ._scripts import Evaluation, Script, lacks_script
 from ._subscriber import Delivery, Feed, Gap, Subscriber
 from ._topics import Message, TopicFeed
 from ._watch import Update, WatchFeed
@@ -230,7 +230,12 @@ class ApexClient:
         return self._call(read_range(keys, self._options.db, stale), timeout)
 
     def lock(
-        self, name: Data, *, ttl: float = TTL_SECONDS, value: Data = b"", timeout: float | None = None
+        self,
+        name: Data,
+        *,
+        ttl: float = TTL_SECONDS,
+        value: Data = b"",
+        timeout: float | None = None,
     ) -> Lease:
         """Waits until it has the lock, which outlives its last renewal by `ttl` seconds.
 
@@ -253,11 +258,15 @@ class ApexClient:
         tenure = run_blocking(_locks.acquire(self._host(), name, ttl, value, wait, timeout))
         return None if tenure is None else Lease(tenure)
 
-    def lease(self, prefix: Data, *, ttl: float = TTL_SECONDS, timeout: float | None = None) -> Lease:
+    def lease(
+        self, prefix: Data, *, ttl: float = TTL_SECONDS, timeout: float | None = None
+    ) -> Lease:
         """A lease to attach keys to. Its name is the prefix and a random id."""
         return self.lock(_locks.unique_name(prefix), ttl=ttl, timeout=timeout)
 
-    def holder(self, name: Data, *, stale: bool = False, timeout: float | None = None) -> Holder | None:
+    def holder(
+        self, name: Data, *, stale: bool = False, timeout: float | None = None
+    ) -> Holder | None:
         """Who has the lock, or None if it is free."""
         return self._call(_locks.holder(name, self._options.db, stale), timeout)
 
@@ -340,7 +349,14 @@ class ApexClient:
         return Subscription(subscriber, self._options.connect_timeout)
 
     def _host(self) -> Host:
-        return Host(self._options, lambda: self._pool.closed, self._call, self._run, self._listen, time.sleep)
+        return Host(
+            self._options,
+            lambda: self._pool.closed,
+            self._call,
+            self._run,
+            self._listen,
+            time.sleep,
+        )
 
     def _seconds(self, timeout: float | None) -> float:
         return self._options.timeout if timeout is None else check_seconds("timeout", timeout)

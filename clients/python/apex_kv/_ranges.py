@@ -74,6 +74,8 @@ def read_range(it: Range, db: int, stale: bool) -> Request[RangePage]:
         if reply[b"more"] and items:
             last = items[-1].key
             rest = replace(it, before=last) if it.reverse else replace(it, after=last)
-        return RangePage(items, rest, reply[b"count"], ",".join(map(str, reply[b"revisions"][1::2])))
+        return RangePage(
+            items, rest, reply[b"count"], ",".join(map(str, reply[b"revisions"][1::2]))
+        )
 
     return _words.query("range", words, db, read, stale)

@@ -1,4 +1,4 @@
-"""The map of a mirror, and the flow that keeps it current. clients/conformance/README.md has the rules."""
+"""The map of a mirror, and the flow that keeps it current (clients/conformance/README.md)."""
 
 import math
 import threading
@@ -125,7 +125,9 @@ class Replica(Mapping[bytes, bytes]):
             self._draft = yield from self._list()
             self._must_list, self._listed_at = False, time.monotonic()
         now, subscriber = time.monotonic(), self._watch._subscriber
-        if subscriber.live and (self._draft is not None or now >= self._fresh_at + _SYNC_AFTER_SECONDS):
+        if subscriber.live and (
+            self._draft is not None or now >= self._fresh_at + _SYNC_AFTER_SECONDS
+        ):
             subscriber.send(self._feed.sync(now))
         item = yield self._watch.receive()
         if isinstance(item, Synced):

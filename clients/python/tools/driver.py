@@ -194,13 +194,17 @@ async def follow(client: Any, line: Json, named: Json) -> Any:
             mirror.close()
         case "range":
             given: Json = {
-                "from_" if field == "from" else snake(field): unhex(it) if isinstance(it, str) else it
+                "from_" if field == "from" else snake(field): unhex(it)
+                if isinstance(it, str)
+                else it
                 for field, it in line["range"].items()
             }
             pages, rest = [], Range(**given)
             while rest is not None:
                 page = await call(client, op, rest, **named)
-                pages.append({"items": [*map(item, page.items)], "count": page.count, "cursor": page.cursor})
+                pages.append(
+                    {"items": [*map(item, page.items)], "count": page.count, "cursor": page.cursor}
+                )
                 rest = page.next
             return pages
     return None
@@ -213,7 +217,9 @@ async def hold(client: Any, line: Json, named: Json) -> Any:
     match op := line["op"]:
         case "lock":
             named |= {"wait": line["waitMs"] / 1000} if "waitMs" in line else {}
-            got = await call(client, "try_lock" if "wait" in named else op, named.pop("key"), **named)
+            got = await call(
+                client, "try_lock" if "wait" in named else op, named.pop("key"), **named
+            )
             kept[name, "lease"] = got or lease
             return got and got.token
         case "lease":

@@ -18,12 +18,20 @@ const [NOT_EXECUTABLE, NOT_FOUND, SIGNAL_BASE] = [126, 127, 128];
 /** It reads the group's id. If its input then ends without a second line, `kv lock` has died. */
 const WATCHDOG = 'read -r group || exit; read -r _ || kill -s KILL -- "-$group"';
 
-export const statusAfter = (signal: NodeJS.Signals): number => SIGNAL_BASE + constants.signals[signal];
+export const statusAfter = (signal: NodeJS.Signals): number =>
+  SIGNAL_BASE + constants.signals[signal];
 
 /** Returns the program's exit status. */
-export async function runGuarded([file, ...args]: readonly string[], lease: Lease, killAfterMs: number): Promise<number> {
+export async function runGuarded(
+  [file, ...args]: readonly string[],
+  lease: Lease,
+  killAfterMs: number,
+): Promise<number> {
   if (!lease.isHeld) return EXIT.ERROR;
-  const watchdog = spawn('/bin/sh', ['-c', WATCHDOG], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] });
+  const watchdog = spawn('/bin/sh', ['-c', WATCHDOG], {
+    detached: true,
+    stdio: ['pipe', 'ignore', 'ignore'],
+  });
   // An image without a shell has no watchdog.
   watchdog.on('error', () => {}).stdin.on('error', () => {});
   const env = { ...process.env, APEX_LOCK_NAME: lease.name, APEX_LOCK_TOKEN: `${lease.token}` };
@@ -47,7 +55,9 @@ export async function runGuarded([file, ...args]: readonly string[], lease: Leas
     return status ?? statusAfter(signal);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    process.stderr.write(`cannot run "${escapeControls(file!)}": ${code === 'ENOENT' ? 'not found' : code}\n`);
+    process.stderr.write(
+      `cannot run "${escapeControls(file!)}": ${code === 'ENOENT' ? 'not found' : code}\n`,
+    );
     return code === 'ENOENT' ? NOT_FOUND : NOT_EXECUTABLE;
   } finally {
     lease.signal.removeEventListener('abort', stop);

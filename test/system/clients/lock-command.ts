@@ -30,7 +30,8 @@ function kvLock(addresses: readonly string[], args: readonly string[]) {
   });
   return {
     child,
-    started: (text = '\n') => until('it has started', () => seen.stdout.includes(text) || end !== null),
+    started: (text = '\n') =>
+      until('it has started', () => seen.stdout.includes(text) || end !== null),
     ended: () => until('it has ended', () => end !== null).then(() => closed),
   };
 }
@@ -40,18 +41,38 @@ export async function lockCommand(run: Run): Promise<void> {
   const client = new ApexClient(addresses, PATIENT);
   const kv = (...args: string[]) => kvLock(addresses, args);
   await run.check('kv lock passes on input, output and the status, and releases', async () => {
-    const it = kv('a', ...LONG, '--', 'sh', '-c', 'echo "$APEX_LOCK_NAME $APEX_LOCK_TOKEN $1"; read x; exit $x', '-', '--ttl');
+    const it = kv(
+      'a',
+      ...LONG,
+      '--',
+      'sh',
+      '-c',
+      'echo "$APEX_LOCK_NAME $APEX_LOCK_TOKEN $1"; read x; exit $x',
+      '-',
+      '--ttl',
+    );
     await it.started();
     const holder = await client.holder('a');
     it.child.stdin.end('42\n');
-    assert.deepEqual(await it.ended(), { status: 42, stdout: `a ${holder?.token} --ttl\n`, stderr: '' });
+    assert.deepEqual(await it.ended(), {
+      status: 42,
+      stdout: `a ${holder?.token} --ttl\n`,
+      stderr: '',
+    });
     assert.equal((await kv('a', ...LONG, '--no-wait', '--', './missing').ended()).status, 127);
     assert.equal(await client.holder('a'), null);
   });
   await run.check('kv lock waits or gives up, and passes on signals', async () => {
     const holder = kv('b', ...LONG, '--value', 'first');
     await holder.started();
-    const waiter = kv('b', ...LONG, '--', 'sh', '-c', 'trap "exit 3" HUP; sleep 300 & echo started; wait');
+    const waiter = kv(
+      'b',
+      ...LONG,
+      '--',
+      'sh',
+      '-c',
+      'trap "exit 3" HUP; sleep 300 & echo started; wait',
+    );
     for (const flags of [['--no-wait'], ['--wait', '100ms']]) {
       const { status, stdout, stderr } = await kv('b', ...flags, '--', 'echo', 'ran').ended();
       assert.deepEqual([status, stdout], [EXIT.PRECONDITION_FAILED, '']);
@@ -72,7 +93,14 @@ export async function lockCommand(run: Run): Promise<void> {
     assert.equal(status, EXIT.OUTCOME_UNKNOWN);
   });
   await run.check('the program does not outlive a kv lock that is killed', async () => {
-    const it = kv('d', ...LONG, '--', 'sh', '-c', 'trap "" USR2; sleep 300 & trap "echo signalled" USR2; echo; wait; wait');
+    const it = kv(
+      'd',
+      ...LONG,
+      '--',
+      'sh',
+      '-c',
+      'trap "" USR2; sleep 300 & trap "echo signalled" USR2; echo; wait; wait',
+    );
     await it.started();
     // Once it passes a signal on, it has also told its watchdog.
     it.child.kill('SIGUSR2');

@@ -33,7 +33,10 @@ export async function locks(run: Run): Promise<void> {
   const playing = Promise.all([contest.rival(), ...holders.map((it) => contest.play(it))]);
   const troubles = async () => {
     const kills = await killLeaders(cluster, run.options.seconds ?? SECONDS);
-    await until('all have held the lock', () => contest.pauses > 0 && holders.every(({ turns }) => turns > 0));
+    await until(
+      'all have held the lock',
+      () => contest.pauses > 0 && holders.every(({ turns }) => turns > 0),
+    );
     return kills;
   };
   const kills = await Promise.race([troubles(), playing]).finally(() => contest.end());
@@ -45,7 +48,10 @@ export async function locks(run: Run): Promise<void> {
   await referee.close();
   const story = `${tokens.length} guarded writes of ${contest.writes.size} holders, ${kills} leaders killed`;
   await run.check(`${story}: tokens only rise, and no former holder wrote`, async () => {
-    assert.equal(tokens.findIndex((token, at) => token < (tokens[at - 1] ?? 0)), -1);
+    assert.equal(
+      tokens.findIndex((token, at) => token < (tokens[at - 1] ?? 0)),
+      -1,
+    );
     const found = Map.groupBy(tokens, (token) => token);
     for (const [token, count] of contest.writes) assert.equal(found.get(token)?.length ?? 0, count);
   });
@@ -129,9 +135,15 @@ class Contest {
     try {
       await until('another holds the lock', () => this.#highest > token);
       // The library will not even send a late write. This one has been on its way all the time.
-      const late = [['LEASE', 'GUARD', LOCK, token], ['RPUSH', LIST, token]];
+      const late = [
+        ['LEASE', 'GUARD', LOCK, token],
+        ['RPUSH', LIST, token],
+      ];
       assert.match(`${(await this.#referee.callAll(late))?.[1]}`, /NOLEASE/);
-      const told = [client.expect({ op: 'held' }, false), this.#write(client, token).then((it) => assert(!it))];
+      const told = [
+        client.expect({ op: 'held' }, false),
+        this.#write(client, token).then((it) => assert(!it)),
+      ];
       driver.signal('SIGCONT');
       await Promise.all([interrupted, ...told]);
     } finally {

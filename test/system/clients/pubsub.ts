@@ -47,8 +47,9 @@ export async function pubsub(run: Run): Promise<void> {
       });
     }
     for (const [at, client] of clients.entries()) {
-      await run.check(`${drivers[at]!.name}: watches, mirrors and locks, and the rights on keys`, () =>
-        coordinate(client, `app:${at}:`),
+      await run.check(
+        `${drivers[at]!.name}: watches, mirrors and locks, and the rights on keys`,
+        () => coordinate(client, `app:${at}:`),
       );
     }
     const streams = clients.map((client, at) => new Stream(client, `app:numbers ${at}`));
@@ -71,7 +72,11 @@ export async function pubsub(run: Run): Promise<void> {
 }
 
 async function coordinate(client: Client, prefix: string): Promise<void> {
-  for (const call of [{ op: 'watch', prefix: '' }, { op: 'mirror', prefix: 'other' }, { op: 'lock', key: 'other' }]) {
+  for (const call of [
+    { op: 'watch', prefix: '' },
+    { op: 'mirror', prefix: 'other' },
+    { op: 'lock', key: 'other' },
+  ]) {
     await client.expect(call, 'FORBIDDEN not-applied');
   }
   await client.must({ op: 'mirror', prefix });

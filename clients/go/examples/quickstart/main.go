@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"time"
 
 	"apexkv"
 )
@@ -44,22 +43,15 @@ func run(ctx context.Context, addresses string) error {
 	}
 	fmt.Println("visits:", visits)
 
-	// A lock that expires after 10 s, and a write that happens only while we hold it.
-	revision, err := client.PutIf(ctx, "lock", "me", apexkv.Absent(), 10*time.Second)
-	if revision == 0 {
-		return err
-	}
-	held := []apexkv.Check{{Key: "lock", Condition: apexkv.Revision(revision)}}
-	done, err := client.Transaction(ctx, held, apexkv.Put("report", "ready"), apexkv.Del("lock"))
+	// A lock that renews itself, and a write that takes effect only while we hold it.
+	lock, err := client.Lock(ctx, "lock", apexkv.LeaseOptions{})
 	if err != nil {
 		return err
 	}
-	// Succeeded says only that the checks held. Each command has its own result.
-	for _, result := range done.Results {
-		if result.Err != nil {
-			return result.Err
-		}
+	defer lock.Release()
+	if err := lock.Put(ctx, "report", "ready"); err != nil {
+		return err
 	}
-	fmt.Println("written:", done.Succeeded)
+	fmt.Println("written with the token", lock.Token())
 	return nil
 }

@@ -42,13 +42,14 @@ func startNode(t *testing.T) string {
 func TestClient(t *testing.T) {
 	addresses := []string{startNode(t)}
 	for name, test := range map[string]func(*testing.T, context.Context, *Client){
-		"every command runs in a transaction": testCommands,
-		"goroutines share a client":           testGoroutines,
-		"it reads while it writes":            testLargeValues,
-		"an ended context sends nothing":      testEndedContext,
-		"an expiry of zero is refused":        testZeroExpiry,
-		"a subscription outlives a context":   testSubscription,
-		"Call returns text":                   testCallText,
+		"every command runs in a transaction":    testCommands,
+		"goroutines share a client":              testGoroutines,
+		"it reads while it writes":               testLargeValues,
+		"an ended context sends nothing":         testEndedContext,
+		"an expiry of zero is refused":           testZeroExpiry,
+		"a subscription outlives a context":      testSubscription,
+		"a lease and a mirror outlive a context": testLeaseAndMirror,
+		"Call returns text":                      testCallText,
 	} {
 		t.Run(name, func(t *testing.T) {
 			client := must(NewWithOptions(addresses, Options{
@@ -68,6 +69,31 @@ func TestNoPasswordShows(t *testing.T) {
 	shown := fmt.Sprintf("%v %+v %#v %s %+v %s", options, &options, options, options.Password, client, must(json.Marshal(options.Password)))
 	if strings.Contains(shown, "hunter2") {
 		t.Error(shown)
+	}
+}
+
+func testLeaseAndMirror(t *testing.T, ctx context.Context, client *Client) {
+	brief, cancel := context.WithCancel(ctx)
+	lease := must(client.Stale().Lock(brief, "lock", LeaseOptions{TTL: time.Hour}))
+	mirror := must(client.Stale().Mirror(brief, "a/"))
+	waited := make(chan error)
+	go func() {
+		_, err := client.Lock(brief, "lock", LeaseOptions{})
+		waited <- err
+	}()
+	must(client.Holder(ctx, "lock"))
+	if cancel(); !errors.Is(<-waited, context.Canceled) {
+		t.Error("the waiter did not end with its context")
+	}
+	must(0, lease.Attach(ctx, "a/b", ""))
+	if <-mirror.Changed(); mirror.Len() != 1 || !must(lease.Release()) {
+		t.Error(mirror.Snapshot(), context.Cause(lease.Context()))
+	}
+	if <-mirror.Changed(); mirror.Len() != 0 || !hasCode(context.Cause(lease.Context()), "LEASE_LOST") {
+		t.Error(mirror.Snapshot(), context.Cause(lease.Context()))
+	}
+	mirror.Close()
+	for range mirror.Changed() {
 	}
 }
 

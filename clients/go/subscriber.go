@@ -43,8 +43,8 @@ type subscriber struct {
 	conn    net.Conn
 	reader  *bufio.Reader
 	close   context.CancelFunc
-	silence time.Duration // How long a read waits.
-	pings   bool // Whether a silent node gets a PING.
+	silence time.Duration         // How long a read waits.
+	pings   bool                  // Whether a silent node gets a PING.
 	learn   func(leaves []string) // Nil if the client keeps to its addresses.
 	askAt   time.Time             // When to ask for the members again. Zero until the node has listed them.
 }

@@ -593,7 +593,7 @@ export declare class ApexError extends Error {
   /** Stable, such as NO_LEADER. */
   readonly code: ErrorCode;
   readonly detail: string;
-  /** The call that failed. Null for an error of the constructor. */
+  /** The call that failed. Null for an error of the constructor, a lease or a mirror. */
   readonly operation: Operation | null;
   readonly outcome: Outcome;
   /** The node's advice, or 0. */

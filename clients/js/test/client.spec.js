@@ -292,6 +292,38 @@ describe('with a node', () => {
     await named.close();
   });
 
+  test('a signal ends a wait for a lock, and leaves no listener', async () => {
+    const lease = await client.lock('wanted', { ttlMs: 600_000 });
+    const stop = new AbortController();
+    const { signal } = stop;
+    const observer = client.observe('wanted', { signal });
+    assert.equal((await observer.next()).value?.token, lease.token);
+    const waits = [client.lock('wanted', { signal }), observer.next()];
+    await client.holder('wanted');
+    stop.abort();
+    await Promise.all(waits.map((wait) => assert.rejects(wait, { code: /CANCELLED|UNCERTAIN/ })));
+    assert.deepEqual(getEventListeners(signal, 'abort'), []);
+    await lease[Symbol.asyncDispose]();
+    assert.equal(lease.signal.reason.code, 'LEASE_LOST');
+    assert.equal(await client.holder('wanted'), null);
+    for (const options of [{ ttlMs: 0 }, { waitMs: -1 }, { ttl: 1 }, { value: 1 }]) {
+      await assert.rejects(client.tryLock('wanted', wrong(options)), BAD_ARGUMENT);
+    }
+  });
+
+  test('a released lock and a closed mirror let the process end', async () => {
+    const program = `const client = new (require('./clients/js/apex_kv').ApexClient)(
+      '${address}', { timeoutMs: 2 ** 31 - 1 });
+      client.lock('ends', { ttlMs: 2 ** 31 - 1 }).then(async (lease) => {
+        await lease.attach('ends/key', 'up');
+        const mirror = await client.mirror('ends/');
+        console.log(mirror.get('ends/key'), await lease.release(), await mirror.changed(), mirror.size);
+        mirror.close();
+      });`;
+    const { stdout } = await promisify(execFile)(process.execPath, ['-e', program], { cwd: ROOT });
+    assert.equal(stdout, 'up true true 0\n');
+  });
+
   test('a call keeps the process alive, and an idle client does not', async () => {
     const program = `const client = new (require('./clients/js/apex_kv').ApexClient)(
       '${address}', { timeoutMs: 2 ** 31 - 1 });

@@ -64,6 +64,44 @@ def test_a_forked_child_leaves_the_parents_tls_alone(
         subscription.close()
 
 
+@pytest.mark.parametrize("fork", FORKS)
+def test_a_forked_child_follows_changes_and_holds_no_lease(client: ApexClient, fork: str) -> None:
+    with (
+        client.lock("lock", ttl=600) as lease,
+        client.mirror("a/") as mirror,
+        client.watch("a/b") as watch,
+    ):
+
+        def work() -> None:
+            client.put("a/b", "child")
+            while mirror.get("a/b") is None and mirror.changed():
+                pass
+            seen = next(one.value for it in watch if not isinstance(it, Gap) for one in it.changes)
+            client.put("report", repr((dict(mirror), seen, lease.held, lease.release())))
+            mirror.close()
+
+        in_child(fork, work)
+        assert client.get("report") == repr(({b"a/b": b"child"}, b"child", False, False))
+        lease.put("a/c", "parent")
+        while len(mirror) < 2:
+            assert mirror.changed()
+    assert client.holder("lock") is None
+    assert not mirror.changed()
+
+
+def test_a_cancelled_waiter_takes_no_lock(address: str) -> None:
+    async def main() -> None:
+        async with AsyncApexClient(address, options=PATIENT) as client:
+            async with await client.lock("wanted", ttl=600):
+                waiting = asyncio.create_task(client.lock("wanted"))
+                assert await client.try_lock("wanted", wait=0.05) is None
+                waiting.cancel()
+                await asyncio.wait([waiting])
+            assert await client.holder("wanted") is None
+
+    asyncio.run(main())
+
+
 def test_threads_share_one_tls_connection(
     client: ApexClient, address: str, secure: Options
 ) -> None:

@@ -40,7 +40,15 @@ pub struct AsyncApexClient {
 crate::api::calls!(AsyncApexClient, AsyncSubscription, async, await);
 crate::mirror::mirror!(AsyncApexClient, AsyncWatch, AsyncMirror, asynchronous, async, await);
 crate::lease::lease!(AsyncApexClient, AsyncLease, asynchronous, async, await);
-crate::lease::locks::locks!(AsyncApexClient, AsyncWatch, AsyncLease, AsyncObserver, asynchronous, async, await);
+crate::lease::locks::locks!(
+    AsyncApexClient,
+    AsyncWatch,
+    AsyncLease,
+    AsyncObserver,
+    asynchronous,
+    async,
+    await
+);
 
 impl AsyncApexClient {
     /// Creates a client for one `HOST:PORT`, or several with commas. The first call connects.

@@ -12,7 +12,9 @@ pub mod blocking {
     pub fn spawn<T: Send + 'static>(state: T, work: fn(T)) -> Result<()> {
         match thread::Builder::new().name("apex-kv".into()).spawn(move || work(state)) {
             Ok(_) => Ok(()),
-            Err(error) => Err(Error::not_applied("OVERLOADED", format!("cannot start a thread: {error}"))),
+            Err(error) => {
+                Err(Error::not_applied("OVERLOADED", format!("cannot start a thread: {error}")))
+            }
         }
     }
 
@@ -48,8 +50,12 @@ pub mod asynchronous {
 
     use crate::{Error, Result};
 
-    pub fn spawn<T, F: Future<Output = ()> + Send + 'static>(state: T, work: fn(T) -> F) -> Result<()> {
-        let runtime = Handle::try_current().map_err(|error| Error::bad_argument(error.to_string()))?;
+    pub fn spawn<T, F: Future<Output = ()> + Send + 'static>(
+        state: T,
+        work: fn(T) -> F,
+    ) -> Result<()> {
+        let runtime =
+            Handle::try_current().map_err(|error| Error::bad_argument(error.to_string()))?;
         runtime.spawn(work(state));
         Ok(())
     }
@@ -74,7 +80,9 @@ pub mod asynchronous {
 
         /// Whether it is set, after at most this time.
         pub async fn wait(&self, timeout: Duration) -> bool {
-            tokio::time::timeout(timeout, self.0.subscribe().wait_for(|is_set| *is_set)).await.is_ok()
+            tokio::time::timeout(timeout, self.0.subscribe().wait_for(|is_set| *is_set))
+                .await
+                .is_ok()
         }
     }
 }

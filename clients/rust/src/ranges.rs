@@ -77,13 +77,23 @@ impl Range {
         }
         let limit = self.limit.to_string();
         let mut words: Vec<&[u8]> = vec![b"RANGE", &self.prefix, b"LIMIT", limit.as_bytes()];
-        let bounds = [("FROM", &self.from), ("AFTER", &self.after), ("TO", &self.to), ("BEFORE", &self.before)];
+        let bounds = [
+            ("FROM", &self.from),
+            ("AFTER", &self.after),
+            ("TO", &self.to),
+            ("BEFORE", &self.before),
+        ];
         for (word, bound) in bounds {
             words.extend(bound.iter().flat_map(|key| [word.as_bytes(), key]));
         }
-        let flags = [("REV", self.reverse), ("KEYSONLY", self.keys_only), ("WITHCOUNT", self.with_count)];
+        let flags =
+            [("REV", self.reverse), ("KEYSONLY", self.keys_only), ("WITHCOUNT", self.with_count)];
         words.extend(flags.iter().filter(|(_, is_set)| *is_set).map(|(word, _)| word.as_bytes()));
-        Ok(Request { operation: "range", command: wire::READ_CALL, ..Request::words(database, &words)? })
+        Ok(Request {
+            operation: "range",
+            command: wire::READ_CALL,
+            ..Request::words(database, &words)?
+        })
     }
 
     pub(crate) fn page(&self, reply: &Reply) -> Result<RangePage> {
@@ -91,16 +101,24 @@ impl Range {
     }
 
     fn read(&self, reply: &Reply) -> Option<RangePage> {
-        let items: Vec<_> = reply.field("keys")?.items()?.iter().map(item).collect::<Option<_>>()?;
+        let items: Vec<_> =
+            reply.field("keys")?.items()?.iter().map(item).collect::<Option<_>>()?;
         let has_more = reply.field("more")?.as_u64()? == 1;
         let next = items.last().filter(|_| has_more).map(|last| {
             let mut rest = self.clone();
-            *(if self.reverse { &mut rest.before } else { &mut rest.after }) = Some(last.key.clone());
+            *(if self.reverse { &mut rest.before } else { &mut rest.after }) =
+                Some(last.key.clone());
             rest
         });
         let revisions = reply.field("revisions")?.items()?.iter().skip(1).step_by(2);
-        let revisions: Vec<_> = revisions.map(|it| Some(it.as_u64()?.to_string())).collect::<Option<_>>()?;
-        Some(RangePage { items, next, count: reply.field("count")?.as_u64(), cursor: revisions.join(",") })
+        let revisions: Vec<_> =
+            revisions.map(|it| Some(it.as_u64()?.to_string())).collect::<Option<_>>()?;
+        Some(RangePage {
+            items,
+            next,
+            count: reply.field("count")?.as_u64(),
+            cursor: revisions.join(","),
+        })
     }
 }
 

@@ -155,7 +155,8 @@ impl<T> Subscriber<T> {
             let deadline = *self.deadline.get_or_insert(now + self.options.timeout);
             if self.refusal.is_some() || now >= deadline {
                 self.deadline = None;
-                let late = format!("no node took the {} ({})", self.feed.noun(), self.route.trouble());
+                let late =
+                    format!("no node took the {} ({})", self.feed.noun(), self.route.trouble());
                 let known = self.refusal.take().or_else(|| self.rejections.latest.clone());
                 return Err(known.unwrap_or(Error::not_applied("UNAVAILABLE", late)));
             }

@@ -29,7 +29,12 @@ pub struct Target {
 impl Target {
     /// One key, from now on.
     pub fn key(key: impl AsRef<[u8]>) -> Self {
-        Self { name: key.as_ref().to_vec(), is_prefix: false, cursor: String::new(), has_values: true }
+        Self {
+            name: key.as_ref().to_vec(),
+            is_prefix: false,
+            cursor: String::new(),
+            has_values: true,
+        }
     }
 
     /// All keys with this prefix, from now on.
@@ -118,7 +123,15 @@ impl WatchFeed {
             return Err(Error::bad_argument(format!("{:?} is not a cursor", target.cursor)));
         }
         let held = Vec::new();
-        Ok(Self { target, database, is_started: false, held, refusals: 0, gap: None, asked_at: None })
+        Ok(Self {
+            target,
+            database,
+            is_started: false,
+            held,
+            refusals: 0,
+            gap: None,
+            asked_at: None,
+        })
     }
 
     fn ended(&mut self, code: &str, message: &str) -> Error {
@@ -164,7 +177,8 @@ impl Feed<Watched> for WatchFeed {
     }
 
     fn pushed(&mut self, push: &Value<'_>, items: &mut VecDeque<Watched>) -> Result<bool> {
-        let unreadable = || Error::not_applied("UNAVAILABLE", "the node sent a push that cannot be read");
+        let unreadable =
+            || Error::not_applied("UNAVAILABLE", "the node sent a push that cannot be read");
         let [b"watch", _, rest @ ..] = push.leaves.as_slice() else { return Err(unreadable()) };
         let (cursor, changes, as_of) = match (self.is_started, rest) {
             (_, [b"end", code, message]) => return Err(self.ended(&text(code), &text(message))),
@@ -183,7 +197,9 @@ impl Feed<Watched> for WatchFeed {
                 (cursor, mem::take(&mut self.held), None)
             }
             (true, [b"progress", cursor, ..]) if !cursor.is_empty() => (cursor, Vec::new(), None),
-            (true, [b"synced", cursor]) if !cursor.is_empty() => (cursor, Vec::new(), self.asked_at.take()),
+            (true, [b"synced", cursor]) if !cursor.is_empty() => {
+                (cursor, Vec::new(), self.asked_at.take())
+            }
             _ => return Err(unreadable()),
         };
         self.target.cursor = text(cursor);
@@ -219,7 +235,8 @@ fn change_at(push: &Value<'_>, at: usize) -> Option<Change> {
 
 fn is_cursor(cursor: &str) -> bool {
     let (cluster, revisions) = cursor.split_once(':').unwrap_or(("00000000", cursor));
-    let is_revision = |it: &str| (1..=16).contains(&it.len()) && it.bytes().all(|it| it.is_ascii_digit());
+    let is_revision =
+        |it: &str| (1..=16).contains(&it.len()) && it.bytes().all(|it| it.is_ascii_digit());
     cluster.len() == 8
         && cluster.bytes().all(|it| matches!(it, b'0'..=b'9' | b'a'..=b'f'))
         && revisions.split(',').all(is_revision)

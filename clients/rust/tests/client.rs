@@ -8,8 +8,8 @@ use std::time::{Duration, UNIX_EPOCH};
 use std::{fs, thread};
 
 use apex_kv::{
-    Access, ApexClient, Command, Condition, Delivery, Flag, Message, Options, Result, Row,
-    Transaction,
+    Access, ApexClient, Command, Condition, Delivery, Flag, LeaseOptions, Message, Options, Result,
+    Row, Transaction,
 };
 
 struct Node {
@@ -200,6 +200,23 @@ fn a_client_outlives_its_runtime_and_names_one_that_is_idle() {
     assert!(error.message().contains("runtime"), "{error}");
     assert_eq!(idle.block_on(client.increment("n", 1)), Ok(4));
     runtime().block_on(client.close());
+}
+
+#[test]
+fn dropping_a_lease_releases_it() {
+    let node = Node::start();
+    let client = ApexClient::new(&node.address, patient()).unwrap();
+    let options = LeaseOptions { ttl: Duration::MAX, ..LeaseOptions::default() };
+    let lease = client.stale().lock("lock", &options).unwrap();
+    assert_eq!(lease.ended_within(Duration::ZERO), None);
+    drop(lease);
+    assert_eq!(client.holder("lock"), Ok(None));
+    #[cfg(feature = "tokio")]
+    runtime().block_on(async {
+        let client = apex_kv::AsyncApexClient::new(&node.address, patient()).unwrap();
+        let first = client.lock("lock", &options).await.unwrap().token();
+        assert!(client.lock("lock", &options).await.unwrap().token() > first);
+    });
 }
 
 #[test]

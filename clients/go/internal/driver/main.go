@@ -38,12 +38,12 @@ type line struct {
 	Op, Client, Is, Source        string
 	Addresses, Channels, Patterns []string
 	Options                       options
-	Key, Value, Pattern   data
-	Expected, Prefix                      *data
-	Cursor string
-	Values *bool
-	WaitMs *time.Duration
-	Range keyRange
+	Key, Value, Pattern           data
+	Expected, Prefix              *data
+	Cursor                        string
+	Values                        *bool
+	WaitMs                        *time.Duration
+	Range                         keyRange
 	Keys, Words                   []data
 	By                            json.Number
 	Stale, ReadOnly               bool

@@ -17,14 +17,24 @@ pub fn holder_in(reply: &Reply) -> Result<Option<Holder>> {
         let value = reply.field("value")?.as_bytes()?.to_vec();
         Some(Holder { token: reply.field("token")?.as_u64()?, value })
     };
-    if *reply == Reply::Null { Ok(None) } else { read().map(Some).ok_or_else(|| unreadable(wire::READ_CALL)) }
+    if *reply == Reply::Null {
+        Ok(None)
+    } else {
+        read().map(Some).ok_or_else(|| unreadable(wire::READ_CALL))
+    }
 }
 
 /// A waiter outlasts these.
 pub fn is_passing(error: &Error) -> bool {
     matches!(
         error.code(),
-        "UNAVAILABLE" | "NO_LEADER" | "NOT_LEADER" | "QUORUM_LOST" | "OVERLOADED" | "UNCERTAIN" | "SESSION_EXPIRED"
+        "UNAVAILABLE"
+            | "NO_LEADER"
+            | "NOT_LEADER"
+            | "QUORUM_LOST"
+            | "OVERLOADED"
+            | "UNCERTAIN"
+            | "SESSION_EXPIRED"
     )
 }
 

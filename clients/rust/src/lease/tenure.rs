@@ -53,7 +53,16 @@ impl Terms {
 
     pub fn grant(&self, value: &[u8]) -> Words {
         let (millis, owner) = (self.millis(), self.owner.as_bytes());
-        words(&[&b"LEASE"[..], b"GRANT", &self.name, millis.as_bytes(), b"OWNER", owner, b"VALUE", value])
+        words(&[
+            &b"LEASE"[..],
+            b"GRANT",
+            &self.name,
+            millis.as_bytes(),
+            b"OWNER",
+            owner,
+            b"VALUE",
+            value,
+        ])
     }
 
     pub fn with_token(&self, verb: &str, rest: &[&[u8]]) -> Words {
@@ -113,7 +122,9 @@ impl Tenure {
             Ok(()) => {}
             Err(error) if error.code() == "LEASE_LOST" => self.gone(),
             Err(error) if error.code() == "CLOSED" => self.end("the client is closed"),
-            Err(error) => (self.trouble, self.renew_at) = (format!(" ({error})"), now + RETRY_AFTER),
+            Err(error) => {
+                (self.trouble, self.renew_at) = (format!(" ({error})"), now + RETRY_AFTER)
+            }
         }
     }
 
@@ -122,6 +133,8 @@ impl Tenure {
     }
 
     pub fn end(&mut self, reason: &str) {
-        self.end.get_or_insert_with(|| Error::not_applied("LEASE_LOST", format!("the lease has ended: {reason}")));
+        self.end.get_or_insert_with(|| {
+            Error::not_applied("LEASE_LOST", format!("the lease has ended: {reason}"))
+        });
     }
 }

@@ -61,8 +61,12 @@ impl Replica {
         // A flush does not name the keys of its group.
         let is_flush = |it: &Change| it.kind == ChangeKind::Flush;
         match item {
-            Watched::Update(Update { as_of: Some(at), .. }) => return (self.synced(at), Edit::default()),
-            Watched::Update(it) if !it.changes.iter().any(is_flush) => return (false, self.plan(it.changes)),
+            Watched::Update(Update { as_of: Some(at), .. }) => {
+                return (self.synced(at), Edit::default());
+            }
+            Watched::Update(it) if !it.changes.iter().any(is_flush) => {
+                return (false, self.plan(it.changes));
+            }
             _ => self.start_over(),
         }
         (false, Edit::default())
@@ -79,7 +83,8 @@ impl Replica {
 
     fn plan(&self, changes: Vec<Change>) -> Edit {
         let entries = self.draft.as_ref().unwrap_or(&self.entries);
-        let is_new = |it: &Change| entries.get(&it.key).is_none_or(|old| it.revision >= old.revision);
+        let is_new =
+            |it: &Change| entries.get(&it.key).is_none_or(|old| it.revision >= old.revision);
         let mut lasts = BTreeMap::new();
         lasts.extend(changes.into_iter().filter(is_new).map(|it| (it.key.clone(), it)));
         let mut edit = Edit::default();

@@ -10,8 +10,8 @@ use tokio::net::TcpStream;
 use tokio::time::{sleep_until, timeout_at};
 
 use super::Subscriber;
-use crate::{Delivery, Result, Watched};
 use crate::dial::Dialer;
+use crate::{Delivery, Result, Watched};
 
 enum Socket {
     Dialing(Pin<Box<dyn Future<Output = io::Result<TcpStream>> + Send>>),

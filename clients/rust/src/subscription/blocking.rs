@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 use std::{fmt, mem, thread};
 
 use super::Subscriber;
-use crate::{Delivery, Result, Watched};
 use crate::dial::Dialer;
 use crate::options::DURATION_MAX;
+use crate::{Delivery, Result, Watched};
 
 /// A socket takes no timeout of zero.
 const WAIT_MIN: Duration = Duration::from_millis(1);

@@ -68,13 +68,21 @@ impl Feed<Delivery> for TopicFeed {
     fn pushed(&mut self, push: &resp::Value<'_>, items: &mut VecDeque<Delivery>) -> Result<bool> {
         match (self.unconfirmed, push.leaves.as_slice()) {
             (0, [b"message" | b"pmessage", pattern @ .., channel, data]) => {
-                let (channel, pattern) = (resp::text(channel), pattern.first().map(|it| resp::text(it)));
-                items.push_back(Delivery::Message(Message { channel, pattern, data: data.to_vec() }));
+                let (channel, pattern) =
+                    (resp::text(channel), pattern.first().map(|it| resp::text(it)));
+                items.push_back(Delivery::Message(Message {
+                    channel,
+                    pattern,
+                    data: data.to_vec(),
+                }));
             }
-            (0, _) => return Err(Error::not_applied("UNAVAILABLE", "the node ended the subscription")),
+            (0, _) => {
+                return Err(Error::not_applied("UNAVAILABLE", "the node ended the subscription"));
+            }
             (left, [b"subscribe" | b"psubscribe", ..]) => {
                 self.unconfirmed = left - 1;
-                items.extend(self.gap.take_if(|_| left == 1).map(|reason| Delivery::Gap { reason }));
+                items
+                    .extend(self.gap.take_if(|_| left == 1).map(|reason| Delivery::Gap { reason }));
             }
             _ => {}
         }

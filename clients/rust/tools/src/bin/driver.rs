@@ -6,8 +6,8 @@ use std::time::Duration;
 use std::{env, io, thread};
 
 use apex_kv::{
-    Change, Holder, Item, LeaseOptions, Range, Target, Watched, Access, Command, Condition, Delivery, Error, Event, Hook, Options, Reply, Result, Row, Script,
-    Status, Tls, Transaction, Ttl,
+    Access, Change, Command, Condition, Delivery, Error, Event, Holder, Hook, Item, LeaseOptions,
+    Options, Range, Reply, Result, Row, Script, Status, Target, Tls, Transaction, Ttl, Watched,
 };
 use serde_json::{Value, json};
 
@@ -163,7 +163,8 @@ fn piped((call, row): (&Value, Result<Row>)) -> Value {
 }
 
 fn target(line: &Value) -> Target {
-    let it = line.get("prefix").map_or(Target::key(unhex(&line["key"])), |it| Target::prefix(unhex(it)));
+    let it =
+        line.get("prefix").map_or(Target::key(unhex(&line["key"])), |it| Target::prefix(unhex(it)));
     if line["values"] == false { it.without_values() } else { it }.after(text(&line["cursor"]))
 }
 
@@ -177,8 +178,10 @@ fn watched(item: Watched) -> Value {
 }
 
 fn range(given: &Value) -> Range {
-    let [from, after, to, before] = ["from", "after", "to", "before"].map(|it| given.get(it).map(unhex));
-    let [reverse, keys_only, with_count] = ["reverse", "keysOnly", "withCount"].map(|it| given[it] == true);
+    let [from, after, to, before] =
+        ["from", "after", "to", "before"].map(|it| given.get(it).map(unhex));
+    let [reverse, keys_only, with_count] =
+        ["reverse", "keysOnly", "withCount"].map(|it| given[it] == true);
     let all = Range::prefix(unhex(&given["prefix"]));
     let limit = given["limit"].as_u64().map_or(all.limit, |it| it as u32);
     Range { from, after, to, before, reverse, limit, keys_only, with_count, ..all }
@@ -417,7 +420,16 @@ macro_rules! perform {
 }
 
 perform!(blocking, ApexClient, Subscription, Mirror, Lease, Observer);
-perform!(asynchronous, AsyncApexClient, AsyncSubscription, AsyncMirror, AsyncLease, AsyncObserver, async, await);
+perform!(
+    asynchronous,
+    AsyncApexClient,
+    AsyncSubscription,
+    AsyncMirror,
+    AsyncLease,
+    AsyncObserver,
+    async,
+    await
+);
 
 fn lines() -> impl Iterator<Item = Value> {
     io::stdin().lines().map(|line| serde_json::from_str(&line.unwrap()).unwrap())

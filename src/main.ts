@@ -25,6 +25,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['member', () => import('./cli/member.ts')],
   ['status', () => import('./cli/status.ts')],
   ['doctor', () => import('./cli/doctor.ts')],
+  ['lock', () => import('./cli/lock.ts')],
   ['healthcheck', () => import('./cli/healthcheck.ts')],
   ['sim', () => import('./cli/sim.ts')],
   ['test', () => import('./cli/test.ts')],

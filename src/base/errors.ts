@@ -434,6 +434,16 @@ const TOOLS = {
     'A health check found a node or a group that does not make progress.',
     'See `/readyz?verbose` on the node named in the message.',
   ),
+  LOCK_HELD: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'Another client holds the lock, so `kv lock` did not run the program.',
+    'Try again later, or wait longer with `--wait`.',
+  ),
+  LOCK_LOST: unknown(
+    EXIT.OUTCOME_UNKNOWN,
+    '`kv lock` lost its lock while the program ran, and stopped the program if it had not ended.',
+    'Check what the program has done. A longer `--ttl` outlasts a longer outage.',
+  ),
   VIOLATION_FOUND: notApplied(
     EXIT.VIOLATION_FOUND,
     'A simulation or a verification found a violated guarantee.',

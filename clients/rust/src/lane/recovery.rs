@@ -219,7 +219,9 @@ impl Lane {
     fn on_members(&mut self, reply: Reply) {
         match (reply, &mut self.connection) {
             (Reply::Answer(answer), _) => {
-                if let Ok(Some(resp::Value { leaves, .. })) = resp::read(&mut answer.value.as_slice()) {
+                if let Ok(Some(resp::Value { leaves, .. })) =
+                    resp::read(&mut answer.value.as_slice())
+                {
                     self.route.members.learn(&self.route.target, &leaves);
                 }
             }

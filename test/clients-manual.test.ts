@@ -24,7 +24,14 @@ test("the JavaScript client's union of codes has those of the table, and only re
   const missing = ERRORS.map(({ code }) => code).filter((code) => !codes.includes(code));
   expect(missing).toEqual(['A_FUTURE_CODE']);
   const own = codes.filter((code) => !isErrorCode(code));
-  expect(own).toEqual(['LEASE_LOST', 'BAD_ARGUMENT', 'CANCELLED', 'CLOSED', 'COMMAND_FAILED', 'NOT_TEXT']);
+  expect(own).toEqual([
+    'LEASE_LOST',
+    'BAD_ARGUMENT',
+    'CANCELLED',
+    'CLOSED',
+    'COMMAND_FAILED',
+    'NOT_TEXT',
+  ]);
 });
 
 test("the clients' table of errors has the server's codes and outcomes", () => {

@@ -20,7 +20,9 @@ const ENGINES = ['node', 'scripts/engines/main.ts', '--seeds', ENGINE_SEEDS] as 
 
 /** The full minutes of the mirrors, the counters, the locks and the rollout are on demand. */
 const CLIENT_CHECKS =
-  'tests corpus secure pubsub install snippets counters locks kv-lock rollout --seconds 9'.split(' ');
+  'tests corpus secure pubsub install snippets counters locks kv-lock rollout --seconds 9'.split(
+    ' ',
+  );
 
 /** Twenty kills and the default budget are on demand. */
 const SCRIPT_CHECKS = ['--kills', '3', '--budget', '200k'];

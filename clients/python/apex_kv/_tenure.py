@@ -95,7 +95,7 @@ class Tenure:
         return True
 
     def attach(self, key: Data, value: Data, timeout: float | None) -> Flow[Any]:
-        commands = [self._words("ATTACH", 1, key), ["SET", key, value]]
+        commands: list[list[Word]] = [self._words("ATTACH", 1, key), ["SET", key, value]]
         return self._guarded(commands, True, True, timeout)
 
     def call(self, words: Sequence[Word], as_text: bool, timeout: float | None) -> Flow[Any]:

@@ -234,7 +234,8 @@ impl<T> Subscriber<T> {
                     it.phase = Phase::Subscribe;
                 }
                 (phase, b'>') => {
-                    if self.feed.pushed(&value, &mut self.items)? && phase != Phase::Live {
+                    let is_confirmed = self.feed.pushed(&value, &mut self.items)?;
+                    if is_confirmed && phase != Phase::Live {
                         (it.phase, self.deadline) = (Phase::Live, None);
                         self.route.served();
                         self.rejections.opened();

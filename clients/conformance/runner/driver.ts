@@ -142,6 +142,12 @@ export class Client {
   }
 }
 
+/** For a call that a script awaits later. Its failure must not end the runner meanwhile. */
+export function later<T>(call: Promise<T>): Promise<T> {
+  call.catch(() => {});
+  return call;
+}
+
 /** The result, or "CODE outcome". */
 export const brief = ({ result, error }: Answer): unknown =>
   error === undefined ? result : `${error.code} ${error.outcome}`;

@@ -1,7 +1,7 @@
 /** Leases, locks and elections. The rules of time run against the fake, where no election disturbs them. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Call, hex } from '../runner/driver.ts';
+import { type Call, hex, later } from '../runner/driver.ts';
 import {
   answer,
   call,
@@ -76,7 +76,7 @@ export const LOCKS: Script[] = [
         return verb === 'GRANT' ? TOKEN : { ...OK, after };
       });
       await client.expect(lock('a', { ttlMs: 1000 }), 7);
-      const ended = client.expect({ op: 'ended' }, LOST);
+      const ended = later(client.expect({ op: 'ended' }, LOST));
       await sleep(grantedAt + 810 - performance.now());
       await client.expect(HELD, false);
       await ended;
@@ -96,7 +96,7 @@ export const LOCKS: Script[] = [
       let fate = answer('_\r\n');
       const verbs = serveLeases(server, () => fate);
       const untilGrants = (count: number) => until(`${count} grants`, () => verbs.length >= count);
-      const locked = client.expect(lock('a'), 7);
+      const locked = later(client.expect(lock('a'), 7));
       await untilGrants(2);
       assert.equal(server.subscribers[0]!.commands.at(-1), 'CHANGES WATCH w KEY a NOVALUES');
       server.subscribers[0]!.send(
@@ -126,7 +126,7 @@ export const LOCKS: Script[] = [
       const token = await first.must<number>(lock(name));
       await second.expect(lock(name, { waitMs: 0 }), null);
       await second.expect(lock(name, { waitMs: 100 }), null);
-      const waiting = second.must<number>(lock(name));
+      const waiting = later(second.must<number>(lock(name)));
       await first.expect(guardedPut(key, '1'), null);
       await first.expect({ op: 'guardedCall', words: ['INCR', key] }, integer(2));
       await first.expect({ op: 'guardedCall', words: ['LPOP', key] }, 'COMMAND_FAILED not-applied');
@@ -174,8 +174,8 @@ export const LOCKS: Script[] = [
       await second.expect(observe, null);
       const token = await first.must<number>(lock(key, { value: 'first' }));
       await second.expect(observe, { token, value: hex('first') });
-      const elected = second.must<number>(lock(key, { value: 'second' }));
-      const moved = second.expect(observe, { token, value: hex('moved') });
+      const elected = later(second.must<number>(lock(key, { value: 'second' })));
+      const moved = later(second.expect(observe, { token, value: hex('moved') }));
       await world.backend.killLeader();
       await first.must({ op: 'setValue', value: 'moved' });
       await moved;

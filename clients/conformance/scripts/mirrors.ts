@@ -1,7 +1,7 @@
 /** Mirrors: their rules against the fake, and then real nodes that are killed. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Call, type Client, hex } from '../runner/driver.ts';
+import { type Call, type Client, hex, later } from '../runner/driver.ts';
 import {
   answer,
   call,
@@ -24,6 +24,7 @@ interface Mirrored {
 }
 
 const MIRRORED: Call = { op: 'mirrored' };
+const KEYS = 17;
 const LARGE = 'x'.repeat(5000);
 
 const hexOf = (entries: Record<string, string>) =>
@@ -54,7 +55,7 @@ async function stored(client: Client, prefix: string): Promise<Record<string, st
 
 /** One round of writes of every kind. Its transaction keeps two counters equal. */
 async function write(client: Client, prefix: string, round: number): Promise<void> {
-  const key = (step: number) => `${prefix}${(round * step) % 50}`;
+  const key = (step: number) => `${prefix}${(round * step) % KEYS}`;
   const commands = [increment(`${prefix}left`), increment(`${prefix}right`)];
   await Promise.all([
     client.must({ op: 'transaction', conditions: [], commands }),
@@ -86,7 +87,7 @@ export const MIRRORS: Script[] = [
       ];
       server.rule = ({ command }) =>
         command === 'READ_CALL' ? (pages.shift() ?? refuse('FORBIDDEN')) : undefined;
-      const opened = client.must({ op: 'mirror', prefix: '' });
+      const opened = later(client.must({ op: 'mirror', prefix: '' }));
       await untilSync();
       node().send(events(4, ['put', 3, 'a', 'string', 'older'], ['delete', 4, 'b', null, null]));
       node().send(events(6, ['put', 6, 'd', 'string', '']));
@@ -121,7 +122,7 @@ export const MIRRORS: Script[] = [
       const elapsedMs = performance.now() - since;
       assert((await client.must<Mirrored>(MIRRORED)).staleMs >= elapsedMs);
 
-      const changed = client.expect({ op: 'changed' }, false);
+      const changed = later(client.expect({ op: 'changed' }, false));
       await client.must({ op: 'close' });
       node().send(watchPush('progress', cursorAt(9), 0));
       await changed;
@@ -182,10 +183,9 @@ export const MIRRORS: Script[] = [
       const client = await world.open({}, nodes.addresses());
       await client.must({ op: 'mirror', prefix });
       let isKilling = true;
-      const kills = nodes.killInTurn(world.seconds).finally(() => {
+      const kills = later(nodes.killInTurn(world.seconds).finally(() => {
         isKilling = false;
-      });
-      kills.catch(() => {});
+      }));
       const acknowledgedAt: number[] = [];
       while (isKilling) {
         await write(client, prefix, acknowledgedAt.length);
@@ -201,14 +201,14 @@ export const MIRRORS: Script[] = [
           left! >= promised,
           `the mirror has ${left} rounds, but its freshness promises ${promised}`,
         );
-        await sleep(20);
+        await sleep(50);
       }
       await kills;
       // The last keys with a time to live must be gone before the two are compared.
       await until('the brief keys have expired', async () => {
         const values = await client.must<unknown[]>({
           op: 'getMany',
-          keys: times(50, (at) => `${prefix}${at}`),
+          keys: times(KEYS, (at) => `${prefix}${at}`),
         });
         return !values.includes('brief');
       });

@@ -1,7 +1,7 @@
 /** Watches: their rules against a fake that speaks RESP3, and then real changes. */
 import assert from 'node:assert/strict';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { type Client, hex } from '../runner/driver.ts';
+import { type Client, hex, later } from '../runner/driver.ts';
 import {
   call,
   direct,
@@ -68,7 +68,7 @@ export const WATCHES: Script[] = [
     name: 'a watch',
     on: 'fake',
     async run({ server, open }) {
-      const client = await open({ db: 2 });
+      const client = await open({ db: 2, redirects: false });
       await client.expect({ op: 'watch', key: 'a', cursor: 'now' }, 'BAD_ARGUMENT not-applied');
       await client.must({ op: 'watch', key: 'a', cursor: '7', values: false });
       await client.must({ op: 'unwatch' });
@@ -120,10 +120,10 @@ export const WATCHES: Script[] = [
       let revision = 1;
       for (const end of ends) {
         const node = server.subscribers.at(-1)!;
-        const next = client.expect(
+        const next = later(client.expect(
           UPDATE,
           update(revision + 1, written(revision + 1, 'a', 'whole')),
-        );
+        ));
         node.send(events(null, ['put', revision + 1, 'a', 'string', 'half']) + end);
         if (!end.endsWith('\n')) node.socket.end();
         const resumed = `CHANGES WATCH w KEY a AFTER ${cursorAt(revision)}`;

@@ -183,9 +183,11 @@ export const MIRRORS: Script[] = [
       const client = await world.open({}, nodes.addresses());
       await client.must({ op: 'mirror', prefix });
       let isKilling = true;
-      const kills = later(nodes.killInTurn(world.seconds).finally(() => {
-        isKilling = false;
-      }));
+      const kills = later(
+        nodes.killInTurn(world.seconds).finally(() => {
+          isKilling = false;
+        }),
+      );
       const acknowledgedAt: number[] = [];
       while (isKilling) {
         await write(client, prefix, acknowledgedAt.length);

@@ -120,10 +120,9 @@ export const WATCHES: Script[] = [
       let revision = 1;
       for (const end of ends) {
         const node = server.subscribers.at(-1)!;
-        const next = later(client.expect(
-          UPDATE,
-          update(revision + 1, written(revision + 1, 'a', 'whole')),
-        ));
+        const next = later(
+          client.expect(UPDATE, update(revision + 1, written(revision + 1, 'a', 'whole'))),
+        );
         node.send(events(null, ['put', revision + 1, 'a', 'string', 'half']) + end);
         if (!end.endsWith('\n')) node.socket.end();
         const resumed = `CHANGES WATCH w KEY a AFTER ${cursorAt(revision)}`;

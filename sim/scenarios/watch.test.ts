@@ -29,15 +29,21 @@ class Watch {
     expect(client.ask('HELLO 3', `CHANGES WATCH w ${words}`)[1]).toBe('+OK\r\n');
   }
 
+  get revision(): number {
+    return Number(this.cursor.split(':')[1]);
+  }
+
   /** The next pushes as text, without progress unless that is wanted. */
   next(count = 1, wantsProgress = false): string[] {
     const texts: string[] = [];
-    while (texts.length < count) {
+    for (let skipped = 0; texts.length < count; ) {
       const news = this.#news.shift();
       if (news === undefined) this.#read();
       else {
+        if (news.kind === 'change') expect(news.revision).toBeGreaterThan(this.revision);
         if (news.kind !== 'end') this.cursor = news.cursor;
         if (wantsProgress || news.kind !== 'progress') texts.push(textOf(news));
+        else expect(++skipped, `only progress after [${texts}]`).toBeLessThan(100);
       }
     }
     return texts;
@@ -109,7 +115,7 @@ test('progress moves the cursor past other keys, and SYNC covers every write so 
   quiet.client.send(['CHANGES SYNC w']);
   expect(quiet.next(2)).toEqual(['put quiet 1', 'synced']);
   fill(50, () => `SET busy ${'v'.repeat(100)}`);
-  const revision = Number(quiet.cursor.split(':')[1]) + 50;
+  const revision = quiet.revision + 50;
   while (!quiet.cursor.endsWith(`:${revision}`)) expect(quiet.next(1, true)).toEqual(['progress']);
   writer.ask('SET quiet 2');
   expect(watch(other, `KEY quiet AFTER ${quiet.cursor}`).next()).toEqual(['put quiet 2']);
@@ -156,6 +162,7 @@ test('a stalled watcher holds no events, and then gets them all or is told', () 
   const write = (count: number) => fill(count, (n) => `SET k${n} ${'v'.repeat(4000)}`);
   for (const { client } of [brief, long]) client.connection.read(false);
   write(150);
+  scenario.pass(scenario.timeouts(3));
   expect(scenario.state(leader).watch.watchers.outlets.full.size).toBe(2);
   expect(scenario.state(leader).connections.unsentBytes).toBeLessThan(100_000);
   brief.client.connection.read(true);

@@ -14,7 +14,10 @@ keepDebuggerClosed();
 const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['serve', () => import('./cli/serve.ts')],
   ['client', () => import('./cli/client.ts')],
+  ['watch', () => import('./cli/watch.ts')],
   ['bench', () => import('./cli/bench.ts')],
+  ['range', () => import('./cli/range.ts')],
+  ['index', () => import('./cli/indexes.ts')],
   ['config', () => import('./cli/config.ts')],
   ['import', () => import('./cli/import.ts')],
   ['backup', () => import('./cli/backup.ts')],
@@ -26,6 +29,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['member', () => import('./cli/member.ts')],
   ['status', () => import('./cli/status.ts')],
   ['doctor', () => import('./cli/doctor.ts')],
+  ['lock', () => import('./cli/lock.ts')],
   ['healthcheck', () => import('./cli/healthcheck.ts')],
   ['sim', () => import('./cli/sim.ts')],
   ['test', () => import('./cli/test.ts')],

@@ -9,6 +9,7 @@ import { MEMBER_MUTANTS } from './members.ts';
 import { MEMBERSHIP_MUTANTS } from './membership.ts';
 import type { Mutant } from './mutant.ts';
 import { PUBSUB_MUTANTS } from './pubsub.ts';
+import { RANGE_MUTANTS } from './ranges.ts';
 import { REDIS_MUTANTS } from './redis.ts';
 import { REPAIR_MUTANTS } from './repair.ts';
 import { REPLICATION_MUTANTS } from './replication.ts';
@@ -17,6 +18,7 @@ import { SNAPSHOT_MUTANTS } from './snapshots.ts';
 import { SWIM_MUTANTS } from './swim.ts';
 import { WAITER_MUTANTS } from './waiters.ts';
 import { WAL_MUTANTS } from './wal.ts';
+import { WATCH_MUTANTS } from './watch.ts';
 
 const BUGS: readonly Mutant[] = [
   ...ELECTION_MUTANTS,
@@ -30,8 +32,10 @@ const BUGS: readonly Mutant[] = [
   ...ACCESS_MUTANTS,
   ...PUBSUB_MUTANTS,
   ...WAITER_MUTANTS,
+  ...WATCH_MUTANTS,
   ...SCRIPT_MUTANTS,
   ...COLLECTION_MUTANTS,
+  ...RANGE_MUTANTS,
   ...WAL_MUTANTS,
   ...SWIM_MUTANTS,
   ...REPAIR_MUTANTS,

@@ -126,6 +126,16 @@ const REQUESTS = {
     'The key holds another type of value than the operation needs.',
     'Check the key with TYPE, and use the commands of that type or another key.',
   ),
+  NO_INDEX: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'No index of this database covers the prefix, so its keys have no order. RANGE calls it NOINDEX.',
+    'Add one with `kv index add PREFIX`, or list the keys with SCAN.',
+  ),
+  INDEX_BUILDING: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'The index that covers the prefix is still being built. RANGE calls it BUILDING.',
+    'Retry when it is complete. `kv index add PREFIX` waits for that.',
+  ),
   NOT_A_FLOAT: notApplied(
     EXIT.ERROR,
     'The value, or the amount to add, is not a decimal number.',
@@ -204,6 +214,24 @@ const REQUESTS = {
 } as const;
 
 /** Exactly-once sessions. */
+const WATCHES = {
+  COMPACTED: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    "The node's history of changes no longer reaches back to the watch's cursor.",
+    'Read the keys again, and watch from there. If that happens often, raise `--watch-history`.',
+  ),
+  BAD_CURSOR: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    "The watch's cursor is malformed, from another cluster, or ahead of this one.",
+    'Read the keys again, and watch from there.',
+  ),
+  WATCH_DISABLED: notApplied(
+    EXIT.ERROR,
+    'The node keeps no history of changes, which watches and client tracking need.',
+    'Restart it with a `--watch-history` above 0.',
+  ),
+} as const;
+
 const SESSIONS = {
   SESSION_EXPIRED: unknown(
     EXIT.OUTCOME_UNKNOWN,
@@ -470,6 +498,16 @@ const TOOLS = {
     'A health check found a node or a group that does not make progress.',
     'See `/readyz?verbose` on the node named in the message.',
   ),
+  LOCK_HELD: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'Another client holds the lock, so `kv lock` did not run the program.',
+    'Try again later, or wait longer with `--wait`.',
+  ),
+  LOCK_LOST: unknown(
+    EXIT.OUTCOME_UNKNOWN,
+    '`kv lock` lost its lock while the program ran, and stopped the program if it had not ended.',
+    'Check what the program has done. A longer `--ttl` outlasts a longer outage.',
+  ),
   VIOLATION_FOUND: notApplied(
     EXIT.VIOLATION_FOUND,
     'A simulation or a verification found a violated guarantee.',
@@ -480,6 +518,7 @@ const TOOLS = {
 export const ERRORS = {
   ...AVAILABILITY,
   ...REQUESTS,
+  ...WATCHES,
   ...SESSIONS,
   ...SECURITY,
   ...MEMBERSHIP,

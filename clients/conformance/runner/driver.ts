@@ -21,7 +21,19 @@ export interface Event {
   readonly attempts?: number;
 }
 
-const HEX_FIELDS = ['key', 'keys', 'value', 'expected', 'prefix', 'pattern', 'words'];
+const HEX_FIELDS = [
+  'key',
+  'keys',
+  'value',
+  'expected',
+  'prefix',
+  'pattern',
+  'words',
+  'from',
+  'after',
+  'to',
+  'before',
+];
 
 export const hex = (bytes: string | Uint8Array): string => Buffer.from(bytes).toString('hex');
 
@@ -86,6 +98,10 @@ export class Driver {
     return client;
   }
 
+  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#child.kill(signal);
+  }
+
   async stop(): Promise<void> {
     this.#child.kill('SIGKILL');
     await this.#exited.catch(() => {});
@@ -124,6 +140,12 @@ export class Client {
   async events(kind: string): Promise<Event[]> {
     return (await this.must<Event[]>({ op: 'events' })).filter((event) => event.kind === kind);
   }
+}
+
+/** For a call that a script awaits later. Its failure must not end the runner meanwhile. */
+export function later<T>(call: Promise<T>): Promise<T> {
+  call.catch(() => {});
+  return call;
 }
 
 /** The result, or "CODE outcome". */

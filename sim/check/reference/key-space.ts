@@ -9,6 +9,7 @@ export const DATABASES = 16;
 /** The catalog and the loaded scripts follow the databases. */
 const TABLES = 18;
 export const CATALOG = 16;
+export const INDEXES_RECORD = 'indexes';
 export const KEY_OVERHEAD = 64;
 export const VALUE_BYTES_MAX = 8 * 1024 * 1024;
 /** The deadline of a key that does not expire. */
@@ -51,6 +52,13 @@ export class KeySpace {
   readonly digest = new Sum();
   readonly collections = new Map<StoredKey, Place>();
   hasHadCollections = false;
+  /** Hears of each call of `set`, after it. */
+  onSet: (
+    place: Place,
+    old: StoredKey | null,
+    stored: StoredKey | null,
+    isExpiry: boolean,
+  ) => void = () => {};
   readonly #databases = Array.from({ length: TABLES }, () => new Map<string, StoredKey>());
   readonly #elements = new Map<StoredKey, Element>();
   readonly #hash: Wyhash;
@@ -75,8 +83,8 @@ export class KeySpace {
     return bytes;
   }
 
-  /** Null removes the key. Returns what it held before. */
-  set(database: number, key: string, stored: StoredKey | null): StoredKey | null {
+  /** Null removes the key. Returns what it held before. `isExpiry`: its lease has expired. */
+  set(database: number, key: string, stored: StoredKey | null, isExpiry = false): StoredKey | null {
     const keys = this.#databases[database]!;
     const old = keys.get(key) ?? null;
     if (old !== null) {
@@ -90,6 +98,8 @@ export class KeySpace {
       const { value } = stored;
       keys.set(key, stored);
       this.size++;
+      // An index has pages too.
+      this.hasHadCollections ||= database === CATALOG && key === INDEXES_RECORD;
       this.logicalBytes += quotaOf(key, value);
       if (typeof value === 'string') {
         const element = this.#elementOf(database, key, value, stored);
@@ -100,6 +110,7 @@ export class KeySpace {
         this.hasHadCollections = true;
       }
     }
+    this.onSet({ database, key }, old, stored, isExpiry);
     return old;
   }
 

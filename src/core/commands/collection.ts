@@ -77,7 +77,7 @@ export interface Cells {
 }
 
 /** The first byte of a typed record's value. A string has none, and counts as 0. */
-export const TYPE = { STRING: 0, HASH: 1, LIST: 2, SET: 3, ZSET: 4, STREAM: 5 } as const;
+export const TYPE = { STRING: 0, HASH: 1, LIST: 2, SET: 3, ZSET: 4, STREAM: 5, LEASE: 6 } as const;
 
 export interface CollectionType {
   readonly code: number;
@@ -107,6 +107,8 @@ export interface Collection {
   readonly meta: DataView;
   /** Counts as a change. */
   touch(): void;
+  /** Adds a keyspace notification of a stream to those of the running command. */
+  notify(event: string): void;
 }
 
 /** A command that may take long. It has `if (keys.isDue) yield;` in each loop. */

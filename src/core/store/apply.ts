@@ -2,7 +2,7 @@
  * Applies one committed entry.
  *
  *   check the entry → advance time → remove expired items → commands, reads at their ordinals
- *   → free and seal pages → hash chain → applied index
+ *   → build an index → free and seal pages → hash chain → applied index
  *
  * 1. Entries arrive in order, once each, and their stamps never decrease. Apply checks the CRCs
  *    again, so memory corruption stops this node before it diverges.
@@ -39,6 +39,7 @@ import { firstToExpire, isAtCommandsLevel, newTable } from './databases.ts';
 import { addFirstKey } from './first-key.ts';
 import { dropExcessValues, dropSilentValues, mayKeep, mustAcknowledge } from './kept-results.ts';
 import { LOOK_AHEAD_KEYS } from './look-ahead.ts';
+import { Notifier } from './notifier.ts';
 import { ReadCursor } from './reads.ts';
 import { compactSome, freeSome } from './reclaim.ts';
 import { hasPassed } from './record.ts';
@@ -80,8 +81,7 @@ export function applyEntry(
 ): void {
   const header = validateEntry(state, entry);
   state.budget.spent += WORK.KEY + entry.length;
-  state.changes = out.changes;
-  state.scratch.transaction.call.messages.target = out.messages;
+  reportTo(state, out);
   advanceTime(state, header.stamp);
   removeExpiredKeys(state);
   expireSessions(state);
@@ -95,25 +95,43 @@ export function applyEntry(
   continueEntry(state, run, out);
 }
 
+function reportTo(state: StoreState, out: StoreOut): void {
+  const { messages } = state.scratch.transaction.call;
+  const isNotifying = out.notifications !== 0 && out.messages !== null;
+  state.changes = out.changes;
+  state.history = out.history;
+  state.notifier = isNotifying ? new Notifier(out.notifications, messages) : null;
+  messages.target = out.messages;
+}
+
 export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): void {
   const { header, reads } = run;
   const isApplied = header.kind !== ENTRY_KIND.COMMANDS || applyCommands(state, run, out);
   state.table.ahead.reset();
   state.scratch.transaction.rows.release();
   const isRead = isApplied && reads?.answerThrough(state, run.ordinal, out.reads) !== false;
-  const isDone = isRead && (state.pages.isUnused || endPages(state, run));
+  const hasPageWork = !state.pages.isUnused || state.indexes.isBuilding;
+  const isDone = isRead && (!hasPageWork || endPages(state, run));
   state.paused = isDone ? null : run;
   if (!isDone) return;
   advanceChain(state, header, out.writes, run.firstRow);
+  state.history?.commit(state.revision);
   state.changes = null;
+  state.history = null;
+  state.notifier = null;
   state.appliedTerm = header.term;
   state.appliedIndex = header.index;
   freeSome(state, FREED_PER_ENTRY + 2 * header.count);
 }
 
 function endPages(state: StoreState, run: EntryRun): boolean {
-  run.ending ??= endEntry(state);
+  run.ending ??= state.indexes.isBuilding ? buildAndEnd(state) : endEntry(state);
   return run.ending.next().done === true;
+}
+
+function* buildAndEnd(state: StoreState): Job {
+  yield* state.indexes.build();
+  yield* endEntry(state);
 }
 
 /**
@@ -329,6 +347,7 @@ function removeExpiredKeys(state: StoreState): void {
     state.table = table;
     table.locateRecord(table.firstToExpire());
     removeRecord(state, CHANGE.EXPIRE);
+    removed += state.endedLeases.release();
     state.budget.spent += WORK.KEY;
   }
   state.table = selected;

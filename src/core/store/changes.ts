@@ -10,6 +10,7 @@ import { assert } from '../../base/assert.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { WORK } from '../budget.ts';
+import { TYPE } from '../commands/collection.ts';
 import { CHANGE, type ChangedKey } from './change-lane.ts';
 import { dropTree } from './collections/garbage.ts';
 import { rootsOfTyped } from './collections/typed-value.ts';
@@ -24,6 +25,7 @@ import {
   unitsOfRecord,
   writeRecordHead,
 } from './record.ts';
+import { isReporting, reportRemoval, reportWrite } from './reports.ts';
 import type { Session } from './sessions.ts';
 import type { StoreState } from './state.ts';
 import type { Table } from './table.ts';
@@ -42,7 +44,7 @@ export function storeRecord(state: StoreState): void {
   const units = recordUnits(write.keyBytes, valueBytes, write.deadline);
   // The value is hashed and copied.
   state.budget.spent += WORK.KEY + write.keyBytes + 2 * valueBytes;
-  state.changes?.push(CHANGE.SET, write.revision, table.database, write);
+  reportWrite(state);
   if (table.address !== 0) savePreimage(state);
   if (canOverwriteInPlace(state, units)) {
     const { address } = table;
@@ -53,8 +55,14 @@ export function storeRecord(state: StoreState): void {
   } else {
     const address = allocateRecord(slab, units, valueBytes);
     writeRecord(state, address, NO_OFFSET);
-    table.store(address);
+    storeAt(state, address);
   }
+}
+
+function storeAt({ table, indexes }: StoreState, address: number): void {
+  const isNew = table.address === 0;
+  table.store(address);
+  if (isNew && indexes.isUsed) indexes.note(table, true);
 }
 
 /**
@@ -100,14 +108,13 @@ function writeRecord({ slab, table, scratch }: StoreState, address: number, keyA
  */
 export function storeEdited(state: StoreState, address: number, edits: ValueEdits | null): void {
   const { table } = state;
-  const { write } = state.scratch;
-  state.changes?.push(CHANGE.SET, write.revision, table.database, write);
+  reportWrite(state);
   if (table.address !== 0) savePreimage(state);
   if (address === table.address) {
     table.beginRewrite();
     table.endRewrite(editRecord(state, address, edits));
   } else {
-    table.store(editRecord(state, address, edits));
+    storeAt(state, editRecord(state, address, edits));
   }
 }
 
@@ -115,19 +122,25 @@ export function storeEdited(state: StoreState, address: number, edits: ValueEdit
 export function takeRecord(state: StoreState): number {
   state.budget.spent += WORK.KEY;
   savePreimage(state);
+  if (state.indexes.isUsed) state.indexes.note(state.table, false);
   return state.table.take();
 }
 
 /** Reports the removal of a key whose record was taken. */
 export function noteDeleted(state: StoreState, key: ChangedKey): void {
-  state.changes?.push(CHANGE.DELETE, state.revision, state.table.database, key);
+  reportRemoval(state, CHANGE.DELETE, key);
 }
 
-/** Makes the trees of the record located last garbage. No draft may have opened it. */
-export function dropStoredTrees({ table, slab, pages, scratch: { record } }: StoreState): void {
+/**
+ * Makes the trees of the record located last garbage. No draft may have opened it. If it is a lease,
+ * the caller must release its keys afterwards (ended-leases.ts).
+ */
+export function dropStoredTrees({ table, slab, pages, scratch, endedLeases }: StoreState): void {
+  const { record } = scratch;
   if (table.typedKeys === 0 || table.address === 0) return;
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
   if (!record.isTyped) return;
+  if (record.bytes[record.valueAt] === TYPE.LEASE) endedLeases.noteStored(record);
   for (const root of rootsOfTyped(record.bytes, record.valueAt)) {
     dropTree(pages, root, table.database);
   }
@@ -139,19 +152,20 @@ export function dropStoredTrees({ table, slab, pages, scratch: { record } }: Sto
  * of a key that has not expired.
  */
 export function removeRecord(state: StoreState, kind: number = CHANGE.DELETE): void {
-  const { table, slab, changes } = state;
+  const { table, slab } = state;
   state.budget.spent += WORK.KEY;
   if (kind === CHANGE.EXPIRE) {
     state.expiredKeys++;
     dropStoredTrees(state);
   }
-  if (changes !== null) {
+  if (isReporting(state)) {
     const key = slab.bytesAt(table.address);
     const at = slab.offsetAt(table.address);
     const changed = { key, keyAt: recordKeyAt(key, at), keyBytes: recordKeyBytes(key, at) };
-    changes.push(kind, state.revision, table.database, changed);
+    reportRemoval(state, kind, changed);
   }
   savePreimage(state);
+  if (state.indexes.isUsed) state.indexes.note(table, false);
   table.remove();
 }
 
@@ -159,14 +173,15 @@ export function removeRecord(state: StoreState, kind: number = CHANGE.DELETE): v
 export function noteExpired(state: StoreState, key: ChangedKey): void {
   state.expiredKeys++;
   dropStoredTrees(state);
-  state.changes?.push(CHANGE.EXPIRE, state.revision, state.table.database, key);
+  reportRemoval(state, CHANGE.EXPIRE, key);
 }
 
 /** Replaces the selected table by an empty one. The old one is freed later. */
 export function flushTable(state: StoreState): void {
   const { table, tables } = state;
-  state.changes?.push(CHANGE.FLUSH, state.revision, table.database, NO_KEY);
+  reportRemoval(state, CHANGE.FLUSH, NO_KEY);
   state.budget.spent += TABLE_WORK;
+  state.indexes.flush(table.database);
   retireTable(state, table);
   state.table = newTable(state, table.database);
   tables[tables.indexOf(table)] = state.table;
@@ -178,6 +193,7 @@ export function replaceTables(state: StoreState, tables: Table[]): void {
   state.catalogChanges++;
   state.tables = tables;
   state.table = tables[0]!;
+  state.indexes.load();
 }
 
 /** Queues a table to be freed incrementally. */

@@ -19,6 +19,10 @@ import type { EntryRun } from './apply.ts';
 import type { ChangeLane } from './change-lane.ts';
 import { Pages } from './collections/pages.ts';
 import { Sum } from './digest.ts';
+import { EndedLeases } from './ended-leases.ts';
+import type { History } from './history.ts';
+import { KeyIndexes } from './indexes/key-indexes.ts';
+import type { Notifier } from './notifier.ts';
 import type { ReadCursor } from './reads.ts';
 import { newRecordView, type RecordView } from './record.ts';
 import type { RestoreView } from './restore.ts';
@@ -136,6 +140,8 @@ export interface StoreState {
 
   readonly slab: Slab;
   readonly pages: Pages;
+  readonly indexes: KeyIndexes;
+  readonly endedLeases: EndedLeases;
   /** The stores of a node share it. */
   readonly budget: Budget;
   /** The entry or the reads that stopped at the budget (step.ts). */
@@ -143,8 +149,10 @@ export interface StoreState {
   /** Tables swapped out, waiting to be freed in slices; the oldest first. */
   retired: RetiredTable[];
   snapshot: SnapshotWriter | null;
-  /** Where apply reports its changes. Null between entries, or if nobody listens. */
+  /** Where apply reports its changes. Each is null between entries, or if nobody listens. */
   changes: ChangeLane | null;
+  history: History | null;
+  notifier: Notifier | null;
   /** Keys that this replica has removed because they expired. */
   expiredKeys: number;
   /** Advances whenever the catalog may have changed. */
@@ -211,8 +219,12 @@ export interface StoreOut {
   readonly reads: ResultLane;
   /** Set it to learn what entries change. */
   changes: ChangeLane | null;
+  /** Set it to have an entry's changes kept, with their values. */
+  history: History | null;
   /** Set it to get what entries publish. Its owner empties it. */
   messages: Published[] | null;
+  /** The classes of keyspace notifications that are added to `messages`. */
+  notifications: number;
   /** The snapshot's next bytes. They must not be modified. */
   snapshot: Uint8Array | null;
   /** `snapshot` is the last slice. */
@@ -230,7 +242,9 @@ export function newStoreOut(headroom?: Headroom, bytesMax?: number): StoreOut {
   return {
     writes: new ResultLane(undefined, bytesMax, true),
     changes: null,
+    history: null,
     messages: null,
+    notifications: 0,
     reads: new ResultLane(headroom, bytesMax),
     snapshot: null,
     snapshotDone: false,
@@ -257,10 +271,13 @@ export function clearStoreOut(out: StoreOut, keepsRows = false): void {
 /** A placeholder until entry 1 sets the table seed. No key is stored under it. */
 const NO_SEED = '0000000000000000';
 
+/** The parts that refer to the whole state. */
+type Linked = 'pages' | 'indexes' | 'endedLeases';
+
 export function initStore(config: StoreConfig, budget = new Budget()): StoreState {
   const slab = new Slab(config.allocate, config.regionBytes, config.keyLookup);
   const table = new Table(slab, tableHash(NO_SEED));
-  const state: Omit<StoreState, 'pages'> & { pages: Pages | null } = {
+  const state: Omit<StoreState, Linked> & { [Part in Linked]: StoreState[Part] | null } = {
     config,
     settings: null,
     configuration: null,
@@ -276,11 +293,15 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     sessions: new Sessions(),
     slab,
     pages: null,
+    indexes: null,
+    endedLeases: null,
     budget,
     paused: null,
     retired: [],
     snapshot: null,
     changes: null,
+    history: null,
+    notifier: null,
     expiredKeys: 0,
     catalogChanges: 0,
     restore: { changes: 0, attempt: null },
@@ -294,6 +315,8 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     scratch: newScratch(budget),
   };
   state.pages = new Pages(state as StoreState);
+  state.indexes = new KeyIndexes(state as StoreState);
+  state.endedLeases = new EndedLeases(state as StoreState);
   return state as StoreState;
 }
 

@@ -8,6 +8,7 @@ import { WORK } from '../../core/budget.ts';
 import { DATABASE_AT, newCommandView, readCommand } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
 import { ListReader } from '../../core/commands/list.ts';
+import { limitIn, RANGE_BYTES_MAX } from '../../core/commands/ranges/range.ts';
 import {
   COMMAND,
   type Command,
@@ -170,8 +171,15 @@ export class Estimator {
 
   #wordsWork(node: NodeState, command: Command, args: Arguments): number {
     if (command.group === 'scripting') return scriptWork(node, command, args);
+    if (command.name === 'range') return this.#rangeWork(node, args);
     if (hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW)) return node.config.limits.openWorkMax;
     return WORK.KEY + this.#commandWork(node, command, args);
+  }
+
+  #rangeWork(node: NodeState, args: Arguments): number {
+    const keys = limitIn(args) + 1;
+    const bytes = this.#sizes.hasLarge(node) ? RANGE_BYTES_MAX : keys * LARGE_BYTES;
+    return WORK.KEY * keys + Math.min(bytes, RANGE_BYTES_MAX);
   }
 
   #copyWork(node: NodeState, key: KeyName): number {

@@ -20,12 +20,13 @@ import { levelRefusal } from '../replication/feature-level.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { addWaiter, takeWait } from '../waiters/arrival.ts';
 import { batchAlike, startsAlike } from './alike.ts';
+import { isForAllGroups, partsOf } from './all-groups.ts';
 import type { RoutedRequest } from './batch.ts';
 import { ageOf } from './freshness.ts';
 import { park, requestOf, takeParked } from './park.ts';
 import { addToBatch } from './propose.ts';
 import { refuseOne } from './requester.ts';
-import { isForAllGroups, partsOf, withSources } from './script-groups.ts';
+import { withSources } from './script-groups.ts';
 import { noteWrite } from './throttle.ts';
 import { ownerOfCommands, ownerOfTransaction } from './transactions.ts';
 import { mayHoldRequests } from './users.ts';
@@ -108,12 +109,15 @@ function routeCommand(
   const send = isKnown ? execute : park;
   const mayNeedOthers = node.ring!.isSplit && isCommandList(operation);
   const whole = mayNeedOthers ? withSources(node, group, request) : request;
-  if ((flags & FLAG.STALE) !== 0 && isRead(operation)) readStale(node, group, connection, whole);
-  else if ((flags & FLAG.REDIRECT) !== 0 && !isLeading(group)) {
+  const isStale = (flags & FLAG.STALE) !== 0 && isRead(operation);
+  if (!isStale && (flags & FLAG.REDIRECT) !== 0 && !isLeading(group)) {
     node.connections.redirect(connection, slot, group.raft.leader);
   } else if (mayNeedOthers && isForAllGroups(request)) {
-    for (const each of partsOf(node.groups, group, request)) send(node, each.group, each.part);
-  } else send(node, group, whole);
+    const parts = partsOf(node.groups, group, request);
+    if (isStale) readStaleInAll(node, connection, parts);
+    else for (const each of parts) send(node, each.group, each.part);
+  } else if (isStale) readStale(node, group, connection, whole);
+  else send(node, group, whole);
   if (!isRead(operation)) noteWrite(node.throttle.turn, connection, request.bytes);
 }
 
@@ -181,6 +185,21 @@ function readStale(
   slots.staleMs[slots.at(request.slot)] = ageOf(node, group);
   group.batch.staleReads.append(request.source, request.at, request.bytes, 0);
   group.batch.staleReads.rows.push(request.requester, request.slot);
+}
+
+/** The reply is as old as its oldest part. */
+function readStaleInAll(
+  node: NodeState,
+  connection: Connection,
+  parts: ReturnType<typeof partsOf>,
+): void {
+  const { slots } = connection;
+  const { slot } = parts[0]!.part;
+  for (const { group, part } of parts) {
+    readStale(node, group, connection, part);
+    if (!slots.isOpen(slot)) return;
+  }
+  slots.staleMs[slots.at(slot)] = Math.max(...parts.map(({ group }) => ageOf(node, group)));
 }
 
 /** Once there is a leader and the users are current, parked requests run before new ones. */

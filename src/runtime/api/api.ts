@@ -32,6 +32,7 @@ import {
   type NodeStatus,
   TOKEN_HEADER,
 } from './types.ts';
+import { Watches } from './watches.ts';
 
 /** How browsers reach the nodes. */
 export interface BrowserOptions {
@@ -88,6 +89,7 @@ export class Api {
   readonly #logins: Logins;
   readonly #consoles: Consoles | undefined;
   readonly #events: Events;
+  readonly #watches = new Watches();
   readonly #routes: readonly Route[];
 
   constructor(sources: ApiSources) {
@@ -118,6 +120,7 @@ export class Api {
       ...new DoctorRoutes(sources, members).routes(),
       ...new BackupRoutes(sources, members).routes(),
       ...keyRoutes(new Keys(featureLevel), this.#links),
+      watchRoute(this.#watches, this.#links),
       consoleRoute(this.#consoles),
     ];
   }
@@ -139,6 +142,7 @@ export class Api {
 
   close(): void {
     this.#consoles?.close();
+    this.#watches.close();
     this.#logins.close();
     this.#members.close();
     this.#links.close();
@@ -237,9 +241,20 @@ function keyRoutes(keys: Keys, links: Links): Route[] {
     { ...DATA, path: '/api/v1/keys', answer: by('list') },
     { ...DATA, path: '/api/v1/describe', methods: ['POST'], answer: by('describe') },
     { ...DATA, path: '/api/v1/elements', methods: [...READING, 'POST'], answer: by('elements') },
+    { ...DATA, path: '/api/v1/range', answer: by('range') },
+    { ...DATA, path: '/api/v1/branches', answer: by('branches') },
+    { ...DATA, path: '/api/v1/indexes', methods, answer: by('indexes') },
     { ...DATA, path: '/api/v1/kv/*', methods, answer: by('one') },
   ];
 }
+
+const watchRoute = (watches: Watches, links: Links): Route => ({
+  ...DATA,
+  path: '/api/v1/watch',
+  methods: ['GET'],
+  answer: (exchange, caller) =>
+    watches.open(exchange, () => links.stream(caller!), caller!.isValid),
+});
 
 const NO_CONSOLE: ErrorBody = {
   code: 'UNKNOWN_COMMAND',

@@ -106,6 +106,7 @@ test.each([1_500, SETTINGS.quotaBytes])('commands under a quota of %d bytes', (q
     const expected = isWrite
       ? reference.apply({ ...NO_SESSION, operation: OPERATION.COMMANDS, value: text })
       : reference.readCommands(text);
+    if (isWrite) reference.endEntry();
     const actual = isWrite
       ? replica.one({ operation: OPERATION.COMMANDS, value }, wall)
       : replica.read([{ operation: OPERATION.READ_COMMANDS, value }])[0]!;
@@ -155,6 +156,7 @@ test.each([
     const expected = isWrite
       ? reference.apply({ ...NO_SESSION, ...write, value: text })
       : reference.readCommands(text);
+    if (isWrite) reference.endEntry();
     const actual = isWrite
       ? replica.one({ ...write, value }, wall)
       : replica.read([{ operation: OPERATION.READ_COMMANDS, value }])[0]!;
@@ -181,7 +183,7 @@ test.each([
 test('the reference knows every command on keys, and the workload sends it', () => {
   const onKeys = STORE_COMMANDS.filter((row) => !hasFlag(row, COMMAND.ADMIN));
   const names = onKeys.map(({ name }) => name.toUpperCase().replace('|', ' '));
-  const known = [...ROWS.keys()].filter((name) => !/^(ACL|MEMBER|BACKUP) /.test(name));
+  const known = [...ROWS.keys()].filter((name) => !/^(ACL|MEMBER|BACKUP|NOTIFICATIONS) /.test(name));
   expect(known.sort()).toEqual(names.sort());
   const freeing = onKeys.filter((row) => hasFlag(row, COMMAND.FREES)).length;
   expect(known.filter((name) => ROWS.get(name)!.access === 'free')).toHaveLength(freeing);

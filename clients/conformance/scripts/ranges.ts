@@ -13,7 +13,7 @@ export async function addIndex(client: Client, prefix: string): Promise<void> {
   await client.must(call('INDEX', 'ADD', prefix));
   await until('the index is complete', async () => {
     const { error } = await client.start({ op: 'range', range: { prefix } });
-    assert(error === undefined || error.code === 'INDEX_BUILDING', error?.message);
+    assert(error === undefined || error.code === 'INDEX_BUILDING', `${error?.message}`);
     return error === undefined;
   });
 }

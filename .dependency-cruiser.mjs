@@ -7,7 +7,7 @@
 const TEST = '\\.test\\.ts$';
 const BASE = '^src/base/';
 /** The protocol and the store both use the table of commands (ADR 0025), rights and members. */
-const CORE_SHARED = '^src/core/([^/]+\\.ts$|commands/|access/|roster/)';
+const CORE_SHARED = '^src/core/([^/]+\\.ts$|commands/|access/|roster/|placement/)';
 const PORTS = '^src/ports/';
 /** What puts the runtime together: the command line and the library. */
 const COMPOSITION_ROOT = '^src/(main\\.ts$|index\\.ts$|cli/|embedded/)';
@@ -27,6 +27,7 @@ const UPKEEP = nodeFolders(
   'snapshots',
   'storage',
   'membership',
+  'placement',
   'repair',
   'lifecycle',
 );
@@ -105,9 +106,9 @@ export default {
     ),
     mustNotImport(
       'node-turn-is-the-top',
-      'The turn calls into the folders. They share only state, group, config and contract with it.',
+      'The turn calls into the folders. They share only state, group, route, config and contract with it.',
       { path: NODE_FOLDER, pathNot: TEST },
-      { path: NODE, pathNot: [NODE_FOLDER, '^src/node/(state|group|config|contract)\\.ts$'] },
+      { path: NODE, pathNot: [NODE_FOLDER, '^src/node/(state|group|route|config|contract)\\.ts$'] },
     ),
     mustNotImport(
       'node-clients-stand-alone',

@@ -1,6 +1,6 @@
 /** The keys of the clients whose replies are compared with the reference store. */
 import type { GroupId } from '../../src/base/units.ts';
-import { buildRing, type Ring } from '../../src/core/router/ring.ts';
+import { keyRing, type Ring } from '../../src/core/router/ring.ts';
 import { violate } from '../check/online/violate.ts';
 import type { Stream } from '../world/streams.ts';
 import type { Cluster } from './cluster.ts';
@@ -21,7 +21,7 @@ export class CheckedKeys {
   #count = 0;
 
   constructor(name: string, cluster: Cluster, stream: Stream) {
-    this.ring = buildRing(cluster.config.node.settings.groupCount);
+    this.ring = keyRing(cluster.config.node.settings.groupCount);
     this.#name = name;
     this.#stream = stream;
   }

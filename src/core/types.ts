@@ -44,6 +44,7 @@ export type Durability = 'unsafe' | 'durable' | 'strict';
  */
 export interface Settings {
   readonly clusterId: ClusterId;
+  /** Raft groups. If there are several, one of them has only the catalog (router/ring.ts). */
   readonly groupCount: number;
   readonly durability: Durability;
   /** Bound of Σ(key + value + 64) in a group; a command that would raise it past this is refused. */

@@ -1,6 +1,7 @@
 /** A node's configuration. For a replicated setting it gives only the initial value. */
 import type { NodeId } from '../base/units.ts';
 import { FORWARD_ROWS_MAX } from '../core/forward/codec.ts';
+import { DEFAULT_POLICY } from '../core/placement/record.ts';
 import {
   MESSAGE_HEAD_BYTES,
   PEER_FRAME_BYTES_MAX,
@@ -48,6 +49,15 @@ export interface NodeConfig extends RaftTuning {
   /** The server's name and version, for display. */
   readonly server: string;
   readonly settings: Omit<Settings, 'clusterId' | 'tableSeed'>;
+  /** With several groups: this node's zone. Empty: it is alone in its own. */
+  readonly zone: string;
+  /** The initial values of core/placement/record.ts. Those of the lowest id count. */
+  readonly replicas: number;
+  readonly healAfterMs: number;
+  /** The data that this node's memory holds by the memory rule. 0: no limit is known. */
+  readonly capacityBytes: number;
+  /** Leaders are balanced, at most one transfer in this time. 0: never. */
+  readonly balanceMs: number;
   /** The users until the cluster has some, as core/access/record.ts has them. Empty: only `default`. */
   readonly firstUsers: string;
   readonly segmentBytes: number;
@@ -119,6 +129,11 @@ export const NODE_DEFAULTS = {
   arePeersCertified: false,
   savedRoster: null,
   server: 'apex-kv',
+  zone: '',
+  replicas: DEFAULT_POLICY.replicas,
+  healAfterMs: DEFAULT_POLICY.healAfterMs,
+  capacityBytes: 0,
+  balanceMs: 500,
   firstUsers: '',
   electionTimeoutMs: 500,
   heartbeatMs: 100,

@@ -19,7 +19,7 @@ import type { RaftState } from '../core/raft/state.ts';
 import type { SnapshotsState } from '../core/snapshots/state.ts';
 import type { StoreState } from '../core/store/state.ts';
 import type { Member, SnapshotMeta } from '../core/types.ts';
-import type { ForwardStream } from './forwarding/follower.ts';
+
 import type { PendingDiscard } from './repair/discard-requests.ts';
 import { HeldMessages } from './replication/held-messages.ts';
 import type { LogClock } from './replication/log-clock.ts';
@@ -27,6 +27,8 @@ import { ReadBatchBuilder, type ReadRows, type Rows, WriteBatchBuilder } from '.
 import type { Retry } from './requests/expiring-reads.ts';
 import type { Freshness } from './requests/freshness.ts';
 import type { Requester } from './requests/requester.ts';
+import type { Routing } from './requests/routing.ts';
+import type { Route } from './route.ts';
 
 export interface Group {
   readonly id: GroupId;
@@ -45,6 +47,8 @@ export interface Group {
   readonly batch: TurnBatch;
   readonly proposals: Proposals;
   readonly readRounds: ReadRounds;
+  readonly route: Route;
+  /** The route's. */
   readonly routing: Routing;
   readonly unsynced: Unsynced;
   readonly saving: Saving;
@@ -153,15 +157,7 @@ interface ReadRounds {
   blockedAt: LogIndex | null;
 }
 
-/** How requests reach the leader when this node does not lead. */
-interface Routing {
-  parked: Parked[];
-  parkedBytes: number;
-  /** Requests forwarded to the leader. */
-  stream: ForwardStream | null;
-  /** The client address that the leader of a term advertised. */
-  advertised: { readonly term: Term; readonly address: string } | null;
-}
+
 
 /** What waits for the WAL to make records durable. */
 interface Unsynced {
@@ -238,13 +234,14 @@ interface Membership {
 }
 
 export interface GroupParts {
+  readonly route: Route;
   readonly raft: RaftState;
   readonly store: StoreState;
   readonly files: SnapshotsState;
   readonly hashes: HashesState;
 }
 
-export function newGroup({ raft, store, files, hashes }: GroupParts): Group {
+export function newGroup({ route, raft, store, files, hashes }: GroupParts): Group {
   return {
     id: raft.config.group,
     raft,
@@ -275,7 +272,8 @@ export function newGroup({ raft, store, files, hashes }: GroupParts): Group {
       stale: [],
       blockedAt: null,
     },
-    routing: { parked: [], parkedBytes: 0, stream: null, advertised: null },
+    route,
+    routing: route.routing,
     unsynced: { held: new HeldMessages(), turnTicket: 0, tickets: [], marks: [] },
     saving: {
       isWanted: false,

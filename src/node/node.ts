@@ -26,6 +26,7 @@ import { Roster } from './membership/roster.ts';
 import { newMemberWatch } from './membership/state.ts';
 import { serverStatus } from './metrics/server-status.ts';
 import { newTimings } from './metrics/stages.ts';
+import { newPlacementState } from './placement/state.ts';
 import { pubSubServer } from './pubsub/server.ts';
 import { newPubSub } from './pubsub/state.ts';
 import { knownLevel } from './replication/feature-level.ts';
@@ -120,6 +121,8 @@ export class Node implements NodeDriver {
       swim: null,
       peers: null,
       groups: [],
+      routes: [],
+      placement: newPlacementState(),
       ring: null,
       storeOut: newStoreOut(PLAIN_HEADROOM, config.turnValueBytesMax),
       storeBudget: new Budget(config.turnWorkMax),

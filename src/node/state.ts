@@ -25,6 +25,7 @@ import type { Stopping } from './lifecycle/stopping.ts';
 import type { Roster } from './membership/roster.ts';
 import type { MemberWatch } from './membership/state.ts';
 import type { Timings } from './metrics/stages.ts';
+import type { PlacementState } from './placement/state.ts';
 import type { PubSubState } from './pubsub/state.ts';
 import type { PeerLevels } from './replication/peer-levels.ts';
 import type { Peers } from './replication/peers.ts';
@@ -32,6 +33,7 @@ import type { ScriptCosts } from './requests/script-costs.ts';
 import type { PausedJob } from './requests/store-jobs.ts';
 import type { Throttle } from './requests/throttle.ts';
 import type { UserWatch } from './requests/users.ts';
+import type { Route } from './route.ts';
 import type { DiskRouter } from './storage/disk-router.ts';
 import type { DiskSpace } from './storage/disk-space.ts';
 import type { DiskProgress } from './storage/stalled-disk.ts';
@@ -136,8 +138,11 @@ export interface NodeState {
   /** The leader's results for requests that this node forwarded. */
   readonly forwarded: ResultLane;
   peers: Peers | null;
-  /** Ordered by id. */
+  /** The replicas on this node, ordered by id. */
   groups: Group[];
+  /** By id. Once `ring` is known, there is one for every group. */
+  readonly routes: Route[];
+  readonly placement: PlacementState;
   ring: Ring | null;
   readonly storeOut: StoreOut;
   /** The turn's work in all stores, the job that has stopped at its limit, and who goes first. */
@@ -165,9 +170,9 @@ export interface NodeState {
   readonly space: DiskSpace;
 }
 
+/** This node's replica of the group. */
 export function findGroup(node: NodeState, id: GroupId): Group | null {
-  const likely = node.groups[id];
-  return likely?.id === id ? likely : (node.groups.find((group) => group.id === id) ?? null);
+  return node.routes[id]?.replica ?? null;
 }
 
 /** Sends an event to the lifecycle chart and updates the phase. */

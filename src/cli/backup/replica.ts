@@ -2,7 +2,7 @@
 import { accelerateCrc32c } from '../../base/crc32c.ts';
 import type { GroupId, Millis } from '../../base/units.ts';
 import { ENTRY_HEADER_BYTES, entryIndex, entryStamp, readEntryHeader } from '../../core/entry.ts';
-import { buildRing } from '../../core/router/ring.ts';
+import { keyRing } from '../../core/router/ring.ts';
 import {
   BLOCK_HEADER_BYTES,
   decodeHead,
@@ -64,7 +64,7 @@ export class Replica {
   constructor(group: number, expiredPerEntryMax: number = NODE_DEFAULTS.expiredPerEntryMax) {
     const { allocate, keyLookup } = openMemory(useHelper());
     const { regionBytes, preimageBytesMax } = NODE_DEFAULTS;
-    const scripts = { engine: luaEngine(), ringOf: buildRing, ran() {}, log() {} };
+    const scripts = { engine: luaEngine(), ringOf: keyRing, ran() {}, log() {} };
     const sizes = { regionBytes, expiredPerEntryMax, preimageBytesMax };
     this.state = store.init({ group, allocate, keyLookup, scripts, ...sizes });
   }

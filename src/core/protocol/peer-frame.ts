@@ -50,6 +50,7 @@ export const CHANNEL = {
   PUBSUB: 7,
   MEMBERS: 8,
   WAITERS: 9,
+  PLACEMENT: 10,
 } as const;
 
 /** The sender's catalog has users. It is never set below feature level 4. */

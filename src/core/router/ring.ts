@@ -61,7 +61,7 @@ export class Ring {
 
   /** Whether there are several groups. */
   get isSplit(): boolean {
-    return this.#only === null;
+    return this.groups > 1;
   }
 
   /** The group that owns the key in bytes [from, to). Allocates nothing. */
@@ -117,6 +117,18 @@ export class Ring {
 /** The ring of groups 0…groupCount - 1. */
 export function buildRing(groupCount: number, vnodes = VNODES): Ring {
   return new Ring(ringPoints(groupCount, vnodes));
+}
+
+/** The groups with keys among `groupCount`. With several, group 0 has only the catalog. */
+export const dataGroupCount = (groupCount: number): number => Math.max(1, groupCount - 1);
+
+/** The setting `groupCount` of a cluster with that many groups of keys. */
+export const groupCountFor = (dataGroups: number): number => (dataGroups > 1 ? dataGroups + 1 : 1);
+
+/** A cluster's ring. With several groups, owner `i` of `buildRing` is group `i` + 1. */
+export function keyRing(groupCount: number): Ring {
+  if (groupCount === 1) return buildRing(1);
+  return new Ring(ringPoints(groupCount - 1).map((point) => ({ ...point, group: point.group + 1 })));
 }
 
 /** The points of groups 0…groupCount - 1, by group. */

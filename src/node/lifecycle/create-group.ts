@@ -2,7 +2,7 @@
 import { type GroupId, type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import { hashes } from '../../core/hashes/step.ts';
 import { raft } from '../../core/raft/step.ts';
-import { buildRing } from '../../core/router/ring.ts';
+import { keyRing } from '../../core/router/ring.ts';
 import { newSnapshotsOut } from '../../core/snapshots/out.ts';
 import { defaultSnapshotsConfig, type SnapshotsState } from '../../core/snapshots/state.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
@@ -11,6 +11,7 @@ import type { Configuration, RecoveredGroup } from '../../core/types.ts';
 import { guaranteedDurability } from '../../core/wal/queue.ts';
 import { usedBytes } from '../../core/wal/state.ts';
 import { type Group, isLeading, newGroup } from '../group.ts';
+import { routeOf } from '../route.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { loggedBytes } from '../storage/log-limits.ts';
 
@@ -30,7 +31,7 @@ function scriptServices(node: NodeState, id: GroupId): ScriptServices {
   const { scripts } = node.ports;
   return {
     engine: scripts.engine,
-    ringOf: buildRing,
+    ringOf: keyRing,
     ran: (args, work, isLogged) => node.scriptCosts.ran(args, work, isLogged),
     log(level, line, isLogged) {
       const group = findGroup(node, id);
@@ -104,7 +105,9 @@ export function addGroup(
     durability: guaranteedDurability(node.wal!),
   });
   node.observer?.began(state);
+  const route = routeOf(node, recovered.group);
   const group = newGroup({
+    route,
     raft: state,
     store: storeState,
     files,
@@ -112,6 +115,7 @@ export function addGroup(
   });
   // The existing log counts as written since the last snapshot.
   group.saving.logBytesAtStart = loggedBytes(node) - usedBytes(node.wal!);
+  route.replica = group;
   node.groups.push(group);
   node.groups.sort((left, right) => left.id - right.id);
   return group;

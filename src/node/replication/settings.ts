@@ -8,12 +8,13 @@
  * 3. The log reaches a stronger durability only once all earlier writes are synced.
  */
 import { groupId, NOBODY } from '../../base/units.ts';
-import { buildRing } from '../../core/router/ring.ts';
+import { keyRing } from '../../core/router/ring.ts';
 import { DURABILITIES } from '../../core/settings.ts';
 import type { Durability } from '../../core/types.ts';
 import { guaranteedDurability } from '../../core/wal/queue.ts';
 import type { WalState } from '../../core/wal/state.ts';
 import type { Group } from '../group.ts';
+import { routeOf } from '../route.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { stepWal } from './persist.ts';
 import { stepRaft } from './step-raft.ts';
@@ -24,8 +25,13 @@ export function applySettings(node: NodeState): void {
   const zero = findGroup(node, GROUP_ZERO);
   const settings = zero?.store.settings ?? null;
   if (node.wal === null) return;
-  if (settings !== null && node.ring === null) node.ring = buildRing(settings.groupCount);
+  if (settings !== null && node.ring === null) learnGroupCount(node, settings.groupCount);
   applyDurability(node, node.wal, requiredDurability(node, zero));
+}
+
+export function learnGroupCount(node: NodeState, groupCount: number): void {
+  node.ring = keyRing(groupCount);
+  routeOf(node, groupId(groupCount - 1));
 }
 
 /**

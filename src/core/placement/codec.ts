@@ -1,0 +1,121 @@
+/**
+ * Messages on the PLACEMENT channel (docs/formats/placement.md). Only a cluster of several groups
+ * sends them. A body is a row of little-endian u64 words, then a tail.
+ */
+import { align8, concatBytes, getU64, isSafeU64, putU64 } from '../../base/bytes.ts';
+import type { LogIndex, NodeId, Term } from '../../base/units.ts';
+import { latin1, latin1Bytes } from '../commands/arguments.ts';
+import { allMembers, decodeConfiguration, encodeConfiguration } from '../members.ts';
+import { GROUPS_MAX } from '../settings.ts';
+import type { Configuration } from '../types.ts';
+import { HEAL_AFTER_MS_MIN, isZone, REPLICAS_MAX } from './record.ts';
+
+export const PLACEMENT_TYPE = { ANNOUNCEMENT: 1, PRESENCE: 2 } as const;
+
+/** What a group's leader tells every node. */
+export interface Announcement {
+  readonly term: Term;
+  readonly commitIndex: LogIndex;
+  /** `configuration` is committed and not joint, and the entry at `commitIndex` is of this term. */
+  readonly isSettled: boolean;
+  readonly groupCount: number;
+  readonly keys: number;
+  /** As the quota counts them. */
+  readonly bytes: number;
+  /** The requests that this leader has run since its process started. */
+  readonly reads: number;
+  readonly writes: number;
+  /** Of the copy to a new replica. 0: there is none. */
+  readonly bytesSent: number;
+  readonly bytesTotal: number;
+  readonly configuration: Configuration;
+  /** The voters that respond and have caught up, the leader among them. */
+  readonly able: readonly NodeId[];
+}
+
+/** What each node tells the others about itself. */
+export interface Presence {
+  /** Empty: it has none. */
+  readonly zone: string;
+  /** 0: it knows no limit. */
+  readonly capacityBytes: number;
+  readonly mayLead: boolean;
+  /** Its flags. Those of the lowest id start the record. */
+  readonly replicas: number;
+  readonly healAfterMs: number;
+}
+
+const ANNOUNCEMENT_WORDS = 11;
+const PRESENCE_WORDS = 5;
+/** A word has a bit for each of the first voters. Only the catalog's group can have more. */
+const ABLE_BITS = 30;
+
+function encodeWords(words: readonly number[]): Uint8Array {
+  const bytes = new Uint8Array(8 * words.length);
+  for (const [at, word] of words.entries()) putU64(bytes, 8 * at, word);
+  return bytes;
+}
+
+function decodeWords(body: Uint8Array, count: number): number[] | null {
+  if (body.length < 8 * count) return null;
+  const places = Array.from({ length: count }, (_, word) => 8 * word);
+  return places.every((at) => isSafeU64(body, at)) ? places.map((at) => getU64(body, at)) : null;
+}
+
+export function encodeAnnouncement(it: Announcement): Uint8Array {
+  let able = 0;
+  for (const [at, { id }] of it.configuration.voters.slice(0, ABLE_BITS).entries()) {
+    if (it.able.includes(id)) able |= 1 << at;
+  }
+  const state = [it.term, it.commitIndex, Number(it.isSettled), it.groupCount, able];
+  const figures = [it.keys, it.bytes, it.reads, it.writes, it.bytesSent, it.bytesTotal];
+  return concatBytes([encodeWords([...state, ...figures]), encodeConfiguration(it.configuration)]);
+}
+
+export function decodeAnnouncement(body: Uint8Array): Announcement | null {
+  const words = decodeWords(body, ANNOUNCEMENT_WORDS);
+  const configuration = decodeConfiguration(body, 8 * ANNOUNCEMENT_WORDS, body.length);
+  if (words === null || configuration === null) return null;
+  const [term, commitIndex, isSettled, groupCount = 0, able = 0] = words;
+  const [keys = 0, bytes = 0, reads = 0, writes = 0, bytesSent = 0, bytesTotal = 0] = words.slice(5);
+  if (groupCount < 2 || groupCount > GROUPS_MAX) return null;
+  const voters = configuration.voters.slice(0, ABLE_BITS);
+  return {
+    term: term as Term,
+    commitIndex: commitIndex as LogIndex,
+    isSettled: isSettled === 1,
+    groupCount,
+    keys,
+    bytes,
+    reads,
+    writes,
+    bytesSent,
+    bytesTotal,
+    configuration,
+    able: voters.filter((_, at) => (able & (1 << at)) !== 0).map(({ id }) => id),
+  };
+}
+
+/** The nodes that have a replica by this announcement, with or without a vote. */
+export const holdersOf = ({ configuration }: Announcement): NodeId[] => [
+  ...new Set(allMembers(configuration).map(({ id }) => id)),
+];
+
+export function encodePresence(it: Presence): Uint8Array {
+  const zone = new Uint8Array(align8(it.zone.length));
+  zone.set(latin1Bytes(it.zone));
+  const words = [it.capacityBytes, Number(it.mayLead), it.replicas, it.healAfterMs, it.zone.length];
+  return concatBytes([encodeWords(words), zone]);
+}
+
+export function decodePresence(body: Uint8Array): Presence | null {
+  const words = decodeWords(body, PRESENCE_WORDS);
+  if (words === null) return null;
+  const [capacityBytes = 0, mayLead, replicas = 0, healAfterMs = 0, zoneBytes = 0] = words;
+  const tail = body.subarray(8 * PRESENCE_WORDS);
+  if (zoneBytes > tail.length || tail.length - zoneBytes >= 8) return null;
+  const zone = latin1(tail.subarray(0, zoneBytes));
+  const isValid = replicas >= 1 && replicas <= REPLICAS_MAX && healAfterMs >= HEAL_AFTER_MS_MIN;
+  if (!isValid || (zone !== '' && !isZone(zone))) return null;
+  return { zone, capacityBytes, mayLead: mayLead === 1, replicas, healAfterMs };
+}

@@ -1,0 +1,14 @@
+/** What the request path does when this node gives up a replica (placement/drop.ts). */
+import type { Group } from '../group.ts';
+import type { NodeState } from '../state.ts';
+
+/** Whether requests still need the replica. Each of them ends in time, and the drop waits for that. */
+export function isReplicaBusy(_node: NodeState, { proposals, readRounds }: Group): boolean {
+  const { requested, safe, expiring, stale } = readRounds;
+  return [proposals.waiting, requested, safe, expiring, stale].some(({ length }) => length > 0);
+}
+
+/** Runs at the end of a turn, after the replica has left `node.groups` and its route. */
+export function forgetReplica(_node: NodeState, group: Group): void {
+  group.readRounds.delayed.clear();
+}

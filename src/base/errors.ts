@@ -316,6 +316,21 @@ const MEMBERSHIP = {
     'A change of members is recorded, but the wait for it has ended before it was done.',
     'See `kv member list`. The cluster goes on with what is recorded.',
   ),
+  GROUP_UNAVAILABLE: notApplied(
+    EXIT.CLUSTER_UNHEALTHY,
+    'Some of several groups have no leader, so their keys are not served. The other groups are.',
+    'Start the nodes that `kv group list` names on their original directories. Do not empty any directory.',
+  ),
+  HEALING_STOPPED: notApplied(
+    EXIT.CLUSTER_UNHEALTHY,
+    'A dead node holds replicas, and the cluster does not replace them by itself.',
+    'Start the dead nodes, or add a node. Take those that are gone for good out with `kv member remove`. End a pause with `kv group resume-healing`.',
+  ),
+  PLACEMENT_BLOCKED: notApplied(
+    EXIT.CLUSTER_UNHEALTHY,
+    'Groups have fewer replicas than the setting, or a leaving node cannot hand its groups over.',
+    'Add nodes in further zones or with more memory, or lower the number with `kv config set replicas`.',
+  ),
   UNSAFE_CHANGE: notApplied(
     EXIT.PRECONDITION_FAILED,
     'A change of members would leave the cluster without a reachable majority.',

@@ -10,7 +10,8 @@
  *   move · group · from · to · reason      while a group moves
  *   founding · settings · id:store,…       until every group has had a leader
  */
-import { asciiBytes, fromHex, toHex } from '../../base/bytes.ts';
+import { fromHex, toHex } from '../../base/bytes.ts';
+import { asciiBytes } from '../../base/text.ts';
 import type { GroupId, NodeId, StoreId } from '../../base/units.ts';
 import { decodeSettings, encodeSettings, GROUPS_MAX, SETTINGS_BYTES } from '../settings.ts';
 import type { Member, Settings } from '../types.ts';

@@ -31,6 +31,20 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
+  {
+    id: 'GROUPS1',
+    tier: 2,
+    violates: [],
+    also: ['one-vote', 'monotonic'],
+    note: 'a dropped replica forgets its vote',
+    edits: [
+      {
+        file: 'src/node/placement/drop.ts',
+        find: 'const kept = { term: raft.currentTerm, votedFor: raft.votedFor };',
+        replace: 'const kept = { term: raft.currentTerm, votedFor: null };',
+      },
+    ],
+  },
 ];
 
 export const MEMBER_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

@@ -3,12 +3,14 @@
 import { InvariantViolation } from '../../src/base/assert.ts';
 import type { ClusterId, GroupId, NodeId, StoreId } from '../../src/base/units.ts';
 import { peerFrameCount } from '../../src/core/protocol/peer-frame.ts';
+import type { RaftState } from '../../src/core/raft/state.ts';
 import { raft } from '../../src/core/raft/step.ts';
 import type { Member } from '../../src/core/types.ts';
 import { guaranteedDurability } from '../../src/core/wal/queue.ts';
 import type { WalState } from '../../src/core/wal/state.ts';
 import { wal } from '../../src/core/wal/step.ts';
 import type { AdminRequest, StepObserver } from '../../src/node/contract.ts';
+import type { Group } from '../../src/node/group.ts';
 import { Node } from '../../src/node/node.ts';
 import type { TraceEvent } from '../../src/node/raft-trace/event.ts';
 import { RaftTracer } from '../../src/node/raft-trace/tracer.ts';
@@ -19,6 +21,7 @@ import { SessionCheck } from '../check/invariants/exactly-once.ts';
 import { checkTruncatedTail } from '../check/invariants/log-matching.ts';
 import { LogTimeCheck } from '../check/invariants/log-time.ts';
 import { PromotionCheck } from '../check/invariants/member-changes.ts';
+import { checkZones } from '../check/invariants/placement.ts';
 import { checkQueueBounds, StormCheck } from '../check/invariants/queue-bounds.ts';
 import {
   checkAnswered,
@@ -46,7 +49,7 @@ import type { Failure } from '../world/faults.ts';
 import { eventKind } from '../world/trace.ts';
 import { World } from '../world/world.ts';
 import type { Chronicle } from './chronicle.ts';
-import { nodeIds, type RunConfig } from './config.ts';
+import { nodeIds, type RunConfig, zoneOf } from './config.ts';
 import { Atlas } from './fault-atlas.ts';
 import { bothOf } from './observers.ts';
 import { Sites } from './sites.ts';
@@ -89,6 +92,8 @@ export class Cluster {
   readonly #guards = new Map<NodeId, NodeChecks>();
   readonly #stepCheckers = new Map<NodeId, StepSpec>();
   readonly #nodes = new Map<NodeId, Node>();
+  /** Each node's replicas after its last turn. */
+  readonly #held = new Map<NodeId, readonly Group[]>();
   /** Nodes that are never restarted. */
   readonly lost = new Set<NodeId>();
   /** Each node's last store, whether it is up or down. A wiped node has no entry. */
@@ -116,12 +121,13 @@ export class Cluster {
       nodes,
       newDriver: (id, ports) => {
         const node: Node = new Node(
-          { ...config.node, ...this.sites.start(id), id, server: 'sim' },
+          { ...config.node, ...this.sites.start(id), id, server: 'sim', zone: zoneOf(config, id) },
           { ...ports, net: this.sites.around(id, ports.net, () => node.state) },
           null,
           this.#newObserver(id),
         );
         this.#nodes.set(id, node);
+        this.#held.set(id, []);
         this.#guards.get(id)!.restarted();
         this.#online.discards.restarted(id);
         return node;
@@ -275,7 +281,11 @@ export class Cluster {
     for (const group of state.groups) {
       const hasStepped = steppedMachines.has(group.raft);
       this.#online.afterTurn(group, state.now, { hasStepped, isStateChecked });
+      if (hasStepped && this.config.zones > 0 && group.raft.leading !== null) {
+        checkZones(group, (id) => zoneOf(this.config, id));
+      }
     }
+    this.#checkDrops(state, steppedMachines);
     if (isStateChecked) this.#sessions.afterTurn(state);
     for (const group of state.groups) if (steppedMachines.has(group.raft)) raft.check(group.raft);
     steppedMachines.clear();
@@ -295,6 +305,23 @@ export class Cluster {
     const isNews = !this.#recovered.has(node) || this.#recoveries.afterTurn(state);
     if (isNews || this.#turns >= this.#nextDiskCheck) this.#checkDisk(node);
     this.#recovered.add(node);
+  }
+
+  #checkDrops(state: NodeState, stepped: ReadonlySet<RaftState>): void {
+    const { config, groups, placement, now } = state;
+    const before = this.#held.get(config.id)!;
+    if (before.length === groups.length && before.every((it, at) => it === groups[at])) return;
+    this.#held.set(config.id, [...groups]);
+    for (const group of before.filter((it) => !groups.includes(it))) {
+      const flags = { hasStepped: stepped.has(group.raft), isStateChecked: false };
+      this.#online.afterTurn(group, now, flags);
+      this.#online.dropped(group, placement.vacancies.get(group.id)!.tombstone!);
+      this.probes.sometimes('replica-dropped', true);
+    }
+    const hasReturned = (it: Group): boolean =>
+      !before.includes(it) && it.rebuild?.code === 'UNAVAILABLE';
+    this.probes.sometimes('replica-returned', groups.some(hasReturned));
+    this.probes.sometimes('group-healed', placement.record?.move?.reason === 'heal');
   }
 
   /** If the store changes without a wipe, the node has discarded it. */
@@ -371,7 +398,10 @@ export class Cluster {
   #sent(id: NodeId, frame: Uint8Array): void {
     this.#storms.sent(id, peerFrameCount(frame), this.world.scheduler.nowUs());
     const { self, groups } = this.#nodes.get(id)!.state;
-    if (self !== null && this.#online.sent(frame, self, groups)) this.onPromise?.(id);
+    const held = this.#held.get(id)!;
+    // A replica may have been dropped in this turn.
+    const senders = held.length > 1 ? [...groups, ...held] : groups;
+    if (self !== null && this.#online.sent(frame, self, senders)) this.onPromise?.(id);
   }
 
   /** A node that was asked to stop must do so in time. It restarts after a while. */

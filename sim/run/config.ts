@@ -3,6 +3,7 @@
  * The nodes' limits are small, so that runs reach them.
  */
 import { groupId, type NodeId, nodeId } from '../../src/base/units.ts';
+import { groupCountFor } from '../../src/core/router/ring.ts';
 import { COMMANDS_LEVEL, DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import type { Durability } from '../../src/core/types.ts';
 import { WAL_SIZES } from '../../src/core/wal/state.ts';
@@ -83,6 +84,8 @@ export interface RunConfig {
   readonly nodes: number;
   /** So many nodes form the cluster, and an operator changes the members. Null: all, for good. */
   readonly founders: number | null;
+  /** The nodes are in this many zones, in turn. 0: they name none. */
+  readonly zones: number;
   /** Whether counters start where they would be after years. */
   readonly isOld: boolean;
   /** Faults end at this time. */
@@ -111,7 +114,10 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   const stream = streams.stream('config');
   const nodes = stream.pick([1, 3, 3, 3, 3, 4, 5, 5, 7]);
   const groups = stream.pick([1, 1, 1, 2, 4]);
-  const node = drawNode(stream.fork(), overrides.groups ?? groups);
+  const ring = streams.stream('ring');
+  const isLarge = groups === 4 && ring.permille(LARGE_RING_PERMILLE);
+  const node = drawNode(stream.fork(), groupCountFor(overrides.groups ?? (isLarge ? 12 : groups)));
+  const isRing = node.settings.groupCount > 1;
   const workload = drawWorkload(stream.fork());
   const { schedule } = overrides;
   const nemesis = withoutKinds(drawNemesis(stream.fork()), schedule.off);
@@ -121,7 +127,8 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   // A single client must not be evicted for one turn's replies plus a large value.
   const unsentTotalBytesMax =
     sizes.turnValueBytesMax + node.limits.unsentBytesMax + LARGE_VALUE_BYTES;
-  const size = overrides.nodes ?? nodes;
+  // Groups move only where there are more nodes than replicas.
+  const size = overrides.nodes ?? (isRing ? Math.max(nodes, ring.pick([1, 4, 4, 5, 6])) : nodes);
   // A smaller cluster cannot lose a node, so it would see no fault at all.
   const isUniform = stream.fork().permille(UNIFORM_PERMILLE) && size >= 3;
   const safetyEventsMax = stream.fork().pick(SAFETY_EVENTS);
@@ -129,6 +136,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   const config: RunConfig = {
     nodes: size,
     founders: null,
+    zones: 0,
     isOld: isOldSeed(streams),
     safetyMs: schedule.safetyMs ?? safetyMs,
     safetyEventsMax: schedule.safetyMs === null ? safetyEventsMax : null,
@@ -148,12 +156,37 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
     nemesis: isUniform ? lossAlone(nemesis, schedule.off) : nemesis,
   };
   const members = stream.fork();
-  const hasOperator = members.permille(OPERATOR_PERMILLE) && size >= 3 && !isUniform;
-  const whole = hasOperator ? withOperator(config, members, schedule.off) : config;
+  const share = isRing ? RING_OPERATOR_PERMILLE : OPERATOR_PERMILLE;
+  const hasOperator = members.permille(share) && size >= 3 && !isUniform;
+  const operated = hasOperator ? withOperator(config, members, schedule.off) : config;
+  const whole = isRing ? asRing(operated, config.nemesis.reconfigureMs, ring) : operated;
   return overrides.faults === null ? whole : restrict(whole, overrides.faults);
 }
 
 const OPERATOR_PERMILLE = 280;
+const RING_OPERATOR_PERMILLE = 500;
+/** Of the seeds that would have four groups. */
+const LARGE_RING_PERMILLE = 250;
+
+/** Its `reconfigure` fault changes the number of replicas (ring.ts). */
+function asRing(config: RunConfig, reconfigureMs: number, stream: Stream): RunConfig {
+  const { node } = config;
+  return {
+    ...config,
+    zones: stream.pick([0, 0, 3, 4]),
+    // Moves come one at a time, and one that is stuck is taken back after 20 election timeouts.
+    livenessMsMax: 240_000,
+    node: {
+      ...node,
+      healAfterMs: stream.pick([1_000, 1_000, 4_000, node.healAfterMs]),
+      settings: { ...node.settings, featureLevel: DEFAULT_SETTINGS.featureLevel },
+    },
+    nemesis: { ...config.nemesis, reconfigureMs },
+  };
+}
+
+export const zoneOf = ({ zones }: RunConfig, id: NodeId): string =>
+  zones === 0 ? '' : `zone-${id % zones}`;
 
 /** Leaders would undo the simulator's own changes of voters, so such a run has none. */
 function withOperator(config: RunConfig, stream: Stream, off: readonly string[]): RunConfig {

@@ -13,6 +13,8 @@ import { stampOf } from '../../src/node/replication/log-clock.ts';
 import type { NodeState } from '../../src/node/state.ts';
 import { isQuorum } from '../check/online/quorum.ts';
 import type { Cluster } from './cluster.ts';
+import { isRing } from './membership.ts';
+import { isAtRest } from './ring.ts';
 
 /**
  * Convergence waits for keys that expire this soon: the leader must remove them without any
@@ -53,7 +55,7 @@ function awaitsPromotion({ voters, learners }: Configuration, core: readonly Nod
 /**
  * Every node of the core serves, and each group has one leader there. All have applied its whole
  * log, no state is being rebuilt, no key is due to expire, log time runs, and replacement stores
- * vote. Nodes outside the core are ignored.
+ * vote. Several groups are at rest (ring.ts). Nodes outside the core are ignored.
  */
 export function hasConverged(cluster: Cluster, core: readonly NodeId[]): boolean {
   const nodes = core.flatMap((id) => cluster.node(id) ?? []);
@@ -64,13 +66,15 @@ export function hasConverged(cluster: Cluster, core: readonly NodeId[]): boolean
   const isStalled = states.some(({ groups }) => groups.some((it) => isTimeStalled(states, it)));
   if (isDue || isStalled) return false;
   for (let id = 0; id < cluster.config.node.settings.groupCount; id++) {
-    const rafts = nodes.flatMap(({ state }) => {
+    const homes = id === 0 ? core : (states[0]!.placement.record?.homes[id] ?? core);
+    const holders = nodes.filter(({ state }) => homes.includes(state.config.id));
+    const rafts = holders.flatMap(({ state }) => {
       const group = state.groups.find((candidate) => candidate.id === id);
       return group === undefined || group.rebuild !== null ? [] : [group.raft];
     });
     const leaders = rafts.filter(({ role }) => role === 'leader');
     const leader = leaders[0];
-    if (rafts.length < nodes.length || leaders.length !== 1 || leader === undefined) return false;
+    if (rafts.length < holders.length || leaders.length !== 1 || leader === undefined) return false;
     const configuration = currentConfiguration(leader);
     if (isJoint(configuration) || awaitsPromotion(configuration, core)) return false;
     const last = lastIndex(leader.log);
@@ -78,5 +82,5 @@ export function hasConverged(cluster: Cluster, core: readonly NodeId[]): boolean
       return false;
     }
   }
-  return true;
+  return !isRing(cluster) || isAtRest(cluster, states);
 }

@@ -19,7 +19,7 @@ import type { ClientConnection } from '../world/net-clients.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import { nodeIds } from './config.ts';
-import { hasAllStores } from './membership.ts';
+import { hasAllStores, isRing } from './membership.ts';
 
 const OPERATOR_EVENT = eventKind('operator');
 const POLL_US = 100_000;
@@ -67,7 +67,7 @@ export class Operator {
     this.#phase = 'over';
   }
 
-  /** Whether the nodes that are not lost are exactly the voters of every group. */
+  /** Whether the nodes that are not lost are the members, and no other node votes. */
   get isRestored(): boolean {
     if (this.#phase === 'over') return true;
     const { cluster, groups } = this.#scenario;
@@ -78,6 +78,11 @@ export class Operator {
       const leader = this.#scenario.leaderState(group);
       if (leader === null || isJoint(currentConfiguration(leader))) return false;
       const { voters } = currentConfiguration(leader);
+      if (isRing(cluster)) {
+        const members = allMembers(currentConfiguration(leader)).map(({ store }) => store);
+        const hasAll = core.every((id) => members.includes(cluster.stores.get(id)!));
+        return voters.every(({ id }) => core.includes(id)) && (group > 0 || hasAll);
+      }
       const stores = core.map((id) => cluster.stores.get(id));
       return voters.map(({ store }) => store).join() === stores.join();
     };

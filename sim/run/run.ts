@@ -35,13 +35,14 @@ import { snapshotMidChange, stopMidChange } from './joint-consensus.ts';
 import { startLevelRaises } from './level-raises.ts';
 import { hasConverged } from './liveness.ts';
 import { MalformedClients } from './malformed-requests.ts';
-import { hasAllStores, mayWipe, newestLeader } from './membership.ts';
+import { hasAllStores, isRing, mayWipe, newestLeader } from './membership.ts';
 import { Nemesis } from './nemesis.ts';
 import { Operator } from './operator.ts';
 import { PubSubClients } from './pubsub-clients.ts';
 import { QueueClients } from './queue-clients.ts';
 import { RedisClient } from './redis-client.ts';
 import { Removals } from './removals.ts';
+import { changePolicy } from './ring.ts';
 import { isWholeSchedule, type NemesisFault, WHOLE_SCHEDULE } from './schedule.ts';
 import { type Stall, whyStalled } from './stall.ts';
 import { TransactionClient } from './transaction-client.ts';
@@ -221,6 +222,10 @@ class Run {
    * change. No voter may be lost while the request can still take effect.
    */
   #reconfigure(group: GroupId, stream: Stream, mayOverlap: boolean): boolean {
+    if (isRing(this.#cluster)) {
+      changePolicy(this.#cluster, stream);
+      return this.#scenario.leader(group) !== null;
+    }
     if (this.#cluster.atlas.isBusy || !hasAllStores(this.#cluster, mayOverlap)) return false;
     const leader = newestLeader(this.#cluster, group)!;
     const members = stream.shuffle(allMembers(currentConfiguration(leader)));
@@ -265,7 +270,7 @@ class Run {
     world.startAll();
     for (const client of this.#scenario.workload) client.start();
     this.#expiring.start(this.#config.workload.expiringMs);
-    this.#removals.start(this.#config.nemesis.reconfigureMs);
+    if (!isRing(this.#cluster)) this.#removals.start(this.#config.nemesis.reconfigureMs);
     this.#operator.start();
     this.#edgeCases.start(this.#config.workload.roughMs);
     this.#edgeCases.startScripts();
@@ -292,7 +297,8 @@ class Run {
     this.#queues.finish(this.#stall === null);
     this.#watches.finish(this.#stall === null);
     if (this.#stall === null) this.#scenario.checkTransactions();
-    if (this.#cluster.lost.size === 0) runFinalScenarios(this.#scenario);
+    // They need every node to hold every key.
+    if (this.#cluster.lost.size === 0 && !isRing(this.#cluster)) runFinalScenarios(this.#scenario);
     this.#cluster.checkFullStates();
     this.#checkHistory();
   }

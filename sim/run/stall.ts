@@ -3,7 +3,7 @@
  * nodes have. Without such a proof, the core must serve.
  *
  * 1. Every node of the core must be running and must have read its disk. No loss prevents that.
- * 2. formation: a group accepts nothing until every initial member holds entry 1
+ * 2. formation: the catalog's group accepts nothing until every initial member holds entry 1
  *    (docs/architecture.md, "Identity"), and one of them is outside the core.
  * 3. quorum: no node of the core can win an election in some group (thesis §3.6.1, §4.3). Each
  *    candidate uses the configuration in its own log, a joint one needs both halves, and lost
@@ -54,7 +54,8 @@ function stallOf(
 ): Stall | null {
   const rafts = serving.flatMap(({ groups }) => groups.find(({ id }) => id === group)?.raft ?? []);
   // After all nodes restart, they no longer know that the group had formed.
-  const unformed = rafts.some(isFormed) ? null : formationStall(cluster, core, group, rafts);
+  const unformed =
+    group > 0 || rafts.some(isFormed) ? null : formationStall(cluster, core, group, rafts);
   if (unformed !== null) return unformed;
   const eligible = rafts.filter(isNamed);
   const winner = eligible.find((raft) => canWin(raft, rafts));

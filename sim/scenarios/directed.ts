@@ -29,8 +29,9 @@ export function startGrowing(
   founders: number,
   nodes: number,
   knobs: Partial<NodeKnobs> = {},
+  zones = 0,
 ): Scenario {
-  return start({ ...configOf(nodes, knobs, {}), founders }, '1');
+  return start({ ...configOf(nodes, knobs, {}), founders, zones }, '1');
 }
 
 function start(config: RunConfig, seed: string): Scenario {
@@ -71,5 +72,5 @@ function configOf(
     ...changes,
   };
   const world = calmWorldConfig();
-  return { ...drawn, nodes, founders: null, node, workload, isOld: true, world };
+  return { ...drawn, nodes, founders: null, zones: 0, node, workload, isOld: true, world };
 }

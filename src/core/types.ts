@@ -85,6 +85,8 @@ export type WalRecord =
       readonly group: GroupId;
       readonly index: LogIndex;
       readonly term: Term;
+      /** There is no snapshot: the replica was dropped, and only its position is kept. */
+      readonly isDrop?: true;
     };
 
 /** An entry whose header survived on a damaged disk and whose body did not. */
@@ -105,6 +107,8 @@ export interface RecoveredGroup {
   readonly snapshotTerm: Term;
   /** Entry bytes in index order, without gaps, from snapshotIndex + 1 or below. */
   readonly entries: readonly Uint8Array[];
+  /** The newest mark is that of a drop. */
+  readonly isDropped?: true;
 }
 
 /** An operation's byte in a command. Reads never enter the log; they share the numbering. */

@@ -54,6 +54,8 @@ export interface Group {
   readonly saving: Saving;
   readonly install: Install;
   readonly membership: Membership;
+  /** The requests that it has run as a leader, for operators. */
+  readonly counters: { reads: number; writes: number };
 }
 
 /** A proposed entry whose requesters wait for it to be applied. */
@@ -101,7 +103,8 @@ export interface Parked {
 
 /** A state that is lost or wrong, until a leader's snapshot has replaced it. */
 export interface Rebuild {
-  readonly code: 'SNAPSHOT_DAMAGED' | 'STATE_DIVERGED';
+  /** UNAVAILABLE is no fault: the replica was dropped, and has returned. */
+  readonly code: 'SNAPSHOT_DAMAGED' | 'STATE_DIVERGED' | 'UNAVAILABLE';
   readonly detail: string;
   requestAt: Millis;
   minIndex: LogIndex;
@@ -157,8 +160,6 @@ interface ReadRounds {
   blockedAt: LogIndex | null;
 }
 
-
-
 /** What waits for the WAL to make records durable. */
 interface Unsynced {
   readonly held: HeldMessages;
@@ -210,6 +211,8 @@ interface Saving {
   confirmation: Confirmation | null;
   /** The newest durable mark not yet passed to the snapshots machine. 0: none. */
   releasable: LogIndex;
+  /** Entries after that snapshot that no other could free for a while (storage/shares.ts). */
+  pinned: { readonly bytes: number; readonly snapshotIndex: LogIndex } | null;
 }
 
 /** Snapshots that travel between the leader and other members. */
@@ -227,7 +230,7 @@ interface Membership {
   discardRequests: PendingDiscard[];
   /** The last log index of a while ago. A learner that has it has caught up. */
   caughtUp: { readonly index: LogIndex; readonly at: Millis };
-  /** The entry of its own last change of the record of members. */
+  /** The entry of its own last change of a record or of settings (replication/own-entries.ts). */
   changeIndex: LogIndex;
   /** A leader that is to lose its vote starts no transfer before then. */
   handOverAt: Millis;
@@ -288,7 +291,9 @@ export function newGroup({ route, raft, store, files, hashes }: GroupParts): Gro
       sliceFactor: 1,
       confirmation: null,
       releasable: ZERO_INDEX,
+      pinned: null,
     },
+    counters: { reads: 0, writes: 0 },
     install: { targets: [], incoming: null, lastIndex: ZERO_INDEX },
     membership: {
       discardRequests: [],

@@ -37,11 +37,12 @@ import { queueFreeBytes } from '../core/wal/state.ts';
 import { runAdminRequest } from './admin.ts';
 import type { NodeEvent } from './contract.ts';
 import { receiveForward } from './forwarding/follower.ts';
-import { ensureGroup } from './lifecycle/create-group.ts';
 import { stepIdentity } from './lifecycle/identity.ts';
 import { joinCluster, stepFormation } from './membership/bootstrap.ts';
 import { stepGossip } from './membership/gossip.ts';
 import { noteLink, receiveMembers } from './membership/messages.ts';
+import { receivePlacement } from './placement/announce.ts';
+import { replicaToFill } from './placement/drop.ts';
 import { receivePubSub } from './pubsub/step.ts';
 import { receiveHash } from './repair/hash-checks.ts';
 import { receiveRepair } from './repair/messages.ts';
@@ -49,7 +50,7 @@ import { stepWaitingWal, stepWal } from './replication/persist.ts';
 import { stepRaft } from './replication/step-raft.ts';
 import { noteCommitted } from './requests/freshness.ts';
 import { receiveSnapshotMessage, snapshotsCompleted } from './snapshots/snapshots.ts';
-import type { NodeState } from './state.ts';
+import { findGroup, type NodeState } from './state.ts';
 import { hasDiskSpace, hasVoteSpace } from './storage/disk-space.ts';
 import { hasLogSpace, reservedBytes } from './storage/log-limits.ts';
 
@@ -204,12 +205,13 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
       node.counters.badFrames++;
       continue;
     }
+    const group = findGroup(node, view.group as GroupId);
     switch (view.channel) {
       case CHANNEL.RAFT:
         receiveRaft(node, view, from);
         break;
       case CHANNEL.SNAPSHOT:
-        receiveSnapshotMessage(node, ensureGroup(node, view.group as GroupId), view, from);
+        if (group !== null) receiveSnapshotMessage(node, group, view, from);
         break;
       case CHANNEL.FORWARD:
         receiveForward(node, view, from);
@@ -218,10 +220,13 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
         receiveStatus(node, view, from);
         break;
       case CHANNEL.HASH:
-        receiveHash(node, ensureGroup(node, view.group as GroupId), view, from);
+        if (group !== null) receiveHash(node, group, view, from);
         break;
       case CHANNEL.WAITERS:
-        node.waiters.commits.receive(node, ensureGroup(node, view.group as GroupId), from);
+        if (group !== null) node.waiters.commits.receive(node, group, from);
+        break;
+      case CHANNEL.PLACEMENT:
+        receivePlacement(node, view, from);
         break;
       case CHANNEL.PUBSUB:
         receivePubSub(node, view, from);
@@ -236,14 +241,15 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
 }
 
 function receiveRaft(node: NodeState, view: PeerFrameView, from: Member): void {
-  const group = ensureGroup(node, view.group as GroupId);
-  const source = { from, to: node.self!, group: group.id };
+  const source = { from, to: node.self!, group: view.group as GroupId };
   const range = { at: view.bodyAt, end: view.bodyAt + view.bodyBytes };
   const message = readMessage(view.type, source, view.bytes, range);
   if (message === null) node.counters.badFrames++;
   // A stopping node declines leadership. The leader then tries another transfer target.
   else if (message.type === 'timeout-now' && node.stopping !== null) return;
   else if (!exceedsCapacity(node, message)) {
+    const group = replicaToFill(node, source.group, message);
+    if (group === null) return;
     stepRaft(node, group, { kind: 'message', message, wall: node.wall });
     if (message.type !== 'append' || message.term < group.raft.currentTerm) return;
     const { commitIndex: index, term } = message;

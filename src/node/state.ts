@@ -175,6 +175,9 @@ export function findGroup(node: NodeState, id: GroupId): Group | null {
   return node.routes[id]?.replica ?? null;
 }
 
+/** False too while the node does not know. */
+export const hasSeveralGroups = ({ ring }: NodeState): boolean => ring?.isSplit === true;
+
 /** Sends an event to the lifecycle chart and updates the phase. */
 export function advance(node: NodeState, event: LifecycleEvent): void {
   node.phase = phaseOf(node.lifecycle.send(event));

@@ -15,6 +15,7 @@ import { continueStopping } from './lifecycle/stopping.ts';
 import { continueBootstrap } from './membership/bootstrap.ts';
 import { followMembers } from './membership/follow.ts';
 import { updateMembership } from './membership/update.ts';
+import { updatePlacement } from './placement/step.ts';
 import { servePubSub } from './pubsub/step.ts';
 import { persistRecords } from './replication/persist.ts';
 import { applySettings } from './replication/settings.ts';
@@ -68,6 +69,7 @@ export function turn(node: NodeState, time: TurnTime): void {
   throttleWriters(node); // slow clients that write faster than snapshots are taken
   expireRequests(node); // time out requests, close slow readers
   updateMembership(node); // work towards the wanted members, replace lost stores
+  updatePlacement(node); // with several groups: announce, move, heal and balance them
   continueStopping(node); // advance a requested stop
   followChanges(node); // note the changed keys that clients wait for
   node.served.flush(node); // reply to peers that forwarded requests

@@ -25,6 +25,7 @@ import {
 } from '../online/records.ts';
 import type { SyncedFile } from '../online/recovery.ts';
 import { violate } from '../online/violate.ts';
+import { noteMembers } from './placement.ts';
 import { checkBase } from './quorum-overlap.ts';
 import { checkUnchanged } from './state-machine-safety.ts';
 
@@ -82,6 +83,7 @@ function recordEntry(replica: Replica, entry: Uint8Array, index: number, before:
   const configuration = configurationOf(entry);
   if (configuration === null) return;
   store.configurations.push({ index: index as LogIndex, configuration });
+  noteMembers(replica, configuration, { index, term: entryTerm(entry) });
 }
 
 /** Whether entry 1 was never durable anywhere. A node may then bootstrap again with another. */

@@ -14,7 +14,7 @@ export class PromotionCheck {
 
   /** Without a record of members, the simulator itself changes the voters as it likes. */
   afterTurn(node: NodeState, stateOf: (id: NodeId) => NodeState | null): void {
-    if (node.roster.wanted === null) return;
+    if (node.roster.wanted === null && node.placement.record === null) return;
     for (const { id: group, raft } of node.groups) {
       const [before, last] = [raft.configurations.at(-2), raft.configurations.at(-1)!];
       if (raft.leading === null || before === undefined || !isJoint(last.configuration)) continue;
@@ -26,8 +26,9 @@ export class PromotionCheck {
       )) {
         const other = stateOf(id);
         if (other?.phase !== 'serving' || other.self!.store !== store) continue;
-        const log = findGroup(other, group)?.raft.log;
-        const held = log === undefined ? 0 : lastIndex(log);
+        const replica = findGroup(other, group);
+        const isEmpty = replica === null || replica.rebuild?.code === 'UNAVAILABLE';
+        const held = isEmpty ? 0 : lastIndex(replica.raft.log);
         if (held >= before.index) continue;
         violate('membership', `node ${id} gets a vote with ${held} of ${before.index} entries`);
       }

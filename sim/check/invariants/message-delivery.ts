@@ -55,6 +55,7 @@ export class DeliveryCheck {
   #received: Received[] = [];
   /** A node ignores messages until it serves. */
   #wasServing = false;
+  readonly #known = new WeakSet<RaftState>();
   /** The term of each group that the node led at the end of its last turn. */
   readonly #leaderships = new Map<number, number>();
 
@@ -94,6 +95,7 @@ export class DeliveryCheck {
       }
     }
     this.#checkHandled(node, received);
+    if (node.groups.length > 1) for (const { raft } of node.groups) this.#known.add(raft);
   }
 
   #checkHandled(
@@ -107,6 +109,8 @@ export class DeliveryCheck {
       if (store !== self?.store || toCluster !== cluster) continue;
       const raft = groups.find(({ id }) => id === group)?.raft;
       if (raft === undefined || raft.currentTerm > term) continue;
+      // Not every message creates a replica of a group that moves.
+      if (group > 0 && !this.#known.has(raft)) continue;
       const { id } = raft.config.self;
       if (raft.currentTerm === term) {
         if (!isHeartbeat || raft.lastLeaderContact === now) continue;

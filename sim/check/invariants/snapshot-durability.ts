@@ -26,9 +26,9 @@ export function checkSnapshots(
   groups: readonly Group[],
   { filesCalled, proved }: SnapshotFiles,
 ): void {
-  for (const { group, snapshotIndex: index } of found) {
+  for (const { group, snapshotIndex: index, isDropped } of found) {
     const name = snapshotFile(group, index);
-    if (index === 0 || proved.has(name)) continue;
+    if (index === 0 || isDropped === true || proved.has(name)) continue;
     const running = groups.find(({ id }) => id === group);
     if (running !== undefined && isBeingReplaced(running, index)) continue;
     const fault = faultOf(new Map(filesCalled(name).map((file) => [file.name, file.bytes])), {

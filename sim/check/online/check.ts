@@ -21,6 +21,7 @@ import { checkElectable } from '../invariants/leader-completeness.ts';
 import { checkLog, checkUnclaimed } from '../invariants/log-matching.ts';
 import { checkMonotonic } from '../invariants/monotonic.ts';
 import { checkSavedVote, voteIn } from '../invariants/one-vote.ts';
+import { checkDrop, checkReturn } from '../invariants/placement.ts';
 import { checkActiveConfiguration } from '../invariants/quorum-overlap.ts';
 import { ReadCheck } from '../invariants/read-index.ts';
 import { SafeDiscardCheck } from '../invariants/safe-discard.ts';
@@ -83,7 +84,10 @@ export class OnlineCheck {
 
   #afterStep(replica: Replica, now: number): void {
     const { raft } = replica;
-    if (replica.store.raft !== raft) checkStart(replica);
+    if (replica.store.raft !== raft) {
+      checkStart(replica);
+      checkReturn(replica);
+    }
     this.#timers.afterTurn(raft, now);
     noteClaims(replica);
     const floor = replica.group.committed.length - 1;
@@ -136,6 +140,11 @@ export class OnlineCheck {
       violate('liveness', `node ${self.id} sends with the id of a discarded store`);
     }
     return hasPromise;
+  }
+
+  /** `kept` is what its node keeps of the replica. */
+  dropped({ id, raft }: Group, kept: RecoveredGroup): void {
+    checkDrop(this.#replica(id, raft), kept);
   }
 
   transactionResults(group: GroupId): TransactionResults {

@@ -28,6 +28,7 @@ import { BusyLoopCheck } from '../invariants/no-busy-loop.ts';
 import { RejectionCheck } from '../invariants/no-false-rejections.ts';
 import { checkNoOrphanFiles } from '../invariants/no-orphan-files.ts';
 import { StalledWorkCheck } from '../invariants/no-stalled-work.ts';
+import { checkFreed } from '../invariants/placement.ts';
 import {
   checkSnapshotStatesAgree,
   SnapshotProgressCheck,
@@ -109,7 +110,10 @@ export class NodeChecks {
     this.#verdicts.afterTurn(state);
     this.#busyLoop.afterTurn(state, this.#process.dueAt);
     if (++this.#turns % COLLECTION_CHECK_TURNS === 0) checkCollectionSizes(state);
-    if (this.#turns % ORPHAN_CHECK_TURNS === 0) checkNoOrphanFiles(state, this.#files.files());
+    if (this.#turns % ORPHAN_CHECK_TURNS === 0) {
+      checkNoOrphanFiles(state, this.#files.files());
+      checkFreed(state, this.#files.files());
+    }
     if (this.#turns % RELEASE_CHECK_TURNS === 0) checkWalReleased(state);
     if (this.#hasServed || state.phase !== 'serving') return;
     this.#hasServed = true;

@@ -101,6 +101,9 @@ export interface StoreRecord {
   applied: number;
   /** Its durable index at the last check. */
   durable: number;
+  /** Where its replica was last dropped, and the newest configuration in any log that names it. */
+  droppedAt: LogEnd | null;
+  addedAt: LogEnd;
   /** Its log was `unsafe` at the last check. */
   isUnsafe: boolean;
   /** It has counted unsafe acknowledgements, so its match indices may be reset. */
@@ -160,6 +163,8 @@ export function newStoreRecord(name: string): StoreRecord {
     commit: 0,
     applied: 0,
     durable: 0,
+    droppedAt: null,
+    addedAt: { index: 0, term: 0 },
     isUnsafe: false,
     wasUnsafe: false,
   };

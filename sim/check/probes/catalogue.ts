@@ -45,6 +45,9 @@ const CLUSTER = {
   'learner-promoted': 'A learner became a voter.',
   'store-replaced': 'A new store replaced a lost store as a voter.',
   'member-moved': 'A member was restarted at the address that a command had given it.',
+  'replica-dropped': 'A node gave up its replica of a group.',
+  'replica-returned': 'A group returned to a node that had dropped it.',
+  'group-healed': 'A group got a new replica in place of that on a dead node.',
   'member-change-refused': 'A change of members was refused, because no majority would be left.',
   'removed-node-refused': 'A removed node refused a stale read.',
   // snapshots

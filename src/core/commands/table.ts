@@ -6,6 +6,7 @@ import { BITFIELD_COMMANDS } from './bitfield.ts';
 import { BITMAP_COMMANDS } from './bitmaps.ts';
 import { BLOCKING_COMMANDS } from './blocking.ts';
 import { EXPIRY_COMMANDS } from './expiry.ts';
+import { GROUP_COMMANDS } from './groups.ts';
 import { HASH_COMMANDS } from './hashes.ts';
 import { DATABASE_COMMANDS, KEY_COMMANDS } from './keys.ts';
 import { LCS_COMMANDS } from './lcs.ts';
@@ -51,6 +52,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...PUBLISH_COMMANDS,
   ...USER_COMMANDS,
   ...MEMBER_COMMANDS,
+  ...GROUP_COMMANDS,
   ...BACKUP_COMMANDS,
   ...NOTIFICATION_COMMANDS,
   ...SCRIPT_COMMANDS,

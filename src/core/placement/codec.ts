@@ -39,14 +39,19 @@ export interface Presence {
   readonly zone: string;
   /** 0: it knows no limit. */
   readonly capacityBytes: number;
+  /** It hears the catalog's leader. A node that can only send is of no use. */
+  readonly isConnected: boolean;
+  /** It is connected and not stopping, and its disk is well. */
   readonly mayLead: boolean;
   /** Its flags. Those of the lowest id start the record. */
   readonly replicas: number;
   readonly healAfterMs: number;
+  /** By group, the last entry that its state has. 0: it has no replica, or that has no state. */
+  readonly applied: readonly number[];
 }
 
 const ANNOUNCEMENT_WORDS = 11;
-const PRESENCE_WORDS = 5;
+const PRESENCE_WORDS = 6;
 /** A word has a bit for each of the first voters. Only the catalog's group can have more. */
 const ABLE_BITS = 30;
 
@@ -77,7 +82,8 @@ export function decodeAnnouncement(body: Uint8Array): Announcement | null {
   const configuration = decodeConfiguration(body, 8 * ANNOUNCEMENT_WORDS, body.length);
   if (words === null || configuration === null) return null;
   const [term, commitIndex, isSettled, groupCount = 0, able = 0] = words;
-  const [keys = 0, bytes = 0, reads = 0, writes = 0, bytesSent = 0, bytesTotal = 0] = words.slice(5);
+  const [keys = 0, bytes = 0, reads = 0, writes = 0, bytesSent = 0, bytesTotal = 0] =
+    words.slice(5);
   if (groupCount < 2 || groupCount > GROUPS_MAX) return null;
   const voters = configuration.voters.slice(0, ABLE_BITS);
   return {
@@ -104,18 +110,24 @@ export const holdersOf = ({ configuration }: Announcement): NodeId[] => [
 export function encodePresence(it: Presence): Uint8Array {
   const zone = new Uint8Array(align8(it.zone.length));
   zone.set(latin1Bytes(it.zone));
-  const words = [it.capacityBytes, Number(it.mayLead), it.replicas, it.healAfterMs, it.zone.length];
-  return concatBytes([encodeWords(words), zone]);
+  const flags = Number(it.isConnected) | (Number(it.mayLead) << 1);
+  const words = [it.capacityBytes, flags, it.replicas, it.healAfterMs];
+  const lengths = [it.applied.length, it.zone.length];
+  return concatBytes([encodeWords([...words, ...lengths, ...it.applied]), zone]);
 }
 
 export function decodePresence(body: Uint8Array): Presence | null {
   const words = decodeWords(body, PRESENCE_WORDS);
   if (words === null) return null;
-  const [capacityBytes = 0, mayLead, replicas = 0, healAfterMs = 0, zoneBytes = 0] = words;
-  const tail = body.subarray(8 * PRESENCE_WORDS);
+  const [capacityBytes = 0, flags = 0, replicas = 0, healAfterMs = 0] = words;
+  const [groups = 0, zoneBytes = 0] = words.slice(4);
+  const applied = decodeWords(body.subarray(8 * PRESENCE_WORDS), groups);
+  const tail = body.subarray(8 * (PRESENCE_WORDS + groups));
+  if (applied === null || groups > GROUPS_MAX) return null;
   if (zoneBytes > tail.length || tail.length - zoneBytes >= 8) return null;
   const zone = latin1(tail.subarray(0, zoneBytes));
   const isValid = replicas >= 1 && replicas <= REPLICAS_MAX && healAfterMs >= HEAL_AFTER_MS_MIN;
   if (!isValid || (zone !== '' && !isZone(zone))) return null;
-  return { zone, capacityBytes, mayLead: mayLead === 1, replicas, healAfterMs };
+  const [isConnected, mayLead] = [(flags & 1) !== 0, (flags & 2) !== 0];
+  return { zone, capacityBytes, isConnected, mayLead, replicas, healAfterMs, applied };
 }

@@ -64,7 +64,7 @@ export class Gate {
   };
   /** The first users are still to be proposed, and must come before any other change. */
   isSeeding = false;
-  /** The node's check of a MEMBER command. It returns the words for the log. */
+  /** The node's check of a MEMBER or GROUPS command. It returns the words for the log. */
   checkMembers: (login: Login, words: readonly string[]) => readonly string[] | Refusal = () =>
     UNKNOWN;
   /** The job of the request that has just returned 'wait'. */
@@ -143,7 +143,9 @@ export class Gate {
     );
     const refusal = command.name === 'acl|setuser' ? this.#hashPasswords(login, words) : null;
     if (refusal !== null) return refusal;
-    const logged = command.name.startsWith('member|') ? this.checkMembers(login, words) : words;
+    const logged = /^(member|groups)\|/.test(command.name)
+      ? this.checkMembers(login, words)
+      : words;
     if ('code' in logged) return logged;
     const shown = words.map((word) => (/^[#!]/.test(word) ? `${word[0]}(redacted)` : word));
     this.report(login, 'change-requested', shown.join(' '));

@@ -11,7 +11,7 @@ import {
 } from '../../base/units.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryIndex, sealEntry } from '../entry.ts';
 import { isVoter } from '../members.ts';
-import type { Configuration } from '../types.ts';
+import { CATALOG_GROUP, type Configuration } from '../types.ts';
 import { adoptConfiguration } from './configurations.ts';
 import { startElection } from './election.ts';
 import { appendEntry, lastIndex, newLog } from './log.ts';
@@ -70,6 +70,9 @@ function restoreEntry(state: RaftState, entry: Uint8Array): void {
 /**
  * Writes entry 1 of a new cluster and campaigns. Only formation sends this event, to the member
  * with the lowest id, after every listed member has reported that it is empty.
+ *
+ * Entry 1 of any other group than the catalog's has the same bytes wherever it is written. So a
+ * member may write it even if it has voted before.
  */
 export function formCluster(
   state: RaftState,
@@ -80,17 +83,19 @@ export function formCluster(
   },
   now: Millis,
 ): void {
-  const isEmpty = lastIndex(state.log) === ZERO_INDEX && state.currentTerm === 0;
+  const isNew = state.currentTerm === 0;
+  const mayForm = isNew || state.config.group !== CATALOG_GROUP;
+  const isEmpty = lastIndex(state.log) === ZERO_INDEX && mayForm;
   if (!isEmpty) {
     out.proposal = { kind: 'refused', reason: 'not-empty' };
     return;
   }
   assert(isVoter(form.configuration, state.config.self), 'internal', 'forming without this node');
-  persistHardState(state, out, 1 as Term, null);
+  if (isNew) persistHardState(state, out, 1 as Term, null);
   sealEntry(form.bytes, {
     kind: ENTRY_KIND.FORMATION,
     group: state.config.group,
-    term: state.currentTerm,
+    term: 1 as Term,
     index: 1 as LogIndex,
     // A single clock cannot set log time: see time.ts.
     stamp: 0,
@@ -99,5 +104,5 @@ export function formCluster(
   assert(form.bytes.length > ENTRY_HEADER_BYTES, 'internal', 'an empty formation');
   persistEntry(state, out, form.bytes);
   out.proposal = { kind: 'accepted', index: 1 as LogIndex, term: state.currentTerm };
-  startElection(state, out, now, false);
+  if (isNew) startElection(state, out, now, false);
 }

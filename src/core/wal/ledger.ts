@@ -43,6 +43,8 @@ export interface GroupLedger {
   snapshotIndex: LogIndex;
   snapshotTerm: Term;
   snapshotSegment: Segment | null;
+  /** The mark is that of a drop. */
+  isDropped: boolean;
   /** The last index; null while unknown (rule 4). */
   lastIndex: LogIndex | null;
   /** Bounds of the keys in `entries`. */
@@ -94,6 +96,7 @@ export function groupOf(ledger: Ledger, group: GroupId): GroupLedger {
     snapshotIndex: ZERO_INDEX,
     snapshotTerm: ZERO_TERM,
     snapshotSegment: null,
+    isDropped: false,
     lastIndex: null,
     lowIndex: ZERO_INDEX,
     highIndex: ZERO_INDEX,
@@ -201,11 +204,13 @@ function applySnapshot(
   row.snapshotIndex = record.index;
   row.snapshotTerm = record.term;
   row.snapshotSegment = segment;
+  row.isDropped = record.isDrop === true;
   if (logged.copied) return true;
   if (logged.lastIndex === record.index) {
     applyTruncate(row, (record.index + 1) as LogIndex);
     releaseEntries(row, record.index);
     row.isLogInDoubt = false;
+    if (row.isDropped) row.releasedIndex = record.index;
   }
   row.lastIndex = logged.lastIndex;
   return true;
@@ -276,5 +281,6 @@ export function snapshotCopy(row: GroupLedger): WalRecord {
     group: row.group,
     index: row.snapshotIndex,
     term: row.snapshotTerm,
+    ...(row.isDropped ? { isDrop: true } : {}),
   };
 }

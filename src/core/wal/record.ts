@@ -1,7 +1,7 @@
 /**
  * The encoding of a record in a flush's payload. docs/formats/wal.md has an example.
  *
- *   0  u8  kind: entry 1, truncate 2, hard-state 3, snapshot 4
+ *   0  u8  kind: entry 1, truncate 2, hard-state 3, snapshot 4, drop 5
  *   1  u8  flags: COPIED 1
  *   2  u16 zero
  *   4  u32 group
@@ -13,6 +13,7 @@
  *      truncate    u64 from, u64 term
  *      hard-state  u64 term, u32 node voted for, u32 zero, 16 bytes its store (zeros: no vote)
  *      snapshot    u64 index, u64 term, u64 last index of the log when the mark was appended
+ *      drop        the same: it is a snapshot mark without a file
  *
  * A record can be validated without its flush header. So recovery can salvage records from a flush
  * that lost a sector (payload.ts).
@@ -25,7 +26,7 @@ import { ENTRY_HEADER_BYTES, isEntryBodyIntact, readEntryHeader } from '../entry
 import type { Member, WalRecord } from '../types.ts';
 
 export const RECORD_HEADER_BYTES = 16;
-const KIND = { entry: 1, truncate: 2, 'hard-state': 3, snapshot: 4 } as const;
+const KIND = { entry: 1, truncate: 2, 'hard-state': 3, snapshot: 4, drop: 5 } as const;
 const BODY_BYTES = { truncate: 16, 'hard-state': 32, snapshot: 24 } as const;
 const COPIED = 1;
 
@@ -71,6 +72,7 @@ export function writeRecord(
     putU64(bytes, bodyAt, record.from);
     putU64(bytes, bodyAt + 8, record.term);
   } else if (record.kind === 'snapshot') {
+    if (record.isDrop === true) bytes[at] = KIND.drop;
     putU64(bytes, bodyAt, record.index);
     putU64(bytes, bodyAt + 8, record.term);
     putU64(bytes, bodyAt + 16, logged.lastIndex);
@@ -126,7 +128,7 @@ export function readRecord(
     copied: bytes[at + 1] === COPIED,
     intact: true,
     bytes: RECORD_HEADER_BYTES + bodyBytes,
-    lastIndex: kind === KIND.snapshot ? (getU64(bytes, bodyAt + 16) as LogIndex) : ZERO_INDEX,
+    lastIndex: record.kind === 'snapshot' ? (getU64(bytes, bodyAt + 16) as LogIndex) : ZERO_INDEX,
     ticket: ZERO_TICKET,
   };
 }
@@ -180,8 +182,9 @@ function readSmallRecord(
   }
   const term = getU64(bytes, at + 8) as Term;
   if (kind === KIND.truncate) return { kind: 'truncate', group, from: first as LogIndex, term };
-  if (kind === KIND.snapshot) return { kind: 'snapshot', group, index: first as LogIndex, term };
-  return null;
+  const mark = { kind: 'snapshot', group, index: first as LogIndex, term } as const;
+  if (kind === KIND.drop) return { ...mark, isDrop: true };
+  return kind === KIND.snapshot ? mark : null;
 }
 
 function readVote(bytes: Uint8Array, at: number): Member | null {

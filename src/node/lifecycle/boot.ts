@@ -8,6 +8,8 @@
  * Each step waits for the disk. A step that cannot continue fails the node with an error code. The
  * states and transitions are in charts/lifecycle.ts.
  */
+
+import { ZERO_INDEX } from '../../base/units.ts';
 import { formation } from '../../core/formation/step.ts';
 import type { Identity } from '../../core/identity/state.ts';
 import { allMembers, includesMember } from '../../core/members.ts';
@@ -19,11 +21,13 @@ import { wal } from '../../core/wal/step.ts';
 import { hasNoHistory } from '../membership/bootstrap.ts';
 import { startGossip } from '../membership/gossip.ts';
 import { checkOwnMembership } from '../membership/update.ts';
+import { awaitState } from '../placement/drop.ts';
 import { beginRepair } from '../repair/log-repair.ts';
 import { beginRebuild } from '../repair/rebuild.ts';
 import { Peers } from '../replication/peers.ts';
 import { stepWal } from '../replication/persist.ts';
 import { applySettings } from '../replication/settings.ts';
+import { routeOf } from '../route.ts';
 import { advance, findGroup, type NodeState } from '../state.ts';
 import { addGroup, newStore, openFiles } from './create-group.ts';
 
@@ -84,8 +88,13 @@ function loadGroups(node: NodeState, recovery: WalRecovery): void {
   node.repair = null;
   stepWal(node, { kind: 'begin' });
   for (const recovered of recovery.groups) {
-    const { group, snapshotIndex } = recovered;
-    const files = openFiles(node, group, snapshotIndex);
+    const { group, snapshotIndex, isDropped = false } = recovered;
+    routeOf(node, group);
+    if (isDropped && recovered.entries.length === 0) {
+      node.placement.vacancies.set(group, { tombstone: recovered, ticket: 0, files: null });
+      continue;
+    }
+    const files = openFiles(node, group, isDropped ? ZERO_INDEX : snapshotIndex);
     const storeState = newStore(node, group);
     node.loading.push({ recovered, storeState, files, isDone: false, fault: null });
   }
@@ -98,6 +107,7 @@ function finishLoading(node: NodeState): void {
     const group = addGroup(node, loading);
     node.userWatch.hasPendingChange ||= mayChangeUsers(loading.recovered.entries);
     if (loading.fault !== null) beginRebuild(node, group, 'SNAPSHOT_DAMAGED', loading.fault.detail);
+    if (loading.recovered.isDropped === true) awaitState(node, group);
   }
   node.loading = [];
   // Drop the references to the recovered entries, so that log compaction can free them.

@@ -15,6 +15,8 @@ import { routeOf } from '../route.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { loggedBytes } from '../storage/log-limits.ts';
 
+/** About as many groups have their leader on one node and a follower on another. */
+const WINDOWS_MAX = 4;
 const NO_CONFIGURATION: Configuration = { voters: [], outgoing: [], learners: [] };
 
 export function newStore(node: NodeState, group: GroupId): StoreState {
@@ -81,6 +83,8 @@ export function addGroup(
   const { recovered, storeState, files } = parts;
   const { config } = node;
   const word = (): number => node.ports.entropy.word();
+  // The groups with keys divide these limits among them.
+  const shares = Math.max(1, node.routes.length - 1);
   const state = raft.init({
     group: recovered.group,
     self: node.self!,
@@ -88,12 +92,12 @@ export function addGroup(
     heartbeatMs: config.heartbeatMs,
     appendBytesMax: config.appendBytesMax,
     appendEntriesMax: config.appendEntriesMax,
-    inflightBytesMax: config.inflightBytesMax,
+    inflightBytesMax: Math.ceil(config.inflightBytesMax / Math.min(shares, WINDOWS_MAX)),
     inflightEntriesMax: config.inflightEntriesMax,
     uncommittedBytesMax: config.uncommittedBytesMax,
     readsMax: config.readsMax,
     trailingEntries: config.trailingEntries,
-    trailingBytesMax: config.trailingBytesMax,
+    trailingBytesMax: Math.floor(config.trailingBytesMax / shares),
     clockSkewMsMax: config.clockSkewMsMax,
     seed: [word(), word(), word(), word()],
     hardState: recovered.hardState,

@@ -6,7 +6,7 @@
  * itself for a new one.
  */
 import { putU32, toHex } from '../../base/bytes.ts';
-import type { ClusterId, GroupId } from '../../base/units.ts';
+import type { ClusterId } from '../../base/units.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import { encodeStatus, IDS_MAX, STATUS_TYPE } from '../../core/formation/codec.ts';
 import type { FormationEvent, Status } from '../../core/formation/state.ts';
@@ -18,11 +18,13 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import {
   COMMANDS_LEVEL,
   encodeFormation,
+  type Formation,
   SCRIPT_BUDGET_DEFAULT,
   SESSIONS_LEVEL,
 } from '../../core/settings.ts';
-import type { Configuration, Member, Settings } from '../../core/types.ts';
+import { CATALOG_GROUP, type Configuration, type Member, type Settings } from '../../core/types.ts';
 import { hasFlush } from '../../core/wal/state.ts';
+import type { Group } from '../group.ts';
 import { ensureGroup } from '../lifecycle/create-group.ts';
 import { stepIdentity } from '../lifecycle/identity.ts';
 import { levelKnownBy } from '../replication/feature-level.ts';
@@ -50,8 +52,13 @@ export function stepFormation(node: NodeState, event: FormationEvent): void {
   }
   if (out.seekers.length > 0) answerSeekers(node, out.seekers);
   const mayForm = node.roster.mayForm && node.initialMembers.length === 0;
-  if (out.form.length > 0 && mayForm) bootstrap(node, out.form);
+  if (out.form.length > 0 && mayForm && knowGroups(node, out.form)) bootstrap(node, out.form);
 }
+
+/** Several groups need the feature level of the catalog. */
+const knowGroups = (node: NodeState, members: readonly Member[]): boolean =>
+  node.config.settings.groupCount === 1 ||
+  members.every((member) => (levelKnownBy(node, member) ?? 0) >= COMMANDS_LEVEL);
 
 function answerSeekers(node: NodeState, seekers: readonly Member[]): void {
   noteSeekers(node, seekers);
@@ -128,15 +135,18 @@ function writeFormation(node: NodeState, clusterId: ClusterId, voters: readonly 
   const configuration: Configuration = { voters, outgoing: [], learners: [] };
   const tableSeed = randomHex(node, 2);
   const levels = voters.map((member) => levelKnownBy(node, member) ?? SESSIONS_LEVEL);
-  const featureLevel = Math.min(node.config.settings.featureLevel, ...levels);
   const asked = node.config.settings;
+  const lowest = asked.groupCount > 1 ? COMMANDS_LEVEL : 0;
+  const featureLevel = Math.max(lowest, Math.min(asked.featureLevel, ...levels));
   const scriptBudget = featureLevel < COMMANDS_LEVEL ? SCRIPT_BUDGET_DEFAULT : asked.scriptBudget;
   const settings: Settings = { ...asked, clusterId, tableSeed, featureLevel, scriptBudget };
-  for (let id = 0; id < settings.groupCount; id++) {
-    const group = ensureGroup(node, id as GroupId);
-    const body = encodeFormation({ settings, configuration });
-    const bytes = new Uint8Array(ENTRY_HEADER_BYTES + body.length);
-    bytes.set(body, ENTRY_HEADER_BYTES);
-    stepRaft(node, group, { kind: 'form', configuration, bytes });
-  }
+  formGroup(node, ensureGroup(node, CATALOG_GROUP), { settings, configuration });
+}
+
+/** Writes entry 1. placement/found.ts does it for the groups after the catalog's. */
+export function formGroup(node: NodeState, group: Group, formation: Formation): void {
+  const body = encodeFormation(formation);
+  const bytes = new Uint8Array(ENTRY_HEADER_BYTES + body.length);
+  bytes.set(body, ENTRY_HEADER_BYTES);
+  stepRaft(node, group, { kind: 'form', configuration: formation.configuration, bytes });
 }

@@ -1,8 +1,7 @@
 /** How a change of the wanted members gets into the log: from a client, or from a leader itself. */
-import { encodeCommand } from '../../core/command.ts';
-import { encodeCommandList } from '../../core/commands/list.ts';
-import { ENTRY_KIND } from '../../core/entry.ts';
+import { type Failure, failure } from '../../base/errors.ts';
 import { allMembers } from '../../core/members.ts';
+import { type Host, zoneCount } from '../../core/placement/planner.ts';
 import type { Login, Refusal } from '../../core/protocol/logins.ts';
 import type { ListedMember } from '../../core/protocol/resp/server.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
@@ -18,13 +17,11 @@ import {
   writeRecord,
 } from '../../core/roster/record.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
-import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
-import { stepRaft } from '../replication/step-raft.ts';
-import { entryOf } from '../requests/batch.ts';
+import { hostsOf } from '../placement/hosts.ts';
+import { mayProposeOwn, proposeWords } from '../replication/own-entries.ts';
 import { findGroup, type NodeState } from '../state.ts';
-import { hasDiskSpace } from '../storage/disk-space.ts';
-import { hasLogSpace } from '../storage/log-limits.ts';
 import { planChange } from './plan.ts';
 
 /** The address of the HTTP API's connections. Its routes have checked where the caller is. */
@@ -52,7 +49,7 @@ function loggedWords(node: NodeState, change: MemberChange, record: MemberRecord
   return node.roster.wanted === null ? [...words, 'FROM', writeRecord(record)] : words;
 }
 
-/** Checks a client's MEMBER command, and returns the words for the log. */
+/** Checks a client's MEMBER or GROUPS command, and returns the words for the log. */
 export function prepareMemberChange(
   node: NodeState,
   login: Login,
@@ -64,6 +61,10 @@ export function prepareMemberChange(
   if (!isProven && address !== HTTP_ADDRESS && !isLoopbackAddress(address)) {
     node.connections.logins.gate.report(login, 'forbidden', 'member');
     return { code: 'FORBIDDEN', text: 'NOPERM Without a login, members change only on loopback' };
+  }
+  if (words[0]!.toUpperCase() === 'GROUPS') {
+    if (words[1]!.toUpperCase() === 'SET') return words;
+    return { code: 'BAD_MEMBER_CHANGE', text: 'ERR only a leader places groups' };
   }
   const change = readChange(words);
   if (typeof change === 'string') return { code: 'BAD_MEMBER_CHANGE', text: `ERR ${change}` };
@@ -80,26 +81,36 @@ export function prepareMemberChange(
     voters: voters.map(({ id }) => id),
     reachable: [node.config.id, ...node.memberWatch.linksUp],
   });
-  if (!('code' in plan)) return loggedWords(node, change, record);
-  return { code: plan.code, text: `ERR ${plan.detail}` };
+  const refusal = 'code' in plan ? plan : replicaShortage(node, record, change);
+  if (refusal === null) return loggedWords(node, change, record);
+  return { code: refusal.code, text: `ERR ${refusal.detail}` };
+}
+
+/** Refuses a change that takes a working replica from every group. A dead node may always go. */
+export function replicaShortage(
+  node: NodeState,
+  record: MemberRecord,
+  change: MemberChange,
+): Failure | null {
+  const placement = node.placement.record;
+  const next = applyChange(record, change, 0);
+  if (placement === null || typeof next === 'string') return null;
+  const hosts = hostsOf(node, placement).filter(({ isLeaving }) => !isLeaving);
+  const stays = ({ id }: Host): boolean => lineOf(next, id)?.role === 'voter';
+  const after = zoneCount(hosts.filter(stays));
+  const before = zoneCount(hosts.filter((host) => host.state === 'up' || stays(host)));
+  if (after >= Math.min(before, placement.replicas)) return null;
+  const cause = `groups have ${placement.replicas} replicas, but there would be room for ${after}`;
+  return failure('UNSAFE_CHANGE', `${cause}; add a node first, or set fewer replicas`);
 }
 
 /** A leader has one change of its own under way at a time. Returns whether it proposed this one. */
 export function proposeChange(node: NodeState, group: Group, change: MemberChange): boolean {
-  const { raft, store, membership } = group;
   const record = currentRecord(node);
-  const isIdle = store.appliedIndex >= Math.max(membership.changeIndex, raft.leading!.noopIndex);
-  const level = store.settings?.featureLevel ?? 0;
-  if (!isIdle || level < COMMANDS_LEVEL || typeof record === 'string') return false;
+  const level = group.store.settings?.featureLevel ?? 0;
+  if (!mayProposeOwn(group) || level < COMMANDS_LEVEL || typeof record === 'string') return false;
   if (typeof applyChange(record, change, 0) === 'string') return false;
-  const value = encodeCommandList([{ words: loggedWords(node, change, record) }]);
-  const bytes = entryOf(encodeCommand({ operation: OPERATION.COMMANDS, value }));
-  if (!hasLogSpace(node, bytes.length) || !hasDiskSpace(node, bytes.length)) return false;
-  const entryKind = ENTRY_KIND.COMMANDS;
-  const event = { kind: 'propose', entryKind, count: 1, bytes, wall: node.wall } as const;
-  const outcome = stepRaft(node, group, event);
-  if (outcome.kind === 'accepted') membership.changeIndex = outcome.index;
-  return outcome.kind === 'accepted';
+  return proposeWords(node, group, loggedWords(node, change, record));
 }
 
 /** The net has checked the caller's certificate, here or at the peer that passed the call on. */
@@ -128,7 +139,9 @@ export function listMembers(node: NodeState): ListedMember[] {
   const lines = roster.record?.members ?? roster.ids.map((id) => ({ id, role: 'voter' as const }));
   return lines.flatMap(({ id, role }) => {
     const address = roster.addresses.get(id);
-    const isIn = (role === 'voter' ? voters : [...voters, ...learners]).some((it) => it.id === id);
+    // With several groups, the catalog has only a few voters.
+    const mustVote = role === 'voter' && node.placement.record === null;
+    const isIn = (mustVote ? voters : [...voters, ...learners]).some((it) => it.id === id);
     if (address === undefined || (roster.record === null && !isIn)) return [];
     if (role === 'leaving') return { id, address, role: 'learner', state: role };
     return { id, address, role, state: isIn ? 'active' : 'joining' };

@@ -13,25 +13,25 @@ import { lastIndex } from '../../core/raft/log.ts';
 import { isChangePending } from '../../core/raft/membership.ts';
 import { findProgress } from '../../core/raft/progress.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import type { Configuration, Member } from '../../core/types.ts';
+import { CATALOG_GROUP, type Configuration, type Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { isLeading } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import type { NodeState } from '../state.ts';
+import { findGroup, type NodeState } from '../state.ts';
 
 export const SILENT_TIMEOUTS = 10;
 /** A learner has caught up if it has the log of this long ago. Under load it never has all. */
 const CAUGHT_UP_TIMEOUTS = 2;
 
-/** `peers` want to join. Each group that we lead adds the replacements among them as learners. */
+/** `peers` want to join. placement/steer.ts finds the replacements in the other groups. */
 export function addReplacements(node: NodeState, peers: readonly Member[]): void {
-  for (const group of node.groups) {
-    if (!isLeading(group)) continue;
-    for (const peer of peers) addLearner(node, group, peer);
-  }
+  const group = findGroup(node, CATALOG_GROUP);
+  if (group === null || !isLeading(group)) return;
+  for (const peer of peers) addLearner(node, group, peer);
 }
 
-function addLearner(node: NodeState, group: Group, peer: Member): void {
+/** Adds `peer` as a learner if it replaces a silent store. */
+export function addLearner(node: NodeState, group: Group, peer: Member): void {
   const configuration = currentConfiguration(group.raft);
   const isPredecessor = (member: Member): boolean =>
     member.id === peer.id && !sameMember(member, peer);

@@ -5,7 +5,7 @@ import { findProgress } from '../../core/raft/progress.ts';
 import { configurationIndex, currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
-import type { NodeState } from '../state.ts';
+import { hasSeveralGroups, type NodeState } from '../state.ts';
 import { shortfallText, survivesOf } from './plan.ts';
 import { afterDemotion, hasCaughtUp, isResponsive } from './steer.ts';
 
@@ -48,7 +48,7 @@ export function reportOf(node: NodeState, group: Group): GroupReport {
   const newest = [...new Set(all.map(({ id }) => id))].map(
     (id) => [...learners, ...voters, ...outgoing].find((member) => member.id === id)!,
   );
-  const after = afterDemotion(node, group);
+  const after = hasSeveralGroups(node) ? null : afterDemotion(node, group);
   const isBlocked = after !== null && !isJoint(configuration) && survivesOf(after) < 0;
   return {
     group: group.id,
@@ -71,7 +71,7 @@ function placeOf({ raft }: Group, member: Member): MemberReport['place'] {
   return votes === halves.length ? 'voter' : 'changing';
 }
 
-function memberReport(node: NodeState, group: Group, member: Member): MemberReport {
+export function memberReport(node: NodeState, group: Group, member: Member): MemberReport {
   const { log, leading } = group.raft;
   const last = lastIndex(log);
   const isSelf = sameMember(member, node.self!);

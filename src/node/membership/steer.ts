@@ -1,6 +1,7 @@
 /**
- * Each leader takes its group towards the wanted members, one step at a time. It reads only the
- * record and its configuration, so the next leader goes on from there.
+ * The catalog's leader takes its group towards the wanted members, one step at a time. It reads only
+ * the record and its configuration, so the next leader goes on from there. With several groups, the
+ * record of placement decides who votes (placement/steer.ts).
  *
  *   added ──calls──► learner ──caught up──► voter
  *   voter ──hands over──► learner ──drained──► tombstone ──► out of the configuration
@@ -12,8 +13,9 @@
  * 4. A leader's record may be older than its configuration. So it leaves a member alone that the
  *    record does not mention.
  */
-import { type Millis, millis } from '../../base/units.ts';
+import { type Millis, millis, type NodeId } from '../../base/units.ts';
 import { allMembers, includesMember, isVoter, sameMember } from '../../core/members.ts';
+import { holdersOf } from '../../core/placement/codec.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { isChangePending } from '../../core/raft/membership.ts';
 import { findProgress } from '../../core/raft/progress.ts';
@@ -24,7 +26,8 @@ import { CATALOG_GROUP, type Member } from '../../core/types.ts';
 import { type Group, isLeading, isTransferring } from '../group.ts';
 import { transferLeadership } from '../replication/transfer.ts';
 import { chooseTransferTarget } from '../replication/transfer-target.ts';
-import type { NodeState } from '../state.ts';
+import type { Route } from '../route.ts';
+import { findGroup, hasSeveralGroups, type NodeState } from '../state.ts';
 import { proposeChange } from './changes.ts';
 import { type Situation, survivesOf } from './plan.ts';
 import { reconfigure } from './replacement.ts';
@@ -46,22 +49,21 @@ export function addJoiners(node: NodeState, seekers: readonly Member[]): void {
     const isAble = (node.levels.of(seeker) ?? 0) >= COMMANDS_LEVEL && !node.foreign.has(seeker.id);
     return (wish === 'voter' || wish === 'learner') && isAble;
   });
+  const group = findGroup(node, CATALOG_GROUP);
   for (const joiner of joiners) {
-    for (const group of node.groups.filter(isFree)) {
-      const { voters, learners } = currentConfiguration(group.raft);
-      if ([...voters, ...learners].some(({ id }) => id === joiner.id)) continue;
-      reconfigure(node, group, { voters, learners: [...learners, joiner] });
-    }
+    if (group === null || !isFree(group)) return;
+    const { voters, learners } = currentConfiguration(group.raft);
+    if ([...voters, ...learners].some(({ id }) => id === joiner.id)) continue;
+    reconfigure(node, group, { voters, learners: [...learners, joiner] });
   }
 }
 
-export function steerGroups(node: NodeState): void {
-  if (node.roster.wanted === null) return;
-  for (const group of node.groups) {
-    if (group.id === CATALOG_GROUP) forgetDrained(node, group);
-    if (!isFree(group) || dropRemoved(node, group) || promoteJoiners(node, group)) continue;
-    demoteVoters(node, group);
-  }
+export function steerMembers(node: NodeState): void {
+  const group = findGroup(node, CATALOG_GROUP);
+  if (node.roster.wanted === null || group === null) return;
+  forgetDrained(node, group);
+  if (!isFree(group) || dropRemoved(node, group) || hasSeveralGroups(node)) return;
+  if (!promoteJoiners(node, group)) demoteVoters(node, group);
 }
 
 /** Whether the member has answered lately. Call it on a leader. */
@@ -142,12 +144,22 @@ function demoteVoters(node: NodeState, group: Group): void {
   reconfigure(node, group, { voters: staying, learners: [...learners, ...demoted] });
 }
 
-function handOver(node: NodeState, group: Group, heirs: readonly number[]): void {
+export function handOver(node: NodeState, group: Group, heirs: readonly number[]): void {
   const { now, config } = node;
   if (now < group.membership.handOverAt) return;
   group.membership.handOverAt = millis(now + HAND_OVER_TIMEOUTS * config.electionTimeoutMs);
   const target = chooseTransferTarget(node, group, ({ id }) => heirs.includes(id))!;
   transferLeadership(node, group, target.member);
+}
+
+/** Whether the record of placement or a leader still counts on the node. */
+function hasGroups(node: NodeState, id: NodeId): boolean {
+  const { record } = node.placement;
+  if (record === null) return hasSeveralGroups(node);
+  const isHeld = ({ id: group, heard }: Route): boolean =>
+    record.homes[group]!.includes(id) ||
+    (group !== CATALOG_GROUP && heard !== null && holdersOf(heard).includes(id));
+  return record.move?.from === id || node.routes.some(isHeld);
 }
 
 /** The catalog's leader writes the tombstone while the configurations still name the stores. */
@@ -159,16 +171,14 @@ function forgetDrained(node: NodeState, group: Group): void {
       drainingSince.delete(id);
     }
   }
-  if (!isLeading(group) || node.groups.length < (group.store.settings?.groupCount ?? 0)) return;
-  const configurations = node.groups.flatMap(({ raft, store }) => [
-    currentConfiguration(raft),
-    store.configuration ?? currentConfiguration(raft),
-  ]);
+  if (!isLeading(group)) return;
+  const newest = currentConfiguration(group.raft);
+  const configurations = [newest, group.store.configuration ?? newest];
   for (const { id, role } of roster.wanted!.members) {
     if (role !== 'leaving') continue;
     const own = configurations.flatMap(allMembers).filter((member) => member.id === id);
     const votes = own.some((member) => configurations.some((it) => isVoter(it, member)));
-    const since: Millis = votes ? now : (drainingSince.get(id) ?? now);
+    const since: Millis = votes || hasGroups(node, id) ? now : (drainingSince.get(id) ?? now);
     drainingSince.set(id, since);
     if (now - since < DRAIN_TIMEOUTS * config.electionTimeoutMs) continue;
     const stores = [...new Set(own.map(({ store }) => store))];

@@ -3,13 +3,14 @@
 import { millis } from '../../base/units.ts';
 import { allMembers, includesMember } from '../../core/members.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
-import type { NodeState } from '../state.ts';
+import { findGroup, type NodeState } from '../state.ts';
 import { stepFormation } from './bootstrap.ts';
 import { updateLinks, updateStanding } from './follow.ts';
 import { tellMembers } from './messages.ts';
 import { advanceReplacements, SILENT_TIMEOUTS } from './replacement.ts';
-import { steerGroups } from './steer.ts';
+import { steerMembers } from './steer.ts';
 
 const UPDATE_MS = 100;
 
@@ -18,28 +19,26 @@ export function updateMembership(node: NodeState): void {
   if (node.phase !== 'serving' || node.now < node.nextMembershipUpdate) return;
   node.nextMembershipUpdate = millis(node.now + UPDATE_MS);
   advanceReplacements(node);
-  steerGroups(node);
+  steerMembers(node);
   checkOwnMembership(node);
   updateLinks(node);
   tellMembers(node);
 }
 
-/** Tells the formation machine whether every group's configuration includes this store. */
+/** Tells the formation machine whether the catalog's group includes this store. */
 export function checkOwnMembership(node: NodeState): void {
   updateStanding(node);
   const { ids, mayForm, standing } = node.roster;
   const isNews = node.formation!.mayForm || node.formation!.ids.join() !== ids.join();
   if (!mayForm && isNews) stepFormation(node, { kind: 'cluster', ids });
-  const isMember = standing === 'removed' || isMemberOfAllGroups(node);
+  const isMember = standing === 'removed' || isMemberOfCatalog(node);
   if (isMember === node.formation!.isSeeking) stepFormation(node, { kind: 'membership', isMember });
 }
 
-function isMemberOfAllGroups(node: NodeState): boolean {
-  const settings = node.groups.find(({ store }) => store.settings !== null)?.store.settings ?? null;
-  if (settings === null || node.groups.length < settings.groupCount) return false;
-  return node.groups.every(
-    (group) => hasLeaderContact(node, group) && isInConfiguration(node, group),
-  );
+function isMemberOfCatalog(node: NodeState): boolean {
+  const group = findGroup(node, CATALOG_GROUP);
+  if (group === null || group.store.settings === null) return false;
+  return hasLeaderContact(node, group) && isInConfiguration(node, group);
 }
 
 const isInConfiguration = (node: NodeState, { raft }: Group): boolean =>

@@ -1,7 +1,17 @@
 /** Groups, moves and healing as one node sees them, for operators. Any node can tell. */
-import type { Move, Policy } from '../../core/placement/record.ts';
+import { NOBODY } from '../../base/units.ts';
+import {
+  allMoves,
+  type Host,
+  type Layout,
+  withMove,
+  zoneCount,
+} from '../../core/placement/planner.ts';
+import type { Move, Placement, Policy } from '../../core/placement/record.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
+import { deadHolders, isOverdue, layoutOf } from './hosts.ts';
 
 export interface GroupStatus {
   readonly id: number;
@@ -73,8 +83,81 @@ export function placementStatus(node: NodeState): PlacementStatus | null {
   if (record === null) return null;
   const { replicas, healAfterMs, isPaused } = record;
   const groups = node.routes.map((route) => groupStatus(node, route));
-  const rest = { nodes: [], move: null, movesLeft: 0, blocked: null, healing: 'idle' } as const;
-  return { replicas, healAfterMs, isPaused, groups, ...rest };
+  const layout = layoutOf(node, record);
+  const led = groups.filter(({ leader }) => leader !== null).map(({ id }) => id);
+  const moves = allMoves({ ...layout, busy: layout.busy.filter((id) => !led.includes(id)) });
+  const goal = moves.reduce(withMove, record.homes);
+  return {
+    replicas,
+    healAfterMs,
+    isPaused,
+    groups,
+    nodes: layout.hosts.map((host) => nodeStatus(node, host, groups.slice(1))),
+    move: record.move === null ? null : moveStatus(node, record.move),
+    movesLeft: moves.length + Number(record.move !== null),
+    blocked: whyBlocked({ ...layout, homes: goal }),
+    healing: healingOf(node, record, { moves, led }),
+  };
+}
+
+function nodeStatus(node: NodeState, host: Host, groups: readonly GroupStatus[]): NodeStatus {
+  const { id } = host;
+  const held = groups.filter(({ voters }) => voters.includes(id));
+  const deadSince = node.placement.deadSince.get(id);
+  return {
+    id,
+    zone: host.zone || null,
+    groups: held.map((group) => group.id),
+    leads: groups.filter(({ leader }) => leader === id).map((group) => group.id),
+    bytes: held.reduce((sum, { bytes }) => sum + bytes, 0),
+    capacityBytes: host.capacityBytes || null,
+    deadMs: deadSince === undefined ? null : node.now - deadSince,
+  };
+}
+
+function moveStatus({ routes }: NodeState, move: Move): MoveStatus {
+  const { heard } = routes[move.group]!;
+  const votes = heard?.configuration.voters.some(({ id }) => id === move.to) === true;
+  const step = votes || move.to === NOBODY ? 'swapping' : 'copying';
+  return { ...move, step, bytesSent: heard?.bytesSent ?? 0, bytesTotal: heard?.bytesTotal ?? 0 };
+}
+
+/** `homes` are those after all moves. */
+function whyBlocked({ hosts, homes, replicas }: Layout): string | null {
+  const cause = 'no other node is up in a free zone and has the memory, or the group has no quorum';
+  for (const { id } of hosts.filter(({ isLeaving }) => isLeaving)) {
+    const group = homes.findIndex((ids) => ids.includes(id));
+    if (group >= 0) return `group ${group} cannot leave node ${id}: ${cause}`;
+  }
+  const zones = zoneCount(hosts.filter(({ isLeaving }) => !isLeaving));
+  for (const [group, ids] of [...homes.entries()].slice(1)) {
+    if (zoneCount(hosts.filter(({ id }) => ids.includes(id))) < ids.length) {
+      return `group ${group} has two replicas in one zone: ${cause}`;
+    }
+    if (ids.length >= replicas) continue;
+    const why = zones < replicas ? 'there are no more nodes in different zones' : cause;
+    return `group ${group} has ${ids.length} of ${replicas} replicas: ${why}`;
+  }
+  return null;
+}
+
+function healingOf(
+  node: NodeState,
+  record: Placement,
+  { moves, led }: { readonly moves: readonly Move[]; readonly led: readonly number[] },
+): HealingState {
+  const [dead, ...others] = deadHolders(node, record);
+  if (dead === undefined) return 'idle';
+  if (others.length > 0) return 'several-dead';
+  if (record.move?.from === dead) return 'healing';
+  if (record.isPaused) return 'paused';
+  if (!isOverdue(node, record, dead)) return 'waiting';
+  if (!led.includes(CATALOG_GROUP)) return 'no-quorum';
+  if (moves.some(({ from }) => from === dead)) return 'healing';
+  const isLeaderless = record.homes.some(
+    (ids, group) => ids.includes(dead) && !led.includes(group),
+  );
+  return isLeaderless ? 'no-quorum' : 'no-room';
 }
 
 function groupStatus(node: NodeState, route: Route): GroupStatus {

@@ -11,7 +11,7 @@ import { clearWalOut, type WalEvent } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
 import type { Group } from '../group.ts';
 import { noteAppend, noteDurable } from '../metrics/stages.ts';
-import { failNode, type NodeState } from '../state.ts';
+import { failNode, findGroup, type NodeState } from '../state.ts';
 import { stepRaft } from './step-raft.ts';
 
 export function persistRecords(node: NodeState): void {
@@ -31,8 +31,8 @@ function appendRecords(node: NodeState): void {
     group.unsynced.turnTicket = 0;
   }
   for (const record of records) {
-    if (record.kind !== 'snapshot') continue;
-    const group = node.groups.find((candidate) => candidate.id === record.group)!;
+    if (record.kind !== 'snapshot' || record.isDrop === true) continue;
+    const group = findGroup(node, record.group)!;
     const raftTicket = group.unsynced.tickets.at(-1)!.raft;
     group.unsynced.marks.push({ raftTicket, index: record.index });
   }

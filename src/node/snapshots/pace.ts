@@ -51,7 +51,8 @@ export function nextSliceBytes(node: NodeState, { saving, store }: Group): numbe
   if (!isUrgent && now - pace.busyAt < IDLE_MS) {
     // The whole content, not its rest: the ratio rises as the log fills, and the snapshot is
     // written after two thirds of the space. The last third is for verifying and confirming it.
-    const ratio = storedBytes(store) / leftBytes;
+    // Other groups may have to follow.
+    const ratio = node.groups.reduce((sum, it) => sum + storedBytes(it.store), 0) / leftBytes;
     const owedBytes = Math.max(
       Math.ceil(ratio * grownBytes),
       ENTRY_RATIO * entryBytes,

@@ -43,7 +43,9 @@ import { beginPace, nextSliceBytes } from './pace.ts';
 export function snapshotsCompleted(node: NodeState, id: number, completion: DiskCompletion): void {
   const event = { kind: 'disk', completion } as const;
   const loading = node.loading.find(({ recovered }) => recovered.group === id);
+  const swept = node.placement.vacancies.get(id as GroupId)?.files ?? null;
   if (loading !== undefined) stepLoading(node, loading, event);
+  else if (swept !== null) stepMachine(node, swept, event);
   else stepFiles(node, findGroup(node, id as GroupId)!, event);
 }
 
@@ -58,7 +60,7 @@ function stepLoading(node: NodeState, loading: Loading, event: SnapshotsEvent): 
   feedStore(node, storeState, out, false);
   if (out.loadDone !== null) bootLoaded(node, loading, out.loadDone);
   if (!out.opened) return;
-  if (recovered.snapshotIndex === ZERO_INDEX) loading.isDone = true;
+  if (recovered.snapshotIndex === ZERO_INDEX || recovered.isDropped === true) loading.isDone = true;
   else stepLoading(node, loading, { kind: 'load', index: recovered.snapshotIndex });
 }
 
@@ -267,7 +269,8 @@ export function takeSnapshots(node: NodeState): void {
     }
     if (group.files.phase !== 'open') continue;
     if (group.rebuild !== null) stopSaving(node, group);
-    if (!isSaving(group.files) && isDue(node, group)) beginSave(node, group);
+    if (!isSaving(group.files) && isDue(node, group) && hasTurn(node, group))
+      beginSave(node, group);
     if (isSaving(group.files)) continueSave(node, group);
   }
 }
@@ -289,6 +292,20 @@ function isDue(node: NodeState, group: Group): boolean {
   if (group.saving.isOutOfSpace && !hasSpaceAgain(node, group)) return false;
   if (isAwaitedByBackup(group)) return true;
   return isLogLong(node, group) || group.saving.isDamaged || isWanted(group);
+}
+
+/**
+ * Groups write their snapshots one after the other, so a node needs the memory for one. The group
+ * whose last is oldest goes first. All may go at once if writers wait for them.
+ */
+function hasTurn(node: NodeState, group: Group): boolean {
+  if (node.throttle.credit.isBehind) return true;
+  const goesFirst = (other: Group): boolean => {
+    if (isSaving(other.files)) return !awaitsConfirmation(other);
+    const isOlder = other.saving.logBytesAtStart < group.saving.logBytesAtStart;
+    return isOlder && other.files.phase === 'open' && isDue(node, other);
+  };
+  return !node.groups.some(goesFirst);
 }
 
 /** A failed attempt fills the disk completely, and takes the log space that deletes need. */

@@ -98,7 +98,8 @@ export function updateLogCredit(node: NodeState, credit: LogCredit, fillBytes: n
   credit.spanMs = Math.ceil(Math.min(durationMs, config.requestTimeoutMs) / SPANS_PER_SNAPSHOT);
 }
 
-const isSavingGroup = ({ files }: Group): boolean => isSaving(files);
+const isSavingGroup = ({ files, saving }: Group): boolean =>
+  isSaving(files) && saving.pinned === null;
 
 /** Once these have their replies, their writers probably send as much again. */
 export function uncommittedBytes({ groups }: NodeState): number {

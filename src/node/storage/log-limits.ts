@@ -38,12 +38,18 @@ import type { NodeState } from '../state.ts';
 const SEGMENTS_ON_TOP = 3;
 /** A full log has this many times `snapshotLogEntries`. */
 const FULL_ENTRIES = 4;
+/** The WAL copies segments that are a quarter live, and snapshots begin at five eighths (shares.ts). */
+const ROOM_PER_PINNED = 8;
 
 /** The log's size limit on disk. */
 export function logLimitBytes(node: NodeState): number {
   let contentBytes = 0;
-  for (const { store } of node.groups) contentBytes += logicalBytes(store);
-  return Math.max(node.config.logDiskBytesMax, contentBytes);
+  let pinnedBytes = 0;
+  for (const { store, saving } of node.groups) {
+    contentBytes += logicalBytes(store);
+    pinnedBytes += saving.pinned?.bytes ?? 0;
+  }
+  return Math.max(node.config.logDiskBytesMax, contentBytes) + ROOM_PER_PINNED * pinnedBytes;
 }
 
 /** Bytes that the WAL has written in this process run. */
@@ -104,6 +110,7 @@ export function canShorten(node: NodeState): boolean {
   // Deletes must continue until there is free space.
   if (isSnapshotOutOfSpace(node)) return false;
   return node.groups.some((group) => {
+    if (group.saving.pinned !== null) return false;
     if (isSaving(group.files)) return !isConfirmationStalled(node, group);
     return isMarkPending(node, group) || (maySnapshot(group) && isLogLong(node, group));
   });
@@ -125,7 +132,9 @@ export function fullBytes(node: NodeState): number {
 /** The entries in memory as a fraction of their limit (rule 5). */
 function entryShare({ groups, config }: NodeState): number {
   let entries = 0;
-  for (const { raft } of groups) entries += raft.log.entries.length;
+  for (const { raft, saving } of groups) {
+    if (saving.pinned === null) entries += raft.log.entries.length;
+  }
   return entries / (FULL_ENTRIES * config.snapshotLogEntries);
 }
 

@@ -19,7 +19,8 @@ export function attemptIn(keys: KeySpace): string | null {
 export function refusalOf(keys: KeySpace, commands: readonly (readonly string[])[]): number | null {
   const attempt = attemptIn(keys);
   const has = (...names: string[]) => commands.some(([name]) => names.includes(upper(name)));
-  if (!has('BACKUP')) return attempt === null || has('ACL', 'MEMBER') ? null : STATUS.RESTORING;
+  if (!has('BACKUP'))
+    return attempt === null || has('ACL', 'MEMBER', 'GROUPS') ? null : STATUS.RESTORING;
   const [name, verb, , own] = commands[0]!;
   if (upper(`${name} ${verb}`) === 'BACKUP FILL') return own === attempt ? null : STATUS.RESTORING;
   return commands.length > 1 ? STATUS.MALFORMED : null;

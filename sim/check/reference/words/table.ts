@@ -10,6 +10,7 @@ import { scriptRows } from '../scripts/rows.ts';
 import { BACKUP_ROWS } from './backup.ts';
 import { BITMAP_ROWS } from './bitmaps.ts';
 import { EXPIRY_ROWS } from './expiry.ts';
+import { GROUP_ROWS } from './groups.ts';
 import { HASH_ROWS } from './hashes.ts';
 import { KEY_ROWS } from './keys.ts';
 import { LEASE_ROWS, SKIPPED } from './leases.ts';
@@ -64,6 +65,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...PUBLISH_ROWS,
     ...USER_ROWS,
     ...MEMBER_ROWS,
+    ...GROUP_ROWS,
     ...BACKUP_ROWS,
     ...NOTIFICATION_ROWS,
   }).map(([name, [arity, access, run]]) => [

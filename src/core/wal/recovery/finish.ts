@@ -186,6 +186,7 @@ export function recoveredGroups(state: WalState): RecoveredGroup[] {
       if (entry !== undefined) entries.push(entry.bytes);
     }
     const { group, hardState, snapshotIndex, snapshotTerm } = row;
-    return { group, hardState, snapshotIndex, snapshotTerm, entries };
+    const recovered = { group, hardState, snapshotIndex, snapshotTerm, entries };
+    return row.isDropped ? { ...recovered, isDropped: true } : recovered;
   });
 }

@@ -1,0 +1,79 @@
+/**
+ * membership: groups move safely.
+ *
+ * 1. No group has two voters in one zone.
+ * 2. A replica is dropped only at a committed position at which it is no member, and that its log
+ *    has not passed. It keeps its term and vote.
+ * 3. A dropped replica returns only after a leader has added it again.
+ * 4. A dropped replica's files and log are freed.
+ */
+import type { NodeId } from '../../../src/base/units.ts';
+import type { DiskFile } from '../../../src/core/disk.ts';
+import { allMembers, includesMember } from '../../../src/core/members.ts';
+import { lastIndex, lastTerm } from '../../../src/core/raft/log.ts';
+import { currentConfiguration } from '../../../src/core/raft/state.ts';
+import { CATALOG_GROUP, type Configuration, type RecoveredGroup } from '../../../src/core/types.ts';
+import type { Group } from '../../../src/node/group.ts';
+import type { NodeState } from '../../../src/node/state.ts';
+import { type LogEnd, nameOf, type Replica } from '../online/records.ts';
+import { violate } from '../online/violate.ts';
+import { checkSavedVote } from './one-vote.ts';
+
+/** Call for a leader that has taken a step. */
+export function checkZones({ id, raft }: Group, zoneOf: (node: NodeId) => string): void {
+  const zones = currentConfiguration(raft).voters.map((voter) => zoneOf(voter.id));
+  const shared = zones.find((zone, at) => zone !== '' && zones.indexOf(zone) < at);
+  if (id === CATALOG_GROUP || shared === undefined) return;
+  violate('membership', `group ${id} has two voters in zone ${shared}`);
+}
+
+export function checkDrop({ group, store, raft }: Replica, kept: RecoveredGroup): void {
+  const { self } = raft.config;
+  const { snapshotIndex: index, snapshotTerm: term } = kept;
+  const subject = `node ${self.id} drops group ${kept.group} at ${index}`;
+  const committed = group.configurations.findLast((it) => it.index <= index)?.configuration;
+  if (index >= group.committed.length || committed === undefined) {
+    violate('membership', `${subject}, which is not committed`);
+  }
+  if (includesMember(allMembers(committed), self)) violate('membership', `${subject}, as a member`);
+  if (isAfter({ index: lastIndex(raft.log), term: lastTerm(raft.log) }, { index, term })) {
+    violate('durable-quorum', `${subject}, but has later entries`);
+  }
+  checkSavedVote(store, kept.hardState);
+  // Later entries were of a deposed leader.
+  store.claims.length = Math.max(0, Math.min(store.claims.length, index - store.claimBase));
+  store.droppedAt = { index, term };
+}
+
+const isAfter = (left: LogEnd, right: LogEnd): boolean =>
+  left.term === right.term ? left.index > right.index : left.term > right.term;
+
+/** Call for each configuration entry that is new in a log. */
+export function noteMembers({ stores }: Replica, configuration: Configuration, at: LogEnd): void {
+  for (const member of allMembers(configuration)) {
+    const store = stores.get(nameOf(member));
+    if (store !== undefined && isAfter(at, store.addedAt)) store.addedAt = at;
+  }
+}
+
+/** Call when a replica starts. It may have crashed before its drop was durable. */
+export function checkReturn({ store, raft }: Replica): void {
+  if (store.droppedAt?.index !== raft.snapshotIndex || !raft.isQuarantined) return;
+  if (isAfter(store.addedAt, store.droppedAt)) return;
+  const { self, group } = raft.config;
+  violate('membership', `group ${group} returns to node ${self.id}, which no leader has added`);
+}
+
+/** Runs periodically, after a turn. `listed` holds all files on the node's disk. */
+export function checkFreed(
+  { placement, wal, config }: NodeState,
+  listed: readonly DiskFile[],
+): void {
+  for (const [id, { files }] of placement.vacancies) {
+    if (files?.phase !== 'open') continue;
+    const hasEntries = (wal!.ledger.groups.get(id)?.entries.size ?? 0) > 0;
+    const name = new RegExp(`^snapshot-${id}[-.]`);
+    if (!hasEntries && !listed.some((file) => name.test(file.name))) continue;
+    violate('memory-bound', `node ${config.id} keeps data of group ${id}, which it has dropped`);
+  }
+}

@@ -1,0 +1,241 @@
+import { describe, expect, test } from 'vitest';
+import { asciiBytes } from '../../src/base/text.ts';
+import { groupId, type NodeId } from '../../src/base/units.ts';
+import { encodeCommand } from '../../src/core/command.ts';
+import { groupCountFor } from '../../src/core/router/ring.ts';
+import { DEFAULT_SETTINGS, encodeChanges } from '../../src/core/settings.ts';
+import { OPERATION } from '../../src/core/types.ts';
+import { type PlacementStatus, placementStatus } from '../../src/node/placement/status.ts';
+import type { NodeKnobs } from '../run/config.ts';
+import { hasConverged } from '../run/liveness.ts';
+import { startGrowing } from './directed.ts';
+import { ScriptedRedisClient } from './redis-client.ts';
+import type { Scenario } from './scenario.ts';
+
+const OK = '+OK\r\n';
+const LIMIT = { ms: 60_000, stepUs: 50_000 };
+
+interface Shape {
+  readonly nodes: number;
+  readonly founders?: number;
+  readonly groups?: number;
+  readonly zones?: number;
+}
+
+/** A cluster at rest, with a key in every group. */
+function start(
+  { nodes, founders = nodes, groups = 3, zones = 0 }: Shape,
+  knobs: Partial<NodeKnobs> = {},
+) {
+  const settings = { ...DEFAULT_SETTINGS, groupCount: groupCountFor(groups) };
+  const quick = { healAfterMs: 1_000, probePeriodMs: 100, balanceMs: 50, heartbeatMs: 50 };
+  const scenario = startGrowing(founders, nodes, { settings, ...quick, ...knobs }, zones);
+  for (const client of scenario.workload) client.isStopped = true;
+  rest(scenario, scenario.world.nodes.slice(0, founders));
+  for (const group of scenario.groups.slice(1)) write(scenario, group);
+  return scenario;
+}
+
+function rest(scenario: Scenario, ids: readonly number[] = scenario.world.nodes): void {
+  scenario.until(() => hasConverged(scenario.cluster, ids as NodeId[]), LIMIT);
+}
+
+function write(scenario: Scenario, group: number, bytes = 8): void {
+  const [key, value] = [asciiBytes(`key ${group}`), new Uint8Array(bytes)];
+  scenario.proposeAtLeader(
+    [encodeCommand({ operation: OPERATION.PUT, key, value })],
+    groupId(group),
+  );
+}
+
+const statusOf = (scenario: Scenario): PlacementStatus =>
+  placementStatus(scenario.state(scenario.awaitLeader()))!;
+
+const ask = (scenario: Scenario, command: string): string =>
+  new ScriptedRedisClient(scenario, scenario.awaitLeader()).ask(command)[0]!;
+
+const loadsOf = (scenario: Scenario): number[] =>
+  statusOf(scenario).nodes.map(({ groups }) => groups.length);
+
+const heldBy = (scenario: Scenario, id: number): number[] =>
+  scenario
+    .state(id)
+    .groups.slice(1)
+    .map((group) => group.id);
+
+const awaitHealing = (scenario: Scenario, state: PlacementStatus['healing']): void =>
+  scenario.until(() => statusOf(scenario).healing === state, LIMIT);
+
+/** A node with groups that does not vote in the catalog's group, or else any. */
+function victimOf(scenario: Scenario, except: readonly number[] = []): number {
+  const { nodes, groups } = statusOf(scenario);
+  const holders = nodes.filter(({ id, groups: held }) => held.length > 0 && !except.includes(id));
+  return (holders.find(({ id }) => !groups[0]!.voters.includes(id)) ?? holders.at(-1)!).id;
+}
+
+describe('placement', () => {
+  test('a new cluster spreads replicas over zones, and leaders over nodes', () => {
+    const scenario = start({ nodes: 6, groups: 12, zones: 3 });
+    const { nodes, groups, blocked } = statusOf(scenario);
+    expect(nodes.map((node) => [node.groups.length, node.leads.length])).toEqual(
+      Array(6).fill([6, 2]),
+    );
+    expect(groups.slice(1).map(({ voters }) => new Set(voters.map((id) => id % 3)).size)).toEqual(
+      Array(12).fill(3),
+    );
+    expect([groups[0]!.voters.length, groups[0]!.learners.length, blocked]).toEqual([5, 1, null]);
+  });
+
+  test('groups form although the node that should begin them is down', () => {
+    const settings = { ...DEFAULT_SETTINGS, groupCount: groupCountFor(3) };
+    const scenario = startGrowing(3, 3, { settings });
+    scenario.until(() => scenario.state(1).placement.record !== null, { stepUs: 100 });
+    scenario.kill(3);
+    rest(scenario, [1, 2]);
+    expect(statusOf(scenario).groups.map(({ able }) => able)).toEqual(Array(4).fill([1, 2]));
+  });
+
+  test('fewer zones than replicas give fewer replicas, and the status says so', () => {
+    const { groups, blocked } = statusOf(start({ nodes: 3, zones: 2 }));
+    expect(groups.map(({ voters }) => voters.length)).toEqual([3, 2, 2, 2]);
+    expect(blocked).toMatch(/has 2 of 3 replicas: there are no more nodes in different zones/);
+  });
+
+  test('groups move to new members and back, and keep their data', () => {
+    const scenario = start({ nodes: 5, founders: 3, groups: 5 });
+    expect(ask(scenario, 'MEMBER REMOVE 3')).toMatch(/^-ERR groups have 3 replicas/);
+    expect(ask(scenario, 'MEMBER ADD 4 node:4 5 node:5')).toBe(OK);
+    rest(scenario);
+    expect(loadsOf(scenario)).toEqual([3, 3, 3, 3, 3]);
+    expect(ask(scenario, 'MEMBER REMOVE 4 5')).toBe(OK);
+    scenario.until(() => scenario.state(4).roster.standing === 'removed', LIMIT);
+    scenario.until(() => statusOf(scenario).nodes.length === 3, LIMIT);
+    rest(scenario, [1, 2, 3]);
+    const keys = statusOf(scenario).groups.map((group) => group.keys);
+    expect(keys.slice(1).every((count) => count > 0)).toBe(true);
+    expect(scenario.cluster.probes.summary({})['replica-returned']).toBeGreaterThan(0);
+  });
+
+  test('a move whose target dies is taken back, and holds up no other', () => {
+    const scenario = start({ nodes: 5, founders: 3, groups: 4 }, { healAfterMs: 600_000 });
+    expect(ask(scenario, 'MEMBER ADD 4 node:4 5 node:5')).toBe(OK);
+    scenario.until(() => statusOf(scenario).move?.reason === 'balance');
+    const { to } = statusOf(scenario).move!;
+    scenario.kill(to);
+    rest(scenario, scenario.others(to));
+    expect(statusOf(scenario).nodes.find(({ id }) => id === to)!.groups).toEqual([]);
+    expect(heldBy(scenario, 9 - to)).toHaveLength(3);
+  });
+
+  test('every group copies the settings of the catalog', () => {
+    const scenario = start({ nodes: 4 });
+    const value = encodeChanges([{ name: 'quotaBytes', value: 123_456 }]);
+    scenario.proposeAtLeader([encodeCommand({ operation: OPERATION.SETTINGS, value })]);
+    const hasIt = () =>
+      scenario.replicas().every(({ store }) => store.settings!.quotaBytes === 123_456);
+    expect(scenario.wait(hasIt, LIMIT)).toBe(true);
+  });
+
+  test('clients can set the policy, but not the record', () => {
+    const scenario = start({ nodes: 3 });
+    expect(ask(scenario, 'GROUPS PLACE a b')).toMatch(/^-ERR only a leader/);
+    expect(ask(scenario, 'GROUPS SET replicas 8')).toMatch(
+      /^-ERR replicas is a number from 1 to 7/,
+    );
+    expect(ask(scenario, 'GROUPS SET heal-after 5')).toMatch(/^-ERR heal-after is/);
+    expect(ask(scenario, 'GROUPS SET REPLICAS 1')).toBe(OK);
+    rest(scenario);
+    expect(loadsOf(scenario)).toEqual([1, 1, 1]);
+  });
+
+  test('a lost store is replaced in the groups that it had', () => {
+    const scenario = start({ nodes: 4, groups: 4 }, { healAfterMs: 600_000 });
+    const held = heldBy(scenario, 4);
+    scenario.replaceDisk(4);
+    rest(scenario);
+    expect(heldBy(scenario, 4)).toEqual(held);
+  });
+});
+
+describe('a dropped replica', () => {
+  test('frees its files, stays dropped after a restart and old messages, and returns by a snapshot', () => {
+    const scenario = start({ nodes: 3, groups: 2 });
+    scenario.pass(100);
+    for (const id of scenario.world.nodes) scenario.snapshot(id, groupId(1));
+    scenario.until(() =>
+      scenario.world.nodes.every((id) => scenario.files(id, 'snapshot-1-').length > 0),
+    );
+    expect(ask(scenario, 'GROUPS SET replicas 2')).toBe(OK);
+    rest(scenario);
+    const gone = scenario.world.nodes.find((id) => !heldBy(scenario, id).includes(1))!;
+    scenario.until(() => scenario.files(gone, 'snapshot-1').length === 0);
+    const { tombstone } = scenario.state(gone).placement.vacancies.get(groupId(1))!;
+
+    scenario.powerCycle([gone]);
+    for (const id of scenario.others(gone)) scenario.world.net.peers.recall(id, 1_000, () => 300);
+    const isRevived = () => scenario.replica(gone, groupId(1)) !== null;
+    expect(scenario.wait(isRevived, { ms: 1_000 })).toBe(false);
+    expect(scenario.state(gone).placement.vacancies.get(groupId(1))!.tombstone).toEqual(tombstone);
+
+    expect(ask(scenario, 'GROUPS SET replicas 3')).toBe(OK);
+    scenario.until(isRevived);
+    expect(scenario.log(gone).lastIndex).toBeGreaterThan(0);
+    expect(scenario.replica(gone, groupId(1))!.raft.snapshotIndex).toBe(tombstone!.snapshotIndex);
+    rest(scenario);
+    expect(scenario.snapshotIndex(gone, groupId(1))).toBeGreaterThan(tombstone!.snapshotIndex);
+  });
+});
+
+describe('healing', () => {
+  test('a dead node is replaced in its zone, and drops its groups when it returns', () => {
+    const scenario = start({ nodes: 6, groups: 4, zones: 3 });
+    const victim = victimOf(scenario);
+    scenario.kill(victim);
+    awaitHealing(scenario, 'waiting');
+    awaitHealing(scenario, 'idle');
+    rest(scenario, scenario.others(victim));
+    expect(
+      statusOf(scenario)
+        .groups.slice(1)
+        .map(({ able }) => able.length),
+    ).toEqual([3, 3, 3, 3]);
+    const dropped = () => scenario.cluster.probes.summary({})['replica-dropped'] ?? 0;
+    const before = dropped();
+    scenario.start(victim);
+    rest(scenario);
+    expect(dropped()).toBeGreaterThan(before);
+    expect(loadsOf(scenario)).toEqual(Array(6).fill(2));
+  });
+
+  test('it can be paused', () => {
+    const scenario = start({ nodes: 4 });
+    expect(ask(scenario, 'GROUPS SET healing paused')).toBe(OK);
+    scenario.kill(victimOf(scenario));
+    awaitHealing(scenario, 'paused');
+    expect(
+      scenario.wait(() => statusOf(scenario).move !== null, { ms: 2_000, stepUs: 20_000 }),
+    ).toBe(false);
+    expect(ask(scenario, 'GROUPS SET healing on')).toBe(OK);
+    awaitHealing(scenario, 'idle');
+  });
+
+  test('it stops while several nodes are dead', () => {
+    const scenario = start({ nodes: 7, groups: 3 }, { healAfterMs: 2_000 });
+    const first = victimOf(scenario);
+    const second = victimOf(scenario, [first]);
+    for (const id of [first, second]) scenario.kill(id);
+    awaitHealing(scenario, 'several-dead');
+    const isHealing = () => statusOf(scenario).move?.reason === 'heal';
+    expect(scenario.wait(isHealing, { ms: 3_000, stepUs: 20_000 })).toBe(false);
+    scenario.start(second);
+    expect(scenario.wait(isHealing, { stepUs: 20_000 })).toBe(true);
+  });
+
+  test('it fills no node beyond the memory rule', () => {
+    const scenario = start({ nodes: 4, groups: 4 }, { capacityBytes: 35_000 });
+    for (const group of scenario.groups.slice(1)) write(scenario, group, 10_000);
+    scenario.kill(victimOf(scenario));
+    awaitHealing(scenario, 'no-room');
+    expect(loadsOf(scenario)).toEqual([3, 3, 3, 3]);
+  });
+});

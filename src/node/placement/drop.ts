@@ -1,0 +1,123 @@
+/**
+ * Gives up replicas, and decides which messages may create one.
+ *
+ * 1. A replica is dropped once a leader has announced a committed configuration without it, at a
+ *    position that its own log has not passed. So no later configuration can have counted on it.
+ * 2. The WAL keeps its term and vote, and that position as a snapshot mark without a file. The
+ *    files are removed once the mark is durable.
+ * 3. Only a message from a log beyond that position brings it back. It then is a replica whose state
+ *    is lost (repair/rebuild.ts): it votes by the position, does not campaign, and asks for a snapshot.
+ */
+import { type GroupId, logIndex, ZERO_INDEX } from '../../base/units.ts';
+import { allMembers, includesMember } from '../../core/members.ts';
+import { lastIndex, lastTerm } from '../../core/raft/log.ts';
+import type { Message } from '../../core/raft/message.ts';
+import { CATALOG_GROUP, type RecoveredGroup } from '../../core/types.ts';
+import { type Group, isLeading } from '../group.ts';
+import { addGroup, ensureGroup, newStore, openFiles } from '../lifecycle/create-group.ts';
+import { beginRebuild } from '../repair/rebuild.ts';
+import { forgetReplica, isReplicaBusy } from '../requests/replica-changes.ts';
+import type { Heard } from '../route.ts';
+import { findGroup, type NodeState } from '../state.ts';
+
+export function dropReplicas(node: NodeState): void {
+  const homes = node.placement.record?.homes;
+  for (const group of node.groups.filter(({ id }) => id !== CATALOG_GROUP)) {
+    const { heard } = group.route;
+    if (heard === null || homes === undefined || homes[group.id]!.includes(node.config.id))
+      continue;
+    if (isOut(group, heard) && isIdle(node, group)) drop(node, group, heard);
+  }
+}
+
+/** Rule 1. A settled leader's entry at its commit index is of its own term. */
+function isOut({ raft }: Group, { isSettled, configuration, term, commitIndex }: Heard): boolean {
+  if (!isSettled || includesMember(allMembers(configuration), raft.config.self)) return false;
+  const isPast = (lastTerm(raft.log) - term || lastIndex(raft.log) - commitIndex) > 0;
+  return !isPast && raft.commitIndex <= commitIndex;
+}
+
+/** No leader sends it anything, so its work ends. */
+function isIdle(node: NodeState, group: Group): boolean {
+  const { raft, files } = group;
+  if (isLeading(group) || raft.durableTicket < raft.lastTicket) return false;
+  if (files.phase !== 'open' || files.pending.size + files.pins.length > 0) return false;
+  return node.pausedJob?.group !== group && !isReplicaBusy(node, group);
+}
+
+function drop(node: NodeState, group: Group, { term, commitIndex: index }: Heard): void {
+  const { id, raft } = group;
+  const kept = { term: raft.currentTerm, votedFor: raft.votedFor };
+  // No log has an entry of a later term than its own.
+  const hardState = kept.term >= term ? kept : { term, votedFor: null };
+  if (hardState !== kept) node.records.push({ kind: 'hard-state', group: id, hardState });
+  if (lastIndex(raft.log) > index) {
+    node.records.push({
+      kind: 'truncate',
+      group: id,
+      from: logIndex(index + 1),
+      term: hardState.term,
+    });
+  }
+  node.records.push({ kind: 'snapshot', group: id, index, term, isDrop: true });
+  const tombstone: RecoveredGroup = {
+    group: id,
+    hardState,
+    snapshotIndex: index,
+    snapshotTerm: term,
+    entries: [],
+    isDropped: true,
+  };
+  node.placement.vacancies.set(id, { tombstone, ticket: node.lastTicket + 1, files: null });
+  node.groups.splice(node.groups.indexOf(group), 1);
+  group.route.replica = null;
+  forgetReplica(node, group);
+}
+
+/** Removes the files of groups without a replica. A discarded store leaves some too. */
+export function sweepFiles(node: NodeState): void {
+  const { vacancies, record } = node.placement;
+  for (const { id, replica } of node.routes) {
+    if (replica !== null || record === null) continue;
+    // A replica that is about to come removes them itself.
+    if (!vacancies.has(id) && record.homes[id]!.includes(node.config.id)) continue;
+    const vacancy = vacancies.get(id) ?? { tombstone: null, ticket: 0, files: null };
+    vacancies.set(id, vacancy);
+    if (vacancy.files !== null || vacancy.ticket > node.wal!.durableTicket) continue;
+    vacancy.files = openFiles(node, id, ZERO_INDEX);
+  }
+}
+
+/** The replica that `message` is for, which may be a new one. Null: drop the message. */
+export function replicaToFill(node: NodeState, id: GroupId, message: Message | null): Group | null {
+  const known = findGroup(node, id);
+  if (known !== null || id >= (node.ring?.groups ?? id + 1)) return known;
+  const { vacancies } = node.placement;
+  const { tombstone = null, ticket = 0, files = null } = vacancies.get(id) ?? {};
+  if (ticket > node.wal!.durableTicket || (files !== null && files.phase !== 'open')) return null;
+  if (tombstone !== null && (message === null || !isBeyond(message, tombstone))) return null;
+  vacancies.delete(id);
+  if (tombstone === null) return ensureGroup(node, id);
+  const parts = { storeState: newStore(node, id), files: openFiles(node, id, ZERO_INDEX) };
+  const group = addGroup(node, { recovered: tombstone, ...parts });
+  awaitState(node, group);
+  return group;
+}
+
+/** Rule 3. Leaders and candidates write only to the members of their newest configuration. */
+function isBeyond(message: Message, { snapshotTerm, snapshotIndex }: RecoveredGroup): boolean {
+  const isAfter = (term: number, index: number): boolean =>
+    (term - snapshotTerm || index - snapshotIndex) > 0;
+  if (message.type === 'vote' || message.type === 'pre-vote') {
+    return isAfter(message.lastTerm, message.lastIndex);
+  }
+  if (message.type !== 'append') return false;
+  const { term, commitIndex, previousIndex, entries } = message;
+  return isAfter(term, Math.max(commitIndex, previousIndex + entries.length));
+}
+
+/** Only a later snapshot gets a mark, which replaces that of the drop. */
+export function awaitState(node: NodeState, group: Group): void {
+  beginRebuild(node, group, 'UNAVAILABLE', 'the group is being copied to this node');
+  group.rebuild!.minIndex = logIndex(group.raft.snapshotIndex + 1);
+}

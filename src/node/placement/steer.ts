@@ -1,0 +1,107 @@
+/**
+ * Each leader takes its group to the homes in the record, one step at a time. It reads only the
+ * record and its configuration, so the next leader goes on from there.
+ *
+ *   new node ──► learner ──has log and state──► one joint change swaps the voters
+ *
+ * 1. Voters change only if every new one is ready, and so is a majority of them all.
+ * 2. A leader that is to lose its vote hands over first.
+ * 3. In the catalog's group every node stays, as a learner if not as a voter. membership/steer.ts
+ *    adds and removes those.
+ */
+import { encodeCommand } from '../../core/command.ts';
+import { allMembers, includesMember } from '../../core/members.ts';
+import { isFormed } from '../../core/raft/configurations.ts';
+import { isChangePending } from '../../core/raft/membership.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
+import {
+  checkChanges,
+  encodeChanges,
+  SETTING_FIELD,
+  type SettingName,
+  settingValue,
+} from '../../core/settings.ts';
+import { CATALOG_GROUP, type Member, OPERATION, type Settings } from '../../core/types.ts';
+import { type Group, isLeading, isTransferring } from '../group.ts';
+import { addLearner, reconfigure } from '../membership/replacement.ts';
+import { handOver } from '../membership/steer.ts';
+import { checkLevel } from '../replication/feature-level.ts';
+import { mayProposeOwn, proposeOwn } from '../replication/own-entries.ts';
+import type { NodeState } from '../state.ts';
+import { isReady } from './announce.ts';
+import { presenceOf } from './hosts.ts';
+
+const isFree = (group: Group): boolean =>
+  isLeading(group) && !isChangePending(group.raft) && !isTransferring(group);
+
+export function steerPlacement(node: NodeState, catalog: Group): void {
+  const { record } = node.placement;
+  if (record === null) return;
+  const members = allMembers(currentConfiguration(catalog.raft));
+  for (const group of node.groups) {
+    if (!isFree(group)) continue;
+    const ids = record.homes[group.id]!;
+    if (group.id !== CATALOG_GROUP) {
+      copySettings(node, group, catalog.store.settings!);
+      const present = ids.flatMap((id) => presenceOf(node, id)?.member ?? []);
+      const stores = present.filter((member) => includesMember(members, member));
+      changeLearners(node, group, { ids, stores });
+    }
+    if (isFree(group)) swapVoters(node, group, ids);
+  }
+}
+
+interface Wanted {
+  readonly ids: readonly number[];
+  /** Of those that are present. */
+  readonly stores: readonly Member[];
+}
+
+function changeLearners(node: NodeState, group: Group, { ids, stores }: Wanted): void {
+  const { voters, learners } = currentConfiguration(group.raft);
+  const kept = learners.filter(({ id }) => ids.includes(id));
+  const added = stores.filter(({ id }) => [...voters, ...learners].every((it) => it.id !== id));
+  // The record shows that the cluster has formed, so a group need not wait for all its members.
+  if (kept.length < learners.length || added.length > 0 || !isFormed(group.raft)) {
+    reconfigure(node, group, { voters, learners: [...kept, ...added] });
+  } else for (const store of stores) addLearner(node, group, store);
+}
+
+function swapVoters(node: NodeState, group: Group, ids: readonly number[]): void {
+  const { voters, learners } = currentConfiguration(group.raft);
+  const staying = voters.filter(({ id }) => ids.includes(id));
+  if (staying.length === voters.length && staying.length === ids.length) return;
+  const ready = [...staying, ...learners].filter((member) => isReady(node, group, member));
+  const promoted = ids
+    .filter((id) => staying.every((voter) => voter.id !== id))
+    .flatMap((id) => ready.find((learner) => learner.id === id) ?? []);
+  const next = [...staying, ...promoted];
+  if (next.length < ids.length) return;
+  if (2 * next.filter((member) => ready.includes(member)).length <= next.length) return;
+  const heirs = staying.filter((voter) => ready.includes(voter)).map(({ id }) => id);
+  // Without an heir, it steps down once the change is committed.
+  if (!includesMember(next, node.self!) && heirs.length > 0) {
+    handOver(node, group, heirs);
+    return;
+  }
+  const others = learners.filter((learner) => !promoted.includes(learner));
+  // A lost store that has a replacement need not stay.
+  const demoted = voters.filter(
+    (it) => !next.includes(it) && others.every(({ id }) => id !== it.id),
+  );
+  const rest = group.id === CATALOG_GROUP ? [...others, ...demoted] : others;
+  reconfigure(node, group, { voters: next, learners: rest });
+}
+
+const SETTING_NAMES = Object.keys(SETTING_FIELD) as readonly SettingName[];
+
+function copySettings(node: NodeState, group: Group, wanted: Settings): void {
+  const { settings } = group.store;
+  if (settings === null || !mayProposeOwn(group)) return;
+  const changes = SETTING_NAMES.map((name) => ({ name, value: settingValue(wanted, name) }))
+    .filter(({ name, value }) => value !== settingValue(settings, name))
+    .filter((change) => checkChanges(settings, [change]) === null);
+  if (changes.length === 0 || checkLevel(node, group, wanted.featureLevel) !== null) return;
+  const value = encodeChanges(changes);
+  proposeOwn(node, group, encodeCommand({ operation: OPERATION.SETTINGS, value }));
+}

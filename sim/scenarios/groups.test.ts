@@ -52,7 +52,7 @@ const statusOf = (scenario: Scenario): PlacementStatus =>
   placementStatus(scenario.state(scenario.awaitLeader()))!;
 
 const ask = (scenario: Scenario, command: string): string =>
-  new ScriptedRedisClient(scenario, scenario.awaitLeader()).ask(command)[0]!;
+  new ScriptedRedisClient(scenario, scenario.awaitLeader(), '127.0.0.1:1').ask(command)[0]!;
 
 const loadsOf = (scenario: Scenario): number[] =>
   statusOf(scenario).nodes.map(({ groups }) => groups.length);
@@ -234,6 +234,7 @@ describe('healing', () => {
   test('it fills no node beyond the memory rule', () => {
     const scenario = start({ nodes: 4, groups: 4 }, { capacityBytes: 35_000 });
     for (const group of scenario.groups.slice(1)) write(scenario, group, 10_000);
+    scenario.until(() => statusOf(scenario).nodes.every(({ bytes }) => bytes > 30_000), LIMIT);
     scenario.kill(victimOf(scenario));
     awaitHealing(scenario, 'no-room');
     expect(loadsOf(scenario)).toEqual([3, 3, 3, 3]);

@@ -17,7 +17,6 @@ import { accelerateCrc32c } from '../base/crc32c.ts';
 import { type Failure, failure } from '../base/errors.ts';
 import type { NodeId } from '../base/units.ts';
 import type { DiskOperation } from '../core/disk.ts';
-import type { Settings } from '../core/types.ts';
 import { luaEngine } from '../lua/index.ts';
 import type { NodeConfig } from '../node/config.ts';
 import type { NodeDriver, NodePorts } from '../node/contract.ts';
@@ -38,15 +37,18 @@ import { DiskErrors } from './disk/errors.ts';
 import { openDisk } from './disk/open.ts';
 import { RecentSyncs } from './doctor/machine.ts';
 import { SystemEntropy } from './entropy.ts';
+import { heldGroups, settingsOf } from './groups/catalog.ts';
+import { groupWarnings } from './health/groups.ts';
 import { type Surroundings, shortageWarnings } from './health/health.ts';
 import { serveHttp } from './http/server.ts';
+import type { Asked } from './log/ignored-flags.ts';
 import type { DaemonLog } from './log/log.ts';
 import type { RaftTraceFile } from './log/raft-trace-file.ts';
 import { scriptLog } from './log/script-log.ts';
 import { Watch } from './log/state-changes.ts';
 import { endpointsIn, RosterHost } from './members/roster-host.ts';
 import { loadRoster } from './members/saved-roster.ts';
-import { MemoryCheck, memoryLimitBytes } from './memory/limit.ts';
+import { capacityBytes, MemoryCheck, memoryLimitBytes } from './memory/limit.ts';
 import { openMemory } from './memory/open.ts';
 import { releaseFreedMemory } from './memory/release.ts';
 import { Metrics } from './metrics/registry.ts';
@@ -92,7 +94,7 @@ export interface DaemonOptions {
   /** One more, for a node that other machines reach. It holds until users and TLS close the cluster. */
   readonly exposure?: string | null;
   /** Replicated settings given by flags. Those that differ from the cluster's are reported. */
-  readonly asked: Partial<Settings>;
+  readonly asked: Asked;
   /** Lets a test record the run; null: no recording. */
   readonly journal: Recorder | null;
   /** Receives Raft events for an external checker. The caller closes it. Null: no trace. */
@@ -153,6 +155,7 @@ export class Daemon {
     const { listeners, directory, log } = options;
     const config = {
       ...options.config,
+      capacityBytes: options.config.capacityBytes || capacityBytes(memoryLimitBytes()),
       savedRoster: loadRoster(directory, log),
       arePeersCertified: this.tls?.isRequiredOfPeers ?? false,
     };
@@ -320,6 +323,7 @@ export class Daemon {
         ...(this.tls?.certificates.warnings ?? []),
         ...shortageWarnings(node),
         ...restoreWarnings(node),
+        ...groupWarnings(node),
       ],
     });
     return metrics;
@@ -366,7 +370,7 @@ export class Daemon {
     this.#watch.look(now);
     this.#roster.look(now);
     const { failure, state } = this.node;
-    this.#memory.check(state.groups[0]?.store.settings ?? null);
+    this.#memory.check(settingsOf(state), heldGroups(state));
     if (failure !== null) this.#fail(failure);
     else if (state.phase === 'stopped') {
       this.#end(

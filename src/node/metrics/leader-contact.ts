@@ -1,6 +1,7 @@
 /** Tells a lost quorum from an election, for the balancers that check a node with Redis' INFO. */
 import { NOBODY } from '../../base/units.ts';
-import type { NodeState } from '../state.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
+import { findGroup, type NodeState } from '../state.ts';
 
 /**
  * An election with several split votes still ends within this many election timeouts. A shorter
@@ -8,16 +9,15 @@ import type { NodeState } from '../state.ts';
  */
 const LEADERLESS_TIMEOUTS_MAX = 10;
 
-/** A leader counts as its own contact, because it steps down when it loses its quorum. */
+/**
+ * A leader counts as its own contact, because it steps down when it loses its quorum. Only group 0
+ * counts: a balancer must keep a node that serves all groups but one.
+ */
 export function noteLeaderContact(node: NodeState): void {
-  if (node.groups.length === 0) return;
-  let oldest = node.now;
-  for (const group of node.groups) {
-    const { leader, role, lastLeaderContact } = group.raft;
-    if (leader === NOBODY) return;
-    if (role !== 'leader' && lastLeaderContact < oldest) oldest = lastLeaderContact;
-  }
-  node.leaderContactAt = oldest;
+  const raft = findGroup(node, CATALOG_GROUP)?.raft;
+  if (raft === undefined || raft.leader === NOBODY) return;
+  const isOwn = raft.role === 'leader' || raft.lastLeaderContact > node.now;
+  node.leaderContactAt = isOwn ? node.now : raft.lastLeaderContact;
 }
 
 /** The node is no member, or has had no leader since its start or for longer than an election takes. */

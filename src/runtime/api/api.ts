@@ -3,6 +3,9 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { BackupRoutes } from '../backup/routes.ts';
 import type { Clock } from '../clock.ts';
 import { DoctorRoutes, type DoctorSources } from '../doctor/routes.ts';
+import { settingsOf } from '../groups/catalog.ts';
+import { GroupRoutes } from '../groups/routes.ts';
+import { groupsView } from '../groups/view.ts';
 import type { DaemonLog } from '../log/log.ts';
 import type { HttpListener } from '../net/listeners.ts';
 import { securityOf } from '../tls/http.ts';
@@ -83,6 +86,7 @@ const DATA = { methods: READING, needs: 'keys', isShared: false } as const;
 
 export class Api {
   readonly gate: Gate;
+  readonly groups: GroupRoutes;
   readonly #sources: ApiSources;
   readonly #members: Members;
   readonly #links: Links;
@@ -111,12 +115,14 @@ export class Api {
     this.#links = new Links(sources.openLocal);
     this.#consoles = grammar && new Consoles(grammar, this.#links);
     this.#events = new Events(() => this.#view(members.addresses(tls !== null)));
-    const featureLevel = (): number => node.groups[0]?.store.settings?.featureLevel ?? 0;
+    this.groups = new GroupRoutes(node, members, this.#links);
+    const featureLevel = (): number => settingsOf(node)?.featureLevel ?? 0;
     this.#routes = [
       ...this.#pageRoutes(),
       ...this.#clusterRoutes(),
       ...loginRoutes({ log: sources.log, callers, logins, members }),
       ...new MemberRoutes(sources, members, this.#links).routes(),
+      ...this.groups.routes(),
       ...new DoctorRoutes(sources, members).routes(),
       ...new BackupRoutes(sources, members).routes(),
       ...keyRoutes(new Keys(featureLevel), this.#links),
@@ -218,7 +224,8 @@ export class Api {
     const others = (answers as (NodeStatus | null)[]).filter(
       (status, at): status is NodeStatus => status?.node === peers[at]!.node,
     );
-    return clusterView(addresses, statusOf(this.#sources), others);
+    const placement = groupsView(this.#sources.node);
+    return clusterView(addresses, statusOf(this.#sources), others, placement);
   }
 }
 

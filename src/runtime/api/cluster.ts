@@ -1,5 +1,6 @@
 /** /api/v1/cluster: the statuses of all nodes, merged into one view. */
 import { DURATION_EDGES } from '../../node/metrics/stages.ts';
+import type { GroupsView } from '../groups/types.ts';
 import { clusterProblems } from './problems.ts';
 import { sum } from './status.ts';
 import type { ClusterView, GroupStatus, NodeAddress, NodeStatus, NodeView } from './types.ts';
@@ -9,6 +10,7 @@ export function clusterView(
   members: readonly NodeAddress[],
   own: NodeStatus,
   others: readonly NodeStatus[],
+  placement: GroupsView | null = null,
 ): ClusterView {
   const isOurs = ({ cluster }: NodeStatus): boolean =>
     cluster === own.cluster || cluster === null || own.cluster === null;
@@ -17,7 +19,9 @@ export function clusterView(
   const settings = own.settings ?? statuses.find((each) => each.settings)?.settings ?? null;
   const nodes = members.map((member): NodeView => {
     const status = statuses.find(({ node }) => node === member.node);
-    const lags = groups.map((group) => group.lags[member.node] ?? Number.NaN);
+    const lags = groups
+      .filter((it) => [...it.voters, ...it.learners].includes(member.node))
+      .map((group) => group.lags[member.node] ?? Number.NaN);
     const lag = lags.length === 0 || lags.some(Number.isNaN) ? null : sum(lags);
     if (status !== undefined) return { ...member, state: 'up', lag, ...describe(status) };
     const state = own.peersDown.includes(member.node) ? 'down' : 'silent';
@@ -30,8 +34,9 @@ export function clusterView(
     settings,
     edgesMicros: DURATION_EDGES,
     groups: groups.map(({ role, appliedIndex, lags, ...group }) => group),
+    placement,
     nodes,
-    problems: clusterProblems({ nodes, groups, settings }, reported),
+    problems: clusterProblems({ nodes, groups, settings, placement }, reported),
   };
 }
 
@@ -47,5 +52,6 @@ function newestGroups(statuses: readonly NodeStatus[]): GroupStatus[] {
 
 function describe(status: NodeStatus): Pick<NodeView, 'role' | 'term' | 'figures'> {
   const { node, cluster, settings, groups, problems, ...figures } = status;
-  return { role: groups[0]?.role ?? null, term: groups[0]?.term ?? null, figures };
+  const catalog = groups.find(({ group }) => group === 0);
+  return { role: catalog?.role ?? null, term: catalog?.term ?? null, figures };
 }

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Failure } from '../../base/errors.ts';
 import type { NodeId } from '../../base/units.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
 import { type MemberChange, readChange, wordsOf } from '../../core/roster/change.ts';
 import { readId } from '../../core/roster/record.ts';
 import type { AdminRequest } from '../../node/contract.ts';
@@ -13,6 +14,7 @@ import { isLeading, isTransferring } from '../../node/group.ts';
 import { currentRecord } from '../../node/membership/changes.ts';
 import { planChange } from '../../node/membership/plan.ts';
 import type { NodeState } from '../../node/state.ts';
+import { catalogOf } from '../groups/catalog.ts';
 import { standingText } from '../health/membership.ts';
 import type { DaemonLog } from '../log/log.ts';
 import { type Answer, errorBody, json, LOGIN_ENDED, refusal } from './answer.ts';
@@ -97,7 +99,7 @@ export class MemberRoutes {
 
   async #list(): Promise<Answer> {
     const { node } = this.#sources;
-    const isOut = node.roster.standing === 'removed' || node.groups.length === 0;
+    const isOut = node.roster.standing === 'removed' || catalogOf(node) === null;
     return isOut ? this.#notHere() : json(200, this.#view(await this.#reports()));
   }
 
@@ -133,7 +135,7 @@ export class MemberRoutes {
     const body = objectIn(`${bytes}` || '{}');
     if (body === null) return bad('the body is not a JSON object');
     if (!caller.isValid()) return LOGIN_ENDED;
-    if (node.roster.standing !== 'member' || node.groups.length === 0) return this.#notHere();
+    if (node.roster.standing !== 'member' || catalogOf(node) === null) return this.#notHere();
     const [user, address] = [caller.user.name, addressOf(request)];
     const note = (what: string): void => {
       const line = { component: 'http', event: 'member.requested', user, address } as const;
@@ -165,7 +167,7 @@ export class MemberRoutes {
     note(wordsOf(change).join(' '));
     // The others will ask it at its new address, where it does not answer yet.
     const successor =
-      change.kind === 'move' && change.id === view.leader ? successorIn(view) : null;
+      change.kind === 'move' && change.id === view.leader ? this.#successorIn(view) : null;
     if (successor !== null) await this.#transfer(successor);
     const problem = await this.#record(change, caller);
     return problem ?? json(200, { steps, isRecorded: true } satisfies MemberPlan);
@@ -186,11 +188,14 @@ export class MemberRoutes {
   async #lead({ to }: Body, { note }: Who): Promise<Answer> {
     const view = this.#view(await this.#reports());
     if (view.leader === null) return unavailable('no leader answers');
-    const id = to ?? successorIn(view);
+    const id = to ?? this.#successorIn(view);
     if (id === null) return refused({ code: 'UNSAFE_CHANGE', detail: 'no other voter answers' });
     const target = view.members.find((member) => member.id === id);
     if (target?.role !== 'voter' || target.state !== 'active') {
       return bad(`node ${JSON.stringify(id)} is not an active voter`);
+    }
+    if (!this.#voters.includes(target.id)) {
+      return bad(`node ${id} has no vote in group 0; these have: ${this.#voters.join(', ')}`);
     }
     if (!target.isReachable) {
       return refused({ code: 'UNSAFE_CHANGE', detail: `node ${id} does not answer the leader` });
@@ -200,10 +205,25 @@ export class MemberRoutes {
     return hasMoved ? json(200, { leader: id }) : unavailable(`node ${id} has not taken over`);
   }
 
-  /** Returns whether the target leads all groups. */
+  /** Of group 0. */
+  get #voters(): number[] {
+    return currentConfiguration(catalogOf(this.#sources.node)!.raft).voters.map(({ id }) => id);
+  }
+
+  /** The voter that can take over soonest. */
+  #successorIn({ members }: MembersView): NodeId | null {
+    const able = members
+      .filter(
+        ({ id, role, isLeader }) => role === 'voter' && this.#voters.includes(id) && !isLeader,
+      )
+      .filter(({ state, isReachable }) => state === 'active' && isReachable);
+    return (able.sort((left, right) => left.lag! - right.lag!)[0]?.id ?? null) as NodeId | null;
+  }
+
+  /** Returns whether the target leads group 0. The leaders of the other groups are balanced. */
   async #transfer(target: NodeId): Promise<boolean> {
     const { node } = this.#sources;
-    const isDone = (): boolean => node.groups.every(({ raft }) => raft.leader === target);
+    const isDone = (): boolean => catalogOf(node)?.raft.leader === target;
     const giveUpAt = performance.now() + TRANSFER_WITHIN_MS;
     for (let askAt = 0; !isDone() && performance.now() < giveUpAt; await sleep(LOOK_EVERY_MS)) {
       if (performance.now() < askAt) continue;
@@ -216,10 +236,9 @@ export class MemberRoutes {
 
   #transferOwn(target: NodeId): void {
     const { node, ask } = this.#sources;
-    for (const group of node.groups) {
-      if (!isLeading(group) || isTransferring(group) || target === node.config.id) continue;
-      ask({ kind: 'transfer', group: group.id, target });
-    }
+    const group = catalogOf(node);
+    if (group === null || !isLeading(group) || isTransferring(group)) return;
+    if (target !== node.config.id) ask({ kind: 'transfer', group: group.id, target });
   }
 }
 
@@ -227,14 +246,6 @@ interface Who {
   readonly caller: Caller;
   /** Logs what the caller asks for. */
   readonly note: (what: string) => void;
-}
-
-/** The voter that can take over soonest. */
-function successorIn({ members }: MembersView): NodeId | null {
-  const able = members.filter(
-    (it) => it.role === 'voter' && it.state === 'active' && it.isReachable && !it.isLeader,
-  );
-  return (able.sort((left, right) => left.lag! - right.lag!)[0]?.id ?? null) as NodeId | null;
 }
 
 function objectIn(text: string): Body | null {

@@ -1,4 +1,5 @@
 /** The JSON of /api/v1/members. docs/api.md describes it. Types only. */
+import type { Moves } from '../groups/types.ts';
 
 export type MemberRole = 'voter' | 'learner';
 
@@ -41,11 +42,13 @@ export interface MembersView {
   /** Of group 0. Null: none has answered. */
   readonly leader: number | null;
   readonly isChanging: boolean;
-  /** How many more voters may fail. -1: no leader has answered. */
+  /** How many more voters of any group may fail. -1: some group has no leader that has answered. */
   readonly survives: number;
   /** Why the change waits. */
   readonly blocked: string | null;
   readonly members: readonly MemberView[];
+  /** Null: there is one group. */
+  readonly moves: Moves | null;
 }
 
 export interface MemberAddition {

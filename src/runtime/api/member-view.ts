@@ -9,6 +9,9 @@ import { nodesText } from '../../node/membership/plan.ts';
 import { type GroupReport, type MemberReport, reportOf } from '../../node/membership/report.ts';
 import { checkLevel } from '../../node/replication/feature-level.ts';
 import { findGroup, type NodeState } from '../../node/state.ts';
+import { catalogOf, hasSeveralGroups, settingsOf } from '../groups/catalog.ts';
+import { listText } from '../groups/texts.ts';
+import { groupsView } from '../groups/view.ts';
 import type { MemberProgress, MemberState, MembersView, MemberView } from './member-types.ts';
 import { sum } from './status.ts';
 
@@ -95,11 +98,10 @@ export class Estimates {
 }
 
 /** Without a record, the flags name the members. A removed one is listed while a group has it. */
-function linesOf({ roster, groups: own }: NodeState, groups: readonly GroupReport[]): MemberLine[] {
+function linesOf(node: NodeState, groups: readonly GroupReport[]): MemberLine[] {
+  const { roster } = node;
   const placed = groups.flatMap(({ members }) => members.map(({ id }) => id));
-  const local = own.flatMap(({ raft }) =>
-    allMembers(currentConfiguration(raft)).map((it) => it.id),
-  );
+  const local = allMembers(currentConfiguration(catalogOf(node)!.raft)).map((it) => it.id);
   const ids = new Set([...(roster.wanted?.members.map(({ id }) => id) ?? local), ...placed]);
   return ([...ids] as MemberLine['id'][])
     .sort((left, right) => left - right)
@@ -114,35 +116,40 @@ function linesOf({ roster, groups: own }: NodeState, groups: readonly GroupRepor
     });
 }
 
+/** With several groups only some members vote in group 0, and the placement names them. */
+const votesInCatalog = ({ placement: { record } }: NodeState, id: number): boolean =>
+  record === null || record.homes[CATALOG_GROUP]!.some((home) => home === id);
+
+/** `report` is the member's place in group 0. */
 function stateOf(
+  node: NodeState,
   { id, role, moved, since }: MemberLine,
-  places: readonly (MemberReport | undefined)[],
+  report: MemberReport | undefined,
   reports: readonly NodeReport[],
 ): MemberState {
   if (role === 'leaving') return 'leaving';
-  if (places.includes(undefined)) return 'waiting';
-  const all = places as readonly MemberReport[];
-  const isBehind = ({ place, hasCaughtUp }: MemberReport): boolean =>
-    place === 'learner' && !hasCaughtUp;
+  if (report === undefined) return 'waiting';
+  const { place, hasCaughtUp, isReachable } = report;
+  const isBehind = place === 'learner' && !hasCaughtUp;
   const isMoving = ({ node, moving, revision }: NodeReport): boolean =>
     node !== id && (moving.includes(id) || (moved > since && revision < moved));
   if (reports.some(isMoving)) return 'moving';
-  if (role === 'learner') {
-    if (all.some(({ place }) => place !== 'learner')) return 'demoting';
-    return all.some((it) => isBehind(it) && it.isReachable) ? 'catching-up' : 'active';
+  if (role === 'learner' && place !== 'learner') return 'demoting';
+  if (role === 'learner' || !votesInCatalog(node, id)) {
+    return isBehind && isReachable ? 'catching-up' : 'active';
   }
-  if (all.some(isBehind)) return 'catching-up';
-  return all.every(({ place }) => place === 'voter') ? 'active' : 'promoting';
+  if (isBehind) return 'catching-up';
+  return place === 'voter' ? 'active' : 'promoting';
 }
 
-/** Without the leaders' reports, this node's own configurations must do. */
-function ownStateOf({ groups }: NodeState, { id, role }: MemberLine): MemberState {
+/** Without the leader's report, this node's own configuration must do. */
+function ownStateOf(node: NodeState, { id, role }: MemberLine): MemberState {
   if (role === 'leaving') return 'leaving';
-  const configurations = groups.map(({ raft }) => currentConfiguration(raft));
+  const configuration = currentConfiguration(catalogOf(node)!.raft);
   const isIn = (half: readonly { readonly id: number }[]) => half.some((it) => it.id === id);
-  if (!configurations.every((it) => isIn(allMembers(it)))) return 'waiting';
-  if (configurations.every(({ voters }) => isIn(voters) === (role === 'voter'))) return 'active';
-  return role === 'voter' ? 'promoting' : 'demoting';
+  if (!isIn(allMembers(configuration))) return 'waiting';
+  if (role === 'learner') return isIn(configuration.voters) ? 'demoting' : 'active';
+  return isIn(configuration.voters) || !votesInCatalog(node, id) ? 'active' : 'promoting';
 }
 
 function whyWaiting({ roster }: NodeState, { id, address, state, isReachable }: MemberView) {
@@ -154,19 +161,24 @@ function whyWaiting({ roster }: NodeState, { id, address, state, isReachable }: 
   return hasReturned ? `${start} and an empty directory` : start;
 }
 
+/** The node must have group 0. */
 export function membersView(
   node: NodeState,
   reports: readonly NodeReport[],
   estimates: Estimates,
 ): MembersView {
   const groups = newestReports(reports);
-  const isLed = groups.length >= (node.groups[0]?.store.settings?.groupCount ?? 1);
-  const leader = groups.find(({ group }) => group === CATALOG_GROUP)?.leader ?? null;
+  const catalog = groups.find(({ group }) => group === CATALOG_GROUP);
+  const isLed = catalog !== undefined;
+  const leader = catalog?.leader ?? null;
+  const placement = hasSeveralGroups(node) ? groupsView(node) : null;
+  const ids = Array.from({ length: settingsOf(node)?.groupCount ?? 1 }, (_, id) => id);
+  const unled = ids.filter((id) => !groups.some(({ group }) => group === id));
   const members = linesOf(node, groups).map((line): MemberView => {
     const { id, address } = line;
-    const places = groups.map((group) => group.members.find((it) => it.id === id));
-    const found = places.filter((place) => place !== undefined);
-    const state = isLed ? stateOf(line, places, reports) : ownStateOf(node, line);
+    const found = groups.flatMap((group) => group.members.filter((it) => it.id === id));
+    const place = catalog?.members.find((it) => it.id === id);
+    const state = isLed ? stateOf(node, line, place, reports) : ownStateOf(node, line);
     const votes = line.role === 'leaving' ? found.some((it) => it.place !== 'learner') : null;
     return {
       id,
@@ -174,7 +186,7 @@ export function membersView(
       role: (votes ?? line.role === 'voter') ? 'voter' : 'learner',
       state,
       isLeader: id === leader,
-      isReachable: isLed ? found.length > 0 && found.every((it) => it.isReachable) : null,
+      isReachable: isLed ? (place?.isReachable ?? false) : null,
       lag: isLed && found.length > 0 ? sum(found.map(({ lag }) => lag)) : null,
       progress: state === 'catching-up' ? estimates.progress(id, found, performance.now()) : null,
     };
@@ -183,14 +195,18 @@ export function membersView(
   const reasons = [
     ...groups.map(({ blocked }) => blocked),
     ...members.map((member) => whyWaiting(node, member)),
+    placement?.blocked ?? null,
+    unled.length === 0 ? null : `no leader of ${listText('group', unled)} answers`,
   ].filter((reason) => reason !== null);
   return {
     self: node.config.id,
     revision: Math.max(0, node.roster.revision),
     leader,
     isChanging: members.some(({ state }) => state !== 'active'),
-    survives: isLed ? Math.max(-1, Math.min(...groups.map(({ survives }) => survives))) : -1,
+    survives:
+      unled.length === 0 ? Math.max(-1, Math.min(...groups.map(({ survives }) => survives))) : -1,
     blocked: isLed ? [...new Set(reasons)].join('; ') || null : 'no leader answers',
     members,
+    moves: placement && { move: placement.move, movesLeft: placement.movesLeft },
   };
 }

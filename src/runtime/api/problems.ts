@@ -1,5 +1,8 @@
 /** Turns health checks and warnings into problems: what is wrong, and what to do about it. */
 import { errorRow, isErrorCode } from '../../base/errors.ts';
+import { listText } from '../groups/texts.ts';
+import { isTroubleCode, troublesOf } from '../groups/troubles.ts';
+import type { GroupsView } from '../groups/types.ts';
 import type { Check } from '../health/health.ts';
 import type { ClusterView, NodeView, Problem, SettingsStatus } from './types.ts';
 
@@ -11,7 +14,7 @@ const LAG_WARNING_ENTRIES = 10_000;
 /** Aliases of `vote` and `space`. */
 const ALIASES = ['seat', 'room'];
 /** Without a leader, or outside the cluster, these fail too and add nothing. */
-const AFTER_LEADER = ['formed', 'vote', 'quorum', 'peers'];
+const AFTER_LEADER = ['formed', 'vote', 'quorum', 'peers', 'groups'];
 
 /** The words for failed checks that have no error code. */
 const CHECK_WORDS: Readonly<Record<string, readonly [detail: string, remedy: string]>> = {
@@ -23,6 +26,7 @@ const CHECK_WORDS: Readonly<Record<string, readonly [detail: string, remedy: str
   quorum: ['the node has lost contact with its leader or quorum', 'Check the other nodes.'],
   apply: ['the node is catching up', 'If the lag does not shrink, check its disk and CPU.'],
   peers: ['the node is cut off', 'Check the network, firewalls and --peers.'],
+  groups: ['the node does not know all groups yet', 'Wait. If it lasts, see `kv group list`.'],
   helpers: ['a part of the node has failed', 'The node restarts it. Its log names the cause.'],
 };
 
@@ -74,7 +78,7 @@ function warningWords(detail: string): Words {
 
 /** Adds what only a view of all nodes shows, merges equal problems and puts errors first. */
 export function clusterProblems(
-  view: Pick<ClusterView, 'nodes' | 'groups' | 'settings'>,
+  view: Pick<ClusterView, 'nodes' | 'groups' | 'settings' | 'placement'>,
   reported: readonly Problem[],
 ): Problem[] {
   const down = hasReadyQuorum(view) ? DOWN : DOWN_WITHOUT_QUORUM;
@@ -83,11 +87,26 @@ export function clusterProblems(
     const all = node.state === 'down' ? [absent] : findings(node, view.settings);
     return all.map((words) => problem('warning', [node.node], words));
   });
-  const merged = Map.groupBy([...reported, ...found], ({ code, detail }) => `${code} ${detail}`);
+  // Every node reports the troubles of groups, but they are not its own.
+  const own = reported.filter(({ code }) => !isTroubleCode(code));
+  const all = [...own, ...found, ...groupProblems(view.placement)];
+  const merged = Map.groupBy(all, ({ code, detail }) => `${code} ${detail}`);
   return [...merged.values()]
     .map((same) => ({ ...same[0]!, nodes: same.flatMap((each) => each.nodes) }))
     .sort((left, right) => left.severity.localeCompare(right.severity))
     .slice(0, PROBLEMS_MAX);
+}
+
+function groupProblems(view: GroupsView | null): Problem[] {
+  if (view === null || view.healing === 'off') return [];
+  const problems = troublesOf(view).map(({ severity, nodes, code, detail }) =>
+    problem(severity, [...nodes], { code, detail, remedy: errorRow(code).remedy }),
+  );
+  const full = view.groups.filter(({ bytes }) => bytes > QUOTA_WARNING * view.quota);
+  if (full.length === 0) return problems;
+  const ids = full.map(({ id }) => id);
+  const detail = `${listText('group', ids)}: ${NEARLY_FULL.detail}`;
+  return [...problems, problem('warning', [], { ...NEARLY_FULL, detail })];
 }
 
 /** It is added, and no group has it yet. */
@@ -109,7 +128,8 @@ function hasReadyQuorum({ nodes, groups }: Pick<ClusterView, 'nodes' | 'groups'>
 
 function findings({ lag, figures }: NodeView, settings: SettingsStatus | null): Words[] {
   if (figures === null) return [SILENT];
-  const quota = settings === null ? Number.POSITIVE_INFINITY : settings.quota * settings.groups;
+  // With several groups, each has its own quota.
+  const quota = settings?.groups === 1 ? settings.quota : Number.POSITIVE_INFINITY;
   return [
     ...(figures.bytes > QUOTA_WARNING * quota ? [NEARLY_FULL] : []),
     ...((lag ?? 0) > LAG_WARNING_ENTRIES ? [LAGGING] : []),

@@ -2,11 +2,13 @@
 import type { Distribution } from '../../base/distribution.ts';
 import { NOBODY } from '../../base/units.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
+import { dataGroupCount } from '../../core/router/ring.ts';
 import { clientKeys, logicalBytes } from '../../core/store/state.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
 import { STAGES } from '../../node/metrics/stages.ts';
 import type { NodeState } from '../../node/state.ts';
+import { settingsOf } from '../groups/catalog.ts';
 import { checksOf, isReady, type Surroundings } from '../health/health.ts';
 import { phaseNames } from '../health/phase-names.ts';
 import { withoutTrailingZeros } from './histograms.ts';
@@ -43,18 +45,18 @@ export function statusOf(sources: StatusSources): NodeStatus {
     memoryBytes: process.memoryUsage.rss(),
     diskFreeBytes: sources.freeBytes(),
     peersDown: [...new Set([...around.linksDown, ...dead.map(({ id }) => id)])],
-    settings: settingsOf(node),
+    settings: settingsStatus(node),
     groups: node.groups.map(groupStatus),
     problems: nodeProblems(node.config.id, checks, sources.warnings()),
     latency: latencyOf(node),
   };
 }
 
-function settingsOf(node: NodeState): SettingsStatus | null {
-  const settings = node.groups[0]?.store.settings ?? null;
+function settingsStatus(node: NodeState): SettingsStatus | null {
+  const settings = settingsOf(node);
   if (settings === null) return null;
-  const { quotaBytes: quota, durability, groupCount: groups } = settings;
-  return { quota, durability, groups };
+  const { quotaBytes: quota, durability, groupCount } = settings;
+  return { quota, durability, groups: dataGroupCount(groupCount) };
 }
 
 function groupStatus({ id, raft, store }: Group): GroupStatus {

@@ -2,6 +2,7 @@
 import type { Role } from '../../core/raft/state.ts';
 import type { Durability } from '../../core/types.ts';
 import type { Stage } from '../../node/metrics/stages.ts';
+import type { GroupsView } from '../groups/types.ts';
 import type { RecentLine } from '../log/recent-lines.ts';
 
 export interface ErrorBody {
@@ -12,7 +13,7 @@ export interface ErrorBody {
 
 export interface Problem extends ErrorBody {
   readonly severity: 'error' | 'warning';
-  /** The nodes that have it. */
+  /** The nodes that have it. Empty: the cluster as a whole. */
   readonly nodes: readonly number[];
 }
 
@@ -64,8 +65,10 @@ export interface ClusterHistory {
 }
 
 export interface SettingsStatus {
+  /** Of each group. */
   readonly quota: number;
   readonly durability: Durability;
+  /** Those with keys. */
   readonly groups: number;
 }
 
@@ -90,6 +93,7 @@ export interface NodeFigures {
   /** Milliseconds since 1970. It changes with each restart. */
   readonly startedAt: number;
   readonly uptimeMs: number;
+  /** Of the groups that it holds. */
   readonly keys: number;
   readonly bytes: number;
   readonly connections: number;
@@ -123,7 +127,7 @@ export interface NodeView extends NodeAddress {
   /** Role and term are those of group 0. */
   readonly role: Role | null;
   readonly term: number | null;
-  /** Committed entries that it lacks, over all groups. Null if no leader knows. */
+  /** Committed entries that it lacks, over its groups. Null if no leader knows. */
   readonly lag: number | null;
   readonly figures: NodeFigures | null;
 }
@@ -137,6 +141,8 @@ export interface ClusterView {
   readonly settings: SettingsStatus | null;
   readonly edgesMicros: readonly number[];
   readonly groups: readonly GroupView[];
+  /** Null: the node does not know the groups yet. */
+  readonly placement: GroupsView | null;
   readonly nodes: readonly NodeView[];
   readonly problems: readonly Problem[];
 }

@@ -9,6 +9,8 @@ import { json } from '../api/answer.ts';
 import type { Route } from '../api/api.ts';
 import type { Member, Members } from '../api/members.ts';
 import { type StatusSources, statusOf } from '../api/status.ts';
+import { heldGroups, settingsOf } from '../groups/catalog.ts';
+import { groupsView } from '../groups/view.ts';
 import { hostPortText } from '../peers/diagnosis.ts';
 import type { PeerLink } from '../peers/link.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
@@ -52,7 +54,8 @@ export class DoctorRoutes {
   async #all(): Promise<ClusterExamination> {
     const { config, roster } = this.#sources.node;
     const members = await Promise.all(this.#members.all.map((member) => this.#examine(member)));
-    return { self: config.id, isMember: roster.standing === 'member', members };
+    const groups = groupsView(this.#sources.node);
+    return { self: config.id, isMember: roster.standing === 'member', members, groups };
   }
 
   async #examine(member: Member): Promise<ExaminedMember> {
@@ -84,7 +87,7 @@ export class DoctorRoutes {
     const probed = await this.#probing;
     const { node, tls } = this.#sources;
     const { version, cluster, bytes, problems } = statusOf(this.#sources);
-    const settings = node.groups[0]?.store.settings ?? null;
+    const settings = settingsOf(node);
     const address = node.config.advertised ?? node.roster.addresses.get(node.config.id);
     const isNamed = address !== undefined && this.#members.peers.length > 0;
     return {
@@ -94,8 +97,9 @@ export class DoctorRoutes {
       levelMax: FEATURE_LEVEL_MAX,
       settings: settings && {
         featureLevel: settings.featureLevel,
-        quotaBytes: settings.quotaBytes * settings.groupCount,
+        quotaBytes: settings.quotaBytes,
       },
+      groups: Math.max(1, heldGroups(node)),
       storedBytes: bytes,
       ...probed,
       tls: tls && tlsFacts(tls, isNamed ? partsOf(address).host : null),

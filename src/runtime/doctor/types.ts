@@ -1,5 +1,6 @@
 /** The JSON of /api/v1/doctor: facts, which `kv doctor` judges. Types only. */
 import type { Problem } from '../api/types.ts';
+import type { GroupsView } from '../groups/types.ts';
 import type { TlsMode } from '../tls/node-tls.ts';
 
 export interface SyncTimes {
@@ -56,6 +57,8 @@ export interface Examination {
   readonly levelMax: number;
   /** Null: the node has no settings yet. */
   readonly settings: { readonly featureLevel: number; readonly quotaBytes: number } | null;
+  /** The groups with keys that it holds, at least 1. Each has the quota. Older versions omit it. */
+  readonly groups?: number;
   readonly storedBytes: number;
   readonly machine: MachineFacts;
   readonly tls: TlsFacts | null;
@@ -87,4 +90,6 @@ export interface ClusterExamination {
   readonly self: number;
   readonly isMember: boolean;
   readonly members: readonly ExaminedMember[];
+  /** Null: the node does not know them yet. Older versions omit it. */
+  readonly groups?: GroupsView | null;
 }

@@ -62,6 +62,7 @@ function nodeOf({
     formation: { ids: [1, 2, 3], heard: new Map(words) },
     roster: { standing: 'member', mayForm: true, ids: [1, 2, 3], wishFor: () => null },
     foreign: new Map(),
+    placement: { record: null },
     repair: null,
     space: { level: 'ample', freeBytes: 1 },
     groups: cluster === null ? [] : [group],

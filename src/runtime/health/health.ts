@@ -2,7 +2,7 @@
  * A node's health, computed on demand from its state, for /readyz, /health and the log.
  *
  * A node is ready when it makes progress: it serves, hears from a leader, reaches a quorum, and its
- * store keeps up with the commit index.
+ * store keeps up with the commit index. That is about group 0. groups.ts adds the others.
  */
 import { type Failure, failure } from '../../base/errors.ts';
 import { NOBODY, type NodeId } from '../../base/units.ts';
@@ -13,9 +13,11 @@ import { isLive } from '../../core/swim/state.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
+import { catalogOf, hasSeveralGroups } from '../groups/catalog.ts';
 import { NO_PROBLEMS, type PeerDiagnosis } from '../peers/diagnosis.ts';
 import type { HelperStatus } from '../supervision/supervisor.ts';
 import { checkClock } from './clock-check.ts';
+import { followingReplicas, groupsCheck, groupsVote } from './groups.ts';
 import { isLearnerForGood, standingText } from './membership.ts';
 import { phaseNames, REPAIR_NAMES } from './phase-names.ts';
 
@@ -69,6 +71,7 @@ export function checksOf(node: NodeState, around: Surroundings): Check[] {
     cluster(node),
     voteCheck,
     spaceCheck,
+    ...(hasSeveralGroups(node) ? [groupsCheck(node, around.linksDown)] : []),
   ];
 }
 
@@ -98,22 +101,22 @@ const failureText = ({ code, detail }: Failure): string => `${code}: ${detail}`;
 
 function leader(node: NodeState, { linksDown, diagnosis }: Surroundings): Check {
   const name = 'leader';
-  const leaders = node.groups.map(({ raft }) => raft.leader);
-  if (leaders.length === 0 || leaders.includes(NOBODY)) {
+  const id = catalogOf(node)?.raft.leader ?? NOBODY;
+  if (id === NOBODY) {
     return { name, isGood: false, detail: explainNoLeader(node, linksDown, diagnosis) };
   }
-  return { name, isGood: true, detail: leaders.map((id) => `node ${id}`).join(', ') };
+  return { name, isGood: true, detail: `node ${id}` };
 }
 
 /** The cluster accepts commands once every initial member holds entry 1. */
-function formed({ groups }: NodeState): Check {
+function formed(node: NodeState): Check {
   const name = 'formed';
-  if (groups.length === 0) return { name, isGood: false, detail: 'no group yet' };
-  const unformed = groups.find(({ raft }) => !isFormed(raft));
-  if (unformed === undefined) {
+  const group = catalogOf(node);
+  if (group === null) return { name, isGood: false, detail: 'no group yet' };
+  if (isFormed(group.raft)) {
     return { name, isGood: true, detail: 'every initial member holds the first entry' };
   }
-  return { name, isGood: false, detail: failureText(unformedFailure(unformed)) };
+  return { name, isGood: false, detail: failureText(unformedFailure(group)) };
 }
 
 /**
@@ -121,11 +124,11 @@ function formed({ groups }: NodeState): Check {
  * the next node too early and lose the quorum.
  */
 function vote(node: NodeState): Check {
-  const { groups, self } = node;
+  if (hasSeveralGroups(node)) return groupsVote(node);
   if (isLearnerForGood(node)) return { name: 'vote', isGood: true, detail: 'a learner needs none' };
-  const isOurs = ({ store }: Member): boolean => store === self?.store;
-  const hasVote = ({ raft }: Group): boolean => halvesOf(raft).every((half) => half.some(isOurs));
-  const isGood = groups.length > 0 && groups.every(hasVote);
+  const isOurs = ({ store }: Member): boolean => store === node.self?.store;
+  const group = catalogOf(node);
+  const isGood = group !== null && halvesOf(group.raft).every((half) => half.some(isOurs));
   const detail = isGood ? 'this store has a vote' : 'this store has no full vote yet';
   return { name: 'vote', isGood, detail };
 }
@@ -193,8 +196,8 @@ function explainElection(
   linksDown: readonly NodeId[],
   cause: string | null,
 ): string {
-  const group = node.groups.find(({ raft }) => raft.leader === NOBODY);
-  if (group === undefined) return 'NO_LEADER: waiting for a leader that knows this store';
+  const group = catalogOf(node);
+  if (group?.raft.leader !== NOBODY) return 'NO_LEADER: waiting for a leader that knows this store';
   if (currentConfiguration(group.raft).voters.length === 0) {
     return 'NO_LEADER: this store has no entry yet; a leader sends it the first one';
   }
@@ -251,11 +254,11 @@ const listOf = (ids: readonly NodeId[]): string =>
 function quorum(node: NodeState, now: number): Check {
   const name = 'quorum';
   const boundMs = QUIET_TIMEOUTS_MAX * node.config.electionTimeoutMs;
-  let oldest = 0;
-  for (const group of node.groups) oldest = Math.max(oldest, quietMs(group, now));
-  if (node.groups.length === 0) return { name, isGood: false, detail: 'no group yet' };
-  const detail = Number.isFinite(oldest) ? `heard ${Math.floor(oldest)} ms ago` : 'never heard';
-  return { name, isGood: oldest <= boundMs, detail };
+  const group = catalogOf(node);
+  if (group === null) return { name, isGood: false, detail: 'no group yet' };
+  const ms = quietMs(group, now);
+  const detail = Number.isFinite(ms) ? `heard ${Math.floor(ms)} ms ago` : 'never heard';
+  return { name, isGood: ms <= boundMs, detail };
 }
 
 /** The time since a leader heard from a quorum, or a follower from its leader. */
@@ -277,7 +280,8 @@ function applied(node: NodeState, { now, lastAppliedAt }: Surroundings): Check {
   const boundMs = QUIET_TIMEOUTS_MAX * node.config.electionTimeoutMs;
   let lag = 0;
   let isLate = false;
-  for (const { raft, store, freshness } of node.groups) {
+  const groups = [catalogOf(node) ?? [], followingReplicas(node)].flat();
+  for (const { raft, store, freshness } of groups) {
     lag = Math.max(lag, raft.commitIndex - store.appliedIndex);
     // A leader that still replays its log serves nothing, however few entries are left.
     isLate ||= store.appliedIndex < Math.min(raft.leading?.noopIndex ?? 0, raft.commitIndex);
@@ -355,11 +359,12 @@ function cluster(node: NodeState): Check {
  * a node that has just started must first be connected with every live peer, in both directions.
  */
 function peers(node: NodeState, around: Surroundings): Check {
-  const { groups, config } = node;
+  const { config } = node;
   const { linksDown } = around;
   const isHeardBy = ({ id }: Member): boolean =>
     id === config.id || (node.roster.ids.includes(id) && !linksDown.includes(id));
-  const isGood = groups.every(({ raft }) => hasQuorum(currentConfiguration(raft), isHeardBy));
+  const group = catalogOf(node);
+  const isGood = group === null || hasQuorum(currentConfiguration(group.raft), isHeardBy);
   const down = linksDown.length === 0 ? 'all connected' : `not connected: ${listOf(linksDown)}`;
   const fault = isGood
     ? explainAwaited(node, around)

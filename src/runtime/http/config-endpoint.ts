@@ -11,6 +11,8 @@
  *    no Origin. Without a login its Host must be an address, localhost or a name of the cluster,
  *    which prevents DNS rebinding.
  * 4. The log says who proposed a change.
+ * 5. With several groups it is the leader of group 0, and it replies once the other leaders have
+ *    copied the change. There are three more settings: "replicas", "healAfterMs" and "healing".
  */
 import type { IncomingMessage } from 'node:http';
 import net from 'node:net';
@@ -18,16 +20,16 @@ import { setImmediate as afterTurn, setTimeout as sleep } from 'node:timers/prom
 import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { NOBODY, type Term } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
-import { isCommitHeld } from '../../core/raft/commit.ts';
+import { changePolicy, DEFAULT_POLICY, type Policy } from '../../core/placement/record.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { lastIndex } from '../../core/raft/log.ts';
+import { dataGroupCount } from '../../core/router/ring.ts';
 import {
   checkChanges,
   checkQuota,
   DURABILITIES,
   encodeChanges,
   type SettingChange,
-  settingValue,
 } from '../../core/settings.ts';
 import { type Durability, OPERATION, type Settings } from '../../core/types.ts';
 import type { AdminRequest } from '../../node/contract.ts';
@@ -38,6 +40,14 @@ import { CHANGE_HEADER } from '../api/access.ts';
 import { type Answer, json, LOGIN_ENDED } from '../api/answer.ts';
 import { addressOf, type Caller, isProven } from '../api/callers.ts';
 import type { BodyLimit, Transfer } from '../api/transfer.ts';
+import { catalogOf, hasSeveralGroups, settingsOf } from '../groups/catalog.ts';
+import {
+  type GroupRoutes,
+  includesChanges,
+  type PolicyChange,
+  settingsInForce,
+} from '../groups/routes.ts';
+import { listText } from '../groups/texts.ts';
 import { unformedFailure } from '../health/health.ts';
 import type { DaemonLog } from '../log/log.ts';
 
@@ -52,7 +62,20 @@ export interface ConfigEndpoint {
   readonly node: NodeState;
   readonly log: DaemonLog;
   readonly ask: (request: AdminRequest) => void;
+  readonly groups: GroupRoutes;
 }
+
+interface Changes {
+  readonly settings: readonly SettingChange[];
+  readonly policy: readonly PolicyChange[];
+}
+
+/** By their names in JSON: the names for GROUPS SET, and the types. */
+const POLICY_SETTINGS = new Map([
+  ['replicas', ['replicas', 'number']],
+  ['healAfterMs', ['heal-after', 'number']],
+  ['healing', ['healing', 'string']],
+]);
 
 export async function answerConfig(
   endpoint: ConfigEndpoint,
@@ -69,7 +92,7 @@ export async function answerConfig(
   const changes = readChanges(body.toString());
   if ('code' in changes) return refusal(400, changes.code, changes.detail);
   if (!caller.isValid()) return LOGIN_ENDED;
-  return change(endpoint, changes, () => {
+  return change(endpoint, changes, caller, () => {
     const [user, address, settings] = [caller.user.name, addressOf(request), parsed(`${body}`)];
     const line = {
       component: 'http',
@@ -83,15 +106,22 @@ export async function answerConfig(
 }
 
 function inForce(node: NodeState): Answer {
-  const settings = node.groups[0]?.store.settings ?? null;
+  const settings = settingsOf(node);
   if (settings === null) return refusal(503, 'UNAVAILABLE', 'this node has no settings yet');
-  return json(200, settingsJson(settings));
+  const { record } = node.placement;
+  return json(200, { ...settingsJson(settings), ...(record && policyJson(record)) });
 }
+
+const policyJson = ({ replicas, healAfterMs, isPaused }: Policy): object => ({
+  replicas,
+  healAfterMs,
+  healing: isPaused ? 'paused' : 'on',
+});
 
 const settingsJson = ({ quotaBytes, durability, groupCount, ...rest }: Settings): object => ({
   quota: quotaBytes,
   durability,
-  groups: groupCount,
+  groups: dataGroupCount(groupCount),
   sessionsMax: rest.sessionsMax,
   sessionIdleMs: rest.sessionIdleMs,
   sessionResultBytesMax: rest.sessionResultBytesMax,
@@ -111,16 +141,20 @@ function isAllowed({ roster }: NodeState, { headers }: IncomingMessage, caller: 
   return host === 'localhost' || net.isIP(host) !== 0 || names.includes(host);
 }
 
-function readChanges(body: string): readonly SettingChange[] | Failure {
+function readChanges(body: string): Changes | Failure {
   const wanted = parsed(body);
   if (wanted === null) return failure('BAD_SETTING', 'the body is not an object of settings');
-  const changes: SettingChange[] = [];
+  const settings: SettingChange[] = [];
+  const policy: PolicyChange[] = [];
   for (const [name, value] of Object.entries(wanted)) {
     const change = changeOf(name, value);
-    if (change === null) return failure('BAD_SETTING', `${name}: ${JSON.stringify(value)}`);
-    changes.push(change);
+    const [word, type] = POLICY_SETTINGS.get(name) ?? [];
+    if (change !== null) settings.push(change);
+    else if (typeof value === type) policy.push([word!, `${value}`]);
+    else return failure('BAD_SETTING', `${name}: ${JSON.stringify(value)}`);
   }
-  return changes.length > 0 ? changes : failure('BAD_SETTING', 'no setting is named');
+  const isEmpty = settings.length + policy.length === 0;
+  return isEmpty ? failure('BAD_SETTING', 'no setting is named') : { settings, policy };
 }
 
 function parsed(body: string): object | null {
@@ -142,13 +176,14 @@ function changeOf(name: string, value: unknown): SettingChange | null {
 
 async function change(
   endpoint: ConfigEndpoint,
-  changes: readonly SettingChange[],
+  { settings: changes, policy }: Changes,
+  caller: Caller,
   proposed: () => void,
 ): Promise<Answer> {
-  const { node, ask } = endpoint;
-  const group = node.groups[0];
+  const { node, groups } = endpoint;
+  const group = catalogOf(node);
   const settings = group?.store.settings ?? null;
-  if (group === undefined || settings === null || !isLeading(group)) return notLeader(group);
+  if (group === null || settings === null || !isLeading(group)) return notLeader(group);
   if (!isFormed(group.raft)) {
     const { code, detail } = unformedFailure(group);
     return refusal(503, code, detail);
@@ -158,8 +193,40 @@ async function change(
   const problem =
     checkChanges(settings, changes) ??
     checkQuota(quota?.value ?? 0) ??
-    checkLevel(node, group, level?.value ?? 0);
+    checkLevel(node, group, level?.value ?? 0) ??
+    checkPolicy(node, policy);
   if (problem !== null) return refusal(400, problem.code, problem.detail);
+  if (changes.length === 0) proposed();
+  const refused = changes.length === 0 ? null : await propose(endpoint, group, changes, proposed);
+  if (refused !== null) return refused;
+  const failed = policy.length === 0 ? null : await groups.setPolicy(policy, caller);
+  if (failed !== null) return refusal(STATUS_OF[failed.code] ?? 503, failed.code, failed.detail);
+  const late =
+    changes.length > 0 && hasSeveralGroups(node) ? await groups.untilCopied(changes) : [];
+  if (late.length === 0) return inForce(node);
+  const detail = `the change is recorded, but not yet in force in ${listText('group', late)}`;
+  return refusal(504, 'UNCERTAIN', detail);
+}
+
+const STATUS_OF: Partial<Record<ErrorCode, number>> = { BAD_SETTING: 400, UNCERTAIN: 504 };
+
+function checkPolicy(node: NodeState, changes: readonly PolicyChange[]): Failure | null {
+  for (const [name, value] of changes) {
+    const result = hasSeveralGroups(node)
+      ? changePolicy(DEFAULT_POLICY, name, value)
+      : `${name} needs several groups, and this cluster has one, which every node holds`;
+    if (typeof result === 'string') return failure('BAD_SETTING', result);
+  }
+  return null;
+}
+
+/** Null: the changes are in force in the group. */
+async function propose(
+  { node, ask }: ConfigEndpoint,
+  group: Group,
+  changes: readonly SettingChange[],
+  proposed: () => void,
+): Promise<Answer | null> {
   const value = encodeChanges(changes);
   const command = encodeCommand({ operation: OPERATION.SETTINGS, key: new Uint8Array(0), value });
   const { raft } = group;
@@ -174,7 +241,8 @@ async function change(
   proposed();
   const giveUpAt = performance.now() + node.config.requestTimeoutMs;
   while (isLeadingIn(group, term) && performance.now() <= giveUpAt) {
-    if (group.store.appliedIndex >= through && isInForce(group, changes)) return inForce(node);
+    const settings = group.store.appliedIndex >= through ? settingsInForce(group) : null;
+    if (settings !== null && includesChanges(settings, changes)) return null;
     await sleep(LOOK_EVERY_MS);
   }
   return refusal(504, 'UNCERTAIN', 'the change was proposed, and is not known to be in force');
@@ -183,17 +251,8 @@ async function change(
 const isLeadingIn = (group: Group, term: Term): boolean =>
   isLeading(group) && group.raft.currentTerm === term;
 
-function notLeader(group: Group | undefined): Answer {
-  const leader = group === undefined || group.raft.leader === NOBODY ? null : group.raft.leader;
+function notLeader(group: Group | null): Answer {
+  const leader = group === null || group.raft.leader === NOBODY ? null : group.raft.leader;
   const detail = leader === null ? 'there is no leader' : `node ${leader} leads`;
   return json(503, { code: 'UNAVAILABLE', detail, leader });
-}
-
-/** A durability mode is in force once it also covers all acknowledged writes. */
-function isInForce({ raft, store }: Group, changes: readonly SettingChange[]): boolean {
-  const { settings } = store;
-  if (settings === null || raft.durability !== settings.durability || !isCommitHeld(raft)) {
-    return false;
-  }
-  return changes.every((each) => settingValue(settings, each.name) === each.value);
 }

@@ -15,7 +15,6 @@ import { NOBODY } from '../../base/units.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Group } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
-import type { Gate } from '../api/access.ts';
 import { type Answer, json, refusal, text, withHeaders } from '../api/answer.ts';
 import { Api, type ApiSources } from '../api/api.ts';
 import { Transfer } from '../api/transfer.ts';
@@ -24,9 +23,9 @@ import { phaseNames } from '../health/phase-names.ts';
 import type { Metrics } from '../metrics/registry.ts';
 import { acceptTls, tlsRefusal } from '../tls/http.ts';
 
-import { answerConfig, type ConfigEndpoint } from './config-endpoint.ts';
+import { answerConfig } from './config-endpoint.ts';
 
-export interface HttpSources extends ConfigEndpoint, ApiSources {
+export interface HttpSources extends ApiSources {
   readonly metrics: Metrics;
 }
 
@@ -54,7 +53,7 @@ export function serveHttp(server: Server, sources: HttpSources): () => void {
     const rest = route === null ? '' : path.slice(route.path.length - 1);
     const answering =
       route === null
-        ? respond(sources, api.gate, request, transfer)
+        ? respond(sources, api, request, transfer)
         : api.answer(route, { request, response, transfer, query, search, rest });
     answering.then(
       (answer) => answer !== null && transfer.send(answer),
@@ -73,7 +72,7 @@ export function serveHttp(server: Server, sources: HttpSources): () => void {
 
 async function respond(
   sources: HttpSources,
-  gate: Gate,
+  { gate, groups }: Api,
   request: IncomingMessage,
   transfer: Transfer,
 ): Promise<Answer> {
@@ -92,7 +91,9 @@ async function respond(
       return health(sources);
     case CONFIG_PATH: {
       const caller = await gate.admitUser(request, { needs: mayChange ? 'settings' : 'user' });
-      return 'status' in caller ? caller : answerConfig(sources, request, transfer, caller);
+      if ('status' in caller) return caller;
+      const { node, log, ask } = sources;
+      return answerConfig({ node, log, ask, groups }, request, transfer, caller);
     }
     case '/metrics': {
       const caller = await gate.admitUser(request, { needs: 'user' });

@@ -3,12 +3,16 @@
  * counts what only shows by comparing two turns.
  */
 import { NOBODY, type NodeId } from '../../base/units.ts';
+import type { Policy } from '../../core/placement/record.ts';
 import type { Settings } from '../../core/types.ts';
 import type { NodeState, Phase } from '../../node/state.ts';
+import { catalogOf, hasSeveralGroups, settingsOf } from '../groups/catalog.ts';
 import { checkClock } from '../health/clock-check.ts';
 import { explainNoLeader, foreignText, stateCheck } from '../health/health.ts';
 import { phaseNames } from '../health/phase-names.ts';
 import type { PeerDiagnosis } from '../peers/diagnosis.ts';
+import { GroupWatch } from './group-changes.ts';
+import { type Asked, ignoredFlags } from './ignored-flags.ts';
 import type { DaemonLog } from './log.ts';
 
 /** Without a leader the log says why, this often. */
@@ -22,7 +26,7 @@ const DISK_STALLED =
 export interface WatchOptions {
   readonly node: NodeState;
   readonly log: DaemonLog;
-  readonly asked: Partial<Settings>;
+  readonly asked: Asked;
   readonly diagnosePeers: () => PeerDiagnosis;
   readonly linksDown: () => readonly NodeId[];
   /** Called once for each election of group 0 that this node sees. */
@@ -32,12 +36,14 @@ export interface WatchOptions {
 export class Watch {
   readonly #node: NodeState;
   readonly #log: DaemonLog;
-  readonly #asked: Partial<Settings>;
+  readonly #asked: Asked;
+  readonly #groups: GroupWatch;
   readonly #linksDown: () => readonly NodeId[];
   readonly #diagnosePeers: () => PeerDiagnosis;
   readonly #elected: WatchOptions['elected'];
   #peerProblems: readonly string[] = [];
   #settings: Settings | null = null;
+  #policy: Policy | null = null;
   #phase: Phase | null = null;
   #cluster: string | null = null;
   #leader: NodeId = NOBODY;
@@ -53,8 +59,7 @@ export class Watch {
   #state = '';
   #checkAt = 0;
   #explainAt: number | null = null;
-  /** Entries that became committed, as this node saw it. */
-  commits = 0;
+  #commits = 0;
   /** When an entry was last applied, on the node's clock; null: never. */
   lastAppliedAt: number | null = null;
 
@@ -68,6 +73,12 @@ export class Watch {
     this.#linksDown = linksDown;
     this.#diagnosePeers = diagnosePeers;
     this.#elected = elected;
+    this.#groups = new GroupWatch(node, log);
+  }
+
+  /** Entries that became committed, as this node saw it. */
+  get commits(): number {
+    return this.#commits + this.#groups.commits;
   }
 
   /** For the health pages. Without a leader, the `leader` check names the problems with peers. */
@@ -84,9 +95,13 @@ export class Watch {
     this.#lookAtSettings();
     this.#lookAtDisk();
     this.#lookAtForeignPeers();
-    this.#lookAtState();
+    const isDue = now >= this.#checkAt;
+    const isSplit = hasSeveralGroups(this.#node);
+    // With several groups it would visit all of them in every turn.
+    if (isDue || !isSplit) this.#lookAtState();
+    if (isSplit) this.#groups.look(isDue);
     this.#explain(now);
-    if (now < this.#checkAt) return;
+    if (!isDue) return;
     this.#checkAt = now + CHECK_EVERY_MS;
     this.#lookAtClock();
     this.#lookAtPeers();
@@ -119,10 +134,10 @@ export class Watch {
   }
 
   #lookAtRaft(now: number): void {
-    const group = this.#node.groups[0];
-    if (group === undefined) return;
+    const group = catalogOf(this.#node);
+    if (group === null) return;
     const { raft, store } = group;
-    this.commits += raft.commitIndex - (this.#commitIndex ?? raft.commitIndex);
+    this.#commits += raft.commitIndex - (this.#commitIndex ?? raft.commitIndex);
     this.#commitIndex = raft.commitIndex;
     if (store.appliedIndex !== this.#appliedIndex) this.lastAppliedAt = now;
     this.#appliedIndex = store.appliedIndex;
@@ -150,11 +165,14 @@ export class Watch {
   }
 
   #lookAtSettings(): void {
-    const settings = this.#node.groups[0]?.store.settings ?? null;
-    if (settings === this.#settings || settings === null) return;
+    const settings = settingsOf(this.#node);
+    const { record } = this.#node.placement;
+    if (settings === null || (settings === this.#settings && record === this.#policy)) return;
     this.#settings = settings;
-    this.ignored = differences(this.#asked, settings);
-    for (const difference of this.ignored) {
+    this.#policy = record;
+    const known = this.ignored;
+    this.ignored = ignoredFlags(this.#asked, settings, record);
+    for (const difference of this.ignored.filter((it) => !known.includes(it))) {
       this.#log.warn({ component: 'node', event: 'setting.ignored' }, difference);
     }
   }
@@ -206,11 +224,4 @@ export class Watch {
     const why = explainNoLeader(this.#node, this.#linksDown(), this.#diagnosePeers());
     this.#log.warn({ component: 'node', event: 'node.waiting' }, why);
   }
-}
-
-function differences(asked: Partial<Settings>, settings: Settings): string[] {
-  const names = Object.keys(asked) as (keyof Settings)[];
-  return names
-    .filter((name) => asked[name] !== settings[name])
-    .map((name) => `SETTING_IGNORED: ${name} is ${settings[name]}, not ${asked[name]} as asked`);
 }

@@ -2,7 +2,8 @@
  * Warns when a full store may not fit into this process's memory. All replicas hold the same data,
  * so the kernel would kill them at about the same time.
  *
- * 1. It checks the cluster's quota, which may differ from the flag and may change at run time.
+ * 1. It checks the cluster's quota, which may differ from the flag and may change at run time. With
+ *    several groups, each that the node holds may fill its own.
  * 2. It refuses nothing: a store far below its quota runs well, and only a running cluster can
  *    lower its quota.
  */
@@ -32,6 +33,10 @@ function fittingQuotaMib(limitBytes: number): number {
   return Math.floor(Math.min(bytes / (STATES_MAX + 1), (bytes - LOG_BYTES_MIN) / STATES_MAX) / MIB);
 }
 
+/** The data that fits by the rule. It is at least 1, because 0 would mean that there is no limit. */
+export const capacityBytes = (limitBytes: number): number =>
+  Math.max(1, fittingQuotaMib(limitBytes) * MIB);
+
 /** Without a limit, Node reports 0 or a number near 2^64. */
 export function memoryLimitBytes(): number {
   return Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem());
@@ -41,6 +46,7 @@ export class MemoryCheck {
   readonly #log: DaemonLog;
   readonly #limitBytes: number;
   #settings: Settings | null = null;
+  #groups = 0;
   warnings: readonly string[] = [];
 
   constructor(log: DaemonLog, limitBytes: number) {
@@ -48,11 +54,13 @@ export class MemoryCheck {
     this.#limitBytes = limitBytes;
   }
 
-  check(settings: Settings | null): void {
-    if (settings === null || settings === this.#settings) return;
+  /** `groups`: those with keys that the node holds. */
+  check(settings: Settings | null, groups = 1): void {
+    if (settings === null || (settings === this.#settings && groups === this.#groups)) return;
     this.#settings = settings;
+    this.#groups = groups;
     const { quotaBytes } = settings;
-    const warning = this.#warningFor(quotaBytes);
+    const warning = this.#warningFor(quotaBytes, Math.max(1, groups));
     if (warning === (this.warnings[0] ?? null)) return;
     this.warnings = warning === null ? [] : [warning];
     const limitBytes = this.#limitBytes;
@@ -61,13 +69,14 @@ export class MemoryCheck {
     else this.#log.warn(line, warning);
   }
 
-  #warningFor(quotaBytes: number): string | null {
-    const neededBytes = neededMemoryBytes(quotaBytes);
+  #warningFor(quotaBytes: number, groups: number): string | null {
+    const neededBytes = neededMemoryBytes(groups * quotaBytes);
     if (neededBytes <= this.#limitBytes) return null;
-    const fittingMib = fittingQuotaMib(this.#limitBytes);
+    const fittingMib = Math.floor(fittingQuotaMib(this.#limitBytes) / groups);
+    const each = groups > 1 ? ` in each of ${groups} groups` : '';
     const orLower = fittingMib > 0 ? `, or run: kv config set quota ${fittingMib}MiB` : '';
     return (
-      `memory is limited to ${inMib(this.#limitBytes)}, but a quota of ${inMib(quotaBytes)} needs ` +
+      `memory is limited to ${inMib(this.#limitBytes)}, but a quota of ${inMib(quotaBytes)}${each} needs ` +
       `about ${inMib(neededBytes)}: the kernel may kill the node as the store fills. ` +
       `Give it more memory${orLower}`
     );

@@ -95,6 +95,10 @@ The label \`op\` of \`apex_ops_total\` is \`get\` for every read and \`put\` for
 | \`read\`, \`transaction\` | [transactions](protocol/transactions.md) that only read, and those that write. Below feature level 4, most Redis commands |
 | \`read_call\`, \`call\` | from feature level 4: most Redis commands and the libraries' [generic call](protocol/commands.md), also split into reads and writes |
 
+With [several groups](scaling.md), the \`apex_store_\` series are sums over the groups that the node holds, and so is its quota.
+Roles, terms, indexes and elections in \`apex_raft_\` are those of group 0. Each node reports all groups in \`apex_group_\`, as their
+leaders announce them. Those series and \`apex_groups_\` exist once the cluster has formed.
+
 The \`apex_store_\` series cover all 16 databases. The \`apex_tls_\` series exist only with [\`--tls\`](security.md#tls).
 
 A test generates this page from a running node, and fails when it is out of date. To update it:

@@ -5,7 +5,8 @@
  *    event loop lag. The node's per-batch counts are read from its tables.
  * 2. Every series exists from boot, at 0 until something happens. Per-peer series exist for each
  *    listed peer.
- * 3. The daemon has one group, so no series names a group.
+ * 3. Terms, indexes and roles are those of group 0. Amounts are sums over this node's replicas.
+ *    Only group-metrics.ts names groups.
  */
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { NOBODY } from '../../base/units.ts';
@@ -13,7 +14,9 @@ import type { Role } from '../../core/raft/state.ts';
 import { clientKeys, logicalBytes } from '../../core/store/state.ts';
 import type { Durability } from '../../core/types.ts';
 import { reservedBytes } from '../../core/wal/state.ts';
+import type { Group } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
+import { catalogOf, heldGroups, settingsOf } from '../groups/catalog.ts';
 import { checkClock } from '../health/clock-check.ts';
 import { checksOf, isReady, type Surroundings } from '../health/health.ts';
 import type { DaemonLog } from '../log/log.ts';
@@ -23,6 +26,7 @@ import type { DaemonNet } from '../net/contract.ts';
 import type { HelperStatus } from '../supervision/supervisor.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { registerAccessMetrics } from './access-metrics.ts';
+import { registerGroupMetrics } from './group-metrics.ts';
 import { registerHelperMetrics } from './helper-metrics.ts';
 import { registerNodeMetrics } from './node-metrics.ts';
 import { registerTlsMetrics } from './tls-metrics.ts';
@@ -63,6 +67,7 @@ export class Metrics {
     this.#labelled();
     this.#perPeer();
     registerNodeMetrics(this.registry, sources.node);
+    registerGroupMetrics(this.registry, sources.node);
     registerHelperMetrics(this.registry, sources.helpers);
     registerAccessMetrics(this.registry, sources.node.connections.logins.gate);
     if (sources.tls !== null) registerTlsMetrics(this.registry, sources.tls);
@@ -89,7 +94,7 @@ export class Metrics {
 
   #counterReadings(): Reading[] {
     const { node, watch, log, net, turns } = this.#sources;
-    const raft = () => node.groups[0]?.raft;
+    const raft = () => catalogOf(node)?.raft;
     const wal = () => node.wal?.stats;
     return [
       ['apex_raft_commits_total', 'Entries that this node saw committed.', () => watch.commits],
@@ -160,10 +165,11 @@ export class Metrics {
 
   #gaugeReadings(): Reading[] {
     const { node, freeBytes, surroundings } = this.#sources;
-    const raft = () => node.groups[0]?.raft;
-    const store = () => node.groups[0]?.store;
+    const raft = () => catalogOf(node)?.raft;
+    const total = (read: (group: Group) => number) => (): number => sumOver(node, read);
     const hasLeader = (): number => Number((raft()?.leader ?? NOBODY) !== NOBODY);
-    const quota = (): number => (store()?.settings ?? node.config.settings).quotaBytes;
+    const quota = (): number =>
+      (settingsOf(node) ?? node.config.settings).quotaBytes * Math.max(1, heldGroups(node));
     return [
       [
         'apex_ready',
@@ -182,28 +188,28 @@ export class Metrics {
       [
         'apex_raft_applied_index',
         'Highest applied index.',
-        () => node.groups[0]?.store.appliedIndex ?? 0,
+        () => catalogOf(node)?.store.appliedIndex ?? 0,
       ],
       [
         'apex_raft_proposals_pending',
         'Entries proposed here that wait to be applied.',
-        () => node.groups[0]?.proposals.waiting.length ?? 0,
+        total(({ proposals }) => proposals.waiting.length),
       ],
       [
         'apex_raft_snapshot_index',
         'The index of the newest finished snapshot.',
-        () => node.groups[0]?.raft.snapshotIndex ?? 0,
+        () => raft()?.snapshotIndex ?? 0,
       ],
-      ['apex_store_keys', 'Keys in the store.', () => mapped(store(), clientKeys)],
+      ['apex_store_keys', 'Keys in the store.', total(({ store }) => clientKeys(store))],
       [
         'apex_store_bytes',
         'Bytes that count against the quota.',
-        () => mapped(store(), logicalBytes),
+        total(({ store }) => logicalBytes(store)),
       ],
       [
         'apex_store_pages',
         'Pages and long elements of large collections, including those that wait to be freed.',
-        () => mapped(store(), ({ pages }) => pages.count),
+        total(({ store }) => store.pages.count),
       ],
       ['apex_store_quota_bytes', 'The store quota.', quota],
       ['apex_client_connections', 'Open client connections.', () => node.connections.count],
@@ -216,7 +222,7 @@ export class Metrics {
       [
         'apex_wal_reserved_bytes',
         'Bytes preallocated for the log.',
-        () => mapped(node.wal, reservedBytes),
+        () => (node.wal === null ? 0 : reservedBytes(node.wal)),
       ],
       ['process_resident_memory_bytes', 'Resident memory.', () => process.memoryUsage.rss()],
       [
@@ -270,7 +276,7 @@ export class Metrics {
       labelNames: ['role'],
       registers,
       collect() {
-        const own = node.groups[0]?.raft.role ?? null;
+        const own = catalogOf(node)?.raft.role ?? null;
         for (const role of ROLES) this.set({ role }, Number(role === own));
       },
     });
@@ -280,7 +286,7 @@ export class Metrics {
       labelNames: ['mode'],
       registers,
       collect() {
-        const settings = node.groups[0]?.store.settings ?? node.config.settings;
+        const settings = settingsOf(node) ?? node.config.settings;
         for (const mode of DURABILITIES) this.set({ mode }, Number(mode === settings.durability));
       },
     });
@@ -361,15 +367,14 @@ export class Metrics {
   }
 }
 
-function mapped<Value>(value: Value | null | undefined, read: (value: Value) => number): number {
-  return value === null || value === undefined ? 0 : read(value);
-}
+const sumOver = ({ groups }: NodeState, read: (group: Group) => number): number =>
+  groups.reduce((sum, group) => sum + read(group), 0);
 
-function lagOf(node: NodeState, peer: number): number {
-  const raft = node.groups[0]?.raft;
-  const progress = raft?.leading?.progress.find(({ member }) => member.id === peer);
-  return progress === undefined ? 0 : Math.max(0, raft!.commitIndex - progress.matchIndex);
-}
+const lagOf = (node: NodeState, peer: number): number =>
+  sumOver(node, ({ raft }) => {
+    const progress = raft.leading?.progress.find(({ member }) => member.id === peer);
+    return progress === undefined ? 0 : Math.max(0, raft.commitIndex - progress.matchIndex);
+  });
 
 function cpuSeconds(): number {
   const { user, system } = process.cpuUsage();

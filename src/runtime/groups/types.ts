@@ -1,0 +1,37 @@
+/** The JSON of /api/v1/groups, shared with the dashboard. docs/api.md describes it. Types only. */
+import type {
+  GroupStatus,
+  HealingState,
+  MoveStatus,
+  NodeStatus,
+} from '../../node/placement/status.ts';
+
+export interface GroupPlace extends GroupStatus {
+  /** False: it has had no leader for longer than an election takes. */
+  readonly isAvailable: boolean;
+}
+
+export type NodePlace = NodeStatus;
+export type GroupMove = MoveStatus;
+
+/** How far the cluster is from the wanted placement. */
+export interface Moves {
+  readonly move: GroupMove | null;
+  /** The running move included. */
+  readonly movesLeft: number;
+}
+
+export interface GroupsView extends Moves {
+  readonly self: number;
+  /** Of each group. */
+  readonly quota: number;
+  readonly replicas: number;
+  /** A cluster of one group has no healing. */
+  readonly healing: HealingState | 'off';
+  readonly healAfterMs: number | null;
+  /** Why a leaving node keeps its groups, or groups have fewer replicas than `replicas`. */
+  readonly blocked: string | null;
+  /** The groups with keys, by id. */
+  readonly groups: readonly GroupPlace[];
+  readonly nodes: readonly NodePlace[];
+}

@@ -1,0 +1,44 @@
+/** The flags of `kv serve` that have no effect, because the cluster has decided otherwise. */
+import type { Policy } from '../../core/placement/record.ts';
+import { dataGroupCount } from '../../core/router/ring.ts';
+import type { Settings } from '../../core/types.ts';
+import { durationText } from '../groups/texts.ts';
+
+/** What flags name. */
+export interface Asked extends Partial<Settings> {
+  readonly replicas?: number;
+  readonly healAfterMs?: number;
+  readonly zone?: string;
+}
+
+const GROUP_FLAGS = {
+  replicas: '--replicas',
+  healAfterMs: '--heal-after',
+  zone: '--zone',
+} as const;
+
+/** `policy` null: there is one group, or its record is not known yet. */
+export function ignoredFlags(asked: Asked, settings: Settings, policy: Policy | null): string[] {
+  const { replicas, healAfterMs, zone, groupCount = settings.groupCount, ...rest } = asked;
+  const notes = (Object.keys(rest) as (keyof typeof rest)[])
+    .filter((name) => rest[name] !== settings[name])
+    .map((name) => `${name} is ${settings[name]}, not ${rest[name]} as asked`);
+  if (groupCount !== settings.groupCount) {
+    notes.push(
+      `groups is ${dataGroupCount(settings.groupCount)}, not ${dataGroupCount(groupCount)} as asked. ` +
+        'The node with the lowest id fixed that when the cluster formed. ' +
+        'For another number, restore a backup into a new cluster',
+    );
+  } else if (settings.groupCount === 1) {
+    const flags = Object.entries(GROUP_FLAGS).filter(([name]) => name in asked);
+    notes.push(...flags.map(([, flag]) => `${flag} has no effect, because there is one group`));
+  }
+  if (policy !== null && replicas !== undefined && replicas !== policy.replicas) {
+    notes.push(`replicas is ${policy.replicas}, not ${replicas} as asked`);
+  }
+  if (policy !== null && healAfterMs !== undefined && healAfterMs !== policy.healAfterMs) {
+    const [is, wanted] = [policy.healAfterMs, healAfterMs].map(durationText);
+    notes.push(`heal-after is ${is}, not ${wanted} as asked`);
+  }
+  return notes.map((note) => `SETTING_IGNORED: ${note}`);
+}

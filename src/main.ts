@@ -27,6 +27,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['tls', () => import('./cli/tls.ts')],
   ['user', () => import('./cli/user.ts')],
   ['member', () => import('./cli/member.ts')],
+  ['group', () => import('./cli/group.ts')],
   ['status', () => import('./cli/status.ts')],
   ['doctor', () => import('./cli/doctor.ts')],
   ['lock', () => import('./cli/lock.ts')],

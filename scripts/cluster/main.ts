@@ -9,6 +9,7 @@
  *    brings it back is printed.
  * 5. Logs go to files in that folder. The terminal shows warnings and errors, or every line if
  *    APEX_LOG_FORMAT is set.
+ * 6. The nodes inherit the environment, so APEX_GROUPS and the other variables of `kv serve` work.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createWriteStream, mkdirSync } from 'node:fs';
@@ -19,7 +20,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { type ErrorCode, errorRow } from '../../src/base/errors.ts';
 import { keepDebuggerClosed } from '../../src/cli/signals.ts';
-import { isReady, leads, type NodeAddress, nodes, peersOf } from './nodes.ts';
+import { isReady, type NodeAddress, nodes, peersOf, roleOf } from './nodes.ts';
 
 const { APEX_DEV_FOLDER, APEX_LOG_FORMAT } = process.env;
 const DATA_FOLDER = APEX_DEV_FOLDER || '.apex-dev';
@@ -41,7 +42,8 @@ let stopping = false;
 
 function flagsOf(node: NodeAddress): string[] {
   const own = ['--id', `${node.id}`, '--port', `${node.port}`];
-  return [...own, '--peers', peersOf(node), '--wal-dir', DATA_FOLDER];
+  const peers = nodes.length === 1 ? [] : ['--peers', peersOf(node)];
+  return [...own, ...peers, '--wal-dir', DATA_FOLDER];
 }
 
 const shellWord = (word: string): string =>
@@ -114,18 +116,22 @@ async function untilReady(): Promise<boolean> {
 }
 
 async function announce(): Promise<void> {
-  const leading = await Promise.all(nodes.map(leads));
+  const roles = await Promise.all(nodes.map(roleOf));
   announced = true;
   for (const [position, node] of nodes.entries()) {
-    const role = leading[position] === true ? '  leader' : '';
     const addresses = `clients 127.0.0.1:${node.port}  http 127.0.0.1:${node.httpPort}`;
-    say(`node ${node.id}  ${addresses}  pid ${children[position]!.pid}${role}`);
+    say(
+      `node ${node.id}  ${addresses}  pid ${children[position]!.pid}  ${roles[position]}`.trimEnd(),
+    );
   }
   say('');
   const { port, httpPort } = nodes[0]!;
   say(`Dashboard:   http://127.0.0.1:${httpPort}/ui/`);
   say(`Talk to it:  ./build/kv --client 127.0.0.1:${port}        Stop it: Ctrl-C`);
-  const victim = children[Math.max(0, leading.indexOf(true))]!;
+  if (roles.some((role) => role.includes('group'))) {
+    say(`Its groups:  ./build/kv group list --nodes 127.0.0.1:${port}`);
+  }
+  const victim = children[Math.max(0, roles.indexOf('leader'))]!;
   say(`Kill a node: kill -9 ${victim.pid}        The command to bring it back appears here`);
   say(`Logs:        ${LOG_FILES}`);
 }

@@ -12,6 +12,7 @@ import { type ErrorCode, errorRow, type Failure, isErrorCode } from '../base/err
 import type { Access } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { endpointsOf } from '../client/endpoints.ts';
+import { REPLICAS_MAX } from '../core/placement/record.ts';
 import { DURABILITIES, FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import type { Durability } from '../core/types.ts';
 import { type AccessFlags, accessOf } from './access-flags.ts';
@@ -26,7 +27,8 @@ import {
 } from './http-client.ts';
 import { nodesOf, withNodes } from './http-nodes.ts';
 import { printFailure, tableText } from './output.ts';
-import { parseCount, parseSize } from './quantities.ts';
+import { parseCount, parseInteger, parseSize } from './quantities.ts';
+import { HEAL_AFTER_HELP, parseHealAfter } from './serve-groups.ts';
 
 const TIMEOUT_MS = 10_000;
 const PATH = '/api/v1/config';
@@ -36,6 +38,7 @@ const HEADERS = { 'x-apex-kv': 'config', 'content-type': 'application/json', hos
 const JSON_NAMES: Readonly<Record<string, string>> = {
   'feature-level': 'featureLevel',
   'script-budget': 'scriptBudget',
+  'heal-after': 'healAfterMs',
 };
 
 interface ConfigFlags extends AccessFlags {
@@ -69,7 +72,7 @@ export function register(program: Command): void {
     .description('change one setting')
     .argument(
       '<setting>',
-      `quota (a size, like 2GiB), durability (unsafe, durable, strict), script-budget (steps, like 20M) or feature-level (up to ${FEATURE_LEVEL_MAX}; it cannot go back)`,
+      `quota (a size, like 2GiB), durability (unsafe, durable, strict), script-budget (steps, like 20M) or feature-level (up to ${FEATURE_LEVEL_MAX}; it cannot go back); with several groups also replicas (1 to ${REPLICAS_MAX}), heal-after (a duration, like 10m) or healing (on, paused)`,
     )
     .argument('<value>', 'the new value')
     .option('--force', 'allow a quota below the stored size');
@@ -96,6 +99,9 @@ function withFlags(command: Command): Command {
 function settingOf(name: string, text: string): number | string | null {
   if (name === 'quota') return parseSize(text);
   if (name === 'script-budget') return parseCount(text);
+  if (name === 'replicas') return parseInteger(text, 1, REPLICAS_MAX);
+  if (name === 'heal-after') return parseHealAfter(text);
+  if (name === 'healing') return text === 'on' || text === 'paused' ? text : null;
   if (name === 'feature-level') return /^\d{1,5}$/.test(text) ? Number(text) : null;
   return name === 'durability' && DURABILITIES.includes(text as Durability) ? text : null;
 }
@@ -110,21 +116,32 @@ function helpFor(name: string): string {
       return `a feature level is a whole number; this version knows up to ${FEATURE_LEVEL_MAX}`;
     case 'script-budget':
       return 'a script budget is a number of steps, like 500k or 20M';
+    case 'replicas':
+      return `a group has 1 to ${REPLICAS_MAX} replicas`;
+    case 'heal-after':
+      return `heal-after is ${HEAL_AFTER_HELP}`;
+    case 'healing':
+      return 'healing is on or paused';
+    case 'groups':
+      return 'the number of groups is fixed; restore a backup into a new cluster with --groups';
     default:
-      return 'the settings are quota, durability, script-budget and feature-level';
+      return 'the settings are quota, durability, script-budget, feature-level, replicas, heal-after and healing';
   }
 }
 
 const tooSmall = (text: string, stored: number): string =>
   `quota ${text}: ${stored} bytes are stored, so writes would be refused; --force sets it anyway`;
 
-/** The bytes that count against the quota. 0 without a leader: the change then reports why. */
+/** The bytes of the largest group. 0 without a leader: the change then reports why. */
 async function storedBytes({ http: nodes, timeout, access }: Target): Promise<number> {
   for await (const address of endpointsOf(nodes)) {
     const page = await httpGet(address, '/metrics', timeout, access);
     const text = typeof page === 'string' ? '' : page.body;
     if (readMetric(text, 'apex_raft_role', 'role="leader"') !== 1) continue;
-    return readMetric(text, 'apex_store_bytes') || 0;
+    const groups = [...text.matchAll(/^apex_group_bytes\{.*\} (\S+)$/gm)].map((it) =>
+      Number(it[1]),
+    );
+    return groups.length > 0 ? Math.max(...groups) : readMetric(text, 'apex_store_bytes') || 0;
   }
   return 0;
 }

@@ -3,17 +3,15 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import { readAddress, readId, writeAddress } from '../core/roster/record.ts';
 import type { MemberPlan, MemberRequest } from '../runtime/api/member-types.ts';
-import { type AccessFlags, accessOf } from './access-flags.ts';
-import { duration, type OutputForm, outputOption } from './arguments.ts';
+import { duration } from './arguments.ts';
 import { printableJson } from './client/quoting.ts';
-import { nodesIn, withNodeFlags } from './http-nodes.ts';
-import { isFailure, MEMBERS_PATH, MemberApi } from './member/cluster.ts';
+import { isFailure, MEMBERS_PATH } from './member/cluster.ts';
+import { openCluster, withClusterFlags } from './member/flags.ts';
 import { planText, viewText } from './member/texts.ts';
 import { awaitChange } from './member/waiting.ts';
-import { exitOnClosedStdout, printFailure } from './output.ts';
+import { printFailure } from './output.ts';
 
-interface Flags extends AccessFlags {
-  readonly output?: OutputForm;
+interface Flags {
   readonly plan?: true;
   readonly wait?: boolean;
   readonly timeout?: number;
@@ -22,7 +20,7 @@ interface Flags extends AccessFlags {
 
 export function register(program: Command): void {
   const member = program.command('member').description("show or change the cluster's members");
-  withFlags(member.command('list'))
+  withClusterFlags(member.command('list'))
     .description('show the members, and a change in progress')
     .action((_, command: Command) => list(command));
   withChangeFlags(member.command('add'))
@@ -47,17 +45,14 @@ export function register(program: Command): void {
     .action((moved: number, to: string, _, command: Command) =>
       change(command, { move: { id: moved, address: to } }),
     );
-  withFlags(member.command('transfer-leader'))
-    .description('make another voter the leader')
+  withClusterFlags(member.command('transfer-leader'))
+    .description('make another voter the leader; with several groups, that of group 0')
     .argument('[id]', 'the new leader (default: the voter with the least lag)', id)
     .action((to: number | undefined, _, command: Command) => transfer(command, to));
 }
 
-const withFlags = (command: Command): Command =>
-  withNodeFlags(command).addOption(outputOption('table on a terminal, else raw'));
-
 const withChangeFlags = (command: Command): Command =>
-  withFlags(command)
+  withClusterFlags(command)
     .option('--plan', 'show the steps and what each survives, and change nothing')
     .option('--no-wait', 'return once the change is recorded')
     .addOption(
@@ -89,15 +84,8 @@ function pairsIn(words: readonly string[], command: Command): { id: number; addr
   }
 }
 
-async function open(command: Command): Promise<{ api: MemberApi; form: OutputForm }> {
-  const flags = command.opts<Flags>();
-  const api = new MemberApi(nodesIn(command, undefined), await accessOf(flags));
-  exitOnClosedStdout();
-  return { api, form: flags.output ?? (process.stdout.isTTY ? 'table' : 'raw') };
-}
-
 async function list(command: Command): Promise<void> {
-  const { api, form } = await open(command);
+  const { api, form } = await openCluster(command);
   const view = await api.view();
   if (isFailure(view)) process.exitCode = printFailure(view);
   else {
@@ -108,7 +96,7 @@ async function list(command: Command): Promise<void> {
 
 async function change(command: Command, request: MemberRequest): Promise<void> {
   const { plan = false, wait, timeout = null } = command.opts<Flags>();
-  const { api, form } = await open(command);
+  const { api, form } = await openCluster(command);
   // The given nodes may be the ones that leave.
   if (!plan && wait) await api.view();
   const answer = await api.post<MemberPlan>(MEMBERS_PATH, { ...request, plan });
@@ -122,7 +110,7 @@ async function change(command: Command, request: MemberRequest): Promise<void> {
 }
 
 async function transfer(command: Command, to: number | undefined): Promise<void> {
-  const { api, form } = await open(command);
+  const { api, form } = await openCluster(command);
   const answer = await api.post<{ leader: number }>(`${MEMBERS_PATH}/leader`, { to });
   if (isFailure(answer)) process.exitCode = printFailure(answer);
   else {

@@ -4,8 +4,8 @@ import { hostname } from 'node:os';
 import type { NodeId } from '../base/units.ts';
 import { writeAddress } from '../core/roster/record.ts';
 import { DEFAULT_SETTINGS } from '../core/settings.ts';
-import type { Settings } from '../core/types.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../node/config.ts';
+import type { Asked } from '../runtime/log/ignored-flags.ts';
 import type { PeerEndpoint } from '../runtime/net/endpoints.ts';
 import {
   CLIENTS_MAX,
@@ -15,9 +15,11 @@ import {
 } from '../runtime/net/listeners.ts';
 import { addressText, asciiHost } from './peer-list.ts';
 import type { ServeFlags } from './serve-flags.ts';
+import { groupsAskedBy } from './serve-groups.ts';
 
 export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
   const { limits } = NODE_DEFAULTS;
+  const { zone, replicas, healAfterMs, ...settings } = askedOf(flags);
   const ids = new Set<NodeId>([flags.id, ...flags.peers.map(({ id }) => id)]);
   return {
     ...NODE_DEFAULTS,
@@ -28,15 +30,20 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
     joinAs: flags.join.length === 0 ? null : flags.learner ? 'learner' : 'voter',
     advertised: flags.advertise === null ? null : addressText(flags.advertise, flags.port),
     server: `apex-kv/${version}`,
-    settings: { ...DEFAULT_SETTINGS, ...askedOf(flags) },
+    settings: { ...DEFAULT_SETTINGS, ...settings },
+    zone: zone ?? NODE_DEFAULTS.zone,
+    replicas: replicas ?? NODE_DEFAULTS.replicas,
+    healAfterMs: healAfterMs ?? NODE_DEFAULTS.healAfterMs,
     historyBytesMax: flags.watchHistory,
     limits: { ...limits, connectionsMax: Math.min(limits.connectionsMax, CLIENTS_MAX) },
   };
 }
 
-/** The replicated settings that a flag names. */
-export function askedOf({ durability, quota, scriptBudget }: ServeFlags): Partial<Settings> {
+/** What the flags ask of the cluster. */
+export function askedOf(flags: ServeFlags): Asked {
+  const { durability, quota, scriptBudget } = flags;
   return {
+    ...groupsAskedBy(flags),
     ...(durability === null ? {} : { durability }),
     ...(quota === null ? {} : { quotaBytes: quota }),
     ...(scriptBudget === null ? {} : { scriptBudget }),

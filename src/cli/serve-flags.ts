@@ -33,12 +33,13 @@ import {
   parsePeers,
 } from './peer-list.ts';
 import { parseCount, parseInteger, parseSize } from './quantities.ts';
+import { type GroupFlags, serveGroupOptions } from './serve-groups.ts';
 import { serveHttpOptions } from './serve-http.ts';
 import { readServeTls, type ServeTls, serveTlsOptions } from './serve-tls.ts';
 
 const HISTORY_BYTES_MIN = 64 * 1024;
 
-export interface ServeFlags {
+export interface ServeFlags extends GroupFlags {
   readonly id: NodeId;
   readonly port: number;
   readonly peers: readonly ListedPeer[];
@@ -117,12 +118,13 @@ function serveOptions(): Option[] {
       '--admin-password-file <file>',
       'while the cluster has no users: create admin with this password, and turn default off',
     ),
+    ...serveGroupOptions(),
     new Option('--durability <mode>', `durability of a new cluster (default: "durable")`).choices(
       DURABILITIES,
     ),
     new Option(
       '--quota <size>',
-      `storage quota of a new cluster (default: ${defaultQuota()})`,
+      `storage quota of each group of a new cluster (default: ${defaultQuota()})`,
     ).argParser(size),
     new Option(
       '--script-budget <steps>',

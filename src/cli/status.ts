@@ -1,5 +1,5 @@
 /**
- * `kv status`: prints one line per node. Exits with 9 unless all are ready.
+ * `kv status`: prints one line per node. Exits with 9 unless all are ready and every group is served.
  *
  * All data comes from each node's /readyz?verbose, /metrics and /api/v1/config. If a node refuses
  * the caller, it exits with 7.
@@ -37,6 +37,9 @@ export interface NodeStatus {
   readonly keys: number | null;
   readonly bytes: number | null;
   readonly featureLevel: number | null;
+  /** Only with several groups: those with keys that it holds, and those that it leads. */
+  readonly groups?: number;
+  readonly leads?: number;
   readonly notes: readonly string[];
 }
 
@@ -61,11 +64,14 @@ export function register(program: Command): void {
         process.stderr.write(`${HTTP_HINT}\n`);
       const note = levelNote(nodes);
       if (note !== null) process.stderr.write(`note: ${note}\n`);
-      const allReady = nodes.every(({ state }) => state === 'ready');
-      process.exitCode = allReady ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
+      process.exitCode = nodes.every(isHealthy) ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
       if (denial !== null) process.exitCode = printFailure(denial);
     });
 }
+
+/** A node stays ready while some of several groups have no leader. */
+const isHealthy = ({ state, notes }: NodeStatus): boolean =>
+  state === 'ready' && !notes.some((note) => note.startsWith('GROUP_UNAVAILABLE'));
 
 async function statusOf(
   address: Address,
@@ -79,6 +85,7 @@ async function statusOf(
   ]);
   const text = typeof metrics === 'string' || metrics.status !== 200 ? '' : metrics.body;
   const isReached = typeof readiness !== 'string';
+  const groups = readMetric(text, 'apex_groups') > 1 ? reading(text, 'apex_groups_held') : null;
   const status: NodeStatus = {
     address: addressText(address),
     state: isReached ? (readiness.isReady ? 'ready' : 'not ready') : 'unreachable',
@@ -89,6 +96,7 @@ async function statusOf(
     keys: reading(text, 'apex_store_keys'),
     bytes: reading(text, 'apex_store_bytes'),
     featureLevel: typeof config === 'string' ? null : levelIn(config.body),
+    ...(groups === null ? {} : { groups, leads: reading(text, 'apex_groups_led') ?? 0 }),
     notes: isReached ? readiness.notes : [readiness],
   };
   const denial = denialIn(metrics);
@@ -123,6 +131,12 @@ const COLUMNS: readonly Column[] = [
   column('NOTES', false),
 ];
 
+/** With several groups, the figures of group 0 would say little. */
+const GROUP_COLUMNS = COLUMNS.toSpliced(2, 4, column('GROUPS', true), column('LEADS', true));
+
+const groupCellsOf = (node: NodeStatus): string[] =>
+  cellsOf(node).toSpliced(2, 4, `${node.groups ?? '-'}`, `${node.leads ?? '-'}`);
+
 /** The raw format is tab-separated, without a header. A dash marks a missing value. */
 export function statusText(
   nodes: readonly NodeStatus[],
@@ -131,7 +145,9 @@ export function statusText(
 ): string {
   switch (form) {
     case 'table':
-      return tableText(COLUMNS, nodes.map(cellsOf), stream);
+      return nodes.some((node) => 'groups' in node)
+        ? tableText(GROUP_COLUMNS, nodes.map(groupCellsOf), stream)
+        : tableText(COLUMNS, nodes.map(cellsOf), stream);
     case 'raw':
       return nodes.map((node) => `${cellsOf(node).join('\t')}\n`).join('');
     case 'json':

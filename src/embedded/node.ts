@@ -8,15 +8,18 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { errorRow, type Failure } from '../base/errors.ts';
+import { errorRow, type Failure, failure } from '../base/errors.ts';
 import { nodeId } from '../base/units.ts';
 import { SERVICE, VERSION } from '../cli/version.ts';
+import { DATA_GROUPS_MAX } from '../core/placement/record.ts';
 import { isFormed } from '../core/raft/configurations.ts';
+import { groupCountFor } from '../core/router/ring.ts';
 import { DEFAULT_SETTINGS } from '../core/settings.ts';
 import { NODE_DEFAULTS } from '../node/config.ts';
 import { SYSTEM_CLOCK } from '../runtime/clock.ts';
 import { Daemon, type DaemonEnd } from '../runtime/daemon.ts';
 import { openDataDirectory } from '../runtime/disk/data-directory.ts';
+import { settingsOf } from '../runtime/groups/catalog.ts';
 import { DaemonLog } from '../runtime/log/log.ts';
 import { type Listeners, openListeners } from '../runtime/net/listeners.ts';
 
@@ -25,6 +28,8 @@ export interface NodeOptions {
   readonly port?: number;
   /** Keeps the data below this folder, like `--wal-dir`. Default: a folder that `stop` removes. */
   readonly walDir?: string;
+  /** Splits the keys of a new store among that many groups, like `--groups`. Default: 1. */
+  readonly groups?: number;
   /** Receives each log line as JSON text. Default: no log. */
   readonly log?: (line: string) => void;
 }
@@ -47,6 +52,10 @@ const POLL_MS = 5;
 
 /** Resolves when the node accepts writes. Rejects with an error whose `code` is in docs/errors.md. */
 export async function startNode(options: NodeOptions = {}): Promise<EmbeddedNode> {
+  const { groups = 1 } = options;
+  if (!Number.isInteger(groups) || groups < 1 || groups > DATA_GROUPS_MAX) {
+    throw errorOf(failure('BAD_SETTING', `groups is a whole number from 1 to ${DATA_GROUPS_MAX}`));
+  }
   await using cleanup = new AsyncDisposableStack();
   const walDir = options.walDir ?? cleanup.adopt(mkdtempSync(join(tmpdir(), 'apex-kv-')), remove);
   const directory = orThrow(openDataDirectory(walDir, ID));
@@ -77,7 +86,8 @@ export async function startNode(options: NodeOptions = {}): Promise<EmbeddedNode
   };
 }
 
-function newDaemon(listeners: Listeners, directory: string, { log }: NodeOptions): Daemon {
+function newDaemon(listeners: Listeners, directory: string, { log, groups }: NodeOptions): Daemon {
+  const asked = groups === undefined ? {} : { groupCount: groupCountFor(groups) };
   const source = { service: SERVICE, version: VERSION, node: ID };
   return new Daemon({
     version: VERSION,
@@ -87,7 +97,8 @@ function newDaemon(listeners: Listeners, directory: string, { log }: NodeOptions
       ids: [ID],
       addresses: new Map([[ID, `${HOST}:${listeners.ports.port}`]]),
       server: `${SERVICE}/${VERSION}`,
-      settings: DEFAULT_SETTINGS,
+      settings: { ...DEFAULT_SETTINGS, ...asked },
+      replicas: 1,
     },
     listeners,
     directory,
@@ -96,7 +107,7 @@ function newDaemon(listeners: Listeners, directory: string, { log }: NodeOptions
     log: DaemonLog.to({ write: log ?? (() => {}) }, { ...source, format: 'json', debug: false }),
     clock: SYSTEM_CLOCK,
     warnings: [],
-    asked: {},
+    asked,
     journal: null,
     raftTrace: null,
   });
@@ -109,10 +120,12 @@ async function untilReady(daemon: Daemon): Promise<void> {
   }
 }
 
-function isLeading({ node }: Daemon): boolean {
-  const { raft, store } = node.state.groups[0] ?? {};
-  return raft?.role === 'leader' && isFormed(raft) && store?.appliedIndex === raft.commitIndex;
-}
+const isLeading = ({ node: { state } }: Daemon): boolean =>
+  state.groups.length === settingsOf(state)?.groupCount &&
+  state.groups.every(
+    ({ raft, store }) =>
+      raft.role === 'leader' && isFormed(raft) && store.appliedIndex === raft.commitIndex,
+  );
 
 function throwIfFailed(end: DaemonEnd): void {
   if (end.kind === 'failed') throw errorOf(end.failure);

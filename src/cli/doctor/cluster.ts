@@ -11,6 +11,7 @@ import type {
 } from '../../runtime/doctor/types.ts';
 import { denialIn, httpGet } from '../http-client.ts';
 import { Diagnosis } from './findings.ts';
+import { judgeGroups } from './groups.ts';
 import { judgeClock, judgeMachine, judgeTls } from './rules.ts';
 
 /** Prefers the answer of a member. A node that joins or was removed may not know all of them. */
@@ -46,12 +47,12 @@ function examinationIn(body: string): ClusterExamination | null {
   }
 }
 
-export function judgeCluster({ self, members }: ClusterExamination): Diagnosis {
+export function judgeCluster({ self, members, groups = null }: ClusterExamination): Diagnosis {
   const to = new Diagnosis();
   const examined = members.flatMap(({ examination }) => examination ?? []);
   const { quotaBytes } = examined.find(({ settings }) => settings)?.settings ?? DEFAULT_SETTINGS;
   for (const one of examined) {
-    judgeMachine(to, { ...one, quotaBytes });
+    judgeMachine(to, { ...one, quotaBytes, groups: one.groups ?? 1 });
     judgeTls(to, one.node, one.tls);
     for (const { code, detail, remedy } of one.problems) {
       to.find('NOT_READY', one.node, code === 'NOT_READY' ? detail : `${code}: ${detail}`, {
@@ -68,6 +69,7 @@ export function judgeCluster({ self, members }: ClusterExamination): Diagnosis {
   judgeReach(to, examined, silent);
   judgeModes(to, examined);
   judgeVersions(to, members, examined);
+  judgeGroups(to, groups);
   return to;
 }
 

@@ -9,6 +9,7 @@ export const CHECKS = [
   'ports',
   'certificates',
   'versions',
+  'groups',
   'health',
 ] as const;
 
@@ -38,6 +39,12 @@ export const FINDINGS = {
   TLS_MODES_DIFFER: ['certificates', 'warning', 'Restart the nodes with the same --tls, one at a time.'],
   VERSIONS_DIFFER: ['versions', 'warning', 'Upgrade the older nodes, one at a time.'],
   LEVEL_LOW: ['versions', 'warning', 'Upgrade every node, then raise it with `kv config set feature-level`. That cannot be undone.'],
+  GROUP_UNAVAILABLE: ['groups', 'error', 'Start the missing nodes on their original directories. Do not empty any directory.'],
+  HEALING_STOPPED: ['groups', 'warning', 'Start the dead nodes, add a node, or take those that are gone for good out with `kv member remove`.'],
+  HEALING_PAUSED: ['groups', 'warning', 'Run `kv group resume-healing` when the maintenance is over.'],
+  PLACEMENT_BLOCKED: ['groups', 'warning', 'Add nodes in further zones or with more memory, or lower the number with `kv config set replicas`.'],
+  FEW_REPLICAS: ['groups', 'warning', 'Run `kv config set replicas 3`.'],
+  ZONE_MISSING: ['groups', 'warning', 'Restart those nodes with --zone. Until then each counts as a zone of its own.'],
   NO_ANSWER: ['health', 'error', 'Start the node, or repair the network. If it is gone for good, replace it.'],
   NOT_READY: ['health', 'error', "Read the node's log."],
 } as const satisfies Record<string, readonly [Check, Severity, remedy: string]>;

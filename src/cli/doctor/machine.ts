@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { DEFAULT_POLICY } from '../../core/placement/record.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { machineFacts, RecentSyncs } from '../../runtime/doctor/machine.ts';
 import { tlsFacts } from '../../runtime/doctor/probes.ts';
@@ -14,7 +15,7 @@ import type { ServeFlags } from '../serve-flags.ts';
 import { openTls } from '../serve-tls.ts';
 import { Diagnosis } from './findings.ts';
 import { judgeMachine, judgeTls } from './rules.ts';
-import { type Visit, visitMembers } from './visit.ts';
+import { type Visit, type VisitedCluster, visitMembers } from './visit.ts';
 
 const SYNCS = { min: 10, max: 200, withinMs: 2000 };
 const BLOCK_BYTES = 4096;
@@ -35,11 +36,19 @@ export async function judgeThisMachine(
   }
   await judgeListening(to, flags, visit);
   const tls = await judgeCertificates(to, flags);
-  const quota = await visitMembers(to, { ...visit, node, tls });
-  const quotaBytes = quota ?? flags.quota ?? DEFAULT_SETTINGS.quotaBytes;
+  const cluster = await visitMembers(to, { ...visit, node, tls });
+  const quotaBytes = cluster?.quota ?? flags.quota ?? DEFAULT_SETTINGS.quotaBytes;
   const machine = await machineFacts(directory, syncs);
-  judgeMachine(to, { node, machine, quotaBytes, storedBytes: 0 });
+  judgeMachine(to, { node, machine, quotaBytes, groups: shareOf(flags, cluster), storedBytes: 0 });
   return to;
+}
+
+/** The groups that the node would hold, if they are spread evenly over it and the members. */
+function shareOf(flags: ServeFlags, cluster: VisitedCluster | null): number {
+  const groups = cluster?.groups ?? flags.groups ?? 1;
+  const replicas = cluster?.replicas ?? flags.replicas ?? DEFAULT_POLICY.replicas;
+  const members = cluster?.members ?? flags.peers.map(({ id }) => id);
+  return Math.min(groups, Math.ceil((groups * replicas) / new Set([...members, flags.id]).size));
 }
 
 /** The node would create the rest. This command leaves nothing behind. */

@@ -31,17 +31,22 @@ export function sizeText(bytes: number): string {
 export interface Machine {
   readonly node: number;
   readonly machine: MachineFacts;
+  /** Of each of the `groups` that it holds. */
   readonly quotaBytes: number;
+  readonly groups: number;
   readonly storedBytes: number;
 }
 
+const quotaText = ({ quotaBytes, groups }: Machine): string =>
+  `a quota of ${sizeText(quotaBytes)}${groups > 1 ? ` in each of ${groups} groups` : ''}`;
+
 export function judgeMachine(to: Diagnosis, subject: Machine): void {
-  const { node, machine, quotaBytes } = subject;
+  const { node, machine, quotaBytes, groups } = subject;
   judgeSyncs(to, subject);
   judgeDisk(to, subject);
   judgeLimits(to, subject);
-  const needed = neededMemoryBytes(quotaBytes);
-  const memory = `${sizeText(machine.memoryBytes)}; a quota of ${sizeText(quotaBytes)} needs ${sizeText(needed)}`;
+  const needed = neededMemoryBytes(groups * quotaBytes);
+  const memory = `${sizeText(machine.memoryBytes)}; ${quotaText(subject)} needs ${sizeText(needed)}`;
   if (machine.memoryBytes < needed) to.find('MEMORY_SMALL', node, `the memory is ${memory}`);
   else to.note('memory', node, memory);
 }
@@ -58,7 +63,8 @@ function judgeSyncs(to: Diagnosis, { node, machine: { syncs } }: Machine): void 
   else to.note('sync', node, text);
 }
 
-function judgeDisk(to: Diagnosis, { node, machine, quotaBytes, storedBytes }: Machine): void {
+function judgeDisk(to: Diagnosis, subject: Machine): void {
+  const { node, machine, quotaBytes, groups, storedBytes } = subject;
   const { directory, fileSystem, freeBytes } = machine;
   const { type = 'an unknown file system', options = [] } = fileSystem ?? {};
   const option = options.find((one) => UNSAFE_OPTIONS.includes(one));
@@ -71,11 +77,11 @@ function judgeDisk(to: Diagnosis, { node, machine, quotaBytes, storedBytes }: Ma
     to.find('FILE_SYSTEM_UNSAFE', node, detail, { severity: 'warning' });
   }
   // What the node stores already takes a part of that space.
-  const needed = 4 * quotaBytes + GIB - storedBytes;
+  const needed = 4 * groups * quotaBytes + GIB - storedBytes;
   const free = `${sizeText(freeBytes)} free`;
   if (freeBytes >= needed) to.note('disk', node, `${type}, ${free}`);
   else {
-    const need = `a quota of ${sizeText(quotaBytes)} needs ${sizeText(needed)}`;
+    const need = `${quotaText(subject)} needs ${sizeText(needed)}`;
     to.find('DISK_SMALL', node, `${directory} has ${free}; ${need}`);
   }
 }

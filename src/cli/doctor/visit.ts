@@ -4,7 +4,9 @@ import http from 'node:http';
 import https from 'node:https';
 import { basicOf, type Login } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
+import { allMembers } from '../../core/members.ts';
 import { FEATURE_LEVEL_MAX } from '../../core/settings.ts';
+import type { Configuration } from '../../core/types.ts';
 import { clockOffset, closedPorts } from '../../runtime/doctor/probes.ts';
 import type { ClockOffset } from '../../runtime/doctor/types.ts';
 import { httpPortOf } from '../../runtime/net/listeners.ts';
@@ -34,8 +36,16 @@ interface Page {
   readonly clock: ClockOffset | null;
 }
 
-/** Returns the cluster's quota, if a member tells it. */
-export async function visitMembers(to: Diagnosis, visit: Visit): Promise<number | null> {
+/** What decides how much a node must hold. */
+export interface VisitedCluster {
+  readonly quota: number;
+  readonly groups: number;
+  readonly replicas: number;
+  readonly members: readonly number[];
+}
+
+/** Null: no member tells its settings. */
+export async function visitMembers(to: Diagnosis, visit: Visit): Promise<VisitedCluster | null> {
   const { node, members } = visit;
   const visits = await Promise.all(members.map((member) => visitOne(to, visit, member)));
   const answered = visits.filter((one) => one !== null);
@@ -51,7 +61,8 @@ export async function visitMembers(to: Diagnosis, visit: Visit): Promise<number 
     const theirs = version === VERSION ? 'an older build' : `${version}`;
     to.find('VERSIONS_DIFFER', node, `this is ${VERSION}, but ${name} runs ${theirs}`);
   }
-  const { featureLevel, quota } = answered.find(({ settings }) => settings)?.settings ?? {};
+  const teller = answered.find(({ settings }) => settings);
+  const { featureLevel, quota, groups = 1, replicas = 1 } = teller?.settings ?? {};
   if (typeof featureLevel === 'number' && featureLevel < FEATURE_LEVEL_MAX) {
     const isFatal = visit.isJoining && featureLevel < MEMBERS_LEVEL;
     const need = isFatal ? `joining needs ${MEMBERS_LEVEL}` : `could be ${FEATURE_LEVEL_MAX}`;
@@ -64,7 +75,15 @@ export async function visitMembers(to: Diagnosis, visit: Visit): Promise<number 
       ? `; the cluster's feature level and quota need a login${why}`
       : `, feature level ${featureLevel}`;
   if (to.findings.length === before) to.note('versions', node, `${VERSION}${level}`);
-  return typeof quota === 'number' ? quota : null;
+  if (typeof quota !== 'number') return null;
+  const counts = { groups: Number(groups), replicas: Number(replicas) };
+  return { quota, ...counts, members: membersIn(teller!.health) };
+}
+
+/** Every node is a voter or a learner of group 0. */
+function membersIn({ fields: { groups } }: Page): number[] {
+  const [catalog] = (groups ?? []) as { readonly configuration?: Configuration }[];
+  return catalog?.configuration ? allMembers(catalog.configuration).map(({ id }) => id) : [];
 }
 
 async function visitOne(to: Diagnosis, visit: Visit, member: Visit['members'][number]) {

@@ -1,4 +1,4 @@
-/** Asks a cluster about its members over HTTP, at whichever node can answer. */
+/** Asks a cluster about its members and groups over HTTP, at whichever node can answer. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Failure, failure, isErrorCode } from '../../base/errors.ts';
 import type { Access } from '../../client/access.ts';
@@ -6,9 +6,11 @@ import { type Address, addressText } from '../../client/address.ts';
 import { endpointsOf } from '../../client/endpoints.ts';
 import { readAddress } from '../../core/roster/record.ts';
 import type { MembersView } from '../../runtime/api/member-types.ts';
+import type { GroupsView } from '../../runtime/groups/types.ts';
 import { HTTP_HINT, httpAddressOf, httpAsk } from '../http-client.ts';
 
 export const MEMBERS_PATH = '/api/v1/members';
+const GROUPS_PATH = '/api/v1/groups';
 const ANSWER_WITHIN_MS = 20_000;
 /** An election, or a node that is catching up, ends within this time. */
 const RETRY_FOR_MS = 10_000;
@@ -37,6 +39,12 @@ export class MemberApi {
     const view = await this.#ask<MembersView>(MEMBERS_PATH, null, (it) => it.leader !== null);
     if (!('code' in view)) this.#learn(view.members.map(({ address }) => address));
     return view;
+  }
+
+  /** A view in which all groups have a leader, if any node has one. The asked node may be cut off. */
+  groups(): Promise<GroupsView | Failure> {
+    const isGood = ({ groups }: GroupsView): boolean => groups.every((it) => it.isAvailable);
+    return this.#ask<GroupsView>(GROUPS_PATH, null, isGood);
   }
 
   /** It repeats the request, so the request must be harmless to repeat. */
@@ -101,7 +109,8 @@ export class MemberApi {
     const response = await httpAsk(address, body === null ? request : { ...request, body });
     if ('reason' in response) return response.reason;
     if (response.status === 404 || response.status === 405) {
-      return failure('WRONG_VERSION', `the node at ${addressText(address)} ${OLDER}`);
+      const why = path === GROUPS_PATH ? 'runs a version with only one group' : OLDER;
+      return failure('WRONG_VERSION', `the node at ${addressText(address)} ${why}`);
     }
     try {
       const parsed = JSON.parse(response.body);

@@ -5,11 +5,17 @@ import type {
   MembersView,
   MemberView,
 } from '../../runtime/api/member-types.ts';
+import { movesLeftText, moveText } from '../../runtime/groups/texts.ts';
+import type { Moves } from '../../runtime/groups/types.ts';
 import type { OutputForm } from '../arguments.ts';
 import { escapeControls, printableJson } from '../client/quoting.ts';
 import { type Column, tableText } from '../output.ts';
 
-const column = (title: string, isNumber = false): Column => ({ title, isNumber, isGood: null });
+export const column = (title: string, isNumber = false): Column => ({
+  title,
+  isNumber,
+  isGood: null,
+});
 
 const MEMBER_COLUMNS: readonly Column[] = [
   column('ID', true),
@@ -23,7 +29,7 @@ const MEMBER_COLUMNS: readonly Column[] = [
 
 const STEP_COLUMNS = [column('STEP'), column('VOTERS'), column('SURVIVES')];
 
-function sizeText(bytes: number): string {
+export function sizeText(bytes: number): string {
   const power = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
   const unit = ['B', 'KiB', 'MiB', 'GiB', 'TiB'][power];
   return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${unit}`;
@@ -34,6 +40,14 @@ function progressText({ bytesSent, bytesTotal, secondsLeft }: MemberProgress): s
   if (secondsLeft === null) return sent;
   const left = secondsLeft < 120 ? `${secondsLeft} s` : `${Math.ceil(secondsLeft / 60)} min`;
   return `${sent}, ${left} left`;
+}
+
+/** Null: no group is to move. */
+export function movesText({ move, movesLeft }: Moves): string | null {
+  if (move === null) return movesLeft === 0 ? null : movesLeftText(movesLeft);
+  const isCopying = move.step === 'copying' && move.bytesTotal > 0;
+  const step = isCopying ? progressText({ ...move, secondsLeft: null }) : move.step;
+  return `${moveText(move)} (${step}), ${movesLeftText(movesLeft)}`;
 }
 
 export function survivesText(survives: number): string {
@@ -48,13 +62,13 @@ function cellsOf(member: MemberView): string[] {
   return [`${id}`, address, isLeader ? 'leader' : role, state, reachable, `${lag ?? '-'}`, sent];
 }
 
-function rowsText(columns: readonly Column[], rows: string[][], form: OutputForm): string {
+export function rowsText(columns: readonly Column[], rows: string[][], form: OutputForm): string {
   const safe = rows.map((row) => row.map((cell) => escapeControls(cell)));
   if (form === 'table') return tableText(columns, safe, process.stdout);
   return safe.map((row) => `${row.join('\t')}\n`).join('');
 }
 
-const linesOf = (items: readonly object[]): string =>
+export const linesOf = (items: readonly object[]): string =>
   items.map((item) => `${printableJson(item)}\n`).join('');
 
 export function viewText(view: MembersView, form: OutputForm): string {
@@ -65,7 +79,8 @@ export function viewText(view: MembersView, form: OutputForm): string {
   const waits = view.blocked === null ? '' : `Waiting: ${escapeControls(view.blocked)}.\n`;
   const survives =
     view.survives < 0 ? '' : `The cluster survives ${survivesText(view.survives)}.\n`;
-  return `${rows}\n${survives}${waits}`;
+  const moves = view.moves && movesText(view.moves);
+  return `${rows}\n${survives}${moves ? `Moves: ${escapeControls(moves)}.\n` : ''}${waits}`;
 }
 
 export function planText(plan: MemberPlan, form: OutputForm): string {
@@ -81,12 +96,14 @@ export function planText(plan: MemberPlan, form: OutputForm): string {
 }
 
 /** One line about the members that a command waits for. */
-export function waitingText({ members, blocked }: MembersView, ids: readonly number[]): string {
+export function waitingText(view: MembersView, ids: readonly number[]): string {
+  const { members, blocked } = view;
+  const moves = view.moves ? movesText(view.moves) : null;
   const parts = members
-    .filter(({ id }) => ids.includes(id))
+    .filter(({ id, state }) => ids.includes(id) && (moves === null || state !== 'active'))
     .map(({ id, state, progress, lag }) => {
       const sent = progress === null ? '' : `, ${progressText(progress)}, ${lag} entries behind`;
       return `node ${id}: ${state}${sent}`;
     });
-  return escapeControls([...parts, ...(blocked === null ? [] : [blocked])].join('; '));
+  return escapeControls([...parts, moves, blocked].filter((it) => it !== null).join('; '));
 }

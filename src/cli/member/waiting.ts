@@ -6,9 +6,11 @@ import { escapeControls } from '../client/quoting.ts';
 import { isFailure, type MemberApi } from './cluster.ts';
 import { waitingText } from './texts.ts';
 
-const POLL_MS = 250;
+export const POLL_MS = 250;
 const LINE_EVERY_MS = 1000;
-const PASSING = ['UNAVAILABLE', 'OVERLOADED', 'NOT_A_MEMBER'];
+
+export const isPassing = ({ code }: Failure): boolean =>
+  ['UNAVAILABLE', 'OVERLOADED', 'NOT_A_MEMBER'].includes(code);
 
 interface Goal {
   readonly id: number;
@@ -45,7 +47,7 @@ export async function awaitChange(
   let wasWanted = false;
   for (; ; await sleep(POLL_MS)) {
     const view = await api.view();
-    if (isFailure(view) && !PASSING.includes(view.code)) return view;
+    if (isFailure(view) && !isPassing(view)) return view;
     if (!isFailure(view) && view.survives >= 0 && view.revision >= newest) {
       newest = view.revision;
       const members = ids.map((id) => view.members.find((member) => member.id === id));
@@ -55,7 +57,8 @@ export async function awaitChange(
       const isDone = (it?: MemberView) =>
         it === undefined || (it.state === 'active' && isThere(it));
       const isThere = (it: MemberView): boolean => !('move' in request) || it.isReachable === true;
-      if (isWanted && members.every(isDone)) return view;
+      const areMoved = 'move' in request || (view.moves?.movesLeft ?? 0) === 0;
+      if (isWanted && members.every(isDone) && areMoved) return view;
     }
     const state = isFailure(view) ? escapeControls(view.detail) : waitingText(view, ids);
     if (performance.now() >= giveUpAt) return failure('CHANGE_PENDING', state);
@@ -63,7 +66,7 @@ export async function awaitChange(
   }
 }
 
-function newProgressLine(): (text: string) => void {
+export function newProgressLine(): (text: string) => void {
   let last = '';
   let lastAt = Number.NEGATIVE_INFINITY;
   return (text) => {

@@ -1,0 +1,86 @@
+/** `kv group`: shows where the groups live, waits for their moves, and pauses healing. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Command, Option } from 'commander';
+import { EXIT, failure } from '../base/errors.ts';
+import { troublesOf } from '../runtime/groups/troubles.ts';
+import type { GroupsView } from '../runtime/groups/types.ts';
+import { duration, type OutputForm } from './arguments.ts';
+import { escapeControls, printableJson } from './client/quoting.ts';
+import { groupsText, nodesText, unsettledText } from './group/texts.ts';
+import { isFailure, type MemberApi } from './member/cluster.ts';
+import { openCluster, withClusterFlags } from './member/flags.ts';
+import { isPassing, newProgressLine, POLL_MS } from './member/waiting.ts';
+import { printFailure } from './output.ts';
+
+const CONFIG_PATH = '/api/v1/config';
+
+export function register(program: Command): void {
+  const group = program.command('group').description('show the groups, and control their healing');
+  withClusterFlags(group.command('list'))
+    .description("show each group's leader, replicas and size, and a move in progress")
+    .action((_, command: Command) => show(command, groupsText));
+  withClusterFlags(group.command('nodes'))
+    .description("show each node's zone, groups and share of the data")
+    .action((_, command: Command) => show(command, nodesText));
+  withClusterFlags(group.command('wait'))
+    .description('wait until every group has a leader and all its replicas, and none moves')
+    .addOption(
+      new Option('--timeout <duration>', 'how long to wait (default: until it is so)').argParser(
+        duration,
+      ),
+    )
+    .action(({ timeout = Number.POSITIVE_INFINITY }, command: Command) => wait(command, timeout));
+  withClusterFlags(group.command('pause-healing'))
+    .description('let dead nodes keep their replicas, as during long maintenance')
+    .action((_, command: Command) => setHealing(command, 'paused'));
+  withClusterFlags(group.command('resume-healing'))
+    .description("replace a dead node's replicas again")
+    .action((_, command: Command) => setHealing(command, 'on'));
+}
+
+type Render = (view: GroupsView, form: OutputForm) => string;
+
+async function show(command: Command, render: Render): Promise<void> {
+  const { api, form } = await openCluster(command);
+  const view = await api.groups();
+  if (isFailure(view)) process.exitCode = printFailure(view);
+  else {
+    process.stdout.write(render(view, form));
+    if (view.groups.some((it) => !it.isAvailable)) process.exitCode = EXIT.CLUSTER_UNHEALTHY;
+  }
+}
+
+async function wait(command: Command, timeoutMs: number): Promise<void> {
+  const { api, form } = await openCluster(command);
+  const view = await untilSettled(api, timeoutMs);
+  if (isFailure(view)) process.exitCode = printFailure(view);
+  else process.stdout.write(groupsText(view, form));
+}
+
+async function untilSettled(api: MemberApi, timeoutMs: number) {
+  const giveUpAt = performance.now() + timeoutMs;
+  const show = newProgressLine();
+  for (; ; await sleep(POLL_MS)) {
+    const view = await api.groups();
+    if (isFailure(view) && !isPassing(view)) return view;
+    const state = isFailure(view) ? view.detail : unsettledText(view);
+    if (state === null) return view;
+    if (performance.now() >= giveUpAt) {
+      const code = isFailure(view) ? view.code : troublesOf(view)[0]?.code;
+      return failure(code ?? 'CHANGE_PENDING', state);
+    }
+    show(escapeControls(state));
+  }
+}
+
+async function setHealing(command: Command, healing: 'on' | 'paused'): Promise<void> {
+  const { api, form } = await openCluster(command);
+  // It names the members, and only the leader among them takes the change.
+  await api.view();
+  const answer = await api.post(CONFIG_PATH, { healing });
+  if (isFailure(answer)) process.exitCode = printFailure(answer);
+  else {
+    const text = form === 'table' ? `healing is ${healing}` : healing;
+    process.stdout.write(`${form.startsWith('json') ? printableJson({ healing }) : text}\n`);
+  }
+}

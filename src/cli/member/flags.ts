@@ -1,0 +1,17 @@
+/** What the commands of `kv member` and `kv group` share: naming the cluster, and the output. */
+import type { Command } from 'commander';
+import { type AccessFlags, accessOf } from '../access-flags.ts';
+import { type OutputForm, outputOption } from '../arguments.ts';
+import { nodesIn, withNodeFlags } from '../http-nodes.ts';
+import { exitOnClosedStdout } from '../output.ts';
+import { MemberApi } from './cluster.ts';
+
+export const withClusterFlags = (command: Command): Command =>
+  withNodeFlags(command).addOption(outputOption('table on a terminal, else raw'));
+
+export async function openCluster(command: Command): Promise<{ api: MemberApi; form: OutputForm }> {
+  const flags = command.opts<AccessFlags & { readonly output?: OutputForm }>();
+  const api = new MemberApi(nodesIn(command, undefined), await accessOf(flags));
+  exitOnClosedStdout();
+  return { api, form: flags.output ?? (process.stdout.isTTY ? 'table' : 'raw') };
+}

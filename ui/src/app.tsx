@@ -14,9 +14,9 @@ import { LatencyPage } from './pages/latency.tsx';
 import { Account, LoginForm, refreshMe } from './pages/login.tsx';
 import { LogsPage } from './pages/logs.tsx';
 import { OverviewPage } from './pages/overview.tsx';
-import { RingPage } from './pages/ring.tsx';
 import { Empty, Notice } from './parts/basics.tsx';
 import { Icon, type IconName } from './parts/icon.tsx';
+import { RingPage } from './ring/page.tsx';
 import { linkTo, route } from './route.ts';
 import { useShared } from './shared-value.ts';
 import { SimulatorPage } from './simulator/page.tsx';
@@ -42,7 +42,7 @@ const PAGES: readonly Page[] = [
   {
     name: 'ring',
     title: 'Ring',
-    about: 'Which group owns a key, and who leads it',
+    about: 'Which group owns a key, and where the groups live',
     Body: RingPage,
   },
   {

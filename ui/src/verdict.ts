@@ -1,6 +1,6 @@
 /** The cluster's health in two sentences. */
 import type { ClusterView } from '../../src/runtime/api/types.ts';
-import { capital, nodeList, plural } from './format.ts';
+import { plural } from './format.ts';
 
 export type Tone = 'good' | 'warn' | 'bad';
 
@@ -10,27 +10,32 @@ export interface Verdict {
   readonly text: string;
 }
 
-export function verdictOf({ nodes, groups, problems }: ClusterView): Verdict {
+export function verdictOf({ nodes, groups, problems, placement, settings }: ClusterView): Verdict {
   // A node that is connected but gives no status still votes.
   const working = nodes.filter(({ state, figures }) => figures?.ready ?? state === 'silent');
   const isWorking = (id: number | null): boolean => working.some(({ node }) => node === id);
   const [first] = groups;
-  if (first === undefined || !groups.every(({ leader }) => isWorking(leader))) {
+  if (first === undefined || !isWorking(first.leader)) {
     const text = 'There is no working leader. Reads and writes wait or fail until one is elected.';
     return { tone: 'bad', word: 'Unavailable', text };
+  }
+  const count = settings?.groups ?? 1;
+  const lost = count === 1 ? 0 : (placement?.groups.filter((it) => !it.isAvailable).length ?? 0);
+  if (lost > 0) {
+    const text = `${lost} of ${count} groups ${lost === 1 ? 'has' : 'have'} no leader. Requests for their keys fail, and the others are served.`;
+    return { tone: 'bad', word: 'Partly unavailable', text };
   }
   const spare = Math.min(
     ...groups.map(({ voters }) => voters.filter(isWorking).length - majorityOf(voters.length)),
   );
-  const leaders = [...new Set(groups.map(({ leader }) => leader!))];
   const lead =
-    groups.length === 1
+    count === 1
       ? `Node ${first.leader} leads term ${first.term}.`
-      : `${capital(nodeList(leaders))} ${leaders.length === 1 ? 'leads' : 'lead'} the groups.`;
+      : `${count} groups share the keys.`;
   const margin =
     spare > 0
       ? `The cluster can lose ${plural(spare, 'node')} and keep serving.`
-      : 'If a node fails now, the cluster stops serving.';
+      : `If a node fails now, ${count === 1 ? 'the cluster stops' : 'groups may stop'} serving.`;
   const text = `${lead} ${margin}`;
   if (working.length < nodes.length) return { tone: 'warn', word: 'Degraded', text };
   if (problems.length > 0) return { tone: 'warn', word: 'Serving, with warnings', text };

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Page } from 'playwright-core';
-import { buildRing } from '../../src/core/router/ring.ts';
+import { keyRing } from '../../src/core/router/ring.ts';
 import { button, checkView, type Site, see, textOf, until } from './browser.ts';
 
 /** Chromium itself reports each connection to a dead node. */
@@ -126,7 +126,7 @@ export function clusterTests(site: Site): void {
         .selectOption('Preview: 8 groups');
       const tag = Buffer.from('cart:7');
       await page
-        .locator('dd', { hasText: `group ${buildRing(8).ownerOf(tag, 0, tag.length)}` })
+        .locator('dd', { hasText: `group ${keyRing(9).ownerOf(tag, 0, tag.length)}` })
         .waitFor();
       await checkView(page, 'ring');
     }));

@@ -1,5 +1,6 @@
 /** Is anything wrong, who leads, and how busy is the cluster? */
 import type { ClusterView, GroupView, NodeView } from '../../../src/runtime/api/types.ts';
+import type { NodePlace } from '../../../src/runtime/groups/types.ts';
 import {
   capital,
   compact,
@@ -16,6 +17,7 @@ import type { PageProps } from '../page-props.ts';
 import { Card, Head, Notice, Prose, Scroll, Tile } from '../parts/basics.tsx';
 import { Graph, type GraphNode, linkOf, pairsOf } from '../parts/graph.tsx';
 import { IDLE, type Line, Plot, STEP, TimeHint } from '../parts/plot.tsx';
+import { MoveCard } from '../ring/moving.tsx';
 import { linkTo } from '../route.ts';
 import {
   latenciesOf,
@@ -43,6 +45,7 @@ export function OverviewPage({ view, timeline }: PageProps) {
         {text}
       </Notice>
       {members?.isChanging && <Change members={members} />}
+      {view.placement && <MoveCard {...view.placement} />}
       {view.problems.length > 0 && <Problems view={view} />}
       <Tiles view={view} timeline={timeline} />
       <div class="columns">
@@ -64,7 +67,7 @@ function Problems({ view }: { view: ClusterView }) {
         {view.problems.map(({ severity, nodes, code, detail, remedy }) => (
           <li key={`${code} ${nodes}`}>
             <span class={`status ${severity === 'error' ? 'bad' : 'warn'}`}>
-              {capital(nodeList(nodes))}
+              {nodes.length === 0 ? 'Cluster' : capital(nodeList(nodes))}
             </span>
             <div>
               <strong>{capital(shortIds(detail))}</strong> <code class="tag">{code}</code>
@@ -79,10 +82,25 @@ function Problems({ view }: { view: ClusterView }) {
   );
 }
 
+const isSplit = ({ settings }: ClusterView): boolean => (settings?.groups ?? 1) > 1;
+
+function totalsOf({ placement }: ClusterView): { keys: number; bytes: number } | undefined {
+  return placement?.groups.reduce(
+    (sum, { keys, bytes }) => ({ keys: sum.keys + keys, bytes: sum.bytes + bytes }),
+    { keys: 0, bytes: 0 },
+  );
+}
+
+/** With several groups: what the node holds. */
+const placeOf = (view: ClusterView, id: number): NodePlace | undefined =>
+  isSplit(view) ? view.placement?.nodes.find((node) => node.id === id) : undefined;
+
 function Tiles({ view, timeline }: Omit<PageProps, 'query'>) {
   const { nodes, settings, edgesMicros, groups } = view;
   const figures = nodes.flatMap((node) => node.figures ?? []);
-  const own = nodes.find(({ node }) => node === groups[0]?.leader)?.figures ?? figures[0];
+  const own = isSplit(view)
+    ? totalsOf(view)
+    : (nodes.find(({ node }) => node === groups[0]?.leader)?.figures ?? figures[0]);
   const last = lastOf(timeline.samples, RECENT_MS);
   const recent = merged(latenciesOf(last), REQUESTS);
   const median = quantile(recent, 0.5, edgesMicros);
@@ -113,20 +131,27 @@ function Tiles({ view, timeline }: Omit<PageProps, 'query'>) {
   );
 }
 
-function graphNode(view: NodeView, group: GroupView | undefined): GraphNode {
-  const { node: id, state, role, term, lag, figures } = view;
+function graphNode(node: NodeView, view: ClusterView): GraphNode {
+  const { node: id, state, role, term, lag, figures } = node;
+  const [group] = view.groups;
   if (state === 'down') return { id, kind: 'down', title: 'Down', note: 'no answer' };
   if (figures === null)
     return { id, kind: 'paused', title: 'No status', note: 'no answer by HTTP' };
   if (role === null) return { id, kind: 'paused', title: 'Waiting', note: figures.phase };
+  if (isSplit(view)) {
+    const { groups = [], leads = [] } = placeOf(view, id) ?? {};
+    const kind = leads.length > 0 ? 'leader' : 'follower';
+    return { id, kind, title: plural(groups.length, 'group'), note: `leads ${leads.length}` };
+  }
   const kind = role === 'pre-candidate' ? 'candidate' : role;
   const note =
     lag === null || role === 'leader' ? `term ${term}` : `term ${term} · lag ${compact(lag)}`;
   return { id, kind, title: voteOf(id, group) === 'learner' ? 'Learner' : capital(role), note };
 }
 
-function Topology({ view: { nodes, groups } }: { view: ClusterView }) {
-  const [group] = groups;
+function Topology({ view }: { view: ClusterView }) {
+  const { nodes, groups } = view;
+  const group = isSplit(view) ? undefined : groups[0];
   const misses = (from: number, to: number): boolean => {
     const { state, figures } = nodes.find(({ node }) => node === from)!;
     return state === 'down' || (figures?.peersDown.includes(to) ?? false);
@@ -140,14 +165,21 @@ function Topology({ view: { nodes, groups } }: { view: ClusterView }) {
   );
   return (
     <Card title="Cluster" aside={committed} class="topology">
-      <Graph nodes={nodes.map((node) => graphNode(node, group))} links={links} />
-      <p class="hint">
-        The <b>leader</b> puts every write into its log and sends it to the <b>followers</b>. A
-        write is committed once {majorityOf(voters)} of{' '}
-        {plural(voters, voters < nodes.length ? 'voter' : 'node')} stored it; <b>lag</b> counts the
-        entries that a node still lacks. If the leader fails, the others elect a new one for the
-        next <b>term</b>. <a href={linkTo('simulator')}>Watch an election</a>
-      </p>
+      <Graph nodes={nodes.map((node) => graphNode(node, view))} links={links} />
+      {isSplit(view) ? (
+        <p class="hint">
+          Each <b>group</b> has its share of the keys, its own replicas and its own <b>leader</b>.
+          Any node serves any key. <a href={linkTo('ring')}>See where the groups live</a>
+        </p>
+      ) : (
+        <p class="hint">
+          The <b>leader</b> puts every write into its log and sends it to the <b>followers</b>. A
+          write is committed once {majorityOf(voters)} of{' '}
+          {plural(voters, voters < nodes.length ? 'voter' : 'node')} stored it; <b>lag</b> counts
+          the entries that a node still lacks. If the leader fails, the others elect a new one for
+          the next <b>term</b>. <a href={linkTo('simulator')}>Watch an election</a>
+        </p>
+      )}
     </Card>
   );
 }
@@ -199,15 +231,17 @@ const COLUMNS = [
   'Version',
 ];
 
+const SPLIT_COLUMNS = COLUMNS.with(1, 'Holds').with(3, 'Zone').with(4, 'Leads');
+
 function Nodes({ view }: { view: ClusterView }) {
   return (
     <Card title="Nodes" aside={view.cluster && <small>cluster {view.cluster.slice(0, 8)}</small>}>
       <Scroll title="Table of nodes">
         <table class="figures nodes">
-          <Head columns={COLUMNS} />
+          <Head columns={isSplit(view) ? SPLIT_COLUMNS : COLUMNS} />
           <tbody>
             {view.nodes.map((node) => (
-              <NodeRow key={node.node} node={node} group={view.groups[0]} />
+              <NodeRow key={node.node} node={node} view={view} />
             ))}
           </tbody>
         </table>
@@ -221,8 +255,9 @@ function voteOf(id: number, group: GroupView | undefined): string {
   return group?.learners.includes(id) ? 'learner' : NONE;
 }
 
-function NodeRow({ node, group }: { node: NodeView; group: GroupView | undefined }) {
-  const { kind, title } = graphNode(node, group);
+function NodeRow({ node, view }: { node: NodeView; view: ClusterView }) {
+  const { kind, title } = graphNode(node, view);
+  const place = placeOf(view, node.node);
   const { figures } = node;
   return (
     <tr>
@@ -232,8 +267,8 @@ function NodeRow({ node, group }: { node: NodeView; group: GroupView | undefined
         {figures?.ready === false && <small> not ready</small>}
       </td>
       <td class="mono">{node.address}</td>
-      <td>{voteOf(node.node, group)}</td>
-      <td>{count(node.term)}</td>
+      <td>{isSplit(view) ? (place?.zone ?? NONE) : voteOf(node.node, view.groups[0])}</td>
+      <td>{count(isSplit(view) ? (place?.leads.length ?? null) : node.term)}</td>
       <td>{count(node.lag)}</td>
       <td>{count(figures?.connections ?? null)}</td>
       <td>{figures ? size(figures.memoryBytes) : NONE}</td>

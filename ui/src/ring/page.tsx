@@ -1,0 +1,101 @@
+/** The consistent-hash ring, computed by the router's own code, and where its groups live. */
+import { useMemo, useState } from 'preact/hooks';
+import { Ring, type RingPoint, ringPoints } from '../../../src/core/router/ring.ts';
+import type { ClusterView } from '../../../src/runtime/api/types.ts';
+import { nodeList, plural } from '../format.ts';
+import type { PageProps } from '../page-props.ts';
+import { Card, Select } from '../parts/basics.tsx';
+import { replaceQuery } from '../route.ts';
+import { arcsOf, colorOf, Drawing } from './drawing.tsx';
+import { useLoads } from './load.ts';
+import { Moving } from './moving.tsx';
+import { GroupTable, NodeTable } from './tables.tsx';
+
+const PREVIEWS = [2, 4, 8, 12];
+
+const hex = (word: number): string => word.toString(16).padStart(8, '0');
+
+/** With several groups, those with keys count from 1. */
+function pointsOf(groups: number): RingPoint[] {
+  const first = groups > 1 ? 1 : 0;
+  return ringPoints(groups).map((point) => ({ ...point, group: point.group + first }));
+}
+
+export function RingPage({ view, query, timeline }: PageProps) {
+  const [preview, setPreview] = useState<number | null>(null);
+  const actual = view.settings?.groups ?? 1;
+  const groupCount = preview ?? actual;
+  const [ring, arcs] = useMemo(() => {
+    const points = pointsOf(groupCount);
+    return [new Ring(points), arcsOf(points)] as const;
+  }, [groupCount]);
+  const key = query.get('key') ?? 'user:42';
+  const point = ring.pointOf(new TextEncoder().encode(key));
+  const placement = preview === null ? (view.placement ?? null) : null;
+  const loads = useLoads(view, timeline);
+  const options = [
+    [null, `This cluster: ${plural(actual, 'group')}`] as const,
+    ...PREVIEWS.map((count) => [count, `Preview: ${count} groups`] as const),
+  ];
+  return (
+    <>
+      {placement !== null && <Moving placement={placement} />}
+      <div class="columns">
+        <Card
+          title="Hash ring"
+          aside={<Select label="Groups" value={preview} options={options} onChange={setPreview} />}
+        >
+          <Drawing arcs={arcs} point={point} />
+          <p class="hint">
+            Each tick is a point of a group. A key belongs to the next point clockwise from its
+            hash.
+            {preview !== null && ' This preview changes nothing in the cluster.'}
+          </p>
+        </Card>
+        <div class="stack">
+          <Finder name={key} point={point} view={preview === null ? view : null} />
+          {placement !== null && <NodeTable placement={placement} view={view} />}
+        </div>
+      </div>
+      <GroupTable arcs={arcs} placement={placement} loads={loads} view={view} />
+    </>
+  );
+}
+
+/** `view` is null in a preview. */
+function Finder(props: { name: string; point: RingPoint; view: ClusterView | null }) {
+  const { name, point, view } = props;
+  const group = view?.placement?.groups.find(({ id }) => id === point.group);
+  const leader = view?.nodes.find(({ node }) => node === group?.leader);
+  const none = `none ${view === null ? 'in a preview' : 'at the moment'}`;
+  return (
+    <Card title="Find a key">
+      <input
+        class="mono wide"
+        aria-label="Key"
+        spellcheck={false}
+        autocapitalize="off"
+        value={name}
+        onInput={({ currentTarget }) => replaceQuery({ key: currentTarget.value })}
+      />
+      <dl class="facts" aria-live="polite">
+        <dt>Hash</dt>
+        <dd class="mono">{hex(point.high) + hex(point.low)}</dd>
+        <dt>Group</dt>
+        <dd>
+          <span class="status" style={colorOf(point.group)}>
+            group {point.group}
+          </span>
+        </dd>
+        <dt>Leader</dt>
+        <dd>{leader ? `node ${leader.node} at ${leader.address}` : none}</dd>
+        <dt>Replicas</dt>
+        <dd>{group?.voters.length ? nodeList(group.voters) : none}</dd>
+      </dl>
+      <p class="hint">
+        If a key has a part in braces, only that part is hashed. So <code>{'{cart:7}:items'}</code>{' '}
+        and <code>{'{cart:7}:total'}</code> are always in the same group.
+      </p>
+    </Card>
+  );
+}

@@ -1,0 +1,125 @@
+/** Where each group lives, and what each node holds. */
+import type { ClusterView } from '../../../src/runtime/api/types.ts';
+import type { GroupPlace, GroupsView } from '../../../src/runtime/groups/types.ts';
+import { compact, count, duration, NONE, size } from '../format.ts';
+import { Card, Head, Scroll } from '../parts/basics.tsx';
+import { type Arc, byGroup, colorOf } from './drawing.tsx';
+import { LOAD_SPAN_MS } from './load.ts';
+import type { Load } from './rates.ts';
+
+const FIGURES = ['Group', 'Ring', 'Keys', 'Size', 'Of quota', 'Reads/s', 'Writes/s', 'Term'];
+
+const SEATS = {
+  leader: ['leader', 'Leader'],
+  replica: ['follower', 'Replica'],
+  arriving: ['candidate', 'Arriving'],
+  leaving: ['candidate', 'Leaving'],
+  learner: ['idle', 'Learner'],
+  behind: ['warn', 'Behind'],
+  down: ['down', 'Down'],
+} as const;
+
+const percent = (part: number, whole: number): string =>
+  `${((100 * part) / Math.max(whole, Number.MIN_VALUE)).toFixed(1)} %`;
+
+const isDown = ({ nodes }: ClusterView, id: number): boolean =>
+  nodes.some(({ node, state }) => node === id && state === 'down');
+
+/** What a node is to a group. Null: nothing. */
+function seatOf(node: number, group: GroupPlace, view: ClusterView): keyof typeof SEATS | null {
+  const move = view.placement?.move?.group === group.id ? view.placement.move : null;
+  if (move?.to === node) return 'arriving';
+  if (!group.voters.includes(node) && !group.learners.includes(node)) return null;
+  if (isDown(view, node)) return 'down';
+  if (move?.from === node) return 'leaving';
+  if (group.leader === node) return 'leader';
+  if (!group.voters.includes(node)) return 'learner';
+  return group.leader === null || group.able.includes(node) ? 'replica' : 'behind';
+}
+
+interface GroupTableProps {
+  readonly arcs: readonly Arc[];
+  /** Null in a preview. */
+  readonly placement: GroupsView | null;
+  readonly loads: ReadonlyMap<number, Load>;
+  readonly view: ClusterView;
+}
+
+export function GroupTable({ arcs, placement, loads, view }: GroupTableProps) {
+  const nodes = placement === null ? [] : view.nodes.map(({ node }) => node);
+  const span = placement && <small>load of the last {duration(LOAD_SPAN_MS)}</small>;
+  return (
+    <Card title="Groups" aside={span}>
+      <Scroll title="Table of groups">
+        <table class="figures seats">
+          <Head columns={[...FIGURES, ...nodes.map((node) => `Node ${node}`)]} />
+          <tbody>
+            {byGroup(arcs).map(([id, own]) => {
+              const share = own.reduce((sum, { from, to }) => sum + to - from, 0);
+              const group = placement?.groups.find((each) => each.id === id);
+              const load = group && loads.get(id);
+              return (
+                <tr key={id}>
+                  <th scope="row">
+                    <span class="status" style={colorOf(id)}>
+                      {id}
+                    </span>
+                    {group?.isAvailable === false && <small> no leader</small>}
+                  </th>
+                  <td>{percent(share, 1)}</td>
+                  <td>{count(group?.keys ?? null)}</td>
+                  <td>{group ? size(group.bytes) : NONE}</td>
+                  <td>{group ? percent(group.bytes, placement!.quota) : NONE}</td>
+                  <td>{compact(load?.reads ?? null)}</td>
+                  <td>{compact(load?.writes ?? null)}</td>
+                  <td>{count(group?.term ?? null)}</td>
+                  {nodes.map((node) => (
+                    <Seat key={node} seat={group ? seatOf(node, group, view) : null} />
+                  ))}
+                </tr>
+              );
+            })}
+          </tbody>
+        </table>
+      </Scroll>
+    </Card>
+  );
+}
+
+function Seat({ seat }: { seat: keyof typeof SEATS | null }) {
+  if (seat === null) return <td class="seat" />;
+  const [kind, word] = SEATS[seat];
+  return (
+    <td class="seat">
+      <span class={`${kind} is-${seat}`}>{word}</span>
+    </td>
+  );
+}
+
+export function NodeTable({ placement, view }: { placement: GroupsView; view: ClusterView }) {
+  const total = placement.groups.reduce((sum, { bytes }) => sum + bytes, 0);
+  return (
+    <Card title="Nodes">
+      <Scroll title="Table of the nodes' groups">
+        <table class="figures">
+          <Head columns={['Node', 'Zone', 'Groups', 'Leads', 'Size', 'Of all data']} />
+          <tbody>
+            {placement.nodes.map(({ id, zone, groups, leads, bytes, deadMs }) => (
+              <tr key={id}>
+                <th scope="row">
+                  <span class={`status ${isDown(view, id) ? 'down' : 'good'}`}>{id}</span>
+                  {deadMs !== null && <small> dead for {duration(deadMs)}</small>}
+                </th>
+                <td>{zone ?? NONE}</td>
+                <td>{groups.length}</td>
+                <td>{leads.length}</td>
+                <td>{size(bytes)}</td>
+                <td>{percent(bytes, total)}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </Scroll>
+    </Card>
+  );
+}

@@ -27,6 +27,9 @@ x-environment: &environment
   APEX_HTTP_URL: "http://127.0.0.1:{port}"
   # To a container, the host is not loopback. Without this, keys, console and logs would be refused.
   APEX_HTTP_ANONYMOUS: anywhere
+  # Several groups (docs/scaling.md). Set this before the first start. The quota is that of each.
+  # APEX_GROUPS: "12"
+  # APEX_QUOTA: 64MiB
 
 services:
   kv1:

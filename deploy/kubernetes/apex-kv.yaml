@@ -124,6 +124,16 @@ spec:
             - name: APEX_PEERS
               # Clients learn these names, so they work in every namespace and are in the certificate.
               value: apex-kv-1.apex-kv-peers.$(NAMESPACE).svc:7001:1,apex-kv-2.apex-kv-peers.$(NAMESPACE).svc:7001:2,apex-kv-3.apex-kv-peers.$(NAMESPACE).svc:7001:3
+            # Several groups (docs/scaling.md). Set this before the first start. The quota is that
+            # of each group, and three pods hold all of them.
+            # - { name: APEX_GROUPS, value: "12" }
+            # - { name: APEX_QUOTA, value: 80MiB }
+            # Only with workers in three zones or more. The pod needs its worker's label, which the
+            # admission plugin PodTopologyLabels copies.
+            # - name: APEX_ZONE
+            #   valueFrom:
+            #     fieldRef:
+            #       fieldPath: metadata.labels['topology.kubernetes.io/zone']
           ports:
             - { name: client, containerPort: 7001 }
             - { name: gossip, containerPort: 8001, protocol: UDP }

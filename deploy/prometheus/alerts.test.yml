@@ -209,7 +209,7 @@ tests:
               summary: >-
                 kv1:9001 uses more than 85 % of its memory.
               remedy: >-
-                Give every node more memory, or delete keys and lower the quota. All nodes hold the
+                Give every node more memory, or delete keys and lower the quota. Replicas hold the
                 same data and would be killed together.
 
   - interval: 1m
@@ -508,6 +508,68 @@ tests:
               remedy: >-
                 Look for access.login-failed in the logs, which names the user and the address. Update
                 that program's password, or block the address.
+
+  # Node b is cut off, and cluster "one" has one group.
+  - interval: 1m
+    input_series:
+      - { series: 'apex_raft_role{job="kv",instance="a",role="leader"}', values: 1x40 }
+      - { series: 'apex_raft_role{job="kv",instance="b",role="leader"}', values: 0x40 }
+      - { series: 'apex_groups{job="kv",instance="a"}', values: 2x40 }
+      - { series: 'apex_groups_replicas_wanted{job="kv",instance="a"}', values: 3x40 }
+      - { series: 'apex_groups_quota_bytes{job="kv",instance="a"}', values: 100x40 }
+      - { series: 'apex_groups_healing_stopped{job="kv",instance="a"}', values: 0x10 1x30 }
+      - { series: 'apex_groups_healing_stopped{job="kv",instance="b"}', values: 1x40 }
+      - { series: 'apex_group_available{job="kv",instance="a",group="1"}', values: 1x40 }
+      - { series: 'apex_group_available{job="kv",instance="b",group="1"}', values: 0x40 }
+      - { series: 'apex_group_available{job="kv",instance="a",group="2"}', values: 0x40 }
+      - { series: 'apex_group_replicas{job="kv",instance="a",group="1"}', values: 3x40 }
+      - { series: 'apex_group_replicas{job="kv",instance="a",group="2"}', values: 2x40 }
+      - { series: 'apex_group_bytes{job="kv",instance="a",group="1"}', values: 81x40 }
+      - { series: 'apex_group_bytes{job="kv",instance="a",group="2"}', values: 10x40 }
+      - { series: 'apex_raft_role{job="one",instance="a",role="leader"}', values: 1x40 }
+      - { series: 'apex_groups{job="one",instance="a"}', values: 1x40 }
+      - { series: 'apex_groups_replicas_wanted{job="one",instance="a"}', values: 3x40 }
+      - { series: 'apex_groups_quota_bytes{job="one",instance="a"}', values: 100x40 }
+      - { series: 'apex_group_replicas{job="one",instance="a",group="0"}', values: 2x40 }
+      - { series: 'apex_group_bytes{job="one",instance="a",group="0"}', values: 90x40 }
+    alert_rule_test:
+      - alertname: ApexGroupUnavailable
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: "critical", job: "kv", group: "2" }
+            exp_annotations:
+              summary: Group 2 of kv has no leader, so its keys are not served.
+              remedy: >-
+                Run kv group list: it names the missing nodes. Start them on their original
+                directories.
+      - { alertname: ApexHealingStopped, eval_time: 10m, exp_alerts: [] }
+      - alertname: ApexHealingStopped
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: "critical", job: "kv" }
+            exp_annotations:
+              summary: Dead nodes of kv hold replicas, and the cluster does not replace them.
+              remedy: >-
+                Run kv group list: it says why. Start the nodes, add one, remove those that are gone
+                for good, or resume healing.
+      - { alertname: ApexReplicasMissing, eval_time: 25m, exp_alerts: [] }
+      - alertname: ApexReplicasMissing
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "kv" }
+            exp_annotations:
+              summary: Groups of kv have had too few working replicas for 30 minutes.
+              remedy: >-
+                Run kv group list. Start the nodes that are down, or add nodes in further zones.
+      - alertname: ApexGroupNearlyFull
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "kv", group: "1" }
+            exp_annotations:
+              summary: Group 1 of kv uses more than 80 % of its quota.
+              remedy: >-
+                If only one group is full, look for a large key or hash tag. Otherwise add nodes or
+                memory, and then run kv config set quota.
 
   - interval: 1m
     input_series:

@@ -42,6 +42,63 @@ groups:
             A node in the minority rebuilds its state by itself. Test that machine's memory. If kv
             status reports no majority, keep all data directories and report a bug.
 
+      # A node that is cut off calls every group lost. So the leader of group 0 speaks for all.
+      - alert: ApexGroupUnavailable
+        expr: |
+          max by (job, group) (
+            apex_group_available and on (job, instance) apex_raft_role{role="leader"} == 1
+          ) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            Group {{ $labels.group }} of {{ $labels.job }} has no leader, so its keys are not served.
+          remedy: >-
+            Run kv group list: it names the missing nodes. Start them on their original directories.
+
+      - alert: ApexHealingStopped
+        expr: |
+          max by (job) (
+            apex_groups_healing_stopped and on (job, instance) apex_raft_role{role="leader"} == 1
+          ) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            Dead nodes of {{ $labels.job }} hold replicas, and the cluster does not replace them.
+          remedy: >-
+            Run kv group list: it says why. Start the nodes, add one, remove those that are gone for
+            good, or resume healing.
+
+      # By then, healing has replaced a dead node with the default settings.
+      - alert: ApexReplicasMissing
+        expr: |
+          count by (job) (
+            max by (job, group) (apex_group_replicas and on (job, instance) apex_raft_role{role="leader"} == 1)
+              < on (job) group_left max by (job) (apex_groups_replicas_wanted and apex_groups > 1)
+          )
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            Groups of {{ $labels.job }} have had too few working replicas for 30 minutes.
+          remedy: >-
+            Run kv group list. Start the nodes that are down, or add nodes in further zones.
+
+      - alert: ApexGroupNearlyFull
+        expr: |
+          max by (job, group) (
+            apex_group_bytes / on (job, instance) group_left () (apex_groups_quota_bytes and apex_groups > 1)
+          ) > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            Group {{ $labels.group }} of {{ $labels.job }} uses more than 80 % of its quota.
+          remedy: >-
+            If only one group is full, look for a large key or hash tag. Otherwise add nodes or
+            memory, and then run kv config set quota.
+
       - alert: ApexNodeDown
         expr: up{job=~".*apex-kv.*"} == 0
         for: 1m
@@ -135,7 +192,7 @@ groups:
           summary: >-
             {{ $labels.instance }} uses more than 85 % of its memory.
           remedy: >-
-            Give every node more memory, or delete keys and lower the quota. All nodes hold the same
+            Give every node more memory, or delete keys and lower the quota. Replicas hold the same
             data and would be killed together.
 
       - alert: ApexDiskSlow

@@ -7,6 +7,8 @@ import { compare, PEER_NAMES, type PeerName } from './compare/compare.ts';
 import { compareJson, compareTable } from './compare/report.ts';
 import { runDisk } from './disk.ts';
 import { diskJson, diskTable } from './disk-report.ts';
+import { type GroupsCase, runGroups } from './groups.ts';
+import { groupsFigures, groupsJson, groupsTable } from './groups-report.ts';
 import { latencyJson, latencyTable } from './latency/report.ts';
 import { type LatencyPlan, runLatency } from './latency/run.ts';
 import { isPassed, runMemory } from './memory.ts';
@@ -204,6 +206,49 @@ withLoad(program.command('secure'))
     if (typeof rows === 'string') say(rows);
     else print(json, secureTable(rows), secureJson(rows));
     process.exitCode = typeof rows !== 'string' && isWithinLimits(rows) ? 0 : 1;
+  });
+
+/** What the busiest node of the second case may cost, against that of the first. */
+const GROUPS_LIMITS = { doubled: 0.75, against: 1.03 };
+
+function clusterShapes(text: string): GroupsCase[] {
+  return text.split(',').map((shape) => {
+    const [, nodes, groups] = (/^([1-9]\d?)x([1-9]\d?)$/.exec(shape) ?? []).map(Number);
+    if (nodes === undefined || groups === undefined) {
+      throw new InvalidArgumentError('Expected a list of NODESxGROUPS, such as 3x12,6x12.');
+    }
+    return { name: `nodes ${nodes}, groups ${groups}`, nodes, groups, tree: null };
+  });
+}
+
+program
+  .command('groups')
+  .description('CPU of a write on the busiest node, at a fixed rate: 12 groups on 3 and on 6 nodes')
+  .option('--shapes <list>', 'other clusters, as NODESxGROUPS; no limit applies', clusterShapes)
+  .addOption(
+    new Option('--against <folder>', 'compare one group with that of another checkout').conflicts(
+      'shapes',
+    ),
+  )
+  .option('--rate <n>', 'writes per second', integer(1, 10_000_000), 20_000)
+  .option('--seconds <n>', 'the length of a run', integer(1, 400), 3)
+  .option('--rounds <n>', 'rounds', integer(1, 1000), 7)
+  .option('--connections <n>', 'connections', integer(1, 1024), 12)
+  .option('--json', 'print one JSON object as the last line', false)
+  .action(async ({ shapes, against, json, ...given }) => {
+    const plan = { ...given, pipeline: 1024, keys: 100_000, valueBytes: 100 };
+    const oneGroup = (name: string, tree: string | null) => ({ name, nodes: 3, groups: 1, tree });
+    const cases =
+      against === undefined
+        ? (shapes ?? clusterShapes('3x12,6x12'))
+        : [oneGroup(against, resolve(against)), oneGroup('this checkout', null)];
+    const rows = await runGroups(cases, plan);
+    if (typeof rows === 'string') return program.error(rows);
+    print(json, groupsTable(rows, plan), groupsJson(rows, plan));
+    const limit = GROUPS_LIMITS[against === undefined ? 'doubled' : 'against'];
+    if (shapes !== undefined || groupsFigures(rows)[1]!.ratio <= limit) return;
+    say(`the busiest node's ratio is above ${limit}`);
+    process.exitCode = 1;
   });
 
 withLoad(program.command('path'))

@@ -1,7 +1,9 @@
 /** The nodes of a benchmark, and what it reads of them. */
 import { resolve } from 'node:path';
 import { addressText } from '../src/client/address.ts';
+import { untilSettled } from '../test/system/groups/placement.ts';
 import { Cluster } from '../test/system/harness/cluster.ts';
+import { CURRENT, type Program } from '../test/system/harness/node-process.ts';
 import { cpuTicksOf, TICKS_PER_SECOND } from './compare/processes.ts';
 
 export interface ServeOptions {
@@ -11,6 +13,8 @@ export interface ServeOptions {
   readonly nodeFlags: readonly string[];
   /** Extra flags for `kv serve`. */
   readonly serveFlags?: readonly string[];
+  /** Default: this checkout. */
+  readonly program?: Program;
 }
 
 export class Servers {
@@ -22,7 +26,7 @@ export class Servers {
 
   /** Resolves when every node says that it is ready. */
   static async start(options: ServeOptions): Promise<Servers> {
-    const { nodes: size, nodeFlags, serveFlags = [] } = options;
+    const { nodes: size, nodeFlags, serveFlags = [], program = CURRENT } = options;
     const folder = resolve(options.walDirectory);
     const env = { ...process.env, NODE_OPTIONS: nodeFlags.join(' ') };
     const argsOf = (flags: readonly string[]) => [
@@ -32,7 +36,13 @@ export class Servers {
       folder,
       ...serveFlags,
     ];
-    return new Servers(await Cluster.boot({ name: 'bench', folder, size, env, argsOf }, false));
+    const plan = { name: 'bench', folder, size, env, argsOf };
+    return new Servers(await Cluster.boot(plan, false, Array(size).fill(program)));
+  }
+
+  /** With several groups: each is in its place, and the leaders are spread evenly. */
+  async untilBalanced(): Promise<void> {
+    await untilSettled(this.#cluster, this.#cluster.ids);
   }
 
   get ports(): number[] {
@@ -58,7 +68,11 @@ export class Servers {
 
   /** CPU that all nodes together have taken, user and system. Linux only. */
   cpuSeconds(): number {
-    return this.pids.reduce((sum, pid) => sum + cpuTicksOf(pid), 0) / TICKS_PER_SECOND;
+    return this.cpuSecondsByNode().reduce((sum, seconds) => sum + seconds);
+  }
+
+  cpuSecondsByNode(): number[] {
+    return this.pids.map((pid) => cpuTicksOf(pid) / TICKS_PER_SECOND);
   }
 
   async stop(): Promise<void> {

@@ -83,6 +83,7 @@ export function stagesOf(list: ListName): readonly Stage[] {
         exclusive('logins', ['node', 'test/system/handshakes/logins.ts', ...LOGIN_CHECKS]),
         exclusive('clients', ['node', 'test/system/clients/main.ts', ...CLIENT_CHECKS]),
         exclusive('members', ['node', 'test/system/members/main.ts', '--short']),
+        exclusive('groups', ['node', 'test/system/groups/main.ts', '--short']),
         exclusive('backup', ['node', 'test/system/backup/main.ts', '--short']),
         exclusive('doctor', ['node', 'test/system/doctor/main.ts']),
         exclusive('redis', ['node', 'scripts/redis/main.ts']),

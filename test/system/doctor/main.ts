@@ -230,8 +230,33 @@ async function halfUpgraded(lab: Lab): Promise<void> {
   await lab.end([5, 6], 'SIGKILL');
 }
 
+/** Nodes 8 and 9 share a zone, and node 10 has none. */
+async function poorGroups(lab: Lab): Promise<void> {
+  const ids = [8, 9, 10];
+  const flags = [...peersOf(ids), '--groups', '2', '--replicas', '1', '--quota', '16MiB'];
+  for (const id of ids) lab.start(id, id === 10 ? flags : [...flags, '--zone', 'a']);
+  await untilReady(ids);
+  const kv = (...words: string[]) => [LAUNCHER, ...words, '--nodes', addressesOf([8, 9])];
+  const zone: Expected = ['ZONE_MISSING', null, /on node 10,/];
+  await eventually(() => run(kv('group', 'pause-healing')));
+  await expect(kv('doctor'), [zone, ['HEALING_PAUSED', null, /./], ['FEW_REPLICAS', null, /is 1/]]);
+  await eventually(() => run([LAUNCHER, 'config', 'set', 'replicas', '3', addressesOf(ids)]));
+  await eventually(async () =>
+    assert.match(await run(kv('group', 'list')), /^(\d\tok\t\d+\t[89],10\t.*\n){2}$/),
+  );
+  await lab.end([10], 'SIGKILL');
+  await expect(kv('doctor'), [
+    zone,
+    ['NO_ANSWER', 10, /./],
+    ['PLACEMENT_BLOCKED', null, /zones/],
+    ['GROUP_UNAVAILABLE', null, /groups 1, 2 have no leader; missing: node 10/],
+    ['HEALING_STOPPED', null, /node 10 is dead, and healing is paused/],
+  ]);
+  await lab.end([8, 9], 'SIGKILL');
+}
+
 const tools = ['nft', 'strace', 'prlimit', 'taskset', 'unshare'];
-await inLab({ machines: 6, tools }, async (lab) => {
+await inLab({ machines: 10, tools }, async (lab) => {
   const clinic = new Clinic(lab, await TestAuthority.create(join(lab.folder, 'tls')));
   await step('a healthy cluster', () => clinic.healthy());
   const worsen = async (): Promise<void> => {
@@ -240,7 +265,11 @@ await inLab({ machines: 6, tools }, async (lab) => {
     await step('members with flaws', () => clinic.poorMembers());
     await step('members that are down', () => clinic.lostMembers());
   };
-  await Promise.all([worsen(), step('an upgrade that has not ended', () => halfUpgraded(lab))]);
+  const others = async (): Promise<void> => {
+    await step('an upgrade that has not ended', () => halfUpgraded(lab));
+    await step('groups with flaws', () => poorGroups(lab));
+  };
+  await Promise.all([worsen(), others()]);
   const codes = Object.keys(FINDINGS) as Code[];
   const page = readFileSync(join(REPOSITORY, 'docs/doctor.md'), 'utf8');
   const uncaused = codes.filter((code) => !caused.has(code));

@@ -29,8 +29,9 @@ export interface Member {
   readonly store: string;
 }
 
-/** The only group, as /health reports it. */
+/** A replica, as /health reports it. Group 0 comes first. */
 export interface GroupHealth {
+  readonly group: number;
   readonly role: string;
   readonly leader: number | null;
   readonly term: number;

@@ -1,0 +1,166 @@
+/** The programs that run while groups move: one writes new keys, two count, and two scan. */
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ApexClient } from '../../../clients/js/apex_kv.mjs';
+import { ConnectionLost, RespConnection } from '../../../src/client/resp-connection.ts';
+import { textOf } from '../../../src/core/protocol/resp/client.ts';
+import type { Lab } from './lab.ts';
+import { PATIENCE_MS } from './placement.ts';
+
+/** Enough to have some in every group. */
+const COUNTERS = 48;
+const REST_MS = 50;
+const FILL_BATCH = 1000;
+
+const keyOf = (at: number): string => `key:${at}`;
+const contentOf = (at: number): string => `${at} `.padEnd(200, '.');
+const counterOf = (at: number): string => `counter:${at}`;
+const range = (from: number, to: number): number[] =>
+  Array.from({ length: to - from }, (_, at) => from + at);
+
+export class Load {
+  /** The keys below this number are acknowledged. */
+  written = 0;
+  readonly #lab: Lab;
+  readonly #client: ApexClient;
+  readonly #over = new AbortController();
+  readonly #running: Promise<void>[] = [];
+  #rounds = 0;
+  #scans = 0;
+  /** Of the Redis client: what it has seen counted, and the increments with an unknown outcome. */
+  readonly #redis = range(0, COUNTERS).map(() => ({ sum: 0, inDoubt: 0 }));
+  #redisErrors = 0;
+
+  constructor(lab: Lab) {
+    this.#lab = lab;
+    this.#client = new ApexClient(lab.addresses, { environment: false, timeoutMs: PATIENCE_MS });
+  }
+
+  async start(): Promise<void> {
+    while (this.written < this.#lab.size.keys) await this.#write(FILL_BATCH);
+    const scanRestMs = this.#lab.size.isShort ? 300 : 1500;
+    this.#repeat(REST_MS, () => this.#write(5));
+    this.#repeat(REST_MS, () => this.#count());
+    this.#repeat(4 * REST_MS, (turn) => this.#withRedis(turn, (it) => this.#countByRedis(it)));
+    this.#repeat(scanRestMs, (turn) =>
+      turn % 2 === 0 ? this.#scan() : this.#withRedis(turn >> 1, (it) => this.#scanByRedis(it)),
+    );
+  }
+
+  /** Rejects as soon as one of the programs has failed. */
+  get failure(): Promise<never> {
+    return Promise.all(this.#running).then(() => new Promise<never>(() => {}));
+  }
+
+  /** Ends the programs, and reads everything back. */
+  async stop(): Promise<string> {
+    this.#over.abort();
+    await Promise.all(this.#running);
+    await this.#scan();
+    for (let from = 0; from < this.written; from += FILL_BATCH) {
+      const numbers = range(from, Math.min(from + FILL_BATCH, this.written));
+      assert.deepEqual(await this.#client.getMany(numbers.map(keyOf)), numbers.map(contentOf));
+    }
+    for (const [at, { sum, inDoubt }] of this.#redis.entries()) {
+      assert.equal(await this.#client.get(counterOf(at)), `${this.#rounds}`, counterOf(at));
+      const unseen = Number(await this.#client.get(`redis:${at}`)) - sum;
+      assert(unseen >= 0 && unseen <= inDoubt, `redis:${at} is ${sum + unseen}, not ${sum}`);
+    }
+    const redis = this.#redis.reduce((total, { sum }) => total + sum, 0);
+    return (
+      `${this.written} keys, ${COUNTERS * this.#rounds} exact increments, ${this.#scans} complete scans; ` +
+      `a Redis client counted to ${redis} and saw ${this.#redisErrors} errors`
+    );
+  }
+
+  /** All keys of the cluster, by a scan. It must agree with the cluster's own count. */
+  async count(): Promise<number> {
+    const keys = new Set<string>();
+    for await (const key of this.#client.scan()) keys.add(key);
+    assert.equal(await this.#client.count(), keys.size);
+    return keys.size;
+  }
+
+  close(): Promise<void> {
+    this.#over.abort();
+    return this.#client.close();
+  }
+
+  #repeat(restMs: number, work: (turn: number) => Promise<void>): void {
+    const running = (async () => {
+      for (let turn = 0; !this.#over.signal.aborted; await sleep(restMs)) await work(turn++);
+    })();
+    running.catch(() => {});
+    this.#running.push(running);
+  }
+
+  async #write(count: number): Promise<void> {
+    const numbers = range(this.written, this.written + count);
+    await Promise.all(numbers.map((at) => this.#client.put(keyOf(at), contentOf(at))));
+    this.written += count;
+  }
+
+  async #count(): Promise<void> {
+    const all = range(0, COUNTERS);
+    const sums = await Promise.all(all.map((at) => this.#client.increment(counterOf(at), 1)));
+    this.#rounds++;
+    assert.deepEqual(sums.map(Number), Array(COUNTERS).fill(this.#rounds));
+  }
+
+  async #scan(): Promise<void> {
+    const [before, keys] = [this.written, new Set<string>()];
+    for await (const key of this.#client.scan({ prefix: 'key:' })) keys.add(key);
+    this.#checkScan('the library', before, keys);
+  }
+
+  #checkScan(who: string, before: number, keys: ReadonlySet<string>): void {
+    const missing = range(0, before).filter((at) => !keys.has(keyOf(at)));
+    assert.equal(missing.length, 0, `a scan of ${who} lacks ${missing.length} of ${before} keys`);
+    this.#scans++;
+  }
+
+  /** Each turn asks another node, which may be down. */
+  async #withRedis(turn: number, work: (connection: RespConnection) => Promise<void>) {
+    const { members, cluster } = this.#lab;
+    const address = cluster.address(members[turn % members.length]!);
+    const connection = new RespConnection(address, { timeoutMs: PATIENCE_MS });
+    try {
+      if (textOf(await connection.call('PING')) === 'PONG') await work(connection);
+    } catch (error) {
+      if (!(error instanceof ConnectionLost)) throw error;
+    } finally {
+      connection.close();
+    }
+  }
+
+  async #countByRedis(connection: RespConnection): Promise<void> {
+    for (const counter of this.#redis) counter.inDoubt++;
+    const replies = await connection.pipeline(this.#redis.map((_, at) => ['INCR', `redis:${at}`]));
+    for (const [at, reply] of replies.entries()) {
+      const [counter, text] = [this.#redis[at]!, textOf(reply)!];
+      if (reply.kind === '-') {
+        this.#redisErrors++;
+        assert.match(text, /^(UNCERTAIN|CLUSTERDOWN|TRYAGAIN|LOADING|NOT_A_MEMBER)/);
+        if (!text.startsWith('UNCERTAIN')) counter.inDoubt--;
+        continue;
+      }
+      const added = Number(text) - counter.sum;
+      assert(added >= 1 && added <= counter.inDoubt, `redis:${at}: ${text} follows ${counter.sum}`);
+      counter.sum += added;
+      counter.inDoubt -= added;
+    }
+  }
+
+  /** An error ends the scan. Only one that reaches its end must be complete. */
+  async #scanByRedis(connection: RespConnection): Promise<void> {
+    const [before, keys] = [this.written, new Set<string>()];
+    let cursor = '0';
+    do {
+      const page = await connection.call('SCAN', cursor, 'MATCH', 'key:*', 'COUNT', '1000');
+      if (page.kind === '-') return void this.#redisErrors++;
+      cursor = textOf(page.items[0]!)!;
+      for (const key of page.items[1]!.items) keys.add(textOf(key)!);
+    } while (cursor !== '0');
+    this.#checkScan('a Redis client', before, keys);
+  }
+}

@@ -12,9 +12,9 @@ import { readId } from '../../core/roster/record.ts';
 import type { AdminRequest } from '../../node/contract.ts';
 import { isLeading, isTransferring } from '../../node/group.ts';
 import { currentRecord } from '../../node/membership/changes.ts';
-import { planChange } from '../../node/membership/plan.ts';
 import type { NodeState } from '../../node/state.ts';
 import { catalogOf } from '../groups/catalog.ts';
+import { planWithMoves } from '../groups/plan.ts';
 import { standingText } from '../health/membership.ts';
 import type { DaemonLog } from '../log/log.ts';
 import { type Answer, errorBody, json, LOGIN_ENDED, refusal } from './answer.ts';
@@ -157,7 +157,7 @@ export class MemberRoutes {
     if (leader.revision > node.roster.revision) return unavailable('this node is behind');
     const record = currentRecord(node);
     if (typeof record === 'string') return bad(record);
-    const steps = planChange(record, change, {
+    const steps = planWithMoves(node, record, change, {
       voters: newestReports(reports)[0]!.voters,
       reachable: view.members.filter(({ isReachable }) => isReachable).map(({ id }) => id),
     });

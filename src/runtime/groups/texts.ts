@@ -1,5 +1,6 @@
 /** Words about groups that the log, the command line and the dashboard share. */
-import type { GroupMove, GroupsView, NodePlace } from './types.ts';
+import type { Move } from '../../core/placement/record.ts';
+import type { GroupsView, NodePlace } from './types.ts';
 
 export const listText = (noun: string, ids: readonly number[]): string =>
   `${noun}${ids.length === 1 ? '' : 's'} ${ids.join(', ')}`;
@@ -18,7 +19,7 @@ export function durationText(ms: number): string {
   return `${ms / unitMs}${unit}`;
 }
 
-const MOVE_REASONS: Readonly<Record<GroupMove['reason'], string>> = {
+const MOVE_REASONS: Readonly<Record<Move['reason'], string>> = {
   heal: 'to replace a dead replica',
   drain: 'to empty a node',
   zone: 'to keep its replicas in different zones',
@@ -26,7 +27,13 @@ const MOVE_REASONS: Readonly<Record<GroupMove['reason'], string>> = {
   balance: 'to even out the nodes',
 };
 
-export function moveText({ group, from, to, reason }: Omit<GroupMove, 'step'>): string {
+/** Group 0 is on every node, so only its votes move. */
+export function moveText({ group, from, to, reason }: Move): string {
+  if (group === 0) {
+    if (from === 0) return `node ${to} gets a vote in group 0`;
+    if (to === 0) return `node ${from} gives up its vote in group 0`;
+    return `a vote in group 0 moves from node ${from} to node ${to}`;
+  }
   const why = MOVE_REASONS[reason];
   if (from === 0) return `group ${group} gets a replica on node ${to}, ${why}`;
   if (to === 0) return `group ${group} drops its replica on node ${from}, ${why}`;

@@ -9,9 +9,11 @@ import { NOBODY, type NodeId } from '../../base/units.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { hasQuorum, majorityOf } from '../../core/raft/quorum.ts';
 import { currentConfiguration, type RaftState } from '../../core/raft/state.ts';
+import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { isLive } from '../../core/swim/state.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
+import { levelKnownBy } from '../../node/replication/feature-level.ts';
 import type { NodeState } from '../../node/state.ts';
 import { catalogOf, hasSeveralGroups } from '../groups/catalog.ts';
 import { NO_PROBLEMS, type PeerDiagnosis } from '../peers/diagnosis.ts';
@@ -187,6 +189,14 @@ export function explainNoLeader(
   if (differing.length > 0) {
     return `FORMATION_LISTS_DIFFER: --peers differs on ${listOf(differing.map(({ member }) => member.id))}`;
   }
+  const older = heard
+    .filter(
+      ({ member }) =>
+        config.settings.groupCount > 1 && (levelKnownBy(node, member) ?? 0) < COMMANDS_LEVEL,
+    )
+    .map(({ member }) => member.id);
+  if (older.length > 0)
+    return `FORMATION_INCOMPLETE: --groups needs a newer version on ${listOf(older)}`;
   return 'FORMATION_INCOMPLETE: all have answered; the lowest id forms the cluster';
 }
 
@@ -311,6 +321,8 @@ export function shortageWarnings(node: NodeState): string[] {
 /** Other nodes serve a group whose state is lost or wrong, until a leader's snapshot arrives. */
 export function stateCheck(node: NodeState): Check {
   const faults = node.groups.flatMap(({ id, rebuild, hashes }) => {
+    // A replica that was dropped has returned, and is being filled.
+    if (rebuild?.code === 'UNAVAILABLE') return [];
     if (rebuild !== null) return [`${rebuild.code}: group ${id}: ${rebuild.detail}`];
     if (hashes.tiedIndex === 0) return [];
     return [`STATE_DIVERGED: group ${id}: no majority at index ${hashes.tiedIndex}`];

@@ -1,5 +1,5 @@
 /** Metrics of the groups with keys and their placement, from when the node knows them. */
-import { Gauge, type Registry } from 'prom-client';
+import { Counter, Gauge, type Registry } from 'prom-client';
 import { isLeading } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
 import { heldGroups, replicasWithKeys } from '../groups/catalog.ts';
@@ -61,8 +61,9 @@ export function registerGroupMetrics(registry: Registry, node: NodeState): void 
       collect() {
         this.reset();
         const view = viewOf();
-        if (view === null) this.remove();
-        else fill(this, view);
+        if (view !== null) fill(this, view);
+        // Without labels, a reset leaves a sample of 0.
+        else if (labelNames.length === 0) this.remove();
       },
     });
   for (const row of clusterRows(node)) gauge(row, [], (it, view) => it.set(Number(row[2](view))));
@@ -74,6 +75,24 @@ export function registerGroupMetrics(registry: Registry, node: NodeState): void 
   const healing = ['apex_groups_healing', 'The state of healing: 1 for it, else 0.'] as const;
   gauge(healing, ['state'], (it, view) => {
     for (const state of HEALING_STATES) it.set({ state }, Number(state === view.healing));
+  });
+  registerRequests(registry, node);
+}
+
+/** Each node counts its own share, so that the sum over the nodes survives a change of leader. */
+function registerRequests(registry: Registry, node: NodeState): void {
+  new Counter({
+    name: 'apex_group_requests_total',
+    help: "Requests that this node has run as the group's leader.",
+    labelNames: ['group', 'op'],
+    registers: [registry],
+    collect() {
+      this.reset();
+      for (const { id: group, counters } of replicasWithKeys(node)) {
+        this.inc({ group, op: 'get' }, counters.reads);
+        this.inc({ group, op: 'put' }, counters.writes);
+      }
+    },
   });
 }
 

@@ -1,0 +1,47 @@
+/** The steps of a change of members in a cluster of several groups: one for each move. */
+import type { Failure } from '../../base/errors.ts';
+import { withMove } from '../../core/placement/planner.ts';
+import { applyChange, type MemberChange } from '../../core/roster/change.ts';
+import { lineOf, type MemberRecord } from '../../core/roster/record.ts';
+import { replicaShortage } from '../../node/membership/changes.ts';
+import {
+  nodesText,
+  type PlanStep,
+  planChange,
+  type Situation,
+  survivesOf,
+} from '../../node/membership/plan.ts';
+import { plannedMoves } from '../../node/placement/status.ts';
+import type { NodeState } from '../../node/state.ts';
+import { moveText } from './texts.ts';
+
+/** `now` is about group 0. A step's voters are those of its group after the step. */
+export function planWithMoves(
+  node: NodeState,
+  record: MemberRecord,
+  change: MemberChange,
+  now: Situation,
+): readonly PlanStep[] | Failure {
+  const steps = planChange(record, change, now);
+  const next = applyChange(record, change, 0);
+  const placement = node.placement.record;
+  if ('code' in steps || typeof next === 'string' || placement === null || change.kind === 'move') {
+    return steps;
+  }
+  const shortage = replicaShortage(node, record, change);
+  if (shortage !== null) return shortage;
+  const added = next.members.filter(({ id }) => lineOf(record, id) === null).map(({ id }) => id);
+  const gone = change.kind === 'remove' ? change.ids.filter((id) => lineOf(record, id)) : [];
+  const reachable = [...now.reachable, ...added];
+  let { homes } = placement;
+  const stepOf = (text: string, group: number): PlanStep => {
+    const voters = homes[group]!;
+    return { text, voters, survives: survivesOf({ voters, reachable }) };
+  };
+  const plan = added.length === 0 ? [] : [stepOf(`copy the catalog to ${nodesText(added)}`, 0)];
+  for (const move of plannedMoves(node, next)!.moves) {
+    homes = withMove(homes, move);
+    plan.push(stepOf(moveText(move), move.group));
+  }
+  return gone.length === 0 ? plan : [...plan, stepOf(`drain and forget ${nodesText(gone)}`, 0)];
+}

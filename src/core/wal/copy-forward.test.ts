@@ -47,6 +47,22 @@ function writeOn(bench: Bench, from: number, through: number): void {
   }
 }
 
+test('a drop frees the entries of its group, and is copied forward with the vote', () => {
+  const bench = pinned(60);
+  const mark = snapshot(0, 12, 2);
+  bench.append(hardState(0, 2, 3), mark.kind === 'snapshot' ? { ...mark, isDrop: true } : mark);
+  writeOn(bench, 1, 300);
+  expect(bench.state.stats.copiedRecords).toBeGreaterThan(0);
+  bench.reopen(DROP_ALL);
+  const kept = { snapshotIndex: 12, entries: [], hardState: { term: 2, votedFor: { id: 3 } } };
+  expect(bench.recovered!.groups[0]).toMatchObject({ ...kept, isDropped: true });
+
+  bench.append(entry(0, 13, 2), snapshot(0, 13, 2));
+  bench.settle();
+  bench.reopen(DROP_ALL);
+  expect(bench.recovered!.groups[0]!.isDropped).toBeUndefined();
+});
+
 for (const percent of [20, 30, 60]) {
   test(`a group that pins ${percent} % of a segment does not pin later segments of other groups`, () => {
     const bench = pinned(percent);

@@ -20,6 +20,7 @@ import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
 import { hostsOf } from '../placement/hosts.ts';
+import { plannedMoves } from '../placement/status.ts';
 import { mayProposeOwn, proposeWords } from '../replication/own-entries.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { planChange } from './plan.ts';
@@ -78,12 +79,23 @@ export function prepareMemberChange(
   if (typeof record === 'string') return { code: 'BAD_MEMBER_CHANGE', text: `ERR ${record}` };
   const { voters } = currentConfiguration(findGroup(node, CATALOG_GROUP)!.raft);
   const plan = planChange(record, change, {
-    voters: voters.map(({ id }) => id),
+    voters: plannedVoters(node, record, change) ?? voters.map(({ id }) => id),
     reachable: [node.config.id, ...node.memberWatch.linksUp],
   });
   const refusal = 'code' in plan ? plan : replicaShortage(node, record, change);
   if (refusal === null) return loggedWords(node, change, record);
   return { code: refusal.code, text: `ERR ${refusal.detail}` };
+}
+
+/** With several groups, the catalog's votes move to nodes that stay. Null: they do not move. */
+export function plannedVoters(
+  node: NodeState,
+  record: MemberRecord,
+  change: MemberChange,
+): readonly number[] | null {
+  const next = applyChange(record, change, 0);
+  if (change.kind !== 'remove' || typeof next === 'string') return null;
+  return plannedMoves(node, next)?.homes[CATALOG_GROUP] ?? null;
 }
 
 /** Refuses a change that takes a working replica from every group. A dead node may always go. */

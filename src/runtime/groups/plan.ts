@@ -3,7 +3,7 @@ import type { Failure } from '../../base/errors.ts';
 import { withMove } from '../../core/placement/planner.ts';
 import { applyChange, type MemberChange } from '../../core/roster/change.ts';
 import { lineOf, type MemberRecord } from '../../core/roster/record.ts';
-import { replicaShortage } from '../../node/membership/changes.ts';
+import { plannedVoters, replicaShortage } from '../../node/membership/changes.ts';
 import {
   nodesText,
   type PlanStep,
@@ -22,7 +22,8 @@ export function planWithMoves(
   change: MemberChange,
   now: Situation,
 ): readonly PlanStep[] | Failure {
-  const steps = planChange(record, change, now);
+  const voters = plannedVoters(node, record, change) ?? now.voters;
+  const steps = planChange(record, change, { ...now, voters });
   const next = applyChange(record, change, 0);
   const placement = node.placement.record;
   if ('code' in steps || typeof next === 'string' || placement === null || change.kind === 'move') {

@@ -21,6 +21,7 @@ import {
   denialIn,
   HTTP_HINT,
   type HttpResponse,
+  httpAddressesIn,
   httpAsk,
   httpGet,
   readMetric,
@@ -137,7 +138,8 @@ async function storedBytes({ http: nodes, timeout, access }: Target): Promise<nu
   for await (const address of endpointsOf(nodes)) {
     const page = await httpGet(address, '/metrics', timeout, access);
     const text = typeof page === 'string' ? '' : page.body;
-    if (readMetric(text, 'apex_raft_role', 'role="leader"') !== 1) continue;
+    const isSplit = readMetric(text, 'apex_groups') > 1;
+    if (!isSplit && readMetric(text, 'apex_raft_role', 'role="leader"') !== 1) continue;
     const groups = [...text.matchAll(/^apex_group_bytes\{.*\} (\S+)$/gm)].map((it) =>
       Number(it[1]),
     );
@@ -154,7 +156,8 @@ async function requestAndPrint(
   let refusal: { code: ErrorCode; detail: string } | null = null;
   let denial: Failure | null = null;
   const reasons: string[] = [];
-  for await (const address of endpointsOf(nodes)) {
+  const candidates = [...nodes];
+  for await (const address of endpointsOf(candidates)) {
     const page = await ask(address);
     const body = typeof page === 'string' ? null : bodyOf(page);
     if (typeof page === 'string' || body === null) {
@@ -172,6 +175,8 @@ async function requestAndPrint(
     }
     const { code, detail } = body;
     refusal = { code: code as ErrorCode, detail: `${detail}` };
+    // It is tried last, and once: the given addresses may be the only ones that reach the nodes.
+    if (candidates.length === nodes.length) candidates.push(...httpAddressesIn(body).slice(0, 1));
     if (page.status === 503) continue;
     denial = null;
     break;

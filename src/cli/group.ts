@@ -75,8 +75,6 @@ async function untilSettled(api: MemberApi, timeoutMs: number) {
 
 async function setHealing(command: Command, healing: 'on' | 'paused'): Promise<void> {
   const { api, form } = await openCluster(command);
-  // It names the members, and only the leader among them takes the change.
-  await api.view();
   const answer = await api.post(CONFIG_PATH, { healing });
   if (isFailure(answer)) process.exitCode = printFailure(answer);
   else {

@@ -5,6 +5,7 @@ import { EXIT, errorRow, type Failure, isErrorCode } from '../base/errors.ts';
 import { type Access, ANONYMOUS, basicOf, tlsFailureOf, tlsOptionsOf } from '../client/access.ts';
 import type { Address } from '../client/address.ts';
 import type { Endpoint } from '../client/endpoints.ts';
+import { readAddress } from '../core/roster/record.ts';
 import { reasonOf as socketReasonOf } from '../client/socket-error.ts';
 
 const HTTP_PORT_OFFSET = 2000;
@@ -94,6 +95,12 @@ export async function httpGet(
 ): Promise<HttpResponse | string> {
   const answer = await httpAsk(address, { path, timeoutMs, access });
   return 'reason' in answer ? answer.reason : answer;
+}
+
+/** The HTTP addresses of the members that an answer names in `addresses`. */
+export function httpAddressesIn({ addresses }: { readonly addresses?: unknown }): Address[] {
+  const clients = Array.isArray(addresses) ? addresses.flatMap((it) => readAddress(`${it}`) ?? []) : [];
+  return clients.flatMap((client) => httpAddressOf(client) ?? []);
 }
 
 /** The refusal, if TLS failed, or if TLS, a login or a right is missing. */

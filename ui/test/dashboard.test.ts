@@ -5,6 +5,7 @@ import { changeTests } from './changes.ts';
 import { clusterTests, failureTests } from './cluster.ts';
 import { collectionTests } from './collections.ts';
 import { consoleTests } from './console.ts';
+import { groupTests } from './groups.ts';
 import { keyTests } from './keys.ts';
 import { loginTests } from './login.ts';
 import { memberTests } from './members.ts';
@@ -23,5 +24,6 @@ suite('login', () => loginTests(site));
 suite('simulator', () => simulatorTests(site));
 suite('failing nodes', () => failureTests(site));
 suite('members', () => memberTests(site));
+suite('groups', () => groupTests(site));
 // Last, because a million keys make restarts slow.
 suite('keys', () => keyTests(site));

@@ -4,10 +4,9 @@ import { type Failure, failure, isErrorCode } from '../../base/errors.ts';
 import type { Access } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { endpointsOf } from '../../client/endpoints.ts';
-import { readAddress } from '../../core/roster/record.ts';
 import type { MembersView } from '../../runtime/api/member-types.ts';
 import type { GroupsView } from '../../runtime/groups/types.ts';
-import { HTTP_HINT, httpAddressOf, httpAsk } from '../http-client.ts';
+import { HTTP_HINT, httpAddressesIn, httpAsk } from '../http-client.ts';
 
 export const MEMBERS_PATH = '/api/v1/members';
 const GROUPS_PATH = '/api/v1/groups';
@@ -59,8 +58,8 @@ export class MemberApi {
   }
 
   #learn(addresses: readonly string[]): void {
-    const clients = addresses.flatMap((text) => readAddress(text) ?? []);
-    if (clients.length > 0) this.#learned = clients.flatMap((it) => httpAddressOf(it) ?? []);
+    const named = httpAddressesIn({ addresses });
+    if (named.length > 0) this.#learned = named;
   }
 
   /** Nodes may name further members while it runs. */

@@ -183,7 +183,7 @@ async function change(
   const { node, groups } = endpoint;
   const group = catalogOf(node);
   const settings = group?.store.settings ?? null;
-  if (group === null || settings === null || !isLeading(group)) return notLeader(group);
+  if (group === null || settings === null || !isLeading(group)) return notLeader(node, group);
   if (!isFormed(group.raft)) {
     const { code, detail } = unformedFailure(group);
     return refusal(503, code, detail);
@@ -251,8 +251,11 @@ async function propose(
 const isLeadingIn = (group: Group, term: Term): boolean =>
   isLeading(group) && group.raft.currentTerm === term;
 
-function notLeader(group: Group | null): Answer {
+/** With several groups a cluster may be large, so that a caller does not list all of its nodes. */
+function notLeader(node: NodeState, group: Group | null): Answer {
   const leader = group === null || group.raft.leader === NOBODY ? null : group.raft.leader;
   const detail = leader === null ? 'there is no leader' : `node ${leader} leads`;
-  return json(503, { code: 'UNAVAILABLE', detail, leader });
+  const address = leader !== null && hasSeveralGroups(node) && node.roster.addresses.get(leader);
+  const where = address ? { addresses: [address] } : {};
+  return json(503, { code: 'UNAVAILABLE', detail, leader, ...where });
 }

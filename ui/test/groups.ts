@@ -1,0 +1,48 @@
+/** A cluster of several groups, with one replica each so that one dead node stops some. */
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { ApexClient } from '../../clients/js/apex_kv.mjs';
+import { untilView } from '../../test/system/groups/placement.ts';
+import { Cluster } from '../../test/system/harness/cluster.ts';
+import { checkView, type Site, see, textOf, until } from './browser.ts';
+
+const FLAGS = ['--groups', '4', '--replicas', '1', '--quota', '16MiB'];
+const KEYS = 100;
+
+export function groupTests(site: Site): void {
+  test('the pages show where the groups live, their keys and load, and those that are lost', async (t) => {
+    const folder = join(site.cluster.folder, 'groups');
+    const argsOf = (flags: readonly string[], id: number) => [
+      ...['serve', ...flags, '--wal-dir', folder, '--zone', `rack-${id}`, ...FLAGS],
+    ];
+    const cluster = await Cluster.boot({ name: 'groups', folder, argsOf }, false);
+    const client = new ApexClient([cluster.address(1)], { timeoutMs: 180_000 });
+    t.after(() => client.close().then(() => cluster.close()));
+    const write = () => Promise.all(Array.from({ length: KEYS }, (_, at) => client.put(`${at}`, 'x')));
+    await write();
+    const { groups } = await untilView(cluster, [1], 'a view', () => true);
+    const [, second] = groups.filter(({ homes }) => homes[0] !== 1);
+    const lost = second!.homes[0]!;
+
+    await site.visit(async (page) => {
+      await page.goto(`http://${cluster.httpAddress(1)}/ui/#/`);
+      await see(page, '4 groups share the keys');
+      await page.locator('.tile', { hasText: `Keys${KEYS}` }).waitFor();
+      await page.getByRole('link', { name: 'See where the groups live' }).click();
+      const row = page.locator('.seats tbody tr').nth(second!.id - 1);
+      await until(async () => (await textOf(row.locator('.seat').nth(lost - 1))) === 'Leader');
+      await until(async () => {
+        await write();
+        return /^[1-9]/.test(await textOf(row.locator('td').nth(5)));
+      });
+      await see(page, `rack-${lost}`);
+
+      await cluster.end(lost, 'SIGKILL');
+      await see(page, 'Some keys are not served');
+      await until(async () => (await textOf(row.locator('.seat').nth(lost - 1))) === 'Down');
+      await checkView(page, 'ring-groups');
+      await page.getByRole('link', { name: 'Overview' }).click();
+      await see(page, 'Partly unavailable');
+    });
+  });
+}

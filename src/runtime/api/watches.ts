@@ -10,6 +10,7 @@
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { Duplex, Readable } from 'node:stream';
+import type { ReadableWritablePair } from 'node:stream/web';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ErrorCode } from '../../base/errors.ts';
 import { jsonField } from '../../client/json-field.ts';
@@ -63,9 +64,9 @@ export class Watches {
     if ('status' in options) return options;
     const local = connect();
     const readable = Readable.from(this.#slices(local), { objectMode: false, highWaterMark: 0 });
-    const connection = new RespConnection(Duplex.from({ readable, writable: local }), {
-      timeoutMs: 0,
-    });
+    // Node documents this pair of streams, but its types know only a pair of web streams.
+    const paced = Duplex.from({ readable, writable: local } as unknown as ReadableWritablePair);
+    const connection = new RespConnection(paced, { timeoutMs: 0 });
     const gone = new AbortController();
     let end: WatchEnd = {
       code: 'OVERLOADED',

@@ -16,12 +16,21 @@ import { violate } from '../check/online/violate.ts';
 import type { Answer } from '../check/reference/answer.ts';
 import { textIn } from '../check/reference/commands.ts';
 import type { Stream } from '../world/streams.ts';
-import { TYPE_CALLS, type TypeCalls } from './calls/index.ts';
+import { TYPE_CALLS } from './calls/index.ts';
 import { noteTokens } from './calls/leases.ts';
 import { CheckedKeys, checkRefusalOf, drawDatabase } from './checked-keys.ts';
 import { ClientSession } from './client-session.ts';
 import { type Attempt, type ClientOptions, Pipeline, type Refusal } from './pipeline.ts';
-import { type DrawnCall, drawCall, encodeCall, INDEXED, nameOf } from './random-calls.ts';
+import {
+  type DrawnCall,
+  drawCall,
+  encodeCall,
+  type Favourite,
+  GROWING_CALLS,
+  INDEXED,
+  nameOf,
+  RANGE_CALLS,
+} from './random-calls.ts';
 import { scriptMixOf } from './random-scripts.ts';
 import { checkRefusal } from './reply-checks.ts';
 import { Retries } from './retries.ts';
@@ -29,6 +38,7 @@ import { Retries } from './retries.ts';
 const NO_KEY = new Uint8Array(0);
 const SESSION_PERMILLE = 800;
 const INDEX_PERMILLE = 60;
+const RANGING_PERMILLE = 300;
 const ACKNOWLEDGING_PERMILLE = 100;
 /** In some runs it sends often, and mostly to large collections, so that their trees grow and split. */
 const GROWING_PERMILLE = 400;
@@ -60,8 +70,10 @@ export class CallClient {
   /** The calls that it may still retry, oldest first. */
   readonly #open = new Set<Call>();
   readonly #revisions = new Map<string, number>();
-  readonly #favourite: TypeCalls | null;
+  readonly #favourite: Favourite | null;
   readonly #isGrowing: boolean;
+  /** It reads ranges, and starts with an index that covers them all. */
+  #wantsIndex: boolean;
 
   constructor(options: ClientOptions) {
     const { name, cluster } = options;
@@ -69,15 +81,18 @@ export class CallClient {
     this.#stream = cluster.world.streams.stream(`calls:${name}`);
     const hasCommands = cluster.config.node.settings.featureLevel >= COMMANDS_LEVEL;
     this.#isGrowing = hasCommands && this.#stream.permille(GROWING_PERMILLE);
-    const hasFavourite = this.#isGrowing || this.#stream.permille(600);
-    this.#favourite = hasFavourite ? this.#stream.pick(TYPE_CALLS) : null;
+    this.#wantsIndex = hasCommands && !this.#isGrowing && this.#stream.permille(RANGING_PERMILLE);
+    if (this.#wantsIndex) this.#favourite = RANGE_CALLS;
+    else if (this.#isGrowing) this.#favourite = this.#stream.pick(GROWING_CALLS);
+    else this.#favourite = this.#stream.permille(600) ? this.#stream.pick(TYPE_CALLS) : null;
     this.#keys = new CheckedKeys(name, cluster, this.#stream);
     this.#pipeline = new Pipeline(options, this.#stream, () => this.#next());
   }
 
   /** Sends about every `meanMs`. 0: never. */
   start(meanMs: number): void {
-    this.#pipeline.start(this.#isGrowing && meanMs > 0 ? GROWING_MS : meanMs);
+    const isBusy = this.#isGrowing || this.#favourite === RANGE_CALLS;
+    this.#pipeline.start(isBusy && meanMs > 0 ? GROWING_MS : meanMs);
   }
 
   end(): void {
@@ -91,7 +106,12 @@ export class CallClient {
 
   #next(): Attempt {
     if (this.#session.id === 0 && !this.#session.isOpening) return this.#opening();
-    if (this.#stream.permille(INDEX_PERMILLE)) return this.#indexing();
+    if (this.#wantsIndex) return this.#indexing(['ADD', ''], 0);
+    const stream = this.#stream;
+    if (stream.permille(INDEX_PERMILLE)) {
+      const change = [stream.pick(['ADD', 'ADD', 'REMOVE']), stream.pick(INDEXED)];
+      return this.#indexing(change, drawDatabase(stream));
+    }
     if (this.#due.length === 0) this.#due.push(...this.#retries.take());
     const call = this.#due.shift() ?? this.#draw();
     if (call.sequence > 0 && (call.tries > 0 || this.#stream.permille(ACKNOWLEDGING_PERMILLE))) {
@@ -122,15 +142,14 @@ export class CallClient {
   }
 
   /** The reference learns its effect from the log. */
-  #indexing(): Attempt {
-    const stream = this.#stream;
-    const words = ['INDEX', stream.pick(['ADD', 'ADD', 'REMOVE']), stream.pick(INDEXED)];
-    const commands = [{ database: drawDatabase(stream), protocol: 2, words } as const];
+  #indexing(change: readonly string[], database: number): Attempt {
+    const commands = [{ database, protocol: 2, words: ['INDEX', ...change] } as const];
     const value = encodeCall({ commands, conditions: [] });
     const needs = { level: COMMANDS_LEVEL, hasSeveralGroups: false };
     return {
       view: { ...newRequestView(), command: REQUEST.CALL, value },
       answered: ({ value }) => {
+        this.#wantsIndex = false;
         if (!/^(\+OK|:[01])\r\n$/.test(value!)) violate('client-oracle', `INDEX replied ${value}`);
       },
       refused: (refusal) => checkRefusalOf(needs, refusal, this.#options.cluster),

@@ -87,6 +87,11 @@ export const TEMPLATES = [...GENERAL_TEMPLATES, ...TYPE_TEMPLATES];
 const ON_LARGE = /^(DEL |RENAME|COPY|MOVE|PEXPIRE |GETSET|SET key value$|OBJECT|MEMORY)/;
 const LARGE_TEMPLATES = [...TYPE_TEMPLATES, ...GENERAL_TEMPLATES.filter((it) => ON_LARGE.test(it))];
 
+/** The favourites of a client that reads ranges, and changes the keys in them. */
+export const RANGE_CALLS: Favourite = {
+  templates: GENERAL_TEMPLATES.filter((it) => /^(RANGE|SCAN|KEYS|M?SET|DEL|PEXPIRE) /.test(it)),
+};
+
 /** They overlap, and cover all, some or none of what RANGE asks for. */
 export const INDEXED = ['', '{', '{a}', '{k}', '{a}l', '{k}l'];
 
@@ -154,6 +159,11 @@ const TIMED = /^(P?TTL |LEASE INFO|XINFO CONSUMERS|XPENDING .* idle)/;
 const FAVOURITE_PERMILLE = 700;
 const FLUSH_PERMILLE = 250;
 
+export type Favourite = Pick<TypeCalls, 'templates'>;
+
+/** The types whose collections can grow large. */
+export const GROWING_CALLS = TYPE_CALLS.filter((it) => it.templates.some((t) => ADDING.test(t)));
+
 export interface CallSetting extends Pick<TransactionSetting, 'prefix' | 'wall'> {
   /** The revisions that the client has last seen, by `nameOf`. */
   readonly revisions: ReadonlyMap<string, number>;
@@ -166,7 +176,7 @@ export interface CallSetting extends Pick<TransactionSetting, 'prefix' | 'wall'>
   readonly isLarge?: boolean;
   readonly isInScript?: boolean;
   /** The type of most commands. Consumer groups, for one, need many commands on the same key. */
-  readonly favourite?: TypeCalls | null;
+  readonly favourite?: Favourite | null;
   /** Most commands are on the large collections, and many add to them. */
   readonly isGrowing?: boolean;
 }

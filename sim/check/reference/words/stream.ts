@@ -112,9 +112,9 @@ export function failWithoutGroup(text: string): never {
 export const idText = (id: bigint): string => `${id / PART}-${id % PART}`;
 export const entryReply = ({ id, words }: Entry): Reply => [idText(id), words];
 
-/** Null: it is no id. It does not know the odd forms that C's `strtoull` takes. */
+/** Null: it is no id. It ends at a zero byte. It does not know the odd forms that C's `strtoull` takes. */
 export function idOf(word: string, sequence = 0n): bigint | null {
-  const match = /^(\d+)(?:-(\d+))?$/.exec(word);
+  const match = /^(\d+)(?:-(\d+))?(?:\0|$)/.exec(word);
   if (match === null) return null;
   const [ms, second] = [BigInt(match[1]!), BigInt(match[2] ?? sequence)];
   return ms < PART && second < PART ? ms * PART + second : null;

@@ -107,6 +107,26 @@ test('a follower pushes each change of a prefix, and a transaction whole', () =>
   expect(key.next(4)).toEqual(['put a/1 string', 'put a/1 string', 'delete a/1', 'flush']);
 });
 
+test('a restore ends watches, and no earlier cursor leads through it', () => {
+  const { scenario, one, open, watch, writer } = start();
+  const before = watch(one, 'PREFIX a');
+  writer.ask(`BACKUP BEGIN 0 first ${2 ** 47}`);
+  writer.ask('MULTI', 'BACKUP FILL 0 first', 'SET a/1 restored', 'EXEC');
+  expect(before.next()).toEqual(['UNAVAILABLE']);
+  const during = new ScriptedRedisClient(scenario, one);
+  during.ask('HELLO 3', 'CHANGES WATCH w PREFIX a');
+  const [, , , code, message] = during.read(1)[0]!.items.map(({ value }) => latin1(value!));
+  expect([code, message]).toEqual(['UNAVAILABLE', expect.stringMatching(/restore/)]);
+  writer.ask('BACKUP END 0 first');
+  // The second is a revision that a key had in the old cluster.
+  for (const cursor of [before.cursor, 1042]) {
+    expect(open(one, `PREFIX a AFTER ${cursor}`).next()).toEqual(['COMPACTED']);
+  }
+  const after = watch(one, 'PREFIX a');
+  writer.ask('SET a/2 new');
+  expect(after.next()).toEqual(['put a/2 new']);
+});
+
 test('progress moves the cursor past other keys, and SYNC covers every write so far', () => {
   const { one, other, watch, writer, fill } = start({ historyBytesMax: 4096 });
   const quiet = watch(one, 'KEY quiet');

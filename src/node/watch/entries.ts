@@ -2,6 +2,7 @@
 import { NOTIFICATIONS_RECORD, readClasses } from '../../core/commands/notifications.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import { isAtCommandsLevel } from '../../core/store/databases.ts';
+import { isRestoring } from '../../core/store/restore.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { findGroup, type NodeState } from '../state.ts';
@@ -12,9 +13,12 @@ export function prepareReports(node: NodeState, group: Group): void {
   storeOut.notifications = pubsub.keyspace.size > 0 ? notificationClasses(node) : 0;
 }
 
-/** False: the group has no history. Below feature level 4, expiry has no revision. */
+/**
+ * False: the group has no history. Below feature level 4, expiry has no revision. A restore does not
+ * know which keys the old cluster had, so no cursor may lead through it.
+ */
 export function followGroup({ watch: { history } }: NodeState, { id, store }: Group): boolean {
-  const isKept = history.bytesMax > 0 && isAtCommandsLevel(store);
+  const isKept = history.bytesMax > 0 && isAtCommandsLevel(store) && !isRestoring(store);
   if (isKept) history.follow(id, store.revision);
   return isKept;
 }

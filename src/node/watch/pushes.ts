@@ -52,7 +52,8 @@ export function endWatcher(node: NodeState, watcher: Watcher, code: EndCode, det
   if (!watcher.outlet.observer.isResp3) return 0;
   const out = begin(node, watcher, 'end', 2);
   out.string(code);
-  out.string(detail || errorRow(code).meaning);
+  const cause = code === 'UNAVAILABLE' && node.watch.isRestoring ? 'RESTORING' : code;
+  out.string(detail || errorRow(cause).meaning);
   return finish(node, watcher, out);
 }
 

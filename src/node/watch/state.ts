@@ -34,6 +34,8 @@ export class WatchState {
   gaps = 0;
   /** Why all watchers are being ended, or null. */
   ending: EndCode | null = null;
+  /** A group was being restored when the stores last stood between entries. */
+  isRestoring = false;
   /** When progress is due, and the watchers that the last time has not reached yet. */
   progressAt = 0;
   unticked: Iterator<Watcher> | null = null;

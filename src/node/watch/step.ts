@@ -9,6 +9,7 @@
  */
 import { clearList } from '../../base/lists.ts';
 import { Budget, WORK } from '../../core/budget.ts';
+import { isRestoring } from '../../core/store/restore.ts';
 import { isClosing } from '../lifecycle/stopping.ts';
 import { faultOf } from '../pubsub/gaps.ts';
 import type { NodeState } from '../state.ts';
@@ -35,7 +36,7 @@ export function serveWatchers(node: NodeState): void {
   const wantsCommits = !isIdle(node) || (pubsub.keyspace.size > 0 && notificationClasses(node) > 0);
   if (wantsCommits && node.phase === 'serving') waiters.commits.ask(node);
   if (isIdle(node)) return;
-  if (node.pausedJob === null) for (const group of node.groups) followGroup(node, group);
+  if (node.pausedJob === null) followGroups(node);
   const fault = faultOfNode(node);
   watch.hasWork = false;
   if (hasWatchers(node)) stepWatchers(node, fault);
@@ -43,8 +44,17 @@ export function serveWatchers(node: NodeState): void {
   connections.flush(node.now);
 }
 
+function followGroups(node: NodeState): void {
+  node.watch.isRestoring = false;
+  for (const group of node.groups) {
+    followGroup(node, group);
+    node.watch.isRestoring ||= isRestoring(group.store);
+  }
+}
+
 /** Why this node cannot follow the log now, or null. */
 function faultOfNode(node: NodeState): EndCode | null {
+  if (node.watch.isRestoring) return 'UNAVAILABLE';
   const fault = faultOf(node);
   if (fault !== null) return fault === 'no-leader' ? 'NO_LEADER' : 'UNAVAILABLE';
   const groupCount = node.groups[0]?.store.settings?.groupCount ?? -1;

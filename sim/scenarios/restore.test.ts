@@ -70,6 +70,31 @@ test('a second attempt drops the keys of the first, and locks it out', () => {
   scenario.finish();
 });
 
+test('leases, ranges and indexes are closed too, and a restore declares its own', () => {
+  const { scenario, ask, fill } = start();
+  ask(`BACKUP BEGIN 0 one ${FLOOR}`);
+  expect(fill('one', 'INDEX ADD a')).toBe(`*2\r\n${OK}${OK}`);
+  fill('one', 'SET a1 x');
+  const onLeases = [
+    'GRANT l 100',
+    'RENEW l 1 100',
+    'REVOKE l 1',
+    'GUARD l 1',
+    'INFO l',
+    'KEYS l a',
+  ];
+  const lines = [...onLeases, 'ATTACH l 1 1 a1'].map((words) => `LEASE ${words}`);
+  lines.push('RANGE a', 'INDEX ADD b', 'INDEX REMOVE a', 'INDEX LIST');
+  for (const id of [1, 2, 3]) {
+    const client = new ScriptedRedisClient(scenario, id);
+    expect(client.ask(...lines)).toEqual(lines.map(() => CLOSED));
+  }
+  ask('BACKUP END 0 one');
+  expect(ask('RANGE a')[0]).toContain('a1');
+  expect(Number(ask('LEASE GRANT l 100')[0]!.slice(1))).toBeGreaterThan(FLOOR);
+  scenario.finish();
+});
+
 test('a restore does not begin in a group that holds a key', () => {
   const { scenario, ask, revisions } = start();
   ask('SELECT 7', 'SET a 1');

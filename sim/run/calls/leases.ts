@@ -13,6 +13,7 @@ export const LEASE_CALLS: TypeCalls = {
     'LEASE ATTACH key:e token attached',
     'LEASE ATTACH key:e token attached',
     'LEASE INFO key:e',
+    'LEASE KEYS key:e key',
     'SET key value',
     'DEL key:e',
     'RENAME key:e key:e',

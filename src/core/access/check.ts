@@ -59,6 +59,9 @@ export function denialOf(
     return allowsSpan(rights, command, args, database) ? null : 'listing';
   }
   if (!allowsKeys(rights, command, args, database)) return 'key';
+  if (command.name === 'lease|keys' && !allowsPrefix(rights, database, args.view(3))) {
+    return 'listing';
+  }
   return allowsOtherDatabases(rights, command, args) ? null : 'key';
 }
 
@@ -105,10 +108,7 @@ function allowsSpan(rights: Rights, { name, flags }: Row, args: Arguments, datab
   if ((flags & COMMAND.WRITES) !== 0) {
     return rights.allowsKeys(ACCESS.WRITE, name === 'flushdb' ? database : EVERY_DATABASE, '');
   }
-  if (name === 'range') {
-    const prefix = latin1(args.view(1).subarray(0, PATTERN_BYTES_MAX));
-    return rights.allowsKeys(ACCESS.READ, database, prefix);
-  }
+  if (name === 'range') return allowsPrefix(rights, database, args.view(1));
   // INFO has the same count.
   if (name === 'dbsize') return true;
   let pattern = name === 'keys' ? 1 : 0;
@@ -118,6 +118,9 @@ function allowsSpan(rights: Rights, { name, flags }: Row, args: Arguments, datab
 }
 
 const NO_PATTERN = new Uint8Array(0);
+
+const allowsPrefix = (rights: Rights, database: number, prefix: Uint8Array): boolean =>
+  rights.allowsKeys(ACCESS.READ, database, latin1(prefix.subarray(0, PATTERN_BYTES_MAX)));
 
 export function allowsListing(rights: Rights, database: number, pattern: Uint8Array): boolean {
   const { start } = splitPattern(latin1(pattern.subarray(0, PATTERN_BYTES_MAX)));

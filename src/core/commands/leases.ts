@@ -24,6 +24,7 @@ import {
 } from './collection.ts';
 import { LEASE } from './collection-types.ts';
 import type { KeySpace, StringKey } from './key-space.ts';
+import { startsWith } from './ranges/declared.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from './replies.ts';
 import { commands, FREES, GROWS, type KeyWords, READS, type Run, SHALLOW } from './row.ts';
 import type { RespWriter } from './writer.ts';
@@ -228,6 +229,16 @@ const info: Run = (args, keys, out) => {
   else writeInfo(lease, keys.timeToLive(keys.named(args.view(2))), keys, out);
 };
 
+const names: Run = (args, keys, out) => {
+  const lease = keys.collection(args, 2, LEASE);
+  if (lease === null) return out.error(WRONG_TYPE_TEXT);
+  const listed = lease.exists ? listedIn(lease.cells, keys) : [];
+  const prefix = args.view(3);
+  const found = listed.filter(({ name, key }) => key?.exists === true && startsWith(name, prefix));
+  out.array(found.length);
+  for (const { name } of found) out.span(name);
+};
+
 const KEY: KeyWords = [2, 2, 1];
 
 // biome-ignore format: a table
@@ -243,4 +254,6 @@ export const LEASE_COMMANDS = commands('lease', COMMANDS_LEVEL, [
     guarding(attach), 'Makes keys end with a lease, and guards the rest of the transaction'],
   ['LEASE|INFO key', 3, READS | SHALLOW, KEY, info,
     "Returns a lease's token, time to live, owner and value"],
+  ['LEASE|KEYS key prefix', 4, READS | SHALLOW, KEY, names,
+    "Returns the names of a lease's keys that have a prefix"],
 ]);

@@ -101,6 +101,12 @@ const info: Run = (draft, key) => {
   return { pairs: Object.entries({ token, ttl, owner, value, keys: keysOf(draft, lease).length }) };
 };
 
+const names: Run = (draft, key, prefix) => {
+  const lease = modelAt<Lease>(draft, key, 'lease');
+  const all = lease === null ? [] : keysOf(draft, lease);
+  return all.filter((name) => name.startsWith(prefix)).sort();
+};
+
 export const LEASE_ROWS: Rows = {
   'LEASE GRANT': [-4, 'write', grant],
   'LEASE RENEW': [5, 'free', renew],
@@ -108,4 +114,5 @@ export const LEASE_ROWS: Rows = {
   'LEASE GUARD': [4, 'read', guarding((draft, key, token) => held(draft, key!, token!))],
   'LEASE ATTACH': [-6, 'write', guarding(attach)],
   'LEASE INFO': [3, 'read', info],
+  'LEASE KEYS': [4, 'read', names],
 };

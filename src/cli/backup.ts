@@ -173,10 +173,14 @@ const history: Action = async (command, flags, progress) => {
     progress.say(`note: the archive lacks ${holeText(hole)}`);
   }
   for (const { error } of archive.unreadable) progress.say(`note: ${error.detail}`);
-  const report = (event: KeyEvent): void =>
+  let wasLeased = false;
+  const report = (event: KeyEvent): void => {
+    wasLeased ||= event.state?.isLeased === true;
     progress.print(flags.output === 'jsonl' ? eventJson(event) : eventText(event));
+  };
   const key = Buffer.from(command.args[1]!);
   await historyOf(archive, { key, database: flags.db, since, until, progress, report });
+  if (wasLeased) progress.say('note: a restore leaves the key out while it is leased');
 };
 
 const expiryText = (ms: number): string => (ms > DATE_MS_MAX ? `${ms}` : timeText(ms));
@@ -184,19 +188,21 @@ const expiryText = (ms: number): string => (ms > DATE_MS_MAX ? `${ms}` : timeTex
 function eventText({ time, event, state }: KeyEvent): string {
   if (state === null)
     return `${timeText(time)}\t${event}${event === 'snapshot' ? '\tmissing' : ''}`;
-  const { type, value, expiresAt } = state;
+  const { type, value, expiresAt, isLeased } = state;
   const shown =
     typeof value === 'number'
       ? countText(value, 'element')
       : printable(value.subarray(0, SHOWN_BYTES_MAX)) +
         (value.length > SHOWN_BYTES_MAX ? `… (${value.length} bytes)` : '');
   const expiry = expiresAt === null ? [] : [`expires ${expiryText(expiresAt)}`];
-  return [timeText(time), event, type, shown, ...expiry].join('\t');
+  return [timeText(time), event, type, shown, ...expiry, ...(isLeased ? ['leased'] : [])].join(
+    '\t',
+  );
 }
 
 function eventJson({ time, event, state }: KeyEvent): string {
   if (state === null) return printableJson({ time: timeText(time), event, type: null });
-  const { type, revision, value, expiresAt } = state;
+  const { type, revision, value, expiresAt, isLeased: leased } = state;
   const content =
     typeof value === 'number'
       ? { elements: value }
@@ -204,5 +210,13 @@ function eventJson({ time, event, state }: KeyEvent): string {
         ? { value: `${value}` }
         : { valueBase64: value.toString('base64') };
   const expires = expiresAt === null ? null : expiryText(expiresAt);
-  return printableJson({ time: timeText(time), event, type, revision, ...content, expires });
+  return printableJson({
+    time: timeText(time),
+    event,
+    type,
+    revision,
+    ...content,
+    expires,
+    leased,
+  });
 }

@@ -5,7 +5,7 @@ import type { Address } from '../client/address.ts';
 import { escapePattern } from '../core/access/rights.ts';
 import { type AccessFlags, accessOf, nodesOption, withAccess } from './access-flags.ts';
 import { databaseNumber, timeoutOption } from './arguments.ts';
-import { countText, type Progress } from './backup/progress.ts';
+import { countText, leasedText, type Progress } from './backup/progress.ts';
 import { CsvWriter } from './files/csv.ts';
 import { type Format, formatOfName } from './files/from-file.ts';
 import { withOutput } from './files/output-file.ts';
@@ -64,6 +64,7 @@ async function exportTo(path: string, flags: ExportFlags, progress: Progress): P
   } finally {
     connection.close();
   }
+  if (copy.leased > 0) progress.say(leasedText(copy.leased));
   const skipped = copy.skipped === 0 ? '' : `, skipped ${copy.skipped}`;
   progress.say(`exported ${countText(copy.exported, 'key')}${skipped}`);
   return copy.skipped === 0 ? EXIT.OK : EXIT.ERROR;

@@ -20,7 +20,7 @@ import {
 import { shortId } from './backup/manifest.ts';
 import { type MatchReport, restoreMatching } from './backup/match.ts';
 import { locate, type PlaceFlags } from './backup/place.ts';
-import { countText, type Progress, sizeText } from './backup/progress.ts';
+import { countText, leasedText, type Progress, sizeText } from './backup/progress.ts';
 import { Target } from './backup/target.ts';
 import { type Moment, timeText } from './backup/time.ts';
 import { covers, type Plan, planAt, planLatest } from './backup/timeline.ts';
@@ -153,23 +153,26 @@ function reportWhole(report: WholeReport | null, isDryRun: boolean, progress: Pr
     );
     return;
   }
-  const { keys, expired, scripts, users, settings } = report;
-  for (const [name, value] of Object.entries(settings)) {
+  const { keys, expired, leased, indexes, scripts, users, notifications } = report;
+  const notify = notifications === '' ? {} : { 'notify-keyspace-events': notifications };
+  if (leased > 0) progress.say(leasedText(leased));
+  for (const [name, value] of Object.entries({ ...report.settings, ...notify })) {
     const text = name === 'quota' ? sizeText(value as number) : value;
     progress.print(`${isDryRun ? 'would set' : 'set'} ${name} to ${text}`);
   }
-  const parts = `${countText(keys, 'key')}, ${countText(scripts, 'script')} and ${countText(users, 'user')}`;
+  const parts = `${countText(keys, 'key')}, ${countText(indexes, 'index', 'indexes')}, ${countText(scripts, 'script')} and ${countText(users, 'user')}`;
   progress.print(
     `${isDryRun ? 'would restore' : 'restored'} ${parts}; ${expired} had expired since`,
   );
 }
 
 function reportMatch(report: MatchReport, { dryRun, at }: Flags, progress: Progress): void {
-  const { restored, overwritten, equal, conflict, expired } = report;
+  const { restored, overwritten, equal, conflict, expired, leased } = report;
+  if (leased > 0) progress.say(leasedText(leased));
   const [verb, other] = dryRun ? ['would restore', 'overwrite'] : ['restored', 'overwrote'];
   const left = `${equal} equal, ${conflict} in conflict, ${expired} expired`;
   progress.say(`${verb} ${countText(restored, 'key')} and ${other} ${overwritten}; ${left}`);
-  if (restored + overwritten + equal + conflict + expired === 0) {
+  if (restored + overwritten + equal + conflict + expired + leased === 0) {
     const advice = at === undefined ? '; name a time before the mistake with --at' : '';
     throw new BackupError('BACKUP_NOT_FOUND', `no key matched the pattern at that time${advice}`);
   }

@@ -1,9 +1,11 @@
-/** What a replica holds: its keys, its scripts and its users. All bytes are views of the store. */
+/** What a replica holds: its keys, its scripts and its catalog. All bytes are views of the store. */
 import { getU64BE } from '../../base/bytes.ts';
 import { USERS_RECORD } from '../../core/access/record.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import type { Collection } from '../../core/commands/collection.ts';
+import { type Collection, TYPE, viewOf } from '../../core/commands/collection.ts';
 import { COLLECTION_TYPES } from '../../core/commands/collection-types.ts';
+import { revisionIn } from '../../core/commands/leases.ts';
+import { NOTIFICATIONS_RECORD } from '../../core/commands/notifications.ts';
 import { SHA_BYTES } from '../../core/commands/scripts.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import { DraftCollections } from '../../core/store/collections/draft-collections.ts';
@@ -28,9 +30,11 @@ export interface Item {
   readonly expiresAt: number | null;
   /** What it counts towards the quota. */
   readonly bytes: number;
+  /** It is a lease, or attached to one. Its holder is gone or has lost it, so it is not restored. */
+  readonly isLeased: boolean;
 }
 
-function* recordsOf(table: Table): Generator<RecordView> {
+export function* recordsOf(table: Table): Generator<RecordView> {
   const [record, walk, { slab }] = [newRecordView(), new TableIterator(table), table];
   for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
     readRecord(slab.bytesAt(walk.address), slab.offsetAt(walk.address), record);
@@ -40,16 +44,44 @@ function* recordsOf(table: Table): Generator<RecordView> {
 
 export type KeyFilter = (database: number, bytes: Uint8Array, from: number, to: number) => boolean;
 
-/** The keys that exist at log time `time`, by database. */
-export function* itemsOf(state: StoreState, time: number, wants: KeyFilter): Generator<Item> {
+function opener(state: StoreState): (record: RecordView) => Collection {
   const space = new DraftCollections(state, state.scratch.transaction.draft);
-  const opened = ({ bytes, valueAt }: RecordView): Collection => {
+  return ({ bytes, valueAt }) => {
     const collection = new OpenCollection(space, COLLECTION_TYPES[bytes[valueAt]!]!);
     collection.open(bytes, valueAt);
     return collection;
   };
+}
+
+const isLease = ({ isTyped, bytes, valueAt }: RecordView): boolean =>
+  isTyped && bytes[valueAt] === TYPE.LEASE;
+
+/** Tells leases and their keys from others. A lease that has expired still has its keys. */
+export function leasedAmong(state: StoreState, records: Iterable<RecordView>) {
+  const opened = opener(state);
+  const namesByRevision = new Map<number, Set<string>>();
+  for (const record of records) {
+    if (!isLease(record)) continue;
+    const { cells } = opened(record);
+    for (let has = cells.seek(0); has; has = cells.next()) {
+      const revision = revisionIn(cells.value);
+      const names = namesByRevision.get(revision) ?? new Set();
+      namesByRevision.set(revision, names.add(latin1(viewOf(cells.key))));
+    }
+  }
+  return (record: RecordView): boolean => {
+    const { bytes, keyAt, keyBytes, revision } = record;
+    const names = namesByRevision.get(revision);
+    return isLease(record) || names?.has(latin1(bytes.subarray(keyAt, keyAt + keyBytes))) === true;
+  };
+}
+
+/** The keys that exist at log time `time`, by database. */
+export function* itemsOf(state: StoreState, time: number, wants: KeyFilter): Generator<Item> {
+  const opened = opener(state);
   for (const table of state.tables.filter(({ database }) => database < DATABASES)) {
     const { database } = table;
+    const isLeased = leasedAmong(state, recordsOf(table));
     for (const record of recordsOf(table)) {
       const { bytes, keyAt, keyBytes, valueAt, valueBytes, deadline } = record;
       if (hasPassed(deadline, time) || !wants(database, bytes, keyAt, keyAt + keyBytes)) continue;
@@ -59,6 +91,7 @@ export function* itemsOf(state: StoreState, time: number, wants: KeyFilter): Gen
         value: record.isTyped ? opened(record) : bytes.subarray(valueAt, valueAt + valueBytes),
         expiresAt: deadline === NO_DEADLINE ? null : deadline - state.clockOffset,
         bytes: logicalBytesOf(record),
+        isLeased: isLeased(record),
       };
     }
   }
@@ -80,6 +113,12 @@ export function scriptsOf({ tables }: StoreState): LoadedScript[] {
     scripts.push({ source, place: getU64BE(bytes, valueAt) });
   }
   return scripts.sort((left, right) => left.place - right.place);
+}
+
+/** The classes of keyspace notifications. */
+export function notificationsOf(state: StoreState): string {
+  const record = readCatalog(state, NOTIFICATIONS_RECORD);
+  return record === null ? '' : latin1(record.value);
 }
 
 /** The lines of the catalog's record. None: the cluster never had users. */

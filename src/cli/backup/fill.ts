@@ -1,4 +1,6 @@
 /** Writes a replica's keys and scripts to a closed cluster, by the ring of that cluster. */
+import { ApexError } from '../../../clients/js/apex_kv.mjs';
+import type { Declared } from '../../core/commands/ranges/declared.ts';
 import { buildRing, type Ring } from '../../core/router/ring.ts';
 import { CollectionCommands } from '../transfer/commands.ts';
 import type { Item, LoadedScript } from './contents.ts';
@@ -66,6 +68,16 @@ export class Filler {
     }
   }
 
+  /** Every group gets it. Returns why one has refused it, or null. */
+  async addIndex({ database, prefix }: Declared): Promise<string | null> {
+    for (const { group } of this.#batches) {
+      const add = ['INDEX', 'ADD', prefix];
+      const [, reply] = (await this.#target.ask(database, [this.#guard(group), add]))!;
+      if (reply instanceof ApexError) return reply.detail;
+    }
+    return null;
+  }
+
   async flush(): Promise<void> {
     for (const { group, database } of this.#batches) await this.#send(group, database);
     await this.#window.drain();
@@ -102,8 +114,12 @@ export class Filler {
     const { database, commands } = this.#batches[group]!;
     this.#batches[group] = newBatch(group, nextDatabase);
     if (commands.length === 0) return;
-    const guard = ['BACKUP', 'FILL', group, this.#attempt];
+    const guard = this.#guard(group);
     await this.#window.add(1, () => this.#target.write(database, [guard, ...commands]));
+  }
+
+  #guard(group: number): Words {
+    return ['BACKUP', 'FILL', group, this.#attempt];
   }
 }
 

@@ -82,6 +82,25 @@ test('pruning keeps what the last moments need, and the backups of `create`', as
   expect(await faultsIn(place)).toEqual([]);
 });
 
+test('history tells when a key belonged to a lease', async () => {
+  const [node, place] = [await LoneNode.boot(), new MemoryPlace()];
+  await node.lease('lease', 'key');
+  const { stop, untilStored } = await node.follow(place);
+  await node.run('SET key 2');
+  await node.lease('lease', 'key');
+  await node.run('DEL lease');
+  await untilStored();
+  await stop();
+  const events: string[] = [];
+  const question = { key: Buffer.from('key'), database: 0, since: 0, until: Infinity };
+  await historyOf(await archiveIn(place), {
+    ...question,
+    progress: new Transcript(),
+    report: ({ event, state }) => events.push(`${event}${state?.isLeased ? ' leased' : ''}`),
+  });
+  expect(events).toEqual(['snapshot leased', 'write', 'write leased', 'delete']);
+});
+
 test("history shows each of a key's values, also within one entry", async () => {
   const [node, place] = [await LoneNode.boot(), new MemoryPlace()];
   await node.run('SET key 1');

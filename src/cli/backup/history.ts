@@ -4,9 +4,15 @@ import { COLLECTION_TYPES } from '../../core/commands/collection-types.ts';
 import { buildRing } from '../../core/router/ring.ts';
 import { CHANGE, ChangeLane } from '../../core/store/change-lane.ts';
 import { countOfTyped } from '../../core/store/collections/typed-value.ts';
-import { NO_DEADLINE, newRecordView, readRecord } from '../../core/store/record.ts';
+import {
+  NO_DEADLINE,
+  newRecordView,
+  type RecordView,
+  readRecord,
+} from '../../core/store/record.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import type { Archive, Full, LogFile } from './archive.ts';
+import { leasedAmong, recordsOf } from './contents.ts';
 import type { Progress } from './progress.ts';
 import { loadFull, type Replica, replay } from './replica.ts';
 import { groupsOf, logsIn, runsOf, stateIn } from './timeline.ts';
@@ -17,6 +23,8 @@ export interface KeyState {
   /** A string's value, or the number of a collection's elements. */
   readonly value: Buffer | number;
   readonly expiresAt: number | null;
+  /** It is a lease or belongs to one, so a restore leaves it out. */
+  readonly isLeased: boolean;
 }
 
 export interface KeyEvent {
@@ -56,7 +64,8 @@ export async function historyOf(archive: Archive, question: Question): Promise<v
     const end = last === undefined ? clockOf(full) : last.time - last.offset;
     if (full !== first || end < since) continue;
     const replica = await loadFull(full, group, question.progress);
-    const state = stateOf(replica.state, question);
+    const table = tableIn(replica.state, question.database);
+    const state = stateOf(replica.state, question, table ? recordsOf(table) : []);
     if (clockOf(full) >= since) question.report({ time: clockOf(full), event: 'snapshot', state });
     if (run !== undefined) await followKey(replica, archive, logsIn(run), question);
   }
@@ -67,37 +76,62 @@ async function followKey(replica: Replica, archive: Archive, logs: LogFile[], qu
   const { state } = replica;
   const changes = new ChangeLane();
   replica.out.changes = changes;
-  let exists = stateOf(state, question) !== null;
+  let exists = recordOf(state, database, key) !== null;
+  /** The current entry's events, from its changes before `row`. */
+  const events: KeyEvent[] = [];
+  let row = 0;
   const note = (logTime: number): void => {
-    for (let row = 0; row < changes.count; row++) {
+    for (; row < changes.count; row++) {
       const kind = changes.kind[row]!;
       if (changes.database[row] !== database) continue;
       if (kind === CHANGE.FLUSH ? !exists : !key.equals(changes.key(row))) continue;
       exists = kind === CHANGE.SET;
       const time = logTime - state.clockOffset;
-      const after = exists ? stateOf(state, question) : null;
-      if (time >= since && time <= until) report({ time, event: EVENTS[kind]!, state: after });
+      const after = exists ? stateOf(state, question, []) : null;
+      if (time >= since && time <= until) events.push({ time, event: EVENTS[kind]!, state: after });
     }
-    changes.clear();
   };
+  /** A key joins a lease in a command that writes both. */
+  const written = (): RecordView[] =>
+    Array.from({ length: changes.count }, (_, at) =>
+      recordOf(state, database, changes.key(at)),
+    ).filter((record) => record !== null);
   const apply = (entry: Uint8Array, time: number): boolean => {
     // With the smallest budget the store pauses after each command, so each value can be seen.
     const isNamed = Buffer.from(entry.buffer, entry.byteOffset, entry.length).includes(key);
     state.budget.limit = isNamed ? 1 : Number.POSITIVE_INFINITY;
     replica.apply(entry);
     for (note(time); state.paused !== null; note(time)) replica.step({ kind: 'resume' });
+    const last = events.pop();
+    for (const event of events.splice(0)) report(event);
+    if (last !== undefined) report({ ...last, state: stateOf(state, question, written()) });
+    changes.clear();
+    row = 0;
     return true;
   };
   const end = logs.findLastIndex(({ from, offset }) => from - offset <= until) + 1;
   await replay(replica, { archive, logs: logs.slice(0, end), progress, apply });
 }
 
-function stateOf(state: StoreState, { key, database }: Question): KeyState | null {
-  const { slab, tables, clockOffset } = state;
-  const table = tables.find((each) => each.database === database);
+const tableIn = ({ tables }: StoreState, database: number) =>
+  tables.find((each) => each.database === database);
+
+function recordOf(state: StoreState, database: number, key: Uint8Array): RecordView | null {
+  const [table, { slab }] = [tableIn(state, database), state];
   if (table?.locate(key, 0, key.length) !== true) return null;
   const record = newRecordView();
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+  return record;
+}
+
+/** The key's lease is among `others`, if it has one. Collections open only between entries. */
+function stateOf(
+  state: StoreState,
+  { key, database }: Question,
+  others: Iterable<RecordView>,
+): KeyState | null {
+  const record = recordOf(state, database, key);
+  if (record === null) return null;
   const { bytes, valueAt, valueBytes, isTyped, revision, deadline } = record;
   return {
     type: COLLECTION_TYPES[isTyped ? bytes[valueAt]! : TYPE.STRING]?.name ?? 'string',
@@ -105,6 +139,7 @@ function stateOf(state: StoreState, { key, database }: Question): KeyState | nul
     value: isTyped
       ? countOfTyped(bytes, valueAt)
       : Buffer.from(bytes.subarray(valueAt, valueAt + valueBytes)),
-    expiresAt: deadline === NO_DEADLINE ? null : deadline - clockOffset,
+    expiresAt: deadline === NO_DEADLINE ? null : deadline - state.clockOffset,
+    isLeased: leasedAmong(state, others)(record),
   };
 }

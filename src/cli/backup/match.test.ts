@@ -4,7 +4,7 @@ import { dump, EVERY_TYPE } from '../testing/every-type.ts';
 import { type MatchJob, restoreMatching } from './match.ts';
 import { Target } from './target.ts';
 
-const NONE = { restored: 0, overwritten: 0, equal: 0, conflict: 0, expired: 0 };
+const NONE = { restored: 0, overwritten: 0, equal: 0, conflict: 0, expired: 0, leased: 0 };
 
 async function start(...lines: Parameters<LoneNode['run']>) {
   const node = await LoneNode.boot();
@@ -24,6 +24,18 @@ test('missing keys of every type come back, and count as equal the next time', a
   expect(await restore()).toEqual({ ...NONE, restored: 9, equal: 3 });
   expect(await restore()).toEqual({ ...NONE, equal: 12 });
   expect(await dump(node.client)).toEqual(before);
+});
+
+test('a lease and its keys do not come back', async () => {
+  const node = await LoneNode.boot();
+  await node.lease('lease', 'attached');
+  await node.run('SET plain 1');
+  const job = { plan: await node.backUp(), progress: new Transcript(), pattern: Buffer.from('*') };
+  await node.run('FLUSHALL');
+  const choices = { database: null, overwrites: true, isDryRun: false };
+  const report = await restoreMatching({ ...job, ...choices, target: new Target(node.client) });
+  expect(report).toEqual({ ...NONE, restored: 1, leased: 2 });
+  expect(await node.run('KEYS *')).toEqual(['plain']);
 });
 
 test('a changed key is a conflict, until it is overwritten', async () => {

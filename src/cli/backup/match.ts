@@ -14,7 +14,7 @@ import type { Plan } from './timeline.ts';
 const BYTES_AT_ONCE = 4 * 1024 * 1024;
 const KEY_WEIGHT = 16 * 1024;
 
-export type Verdict = 'restored' | 'overwritten' | 'equal' | 'conflict' | 'expired';
+export type Verdict = 'restored' | 'overwritten' | 'equal' | 'conflict' | 'expired' | 'leased';
 export type MatchReport = Record<Verdict, number>;
 
 export interface MatchJob {
@@ -32,7 +32,7 @@ export async function restoreMatching(job: MatchJob): Promise<MatchReport> {
   const { plan, progress, database, isDryRun } = job;
   const glob = new Glob(job.pattern);
   const wants: KeyFilter = (own, ...key) => (database ?? own) === own && glob.matches(...key);
-  const report = { restored: 0, overwritten: 0, equal: 0, conflict: 0, expired: 0 };
+  const report = { restored: 0, overwritten: 0, equal: 0, conflict: 0, expired: 0, leased: 0 };
   const window = new Window(BYTES_AT_ONCE);
   for (const group of plan.groups) {
     const { state } = await replicaAt(plan.archive, group, progress);
@@ -59,6 +59,7 @@ export async function restoreMatching(job: MatchJob): Promise<MatchReport> {
 
 async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {
   const { target, overwrites, isDryRun } = job;
+  if (item.isLeased) return 'leased';
   if (item.expiresAt !== null && item.expiresAt <= Date.now()) return 'expired';
   const found = await compare(target, item);
   if (found === 'equal') return found;

@@ -16,6 +16,9 @@ export function sizeText(bytes: number): string {
   return `${(bytes / 1024 ** unit).toFixed(unit === 0 ? 0 : 1)} ${UNITS[unit]}`;
 }
 
+export const leasedText = (count: number): string =>
+  `note: leases and their keys are left out; there ${count === 1 ? 'is' : 'are'} ${count}`;
+
 export const countText = (count: number, one: string, many = `${one}s`): string =>
   `${count} ${count === 1 ? one : many}`;
 

@@ -21,7 +21,8 @@ test('a restore brings back every type, the scripts and the users, but not the m
   const members = () => target.members[0]!.daemon.node.state.groups[0]!.store.configuration;
   const before = structuredClone(members());
   const report = await target.restore(await source.backUp());
-  expect(report).toEqual({ keys: 12, expired: 0, scripts: 2, users: 2, settings: {} });
+  expect(report).toMatchObject({ keys: 12, expired: 0, leased: 0, scripts: 2, users: 2 });
+  expect(report!.settings).toEqual({});
   expect(await dump(target.client)).toEqual(await dump(source.client));
   expect(await target.run(`EVALSHA ${sha} 0`)).toBe(1);
   const users = [
@@ -42,6 +43,28 @@ test('collections that need many requests keep their order', async () => {
   await source.run('XGROUP CREATE stream all 0', 'XREADGROUP GROUP all ann STREAMS stream >');
   await target.restore(await source.backUp());
   expect(await dump(target.client)).toEqual(await dump(source.client));
+});
+
+test.each([2, 1000])('a lease and its %d keys are left out', async (count) => {
+  const [source, target] = await boot();
+  const keys = Array.from({ length: count }, (_, at) => `service/${at}`);
+  await source.lease('lease', 'left', ...keys);
+  await source.run('SET left 2', 'SET plain 1');
+  expect(await target.restore(await source.backUp())).toMatchObject({ keys: 2, leased: count + 1 });
+  expect(((await target.run('KEYS *')) as string[]).sort()).toEqual(['left', 'plain']);
+});
+
+test.each([1, 4])('indexes and notifications come back in %d groups', async (groupCount) => {
+  const [source, target] = [await LoneNode.boot(), await LoneNode.boot({ groupCount })];
+  await source.run('MSET a/3 c a/1 a a/2 b', 'INDEX ADD a/', 'NOTIFICATIONS SET Ex');
+  await source.client.call(['INDEX', 'ADD', 'b/'], { db: 3 });
+  await target.run('INDEX ADD own/');
+  expect(await target.restore(await source.backUp())).toMatchObject({ indexes: 2 });
+  const list = async () => (await target.run('INDEX LIST')) as Map<string, unknown>[];
+  await until(async () => (await list()).every((index) => index.get('percent') === 100));
+  const rows = (await list()).map((it) => ['prefix', 'database', 'keys'].map((at) => it.get(at)));
+  expect(rows.map(String).sort()).toEqual(['a/,0,3', 'b/,3,0', 'own/,0,0']);
+  expect(await target.run('NOTIFICATIONS GET')).toBe('xE');
 });
 
 test('a backup goes from one group to four, and back', async () => {
@@ -100,13 +123,15 @@ test('an interrupted restore keeps clients out, and can be repeated', async () =
   expect(await dump(target.client)).toEqual(await dump(source.client));
 });
 
-test('revisions rise over two restores of one backup into different clusters', async () => {
+test('fencing tokens rise over two restores of one backup into different clusters', async () => {
   const [[source, first], second] = [await boot(), await LoneNode.boot()];
+  await source.lease('lock');
   const plan = await source.backUp();
-  let token = await source.client.put('lock', 'after the backup');
+  await source.run('DEL lock');
+  let token = await source.lease('lock');
   for (const target of [first, second]) {
     await target.restore(plan);
-    const next = await target.client.put('lock', 'mine');
+    const next = await target.lease('lock');
     expect(next).toBeGreaterThan(token);
     token = next;
   }

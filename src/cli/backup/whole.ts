@@ -1,7 +1,7 @@
 /**
  * Restores a whole backup into an empty cluster (ADR 0035).
  *
- *   replay → close the groups → settings → keys and scripts → count → users, and open the groups
+ *   replay → close the groups → settings, indexes → scripts, keys → count → users, and open the groups
  *
  * Only one group of the backup is in memory at a time. Nothing is written before the first is.
  */
@@ -12,8 +12,9 @@ import { DEFAULT_SETTINGS, QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP, type Settings } from '../../core/types.ts';
+import { printable } from '../client/quoting.ts';
 import { endOf } from './archive.ts';
-import { itemsOf, scriptsOf, usersOf } from './contents.ts';
+import { itemsOf, notificationsOf, scriptsOf, usersOf } from './contents.ts';
 import { BackupError } from './failure.ts';
 import { Filler } from './fill.ts';
 import { type Progress, sizeText } from './progress.ts';
@@ -44,9 +45,14 @@ export interface WholeReport {
   keys: number;
   /** They existed at the restored time, and have expired since. */
   expired: number;
+  /** Leases and their keys, which are left out. */
+  leased: number;
+  indexes: number;
   scripts: number;
   users: number;
   settings: SettingsChange;
+  /** The classes of keyspace notifications that it sets. Empty: none. */
+  notifications: string;
 }
 
 /** Null: it has only ended an earlier restore, which had passed its check. */
@@ -90,7 +96,16 @@ function checkTarget(statuses: readonly GroupStatus[], { plan, trustsClock }: Wh
 }
 
 class WholeRestore {
-  readonly report: WholeReport = { keys: 0, expired: 0, scripts: 0, users: 0, settings: {} };
+  readonly report: WholeReport = {
+    keys: 0,
+    expired: 0,
+    leased: 0,
+    indexes: 0,
+    scripts: 0,
+    users: 0,
+    settings: {},
+    notifications: '',
+  };
   isClosed = false;
   readonly #job: WholeJob;
   readonly #status: GroupStatus;
@@ -111,9 +126,13 @@ class WholeRestore {
   async fill(): Promise<void> {
     const { plan, target, isDryRun } = this.#job;
     for (const group of plan.groups) await this.#fillFrom(group);
-    for (let group = 0; group < this.#status.groups && !isDryRun; group++) {
+    if (isDryRun) return;
+    for (let group = 0; group < this.#status.groups; group++) {
       this.#filler.check(group, await target.status(group));
     }
+    // Only now, so that subscribers do not hear of keys that they cannot read yet.
+    const { notifications } = this.report;
+    if (notifications !== '') await target.write(0, [['NOTIFICATIONS', 'SET', notifications]]);
   }
 
   async readUsers(): Promise<void> {
@@ -143,6 +162,9 @@ class WholeRestore {
     const { time: now } = await this.#job.target.status(0);
     if (group.group === CATALOG_GROUP) {
       this.report.settings = changeOf(this.#status, state.settings!);
+      this.report.indexes = state.indexes.declared.length;
+      const [own] = (await this.#job.target.write(0, [['NOTIFICATIONS', 'GET']]))!;
+      if (`${own}` === '') this.report.notifications = notificationsOf(state);
       await this.#takeUsers(state);
     }
     const total = this.#measure(state, group.time, now);
@@ -150,10 +172,11 @@ class WholeRestore {
     this.report.scripts = Math.max(this.report.scripts, scripts.length);
     if (isDryRun) return;
     if (!this.isClosed) await this.#begin(state, now);
+    if (group.group === CATALOG_GROUP) await this.#addIndexes(state);
     await this.#filler.addScripts(scripts);
     let done = 0;
     for (const item of itemsOf(state, group.time, () => true)) {
-      if (item.expiresAt !== null && item.expiresAt <= now) continue;
+      if (item.isLeased || (item.expiresAt !== null && item.expiresAt <= now)) continue;
       done += item.bytes;
       const sending = this.#filler.add(item);
       if (sending === null) continue;
@@ -163,14 +186,25 @@ class WholeRestore {
     await this.#filler.flush();
   }
 
+  /** The cluster's own indexes stay, and may leave no room. That is no reason to keep it closed. */
+  async #addIndexes({ indexes }: StoreState): Promise<void> {
+    for (const index of indexes.declared) {
+      const refusal = await this.#filler.addIndex(index);
+      if (refusal === null) continue;
+      this.report.indexes--;
+      const name = `${printable(index.prefix)} in database ${index.database}`;
+      this.#job.progress.say(`note: the index of ${name} is left out: ${refusal}`);
+    }
+  }
+
   /** Counts the keys, and refuses them if they exceed the quota. Returns their bytes. */
   #measure(state: StoreState, time: number, now: number): number {
     const ring = buildRing(this.#status.groups);
     let total = 0;
-    for (const { key, expiresAt, bytes } of itemsOf(state, time, () => true)) {
+    for (const { key, expiresAt, bytes, isLeased } of itemsOf(state, time, () => true)) {
       const hasExpired = expiresAt !== null && expiresAt <= now;
-      this.report[hasExpired ? 'expired' : 'keys']++;
-      if (hasExpired) continue;
+      this.report[isLeased ? 'leased' : hasExpired ? 'expired' : 'keys']++;
+      if (isLeased || hasExpired) continue;
       this.#bytes[ring.ownerOf(key, 0, key.length)]! += bytes;
       total += bytes;
     }

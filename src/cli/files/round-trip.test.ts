@@ -172,6 +172,29 @@ test('an export has only the keys that match, and that its user may read', async
   expect(await kv('import some.jsonl', 'narrow')).toMatchObject({ exit: 7 });
 });
 
+test('an export leaves out leases and their keys, and says so', async () => {
+  const token = (await client.call(['LEASE', 'GRANT', 'web/lease', 600_000])) as number;
+  await client.callAll([
+    ['LEASE', 'ATTACH', 'web/lease', token, 3, 'web/up', 'web/left', 'secret'],
+    ['MSET', 'web/up', '', 'web/left', '', 'secret', ''],
+  ]);
+  await client.put('web/left', 'without the lease');
+  await stage.run('ACL', 'SETUSER', 'web', 'on', '~web/*', '+@read');
+  for (const [flags, user, count] of [
+    ['', 'admin', 'are 3'],
+    ['', 'web', 'are 2'],
+    [' --match web/???t', 'admin', null],
+    [' --match web/*[pt]', 'admin', 'is 1'],
+  ] as const) {
+    const { exit, text } = await kv(`export web.jsonl${flags}`, user);
+    expect([exit, /left out; there (.*)/.exec(text)?.[1] ?? null]).toEqual([0, count]);
+    expect(linesOf('web.jsonl').map((line) => JSON.parse(line).key)).toEqual(['web/left']);
+  }
+  const web = new ApexClient([stage.address(1)], clientOptionsOf(await stage.access('web')));
+  const all = web.call(['LEASE', 'KEYS', 'web/lease', '']).finally(() => web.close());
+  await expect(all).rejects.toMatchObject({ code: 'FORBIDDEN' });
+});
+
 test('an import takes a database and a pattern, the last of equal keys, and no expired one', async () => {
   const rows = ['key,value,expires_at', 'a,1', 'a,2', 'ab,old,2001-01-01T00:00Z', 'b,3'];
   writeFileSync(pathOf('rows.csv'), rows.join('\n'));

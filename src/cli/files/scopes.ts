@@ -55,10 +55,16 @@ export class Scope {
     return !this.isWhole && this.#open.length === 0;
   }
 
-  async *batches(reader: KeyReader): AsyncGenerator<Batch> {
-    if (this.isWhole) return yield* reader.batches(this.#pattern);
+  /** The user may list each. Together they cover the scope, but for keys that are open by name. */
+  get prefixes(): string[] {
+    if (this.isWhole) return [splitPattern(latin1(this.#pattern)).start];
+    return this.#open.filter(({ isPrefix }) => isPrefix).map(({ name }) => name);
+  }
+
+  async *batches(reader: KeyReader, isWanted: (key: Uint8Array) => boolean): AsyncGenerator<Batch> {
+    if (this.isWhole) return yield* reader.batches(this.#pattern, isWanted);
     const glob = new Glob(this.#pattern);
-    const matches = (key: Uint8Array): boolean => glob.matches(key, 0, key.length);
+    const matches = (key: Uint8Array): boolean => glob.matches(key, 0, key.length) && isWanted(key);
     for (const { name, isPrefix } of this.#open) {
       if (isPrefix) yield* reader.batches(latin1Bytes(`${escapePattern(name)}*`), matches);
       else yield* reader.batchesOf([latin1Bytes(name)].filter(matches));

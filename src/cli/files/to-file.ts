@@ -2,6 +2,7 @@
 import { EXIT } from '../../base/errors.ts';
 import { AccessError } from '../../client/access.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
+import { latin1 } from '../../core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { DATABASES } from '../../core/types.ts';
 import { countText, type Progress } from '../backup/progress.ts';
@@ -20,9 +21,10 @@ import {
 } from '../transfer/reader.ts';
 import type { CsvWriter } from './csv.ts';
 import { jsonLine } from './json-writer.ts';
+import { attachedKeys } from './leases.ts';
 import type { Write } from './output-file.ts';
 import type { KeyRecord } from './records.ts';
-import { readableOf, Scope } from './scopes.ts';
+import { type Readable, readableOf, Scope } from './scopes.ts';
 
 const SKIPPED_SHOWN_MAX = 20;
 const NAME_BYTES_SHOWN = 100;
@@ -36,6 +38,8 @@ export interface Selection {
 export class FileExport {
   exported = 0;
   skipped = 0;
+  /** Leases and their keys. An import would make them last for ever. */
+  leased = 0;
   readonly #connection: ClusterConnection;
   readonly #progress: Progress;
   /** Null: JSON lines. */
@@ -56,9 +60,19 @@ export class FileExport {
   }
 
   async run(selection: Selection, write: Write): Promise<void> {
-    for (const [db, scope] of await this.#scopes(selection)) {
-      this.#connection.database = db;
-      for await (const { items, large, skipped } of scope.batches(this.#reader)) {
+    const connection = this.#connection;
+    const isAtLevel = await connection.isAtLevel();
+    const readable = await readableOf(connection);
+    for (const [db, scope] of await this.#scopes(selection, readable, isAtLevel)) {
+      connection.database = db;
+      const search = { connection, readable, scope, refusalOf };
+      const attached = isAtLevel ? await attachedKeys(search) : new Set<string>();
+      const isWanted = (key: Uint8Array): boolean => {
+        const isAttached = attached.size > 0 && attached.has(latin1(key));
+        if (isAttached) this.leased++;
+        return !isAttached;
+      };
+      for await (const { items, large, skipped } of scope.batches(this.#reader, isWanted)) {
         const records = items.flatMap((item) => recordsOf(db, item));
         await write(this.#csv?.rows(records) ?? records.map(jsonLine).join(''));
         this.exported += items.length;
@@ -69,16 +83,15 @@ export class FileExport {
     }
   }
 
-  async #scopes({ db, pattern }: Selection): Promise<Map<number, Scope>> {
+  async #scopes({ db, pattern }: Selection, readable: readonly Readable[], isAtLevel: boolean) {
     const connection = this.#connection;
-    const count = (await connection.isAtLevel()) ? DATABASES : 1;
+    const count = isAtLevel ? DATABASES : 1;
     if (db !== null && db >= count) {
       throw new TransferFailure(
         EXIT.ERROR,
         `the cluster has no database ${db} below feature level 4.`,
       );
     }
-    const readable = await readableOf(connection);
     const wanted = db === null ? Array.from({ length: count }, (_, at) => at) : [db];
     const all = wanted.map((each) => [each, new Scope(readable, each, pattern)] as const);
     const scopes = new Map(all.filter(([, scope]) => !scope.isEmpty));
@@ -132,11 +145,12 @@ export class FileExport {
   #show(detail: string): void {
     const label =
       this.#total === 0 ? `exported ${countText(this.exported, 'key')}` : 'exporting keys';
-    this.#progress.show(label + detail, this.exported + this.skipped, this.#total);
+    this.#progress.show(label + detail, this.exported + this.skipped + this.leased, this.#total);
   }
 
   #skip({ key, type, reason }: Skipped): void {
-    if (++this.skipped > SKIPPED_SHOWN_MAX) return;
+    if (type === 'lease') this.leased++;
+    if (type === 'lease' || ++this.skipped > SKIPPED_SHOWN_MAX) return;
     const { database } = this.#connection;
     this.#progress.say(`skipped the ${type} ${nameOf(key)} in database ${database}: ${reason}`);
   }

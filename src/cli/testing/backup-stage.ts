@@ -103,6 +103,14 @@ export class LoneNode extends Stage {
     return reply;
   }
 
+  /** Grants a lease, and writes these keys under it. Returns its token. */
+  async lease(name: string, ...keys: string[]): Promise<number> {
+    const token = (await this.run(`LEASE GRANT ${name} 600000 OWNER me`)) as number;
+    const attach = ['LEASE', 'ATTACH', name, token, keys.length, ...keys];
+    if (keys.length > 0) await this.client.callAll([attach, ...keys.map((it) => ['SET', it, 1])]);
+    return token;
+  }
+
   source(): Promise<Source> {
     const address = { host: HOST, port: this.members[0]!.listeners.ports.httpPort };
     return Source.open([address], { tls: null, login: null });

@@ -164,6 +164,7 @@ export class KeyReader {
   async #whySkipped(key: Uint8Array, type: string, length: RespReply): Promise<string | null> {
     if (key.length > KEY_BYTES_MAX) return 'key over 64 KiB';
     if (type === 'string') return length.kind === '-' ? CHANGED : 'value over 8 MiB';
+    if (type === 'lease') return 'a lease ends with its holder';
     return LENGTHS.has(type) ? await this.#options.whyNoCollections() : 'type of a module';
   }
 

@@ -57,7 +57,9 @@ export function ownerOfCommands(ring: Ring, request: RoutedRequest): GroupId | n
       if (named >= 0 && named < ring.groups && owners.add(named as GroupId).size > 1) return null;
     }
     if (isOnAllIndexes(command, list.args)) {
-      if (list.commands + list.conditions > 1) return null;
+      // A restore declares the indexes of one group at a time.
+      const namesGroup = (list.flags & COMMAND.RESTORES) !== 0;
+      if (list.commands + list.conditions > 1 && !namesGroup) return null;
     } else if (command.name === 'range') {
       if (isOther(list.args.at[1]!, list.args.bytes[1]!)) return null;
     } else if (hasFlag(command, COMMAND.SPANS_KEYS)) return null;

@@ -17,7 +17,9 @@ export const SCRIPT_OUTCOME = {
 
 export type ScriptOutcome = (typeof SCRIPT_OUTCOME)[keyof typeof SCRIPT_OUTCOME];
 
-export const ABORT_SCRIPT = -1;
+export const ABORT_SCRIPT = null;
+/** A script never holds more. */
+export const FUEL_MAX = 0x7fff_ffff;
 
 export interface Script {
   /** The SHA-1 of `source`, in lower-case hex. */
@@ -33,7 +35,7 @@ export interface ScriptRun {
   args: Arguments;
   firstKey: number;
   keys: number;
-  /** At most 2^31 - 1. */
+  /** At most FUEL_MAX. */
   fuel: number;
   /** A 32-bit integer that seeds `math.random`. */
   seed: number;
@@ -43,9 +45,10 @@ export interface ScriptRun {
 export interface ScriptHost {
   /**
    * Runs a command and writes its one reply, in the version that `out.isResp3` names. Returns the
-   * fuel that this costs, or `ABORT_SCRIPT`. `words` point into Lua's memory: copy what must last.
+   * fuel that this costs, or `ABORT_SCRIPT`. A negative cost adds fuel. `words` point into Lua's
+   * memory: copy what must last.
    */
-  call(words: Arguments, out: RespWriter): number;
+  call(words: Arguments, out: RespWriter): number | typeof ABORT_SCRIPT;
   /** Whether the caller may run the command. Null if there is no such command. */
   mayCall(words: Arguments): boolean | null;
   /** `level` is 0 (debug) to 3 (warning). `line` has one character for each byte. */
@@ -58,7 +61,7 @@ export interface ScriptEngine {
   compile(script: Script): string | null;
   /** Appends one reply to `out`, in the version that `out.isResp3` names. Compiles if it must. */
   run(run: ScriptRun, host: ScriptHost, out: RespWriter): ScriptOutcome;
-  /** The fuel that the last `run` used, at most its budget. */
+  /** The fuel that the last `run` began with, minus what it had left. */
   readonly fuelUsed: number;
   /**
    * What the last `compile` or `run` spent on compiling and on restoring memory, as fuel. It depends

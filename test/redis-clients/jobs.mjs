@@ -70,7 +70,7 @@ async function produce() {
 await Promise.all(Array.from({ length: PRODUCERS }, produce));
 while ((await insist(() => queue.getCompletedCount())) < count) await sleep(100);
 const completed = [];
-// One script reads a page. All jobs at once would exceed its budget.
+// One script reads a page. All jobs at once could stall a slow node until an election.
 for (let at = 0; at < count; at += PAGE) {
   completed.push(...(await insist(() => queue.getCompleted(at, at + PAGE - 1))));
 }

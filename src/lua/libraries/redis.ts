@@ -4,7 +4,12 @@ import { formatDouble } from '../../base/double.ts';
 import { sha1Hex } from '../../base/sha1.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
-import { ABORT_SCRIPT, SCRIPT_OUTCOME, type ScriptHost } from '../../core/script-engine.ts';
+import {
+  ABORT_SCRIPT,
+  FUEL_MAX,
+  SCRIPT_OUTCOME,
+  type ScriptHost,
+} from '../../core/script-engine.ts';
 import { copyFuel, FUEL } from '../limits.ts';
 import { type Lua, TYPE } from '../lua.ts';
 import { Stop } from '../machine.ts';
@@ -89,7 +94,7 @@ export class RedisLibrary {
     arena.rewind();
     const fuel = this.#host!.call(this.#words, this.#reply);
     if (fuel === ABORT_SCRIPT) throw ABORTED;
-    this.#lua.c.burn(Math.min(fuel, 0x7fff_ffff));
+    this.#lua.c.burn(Math.min(fuel, FUEL_MAX));
     this.#reader.push(arena.bytes, arena.start);
     return arena.bytes[arena.start] !== 0x2d;
   }

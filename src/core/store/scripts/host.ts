@@ -3,6 +3,9 @@
  *
  * A script cannot pause. While it runs, the store's budget counts only its commands, and its limit
  * is the script's own. So a step that would pause has used the script's fuel up, on every replica.
+ *
+ * A script earns fuel for each stored key that it finds first. So one that goes through much data
+ * gets further than one that runs away.
  */
 import { copyBytes } from '../../../base/copy.ts';
 import { denialOf } from '../../access/check.ts';
@@ -23,6 +26,8 @@ import { beginSteps, runSteps } from '../transactions/run.ts';
 import { type Callable, findCallable, UNKNOWN } from './callable.ts';
 
 const NONE = new Uint8Array(0);
+/** So many keys earn one more budget. */
+export const KEYS_PER_BUDGET = 2_000;
 
 export class Host implements ScriptHost {
   rights: Rights = ALL_RIGHTS;
@@ -31,6 +36,9 @@ export class Host implements ScriptHost {
   beganByFreeing: boolean | null = null;
   /** After ABORT_SCRIPT: the RUN value that says why. */
   stop: number = RUN.DONE;
+  /** The fuel that the running script has earned, and the most that it may earn. */
+  earned = 0;
+  earnedMax = 0;
   readonly #state: StoreState;
   /** The draft refers to the words of earlier commands, so all are kept until the request ends. */
   readonly #words = new Arena();
@@ -49,8 +57,10 @@ export class Host implements ScriptHost {
     this.#wordBytes = 0;
   }
 
-  call(words: Arguments, out: RespWriter): number {
-    const { budget } = this.#state;
+  call(words: Arguments, out: RespWriter): number | typeof ABORT_SCRIPT {
+    const { budget, scratch } = this.#state;
+    const { draft } = scratch.transaction;
+    const { foundKeys } = draft;
     const before = budget.spent;
     budget.spent += WORK.KEY + WORK.STEP * words.count;
     const command = findCallable(words);
@@ -59,7 +69,16 @@ export class Host implements ScriptHost {
     if (fault === null) this.stop = this.#run(command as Callable, words, out);
     else out.error(fault);
     if (this.stop !== RUN.DONE) return ABORT_SCRIPT;
-    return Math.ceil((budget.spent - before) / WORK.FUEL);
+    return Math.ceil((budget.spent - before) / WORK.FUEL) - this.#earn(draft.foundKeys - foundKeys);
+  }
+
+  #earn(keys: number): number {
+    const { budget, settings } = this.#state;
+    const perKey = Math.floor(settings!.scriptBudget / KEYS_PER_BUDGET);
+    const fuel = Math.min(keys * perKey, this.earnedMax - this.earned);
+    this.earned += fuel;
+    budget.limit += WORK.FUEL * fuel;
+    return fuel;
   }
 
   mayCall(words: Arguments): boolean | null {

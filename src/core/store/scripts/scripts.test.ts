@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { shaOf } from '../../../../sim/check/reference/scripts/rows.ts';
 import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';
+import { WORK } from '../../budget.ts';
 import { COMMAND_FLAG } from '../../command.ts';
 import { encodeCommandList } from '../../commands/list.ts';
 import type { ScriptEngine } from '../../script-engine.ts';
@@ -10,6 +11,7 @@ import { checkWholeStore } from '../check.ts';
 import { type Command, commandsEntry, Replica, type Row, rowsOf } from '../fixture.ts';
 import { contentDigest, logicalBytes } from '../state.ts';
 import { store } from '../step.ts';
+import { KEYS_PER_BUDGET } from './host.ts';
 import { QUEUE_PLACES, SCRIPTS_BYTES_RESERVED } from './library.ts';
 import { BUDGETS_PER_REQUEST } from './runner.ts';
 
@@ -80,6 +82,35 @@ describe('a script that exceeds a limit', () => {
   });
 });
 
+describe('each stored key that a script finds', () => {
+  const names = (count: number): string[] => Array.from({ length: count }, (_, n) => `k${n}`);
+  const filled = (count: number, budget: number): Replica => {
+    const replica = formed({ scriptBudget: budget });
+    run(replica, ['MSET', ...names(count).flatMap((name) => [name, '1'])]);
+    return replica;
+  };
+  const reading = (key: string, count: number): string[] =>
+    evalOf(`for n = 0, ${count - 1} do redis.call('get', ${key}) end`);
+
+  test('earns it fuel, but a missing key or the same one again does not', () => {
+    const replica = filled(KEYS_PER_BUDGET, 1_200_000);
+    const statusOf = (key: string) => replica.one(call(reading(key, KEYS_PER_BUDGET))).status;
+    expect(statusOf("'k' .. n")).toBe(STATUS.VALUE);
+    expect(statusOf("'m' .. n")).toBe(STATUS.SCRIPT_WORK_LIMIT);
+    expect(statusOf("'k' .. n % 2")).toBe(STATUS.SCRIPT_WORK_LIMIT);
+  });
+
+  test('earns no more than the request may use', () => {
+    const count = (BUDGETS_PER_REQUEST + 2) * KEYS_PER_BUDGET;
+    const replica = filled(count, 2_000_000);
+    const { budget } = replica.state;
+    const source = `for n = 0, ${count - 1} do redis.call('get', 'k' .. n) end while true do end`;
+    const before = budget.spent;
+    expect(replica.one(call(evalOf(source))).status).toBe(STATUS.SCRIPT_WORK_LIMIT);
+    expect((budget.spent - before) / WORK.FUEL / 2_000_000).toBeCloseTo(BUDGETS_PER_REQUEST, 0);
+  });
+});
+
 test('apply pauses between scripts and never inside one, with the same results', () => {
   const [whole, sliced] = [formed(), formed()];
   const listing = evalOf(`${SET} return {#redis.call('keys', '*'), math.random(1e9)}`);
@@ -122,14 +153,14 @@ test('commands cost the same fuel on a replica that was restored', () => {
   expect(fuelOf(replica)).toEqual(restored);
   expect(restored).toMatchInlineSnapshot(`
     [
-      1283,
+      1183,
       1512,
-      1101,
-      51543,
+      1001,
+      51443,
       2925,
       1314,
-      1474,
-      1313,
+      1374,
+      1213,
       1277,
     ]
   `);

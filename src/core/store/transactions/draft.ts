@@ -92,6 +92,8 @@ export class Draft {
   workBytes = 0;
   hits = 0;
   misses = 0;
+  /** The keys that were found in a table, and have not expired. Each counts once. */
+  foundKeys = 0;
   /** The first `changedCount` are the changed keys, in the order of their first change. */
   readonly changed: DraftKey[] = [];
   changedCount = 0;
@@ -166,6 +168,7 @@ export class Draft {
     this.workBytes = 0;
     this.hits = 0;
     this.misses = 0;
+    this.foundKeys = 0;
     this.preparedCount = 0;
     this.committedCount = 0;
     this.#usedDatabases = 0;
@@ -397,6 +400,7 @@ export class Draft {
     key.storedBytes = key.logicalBytes;
     key.wasExpired = hasPassed(record.deadline, this.logTime);
     if (key.wasExpired) return;
+    this.foundKeys++;
     this.noteDeadline(record.deadline);
     key.exists = true;
     key.wasTouched = true;

@@ -121,22 +121,25 @@ export function checkAnswered(
   }
 }
 
-/** When the oldest request of each queue started to wait. */
-const oldestOf = ({ routing, proposals, readRounds }: Group): (number | undefined)[] =>
+/**
+ * When the oldest request of each queue started to wait. A paused job may put reads of any age into
+ * `expiring`, so that queue counts only just after a sweep.
+ */
+const oldestOf = ({ routing, proposals, readRounds }: Group, isSwept: boolean) =>
   [
     routing.parked,
     proposals.waiting,
     readRounds.safe,
-    readRounds.expiring,
+    isSwept ? readRounds.expiring : [],
     readRounds.requested,
     routing.stream?.outstanding,
   ].map((rows) => rows?.[0]?.since);
 
 /** Runs periodically, after a turn. */
-export function checkRequestTimeouts({ config, groups, now, phase }: NodeState): void {
+export function checkRequestTimeouts({ config, groups, now, nextSweep, phase }: NodeState): void {
   if (phase !== 'serving') return;
   for (const group of groups) {
-    for (const since of oldestOf(group)) {
+    for (const since of oldestOf(group, nextSweep === now + SWEEP_MS)) {
       if (now - (since ?? now) <= config.requestTimeoutMs + SWEEP_MS) continue;
       violate('liveness', `node ${config.id} lets a request wait for ${now - since!} ms`);
     }

@@ -447,7 +447,7 @@ const BACKUPS = {
   BACKUP_NOT_FOUND: notApplied(
     EXIT.NOT_FOUND,
     'The place has no backup of that cluster, or none for that time.',
-    '`kv backup list` shows what can be restored.',
+    'Run `kv backup list` to see what can be restored.',
   ),
   BACKUP_AMBIGUOUS: notApplied(
     EXIT.USAGE,
@@ -462,7 +462,7 @@ const BACKUPS = {
   BACKUP_GAP: notApplied(
     EXIT.PRECONDITION_FAILED,
     'The node no longer has the log entries that follow the archive.',
-    '`kv backup follow` records the gap and takes a snapshot. Give it a faster place or more buffer.',
+    'Give `kv backup follow` a faster place or more buffer. It records the gap and takes a snapshot.',
   ),
   BACKUP_DIVERGED: notApplied(
     EXIT.PRECONDITION_FAILED,
@@ -480,7 +480,7 @@ const BACKUPS = {
     "Set the nodes' clocks. If the old cluster's were wrong, add `--trust-clock`.",
   ),
   RESTORE_FAILED: unknown(
-    EXIT.ERROR,
+    EXIT.OUTCOME_UNKNOWN,
     'The cluster refused a part of a restore, or does not hold what was written.',
     'Remove the cause that the message names, and run `kv restore` again.',
   ),
@@ -505,7 +505,7 @@ const TOOLS = {
   ),
   LOCK_LOST: unknown(
     EXIT.OUTCOME_UNKNOWN,
-    '`kv lock` lost its lock while the program ran, and stopped the program if it had not ended.',
+    'The lock was lost while the program ran. `kv lock` stopped the program if it had not ended.',
     'Check what the program has done. A longer `--ttl` outlasts a longer outage.',
   ),
   VIOLATION_FOUND: notApplied(

@@ -14,7 +14,11 @@ const MACHINES = [
 ];
 
 /** Slow tests of the developers' own tools. Only `npm run ci` runs them. */
-const TOOLS = ['sim/cli/{canaries,kills,twice}.test.ts', 'test/{dev-run,engines}.test.ts'];
+const TOOLS = [
+  'bench/{memory,path,latency/latency}.test.ts',
+  'sim/cli/{canaries,kills,main,twice}.test.ts',
+  'test/{bootstrap,dev-run,engines,pure-types,release,scenarios,deploy/bench-graph}.test.ts',
+];
 
 /** For the processes that tests start. bin/kv uses the same folder. */
 const env = { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/kv') };

@@ -17,7 +17,6 @@ const MAIN = fileURLToPath(new URL('../main.ts', import.meta.url));
 const PATIENCE = { timeout: 60_000 };
 
 const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'apex-kv-')));
-const env = { ...process.env, NODE_COMPILE_CACHE: join(scratch, 'cache') };
 let cwd: string;
 let port: number;
 
@@ -29,7 +28,7 @@ afterAll(() => rmSync(scratch, { recursive: true }));
 
 function start(flags: string[] = [], nodeFlags: string[] = []) {
   const args = [...nodeFlags, MAIN, 'serve', '--port', `${port}`, ...flags];
-  const child = spawn(process.execPath, args, { cwd, env });
+  const child = spawn(process.execPath, args, { cwd });
   const lines: string[] = [];
   createInterface({ input: child.stdout }).on('line', (line) => lines.push(line));
   const ended = once(child, 'close').then(([status, signal]) => status ?? signal);
@@ -124,7 +123,7 @@ test('a quota too large for the memory limit is a warning until it is lowered', 
   const node = start([], ['--import', 'data:text/javascript,process.constrainedMemory=()=>2**30']);
   expect(await ready()).toMatch(/limited to 1024MiB, but a quota of 1024MiB.*set quota 128MiB/);
   const args = [MAIN, 'config', 'set', 'quota', '128MiB', '--http', http()];
-  await promisify(execFile)(process.execPath, args, { env });
+  await promisify(execFile)(process.execPath, args);
   expect(await ready()).not.toContain('memory is limited');
   await node.stop();
   expect(node.logged('node.memory-limit')).toMatchObject([{ level: 'warn' }, { level: 'info' }]);

@@ -5,6 +5,7 @@ import { BusyLoopCheck } from './no-busy-loop.ts';
 
 const IDLE = {
   waiters: { laterAt: Number.POSITIVE_INFINITY },
+  watch: { watchers: { position: 0, all: [] } },
   storeBudget: { spent: 0 },
   connections: { intake: { budget: { spent: 0 } } },
 };

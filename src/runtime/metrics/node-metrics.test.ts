@@ -83,7 +83,7 @@ const INTRODUCTION = `# Metrics
 Each node serves \`http://HOST:P+2000/metrics\` in Prometheus' text format. Every series exists from boot,
 at 0 until something happens. Durations are in seconds, sizes in bytes. The node that replies to the client
 counts the request, and the node that proposes an entry counts the entry. The stages and their resolution
-are defined in \`src/node/metrics/stages.ts\`.
+are defined in \`src/node/metrics/stages.ts\`. The [archive of backups](backup.md#archive-every-write) has series of its own.
 
 The label \`op\` of \`apex_ops_total\` is \`get\` for every read and \`put\` for every write. That of
 \`apex_request_duration_seconds\` names the [request](protocol/wire.md):

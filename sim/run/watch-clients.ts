@@ -101,7 +101,12 @@ export class WatchClients {
     for (const client of awaited) for (const id of client.watches.keys()) this.#sync(client, id);
     const isServed = ({ caller, watches }: Client): boolean =>
       caller!.isOver || watches.every(({ running }) => (running?.asked.length ?? 0) === 0);
-    const isDone = scenario.wait(() => awaited.every(isServed), { stepUs: 50_000 });
+    let isDone = false;
+    // A slow reader takes seconds for one event.
+    for (let seen = -1; !isDone && this.changes > seen; ) {
+      seen = this.changes;
+      isDone = scenario.wait(() => awaited.every(isServed), { stepUs: 50_000 });
+    }
     scenario.check(isDone, 'a watcher neither catches up nor is ended', 'watch');
     for (const { caller } of this.#clients) caller?.disconnect();
   }

@@ -1,12 +1,14 @@
 /** A FLUSHALL by mistake, a damaged archive, and a lost quorum. */
 import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { rangeInName } from '../../../src/cli/backup/manifest.ts';
+import { addressText } from '../../../src/client/address.ts';
 import { until } from '../harness/cluster.ts';
 import { PATIENCE_MS } from '../harness/redis-server.ts';
-import { ARCHIVER, type Lab, repeat, type Tool, timeText } from './lab.ts';
+import { ADMIN, ARCHIVER, type Lab, repeat, type Tool, timeText } from './lab.ts';
 
 async function follow({ source }: Lab, archive: string): Promise<Tool> {
   const follower = source.start(['backup', 'follow', archive, '--interval', '100ms'], ARCHIVER);
@@ -30,7 +32,7 @@ export async function mistake(lab: Lab): Promise<string> {
   const at = Date.now() + 100;
   await sleep(600);
   await client.put('user:0', 'too late');
-  await sleep(at + 1000 - Date.now());
+  await sleep(Math.max(0, at + 1000 - Date.now()));
   await client.call(['FLUSHALL']);
   const flushedAt = Date.now();
   await client.put('user:1', 'newer');
@@ -100,32 +102,43 @@ export async function damage(lab: Lab): Promise<string> {
   return `${trials.flat().length} faults were named, and no restore wrote a key`;
 }
 
+const contentsOf = (directory: string): string[] =>
+  readdirSync(directory, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => `${name} ${hash('sha1', readFileSync(join(parentPath, name)))}`);
+
 export async function lostQuorum({ source, target, folder, isShort }: Lab): Promise<string> {
   const { cluster, client } = source;
   const acknowledgedAt: number[] = [];
-  let token = 0;
   const stop = repeat(async (turn) => {
-    token = await client.put(`key:${turn}`, `${turn}`);
+    await client.put(`key:${turn}`, `${turn}`);
     acknowledgedAt.push(Date.now());
   });
   const writeMore = (count: number): Promise<void> => {
     const wanted = acknowledgedAt.length + count;
     return until('more writes', PATIENCE_MS, async () => acknowledgedAt.length >= wanted);
   };
-  await writeMore(isShort ? 200 : 5000);
   // The survivor is a follower that fails first, so it lacks writes.
   const survivor = cluster.others(await source.leader())[0]!;
+  const reader = source.connect(ADMIN, addressText(cluster.address(survivor)));
+  await until('the survivor has caught up', PATIENCE_MS, async () => {
+    return (await reader.get('key:0', { stale: true })) === '0';
+  });
+  await reader.close();
+  await writeMore(isShort ? 100 : 5000);
   await cluster.end(survivor, 'SIGKILL');
-  await writeMore(100);
+  await writeMore(isShort ? 20 : 100);
   await stop();
+  const tokens = [await source.grant('lock')];
   await source.close();
   for (const id of cluster.others(survivor)) cluster.wipe(id);
 
   const file = join(folder, 'recovered.apexkv');
+  const before = contentsOf(cluster.directory(survivor));
   const report = await source.kv(['recover', cluster.directory(survivor), '--to', file]);
+  assert.deepEqual(contentsOf(cluster.directory(survivor)), before);
   const moment = Date.parse(/writes after (\S+) may be missing/.exec(report)![1]!);
   const owed = acknowledgedAt.filter((ms) => ms < moment).length;
-  const tokens = [token];
   let kept = 0;
   for (let turn = 0; turn < 2; turn++) {
     await target.flush();
@@ -133,7 +146,7 @@ export async function lostQuorum({ source, target, folder, isShort }: Lab): Prom
     kept = await target.count();
     const turns = Array.from({ length: Math.max(owed, kept) }, (_, at) => `${at}`);
     assert.deepEqual(await target.client.call(['MGET', ...turns.map((it) => `key:${it}`)]), turns);
-    tokens.push(await target.client.put('lock', 'mine'));
+    tokens.push(await target.grant('lock'));
     assert(tokens.at(-1)! > tokens.at(-2)!, `the tokens are ${tokens}`);
   }
   const writes = `${owed} of ${acknowledgedAt.length} writes came before the reported moment`;

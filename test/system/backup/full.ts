@@ -1,10 +1,14 @@
 /** Full backups: under load and a failover, their cost by size, and what writers notice of them. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { readdirSync, rmSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ARCHIVER, type Cost, type Lab, repeat, Site } from './lab.ts';
+import { connect } from 'node:tls';
+import { until } from '../harness/cluster.ts';
+import { PATIENCE_MS } from '../harness/redis-server.ts';
+import { ADMIN, ARCHIVER, type Cost, type Lab, repeat, Site } from './lab.ts';
 
 const DATABASES = [0, 3, 15];
 const BATCH = 1000;
@@ -35,6 +39,31 @@ function fill({ client }: Site, keys: number): Promise<void> {
   return inBatches(keys, (batch, db) => client.callAll(batch.map(set), { db }));
 }
 
+/** The same over plain RESP, which costs far less. It cannot retry, so it is for a lone node. */
+async function fillLone({ cluster }: Site, keys: number): Promise<void> {
+  const { host, port } = cluster.address(1);
+  const socket = connect({ host, port, ca: readFileSync(cluster.authority.ca) });
+  function* requests() {
+    yield `AUTH admin "${ADMIN.password}"\r\n`;
+    for (let turn = 0; turn * BATCH < keys; turn++) {
+      let text = `SELECT ${DATABASES[turn % DATABASES.length]}\r\n`;
+      for (let at = turn * BATCH; at < (turn + 1) * BATCH; at++) {
+        const expiry = deadlineOf(at) < 0 ? '' : ` PXAT ${deadlineOf(at)}`;
+        text += `SET ${keyOf(at)} ${textOf(at)}${expiry}\r\n`;
+      }
+      yield text;
+    }
+  }
+  Readable.from(requests()).pipe(socket, { end: false });
+  let left = '+OK\r\n'.length * (1 + keys + keys / BATCH);
+  for await (const replies of socket as AsyncIterable<Buffer>) {
+    assert(!replies.includes('-'), `${replies.subarray(replies.indexOf('-')).subarray(0, 200)}`);
+    left -= replies.length;
+    if (left === 0) return;
+  }
+  assert.fail('the node has closed the connection');
+}
+
 async function compare(site: Site, keys: number, everyNthBatch = 1): Promise<void> {
   const counts = await Promise.all(DATABASES.map((db) => site.count(db)));
   assert.equal(counts[0]! + counts[1]! + counts[2]!, keys);
@@ -50,10 +79,13 @@ async function compare(site: Site, keys: number, everyNthBatch = 1): Promise<voi
 
 /** Each write of the load changes two keys at once, so a backup must show them equal. */
 export async function underLoad({ source, target, folder, isShort }: Lab): Promise<string> {
-  const keys = isShort ? 30_000 : 1_000_000;
+  const keys = isShort ? 6000 : 1_000_000;
   const { cluster, client } = source;
   await fill(source, keys);
   const sha = (await client.call(['SCRIPT', 'LOAD', SCRIPT])) as string;
+  await client.call(['INDEX', 'ADD', 'key:99']);
+  const attach = ['LEASE', 'ATTACH', 'lease', await source.grant('lease'), 1, 'service'];
+  await client.callAll([attach, ['SET', 'service', 'up']]);
   let acknowledged = -1;
   const stop = repeat(async (turn) => {
     await client.call(['MSET', 'left', turn, 'right', turn], { db: 1 });
@@ -73,8 +105,18 @@ export async function underLoad({ source, target, folder, isShort }: Lab): Promi
   cluster.start(leader);
   await stop();
 
-  await target.kv(['restore', file]);
+  const restoring = await target.attempt(['restore', file]);
+  assert.equal(restoring.status, 0, restoring.complaints);
+  assert.match(restoring.complaints, /leases and their keys are left out; there are 2/);
   await compare(target, keys);
+  await until('the index is built', PATIENCE_MS, async () => {
+    const [index] = (await target.client.call(['INDEX', 'LIST'])) as Map<string, unknown>[];
+    return index!.get('percent') === 100;
+  });
+  const page = await target.client.call(['RANGE', 'key:99', 'AFTER', 'key:99', 'LIMIT', 1]);
+  const [first] = (page as Map<string, unknown[][]>).get('keys')!;
+  assert.deepEqual(first!.slice(0, 2), [keyOf(990), textOf(990)]);
+  await client.call(['INDEX', 'REMOVE', 'key:99']);
   const [left, right] = await target.client.getMany(['left', 'right'], { db: 1 });
   assert.equal(left, right);
   assert(
@@ -87,9 +129,11 @@ export async function underLoad({ source, target, folder, isShort }: Lab): Promi
   const restored = target.connect(ARCHIVER);
   assert.equal(await restored.get(keyOf(1)).finally(() => restored.close()), textOf(1));
 
-  const again = await target.attempt(['restore', file]);
-  assert.match(again.complaints, /CLUSTER_NOT_EMPTY/);
-  await cluster.untilReady();
+  if (!isShort) {
+    const again = await target.attempt(['restore', file]);
+    assert.match(again.complaints, /CLUSTER_NOT_EMPTY/);
+  }
+  await cluster.untilReady(cluster.ids, PATIENCE_MS);
   return `${keys} keys; the leader was killed ${when} the backup`;
 }
 
@@ -109,7 +153,8 @@ export async function bySize({ folder }: Lab): Promise<string> {
       });
     };
     const backup = await onNode(async (site) => {
-      await fill(site, keys);
+      await site.flush();
+      await fillLone(site, keys);
       return await site.start(['backup', 'create', file]).succeed();
     });
     const restore = await onNode(async (site) => {

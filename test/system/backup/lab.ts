@@ -16,7 +16,11 @@ export const ADMIN = { user: 'admin', password: ADMIN_PASSWORD };
 /** As from `kv user add --backup`. */
 const RIGHT = ['+@read', '+@backup'];
 export const ARCHIVER = { user: 'archiver', password: 'the password of archiver' };
-export const KEYS_OF_S3 = { AWS_ACCESS_KEY_ID: 'made-up', AWS_SECRET_ACCESS_KEY: 'made-up-secret' };
+export const KEYS_OF_S3 = {
+  AWS_ACCESS_KEY_ID: 'made-up',
+  AWS_SECRET_ACCESS_KEY: 'made-up-secret',
+  AWS_EC2_METADATA_DISABLED: 'true',
+};
 
 type Login = typeof ADMIN;
 
@@ -41,10 +45,10 @@ export class Site {
     await setUser(this.cluster, 1, ARCHIVER.user, 'on', `>${ARCHIVER.password}`, ...RIGHT);
   }
 
-  connect(login: Login): ApexClient {
+  connect(login: Login, addresses = this.#addresses): ApexClient {
     const { cluster } = this;
     const options = { ...login, tls: { caFile: cluster.authority.ca }, timeoutMs: PATIENCE_MS };
-    return new ApexClient(this.#addresses, options);
+    return new ApexClient(addresses, options);
   }
 
   /** Runs `kv` to its end. */
@@ -80,6 +84,11 @@ export class Site {
 
   async count(db = 0): Promise<number> {
     return await this.client.count({ db });
+  }
+
+  /** Takes a lock, and returns its fencing token. */
+  async grant(name: string): Promise<number> {
+    return (await this.client.call(['LEASE', 'GRANT', name, 86_400_000])) as number;
   }
 
   async flush(): Promise<void> {

@@ -11,7 +11,8 @@
  *   damage    `verify` names a flipped bit, a cut file and a missing one
  *   quorum    `recover` from one of three directories
  *
- * --short makes each small, and leaves out `latency` and `size`. `moments` needs rclone.
+ * --short makes each small, and leaves out `latency` and `size`. Those that kill no node then have
+ * a lone one, and run beside the others. `moments` needs rclone.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -45,26 +46,36 @@ const names = Object.keys(CHECKS).filter((name) =>
 );
 
 const folder = mkdtempSync(join(tmpdir(), 'apex-kv-backup-'));
-const [source, target] = await Promise.all([
-  Site.boot(join(folder, 'source'), 3),
-  Site.boot(join(folder, 'target'), 1),
-]);
-let passed = 0;
-try {
-  await source.addArchiver();
-  for (const name of names) {
-    await Promise.all([source.flush(), target.flush()]);
-    const start = performance.now();
-    const result = await CHECKS[name]!({ folder, isShort, source, target });
-    console.log(`ok  ${name}: ${result} (${((performance.now() - start) / 1000).toFixed(1)} s)`);
-    passed++;
+let [passed, failed] = [0, 0];
+
+/** One after the other, up to the first failure. */
+async function runChecks(own: readonly string[], size: number): Promise<void> {
+  if (own.length === 0) return;
+  const [source, target] = await Promise.all([
+    Site.boot(join(folder, `source-${size}`), size),
+    Site.boot(join(folder, `target-${size}`), 1),
+  ]);
+  let name = own[0]!;
+  try {
+    await source.addArchiver();
+    for (name of own) {
+      await Promise.all([source.flush(), target.flush()]);
+      const start = performance.now();
+      const result = await CHECKS[name]!({ folder, isShort, source, target });
+      console.log(`ok  ${name}: ${result} (${((performance.now() - start) / 1000).toFixed(1)} s)`);
+      passed++;
+    }
+  } catch (error) {
+    failed++;
+    console.log(`FAILED  ${name}; the logs are in ${folder}`);
+    console.log(error);
   }
-} catch (error) {
-  console.log(`FAILED  ${names[passed]}; the logs are in ${folder}`);
-  console.log(error);
+  await Promise.all([source.close(), target.close()]);
 }
-await Promise.all([source.close(), target.close()]);
-const failed = passed < names.length ? 1 : 0;
+
+const onOneNode = names.filter((name) => isShort && /moments|mistake|damage/.test(name));
+const onThree = names.filter((name) => !onOneNode.includes(name));
+await Promise.all([runChecks(onThree, 3), runChecks(onOneNode, 1)]);
 if (failed === 0) rmSync(folder, { recursive: true });
 console.log(`${passed} passed, ${failed} failed`);
 process.exit(failed);

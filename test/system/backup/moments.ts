@@ -10,11 +10,14 @@ import { ARCHIVER, type Lab, repeat, type Site, timeText } from './lab.ts';
 import { S3Server } from './s3-server.ts';
 
 const KEYS = 20;
+const DAY_MS = 86_400_000;
 
 interface Write {
   readonly words: readonly [verb: 'SET' | 'RPUSH' | 'DEL', key: string, ...values: string[]];
   readonly sentAt: number;
-  acknowledgedAt: number;
+  readonly acknowledgedAt: number;
+  /** When the leader took it, by the cluster's clock. */
+  readonly takenAt: number;
 }
 
 function randomWords(turn: number): Write['words'] {
@@ -35,6 +38,7 @@ function stateAfter(writes: readonly Write[]): Record<string, string[]> {
 async function stateOf({ client }: Site): Promise<Record<string, string[]>> {
   const state: Record<string, string[]> = {};
   for await (const key of client.scan()) {
+    if (key === 'clock') continue;
     const words = key.startsWith('list:') ? ['LRANGE', key, 0, -1] : ['MGET', key];
     state[key] = (await client.call(words)) as string[];
   }
@@ -46,63 +50,72 @@ async function ageAt(address: string): Promise<number> {
   return Number(/^apex_backup_age_seconds\S* (\S+)$/m.exec(page)![1]);
 }
 
+/** Waits until the archive has everything from before this call. Returns how long that took. */
+async function untilCurrent(address: string): Promise<number> {
+  const since = performance.now();
+  await until('the archive catches up', PATIENCE_MS, async () => {
+    const waitedMs = performance.now() - since;
+    return (await ageAt(address)) * 1000 < waitedMs;
+  });
+  return performance.now() - since;
+}
+
 export async function moments({ source, target, folder, isShort }: Lab): Promise<string> {
   const [outageMs, aroundMs, count] = isShort ? [1500, 500, 1] : [60_000, 5000, 10];
-  /** A write is stamped at the start of the leader's turn. A busy machine makes turns long. */
-  const slackMs = isShort ? 2000 : 20;
   const s3 = await S3Server.open(join(folder, 's3'));
   const places = [[join(folder, 'moments')], s3.place('moments')];
-  const metrics = `${HOST}:${await freePort(new Set())}`;
+  const taken = new Set<number>();
+  const metrics = [`${HOST}:${await freePort(taken)}`, `${HOST}:${await freePort(taken)}`];
   const pace = ['--interval', isShort ? '200ms' : '1s', '--snapshot-every', isShort ? '2s' : '20s'];
-  const followers = places.map((place, at) => {
-    const served = at === 1 ? ['--metrics', metrics] : [];
-    return source.start(['backup', 'follow', ...place, ...pace, ...served], ARCHIVER);
-  });
+  const followers = places.map((place, at) =>
+    source.start(['backup', 'follow', ...place, ...pace, '--metrics', metrics[at]!], ARCHIVER),
+  );
   await Promise.all(followers.map((it) => it.untilSaid(/took the snapshot/)));
 
   const writes: Write[] = [];
-  const from = Date.now();
   const stop = repeat(async (turn) => {
-    const write = { words: randomWords(turn), sentAt: Date.now(), acknowledgedAt: 0 };
-    writes.push(write);
-    await source.client.callAll([write.words, ['INCR', 'writes']]);
-    write.acknowledgedAt = Date.now();
+    const [words, sentAt] = [randomWords(turn), Date.now()];
+    const timed = [
+      ['SET', 'clock', '', 'PX', DAY_MS],
+      ['PEXPIRETIME', 'clock'],
+    ];
+    const replies = await source.client.callAll([words, ...timed]);
+    const takenAt = (replies![2] as number) - DAY_MS;
+    writes.push({ words, sentAt, acknowledgedAt: Date.now(), takenAt });
     await sleep(randomInt(10));
   });
   await sleep(aroundMs);
   await s3.stop();
   await sleep(outageMs);
-  const age = await ageAt(metrics);
+  const age = await ageAt(metrics[1]!);
   assert(age >= outageMs / 1000 - 0.01, `the archive's age is ${age} s after the outage`);
   await s3.start();
-  const backAt = performance.now();
-  await until('the archive catches up', PATIENCE_MS, async () => {
-    return (await ageAt(metrics)) * 1000 < performance.now() - backAt;
-  });
-  const caughtUpMs = performance.now() - backAt;
+  const caughtUpMs = await untilCurrent(metrics[1]!);
   await sleep(aroundMs);
   await stop();
-  const to = Date.now();
+  await Promise.all(metrics.map(untilCurrent));
   await Promise.all(followers.map((it) => it.finish()));
+  const offMs = writes.reduce(
+    (most, it) => Math.max(most, it.sentAt - it.takenAt, it.takenAt - it.acknowledgedAt),
+    0,
+  );
 
+  assert(isShort || offMs < 1000, `a write was timed ${offMs} ms outside its request`);
   for (const place of places) {
     if (!isShort) assert.match(await source.kv(['backup', 'verify', ...place]), /^ok: [^\n]*\n$/);
     for (let turn = 0; turn < count; turn++) {
-      const at = randomInt(from, to);
+      const at = randomInt(writes[0]!.takenAt, writes.at(-1)!.takenAt + 1);
       await target.flush();
       await target.kv(['restore', ...place, '--at', timeText(at)]);
-      const { writes: [done = 0] = [], ...state } = await stateOf(target);
-      const [last, next] = [writes[Number(done) - 1], writes[Number(done)]];
-      const moment = `${timeText(at)} from ${place[0]}`;
-      assert((last?.sentAt ?? 0) <= at + slackMs, `${moment} has a later write`);
-      assert((next?.acknowledgedAt ?? to) >= at - slackMs, `${moment} lacks an earlier write`);
-      assert.deepEqual(state, stateAfter(writes.slice(0, Number(done))), moment);
+      const expected = stateAfter(writes.filter(({ takenAt }) => takenAt <= at));
+      assert.deepEqual(await stateOf(target), expected, `${timeText(at)} from ${place[0]}`);
     }
   }
   const parts = isShort ? '' : await inParts(source, target, s3);
   await s3.stop();
   const outage = `S3 was down for ${outageMs / 1000} s, and its archive caught up in ${(caughtUpMs / 1000).toFixed(1)} s`;
-  return `${count} of each place, among ${writes.length} writes; ${outage}${parts}`;
+  const timing = `timed within ${offMs} ms of the client's clock`;
+  return `${count} of each place, among ${writes.length} writes, ${timing}; ${outage}${parts}`;
 }
 
 /** A backup that needs a multipart upload. */

@@ -40,7 +40,10 @@ export class S3Server {
 
   async start(): Promise<void> {
     const folder = this.#folder;
-    const key = ['--auth-key', Object.values(KEYS_OF_S3).join(',')];
+    const key = [
+      '--auth-key',
+      `${KEYS_OF_S3.AWS_ACCESS_KEY_ID},${KEYS_OF_S3.AWS_SECRET_ACCESS_KEY}`,
+    ];
     const words = ['serve', 's3', 'buckets', '--addr', this.#address, ...key, '--config', ''];
     const logFile = join(folder, `s3-${Date.now()}.log`);
     const env = { PATH, HOME: folder };

@@ -38,7 +38,9 @@ export async function serveMetrics(follower: Follower, address: Address): Promis
     if (request.url?.split('?')[0] !== '/metrics') response.writeHead(404).end('try /metrics\n');
     else response.setHeader('content-type', registry.contentType).end(await registry.metrics());
   });
-  await once(server.listen(address.port, address.host), 'listening').catch(({ code }) => {
+  // Without a host, Node takes `::` if the kernel has IPv6, and else 0.0.0.0.
+  const host = address.host === '::' ? undefined : address.host;
+  await once(server.listen(address.port, host), 'listening').catch(({ code }) => {
     throw new BackupError(
       'BAD_FLAG',
       `--metrics cannot listen on ${addressText(address)}: ${code}`,

@@ -12,7 +12,9 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 PATH=$PWD/node_modules/.bin:$PATH
 # As in bin/kv. Without it, most of the time goes into starting processes.
 export NODE_COMPILE_CACHE=$PWD/node_modules/.cache/kv
-command -v strace >/dev/null || { echo 'skipped: strace is not installed'; exit 0; }
+for tool in strace redis-cli; do
+  command -v $tool >/dev/null || { echo "skipped: $tool is not installed"; exit 0; }
+done
 [ $# -gt 0 ] || set -- native node
 
 # | name | what strace injects | expected outcome |
@@ -37,16 +39,18 @@ trap finish EXIT
 port=$((21000 + $$ % 900 * 10))
 
 start() { # directory, disk
+  # Otherwise the line of an earlier start might still be there.
+  : >"$1/log"
   node src/main.ts serve --port "$port" --wal-dir "$1" --disk "$2" >"$1/log" 2>&1 &
   node_pid=$!
   for _ in $(seq 600); do
-    if grep -q '"role":"leader"' "$1/log"; then return 0; fi
+    if grep -q '"role":"leader"' "$1/log" && [ "$(ask EXISTS none)" = 0 ]; then return 0; fi
     sleep 0.1
   done
-  echo 'the node did not lead within a minute'; cat "$1/log"; return 1
+  echo 'the node did not serve within a minute'; cat "$1/log"; return 1
 }
 
-ask() { timeout 60 node src/main.ts --client "127.0.0.1:$port" 2>&1 <<<"$1" || true; }
+ask() { timeout 60 redis-cli -h 127.0.0.1 -p "$port" "$@" 2>&1 || true; }
 
 inject() { # fault
   strace -f -q -p "$node_pid" -o "$folder/strace" -e "trace=${1%%:*}" -e "inject=$1" &
@@ -66,12 +70,12 @@ try() { # disk, name, fault, expected
   mkdir "$directory"
   echo "$1, $2: $3 ($4)"
   start "$directory" "$1"
-  [ "$(ask 'PUT before kept')" = OK ] || complain 'a write before the fault'
+  [ "$(ask SET before kept)" = OK ] || complain 'a write before the fault'
   inject "$3"
   local answer value=fault
   # The native disk writes small flushes with O_DSYNC; only a large one calls fdatasync.
   [ "$2" != sync-only ] || value=$(printf '%0100000d' 0)
-  answer=$(ask "PUT during $value")
+  answer=$(ask SET during "$value")
   if [ "$4" = ends ]; then
     if [ "$answer" = OK ]; then
       complain 'a write was acknowledged that no disk had taken'
@@ -91,8 +95,10 @@ try() { # disk, name, fault, expected
   grep -q INJECTED "$folder/strace" || complain 'no call was made to fail'
   node_pid='' strace_pid=''
   start "$directory" "$1"
-  [ "$(ask 'GET before')" = kept ] || complain 'an acknowledged write is lost'
-  if [ "$answer" = OK ] && [ "$(ask 'GET during')" != "$value" ]; then
+  local before
+  before=$(ask GET before)
+  [ "$before" = kept ] || complain "an acknowledged write reads as: $before"
+  if [ "$answer" = OK ] && [ "$(ask GET during)" != "$value" ]; then
     complain 'the write during the fault is lost'
   fi
   status=0

@@ -19,7 +19,7 @@ const defaultTTL, grantsMax = 15 * time.Second, 3
 var ErrLocked = errors.New("apexkv: another holds the lock")
 
 // A waiter outlasts these.
-var passingCodes = []string{"UNAVAILABLE", "NO_LEADER", "NOT_LEADER", "QUORUM_LOST", "OVERLOADED", "UNCERTAIN", "SESSION_EXPIRED"}
+var passingCodes = []string{"UNAVAILABLE", "NO_LEADER", "NOT_LEADER", "QUORUM_LOST", "OVERLOADED", "UNCERTAIN", "SESSION_EXPIRED", "RESTORING"}
 
 // LeaseOptions are the terms of a lease or a lock.
 type LeaseOptions struct {

@@ -180,7 +180,7 @@ var codesOfOtherNodes = []string{
 var codesOfEveryAttempt = []string{
 	"NOT_AN_INTEGER", "NOT_A_FLOAT", "OUT_OF_RANGE", "KEY_TOO_LARGE", "VALUE_TOO_LARGE",
 	"TRANSACTION_TOO_LARGE", "CROSSSLOT", "MALFORMED", "CONDITION_FAILED_VALUE_DROPPED",
-	"SCRIPT_WORK_LIMIT", "SCRIPT_MEMORY_LIMIT", "WRONG_TYPE",
+	"SCRIPT_WORK_LIMIT", "SCRIPT_MEMORY_LIMIT", "WRONG_TYPE", "RESTORING",
 }
 
 func (l *lane) onLostReply(c *call, reason string, now time.Time) {

@@ -575,6 +575,7 @@ export type ErrorCode =
   | 'BAD_CERTIFICATE'
   | 'SCRIPT_WORK_LIMIT'
   | 'SCRIPT_MEMORY_LIMIT'
+  | 'RESTORING'
   | 'WATCH_DISABLED'
   | 'NO_INDEX'
   | 'INDEX_BUILDING'

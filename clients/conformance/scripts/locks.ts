@@ -77,7 +77,7 @@ export const LOCKS: Script[] = [
       });
       await client.expect(lock('a', { ttlMs: 1000 }), 7);
       const ended = later(client.expect({ op: 'ended' }, LOST));
-      await sleep(grantedAt + 810 - performance.now());
+      await sleep(Math.max(0, grantedAt + 810 - performance.now()));
       await client.expect(HELD, false);
       await ended;
       reply();

@@ -73,7 +73,8 @@ export const MIRRORS: Script[] = [
     async run({ server, open }) {
       const client = await open({ backoffMaxMs: 10 });
       const node = () => server.subscribers.at(-1)!;
-      const untilSync = () => until('SYNC', () => node().commands.at(-1) === 'CHANGES SYNC w');
+      const untilSync = () =>
+        until('SYNC', () => server.subscribers.at(-1)?.commands.at(-1) === 'CHANGES SYNC w');
       const synced = async () => {
         await untilSync();
         node().commands.push('(synced)');

@@ -11,7 +11,8 @@ export const SUBSCRIPTIONS: Script[] = [
     name: 'a subscription',
     on: 'fake',
     async run({ server, open }) {
-      const client = await open({ user: 'app', password: 'secret' });
+      // A request for the members would get its reply in the middle of the slow push below.
+      const client = await open({ user: 'app', password: 'secret', redirects: false });
       await client.expect(subscribe([]), 'BAD_ARGUMENT not-applied');
       server.subscriberRule = ([name]) => (name === 'PING' ? '-NOAUTH Log in.\r\n' : undefined);
       await client.must(subscribe(['a', 'b'], ['c*']));

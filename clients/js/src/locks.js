@@ -26,6 +26,7 @@ const PASSING = [
   'OVERLOADED',
   'UNCERTAIN',
   'SESSION_EXPIRED',
+  'RESTORING',
 ];
 
 /** One name, with the options of the call that is about it. */

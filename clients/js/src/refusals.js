@@ -23,7 +23,7 @@ const CODES = [
   ['renew', 'SESSION_EXPIRED'],
   ['settle', 'NOT_AN_INTEGER NOT_A_FLOAT OUT_OF_RANGE KEY_TOO_LARGE VALUE_TOO_LARGE CROSSSLOT'],
   ['settle', 'TRANSACTION_TOO_LARGE MALFORMED CONDITION_FAILED_VALUE_DROPPED WRONG_TYPE'],
-  ['settle', 'SCRIPT_WORK_LIMIT SCRIPT_MEMORY_LIMIT'],
+  ['settle', 'SCRIPT_WORK_LIMIT SCRIPT_MEMORY_LIMIT RESTORING'],
 ];
 const ACTIONS = new Map(
   CODES.flatMap(([action, codes]) => codes.split(' ').map((code) => [code, action])),

@@ -29,7 +29,7 @@ const CODES_OF_OTHER_NODES: [&str; 11] = [
 ];
 
 /// Every attempt gets these answers, so they also settle a write that is in doubt.
-const CODES_OF_EVERY_ATTEMPT: [&str; 12] = [
+const CODES_OF_EVERY_ATTEMPT: [&str; 13] = [
     "WRONG_TYPE",
     "SCRIPT_WORK_LIMIT",
     "SCRIPT_MEMORY_LIMIT",
@@ -42,6 +42,7 @@ const CODES_OF_EVERY_ATTEMPT: [&str; 12] = [
     "CROSSSLOT",
     "MALFORMED",
     "CONDITION_FAILED_VALUE_DROPPED",
+    "RESTORING",
 ];
 
 /// What the lane does once nothing is in flight.

@@ -35,6 +35,7 @@ pub fn is_passing(error: &Error) -> bool {
             | "OVERLOADED"
             | "UNCERTAIN"
             | "SESSION_EXPIRED"
+            | "RESTORING"
     )
 }
 

@@ -22,7 +22,8 @@ export interface Cluster {
   start(id: number): unknown;
   end(id: number, signal: NodeJS.Signals): Promise<unknown>;
   untilLeader(): Promise<number>;
-  untilReady(): Promise<void>;
+  /** Starts these nodes, and waits until all are ready. */
+  bringBack(...ids: number[]): Promise<void>;
 }
 
 export class RealBackend implements Backend {
@@ -76,8 +77,7 @@ export class RealBackend implements Backend {
         await sleep(Math.max(0, began + kills * KILL_EVERY_MS - performance.now()));
         const id = cluster.ids[kills % cluster.ids.length]!;
         await cluster.end(id, 'SIGKILL');
-        cluster.start(id);
-        await cluster.untilReady();
+        await cluster.bringBack(id);
       }
     });
   }
@@ -104,10 +104,8 @@ export class RealBackend implements Backend {
   /** Starts the nodes that the script killed. */
   async repair(): Promise<void> {
     await this.#fault;
-    for (const { id, process } of this.#cluster.members) {
-      if (!process?.isRunning) this.#cluster.start(id);
-    }
-    await this.#cluster.untilReady();
+    const killed = this.#cluster.members.filter(({ process }) => !process?.isRunning);
+    await this.#cluster.bringBack(...killed.map(({ id }) => id));
   }
 
   #together(fault: (cluster: Cluster) => Promise<void>): Promise<void> {

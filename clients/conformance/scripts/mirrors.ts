@@ -204,7 +204,7 @@ export const MIRRORS: Script[] = [
           left! >= promised,
           `the mirror has ${left} rounds, but its freshness promises ${promised}`,
         );
-        await sleep(50);
+        await sleep(100);
       }
       await kills;
       // The last keys with a time to live must be gone before the two are compared.

@@ -61,6 +61,11 @@ fn patient() -> Options {
     }
 }
 
+#[cfg(feature = "tokio")]
+fn runtime() -> tokio::runtime::Runtime {
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap()
+}
+
 /// A node stops reading from a client that has 4 MiB of replies to fetch.
 fn large_commands() -> Vec<Command> {
     (0..8)
@@ -164,8 +169,7 @@ fn tasks_share_a_client_that_reads_while_it_writes() {
     let node = Node::start();
     let without_runtime = AsyncApexClient::new(&node.address, patient());
     assert_eq!(without_runtime.unwrap_err().code(), "BAD_ARGUMENT");
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async {
+    runtime().block_on(async {
         let client = AsyncApexClient::new(&node.address, patient()).unwrap();
         let spawn =
             |client: AsyncApexClient| tokio::spawn(async move { client.increment("n", 1).await });
@@ -183,7 +187,7 @@ fn tasks_share_a_client_that_reads_while_it_writes() {
 #[test]
 fn a_client_outlives_its_runtime_and_names_one_that_is_idle() {
     let node = Node::start();
-    let runtime = || tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+
     let create = || async { apex_kv::AsyncApexClient::new(&node.address, patient()).unwrap() };
     let client = runtime().block_on(create());
     for sum in 1..=3 {

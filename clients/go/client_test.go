@@ -21,7 +21,7 @@ import (
 // startNode returns the address of a node. It exits if one of its ports is taken; then we try others.
 func startNode(t *testing.T) string {
 	for range 10 {
-		port := fmt.Sprint(20_000 + rand.N(10_000))
+		port := fmt.Sprint(10_000 + rand.N(7_000))
 		node := exec.Command("../../build/kv", "serve", "--port", port, "--wal-dir", t.TempDir())
 		log := must(node.StdoutPipe())
 		if err := node.Start(); err != nil {

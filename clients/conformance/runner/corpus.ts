@@ -93,10 +93,8 @@ export async function runScript(
   const server = await ScriptedServer.open(backend);
   const folder = mkdtempSync(join(tmpdir(), 'apex-kv-script-'));
   const hung = Promise.withResolvers<never>();
-  const timer = setTimeout(
-    () => hung.reject(new Error('the script hangs')),
-    PATIENCE_MS + 5000 + 2000 * seconds,
-  );
+  const timer = setTimeout(() => hung.reject(new Error('the script hangs')), PATIENCE_MS + 5000);
+  if (backend instanceof RealBackend) backend.onRestart.push(() => timer.refresh());
   try {
     const run = script.run({
       server,

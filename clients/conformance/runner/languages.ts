@@ -33,7 +33,8 @@ const JAVASCRIPT: Language = {
   name: 'js',
   programs: ['node', 'npm'],
   toolchain: 'Node 20 or newer',
-  test: 'npm test',
+  // The project's own `npm test` checks the types.
+  test: 'npm test --ignore-scripts',
   buildDrivers: '',
   drivers: { JavaScript: ['node', client('js/tools/driver.js')] },
   installs: {
@@ -129,32 +130,39 @@ const PYTHON: Language = {
   redisClient: 'redis-py',
 };
 
-const CARGO_ADD = `
-  cargo init --quiet --vcs none --name example
+/** The programs share one build of the library. */
+const cargoAdd = (name: string): string => `
+  export CARGO_TARGET_DIR="$BUILT/rust" CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=0
+  cargo init --quiet --vcs none --name ${name}
   cargo add --quiet --path "$ROOT/clients/rust"`;
+
+/** `cargo clippy` would go through all dependencies again. So Clippy is the compiler of our own crates. */
+const WITH_CLIPPY = 'export RUSTC_WORKSPACE_WRAPPER=clippy-driver CARGO_INCREMENTAL=0';
 
 const RUST: Language = {
   name: 'rust',
-  programs: ['cargo', 'cargo-clippy', 'cargo-fmt'],
+  programs: ['cargo', 'clippy-driver', 'cargo-fmt'],
   toolchain: 'Rust with clippy and rustfmt, from https://rustup.rs',
-  test: `
+  test: `${WITH_CLIPPY}
     cargo test --quiet --all-features
-    cargo clippy --quiet --all-features --all-targets -- -D warnings
+    warnings=$(cargo test --quiet --all-features --no-run 2>&1)
+    test -z "$warnings" || { echo "$warnings"; exit 1; }
     cargo fmt --all --check`,
-  buildDrivers: 'cargo build --quiet -p tools --bin driver',
+  buildDrivers: `${WITH_CLIPPY}; cargo build --quiet -p tools --bin driver`,
   drivers: withAsync(['Rust', 'Rust, tokio'], [client('rust/target/debug/driver')]),
   installs: {
-    'cargo add --path': `${CARGO_ADD}
+    'cargo add --path': `${cargoAdd('quickstart')}
       cp "$ROOT/clients/rust/examples/quickstart.rs" src/main.rs
       cargo run --quiet -- "$ADDRESS"
       # Without the feature, a wish for TLS is an error.
-      APEX_TLS=on target/debug/example "$ADDRESS" 2>&1 | grep -q 'with the feature'`,
+      APEX_TLS=on "$CARGO_TARGET_DIR/debug/quickstart" "$ADDRESS" 2>&1 | grep -q 'with the feature'`,
   },
-  snippet: `${CARGO_ADD}
+  snippet: `${cargoAdd('snippet')}
     { echo 'use apex_kv::ApexClient; fn main() -> Result<(), apex_kv::Error> {'; cat "$SNIPPET"
       echo 'println!("{}", val.unwrap_or_default()); Ok(()) }'; } > src/main.rs
     cargo build --quiet
-    echo target/debug/example > run`,
+    cp "$CARGO_TARGET_DIR/debug/snippet" .
+    echo ./snippet > run`,
   buildBenchmarks: 'cargo build --quiet --release -p tools --features redis --bin bench',
   benchmarks: { Rust: [client('rust/target/release/bench')] },
   redisClient: 'redis-rs',

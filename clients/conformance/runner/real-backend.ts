@@ -27,6 +27,8 @@ export interface Cluster {
 }
 
 export class RealBackend implements Backend {
+  /** Called when `killInTurn` has brought a node back. */
+  readonly onRestart: (() => void)[] = [];
   readonly #cluster: Cluster;
   #running: number;
   #asking = 0;
@@ -78,6 +80,7 @@ export class RealBackend implements Backend {
         const id = cluster.ids[kills % cluster.ids.length]!;
         await cluster.end(id, 'SIGKILL');
         await cluster.bringBack(id);
+        for (const listener of this.onRestart) listener();
       }
     });
   }

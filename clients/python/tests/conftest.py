@@ -32,7 +32,7 @@ def address(tmp_path_factory: pytest.TempPathFactory, certificates: Path) -> Ite
     files = {"ca": "ca.crt", "cert": "node-1.crt", "key": "node-1.key"}
     tls = ["--tls=allow", *(f"--tls-{flag}={certificates / name}" for flag, name in files.items())]
     for _ in range(10):
-        port = random.randrange(20_000, 30_000)
+        port = random.randrange(10_000, 17_000)
         folder = tmp_path_factory.mktemp("node")
         command = [str(KV), "serve", f"--port={port}", f"--wal-dir={folder}", *tls]
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as node:

@@ -2,52 +2,45 @@
 
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, BufRead, BufReader};
-use std::path::PathBuf;
 use std::process::{self, Child, Stdio};
+use std::sync::LazyLock;
+use std::thread;
 use std::time::{Duration, UNIX_EPOCH};
-use std::{fs, thread};
 
 use apex_kv::{
     Access, ApexClient, Command, Condition, Delivery, Flag, LeaseOptions, Message, Options, Result,
     Row, Transaction,
 };
 
-struct Node {
-    process: Child,
-    folder: PathBuf,
-    address: String,
+/// Serves until its input ends, as it does with this process.
+const SERVE: &str = r#"folder=$(mktemp -d)
+    ../../build/kv serve --port "$0" --wal-dir "$folder" &
+    exec >&-; read -r _; kill -s KILL $!; wait; rm -r "$folder""#;
+
+/// One node for all tests. It exits if one of its ports is taken, and then we try others.
+static NODE: LazyLock<(String, Child)> = LazyLock::new(|| {
+    (0..10).find_map(|_| start_node()).expect("no node started: run `npm ci` in the repository")
+});
+
+fn start_node() -> Option<(String, Child)> {
+    let port = (10_000 + RandomState::new().hash_one(()) % 7_000).to_string();
+    let mut shell = process::Command::new("sh");
+    shell.args(["-c", SERVE, &port]).stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut node = shell.spawn().ok()?;
+    let mut log = BufReader::new(node.stdout.take()?);
+    (&mut log).lines().find(|line| line.as_ref().unwrap().contains("\"node.cluster\""))?.ok()?;
+    thread::spawn(move || io::copy(&mut log, &mut io::sink()));
+    Some((format!("127.0.0.1:{port}"), node))
 }
 
-impl Node {
-    /// A node exits if one of its ports is taken, and then we try others.
-    fn start() -> Self {
-        (0..10).find_map(|_| Self::try_start()).expect("no node started")
-    }
-
-    fn try_start() -> Option<Self> {
-        let random = RandomState::new().hash_one(());
-        let port = 20_000 + random % 10_000;
-        let folder = std::env::temp_dir().join(format!("apex-kv-rust-{random}"));
-        let process = process::Command::new("../../build/kv")
-            .args(["serve", &format!("--port={port}"), &format!("--wal-dir={}", folder.display())])
-            .stdout(Stdio::piped())
-            .spawn()
-            .expect("build/kv is missing: run `npm ci` in the repository");
-        let mut node = Self { process, folder, address: format!("127.0.0.1:{port}") };
-        let mut log = BufReader::new(node.process.stdout.take()?);
-        (&mut log)
-            .lines()
-            .find(|line| line.as_ref().unwrap().contains("\"node.cluster\""))?
-            .ok()?;
-        thread::spawn(move || io::copy(&mut log, &mut io::sink()));
-        Some(node)
-    }
+/// Each test has a database of its own.
+fn blocking(database: u8) -> ApexClient {
+    ApexClient::new(&NODE.0, patient()).unwrap().with_db(database).unwrap()
 }
 
-impl Drop for Node {
-    fn drop(&mut self) {
-        let _ = (self.process.kill(), self.process.wait(), fs::remove_dir_all(&self.folder));
-    }
+#[cfg(feature = "tokio")]
+fn asynchronous(database: u8) -> apex_kv::AsyncApexClient {
+    apex_kv::AsyncApexClient::new(&NODE.0, patient()).unwrap().with_db(database).unwrap()
 }
 
 /// Also shows that huge durations do not overflow.
@@ -83,8 +76,7 @@ fn no_password_shows() {
 
 #[test]
 fn a_receive_that_times_out_loses_no_message() {
-    let node = Node::start();
-    let client = ApexClient::new(&node.address, patient()).unwrap();
+    let client = blocking(0);
     let mut subscription = client.subscribe(&["c"], &[]).unwrap();
     assert_eq!(subscription.receive_timeout(Duration::ZERO), Ok(None));
     client.publish("c", "one").unwrap();
@@ -99,7 +91,6 @@ fn check_large(rows: Vec<Result<Row>>) {
 
 #[test]
 fn every_command_runs_in_a_transaction() {
-    let node = Node::start();
     let later = UNIX_EPOCH + Duration::from_secs(4_000_000_000);
     let soon = Duration::from_secs(5);
     let (commands, expected): (Vec<_>, Vec<_>) = [
@@ -127,8 +118,7 @@ fn every_command_runs_in_a_transaction() {
     .into_iter()
     .unzip();
     let transaction = commands.into_iter().fold(Transaction::new(), Transaction::then);
-    let done =
-        ApexClient::new(&node.address, patient()).unwrap().transaction(&transaction).unwrap();
+    let done = blocking(1).transaction(&transaction).unwrap();
     let seen = done.rows.into_iter().map(|row| match row {
         Ok(Row { value: Some(value), .. }) => String::from_utf8(value).unwrap(),
         Ok(row) => format!("{:?}", row.status),
@@ -139,8 +129,7 @@ fn every_command_runs_in_a_transaction() {
 
 #[test]
 fn threads_share_a_client_that_reads_while_it_writes() {
-    let node = Node::start();
-    let client = ApexClient::new(&node.address, patient()).unwrap();
+    let client = blocking(2);
     thread::scope(|scope| {
         for _ in 0..16 {
             scope.spawn(|| (0..25).for_each(|_| _ = client.increment("n", 1).unwrap()));
@@ -166,11 +155,10 @@ fn connect_names_the_address_that_failed() {
 fn tasks_share_a_client_that_reads_while_it_writes() {
     use apex_kv::AsyncApexClient;
 
-    let node = Node::start();
-    let without_runtime = AsyncApexClient::new(&node.address, patient());
+    let without_runtime = AsyncApexClient::new(&NODE.0, patient());
     assert_eq!(without_runtime.unwrap_err().code(), "BAD_ARGUMENT");
     runtime().block_on(async {
-        let client = AsyncApexClient::new(&node.address, patient()).unwrap();
+        let client = asynchronous(3);
         let spawn =
             |client: AsyncApexClient| tokio::spawn(async move { client.increment("n", 1).await });
         let tasks: Vec<_> = (0..400).map(|_| spawn(client.clone())).collect();
@@ -186,9 +174,7 @@ fn tasks_share_a_client_that_reads_while_it_writes() {
 #[cfg(feature = "tokio")]
 #[test]
 fn a_client_outlives_its_runtime_and_names_one_that_is_idle() {
-    let node = Node::start();
-
-    let create = || async { apex_kv::AsyncApexClient::new(&node.address, patient()).unwrap() };
+    let create = || async { asynchronous(4) };
     let client = runtime().block_on(create());
     for sum in 1..=3 {
         assert_eq!(runtime().block_on(client.increment("n", 1)), Ok(sum));
@@ -208,8 +194,7 @@ fn a_client_outlives_its_runtime_and_names_one_that_is_idle() {
 
 #[test]
 fn dropping_a_lease_releases_it() {
-    let node = Node::start();
-    let client = ApexClient::new(&node.address, patient()).unwrap();
+    let client = blocking(5);
     let options = LeaseOptions { ttl: Duration::MAX, ..LeaseOptions::default() };
     let lease = client.stale().lock("lock", &options).unwrap();
     assert_eq!(lease.ended_within(Duration::ZERO), None);
@@ -217,7 +202,7 @@ fn dropping_a_lease_releases_it() {
     assert_eq!(client.holder("lock"), Ok(None));
     #[cfg(feature = "tokio")]
     runtime().block_on(async {
-        let client = apex_kv::AsyncApexClient::new(&node.address, patient()).unwrap();
+        let client = asynchronous(5);
         let first = client.lock("lock", &options).await.unwrap().token();
         assert!(client.lock("lock", &options).await.unwrap().token() > first);
     });
@@ -225,8 +210,7 @@ fn dropping_a_lease_releases_it() {
 
 #[test]
 fn an_expiry_of_zero_is_refused() {
-    let node = Node::start();
-    let rows = ApexClient::new(&node.address, patient()).unwrap().pipeline(&[
+    let rows = blocking(6).pipeline(&[
         Command::put_ttl("k", "v", Duration::ZERO),
         Command::put_until("k", "v", UNIX_EPOCH),
         Command::expire("k", Duration::ZERO),
@@ -245,8 +229,7 @@ fn a_forked_child_leaves_its_parents_session_alone() {
         safe fn alarm(seconds: u32) -> u32;
         safe fn _exit(status: i32) -> !;
     }
-    let node = Node::start();
-    let client = ApexClient::new(&node.address, patient()).unwrap();
+    let client = blocking(7);
     assert_eq!(client.increment("n", 1), Ok(1));
     // SAFETY: the child only allocates, which the C library allows after a fork, and then exits.
     let child = unsafe { fork() };

@@ -18,22 +18,26 @@ export async function corpus(run: Run): Promise<void> {
   assert(scripts.length > 0, `no script has "${wanted}" in its name`);
   const drivers = await run.drivers();
   const verdicts: Verdict[] = [];
-  for await (const verdict of runOnFake(scripts, drivers)) verdicts.push(verdict);
-  if (scripts.some(({ on }) => on !== 'fake')) {
-    const cluster = await run.cluster();
-    const real = runOnReal(scripts, drivers, cluster, run.options.seconds ?? undefined);
-    for await (const verdict of real) verdicts.push(verdict);
-  }
-  const failures = verdicts.filter(({ state }) => state === 'failed');
-  for (const { driver, script, on, detail } of failures) {
-    run.fail(`${driver}: ${script} (${on})`, detail);
-  }
+  const note = async (all: AsyncIterable<Verdict>) => {
+    for await (const verdict of all) {
+      const { driver, script, on, state, detail } = verdict;
+      verdicts.push(verdict);
+      if (state === 'failed') run.fail(`${driver}: ${script} (${on})`, detail);
+    }
+  };
+  const onReal = async () => {
+    if (scripts.every(({ on }) => on === 'fake')) return;
+    const [own, cluster] = [await run.drivers(), await run.cluster()];
+    await note(runOnReal(scripts, own, cluster, run.options.seconds ?? undefined));
+  };
+  await Promise.all([note(runOnFake(scripts, drivers)), onReal()]);
   for (const { name } of drivers) {
     const passed = verdicts.filter((one) => one.driver === name && one.state === 'passed');
     run.passed += passed.length;
     console.log(`ok    ${name}: ${passed.length} runs of scripts`);
   }
-  if (wanted !== '' || languages.length < LANGUAGES.length || failures.length > 0) return;
+  if (wanted !== '' || languages.length < LANGUAGES.length) return;
+  if (verdicts.some(({ state }) => state === 'failed')) return;
   const table = featureTable(verdicts);
   if (writesDocs) writeTable('features', table);
   await run.check('the table of features', async () => {

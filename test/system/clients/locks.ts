@@ -32,11 +32,13 @@ export async function locks(run: Run): Promise<void> {
   // One more, which is never paused, so that a single library has a rival too.
   const playing = Promise.all([contest.rival(), ...holders.map((it) => contest.play(it))]);
   const troubles = async () => {
-    const kills = await killLeaders(cluster, run.options.seconds ?? SECONDS);
+    const seconds = run.options.seconds ?? SECONDS;
+    const kills = await killLeaders(cluster, seconds);
     await until(
       'all have held the lock',
       () => contest.pauses > 0 && holders.every(({ turns }) => turns > 0),
     );
+    if (seconds >= SECONDS) await until('all were paused', () => holders.every((it) => it.pauses));
     return kills;
   };
   const kills = await Promise.race([troubles(), playing]).finally(() => contest.end());

@@ -12,7 +12,7 @@ import { install, snippets, tests } from './packages.ts';
 import { pubsub } from './pubsub.ts';
 import { released } from './released.ts';
 import { rollout } from './rollout.ts';
-import { Run } from './run.ts';
+import { Run, secondsSince } from './run.ts';
 import { secure } from './secure.ts';
 
 const STAGES = {
@@ -31,6 +31,15 @@ const STAGES = {
 };
 type StageName = keyof typeof STAGES;
 const USUAL: readonly StageName[] = ['tests', 'corpus', 'secure', 'pubsub', 'install', 'snippets'];
+/**
+ * The first track compiles, and the others mostly wait, so they run side by side. The second has
+ * the shared cluster. Stages of no track follow, one at a time.
+ */
+const TRACKS: readonly (readonly StageName[])[] = [
+  ['tests', 'install', 'snippets'],
+  ['corpus', 'counters', 'locks', 'kv-lock'],
+  ['secure', 'pubsub', 'rollout'],
+];
 const NAMES = LANGUAGES.map(({ name }) => name);
 
 interface Flags {
@@ -63,9 +72,16 @@ async function main(stages: readonly StageName[], flags: Flags): Promise<void> {
     ...LANGUAGES.filter((one) => flags.only.includes(one.name) && hasToolchain(run, one)),
   );
   mkdirSync(BUILT, { recursive: true });
-  for (const stage of stages.length === 0 ? USUAL : stages) {
-    await STAGES[stage](run).catch((error: Error) => run.fail(stage, error.message));
-  }
+  const wanted = stages.length === 0 ? USUAL : stages;
+  const inTurn = async (names: readonly StageName[]) => {
+    for (const stage of names.filter((one) => wanted.includes(one))) {
+      const began = performance.now();
+      await STAGES[stage](run).catch((error: Error) => run.fail(stage, error.message));
+      console.log(`end   ${stage} (${secondsSince(began)})`);
+    }
+  };
+  await Promise.all(TRACKS.map(inTurn));
+  await inTurn(wanted.filter((stage) => !TRACKS.flat().includes(stage)));
   await run.close();
   console.log(`${run.passed} passed, ${run.failed} failed`);
   process.exit(run.failed === 0 ? 0 : 1);

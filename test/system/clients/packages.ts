@@ -6,17 +6,18 @@ import { ROOT, sh } from '../../../clients/conformance/runner/shell.ts';
 import { inPairs, type Run } from './run.ts';
 
 export function tests(run: Run): Promise<void> {
-  return inPairs(run.options.languages.toReversed(), (language) =>
+  // Rust comes last, when the drivers' build has compiled its dependencies.
+  return inPairs(run.options.languages, (language) =>
     run.check(`${language.name}: its own tests`, () => sh(language.test, folderOf(language))),
   );
 }
 
 export async function install(run: Run): Promise<void> {
-  const [ADDRESS] = await run.addresses();
+  const ADDRESS = await run.steadyAddress();
   await inPairs(run.options.languages, async ({ name, installs }) => {
     for (const [way, script] of Object.entries(installs)) {
       await run.check(`${name}: ${way}, and the quick start`, async () => {
-        assert.match(await sh(script, run.emptyFolder(), { ADDRESS: ADDRESS! }), /^hello\n/);
+        assert.match(await sh(script, run.emptyFolder(), { ADDRESS }), /^hello\n/);
       });
     }
   });
@@ -26,7 +27,7 @@ export async function install(run: Run): Promise<void> {
 const WITH_NODE = `
   "$ROOT/build/kv" serve --id 1 --port 7001 > node.log &
   trap "kill $!; wait" EXIT
-  until "$ROOT/build/kv" healthcheck 127.0.0.1:7001 >/dev/null 2>&1; do kill -0 $!; sleep 0.1; done
+  "$ROOT/build/kv" healthcheck 127.0.0.1:7001 --wait 2m >&2
   sh -e run`;
 
 /**

@@ -12,7 +12,7 @@ import {
   subscribe,
   until,
 } from '../../../clients/conformance/runner/script.ts';
-import { Cluster } from '../harness/cluster.ts';
+
 import { addressesOf, restart, setUser } from './operator.ts';
 import type { Run } from './run.ts';
 
@@ -20,10 +20,7 @@ const IN_A_ROW = 20;
 
 export async function pubsub(run: Run): Promise<void> {
   const drivers = await run.drivers();
-  const cluster = await Cluster.boot(
-    { name: 'pubsub', folder: run.emptyFolder(), tls: 'require' },
-    false,
-  );
+  const cluster = await run.boot({ name: 'pubsub', tls: 'require' });
   try {
     const tls = { caFile: cluster.authority.ca };
     await setUser(cluster, { tls }, 'app', 'on >secret &app:* ~app:* +@all -@admin');
@@ -46,12 +43,12 @@ export async function pubsub(run: Run): Promise<void> {
         await client.must({ op: 'unsubscribe' });
       });
     }
-    for (const [at, client] of clients.entries()) {
-      await run.check(
-        `${drivers[at]!.name}: watches, mirrors and locks, and the rights on keys`,
-        () => coordinate(client, `app:${at}:`),
-      );
-    }
+    const story = 'watches, mirrors and locks, and the rights on keys';
+    await Promise.all(
+      clients.map((client, at) =>
+        run.check(`${drivers[at]!.name}: ${story}`, () => coordinate(client, `app:${at}:`)),
+      ),
+    );
     const streams = clients.map((client, at) => new Stream(client, `app:numbers ${at}`));
     const untilFlowing = () => until('numbers arrive', () => streams.every((it) => it.isFlowing));
     await untilFlowing();

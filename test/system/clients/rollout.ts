@@ -10,13 +10,13 @@ import type { Client, Driver } from '../../../clients/conformance/runner/driver.
 import { get } from '../../../clients/conformance/runner/script.ts';
 import { ApexClient, type ClientOptions } from '../../../clients/js/apex_kv.mjs';
 import { TestAuthority } from '../../../src/runtime/testing/certificates.ts';
-import { Cluster, type ClusterNode, until } from '../harness/cluster.ts';
+import { type Cluster, type ClusterNode, until } from '../harness/cluster.ts';
 import { CURRENT } from '../harness/node-process.ts';
 import { raiseLevel } from '../integration/feature-levels.ts';
 import { RELEASES, unpackRelease } from '../integration/released.ts';
 import { count } from './counters.ts';
 import { addressesOf, metricOf, replaceFile, restart, setUser, WITHIN_MS } from './operator.ts';
-import type { Run } from './run.ts';
+import { type Run, secondsSince } from './run.ts';
 
 const RELEASE = RELEASES.find(({ commit }) => commit === '199d320')!;
 const SECONDS = 60;
@@ -79,8 +79,7 @@ export async function rollout(run: Run): Promise<void> {
     await run.drivers(),
     await unpackRelease(RELEASE, run.emptyFolder()),
   ];
-  const plan = { name: 'rollout', folder: run.emptyFolder(), tls: 'off' } as const;
-  const cluster = await Cluster.boot(plan, false, [released, released, released]);
+  const cluster = await run.boot({ name: 'rollout', tls: 'off' }, [released, released, released]);
   const programs = drivers.map((driver) => new Program(driver, addressesOf(cluster)));
   try {
     const admin = await operate(run, cluster, programs);
@@ -105,7 +104,7 @@ async function operate(run: Run, cluster: Cluster, programs: Program[]): Promise
     const began = performance.now();
     await Promise.all([work(), sleep(((run.options.seconds ?? SECONDS) * 1000) / STEPS)]);
     await Promise.all(programs.map((program) => program.untilProgress()));
-    console.log(`      ${name} (${((performance.now() - began) / 1000).toFixed(1)} s)`);
+    console.log(`      ${name} (${secondsSince(began)})`);
   };
   const folder = run.emptyFolder();
   const [caFile, passwordFile] = [join(folder, 'ca.crt'), join(folder, 'password')];

@@ -1,4 +1,4 @@
-/** What the stages of one run share: the options, a real cluster, the drivers and the tally. */
+/** What the stages of one run share: the options, real nodes, the drivers' builds and the tally. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,7 +6,8 @@ import { Driver } from '../../../clients/conformance/runner/driver.ts';
 import { folderOf, type Language } from '../../../clients/conformance/runner/languages.ts';
 import { sh } from '../../../clients/conformance/runner/shell.ts';
 import { addressText } from '../../../src/client/address.ts';
-import { Cluster } from '../harness/cluster.ts';
+import { Cluster, type ClusterPlan } from '../harness/cluster.ts';
+import type { Program } from '../harness/node-process.ts';
 
 export interface RunOptions {
   readonly languages: readonly Language[];
@@ -24,15 +25,31 @@ export class Run {
   passed = 0;
   failed = 0;
   #cluster: Promise<Cluster> | null = null;
-  readonly #drivers = new Map<Language, Driver[]>();
+  #steady: Promise<Cluster> | null = null;
+  #built: Promise<Language[]> | null = null;
+  readonly #drivers: Driver[] = [];
+  readonly #ports = new Set<number>();
 
   constructor(options: RunOptions) {
     this.options = options;
   }
 
+  /** New nodes, which the caller closes. */
+  boot(plan: Omit<ClusterPlan, 'folder'>, programs?: readonly Program[]): Promise<Cluster> {
+    const own = { ...plan, folder: this.emptyFolder(), taken: this.#ports };
+    return Cluster.boot(own, false, programs);
+  }
+
+  /** Stages kill its nodes, so they use it one after another. */
   cluster(): Promise<Cluster> {
-    this.#cluster ??= Cluster.boot({ name: 'clients', folder: this.emptyFolder() }, false);
+    this.#cluster ??= this.boot({ name: 'clients' });
     return this.#cluster;
+  }
+
+  /** Of a lone node without TLS, which nobody kills. */
+  async steadyAddress(): Promise<string> {
+    this.#steady ??= this.boot({ name: 'steady', size: 1 });
+    return addressText((await this.#steady).address(1));
   }
 
   async addresses(): Promise<string[]> {
@@ -44,17 +61,24 @@ export class Run {
     return mkdtempSync(join(this.folder, 'in-'));
   }
 
-  /** The drivers of all languages, without those that fail to build. */
+  /** New processes for all languages, without those that fail to build. */
   async drivers(): Promise<Driver[]> {
-    for (const language of this.options.languages.filter((one) => !this.#drivers.has(one))) {
-      this.#drivers.set(language, []);
-      await this.check(`${language.name}: start the drivers`, async () => {
+    this.#built ??= this.#build();
+    const entries = (await this.#built).flatMap(({ drivers }) => Object.entries(drivers));
+    const drivers = entries.map((entry) => new Driver(...entry));
+    this.#drivers.push(...drivers);
+    return drivers;
+  }
+
+  async #build(): Promise<Language[]> {
+    const built = new Set<Language>();
+    const build = (language: Language) =>
+      this.check(`${language.name}: build the drivers`, async () => {
         await sh(language.buildDrivers, folderOf(language));
-        const drivers = Object.entries(language.drivers).map((entry) => new Driver(...entry));
-        this.#drivers.set(language, drivers);
+        built.add(language);
       });
-    }
-    return [...this.#drivers.values()].flat();
+    await Promise.all(this.options.languages.map(build));
+    return this.options.languages.filter((language) => built.has(language));
   }
 
   /** Counts and prints one check. It fails if `work` throws. */
@@ -63,7 +87,7 @@ export class Run {
     try {
       await work();
       this.passed++;
-      console.log(`ok    ${name} (${((performance.now() - began) / 1000).toFixed(1)} s)`);
+      console.log(`ok    ${name} (${secondsSince(began)})`);
     } catch (error) {
       this.fail(name, (error as Error).message);
     }
@@ -75,13 +99,18 @@ export class Run {
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.#drivers.values()].flat().map((driver) => driver.stop()));
-    await (await this.#cluster?.catch(() => null))?.close();
+    await Promise.all(this.#drivers.map((driver) => driver.stop()));
+    for (const booted of [this.#cluster, this.#steady]) {
+      await (await booted?.catch(() => null))?.close();
+    }
     if (this.failed > 0 && readdirSync(this.folder).length > 0)
       console.log(`The nodes' logs: ${this.folder}`);
     else rmSync(this.folder, { recursive: true });
   }
 }
+
+export const secondsSince = (began: number): string =>
+  `${((performance.now() - began) / 1000).toFixed(1)} s`;
 
 /** Works on the items in order, two at a time. */
 export async function inPairs<T>(items: readonly T[], work: (item: T) => Promise<void>) {

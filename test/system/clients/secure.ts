@@ -18,7 +18,7 @@ import {
 } from '../../../clients/conformance/runner/script.ts';
 import type { ClientOptions, TlsOptions } from '../../../clients/js/apex_kv.js';
 import { TestAuthority, type TestFiles } from '../../../src/runtime/testing/certificates.ts';
-import { Cluster } from '../harness/cluster.ts';
+import type { Cluster } from '../harness/cluster.ts';
 import { addressesOf, replaceFile, setUser } from './operator.ts';
 import type { Run } from './run.ts';
 
@@ -183,11 +183,8 @@ const CHECKS: Record<string, (scene: Scene) => Promise<void>> = {
 };
 
 export async function secure(run: Run): Promise<void> {
-  const [drivers, plain] = [await run.drivers(), await run.addresses()];
-  const cluster = await Cluster.boot(
-    { name: 'secure', folder: run.emptyFolder(), tls: 'require' },
-    false,
-  );
+  const [drivers, plain] = [await run.drivers(), [await run.steadyAddress()]];
+  const cluster = await run.boot({ name: 'secure', tls: 'require' });
   try {
     const shared = {
       cluster,

@@ -73,6 +73,8 @@ export interface ClusterPlan {
   /** Default: 3. */
   readonly size?: number;
   readonly env?: NodeJS.ProcessEnv;
+  /** Clusters that run side by side share this, so that none takes the ports of a node that is down. */
+  readonly taken?: Set<number>;
   /** Makes an authority and the nodes' certificates in `folder`/tls. `off` does not use them yet. */
   readonly tls?: TlsMode | 'off';
   /** A node's arguments, given its `--id`, `--port` and `--peers`. Default: `serve` in `folder`. */
@@ -105,7 +107,7 @@ export class Cluster {
     isProxied: boolean,
     programs: readonly Program[] = [],
   ): Promise<Cluster> {
-    const taken = new Set<number>();
+    const taken = plan.taken ?? new Set<number>();
     const members: ClusterNode[] = [];
     for (let id = 1; id <= (plan.size ?? 3); id++) {
       const program = programs[id - 1] ?? CURRENT;

@@ -11,6 +11,7 @@ import { locks } from './locks.ts';
 import { install, snippets, tests } from './packages.ts';
 import { pubsub } from './pubsub.ts';
 import { released } from './released.ts';
+import { restore } from './restore.ts';
 import { rollout } from './rollout.ts';
 import { Run, secondsSince } from './run.ts';
 import { secure } from './secure.ts';
@@ -20,6 +21,7 @@ const STAGES = {
   corpus,
   secure,
   pubsub,
+  restore,
   install,
   snippets,
   counters,
@@ -30,7 +32,15 @@ const STAGES = {
   bench,
 };
 type StageName = keyof typeof STAGES;
-const USUAL: readonly StageName[] = ['tests', 'corpus', 'secure', 'pubsub', 'install', 'snippets'];
+const USUAL: readonly StageName[] = [
+  'tests',
+  'corpus',
+  'secure',
+  'pubsub',
+  'restore',
+  'install',
+  'snippets',
+];
 /**
  * The first track compiles, and the others mostly wait, so they run side by side. The second has
  * the shared cluster. Stages of no track follow, one at a time.
@@ -38,7 +48,7 @@ const USUAL: readonly StageName[] = ['tests', 'corpus', 'secure', 'pubsub', 'ins
 const TRACKS: readonly (readonly StageName[])[] = [
   ['tests', 'install', 'snippets'],
   ['corpus', 'counters', 'locks', 'kv-lock'],
-  ['secure', 'pubsub', 'rollout'],
+  ['secure', 'pubsub', 'restore', 'rollout'],
 ];
 const NAMES = LANGUAGES.map(({ name }) => name);
 

@@ -35,7 +35,8 @@ export async function setUser(
   user: string,
   rules: string,
 ): Promise<void> {
-  const options = { ...admin, timeoutMs: WITHIN_MS };
+  // A busy node hashes a password for seconds. Each retry would add another hash.
+  const options = { ...admin, timeoutMs: WITHIN_MS, stallTimeoutMs: WITHIN_MS };
   await using client = new ApexClient(addressesOf(cluster), options);
   await until(`ACL SETUSER ${user}`, WITHIN_MS, async () => {
     const reply = client.call(['ACL', 'SETUSER', user, ...rules.split(' ')]);

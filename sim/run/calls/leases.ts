@@ -7,9 +7,9 @@ export const LEASE_CALLS: TypeCalls = {
   templates: [
     'LEASE GRANT key:e lease-ms granting granting',
     'LEASE GRANT key:e lease-ms granting',
-    'LEASE RENEW key:e token lease-ms',
-    'LEASE REVOKE key:e token',
-    'LEASE GUARD key:e token',
+    'LEASE RENEW key:e some-token lease-ms',
+    'LEASE REVOKE key:e some-token',
+    'LEASE GUARD key:e some-token',
     'LEASE ATTACH key:e token attached',
     'LEASE ATTACH key:e token attached',
     'LEASE INFO key:e',
@@ -19,6 +19,7 @@ export const LEASE_CALLS: TypeCalls = {
     'RENAME key:e key:e',
   ],
   choices: {
+    'some-token': ['token', 'token', '1'],
     'lease-ms': ['20', '400', '1400', '3000', '3000', 'ms'],
     granting: ['', 'OWNER member', 'Owner me', 'OWNER me', 'VALUE value', 'VALUE value', 'VALUE'],
     attached: ['1 key', '1 key', '2 key key', '2 key key:s', '3 key key:z key:l', '2 ?'],

@@ -6,6 +6,7 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import { EXIT, type ExitStatus } from '../base/errors.ts';
+import { integerWithin } from './arguments.ts';
 import type { Check } from './self-test/check.ts';
 import { SIMULATOR } from './sim.ts';
 
@@ -13,12 +14,13 @@ export function register(program: Command): void {
   program
     .command('test')
     .description('self-test of this installation (also: kv --test)')
-    .action(async () => {
-      process.exitCode = await selfTest();
+    .option('--seeds <count>', 'how many simulated clusters', integerWithin(1, 1_000_000), 20)
+    .action(async ({ seeds }: { seeds: number }) => {
+      process.exitCode = await selfTest(seeds);
     });
 }
 
-async function selfTest(): Promise<ExitStatus> {
+async function selfTest(seedCount: number): Promise<ExitStatus> {
   const [{ vectorChecks }, { frameChecks }, { logChecks }, { scriptChecks }] = await Promise.all([
     import('./self-test/vectors.ts'),
     import('./self-test/frames.ts'),
@@ -30,7 +32,7 @@ async function selfTest(): Promise<ExitStatus> {
     if (await holds(check)) passed++;
     else failed++;
   }
-  const seeds = existsSync(SIMULATOR) ? await simulatorSeeds() : { passed: 0, failed: 0 };
+  const seeds = existsSync(SIMULATOR) ? await simulatorSeeds(seedCount) : { passed: 0, failed: 0 };
   say(`${passed + seeds.passed} passed, ${failed + seeds.failed} failed`);
   if (seeds.failed > 0) return EXIT.VIOLATION_FOUND;
   return failed === 0 ? EXIT.OK : EXIT.ERROR;
@@ -47,9 +49,9 @@ async function holds({ claim, run }: Check): Promise<boolean> {
   }
 }
 
-async function simulatorSeeds(): Promise<{ readonly passed: number; readonly failed: number }> {
+async function simulatorSeeds(count: number) {
   const { runSeeds } = await import('./self-test/simulator.ts');
-  const { passed, failed, detail } = await runSeeds();
+  const { passed, failed, detail } = await runSeeds(count);
   say(
     `${failed === 0 ? 'ok  ' : 'FAIL'}  the simulator's seeds: ${passed} passed, ${failed} failed`,
   );

@@ -1,11 +1,9 @@
-/** Runs twenty simulator seeds: whole clusters of the production machines, with faults. */
+/** Runs simulator seeds: whole clusters of the production machines, with faults. */
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { Worker } from 'node:worker_threads';
 import { SIMULATOR } from '../sim.ts';
-
-const SEEDS = '1..20';
 
 export interface SeedCount {
   readonly passed: number;
@@ -14,9 +12,9 @@ export interface SeedCount {
   readonly detail: string;
 }
 
-export async function runSeeds(): Promise<SeedCount> {
-  const jobs = `${availableParallelism()}`;
-  const argv = ['--seeds', SEEDS, '--jobs', jobs, '--keep-going', '--json'];
+export async function runSeeds(count: number): Promise<SeedCount> {
+  const jobs = `${Math.min(count, availableParallelism())}`;
+  const argv = ['--seeds', `1..${count}`, '--jobs', jobs, '--keep-going', '--json'];
   const worker = new Worker(SIMULATOR, { argv, stdout: true, stderr: true });
   const ended = once(worker, 'exit');
   const [stdout, stderr] = await Promise.all([text(worker.stdout), text(worker.stderr), ended]);

@@ -27,3 +27,14 @@ target_compile_definitions(apex PRIVATE NAPI_VERSION=8)
 target_link_libraries(apex PRIVATE apex_base apex_disk apex_load apex_net)
 set_target_properties(apex PROPERTIES PREFIX "" SUFFIX ".node"
                       LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+
+# The packages' helper: the same objects, with the C++ library inside and without symbols.
+if(NOT APEX_SANITIZE)
+  add_library(apex_portable MODULE EXCLUDE_FROM_ALL $<TARGET_OBJECTS:apex>)
+  add_dependencies(apex_portable apex)
+  target_link_libraries(apex_portable PRIVATE apex_base apex_disk apex_load apex_net)
+  target_link_options(apex_portable PRIVATE -s -static-libstdc++
+                      -Wl,--exclude-libs,ALL,--gc-sections)
+  set_target_properties(apex_portable PROPERTIES PREFIX "" SUFFIX ".node" LINKER_LANGUAGE CXX
+                        LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+endif()

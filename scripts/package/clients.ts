@@ -1,14 +1,14 @@
 /** Packs the clients with their languages' own tools. */
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { npmPack, run } from './run.ts';
+import { pack, run } from './run.ts';
 
 interface ClientPackage {
   readonly folder: string;
   /** The file that states the version. Null: a tag does. */
   readonly manifest: string | null;
   readonly tool: string;
-  pack(version: string, output: string): void;
+  pack(version: string, output: string): unknown;
 }
 
 const CLIENTS: readonly ClientPackage[] = [
@@ -16,7 +16,7 @@ const CLIENTS: readonly ClientPackage[] = [
     folder: 'clients/js',
     manifest: 'package.json',
     tool: 'npm',
-    pack: (_, output) => npmPack(['./clients/js'], output),
+    pack: (_, output) => pack(['./clients/js'], output),
   },
   {
     folder: 'clients/python',

@@ -1,16 +1,20 @@
 /** Builds what the npm tarball has besides the sources (docs/adr/0019-packages.md). */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { bundle } from './bundle.ts';
-import { writeDeclarations } from './declarations.ts';
 import { buildHelpers } from './helpers.ts';
-import { run } from './run.ts';
+import { start } from './run.ts';
 
 /** Works in the current folder. `platforms` get a native helper. */
-export async function buildContents(platforms: readonly string[]): Promise<void> {
+export async function buildContents(platforms: readonly string[], hasTypes = true): Promise<void> {
   rmSync('lib', { recursive: true, force: true });
+  const dashboard = existsSync('ui/build.ts')
+    ? start(process.execPath, ['ui/build.ts', '--if-stale'])
+    : null;
+  await Promise.all([buildHelpers(platforms), dashboard, buildLibrary(hasTypes)]);
+}
+
+async function buildLibrary(hasTypes: boolean): Promise<void> {
   await bundle();
-  writeDeclarations();
-  writeFileSync('lib/kv.1', run(process.execPath, ['lib/kv.js', 'man']));
-  if (existsSync('ui/build.ts')) run(process.execPath, ['ui/build.ts']);
-  buildHelpers(platforms);
+  writeFileSync('lib/kv.1', await start(process.execPath, ['lib/kv.js', 'man']));
+  if (hasTypes) (await import('./declarations.ts')).writeDeclarations();
 }

@@ -14,7 +14,7 @@ import { buildExecutable } from './executable.ts';
 import { PLATFORMS, toolsFor } from './helpers.ts';
 import { releaseNotes } from './notes.ts';
 import { billOfMaterials, licenceTexts, partsOf } from './parts.ts';
-import { download, isInstalled, npmPack, run, say, temporaryFolder } from './run.ts';
+import { download, isInstalled, pack, run, say, temporaryFolder } from './run.ts';
 
 const USAGE = `usage: scripts/release.sh vX.Y.Z   every file of a release, in dist/
        scripts/release.sh --host   only this machine's executable, as dist/kv`;
@@ -24,7 +24,7 @@ const DIST = resolve('dist');
 
 async function buildHost(): Promise<void> {
   requireTools(toolsFor(platformName()));
-  await buildContents([platformName()]);
+  await buildContents([platformName()], false);
   fs.mkdirSync(DIST, { recursive: true });
   buildExecutable({ platform: platformName(), node: process.execPath, output: join(DIST, 'kv') });
   console.log('dist/kv');
@@ -51,12 +51,12 @@ async function buildRelease(version: string): Promise<void> {
   await buildContents(platforms);
   // These serve only a clone. npm would warn users about the script `prepare`.
   run('npm', ['pkg', 'delete', 'scripts', 'allowScripts', 'devDependencies']);
-  npmPack(['--ignore-scripts'], output);
+  await pack(['--ignore-scripts'], output);
   say('building the executables and their archive');
-  buildBinaries(version, work.path, output);
-  for (const { folder, pack } of clients) {
-    say(`packing ${folder}`);
-    pack(version, output);
+  await buildBinaries(version, work.path, output);
+  for (const client of clients) {
+    say(`packing ${client.folder}`);
+    await client.pack(version, output);
   }
   fs.writeFileSync(join(output, `apex-kv-v${version}-notes.md`), notes);
   deliver(output);
@@ -74,9 +74,10 @@ function enterCopy(folder: string): void {
   process.chdir(folder);
 }
 
-function buildBinaries(version: string, work: string, output: string): void {
+async function buildBinaries(version: string, work: string, output: string): Promise<void> {
   const name = `apex-kv-v${version}`;
-  const nodes = PLATFORMS.map(({ node }) => download(`${node}@${process.versions.node}`, work));
+  const specs = PLATFORMS.map(({ node }) => `${node}@${process.versions.node}`);
+  const nodes = await Promise.all(specs.map((spec) => download(spec, work)));
   for (const [at, { name: platform, label }] of PLATFORMS.entries()) {
     const node = join(nodes[at]!, 'bin/node');
     buildExecutable({ platform, node, output: join(output, `${name}-${label}`) });

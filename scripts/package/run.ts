@@ -1,5 +1,10 @@
 /** Runs the tools that packaging needs. */
-import { type SpawnSyncOptions, spawnSync } from 'node:child_process';
+import {
+  type ExecFileOptions,
+  execFile,
+  type SpawnSyncOptions,
+  spawnSync,
+} from 'node:child_process';
 import { mkdirSync, mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,21 +17,33 @@ export function run(program: string, args: readonly string[], options?: SpawnSyn
   throw new Error(`${program} ${args.join(' ')} failed:\n${cause}`);
 }
 
+/** The same, beside other work. */
+export function start(program: string, args: readonly string[], options?: ExecFileOptions) {
+  return new Promise<string>((resolve, reject) => {
+    const all = { maxBuffer: 2 ** 26, ...options, encoding: 'utf8' } as const;
+    const child = execFile(program, args, all, (error, stdout) => {
+      if (error === null) resolve(stdout);
+      else reject(new Error(`${error.message}${stdout}`));
+    });
+    child.stdin!.end();
+  });
+}
+
 export function isInstalled(program: string): boolean {
   return spawnSync(program, ['--version']).error === undefined;
 }
 
 /** Runs `npm pack ARGS` and returns the tarball's path, which is in `folder`. */
-export function npmPack(args: readonly string[], folder: string): string {
-  const printed = run('npm', ['pack', ...args, '--pack-destination', folder]);
+export async function pack(args: readonly string[], folder: string): Promise<string> {
+  const printed = await start('npm', ['pack', ...args, '--pack-destination', folder]);
   return join(folder, printed.trim().split('\n').at(-1)!);
 }
 
 /** Unpacks a package of the registry below `parent`, whatever its platform. Returns its folder. */
-export function download(spec: string, parent: string): string {
+export async function download(spec: string, parent: string): Promise<string> {
   const folder = join(parent, spec);
   mkdirSync(folder);
-  run('tar', ['-xzf', npmPack([spec], parent), '-C', folder, '--strip-components=1']);
+  await start('tar', ['-xzf', await pack([spec], parent), '-C', folder, '--strip-components=1']);
   return folder;
 }
 

@@ -1,10 +1,15 @@
 /** Uses an installed `kv` as a person would. Throws at the first thing that does not work. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdtempSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { run } from '../../../scripts/package/run.ts';
+import { start } from '../../../scripts/package/run.ts';
 import { addressText } from '../../../src/client/address.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
+import { HOST } from '../../../src/runtime/testing/ports.ts';
+import { KEYS_OF_S3 } from '../backup/lab.ts';
 import { Cluster, until } from '../harness/cluster.ts';
 import type { Ended } from '../harness/node-process.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
@@ -20,9 +25,9 @@ export interface Installation {
 
 const COMMAND_MS_MAX = 600_000;
 
-function kv({ command, cwd, env }: Installation, ...args: string[]): string {
+async function kv({ command, cwd, env }: Installation, ...args: string[]): Promise<string> {
   const [program, ...first] = command;
-  return run(program, [...first, ...args], { cwd, env, timeout: COMMAND_MS_MAX }).trim();
+  return (await start(program, [...first, ...args], { cwd, env, timeout: COMMAND_MS_MAX })).trim();
 }
 
 export async function exerciseCluster(installation: Installation): Promise<void> {
@@ -32,11 +37,11 @@ export async function exerciseCluster(installation: Installation): Promise<void>
     cluster.signal(1, 'SIGUSR1');
     assert.equal((await cluster.get(1, '/ui/')) !== null, installation.isPacked, 'the dashboard');
     const [one, three] = [addressText(cluster.address(1)), addressText(cluster.address(3))];
-    assert.equal(kv(installation, '--client', one, 'PUT', 'greeting', 'hello'), 'OK');
-    assert.equal(kv(installation, '--client', three, 'GET', 'greeting'), 'hello');
-    exerciseCertificates(installation, join(cluster.folder, 'tls'));
+    assert.equal(await kv(installation, '--client', one, 'PUT', 'greeting', 'hello'), 'OK');
+    assert.equal(await kv(installation, '--client', three, 'GET', 'greeting'), 'hello');
+    await exerciseLibraries(installation, cluster);
     // This load runs in worker threads, which load their own modules.
-    kv(installation, '--bench', one, '--threads', '2', '--ops', '200', '--load', 'node');
+    await kv(installation, '--bench', one, '--threads', '2', '--ops', '200', '--load', 'node');
     await exerciseScripts(cluster);
   } finally {
     ends = await cluster.stop();
@@ -73,9 +78,25 @@ async function exerciseScripts(cluster: Cluster): Promise<void> {
   }
 }
 
-/** Only these commands load the library for certificates. */
-function exerciseCertificates(installation: Installation, folder: string): void {
-  assert.match(kv(installation, 'tls', 'init', '--dir', folder), /apex-kv:\/\/apex\/node\/3/);
+/** Only these commands load the libraries for certificates and CSV. */
+async function exerciseLibraries(installation: Installation, cluster: Cluster): Promise<void> {
+  const made = await kv(installation, 'tls', 'init', '--dir', join(cluster.folder, 'tls'));
+  assert.match(made, /apex-kv:\/\/apex\/node\/3/);
+  const nodes = cluster.ids.map((id) => addressText(cluster.address(id))).join(',');
+  const csv = await kv(installation, 'export', '--format', 'csv', '--nodes', nodes);
+  assert.match(csv, /^0,greeting,hello,,/m);
+}
+
+/** An executable has a selection of the S3 library's files. This one signs, sends and parses. */
+export async function exerciseS3(installation: Installation): Promise<void> {
+  await using server = createServer((_, response) =>
+    response.writeHead(404).end('<Error><Code>NoSuchBucket</Code></Error>'),
+  );
+  await once(server.listen(0, HOST), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const env = { ...installation.env, ...KEYS_OF_S3, AWS_ENDPOINT_URL_S3: `http://${HOST}:${port}` };
+  const listing = kv({ ...installation, env }, 'backup', 'list', 's3://missing');
+  await assert.rejects(listing, /Create the bucket first/);
 }
 
 /** No `serve`, and the data in the working directory. */
@@ -90,14 +111,21 @@ function boot({ command, cwd, env }: Installation): Promise<Cluster> {
 /** What is not a line of the log, such as a warning of Node. */
 const complaintsIn = (output: string): string => output.replace(/^\{.*\n/gm, '');
 
-export function exerciseSelfTest(installation: Installation): void {
-  assert.match(kv(installation, '--test'), /seeds: 20 passed, 0 failed\n\d+ passed, 0 failed$/);
+export async function exerciseSelfTest(installation: Installation, seeds?: number): Promise<void> {
+  const said = await kv(installation, '--test', ...(seeds ? ['--seeds', `${seeds}`] : []));
+  assert.match(said, new RegExp(`seeds: ${seeds ?? 20} passed, 0 failed\n\\d+ passed, 0 failed$`));
 }
 
-export function exerciseSimulator(installation: Installation): void {
-  const seed = ['--seed', '3'];
-  const inClone = run(process.execPath, ['sim/cli/main.ts', ...seed]).trim();
-  assert.equal(kv(installation, 'sim', ...seed), inClone);
+const SEED = ['--seed', '3'];
+
+export const simulateInClone = async (): Promise<string> =>
+  (await start(process.execPath, ['sim/cli/main.ts', ...SEED])).trim();
+
+export async function exerciseSimulator(
+  installation: Installation,
+  inClone: string,
+): Promise<void> {
+  assert.equal(await kv(installation, 'sim', ...SEED), inClone);
   // Ends with 0 only if the changed source was loaded and a checker caught it.
-  kv(installation, 'sim', '--mutant', 'A02', '--recorded', '--seeds', '1..20');
+  await kv(installation, 'sim', '--mutant', 'A02', '--recorded', '--seeds', '1..20');
 }

@@ -6,7 +6,7 @@
  *   check.ts run COMMAND…     an executable, perhaps behind chroot
  *   check.ts serve COMMAND…   the same without the simulator, which is too slow under qemu
  *
- * With --short, an install runs `kv --test` only on the oldest Node.
+ * With --short, an install runs `kv --test` only on the oldest Node, and with one seed.
  *
  * An install uses npm 12 without scripts, in an empty folder, with no compiler on the PATH.
  */
@@ -15,12 +15,14 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { download, npmPack, run, say, temporaryFolder } from '../../../scripts/package/run.ts';
+import { download, pack, run, say, start, temporaryFolder } from '../../../scripts/package/run.ts';
 import {
   exerciseCluster,
+  exerciseS3,
   exerciseSelfTest,
   exerciseSimulator,
   type Installation,
+  simulateInClone,
 } from './exercise.ts';
 
 /** What the launcher and git need. */
@@ -31,37 +33,57 @@ using work = temporaryFolder();
 const args = process.argv.slice(2);
 const isShort = args.at(-1) === '--short';
 
-async function checkInstalls(spec: string, isPacked: boolean): Promise<void> {
-  const nodeOf = (major: number): string =>
-    join(download(`node-linux-${process.arch}@${major}`, work.path), 'bin/node');
-  const npm = join(download('npm@12', work.path), 'bin/npm-cli.js');
-  const tooOld = nodeOf(20);
-  const oldest = nodeOf(24);
-  for (const node of [oldest, process.execPath]) {
+async function step<Result>(name: string, work: Promise<Result>): Promise<Result> {
+  const began = performance.now();
+  const result = await work;
+  say(`ok    ${name} (${((performance.now() - began) / 1000).toFixed(1)} s)`);
+  return result;
+}
+
+const nodeOf = async (major: number): Promise<string> =>
+  join(await download(`node-linux-${process.arch}@${major}`, work.path), 'bin/node');
+
+/** Everything runs side by side, except for the clusters. */
+async function checkInstalls(packing: Promise<string>, isPacked: boolean): Promise<void> {
+  const downloads = [download('npm@12', work.path), nodeOf(20), nodeOf(24)] as const;
+  const [spec, npm, tooOld, oldest, reference] = await step(
+    'the package, and the other versions of Node',
+    Promise.all([packing, ...downloads, simulateInClone()]),
+  );
+  const install = async (node: string) => {
     const cwd = fs.mkdtempSync(join(work.path, 'a project '));
     const env = environmentWith(node);
-    const flags = ['--prefix', '.', '--ignore-scripts', '--allow-git=root'];
-    run(node, [npm, 'install', ...flags, spec], { cwd, env });
-    const command = [join(cwd, 'node_modules/.bin/kv')] as const;
-    await exerciseCluster({ command, cwd, env, isPacked });
-    if (node === oldest || !isShort) exerciseSelfTest({ command, cwd, env, isPacked });
-    exerciseSimulator({ command, cwd, env, isPacked });
-    if (isPacked) exerciseLibrary(node, cwd);
-    const refusal = spawnSync(command[0], { env: environmentWith(tooOld), encoding: 'utf8' });
+    const flags = ['--prefix', '.', '--ignore-scripts', '--allow-git=root', '--no-audit'];
+    await start(node, [join(npm, 'bin/npm-cli.js'), 'install', ...flags, spec], { cwd, env });
+    return { node, command: [join(cwd, 'node_modules/.bin/kv')] as const, cwd, env, isPacked };
+  };
+  const installs = await step('installs', Promise.all([oldest, process.execPath].map(install)));
+  const checks: Promise<void>[] = [];
+  for (const { node, ...installation } of installs) {
+    const version = run(node, ['--version']).trim();
+    await step(`a cluster on Node ${version}`, exerciseCluster(installation));
+    const env = environmentWith(tooOld);
+    const refusal = spawnSync(installation.command[0], { env, encoding: 'utf8' });
     assert.match(refusal.stderr, /^kv: needs Node 24 or newer, found v20\./);
-    say(`ok    Node ${run(node, ['--version']).trim()}`);
   }
+  for (const { node, ...installation } of installs) {
+    if (!isShort) checks.push(exerciseSelfTest(installation));
+    else if (node === oldest) checks.push(exerciseSelfTest(installation, 1));
+    checks.push(exerciseSimulator(installation, reference));
+    if (isPacked) checks.push(exerciseLibrary(node, installation.cwd, node === oldest));
+  }
+  await step('the self-test, the simulator and the library', Promise.all(checks));
 }
 
 /** Runs the line of the manual, with each npm that it is for. */
-function checkGlobalInstall(spec: string): void {
+async function checkGlobalInstall(spec: string): Promise<void> {
   const [, flags] = /^npm (install .*) git\+https:/m.exec(
     fs.readFileSync('docs/install.md', 'utf8'),
   )!;
   const env = environmentWith(process.execPath);
   for (const major of [11, 12]) {
     const prefix = fs.mkdtempSync(join(work.path, 'global-'));
-    const npm = join(download(`npm@${major}`, prefix), 'bin/npm-cli.js');
+    const npm = join(await download(`npm@${major}`, prefix), 'bin/npm-cli.js');
     run(process.execPath, [npm, ...flags!.split(' '), '--prefix', prefix, spec], {
       cwd: prefix,
       env,
@@ -80,8 +102,8 @@ function environmentWith(node: string): NodeJS.ProcessEnv {
   return { ...process.env, PATH: folder };
 }
 
-/** Type-checks and runs the examples of the library's page. */
-function exerciseLibrary(node: string, cwd: string): void {
+/** Runs the examples of the library's page. Their types do not depend on the Node. */
+async function exerciseLibrary(node: string, cwd: string, checksTypes: boolean): Promise<void> {
   const examples = fs.readFileSync('docs/library.md', 'utf8').matchAll(/^```ts\n(.*?)^```/gms);
   const files = [...examples].map(([, source], at) => {
     fs.writeFileSync(join(cwd, `example-${at}.mts`), source!);
@@ -90,29 +112,34 @@ function exerciseLibrary(node: string, cwd: string): void {
   assert.notEqual(files.length, 0);
   const types = ['--typeRoots', resolve('node_modules/@types'), '--types', 'node'];
   const settings = ['--noEmit', '--strict', '--module', 'nodenext', '--lib', 'esnext', ...types];
-  run(resolve('node_modules/.bin/tsc'), [...settings, ...files], { cwd });
-  for (const file of files) run(node, [file], { cwd, timeout: 120_000 });
+  if (checksTypes) await start(resolve('node_modules/.bin/tsc'), [...settings, ...files], { cwd });
+  for (const file of files) await start(node, [file], { cwd, timeout: 120_000 });
+}
+
+async function lintedTarball(given: string | undefined): Promise<string> {
+  const tarball = given === undefined ? await pack([], work.path) : resolve(given);
+  // Not --strict: it objects to the `exports` of the client's own package.json, which do no harm.
+  await start('node_modules/.bin/publint', ['run', tarball]);
+  return tarball;
 }
 
 const [mode, first, ...rest] = isShort ? args.slice(0, -1) : args;
 if (mode === 'tarball') {
-  const tarball = first === undefined ? npmPack([], work.path) : resolve(first);
-  // Not --strict: it objects to the `exports` of the client's own package.json, which do no harm.
-  run('node_modules/.bin/publint', ['run', tarball]);
-  await checkInstalls(tarball, true);
+  await checkInstalls(lintedTarball(first), true);
 } else if (mode === 'git') {
   const spec = `git+${pathToFileURL('.')}#${run('git', ['rev-parse', 'HEAD']).trim()}`;
-  checkGlobalInstall(spec);
-  await checkInstalls(spec, false);
+  await checkGlobalInstall(spec);
+  await checkInstalls(Promise.resolve(spec), false);
 } else if ((mode === 'run' || mode === 'serve') && first !== undefined) {
   const absolute = (word: string): string => (fs.existsSync(word) ? resolve(word) : word);
   const command = [absolute(first), ...rest.map(absolute)] as const;
   const { PATH } = process.env;
   const installation: Installation = { command, cwd: work.path, env: { PATH }, isPacked: true };
   await exerciseCluster(installation);
+  await exerciseS3(installation);
   if (mode === 'run') {
-    exerciseSelfTest(installation);
-    exerciseSimulator(installation);
+    await exerciseSelfTest(installation);
+    await exerciseSimulator(installation, await simulateInClone());
   }
   say(`ok    ${command.join(' ')}`);
 } else {

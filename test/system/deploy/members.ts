@@ -38,8 +38,6 @@ async function expectVoters(ids: readonly number[]): Promise<void> {
 export async function grow(): Promise<void> {
   for (const name of ADDED) {
     for (const section of ['Install', 'Firewall']) await followAs(section, 0, 'kv1', name);
-    // Node 3 has moved since the page's list of hosts.
-    await followAs('Move a node', 1, 'kv1', name);
   }
   await follow('Add nodes', 0);
   for (const [at, name] of ADDED.entries()) {

@@ -1,29 +1,37 @@
 /**
  * Follows docs/production.md on test machines, and checks what the page promises.
  *
- *   node scripts/deploy/production.ts [--kv EXECUTABLE] [--from COMMIT]
+ *   node scripts/deploy/production.ts [--kv EXECUTABLE] [--from COMMIT] [--story closed|open]
  *
  *   --kv     uses this executable instead of building one
  *   --from   forms the open cluster with that commit, and upgrades it before closing it
+ *   --story  follows only the cluster that starts closed, or the one that starts open
  *
  * Every command that changes a machine comes from the page. This script adds what the page says in
  * prose (copy a file), the failures, and the checks. It fails if it skips a command of the page.
  */
 import assert from 'node:assert/strict';
-import { copyFileSync, cpSync, existsSync, readFileSync } from 'node:fs';
+import { copyFileSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Machine } from './machine.ts';
 import { ADDED, grow, replaceMachine, shrink } from './members.ts';
 import { Network } from './network.ts';
-import { eventually, REPOSITORY, run, runTest, step } from './processes.ts';
+import {
+  type Defer,
+  eventually,
+  REPOSITORY,
+  run,
+  runTest,
+  start as startProcess,
+  step,
+} from './processes.ts';
 import {
   CURL,
   copy,
   distribute,
   execute,
   follow,
-  forgetWrites,
   instructions,
   machines,
   monitor,
@@ -44,7 +52,6 @@ import {
   closeOpenCluster,
   installCertificates,
   requireLogin,
-  startOver,
 } from './security.ts';
 
 const TOOLS = ['ip', 'nft', 'curl', 'unshare', 'systemctl', 'prometheus', 'promtool'];
@@ -52,18 +59,17 @@ const NEW = 'the new machine';
 const SETUP = ['Install', 'Firewall', 'Configure', 'Certificates', 'Require TLS and a login'];
 
 const { values: flags } = parseArgs({
-  options: { kv: { type: 'string' }, from: { type: 'string' } },
+  options: {
+    kv: { type: 'string' },
+    from: { type: 'string' },
+    story: { type: 'string' },
+    skipped: { type: 'string' },
+  },
 });
 const executable = resolve(flags.kv ?? join(REPOSITORY, 'dist/kv'));
 
 async function healthOf(name: string): Promise<{ store: string; groups: { leader: number }[] }> {
   return JSON.parse(await monitor(`curl -sS -m 10 ${name}:9001/health`));
-}
-
-async function build(): Promise<void> {
-  const instruction = instructions.find(({ section }) => section === 'Build')!;
-  skipped.delete(instruction);
-  if (flags.kv === undefined) await run(['bash', '-ec', instruction.commands]);
 }
 
 function copyRelease(): void {
@@ -88,9 +94,16 @@ async function copyCommit(commit: string): Promise<void> {
 const start = (): Promise<void> =>
   eventually(async () => assert.match(await follow('Start'), /\nOK\nhello\n$/));
 
-async function formCluster(): Promise<void> {
+async function prepare(): Promise<void> {
   copyRelease();
-  for (const section of ['Install', 'Firewall', 'Configure']) await follow(section);
+  const onNode = async (name: string): Promise<void> => {
+    for (const section of ['Install', 'Firewall', 'Configure']) await follow(section, 0, name);
+  };
+  await Promise.all([follow('Install', 0, 'monitor'), ...NODES.map(onNode)]);
+}
+
+async function formCluster(): Promise<void> {
+  await prepare();
   await installCertificates();
   await requireLogin();
   await start();
@@ -107,8 +120,7 @@ async function formCluster(): Promise<void> {
 }
 
 async function formOpenCluster(): Promise<void> {
-  await startOver();
-  forgetWrites();
+  await prepare();
   if (flags.from !== undefined) {
     await copyCommit(flags.from);
     await onNodes('install -m 755 kv /usr/local/bin/kv');
@@ -226,18 +238,7 @@ async function printLogs(): Promise<void> {
   }
 }
 
-await runTest(TOOLS, async (folder, defer) => {
-  await step('build', build);
-  assert.ok(existsSync(executable), `${executable} does not exist`);
-  const network = new Network();
-  defer(() => network.remove());
-  for (const [at, name] of ['monitor', ...NODES, NEW, ...ADDED].entries()) {
-    const machine = new Machine(name === NEW ? 'kv3-new' : name, `10.0.0.1${at}`, network, folder);
-    machines.set(name, machine);
-    defer(() => machine.powerOff());
-    await machine.powerOn();
-  }
-  defer(() => process.exitCode === 1 && printLogs());
+async function closedStory(): Promise<void> {
   await step('install and form the cluster', formCluster);
   await step('start Prometheus', () => follow('Monitor'));
   await step('start the archive', () => follow('Back up', 0));
@@ -251,10 +252,67 @@ await runTest(TOOLS, async (folder, defer) => {
   await step('lose the leader', loseLeader);
   await step('lose the quorum', loseQuorum);
   await step('back up and restore', backUpAndRestore);
+}
+
+async function openStory(): Promise<void> {
   await step('form an open cluster', formOpenCluster);
   await step('close it', closeOpenCluster);
   await step('grow to five nodes', grow);
   await step('shrink to three', shrink);
   await step('replace a machine', replaceMachine);
-  assert.deepEqual([...skipped], [], 'these commands of the page did not run');
+}
+
+const STORIES: Readonly<Record<string, readonly [() => Promise<void>, readonly string[]]>> = {
+  closed: [closedStory, [NEW]],
+  open: [openStory, ADDED],
+};
+/** In the order of their addresses. */
+const MACHINES = ['monitor', ...NODES, NEW, ...ADDED];
+
+async function tell(story: string, folder: string, defer: Defer): Promise<void> {
+  const [steps, further] = STORIES[story] ?? assert.fail(`there is no story ${story}`);
+  const network = new Network();
+  defer(() => network.remove());
+  for (const name of ['monitor', ...NODES, ...further]) {
+    const address = `10.0.0.1${MACHINES.indexOf(name)}`;
+    const machine = new Machine(name === NEW ? 'kv3-new' : name, address, network, folder);
+    machines.set(name, machine);
+    defer(() => machine.powerOff());
+    await machine.powerOn();
+  }
+  defer(() => process.exitCode === 1 && printLogs());
+  await steps();
+  const left = [...skipped].map((one) => instructions.indexOf(one));
+  if (flags.skipped !== undefined) writeFileSync(flags.skipped, JSON.stringify(left));
+}
+
+/** Each story has its own process and network. They mostly wait, so they run side by side. */
+async function tellAll(folder: string, defer: Defer): Promise<void> {
+  const runs = Object.keys(STORIES).map(async (story) => {
+    const file = join(folder, story);
+    const own = ['--kv', executable, '--story', story, '--skipped', file];
+    const from = flags.from === undefined ? [] : ['--from', flags.from];
+    const { child, ended } = startProcess([
+      process.execPath,
+      import.meta.filename,
+      ...own,
+      ...from,
+    ]);
+    child.stdout!.pipe(process.stdout);
+    child.stderr!.pipe(process.stderr);
+    defer(() => child.kill('SIGTERM') && ended);
+    assert.equal(await ended, 0, `the story of the ${story} cluster has failed`);
+    return JSON.parse(readFileSync(file, 'utf8')) as number[];
+  });
+  const lists = await Promise.all(runs);
+  const never = instructions.filter((_, at) => lists.every((left) => left.includes(at)));
+  assert.deepEqual(never, [], 'these commands of the page did not run');
+}
+
+await runTest(TOOLS, async (folder, defer) => {
+  const building = instructions.find(({ section }) => section === 'Build')!;
+  skipped.delete(building);
+  if (flags.kv === undefined) await step('build', () => run(['bash', '-ec', building.commands]));
+  assert.ok(existsSync(executable), `${executable} does not exist`);
+  await (flags.story === undefined ? tellAll(folder, defer) : tell(flags.story, folder, defer));
 });

@@ -60,10 +60,6 @@ export async function write(): Promise<void> {
   written += KEYS_PER_STEP;
 }
 
-export function forgetWrites(): void {
-  written = 0;
-}
-
 /** All nodes become ready, and each holds every acknowledged key in its own state. */
 export async function verify(): Promise<void> {
   await monitor(`kv healthcheck --wait 3m ${ADDRESSES}`);

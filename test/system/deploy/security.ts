@@ -150,14 +150,6 @@ export async function checkSecrets(): Promise<void> {
   assert.deepEqual(await onNodes(search), ['', '', '']);
 }
 
-/** Takes away the data, and all that the sections on TLS and users have made. */
-export async function startOver(): Promise<void> {
-  await onNodes(`systemctl stop apex-kv
-    rm -r /var/lib/apex-kv /etc/apex-kv
-    sed -i '/^APEX_TLS/d; /^APEX_ADMIN/d' /etc/apex-kv.env`);
-  await monitor('rm -r .bashrc tls tls-old ./*.password');
-}
-
 export async function closeOpenCluster(): Promise<void> {
   const section = 'Close an open cluster';
   await installCertificates();

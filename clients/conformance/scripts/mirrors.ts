@@ -73,7 +73,8 @@ export const MIRRORS: Script[] = [
     async run({ server, open }) {
       const client = await open({ backoffMaxMs: 10 });
       const node = () => server.subscribers.at(-1)!;
-      const untilSync = () => until('SYNC', () => node().commands.at(-1) === 'CHANGES SYNC w');
+      const untilSync = () =>
+        until('SYNC', () => server.subscribers.at(-1)?.commands.at(-1) === 'CHANGES SYNC w');
       const synced = async () => {
         await untilSync();
         node().commands.push('(synced)');
@@ -203,7 +204,7 @@ export const MIRRORS: Script[] = [
           left! >= promised,
           `the mirror has ${left} rounds, but its freshness promises ${promised}`,
         );
-        await sleep(50);
+        await sleep(100);
       }
       await kills;
       // The last keys with a time to live must be gone before the two are compared.

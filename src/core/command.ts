@@ -12,7 +12,7 @@
  *   PUT, APPEND: the bytes. INCREMENT: a decimal i64 in ASCII. SETTINGS: settings.ts.
  *   COMPARE_AND_SWAP: u32 length of the expected value (ABSENT: the key must not exist),
  *   the expected value, the new value.
- *   OPEN_SESSION: empty key and value; the reply has the session's id in place of a revision.
+ *   OPEN_SESSION: nothing, or with several groups the u64 id. The reply has the id as its revision.
  *
  * `readCommand` validates its input and returns false if it is malformed.
  */

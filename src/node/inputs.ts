@@ -36,6 +36,7 @@ import type { Member } from '../core/types.ts';
 import { queueFreeBytes } from '../core/wal/state.ts';
 import { runAdminRequest } from './admin.ts';
 import type { NodeEvent } from './contract.ts';
+import { receiveFeed } from './feeds/step.ts';
 import { receiveForward } from './forwarding/follower.ts';
 import { stepIdentity } from './lifecycle/identity.ts';
 import { joinCluster, stepFormation } from './membership/bootstrap.ts';
@@ -227,6 +228,9 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
         break;
       case CHANNEL.PLACEMENT:
         receivePlacement(node, view, from);
+        break;
+      case CHANNEL.FEED:
+        receiveFeed(node, view, from);
         break;
       case CHANNEL.PUBSUB:
         receivePubSub(node, view, from);

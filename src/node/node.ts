@@ -19,6 +19,7 @@ import { newLifecycle } from './charts/lifecycle.ts';
 import { Connections } from './clients/connections.ts';
 import type { NodeConfig } from './config.ts';
 import type { NodeDriver, NodeEvent, NodePorts, StepObserver } from './contract.ts';
+import { Feeds } from './feeds/state.ts';
 import { ServedStreams } from './forwarding/leader.ts';
 import { startIdentity } from './lifecycle/identity.ts';
 import { listMembers, prepareMemberChange } from './membership/changes.ts';
@@ -32,6 +33,8 @@ import { newPubSub } from './pubsub/state.ts';
 import { knownLevel } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
 import { Estimator } from './requests/estimate.ts';
+import { HeldPublishes } from './requests/held-publishes.ts';
+import { Planner } from './requests/planner.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
 import { ScriptCosts } from './requests/script-costs.ts';
 import { newThrottle } from './requests/throttle.ts';
@@ -114,6 +117,9 @@ export class Node implements NodeDriver {
       pubsub: newPubSub(config),
       waiters: new Waiters(),
       watch: new WatchState(config, nonce),
+      feeds: new Feeds(),
+      planner: new Planner(),
+      heldPublishes: new HeldPublishes(),
       served: new ServedStreams(config.forwardReplyBytesMax, config.forwardKeptBytesMax),
       forwarded: new ResultLane(),
       foreign: new Map(),

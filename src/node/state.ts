@@ -19,6 +19,7 @@ import { type Lifecycle, type LifecycleEvent, phaseOf } from './charts/lifecycle
 import type { Connections } from './clients/connections.ts';
 import type { NodeConfig } from './config.ts';
 import type { NodeEvent, NodePorts, StepObserver } from './contract.ts';
+import type { Feeds } from './feeds/state.ts';
 import type { ServedStreams } from './forwarding/leader.ts';
 import type { Group } from './group.ts';
 import type { Stopping } from './lifecycle/stopping.ts';
@@ -29,6 +30,8 @@ import type { PlacementState } from './placement/state.ts';
 import type { PubSubState } from './pubsub/state.ts';
 import type { PeerLevels } from './replication/peer-levels.ts';
 import type { Peers } from './replication/peers.ts';
+import type { HeldPublishes } from './requests/held-publishes.ts';
+import type { Planner } from './requests/planner.ts';
 import type { ScriptCosts } from './requests/script-costs.ts';
 import type { PausedJob } from './requests/store-jobs.ts';
 import type { Throttle } from './requests/throttle.ts';
@@ -134,6 +137,9 @@ export interface NodeState {
   readonly pubsub: PubSubState;
   readonly waiters: Waiters;
   readonly watch: WatchState;
+  readonly feeds: Feeds;
+  readonly planner: Planner;
+  readonly heldPublishes: HeldPublishes;
   readonly served: ServedStreams;
   /** The leader's results for requests that this node forwarded. */
   readonly forwarded: ResultLane;

@@ -4,6 +4,7 @@ import type { Millis } from '../base/units.ts';
 import { formation } from '../core/formation/step.ts';
 import { raft } from '../core/raft/step.ts';
 import { wal } from '../core/wal/step.ts';
+import { feedsDeadline } from './feeds/step.ts';
 import { forwardDeadline } from './forwarding/follower.ts';
 import { isLeading } from './group.ts';
 import { stoppingDeadline } from './lifecycle/stopping.ts';
@@ -55,6 +56,7 @@ const TIMERS: readonly Timer[] = [
   { phase: 'serving', tick: null, deadline: reclaimDeadline },
   { phase: 'serving', tick: null, deadline: throttleDeadline },
   { phase: 'serving', tick: null, deadline: waitersDeadline },
+  { phase: 'serving', tick: null, deadline: feedsDeadline },
   { phase: 'any', tick: null, deadline: pubSubDeadline },
   { phase: 'any', tick: null, deadline: watchDeadline },
   { phase: 'any', tick: null, deadline: stoppingDeadline },

@@ -8,6 +8,7 @@
  */
 
 import type { Millis } from '../base/units.ts';
+import { askLeaders, serveFeeds } from './feeds/step.ts';
 import { sendForwards } from './forwarding/follower.ts';
 import { takeInputs } from './inputs.ts';
 import { continueBoot } from './lifecycle/boot.ts';
@@ -58,6 +59,7 @@ export function turn(node: NodeState, time: TurnTime): void {
   doubtUsers(node); // admit nobody if the users may have changed unseen
   routeRequests(node); // batch, forward, park or refuse each request
   serveWaiters(node); // try blocking commands again, or end them
+  askLeaders(node); // learn how far other groups are, for new subscribers and watchers
   proposeBatches(node); // one entry or one read round per group
   sendForwards(node); // one batch per group that another node leads
   persistRecords(node); // one WAL append for all groups
@@ -71,6 +73,7 @@ export function turn(node: NodeState, time: TurnTime): void {
   updateMembership(node); // work towards the wanted members, replace lost stores
   updatePlacement(node); // with several groups: announce, move, heal and balance them
   continueStopping(node); // advance a requested stop
+  serveFeeds(node); // exchange what entries did with nodes that lack their group
   followChanges(node); // note the changed keys that clients wait for
   node.served.flush(node); // reply to peers that forwarded requests
   sendReplies(node); // reply to clients

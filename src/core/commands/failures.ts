@@ -16,7 +16,8 @@ const REDIS_TEXTS: Partial<Record<ErrorCode, string>> = {
   WRONG_TYPE: 'WRONGTYPE Operation against a key holding the wrong kind of value',
   OUT_OF_RANGE: 'ERR increment or decrement would overflow',
   VALUE_TOO_LARGE: 'ERR string exceeds maximum allowed size (proto-max-bulk-len)',
-  CROSSSLOT: "CROSSSLOT Keys in request don't hash to the same slot",
+  CROSSSLOT:
+    "CROSSSLOT Keys in request don't hash to the same slot. Give them a common tag, as in {user1}.name",
   AUTH_REQUIRED: 'NOAUTH Authentication required.',
   AUTH_FAILED: 'WRONGPASS invalid username-password pair or user is disabled.',
   QUOTA_EXCEEDED: "OOM command not allowed when used memory > 'maxmemory'.",

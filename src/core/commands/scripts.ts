@@ -48,6 +48,8 @@ const evaluate =
 
 const load: Run = (args, { scripts }, out) => scripts.load(args.view(2), out, true);
 
+const keep: Run = (args, { scripts }, out) => scripts.load(args.view(2), out, false);
+
 const exists: Run = (args, { scripts }, out) => {
   out.array(args.count - 2);
   for (let word = 2; word < args.count; word++) out.integer(Number(scripts.has(args, word)));
@@ -78,6 +80,7 @@ export const SCRIPT_COMMANDS = commands('scripting', COMMANDS_LEVEL, [
   [`EVALSHA_RO sha1 ${WORDS}`, -3, RUNS_READ_ONLY, COUNTED_KEYS,
     evaluate({ isBySha: true, isReadOnly: true }), 'Runs a loaded script that only reads'],
   ['SCRIPT|LOAD script', 3, CHANGES, NO_KEY, load, 'Loads a script for good, and returns its SHA-1'],
+  ['SCRIPT|KEEP script', 3, CHANGES, NO_KEY, keep, 'Loads a script as EVAL does, without running it'],
   ['SCRIPT|EXISTS sha1 [sha1 ...]', -3, READS, NO_KEY, exists, 'Tells which scripts are loaded'],
   ['SCRIPT|FLUSH [ASYNC | SYNC]', -2, FREES, NO_KEY, flush, 'Removes all loaded scripts'],
 ]);

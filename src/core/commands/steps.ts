@@ -7,7 +7,7 @@
 import { putU32BE } from '../../base/bytes.ts';
 import { Copier } from '../../base/copier.ts';
 import { copyBytes } from '../../base/copy.ts';
-import { isWriting, TX_COMMAND_BYTES, TX_HEAD_BYTES, usesKey } from '../transaction.ts';
+import { isWriting, TX_COMMAND_BYTES, TX_HEAD_BYTES } from '../transaction.ts';
 import { KEY_BYTES_MAX } from '../types.ts';
 import type { Arguments } from './arguments.ts';
 
@@ -24,8 +24,6 @@ export class Payload {
   /** The number of conditions and commands. */
   count = 0;
   writes = false;
-  /** Whether a command acts on all keys. */
-  spansKeys = false;
   hasLongKey = false;
   #commandAt = 0;
   #view = new DataView(this.bytes.buffer);
@@ -37,7 +35,6 @@ export class Payload {
     this.used = TX_HEAD_BYTES;
     this.count = 0;
     this.writes = false;
-    this.spansKeys = false;
     this.hasLongKey = false;
   }
 
@@ -105,7 +102,6 @@ export class Payload {
     copyBytes(this.bytes, at, other.bytes, TX_HEAD_BYTES, size);
     this.count += other.count;
     this.writes ||= other.writes;
-    this.spansKeys ||= other.spansKeys;
   }
 
   /** Writes the head. The first `conditions` of the added commands are the conditions. */
@@ -126,7 +122,6 @@ export class Payload {
     this.#commandAt = at;
     this.count++;
     this.writes ||= isWriting(operation);
-    this.spansKeys ||= !usesKey(operation);
     this.hasLongKey ||= keyBytes > KEY_BYTES_MAX;
     return this;
   }

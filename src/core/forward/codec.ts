@@ -17,12 +17,21 @@
  *
  * A stream is (sender's store, nonce of its boot, group, term of the target leader); its
  * sequences begin at 1. The nonce is that of the boot times 2^20, plus the number of the stream.
- * Flag 1 asks the leader to record origins (origins.ts); older versions ignore it.
+ * Flag 1 asks the leader to record origins (origins.ts); older versions ignore it. Flag 2 also asks
+ * the replicas to keep the results.
  * A row's kind: 0 a result with its value, 1 refused with an error code in its bytes, 2 unknown.
  */
 import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/bytes.ts';
 
-export const FORWARD_TYPE = { REQUEST: 1, REPLY: 2, QUESTION: 3, PROGRESS: 4 } as const;
+export const FORWARD_TYPE = {
+  REQUEST: 1,
+  REPLY: 2,
+  QUESTION: 3,
+  PROGRESS: 4,
+  /** These two only with several groups. Their bodies are fields (fields.ts). */
+  ASK: 5,
+  OUTCOMES: 6,
+} as const;
 export const STREAMS_PER_BOOT = 0x10_0000;
 /** No stream has these nonces, because a boot's nonce is at least 1. */
 export const PAUSE_NONCE = 1;
@@ -32,7 +41,7 @@ export const FORWARD_ROWS_MAX = 16_384;
 export const REQUEST_HEAD_BYTES = 40;
 export const REPLY_HEAD_BYTES = 32;
 export const ROW_HEAD_BYTES = 16;
-export const REQUEST_FLAG = { RECORD_ORIGINS: 1 } as const;
+export const REQUEST_FLAG = { RECORD_ORIGINS: 1, KEEP_RESULTS: 2 } as const;
 export const ROW_KIND = { RESULT: 0, REFUSED: 1, UNKNOWN: 2 } as const;
 
 export interface ForwardRequest {

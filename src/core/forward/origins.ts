@@ -4,10 +4,11 @@
  *
  * They follow the entry's last command, where apply never looks. Each is 32 bytes:
  *
- *   0 u32 zero · 4 u16 node · 6 u16 count · 8 u64 nonce · 16 u64 sequence · 24 u32 row · 28 u32 ordinal
+ *   0 u32 mark · 4 u16 node · 6 u16 count · 8 u64 nonce · 16 u64 sequence · 24 u32 row · 28 u32 ordinal
  *
- * The zero is no valid command size. Bytes 2 and 3 of the entry's header hold the number of origins
- * plus one. Zero means that the entry may lack origins that a follower asked for.
+ * The mark is 0, or 1 + 2 × (sequence − floor). Neither is a valid command size. Bytes 2 and 3 of
+ * the entry's header hold the number of origins plus one. Zero means that the entry may lack origins
+ * that a follower asked for.
  */
 import { getU16, getU32, getU64, putU16, putU32, putU64 } from '../../base/bytes.ts';
 import { ENTRY_HEADER_BYTES } from '../entry.ts';
@@ -21,6 +22,8 @@ export interface BatchName {
   readonly node: number;
   readonly nonce: number;
   readonly sequence: number;
+  /** Replicas keep the sender's results from this sequence on. 0: they keep none. */
+  readonly floor: number;
 }
 
 /** `count` rows of the batch, from `row` on, are the entry's commands from `ordinal` on. */
@@ -44,6 +47,7 @@ export function writeOrigins(entry: Uint8Array, origins: readonly Origin[]): voi
   putU16(entry, ORIGIN_COUNT_AT, origins.length + 1);
   let at = entry.length - origins.length * ORIGIN_BYTES;
   for (const { batch, row, ordinal, count } of origins) {
+    if (batch.floor > 0) putU32(entry, at, 1 + 2 * (batch.sequence - batch.floor));
     putU16(entry, at + 4, batch.node);
     putU16(entry, at + 6, count);
     putU64(entry, at + 8, batch.nonce);
@@ -62,8 +66,11 @@ export function readOrigins(entry: Uint8Array): Origin[] | null {
   const origins: Origin[] = [];
   for (let at = first; at < entry.length; at += ORIGIN_BYTES) {
     const node = getU16(entry, at + 4);
+    const mark = getU32(entry, at);
+    const sequence = getU64(entry, at + 16);
+    const floor = mark === 0 ? 0 : sequence - (mark >>> 1);
     origins.push({
-      batch: { node, nonce: getU64(entry, at + 8), sequence: getU64(entry, at + 16) },
+      batch: { node, nonce: getU64(entry, at + 8), sequence, floor },
       row: getU32(entry, at + 24),
       ordinal: getU32(entry, at + 28),
       count: getU16(entry, at + 6),

@@ -51,6 +51,7 @@ export const CHANNEL = {
   MEMBERS: 8,
   WAITERS: 9,
   PLACEMENT: 10,
+  FEED: 11,
 } as const;
 
 /** The sender's catalog has users. It is never set below feature level 4. */

@@ -95,7 +95,9 @@ function executeSelected(
       pushStatus(lane, setClockOffset(state, bytes, view));
       return;
     case OPERATION.OPEN_SESSION:
-      openSession(state, lane);
+      if (view.valueBytes === 0) openSession(state, null, lane);
+      else if (isFreeId(state, bytes, view)) openSession(state, getU64(bytes, view.valueAt), lane);
+      else pushStatus(lane, STATUS.MALFORMED);
       return;
     case OPERATION.CLOSE_SESSION:
       // apply.ts closes sessions, so a command that gets here has no session.
@@ -218,13 +220,20 @@ function setClockOffset(state: StoreState, bytes: Uint8Array, view: CommandView)
   return STATUS.OK;
 }
 
+/** With several groups, the client's node gives a session the same id in all of them. */
+function isFreeId({ settings, sessions }: StoreState, bytes: Uint8Array, { valueAt }: CommandView) {
+  if (settings!.groupCount === 1 || !isSafeU64(bytes, valueAt)) return false;
+  const id = getU64(bytes, valueAt);
+  return id > 0 && sessions.find(id) === null;
+}
+
 /** At the session limit, evicts the least recently used session. */
-function openSession(state: StoreState, lane: ResultLane): void {
+function openSession(state: StoreState, given: number | null, lane: ResultLane): void {
   const { sessions, settings } = state;
   const oldest = sessions.count >= settings!.sessionsMax ? sessions.oldest() : null;
   if (oldest !== null) endSession(state, oldest);
   nextRevision(state);
-  const id = newSessionId(state);
+  const id = given ?? newSessionId(state);
   sessions.open(id, state.snapshotCount);
   lane.push(STATUS.OK, id, NONE, 0, 0);
 }

@@ -7,12 +7,14 @@
  * 1. A position counts the bytes that were ever written. Records lie back to back in chunks outside
  *    the heap, and the oldest chunk is reused.
  * 2. The history has every change of a group after its floor.
- * 3. If a store's revision has moved without it, as by a snapshot, the history starts over.
+ * 3. If a store's revision has moved without it, as by a snapshot, the history starts over. If one of
+ *    several groups has moved ahead, only its floor rises.
  *
  * A record, little-endian:
  *   0 u8 CHANGE · 1 u8 TYPE · 2 u8 database · 3 u8 group · 4 u32 key bytes · 8 f64 revision
  *   16 i16 value bytes, or -1 · 18 the key · the value
  */
+import { concatBytes } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { TYPE } from '../commands/collection.ts';
 import { GROUPS_MAX } from '../settings.ts';
@@ -62,6 +64,9 @@ export class History {
   end = 0;
   /** How often it has started over. */
   gaps = 0;
+  /** How often one group's has begun anew, by group and in all. */
+  readonly restartsOf: number[] = [];
+  restarts = 0;
   /** By group: the revision at `end`, and the floor. */
   readonly latest: number[] = [];
   readonly floors: number[] = [];
@@ -80,14 +85,51 @@ export class History {
   /** Call it before each entry. The next changes are this group's, whose store is at `revision`. */
   follow(group: number, revision: number): void {
     this.#group = group;
-    while (this.latest.length <= group) {
-      this.latest.push(UNKNOWN);
-      this.floors.push(0);
-    }
     if (this.latest[group] === revision) return;
-    if (this.latest[group] !== UNKNOWN) this.clear();
+    this.expect(group + 1);
+    const latest = this.latest[group]!;
+    if (latest > revision || (latest !== UNKNOWN && this.latest.length === 1)) this.clear();
+    else if (group > 0) {
+      this.restartsOf[group]!++;
+      this.restarts++;
+    }
     this.latest[group] = revision;
     this.floors[group] = revision;
+  }
+
+  expect(groups: number): void {
+    while (this.latest.length < groups) {
+      this.latest.push(UNKNOWN);
+      this.floors.push(0);
+      this.restartsOf.push(0);
+    }
+  }
+
+  /** Removes and returns all records. It suits a history without a limit. */
+  take(): Uint8Array {
+    const open = this.#open;
+    const records = concatBytes(this.#chunks.map(({ bytes, used }) => bytes.subarray(0, used)));
+    this.#chunks.splice(0, this.#chunks.length - 1);
+    open.base += open.used;
+    open.used = 0;
+    this.start = open.base;
+    this.bytes = open.bytes.length;
+    return records;
+  }
+
+  /** Adds what `take` has returned for an entry of the followed group, and commits it. */
+  append(records: Uint8Array, revision: number): void {
+    const view = new DataView(records.buffer, records.byteOffset, records.length);
+    for (let at = 0, size = 0; at < records.length; at += size) {
+      size = recordBytes(view, at);
+      if (size === 0) break;
+      if (this.#open.used + size > this.#open.bytes.length) this.#openChunk(size);
+      const chunk = this.#open;
+      copyBytes(chunk.bytes, chunk.used, records, at, size);
+      chunk.used += size;
+      chunk.through[this.#group] = view.getFloat64(at + 8, true);
+    }
+    this.commit(revision);
   }
 
   /** The entry has ended at this revision. Readers see its changes now. */
@@ -137,9 +179,19 @@ export class History {
 
   /** A position at or before the first change after these revisions. */
   seek(revisions: readonly number[]): number {
-    const hasLater = ({ through }: Chunk): boolean =>
-      revisions.some((revision, group) => through[group]! > revision);
-    return Math.min(this.#chunks.find(hasLater)?.base ?? this.end, this.end);
+    return Math.min(this.#firstAfter(revisions)?.base ?? this.end, this.end);
+  }
+
+  /** A position behind that change, or the end. */
+  seekEnd(revisions: readonly number[]): number {
+    const chunk = this.#firstAfter(revisions);
+    return Math.min(chunk === undefined ? this.end : chunk.base + chunk.used, this.end);
+  }
+
+  #firstAfter(revisions: readonly number[]): Chunk | undefined {
+    return this.#chunks.find(({ through }) =>
+      revisions.some((revision, group) => through[group]! > revision),
+    );
   }
 
   /** `position` is that of a record. */
@@ -171,8 +223,8 @@ export class History {
     return at;
   }
 
-  #openChunk(recordBytes: number): void {
-    const size = Math.max(recordBytes, this.#chunkBytes);
+  #openChunk(least: number): void {
+    const size = Math.max(least, this.#chunkBytes);
     const base = this.#open.base + this.#open.used;
     let spare: Chunk | null = null;
     while (this.#chunks.length > 0 && this.bytes + size > this.bytesMax) spare = this.#evict();
@@ -194,6 +246,27 @@ export class History {
     this.bytes -= chunk.bytes.length;
     this.start = chunk.base + chunk.used;
     return chunk;
+  }
+}
+
+/** 0: no whole record is there. */
+function recordBytes(view: DataView, at: number): number {
+  const left = view.byteLength - at;
+  if (left < HISTORY_HEAD_BYTES) return 0;
+  const valueBytes = Math.max(0, view.getInt16(at + 16, true));
+  const size = HISTORY_HEAD_BYTES + view.getUint32(at + 4, true) + valueBytes;
+  return size > left ? 0 : size;
+}
+
+/** Goes through what `take` has returned. */
+export function forEachChange(
+  records: Uint8Array,
+  visit: (kind: number, database: number, key: Uint8Array) => void,
+): void {
+  const view = new DataView(records.buffer, records.byteOffset, records.length);
+  for (let at = 0, size = recordBytes(view, 0); size > 0; at += size, size = recordBytes(view, at)) {
+    const keyAt = at + HISTORY_HEAD_BYTES;
+    visit(records[at]!, records[at + 2]!, records.subarray(keyAt, keyAt + view.getUint32(at + 4, true)));
   }
 }
 

@@ -39,6 +39,7 @@ export function isWellFormed({ operation, flags, keyBytes, valueBytes }: Command
     case OPERATION.DELETE:
       return valueBytes === 0;
     case OPERATION.OPEN_SESSION:
+      return keyBytes === 0 && (valueBytes === 0 || valueBytes === 8);
     case OPERATION.CLOSE_SESSION:
       return keyBytes === 0 && valueBytes === 0;
     case OPERATION.COMMANDS:

@@ -3,7 +3,8 @@
  *
  * 1. Replies are sent in request order, unless HELLO negotiated completion order.
  * 2. When a request ends as unknown, so do the connection's later writes that were already proposed
- *    or forwarded. Its other later requests are refused, so nothing overtakes a lost write.
+ *    or forwarded. Its other later requests are refused, so nothing overtakes a lost write. Those of
+ *    other groups go on.
  * 3. The number of connections is limited. Reading from one pauses at its limit of requests in
  *    flight, of unparsed input (intake.ts) or of unsent bytes. A client that reads nothing for too long is closed.
  * 4. The total of unsent bytes is limited too. Above it, the connections with the most are closed,
@@ -52,7 +53,7 @@ import { PartialRequests } from './partial-requests.ts';
 import { ReplyCounter } from './reply-counter.ts';
 import { type LocalAnswers, ReplyWriter } from './reply-writer.ts';
 import { hasUnseenInput, lastPossibleWrite, SILENCE_MS } from './retry-words.ts';
-import { SLOT } from './slots.ts';
+import { SEVERAL, SLOT } from './slots.ts';
 
 /** A stopping node closes a connection that has all its replies and is idle for this long. */
 const IDLE_MS = 100;
@@ -301,6 +302,13 @@ export class Connections {
     if (connection?.slots.complete(slot, lane, row) === true) this.#markDirty(connection);
   }
 
+  /** A part of an open request has run in the group. Its result waits for the others. */
+  notePart(id: ConnectionId, slot: number, group: number, bytes: number): void {
+    const connection = this.find(id)!;
+    connection.slots.notePart(slot, group, bytes);
+    this.#markDirty(connection);
+  }
+
   answerLocally(connection: Connection, slot: number): void {
     connection.slots.state[connection.slots.at(slot)] = SLOT.LOCAL;
     this.#markDirty(connection);
@@ -320,14 +328,16 @@ export class Connections {
     this.#markDirty(connection);
   }
 
-  /** Ends a request that may or may not be applied, and all later ones (rule 2). */
-  endUnknown(id: ConnectionId, from: number): void {
+  /** Ends a request that may or may not be applied, and the later ones of its groups (rule 2). */
+  endUnknown(id: ConnectionId, from: number, partOf: number | null = null): void {
     const connection = this.find(id);
     if (connection === null || !connection.slots.isOpen(from)) return;
     const { slots } = connection;
+    const group = partOf ?? slots.group[slots.at(from)]!;
     for (let slot = from; slot < slots.tail; slot++) {
       if (!slots.isOpen(slot)) continue;
       const at = slots.at(slot);
+      if (slots.group[at] !== group && slots.group[at] !== SEVERAL) continue;
       const isLost = slots.isSent[at] === 1 && !isRead(commandRow(slots.command[at]!)!.operation);
       const code: ErrorCode = isLost ? 'UNCERTAIN' : 'UNAVAILABLE';
       slots.setFailure(slot, { code, detail: null });

@@ -28,6 +28,9 @@ export const SLOT = {
   GONE: 6,
 } as const;
 
+/** In place of a slot's group: it has parts in several, or it waits for requests of others. */
+export const SEVERAL = 0xffff;
+
 const ROWS_INITIAL = 16;
 
 export class Slots {
@@ -39,6 +42,8 @@ export class Slots {
   state = new Uint8Array(ROWS_INITIAL);
   /** 1: proposed or forwarded. If it is lost, its outcome is unknown. */
   isSent = new Uint8Array(ROWS_INITIAL);
+  /** The group that runs it, or SEVERAL. */
+  group = new Uint16Array(ROWS_INITIAL);
   staleMs = new Uint32Array(ROWS_INITIAL);
   /** When the request arrived, in microseconds. */
   since = new Float64Array(ROWS_INITIAL);
@@ -55,6 +60,10 @@ export class Slots {
 
   /** Bytes of replies that wait for an earlier one. */
   keptBytes = 0;
+  /** By group: the newest slot with a part that has run there. */
+  readonly #partsRun: number[] = [];
+  /** By slot: the results of its parts, which count as kept. */
+  #partBytes: Map<number, number> | null = null;
 
   get pending(): number {
     return this.tail - this.head;
@@ -69,14 +78,32 @@ export class Slots {
     return slot >= this.head && slot < this.tail && this.state[this.at(slot)] === SLOT.PENDING;
   }
 
-  /** The newest request that has run, or may have, and waits for earlier replies. -1: none. */
-  lastThatMayHaveRun(): number {
-    for (let slot = this.tail - 1; slot >= this.head; slot--) {
+  /** The newest request that has run in the group, or may have, behind an open one. -1: none. */
+  lastThatMayHaveRun(group: number): number {
+    const lastPart = this.#partsRun[group] ?? -1;
+    for (let slot = this.tail - 1; slot >= this.head && slot > lastPart; slot--) {
       const at = this.at(slot);
-      const hasResult = this.state[at] === SLOT.RESULT || this.state[at] === SLOT.KEPT;
-      if (hasResult || this.failure[at]?.code === 'UNCERTAIN') return slot;
+      const state = this.state[at];
+      const isHere = this.group[at] === group;
+      if (isHere && (state === SLOT.RESULT || state === SLOT.KEPT || state === SLOT.GONE)) return slot;
+      const isUncertain = this.failure[at]?.code === 'UNCERTAIN';
+      if (isUncertain && (isHere || this.group[at] === SEVERAL)) return slot;
     }
-    return -1;
+    return lastPart;
+  }
+
+  /** A part of the open request has a result of this size. */
+  notePart(slot: number, group: number, bytes: number): void {
+    while (this.#partsRun.length <= group) this.#partsRun.push(-1);
+    this.#partsRun[group] = Math.max(this.#partsRun[group]!, slot);
+    this.#partBytes ??= new Map();
+    this.#partBytes.set(slot, (this.#partBytes.get(slot) ?? 0) + bytes);
+    this.keptBytes += bytes;
+  }
+
+  dropParts(slot: number): void {
+    this.keptBytes -= this.#partBytes?.get(slot) ?? 0;
+    this.#partBytes?.delete(slot);
   }
 
   push(seq: number, command: number, flags: number, since: number): number {
@@ -89,6 +116,7 @@ export class Slots {
     this.since[at] = since;
     this.state[at] = SLOT.PENDING;
     this.isSent[at] = 0;
+    this.group[at] = 0;
     this.staleMs[at] = 0;
     return slot;
   }
@@ -107,6 +135,7 @@ export class Slots {
     const at = this.at(slot);
     this.state[at] = SLOT.FAILED;
     this.failure[at] = failure;
+    this.dropParts(slot);
   }
 
   setRedirect(slot: number, leader: NodeId): void {
@@ -146,6 +175,7 @@ export class Slots {
     this.flags = new Uint8Array(size);
     this.state = new Uint8Array(size);
     this.isSent = new Uint8Array(size);
+    this.group = new Uint16Array(size);
     this.staleMs = new Uint32Array(size);
     this.since = new Float64Array(size);
     this.row = new Uint32Array(size);
@@ -163,6 +193,7 @@ export class Slots {
       this.flags[to] = old.flags[from]!;
       this.state[to] = old.state[from]!;
       this.isSent[to] = old.isSent[from]!;
+      this.group[to] = old.group[from]!;
       this.staleMs[to] = old.staleMs[from]!;
       this.since[to] = old.since[from]!;
       this.row[to] = old.row[from]!;

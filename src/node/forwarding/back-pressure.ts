@@ -27,6 +27,7 @@ import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
+import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import type { Credit, LogCredit } from '../storage/log-credit.ts';
 import type { ForwardStream } from './follower.ts';
@@ -50,13 +51,14 @@ export interface CreditReports {
 
 export const newCreditReports = (): CreditReports => ({ received: [], sentAt: null });
 
-export function isForwardingPaused({ groups, config, now }: NodeState): boolean {
-  for (const { routing } of groups) {
-    const { stream } = routing;
-    if (stream === null) continue;
-    if (stream.waitingBytes >= config.forwardWindowBytes || now < stream.pausedUntil) return true;
-  }
+export function isForwardingPaused(node: NodeState): boolean {
+  for (const route of node.routes) if (isPaused(node, route)) return true;
   return false;
+}
+
+export function isPaused({ config, now }: NodeState, { routing: { stream } }: Route): boolean {
+  if (stream === null) return false;
+  return stream.waitingBytes >= config.forwardWindowBytes || now < stream.pausedUntil;
 }
 
 /** Bytes of all requests that followers have forwarded to us in their streams' terms. */
@@ -67,13 +69,13 @@ export function forwardedBytes({ served }: NodeState): number {
 }
 
 /** Once a turn. */
-export function paceFollowers(node: NodeState, isPaused: boolean): void {
+export function paceFollowers(node: NodeState, mustPause: boolean): void {
   const { served, config, now } = node;
   const askedAt = served.pauseAskedAt;
-  const isDue = askedAt === null ? isPaused : !isPaused || now - askedAt >= config.heartbeatMs;
+  const isDue = askedAt === null ? mustPause : !mustPause || now - askedAt >= config.heartbeatMs;
   if (!isDue) return;
-  served.pauseAskedAt = isPaused ? now : null;
-  const pauseMs = isPaused ? PAUSE_ELECTION_TIMEOUTS * config.electionTimeoutMs : 0;
+  served.pauseAskedAt = mustPause ? now : null;
+  const pauseMs = mustPause ? PAUSE_ELECTION_TIMEOUTS * config.electionTimeoutMs : 0;
   for (const { from, group, term, requestBytes } of served.streams()) {
     if (requestBytes < config.forwardWindowBytes) continue;
     const pause = { nonce: PAUSE_NONCE, term, sequence: 0, lowestUnanswered: 0, count: pauseMs };

@@ -2,8 +2,8 @@
  * The follower's side of forwarding: sends requests to the leader in one ordered stream per group.
  *
  * 1. A stream belongs to one leader and term. When either changes, unanswered writes end as
- *    unknown, so that nothing runs twice. Those of Redis clients wait until the log shows their
- *    outcome (outcomes.ts).
+ *    unknown, so that nothing runs twice. Those of patient clients wait for their outcome
+ *    (outcomes.ts).
  * 2. Messages may be lost or duplicated. The leader runs each batch once, in order (leader.ts).
  * 3. An overdue batch is not simply resent, because copies would pile up on a slow link. The
  *    follower queries the leader's progress instead. Links keep order: a batch that did not arrive
@@ -16,7 +16,13 @@
 
 import { type ErrorCode, isErrorCode } from '../../base/errors.ts';
 import { decodeUtf8 } from '../../base/text.ts';
-import { type LogIndex, type Millis, NOBODY, type Term } from '../../base/units.ts';
+import {
+  type GroupId,
+  type LogIndex,
+  type Millis,
+  type Term,
+  ZERO_INDEX,
+} from '../../base/units.ts';
 import {
   CREDIT_NONCE,
   encodeRequestHead,
@@ -35,15 +41,16 @@ import { LEADER_ADDRESS_NONCE } from '../../core/forward/leader-address.ts';
 import { sameMember } from '../../core/members.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { ENTRY_BODY_BYTES_MAX, type Member, STATUS } from '../../core/types.ts';
-import type { Group } from '../group.ts';
 import { isUnknownTo } from '../replication/feature-level.ts';
 import { ReadBatchBuilder, type ReadRows, type RoutedRequest } from '../requests/batch.ts';
 import { receiveLeaderAddress } from '../requests/redirect-address.ts';
 import { endUnknown, markSent, refuseOne } from '../requests/requester.ts';
-import { findGroup, type NodeState } from '../state.ts';
+import { leaderOf, type Route, termOf } from '../route.ts';
+import type { NodeState } from '../state.ts';
+import { answerAsk, takeAnswer } from './ask-outcomes.ts';
 import { receiveCredit, receivePause } from './back-pressure.ts';
 import { receiveRequest } from './leader.ts';
-import { areOutcomesKnown, awaitOutcomes, hasRedisRequest } from './outcomes.ts';
+import { areOutcomesKnown, awaitOutcomes, hasPatientRequest } from './outcomes.ts';
 import { RETRIED, retryReads } from './retry-reads.ts';
 
 const QUERY_HEARTBEATS = 2;
@@ -60,8 +67,13 @@ export interface Outstanding {
   readonly requests: ReadRows;
   /** Whether our log will show the outcome of its writes (outcomes.ts). */
   isTracked: boolean;
+  /** Whether the replicas keep their results, and whether one has told them all (ask-outcomes.ts). */
+  isKept: boolean;
+  isSettled: boolean;
+  /** An index that was committed before it was sent. */
+  readonly afterIndex: number;
   /** Whose requests have not been ended because the leader was lost. */
-  waitingClients: 'all' | 'redis' | 'none';
+  waitingClients: 'all' | 'patient' | 'none';
   /** The requests that precede a write in our applied log, and their size (reads-from-log.ts). */
   passedRows: number;
   passedBytes: number;
@@ -70,8 +82,13 @@ export interface Outstanding {
 export interface ForwardStream {
   /** Distinguishes this stream from all other streams of this node. */
   readonly nonce: number;
+  readonly group: GroupId;
   readonly leader: Member;
   readonly term: Term;
+  /** At the start of this turn, its leader was still known to lead. */
+  isCurrent: boolean;
+  /** When a later leader may be asked for outcomes again. */
+  askAt: number;
   /** The last applied entry that was searched for our writes, or preceded the stream. */
   seenIndex: LogIndex;
   /** Whether reads may be answered from our own state (reads-from-log.ts). */
@@ -112,12 +129,15 @@ export function outlastsSilence(stream: ForwardStream, term: Term, windowBytes: 
   return term === stream.term && stream.sentBytes * LARGE_PER_WINDOW >= windowBytes;
 }
 
-function newStream({ raft, store }: Group, leader: Member, nonce: number): ForwardStream {
+function newStream(route: Route, leader: Member, nonce: number): ForwardStream {
   return {
     nonce,
+    group: route.id,
     leader,
-    term: raft.currentTerm,
-    seenIndex: store.appliedIndex,
+    term: termOf(route),
+    isCurrent: true,
+    askAt: 0,
+    seenIndex: route.replica?.store.appliedIndex ?? ZERO_INDEX,
     readsFromLog: true,
     nextSequence: 1,
     sentSequence: 0,
@@ -132,17 +152,12 @@ function newStream({ raft, store }: Group, leader: Member, nonce: number): Forwa
   };
 }
 
-export function forward(node: NodeState, group: Group, request: RoutedRequest): void {
-  const leader = group.raft.leaderMember;
-  if (leader === null) {
-    refuseOne(node, request.requester, request.slot, 'UNAVAILABLE');
-    return;
-  }
+export function forward(node: NodeState, route: Route, leader: Member, request: RoutedRequest) {
   if (isUnknownTo(node, leader, request)) {
     refuseOne(node, request.requester, request.slot, 'FEATURE_LEVEL_TOO_LOW');
     return;
   }
-  const stream = openStream(node, group, leader);
+  const stream = openStream(node, route, leader);
   const { forwardsMax, waitingBytesMax } = node.config;
   if (windowOf(stream) >= forwardsMax || stream.waitingBytes + request.bytes > waitingBytesMax) {
     refuseOne(node, request.requester, request.slot, 'OVERLOADED');
@@ -150,16 +165,16 @@ export function forward(node: NodeState, group: Group, request: RoutedRequest): 
   }
   const isFull = stream.batched.rows.count >= node.config.forwardRowsMax;
   const bytes = stream.batchedBytes + request.bytes;
-  if (isFull || bytes > ENTRY_BODY_BYTES_MAX) closeBatch(node, group);
+  if (isFull || bytes > ENTRY_BODY_BYTES_MAX) closeBatch(node, route);
   stream.batched.append(request.source, request.at, request.bytes, 0);
   stream.batched.rows.push(request.requester, request.slot);
   stream.batchedBytes += request.bytes;
   stream.waitingBytes += request.bytes;
 }
 
-function openStream(node: NodeState, group: Group, leader: Member): ForwardStream {
-  group.routing.stream ??= newStream(group, leader, nextNonce(node));
-  return group.routing.stream;
+function openStream(node: NodeState, route: Route, leader: Member): ForwardStream {
+  route.routing.stream ??= newStream(route, leader, nextNonce(node));
+  return route.routing.stream;
 }
 
 /** Combines the random nonce of this process run with a stream counter. */
@@ -169,60 +184,65 @@ function nextNonce(node: NodeState): number {
 
 /** Ends streams whose leader or term is over; called before a turn's requests are routed. */
 export function endStaleStreams(node: NodeState): void {
-  for (const group of node.groups) {
-    const { raft } = group;
-    const { stream } = group.routing;
+  for (const route of node.routes) {
+    const { stream } = route.routing;
     if (stream === null) continue;
-    const isSameLeader = raft.leaderMember !== null && sameMember(raft.leaderMember, stream.leader);
-    if (isSameLeader && raft.currentTerm === stream.term && raft.leader !== NOBODY) continue;
-    if (outlastsSilence(stream, raft.currentTerm, node.config.forwardWindowBytes)) continue;
-    if (!awaitOutcomes(node, group, stream)) group.routing.stream = null;
+    const leader = leaderOf(node, route);
+    const term = termOf(route);
+    stream.isCurrent = leader !== null && term === stream.term && sameMember(leader, stream.leader);
+    if (stream.isCurrent || outlastsSilence(stream, term, node.config.forwardWindowBytes)) continue;
+    if (!awaitOutcomes(node, route, stream)) route.routing.stream = null;
   }
 }
 
 /** Sends this turn's batches, and queries the leader about overdue ones. */
 export function sendForwards(node: NodeState): void {
-  for (const group of node.groups) {
-    if (group.routing.stream === null) continue;
-    if (group.routing.stream.batched.rows.count > 0) closeBatch(node, group);
-    sendWaiting(node, group, group.routing.stream);
-    if (node.now >= nextQueryAt(node, group.routing.stream))
-      queryProgress(node, group, group.routing.stream);
+  for (const route of node.routes) {
+    if (route.routing.stream === null) continue;
+    if (route.routing.stream.batched.rows.count > 0) closeBatch(node, route);
+    sendWaiting(node, route, route.routing.stream);
+    if (node.now >= nextQueryAt(node, route.routing.stream))
+      queryProgress(node, route, route.routing.stream);
   }
 }
 
-function closeBatch(node: NodeState, group: Group): void {
-  const stream = group.routing.stream!;
+function closeBatch(node: NodeState, route: Route): void {
+  const stream = route.routing.stream!;
   const requests = stream.batched.take();
   stream.batchedBytes = 0;
   markSent(node, requests.rows);
+  const isPatient = hasPatientRequest(node, requests.rows);
+  const { replica, heard } = route;
   stream.outstanding.push({
     sequence: stream.nextSequence++,
     since: node.now,
     sentAt: node.now,
     lastQuery: 0,
     requests,
-    isTracked: hasRedisRequest(node, requests.rows),
+    isTracked: isPatient && replica !== null,
+    isKept: isPatient && node.routes.length > 1,
+    isSettled: false,
+    afterIndex: Math.max(replica?.raft.commitIndex ?? 0, heard?.commitIndex ?? 0),
     waitingClients: 'all',
     passedRows: 0,
     passedBytes: 0,
   });
-  sendWaiting(node, group, stream);
+  sendWaiting(node, route, stream);
 }
 
 /** Sends the unsent batches in order, until the window is full. */
-function sendWaiting(node: NodeState, group: Group, stream: ForwardStream): void {
+function sendWaiting(node: NodeState, route: Route, stream: ForwardStream): void {
   while (stream.sentBytes < node.config.forwardWindowBytes) {
     const unsent = stream.nextSequence - 1 - stream.sentSequence;
     if (unsent === 0) return;
     const batch = stream.outstanding.at(-unsent)!;
     stream.sentSequence = batch.sequence;
     stream.sentBytes += batch.requests.batch.bytes.length;
-    sendBatch(node, group, stream, batch);
+    sendBatch(node, route, stream, batch);
   }
 }
 
-function sendBatch(node: NodeState, group: Group, stream: ForwardStream, batch: Outstanding): void {
+function sendBatch(node: NodeState, route: Route, stream: ForwardStream, batch: Outstanding): void {
   batch.sentAt = node.now;
   batch.lastQuery = stream.queries;
   const request = {
@@ -232,8 +252,10 @@ function sendBatch(node: NodeState, group: Group, stream: ForwardStream, batch: 
     lowestUnanswered: stream.outstanding[0]!.sequence,
     count: batch.requests.batch.count,
   };
-  const head = encodeRequestHead(request, batch.isTracked ? REQUEST_FLAG.RECORD_ORIGINS : 0);
-  const message = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.REQUEST, group: group.id };
+  const { RECORD_ORIGINS, KEEP_RESULTS } = REQUEST_FLAG;
+  const flags = batch.isKept ? RECORD_ORIGINS | KEEP_RESULTS : batch.isTracked ? RECORD_ORIGINS : 0;
+  const head = encodeRequestHead(request, flags);
+  const message = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.REQUEST, group: route.id };
   node.peers!.send(stream.leader, message, [head, batch.requests.batch.bytes]);
 }
 
@@ -243,57 +265,68 @@ function nextQueryAt({ config }: NodeState, { outstanding, queriedAt }: ForwardS
   return Math.max(oldest.sentAt, queriedAt) + QUERY_HEARTBEATS * config.heartbeatMs;
 }
 
-function queryProgress(node: NodeState, group: Group, stream: ForwardStream): void {
+function queryProgress(node: NodeState, route: Route, stream: ForwardStream): void {
   stream.queriedAt = node.now;
   const { nonce, term } = stream;
   const sequence = ++stream.queries;
   const lowestUnanswered = stream.outstanding[0]!.sequence;
   const head = encodeRequestHead({ nonce, term, sequence, lowestUnanswered, count: 0 });
-  const message = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.QUESTION, group: group.id };
+  const message = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.QUESTION, group: route.id };
   node.peers!.send(stream.leader, message, [head]);
 }
 
 /** When the next progress query is due. At once if waiting requests can be routed again. */
 export function forwardDeadline(node: NodeState): number {
-  let deadline = Number.POSITIVE_INFINITY;
-  for (const group of node.groups) {
-    const { stream } = group.routing;
+  let deadline = node.heldPublishes.isDue ? node.now : Number.POSITIVE_INFINITY;
+  for (const route of node.routes) {
+    const { stream } = route.routing;
     if (stream === null) continue;
-    if (areOutcomesKnown(group, stream)) return node.now;
+    if (areOutcomesKnown(route, stream)) return node.now;
     deadline = Math.min(deadline, nextQueryAt(node, stream));
+    if (stream.askAt > node.now) deadline = Math.min(deadline, stream.askAt);
   }
   return deadline;
 }
 
 export function receiveForward(node: NodeState, view: PeerFrameView, from: Member): void {
-  const group = findGroup(node, view.group as Group['id']);
-  if (group === null) return;
+  const route = node.routes[view.group];
+  if (route === undefined) return;
+  const { replica } = route;
   switch (view.type) {
     case FORWARD_TYPE.REQUEST:
     case FORWARD_TYPE.QUESTION:
-      receiveRequest(node, group, view, from);
+      if (replica !== null) receiveRequest(node, replica, view, from);
+      break;
+    case FORWARD_TYPE.ASK:
+      if (replica !== null) answerAsk(node, replica, from, bodyOf(view));
+      break;
+    case FORWARD_TYPE.OUTCOMES:
+      takeAnswer(node, route, bodyOf(view));
       break;
     case FORWARD_TYPE.REPLY:
-      receiveReply(node, group, view, from);
+      receiveReply(node, route, view, from);
       break;
     case FORWARD_TYPE.PROGRESS:
-      receiveProgress(node, group, view, from);
+      receiveProgress(node, route, view, from);
       break;
     default:
       node.counters.badFrames++;
   }
 }
 
+const bodyOf = ({ bytes, bodyAt, bodyBytes }: PeerFrameView): Uint8Array =>
+  bytes.subarray(bodyAt, bodyAt + bodyBytes);
+
 /** Resends the batches that the leader did not receive, and those whose replies were lost. */
-function receiveProgress(node: NodeState, group: Group, view: PeerFrameView, from: Member): void {
-  const { stream } = group.routing;
+function receiveProgress(node: NodeState, route: Route, view: PeerFrameView, from: Member): void {
+  const { stream } = route.routing;
   const progress = readRequestHead(view.bytes, view.bodyAt, view.bodyAt + view.bodyBytes);
   if (progress?.nonce === LEADER_ADDRESS_NONCE) {
-    receiveLeaderAddress(node, group, view, progress);
+    receiveLeaderAddress(node, route, view, progress);
     return;
   }
   if (progress?.nonce === CREDIT_NONCE) {
-    receiveCredit(node, group, from, progress);
+    if (route.replica !== null) receiveCredit(node, route.replica, from, progress);
     return;
   }
   if (stream === null || progress === null || !sameMember(from, stream.leader)) return;
@@ -308,13 +341,13 @@ function receiveProgress(node: NodeState, group: Group, view: PeerFrameView, fro
     if (batch.sequence > stream.sentSequence) break;
     const isAnswered = batch.sequence < progress.lowestUnanswered && wasSentBeforeQuery(batch);
     if (batch.sequence > progress.sequence ? hasGap : isAnswered) {
-      sendBatch(node, group, stream, batch);
+      sendBatch(node, route, stream, batch);
     }
   }
 }
 
-function receiveReply(node: NodeState, group: Group, view: PeerFrameView, from: Member): void {
-  const { stream } = group.routing;
+function receiveReply(node: NodeState, route: Route, view: PeerFrameView, from: Member): void {
+  const { stream } = route.routing;
   const end = view.bodyAt + view.bodyBytes;
   const reply = readReplyHead(view.bytes, view.bodyAt, end);
   if (stream === null || reply === null || !sameMember(from, stream.leader)) return;
@@ -334,7 +367,7 @@ function receiveReply(node: NodeState, group: Group, view: PeerFrameView, from: 
     if (cursor < 0) return;
     if (row.kind === ROW_KIND.REFUSED && !hasRefusals) {
       hasRefusals = true;
-      retryReads(node, group, batch, refusedForSize(view, reply.count));
+      retryReads(node, route, batch, refusedForSize(view, reply.count));
     }
     deliverRow(node, requests, n, { row, bytes: view.bytes });
   }
@@ -359,7 +392,7 @@ function refusedForSize({ bytes, bodyAt, bodyBytes }: PeerFrameView, count: numb
   return refused;
 }
 
-function deliverRow(
+export function deliverRow(
   node: NodeState,
   { rows }: ReadRows,
   n: number,
@@ -393,11 +426,11 @@ function codeOf({ at, bytes: length }: ReplyRow, bytes: Uint8Array): ErrorCode {
 
 /** When a stream's oldest batch times out, all its requests end as unknown. */
 export function expireForwards(node: NodeState, before: number): void {
-  for (const group of node.groups) {
-    const { stream } = group.routing;
+  for (const route of node.routes) {
+    const { stream } = route.routing;
     if (stream === null || (stream.outstanding[0]?.since ?? node.now) >= before) continue;
     for (const { requests } of stream.outstanding) endUnknown(requests.rows);
     // The leader may still run them. The sequence may have a gap now, so start a new stream.
-    group.routing.stream = null;
+    route.routing.stream = null;
   }
 }

@@ -50,6 +50,8 @@ import type { NodeState } from '../state.ts';
 /** Reserved for each row of a reply. Any error code or number fits. */
 export const ROW_RESERVED_BYTES = 48;
 const NO_BYTES = new Uint8Array(0);
+/** What a batch's flags ask for. `floor` is that of its origins. */
+const NOTHING_ASKED = { isTracked: false, floor: 0 };
 
 interface ServedRow {
   kind: number;
@@ -180,14 +182,14 @@ export class ServedStreams {
   }
 
   /** Opens a batch and returns the requester of its rows. */
-  open(stream: ServedStream, sequence: number, count: number, flags = 0): Requester {
+  open(stream: ServedStream, sequence: number, count: number, asked = NOTHING_ASKED): Requester {
     const rows: ServedRow[] = [];
     for (let row = 0; row < count; row++) {
       rows.push({ kind: ROW_KIND.UNKNOWN, status: 0, revision: 0, value: NO_BYTES, isDone: false });
     }
     const rowsBytes = count * replyRowBytes(ROW_RESERVED_BYTES);
     const spareBytes = this.#replyBytesMax - REPLY_HEAD_BYTES - rowsBytes;
-    const isTracked = (flags & REQUEST_FLAG.RECORD_ORIGINS) !== 0;
+    const { isTracked, floor } = asked;
     const batch = {
       stream,
       nonce: stream.nonce,
@@ -203,7 +205,8 @@ export class ServedStreams {
     };
     stream.batches.set(sequence, batch);
     this.#batches.set(this.#nextBatch, batch);
-    const origin = isTracked ? { node: stream.from.id, nonce: stream.nonce, sequence } : null;
+    const { from, nonce } = stream;
+    const origin = isTracked ? { node: from.id, nonce, sequence, floor } : null;
     return new PeerRequester(this, this.#nextBatch++, origin);
   }
 
@@ -321,6 +324,10 @@ export class ServedStreams {
 
   check(): void {
     for (const stream of this.#streams.values()) checkStream(stream);
+  }
+
+  forgetGroup(group: Group): void {
+    for (const [key, stream] of this.#streams) if (stream.group === group) this.#streams.delete(key);
   }
 
   forgetSilent(before: number): void {
@@ -467,7 +474,10 @@ function execute(
   source: Uint8Array,
   range: { readonly at: number; readonly end: number },
 ): void {
-  const requester = node.served.open(stream, request.sequence, request.count, flags);
+  const { sequence, lowestUnanswered, count } = request;
+  const isTracked = (flags & REQUEST_FLAG.RECORD_ORIGINS) !== 0;
+  const floor = (flags & REQUEST_FLAG.KEEP_RESULTS) === 0 ? 0 : Math.min(lowestUnanswered, sequence);
+  const requester = node.served.open(stream, sequence, count, { isTracked, floor });
   stream.requestBytes += range.end - range.at;
   const command = newCommandView();
   let at = range.at;

@@ -12,31 +12,38 @@
  *    the writes that follow them (reads-from-log.ts).
  * 4. Tracking ends if the follower may have missed a write: a snapshot replaced entries, or an entry
  *    has no origins. The batch then depends on the leader's reply, like an untracked one.
- * 5. Native clients do not wait. They have sessions and can try another node.
+ * 5. Native clients do not wait. They have sessions and can try another node. With several groups
+ *    they do, unless they know the ring: a retry would be out of order with other groups' writes.
+ * 6. With several groups this node may lack the log, so it also asks the new leader (ask-outcomes.ts).
  */
 
 import type { LogIndex } from '../../base/units.ts';
 import { entryCount, entryTerm } from '../../core/entry.ts';
 import { type Origin, readOrigins } from '../../core/forward/origins.ts';
-import type { Group } from '../group.ts';
+import { FEATURE } from '../../core/protocol/wire.ts';
 import { isClosing } from '../lifecycle/stopping.ts';
 import type { Answering } from '../requests/apply.ts';
 import type { Rows } from '../requests/batch.ts';
 import { parkFirst } from '../requests/park.ts';
 import { endUnknown, type Requester, refuseOne } from '../requests/requester.ts';
+import { type Route, termOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
+import { askForOutcomes } from './ask-outcomes.ts';
 import type { ForwardStream, Outstanding } from './follower.ts';
 import { answerReads, type OwnWrites, readsBefore } from './reads-from-log.ts';
 import { requestsOf } from './retry-reads.ts';
 
-export function isRedisClient({ connections }: NodeState, { id }: Requester): boolean {
-  return (connections.find(id)?.protocol.resp ?? null) !== null;
+/** Whether a change of leader is hidden from the client (rule 5). */
+export function isPatient({ connections, routes }: NodeState, { id }: Requester): boolean {
+  const protocol = connections.find(id)?.protocol;
+  if (protocol === undefined) return false;
+  return protocol.resp !== null || (routes.length > 1 && (protocol.features & FEATURE.RING) === 0);
 }
 
-export function hasRedisRequest(node: NodeState, { count, requester }: Rows): boolean {
+export function hasPatientRequest(node: NodeState, { count, requester }: Rows): boolean {
   for (let row = 0; row < count; row++) {
     if (row > 0 && requester[row] === requester[row - 1]) continue;
-    if (isRedisClient(node, requester[row]!)) return true;
+    if (isPatient(node, requester[row]!)) return true;
   }
   return false;
 }
@@ -95,7 +102,7 @@ function answerRows(node: NodeState, batch: Outstanding, origin: Origin, first: 
   }
 }
 
-function endTracking({ outstanding }: ForwardStream): void {
+export function endTracking({ outstanding }: ForwardStream): void {
   for (const batch of outstanding) batch.isTracked = false;
 }
 
@@ -103,52 +110,63 @@ function endTracking({ outstanding }: ForwardStream): void {
  * Runs each turn while the stream's leader is silent or replaced. Ends the requests that cannot or
  * need not wait for their outcome. Returns whether others still wait.
  */
-export function awaitOutcomes(node: NodeState, group: Group, stream: ForwardStream): boolean {
-  if (group.store.appliedIndex !== stream.seenIndex || isClosing(node.stopping)) {
+export function awaitOutcomes(node: NodeState, route: Route, stream: ForwardStream): boolean {
+  if (route.replica?.store.appliedIndex !== stream.seenIndex || isClosing(node.stopping)) {
     endTracking(stream);
   }
+  askForOutcomes(node, route, stream);
   for (const batch of stream.outstanding) {
-    const left = batch.isTracked ? 'redis' : 'none';
+    if (isClosing(node.stopping)) batch.isKept = false;
+    const left = mayLearn(batch) ? 'patient' : 'none';
     if (batch.waitingClients === left) continue;
     batch.waitingClients = left;
     if (left === 'none') endUnknown(batch.requests.rows);
     else endNativeRequests(node, batch.requests.rows);
   }
-  if (!stream.outstanding.some(({ isTracked }) => isTracked)) return false;
-  if (!areOutcomesKnown(group, stream)) return true;
-  routeAgain(node, group, stream);
+  if (!stream.outstanding.some(mayLearn)) return false;
+  if (!areOutcomesKnown(route, stream)) return true;
+  routeAgain(node, route, stream);
   return false;
 }
 
-export const areOutcomesKnown = ({ store }: Group, { term }: ForwardStream): boolean =>
-  store.appliedTerm > term;
+const mayLearn = ({ isTracked, isKept }: Outstanding): boolean => isTracked || isKept;
+
+export function areOutcomesKnown({ replica }: Route, stream: ForwardStream): boolean {
+  const isInLog = (replica?.store.appliedTerm ?? 0) > stream.term;
+  if (!isInLog && stream.isCurrent) return false;
+  return stream.outstanding.every(
+    (batch) => batch.isSettled || (batch.isTracked ? isInLog : !batch.isKept),
+  ) && (isInLog || stream.outstanding.some(mayLearn));
+}
 
 /** Whether new requests must wait, so that they do not overtake those of an earlier term. */
-export const isAwaitingOutcomes = ({ raft, routing }: Group): boolean =>
-  routing.stream !== null && routing.stream.term !== raft.currentTerm;
+export function isAwaitingOutcomes(route: Route): boolean {
+  const { stream } = route.routing;
+  return stream !== null && !stream.isCurrent && stream.term !== termOf(route);
+}
 
 function endNativeRequests(node: NodeState, { count, requester, slot }: Rows): void {
   for (let row = 0; row < count; row++) {
-    if (!isRedisClient(node, requester[row]!)) requester[row]!.endUnknown(slot[row]!);
+    if (!isPatient(node, requester[row]!)) requester[row]!.endUnknown(slot[row]!);
   }
 }
 
 /** Parks the open requests, none of which has had an effect (rules 2 and 3). */
-function routeAgain(node: NodeState, group: Group, { outstanding }: ForwardStream): void {
+function routeAgain(node: NodeState, route: Route, { outstanding }: ForwardStream): void {
   const { connections, scriptCosts } = node;
   const expiredAt = connections.micros - scriptCosts.patienceMs() * 1000;
-  const lastRun = new Map<Requester, number>();
+  const lastRun = new Map<number, number>();
   const again = [];
   for (const batch of outstanding) {
     for (const { request } of requestsOf([batch])) {
       const { requester, slot } = request;
       const slots = connections.find(requester.id)?.slots;
-      if (slots?.isOpen(slot) !== true) continue;
-      if (!lastRun.has(requester)) lastRun.set(requester, slots.lastThatMayHaveRun());
-      if (slot < lastRun.get(requester)! || slots.since[slots.at(slot)]! < expiredAt) {
+      if (slots === undefined || !requester.isOpen(slot)) continue;
+      if (!lastRun.has(requester.id)) lastRun.set(requester.id, slots.lastThatMayHaveRun(route.id));
+      if (slot < lastRun.get(requester.id)! || slots.since[slots.at(slot)]! < expiredAt) {
         refuseOne(node, requester, slot, 'UNAVAILABLE');
       } else again.push({ request, since: batch.since });
     }
   }
-  parkFirst(node, group, again);
+  parkFirst(node, route, again);
 }

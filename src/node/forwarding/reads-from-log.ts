@@ -17,6 +17,7 @@ import { ReadBatchBuilder, type ReadRows, type Rows } from '../requests/batch.ts
 import type { Requester } from '../requests/requester.ts';
 import type { NodeState } from '../state.ts';
 import type { ForwardStream, Outstanding } from './follower.ts';
+import { isPatient } from './outcomes.ts';
 
 /** Writes of an unanswered batch that are in the entry about to be applied. */
 export interface OwnWrites {
@@ -32,7 +33,7 @@ export function readsBefore(
 ): ReadRows | null {
   if (writes.length === 0 || !stream.readsFromLog) return null;
   const reads = new ReadBatchBuilder();
-  const mayRun = readFilter(node);
+  const mayRun = readFilter(node, stream);
   const command = newCommandView();
   for (const { batch: last, origin } of writes) {
     for (const batch of stream.outstanding) {
@@ -54,14 +55,13 @@ export function readsBefore(
 }
 
 /** Rule 2. */
-function readFilter({ connections }: NodeState): (requester: Requester, slot: number) => boolean {
-  const lastRun = new Map<Requester, number>();
-  return (requester, slot) => {
-    const connection = connections.find(requester.id);
-    if (connection === null || connection.protocol.resp === null) return false;
-    if (!connection.slots.isOpen(slot)) return false;
-    if (!lastRun.has(requester)) lastRun.set(requester, connection.slots.lastThatMayHaveRun());
-    return slot > lastRun.get(requester)!;
+function readFilter(node: NodeState, { group }: ForwardStream) {
+  const lastRun = new Map<number, number>();
+  return (requester: Requester, slot: number): boolean => {
+    if (!isPatient(node, requester) || !requester.isOpen(slot)) return false;
+    const { id, slots } = node.connections.find(requester.id)!;
+    if (!lastRun.has(id)) lastRun.set(id, slots.lastThatMayHaveRun(group));
+    return slot > lastRun.get(id)!;
   };
 }
 
@@ -73,7 +73,7 @@ export function answerReads(
   first: number,
 ): void {
   const { reads } = node.storeOut;
-  const mayRun = readFilter(node);
+  const mayRun = readFilter(node, stream);
   for (let row = 0; row < count && stream.readsFromLog; row++) {
     if (!mayRun(requester[row]!, slot[row]!)) continue;
     if (reads.isShort(first + row)) stream.readsFromLog = false;

@@ -13,11 +13,10 @@
 
 import { newCommandView, readCommand } from '../../core/command.ts';
 import { isRead } from '../../core/types.ts';
-import type { Group } from '../group.ts';
-import { wholeOf } from '../requests/all-groups.ts';
 import type { RoutedRequest, Rows } from '../requests/batch.ts';
 import { park } from '../requests/park.ts';
-import type { Requester } from '../requests/requester.ts';
+import { type Requester, wholeOf } from '../requests/requester.ts';
+import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import type { Outstanding } from './follower.ts';
 
@@ -33,18 +32,18 @@ interface ForwardedRequest {
 /** `refused`: the rows of `batch` whose values did not fit into the leader's reply. */
 export function retryReads(
   node: NodeState,
-  group: Group,
+  route: Route,
   batch: Outstanding,
   refused: ReadonlySet<number>,
 ): void {
   if (refused.size === 0) return;
-  const stream = group.routing.stream!;
+  const stream = route.routing.stream!;
   const { outstanding, nextSequence } = stream;
   // A paused entry may hold older results for these reads (reads-from-log.ts).
-  if (group.store.paused !== null) stream.readsFromLog = false;
+  if ((route.replica?.store.paused ?? null) !== null) stream.readsFromLog = false;
   const later = outstanding.filter(({ sequence }) => sequence > batch.sequence);
   if (later.length < nextSequence - 1 - batch.sequence) return;
-  const parked = new Set(group.routing.parked.map(({ requester }) => wholeOf(requester)));
+  const parked = new Set(route.routing.parked.map(({ requester }) => wholeOf(requester)));
   const reads: ForwardedRequest[] = [];
   /** For each requester, the position in `reads` of its first read to retry. */
   const first = new Map<Requester, number>();
@@ -63,7 +62,7 @@ export function retryReads(
   for (const [at, { rows, row, request }] of reads.entries()) {
     if (at < (first.get(wholeOf(request.requester)) ?? reads.length)) continue;
     rows.slot[row] = RETRIED;
-    park(node, group, request);
+    park(node, route, request);
   }
 }
 

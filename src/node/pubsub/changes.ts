@@ -13,6 +13,10 @@ import { failureText } from '../../core/commands/failures.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import { type Change, commandOf } from '../../core/protocol/resp/pubsub.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
+import { isFollowed, isLeaderless, readIndex, reportedIndex, wantReports } from '../feeds/progress.ts';
+import { KIND } from '../feeds/report.ts';
+import type { Route } from '../route.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { knownLevel } from '../replication/feature-level.ts';
 import type { NodeState } from '../state.ts';
@@ -28,7 +32,7 @@ interface Batch {
   readonly round: number;
   readonly since: number;
   readonly subscribers: readonly Subscriber[];
-  /** By position in the node's groups. */
+  /** By group. */
   indexes: readonly number[] | null;
 }
 
@@ -151,24 +155,36 @@ export const hasPubSub = (node: NodeState): boolean =>
 
 const knowsUsers = ({ connections }: NodeState): boolean => connections.logins.users.isKnown;
 
-export function readIndexes(node: NodeState, round: number): number[] | null {
+/** If such a group comes back, its feed begins with a break. */
+const isLeftOut = (node: NodeState, route: Route): boolean =>
+  route.id !== CATALOG_GROUP && isLeaderless(node, route);
+
+function readIndexes(node: NodeState, round: number): number[] | null {
   if (!hasPubSub(node)) return null;
-  const indexes = node.groups.map((group) => node.pubsub.links.readIndex(node, group, round));
+  const indexes = node.routes.map((it) => (isLeftOut(node, it) ? 0 : readIndex(node, it, round)));
   return indexes.every((index) => index !== null) ? indexes : null;
 }
 
 /** A paused entry has published only some of its messages. */
-export const hasApplied = ({ groups, pausedJob }: NodeState, indexes: readonly number[]): boolean =>
-  pausedJob === null &&
-  groups.every(
-    ({ store, rebuild }, at) => rebuild === null && store.appliedIndex >= (indexes[at] ?? 0),
+const hasApplied = (node: NodeState, indexes: readonly number[]): boolean =>
+  node.pausedJob === null &&
+  node.routes.every(
+    (route) =>
+      isLeftOut(node, route) ||
+      (isFollowed(route, KIND.MESSAGES) && reportedIndex(route) >= (indexes[route.id] ?? 0)),
   );
+
+function isUpToDate(node: NodeState, route: Route): boolean {
+  const { replica, routing } = route;
+  if (!isFollowed(route, KIND.MESSAGES)) return isLeftOut(node, route);
+  if (routing.feed.isRemote) return routing.feed.currentAt !== null;
+  return replica!.store.appliedTerm === replica!.raft.currentTerm;
+}
 
 /** A node that replays old entries must not get a subscriber. */
 function immediateFault(node: NodeState): string | null {
-  const isCurrent = node.groups.every(
-    ({ store, raft, rebuild }) => rebuild === null && store.appliedTerm === raft.currentTerm,
-  );
+  for (const route of node.routes) wantReports(node, route, KIND.MESSAGES);
+  const isCurrent = node.routes.every((route) => isUpToDate(node, route));
   if (!isCurrent || isCutOff(node) || !knowsUsers(node)) return failureText('UNAVAILABLE');
   return hasPubSub(node) ? null : failureText('FEATURE_LEVEL_TOO_LOW');
 }

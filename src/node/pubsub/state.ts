@@ -15,6 +15,7 @@ export interface PubSubState {
   readonly changes: Changes;
   /** The stores add their committed messages to it, while there are subscribers. */
   readonly published: Published[];
+  isListening: boolean;
   /** The topics that keyspace notifications can reach. */
   readonly keyspace: ReadonlySet<Topic>;
   readonly fanOut: FanOut;
@@ -39,6 +40,7 @@ export function newPubSub({ subscriptionBytesMax, messageBytesMax }: NodeConfig)
     subscribers,
     changes: new Changes(),
     published: [],
+    isListening: false,
     keyspace,
     fanOut: new FanOut(subscribers, outgoing, messageBytesMax),
     outgoing,

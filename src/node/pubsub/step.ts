@@ -12,6 +12,8 @@ import { Budget } from '../../core/budget.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { NOTIFICATIONS_LOST } from '../../core/store/notifier.ts';
 import type { Member } from '../../core/types.ts';
+import { wantReports } from '../feeds/progress.ts';
+import { KIND } from '../feeds/report.ts';
 import type { NodeState } from '../state.ts';
 import { hasPubSub } from './changes.ts';
 import { PUBSUB_TYPE, readCounts, readHead, readPositions } from './codec.ts';
@@ -42,6 +44,9 @@ export function servePubSub(node: NodeState): void {
   }
   const { subscribers, changes, fanOut, outgoing, links } = pubsub;
   const { turnWorkMax, heartbeatMs, electionTimeoutMs } = node.config;
+  if (subscribers.byConnection.size > 0) {
+    for (const route of node.routes) wantReports(node, route, KIND.MESSAGES);
+  }
   takeMessages(node);
   subscribers.removeLeavers(new Budget(turnWorkMax), (it) => disconnect(node, it));
   changes.beforeFanOut(node);
@@ -50,7 +55,7 @@ export function servePubSub(node: NodeState): void {
   outgoing.send(connections, subscribers, new Budget(turnWorkMax));
   connections.flush(node.now);
   const isListening = subscribers.byConnection.size > 0;
-  node.storeOut.messages = isListening ? pubsub.published : null;
+  pubsub.isListening = isListening;
   const idleMs = isListening ? electionTimeoutMs : null;
   if (hasPubSub(node)) links.send(node, hasRounds(node) ? heartbeatMs : idleMs);
   else links.deadline = Number.POSITIVE_INFINITY;

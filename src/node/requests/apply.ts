@@ -21,7 +21,7 @@ import { noteApplied } from '../repair/hash-checks.ts';
 import { rebuildIfQuarantined } from '../repair/rebuild.ts';
 import { isTooNew, TOO_NEW } from '../replication/feature-level.ts';
 import { failNode, type NodeState } from '../state.ts';
-import { prepareReports } from '../watch/entries.ts';
+import { beginReports } from '../feeds/entries.ts';
 import { beginRetry, isRetryDue, retryNext } from './expiring-reads.ts';
 import {
   hasSafeReads,
@@ -101,11 +101,11 @@ function applyEntry(node: NodeState, group: Group, index: LogIndex, entry: Uint8
         ? answeringForwarded(node, stream, entry)
         : NO_ANSWERS;
   const firstRow = node.storeOut.writes.count;
-  prepareReports(node, group);
+  const endReports = beginReports(node, group);
   runJob(node, group, { kind: 'apply', entry, reads }, () => {
     answer();
-    const { requests } = node.waiters;
-    if (requests.hasWrites) requests.noteApplied(node, group, entry, firstRow);
+    if (node.routes.length > 1) group.routing.kept.note(node, entry, firstRow);
+    endReports(node, group, entry, firstRow);
     // A stream that began during the entry has nothing in it.
     if (group.routing.stream !== null) group.routing.stream.seenIndex = index;
     for (const other of waiting) if (other !== ours) refuseWaiting(node, other);

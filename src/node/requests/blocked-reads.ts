@@ -16,7 +16,7 @@ import { stepRaft } from '../replication/step-raft.ts';
 import type { NodeState } from '../state.ts';
 import { ReadBatchBuilder, type Rows } from './batch.ts';
 import { resolveReadRounds } from './reads.ts';
-import { forgetReads, type Requester, refuse } from './requester.ts';
+import { forgetReads, type Requester, refuse, wholeOf } from './requester.ts';
 
 /** Runs after a read has timed out: refuses all reads that wait for uncommitted entries. */
 export function refuseBlockedReads(node: NodeState, group: Group): void {
@@ -58,11 +58,11 @@ export function takeUnblockedReads(group: Group): ReadBatchBuilder {
 /** The requesters whose reads must see an uncommitted entry. All peers count as one writer. */
 function blockedRequesters(group: Group, reads: Rows): Set<Requester> {
   const writes = group.batch.writes.rows;
-  const writers = new Set(writes.requester.slice(0, writes.count));
+  const writers = new Set(writes.requester.slice(0, writes.count).map(wholeOf));
   const isPeerWriting = [...writers].some((writer) => writer.kind === 'peer');
   const blocked = new Set<Requester>();
   for (const requester of new Set(reads.requester.slice(0, reads.count))) {
-    const isWriting = writers.has(requester) || (requester.kind === 'peer' && isPeerWriting);
+    const isWriting = writers.has(wholeOf(requester)) || (requester.kind === 'peer' && isPeerWriting);
     if (isWriting || requester.lastEntry(group.id) > group.raft.commitIndex) blocked.add(requester);
   }
   return blocked;

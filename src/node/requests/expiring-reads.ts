@@ -18,11 +18,11 @@ import type { Group, SafeReads } from '../group.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import type { NodeState } from '../state.ts';
 import { ReadBatchBuilder } from './batch.ts';
-import { answerRow, type Requester, refuse } from './requester.ts';
+import { answerRow, type Requester, refuse, wholeOf } from './requester.ts';
 import { runJob } from './store-jobs.ts';
 
 const keyOf = (requester: Requester): Requester | 'peer' =>
-  requester.kind === 'peer' ? 'peer' : requester;
+  requester.kind === 'peer' ? 'peer' : wholeOf(requester);
 
 /** Answers the evaluated reads that need not wait, and keeps the others. */
 export function answerOrDelay(

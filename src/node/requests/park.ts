@@ -1,7 +1,8 @@
 /** A bounded queue of requests that wait to be routed (route.ts). */
 
 import type { Millis } from '../../base/units.ts';
-import type { Group, Parked } from '../group.ts';
+import type { Parked } from '../group.ts';
+import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import type { RoutedRequest } from './batch.ts';
 import { refuseOne } from './requester.ts';
@@ -9,35 +10,35 @@ import { refuseOne } from './requester.ts';
 /** Only requests of this node's clients may wait. Forwarded ones are refused. */
 export function park(
   node: NodeState,
-  group: Group,
+  route: Route,
   request: RoutedRequest,
   since = node.now,
 ): void {
   const { requester, slot, operation, source, at, bytes } = request;
   const { parkedMax, waitingBytesMax } = node.config;
   const isFull =
-    group.routing.parked.length >= parkedMax || group.routing.parkedBytes + bytes > waitingBytesMax;
+    route.routing.parked.length >= parkedMax || route.routing.parkedBytes + bytes > waitingBytesMax;
   if (requester.kind === 'peer' || isFull) {
     refuseOne(node, requester, slot, requester.kind === 'peer' ? 'UNAVAILABLE' : 'OVERLOADED');
     return;
   }
   const command = source.slice(at, at + bytes);
-  group.routing.parkedBytes += bytes;
-  group.routing.parked.push({ since, requester, slot, operation, command });
+  route.routing.parkedBytes += bytes;
+  route.routing.parked.push({ since, requester, slot, operation, command });
 }
 
 /** Parks requests ahead of those that already wait. */
 export function parkFirst(
   node: NodeState,
-  group: Group,
+  route: Route,
   earlier: readonly { readonly request: RoutedRequest; readonly since: Millis }[],
 ): void {
-  const later = takeParked(group);
-  for (const { request, since } of earlier) park(node, group, request, since);
-  for (const parked of later) park(node, group, requestOf(parked), parked.since);
+  const later = takeParked(route);
+  for (const { request, since } of earlier) park(node, route, request, since);
+  for (const parked of later) park(node, route, requestOf(parked), parked.since);
 }
 
-export function takeParked({ routing }: Group): Parked[] {
+export function takeParked({ routing }: Route): Parked[] {
   const { parked } = routing;
   routing.parked = [];
   routing.parkedBytes = 0;
@@ -50,8 +51,9 @@ export function requestOf({ requester, slot, operation, command }: Parked): Rout
 
 /** A closing node refuses its parked requests, so that clients try another node. */
 export function refuseParked(node: NodeState): void {
-  for (const group of node.groups) {
-    for (const { requester, slot } of takeParked(group))
+  node.heldPublishes.refuseAll(node);
+  for (const route of node.routes) {
+    for (const { requester, slot } of takeParked(route))
       refuseOne(node, requester, slot, 'UNAVAILABLE');
   }
 }

@@ -12,19 +12,19 @@ import { NOBODY, type NodeId } from '../../base/units.ts';
 import type { ForwardRequest } from '../../core/forward/codec.ts';
 import { readLeaderAddress } from '../../core/forward/leader-address.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
-import type { Group } from '../group.ts';
+import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 
 export function receiveLeaderAddress(
   node: NodeState,
-  group: Group,
+  route: Route,
   { bytes, bodyAt, bodyBytes }: PeerFrameView,
   { term, count }: ForwardRequest,
 ): void {
-  if (term !== group.raft.currentTerm || term === group.routing.advertised?.term) return;
+  if (term !== route.replica?.raft.currentTerm || term === route.routing.advertised?.term) return;
   const address = readLeaderAddress(bytes.subarray(bodyAt, bodyAt + bodyBytes), count);
   if (address === null) node.counters.badFrames++;
-  else group.routing.advertised = { term: group.raft.currentTerm, address };
+  else route.routing.advertised = { term: route.replica.raft.currentTerm, address };
 }
 
 /** Null: no address is known for `leader`. */

@@ -23,6 +23,8 @@ export interface Requester {
   readonly id: number;
   /** The forwarded batch, if its sender wants it named in the entries of its writes. */
   readonly origin: BatchName | null;
+  /** For a part of a request (spread.ts): the connection's own requester. */
+  readonly whole?: Requester;
   /** Whether the request still waits for its reply. */
   isOpen(slot: number): boolean;
   /** Replies with the result in `row` of `lane`. */
@@ -38,6 +40,12 @@ export interface Requester {
   /** The newest entry of the group that its next read must see. */
   lastEntry(group: GroupId): LogIndex;
 }
+
+/** The id of a requester that works for no connection, and is asked for nothing. */
+export const ERRAND_ID = -2;
+
+/** The requester whose connection orders this one's requests. */
+export const wholeOf = (requester: Requester): Requester => requester.whole ?? requester;
 
 /** Answers the rows with the results in `lane`, starting at `first`. */
 export function answerAll(node: NodeState, rows: Rows, lane: ResultLane, first: number): void {

@@ -1,18 +1,18 @@
 /**
  * Routes each request of the turn to where it runs.
  *
- * Requests of one connection take the same route in arrival order. If one waits for a leader, the
- * later ones wait too.
+ * A connection's requests to one group take the same route in arrival order. If one waits for a
+ * leader, the later ones wait too.
  */
 
 import type { Failure } from '../../base/errors.ts';
-import { NOBODY } from '../../base/units.ts';
+import { type GroupId, NOBODY } from '../../base/units.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
-import { FLAG } from '../../core/protocol/wire.ts';
-import { isCommandList, isRead, isTransaction } from '../../core/types.ts';
+import { FEATURE, FLAG } from '../../core/protocol/wire.ts';
+import { CATALOG_GROUP, isRead } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { endStaleStreams, forward } from '../forwarding/follower.ts';
-import { isAwaitingOutcomes, isRedisClient } from '../forwarding/outcomes.ts';
+import { isAwaitingOutcomes, isPatient } from '../forwarding/outcomes.ts';
 import { type Group, isLeading, isTransferring } from '../group.ts';
 import { isClosing } from '../lifecycle/stopping.ts';
 import { isTied } from '../repair/hash-checks.ts';
@@ -20,22 +20,24 @@ import { levelRefusal } from '../replication/feature-level.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { addWaiter, takeWait } from '../waiters/arrival.ts';
 import { batchAlike, startsAlike } from './alike.ts';
-import { isForAllGroups, partsOf } from './all-groups.ts';
 import type { RoutedRequest } from './batch.ts';
 import { ageOf } from './freshness.ts';
 import { park, requestOf, takeParked } from './park.ts';
 import { addToBatch } from './propose.ts';
 import { refuseOne } from './requester.ts';
-import { withSources } from './script-groups.ts';
+import { Errand, type Spread, sendErrands, sendParts } from './spread.ts';
 import { noteWrite } from './throttle.ts';
-import { ownerOfCommands, ownerOfTransaction } from './transactions.ts';
+import { SEVERAL } from '../clients/slots.ts';
+import { leaderOf, type Route, servingReplica } from '../route.ts';
+import { COMMAND } from '../../core/commands/row.ts';
 import { mayHoldRequests } from './users.ts';
 
 const REMOVED = 'this node was removed from the cluster';
 
 export function routeRequests(node: NodeState): void {
   endStaleStreams(node);
-  for (const group of node.groups) unpark(node, group);
+  for (const route of node.routes) unpark(node, route);
+  if (node.heldPublishes.byConnection.size > 0) node.heldPublishes.release(node, send);
   const { out } = node.connections;
   const { requests } = out;
   let request: RoutedRequest | null = null;
@@ -46,10 +48,8 @@ export function routeRequests(node: NodeState): void {
     request ??= { requester, slot: 0, operation: 0, source: requests.commands, at: 0, bytes: 0 };
     routeRow(node, connection, row, request);
     if (!startsAlike(node, row)) continue;
-    const group = groupOf(node, row, request);
-    if (group !== null && group !== 'CROSSSLOT') {
-      row = batchAlike(node, group, connection, { row, request });
-    }
+    const group = findGroup(node, CATALOG_GROUP);
+    if (group !== null) row = batchAlike(node, group, connection, { row, request });
   }
   for (const { connection } of out.closes) node.connections.close(connection);
   out.clear();
@@ -85,40 +85,105 @@ function routeCommand(
   request: RoutedRequest,
 ): void {
   const { slot, operation } = request;
-  const wait = takeWait(connection, node.connections.out.requests.flags[row]!);
-  // A pop may wait for keys of several groups.
-  const group = wait?.kind === 'pop' ? (node.groups[0] ?? null) : groupOf(node, row, request);
-  if (group === 'CROSSSLOT') {
-    refuseOne(node, request.requester, slot, group);
-    return;
-  }
   const flags = node.connections.out.requests.flags[row]!;
+  const wait = takeWait(connection, flags);
   const { isKnown } = node.connections.logins.users;
   const isServing = node.phase === 'serving' && (isKnown || mayHold(node, flags));
   const isMember = node.roster.standing === 'member';
-  if (group === null || !isServing || !isMember || isClosing(node.stopping)) {
+  if (node.ring === null || !isServing || !isMember || isClosing(node.stopping)) {
     const detail = node.roster.standing === 'removed' ? REMOVED : null;
     node.connections.refuse(connection.id, slot, { code: 'UNAVAILABLE', detail });
     return;
   }
+  // A pop may wait for keys of several groups.
+  const isPlanned = node.ring.isSplit && wait?.kind !== 'pop';
+  const isExec = (flags & RESP_FLAG.EXEC) !== 0;
+  const plan = isPlanned ? node.planner.plan(node, request, isExec) : CATALOG_GROUP;
+  if (plan === 'CROSSSLOT') {
+    refuseOne(node, request.requester, slot, plan);
+    return;
+  }
   count(node, operation);
   if (wait !== null) {
+    connection.slots.group[connection.slots.at(slot)] = SEVERAL;
     addWaiter(node, connection, wait, request);
     return;
   }
-  const send = isKnown ? execute : park;
-  const mayNeedOthers = node.ring!.isSplit && isCommandList(operation);
-  const whole = mayNeedOthers ? withSources(node, group, request) : request;
-  const isStale = (flags & FLAG.STALE) !== 0 && isRead(operation);
-  if (!isStale && (flags & FLAG.REDIRECT) !== 0 && !isLeading(group)) {
-    node.connections.redirect(connection, slot, group.raft.leader);
-  } else if (mayNeedOthers && isForAllGroups(request)) {
-    const parts = partsOf(node.groups, group, request);
-    if (isStale) readStaleInAll(node, connection, parts);
-    else for (const each of parts) send(node, each.group, each.part);
-  } else if (isStale) readStale(node, group, connection, whole);
-  else send(node, group, whole);
+  if (isPlanned) routePlanned(node, connection, request, plan);
+  else routeTo(node, node.routes[CATALOG_GROUP]!, connection, request);
   if (!isRead(operation)) noteWrite(node.throttle.turn, connection, request.bytes);
+}
+
+function routePlanned(
+  node: NodeState,
+  connection: Connection,
+  request: RoutedRequest,
+  plan: GroupId | Spread,
+): void {
+  const { planner, heldPublishes } = node;
+  const { slots, requester } = connection;
+  const at = slots.at(request.slot);
+  const { flags } = planner;
+  if (!isRead(request.operation)) {
+    sendErrands(node, requester, planner.sessions.errandsFor(node, request), send);
+  }
+  if (typeof plan !== 'number') {
+    slots.group[at] = plan.parts.length > 1 ? SEVERAL : plan.parts[0]!.group;
+    sendParts(node, request, plan, isStale(connection, request) ? sendStale : send);
+    sendErrands(node, requester, plan.errands, send);
+    return;
+  }
+  slots.group[at] = plan;
+  const isMessage = plan === CATALOG_GROUP && (flags & COMMAND.PUBLISHES) !== 0;
+  if (isMessage && heldPublishes.hold(connection, request)) return;
+  routeTo(node, node.routes[plan]!, connection, request);
+  if (planner.mayLoadScripts && slots.isOpen(request.slot)) {
+    sendErrands(node, requester, planner.scripts.errandsFor(node, request, plan), send);
+  }
+}
+
+const isStale = ({ slots }: Connection, { slot, operation }: RoutedRequest): boolean =>
+  isRead(operation) && (slots.flags[slots.at(slot)]! & FLAG.STALE) !== 0;
+
+function routeTo(node: NodeState, route: Route, connection: Connection, request: RoutedRequest) {
+  if (isStale(connection, request)) sendStale(node, route.id, request);
+  else if (wantsRedirect(node, route, connection, request.slot) && !isLeadingHere(route)) {
+    node.connections.redirect(connection, request.slot, leaderOf(node, route)?.id ?? NOBODY);
+  } else send(node, route.id, request);
+}
+
+/** With several groups no node leads them all. Only a client that knows the ring is redirected. */
+function wantsRedirect({ ring }: NodeState, { id }: Route, connection: Connection, slot: number) {
+  const { slots, protocol } = connection;
+  if ((slots.flags[slots.at(slot)]! & FLAG.REDIRECT) === 0) return false;
+  return !ring!.isSplit || (id !== CATALOG_GROUP && (protocol.features & FEATURE.RING) !== 0);
+}
+
+const isLeadingHere = ({ replica }: Route): boolean => replica !== null && isLeading(replica);
+
+function send(node: NodeState, group: GroupId, request: RoutedRequest): void {
+  if (node.connections.logins.users.isKnown) execute(node, node.routes[group]!, request);
+  else park(node, node.routes[group]!, request);
+}
+
+/** A node without a replica reads through the leader. A reply is as old as its oldest part. */
+function sendStale(node: NodeState, id: GroupId, request: RoutedRequest): void {
+  const group = servingReplica(node.routes[id]!);
+  if (group === null || (node.ring!.isSplit && group.store.settings === null)) {
+    send(node, id, request);
+    return;
+  }
+  const { slots, id: connection } = node.connections.find(request.requester.id)!;
+  const code = levelRefusal(group, request);
+  const fault = faultOf(group) ?? (code === null ? null : { code, detail: null });
+  if (fault !== null) {
+    node.connections.refuse(connection, request.slot, fault);
+    return;
+  }
+  const at = slots.at(request.slot);
+  slots.staleMs[at] = Math.max(slots.staleMs[at]!, ageOf(node, group));
+  group.batch.staleReads.append(request.source, request.at, request.bytes, 0);
+  group.batch.staleReads.rows.push(request.requester, request.slot);
 }
 
 /** A client that takes a stale read or a redirect is better served by another node. */
@@ -128,23 +193,6 @@ const mayHold = (node: NodeState, flags: number): boolean =>
 function count(node: NodeState, operation: number): void {
   if (isRead(operation)) node.counters.gets++;
   else node.counters.puts++;
-}
-
-function groupOf(node: NodeState, row: number, request: RoutedRequest): Group | 'CROSSSLOT' | null {
-  if (node.ring === null) return null;
-  if (isTransaction(request.operation) && node.ring.isSplit) {
-    const flags = node.connections.out.requests.flags[row]!;
-    if ((flags & RESP_FLAG.SPANS_KEYS) !== 0) return 'CROSSSLOT';
-    const owner = ownerOfTransaction(node.ring, request);
-    return owner === null ? 'CROSSSLOT' : findGroup(node, owner);
-  }
-  if (isCommandList(request.operation) && node.ring.isSplit) {
-    const owner = ownerOfCommands(node.ring, request);
-    return owner === null ? 'CROSSSLOT' : findGroup(node, owner);
-  }
-  const { commands, keyAt, keyBytes } = node.connections.out.requests;
-  const from = keyAt[row]!;
-  return findGroup(node, node.ring.ownerOf(commands, from, from + keyBytes[row]!));
 }
 
 /** Why this node cannot serve reads from the group's state, or null. */
@@ -157,58 +205,37 @@ function faultOf(group: Group): Failure | null {
 }
 
 /** Batches the request if we lead, forwards it if we know the leader, and parks it otherwise. */
-export function execute(node: NodeState, group: Group, request: RoutedRequest): void {
-  if (group.routing.parked.length > 0 || isAwaitingOutcomes(group)) park(node, group, request);
-  else if (isTransferring(group) && isRedisWrite(node, request)) park(node, group, request);
-  else if (isLeading(group)) addToBatch(node, group, request);
-  else if (group.raft.leader !== NOBODY && request.requester.kind === 'client')
-    forward(node, group, request);
-  else park(node, group, request);
-}
-
-const isRedisWrite = (node: NodeState, { operation, requester }: RoutedRequest): boolean =>
-  !isRead(operation) && isRedisClient(node, requester);
-
-function readStale(
-  node: NodeState,
-  group: Group,
-  connection: Connection,
-  request: RoutedRequest,
-): void {
-  const { slots } = connection;
-  const code = levelRefusal(group, request);
-  const fault = faultOf(group) ?? (code === null ? null : { code, detail: null });
-  if (fault !== null) {
-    node.connections.refuse(connection.id, request.slot, fault);
-    return;
+export function execute(node: NodeState, route: Route, request: RoutedRequest): void {
+  const { replica, routing } = route;
+  if (routing.parked.length > 0 || isAwaitingOutcomes(route)) park(node, route, request);
+  else if (replica !== null && isLeading(replica)) {
+    const mustWait = isTransferring(replica) && isPatientWrite(node, request);
+    if (mustWait) park(node, route, request);
+    else addToBatch(node, replica, request);
+  } else {
+    const { stream } = routing;
+    const leader = stream?.isCurrent === true ? stream.leader : leaderOf(node, route);
+    if (leader !== null && request.requester.kind === 'client') {
+      forward(node, route, leader, request);
+    } else park(node, route, request);
   }
-  slots.staleMs[slots.at(request.slot)] = ageOf(node, group);
-  group.batch.staleReads.append(request.source, request.at, request.bytes, 0);
-  group.batch.staleReads.rows.push(request.requester, request.slot);
 }
 
-/** The reply is as old as its oldest part. */
-function readStaleInAll(
-  node: NodeState,
-  connection: Connection,
-  parts: ReturnType<typeof partsOf>,
-): void {
-  const { slots } = connection;
-  const { slot } = parts[0]!.part;
-  for (const { group, part } of parts) {
-    readStale(node, group, connection, part);
-    if (!slots.isOpen(slot)) return;
-  }
-  slots.staleMs[slots.at(slot)] = Math.max(...parts.map(({ group }) => ageOf(node, group)));
-}
+const isPatientWrite = (node: NodeState, { operation, requester }: RoutedRequest): boolean =>
+  !isRead(operation) && (requester instanceof Errand || isPatient(node, requester));
+
+/** Whether a request that is not parked would go to a leader now. */
+export const hasLeader = (node: NodeState, route: Route): boolean =>
+  !isAwaitingOutcomes(route) &&
+  node.connections.logins.users.isKnown &&
+  leaderOf(node, route) !== null &&
+  (route.replica === null || !isTransferring(route.replica));
 
 /** Once there is a leader and the users are current, parked requests run before new ones. */
-function unpark(node: NodeState, group: Group): void {
-  if (group.routing.parked.length === 0 || isAwaitingOutcomes(group)) return;
-  if (!node.connections.logins.users.isKnown) return;
-  if (isTransferring(group) || (!isLeading(group) && group.raft.leader === NOBODY)) return;
-  for (const parked of takeParked(group)) {
+function unpark(node: NodeState, route: Route): void {
+  if (route.routing.parked.length === 0 || !hasLeader(node, route)) return;
+  for (const parked of takeParked(route)) {
     // A request that was refused meanwhile must not be applied.
-    if (parked.requester.isOpen(parked.slot)) execute(node, group, requestOf(parked));
+    if (parked.requester.isOpen(parked.slot)) execute(node, route, requestOf(parked));
   }
 }

@@ -1,6 +1,8 @@
 /** How requests reach a group's leader when this node does not lead. */
 import type { Term } from '../../base/units.ts';
+import { Feed, Journal } from '../feeds/state.ts';
 import type { ForwardStream } from '../forwarding/follower.ts';
+import { KeptResults } from '../forwarding/kept-results.ts';
 import type { Parked } from '../group.ts';
 
 export interface Routing {
@@ -10,6 +12,10 @@ export interface Routing {
   stream: ForwardStream | null;
   /** The client address that the leader of a term advertised. */
   advertised: { readonly term: Term; readonly address: string } | null;
+  /** What the replica remembers for other nodes. */
+  readonly kept: KeptResults;
+  readonly journal: Journal;
+  readonly feed: Feed;
 }
 
 export const newRouting = (): Routing => ({
@@ -17,4 +23,7 @@ export const newRouting = (): Routing => ({
   parkedBytes: 0,
   stream: null,
   advertised: null,
+  kept: new KeptResults(),
+  journal: new Journal(),
+  feed: new Feed(),
 });

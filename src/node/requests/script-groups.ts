@@ -1,55 +1,69 @@
 /**
- * Each group has its own loaded scripts. So EVALSHA becomes EVAL if this node finds the script only
- * in another group.
+ * Each group has its own loaded scripts, and clients expect one cache.
+ *
+ * 1. SCRIPT LOAD and SCRIPT FLUSH run in all groups. SCRIPT EXISTS asks the catalog's.
+ * 2. An EVAL whose script this node's catalog group lacks also loads it in the other groups, ahead
+ *    of the connection's next request. If that fails, clients answer NOSCRIPT with another EVAL.
  */
+import { sha1Hex } from '../../base/sha1.ts';
+import type { GroupId } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
-import { Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
-import { CommandList, LIST_HEAD_BYTES } from '../../core/commands/list.ts';
-import { COMMAND, hasFlag } from '../../core/commands/row.ts';
-import { SHA_BYTES } from '../../core/commands/scripts.ts';
+import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { encodeCommandList } from '../../core/commands/list.ts';
 import { loadedSource } from '../../core/store/scripts/library.ts';
-import { TX_BYTES_MAX } from '../../core/transaction.ts';
-import type { Group } from '../group.ts';
-import type { NodeState } from '../state.ts';
+import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
+import { findGroup, type NodeState } from '../state.ts';
 import type { RoutedRequest } from './batch.ts';
-import { listOf, viewOf, withCommand } from './transactions.ts';
+import type { Part, Spread } from './spread.ts';
+import { commandOf, listOf } from './transactions.ts';
 
-/** Returns the request itself if nothing changes. */
-export function withSources(node: NodeState, group: Group, request: RoutedRequest): RoutedRequest {
-  const list = listOf(request);
-  if (list === null || (list.flags & COMMAND.SCRIPT) === 0) return request;
-  const copy = new CommandList();
-  for (let left = list.conditions; left > 0; left--) {
-    list.nextCondition();
-    const { database, kind, revision, bytes, keyAt, keyBytes } = list;
-    copy.addCondition({ database, kind, revision, key: bytes.subarray(keyAt, keyAt + keyBytes) });
-  }
-  let isChanged = false;
-  for (let left = list.commands; left > 0 && copy.used <= TX_BYTES_MAX; left--) {
-    const command = list.next();
-    const isBySha = hasFlag(command, COMMAND.SCRIPT) && command.name.startsWith('evalsha');
-    const words = isBySha ? wordsWithSource(node, group, command.name, list.args) : null;
-    isChanged ||= words !== null;
-    copy.add(words ?? list.args, command.flags, list.database, list.isResp3);
-  }
-  if (!isChanged || copy.used + list.rightsBytes > TX_BYTES_MAX) return request;
-  const view = viewOf(request);
-  const rightsAt = view.valueAt + LIST_HEAD_BYTES;
-  copy.finish(request.source.subarray(rightsAt, rightsAt + list.rightsBytes));
-  const value = copy.bytes.subarray(0, copy.used);
-  const head = view.flags === 0 ? { operation: view.operation } : view;
-  return withCommand(request, encodeCommand({ ...head, value }));
-}
+/** The bytes of the sources that are remembered, and what each counts beyond them. */
+const SEEN_BYTES_MAX = 4 * 1024 * 1024;
+const SEEN_BYTES = 128;
+const LOADED_PER_REQUEST_MAX = 16;
 
-function wordsWithSource({ groups }: NodeState, group: Group, name: string, args: Arguments) {
-  if (args.bytes[1] !== SHA_BYTES) return null;
-  const sha = latin1Bytes(args.text(1).toLowerCase());
-  if (loadedSource(group.store, sha) !== null) return null;
-  for (const { store } of groups) {
-    const source = loadedSource(store, sha);
-    if (source === null) continue;
-    const rest = Array.from({ length: args.count - 2 }, (_, n) => args.view(n + 2));
-    return Arguments.of([latin1Bytes(name.replace('sha', '')), source, ...rest]);
+export class ScriptSpread {
+  /** The sources that need no check until `#seenUntil`: they are loaded, or on their way. */
+  readonly #seen = new Set<string>();
+  #seenBytes = 0;
+  #seenUntil = 0;
+
+  toAll({ routes }: NodeState, request: RoutedRequest): Spread {
+    const command = commandOf(request);
+    this.#seenUntil = 0;
+    const parts = routes.map(({ id }) => ({ group: id, command }));
+    return { parts, errands: [], merge: (results) => results[0]! };
   }
-  return null;
+
+  /** Rule 2, and the same for a SCRIPT LOAD among other commands. The request runs in `home`. */
+  errandsFor(node: NodeState, request: RoutedRequest, home: GroupId): Part[] {
+    const list = listOf(request)!;
+    const loads = [];
+    list.skipConditions();
+    for (let left = list.commands; left > 0 && loads.length < LOADED_PER_REQUEST_MAX; left--) {
+      const { name } = list.next();
+      if (name === 'script|load') loads.push({ words: ['SCRIPT', 'LOAD', list.args.view(2)] });
+      else if (name === 'eval' && this.#isNew(node, list.args.view(1))) {
+        loads.push({ words: ['SCRIPT', 'KEEP', list.args.view(1)] });
+      }
+    }
+    if (loads.length === 0) return [];
+    const value = encodeCommandList(loads);
+    const command = encodeCommand({ operation: OPERATION.COMMANDS, value });
+    return node.routes.filter(({ id }) => id !== home).map(({ id }) => ({ group: id, command }));
+  }
+
+  #isNew(node: NodeState, source: Uint8Array): boolean {
+    if (node.now >= this.#seenUntil || this.#seenBytes > SEEN_BYTES_MAX) {
+      this.#seen.clear();
+      this.#seenBytes = 0;
+      this.#seenUntil = node.now + node.config.electionTimeoutMs;
+    }
+    const text = latin1(source);
+    if (this.#seen.has(text)) return false;
+    this.#seen.add(text);
+    this.#seenBytes += SEEN_BYTES + text.length;
+    const store = findGroup(node, CATALOG_GROUP)?.store;
+    return store === undefined || loadedSource(store, latin1Bytes(sha1Hex(source))) === null;
+  }
 }

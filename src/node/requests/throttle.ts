@@ -7,7 +7,8 @@
  * 2. So writers go on one by one, in order, each after a time in proportion to its bytes.
  * 3. The followers that forward writes count as one writer.
  * 4. A node that forwards stops its writers while it is paused (back-pressure.ts). It cannot see
- *    why, so each waits at most a request timeout, and gets a reply in the end.
+ *    why, so each waits at most a request timeout, and gets a reply in the end. With several groups,
+ *    that stops only the connections that have a request open in a paused one.
  */
 import { clearList } from '../../base/lists.ts';
 import { type Millis, millis } from '../../base/units.ts';
@@ -16,6 +17,7 @@ import {
   type CreditReports,
   forwardedBytes,
   isForwardingPaused,
+  isPaused as isRoutePaused,
   newCreditReports,
   paceFollowers,
   quorumRate,
@@ -151,9 +153,20 @@ function queueWriters(node: NodeState, grownBytes: number, isPaused: boolean, ra
   for (let at = 0; at < turn.count; at++) {
     const bytes = turn.bytes[at]!;
     dueBytes = Math.min(dueBytes + (grownBytes * bytes) / writtenBytes, throttle.grownBytes);
-    if (!isPaused && dueBytes <= throttle.paidBytes) continue;
-    addWaiting(node, { connection: turn.connection[at] ?? null, since: now, bytes, dueBytes });
+    const connection = turn.connection[at] ?? null;
+    if (dueBytes <= throttle.paidBytes && !(isPaused && usesPaused(node, connection))) continue;
+    addWaiting(node, { connection, since: now, bytes, dueBytes });
   }
+}
+
+function usesPaused(node: NodeState, connection: Connection | null): boolean {
+  if (node.routes.length === 1) return true;
+  const slots = connection?.slots;
+  for (let slot = (slots?.tail ?? 0) - 1; slots !== undefined && slot >= slots.head; slot--) {
+    const route = node.routes[slots.group[slots.at(slot)]!];
+    if (slots.isOpen(slot) && (route === undefined || isRoutePaused(node, route))) return true;
+  }
+  return false;
 }
 
 function addWaiting({ throttle, connections, now }: NodeState, writer: Writer): void {

@@ -7,6 +7,7 @@
 import { millis } from '../../base/units.ts';
 import { expireForwards } from '../forwarding/follower.ts';
 import type { Group } from '../group.ts';
+import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { refuseBlockedReads } from './blocked-reads.ts';
 import { refuseExpiring } from './expiring-reads.ts';
@@ -19,6 +20,7 @@ export function expireRequests(node: NodeState): void {
   node.nextSweep = millis(node.now + SWEEP_MS);
   const before = node.now - node.scriptCosts.patienceMs();
   for (const group of node.groups) expireGroup(node, group, before);
+  for (const route of node.routes) expireParked(node, route, before);
   expireForwards(node, before);
   node.served.forgetSilent(node.now - node.config.forwardIdleMs);
   node.connections.closeSlowReaders(node.now);
@@ -47,9 +49,13 @@ function expireGroup(node: NodeState, group: Group, before: number): void {
     refuse(node, group.readRounds.safe.shift()!.reads.rows, 'UNAVAILABLE');
   }
   refuseExpiring(node, group, before);
-  while (group.routing.parked.length > 0 && group.routing.parked[0]!.since < before) {
-    const { requester, slot, command } = group.routing.parked.shift()!;
-    group.routing.parkedBytes -= command.length;
+  group.routing.kept.forgetSilent(node.now - node.config.forwardIdleMs);
+}
+
+function expireParked(node: NodeState, { routing }: Route, before: number): void {
+  while (routing.parked.length > 0 && routing.parked[0]!.since < before) {
+    const { requester, slot, command } = routing.parked.shift()!;
+    routing.parkedBytes -= command.length;
     const { isKnown } = node.connections.logins.users;
     refuseOne(node, requester, slot, isKnown ? 'NO_LEADER' : 'UNAVAILABLE');
   }

@@ -1,13 +1,17 @@
 /** What a node must know about a transaction or a list of commands before the store runs it. */
 
-import type { GroupId } from '../../base/units.ts';
-import { COMMAND_FLAG, FLAGS_AT, newCommandView, readCommand } from '../../core/command.ts';
-import type { Arguments } from '../../core/commands/arguments.ts';
-import { ListReader } from '../../core/commands/list.ts';
-import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
-import { Ring } from '../../core/router/ring.ts';
-import { hasTarget, isWriting, TX, TxReader, usesKey } from '../../core/transaction.ts';
-import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
+import {
+  COMMAND_FLAG,
+  encodeCommand,
+  FLAGS_AT,
+  newCommandView,
+  readCommand,
+} from '../../core/command.ts';
+import { Arguments } from '../../core/commands/arguments.ts';
+import { CommandList, ListReader } from '../../core/commands/list.ts';
+import { COMMAND, hasFlag } from '../../core/commands/row.ts';
+import { isWriting, TX, TxReader } from '../../core/transaction.ts';
+import { OPERATION } from '../../core/types.ts';
 import type { RoutedRequest } from './batch.ts';
 
 const REMOVING: ReadonlySet<number> = new Set([TX.DELETE, TX.EXPIRE, TX.FLUSH]);
@@ -31,66 +35,33 @@ export function listOf({ source, at, bytes }: RoutedRequest): ListReader | null 
   return list;
 }
 
-export const isOnAllIndexes = ({ group, name }: Command, args: Arguments): boolean =>
-  group === 'index' && (name !== 'range' || !Ring.hasTag(args.view(1)));
-
-/**
- * The group of the commands' keys, or else of their first channel. Null: the keys belong to several,
- * or a command spans all keys. A request for all groups (all-groups.ts) has the group of sessions.
- */
-export function ownerOfCommands(ring: Ring, request: RoutedRequest): GroupId | null {
+/** The request has one command. Its words are views of the request's bytes. */
+export function loneCommand(request: RoutedRequest) {
   const list = listOf(request)!;
-
-  if ((list.flags & COMMAND.CATALOG) !== 0) return CATALOG_GROUP;
-  const owners = new Set<GroupId>();
-  const isOther = (at: number, count: number): boolean =>
-    owners.add(ring.ownerOf(request.source, at, at + count)).size > 1;
-  for (let left = list.conditions; left > 0; left--) {
-    list.nextCondition();
-    if (isOther(list.keyAt, list.keyBytes)) return null;
-  }
-  let byChannel: GroupId | null = null;
-  for (let left = list.commands; left > 0; left--) {
-    const command = list.next();
-    if (hasFlag(command, COMMAND.RESTORES)) {
-      const named = list.args.integer(2) ?? -1;
-      if (named >= 0 && named < ring.groups && owners.add(named as GroupId).size > 1) return null;
-    }
-    if (isOnAllIndexes(command, list.args)) {
-      // A restore declares the indexes of one group at a time.
-      const namesGroup = (list.flags & COMMAND.RESTORES) !== 0;
-      if (list.commands + list.conditions > 1 && !namesGroup) return null;
-    } else if (command.name === 'range') {
-      if (isOther(list.args.at[1]!, list.args.bytes[1]!)) return null;
-    } else if (hasFlag(command, COMMAND.SPANS_KEYS)) return null;
-    if (hasFlag(command, COMMAND.PUBLISHES)) {
-      byChannel ??= ring.ownerOf(list.args.view(1), 0, list.args.bytes[1]!);
-    }
-    if (someKey(command, list.args, ({ at, bytes }, word) => isOther(at[word]!, bytes[word]!))) {
-      return null;
-    }
-  }
-  // Sessions are routed like the empty key too.
-  return [...owners][0] ?? byChannel ?? ring.ownerOf(request.source, 0, 0);
+  list.skipConditions();
+  return { command: list.next(), args: list.args, isResp3: list.isResp3 };
 }
 
-/** The group of the transaction's keys. Null: they belong to several. */
-export function ownerOfTransaction(ring: Ring, request: RoutedRequest): GroupId | null {
-  const command = readerOf(request);
-  const ownerOf = (at: number, count: number) => ring.ownerOf(request.source, at, at + count);
-  let first: GroupId | null = null;
-  let owner: GroupId | null = null;
-  while (command.next()) {
-    const group = ownerOf(command.keyAt, command.keyBytes);
-    first ??= group;
-    if (!usesKey(command.operation)) continue;
-    owner ??= group;
-    const isMoved = hasTarget(command.operation);
-    if (group !== owner || (isMoved && ownerOf(command.valueAt, command.valueBytes) !== owner)) {
-      return null;
-    }
+/** A copy of the request's command. */
+export const commandOf = ({ source, at, bytes }: RoutedRequest): Uint8Array =>
+  new Uint8Array(source.subarray(at, at + bytes));
+
+/** The same with other words for its only command, which is no script. */
+export function withWords(request: RoutedRequest, words: readonly Uint8Array[]): Uint8Array {
+  const view = viewOf(request);
+  const list = new ListReader();
+  const copy = new CommandList();
+  list.begin(request.source, view.valueAt, view.valueAt + view.valueBytes);
+  for (let left = list.conditions; left > 0; left--) {
+    list.nextCondition();
+    const { database, kind, revision, bytes, keyAt, keyBytes } = list;
+    copy.addCondition({ database, kind, revision, key: bytes.subarray(keyAt, keyAt + keyBytes) });
   }
-  return owner ?? first;
+  const { flags } = list.next();
+  copy.add(Arguments.of(words), flags, list.database, list.isResp3);
+  copy.finish();
+  const head = view.flags === 0 ? { operation: view.operation } : view;
+  return encodeCommand({ ...head, value: copy.bytes.subarray(0, copy.used) });
 }
 
 /** Whether the request runs or loads a script. */
@@ -105,7 +76,7 @@ export function hasScripts(request: RoutedRequest): boolean {
 
 /** A copy of the request with the flag NO_GROWTH. */
 export function withoutGrowth(request: RoutedRequest): RoutedRequest {
-  const source = new Uint8Array(request.source.subarray(request.at, request.at + request.bytes));
+  const source = commandOf(request);
   source[FLAGS_AT]! |= COMMAND_FLAG.NO_GROWTH;
   return { ...request, source, at: 0 };
 }

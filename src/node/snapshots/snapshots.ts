@@ -21,7 +21,6 @@ import { storedBytes } from '../../core/store/state.ts';
 import { store } from '../../core/store/step.ts';
 import type { Member, SnapshotMeta } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
-import { closeSubscribers } from '../pubsub/gaps.ts';
 import { noteInstalled } from '../repair/hash-checks.ts';
 import { neededIndex } from '../repair/rebuild.ts';
 import { TOO_NEW } from '../replication/feature-level.ts';
@@ -31,7 +30,7 @@ import { endUnknown, refuse } from '../requests/requester.ts';
 import { finishJob } from '../requests/store-jobs.ts';
 import { failNode, findGroup, type Loading, type NodeState } from '../state.ts';
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
-import { noteSnapshot } from '../waiters/step.ts';
+import { noteSnapshot } from '../feeds/entries.ts';
 import {
   awaitsConfirmation,
   beginConfirmation,
@@ -185,8 +184,6 @@ function finishInstall(node: NodeState, group: Group, done: LoadEnd): void {
     return;
   }
   endWaiting(node, group, meta);
-  closeSubscribers(node, 'gap');
-  node.watch.history.clear();
   noteSnapshot(node, group);
   stopSaving(node, group);
   const stamp = group.store.logTime;

@@ -4,11 +4,9 @@ import { TYPE } from '../../core/commands/collection.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import type { Wait } from '../../core/protocol/resp/waits.ts';
 import type { Connection } from '../clients/connection.ts';
-import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { refuseOne } from '../requests/requester.ts';
-import { findGroup, type NodeState } from '../state.ts';
-import { fail } from './replies.ts';
+import type { NodeState } from '../state.ts';
 import { bytesOf, Waiter } from './waiter.ts';
 
 /** A waiter's keys are handled in one slice. */
@@ -52,15 +50,11 @@ export function start(node: NodeState, waiter: Waiter): void {
   const { waiters, now, ring } = node;
   const { args, from, to, type, timeoutMs } = waiter.wait;
   const keys = Array.from({ length: to - from }, (_, n) => args.view(from + n));
-  const groups = keys.map((key) => ring && findGroup(node, ring.ownerOf(key, 0, key.length)));
-  if (groups.includes(null)) {
-    fail(node, waiter, 'UNAVAILABLE');
-    return;
-  }
+  const routes = keys.map((key) => node.routes[ring!.ownerOf(key, 0, key.length)]!);
   waiters.arrived.delete(waiter);
   node.connections.intake.release(waiter.connection);
-  waiter.queues = keys.map((key, n) => waiters.queues.join(waiter, groups[n] as Group, key));
-  waiter.spansGroups = groups.some((group) => group !== groups[0]);
+  waiter.queues = keys.map((key, n) => waiters.queues.join(waiter, routes[n]!, key));
+  waiter.spansGroups = routes.some((route) => route !== routes[0]);
   waiter.startedAt = now;
   if (timeoutMs > 0) waiters.setTimeout(waiter, now + timeoutMs);
   if (type === TYPE.STREAM) waiter.wanted = waiter.queues[0]!;

@@ -41,15 +41,15 @@ function markKeys({ waiters }: NodeState, { queues }: Waiter): void {
 
 /** Counts the elements of a pop's keys, with one read for each group. */
 export function probe(node: NodeState, waiter: Waiter): void {
-  const groups = new Set(waiter.queues.map(({ group }) => group));
+  const routes = new Set(waiter.queues.map(({ route }) => route));
   /** NaN: the key has another type. */
   const counts = new Map<Queue, number>();
   let refusal: ErrorCode | null = null;
-  waiter.reads = groups.size;
-  for (const group of groups) {
-    const own = waiter.queues.filter((queue) => queue.group === group);
+  waiter.reads = routes.size;
+  for (const route of routes) {
+    const own = waiter.queues.filter((queue) => queue.route === route);
     const commands = own.map((queue) => countWords(waiter.wait, queue));
-    node.waiters.requests.read(node, group, payloadOf(waiter.database, commands), (outcome) => {
+    node.waiters.requests.read(node, route, payloadOf(waiter.database, commands), (outcome) => {
       const replies = typeof outcome === 'string' ? [] : repliesOf(outcome);
       if (replies.length === 0) refusal = typeof outcome === 'string' ? outcome : 'OVERLOADED';
       for (const [at, reply] of replies.entries()) counts.set(own[at]!, Number(textOf(reply)));
@@ -85,12 +85,12 @@ export function attempt(node: NodeState, waiter: Waiter, queue: Queue): void {
   let emptied: readonly Queue[] = [];
   waiter.isAttempting = true;
   waiter.sentAt = node.connections.micros;
-  requests.write(node, queue.group, waiter.spansGroups ? popOnly(waiter, queue) : waiter.payload, {
+  requests.write(node, queue.route, waiter.spansGroups ? popOnly(waiter, queue) : waiter.payload, {
     answered: (outcome) => {
       waiter.isAttempting = false;
       if (typeof outcome === 'string') retry(node, waiter, outcome);
       else if (!hasClient(node, waiter)) {
-        if (kind === 'pop') returns.add(waiter, queue.group, outcome);
+        if (kind === 'pop') returns.add(waiter, queue.route, outcome);
         waiter.review();
       } else {
         emptied = isStream ? waiter.queues : [queue];
@@ -119,7 +119,7 @@ function takeResult(node: NodeState, waiter: Waiter, result: Result): void {
 }
 
 /** Runs XREAD. The first time, the same read finds the ids that `$` stands for. */
-export function read(node: NodeState, waiter: Waiter, { group }: Queue): void {
+export function read(node: NodeState, waiter: Waiter, { route }: Queue): void {
   const { args, to } = waiter.wait;
   const latest = waiter.isBlocked ? [] : waiter.queues.filter((_, at) => args.is(to + at, '$'));
   const infos = latest.map(({ key }) => ['XINFO', 'STREAM', key]);
@@ -127,7 +127,7 @@ export function read(node: NodeState, waiter: Waiter, { group }: Queue): void {
     infos.length === 0 ? waiter.payload : rewritten(waiter, wordsOf(waiter.wait), infos);
   waiter.reads = 1;
   waiter.sentAt = node.connections.micros;
-  node.waiters.requests.read(node, group, payload, (outcome) => {
+  node.waiters.requests.read(node, route, payload, (outcome) => {
     waiter.reads = 0;
     if (typeof outcome === 'string') retry(node, waiter, outcome);
     else if (!hasClient(node, waiter)) waiter.review();

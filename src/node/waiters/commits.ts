@@ -28,6 +28,11 @@ export class Commits {
     return this.#listeners.size > 0;
   }
 
+  forget(group: Group): void {
+    this.#asked.delete(group);
+    this.#listeners.delete(group);
+  }
+
   ask({ groups, now, config, peers }: NodeState): void {
     for (const group of groups) {
       const { leaderMember, currentTerm: term } = group.raft;

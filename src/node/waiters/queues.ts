@@ -1,15 +1,16 @@
 /** The waiters of each key in arrival order, and which keys have changed. */
 import { latin1 } from '../../core/commands/arguments.ts';
 import { TYPE } from '../../core/commands/collection.ts';
+import { GROUPS_MAX } from '../../core/settings.ts';
 import { CHANGE, type ChangeLane } from '../../core/store/change-lane.ts';
-import type { Group } from '../group.ts';
+import type { Route } from '../route.ts';
 import type { Waiter } from './waiter.ts';
 
 const BUCKETS = 4096;
 const HASHED_BYTES_MAX = 32;
 
 export interface Queue {
-  readonly group: Group;
+  readonly route: Route;
   readonly database: number;
   readonly key: Uint8Array;
   readonly waiters: Set<Waiter>;
@@ -20,7 +21,7 @@ export interface Queue {
   /** The elements that the leader has just reported. This replica may not show them yet. */
   reported: number;
   reportedType: number;
-  /** 'again': the stream has changed since the unanswered look began (wake.ts). */
+  /** 'again': the key has changed since the unanswered look began (wake.ts). */
   look: 'none' | 'open' | 'again';
 }
 
@@ -41,14 +42,19 @@ export class Queues {
   readonly #byName = new Map<string, Queue>();
   /** Counts the queues by a cheap hash, so that a change of another key rarely costs a lookup. */
   readonly #buckets = new Uint32Array(BUCKETS);
+  readonly #countOf = new Uint32Array(GROUPS_MAX);
+
+  countIn(group: number): number {
+    return this.#countOf[group]!;
+  }
 
   get size(): number {
     return this.#byName.size;
   }
 
-  join(waiter: Waiter, group: Group, key: Uint8Array): Queue {
+  join(waiter: Waiter, route: Route, key: Uint8Array): Queue {
     const name = nameOf(waiter.database, key);
-    const queue = this.#byName.get(name) ?? this.#add(name, group, key.slice());
+    const queue = this.#byName.get(name) ?? this.#add(name, route, key.slice());
     if (queue.waiters.has(waiter)) return queue;
     queue.waiters.add(waiter);
     if (waiter.wait.type === TYPE.STREAM) queue.readers++;
@@ -82,18 +88,22 @@ export class Queues {
   takeChanges(lane: ChangeLane): void {
     let isFlushed = false;
     for (let row = 0; row < lane.count; row++) {
-      isFlushed ||= lane.kind[row] === CHANGE.FLUSH;
-      const key = lane.key(row);
-      if (this.#buckets[bucketOf(key)] === 0) continue;
-      const queue = this.#byName.get(nameOf(lane.database[row]!, key));
-      if (queue !== undefined) this.mark(queue);
+      if (lane.kind[row] === CHANGE.FLUSH) isFlushed = true;
+      else this.takeChange(lane.kind[row]!, lane.database[row]!, lane.key(row));
     }
     if (isFlushed) this.markAll();
   }
 
-  #add(name: string, group: Group, key: Uint8Array): Queue {
+  readonly takeChange = (kind: number, database: number, key: Uint8Array): void => {
+    if (kind === CHANGE.FLUSH) this.markAll();
+    if (this.#buckets[bucketOf(key)] === 0) return;
+    const queue = this.#byName.get(nameOf(database, key));
+    if (queue !== undefined) this.mark(queue);
+  };
+
+  #add(name: string, route: Route, key: Uint8Array): Queue {
     const queue: Queue = {
-      group,
+      route,
       database: name.charCodeAt(0),
       key,
       waiters: new Set(),
@@ -105,6 +115,7 @@ export class Queues {
     };
     this.#byName.set(name, queue);
     this.#buckets[bucketOf(key)]!++;
+    this.#countOf[route.id]!++;
     return queue;
   }
 
@@ -112,6 +123,7 @@ export class Queues {
     if (queue.waiters.size + queue.unapplied.size > 0) return;
     this.#byName.delete(nameOf(queue.database, queue.key));
     this.#buckets[bucketOf(queue.key)]!--;
+    this.#countOf[queue.route.id]!--;
     this.changed.delete(queue);
   }
 }

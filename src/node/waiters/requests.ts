@@ -7,20 +7,21 @@
  * 2. A write whose reply will not come is *lost*. It cannot enter the log behind a write that this
  *    node sends afterwards. So once such a later one is applied, the lost one has not run and never
  *    will. The node sends an empty write for that purpose.
- * 3. Only a snapshot can hide a result. Then a lost write is UNCERTAIN.
+ * 3. Only a snapshot or a break in a feed can hide a result. Then a lost write is UNCERTAIN.
  */
-import { getU32, getU64, putU32, putU64 } from '../../base/bytes.ts';
+import { putU32, putU64 } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
-import { type LogIndex, NOBODY, ZERO_INDEX } from '../../base/units.ts';
-import { encodeCommand, LABEL_BYTES, newCommandView, readCommand } from '../../core/command.ts';
+import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
+import { encodeCommand, LABEL_BYTES } from '../../core/command.ts';
 import { encodeCommandList } from '../../core/commands/list.ts';
-import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryCount, entryKind } from '../../core/entry.ts';
 import type { ResultLane } from '../../core/results.ts';
-import { OPERATION } from '../../core/types.ts';
-import { isAwaitingOutcomes } from '../forwarding/outcomes.ts';
-import { type Group, isTransferring } from '../group.ts';
+import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
+import { isFollowed, wantReports } from '../feeds/progress.ts';
+import { forEachLabel, KIND } from '../feeds/report.ts';
+import type { Group } from '../group.ts';
 import type { Requester } from '../requests/requester.ts';
-import { execute } from '../requests/route.ts';
+import { execute, hasLeader } from '../requests/route.ts';
+import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 
 /** It is valid only during the call that gets it. */
@@ -40,7 +41,7 @@ export interface WriteHandlers {
 
 interface Write extends WriteHandlers {
   readonly number: number;
-  readonly group: Group;
+  readonly route: Route;
   /** The first number that was used after it was lost. */
   fence: number;
   isHidden: boolean;
@@ -54,13 +55,15 @@ interface Lost {
   waitMs: number;
 }
 
-/** Whether a request would go to a leader now. A parked one could run after its waiter has gone. */
-export const maySend = (node: NodeState, group: Group): boolean =>
-  group.raft.leader !== NOBODY &&
-  group.routing.parked.length === 0 &&
-  !isAwaitingOutcomes(group) &&
-  !isTransferring(group) &&
-  node.connections.logins.users.isKnown;
+/**
+ * Whether a request would go to a leader now, and its result be reported. A parked one could run
+ * after its waiter has gone.
+ */
+export function maySend(node: NodeState, route: Route): boolean {
+  wantReports(node, route, KIND.CHANGES);
+  const isReported = route.id === CATALOG_GROUP || isFollowed(route, KIND.CHANGES);
+  return isReported && route.routing.parked.length === 0 && hasLeader(node, route);
+}
 
 const NOTHING = encodeCommandList([{ words: ['EXISTS', ''] }]);
 
@@ -75,8 +78,7 @@ export class Requests implements Requester {
   readonly #writes = new Map<number, Write>();
   /** Answered by the leader and not yet applied here, oldest first. */
   readonly #unapplied = new Set<Write>();
-  readonly #lost = new Map<Group, Lost>();
-  readonly #view = newCommandView();
+  readonly #lost = new Map<Route, Lost>();
 
   get hasWrites(): boolean {
     return this.#writes.size > 0;
@@ -87,9 +89,9 @@ export class Requests implements Requester {
   }
 
   /** A linearizable read. */
-  read(node: NodeState, group: Group, value: Uint8Array, answered: Answered): void {
+  read(node: NodeState, route: Route, value: Uint8Array, answered: Answered): void {
     this.#reads.set(this.#next, answered);
-    this.#send(node, group, { operation: OPERATION.READ_COMMANDS, value });
+    this.#send(node, route, { operation: OPERATION.READ_COMMANDS, value });
   }
 
   /** A read of this node's replica. */
@@ -100,26 +102,26 @@ export class Requests implements Requester {
     staleReads.rows.push(this, this.#next++);
   }
 
-  write(node: NodeState, group: Group, value: Uint8Array, handlers: WriteHandlers): void {
+  write(node: NodeState, route: Route, value: Uint8Array, handlers: WriteHandlers): void {
     const number = this.#next;
     const open = { fence: Number.POSITIVE_INFINITY, isHidden: false, answeredAt: null };
-    this.#writes.set(number, { ...handlers, number, group, ...open });
-    this.#sendLabelled(node, group, value);
+    this.#writes.set(number, { ...handlers, number, route, ...open });
+    this.#sendLabelled(node, route, value);
   }
 
-  #sendLabelled(node: NodeState, group: Group, value: Uint8Array): void {
+  #sendLabelled(node: NodeState, route: Route, value: Uint8Array): void {
     const key = new Uint8Array(LABEL_BYTES);
     putU32(key, 0, node.config.id);
     putU32(key, 4, node.nonce);
     putU64(key, 8, this.#next);
-    this.#send(node, group, { operation: OPERATION.COMMANDS, key, value });
+    this.#send(node, route, { operation: OPERATION.COMMANDS, key, value });
   }
 
-  #send(node: NodeState, group: Group, command: Parameters<typeof encodeCommand>[0]): void {
+  #send(node: NodeState, route: Route, command: Parameters<typeof encodeCommand>[0]): void {
     const source = encodeCommand(command);
     const bytes = { source, at: 0, bytes: source.length };
     const { operation } = command;
-    execute(node, group, { requester: this, slot: this.#next++, operation, ...bytes });
+    execute(node, route, { requester: this, slot: this.#next++, operation, ...bytes });
   }
 
   /** Sends the empty writes that are due, and stops waiting for a replica that lags. */
@@ -130,45 +132,42 @@ export class Requests implements Requester {
       if (now - write.answeredAt! < config.requestTimeoutMs) break;
       this.#end(write);
     }
-    for (const [group, lost] of this.#lost) {
-      if (now < lost.sendAt || !maySend(node, group)) continue;
+    for (const [route, lost] of this.#lost) {
+      if (now < lost.sendAt || !maySend(node, route)) continue;
       lost.waitMs = Math.min(2 * (lost.waitMs || config.heartbeatMs), config.requestTimeoutMs);
       lost.sendAt = now + lost.waitMs;
-      this.#sendLabelled(node, group, NOTHING);
+      this.#sendLabelled(node, route, NOTHING);
     }
   }
 
   /** The entry has been applied. Its results start at row `first` of the store's writes. */
-  noteApplied(node: NodeState, group: Group, entry: Uint8Array, first: number): void {
-    if (entryKind(entry) !== ENTRY_KIND.COMMANDS) return;
-    const view = this.#view;
-    const end = first + entryCount(entry);
-    let at = ENTRY_HEADER_BYTES;
-    for (let row = first; row < end && readCommand(entry, at, entry.length, view); row++) {
-      at += view.size;
-      if (view.operation !== OPERATION.COMMANDS || view.keyBytes !== LABEL_BYTES) continue;
-      if (getU32(entry, view.keyAt) !== node.config.id) continue;
-      if (getU32(entry, view.keyAt + 4) !== node.nonce) continue;
-      const number = getU64(entry, view.keyAt + 8);
-      const write = this.#writes.get(number);
-      const lane = node.storeOut.writes;
-      if (write?.answeredAt === null && lane.isShort(row)) write.isHidden = true;
-      else if (write !== undefined) this.#end(write, { lane, row });
-      this.#endLost(group, number);
-    }
+  noteApplied(node: NodeState, route: Route, entry: Uint8Array, first: number): void {
+    const lane = node.storeOut.writes;
+    forEachLabel(entry, first, (label, row) => {
+      if (label.node !== node.config.id || label.nonce !== node.nonce) return;
+      this.noteResult(route, label.number, lane.isShort(row) ? null : { lane, row });
+    });
+  }
+
+  /** Null: the result was too large to keep. */
+  noteResult(route: Route, number: number, result: Result | null): void {
+    const write = this.#writes.get(number);
+    if (write?.answeredAt === null && result === null) write.isHidden = true;
+    else if (write !== undefined) this.#end(write, result ?? undefined);
+    this.#endLost(route, number);
   }
 
   /** Rule 2. */
-  #endLost(group: Group, applied: number): void {
-    for (const write of this.#lost.get(group)?.writes ?? []) {
+  #endLost(route: Route, applied: number): void {
+    for (const write of this.#lost.get(route)?.writes ?? []) {
       if (write.fence > applied) return;
       this.#end(write, write.isHidden ? 'UNCERTAIN' : 'UNAVAILABLE');
     }
   }
 
-  noteSnapshot(group: Group): void {
+  noteGap(route: Route): void {
     for (const write of this.#writes.values()) {
-      if (write.group !== group) continue;
+      if (write.route !== route) continue;
       write.isHidden = true;
       if (write.answeredAt !== null) this.#end(write);
     }
@@ -177,8 +176,8 @@ export class Requests implements Requester {
   #end(write: Write, outcome?: Result | ErrorCode): void {
     this.#writes.delete(write.number);
     this.#unapplied.delete(write);
-    const lost = this.#lost.get(write.group)?.writes;
-    if (lost?.delete(write) === true && lost.size === 0) this.#lost.delete(write.group);
+    const lost = this.#lost.get(write.route)?.writes;
+    if (lost?.delete(write) === true && lost.size === 0) this.#lost.delete(write.route);
     if (write.answeredAt === null) write.answered(outcome!);
     write.applied?.();
   }
@@ -229,8 +228,8 @@ export class Requests implements Requester {
     const write = this.#endRead(number, 'UNAVAILABLE') ? null : this.#unanswered(number);
     if (write === null || write.fence < Number.POSITIVE_INFINITY) return;
     write.fence = this.#next;
-    const writes = this.#lost.get(write.group)?.writes ?? new Set();
-    this.#lost.set(write.group, { writes: writes.add(write), sendAt: 0, waitMs: 0 });
+    const writes = this.#lost.get(write.route)?.writes ?? new Set();
+    this.#lost.set(write.route, { writes: writes.add(write), sendAt: 0, waitMs: 0 });
   }
 
   noteEntry(): void {}

@@ -4,7 +4,7 @@
  */
 import { type Budget, WORK } from '../../core/budget.ts';
 import { STATUS } from '../../core/types.ts';
-import type { Group } from '../group.ts';
+import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { maySend, type Result } from './requests.ts';
 import type { Waiter } from './waiter.ts';
@@ -13,7 +13,7 @@ import { payloadOf, repliesOf, undoing } from './words.ts';
 const PIECE_BYTES = 256;
 
 interface Return {
-  readonly group: Group;
+  readonly route: Route;
   /** Each is sent once the one before has run. */
   readonly pieces: Uint8Array[];
   sendAt: number;
@@ -24,19 +24,19 @@ export class Returns {
   bytes = 0;
   readonly #unsent = new Set<Return>();
 
-  add({ wait, database }: Waiter, group: Group, result: Result): void {
+  add({ wait, database }: Waiter, route: Route, result: Result): void {
     const [reply] = repliesOf(result);
     const commands = reply === undefined ? [] : undoing(wait, reply);
     const pieces = commands.map((words) => payloadOf(database, [words]));
     for (const { length } of pieces) this.bytes += PIECE_BYTES + length;
-    if (pieces.length > 0) this.#unsent.add({ group, pieces, sendAt: 0 });
+    if (pieces.length > 0) this.#unsent.add({ route, pieces, sendAt: 0 });
   }
 
   step(node: NodeState, budget: Budget): void {
     if (this.#unsent.size === 0) return;
     for (const one of [...this.#unsent]) {
       if (budget.isSpent) return;
-      if (node.now < one.sendAt || !maySend(node, one.group)) continue;
+      if (node.now < one.sendAt || !maySend(node, one.route)) continue;
       this.#unsent.delete(one);
       budget.spent += WORK.KEY + one.pieces[0]!.length;
       this.#send(node, one);
@@ -44,7 +44,7 @@ export class Returns {
   }
 
   #send(node: NodeState, one: Return): void {
-    node.waiters.requests.write(node, one.group, one.pieces[0]!, {
+    node.waiters.requests.write(node, one.route, one.pieces[0]!, {
       answered: (outcome) => {
         const isRefused = typeof outcome === 'string';
         if (isRefused) one.sendAt = node.now + node.config.heartbeatMs;

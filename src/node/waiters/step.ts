@@ -11,7 +11,9 @@
 import { Budget, WORK } from '../../core/budget.ts';
 import { failureText } from '../../core/commands/failures.ts';
 import { error, type Reply } from '../../core/commands/replies.ts';
-import type { Group } from '../group.ts';
+import { wantReports } from '../feeds/progress.ts';
+import { KIND } from '../feeds/report.ts';
+import type { Route } from '../route.ts';
 import { isClosing } from '../lifecycle/stopping.ts';
 import type { NodeState } from '../state.ts';
 import { mayStart, start } from './arrival.ts';
@@ -56,6 +58,9 @@ export function serveWaiters(node: NodeState): void {
     advance(node, waiter);
   }
   if (waiters.queues.size > 0) node.storeOut.changes = waiters.lane;
+  for (const route of node.routes) {
+    if (waiters.queues.countIn(route.id) > 0) wantReports(node, route, KIND.CHANGES);
+  }
   waiters.commits.ask(node);
 }
 
@@ -109,12 +114,12 @@ function proceed(node: NodeState, waiter: Waiter): void {
   const { changed } = node.waiters.queues;
   if (waiter.rights !== waiter.connection.protocol.login.rights) later(node, waiter);
   else if (wanted !== null) {
-    if (!maySend(node, wanted.group)) retry(node, waiter, 'NO_LEADER');
+    if (!maySend(node, wanted.route)) retry(node, waiter, 'NO_LEADER');
     else if (wait.kind !== 'read') attempt(node, waiter, wanted);
     else if (waiter.reads === 0) read(node, waiter, wanted);
   } else if (waiter.isBlocked || waiter.reads > 0) return;
   else if (!waiter.isProbed) {
-    if (queues.every(({ group }) => maySend(node, group))) probe(node, waiter);
+    if (queues.every(({ route }) => maySend(node, route))) probe(node, waiter);
     else retry(node, waiter, 'NO_LEADER');
   } else if (queues.some((queue) => changed.has(queue))) later(node, waiter);
   else {
@@ -134,9 +139,9 @@ export function followChanges(node: NodeState): void {
   if (waiters.queues.size === 0) storeOut.changes = null;
 }
 
-/** A snapshot has replaced the group's state, without a report of its changes. */
-export function noteSnapshot({ waiters }: NodeState, group: Group): void {
-  waiters.requests.noteSnapshot(group);
+/** Some entries of the group will never be reported. */
+export function noteGap({ waiters }: NodeState, route: Route): void {
+  waiters.requests.noteGap(route);
   waiters.queues.markAll();
 }
 

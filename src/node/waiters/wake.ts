@@ -3,13 +3,17 @@
  *
  * The oldest go first, and only as many as there are elements for. One whose attempt is under way
  * keeps its share. The replica only gives the reason to try: the attempt alone decides the reply.
+ * A node without the replica asks the leader instead, with one read for the key at a time.
  */
-import { type Budget, WORK } from '../../core/budget.ts';
+import { Budget, WORK } from '../../core/budget.ts';
 import { spanOf, TYPE } from '../../core/commands/collection.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { peekCollection } from '../../core/store/collections/peek.ts';
 import type { Group } from '../group.ts';
+import { reportingReplica } from '../feeds/progress.ts';
+import { servingReplica } from '../route.ts';
+import { type Answered, maySend } from './requests.ts';
 import type { NodeState } from '../state.ts';
 import { later } from './later.ts';
 import type { Queue } from './queues.ts';
@@ -19,11 +23,14 @@ import { fieldOf, idOf, payloadOf, repliesOf } from './words.ts';
 const LOOK_WORK = 16 * WORK.KEY;
 
 export function wake(node: NodeState, queue: Queue, budget: Budget): void {
-  if (queue.waiters.size > queue.readers) wakePoppers(queue, budget);
-  if (queue.readers === 0) return;
-  budget.spent += LOOK_WORK + WORK.CELL * queue.waiters.size;
+  const { route, waiters, readers } = queue;
+  const replica = servingReplica(route) && reportingReplica(route);
+  if (waiters.size > readers) wakePoppers(queue, replica && peek(replica, queue), budget);
+  if (readers === 0 && replica !== null) return;
+  budget.spent += LOOK_WORK + WORK.CELL * waiters.size;
   if (queue.look !== 'none') queue.look = 'again';
-  else if (mayLook(queue.group)) look(node, queue);
+  else if (replica === null && !maySend(node, route)) later(node, queue);
+  else if (replica === null || mayLook(replica)) look(node, queue, replica);
 }
 
 /** If not, an entry or a snapshot will still bring the stream, and report the key. */
@@ -38,11 +45,20 @@ function offer(waiter: Waiter, queue: Queue): void {
   if (wanted === null || queues.indexOf(queue) < queues.indexOf(wanted)) waiter.wanted = queue;
 }
 
-function wakePoppers(queue: Queue, budget: Budget): void {
-  const { group, database, key } = queue;
-  const found = group.rebuild === null ? peekCollection(group.store, database, spanOf(key)) : null;
-  const isPoppable = found?.type === TYPE.LIST || found?.type === TYPE.ZSET;
-  let shown = isPoppable ? found.count - (queue.unapplied.get('') ?? 0) : 0;
+/** The elements that a key holds for pops. */
+interface Found {
+  readonly type: number;
+  readonly count: number;
+}
+
+function peek({ rebuild, store }: Group, { database, key, unapplied }: Queue): Found | null {
+  const found = rebuild === null ? peekCollection(store, database, spanOf(key)) : null;
+  if (found?.type !== TYPE.LIST && found?.type !== TYPE.ZSET) return null;
+  return { type: found.type, count: found.count - (unapplied.get('') ?? 0) };
+}
+
+function wakePoppers(queue: Queue, found: Found | null, budget: Budget): void {
+  let shown = found?.count ?? 0;
   let { reported } = queue;
   queue.reported = 0;
   budget.spent += WORK.KEY;
@@ -61,21 +77,28 @@ function wakePoppers(queue: Queue, budget: Budget): void {
 }
 
 /** A stream changes with every XACK too, so its last id is read first, and its groups' places. */
-function look(node: NodeState, queue: Queue): void {
-  const { group, database, key } = queue;
+function look(node: NodeState, queue: Queue, replica: Group | null): void {
+  const { route, database, key } = queue;
   const { requests, queues } = node.waiters;
   const commands = [
     ['XREVRANGE', key, '+', '-', 'COUNT', '1'],
     ['XINFO', 'GROUPS', key],
   ];
-  queue.look = 'open';
-  requests.look(group, payloadOf(database, commands), (outcome) => {
-    const [last, groups] = typeof outcome === 'string' ? [] : repliesOf(outcome);
+  if (replica === null) commands.push(['LLEN', key], ['ZCARD', key]);
+  const answered: Answered = (outcome) => {
+    const [last, groups, ...counts] = typeof outcome === 'string' ? [] : repliesOf(outcome);
     if (queue.look === 'again') queues.mark(queue);
     queue.look = 'none';
     if (last === undefined || groups === undefined) later(node, queue);
     else wakeReaders(queue, last.items[0]?.items[0], groups);
-  });
+    for (const [at, reply] of counts.entries()) {
+      const found = { type: at === 0 ? TYPE.LIST : TYPE.ZSET, count: Number(textOf(reply)) };
+      if (found.count > 0) wakePoppers(queue, found, new Budget());
+    }
+  };
+  queue.look = 'open';
+  if (replica === null) requests.read(node, route, payloadOf(database, commands), answered);
+  else requests.look(replica, payloadOf(database, commands), answered);
 }
 
 function wakeReaders(queue: Queue, last: RespReply | undefined, groups: RespReply): void {

@@ -7,11 +7,12 @@
  */
 import { type Budget, WORK } from '../../core/budget.ts';
 import { allowsScope } from '../../core/protocol/resp/watching.ts';
-import { ageOf } from '../requests/freshness.ts';
+import { reportedAge } from '../feeds/progress.ts';
+import { routesOf } from './scopes.ts';
 import type { NodeState } from '../state.ts';
 import type { Outlet } from './outlets.ts';
 import { endCompacted, endWatcher, pushCursor, pushEvents, pushProgress } from './pushes.ts';
-import type { Watcher } from './watcher.ts';
+import { ownRevisions, type Watcher } from './watcher.ts';
 
 /** A state that is older than this many election timeouts gives no progress. */
 const FRESH_TIMEOUTS = 4;
@@ -45,7 +46,7 @@ function serve(node: NodeState, watcher: Watcher): number {
   const interest = watcher.interest!;
   watcher.position = interest.skip(watcher.position, history.end);
   if (watcher.position < history.start) {
-    if (!history.holds(watcher.revisions)) return endCompacted(node, watcher);
+    if (!history.holds(ownRevisions(watcher))) return endCompacted(node, watcher);
     watcher.position = interest.skip(history.start, history.end);
   }
   const work = watcher.position < history.end ? sendBatch(node, watcher) : 0;
@@ -62,7 +63,7 @@ function sendBatch(node: NodeState, watcher: Watcher): number {
   const interest = watcher.interest!;
   const mayShare = position >= watcher.startedAt;
   const isShared = mayShare && interest.batch?.from === position;
-  const source = { record, end: history.end, out, turnWorkMax: node.config.turnWorkMax };
+  const source = { record, end: history.end, through: Number.POSITIVE_INFINITY, out, turnWorkMax: node.config.turnWorkMax };
   const after = mayShare ? null : revisions;
   const batch = isShared ? interest.batch! : interest.read(source, position, after);
   if (mayShare && !isShared && interest.count > 1) {
@@ -80,7 +81,7 @@ function sendBatch(node: NodeState, watcher: Watcher): number {
 function settle(node: NodeState, watcher: Watcher): number {
   const { history, watchers } = node.watch;
   for (let group = 0; group < history.latest.length; group++) {
-    watcher.revisions[group] = history.latest[group]!;
+    watcher.revisions[group] = Math.max(watcher.revisions[group]!, history.latest[group]!);
   }
   let work = 0;
   for (; watcher.syncs > 0 && watcher.outlet.hasRoom(node); watcher.syncs--) {
@@ -90,7 +91,7 @@ function settle(node: NodeState, watcher: Watcher): number {
   else watchers.rest(watcher);
   if (!watcher.wantsProgress) return work;
   watcher.wantsProgress = false;
-  const ageMs = Math.max(...node.groups.map((group) => ageOf(node, group)));
+  const ageMs = Math.max(...routesOf(node, watcher.group).map((route) => reportedAge(node, route)));
   const isFresh = ageMs <= FRESH_TIMEOUTS * node.config.electionTimeoutMs;
   return work + (isFresh ? pushProgress(node, watcher, Math.ceil(ageMs)) : 0);
 }

@@ -1,4 +1,4 @@
-/** What the stores report to watchers and keyspace subscribers. It is decided before each entry. */
+/** What the stores report to watchers and keyspace subscribers. feeds/entries.ts asks. */
 import { NOTIFICATIONS_RECORD, readClasses } from '../../core/commands/notifications.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import { isAtCommandsLevel } from '../../core/store/databases.ts';
@@ -6,12 +6,6 @@ import { isRestoring } from '../../core/store/restore.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { findGroup, type NodeState } from '../state.ts';
-
-export function prepareReports(node: NodeState, group: Group): void {
-  const { storeOut, watch, pubsub } = node;
-  storeOut.history = followGroup(node, group) ? watch.history : null;
-  storeOut.notifications = pubsub.keyspace.size > 0 ? notificationClasses(node) : 0;
-}
 
 /**
  * False: the group has no history. Below feature level 4, expiry has no revision. A restore does not

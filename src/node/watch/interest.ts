@@ -7,7 +7,7 @@ import type { WatchRequest } from '../../core/protocol/resp/watching.ts';
 import { CHANGE } from '../../core/store/change-lane.ts';
 import { type HistoryReader, NO_VALUE_BYTES } from '../../core/store/history.ts';
 import { matchesKey, type Named } from './name-index.ts';
-import type { Watcher } from './watcher.ts';
+import { ALL_GROUPS, type Watcher } from './watcher.ts';
 
 export const RECORD_WORK = 32 * WORK.STEP;
 /** Parts of a turn's budget. With four times the bytes, a batch ends even inside a revision. */
@@ -38,12 +38,16 @@ export interface Batch {
 export interface Source {
   readonly record: HistoryReader;
   readonly end: number;
+  /** Later revisions are left out. */
+  readonly through: number;
   readonly out: RespWriter;
   readonly turnWorkMax: number;
 }
 
-export const interestName = ({ database, isPrefix, hasValues, name }: WatchRequest): string =>
-  `${database} ${Number(isPrefix)}${Number(hasValues)}${name}`;
+export function interestName({ group, request }: Watcher): string {
+  const { database, isPrefix, hasValues, name } = request;
+  return `${group} ${database} ${Number(isPrefix)}${Number(hasValues)}${name}`;
+}
 
 export class Interest implements Named {
   readonly name: Uint8Array;
@@ -57,8 +61,10 @@ export class Interest implements Named {
   batch: Batch | null = null;
   /** The positions of all its changes from the first of them on, while a watcher has work. */
   #matches: number[] = [];
+  readonly #group: number;
 
-  constructor({ name, isPrefix, database, hasValues }: WatchRequest) {
+  constructor({ name, isPrefix, database, hasValues }: Omit<WatchRequest, 'id' | 'after'>, group: number) {
+    this.#group = group;
     this.name = latin1Bytes(name);
     this.isPrefix = isPrefix;
     this.database = database;
@@ -86,7 +92,7 @@ export class Interest implements Named {
 
   /** Leaves out the changes through the revisions in `after`. */
   read(source: Source, from: number, after: readonly number[] | null): Batch {
-    const { record, end, out, turnWorkMax } = source;
+    const { record, end, through, out, turnWorkMax } = source;
     const [bytesMax, workMax] = [turnWorkMax / BATCH_BYTES_SHARE, turnWorkMax / BATCH_WORK_SHARE];
     const isKnown = this.knows(from);
     let rank = isKnown ? this.#rankOf(from) : 0;
@@ -96,7 +102,7 @@ export class Interest implements Named {
       const isSame = count > 0 && record.revision === revision && record.group === group;
       if (!isSame && (out.mark >= bytesMax || work >= workMax)) break;
       work += RECORD_WORK;
-      if (!isKnown && !this.#covers(record)) continue;
+      if ((!isKnown && !this.#covers(record)) || record.revision > through) continue;
       if (after !== null && record.revision <= after[record.group]!) continue;
       isWhole = !isSame || out.mark < 4 * bytesMax;
       if (!isWhole || (count > 0 && record.group !== group)) break;
@@ -109,8 +115,12 @@ export class Interest implements Named {
     return { from, to, count, bytes: out.arena.take(), group, revision, isWhole, work };
   }
 
+  isInScope({ database, group }: HistoryReader): boolean {
+    return database === this.database && (this.#group === ALL_GROUPS || this.#group === group);
+  }
+
   #covers(record: HistoryReader): boolean {
-    if (record.database !== this.database) return false;
+    if (!this.isInScope(record)) return false;
     return record.kind === CHANGE.FLUSH || matchesKey(this, record);
   }
 

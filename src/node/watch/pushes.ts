@@ -34,7 +34,9 @@ export function pushProgress(node: NodeState, watcher: Watcher, ageMs: number): 
   return finish(node, watcher, out);
 }
 
-export function pushEvents(node: NodeState, watcher: Watcher, batch: Batch): number {
+type Events = Pick<Batch, 'group' | 'isWhole' | 'count' | 'bytes'>;
+
+export function pushEvents(node: NodeState, watcher: Watcher, batch: Events): number {
   const out = begin(node, watcher, 'events', 3);
   out.integer(batch.group);
   if (batch.isWhole) out.string(cursorOf(node, watcher.revisions));

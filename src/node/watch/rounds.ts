@@ -9,23 +9,27 @@ import { type Budget, WORK } from '../../core/budget.ts';
 import { allowsScope, type Cursor } from '../../core/protocol/resp/watching.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
-import { hasApplied, LEVEL_HEARTBEATS, readIndexes } from '../pubsub/changes.ts';
+import { isLeaderless, readIndex, reportedIndex } from '../feeds/progress.ts';
+import type { Route } from '../route.ts';
+import { faultOfRoute, routesOf } from './scopes.ts';
+import { hasPubSub, LEVEL_HEARTBEATS } from '../pubsub/changes.ts';
 import { knownLevel } from '../replication/feature-level.ts';
 import type { NodeState } from '../state.ts';
 import { endCompacted, endWatcher, pushCursor } from './pushes.ts';
 import type { EndCode } from './state.ts';
-import type { Watcher } from './watcher.ts';
+import { covers, ownRevisions, type Watcher } from './watcher.ts';
 
 /** Finding the chunk of a cursor. */
 const START_WORK = 16 * WORK.KEY;
 /** One connection may use this part of the node's memory for watchers. */
 const CONNECTIONS_AT_LIMIT = 4;
 
-/** The requests of one turn: each watcher with its number of SYNCs. */
+/** The requests of one turn for one group, or for all: each watcher with its number of SYNCs. */
 interface Round {
   readonly number: number;
   readonly since: number;
   readonly asked: Map<Watcher, number>;
+  /** In the order of its routes. */
   indexes: readonly number[] | null;
 }
 
@@ -33,14 +37,15 @@ export class Rounds {
   /** The last step has stopped at its budget. */
   isUnfinished = false;
   #arrived = new Map<Watcher, number>();
-  readonly #waiting: Round[] = [];
+  /** By the watchers' group, oldest first. */
+  readonly #waiting = new Map<number, Round[]>();
 
   get hasArrivals(): boolean {
     return this.#arrived.size > 0;
   }
 
   get isWaiting(): boolean {
-    return this.#waiting.length > 0;
+    return this.#waiting.size > 0;
   }
 
   get isDue(): boolean {
@@ -53,39 +58,65 @@ export class Rounds {
 
   /** `isCurrent`: the node may serve watchers, and has woken them for its whole history. */
   step(node: NodeState, isCurrent: boolean, budget: Budget): void {
-    const waiting = this.#waiting;
-    if (this.hasArrivals) waiting.push(this.#newRound(node));
-    for (const round of waiting) {
-      round.indexes ??= readIndexes(node, round.number);
-      if (round.indexes === null) break;
-    }
-    for (let round = waiting[0]; round !== undefined && !budget.isSpent; round = waiting[0]) {
-      const isReady = isCurrent && round.indexes !== null && hasApplied(node, round.indexes);
-      const refusal = isReady ? null : refusalOf(node, round);
-      if (!isReady && refusal === null) break;
-      for (const [watcher, syncs] of round.asked) {
-        if (budget.isSpent) break;
-        round.asked.delete(watcher);
-        if (watcher.hasEnded) continue;
-        budget.spent +=
-          refusal === null ? admit(node, watcher, syncs) : endWatcher(node, watcher, refusal);
-      }
-      if (round.asked.size === 0) waiting.shift();
+    if (this.hasArrivals) this.#newRounds(node);
+    for (const [group, waiting] of this.#waiting) {
+      advance(node, { routes: routesOf(node, group), waiting }, isCurrent, budget);
+      if (waiting.length === 0) this.#waiting.delete(group);
     }
     this.isUnfinished = budget.isSpent;
   }
 
-  #newRound(node: NodeState): Round {
-    const asked = this.#arrived;
+  #newRounds(node: NodeState): void {
+    const arrived = this.#arrived;
     this.#arrived = new Map();
-    for (const watcher of [...asked.keys()].reverse()) {
-      if (watcher.hasEnded || watcher.interest !== null) continue;
+    for (const watcher of [...arrived.keys()].reverse()) {
+      if (watcher.hasEnded || hasStarted(watcher)) continue;
       if (node.watch.history.bytesMax === 0) endWatcher(node, watcher, 'WATCH_DISABLED');
       else if (!hasRoom(node, watcher)) {
         endWatcher(node, watcher, 'OVERLOADED', 'too many watches on this connection or node');
       }
     }
-    return { number: node.pubsub.links.newRound(), since: node.now, asked, indexes: null };
+    const number = node.pubsub.links.newRound();
+    for (const [watcher, syncs] of arrived) {
+      const waiting = this.#waiting.get(watcher.group) ?? [];
+      this.#waiting.set(watcher.group, waiting);
+      if (waiting.at(-1)?.number !== number) {
+        waiting.push({ number, since: node.now, asked: new Map(), indexes: null });
+      }
+      waiting.at(-1)!.asked.set(watcher, syncs);
+    }
+  }
+}
+
+const hasStarted = ({ interest, isBackfilled }: Watcher): boolean => interest !== null || isBackfilled;
+
+function advance(
+  node: NodeState,
+  { routes, waiting }: { readonly routes: readonly Route[]; readonly waiting: Round[] },
+  isCurrent: boolean,
+  budget: Budget,
+): void {
+  for (const round of hasPubSub(node) ? waiting : []) {
+    if (round.indexes !== null) continue;
+    const indexes = routes.map((route) => readIndex(node, route, round.number));
+    if (!indexes.every((index) => index !== null)) break;
+    round.indexes = indexes;
+  }
+  const isSound = routes.every((route) => faultOfRoute(node, route) === null);
+  const mayStart = isCurrent && isSound && node.pausedJob === null;
+  for (let round = waiting[0]; round !== undefined && !budget.isSpent; round = waiting[0]) {
+    const hasApplied = round.indexes?.every((index, at) => reportedIndex(routes[at]!) >= index);
+    const isReady = mayStart && hasApplied === true;
+    const refusal = isReady ? null : refusalOf(node, round, routes);
+    if (!isReady && refusal === null) break;
+    for (const [watcher, syncs] of round.asked) {
+      if (budget.isSpent) break;
+      round.asked.delete(watcher);
+      if (watcher.hasEnded) continue;
+      budget.spent +=
+        refusal === null ? admit(node, watcher, syncs) : endWatcher(node, watcher, refusal);
+    }
+    if (round.asked.size === 0) waiting.shift();
   }
 }
 
@@ -95,46 +126,65 @@ function hasRoom({ watch, config: { watcherBytesMax } }: NodeState, { outlet }: 
 }
 
 /** Null: the round may wait on. */
-function refusalOf(node: NodeState, { since }: Round): EndCode | null {
+function refusalOf(node: NodeState, { since }: Round, routes: readonly Route[]): EndCode | null {
   const { config, now } = node;
   const level = knownLevel(node);
   if (level > 0 && level < COMMANDS_LEVEL) {
     return now - since < LEVEL_HEARTBEATS * config.heartbeatMs ? null : 'FEATURE_LEVEL_TOO_LOW';
   }
   if (now - since < config.requestTimeoutMs) return null;
-  return isCutOff(node) ? 'NO_LEADER' : 'UNAVAILABLE';
+  return isCutOff(node) || routes.some((route) => isLeaderless(node, route)) ? 'NO_LEADER' : 'UNAVAILABLE';
 }
 
 function admit(node: NodeState, watcher: Watcher, syncs: number): number {
   watcher.syncs += syncs;
-  if (watcher.interest === null) return START_WORK + start(node, watcher);
+  if (!hasStarted(watcher)) return START_WORK + accept(node, watcher);
   node.watch.watchers.rouse(watcher);
   return WORK.KEY;
 }
 
-function start(node: NodeState, watcher: Watcher): number {
-  const { history, watchers } = node.watch;
+function accept(node: NodeState, watcher: Watcher): number {
+  const { history, backfills } = node.watch;
   const { request, outlet } = watcher;
   const { after } = request;
   const { login, isResp3 } = outlet.observer;
   if (!isResp3 || !allowsScope(login.rights, request))
     return endWatcher(node, watcher, 'FORBIDDEN');
-  const fault = after === null ? null : faultOfCursor(node, after);
+  watcher.revisions = (after?.revisions ?? history.latest).map((it) => Math.max(0, it));
+  const fault = after === null ? null : faultOfCursor(node, watcher, after);
   if (fault !== null) return endWatcher(node, watcher, 'BAD_CURSOR', fault);
-  watcher.revisions = [...(after?.revisions ?? history.latest)];
-  if (!history.holds(watcher.revisions)) return endCompacted(node, watcher);
-  watcher.position = after === null ? history.end : history.seek(after.revisions);
-  watcher.startedAt = history.end;
-  watchers.start(watcher);
+  const revisions = ownRevisions(watcher);
+  if (history.holds(revisions)) start(node, watcher);
+  else if (revisions.every((revision, group) => revision >= lowestFloor(node, group))) {
+    backfills.add(watcher);
+  } else return endCompacted(node, watcher);
   return pushCursor(node, watcher, 'start');
 }
 
-function faultOfCursor(node: NodeState, { cluster, revisions }: Cursor): string | null {
+/** The lower of this node's floor and the leader's. */
+function lowestFloor({ watch, routes }: NodeState, group: number): number {
+  const { synced } = routes[group]!.routing.feed;
+  return Math.min(watch.history.floors[group]!, synced.round > 0 ? synced.floor : Number.POSITIVE_INFINITY);
+}
+
+/** The history has every change after the watcher's revisions. */
+export function start({ watch: { history, watchers } }: NodeState, watcher: Watcher): void {
+  const isNew = watcher.request.after === null;
+  watcher.position = isNew ? history.end : history.seek(ownRevisions(watcher));
+  watcher.startedAt = history.end;
+  watchers.start(watcher);
+}
+
+function faultOfCursor(node: NodeState, watcher: Watcher, { cluster }: Cursor): string | null {
   const { latest } = node.watch.history;
+  const { revisions, group: scope } = watcher;
   if (!node.cluster!.startsWith(cluster ?? '')) return 'the cursor is from another cluster';
   if (revisions.length !== latest.length) {
     return `the cursor needs one revision for each group, and there are ${latest.length}`;
   }
-  const isAhead = revisions.some((revision, group) => revision > latest[group]!);
-  return isAhead ? `the cursor is ahead of the cluster, which is at ${latest.join(',')}` : null;
+  const isAhead = revisions.some(
+    (revision, group) => covers(scope, group, latest.length) && revision > latest[group]!,
+  );
+  const at = latest.map((revision) => Math.max(0, revision)).join(',');
+  return isAhead ? `the cursor is ahead of the cluster, which is at ${at}` : null;
 }

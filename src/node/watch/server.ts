@@ -2,6 +2,7 @@
 import type { Watching } from '../../core/protocol/resp/watching.ts';
 import type { NodeState } from '../state.ts';
 import { notificationClasses } from './entries.ts';
+import { groupOf } from './scopes.ts';
 
 /** `getNode` is asked only when a command runs, because the node holds the result. */
 export const watchingServer = (getNode: () => NodeState): Watching => ({
@@ -11,7 +12,7 @@ export const watchingServer = (getNode: () => NodeState): Watching => ({
   watch(observer, request) {
     const { watchers, rounds } = getNode().watch;
     if (watchers.find(observer, request.id) !== null) return false;
-    rounds.add(watchers.add(observer, request), 0);
+    rounds.add(watchers.add(observer, request, groupOf(getNode(), request)), 0);
     return true;
   },
   sync(observer, id) {

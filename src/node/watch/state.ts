@@ -3,6 +3,7 @@ import { RespWriter } from '../../core/commands/writer.ts';
 import { History, HistoryReader } from '../../core/store/history.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import type { NodeConfig } from '../config.ts';
+import { Backfills } from './backfill.ts';
 import type { Interest } from './interest.ts';
 import { Rounds } from './rounds.ts';
 import { Trackers } from './trackers.ts';
@@ -26,16 +27,19 @@ export class WatchState {
   readonly watchers: Watchers;
   readonly trackers: Trackers;
   readonly rounds = new Rounds();
+  readonly backfills = new Backfills();
   readonly record: HistoryReader;
   readonly out = new RespWriter();
   /** The interests that have a batch of this turn. */
   readonly shared: Interest[] = [];
   /** The history's count of gaps when the watchers were last checked. */
   gaps = 0;
-  /** Why all watchers are being ended, or null. */
+  readonly restartsOf: number[] = [];
+  /** Why all watchers are being ended, or null. Then the same for the watchers of some groups. */
   ending: EndCode | null = null;
   /** A group was being restored when the stores last stood between entries. */
   isRestoring = false;
+  readonly broken = new Map<number, EndCode>();
   /** When progress is due, and the watchers that the last time has not reached yet. */
   progressAt = 0;
   unticked: Iterator<Watcher> | null = null;

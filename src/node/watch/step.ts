@@ -9,9 +9,13 @@
  */
 import { clearList } from '../../base/lists.ts';
 import { Budget, WORK } from '../../core/budget.ts';
-import { isRestoring } from '../../core/store/restore.ts';
-import { isClosing } from '../lifecycle/stopping.ts';
-import { faultOf } from '../pubsub/gaps.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
+import { reportingReplica, wantReports } from '../feeds/progress.ts';
+import { KIND } from '../feeds/report.ts';
+import type { Route } from '../route.ts';
+import { start } from './rounds.ts';
+import { faultOfNode, faultOfRoute } from './scopes.ts';
+import { ALL_GROUPS } from './watcher.ts';
 import type { NodeState } from '../state.ts';
 import { checkRights, deliver } from './delivery.ts';
 import { followGroup, followsAllGroups, notificationClasses } from './entries.ts';
@@ -36,29 +40,35 @@ export function serveWatchers(node: NodeState): void {
   const wantsCommits = !isIdle(node) || (pubsub.keyspace.size > 0 && notificationClasses(node) > 0);
   if (wantsCommits && node.phase === 'serving') waiters.commits.ask(node);
   if (isIdle(node)) return;
-  if (node.pausedJob === null) followGroups(node);
+  const isTracking = watch.trackers.byConnection.size > 0;
+  let isBlind = false;
+  watch.history.expect(node.routes.length);
+  for (const route of node.routes) {
+    const { countOf } = watch.watchers;
+    const replica = node.pausedJob === null ? reportingReplica(route) : null;
+    if (replica !== null) followGroup(node, replica);
+    if (route.id === CATALOG_GROUP) continue;
+    if (!isTracking && countOf[ALL_GROUPS]! + countOf[route.id]! === 0) continue;
+    wantReports(node, route, KIND.CHANGES);
+    isBlind = checkGroup(node, route) || isBlind;
+  }
   const fault = faultOfNode(node);
   watch.hasWork = false;
   if (hasWatchers(node)) stepWatchers(node, fault);
-  if (watch.trackers.byConnection.size > 0) serveTrackers(node, fault !== null);
+  if (isTracking) serveTrackers(node, isBlind || fault !== null);
   connections.flush(node.now);
 }
 
-function followGroups(node: NodeState): void {
-  node.watch.isRestoring = false;
-  for (const group of node.groups) {
-    followGroup(node, group);
-    node.watch.isRestoring ||= isRestoring(group.store);
-  }
-}
-
-/** Why this node cannot follow the log now, or null. */
-function faultOfNode(node: NodeState): EndCode | null {
-  if (node.watch.isRestoring) return 'UNAVAILABLE';
-  const fault = faultOf(node);
-  if (fault !== null) return fault === 'no-leader' ? 'NO_LEADER' : 'UNAVAILABLE';
-  const groupCount = node.groups[0]?.store.settings?.groupCount ?? -1;
-  return isClosing(node.stopping) || node.groups.length !== groupCount ? 'UNAVAILABLE' : null;
+/** Notes if the watchers of one of several groups must end. Returns whether it has a fault. */
+function checkGroup(node: NodeState, route: Route): boolean {
+  const { watchers, history, restartsOf, broken } = node.watch;
+  const { id } = route;
+  const fault = faultOfRoute(node, route);
+  const isBroken = fault !== null || restartsOf[id] !== history.restartsOf[id];
+  const started = watchers.startedOf[ALL_GROUPS]! + watchers.startedOf[id]!;
+  if (isBroken && started > 0) broken.set(id, fault ?? 'UNAVAILABLE');
+  restartsOf[id] = history.restartsOf[id]!;
+  return fault !== null;
 }
 
 function stepWatchers(node: NodeState, fault: EndCode | null): void {
@@ -68,13 +78,14 @@ function stepWatchers(node: NodeState, fault: EndCode | null): void {
   if (watch.gaps !== history.gaps || fault !== null) watch.ending = fault ?? 'UNAVAILABLE';
   watch.gaps = history.gaps;
   if (watch.ending === null && !watchers.follow(newBudget())) watch.ending = 'COMPACTED';
-  if (watch.ending !== null) endAll(node, watch.ending, newBudget());
-  const mayServe = watch.ending === null && fault === null;
+  if (isEnding(node)) endBroken(node, newBudget());
+  const mayServe = !isEnding(node) && fault === null;
   const isFollowed = watchers.position === history.end;
   // Nothing is shown by rights that may be out of date.
   const isCurrent = mayServe && isFollowed && node.connections.logins.users.isKnown;
   rounds.step(node, isCurrent && (!rounds.isDue || followsAllGroups(node)), newBudget());
   if (isCurrent) {
+    if (watch.backfills.isBusy) watch.backfills.step(node, (watcher) => start(node, watcher));
     tick(node, newBudget());
     resumeStalled(node);
     deliver(node, watchers.due, newBudget());
@@ -86,22 +97,28 @@ function stepWatchers(node: NodeState, fault: EndCode | null): void {
   if (!node.ports.net.keepsBytes) watch.out.arena.rewind();
   if (isCurrent) resumeStalled(node);
   const hasTurns = watchers.due.size + watchers.searching.size > 0 || watch.unticked !== null;
-  watch.hasWork = watch.ending !== null || rounds.isUnfinished || (isCurrent && hasTurns);
+  watch.hasWork = isEnding(node) || rounds.isUnfinished || (isCurrent && hasTurns);
   watch.hasWork ||= mayServe && !isFollowed;
 }
 
+const isEnding = ({ watch }: NodeState): boolean => watch.ending !== null || watch.broken.size > 0;
+
 /** Those that still wait for their start have missed nothing. */
-function endAll(node: NodeState, code: EndCode, budget: Budget): void {
+function endBroken(node: NodeState, budget: Budget): void {
   const { watch } = node;
+  const [any] = watch.broken.values();
   for (const watcher of watch.watchers.all) {
-    if (watcher.interest === null) continue;
+    const { group, interest, isBackfilled } = watcher;
+    const code = watch.ending ?? (group === ALL_GROUPS ? any : watch.broken.get(group));
+    if (code === undefined || (interest === null && !isBackfilled)) continue;
     if (budget.isSpent) return;
     const work =
       code === 'COMPACTED' ? endCompacted(node, watcher) : endWatcher(node, watcher, code);
     budget.spent += WORK.KEY + work;
   }
+  if (watch.ending !== null) watch.watchers.position = watch.history.end;
   watch.ending = null;
-  watch.watchers.position = watch.history.end;
+  watch.broken.clear();
 }
 
 /** Asks each watcher for progress, and ends those that have lost their rights. */

@@ -114,7 +114,8 @@ export class Trackers {
 
   /** Returns false if it has stopped at the budget. */
   follow(budget: Budget): boolean {
-    const { start, end, gaps } = this.#history;
+    const { start, end } = this.#history;
+    const gaps = this.#history.gaps + this.#history.restarts;
     const record = this.#record;
     if (gaps !== this.#gaps || (this.#position < start && this.#position < end)) {
       this.invalidateAll();
@@ -201,6 +202,6 @@ export class Trackers {
 
   #skipToEnd(): void {
     this.#position = this.#history.end;
-    this.#gaps = this.#history.gaps;
+    this.#gaps = this.#history.gaps + this.#history.restarts;
   }
 }

@@ -3,11 +3,28 @@ import type { WatchRequest } from '../../core/protocol/resp/watching.ts';
 import type { Interest } from './interest.ts';
 import type { Outlet } from './outlets.ts';
 
+/** With several groups, group 0 has no keys. */
+export const ALL_GROUPS = 0;
+
+/** Whether a watcher of `scope` may have keys in one of so many groups. */
+export const covers = (scope: number, group: number, groups: number): boolean =>
+  scope === ALL_GROUPS ? group > 0 || groups === 1 : group === scope;
+
+/** Its revisions, with infinity for the groups that do not concern it. */
+export const ownRevisions = ({ group: scope, revisions }: Watcher): number[] =>
+  revisions.map((revision, group) =>
+    covers(scope, group, revisions.length) ? revision : Number.POSITIVE_INFINITY,
+  );
+
 export class Watcher {
   readonly outlet: Outlet;
   readonly request: WatchRequest;
   /** The first two elements of its pushes. */
   readonly head: string;
+  /** The only group that has its keys, or ALL_GROUPS. */
+  readonly group: number;
+  /** It gets its first events from other nodes (backfill.ts). */
+  isBackfilled = false;
   /** Null until it has started. */
   interest: Interest | null = null;
   hasEnded = false;
@@ -21,7 +38,8 @@ export class Watcher {
   syncs = 0;
   wantsProgress = false;
 
-  constructor(outlet: Outlet, request: WatchRequest) {
+  constructor(outlet: Outlet, request: WatchRequest, group: number) {
+    this.group = group;
     this.outlet = outlet;
     this.request = request;
     this.head = `$5\r\nwatch\r\n$${request.id.length}\r\n${request.id}\r\n`;

@@ -9,6 +9,7 @@
  */
 import { type Budget, WORK } from '../../core/budget.ts';
 import type { Observer, WatchRequest } from '../../core/protocol/resp/watching.ts';
+import { GROUPS_MAX } from '../../core/settings.ts';
 import { CHANGE } from '../../core/store/change-lane.ts';
 import { type History, HistoryReader } from '../../core/store/history.ts';
 import { Interest, interestName, RECORD_WORK } from './interest.ts';
@@ -28,6 +29,9 @@ export class Watchers {
   readonly due = new Set<Watcher>();
   readonly searching = new Set<Watcher>();
   bytes = 0;
+  /** By a watcher's group: how many there are, and how many of them have started. */
+  readonly countOf = new Uint32Array(GROUPS_MAX);
+  readonly startedOf = new Uint32Array(GROUPS_MAX);
   /** Rule 1 has passed the changes before this position. */
   position = 0;
   readonly #interests = new Map<string, Interest>();
@@ -46,10 +50,11 @@ export class Watchers {
     return this.outlets.byConnection.get(connection)?.watchers.get(id) ?? null;
   }
 
-  add(observer: Observer, request: WatchRequest): Watcher {
+  add(observer: Observer, request: WatchRequest, group: number): Watcher {
     const { byConnection } = this.outlets;
     const outlet = byConnection.get(observer.connection) ?? new Outlet(observer);
-    const watcher = new Watcher(outlet, request);
+    const watcher = new Watcher(outlet, request, group);
+    this.countOf[group]!++;
     byConnection.set(observer.connection, outlet);
     outlet.watchers.set(request.id, watcher);
     outlet.bytes += watcher.bytes;
@@ -60,8 +65,9 @@ export class Watchers {
 
   /** Its position is set, and rule 1 has reached the end of the history. */
   start(watcher: Watcher): void {
-    const name = interestName(watcher.request);
-    const interest = this.#interests.get(name) ?? new Interest(watcher.request);
+    const name = interestName(watcher);
+    const interest = this.#interests.get(name) ?? new Interest(watcher.request, watcher.group);
+    this.startedOf[watcher.group]!++;
     if (interest.count++ === 0) this.#index.add(interest);
     this.#interests.set(name, interest);
     watcher.interest = interest;
@@ -77,10 +83,12 @@ export class Watchers {
     this.bytes -= watcher.bytes;
     if (outlet.stalled.size === 0) this.outlets.full.delete(outlet);
     if (outlet.watchers.size === 0) this.outlets.byConnection.delete(outlet.observer.connection);
+    this.countOf[watcher.group]!--;
     if (interest === null) return;
+    this.startedOf[watcher.group]!--;
     interest.idle.delete(watcher);
     if (--interest.count > 0) return;
-    this.#interests.delete(interestName(request));
+    this.#interests.delete(interestName(watcher));
     this.#index.remove(interest);
   }
 
@@ -127,7 +135,7 @@ export class Watchers {
 
   readonly #wake = (interest: Interest): void => {
     this.#wakeWork += WAKE_WORK * (1 + interest.idle.size);
-    if (interest.database !== this.#record.database) return;
+    if (!interest.isInScope(this.#record)) return;
     const share = Math.min(OWN_MATCHES_MAX, MATCHES_MAX / this.#interests.size);
     interest.addMatch(this.position, share);
     if (interest.idle.size === 0) return;

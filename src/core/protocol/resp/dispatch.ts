@@ -239,7 +239,7 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
     return;
   }
   frame.flags =
-    (call.blocks ? RESP_FLAG.BLOCKS : 0) | (payload.spansKeys ? RESP_FLAG.SPANS_KEYS : 0);
+    (call.blocks ? RESP_FLAG.BLOCKS : 0) | (call.isExec ? RESP_FLAG.EXEC : 0);
   if (call.blocks) state.flow = 'blocked';
   state.wait = call.wait;
   frame.database = call.database;

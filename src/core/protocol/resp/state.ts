@@ -26,8 +26,8 @@ export const RESP_FLAG = {
   RESP3: 16,
   /** The connection is not parsed further until this request is answered. */
   BLOCKS: 32,
-  /** It acts on all keys, which one group can do only if there is no other. */
-  SPANS_KEYS: 64,
+  /** It is an EXEC, which must be atomic even with one command. */
+  EXEC: 64,
   /** It was refused, and later writes of its connection may run. The node sets this. */
   WRITES_FOLLOW: 128,
 } as const;
@@ -167,6 +167,7 @@ export class Call implements Translation {
   conditions = 0;
   needsRows = false;
   blocks = false;
+  isExec = false;
   wait: Wait | null = null;
   closes = false;
   /** The node refuses the command with this code, as if it had been routed. */
@@ -194,6 +195,7 @@ export class Call implements Translation {
     this.conditions = 0;
     this.needsRows = false;
     this.blocks = false;
+    this.isExec = false;
     this.wait = null;
     this.closes = false;
     this.failure = null;

@@ -123,6 +123,7 @@ const exec: Answer = (call, state) => {
   if (refused !== null) return refuse(call, refused);
   if (watched?.isBroken === true) return WATCH_FAILED;
   call.blocks = queue.hasLocal;
+  call.isExec = true;
   return counted(call, queue, sendQueue(call, queue, watched));
 };
 

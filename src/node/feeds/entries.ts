@@ -1,0 +1,111 @@
+/**
+ * Decides before each entry where the store reports to.
+ *
+ * 1. Usually that is straight to this node's history and subscribers.
+ * 2. While another node wants reports, they are recorded first, and handed on at the entry's end.
+ * 3. An entry that the feed has brought already, or will bring, is not reported here again.
+ */
+import type { Published } from '../../core/commands/publish.ts';
+import { entryIndex } from '../../core/entry.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
+import type { Group } from '../group.ts';
+import { closeSubscribers } from '../pubsub/gaps.ts';
+import type { NodeState } from '../state.ts';
+import { noteGap } from '../waiters/step.ts';
+import { followGroup, notificationClasses } from '../watch/entries.ts';
+import { noteKinds } from './deliver.ts';
+import { ALL_KINDS, encodeMessages, encodeResults, KIND, NOTHING } from './report.ts';
+
+/** A journal keeps its reports for this many request timeouts, and longer if no entry follows. */
+const KEPT_TIMEOUTS = 2;
+
+/** Takes the entry and the first row of its results, once it is applied. */
+export type EndReports = (node: NodeState, group: Group, entry: Uint8Array, first: number) => void;
+
+export function beginReports(node: NodeState, group: Group): EndReports {
+  const { storeOut, watch, pubsub } = node;
+  if (group.id !== CATALOG_GROUP) {
+    const { feed, journal } = group.routing;
+    const index = group.store.appliedIndex + 1;
+    const isNext = feed.isRemote ? index === feed.index + 1 : index > feed.index;
+    const wanted = journal.wants.at(node.now);
+    if (isNext) noteKinds(node, group.route, ALL_KINDS, true);
+    if (wanted === 0) journal.clear();
+    if (wanted !== 0 || !isNext) return record(node, group, wanted, isNext);
+  }
+  storeOut.history = followGroup(node, group) ? watch.history : null;
+  storeOut.messages = pubsub.isListening ? pubsub.published : null;
+  storeOut.notifications = pubsub.keyspace.size > 0 ? notificationClasses(node) : 0;
+  return endReported;
+}
+
+const endReported: EndReports = (node, group, entry, first) => {
+  const { requests } = node.waiters;
+  if (group.id !== CATALOG_GROUP) group.routing.feed.index = entryIndex(entry);
+  if (requests.hasWrites) requests.noteApplied(node, group.route, entry, first);
+};
+
+function record(node: NodeState, group: Group, wanted: number, isNext: boolean): EndReports {
+  const { storeOut, watch, pubsub, feeds } = node;
+  const { revision: previousRevision, appliedIndex: previous } = group.store;
+  const hasHistory = isNext && followGroup(node, group);
+  const isListening = isNext && pubsub.isListening;
+  const wantsMessages = (wanted & KIND.MESSAGES) !== 0;
+  const wantsChanges = (wanted & KIND.CHANGES) !== 0;
+  const published: Published[] = [];
+  const isDirect = hasHistory && !wantsChanges;
+  if (wantsChanges) feeds.recorder.follow(group.id, previousRevision);
+  storeOut.history = wantsChanges ? feeds.recorder : isDirect ? watch.history : null;
+  storeOut.messages = wantsMessages || isListening ? published : null;
+  const isNotifying = wantsMessages || (isListening && pubsub.keyspace.size > 0);
+  storeOut.notifications = isNotifying ? notificationClasses(node) : 0;
+  return (_node, _group, entry, first) => {
+    const { revision } = group.store;
+    const changes = wantsChanges ? feeds.recorder.take() : NOTHING;
+    if (hasHistory && !isDirect) watch.history.append(changes, revision);
+    if (isListening) for (const message of published) pubsub.published.push(message);
+    if (isNext) endReported(node, group, entry, first);
+    if (wanted === 0) return;
+    const messages = wantsMessages ? encodeMessages(published) : NOTHING;
+    const results = wantsChanges ? encodeResults(entry, storeOut.writes, first) : NOTHING;
+    const place = { previous, index: previous + 1, previousRevision, revision };
+    const report = { ...place, kinds: wanted, messages, changes, results };
+    group.routing.journal.add(report, node.now, KEPT_TIMEOUTS * node.config.requestTimeoutMs);
+    limitJournals(node);
+  };
+}
+
+/** The largest journal gives up its oldest reports. */
+function limitJournals({ routes, config }: NodeState): void {
+  for (;;) {
+    let [bytes, largest] = [0, routes[0]!.routing.journal];
+    for (const { routing } of routes) {
+      bytes += routing.journal.bytes;
+      if (routing.journal.bytes > largest.bytes) largest = routing.journal;
+    }
+    if (bytes <= config.messageBytesMax) return;
+    largest.dropOldest();
+  }
+}
+
+/** A snapshot has replaced the replica's state. Before a rebuild, its reports may have been wrong. */
+export function noteSnapshot(node: NodeState, group: Group): void {
+  const isRebuild = group.rebuild !== null;
+  const { feed, journal, kept } = group.routing;
+  const { appliedIndex } = group.store;
+  journal.clear();
+  kept.restart(appliedIndex);
+  if (!isRebuild && (feed.isRemote || feed.index >= appliedIndex)) return;
+  if (group.id !== CATALOG_GROUP) feed.index = appliedIndex;
+  closeSubscribers(node, 'gap');
+  // With several groups, the history finds by itself where this one has jumped ahead.
+  if (isRebuild || node.routes.length === 1) node.watch.history.clear();
+  noteGap(node, group.route);
+}
+
+/** The replica is about to go, and the feed goes on from where it was. */
+export function noteDrop({ routing, store }: Group): void {
+  if (!routing.feed.isRemote) routing.feed.index = Math.max(routing.feed.index, store.appliedIndex);
+  routing.journal.clear();
+  routing.journal.pulls.clear();
+}

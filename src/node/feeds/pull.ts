@@ -1,0 +1,147 @@
+/**
+ * The side of the node that lacks the replica.
+ *
+ * 1. It has one PULL open at the leader, and sends the next once it has handed on the answer. A
+ *    lost message is made up for by another PULL.
+ * 2. It asks all nodes to record, so that the next leader can go on without a break. A node that
+ *    has the replica does so too while the group moves, because it may be the one that leaves.
+ */
+import { concatBytes } from '../../base/bytes.ts';
+import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
+import { allMembers, isJoint, sameMember } from '../../core/members.ts';
+import { CHANNEL, type MessageHead } from '../../core/protocol/peer-frame.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
+import { CATALOG_GROUP, type Member } from '../../core/types.ts';
+import { isLeading } from '../group.ts';
+import { leaderOf, type Route, servingReplica } from '../route.ts';
+import { findGroup, type NodeState } from '../state.ts';
+import { deliver, noteKinds } from './deliver.ts';
+import { reportedIndex } from './progress.ts';
+import { ALL_KINDS, FEED_TYPE, readReport } from './report.ts';
+import { ANSWER_FLAG, startSync } from './source.ts';
+
+const REPEAT_HEARTBEATS = 4;
+
+type Head = Omit<MessageHead, 'channel'>;
+
+export function send(node: NodeState, to: Member, head: Head, parts: readonly Uint8Array[]): void {
+  node.peers!.send(to, { channel: CHANNEL.FEED, ...head }, parts);
+}
+
+/** Takes reports from the replica once it has a vote and has not passed the feed. */
+export function chooseSource(node: NodeState, route: Route): void {
+  const { feed } = route.routing;
+  const replica = servingReplica(route);
+  const isWanted = feed.wants.at(node.now) !== 0;
+  if (!feed.isRemote) {
+    if (replica !== null) feed.kinds = ALL_KINDS;
+    else if (!isWanted) feed.kinds = 0;
+    else {
+      feed.index = reportedIndex(route);
+      Object.assign(feed, { isRemote: true, heardAt: node.now, currentAt: null });
+    }
+    return;
+  }
+  const hasPassed = replica !== null && replica.store.appliedIndex > feed.index;
+  if (isWanted && (replica === null || (hasPassed && !isLeading(replica)))) return;
+  noteKinds(node, route, replica === null ? 0 : ALL_KINDS, !hasPassed);
+  Object.assign(feed, { isRemote: false, pull: null, answer: null, pieces: [] });
+}
+
+export function pull(node: NodeState, route: Route): void {
+  const { feed } = route.routing;
+  const { now, config } = node;
+  const leader = feed.isRemote && feed.answer === null ? leaderOf(node, route) : null;
+  if (leader === null || leader.id === config.id) return;
+  const kinds = feed.wants.at(now);
+  const last = feed.pull;
+  const isOpen = last?.kinds === kinds && sameMember(last.to, leader);
+  if (isOpen && now - last.at < REPEAT_HEARTBEATS * config.heartbeatMs) return;
+  // The answer to a repeated PULL may only be slow.
+  const id = isOpen ? last.id : node.feeds.nextId++;
+  const offset = feed.pieces.reduce((sum, { length }) => sum + length, 0);
+  feed.pull = { id, kinds, to: leader, at: now };
+  const isNew = Number((kinds & ~feed.kinds) !== 0);
+  const body = encodeFields([node.nonce, id, kinds, feed.index, offset, isNew]);
+  send(node, leader, { type: FEED_TYPE.PULL, group: route.id }, [body]);
+}
+
+export function receiveReports(node: NodeState, { routing: { feed } }: Route, body: Uint8Array) {
+  const reader = new FieldReader(body);
+  if (reader.number() !== node.nonce || reader.number() !== feed.pull?.id) return;
+  feed.answer ??= new Uint8Array(body.subarray(reader.at));
+}
+
+/** Returns the work. */
+export function takeAnswer(node: NodeState, route: Route): number {
+  const { feed } = route.routing;
+  const answer = feed.answer!;
+  const head = new FieldReader(answer);
+  const [source, flags, offset, ageMs] = [head.number(), head.number(), head.number(), head.number()];
+  const piecesOf = `${source} ${feed.pull!.kinds}`;
+  const bytes = feed.pieces.reduce((sum, { length }) => sum + length, 0);
+  const fits = offset === 0 || (offset === bytes && piecesOf === feed.piecesOf);
+  if (offset === 0 || !fits) feed.pieces = [];
+  Object.assign(feed, { pull: null, answer: null, piecesOf });
+  if (!head.isValid || !fits) return 0;
+  if ((flags & ANSWER_FLAG.BEHIND) === 0) feed.heardAt = node.now;
+  feed.pieces.push(answer.subarray(head.at));
+  if ((flags & ANSWER_FLAG.PARTIAL) !== 0) return answer.length;
+  const whole = feed.pieces.length === 1 ? feed.pieces[0]! : concatBytes(feed.pieces);
+  feed.pieces = [];
+  if ((flags & ANSWER_FLAG.START_OVER) !== 0) feed.index = 0;
+  for (const reader = new FieldReader(whole); reader.hasMore; ) {
+    const report = readReport(reader);
+    if (reader.isValid) deliver(node, route, report);
+  }
+  if ((flags & ANSWER_FLAG.CURRENT) !== 0) feed.currentAt = node.previousTurnAt - ageMs;
+  return whole.length;
+}
+
+/** Rule 2. */
+export function askToRecord(node: NodeState): void {
+  const { feeds, routes, now, config } = node;
+  const fields: number[] = [];
+  let isDue = now - feeds.toldAt >= config.electionTimeoutMs;
+  for (const route of routes) {
+    const { feed } = route.routing;
+    const wanted = feed.wants.at(now);
+    const kinds = wanted !== 0 && (feed.isRemote || isMoving(route)) ? wanted : 0;
+    isDue ||= (kinds & ~feed.toldKinds) !== 0;
+    feed.toldKinds = kinds;
+    if (kinds !== 0) fields.push(route.id, kinds);
+  }
+  const catalog = findGroup(node, CATALOG_GROUP);
+  if (!isDue || fields.length === 0 || catalog === null) return;
+  feeds.toldAt = now;
+  const body = encodeFields(fields);
+  for (const member of allMembers(currentConfiguration(catalog.raft))) {
+    if (member.id !== config.id) send(node, member, { type: FEED_TYPE.WANT, group: CATALOG_GROUP }, [body]);
+  }
+}
+
+function isMoving({ replica }: Route): boolean {
+  const configuration = replica && currentConfiguration(replica.raft);
+  return configuration !== null && (configuration.learners.length > 0 || isJoint(configuration));
+}
+
+export function askForReadIndex(node: NodeState, route: Route): void {
+  const { feed } = route.routing;
+  const { wantedRound: round } = feed;
+  if (round <= feed.synced.round) return;
+  if (round <= feed.askedRound && node.now - feed.askedAt < node.config.heartbeatMs) return;
+  const leader = leaderOf(node, route);
+  if (leader === null) return;
+  feed.askedRound = round;
+  feed.askedAt = node.now;
+  const body = encodeFields([node.nonce, round]);
+  if (leader.id === node.config.id) startSync(node, route, leader, body);
+  else send(node, leader, { type: FEED_TYPE.SYNC, group: route.id }, [body]);
+}
+
+export function receiveSynced(node: NodeState, { routing: { feed } }: Route, body: Uint8Array) {
+  const reader = new FieldReader(body);
+  const nonce = reader.number();
+  const synced = { round: reader.number(), index: reader.number(), floor: reader.number() };
+  if (reader.isValid && nonce === node.nonce && synced.round > feed.synced.round) feed.synced = synced;
+}

@@ -1,0 +1,195 @@
+/** The side of a replica: answers PULL from its journal, and SYNC with a linearizable read. */
+import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
+import { encodeCommand } from '../../core/command.ts';
+import { encodeCommandList } from '../../core/commands/list.ts';
+import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
+import { lastIndex } from '../../core/raft/log.ts';
+import { type Member, OPERATION } from '../../core/types.ts';
+import { type Group, isLeading } from '../group.ts';
+import { stepRaft } from '../replication/step-raft.ts';
+import { ageOf } from '../requests/freshness.ts';
+import { addToBatch } from '../requests/propose.ts';
+import { ERRAND_ID, type Requester } from '../requests/requester.ts';
+import type { Route } from '../route.ts';
+import type { NodeState } from '../state.ts';
+import { receiveSynced, send } from './pull.ts';
+import {
+  ALL_KINDS,
+  contentBytes,
+  FEED_TYPE,
+  NOTHING,
+  type Report,
+  reportPieces,
+  withKinds,
+} from './report.ts';
+import type { Pull } from './state.ts';
+
+/** A PULL without news is answered after this many heartbeats. */
+const HOLD_HEARTBEATS = 2;
+export const ANSWER_FLAG = {
+  /** More bytes of its only report follow. */
+  PARTIAL: 1,
+  /** It ends with all that the replica has applied. */
+  CURRENT: 2,
+  /** The replica has not applied as much as the asking node has had. */
+  BEHIND: 4,
+  /** The leader's log has not even that much, so entries were lost (`unsafe` durability). */
+  START_OVER: 8,
+} as const;
+
+/** An answer has about this part of a turn's budget. */
+const ANSWERS_PER_TURN = 4;
+const REPORT_WORK = 64;
+
+function noteWanted({ feeds, now, config }: NodeState, { routing }: Route, kinds: number): void {
+  routing.journal.wants.add(kinds, now + config.forwardIdleMs);
+  feeds.busyUntil = Math.max(feeds.busyUntil, now + config.electionTimeoutMs);
+}
+
+export function receiveWant(node: NodeState, body: Uint8Array): void {
+  for (const reader = new FieldReader(body); reader.hasMore; ) {
+    const [route, kinds] = [node.routes[reader.number()], reader.number()];
+    if (route !== undefined) noteWanted(node, route, kinds);
+  }
+}
+
+export function receivePull(node: NodeState, route: Route, from: Member, body: Uint8Array): void {
+  const reader = new FieldReader(body);
+  const [nonce, id, kinds] = [reader.number(), reader.number(), reader.number() & ALL_KINDS];
+  const [afterIndex, offset, isNew] = [reader.number(), reader.number(), reader.number() === 1];
+  if (!reader.isValid || route.replica === null) return;
+  noteWanted(node, route, kinds);
+  const isAhead = afterIndex > route.replica.store.appliedIndex;
+  const dueAt = node.now + (isNew && !isAhead ? 0 : HOLD_HEARTBEATS * node.config.heartbeatMs);
+  const pull = { from, nonce, id, kinds, afterIndex, offset, dueAt, checkedIndex: afterIndex };
+  route.routing.journal.pulls.set(from.id, pull);
+}
+
+/** No entry is half applied. Returns the work. */
+export function answerPulls(node: NodeState, group: Group): number {
+  const { pulls } = group.routing.journal;
+  let work = 0;
+  for (const pull of pulls.values()) {
+    if (group.rebuild === null && node.now < pull.dueAt && !hasNews(group, pull)) continue;
+    pulls.delete(pull.from.id);
+    if (group.rebuild !== null) continue;
+    const { flags, offset, pieces } = answerTo(node, group, pull);
+    const head = [pull.nonce, pull.id, node.nonce, flags, offset, Math.ceil(ageOf(node, group))];
+    const parts = [encodeFields(head), ...pieces];
+    send(node, pull.from, { type: FEED_TYPE.REPORTS, group: group.id }, parts);
+    for (const { length } of parts) work += length;
+  }
+  return work;
+}
+
+function hasNews({ routing: { journal }, store }: Group, pull: Pull): boolean {
+  for (; pull.checkedIndex < store.appliedIndex; pull.checkedIndex++) {
+    const report = journal.find(pull.checkedIndex + 1);
+    if (report === null || contentBytes(withKinds(report, pull.kinds)) > 0) return true;
+  }
+  // Somebody at that node may wait for this index.
+  return journal.syncedIndex > pull.afterIndex;
+}
+
+function answerTo(node: NodeState, group: Group, pull: Pull) {
+  const { appliedIndex: index, revision } = group.store;
+  const { afterIndex, kinds } = pull;
+  const content = { kinds, messages: NOTHING, changes: NOTHING, results: NOTHING };
+  const end = reportPieces({ previous: index, index, previousRevision: revision, revision, ...content });
+  if (afterIndex > index) {
+    const isLost = isLeading(group) && afterIndex > lastIndex(group.raft.log);
+    const flags = isLost ? ANSWER_FLAG.START_OVER : ANSWER_FLAG.BEHIND;
+    return { flags, offset: 0, pieces: isLost ? end : [] };
+  }
+  const bytesMax = node.config.turnWorkMax / ANSWERS_PER_TURN;
+  const pieces: Uint8Array[] = [];
+  let bytes = 0;
+  for (const report of reportsAfter(group, pull)) {
+    const size = REPORT_WORK + contentBytes(report);
+    if (bytes === 0 && size > bytesMax) return pieceOf(report, pull.offset, bytesMax);
+    bytes += size;
+    if (bytes > bytesMax) return { flags: 0, offset: 0, pieces };
+    pieces.push(...reportPieces(report));
+  }
+  return { flags: ANSWER_FLAG.CURRENT, offset: 0, pieces: [...pieces, ...end] };
+}
+
+/** Entries without news share a report with the next one. There are none if any is missing. */
+function* reportsAfter({ routing, store }: Group, { afterIndex, kinds }: Pull): Generator<Report> {
+  let first: Report | null = null;
+  let common = kinds;
+  for (let index = afterIndex + 1; index <= store.appliedIndex; index++) {
+    const found = routing.journal.find(index);
+    if (found === null) return;
+    first ??= found;
+    common &= found.kinds;
+    const report = withKinds(found, common);
+    if (contentBytes(withKinds(found, kinds)) === 0 && index < store.appliedIndex) continue;
+    yield { ...report, previous: first.previous, previousRevision: first.previousRevision };
+    first = null;
+    common = kinds;
+  }
+}
+
+function pieceOf(report: Report, offset: number, bytesMax: number) {
+  const pieces: Uint8Array[] = [];
+  let at = 0;
+  for (const piece of reportPieces(report)) {
+    const [from, to] = [offset - at, offset + Math.ceil(bytesMax) - at];
+    if (to > 0 && from < piece.length) pieces.push(piece.subarray(Math.max(0, from), to));
+    at += piece.length;
+  }
+  return { flags: offset + Math.ceil(bytesMax) < at ? ANSWER_FLAG.PARTIAL : 0, offset, pieces };
+}
+
+const ANY_READ = encodeCommand({
+  operation: OPERATION.READ_COMMANDS,
+  value: encodeCommandList([{ words: ['EXISTS', ''] }]),
+});
+
+/** Call it before the turn's batches are proposed. `from` may be this node. */
+export function startSync(node: NodeState, { replica }: Route, from: Member, body: Uint8Array) {
+  const reader = new FieldReader(body);
+  const asked = [reader.number(), reader.number()];
+  if (!reader.isValid || replica === null || !isLeading(replica)) return;
+  const requester = new SyncRead(() => {
+    const { id, store, route, routing } = replica;
+    const { floors, latest } = node.watch.history;
+    const floor = (latest[id] ?? -1) >= 0 ? floors[id]! : store.revision;
+    const answer = encodeFields([...asked, store.appliedIndex, floor]);
+    routing.journal.syncedIndex = store.appliedIndex;
+    if (from.id === node.config.id) return receiveSynced(node, route, answer);
+    send(node, from, { type: FEED_TYPE.SYNCED, group: id }, [answer]);
+    stepRaft(node, replica, { kind: 'tell-commit', member: from });
+  });
+  const bytes = { source: ANY_READ, at: 0, bytes: ANY_READ.length };
+  addToBatch(node, replica, { requester, slot: 0, operation: OPERATION.READ_COMMANDS, ...bytes });
+}
+
+/** If it fails, the other node asks again. */
+class SyncRead implements Requester {
+  readonly kind = 'client';
+  readonly origin = null;
+  readonly id = ERRAND_ID;
+  readonly complete: () => void;
+
+  constructor(complete: () => void) {
+    this.complete = complete;
+  }
+
+  isOpen(): boolean {
+    return true;
+  }
+
+  refuse(): void {}
+
+  endUnknown(): void {}
+
+  noteEntry(): void {}
+
+  noteWrite(): void {}
+
+  lastEntry(): LogIndex {
+    return ZERO_INDEX;
+  }
+}

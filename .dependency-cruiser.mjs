@@ -20,7 +20,15 @@ const NODE_FOLDER = '^src/node/[^/]+/';
 const nodeFolders = (...names) => `^src/node/(${names.join('|')})/`;
 
 /** The folders of src/node that handle requests. */
-const REQUEST_PATH = nodeFolders('clients', 'requests', 'forwarding', 'pubsub', 'waiters', 'watch', 'feeds');
+const REQUEST_PATH = nodeFolders(
+  'clients',
+  'requests',
+  'forwarding',
+  'pubsub',
+  'waiters',
+  'watch',
+  'feeds',
+);
 /** The folders that keep the node and its replicas running. */
 const UPKEEP = nodeFolders(
   'replication',

@@ -4,8 +4,8 @@ import { newCommandView, readCommand } from '../command.ts';
 import { ENTRY_HEADER_BYTES } from '../entry.ts';
 import { addOrigin, ORIGIN_BYTES, type Origin, readOrigins, writeOrigins } from './origins.ts';
 
-const ONE = { node: 2, nonce: 0x30_0001, sequence: 9 };
-const OTHER = { node: 3, nonce: Number.MAX_SAFE_INTEGER, sequence: 9 };
+const ONE = { node: 2, nonce: 0x30_0001, sequence: 9, floor: 0 };
+const OTHER = { node: 3, nonce: Number.MAX_SAFE_INTEGER, sequence: 9, floor: 0 };
 
 function entryWith(origins: readonly Origin[]): Uint8Array {
   const entry = new Uint8Array(ENTRY_HEADER_BYTES + 16 + origins.length * ORIGIN_BYTES);

@@ -264,9 +264,17 @@ export function forEachChange(
   visit: (kind: number, database: number, key: Uint8Array) => void,
 ): void {
   const view = new DataView(records.buffer, records.byteOffset, records.length);
-  for (let at = 0, size = recordBytes(view, 0); size > 0; at += size, size = recordBytes(view, at)) {
+  for (
+    let at = 0, size = recordBytes(view, 0);
+    size > 0;
+    at += size, size = recordBytes(view, at)
+  ) {
     const keyAt = at + HISTORY_HEAD_BYTES;
-    visit(records[at]!, records[at + 2]!, records.subarray(keyAt, keyAt + view.getUint32(at + 4, true)));
+    visit(
+      records[at]!,
+      records[at + 2]!,
+      records.subarray(keyAt, keyAt + view.getUint32(at + 4, true)),
+    );
   }
 }
 

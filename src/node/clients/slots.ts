@@ -85,7 +85,8 @@ export class Slots {
       const at = this.at(slot);
       const state = this.state[at];
       const isHere = this.group[at] === group;
-      if (isHere && (state === SLOT.RESULT || state === SLOT.KEPT || state === SLOT.GONE)) return slot;
+      if (isHere && (state === SLOT.RESULT || state === SLOT.KEPT || state === SLOT.GONE))
+        return slot;
       const isUncertain = this.failure[at]?.code === 'UNCERTAIN';
       if (isUncertain && (isHere || this.group[at] === SEVERAL)) return slot;
     }

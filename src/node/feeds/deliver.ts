@@ -36,11 +36,16 @@ export function deliver(node: NodeState, route: Route, report: Report): void {
     watch.history.follow(route.id, isWhole ? report.previousRevision : (known ?? 0));
     watch.history.append(report.changes, report.revision);
   }
-  if (waiters.queues.countIn(route.id) > 0) forEachChange(report.changes, waiters.queues.takeChange);
+  if (waiters.queues.countIn(route.id) > 0)
+    forEachChange(report.changes, waiters.queues.takeChange);
   for (const result of waiters.requests.hasWrites ? readResults(report.results) : []) {
     if (result.node !== node.config.id || result.nonce !== node.nonce) continue;
     forwarded.push(result.status, result.revision, result.value, 0, result.value.length);
     const row = forwarded.count - 1;
-    waiters.requests.noteResult(route, result.number, result.isShort ? null : { lane: forwarded, row });
+    waiters.requests.noteResult(
+      route,
+      result.number,
+      result.isShort ? null : { lane: forwarded, row },
+    );
   }
 }

@@ -16,7 +16,11 @@ const LEADERLESS_TIMEOUTS = 10;
 export type Fault = 'gap' | 'no-leader' | 'lagging';
 
 /** Call it every turn while somebody needs these kinds of reports. */
-export function wantReports(node: NodeState, { id, routing: { feed } }: Route, kinds: number): void {
+export function wantReports(
+  node: NodeState,
+  { id, routing: { feed } }: Route,
+  kinds: number,
+): void {
   if (id === CATALOG_GROUP) return;
   const { feeds, now, config } = node;
   const until = now + LINGER_TIMEOUTS * config.requestTimeoutMs;
@@ -65,7 +69,9 @@ export function faultOf(node: NodeState, route: Route): Fault | null {
 /** Everything that was committed this many milliseconds ago has been reported. */
 export function reportedAge(node: NodeState, { replica, routing: { feed } }: Route): number {
   if (replica !== null && !feed.isRemote) return ageOf(node, replica);
-  return feed.currentAt === null ? Number.POSITIVE_INFINITY : Math.max(1, node.now - feed.currentAt);
+  return feed.currentAt === null
+    ? Number.POSITIVE_INFINITY
+    : Math.max(1, node.now - feed.currentAt);
 }
 
 /** An index that covers all that the group had committed when the round began. Null: not yet known. */

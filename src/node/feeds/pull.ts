@@ -77,7 +77,12 @@ export function takeAnswer(node: NodeState, route: Route): number {
   const { feed } = route.routing;
   const answer = feed.answer!;
   const head = new FieldReader(answer);
-  const [source, flags, offset, ageMs] = [head.number(), head.number(), head.number(), head.number()];
+  const [source, flags, offset, ageMs] = [
+    head.number(),
+    head.number(),
+    head.number(),
+    head.number(),
+  ];
   const piecesOf = `${source} ${feed.pull!.kinds}`;
   const bytes = feed.pieces.reduce((sum, { length }) => sum + length, 0);
   const fits = offset === 0 || (offset === bytes && piecesOf === feed.piecesOf);
@@ -116,7 +121,8 @@ export function askToRecord(node: NodeState): void {
   feeds.toldAt = now;
   const body = encodeFields(fields);
   for (const member of allMembers(currentConfiguration(catalog.raft))) {
-    if (member.id !== config.id) send(node, member, { type: FEED_TYPE.WANT, group: CATALOG_GROUP }, [body]);
+    if (member.id !== config.id)
+      send(node, member, { type: FEED_TYPE.WANT, group: CATALOG_GROUP }, [body]);
   }
 }
 
@@ -143,5 +149,6 @@ export function receiveSynced(node: NodeState, { routing: { feed } }: Route, bod
   const reader = new FieldReader(body);
   const nonce = reader.number();
   const synced = { round: reader.number(), index: reader.number(), floor: reader.number() };
-  if (reader.isValid && nonce === node.nonce && synced.round > feed.synced.round) feed.synced = synced;
+  if (reader.isValid && nonce === node.nonce && synced.round > feed.synced.round)
+    feed.synced = synced;
 }

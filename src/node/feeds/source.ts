@@ -95,7 +95,13 @@ function answerTo(node: NodeState, group: Group, pull: Pull) {
   const { appliedIndex: index, revision } = group.store;
   const { afterIndex, kinds } = pull;
   const content = { kinds, messages: NOTHING, changes: NOTHING, results: NOTHING };
-  const end = reportPieces({ previous: index, index, previousRevision: revision, revision, ...content });
+  const end = reportPieces({
+    previous: index,
+    index,
+    previousRevision: revision,
+    revision,
+    ...content,
+  });
   if (afterIndex > index) {
     const isLost = isLeading(group) && afterIndex > lastIndex(group.raft.log);
     const flags = isLost ? ANSWER_FLAG.START_OVER : ANSWER_FLAG.BEHIND;

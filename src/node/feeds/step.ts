@@ -22,7 +22,8 @@ import {
 import { FEED_TYPE } from './report.ts';
 import { answerPulls, receivePull, receiveWant, startSync } from './source.ts';
 
-const isIdle = ({ feeds, phase }: NodeState): boolean => feeds.busyUntil === 0 || phase !== 'serving';
+const isIdle = ({ feeds, phase }: NodeState): boolean =>
+  feeds.busyUntil === 0 || phase !== 'serving';
 
 /** Before the turn's batches are proposed. */
 export function askLeaders(node: NodeState): void {

@@ -7,8 +7,8 @@
  *    or when results go for their age or size.
  */
 import type { Millis } from '../../base/units.ts';
-import { ROW_KIND, replyRowBytes, writeReplyRow } from '../../core/forward/codec.ts';
 import { entryCount, entryIndex } from '../../core/entry.ts';
+import { ROW_KIND, replyRowBytes, writeReplyRow } from '../../core/forward/codec.ts';
 import { type Origin, readOrigins } from '../../core/forward/origins.ts';
 import type { ResultLane } from '../../core/results.ts';
 import type { Group } from '../group.ts';

@@ -327,7 +327,8 @@ export class ServedStreams {
   }
 
   forgetGroup(group: Group): void {
-    for (const [key, stream] of this.#streams) if (stream.group === group) this.#streams.delete(key);
+    for (const [key, stream] of this.#streams)
+      if (stream.group === group) this.#streams.delete(key);
   }
 
   forgetSilent(before: number): void {
@@ -476,7 +477,8 @@ function execute(
 ): void {
   const { sequence, lowestUnanswered, count } = request;
   const isTracked = (flags & REQUEST_FLAG.RECORD_ORIGINS) !== 0;
-  const floor = (flags & REQUEST_FLAG.KEEP_RESULTS) === 0 ? 0 : Math.min(lowestUnanswered, sequence);
+  const floor =
+    (flags & REQUEST_FLAG.KEEP_RESULTS) === 0 ? 0 : Math.min(lowestUnanswered, sequence);
   const requester = node.served.open(stream, sequence, count, { isTracked, floor });
   stream.requestBytes += range.end - range.at;
   const command = newCommandView();

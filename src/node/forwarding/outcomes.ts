@@ -134,9 +134,12 @@ const mayLearn = ({ isTracked, isKept }: Outstanding): boolean => isTracked || i
 export function areOutcomesKnown({ replica }: Route, stream: ForwardStream): boolean {
   const isInLog = (replica?.store.appliedTerm ?? 0) > stream.term;
   if (!isInLog && stream.isCurrent) return false;
-  return stream.outstanding.every(
-    (batch) => batch.isSettled || (batch.isTracked ? isInLog : !batch.isKept),
-  ) && (isInLog || stream.outstanding.some(mayLearn));
+  return (
+    stream.outstanding.every(
+      (batch) => batch.isSettled || (batch.isTracked ? isInLog : !batch.isKept),
+    ) &&
+    (isInLog || stream.outstanding.some(mayLearn))
+  );
 }
 
 /** Whether new requests must wait, so that they do not overtake those of an earlier term. */

@@ -14,11 +14,17 @@ import { RespWriter } from '../../core/commands/writer.ts';
 import { type Change, commandOf } from '../../core/protocol/resp/pubsub.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import { isFollowed, isLeaderless, readIndex, reportedIndex, wantReports } from '../feeds/progress.ts';
+import {
+  isFollowed,
+  isLeaderless,
+  readIndex,
+  reportedIndex,
+  wantReports,
+} from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
-import type { Route } from '../route.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { knownLevel } from '../replication/feature-level.ts';
+import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import type { Job } from './fan-out.ts';
 import type { Subscriber } from './subscribers.ts';

@@ -14,6 +14,7 @@ import { type LogIndex, logIndex } from '../../base/units.ts';
 import { entryTerm } from '../../core/entry.ts';
 import { entryAt } from '../../core/raft/log.ts';
 import type { ReadBatch } from '../../core/store/state.ts';
+import { beginReports } from '../feeds/entries.ts';
 import { answeringForwarded, noteNextEntry } from '../forwarding/outcomes.ts';
 import type { Group, WaitingEntry } from '../group.ts';
 import { notePart, noteStage, readStopwatch } from '../metrics/stages.ts';
@@ -21,7 +22,6 @@ import { noteApplied } from '../repair/hash-checks.ts';
 import { rebuildIfQuarantined } from '../repair/rebuild.ts';
 import { isTooNew, TOO_NEW } from '../replication/feature-level.ts';
 import { failNode, type NodeState } from '../state.ts';
-import { beginReports } from '../feeds/entries.ts';
 import { beginRetry, isRetryDue, retryNext } from './expiring-reads.ts';
 import {
   hasSafeReads,

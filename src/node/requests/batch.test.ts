@@ -27,7 +27,7 @@ function piecesOf(drawn: readonly { source: number; skip: number; size: number }
 }
 
 test('an entry that has no space for its origins says so', () => {
-  const batch = { node: 2, nonce: 1, sequence: 1 };
+  const batch = { node: 2, nonce: 1, sequence: 1, floor: 0 };
   const originsOf = (bodyBytes: number) => {
     const writes = new WriteBatchBuilder();
     addOrigin(writes.origins, batch, 0, 0);

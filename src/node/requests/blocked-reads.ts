@@ -62,7 +62,8 @@ function blockedRequesters(group: Group, reads: Rows): Set<Requester> {
   const isPeerWriting = [...writers].some((writer) => writer.kind === 'peer');
   const blocked = new Set<Requester>();
   for (const requester of new Set(reads.requester.slice(0, reads.count))) {
-    const isWriting = writers.has(wholeOf(requester)) || (requester.kind === 'peer' && isPeerWriting);
+    const isWriting =
+      writers.has(wholeOf(requester)) || (requester.kind === 'peer' && isPeerWriting);
     if (isWriting || requester.lastEntry(group.id) > group.raft.commitIndex) blocked.add(requester);
   }
   return blocked;

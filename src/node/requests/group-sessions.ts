@@ -78,7 +78,10 @@ export class SessionSpread {
     // Its sequence is beyond every window, so it only counts as a use.
     const head = { session, sequence: Number.MAX_SAFE_INTEGER };
     const lowestUnacknowledged = Math.min(getU64(source, at + FLOOR_AT), 2 ** 52);
-    return toAll(node, encodeCommand({ operation: OPERATION.DELETE, ...head, lowestUnacknowledged }));
+    return toAll(
+      node,
+      encodeCommand({ operation: OPERATION.DELETE, ...head, lowestUnacknowledged }),
+    );
   }
 
   #isNew(node: NodeState, session: number): boolean {

@@ -19,7 +19,8 @@ export class HeldPublishes {
   hold(connection: Connection, request: RoutedRequest): boolean {
     const held = this.byConnection.get(connection) ?? [];
     const { slots } = connection;
-    if (held.length === 0 && firstElsewhere(connection, request.slot) === request.slot) return false;
+    if (held.length === 0 && firstElsewhere(connection, request.slot) === request.slot)
+      return false;
     // Then it is refused if one of those requests is lost.
     slots.group[slots.at(request.slot)] = SEVERAL;
     held.push(withCommand(request, commandOf(request)));

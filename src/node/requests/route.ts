@@ -7,16 +7,19 @@
 
 import type { Failure } from '../../base/errors.ts';
 import { type GroupId, NOBODY } from '../../base/units.ts';
+import { COMMAND } from '../../core/commands/row.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FEATURE, FLAG } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP, isRead } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
+import { SEVERAL } from '../clients/slots.ts';
 import { endStaleStreams, forward } from '../forwarding/follower.ts';
 import { isAwaitingOutcomes, isPatient } from '../forwarding/outcomes.ts';
 import { type Group, isLeading, isTransferring } from '../group.ts';
 import { isClosing } from '../lifecycle/stopping.ts';
 import { isTied } from '../repair/hash-checks.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
+import { leaderOf, type Route, servingReplica } from '../route.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { addWaiter, takeWait } from '../waiters/arrival.ts';
 import { batchAlike, startsAlike } from './alike.ts';
@@ -27,9 +30,6 @@ import { addToBatch } from './propose.ts';
 import { refuseOne } from './requester.ts';
 import { Errand, type Spread, sendErrands, sendParts } from './spread.ts';
 import { noteWrite } from './throttle.ts';
-import { SEVERAL } from '../clients/slots.ts';
-import { leaderOf, type Route, servingReplica } from '../route.ts';
-import { COMMAND } from '../../core/commands/row.ts';
 import { mayHoldRequests } from './users.ts';
 
 const REMOVED = 'this node was removed from the cluster';

@@ -53,7 +53,7 @@ export function splitWords(node: NodeState, request: RoutedRequest): Spread | 'C
   if (command.group !== 'index') return 'CROSSSLOT';
   const merge = mergeOf(name, args.copy(), isResp3);
   return toAllGroups(node, request, (results) =>
-    merge === null ? latest(results) : valueOf(0, merge(results.map(({ value }) => value))),
+    merge === null ? latest(results) : resultOf(0, merge(results.map(({ value }) => value))),
   );
 }
 
@@ -70,12 +70,14 @@ function splitKeys({ ring }: NodeState, request: RoutedRequest, args: Arguments,
     words[part]!.push(key);
     partOf.push(part);
   }
-  const parts = groups.map((group, at): Part => ({ group, command: withWords(request, words[at]!) }));
+  const parts = groups.map(
+    (group, at): Part => ({ group, command: withWords(request, words[at]!) }),
+  );
   const merge: Merge = isGet ? (results) => inKeyOrder(results, partOf) : sums;
   return { parts, errands: [], merge };
 }
 
-const valueOf = (revision: number, value: Uint8Array): Result => ({
+const resultOf = (revision: number, value: Uint8Array): Result => ({
   status: STATUS.VALUE,
   revision,
   value,
@@ -108,7 +110,7 @@ function replies(results: readonly Result[], write: (readers: Rows[], out: RespW
   const out = new RespWriter();
   out.copy(head, 0, head.length);
   write(readers, out);
-  return valueOf(latest(results).revision, out.arena.take());
+  return resultOf(latest(results).revision, out.arena.take());
 }
 
 const sumOfNext = (readers: readonly Rows[]): number =>
@@ -144,5 +146,5 @@ const sumOfRows: Merge = (results) => {
   row.set(results[0]!.value.subarray(0, ROW_LENGTH_AT));
   putU32BE(row, ROW_LENGTH_AT, digits.length);
   row.set(digits, TX_ROW_BYTES);
-  return valueOf(latest(results).revision, row);
+  return resultOf(latest(results).revision, row);
 };

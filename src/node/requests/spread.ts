@@ -58,8 +58,14 @@ export function sendParts(node: NodeState, whole: RoutedRequest, spread: Spread,
   }
 }
 
-export function sendErrands(node: NodeState, whole: Requester | null, parts: readonly Part[], send: Send) {
-  for (const { group, command } of parts) send(node, group, requestOf(new Errand(whole), 0, command));
+export function sendErrands(
+  node: NodeState,
+  whole: Requester | null,
+  parts: readonly Part[],
+  send: Send,
+) {
+  for (const { group, command } of parts)
+    send(node, group, requestOf(new Errand(whole), 0, command));
 }
 
 class Outcome {
@@ -166,7 +172,8 @@ class PartRequester implements Requester {
 
   endUnknown(slot: number): void {
     const { node, spread } = this.#outcome;
-    if (this.#end(slot)) node.connections.endUnknown(this.id, slot, spread.parts[this.#part]!.group);
+    if (this.#end(slot))
+      node.connections.endUnknown(this.id, slot, spread.parts[this.#part]!.group);
   }
 
   noteEntry(group: GroupId, index: LogIndex): void {

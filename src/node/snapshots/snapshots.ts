@@ -20,6 +20,7 @@ import type { StoreEvent, StoreState } from '../../core/store/state.ts';
 import { storedBytes } from '../../core/store/state.ts';
 import { store } from '../../core/store/step.ts';
 import type { Member, SnapshotMeta } from '../../core/types.ts';
+import { noteSnapshot } from '../feeds/entries.ts';
 import { type Group, isLeading } from '../group.ts';
 import { noteInstalled } from '../repair/hash-checks.ts';
 import { neededIndex } from '../repair/rebuild.ts';
@@ -30,7 +31,6 @@ import { endUnknown, refuse } from '../requests/requester.ts';
 import { finishJob } from '../requests/store-jobs.ts';
 import { failNode, findGroup, type Loading, type NodeState } from '../state.ts';
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
-import { noteSnapshot } from '../feeds/entries.ts';
 import {
   awaitsConfirmation,
   beginConfirmation,

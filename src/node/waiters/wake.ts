@@ -10,13 +10,13 @@ import { spanOf, TYPE } from '../../core/commands/collection.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { peekCollection } from '../../core/store/collections/peek.ts';
-import type { Group } from '../group.ts';
 import { reportingReplica } from '../feeds/progress.ts';
+import type { Group } from '../group.ts';
 import { servingReplica } from '../route.ts';
-import { type Answered, maySend } from './requests.ts';
 import type { NodeState } from '../state.ts';
 import { later } from './later.ts';
 import type { Queue } from './queues.ts';
+import { type Answered, maySend } from './requests.ts';
 import type { Waiter } from './waiter.ts';
 import { fieldOf, idOf, payloadOf, repliesOf } from './words.ts';
 

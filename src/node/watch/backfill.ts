@@ -160,6 +160,10 @@ export function answerForEvents(node: NodeState, route: Route, from: Member, bod
   out.isResp3 = true;
   const input = { record, end, out, through, turnWorkMax: node.config.turnWorkMax };
   const batch = new Interest(scope, route.id).read(input, start, only(after));
-  const outcome = !batch.isWhole ? OUTCOME.INSIDE_REVISION : batch.to < end ? OUTCOME.MORE : OUTCOME.DONE;
+  const outcome = !batch.isWhole
+    ? OUTCOME.INSIDE_REVISION
+    : batch.to < end
+      ? OUTCOME.MORE
+      : OUTCOME.DONE;
   reply(outcome, batch.to, batch.count, batch.revision, batch.bytes);
 }

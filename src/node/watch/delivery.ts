@@ -8,10 +8,10 @@
 import { type Budget, WORK } from '../../core/budget.ts';
 import { allowsScope } from '../../core/protocol/resp/watching.ts';
 import { reportedAge } from '../feeds/progress.ts';
-import { routesOf } from './scopes.ts';
 import type { NodeState } from '../state.ts';
 import type { Outlet } from './outlets.ts';
 import { endCompacted, endWatcher, pushCursor, pushEvents, pushProgress } from './pushes.ts';
+import { routesOf } from './scopes.ts';
 import { ownRevisions, type Watcher } from './watcher.ts';
 
 /** A state that is older than this many election timeouts gives no progress. */
@@ -63,7 +63,13 @@ function sendBatch(node: NodeState, watcher: Watcher): number {
   const interest = watcher.interest!;
   const mayShare = position >= watcher.startedAt;
   const isShared = mayShare && interest.batch?.from === position;
-  const source = { record, end: history.end, through: Number.POSITIVE_INFINITY, out, turnWorkMax: node.config.turnWorkMax };
+  const source = {
+    record,
+    end: history.end,
+    through: Number.POSITIVE_INFINITY,
+    out,
+    turnWorkMax: node.config.turnWorkMax,
+  };
   const after = mayShare ? null : revisions;
   const batch = isShared ? interest.batch! : interest.read(source, position, after);
   if (mayShare && !isShared && interest.count > 1) {

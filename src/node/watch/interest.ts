@@ -63,7 +63,10 @@ export class Interest implements Named {
   #matches: number[] = [];
   readonly #group: number;
 
-  constructor({ name, isPrefix, database, hasValues }: Omit<WatchRequest, 'id' | 'after'>, group: number) {
+  constructor(
+    { name, isPrefix, database, hasValues }: Omit<WatchRequest, 'id' | 'after'>,
+    group: number,
+  ) {
     this.#group = group;
     this.name = latin1Bytes(name);
     this.isPrefix = isPrefix;

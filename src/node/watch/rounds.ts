@@ -8,14 +8,14 @@
 import { type Budget, WORK } from '../../core/budget.ts';
 import { allowsScope, type Cursor } from '../../core/protocol/resp/watching.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
-import { isCutOff } from '../metrics/leader-contact.ts';
 import { isLeaderless, readIndex, reportedIndex } from '../feeds/progress.ts';
-import type { Route } from '../route.ts';
-import { faultOfRoute, routesOf } from './scopes.ts';
+import { isCutOff } from '../metrics/leader-contact.ts';
 import { hasPubSub, LEVEL_HEARTBEATS } from '../pubsub/changes.ts';
 import { knownLevel } from '../replication/feature-level.ts';
+import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { endCompacted, endWatcher, pushCursor } from './pushes.ts';
+import { faultOfRoute, routesOf } from './scopes.ts';
 import type { EndCode } from './state.ts';
 import { covers, ownRevisions, type Watcher } from './watcher.ts';
 
@@ -88,7 +88,8 @@ export class Rounds {
   }
 }
 
-const hasStarted = ({ interest, isBackfilled }: Watcher): boolean => interest !== null || isBackfilled;
+const hasStarted = ({ interest, isBackfilled }: Watcher): boolean =>
+  interest !== null || isBackfilled;
 
 function advance(
   node: NodeState,
@@ -133,7 +134,9 @@ function refusalOf(node: NodeState, { since }: Round, routes: readonly Route[]):
     return now - since < LEVEL_HEARTBEATS * config.heartbeatMs ? null : 'FEATURE_LEVEL_TOO_LOW';
   }
   if (now - since < config.requestTimeoutMs) return null;
-  return isCutOff(node) || routes.some((route) => isLeaderless(node, route)) ? 'NO_LEADER' : 'UNAVAILABLE';
+  return isCutOff(node) || routes.some((route) => isLeaderless(node, route))
+    ? 'NO_LEADER'
+    : 'UNAVAILABLE';
 }
 
 function admit(node: NodeState, watcher: Watcher, syncs: number): number {
@@ -164,7 +167,10 @@ function accept(node: NodeState, watcher: Watcher): number {
 /** The lower of this node's floor and the leader's. */
 function lowestFloor({ watch, routes }: NodeState, group: number): number {
   const { synced } = routes[group]!.routing.feed;
-  return Math.min(watch.history.floors[group]!, synced.round > 0 ? synced.floor : Number.POSITIVE_INFINITY);
+  return Math.min(
+    watch.history.floors[group]!,
+    synced.round > 0 ? synced.floor : Number.POSITIVE_INFINITY,
+  );
 }
 
 /** The history has every change after the watcher's revisions. */

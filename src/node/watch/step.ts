@@ -13,15 +13,15 @@ import { CATALOG_GROUP } from '../../core/types.ts';
 import { reportingReplica, wantReports } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
 import type { Route } from '../route.ts';
-import { start } from './rounds.ts';
-import { faultOfNode, faultOfRoute } from './scopes.ts';
-import { ALL_GROUPS } from './watcher.ts';
 import type { NodeState } from '../state.ts';
 import { checkRights, deliver } from './delivery.ts';
 import { followGroup, followsAllGroups, notificationClasses } from './entries.ts';
 import { serveTrackers } from './invalidations.ts';
 import { endCompacted, endWatcher } from './pushes.ts';
+import { start } from './rounds.ts';
+import { faultOfNode, faultOfRoute } from './scopes.ts';
 import type { EndCode } from './state.ts';
+import { ALL_GROUPS } from './watcher.ts';
 
 /** Progress is due after this many election timeouts. */
 const PROGRESS_TIMEOUTS = 2;

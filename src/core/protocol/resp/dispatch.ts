@@ -238,8 +238,7 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
     submit(state, out, refusal(code));
     return;
   }
-  frame.flags =
-    (call.blocks ? RESP_FLAG.BLOCKS : 0) | (call.isExec ? RESP_FLAG.EXEC : 0);
+  frame.flags = (call.blocks ? RESP_FLAG.BLOCKS : 0) | (call.isExec ? RESP_FLAG.EXEC : 0);
   if (call.blocks) state.flow = 'blocked';
   state.wait = call.wait;
   frame.database = call.database;

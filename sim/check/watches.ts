@@ -4,11 +4,13 @@
  * 1. Each cursor is at or after the last, and was committed.
  * 2. Between two cursors lie exactly the events that it got: every change of its keys, once, in
  *    order, and each revision whole.
- * 3. `start` without a cursor, and `synced`, cover all that was committed when they were asked for.
+ * 3. `start` without a cursor, and `synced`, cover all that its keys' groups had committed when they
+ *    were asked for.
  */
-import { latin1 } from '../../src/core/commands/arguments.ts';
+import { latin1, latin1Bytes } from '../../src/core/commands/arguments.ts';
 import type { Change, ChangeEvent } from '../../src/core/protocol/resp/watch-pushes.ts';
 import { readCursor, type Scope } from '../../src/core/protocol/resp/watching.ts';
+import { keyRing, Ring } from '../../src/core/router/ring.ts';
 import { violate } from './online/violate.ts';
 import type { Journal, Noted } from './reference/journal.ts';
 import { typeOf } from './reference/key-space.ts';
@@ -26,9 +28,11 @@ export class WatchCheck {
   readonly scope: Scope & { readonly hasValues: boolean };
   /** By group. */
   readonly #journals: readonly Journal[];
+  readonly #ring: Ring;
 
   constructor(journals: readonly Journal[], scope: WatchCheck['scope']) {
     this.#journals = journals;
+    this.#ring = keyRing(journals.length);
     this.scope = scope;
   }
 
@@ -90,8 +94,16 @@ export class WatchCheck {
   }
 
   #expectCovered(cursor: string, asked: readonly number[]): void {
-    if (revisionsOf(cursor).every((revision, group) => revision >= asked[group]!)) return;
+    const isCovered = (revision: number, group: number): boolean =>
+      revision >= asked[group]! || !this.#mayHaveKeys(group);
+    if (revisionsOf(cursor).every(isCovered)) return;
     this.#fail(`gets ${cursor}, though ${asked} was committed when it asked`);
+  }
+
+  #mayHaveKeys(group: number): boolean {
+    const name = latin1Bytes(this.scope.name);
+    if (this.scope.isPrefix && !Ring.hasTag(name)) return group > 0 || !this.#ring.isSplit;
+    return group === this.#ring.ownerOf(name, 0, name.length);
   }
 
   #changesOf(journal: Journal, revision: number): Noted[] {

@@ -2,7 +2,7 @@
  * A client that sends random CALLs to any node: several commands, databases and conditions.
  *
  * 1. It shares its keys with transaction-client.ts. transaction-results.ts checks each reply.
- * 2. Most calls in the group of its session use the session, and it retries those that write.
+ * 2. Most calls use its session, and it retries those that write.
  * 3. It acknowledges results late, so that they pile up in the store.
  * 4. Now and then it sends a lone INDEX command, which goes to every group.
  */
@@ -35,7 +35,6 @@ import { scriptMixOf } from './random-scripts.ts';
 import { checkRefusal } from './reply-checks.ts';
 import { Retries } from './retries.ts';
 
-const NO_KEY = new Uint8Array(0);
 const SESSION_PERMILLE = 800;
 const INDEX_PERMILLE = 60;
 const RANGING_PERMILLE = 300;
@@ -185,7 +184,7 @@ export class CallClient {
     const payload = textIn(view.value, 0, view.value.length);
     const results = cluster.transactionResults(group);
     results.sent(payload, { name, isWrite, database: null });
-    const hasSession = this.#session.id !== 0 && group === this.#keys.groupOf(NO_KEY);
+    const hasSession = this.#session.id !== 0;
     const place = hasSession && stream.permille(SESSION_PERMILLE) ? this.#session.use(view) : 0;
     const sequence = isWrite ? place : 0;
     const state = { sequence, tries: 0, isUncertain: false };

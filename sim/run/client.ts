@@ -66,8 +66,6 @@ export interface ClientOptions {
   readonly nodes: readonly NodeId[];
   readonly history: History;
   readonly probes: ClientProbes;
-  /** Whether the group of this key is the one that sessions are opened in. */
-  readonly isOfSession: (key: Uint8Array) => boolean;
   /** Returns a number that is unique in the run. */
   readonly nextOrder: () => number;
 }
@@ -292,7 +290,7 @@ export class SimulatedClient {
     view.value = asciiBytes(action.value);
     view.expected = action.expected === null ? null : asciiBytes(action.expected);
     let sequence = 0;
-    if (this.#session.id > 0 && action.isWrite && this.#options.isOfSession(view.key)) {
+    if (this.#session.id > 0 && action.isWrite) {
       sequence = this.#session.use(view);
       view.lowestUnacknowledged = this.#lowestSequence(sequence);
     }

@@ -233,7 +233,6 @@ export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean)
       ? drawScriptCommand(stream, {
           hasRunaways: setting.scripts.hasRunaways,
           isWrite,
-          isOneGroup: setting.isOneGroup,
           expand: (template) => expand(stream, setting, template),
           command: () => command({ ...insideScript(stream, setting), isInScript: true }),
         })

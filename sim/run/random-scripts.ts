@@ -52,7 +52,6 @@ export interface ScriptSetting {
   readonly hasRunaways: boolean;
   readonly isWrite: boolean;
   /** With several groups, a node may turn EVALSHA into EVAL, which no checker of reads can foresee. */
-  readonly isOneGroup: boolean;
   /** Expands a template of random-calls.ts. */
   expand(template: string): string[];
   /** The words of a command on keys. */
@@ -74,7 +73,7 @@ export function drawScriptCommand(stream: Stream, setting: ScriptSetting): strin
   });
   if (stream.permille(30)) words[0] = stream.pick(['-1', '99', '?']);
   const isReadOnly = !setting.isWrite || stream.permille(100);
-  const isBySha = (setting.isOneGroup || setting.isWrite) && stream.permille(500);
+  const isBySha = stream.permille(500);
   const command = `EVAL${isBySha ? 'SHA' : ''}${isReadOnly ? '_RO' : ''}`;
   return [command, isBySha ? sha : source, ...words];
 }

@@ -174,11 +174,10 @@ export class RedisClient {
   }
 
   #failed({ words, pending }: RedisRequest, reply: RespReply): void {
-    const { history, cluster } = this.#options;
+    const { history } = this.#options;
     const text = textOf(reply)!;
     const isUnknown = text.startsWith('UNCERTAIN ');
-    const spansGroups = words[0] === 'KEYS' && cluster.config.node.settings.groupCount > 1;
-    if (!isUnknown && !REFUSALS.test(text) && !(spansGroups && text.startsWith('CROSSSLOT '))) {
+    if (!isUnknown && !REFUSALS.test(text)) {
       wrong(`${words.join(' ')} is refused with ${text}`);
     }
     for (const call of pending) {

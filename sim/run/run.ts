@@ -44,6 +44,7 @@ import { RedisClient } from './redis-client.ts';
 import { Removals } from './removals.ts';
 import { changePolicy } from './ring.ts';
 import { isWholeSchedule, type NemesisFault, WHOLE_SCHEDULE } from './schedule.ts';
+import { SpanningClient } from './spanning-clients.ts';
 import { type Stall, whyStalled } from './stall.ts';
 import { TransactionClient } from './transaction-client.ts';
 import { UserClients } from './user-clients.ts';
@@ -135,6 +136,7 @@ class Run {
   readonly #pubsub: PubSubClients;
   readonly #queues: QueueClients;
   readonly #watches: WatchClients;
+  readonly #spanning: SpanningClient;
   readonly #users: UserClients;
   readonly #malformed: MalformedClients;
   readonly #transactions: readonly TransactionClient[];
@@ -173,6 +175,7 @@ class Run {
     this.#pubsub = new PubSubClients(this.#scenario);
     this.#queues = new QueueClients(this.#scenario);
     this.#watches = new WatchClients(this.#scenario);
+    this.#spanning = new SpanningClient(this.#scenario, 's0');
     this.#users = new UserClients(this.#cluster, this.#scenario.reachable);
     const { connectionsMax } = config.node.limits;
     this.#malformed = new MalformedClients({
@@ -279,6 +282,7 @@ class Run {
     this.#pubsub.start();
     this.#queues.start();
     this.#watches.start();
+    this.#spanning.start();
     this.#users.start();
     this.#malformed.start(this.#config.workload.rudeMs);
     const transactionMs = world.streams.stream('transactions').pick(TRANSACTION_INTERVALS_MS);
@@ -334,6 +338,7 @@ class Run {
     this.#pubsub.end();
     this.#queues.end();
     this.#watches.end();
+    this.#spanning.end();
     this.#users.end();
     this.#malformed.end();
     for (const client of [...this.#transactions, this.#calls, ...this.#redis]) client.end();

@@ -66,7 +66,12 @@ export class TransactionClient {
     const { conditions, commands } = drawTransaction(stream, setting, isWrite);
     const name = this.#keys.drawUnique(prefix);
     commands.push({ operation: TX.GET, key: asciiBytes(name) });
-    const keyed = [...conditions, ...commands].filter(({ operation }) => usesKey(operation));
+    const { isSplit } = this.#keys.ring;
+    // Without a key, a step on all keys would be for all groups.
+    for (const [at, step] of isSplit ? commands.entries() : []) {
+      if (!usesKey(step.operation)) commands[at] = { ...step, key: asciiBytes(prefix) };
+    }
+    const keyed = [...conditions, ...commands].filter((it) => isSplit || usesKey(it.operation));
     const groups = keyed.map(({ key }) => this.#keys.groupOf(key!));
     const hasSeveralGroups = new Set(groups).size > 1;
     const level = database === 0 ? TRANSACTIONS_LEVEL : COMMANDS_LEVEL;
@@ -99,7 +104,7 @@ export class TransactionClient {
     if (status !== STATUS.VALUE) return;
     for (const [position, result] of decodeRows(bytesOf(value!)).entries()) {
       const { operation, key } = commands[position]!;
-      if (key !== undefined) this.#revisions.set(textIn(key, 0, key.length), result.revision);
+      if (usesKey(operation)) this.#revisions.set(textIn(key!, 0, key!.length), result.revision);
       if (operation !== TX.SCAN || result.status !== STATUS.VALUE) continue;
       probes.sometimes('scan-continued', this.#cursor !== 0n);
       this.#cursor = decodePage(result.value).cursor;

@@ -312,9 +312,6 @@ export class Scenario {
       nodes: this.reachable,
       history: this.history,
       probes: probes.clients,
-      // A command without a key opens the session, so it lives in the group of the empty key.
-      isOfSession: (key) =>
-        this.#ring.ownerOf(key, 0, key.length) === this.#ring.ownerOf(key, 0, 0),
       nextOrder: () => this.nextOrder(),
     });
   }

@@ -20,12 +20,12 @@ function setup() {
   const group = {
     raft,
     unsynced: { held: { count: 1 } },
-    routing: { stream, parked },
     proposals: { waiting },
     store: { appliedIndex: 7, appliedTerm: 3 },
   };
   const connections = { logins: { users: { isKnown: true } } };
-  const node = { config: { id: 1 }, connections, groups: [group], records: [], now: 100 };
+  const routes = [{ id: 0, replica: group, routing: { stream, parked } }];
+  const node = { config: { id: 1 }, connections, groups: [group], routes, records: [], now: 100 };
   const stalledWork = new StalledWorkCheck();
   return {
     raft,

@@ -4,16 +4,15 @@
  * 1. Messages that waited for a sync are sent when it completes.
  * 2. Requests for a remote leader are forwarded in the same turn. When that leadership ends, they
  *    fail in the next turn, because no reply will come. Tracked ones wait only until an entry of a
- *    later term is applied.
+ *    later term is applied, and kept ones until a later leader has answered.
  * 3. A request gets its reply when its entry is applied.
  * 4. Records created after the turn's WAL append are written at once.
  * 5. Requests that wait for a leader continue in the turn after one is known, unless we are the leader
  *    and transfer leadership, or must first learn whether the users have changed.
  * 6. Entries that are committed and locally durable are applied.
  */
-import { NOBODY } from '../../../src/base/units.ts';
 import { type ForwardStream, outlastsSilence } from '../../../src/node/forwarding/follower.ts';
-import type { Group } from '../../../src/node/group.ts';
+import { leaderOf, type Route, termOf } from '../../../src/node/route.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { nodeDeadline } from '../../../src/node/tick.ts';
 import { violate } from '../online/violate.ts';
@@ -22,7 +21,7 @@ export class StalledWorkCheck {
   /** Streams whose leader was already gone at the end of a turn. */
   readonly #over = new WeakSet<ForwardStream>();
   /** Queues that were still parked at the end of a turn although the leader was known. */
-  readonly #led = new WeakSet<Group['routing']['parked']>();
+  readonly #led = new WeakSet<Route['routing']['parked']>();
 
   afterTurn(node: NodeState): void {
     const { config, groups, records, now } = node;
@@ -32,7 +31,6 @@ export class StalledWorkCheck {
     for (const group of groups) {
       const { raft, store } = group;
       const { held } = group.unsynced;
-      const { stream } = group.routing;
       const late = group.proposals.waiting.find(({ index }) => index <= store.appliedIndex);
       if (late !== undefined) {
         violate('liveness', `node ${config.id} applied entry ${late.index} without replying`);
@@ -44,38 +42,44 @@ export class StalledWorkCheck {
       if (hasUnapplied && nodeDeadline(node) > now) {
         violate('liveness', `node ${config.id} sleeps with entries to apply`);
       }
-      if (stream !== null) this.#checkStream(node, group, stream);
-      if (group.routing.parked.length > 0) this.#checkParked(node, group);
+    }
+    for (const route of node.routes) {
+      const { stream, parked } = route.routing;
+      if (stream !== null) this.#checkStream(node, route, stream);
+      if (parked.length > 0) this.#checkParked(node, route);
     }
   }
 
-  #checkParked({ connections }: NodeState, { raft, routing }: Group): void {
-    const { parked } = routing;
-    if ((raft.leading?.transfer ?? null) !== null || !connections.logins.users.isKnown) {
+  #checkParked(node: NodeState, route: Route): void {
+    const { parked, stream } = route.routing;
+    const isTransferring = (route.replica?.raft.leading?.transfer ?? null) !== null;
+    if (isTransferring || !node.connections.logins.users.isKnown) {
       this.#led.delete(parked);
       return;
     }
-    if (raft.leader === NOBODY || (routing.stream?.term ?? raft.currentTerm) < raft.currentTerm)
-      return;
+    const leader = leaderOf(node, route);
+    if (leader === null || (stream !== null && stream.term !== termOf(route))) return;
     if (this.#led.has(parked)) {
-      const { id } = raft.config.self;
-      violate('liveness', `node ${id} keeps requests that are for node ${raft.leader}`);
+      violate('liveness', `node ${node.config.id} keeps requests that are for node ${leader.id}`);
     }
     this.#led.add(parked);
   }
 
-  #checkStream(node: NodeState, { raft, store }: Group, stream: ForwardStream): void {
-    const { id } = raft.config.self;
+  #checkStream(node: NodeState, route: Route, stream: ForwardStream): void {
+    const { id } = node.config;
     if (stream.batched.rows.count > 0) {
       violate('liveness', `node ${id} keeps requests that are for node ${stream.leader.id}`);
     }
-    const { leader } = stream;
-    const { leaderMember } = raft;
-    const isSameLeader = leaderMember?.id === leader.id && leaderMember.store === leader.store;
-    if (isSameLeader && raft.currentTerm === stream.term) return;
-    if (outlastsSilence(stream, raft.currentTerm, node.config.forwardWindowBytes)) return;
-    if (stream.outstanding.some(({ isTracked }) => isTracked)) {
-      if (store.appliedTerm <= stream.term) return;
+    const { leader, outstanding } = stream;
+    const [known, term] = [leaderOf(node, route), termOf(route)];
+    if (known?.id === leader.id && known.store === leader.store && term === stream.term) {
+      this.#over.delete(stream);
+      return;
+    }
+    if (outlastsSilence(stream, term, node.config.forwardWindowBytes)) return;
+    if (outstanding.some((it) => it.isKept && !it.isTracked && !it.isSettled)) return;
+    if (outstanding.some(({ isTracked }) => isTracked)) {
+      if ((route.replica?.store.appliedTerm ?? 0) <= stream.term) return;
       if (nodeDeadline(node) > node.now) {
         violate('liveness', `node ${id} sleeps although it knows the outcome of its requests`);
       }

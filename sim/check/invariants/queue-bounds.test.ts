@@ -82,7 +82,8 @@ function withWaiting(waiting: Waiting) {
   const commands = parked.map((bytes) => ({ command: new Uint8Array(bytes) }));
   const node = {
     config: { id: 1, limits: {}, parkedMax: 2, forwardsMax: 1, waitingBytesMax: 100 },
-    groups: [{ id: 0, unsynced: { held }, routing: { parked: commands, parkedBytes, stream } }],
+    groups: [{ id: 0, unsynced: { held } }],
+    routes: [{ id: 0, routing: { parked: commands, parkedBytes, stream } }],
     connections: { count: 0, all: () => [] },
   };
   return () => checkClientLimits(node as unknown as NodeState);

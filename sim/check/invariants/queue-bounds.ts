@@ -15,9 +15,9 @@ import { largeBytes } from '../../../src/core/protocol/gather.ts';
 import { heldBytes } from '../../../src/core/protocol/resp/state.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
 import { type Connection, unsentLimit } from '../../../src/node/clients/connection.ts';
-import { windowOf } from '../../../src/node/forwarding/follower.ts';
-import type { Group } from '../../../src/node/group.ts';
+import { type ForwardStream, windowOf } from '../../../src/node/forwarding/follower.ts';
 import { isThrottling } from '../../../src/node/requests/throttle.ts';
+import type { Route } from '../../../src/node/route.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
@@ -88,8 +88,11 @@ export function checkClientLimits(node: NodeState): void {
     if (kept > 2 * count + 1) {
       violate('queue-bound', `node ${config.id} holds ${kept} messages, but only ${count} wait`);
     }
-    if (group.routing.parked.length > 0 || group.routing.parkedBytes > 0) checkParked(node, group);
-    if (group.routing.stream !== null) checkForwarded(node, group.routing.stream);
+  }
+  for (const route of node.routes) {
+    const { parked, parkedBytes, stream } = route.routing;
+    if (parked.length > 0 || parkedBytes > 0) checkParked(node, route);
+    if (stream !== null) checkForwarded(node, stream);
   }
 }
 
@@ -116,15 +119,15 @@ function checkConnection({ config, now, phase }: NodeState, connection: Connecti
 }
 
 /** Checks the counter of out-of-order replies. If it is too high, a client is paused or closed. */
-function checkKept(node: number, { kept, keptBytes }: Connection['slots']): void {
-  let bytes = 0;
+function checkKept(node: number, { kept, keptBytes, partBytes }: Connection['slots']): void {
+  let bytes = partBytes;
   for (const answer of kept) if (answer !== null) bytes += answer.length;
   if (bytes === keptBytes) return;
   const message = `node ${node} holds ${bytes} bytes of a client's answers back`;
   violate('queue-bound', `${message}, and counts ${keptBytes}`);
 }
 
-function checkParked({ config }: NodeState, { id, routing }: Group): void {
+function checkParked({ config }: NodeState, { id, routing }: Route): void {
   const { parked, parkedBytes } = routing;
   let bytes = 0;
   for (const { command } of parked) bytes += command.length;
@@ -134,10 +137,7 @@ function checkParked({ config }: NodeState, { id, routing }: Group): void {
   violate('queue-bound', `${message} at node ${config.id}, which counts ${parkedBytes}`);
 }
 
-function checkForwarded(
-  { config }: NodeState,
-  stream: NonNullable<Group['routing']['stream']>,
-): void {
+function checkForwarded({ config }: NodeState, stream: ForwardStream): void {
   let bytes = stream.batchedBytes;
   for (const { requests } of stream.outstanding) bytes += requests.batch.bytes.length;
   // A batch that is too large for one message is sent in two.

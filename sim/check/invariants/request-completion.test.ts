@@ -17,7 +17,6 @@ describe('open requests', () => {
       batch: { writes: none, reads: none, staleReads: none },
       proposals: { waiting: [] },
       readRounds: { requested, safe: [], expiring: [], stale: [], retry: null },
-      routing: { parked, stream: null },
     };
     const { isOpen } = CLIENT;
     const node = {
@@ -29,7 +28,8 @@ describe('open requests', () => {
       served: { unanswered: 1 },
       waiters: { requests: { open: 0 } },
       pausedJob: null,
-      groups: [group],
+      heldPublishes: { byConnection: new Map() },
+      routes: [{ replica: group, routing: { parked, stream: null } }],
     } as unknown as NodeState;
     return { requested, parked, runCheck: () => checkRequestsTracked(node) };
   }
@@ -57,7 +57,7 @@ describe('timeouts', () => {
       const config = { id: 1, requestTimeoutMs: TIMEOUT_MS };
       checkRequestTimeouts({
         config,
-        groups: [{ routing: group, proposals: group, readRounds: group }],
+        routes: [{ routing: group, replica: { proposals: group, readRounds: group } }],
         now,
         phase: 'serving',
       } as unknown as NodeState);

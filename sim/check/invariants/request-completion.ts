@@ -15,9 +15,9 @@
 import type { NodeId } from '../../../src/base/units.ts';
 import type { ProtocolState } from '../../../src/core/protocol/state.ts';
 import { type Group, isLeading } from '../../../src/node/group.ts';
-import { wholeOf } from '../../../src/node/requests/all-groups.ts';
 import type { Rows } from '../../../src/node/requests/batch.ts';
-import type { Requester } from '../../../src/node/requests/requester.ts';
+import { ERRAND_ID, type Requester, wholeOf } from '../../../src/node/requests/requester.ts';
+import type { Route } from '../../../src/node/route.ts';
 import { findGroup, type NodeState } from '../../../src/node/state.ts';
 import { Waiter } from '../../../src/node/waiters/waiter.ts';
 import { violate } from '../online/violate.ts';
@@ -30,7 +30,8 @@ export function checkRequestsTracked({
   config,
   connections,
   served,
-  groups,
+  routes,
+  heldPublishes,
   phase,
   pausedJob,
   pubsub,
@@ -50,34 +51,38 @@ export function checkRequestsTracked({
     violate('liveness', `node ${config.id} blocks a Redis client that has all its replies`);
   }
   if (open === 0) return;
-  const held = countHeld(groups);
+  const publishes = [...heldPublishes.byConnection.values()].flat();
+  const held = countHeld(routes) + publishes.filter((it) => it.requester.isOpen(it.slot)).length;
   if (held === open) return;
   violate('liveness', `of ${open} open requests, node ${config.id} will answer ${held}`);
 }
 
-/** The parts of a request for all groups count once together. */
-function countHeld(groups: readonly Group[]): number {
+/** The parts of a request count once together. */
+function countHeld(routes: readonly Route[]): number {
   let held = 0;
   const split = new Set<string>();
   const note = (requester: Requester, slot: number): void => {
-    if (!requester.isOpen(slot)) return;
+    if (requester.id === ERRAND_ID || !requester.isOpen(slot)) return;
     if (wholeOf(requester) === requester) held++;
     else split.add(`${requester.id} ${slot}`);
   };
-  for (const group of groups) {
-    for (const { requester, slot } of group.routing.parked) note(requester, slot);
-    for (const { count, requester, slot } of rowsOf(group)) {
+  for (const { routing, replica } of routes) {
+    const { parked, stream } = routing;
+    for (const { requester, slot } of parked) note(requester, slot);
+    const rows = replica === null ? [] : rowsOf(replica);
+    if (stream !== null)
+      rows.push(stream.batched.rows, ...stream.outstanding.map((it) => it.requests.rows));
+    for (const { count, requester, slot } of rows) {
       for (let row = 0; row < count; row++) note(requester[row]!, slot[row]!);
     }
   }
   return held + split.size;
 }
 
-function rowsOf({ batch, proposals, readRounds, routing }: Group): Rows[] {
+function rowsOf({ batch, proposals, readRounds }: Group): Rows[] {
   const { writes, reads, staleReads } = batch;
   const { waiting } = proposals;
   const { requested, safe, expiring, stale, retry } = readRounds;
-  const { stream } = routing;
   const rows = [writes.rows, reads.rows, staleReads.rows];
   for (const entry of waiting) {
     rows.push(entry.writes);
@@ -91,9 +96,6 @@ function rowsOf({ batch, proposals, readRounds, routing }: Group): Rows[] {
     ...(retry?.rounds ?? []),
   ])
     rows.push(confirmed.rows);
-  if (stream === null) return rows;
-  rows.push(stream.batched.rows);
-  for (const { requests } of stream.outstanding) rows.push(requests.rows);
   return rows;
 }
 
@@ -125,21 +127,21 @@ export function checkAnswered(
  * When the oldest request of each queue started to wait. A paused job may put reads of any age into
  * `expiring`, so that queue counts only just after a sweep.
  */
-const oldestOf = ({ routing, proposals, readRounds }: Group, isSwept: boolean) =>
+const oldestOf = ({ routing, replica }: Route, isSwept: boolean): (number | undefined)[] =>
   [
     routing.parked,
-    proposals.waiting,
-    readRounds.safe,
-    isSwept ? readRounds.expiring : [],
-    readRounds.requested,
+    replica?.proposals.waiting,
+    replica?.readRounds.safe,
+    isSwept ? replica?.readRounds.expiring : [],
+    replica?.readRounds.requested,
     routing.stream?.outstanding,
   ].map((rows) => rows?.[0]?.since);
 
 /** Runs periodically, after a turn. */
-export function checkRequestTimeouts({ config, groups, now, nextSweep, phase }: NodeState): void {
+export function checkRequestTimeouts({ config, routes, now, nextSweep, phase }: NodeState): void {
   if (phase !== 'serving') return;
-  for (const group of groups) {
-    for (const since of oldestOf(group, nextSweep === now + SWEEP_MS)) {
+  for (const route of routes) {
+    for (const since of oldestOf(route, nextSweep === now + SWEEP_MS)) {
       if (now - (since ?? now) <= config.requestTimeoutMs + SWEEP_MS) continue;
       violate('liveness', `node ${config.id} lets a request wait for ${now - since!} ms`);
     }
@@ -148,8 +150,8 @@ export function checkRequestTimeouts({ config, groups, now, nextSweep, phase }: 
 
 export type FindNode = (id: NodeId) => NodeState | null;
 
-export function checkForwards({ config, groups, self }: NodeState, find: FindNode): void {
-  for (const { id, routing } of groups) {
+export function checkForwards({ config, routes, self }: NodeState, find: FindNode): void {
+  for (const { id, routing } of routes) {
     const { stream } = routing;
     const oldest = stream?.outstanding[0];
     if (stream === null || oldest === undefined || self === null) continue;

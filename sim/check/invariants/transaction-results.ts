@@ -11,7 +11,7 @@
 import { OPERATION, STATUS } from '../../../src/core/types.ts';
 import { violate } from '../online/violate.ts';
 import type { Answer } from '../reference/answer.ts';
-import { commandListOf, REPLIES_AT } from '../reference/command-list.ts';
+import { REPLIES_AT } from '../reference/command-list.ts';
 import type { TextCommand } from '../reference/commands.ts';
 import type { ReferenceStore } from '../reference/store.ts';
 
@@ -66,7 +66,7 @@ export class TransactionResults {
   applied({ operation, database, value }: TextCommand, answer: Answer): void {
     const isCall = operation === OPERATION.COMMANDS;
     if (!isCall && operation !== OPERATION.TRANSACTION) return;
-    const write = this.#writes.get(value) ?? (isCall ? this.#rewritten(value) : undefined);
+    const write = this.#writes.get(value);
     if (write === undefined) return;
     if (write.database !== (isCall ? null : database)) {
       violate('linearizable', `transaction ${write.name} ran in database ${database}`);
@@ -93,13 +93,6 @@ export class TransactionResults {
       if (reply === null || reply === 'refused' || answers.length > 0) continue;
       violate('linearizable', `transaction ${name} was answered, but is not in the log`);
     }
-  }
-
-  /** A node may have turned EVALSHA into `eval`. The key in the last command still names the call. */
-  #rewritten(payload: string): Request | undefined {
-    if (!payload.includes('eval')) return undefined;
-    const key = commandListOf(payload)?.commands.at(-1)?.words[1];
-    return [...this.#writes.values()].find(({ name }) => name === key);
   }
 
   #closeIfMatched(payload: string): void {

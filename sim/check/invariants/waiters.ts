@@ -4,13 +4,16 @@
  */
 import { spanOf, TYPE } from '../../../src/core/commands/collection.ts';
 import { peekCollection } from '../../../src/core/store/collections/peek.ts';
+import { reportingReplica } from '../../../src/node/feeds/progress.ts';
+import { servingReplica } from '../../../src/node/route.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import type { Queue } from '../../../src/node/waiters/queues.ts';
 import type { Waiter } from '../../../src/node/waiters/waiter.ts';
 import { violate } from '../online/violate.ts';
 
-function isIgnored({ group, database, key, waiters, unapplied }: Queue, type: number): boolean {
-  if (type === TYPE.STREAM || group.rebuild !== null || unapplied.size > 0) return false;
+function isIgnored({ route, database, key, waiters, unapplied }: Queue, type: number): boolean {
+  const group = servingReplica(route) && reportingReplica(route);
+  if (type === TYPE.STREAM || group?.rebuild !== null || unapplied.size > 0) return false;
   if ([...waiters].some(({ wanted }) => wanted !== null)) return false;
   return peekCollection(group.store, database, spanOf(key))?.type === type;
 }
@@ -24,7 +27,12 @@ export function checkWaiters({ waiters, config, now, phase, pausedJob }: NodeSta
     const who = `node ${config.id} leaves a ${waiter.wait.command.name}`;
     if (!waiter.isBlocked || waiter.wanted !== null) violate('liveness', `${who} untried`);
     if (now > waiter.timeoutAt) violate('liveness', `${who} beyond its timeout`);
-    const settled = waiter.queues.filter((queue) => !waiters.queues.changed.has(queue));
+    const settled = waiter.queues.filter(
+      (queue) =>
+        !waiters.queues.changed.has(queue) &&
+        !waiters.laterQueues.has(queue) &&
+        queue.look === 'none',
+    );
     if (settled.some((queue) => isIgnored(queue, waiter.wait.type))) {
       violate('liveness', `${who} beside an element`);
     }

@@ -3,7 +3,7 @@
  * the current leader was elected or restored its store. The revision in the response shows this.
  */
 
-import { buildRing, type Ring } from '../../../src/core/router/ring.ts';
+import { keyRing, type Ring } from '../../../src/core/router/ring.ts';
 import type { ClusterProbe } from './catalogue.ts';
 import type { ProbeLedger } from './ledger.ts';
 
@@ -41,7 +41,7 @@ export class ClientProbes {
     leadershipOf: (group: number) => Leadership,
   ) {
     this.#probes = probes;
-    this.#ring = buildRing(groupCount);
+    this.#ring = keyRing(groupCount);
     this.#leadershipOf = leadershipOf;
   }
 

@@ -243,7 +243,7 @@ function observeState(group: Group, seen: GroupSeen, context: ProbeContext): voi
     seen.isSkewed = raft.isClockSkewed;
     probes.sometimes('clock-skew-seen', seen.isSkewed);
   }
-  if (isAwaitingOutcomes(group) && raft.leader !== NOBODY) {
+  if (isAwaitingOutcomes(group.route) && raft.leader !== NOBODY) {
     probes.sometimes('forward-outlived-term', true);
   }
   if (stream !== seen.stream) {

@@ -25,6 +25,7 @@ test('both stores accept the same flags and operands', () => {
         [0, 0],
         [1, 0],
         [0, 1],
+        [0, 8],
         [1, 1],
         [16, 1],
         [65_537, 1],

@@ -49,7 +49,9 @@ export function isValidCommand(command: TextCommand, settings: Settings): boolea
   if (rule === undefined || settings.featureLevel < rule.level) return false;
   const isLabel = operation === OPERATION.COMMANDS && key.length === 16;
   if (!isLabel && key.length > (rule.hasKey ? KEY_BYTES_MAX : 0)) return false;
-  if ((!rule.hasValue && value !== '') || databaseOf(command, settings) >= DATABASES) return false;
+  const isId = operation === OPERATION.OPEN_SESSION && value.length === 8;
+  if ((!rule.hasValue && value !== '' && !isId) || databaseOf(command, settings) >= DATABASES)
+    return false;
   const rest = operation === OPERATION.COMMANDS ? flags & ~COMMAND_FLAG.NO_GROWTH : flags;
   return rest === 0 || (rest === COMMAND_FLAG.SESSION && rule.mayHaveSession);
 }

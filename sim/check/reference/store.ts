@@ -9,7 +9,7 @@
  * operands.ts and a case in `#run`. src/core/store/plan.ts generates it for the property tests.
  */
 import { COMMAND_FLAG } from '../../../src/core/command.ts';
-import { buildRing } from '../../../src/core/router/ring.ts';
+import { keyRing } from '../../../src/core/router/ring.ts';
 import { OPERATION, type Settings, STATUS } from '../../../src/core/types.ts';
 import { type Answer, answer } from './answer.ts';
 import { commandListOf, mayWrite, runCommandList } from './command-list.ts';
@@ -60,7 +60,7 @@ export class ReferenceStore {
     this.settings = settings;
     this.sessions = new ReferenceSessions(this);
     this.group = group;
-    const ring = buildRing(settings.groupCount);
+    const ring = keyRing(settings.groupCount);
     this.owns = ring.isSplit ? (key) => ring.ownerOf(bytesOf(key), 0, key.length) === group : null;
     this.#expiredPerEntryMax = expiredPerEntryMax;
   }
@@ -176,8 +176,10 @@ export class ReferenceStore {
         return this.#write(command, (draft) => runCommandList(draft, list));
       }
       case OPERATION.OPEN_SESSION: {
+        const given = value === '' ? null : this.#givenId(value);
+        if (given === 0) return MALFORMED;
         this.revision++;
-        const id = this.sessions.open(() => this.#drawId());
+        const id = this.sessions.open(() => given ?? this.#drawId());
         return answer(STATUS.OK, id);
       }
       case OPERATION.SETTINGS:
@@ -243,6 +245,13 @@ export class ReferenceStore {
   }
 
   /** From level 2 on: the first free id at or after a hash of group, term, time and revision. */
+  /** Eight bytes, little-endian. 0: it may not be used. */
+  #givenId(value: string): number {
+    const id = [...value].reduceRight((high, byte) => high * 256 + byte.charCodeAt(0), 0);
+    const isFree = Number.isSafeInteger(id) && !this.sessions.all.has(id);
+    return isFree && this.settings.groupCount > 1 ? id : 0;
+  }
+
   #drawId(): number {
     if (this.settings.featureLevel < LEVEL.SESSIONS) return this.revision;
     const words = new BigUint64Array(4);

@@ -102,6 +102,10 @@ export class Slots {
     this.keptBytes += bytes;
   }
 
+  get partBytes(): number {
+    return [...(this.#partBytes?.values() ?? [])].reduce((sum, bytes) => sum + bytes, 0);
+  }
+
   dropParts(slot: number): void {
     this.keptBytes -= this.#partBytes?.get(slot) ?? 0;
     this.#partBytes?.delete(slot);

@@ -1,6 +1,7 @@
 /**
  * Groups run a connection's requests side by side. But a message often says that an earlier write
- * is done. So a PUBLISH without keys waits here for the connection's earlier requests in other groups.
+ * is done. So a PUBLISH that goes to the catalog's group waits here for the connection's earlier
+ * requests in other groups.
  */
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';

@@ -24,6 +24,10 @@ export type Plan = GroupId | Spread | 'CROSSSLOT';
 
 const NONE = -1;
 
+/** Other messages go through the catalog's group, which every node has. So they keep one order. */
+const isByChannel = ({ name }: Command, args: Arguments): boolean =>
+  name === 'spublish' || Ring.hasTag(args.view(1));
+
 /** It reuses its readers, because it sees every request. */
 export class Planner {
   readonly sessions = new SessionSpread();
@@ -128,7 +132,8 @@ export class Planner {
     const ring = this.#ring!;
     someKey(command, args, this.#noteWord);
     if (command.name === 'range') this.#noteWord(args, 1);
-    else if (command.name === 'spublish') return ring.ownerOf(args.view(1), 0, args.bytes[1]!);
+    else if (hasFlag(command, COMMAND.PUBLISHES) && isByChannel(command, args))
+      return ring.ownerOf(args.view(1), 0, args.bytes[1]!);
     else if (hasFlag(command, COMMAND.SCRIPT)) return ring.ownerOf(args.source, 0, 0);
     else if (hasFlag(command, COMMAND.RESTORES)) {
       const named = args.integer(2) ?? NONE;

@@ -21,6 +21,7 @@ import { stepRaft } from '../replication/step-raft.ts';
 import type { NodeState } from '../state.ts';
 import { exceedsQuotaMax, hasDiskSpace, isRefusedForSpace } from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
+import { exceedsShare } from '../storage/shares.ts';
 import type { ReadRows, RoutedRequest, Rows, WriteBatch } from './batch.ts';
 import { areReadsBlocked, takeUnblockedReads } from './blocked-reads.ts';
 import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from './requester.ts';
@@ -107,6 +108,8 @@ function proposeWrites(node: NodeState, group: Group, { bytes, rows }: WriteBatc
   const outcome = group.raftOut.proposal;
   if (outcome.kind !== 'accepted') return;
   node.counters.proposals++;
+  group.counters.writes += rows.count;
+  group.counters.reads += reads?.rows.count ?? 0;
   const { index, term } = outcome;
   if ((group.proposals.waiting.at(-1)?.index ?? 0) >= index) group.proposals.isUnordered = true;
   const proposedAt = node.connections.micros;
@@ -128,7 +131,7 @@ type Limit = 'overloaded' | 'no-room' | 'disk-full';
 
 /** The limit that an entry of this size would exceed, or null. */
 function exceededLimit(node: NodeState, group: Group, bytes: number): Limit | null {
-  if (isBacklogged(node, group)) return 'overloaded';
+  if (isBacklogged(node, group) || exceedsShare(node, group, bytes)) return 'overloaded';
   if (!hasQueueSpace(node, bytes) || !hasLogSpace(node, bytes)) return 'no-room';
   return hasDiskSpace(node, bytes) ? null : 'disk-full';
 }
@@ -187,6 +190,7 @@ function requestReadIndex(node: NodeState, group: Group, reads: ReadRows): void 
     refuse(node, reads.rows, 'OVERLOADED');
     return;
   }
+  group.counters.reads += reads.rows.count;
   const id = group.readRounds.nextId++;
   const minIndex = lastEntry(reads.rows, group);
   // The whole batch will see `minIndex`, so its requesters' later reads must see it too.

@@ -131,9 +131,10 @@ const evaluate =
     }
   };
 
-function load(draft: Draft, source: string): Reply {
+function load(draft: Draft, source: string, isPinned: boolean): Reply {
   compiled(source);
-  keep(draft, shaOf(source), source, true);
+  if (isPinned || sourceOf(draft, shaOf(source)) === null)
+    keep(draft, shaOf(source), source, isPinned);
   return shaOf(source);
 }
 
@@ -149,7 +150,8 @@ export const scriptRows = (find: Find): Rows => ({
   EVALSHA: [-3, 'write', evaluate(find, true, false)],
   EVAL_RO: [-3, 'read', evaluate(find, false, true)],
   EVALSHA_RO: [-3, 'read', evaluate(find, true, true)],
-  'SCRIPT LOAD': [3, 'write', load],
+  'SCRIPT LOAD': [3, 'write', (draft, source) => load(draft, source!, true)],
+  'SCRIPT KEEP': [3, 'write', (draft, source) => load(draft, source!, false)],
   'SCRIPT EXISTS': [-3, 'read', (draft, ...shas) => shas.map((it) => sourceOf(draft, it) !== null)],
   'SCRIPT FLUSH': [-2, 'free', flush],
 });

@@ -35,6 +35,8 @@ export class Client {
   isConnected = false;
   isClosed = false;
   sentBytes = 0;
+  /** Gets each reply's bytes, which need not be text. */
+  onValue: (value: Uint8Array) => void = () => {};
   readonly #scenario: Scenario;
   readonly #writer = new FrameWriter(7);
   readonly #reader = new ReplyReader();
@@ -141,6 +143,7 @@ export class Client {
         outcome: refusal?.outcome ?? null,
         staleMs: reader.staleMs[row]!,
       };
+      this.onValue(reader.value(row));
       this.replies.push(reply);
       if (reader.seq[row] === this.#seq) this.reply = reply;
     }

@@ -7,7 +7,7 @@ import type { LogIndex, NodeId, Term } from '../../base/units.ts';
 import { latin1, latin1Bytes } from '../commands/arguments.ts';
 import { allMembers, decodeConfiguration, encodeConfiguration } from '../members.ts';
 import { GROUPS_MAX } from '../settings.ts';
-import type { Configuration } from '../types.ts';
+import { type Configuration, DATABASES } from '../types.ts';
 import { HEAL_AFTER_MS_MIN, isZone, REPLICAS_MAX } from './record.ts';
 
 export const PLACEMENT_TYPE = { ANNOUNCEMENT: 1, PRESENCE: 2 } as const;
@@ -22,6 +22,8 @@ export interface Announcement {
   readonly keys: number;
   /** As the quota counts them. */
   readonly bytes: number;
+  /** For each database: its keys, and those of them that expire. */
+  readonly databases: readonly number[];
   /** The requests that this leader has run since its process started. */
   readonly reads: number;
   readonly writes: number;
@@ -50,7 +52,7 @@ export interface Presence {
   readonly applied: readonly number[];
 }
 
-const ANNOUNCEMENT_WORDS = 11;
+const ANNOUNCEMENT_WORDS = 11 + 2 * DATABASES;
 const PRESENCE_WORDS = 6;
 /** A word has a bit for each of the first voters. Only the catalog's group can have more. */
 const ABLE_BITS = 30;
@@ -74,7 +76,10 @@ export function encodeAnnouncement(it: Announcement): Uint8Array {
   }
   const state = [it.term, it.commitIndex, Number(it.isSettled), it.groupCount, able];
   const figures = [it.keys, it.bytes, it.reads, it.writes, it.bytesSent, it.bytesTotal];
-  return concatBytes([encodeWords([...state, ...figures]), encodeConfiguration(it.configuration)]);
+  return concatBytes([
+    encodeWords([...state, ...figures, ...it.databases]),
+    encodeConfiguration(it.configuration),
+  ]);
 }
 
 export function decodeAnnouncement(body: Uint8Array): Announcement | null {
@@ -93,6 +98,7 @@ export function decodeAnnouncement(body: Uint8Array): Announcement | null {
     groupCount,
     keys,
     bytes,
+    databases: words.slice(-2 * DATABASES),
     reads,
     writes,
     bytesSent,

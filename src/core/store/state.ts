@@ -356,7 +356,16 @@ export function clientKeys({ tables }: Tables): number {
   return keys;
 }
 
-/** The same with the records of the other tables. */
+/** For each database: that number, and how many of the keys have a deadline. */
+export function databaseCounts({ tables }: Tables): number[] {
+  const counts = new Array<number>(2 * DATABASES).fill(0);
+  for (const { database, keys, expiringKeys } of tables) {
+    if (database < DATABASES) counts.splice(2 * database, 2, keys, expiringKeys);
+  }
+  return counts;
+}
+
+/** The keys of all tables. */
 export function liveKeys({ tables }: Tables): number {
   let keys = 0;
   for (let at = 0; at < tables.length; at++) keys += tables[at]!.keys;

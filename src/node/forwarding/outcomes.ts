@@ -9,7 +9,7 @@
  *    again, with the unanswered reads, ahead of all requests that arrived meanwhile.
  * 3. A connection's requests run in order. So a request is refused instead if a later one of its
  *    connection has run, or may have. That is rare, because reads get their results together with
- *    the writes that follow them (reads-from-log.ts).
+ *    the writes that follow them (reads-from-log.ts), or may be overtaken (overtaken.ts).
  * 4. Tracking ends if the follower may have missed a write: a snapshot replaced entries, or an entry
  *    has no origins. The batch then depends on the leader's reply, like an untracked one.
  * 5. Native clients do not wait. They have sessions and can try another node. With several groups
@@ -30,6 +30,7 @@ import { type Route, termOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { askForOutcomes } from './ask-outcomes.ts';
 import type { ForwardStream, Outstanding } from './follower.ts';
+import { harmlessReads } from './overtaken.ts';
 import { answerReads, type OwnWrites, readsBefore } from './reads-from-log.ts';
 import { requestsOf } from './retry-reads.ts';
 
@@ -155,21 +156,28 @@ function endNativeRequests(node: NodeState, { count, requester, slot }: Rows): v
 }
 
 /** Parks the open requests, none of which has had an effect (rules 2 and 3). */
-function routeAgain(node: NodeState, route: Route, { outstanding }: ForwardStream): void {
+function routeAgain(node: NodeState, route: Route, stream: ForwardStream): void {
   const { connections, scriptCosts } = node;
   const expiredAt = connections.micros - scriptCosts.patienceMs() * 1000;
+  const all = stream.outstanding.flatMap((batch) =>
+    Array.from(requestsOf([batch]), ({ request }) => ({ request, since: batch.since })),
+  );
+  const harmless = harmlessReads(
+    node.ring!,
+    stream,
+    all.map(({ request }) => request),
+  );
   const lastRun = new Map<number, number>();
   const again = [];
-  for (const batch of outstanding) {
-    for (const { request } of requestsOf([batch])) {
-      const { requester, slot } = request;
-      const slots = connections.find(requester.id)?.slots;
-      if (slots === undefined || !requester.isOpen(slot)) continue;
-      if (!lastRun.has(requester.id)) lastRun.set(requester.id, slots.lastThatMayHaveRun(route.id));
-      if (slot < lastRun.get(requester.id)! || slots.since[slots.at(slot)]! < expiredAt) {
-        refuseOne(node, requester, slot, 'UNAVAILABLE');
-      } else again.push({ request, since: batch.since });
-    }
+  for (const { request, since } of all) {
+    const { requester, slot } = request;
+    const slots = connections.find(requester.id)?.slots;
+    if (slots === undefined || !requester.isOpen(slot)) continue;
+    if (!lastRun.has(requester.id)) lastRun.set(requester.id, slots.lastThatMayHaveRun(route.id));
+    const isOvertaken = slot < lastRun.get(requester.id)! && !harmless.has(request);
+    if (isOvertaken || slots.since[slots.at(slot)]! < expiredAt) {
+      refuseOne(node, requester, slot, 'UNAVAILABLE');
+    } else again.push({ request, since });
   }
   parkFirst(node, route, again);
 }

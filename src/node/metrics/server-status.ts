@@ -1,9 +1,13 @@
 /** What Redis' INFO and its relatives report about this node. */
-import type { DatabaseStatus, ServerStatus } from '../../core/protocol/resp/server.ts';
+
+import { isVoter } from '../../core/members.ts';
+import type { ServerStatus } from '../../core/protocol/resp/server.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import { logicalBytes } from '../../core/store/state.ts';
-import { DATABASES } from '../../core/types.ts';
+import { dataGroupCount } from '../../core/router/ring.ts';
+import { databaseCounts, logicalBytes } from '../../core/store/state.ts';
+import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
 import type { Group } from '../group.ts';
+import type { Heard, Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { isCutOff } from './leader-contact.ts';
 
@@ -12,21 +16,20 @@ function syncedReplicas({ raft }: Group): number {
   return Math.floor(currentConfiguration(raft).voters.length / 2);
 }
 
-function databasesOf(groups: readonly Group[]): DatabaseStatus[] {
-  const databases = Array.from({ length: DATABASES }, () => ({ keys: 0, expiringKeys: 0 }));
-  for (const { database, keys, expiringKeys } of groups.flatMap(({ store }) => store.tables)) {
-    if (database >= DATABASES) continue;
-    databases[database]!.keys += keys;
-    databases[database]!.expiringKeys += expiringKeys;
-  }
-  return databases;
+/** A voter's own figures, or else those that the group's leader has announced. */
+function figuresOf({ replica, heard }: Route): Pick<Heard, 'databases' | 'bytes'> {
+  const isVoting =
+    replica !== null && heard !== null && isVoter(heard.configuration, replica.raft.config.self);
+  if (replica === null || (heard !== null && !isVoting))
+    return heard ?? { databases: [], bytes: 0 };
+  return { databases: databaseCounts(replica.store), bytes: logicalBytes(replica.store) };
 }
 
 export function serverStatus(node: NodeState): ServerStatus {
-  const { config, connections, groups } = node;
-  const sum = (read: (group: Group) => number): number =>
-    groups.reduce((total, group) => total + read(group), 0);
-  const first = groups[0];
+  const { config, connections, groups, routes } = node;
+  const figures = routes.map(figuresOf);
+  const sum = (at: number): number => figures.reduce((all, it) => all + (it.databases[at] ?? 0), 0);
+  const first = routes[CATALOG_GROUP]?.replica ?? undefined;
   return {
     server: config.server,
     nodeId: config.id,
@@ -47,9 +50,12 @@ export function serverStatus(node: NodeState): ServerStatus {
     trackedKeys: node.watch.trackers.names.size,
     usersRevision: connections.logins.users.revision,
     topics: node.pubsub.subscribers.topics.byKind.map(({ size }) => size),
-    expiredKeys: sum(({ store }) => store.expiredKeys),
-    databases: databasesOf(groups),
-    storeBytes: sum(({ store }) => logicalBytes(store)),
-    quotaBytes: sum(({ store }) => store.settings?.quotaBytes ?? 0),
+    expiredKeys: groups.reduce((all, { store }) => all + store.expiredKeys, 0),
+    databases: Array.from({ length: DATABASES }, (_, at) => ({
+      keys: sum(2 * at),
+      expiringKeys: sum(2 * at + 1),
+    })),
+    storeBytes: figures.reduce((all, { bytes }) => all + bytes, 0),
+    quotaBytes: (first?.store.settings?.quotaBytes ?? 0) * dataGroupCount(routes.length),
   };
 }

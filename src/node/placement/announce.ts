@@ -17,7 +17,7 @@ import {
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { isChangePending } from '../../core/raft/membership.ts';
 import { configurationIndex, currentConfiguration } from '../../core/raft/state.ts';
-import { clientKeys, logicalBytes } from '../../core/store/state.ts';
+import { clientKeys, databaseCounts, logicalBytes } from '../../core/store/state.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
 import { memberReport } from '../membership/report.ts';
@@ -69,6 +69,7 @@ function announce(node: NodeState, group: Group): void {
     groupCount: node.ring!.groups,
     keys: clientKeys(store),
     bytes: logicalBytes(store),
+    databases: databaseCounts(store),
     reads: counters.reads,
     writes: counters.writes,
     bytesSent: copy?.bytesSent ?? 0,

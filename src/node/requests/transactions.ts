@@ -16,7 +16,7 @@ import type { RoutedRequest } from './batch.ts';
 
 const REMOVING: ReadonlySet<number> = new Set([TX.DELETE, TX.EXPIRE, TX.FLUSH]);
 
-function readerOf({ source, at, bytes }: RoutedRequest): TxReader {
+export function readerOf({ source, at, bytes }: RoutedRequest): TxReader {
   const view = newCommandView();
   const reader = new TxReader();
   readCommand(source, at, at + bytes, view);

@@ -170,7 +170,7 @@ test('watchers and subscribers miss nothing while groups move to and from their 
   };
   const before = held();
   expect(
-    writer.ask(`MEMBER ADD 5 ${scenario.state(5).config.advertised ?? 'node5:7000'}`)[0],
+    writer.ask('MEMBER ADD 5 node:5')[0],
   ).not.toMatch(/^-/);
   writeUntil(() => held() !== before);
   writer.ask('MEMBER REMOVE 5');

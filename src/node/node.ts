@@ -108,6 +108,7 @@ export class Node implements NodeDriver {
           members: () => listMembers(state),
           pubsub: pubSubServer(() => state),
           watching: watchingServer(() => state),
+          groups: () => (state.ring?.groups ?? 1) - 1,
           addressOf: (id) => redirectAddress(state, id),
         },
       }),

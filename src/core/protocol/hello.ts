@@ -12,7 +12,7 @@ import { getU16BE, getU32BE, putU16BE, putU32BE } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { PEER_VERSION } from './peer-frame.ts';
 import type { ProtocolState } from './state.ts';
-import { FEATURE, FEATURES_KNOWN, FLAG, ROLE, WIRE_VERSION } from './wire.ts';
+import { FEATURE, FEATURES_KNOWN, FLAG, HOME_SHIFT, ROLE, WIRE_VERSION } from './wire.ts';
 
 const FIXED_BYTES = 8;
 const PEER_BYTES = FIXED_BYTES + 36;
@@ -87,6 +87,7 @@ export function encodeHello(hello: Hello): Uint8Array {
 /** From the next frame on, the granted features act as flags on every request. */
 export function grantFeatures(state: ProtocolState, requested: number): void {
   state.features = requested & FEATURES_KNOWN;
+  state.home = (requested >>> HOME_SHIFT) & 0xff;
   state.flags =
     ((requested & FEATURE.REDIRECT) !== 0 ? FLAG.REDIRECT : 0) |
     ((requested & FEATURE.TYPED) !== 0 ? FLAG.TYPED : 0);

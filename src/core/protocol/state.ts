@@ -32,6 +32,8 @@ export interface ProtocolState {
   greeted: boolean;
   /** FEATURE bits granted by HELLO. */
   features: number;
+  /** With several groups: the one whose leader the client wants. 0: it knows no ring. */
+  home: number;
   /** FLAG bits that those features add to each request. */
   flags: number;
   /** Bytes of a refused payload that are still to be skipped. */
@@ -59,6 +61,7 @@ export function initProtocol(config: ProtocolConfig): ProtocolState {
     mode: config.mode,
     greeted: false,
     features: 0,
+    home: 0,
     flags: 0,
     skipBytes: 0,
     tail: newGather(),

@@ -69,10 +69,10 @@ export const FEATURE = {
   REDIRECT: 2,
   /** As if every request carried FLAG.TYPED. */
   TYPED: 4,
-  /** The client routes by the ring. Only then does a cluster of several groups redirect it. */
-  RING: 8,
 } as const;
-export const FEATURES_KNOWN = Object.values(FEATURE).reduce<number>((all, bit) => all | bit, 0);
+export const FEATURES_KNOWN = FEATURE.COMPLETION_ORDER | FEATURE.REDIRECT | FEATURE.TYPED;
+/** The second byte of the requested features is the connection's home group. */
+export const HOME_SHIFT = 8;
 
 export const ROLE = { CLIENT: 0, PEER: 1 } as const;
 

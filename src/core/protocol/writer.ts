@@ -202,13 +202,13 @@ export function writeMetrics(writer: FrameWriter, seq: number, metrics: WireMetr
 export function writeWelcome(
   writer: FrameWriter,
   seq: number,
-  welcome: { readonly features: number; readonly server: string },
+  welcome: { readonly features: number; readonly server: string; readonly groups?: number },
 ): void {
   const server = encodeUtf8(welcome.server);
   const at = writer.frame(REPLY.WELCOME, FLAG.TYPED, seq, WELCOME_FIXED_BYTES + server.length);
   const { bytes } = writer;
   bytes[at] = WIRE_VERSION;
-  bytes[at + 1] = 0;
+  bytes[at + 1] = welcome.groups ?? 0;
   putU16BE(bytes, at + 2, writer.sender);
   putU32BE(bytes, at + 4, welcome.features);
   putU32BE(bytes, at + 8, KEY_BYTES_MAX);

@@ -38,6 +38,8 @@ import { SLOT, type Slots } from './slots.ts';
 export interface LocalAnswers extends Server {
   readonly server: string;
   metrics(): WireMetrics;
+  /** The groups with keys, if there are several. Otherwise 0. */
+  groups(): number;
   /** A node's client address. Null for NOBODY and for an unknown node. */
   addressOf(node: NodeId): string | null;
 }
@@ -251,7 +253,7 @@ export class ReplyWriter {
       writeResult(this.#writer, { ...newReplyView(), seq, command, status: STATUS.OK });
     } else if (connection.protocol.mode !== 'peer') {
       const { features } = connection.protocol;
-      writeWelcome(this.#writer, seq, { features, server: this.#local.server });
+      writeWelcome(this.#writer, seq, { features, server: this.#local.server, groups: this.#local.groups() });
     }
   }
 }

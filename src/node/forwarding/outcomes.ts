@@ -20,7 +20,6 @@
 import type { LogIndex } from '../../base/units.ts';
 import { entryCount, entryTerm } from '../../core/entry.ts';
 import { type Origin, readOrigins } from '../../core/forward/origins.ts';
-import { FEATURE } from '../../core/protocol/wire.ts';
 import { isClosing } from '../lifecycle/stopping.ts';
 import type { Answering } from '../requests/apply.ts';
 import type { Rows } from '../requests/batch.ts';
@@ -38,7 +37,7 @@ import { requestsOf } from './retry-reads.ts';
 export function isPatient({ connections, routes }: NodeState, { id }: Requester): boolean {
   const protocol = connections.find(id)?.protocol;
   if (protocol === undefined) return false;
-  return protocol.resp !== null || (routes.length > 1 && (protocol.features & FEATURE.RING) === 0);
+  return protocol.resp !== null || (routes.length > 1 && protocol.home === 0);
 }
 
 export function hasPatientRequest(node: NodeState, { count, requester }: Rows): boolean {

@@ -118,8 +118,11 @@ function send(node: NodeState, type: number, group: GroupId, body: Uint8Array): 
     const present = presenceOf(node, id)?.member;
     const targets = members.filter((member) => member.id === id);
     if (present !== undefined && !includesMember(targets, present)) targets.push(present);
-    for (const to of targets)
+    for (const to of targets) {
       node.peers!.send(to, { channel: CHANNEL.PLACEMENT, type, group }, [body]);
+      if (type !== PLACEMENT_TYPE.ANNOUNCEMENT) continue;
+      node.peers!.sendAddress(to, group, findGroup(node, group)!.raft.currentTerm);
+    }
   }
 }
 

@@ -72,10 +72,14 @@ export class Peers {
   sendRaft(group: GroupId, message: Message): void {
     const head = { channel: CHANNEL.RAFT, type: MESSAGE_TYPE[message.type], group };
     this.send(message.to, head, encodeMessage(message));
-    if (this.#advertised === null || message.type !== 'append') return;
-    // After the append, which brings the follower to this term: see redirect-address.ts.
-    const addressHead = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.PROGRESS, group };
-    this.send(message.to, addressHead, encodeLeaderAddress(message.term, this.#advertised));
+    if (message.type === 'append') this.sendAddress(message.to, group, message.term);
+  }
+
+  /** After a leader's message that brings the other node to its term: see redirect-address.ts. */
+  sendAddress(to: Member, group: GroupId, term: number): void {
+    if (this.#advertised === null) return;
+    const head = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.PROGRESS, group };
+    this.send(to, head, encodeLeaderAddress(term, this.#advertised));
   }
 
   send(to: Member, head: MessageHead, parts: readonly Uint8Array[]): void {

@@ -2,7 +2,7 @@
  * The address that a redirect names: the one the leader advertises, else the one in our roster.
  *
  * 1. A leader with `--advertise` sends its address with every append (peers.ts), so a follower
- *    learns it from the same frame that tells it who leads.
+ *    learns it from the same frame that tells it who leads. It does so with each announcement too.
  * 2. The address holds for one term. A restarted node leads only in a later term, so a name that
  *    was changed or removed is not used again, and nothing is stored.
  *
@@ -12,7 +12,7 @@ import { NOBODY, type NodeId } from '../../base/units.ts';
 import type { ForwardRequest } from '../../core/forward/codec.ts';
 import { readLeaderAddress } from '../../core/forward/leader-address.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
-import type { Route } from '../route.ts';
+import { leaderOf, type Route, termOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
 
 export function receiveLeaderAddress(
@@ -21,18 +21,19 @@ export function receiveLeaderAddress(
   { bytes, bodyAt, bodyBytes }: PeerFrameView,
   { term, count }: ForwardRequest,
 ): void {
-  if (term !== route.replica?.raft.currentTerm || term === route.routing.advertised?.term) return;
+  if (term !== termOf(route) || term === route.routing.advertised?.term) return;
   const address = readLeaderAddress(bytes.subarray(bodyAt, bodyAt + bodyBytes), count);
   if (address === null) node.counters.badFrames++;
-  else route.routing.advertised = { term: route.replica.raft.currentTerm, address };
+  else route.routing.advertised = { term: termOf(route), address };
 }
 
 /** Null: no address is known for `leader`. */
-export function redirectAddress({ groups, roster }: NodeState, leader: NodeId): string | null {
+export function redirectAddress(node: NodeState, leader: NodeId): string | null {
   if (leader === NOBODY) return null;
-  for (const { raft, routing } of groups) {
-    const { advertised } = routing;
-    if (raft.leader === leader && advertised?.term === raft.currentTerm) return advertised.address;
+  for (const route of node.routes) {
+    const { advertised } = route.routing;
+    const isCurrent = advertised?.term === termOf(route) && leaderOf(node, route)?.id === leader;
+    if (isCurrent) return advertised.address;
   }
-  return roster.addresses.get(leader) ?? null;
+  return node.roster.addresses.get(leader) ?? null;
 }

@@ -9,7 +9,7 @@ import type { Failure } from '../../base/errors.ts';
 import { type GroupId, NOBODY } from '../../base/units.ts';
 import { COMMAND } from '../../core/commands/row.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
-import { FEATURE, FLAG } from '../../core/protocol/wire.ts';
+import { FLAG } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP, isRead } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { SEVERAL } from '../clients/slots.ts';
@@ -152,11 +152,11 @@ function routeTo(node: NodeState, route: Route, connection: Connection, request:
   } else send(node, route.id, request);
 }
 
-/** With several groups no node leads them all. Only a client that knows the ring is redirected. */
+/** With several groups no node leads them all. So a connection is redirected only for its home group. */
 function wantsRedirect({ ring }: NodeState, { id }: Route, connection: Connection, slot: number) {
   const { slots, protocol } = connection;
   if ((slots.flags[slots.at(slot)]! & FLAG.REDIRECT) === 0) return false;
-  return !ring!.isSplit || (id !== CATALOG_GROUP && (protocol.features & FEATURE.RING) !== 0);
+  return !ring!.isSplit || (id !== CATALOG_GROUP && id === protocol.home);
 }
 
 const isLeadingHere = ({ replica }: Route): boolean => replica !== null && isLeading(replica);

@@ -133,8 +133,7 @@ const evaluate =
 
 function load(draft: Draft, source: string, isPinned: boolean): Reply {
   compiled(source);
-  if (isPinned || sourceOf(draft, shaOf(source)) === null)
-    keep(draft, shaOf(source), source, isPinned);
+  keep(draft, shaOf(source), source, isPinned);
   return shaOf(source);
 }
 

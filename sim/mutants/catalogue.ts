@@ -18,6 +18,7 @@ import { SNAPSHOT_MUTANTS } from './snapshots.ts';
 import { SWIM_MUTANTS } from './swim.ts';
 import { WAITER_MUTANTS } from './waiters.ts';
 import { WAL_MUTANTS } from './wal.ts';
+import { ROUTING_MUTANTS } from './routing.ts';
 import { WATCH_MUTANTS } from './watch.ts';
 
 const BUGS: readonly Mutant[] = [
@@ -33,6 +34,7 @@ const BUGS: readonly Mutant[] = [
   ...PUBSUB_MUTANTS,
   ...WAITER_MUTANTS,
   ...WATCH_MUTANTS,
+  ...ROUTING_MUTANTS,
   ...SCRIPT_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...RANGE_MUTANTS,

@@ -279,18 +279,18 @@ test('a user reaches and sees only its channels, and is closed when it loses one
   expect(kept.texts(1)).toEqual([`*4\r\n${bulks('pmessage', 'app:?', 'app:1', 'x')}`]);
 });
 
-test('with several groups, a message goes with its keys or else with its channel', () => {
+test('with several groups, a message goes with its keys or else with the tag of its channel', () => {
   const { scenario, one, other, connect, subscribe } = start({
     settings: { ...DEFAULT_SETTINGS, groupCount: 3 },
   });
   const names = ['a', 'b', 'c', 'd', 'e', 'f'];
   expect(new Set(names.map((name) => scenario.groupOf(name))).size).toBeGreaterThan(1);
-  const subscriber = subscribe(one, 'PSUBSCRIBE ?');
+  const subscriber = subscribe(one, 'PSUBSCRIBE *');
   const client = connect(other);
   const revisionOf = (name: string) => scenario.leaderState(scenario.groupOf(name))!.commitIndex;
   for (const name of names) {
     const before = revisionOf(name);
-    expect(client.ask(`PUBLISH ${name} x`)).toEqual([':1\r\n']);
+    expect(client.ask(`PUBLISH {${name}} x`)).toEqual([':1\r\n']);
     expect(client.ask('MULTI', 'PUBLISH a x', `SET ${name} 1`, 'EXEC').at(-1)).toBe(
       '*2\r\n:1\r\n+OK\r\n',
     );

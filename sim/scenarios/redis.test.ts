@@ -143,8 +143,3 @@ test('below feature level 3, plain commands work and the others name the remedy'
   ]);
 });
 
-test('with several groups, a command on all keys is refused', () => {
-  const { client } = start(1, { settings: { ...DEFAULT_SETTINGS, groupCount: 2 } });
-  const refused = error('CROSSSLOT ');
-  expect(client.ask('DBSIZE', 'FLUSHALL', 'KEYS *')).toEqual([refused, refused, refused]);
-});

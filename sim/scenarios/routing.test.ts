@@ -6,6 +6,8 @@ import { FLAG, REQUEST } from '../../src/core/protocol/wire.ts';
 import { TX } from '../../src/core/transaction.ts';
 import { decodePage, decodeRows, encodeTransaction } from '../../src/core/transaction-objects.ts';
 import { STATUS } from '../../src/core/types.ts';
+import { FAMILY } from '../check/reference/scripts/family.ts';
+import { shaOf } from '../check/reference/scripts/rows.ts';
 import { type Client, within } from './client.ts';
 import type { ScriptedRedisClient } from './redis-client.ts';
 import { SpreadCluster } from './spread-cluster.ts';
@@ -114,12 +116,13 @@ describe('a Redis client sees one server', () => {
   test('a script that ran in one group can be called by its SHA-1 in all, at every node', () => {
     const cluster = new SpreadCluster();
     const client = cluster.connect();
-    const sha = 'e0e1f9fabfc9d4800c877a703b823ac0578ff8db';
-    const calls = cluster.keysOfAll().map((key) => `EVALSHA ${sha} 1 ${key}`);
-    const ones = calls.map(() => ':1\r\n');
-    expect(client.ask(['EVAL', 'return 1', '1', 'k'], ...calls).slice(1)).toEqual(ones);
+    const { source } = FAMILY.unlock;
+    const sha = shaOf(source);
+    const calls = cluster.keysOfAll().map((key) => `EVALSHA ${sha} 1 ${key} me`);
+    const zeros = calls.map(() => ':0\r\n');
+    expect(client.ask(['EVAL', source, '1', 'k', 'me'], ...calls).slice(1)).toEqual(zeros);
     const other = cluster.connect(cluster.leader);
-    expect(other.ask(...calls)).toEqual(ones);
+    expect(other.ask(...calls)).toEqual(zeros);
     cluster.scenario.until(() => other.ask(`SCRIPT EXISTS ${sha}`)[0] === '*1\r\n:1\r\n');
     for (const reply of other.ask('SCRIPT FLUSH', ...calls).slice(1))
       expect(reply).toMatch(/^-NOSCRIPT/);
@@ -181,7 +184,8 @@ describe('a node without the replica hides a change of leader', () => {
       expect(client.ask(...keys.map((key) => `INCR ${key}`))).toEqual(
         keys.map(() => `:${count}\r\n`),
       );
-      scenario.pass(10);
+      scenario.pass(50);
+      expect(count).toBeLessThan(200);
     }
     expect(scenario.replica(cluster.outsider, cluster.group)).not.toBeNull();
   });

@@ -75,7 +75,7 @@ describe.each(['leader', 'follower'] as const)('at the %s', (place) => {
     for (const reply of client.ask(...counts)) expect(reply).toMatch(/^-NOSCRIPT /);
   });
 
-  test('EVALSHA finds a script that only another group has', () => {
+  test('EVALSHA finds a script that has run in another group', () => {
     const scenario = start({ groupCount: 4 });
     const client = new ScriptedRedisClient(scenario, scenario[place]()!);
     const other = ['{b}', '{c}', '{d}'].find(

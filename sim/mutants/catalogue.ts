@@ -13,12 +13,12 @@ import { RANGE_MUTANTS } from './ranges.ts';
 import { REDIS_MUTANTS } from './redis.ts';
 import { REPAIR_MUTANTS } from './repair.ts';
 import { REPLICATION_MUTANTS } from './replication.ts';
+import { ROUTING_MUTANTS } from './routing.ts';
 import { SCRIPT_MUTANTS } from './scripts.ts';
 import { SNAPSHOT_MUTANTS } from './snapshots.ts';
 import { SWIM_MUTANTS } from './swim.ts';
 import { WAITER_MUTANTS } from './waiters.ts';
 import { WAL_MUTANTS } from './wal.ts';
-import { ROUTING_MUTANTS } from './routing.ts';
 import { WATCH_MUTANTS } from './watch.ts';
 
 const BUGS: readonly Mutant[] = [

@@ -185,8 +185,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/forwarding/follower.ts',
-        find: '  if (isFull || bytes > ENTRY_BODY_BYTES_MAX) closeBatch(node, group);',
-        replace: '  if (isFull) closeBatch(node, group);',
+        find: '  if (isFull || bytes > ENTRY_BODY_BYTES_MAX) closeBatch(node, route);',
+        replace: '  if (isFull) closeBatch(node, route);',
       },
     ],
   },

@@ -10,7 +10,7 @@ const rows: readonly MutantRow[] = [
     note: 'subscribers stay connected although a snapshot has replaced entries',
     edits: [
       {
-        file: 'src/node/snapshots/snapshots.ts',
+        file: 'src/node/feeds/entries.ts',
         find: "closeSubscribers(node, 'gap');",
         replace: '',
       },

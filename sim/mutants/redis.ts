@@ -74,8 +74,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: OUTCOMES,
-        find: '  if (!areOutcomesKnown(group, stream)) return true;',
-        replace: '  if (group.raft.currentTerm === stream.term) return true;',
+        find: '  if (!areOutcomesKnown(route, stream)) return true;',
+        replace: '  if (termOf(route) === stream.term) return true;',
       },
     ],
   },
@@ -84,7 +84,7 @@ const rows: readonly MutantRow[] = [
     tier: 2,
     violates: ['LIN'],
     note: 'a follower resends a read although a later write of its connection has run',
-    edits: [{ file: OUTCOMES, find: 'slot < lastRun.get(requester)! || ', replace: '' }],
+    edits: [{ file: OUTCOMES, find: 'isOvertaken || ', replace: '' }],
   },
   {
     id: 'RESP8',
@@ -118,7 +118,11 @@ const rows: readonly MutantRow[] = [
     violates: ['LIN'],
     note: 'a follower misses that a snapshot replaced entries if no entry follows it',
     edits: [
-      { file: OUTCOMES, find: 'group.store.appliedIndex !== stream.seenIndex || ', replace: '' },
+      {
+        file: OUTCOMES,
+        find: 'route.replica?.store.appliedIndex !== stream.seenIndex || ',
+        replace: '',
+      },
     ],
   },
 ];

@@ -11,7 +11,7 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/waiters/attempts.ts',
-        find: "if (kind === 'pop') returns.add(waiter, queue.group, outcome);",
+        find: "if (kind === 'pop') returns.add(waiter, queue.route, outcome);",
         replace: '',
       },
     ],

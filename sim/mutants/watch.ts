@@ -23,11 +23,12 @@ const rows: readonly MutantRow[] = [
     also: ['watch'],
     note: 'the history goes on after a snapshot has replaced entries',
     edits: [
-      { file: 'src/node/snapshots/snapshots.ts', find: 'node.watch.history.clear();', replace: '' },
+      { file: 'src/node/feeds/entries.ts', find: 'node.watch.history.clear();', replace: ';' },
       {
         file: 'src/core/store/history.ts',
-        find: 'if (this.latest[group] !== UNKNOWN) this.clear();',
-        replace: 'if (this.latest[group] !== UNKNOWN) return void (this.latest[group] = revision);',
+        find: 'const latest = this.latest[group]!;',
+        replace: `const latest = this.latest[group]!;
+    if (latest !== UNKNOWN) return void (this.latest[group] = revision);`,
       },
     ],
   },

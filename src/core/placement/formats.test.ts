@@ -45,6 +45,7 @@ describe('messages', () => {
     groupCount: 13,
     keys: 1,
     bytes: 2,
+    databases: Array.from({ length: 32 }, (_, at) => at),
     reads: 3,
     writes: 4,
     bytesSent: 5,

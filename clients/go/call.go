@@ -12,7 +12,7 @@ type call struct {
 	command   byte
 	stale     bool
 	database  byte   // For the flags. A CALL has its own in the payload.
-	keyHash   uint32 // 0 without a key.
+	keyHash   keyHash
 	payload   []byte
 
 	batch       *batch
@@ -62,13 +62,19 @@ type batch struct {
 	done    chan struct{}
 }
 
-// hashKey is FNV-1a. It picks the lane, so calls on one key keep their order.
-func hashKey(key string) uint32 {
+// keyHash picks the lane, so calls on one key keep their order. It is zero without a key.
+type keyHash struct {
+	isSet bool
+	fnv   uint32
+	point uint64
+}
+
+func hashKey(key string) keyHash {
 	hash := uint32(0x811c9dc5)
 	for i := range len(key) {
 		hash = (hash ^ uint32(key[i])) * 0x01000193
 	}
-	return hash
+	return keyHash{true, hash, pointOf(key)}
 }
 
 // commandCall uses the command's own frame if it has one. Those work at every feature level.

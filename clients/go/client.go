@@ -18,6 +18,7 @@ import (
 // The deadline of a call's context replaces [Options.Timeout].
 type Client struct {
 	links    []*link
+	groups   *groupLinks
 	timeout  time.Duration
 	stale    bool
 	database byte
@@ -46,7 +47,7 @@ func NewWithOptions(addresses []string, options Options) (*Client, error) {
 			return nil, badArgument("%q is not HOST:PORT, such as 127.0.0.1:7001", address)
 		}
 	}
-	client := &Client{timeout: settings.Timeout, database: byte(settings.DB)}
+	client := &Client{timeout: settings.Timeout, database: byte(settings.DB), groups: &groupLinks{}}
 	known := newMembers(trimmed)
 	for range settings.PoolSize {
 		client.links = append(client.links, newLink(newLane(known, settings)))
@@ -72,10 +73,11 @@ func (c *Client) fresh() *Client {
 // Close refuses new calls, waits for the unfinished ones, and closes the connections.
 // It always returns nil.
 func (c *Client) Close() error {
-	for _, link := range c.links {
+	links := c.groups.close(c.links)
+	for _, link := range links {
 		link.update(func(time.Time) { link.lane.closing = true })
 	}
-	for _, link := range c.links {
+	for _, link := range links {
 		<-link.closed
 	}
 	return nil
@@ -107,7 +109,9 @@ func pause(ctx context.Context, duration time.Duration) {
 // run returns when all calls have ended.
 func (c *Client) run(ctx context.Context, calls []*call) {
 	started := time.Now()
-	batches := make([]*batch, len(c.links))
+	// Only the calls of one run have an order, and they all see the same ring.
+	links, ring := c.groups.withGroups(c.links)
+	batches := make([]*batch, len(links))
 	for _, it := range calls {
 		if it.err != nil {
 			continue
@@ -116,7 +120,10 @@ func (c *Client) run(ctx context.Context, calls []*call) {
 		if it.command != cmdPing && it.command != cmdMetrics && !it.hasWords() {
 			it.database = c.database
 		}
-		lane := it.keyHash % uint32(len(batches))
+		lane := int(it.keyHash.fnv % uint32(len(c.links)))
+		if ring != nil && it.keyHash.isSet {
+			lane = len(c.links) + ring.ownerOf(it.keyHash.point)
+		}
 		if batches[lane] == nil {
 			batches[lane] = &batch{started: started, done: make(chan struct{})}
 		}
@@ -126,7 +133,7 @@ func (c *Client) run(ctx context.Context, calls []*call) {
 	}
 	for lane, b := range batches {
 		if b != nil {
-			c.links[lane].submit(b, ctx.Err())
+			links[lane].submit(b, ctx.Err())
 		}
 	}
 	ctx, cancel := c.bounded(ctx)
@@ -138,7 +145,7 @@ func (c *Client) run(ctx context.Context, calls []*call) {
 		select {
 		case <-b.done:
 		case <-ctx.Done():
-			c.links[lane].abandon(b, ctx.Err())
+			links[lane].abandon(b, ctx.Err())
 		}
 	}
 }

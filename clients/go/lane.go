@@ -9,6 +9,8 @@ import (
 
 const window, flightBytesMax = 1024, 16 << 20
 
+const homeShift = 8
+
 // A session may be refused once it holds a window of results that are larger than this.
 const smallResultBytesMax = 1024
 
@@ -17,6 +19,7 @@ const smallResultBytesMax = 1024
 // replies and failures. Its link reports what happens, calls step, and then acts on conn.
 type lane struct {
 	options      *Options
+	home         uint32 // The group whose leader it follows, or 0.
 	route        route
 	rejections   rejections
 	conn         *connection
@@ -116,7 +119,7 @@ func (l *lane) step(now time.Time) {
 	case l.drain != nil || !l.pauseUntil.IsZero():
 	case l.conn == nil:
 		l.conn = &connection{address: l.route.target, shaking: l.options.TLS != nil}
-		l.conn.send(flight{header: header{command: cmdHello}}, prefix{}, helloPayload(featureTyped, "apex-kv-go"), now)
+		l.conn.send(flight{header: header{command: cmdHello}}, prefix{}, helloPayload(featureTyped|l.home<<homeShift, "apex-kv-go"), now)
 	case l.conn.welcomed:
 		l.askIfDue(now)
 		for len(l.waiting) > 0 && (l.waiting[0].ended || l.trySend(l.waiting[0], now)) {

@@ -3,6 +3,7 @@ package apexkv
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -18,9 +19,17 @@ var memberList = []string{"MEMBER", "LIST"}
 type members struct {
 	mutex               sync.Mutex
 	given, main, spares []string
+	ring                atomic.Pointer[ring] // Nil until a node has named several groups.
 }
 
 func newMembers(given []string) *members { return &members{given: given, main: given} }
+
+// noteGroups keeps the first ring. Nodes forward whatever it sends astray.
+func (m *members) noteGroups(groups int) {
+	if groups > 0 && m.ring.Load() == nil {
+		m.ring.CompareAndSwap(nil, newRing(groups))
+	}
+}
 
 // addresses returns lists that never change. A round of attempts tries all of main, and one of
 // the spares, since those may be gone or out of reach.

@@ -115,6 +115,9 @@ func (l *lane) onAnswer(f flight, r *reply, now time.Time) {
 	if f.flags&(flagRedirect|flagStale) == flagRedirect && r.kind == replyResult {
 		l.route.forwardFor = forwardMin
 	}
+	if r.kind == replyWelcome {
+		l.route.members.noteGroups(int(r.value[0]))
+	}
 	switch {
 	case l.conn.login != nil:
 		// Only now, so that a node which requires TLS never gets a password without it.

@@ -50,7 +50,7 @@ func (c *Client) eval(ctx context.Context, script Script, keys, args []string) *
 			name, command = name+"_RO", cmdReadCall
 		}
 		it := wordsCall(c.database, slices.Concat([]string{name, body, strconv.Itoa(len(keys))}, keys, args))
-		if it.operation, it.command, it.keyHash = "eval", command, 0; len(keys) > 0 {
+		if it.operation, it.command, it.keyHash = "eval", command, (keyHash{}); len(keys) > 0 {
 			it.keyHash = hashKey(keys[0])
 		}
 		return c.call(ctx, it)

@@ -181,7 +181,9 @@ func (r *reply) decode(f *fields) bool {
 		r.value = f.bytes()
 	case replyMetrics:
 		r.value = f.take(32)
-	case replyPong, replyWelcome:
+	case replyWelcome:
+		r.value = f.take(2)[1:] // The number of groups.
+	case replyPong:
 	default:
 		return false
 	}

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CALLS } from '../scripts/calls.ts';
 import { FAULTS } from '../scripts/faults.ts';
+import { GROUP_SCRIPTS } from '../scripts/groups.ts';
 import { LIMITS } from '../scripts/limits.ts';
 import { LOCKS } from '../scripts/locks.ts';
 import { LOGINS } from '../scripts/logins.ts';
@@ -33,6 +34,7 @@ export const SCRIPTS: readonly Script[] = [
   ...LUA,
   ...SUBSCRIPTIONS,
   ...MEMBERS,
+  ...GROUP_SCRIPTS,
   ...WATCHES,
   ...RANGES,
   ...MIRRORS,

@@ -13,6 +13,7 @@ import { FakeSubscriber, type SubscriberRule } from './subscribers.ts';
 
 const HOST = '127.0.0.1';
 const TYPED_REPLIES = 4;
+const HOME_BITS = 0xff00;
 const ASK = 'MEMBER\0\0\0\x04LIST';
 
 export interface Seen extends Request {
@@ -49,6 +50,8 @@ export class ScriptedServer {
   /** The nodes that were asked for it. No rule sees these requests, and `seen` omits them. */
   readonly asked: number[] = [];
   connections = 0;
+  /** The number of groups that a script's WELCOME names. */
+  groups = 0;
   readonly sockets = new Set<net.Socket>();
   readonly #backend: Backend;
   readonly #listeners: net.Server[] = [];
@@ -170,7 +173,9 @@ export class ScriptedServer {
       last?.command !== 'AUTH' || request.behind === 0,
       'a request did not wait for the login',
     );
-    if (command === 'HELLO') demand(payload.readUInt32BE(4) === TYPED_REPLIES, 'wrong features');
+    const features = command === 'HELLO' ? payload.readUInt32BE(4) : TYPED_REPLIES;
+    demand((features & ~HOME_BITS) === TYPED_REPLIES, 'wrong features');
+    demand((features & HOME_BITS) >>> 8 <= this.groups, 'the home group does not exist');
     if (session === 0) return;
     const isInWindow = floor >= 1 && sequence >= floor && sequence < floor + SESSION_WINDOW;
     demand(isInWindow, `sequence ${sequence} is outside the window from ${floor}`);

@@ -23,6 +23,8 @@ class Call {
   /** A write of which an attempt may have been applied. */
   isInDoubt = false;
   isEnded = false;
+  /** @type {(() => void) | null} */
+  onEnd = null;
   /** How often a node said that the write was applied, but sent no result. */
   drops = 0;
   /** The latest of those answers. No other failure says more. @type {Failure | null} */
@@ -134,6 +136,7 @@ class Calls {
   #end(call, code) {
     if (call.isEnded) return false;
     call.isEnded = true;
+    call.onEnd?.();
     const { older, newer, signal } = call;
     if (older === null) this.#oldest = newer;
     else older.newer = newer;

@@ -17,7 +17,7 @@ const { auth, COMMAND, encodeFrames, hello } = require('./requests.js');
 
 const TYPED_REPLIES = 4;
 const GREETING = { flags: 0, seq: 1, session: 0, sequence: 0, floor: 0 };
-const HELLO = encodeFrames([{ ...hello(TYPED_REPLIES, 'apex-kv-js'), ...GREETING }]);
+const HOME_SHIFT = 8;
 /** Large writes go in pieces, so that a slow link shows progress. */
 const PIECE_BYTES = 256 * 1024;
 /** The reply that answers a command, if it is not RESULT. @type {Record<number, string>} */
@@ -26,7 +26,8 @@ const ANSWER = { [COMMAND.PING]: 'pong', [COMMAND.METRICS]: 'metrics' };
 /**
  * @template T
  * @typedef {object} Listener
- * @property {() => void} opened
+ * @property {number} home the group whose leader the connection wants, or 0
+ * @property {(groups: number) => void} opened gets the number of groups that WELCOME named
  * @property {(sent: T, reply: Reply) => void} replied
  * @property {() => void} idled after a batch of replies
  * @property {(reason: string, unanswered: T[], refusal: Failure | null) => void} lost not called
@@ -38,6 +39,7 @@ class Connection {
   /** WELCOME has arrived, and the login has succeeded. */
   isOpen = false;
   #isLoggingIn = false;
+  #groups = 0;
   /** @type {Login | null} */
   #login = null;
   /** @type {Queue<T>} */
@@ -65,7 +67,8 @@ class Connection {
     this.#socket = dialer
       .connect(/** @type {Address} */ (parseAddress(address)), options, (login) => {
         this.#login = login;
-        this.#socket.write(HELLO);
+        const features = TYPED_REPLIES | (listener.home << HOME_SHIFT);
+        this.#socket.write(encodeFrames([{ ...hello(features, 'apex-kv-js'), ...GREETING }]));
       })
       .unref()
       .on('data', (/** @type {Buffer} */ chunk) => this.#receive(chunk))
@@ -103,7 +106,7 @@ class Connection {
   }
 
   close() {
-    this.#listener = { opened() {}, replied() {}, idled() {}, lost() {} };
+    this.#listener = { home: 0, opened() {}, replied() {}, idled() {}, lost() {} };
     this.isOpen = false;
     if (this.#watchdog !== null) clearTimeout(this.#watchdog);
     this.#socket.destroy();
@@ -147,6 +150,7 @@ class Connection {
       return refusedGreeting(reply, this.#isLoggingIn) ?? unexpected(reply);
     }
     if (reply.kind !== (this.#isLoggingIn ? 'result' : 'welcome')) return unexpected(reply);
+    if (reply.kind === 'welcome') this.#groups = reply.groups;
     if (this.#watchdog !== null) clearTimeout(this.#watchdog);
     this.#watchdog = null;
     if (this.#login !== null) {
@@ -159,7 +163,7 @@ class Connection {
       return null;
     }
     this.isOpen = true;
-    this.#listener.opened();
+    this.#listener.opened(this.#groups);
     return null;
   }
 

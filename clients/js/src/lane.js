@@ -56,6 +56,7 @@ class Lane {
   #options;
   #emit;
   #members;
+  #home;
   /** When the connection is next asked for the members. */
   #askAt = 0;
   #route;
@@ -94,8 +95,10 @@ class Lane {
    * @param {Members} members
    * @param {Options} options
    * @param {((event: ClientEvent) => void) | null} emit
+   * @param {number} home the group whose leader the lane follows, or 0
    */
-  constructor(members, options, emit) {
+  constructor(members, options, emit, home = 0) {
+    this.#home = home;
     this.#members = members;
     this.#options = options;
     this.#emit = emit;
@@ -199,8 +202,10 @@ class Lane {
     this.#askAt = this.#options.redirects ? 0 : Number.POSITIVE_INFINITY;
     /** @type {Listener<Attempt>} */
     const listener = {
-      opened: () => {
+      home: this.#home,
+      opened: (groups) => {
         wasOpen = true;
+        this.#members.noteGroups(groups);
         this.#route.connected();
         this.#rejections.opened();
         this.#unreachable.delete(address);

@@ -11,11 +11,18 @@ class Members {
   main;
   /** A round tries one of these, since they may be gone or out of reach. @type {readonly string[]} */
   spares = [];
+  /** The number of groups; 0: one. Null: no node has said it yet. @type {number | null} */
+  groups = null;
 
   /** @param {readonly string[]} given */
   constructor(given) {
     this.given = given;
     this.main = given;
+  }
+
+  /** The first ring stays. Nodes forward whatever it sends astray. @param {number} groups */
+  noteGroups(groups) {
+    this.groups ||= groups;
   }
 
   /** @param {string} source the dialled address @param {readonly Buffer[]} leaves of its reply */

@@ -1,4 +1,4 @@
-/** The lanes of a client. It starts each call on the lane of its key. */
+/** The lanes of a client. It starts each call on the lane of its key, or of its key's group. */
 const { Call, CANCELLED } = require('./calls.js');
 const { badArgument, errorOf, failure } = require('./errors.js');
 const { Lane } = require('./lane.js');
@@ -11,6 +11,7 @@ const {
   checkOptions,
 } = require('./options.js');
 const { bare, COMMAND, DATABASE_SHIFT, FLAG, isCall } = require('./requests.js');
+const { pointOf, Ring } = require('./ring.js');
 const { Subscription } = require('./subscription.js');
 const { decodeReply, encodeWords, withOwnCode } = require('./words.js');
 
@@ -26,6 +27,14 @@ class Pool {
   #lanes;
   #members;
   #options;
+  #emit;
+  /** @type {{ ring: Ring, lanes: Lane[] } | null} */
+  #groups = null;
+  /**
+   * Unfinished calls on the first lanes, by their key's point. Later calls must not overtake them.
+   * @type {Map<bigint, number>}
+   */
+  #early = new Map();
   /** @type {Promise<void> | null} */
   #closed = null;
 
@@ -36,6 +45,7 @@ class Pool {
     const emit = given?.onEvent === undefined ? null : guarded(given.onEvent);
     this.#members = members;
     this.#options = options;
+    this.#emit = emit;
     this.#lanes = Array.from({ length: options.poolSize }, () => new Lane(members, options, emit));
   }
 
@@ -66,8 +76,36 @@ class Pool {
       const db = hasDatabase ? this.databaseOf(options) : 0;
       const flags = (db << DATABASE_SHIFT) | (options?.stale === true ? FLAG.STALE : 0);
       const what = { operation, request, flags, timeoutMs };
-      this.laneOf(request.key).submit(new Call(what, resolve, reject), options?.signal);
+      const { key } = request;
+      const mayRoute = this.#options.redirects && !this.#options.ordered;
+      if (key === null || !mayRoute || this.#members.groups === 0) {
+        this.laneOf(key).submit(new Call(what, resolve, reject), options?.signal);
+      } else this.#route(key, new Call(what, resolve, reject), options?.signal);
     });
+  }
+
+  /** @param {Api.Bytes} key @param {Call} call @param {AbortSignal | undefined} signal */
+  #route(key, call, signal) {
+    const { groups } = this.#members;
+    const point = pointOf(key);
+    const early = this.#early;
+    if (groups !== null && (early.size === 0 || !early.has(point))) {
+      const lane = (/** @type {number} */ at) =>
+        new Lane(this.#members, this.#options, this.#emit, at + 1);
+      this.#groups ??= {
+        ring: new Ring(groups),
+        lanes: Array.from({ length: groups }, (_, at) => lane(at)),
+      };
+      this.#groups.lanes[this.#groups.ring.ownerOf(point)]?.submit(call, signal);
+      return;
+    }
+    this.laneOf(key).submit(call, signal);
+    early.set(point, (early.get(point) ?? 0) + 1);
+    call.onEnd = () => {
+      const left = (early.get(point) ?? 1) - 1;
+      if (left > 0) early.set(point, left);
+      else early.delete(point);
+    };
   }
 
   /** @param {Api.CallOptions | undefined} options */
@@ -112,7 +150,8 @@ class Pool {
   }
 
   close() {
-    this.#closed ??= Promise.all(this.#lanes.map((lane) => lane.close())).then(() => {});
+    const lanes = [...this.#lanes, ...(this.#groups?.lanes ?? [])];
+    this.#closed ??= Promise.all(lanes.map((lane) => lane.close())).then(() => {});
     return this.#closed;
   }
 }

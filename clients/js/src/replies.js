@@ -11,7 +11,8 @@ const { HEADER_BYTES, MAGIC } = require('./requests.js');
  *   | { kind: 'failure', seq: number } & Failure
  *   | { kind: 'redirect', seq: number, address: string }
  *   | { kind: 'metrics', seq: number, metrics: Metrics }
- *   | { kind: 'pong' | 'welcome', seq: number }} Reply
+ *   | { kind: 'welcome', seq: number, groups: number }
+ *   | { kind: 'pong', seq: number }} Reply
  */
 
 /** @type {readonly Status[]} */
@@ -117,7 +118,7 @@ function decode(command, seq, reader) {
       return { kind: 'metrics', seq, metrics };
     }
     case 0x30:
-      return { kind: 'welcome', seq };
+      return { kind: 'welcome', seq, groups: (reader.u32() >>> 16) & 0xff };
     default:
       throw new RangeError(`the server sent the unknown reply ${command}`);
   }

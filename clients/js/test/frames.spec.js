@@ -12,6 +12,7 @@ const {
   withKey,
   withValue,
 } = require('../src/requests.js');
+const { pointOf, Ring, wyhash } = require('../src/ring.js');
 const { encodeTransaction } = require('../src/transactions.js');
 const { encodeWords } = require('../src/words.js');
 
@@ -86,7 +87,7 @@ for (const vector of corpus('replies.json')) {
       REDIRECT: { kind: 'redirect', address },
       METRICS: { kind: 'metrics', metrics },
       PONG: { kind: 'pong' },
-      WELCOME: { kind: 'welcome' },
+      WELCOME: { kind: 'welcome', groups: 0 },
     }),
   ).get(vector.reply);
   test(`reply: ${vector.name}`, () => {
@@ -99,3 +100,14 @@ for (const vector of corpus('replies.json')) {
     assert.deepEqual(parse(Array.from(twice, (byte) => Buffer.of(byte))), replies);
   });
 }
+
+test('the ring finds the owners of the corpus', () => {
+  for (const groups of [1, 2, 3, 8, 100]) {
+    const ring = new Ring(groups);
+    for (const vector of corpus('ring.json')) {
+      const key = Buffer.from(vector.key, 'hex');
+      assert.equal(wyhash(key), BigInt(`0x${vector.wholeHash}`));
+      assert.equal(ring.ownerOf(pointOf(key)), vector[`of${groups}`]);
+    }
+  }
+});

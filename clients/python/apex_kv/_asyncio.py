@@ -13,7 +13,7 @@ from . import _locks, _requests, _words
 from ._access import with_environment
 from ._asyncio_pool import AsyncPool
 from ._asyncio_subscription import AsyncSubscription
-from ._call import Call, by_lane, outcomes_of
+from ._call import Call, outcomes_of
 from ._commands import Command, Condition, Data, Result, to_text
 from ._errors import ApexError, NotAppliedError
 from ._flows import Host, run_async
@@ -402,7 +402,8 @@ class AsyncApexClient:
                 ended.set_result(None)
 
         calls = [Call(request, now, on_end) for request in requests]
-        batches = by_lane(calls, self._own_pool().links(loop))
+        pool = self._own_pool()
+        batches, early = pool.place(calls, loop)
         timer = loop.call_at(now + seconds, abandon, False)
         try:
             for link, batch in batches:
@@ -415,6 +416,8 @@ class AsyncApexClient:
             raise
         finally:
             timer.cancel()
+            if early:
+                pool.forget(early)
         return outcomes_of(calls)
 
     def _own_pool(self) -> AsyncPool:

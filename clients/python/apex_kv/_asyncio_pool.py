@@ -4,12 +4,15 @@ import asyncio
 import contextlib
 import os
 import threading
+from collections import Counter
 from dataclasses import replace
 
 from ._asyncio_link import AsyncLink
+from ._call import Call, by_group, by_lane
 from ._lane import Lane
 from ._members import Members
 from ._options import Event, Options
+from ._ring import point_of
 
 # Beyond this many, a loop that is neither running nor closed loses its connections.
 _LOOPS_MAX = 64
@@ -24,6 +27,8 @@ class AsyncPool:
         self._options = options
         self._lock = threading.RLock()
         self._links: dict[asyncio.AbstractEventLoop, list[AsyncLink]] = {}
+        self._early: Counter[int] = Counter()
+        """Unfinished calls on the first lanes, by their key's point. None may overtake them."""
         if (hook := options.on_event) is not None:
 
             def one_at_a_time(event: Event) -> None:
@@ -42,6 +47,35 @@ class AsyncPool:
                 timeout = self._options.connect_timeout
                 links = self._links[loop] = [AsyncLink(lane, loop, timeout) for lane in lanes]
         return links
+
+    def place(
+        self, calls: list[Call], loop: asyncio.AbstractEventLoop
+    ) -> tuple[list[tuple[AsyncLink, list[Call]]], list[int]]:
+        """The calls by their links, and what to pass to `forget` once they have ended."""
+        members, options, links = self._members, self._options, self.links(loop)
+        is_welcomed, ring, size = members.is_welcomed, members.ring, options.pool_size
+        if not options.redirects or options.ordered or (is_welcomed and ring is None):
+            return by_lane(calls, links), []
+        with self._lock:
+            early = []
+            if ring is None or self._early:
+                keys = (call.request.key for call in calls)
+                points = (point_of(key) for key in keys if key is not None)
+                early = [point for point in points if ring is None or point in self._early]
+                self._early.update(early)
+            if ring is None or self.closed:
+                return by_lane(calls, links[:size]), early
+            for group in range(len(links) - size, ring.groups):
+                lane = Lane(members, options, group + 1)
+                links.append(AsyncLink(lane, loop, options.connect_timeout))
+            return by_group(calls, links[:size], links[size:], ring, self._early), early
+
+    def forget(self, early: list[int]) -> None:
+        with self._lock:
+            for point in early:
+                self._early[point] -= 1
+                if not self._early[point]:
+                    del self._early[point]
 
     async def close(self) -> None:
         own = self.links(asyncio.get_running_loop())

@@ -1,11 +1,12 @@
 """A call in progress, and the choice of its lane."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from dataclasses import dataclass
 from typing import Any, cast
 
 from ._errors import ApexError
 from ._requests import Request, T
+from ._ring import Ring, point_of
 from ._wire import Answer
 
 
@@ -41,6 +42,22 @@ def by_lane(calls: list[Call], lanes: list[T]) -> list[tuple[T, list[Call]]]:
         key = call.request.key
         batches.setdefault(0 if key is None else _fnv1a(key) % len(lanes), []).append(call)
     return [(lanes[index], batch) for index, batch in batches.items()]
+
+
+def by_group(
+    calls: list[Call], first: list[T], lanes: list[T], ring: Ring, early: Container[int] = ()
+) -> list[tuple[T, list[Call]]]:
+    """`lanes` has one for each group. Keyless calls and early points take a first one."""
+    batches: dict[int, list[Call]] = {}
+    rest = []
+    for call in calls:
+        key = call.request.key
+        if key is None or (point := point_of(key)) in early:
+            rest.append(call)
+        else:
+            batches.setdefault(ring.owner_of(point), []).append(call)
+    routed = [(lanes[owner % len(lanes)], batch) for owner, batch in batches.items()]
+    return routed + by_lane(rest, first) if rest else routed
 
 
 def _fnv1a(key: bytes) -> int:

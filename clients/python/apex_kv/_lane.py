@@ -118,8 +118,11 @@ def _explained(flight: _Flight, it: Failure) -> Failure:
 
 
 class Lane:
-    def __init__(self, members: Members, options: Options) -> None:
+    def __init__(self, members: Members, options: Options, home: int = 0) -> None:
         self._options = options
+        self._members = members
+        self._home = home
+        """The group whose leader it follows, or 0."""
         self._route = Route(members, options)
         self._rejections = Rejections(members.given)
         self._waiting: deque[Call] = deque()
@@ -267,7 +270,7 @@ class Lane:
         except ApexError as error:
             self.lost(str(error), now, Failure(error, 0))
         else:
-            hello = _wire.hello(_wire.FEATURE_TYPED, b"apex-kv-python")
+            hello = _wire.hello(_wire.FEATURE_TYPED | self._home << 8, b"apex-kv-python")
             self._send(connection, _Flight(0, _wire.HELLO, 0, 0, None), hello, now)
 
     def _send_waiting(self, connection: Connection, now: float) -> None:
@@ -390,6 +393,8 @@ class Lane:
         routing = flight.flags & (_wire.FLAG_REDIRECT | _wire.FLAG_STALE)
         if routing == _wire.FLAG_REDIRECT and it.kind == _wire.REPLY_RESULT:
             self._route.reached_leader()
+        if it.kind == _wire.REPLY_WELCOME:
+            self._members.note_groups(it.value[0])
         if connection.login is not None:
             # Only now, so that a node which requires TLS never gets a password without it.
             payload, connection.login = b"".join(map(_wire.string, connection.login)), None

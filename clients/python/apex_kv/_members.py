@@ -1,6 +1,7 @@
 """The addresses of a client: those it was given, and those that nodes list. No I/O."""
 
 from ._options import is_address
+from ._ring import Ring
 
 ASK_EVERY_SECONDS = 1.0
 """A connection in use asks for the members again after this long."""
@@ -14,6 +15,15 @@ class Members:
         self.addresses: tuple[list[str], list[str]] = given, []
         """A round of attempts tries all of the first list, and one of the second: those may be gone
         or out of reach. Threads share the pair without a lock, so it is replaced as a whole."""
+        self.is_welcomed = False
+        self.ring: Ring | None = None
+        """None until a node has named several groups."""
+
+    def note_groups(self, groups: int) -> None:
+        """The first ring stays. Nodes forward whatever it sends astray."""
+        if groups and self.ring is None:
+            self.ring = Ring(groups)
+        self.is_welcomed = True
 
     def learn(self, source: str, leaves: list[bytes]) -> None:
         """Takes the dialled address, and the leaves of its reply to MEMBER LIST."""

@@ -158,8 +158,10 @@ def _decode_other(kind: int, reader: Reader) -> Reply:
         return Failure(UnknownOutcomeError(code, message), 0)
     if kind == 0x14:
         return Redirect(reader.text())
-    if kind in (REPLY_PONG, REPLY_WELCOME):
+    if kind == REPLY_PONG:
         return Answer(kind)
+    if kind == REPLY_WELCOME:
+        return Answer(kind, value=reader.take(2)[1:])  # The number of groups.
     if kind == REPLY_METRICS:
         return Answer(kind, value=reader.take(32))
     if kind == 0x32 and (outcome := reader.take(4)[0]) < len(_OUTCOMES):

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from apex_kv import Command, Condition, Status, _requests, _wire, _words
+from apex_kv import Command, Condition, Status, _requests, _ring, _wire, _words
 
 CORPUS = Path(__file__).parents[2] / "conformance"
 Vector = dict[str, Any]
@@ -101,3 +101,12 @@ def test_a_damaged_reply_raises_only_a_wire_error(it: Vector) -> None:
             except _wire.WireError:
                 continue
             assert at >= 4, "a wrong magic was accepted"
+
+
+@pytest.mark.parametrize("groups", [1, 2, 3, 8, 100])
+def test_the_ring_finds_the_owners_of_the_corpus(groups: int) -> None:
+    ring = _ring.Ring(groups)
+    for vector in json.loads((CORPUS / "ring.json").read_text()):
+        key = bytes.fromhex(vector["key"])
+        assert _ring.wyhash(key) == int(vector["wholeHash"], 16)
+        assert ring.owner_of(_ring.point_of(key)) == vector[f"of{groups}"]

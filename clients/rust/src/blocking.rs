@@ -45,7 +45,7 @@ impl ApexClient {
 
     /// Refuses new calls on all clones, waits for the unfinished ones, and closes the connections.
     pub fn close(&self) {
-        self.pool.begin_close().iter().for_each(ThreadLink::wait_closed);
+        self.pool.begin_close().into_iter().for_each(ThreadLink::wait_closed);
     }
 
     fn run(&self, requests: Vec<Result<Request>>) -> Vec<Result<Answer>> {

@@ -98,10 +98,11 @@ impl Connection {
         }
     }
 
-    fn greet(&mut self, access: &Access, now: Instant) -> Result<()> {
+    fn greet(&mut self, access: &Access, home: u8, now: Instant) -> Result<()> {
         self.channel.read_files(access, &self.address)?;
         let hello = Header { command: wire::HELLO, ..Header::default() };
-        self.send(hello, &wire::hello(wire::FEATURE_TYPED, "apex-kv-rust"), None, now);
+        let features = wire::FEATURE_TYPED | u32::from(home) << 8;
+        self.send(hello, &wire::hello(features, "apex-kv-rust"), None, now);
         Ok(())
     }
 
@@ -152,6 +153,8 @@ impl Connection {
 pub struct Lane {
     pub options: Options,
     pub connection: Option<Connection>,
+    /// The group whose leader it follows, or 0.
+    pub home: u8,
     access: Access,
     route: Route,
     rejections: Rejections,
@@ -263,7 +266,8 @@ impl Lane {
             if self.connection.is_none() {
                 self.last_id += 1;
                 let connection = Connection::new(self.last_id, self.route.target.clone(), now);
-                if let Err(error) = self.connection.insert(connection).greet(&self.access, now) {
+                let connection = self.connection.insert(connection);
+                if let Err(error) = connection.greet(&self.access, self.home, now) {
                     return self.refused(error, now);
                 }
             }

@@ -18,6 +18,7 @@ mod dial;
 mod error;
 mod lane;
 mod lease;
+mod links;
 mod members;
 mod mirror;
 mod options;
@@ -27,6 +28,7 @@ mod rejections;
 mod reply;
 mod request;
 mod results;
+mod ring;
 mod route;
 #[cfg(feature = "script")]
 mod script;

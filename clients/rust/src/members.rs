@@ -1,10 +1,12 @@
 //! The addresses of a client: those it was given, and those that nodes list.
 
-use std::sync::{Arc, Mutex};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use crate::options::is_address;
 use crate::pool::lock;
+use crate::ring::Ring;
 
 /// A connection in use asks for the members again after this long.
 pub const ASK_EVERY: Duration = Duration::from_secs(1);
@@ -20,13 +22,37 @@ pub struct Addresses {
     pub spares: Vec<String>,
 }
 
-/// Clones share their addresses.
+#[derive(Default)]
+struct Groups {
+    is_welcomed: AtomicBool,
+    ring: OnceLock<Ring>,
+}
+
+/// Clones share what they know.
 #[derive(Clone, Default)]
-pub struct Members(Arc<Mutex<Addresses>>);
+pub struct Members(Arc<Mutex<Addresses>>, Arc<Groups>);
 
 impl Members {
     pub fn new(given: Vec<String>) -> Self {
-        Self(Arc::new(Mutex::new(Addresses { main: given.clone(), given, spares: Vec::new() })))
+        let addresses = Addresses { main: given.clone(), given, spares: Vec::new() };
+        Self(Arc::new(Mutex::new(addresses)), Arc::default())
+    }
+
+    /// The first ring stays. Nodes forward whatever it sends astray.
+    pub fn note_groups(&self, groups: u8) {
+        if groups > 0 {
+            self.1.ring.get_or_init(|| Ring::new(groups));
+        }
+        self.1.is_welcomed.store(true, Ordering::Release);
+    }
+
+    /// `None` until a node has named several groups.
+    pub fn ring(&self) -> Option<&Ring> {
+        self.1.ring.get()
+    }
+
+    pub fn has_one_group(&self) -> bool {
+        self.1.is_welcomed.load(Ordering::Acquire) && self.ring().is_none()
     }
 
     pub fn addresses(&self) -> Addresses {

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use std::{fmt, mem, process};
 
 use crate::lane::{Cause, Lane};
+use crate::links::{Links, Placer};
 use crate::members::Members;
 use crate::options::{DURATION_MAX, parse_addresses};
 use crate::request::Request;
@@ -31,7 +32,7 @@ pub trait Link {
 
 /// The lanes of a client, and the settings of one of its clones.
 pub struct Pool<L> {
-    links: Arc<[L]>,
+    links: Arc<Links<L>>,
     /// The process that created the lanes.
     pid: u32,
     pub timeout: Duration,
@@ -44,14 +45,15 @@ impl<L: Link> Pool<L> {
         addresses: &str,
         options: Options,
         access: Access,
-        start: impl Fn(Lane) -> Result<L>,
+        start: fn(Lane) -> Result<L>,
     ) -> Result<Self> {
         let (members, options) = (Members::new(parse_addresses(addresses)?), options.checked()?);
         let access = access.with_environment()?;
         let lane = || Lane::new(members.clone(), options.clone(), access.clone());
-        let links = (0..options.pool_size).map(|_| start(lane()));
-        let links = links.collect::<Result<_>>()?;
-        Ok(Self { links, pid: process::id(), timeout: options.timeout, stale: false, database: 0 })
+        let first = (0..options.pool_size).map(|_| start(lane())).collect::<Result<_>>()?;
+        let timeout = options.timeout;
+        let links = Arc::new(Links::new(first, start, (members, options, access)));
+        Ok(Self { links, pid: process::id(), timeout, stale: false, database: 0 })
     }
 
     pub fn with_timeout(&self, timeout: Duration) -> Self {
@@ -76,15 +78,15 @@ impl<L: Link> Pool<L> {
     /// What a subscription takes over.
     pub fn settings(&self) -> Result<(Members, Options, Access)> {
         let mut settings = Err(Error::bad_argument(INHERITED));
-        if let Some(link) = self.links.first().filter(|_| !self.is_inherited()) {
+        if let Some(link) = self.links.first.first().filter(|_| !self.is_inherited()) {
             link.update(|lane, _| settings = lane.settings());
         }
         settings
     }
 
     /// Returns the links to wait for.
-    pub fn begin_close(&self) -> &[L] {
-        let links: &[L] = if self.is_inherited() { &[] } else { &self.links };
+    pub fn begin_close(&self) -> Vec<&L> {
+        let links = if self.is_inherited() { Vec::new() } else { self.links.all_for_good() };
         links.iter().for_each(|link| link.update(|lane, _| lane.close()));
         links
     }
@@ -94,12 +96,13 @@ impl<L: Link> Pool<L> {
             requests.fill_with(|| Err(Error::bad_argument(INHERITED)));
         }
         let batch = Arc::new(Mutex::new(Batch::default()));
-        let mut shares: Vec<Vec<_>> = self.links.iter().map(|_| Vec::new()).collect();
+        let mut placer = self.links.placer(self.is_inherited());
+        let mut shares: Vec<Vec<_>> = placer.links().map(|_| Vec::new()).collect();
         let mut state = lock(&batch);
         for (index, request) in requests.into_iter().enumerate() {
             state.results.push(request.as_ref().err().cloned().map(Err));
             if let Ok(mut request) = request
-                && let Some(share) = shares.get_mut(request.key_hash as usize % self.links.len())
+                && let Some(share) = shares.get_mut(placer.place(request.key_hash))
             {
                 let has_words = wire::has_words(request.command);
                 request.stale =
@@ -112,9 +115,9 @@ impl<L: Link> Pool<L> {
             }
         }
         drop(state);
-        let mut pending =
-            Pending { batch, calls: Vec::new(), deadline: Instant::now() + self.timeout };
-        for (link, share) in self.links.iter().zip(shares).filter(|(_, share)| !share.is_empty()) {
+        let (links, deadline) = (placer.links(), Instant::now() + self.timeout);
+        let mut pending = Pending { batch, calls: Vec::new(), deadline, _placer: placer };
+        for (link, share) in links.zip(shares).filter(|(_, share)| !share.is_empty()) {
             link.update(|lane, now| {
                 let ids = share.into_iter().map(|(request, slot)| lane.submit(request, slot, now));
                 pending.calls.push((link, ids.collect()));
@@ -148,7 +151,7 @@ impl<L> Clone for Pool<L> {
 
 impl<L> fmt::Debug for Pool<L> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Pool").field("size", &self.links.len()).finish_non_exhaustive()
+        f.debug_struct("Pool").field("size", &self.links.first.len()).finish_non_exhaustive()
     }
 }
 
@@ -185,6 +188,7 @@ pub struct Pending<'a, L: Link> {
     pub deadline: Instant,
     batch: Arc<Mutex<Batch>>,
     calls: Vec<(&'a L, Vec<u64>)>,
+    _placer: Placer<'a, L>,
 }
 
 impl<L: Link> Pending<'_, L> {

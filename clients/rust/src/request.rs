@@ -10,8 +10,8 @@ pub struct Request {
     pub operation: &'static str,
     pub command: u8,
     pub payload: Vec<u8>,
-    /// It picks the lane, so calls on one key keep their order. 0 without a key.
-    pub key_hash: u32,
+    /// It picks the lane, so calls on one key keep their order.
+    pub key_hash: Option<KeyHash>,
     pub stale: bool,
     /// For the flags. A CALL has its own in the payload.
     pub database: u8,
@@ -39,13 +39,13 @@ impl Request {
             }
             _ => return Self::transaction(operation, &[], std::slice::from_ref(it)),
         };
-        Ok(Self { payload, key_hash: fnv1a(&it.key), ..Self::bare(operation, command) })
+        Ok(Self { payload, key_hash: Some(KeyHash::of(&it.key)), ..Self::bare(operation, command) })
     }
 
     pub fn swap(key: &[u8], expected: Option<&[u8]>, value: &[u8]) -> Result<Self> {
         check_sizes(key, [expected.unwrap_or_default(), value])?;
         let bare = Self::bare("compare_and_swap", wire::COMPARE_AND_SWAP);
-        Ok(Self { payload: wire::swap(key, expected, value), key_hash: fnv1a(key), ..bare })
+        Ok(Self { payload: wire::swap(key, expected, value), key_hash: Some(KeyHash::of(key)), ..bare })
     }
 
     pub fn transaction(
@@ -64,7 +64,7 @@ impl Request {
             step.write(&mut payload);
         }
         check_payload(&payload)?;
-        let key_hash = steps.find(|step| step.has_key()).map_or(0, |step| fnv1a(&step.key));
+        let key_hash = steps.find(|step| step.has_key()).map(|step| KeyHash::of(&step.key));
         let command =
             if commands.iter().any(Command::writes) { wire::TRANSACTION } else { wire::READ };
         Ok(Self { payload, key_hash, ..Self::bare(operation, command) })
@@ -91,7 +91,7 @@ impl Request {
         check_payload(&payload)?;
         // Most commands have their key there.
         let key = commands.first().and_then(|words| words.as_ref().get(1));
-        let key_hash = key.map_or(0, |key| fnv1a(key.as_ref()));
+        let key_hash = key.map(|key| KeyHash::of(key.as_ref()));
         Ok(Self { payload, key_hash, ..Self::bare("call", wire::CALL) })
     }
 
@@ -108,6 +108,18 @@ fn check_payload(payload: &[u8]) -> Result<()> {
     Ok(())
 }
 
-pub fn fnv1a(key: &[u8]) -> u32 {
+#[derive(Clone, Copy)]
+pub struct KeyHash {
+    pub fnv: u32,
+    pub point: u64,
+}
+
+impl KeyHash {
+    pub fn of(key: &[u8]) -> Self {
+        Self { fnv: fnv1a(key), point: crate::ring::point_of(key) }
+    }
+}
+
+fn fnv1a(key: &[u8]) -> u32 {
     key.iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
 }

@@ -1,7 +1,7 @@
 //! Lua scripts, and the requests that run them.
 
 use crate::Result;
-use crate::request::{Request, fnv1a};
+use crate::request::{KeyHash, Request};
 use crate::wire::{self, Answer};
 
 /// A Lua script for `eval`. Any client can run it.
@@ -45,7 +45,7 @@ impl Script {
         let (name, count) = (format!("{name}{suffix}"), keys.len().to_string());
         let mut words = vec![name.as_bytes(), body.as_bytes(), count.as_bytes()];
         words.extend(keys.iter().chain(args).map(AsRef::as_ref));
-        let key_hash = keys.first().map_or(0, |key| fnv1a(key.as_ref()));
+        let key_hash = keys.first().map(|key| KeyHash::of(key.as_ref()));
         Ok(Request { operation: "eval", command, key_hash, ..Request::words(database, &words)? })
     }
 }

@@ -139,3 +139,15 @@ fn damaged_replies_do_not_panic() {
         }
     }
 }
+
+#[test]
+fn the_ring_finds_the_owners_of_the_corpus() {
+    for groups in [1, 2, 3, 8, 100] {
+        let ring = crate::ring::Ring::new(groups);
+        for it in vectors("ring") {
+            let key = unhex(&it["key"]);
+            assert_eq!(it["wholeHash"], format!("{:016x}", crate::ring::wyhash(&key)));
+            assert_eq!(it[format!("of{groups}")], ring.owner_of(crate::ring::point_of(&key)));
+        }
+    }
+}

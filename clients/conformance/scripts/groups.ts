@@ -1,0 +1,131 @@
+/** A cluster of several groups. test/system/groups does it with real nodes. */
+import assert from 'node:assert/strict';
+import { buildRing } from '../../../src/core/router/ring.ts';
+import { STATUS } from '../../../src/core/types.ts';
+import { later } from '../runner/driver.ts';
+import * as frames from '../runner/frames.ts';
+import {
+  increment,
+  redirectTo,
+  refuse,
+  type Script,
+  sums,
+  times,
+  until,
+} from '../runner/script.ts';
+import type { Fate, ScriptedServer, Seen } from '../runner/server.ts';
+
+const GROUPS = 4;
+const RING = buildRing(GROUPS);
+
+const keyOf = (request: Seen) => frames.stringsOf(request.payload)[0]!;
+const groupOf = (key: string) => RING.ownerOf(Buffer.from(key), 0, key.length) + 1;
+
+const result = (status: number, revision: number, value = ''): Fate => ({
+  isServed: false,
+  reply: (seq) => frames.result(seq, { status, revision, value }),
+});
+
+/** Counters in several groups, each with a leader of its own. */
+class Cluster {
+  /** By group. */
+  readonly leaders = [0, 1, 2, 0, 1];
+  /** The increments that were applied. */
+  readonly applied: Seen[] = [];
+  /** The home group by connection. */
+  readonly homes = new Map<number, number>();
+  readonly #server: ScriptedServer;
+
+  constructor(server: ScriptedServer) {
+    this.#server = server;
+    server.groups = GROUPS;
+    server.rule = (request) => this.serve(request);
+  }
+
+  serve(request: Seen): Fate | undefined {
+    const { command, connection, node } = request;
+    if (command === 'HELLO') {
+      this.homes.set(connection, request.payload[6]!);
+      return { isServed: false, reply: (seq) => frames.welcome(seq, GROUPS) };
+    }
+    if (command !== 'INCREMENT') return result(STATUS.OK, this.#server.seen.length);
+    const key = keyOf(request);
+    const leader = this.leaders[groupOf(key)]!;
+    if (request.wantsRedirect && this.homes.get(connection) === groupOf(key) && node !== leader) {
+      return redirectTo(this.#server.addresses[leader]!);
+    }
+    const revision = this.applied.push(request);
+    const sum = this.applied.filter((earlier) => keyOf(earlier) === key).length;
+    return result(STATUS.VALUE, revision, `${sum}`);
+  }
+
+  get forwarded(): string[] {
+    const isAstray = (it: Seen) => it.node !== this.leaders[groupOf(keyOf(it))];
+    return this.applied.filter(isAstray).map(keyOf);
+  }
+}
+
+const KEYS = times(40, (at) => (at % 2 === 0 ? `key:${at}` : `{tag ${at % 10}}:${at}`));
+
+export const GROUP_SCRIPTS: Script[] = [
+  {
+    name: "calls go to their group's leader",
+    on: 'fake',
+    async run({ server, open }) {
+      assert.equal(new Set(KEYS.map(groupOf)).size, GROUPS);
+      const cluster = new Cluster(server);
+      const client = await open();
+      await client.expect(increment('first'), '1');
+      const calls = KEYS.map((key) => increment(key));
+      const round = async () => {
+        cluster.applied.length = 0;
+        assert.deepEqual(await client.pipeline(calls), Array(KEYS.length).fill('1'));
+        assert.deepEqual(cluster.forwarded, []);
+      };
+      await round();
+
+      // Only the lane of the group that has a new leader moves.
+      const { connections } = server;
+      cluster.leaders[1] = 2;
+      await round();
+      assert.equal(server.connections, connections + 1);
+      assert.equal(new Set(cluster.applied.map(({ session }) => session)).size, GROUPS);
+    },
+  },
+  {
+    name: 'a key keeps its order while the client learns the ring',
+    on: 'fake',
+    async run({ server, open, key }) {
+      const cluster = new Cluster(server);
+      const { promise: after, resolve } = Promise.withResolvers<void>();
+      server.rule = (request) =>
+        request.command === 'INCREMENT' && server.all('INCREMENT').length === 1
+          ? { ...refuse('OVERLOADED'), after }
+          : cluster.serve(request);
+      const client = await open();
+      const first = later(client.pipeline(times(5, () => increment(key))));
+      await until('the first call is in flight', () => server.all('INCREMENT').length > 0);
+      const second = later(client.pipeline([increment(key)]));
+      await client.expect(increment(`${key}other`), '1');
+      resolve();
+      const results = [...(await first), ...(await second)];
+      // Calls from several threads have no order.
+      const isThreaded = /^(Go|Python|Rust)\//.test(key);
+      assert.deepEqual(isThreaded ? results.sort() : results, sums(6));
+      assert.deepEqual(await client.pipeline(times(5, () => increment(key))), sums(5, 6));
+      assert.equal(cluster.homes.get(cluster.applied.at(-1)!.connection), groupOf(key));
+    },
+  },
+  {
+    name: 'without redirects, or ordered, a client ignores groups',
+    on: 'fake',
+    async run({ server, open }) {
+      const cluster = new Cluster(server);
+      for (const [at, options] of [{ redirects: false }, { ordered: true }].entries()) {
+        const client = await open(options);
+        for (const key of KEYS) await client.expect(increment(key), `${at + 1}`);
+      }
+      assert.deepEqual([...cluster.homes.values()], [0, 0]);
+    },
+  },
+];

@@ -1,0 +1,26 @@
+package apexkv
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"os"
+	"testing"
+)
+
+func TestRingFindsTheOwnersOfTheCorpus(t *testing.T) {
+	var vectors []map[string]any
+	if err := json.Unmarshal(must(os.ReadFile("../conformance/ring.json")), &vectors); err != nil {
+		t.Fatal(err)
+	}
+	for _, groups := range []int{1, 2, 3, 8, 100} {
+		r := newRing(groups)
+		for _, it := range vectors {
+			key := string(must(hex.DecodeString(it["key"].(string))))
+			hash, owner := fmt.Sprintf("%016x", wyhash(key)), float64(r.ownerOf(pointOf(key)))
+			if hash != it["wholeHash"] || owner != it[fmt.Sprint("of", groups)] {
+				t.Errorf("%q has the hash %s, and owner %v of %d", key, hash, owner, groups)
+			}
+		}
+	}
+}

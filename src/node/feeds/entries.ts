@@ -7,6 +7,7 @@
  */
 import type { Published } from '../../core/commands/publish.ts';
 import { entryIndex } from '../../core/entry.ts';
+import { isRestoring } from '../../core/store/restore.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { closeSubscribers } from '../pubsub/gaps.ts';
@@ -28,7 +29,9 @@ export function beginReports(node: NodeState, group: Group): EndReports {
     const { feed, journal } = group.routing;
     const index = group.store.appliedIndex + 1;
     const isNext = feed.isRemote ? index === feed.index + 1 : index > feed.index;
-    const wanted = journal.wants.at(node.now);
+    let wanted = journal.wants.at(node.now);
+    // No history has a restore's changes, here or elsewhere.
+    if (wanted !== 0 && isRestoring(group.store)) wanted &= ~KIND.CHANGES;
     if (isNext) noteKinds(node, group.route, ALL_KINDS, true);
     if (wanted === 0) journal.clear();
     if (wanted !== 0 || !isNext) return record(node, group, wanted, isNext);

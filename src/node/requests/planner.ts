@@ -123,8 +123,9 @@ export class Planner {
 
   #spansGroups(command: Command, args: Arguments): boolean {
     if (command.name === 'range') return !Ring.hasTag(args.view(1));
-    if (command.group === 'index' || command.name === 'script|flush') return true;
-    return hasFlag(command, COMMAND.SPANS_KEYS);
+    // A restore declares the indexes of one group at a time.
+    if (command.group === 'index') return (this.flags & COMMAND.RESTORES) === 0;
+    return command.name === 'script|flush' || hasFlag(command, COMMAND.SPANS_KEYS);
   }
 
   /** Returns the group that the command asks for if its request has no key. */

@@ -4,7 +4,9 @@ import { readCatalog } from '../../core/store/catalog.ts';
 import { isAtCommandsLevel } from '../../core/store/databases.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { reportingReplica } from '../feeds/progress.ts';
 import type { Group } from '../group.ts';
+import type { Route } from '../route.ts';
 import { findGroup, type NodeState } from '../state.ts';
 
 /**
@@ -18,11 +20,10 @@ export function followGroup({ watch: { history } }: NodeState, { id, store }: Gr
 }
 
 /** While a job is paused, the history cannot learn of a group that was just loaded or installed. */
-export function followsAllGroups({ groups, pausedJob, watch }: NodeState): boolean {
-  const { latest } = watch.history;
-  return groups.every(({ id, store }) =>
-    pausedJob?.group.id === id ? (latest[id] ?? -1) >= 0 : latest[id] === store.revision,
-  );
+export function isInHistory({ pausedJob, watch }: NodeState, route: Route): boolean {
+  const latest = watch.history.latest[route.id] ?? -1;
+  if (route.routing.feed.isRemote || pausedJob?.group.id === route.id) return latest >= 0;
+  return latest === reportingReplica(route)?.store.revision;
 }
 
 export function notificationClasses(node: NodeState): number {

@@ -14,6 +14,7 @@ import { hasPubSub, LEVEL_HEARTBEATS } from '../pubsub/changes.ts';
 import { knownLevel } from '../replication/feature-level.ts';
 import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
+import { isInHistory } from './entries.ts';
 import { endCompacted, endWatcher, pushCursor } from './pushes.ts';
 import { faultOfRoute, routesOf } from './scopes.ts';
 import type { EndCode } from './state.ts';
@@ -104,7 +105,7 @@ function advance(
     round.indexes = indexes;
   }
   const isSound = routes.every((route) => faultOfRoute(node, route) === null);
-  const mayStart = isCurrent && isSound && node.pausedJob === null;
+  const mayStart = isCurrent && isSound && routes.every((route) => isInHistory(node, route));
   for (let round = waiting[0]; round !== undefined && !budget.isSpent; round = waiting[0]) {
     const hasApplied = round.indexes?.every((index, at) => reportedIndex(routes[at]!) >= index);
     const isReady = mayStart && hasApplied === true;

@@ -28,6 +28,7 @@ export function faultOfRoute(node: NodeState, route: Route): EndCode | null {
 
 /** The same for the node as a whole. Its catalog says who may see what. */
 export function faultOfNode(node: NodeState): EndCode | null {
+  if (node.watch.isRestoring) return 'UNAVAILABLE';
   const [catalog] = node.routes;
   const fault = catalog === undefined ? 'NO_LEADER' : faultOfRoute(node, catalog);
   return fault ?? (isClosing(node.stopping) || node.ring === null ? 'UNAVAILABLE' : null);

@@ -9,13 +9,14 @@
  */
 import { clearList } from '../../base/lists.ts';
 import { Budget, WORK } from '../../core/budget.ts';
+import { isRestoring } from '../../core/store/restore.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { reportingReplica, wantReports } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
 import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { checkRights, deliver } from './delivery.ts';
-import { followGroup, followsAllGroups, notificationClasses } from './entries.ts';
+import { followGroup, notificationClasses } from './entries.ts';
 import { serveTrackers } from './invalidations.ts';
 import { endCompacted, endWatcher } from './pushes.ts';
 import { start } from './rounds.ts';
@@ -43,10 +44,9 @@ export function serveWatchers(node: NodeState): void {
   const isTracking = watch.trackers.byConnection.size > 0;
   let isBlind = false;
   watch.history.expect(node.routes.length);
+  if (node.pausedJob === null) followReplicas(node);
   for (const route of node.routes) {
     const { countOf } = watch.watchers;
-    const replica = node.pausedJob === null ? reportingReplica(route) : null;
-    if (replica !== null) followGroup(node, replica);
     if (route.id === CATALOG_GROUP) continue;
     if (!isTracking && countOf[ALL_GROUPS]! + countOf[route.id]! === 0) continue;
     wantReports(node, route, KIND.CHANGES);
@@ -57,6 +57,16 @@ export function serveWatchers(node: NodeState): void {
   if (hasWatchers(node)) stepWatchers(node, fault);
   if (isTracking) serveTrackers(node, isBlind || fault !== null);
   connections.flush(node.now);
+}
+
+function followReplicas(node: NodeState): void {
+  node.watch.isRestoring = false;
+  for (const { route } of node.groups) {
+    const replica = reportingReplica(route);
+    if (replica === null) continue;
+    followGroup(node, replica);
+    node.watch.isRestoring ||= isRestoring(replica.store);
+  }
 }
 
 /** Notes if the watchers of one of several groups must end. Returns whether it has a fault. */
@@ -83,7 +93,7 @@ function stepWatchers(node: NodeState, fault: EndCode | null): void {
   const isFollowed = watchers.position === history.end;
   // Nothing is shown by rights that may be out of date.
   const isCurrent = mayServe && isFollowed && node.connections.logins.users.isKnown;
-  rounds.step(node, isCurrent && (!rounds.isDue || followsAllGroups(node)), newBudget());
+  rounds.step(node, isCurrent, newBudget());
   if (isCurrent) {
     if (watch.backfills.isBusy) watch.backfills.step(node, (watcher) => start(node, watcher));
     tick(node, newBudget());

@@ -11,7 +11,7 @@ import { stepRaft } from './replication/step-raft.ts';
 import { transferLeadership } from './replication/transfer.ts';
 import { entryOf } from './requests/batch.ts';
 import { pinSnapshot } from './snapshots/snapshots.ts';
-import { findGroup, type NodeState } from './state.ts';
+import { findGroup, type NodeState, wake } from './state.ts';
 
 export function runAdminRequest(node: NodeState, request: AdminRequest): void {
   if (request.kind === 'stop') {
@@ -20,6 +20,7 @@ export function runAdminRequest(node: NodeState, request: AdminRequest): void {
   }
   const group = findGroup(node, request.group);
   if (group === null) return;
+  wake(node, group);
   switch (request.kind) {
     case 'transfer': {
       const { voters } = currentConfiguration(group.raft);

@@ -40,6 +40,8 @@ export interface Group {
   readonly hashes: HashesState;
   /** Entries up to this index are committed and locally durable, so they may be applied. */
   applyThrough: LogIndex;
+  /** Null while it is in `node.awake`. */
+  sleep: Sleep | null;
   /** Null while the state is intact. */
   rebuild: Rebuild | null;
   readonly freshness: Freshness;
@@ -56,6 +58,13 @@ export interface Group {
   readonly membership: Membership;
   /** The requests that it has run as a leader, for operators. */
   readonly counters: { reads: number; writes: number };
+}
+
+/** When a sleeping group's next timer is due, and what the limits of the log count of it. */
+interface Sleep {
+  readonly until: number;
+  readonly contentBytes: number;
+  readonly entries: number;
 }
 
 /** A proposed entry whose requesters wait for it to be applied. */
@@ -253,6 +262,7 @@ export function newGroup({ route, raft, store, files, hashes }: GroupParts): Gro
     files,
     hashes,
     applyThrough: raft.appliedIndex,
+    sleep: null,
     rebuild: null,
     freshness: { currentAt: null, awaited: null, goal: { index: ZERO_INDEX, since: null } },
     logClock: { term: 0, offset: 0, reading: null, checkAt: millis(0) },

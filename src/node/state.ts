@@ -13,7 +13,7 @@ import type { SnapshotsOut } from '../core/snapshots/out.ts';
 import type { SnapshotsState } from '../core/snapshots/state.ts';
 import type { StoreOut, StoreState } from '../core/store/state.ts';
 import type { SwimState } from '../core/swim/state.ts';
-import type { Member, RecoveredGroup, WalRecord } from '../core/types.ts';
+import type { Durability, Member, RecoveredGroup, WalRecord } from '../core/types.ts';
 import type { WalEvent, WalOut, WalRecovery, WalState } from '../core/wal/state.ts';
 import { type Lifecycle, type LifecycleEvent, phaseOf } from './charts/lifecycle.ts';
 import type { Connections } from './clients/connections.ts';
@@ -111,6 +111,8 @@ export interface NodeState {
   adopting: ClusterId | null;
   wal: WalState | null;
   readonly walOut: WalOut;
+  /** What the Raft machines were last told: the required durability, and the log's. */
+  toldDurability: { readonly durability: Durability; readonly kept: Durability } | null;
   /** Events that came up while the WAL's outbox was being read. */
   walEvents: WalEvent[];
   formation: FormationState | null;
@@ -146,6 +148,10 @@ export interface NodeState {
   peers: Peers | null;
   /** The replicas on this node, ordered by id. */
   groups: Group[];
+  /** Those of them that may have work in this turn (lifecycle/sleep.ts). */
+  readonly awake: Group[];
+  /** Of the others: no timer is earlier than `wakeAt`, and the sums of their `sleep`. */
+  readonly sleepers: { wakeAt: number; contentBytes: number; entries: number };
   /** By id. Once `ring` is known, there is one for every group. */
   readonly routes: Route[];
   readonly placement: PlacementState;
@@ -179,6 +185,16 @@ export interface NodeState {
 /** This node's replica of the group. */
 export function findGroup(node: NodeState, id: GroupId): Group | null {
   return node.routes[id]?.replica ?? null;
+}
+
+/** Call it before the group gets work. */
+export function wake({ awake, sleepers }: NodeState, group: Group): void {
+  const { sleep } = group;
+  if (sleep === null) return;
+  group.sleep = null;
+  sleepers.contentBytes -= sleep.contentBytes;
+  sleepers.entries -= sleep.entries;
+  awake.push(group);
 }
 
 /** False too while the node does not know. */

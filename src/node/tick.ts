@@ -101,7 +101,7 @@ function walDeadline(node: NodeState): number {
 }
 
 function tickGroups(node: NodeState): void {
-  for (const group of node.groups) {
+  for (const group of node.awake) {
     if (node.now >= raft.deadline(group.raft)) {
       stepRaft(node, group, { kind: 'tick', wall: node.wall });
       if (isLeading(group)) noteOwnCommit(node, group);
@@ -112,8 +112,8 @@ function tickGroups(node: NodeState): void {
 }
 
 function groupsDeadline(node: NodeState): number {
-  let earliest = Number.POSITIVE_INFINITY;
-  for (const group of node.groups) {
+  let earliest = node.sleepers.wakeAt;
+  for (const group of node.awake) {
     earliest = Math.min(earliest, raft.deadline(group.raft), expiryDeadline(node, group));
   }
   return earliest;

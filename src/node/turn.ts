@@ -12,6 +12,7 @@ import { askLeaders, serveFeeds } from './feeds/step.ts';
 import { sendForwards } from './forwarding/follower.ts';
 import { takeInputs } from './inputs.ts';
 import { continueBoot } from './lifecycle/boot.ts';
+import { restIdleGroups, wakeDueGroups } from './lifecycle/sleep.ts';
 import { continueStopping } from './lifecycle/stopping.ts';
 import { continueBootstrap } from './membership/bootstrap.ts';
 import { followMembers } from './membership/follow.ts';
@@ -49,6 +50,7 @@ export function turn(node: NodeState, time: TurnTime): void {
   node.now = time.now;
   node.wall = time.wall;
   node.connections.micros = time.micros;
+  wakeDueGroups(node); // the steps below visit only groups that are awake
   node.connections.beginTurn(node.now); // parse what has waited for its turn
   takeInputs(node); // parse requests, deliver peer messages and disk completions
   continueBoot(node); // advance the boot until the node serves
@@ -81,4 +83,5 @@ export function turn(node: NodeState, time: TurnTime): void {
   servePubSub(node); // send messages to subscribers, and their counts to peers
   node.peers?.flush(node.now); // send one frame per peer
   reclaimMemory(node); // compact memory, now that no result points into it
+  restIdleGroups(node); // groups without work sleep until their next timer
 }

@@ -120,6 +120,7 @@ export function addGroup(
   // The existing log counts as written since the last snapshot.
   group.saving.logBytesAtStart = loggedBytes(node) - usedBytes(node.wal!);
   route.replica = group;
+  node.awake.push(group);
   node.groups.push(group);
   node.groups.sort((left, right) => left.id - right.id);
   return group;

@@ -43,7 +43,7 @@ export function tellAll(node: NodeState): void {
 
 /** In every turn. A new leader tells at once, so that requests find it. */
 export function announceNews(node: NodeState): void {
-  for (const group of node.groups) {
+  for (const group of node.awake) {
     const { raft, route } = group;
     if (raft.leading === null) continue;
     const { heard } = route;

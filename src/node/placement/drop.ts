@@ -18,7 +18,7 @@ import { addGroup, ensureGroup, newStore, openFiles } from '../lifecycle/create-
 import { beginRebuild } from '../repair/rebuild.ts';
 import { forgetReplica, isReplicaBusy } from '../requests/replica-changes.ts';
 import type { Heard } from '../route.ts';
-import { findGroup, type NodeState } from '../state.ts';
+import { findGroup, type NodeState, wake } from '../state.ts';
 
 export function dropReplicas(node: NodeState): void {
   const homes = node.placement.record?.homes;
@@ -69,7 +69,8 @@ function drop(node: NodeState, group: Group, { term, commitIndex: index }: Heard
     isDropped: true,
   };
   node.placement.vacancies.set(id, { tombstone, ticket: node.lastTicket + 1, files: null });
-  node.groups.splice(node.groups.indexOf(group), 1);
+  wake(node, group);
+  for (const list of [node.groups, node.awake]) list.splice(list.indexOf(group), 1);
   group.route.replica = null;
   forgetReplica(node, group);
 }

@@ -52,7 +52,7 @@ export function noteDiscardRequest(
 }
 
 export function answerDiscardRequests(node: NodeState): void {
-  for (const group of node.groups) {
+  for (const group of node.awake) {
     if (group.membership.discardRequests.length === 0) continue;
     group.membership.discardRequests = group.membership.discardRequests.filter((request) => {
       if (request.leading !== group.raft.leading) return false;

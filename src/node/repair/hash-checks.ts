@@ -15,7 +15,7 @@ import type { Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { finishJob } from '../requests/store-jobs.ts';
-import type { NodeState } from '../state.ts';
+import { type NodeState, wake } from '../state.ts';
 import { beginRebuild } from './rebuild.ts';
 
 export const isTied = ({ hashes: { tiedIndex } }: Group): boolean => tiedIndex > 0;
@@ -33,6 +33,7 @@ function chainOf({ store, rebuild, install }: Group): ChainAt | null {
 }
 
 function stepHashes(node: NodeState, group: Group, event: HashesEvent): void {
+  wake(node, group);
   const out = newHashesOut();
   hashes.step(group.hashes, event, node.now, out);
   node.counters.stateHashMismatches += out.mismatches;
@@ -78,7 +79,7 @@ export function noteApplied(node: NodeState, group: Group): void {
 }
 
 export function tickHashes(node: NodeState): void {
-  for (const group of node.groups) {
+  for (const group of node.awake) {
     if (isLeading(group)) {
       if (node.now < group.hashes.askAt) continue;
       const configuration = currentConfiguration(group.raft);
@@ -89,7 +90,7 @@ export function tickHashes(node: NodeState): void {
 
 export function hashesDeadline(node: NodeState): number {
   let at = Number.POSITIVE_INFINITY;
-  for (const group of node.groups) {
+  for (const group of node.awake) {
     if (isLeading(group)) at = Math.min(at, Math.max(node.now + 1, group.hashes.askAt));
   }
   return at;

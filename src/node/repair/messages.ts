@@ -15,7 +15,7 @@ import {
 } from '../../core/repair/codec.ts';
 import type { Member } from '../../core/types.ts';
 import { heldEntry } from '../../core/wal/recovery/repair.ts';
-import { findGroup, type NodeState } from '../state.ts';
+import { findGroup, type NodeState, wake } from '../state.ts';
 import { noteLowSpace } from '../storage/disk-space.ts';
 import { noteDiscardRequest } from './discard-requests.ts';
 import { receiveDiscardApproval, supplyEntries } from './log-repair.ts';
@@ -47,8 +47,10 @@ export function receiveRepair(node: NodeState, view: PeerFrameView, from: Member
       const group = findGroup(node, view.group as GroupId);
       const index = decodeIndex(body);
       if (index === null) node.counters.badFrames++;
-      else if (group !== null && node.phase === 'serving')
+      else if (group !== null && node.phase === 'serving') {
+        wake(node, group);
         answerSnapshotRequest(group, from, index);
+      }
       break;
     }
     case REPAIR_TYPE.SHORT:

@@ -42,7 +42,7 @@ export function rebuildIfQuarantined(node: NodeState, group: Group): void {
 }
 
 export function tickRebuilds(node: NodeState): void {
-  for (const group of node.groups) {
+  for (const group of node.awake) {
     const { rebuild } = group;
     if (rebuild === null || node.now < rebuild.requestAt) continue;
     rebuild.requestAt = millis(node.now + REQUEST_MS);
@@ -62,7 +62,7 @@ export const neededIndex = ({ raft, rebuild }: Group): LogIndex =>
 
 export function rebuildDeadline(node: NodeState): number {
   let at = Number.POSITIVE_INFINITY;
-  for (const { rebuild } of node.groups) at = Math.min(at, rebuild?.requestAt ?? at);
+  for (const { rebuild } of node.awake) at = Math.min(at, rebuild?.requestAt ?? at);
   return at;
 }
 

@@ -25,7 +25,7 @@ function appendRecords(node: NodeState): void {
   node.reservedBytes = 0;
   node.lastTicket = ticket(node.lastTicket + 1);
   noteAppend(node, node.lastTicket);
-  for (const group of node.groups) {
+  for (const group of node.awake) {
     if (group.unsynced.turnTicket === 0) continue;
     group.unsynced.tickets.push({ node: node.lastTicket, raft: group.unsynced.turnTicket });
     group.unsynced.turnTicket = 0;
@@ -57,7 +57,7 @@ export function stepWal(node: NodeState, event: WalEvent): void {
 /** Everything up to `durable` is on disk. Informs Raft and sends the held messages. */
 function markDurable(node: NodeState, durable: Ticket): void {
   noteDurable(node, durable);
-  for (const group of node.groups) {
+  for (const group of node.awake) {
     let raftTicket = 0;
     while (group.unsynced.tickets.length > 0 && group.unsynced.tickets[0]!.node <= durable) {
       raftTicket = group.unsynced.tickets.shift()!.raft;

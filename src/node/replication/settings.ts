@@ -50,10 +50,15 @@ function requiredDurability({ config, now }: NodeState, zero: Group | null): Dur
 
 function applyDurability(node: NodeState, wal: WalState, durability: Durability): void {
   let wanted = durability;
-  for (const { raft } of node.groups) wanted = strongerOf(wanted, raft.demanded);
+  // A sleeping group may have made the log as strong as it is.
+  const asking = wal.durability === durability ? node.awake : node.groups;
+  for (const { raft } of asking) wanted = strongerOf(wanted, raft.demanded);
   if (wal.durability !== wanted) stepWal(node, { kind: 'durability', durability: wanted });
   const kept = guaranteedDurability(wal);
-  for (const group of node.groups) {
+  const { toldDurability: told } = node;
+  const isOld = told?.durability === durability && told.kept === kept;
+  if (!isOld) node.toldDurability = { durability, kept };
+  for (const group of isOld ? node.awake : node.groups) {
     if (group.raft.durability === durability && group.raft.kept === kept) continue;
     stepRaft(node, group, { kind: 'durability', durability, kept });
   }

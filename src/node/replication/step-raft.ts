@@ -9,9 +9,10 @@ import type { RaftEvent } from '../../core/raft/event.ts';
 import type { ProposalOutcome } from '../../core/raft/out.ts';
 import { raft } from '../../core/raft/step.ts';
 import type { Group } from '../group.ts';
-import type { NodeState } from '../state.ts';
+import { type NodeState, wake } from '../state.ts';
 
 export function stepRaft(node: NodeState, group: Group, event: RaftEvent): ProposalOutcome {
+  wake(node, group);
   const out = group.raftOut;
   out.clear();
   raft.step(group.raft, event, node.now, out);

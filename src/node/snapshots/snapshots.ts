@@ -29,7 +29,7 @@ import { stepRaft } from '../replication/step-raft.ts';
 import { refuseUnrunReads } from '../requests/reads.ts';
 import { endUnknown, refuse } from '../requests/requester.ts';
 import { finishJob } from '../requests/store-jobs.ts';
-import { failNode, findGroup, type Loading, type NodeState } from '../state.ts';
+import { failNode, findGroup, type Loading, type NodeState, wake } from '../state.ts';
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
 import {
   awaitsConfirmation,
@@ -115,6 +115,7 @@ function endLoad(node: NodeState, state: StoreState): Failure | null {
 }
 
 function stepFiles(node: NodeState, group: Group, event: SnapshotsEvent): void {
+  wake(node, group);
   const out = stepMachine(node, group.files, event);
   if (out.failed !== null) return;
   const { saved, received, loadDone, sent, messages, damaged, saveFailed } = out;
@@ -252,7 +253,7 @@ export function receiveSnapshotMessage(
 
 /** Each turn: sends requested snapshots, releases old files, and saves one slice. */
 export function takeSnapshots(node: NodeState): void {
-  for (const group of node.groups) {
+  for (const group of node.awake) {
     sendWanted(node, group);
     // Wait if a leader's snapshot of the same index is being installed. It may have replaced the
     // marked file and is not in effect yet.
@@ -270,6 +271,13 @@ export function takeSnapshots(node: NodeState): void {
       beginSave(node, group);
     if (isSaving(group.files)) continueSave(node, group);
   }
+}
+
+/** Whether `takeSnapshots` must visit the group in the next turn. */
+export function hasSnapshotWork(node: NodeState, group: Group): boolean {
+  const { files, saving, install } = group;
+  if (isSaving(files) || saving.releasable > 0 || saving.pinned !== null) return true;
+  return install.targets.length + files.transfers.length > 0 || isDue(node, group);
 }
 
 function sendWanted(node: NodeState, group: Group): void {
@@ -302,7 +310,9 @@ function hasTurn(node: NodeState, group: Group): boolean {
     const isOlder = other.saving.logBytesAtStart < group.saving.logBytesAtStart;
     return isOlder && other.files.phase === 'open' && isDue(node, other);
   };
-  return !node.groups.some(goesFirst);
+  const first = node.groups.find(goesFirst);
+  if (first !== undefined) wake(node, first);
+  return first === undefined;
 }
 
 /** A failed attempt fills the disk completely, and takes the log space that deletes need. */
@@ -375,7 +385,7 @@ export function pinSnapshot(node: NodeState, group: Group, index: number, isPinn
 }
 
 export function tickSnapshots(node: NodeState): void {
-  for (const group of node.groups) {
+  for (const group of node.awake) {
     if (node.now >= snapshots.deadline(group.files)) stepFiles(node, group, { kind: 'tick' });
   }
 }
@@ -383,7 +393,7 @@ export function tickSnapshots(node: NodeState): void {
 /** A running save continues in the next turn, or when its state is confirmed. */
 export function snapshotsDeadline(node: NodeState): number {
   let deadline = Number.POSITIVE_INFINITY;
-  for (const group of node.groups) {
+  for (const group of node.awake) {
     const { files } = group;
     deadline = Math.min(deadline, snapshots.deadline(files));
     if (awaitsConfirmation(group)) deadline = Math.min(deadline, confirmationDeadline(node, group));

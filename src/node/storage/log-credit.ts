@@ -78,7 +78,7 @@ export function updateLogCredit(node: NodeState, credit: LogCredit, fillBytes: n
   const wholeBytes = Math.floor(fullBytes(node) * (1 - MARGIN_SHARE));
   const leftBytes = Math.max(0, wholeBytes - fillBytes);
   const marginBytes = wholeBytes * MARGIN_SHARE;
-  const hasRoomTaken = node.groups.some(isSavingGroup) && !isFreeing(node);
+  const hasRoomTaken = node.awake.some(isSavingGroup) && !isFreeing(node);
   if (!hasRoomTaken || leftBytes > credit.roomBytes) credit.roomBytes = leftBytes;
   const wasBehind = credit.isBehind;
   const isInSeries = wasBehind && credit.lastDurationMs > 0;
@@ -102,18 +102,18 @@ const isSavingGroup = ({ files, saving }: Group): boolean =>
   isSaving(files) && saving.pinned === null;
 
 /** Once these have their replies, their writers probably send as much again. */
-export function uncommittedBytes({ groups }: NodeState): number {
+export function uncommittedBytes({ awake }: NodeState): number {
   let bytes = 0;
-  for (const { raft } of groups) bytes += raft.leading?.uncommittedBytes ?? 0;
+  for (const { raft } of awake) bytes += raft.leading?.uncommittedBytes ?? 0;
   return bytes;
 }
 
 /** The progress of the slowest running snapshot, from 0 to 1. */
-function progressOf({ groups }: NodeState): number {
+function progressOf({ awake }: NodeState): number {
   let least = 1;
-  for (const { files, store } of groups) {
+  for (const { files, store, saving } of awake) {
     const { tempFile } = files.own;
-    if (tempFile === null) continue;
+    if (tempFile === null || saving.pinned !== null) continue;
     const { writtenBytes, queuedBytes, scan } = tempFile;
     // Queued bytes count, because a file is written in pieces that are large for a small store.
     const bytes = writtenBytes + queuedBytes;

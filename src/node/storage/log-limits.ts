@@ -43,9 +43,9 @@ const ROOM_PER_PINNED = 8;
 
 /** The log's size limit on disk. */
 export function logLimitBytes(node: NodeState): number {
-  let contentBytes = 0;
+  let { contentBytes } = node.sleepers;
   let pinnedBytes = 0;
-  for (const { store, saving } of node.groups) {
+  for (const { store, saving } of node.awake) {
     contentBytes += logicalBytes(store);
     pinnedBytes += saving.pinned?.bytes ?? 0;
   }
@@ -123,16 +123,16 @@ const isMarkPending = (node: NodeState, { id, unsynced }: Group): boolean =>
 
 /** Whether the log is about to become shorter. */
 export const isFreeing = (node: NodeState): boolean =>
-  isFreeingSegments(node.wal!) || node.groups.some((group) => isMarkPending(node, group));
+  isFreeingSegments(node.wal!) || node.awake.some((group) => isMarkPending(node, group));
 
 export function fullBytes(node: NodeState): number {
   return logLimitBytes(node) - SEGMENTS_ON_TOP * node.config.segmentBytes;
 }
 
 /** The entries in memory as a fraction of their limit (rule 5). */
-function entryShare({ groups, config }: NodeState): number {
-  let entries = 0;
-  for (const { raft, saving } of groups) {
+function entryShare({ awake, sleepers, config }: NodeState): number {
+  let { entries } = sleepers;
+  for (const { raft, saving } of awake) {
     if (saving.pinned === null) entries += raft.log.entries.length;
   }
   return entries / (FULL_ENTRIES * config.snapshotLogEntries);

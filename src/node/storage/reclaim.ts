@@ -10,13 +10,13 @@
 import { type Millis, millis } from '../../base/units.ts';
 import { store } from '../../core/store/step.ts';
 import type { Group } from '../group.ts';
-import type { NodeState } from '../state.ts';
+import { type NodeState, wake } from '../state.ts';
 
 export function reclaimMemory(node: NodeState): void {
   if (node.phase !== 'serving') return;
   const isDue = node.now >= node.nextReclaim;
   if (isDue) node.nextReclaim = millis(node.now + node.config.reclaimMs);
-  for (const group of node.groups) {
+  for (const group of isDue ? node.groups : node.awake) {
     if (group.store.paused === null && (isDue || isUrgent(node, group))) reclaimSlice(node, group);
   }
 }
@@ -24,6 +24,7 @@ export function reclaimMemory(node: NodeState): void {
 function reclaimSlice(node: NodeState, group: Group): void {
   const budget = node.config.reclaimRecords;
   store.step(group.store, { kind: 'background', budget }, node.now, node.storeOut);
+  if (isUrgent(node, group)) wake(node, group);
 }
 
 const isUrgent = (node: NodeState, group: Group): boolean =>
@@ -31,6 +32,6 @@ const isUrgent = (node: NodeState, group: Group): boolean =>
 
 /** An idle node has nothing to compact. Scrubbing waits for turns that happen anyway. */
 export function reclaimDeadline(node: NodeState): Millis {
-  for (const group of node.groups) if (isUrgent(node, group)) return node.now;
+  for (const group of node.awake) if (isUrgent(node, group)) return node.now;
   return Number.POSITIVE_INFINITY as Millis;
 }

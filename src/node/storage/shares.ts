@@ -10,7 +10,7 @@ import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
 import { type Group, isLeading } from '../group.ts';
 import { awaitsConfirmation } from '../snapshots/confirmation.ts';
-import { hasSeveralGroups, type NodeState } from '../state.ts';
+import { hasSeveralGroups, type NodeState, wake } from '../state.ts';
 import { uncommittedBytes } from './log-credit.ts';
 import { maySnapshot } from './log-limits.ts';
 
@@ -31,6 +31,7 @@ export function notePinnedLogs(node: NodeState): void {
     if (isStuck(node, group)) {
       const bytes = bytesBetween(log, snapshotIndex, lastIndex(log));
       const isLittle = bytes * LITTLE_SHARE < node.config.logDiskBytesMax;
+      if (!isLittle) wake(node, group);
       saving.pinned = isLittle ? null : { bytes, snapshotIndex };
     } else if (saving.pinned?.snapshotIndex !== snapshotIndex) saving.pinned = null;
     else if (!isSaving(group.files)) saving.isWanted = true;

@@ -51,7 +51,7 @@ function oldestPendingTicket(groups: readonly Group[]): number {
 export function transferIfDiskStalled(node: NodeState): void {
   const { wal, diskProgress, now } = node;
   if (wal === null || node.phase !== 'serving') return;
-  const pendingTicket = oldestPendingTicket(node.groups);
+  const pendingTicket = oldestPendingTicket(node.awake);
   if (now - diskProgress.checkedAt >= node.config.electionTimeoutMs) diskProgress.since = now;
   diskProgress.checkedAt = now;
   const hasFlushed = wal.doneEnd !== diskProgress.doneEnd;

@@ -142,7 +142,7 @@ function newProgram(write: (text: string) => void): Command {
     .option('--shrink', 'minimize a failure and save it with a test')
     .option('--schedule <file>', 'run a schedule that --shrink saved', asSchedule)
     .option('--nodes <N>', 'number of nodes (members with --world swim)', asCount)
-    .option('--groups <G>', 'Raft groups', asCount)
+    .option('--groups <G>', 'groups with keys', asCount)
     .option('--faults <a,b>', 'only these classes of faults', (text) => text.split(','))
     .option('--world <name>', 'cluster or swim', 'cluster')
     .option(

@@ -285,9 +285,9 @@ const rows: readonly MutantRow[] = [
       {
         file: 'src/node/storage/log-limits.ts',
         find: `return node.groups.some((group) => {
-    if (isSaving(group.files)) return !isConfirmationStalled(node, group);`,
+    if (group.saving.pinned`,
         replace: `return node.groups.every((group) => {
-    if (isSaving(group.files)) return !isConfirmationStalled(node, group);`,
+    if (group.saving.pinned`,
       },
     ],
   },
@@ -300,9 +300,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/storage/log-limits.ts',
-        find: '  for (const { raft } of groups) entries += raft.log.entries.length;\n',
-        replace:
-          '  for (const { raft } of groups) entries = Math.max(entries, raft.log.entries.length);\n',
+        find: 'entries += raft.log.entries.length;',
+        replace: 'entries = Math.max(entries, raft.log.entries.length);',
       },
     ],
   },

@@ -1,11 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
-import { groupId, type NodeId } from '../../src/base/units.ts';
+import { groupId, type NodeId, nodeId } from '../../src/base/units.ts';
 import { encodeCommand } from '../../src/core/command.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
 import { DEFAULT_SETTINGS, encodeChanges } from '../../src/core/settings.ts';
 import { OPERATION } from '../../src/core/types.ts';
+import { footprintBytes } from '../../src/core/wal/state.ts';
 import { type PlacementStatus, placementStatus } from '../../src/node/placement/status.ts';
+import { exceedsShare } from '../../src/node/storage/shares.ts';
 import type { NodeKnobs } from '../run/config.ts';
 import { hasConverged } from '../run/liveness.ts';
 import { startGrowing } from './directed.ts';
@@ -102,11 +104,11 @@ describe('placement', () => {
   });
 
   test('groups move to new members and back, and keep their data', () => {
-    const scenario = start({ nodes: 5, founders: 3, groups: 5 });
+    const scenario = start({ nodes: 5, founders: 3, groups: 2 });
     expect(ask(scenario, 'MEMBER REMOVE 3')).toMatch(/^-ERR groups have 3 replicas/);
     expect(ask(scenario, 'MEMBER ADD 4 node:4 5 node:5')).toBe(OK);
     rest(scenario);
-    expect(loadsOf(scenario)).toEqual([3, 3, 3, 3, 3]);
+    expect(loadsOf(scenario).sort()).toEqual([1, 1, 1, 1, 2]);
     expect(ask(scenario, 'MEMBER REMOVE 4 5')).toBe(OK);
     scenario.until(() => scenario.state(4).roster.standing === 'removed', LIMIT);
     scenario.until(() => statusOf(scenario).nodes.length === 3, LIMIT);
@@ -117,14 +119,14 @@ describe('placement', () => {
   });
 
   test('a move whose target dies is taken back, and holds up no other', () => {
-    const scenario = start({ nodes: 5, founders: 3, groups: 4 }, { healAfterMs: 600_000 });
+    const scenario = start({ nodes: 5, founders: 3, groups: 2 }, { healAfterMs: 600_000 });
     expect(ask(scenario, 'MEMBER ADD 4 node:4 5 node:5')).toBe(OK);
-    scenario.until(() => statusOf(scenario).move?.reason === 'balance');
+    scenario.until(() => statusOf(scenario).move?.reason === 'balance', { stepUs: 10_000 });
     const { to } = statusOf(scenario).move!;
     scenario.kill(to);
     rest(scenario, scenario.others(to));
     expect(statusOf(scenario).nodes.find(({ id }) => id === to)!.groups).toEqual([]);
-    expect(heldBy(scenario, 9 - to)).toHaveLength(3);
+    expect(heldBy(scenario, 9 - to)).toHaveLength(1);
   });
 
   test('every group copies the settings of the catalog', () => {
@@ -183,6 +185,49 @@ describe('a dropped replica', () => {
     expect(scenario.replica(gone, groupId(1))!.raft.snapshotIndex).toBe(tombstone!.snapshotIndex);
     rest(scenario);
     expect(scenario.snapshotIndex(gone, groupId(1))).toBeGreaterThan(tombstone!.snapshotIndex);
+  });
+});
+
+describe('one group holds up no other', () => {
+  const keyIn = (scenario: Scenario, group: number): string =>
+    [...'abcdefghijkl'].find((key) => scenario.groupOf(key) === group)!;
+
+  test('without the quorums of the catalog and of another group, even after a restart', () => {
+    const scenario = start({ nodes: 3 }, { replicas: 1 });
+    const key = keyIn(scenario, heldBy(scenario, 1)[0]!);
+    for (const id of [2, 3]) scenario.kill(id);
+    scenario.powerCycle([1]);
+    scenario.until(() => scenario.leader(scenario.groupOf(key)) === 1);
+    scenario.pass(100);
+    expect(new ScriptedRedisClient(scenario, 1).ask(`SET ${key} 1`)).toEqual([OK]);
+  });
+
+  test('one that cannot take a snapshot leaves the others their log', () => {
+    const sizes = { segmentBytes: 32_768, logDiskBytesMax: 524_288, hashMs: 100 };
+    const scenario = start({ nodes: 2, groups: 2 }, sizes);
+    const [stuck, other] = [groupId(1), groupId(2)];
+    const leader = scenario.leader(stuck)!;
+    scenario.cluster.corrupted.add(nodeId(3 - leader));
+    scenario.replica(3 - leader, stuck)!.store.chainLow ^= 1;
+    write(scenario, stuck);
+    scenario.until(() => scenario.replica(leader, stuck)!.hashes.tiedIndex > 0);
+    for (let n = 0; n < 30; n++) write(scenario, stuck, 10_000);
+    scenario.pass(200);
+    expect(exceedsShare(scenario.state(leader), scenario.replica(leader, stuck)!, 1)).toBe(true);
+
+    const client = new ScriptedRedisClient(scenario, scenario.leader(other)!);
+    const set = ['SET', keyIn(scenario, other), 'v'.repeat(20_000)];
+    for (let n = 0; n < 250; n++) expect(client.ask(set)).toEqual([OK]);
+    expect(footprintBytes(scenario.state(leader).wal!)).toBeLessThan(4 * 2 ** 20);
+  });
+
+  test('a turn visits only the groups that have work', () => {
+    const scenario = start({ nodes: 1, groups: 8 });
+    const { awake } = scenario.state(1);
+    scenario.until(() => awake.length === 0);
+    write(scenario, 5);
+    scenario.until(() => awake.length > 0, { stepUs: 5 });
+    expect(awake.map(({ id }) => id)).toEqual([5]);
   });
 });
 

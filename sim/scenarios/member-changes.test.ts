@@ -53,11 +53,12 @@ test('one node becomes three in one joint change, once both have caught up', () 
 });
 
 test('all groups outlive their first members, and restart from the saved addresses', () => {
-  const settings = { ...DEFAULT_SETTINGS, groupCount: 2 };
+  const settings = { ...DEFAULT_SETTINGS, groupCount: 3 };
   const { scenario, ask, become, finish } = start(1, 3, { settings });
   expect(ask('SET kept 1')).toBe(OK);
   expect(ask('MEMBER ADD 2 node:2 3 node:3')).toBe(OK);
   become('123/');
+  expect(ask('GROUPS SET replicas 2')).toBe(OK);
   expect(ask('MEMBER REMOVE 1')).toBe(OK);
   become('23/');
   scenario.kill(1);

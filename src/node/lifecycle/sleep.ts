@@ -32,12 +32,13 @@ export function wakeDueGroups(node: NodeState): void {
 export function restIdleGroups(node: NodeState): void {
   if (!hasSeveralGroups(node) || node.phase !== 'serving' || node.throttle.credit.isBehind) return;
   const { awake } = node;
-  let kept = 0;
-  for (const group of awake) {
-    if (hasWork(node, group)) awake[kept++] = group;
-    else putToSleep(node, group);
+  for (let at = awake.length - 1; at >= 0; at--) {
+    const group = awake[at]!;
+    if (hasWork(node, group)) continue;
+    putToSleep(node, group);
+    awake[at] = awake.at(-1)!;
+    awake.pop();
   }
-  awake.length = kept;
 }
 
 function hasWork(node: NodeState, group: Group): boolean {
@@ -59,7 +60,7 @@ function putToSleep(node: NodeState, group: Group): void {
     expiryDeadline(node, group),
     snapshots.deadline(group.files),
     store.deadline(group.store),
-    isLeading(group) ? group.hashes.askAt : Number.POSITIVE_INFINITY,
+    isLeading(group) ? Math.max(node.now + 1, group.hashes.askAt) : Number.POSITIVE_INFINITY,
   );
   const contentBytes = logicalBytes(group.store);
   const entries = group.raft.log.entries.length;

@@ -23,9 +23,10 @@ const GROUP_ZERO = groupId(0);
 
 export function applySettings(node: NodeState): void {
   const zero = findGroup(node, GROUP_ZERO);
-  const settings = zero?.store.settings ?? null;
   if (node.wal === null) return;
-  if (settings !== null && node.ring === null) learnGroupCount(node, settings.groupCount);
+  // The catalog may have no quorum.
+  const known = node.ring === null && node.groups.find(({ store }) => store.settings !== null);
+  if (known) learnGroupCount(node, known.store.settings!.groupCount);
   applyDurability(node, node.wal, requiredDurability(node, zero));
 }
 

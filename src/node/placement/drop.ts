@@ -42,7 +42,7 @@ function isIdle(node: NodeState, group: Group): boolean {
   const { raft, files } = group;
   if (isLeading(group) || raft.durableTicket < raft.lastTicket) return false;
   if (files.phase !== 'open' || files.pending.size + files.pins.length > 0) return false;
-  return node.pausedJob?.group !== group && !isReplicaBusy(node, group);
+  return !isReplicaBusy(node, group);
 }
 
 function drop(node: NodeState, group: Group, { term, commitIndex: index }: Heard): void {

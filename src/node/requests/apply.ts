@@ -34,7 +34,7 @@ import { answerAll, refuse } from './requester.ts';
 import { resumeJob, runJob } from './store-jobs.ts';
 
 export function applyCommitted(node: NodeState): void {
-  const { groups, pausedJob, storeBudget } = node;
+  const { awake: groups, pausedJob, storeBudget } = node;
   for (const group of groups) {
     if (pausedJob?.group !== group) rebuildIfQuarantined(node, group);
     resolveReadRounds(node, group);
@@ -51,8 +51,8 @@ export function applyCommitted(node: NodeState): void {
   if (isApplying) notePart(node, 'apply', since);
 }
 
-export const hasStoreWork = ({ pausedJob, groups }: NodeState): boolean =>
-  pausedJob !== null || groups.some(hasJob);
+export const hasStoreWork = ({ pausedJob, awake }: NodeState): boolean =>
+  pausedJob !== null || awake.some(hasJob);
 
 const hasEntry = ({ store, applyThrough }: Group): boolean => store.appliedIndex < applyThrough;
 

@@ -18,7 +18,7 @@ import { makeRoom } from '../replication/expiry.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import type { NodeState } from '../state.ts';
+import { type NodeState, wake } from '../state.ts';
 import { exceedsQuotaMax, hasDiskSpace, isRefusedForSpace } from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
 import { exceedsShare } from '../storage/shares.ts';
@@ -44,6 +44,7 @@ const mayTryScripts = (node: NodeState, group: Group, request: RoutedRequest): b
 
 export function appendToBatch(node: NodeState, group: Group, request: RoutedRequest): void {
   const { source, at, bytes, requester, slot } = request;
+  wake(node, group);
   if (isRead(request.operation)) {
     group.batch.reads.append(source, at, bytes, group.batch.writes.rows.count);
     group.batch.reads.rows.push(requester, slot);
@@ -72,7 +73,7 @@ export function spaceRefusal(node: NodeState, group: Group, operation: number): 
 }
 
 export function proposeBatches(node: NodeState): void {
-  for (const group of node.groups) {
+  for (const group of node.awake) {
     const { batch, readRounds, applyThrough: index } = group;
     if (batch.staleReads.rows.count > 0) {
       readRounds.stale.push({ index, reads: batch.staleReads.take() });

@@ -4,10 +4,14 @@ import { endTracking } from '../forwarding/outcomes.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 
-/** Whether requests still need the replica. Each of them ends in time, and the drop waits for that. */
-export function isReplicaBusy(_node: NodeState, { proposals, readRounds }: Group): boolean {
-  const { requested, safe, expiring, stale } = readRounds;
-  return [proposals.waiting, requested, safe, expiring, stale].some(({ length }) => length > 0);
+/** Whether requests still need the replica. Each ends in time, and a drop or a sleep waits for that. */
+export function isReplicaBusy(node: NodeState, group: Group): boolean {
+  const { requested, confirmed, refused, safe, expiring, stale, retry } = group.readRounds;
+  const { writes, reads, staleReads } = group.batch;
+  if (node.pausedJob?.group === group || retry !== null) return true;
+  if (writes.rows.count + reads.rows.count + staleReads.rows.count > 0) return true;
+  if (requested.length + confirmed.length + refused.length > 0) return true;
+  return group.proposals.waiting.length + safe.length + expiring.length + stale.length > 0;
 }
 
 /** Runs at the end of a turn, after the replica has left `node.groups` and its route. */

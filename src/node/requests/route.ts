@@ -20,7 +20,7 @@ import { isClosing } from '../lifecycle/stopping.ts';
 import { isTied } from '../repair/hash-checks.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { leaderOf, type Route, servingReplica } from '../route.ts';
-import { findGroup, type NodeState } from '../state.ts';
+import { findGroup, type NodeState, wake } from '../state.ts';
 import { addWaiter, takeWait } from '../waiters/arrival.ts';
 import { batchAlike, startsAlike } from './alike.ts';
 import type { RoutedRequest } from './batch.ts';
@@ -182,6 +182,7 @@ function sendStale(node: NodeState, id: GroupId, request: RoutedRequest): void {
   }
   const at = slots.at(request.slot);
   slots.staleMs[at] = Math.max(slots.staleMs[at]!, ageOf(node, group));
+  wake(node, group);
   group.batch.staleReads.append(request.source, request.at, request.bytes, 0);
   group.batch.staleReads.rows.push(request.requester, request.slot);
 }

@@ -17,7 +17,8 @@ function isDue(newBytes: number, underWayBytes: number): boolean {
   const raft = { snapshotIndex: 10, log };
   const group = { raft, store, saving: { newBytes, logBytesAtStart: 0 } } as unknown as Group;
   const wal = { stats: { writtenBytes: 0 } };
-  const node = { config: NODE_DEFAULTS, groups: [group], wal, throttle: newThrottle() };
+  const held = { groups: [group], awake: [group], sleepers: { contentBytes: 0 } };
+  const node = { config: NODE_DEFAULTS, ...held, wal, throttle: newThrottle() };
   return isLogLong(node as unknown as NodeState, group);
 }
 

@@ -22,6 +22,7 @@ function isStalledAfter(
       now: millis(turn * turnMs),
       phase: 'serving',
       groups,
+      awake: groups,
       config,
     };
     transferIfDiskStalled(node as unknown as NodeState);

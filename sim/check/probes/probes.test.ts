@@ -18,6 +18,7 @@ const PAGES = [
   '../../run/call-client.ts',
   '../../run/checked-keys.ts',
   '../../run/operator.ts',
+  '../../run/cluster.ts',
 ];
 
 const sources = PAGES.map((page) => readFileSync(new URL(page, import.meta.url), 'utf8')).join();

@@ -47,8 +47,8 @@ const FLAGS = COMMAND.ADMIN | COMMAND.CATALOG | SLOW | FREES;
 
 // biome-ignore format: a table
 export const GROUP_COMMANDS = commands('server', COMMANDS_LEVEL, [
-  ['GROUPS|SET replicas|heal-after|healing value', 4, FLAGS, NO_KEY, set,
-    'Sets the number of replicas, the milliseconds until a dead node is replaced, or pauses that'],
+  ['GROUPS|SET name value', 4, FLAGS, NO_KEY, set,
+    'Sets replicas, heal-after (in milliseconds), or healing (on or paused)'],
   ['GROUPS|PLACE before after', 4, FLAGS, NO_KEY, place,
     'Replaces the record of placement; only a leader may send it'],
 ]);

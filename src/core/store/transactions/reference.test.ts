@@ -184,7 +184,7 @@ test('the reference knows every command on keys, and the workload sends it', () 
   const onKeys = STORE_COMMANDS.filter((row) => !hasFlag(row, COMMAND.ADMIN));
   const names = onKeys.map(({ name }) => name.toUpperCase().replace('|', ' '));
   const known = [...ROWS.keys()].filter(
-    (name) => !/^(ACL|MEMBER|BACKUP|NOTIFICATIONS|INDEX) /.test(name),
+    (name) => !/^(ACL|MEMBER|GROUPS|BACKUP|NOTIFICATIONS|INDEX) /.test(name),
   );
   expect(known.sort()).toEqual(names.sort());
   const freeing = onKeys.filter((row) => hasFlag(row, COMMAND.FREES)).length;

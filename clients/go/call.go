@@ -11,7 +11,7 @@ type call struct {
 	operation string
 	command   byte
 	stale     bool
-	database  byte   // For the flags. A CALL has its own in the payload.
+	database  byte // For the flags. A CALL has its own in the payload.
 	keyHash   keyHash
 	payload   []byte
 

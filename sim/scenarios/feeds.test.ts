@@ -10,10 +10,11 @@ const next = (client: ScriptedRedisClient): string => wordsOf(client.read(1)[0]!
 
 /** The next push of a watch that is no progress. */
 function nextNews(client: ScriptedRedisClient): string[] {
-  for (;;) {
+  for (let left = 20; left > 0; left--) {
     const words = wordsOf(client.read(1)[0]!).slice(2);
     if (words[0] !== 'progress') return words;
   }
+  throw new Error('the watch reports only progress');
 }
 
 function watch(cluster: SpreadCluster, words: string, node = cluster.outsider) {
@@ -169,9 +170,7 @@ test('watchers and subscribers miss nothing while groups move to and from their 
     }
   };
   const before = held();
-  expect(
-    writer.ask('MEMBER ADD 5 node:5')[0],
-  ).not.toMatch(/^-/);
+  expect(writer.ask('MEMBER ADD 5 node:5')[0]).not.toMatch(/^-/);
   writeUntil(() => held() !== before);
   writer.ask('MEMBER REMOVE 5');
   writeUntil(() => scenario.state(5).roster.standing === 'removed');

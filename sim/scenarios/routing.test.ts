@@ -26,7 +26,7 @@ function scanAll(client: ScriptedRedisClient, options: string) {
     const [next, page] = client.read(1)[0]!.items;
     cursor = textOf(next!)!;
     keys.push(...page!.items.map((item) => textOf(item)!));
-    pages++;
+    expect(++pages).toBeLessThan(100);
   } while (cursor !== '0');
   return { keys: keys.sort(), pages };
 }
@@ -279,6 +279,7 @@ describe('a native client needs no ring', () => {
       const page = decodePage(run({ operation: TX.SCAN, number, second: 1, ...filter }));
       listed.push(...page.keys.map((key) => latin1(key)));
       number = page.cursor;
+      expect(listed.length).toBeLessThanOrEqual(keys.length);
     } while (number !== 0n);
     expect(listed.sort()).toEqual(keys.sort());
     expect(latin1(run({ operation: TX.COUNT }))).toBe('31');

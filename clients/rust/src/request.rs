@@ -45,7 +45,8 @@ impl Request {
     pub fn swap(key: &[u8], expected: Option<&[u8]>, value: &[u8]) -> Result<Self> {
         check_sizes(key, [expected.unwrap_or_default(), value])?;
         let bare = Self::bare("compare_and_swap", wire::COMPARE_AND_SWAP);
-        Ok(Self { payload: wire::swap(key, expected, value), key_hash: Some(KeyHash::of(key)), ..bare })
+        let payload = wire::swap(key, expected, value);
+        Ok(Self { payload, key_hash: Some(KeyHash::of(key)), ..bare })
     }
 
     pub fn transaction(

@@ -253,7 +253,8 @@ export class ReplyWriter {
       writeResult(this.#writer, { ...newReplyView(), seq, command, status: STATUS.OK });
     } else if (connection.protocol.mode !== 'peer') {
       const { features } = connection.protocol;
-      writeWelcome(this.#writer, seq, { features, server: this.#local.server, groups: this.#local.groups() });
+      const groups = this.#local.groups();
+      writeWelcome(this.#writer, seq, { features, server: this.#local.server, groups });
     }
   }
 }

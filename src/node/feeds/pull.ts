@@ -17,8 +17,7 @@ import { leaderOf, type Route, servingReplica } from '../route.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { deliver, noteKinds } from './deliver.ts';
 import { reportedIndex } from './progress.ts';
-import { ALL_KINDS, FEED_TYPE, readReport } from './report.ts';
-import { ANSWER_FLAG, startSync } from './source.ts';
+import { ALL_KINDS, ANSWER_FLAG, FEED_TYPE, readReport } from './report.ts';
 
 const REPEAT_HEARTBEATS = 4;
 
@@ -129,26 +128,4 @@ export function askToRecord(node: NodeState): void {
 function isMoving({ replica }: Route): boolean {
   const configuration = replica && currentConfiguration(replica.raft);
   return configuration !== null && (configuration.learners.length > 0 || isJoint(configuration));
-}
-
-export function askForReadIndex(node: NodeState, route: Route): void {
-  const { feed } = route.routing;
-  const { wantedRound: round } = feed;
-  if (round <= feed.synced.round) return;
-  if (round <= feed.askedRound && node.now - feed.askedAt < node.config.heartbeatMs) return;
-  const leader = leaderOf(node, route);
-  if (leader === null) return;
-  feed.askedRound = round;
-  feed.askedAt = node.now;
-  const body = encodeFields([node.nonce, round]);
-  if (leader.id === node.config.id) startSync(node, route, leader, body);
-  else send(node, leader, { type: FEED_TYPE.SYNC, group: route.id }, [body]);
-}
-
-export function receiveSynced(node: NodeState, { routing: { feed } }: Route, body: Uint8Array) {
-  const reader = new FieldReader(body);
-  const nonce = reader.number();
-  const synced = { round: reader.number(), index: reader.number(), floor: reader.number() };
-  if (reader.isValid && nonce === node.nonce && synced.round > feed.synced.round)
-    feed.synced = synced;
 }

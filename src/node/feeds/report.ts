@@ -18,6 +18,17 @@ export const FEED_TYPE = {
   EVENTS: 7,
 } as const;
 
+export const ANSWER_FLAG = {
+  /** More bytes of its only report follow. */
+  PARTIAL: 1,
+  /** It ends with all that the replica has applied. */
+  CURRENT: 2,
+  /** The replica has not applied as much as the asking node has had. */
+  BEHIND: 4,
+  /** The leader's log has not even that much, so entries were lost (`unsafe` durability). */
+  START_OVER: 8,
+} as const;
+
 /** MESSAGES has the keyspace notifications too, and CHANGES the results of labelled writes. */
 export const KIND = { MESSAGES: 1, CHANGES: 2 } as const;
 export const KINDS = [KIND.MESSAGES, KIND.CHANGES] as const;

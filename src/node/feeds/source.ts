@@ -1,20 +1,15 @@
-/** The side of a replica: answers PULL from its journal, and SYNC with a linearizable read. */
-import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
-import { encodeCommand } from '../../core/command.ts';
-import { encodeCommandList } from '../../core/commands/list.ts';
+/** The side of a replica: answers PULL from its journal. */
 import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
 import { lastIndex } from '../../core/raft/log.ts';
-import { type Member, OPERATION } from '../../core/types.ts';
+import type { Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
-import { stepRaft } from '../replication/step-raft.ts';
 import { ageOf } from '../requests/freshness.ts';
-import { addToBatch } from '../requests/propose.ts';
-import { ERRAND_ID, type Requester } from '../requests/requester.ts';
 import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
-import { receiveSynced, send } from './pull.ts';
+import { send } from './pull.ts';
 import {
   ALL_KINDS,
+  ANSWER_FLAG,
   contentBytes,
   FEED_TYPE,
   NOTHING,
@@ -26,16 +21,6 @@ import type { Pull } from './state.ts';
 
 /** A PULL without news is answered after this many heartbeats. */
 const HOLD_HEARTBEATS = 2;
-export const ANSWER_FLAG = {
-  /** More bytes of its only report follow. */
-  PARTIAL: 1,
-  /** It ends with all that the replica has applied. */
-  CURRENT: 2,
-  /** The replica has not applied as much as the asking node has had. */
-  BEHIND: 4,
-  /** The leader's log has not even that much, so entries were lost (`unsafe` durability). */
-  START_OVER: 8,
-} as const;
 
 /** An answer has about this part of a turn's budget. */
 const ANSWERS_PER_TURN = 4;
@@ -146,56 +131,4 @@ function pieceOf(report: Report, offset: number, bytesMax: number) {
     at += piece.length;
   }
   return { flags: offset + Math.ceil(bytesMax) < at ? ANSWER_FLAG.PARTIAL : 0, offset, pieces };
-}
-
-const ANY_READ = encodeCommand({
-  operation: OPERATION.READ_COMMANDS,
-  value: encodeCommandList([{ words: ['EXISTS', ''] }]),
-});
-
-/** Call it before the turn's batches are proposed. `from` may be this node. */
-export function startSync(node: NodeState, { replica }: Route, from: Member, body: Uint8Array) {
-  const reader = new FieldReader(body);
-  const asked = [reader.number(), reader.number()];
-  if (!reader.isValid || replica === null || !isLeading(replica)) return;
-  const requester = new SyncRead(() => {
-    const { id, store, route, routing } = replica;
-    const { floors, latest } = node.watch.history;
-    const floor = (latest[id] ?? -1) >= 0 ? floors[id]! : store.revision;
-    const answer = encodeFields([...asked, store.appliedIndex, floor]);
-    routing.journal.syncedIndex = store.appliedIndex;
-    if (from.id === node.config.id) return receiveSynced(node, route, answer);
-    send(node, from, { type: FEED_TYPE.SYNCED, group: id }, [answer]);
-    stepRaft(node, replica, { kind: 'tell-commit', member: from });
-  });
-  const bytes = { source: ANY_READ, at: 0, bytes: ANY_READ.length };
-  addToBatch(node, replica, { requester, slot: 0, operation: OPERATION.READ_COMMANDS, ...bytes });
-}
-
-/** If it fails, the other node asks again. */
-class SyncRead implements Requester {
-  readonly kind = 'client';
-  readonly origin = null;
-  readonly id = ERRAND_ID;
-  readonly complete: () => void;
-
-  constructor(complete: () => void) {
-    this.complete = complete;
-  }
-
-  isOpen(): boolean {
-    return true;
-  }
-
-  refuse(): void {}
-
-  endUnknown(): void {}
-
-  noteEntry(): void {}
-
-  noteWrite(): void {}
-
-  lastEntry(): LogIndex {
-    return ZERO_INDEX;
-  }
 }

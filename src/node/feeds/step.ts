@@ -10,17 +10,10 @@ import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
 import type { NodeState } from '../state.ts';
 import { answerForEvents } from '../watch/backfill.ts';
-import {
-  askForReadIndex,
-  askToRecord,
-  chooseSource,
-  pull,
-  receiveReports,
-  receiveSynced,
-  takeAnswer,
-} from './pull.ts';
+import { askToRecord, chooseSource, pull, receiveReports, takeAnswer } from './pull.ts';
 import { FEED_TYPE } from './report.ts';
-import { answerPulls, receivePull, receiveWant, startSync } from './source.ts';
+import { answerPulls, receivePull, receiveWant } from './source.ts';
+import { askForReadIndex, receiveSynced, startSync } from './sync.ts';
 
 const isIdle = ({ feeds, phase }: NodeState): boolean =>
   feeds.busyUntil === 0 || phase !== 'serving';

@@ -5,14 +5,15 @@
  * A leader answers only once it has applied an entry of a later term than the stream's. If its
  * results are complete, the batch's other writes will never run (outcomes.ts, rule 2).
  */
-import { FORWARD_TYPE, type ReplyRow, readReplyRow } from '../../core/forward/codec.ts';
+import { FORWARD_TYPE, readReplyRow } from '../../core/forward/codec.ts';
 import { encodeFields, type Field, FieldReader } from '../../core/forward/fields.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
-import { deliverRow, type ForwardStream } from './follower.ts';
+import type { ForwardStream } from './follower.ts';
+import { deliverRow, newReplyRow } from './reply-rows.ts';
 
 /** Every turn while requests wait for their outcome. */
 export function askForOutcomes(node: NodeState, route: Route, stream: ForwardStream): void {
@@ -62,7 +63,7 @@ export function takeAnswer(node: NodeState, { routing: { stream } }: Route, body
   const [nonce, sequence, isComplete] = [reader.number(), reader.number(), reader.number() === 1];
   const batch = stream?.outstanding.find((one) => one.sequence === sequence);
   if (stream?.nonce !== nonce || batch === undefined) return;
-  const row: ReplyRow = { kind: 0, status: 0, revision: 0, at: 0, bytes: 0 };
+  const row = newReplyRow();
   while (reader.hasMore) {
     let n = reader.number();
     const bytes = reader.bytes();

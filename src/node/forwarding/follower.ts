@@ -14,8 +14,6 @@
  * 5. Unanswered batches and bytes are limited. Above the limits, requests are refused.
  */
 
-import { type ErrorCode, isErrorCode } from '../../base/errors.ts';
-import { decodeUtf8 } from '../../base/text.ts';
 import {
   type GroupId,
   type LogIndex,
@@ -30,7 +28,6 @@ import {
   PAUSE_NONCE,
   REPLY_HEAD_BYTES,
   REQUEST_FLAG,
-  type ReplyRow,
   ROW_KIND,
   readReplyHead,
   readReplyRow,
@@ -40,7 +37,7 @@ import {
 import { LEADER_ADDRESS_NONCE } from '../../core/forward/leader-address.ts';
 import { sameMember } from '../../core/members.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
-import { ENTRY_BODY_BYTES_MAX, type Member, STATUS } from '../../core/types.ts';
+import { ENTRY_BODY_BYTES_MAX, type Member } from '../../core/types.ts';
 import { isUnknownTo } from '../replication/feature-level.ts';
 import { ReadBatchBuilder, type ReadRows, type RoutedRequest } from '../requests/batch.ts';
 import { receiveLeaderAddress } from '../requests/redirect-address.ts';
@@ -50,8 +47,10 @@ import type { NodeState } from '../state.ts';
 import { answerAsk, takeAnswer } from './ask-outcomes.ts';
 import { receiveCredit, receivePause } from './back-pressure.ts';
 import { receiveRequest } from './leader.ts';
-import { areOutcomesKnown, awaitOutcomes, hasPatientRequest } from './outcomes.ts';
-import { RETRIED, retryReads } from './retry-reads.ts';
+import { areOutcomesKnown, awaitOutcomes } from './outcomes.ts';
+import { hasPatientRequest } from './patience.ts';
+import { codeOf, deliverRow, newReplyRow } from './reply-rows.ts';
+import { retryReads } from './retry-reads.ts';
 
 const QUERY_HEARTBEATS = 2;
 
@@ -373,8 +372,6 @@ function receiveReply(node: NodeState, route: Route, view: PeerFrameView, from: 
   }
 }
 
-const newReplyRow = (): ReplyRow => ({ kind: 0, status: 0, revision: 0, at: 0, bytes: 0 });
-
 /** The rows of a reply that were refused as OVERLOADED after a row with a value. */
 function refusedForSize({ bytes, bodyAt, bodyBytes }: PeerFrameView, count: number): Set<number> {
   const row = newReplyRow();
@@ -390,38 +387,6 @@ function refusedForSize({ bytes, bodyAt, bodyBytes }: PeerFrameView, count: numb
     }
   }
   return refused;
-}
-
-export function deliverRow(
-  node: NodeState,
-  { rows }: ReadRows,
-  n: number,
-  { row, bytes }: { readonly row: ReplyRow; readonly bytes: Uint8Array },
-): void {
-  const requester = rows.requester[n]!;
-  const slot = rows.slot[n]!;
-  if (slot === RETRIED) return;
-  switch (row.kind) {
-    case ROW_KIND.RESULT: {
-      const lane = node.forwarded;
-      lane.push(row.status, row.revision, bytes, row.at, row.bytes);
-      requester.complete(slot, lane, lane.count - 1);
-      const hasRunAway =
-        row.status === STATUS.SCRIPT_WORK_LIMIT || row.status === STATUS.SCRIPT_MEMORY_LIMIT;
-      if (hasRunAway) node.scriptCosts.beWary();
-      break;
-    }
-    case ROW_KIND.REFUSED:
-      refuseOne(node, requester, slot, codeOf(row, bytes));
-      break;
-    default:
-      requester.endUnknown(slot);
-  }
-}
-
-function codeOf({ at, bytes: length }: ReplyRow, bytes: Uint8Array): ErrorCode {
-  const text = decodeUtf8(bytes, at, at + length);
-  return isErrorCode(text) ? text : 'UNAVAILABLE';
 }
 
 /** When a stream's oldest batch times out, all its requests end as unknown. */

@@ -24,29 +24,15 @@ import { isClosing } from '../lifecycle/stopping.ts';
 import type { Answering } from '../requests/apply.ts';
 import type { Rows } from '../requests/batch.ts';
 import { parkFirst } from '../requests/park.ts';
-import { endUnknown, type Requester, refuseOne } from '../requests/requester.ts';
+import { endUnknown, refuseOne } from '../requests/requester.ts';
 import { type Route, termOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { askForOutcomes } from './ask-outcomes.ts';
 import type { ForwardStream, Outstanding } from './follower.ts';
 import { harmlessReads } from './overtaken.ts';
+import { isPatient } from './patience.ts';
 import { answerReads, type OwnWrites, readsBefore } from './reads-from-log.ts';
 import { requestsOf } from './retry-reads.ts';
-
-/** Whether a change of leader is hidden from the client (rule 5). */
-export function isPatient({ connections, routes }: NodeState, { id }: Requester): boolean {
-  const protocol = connections.find(id)?.protocol;
-  if (protocol === undefined) return false;
-  return protocol.resp !== null || (routes.length > 1 && protocol.home === 0);
-}
-
-export function hasPatientRequest(node: NodeState, { count, requester }: Rows): boolean {
-  for (let row = 0; row < count; row++) {
-    if (row > 0 && requester[row] === requester[row - 1]) continue;
-    if (isPatient(node, requester[row]!)) return true;
-  }
-  return false;
-}
 
 /** Call it before each entry is applied, and set `seenIndex` afterwards. */
 export function noteNextEntry(stream: ForwardStream, index: LogIndex): void {

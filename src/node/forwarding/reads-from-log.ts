@@ -17,7 +17,7 @@ import { ReadBatchBuilder, type ReadRows, type Rows } from '../requests/batch.ts
 import type { Requester } from '../requests/requester.ts';
 import type { NodeState } from '../state.ts';
 import type { ForwardStream, Outstanding } from './follower.ts';
-import { isPatient } from './outcomes.ts';
+import { isPatient } from './patience.ts';
 
 /** Writes of an unanswered batch that are in the entry about to be applied. */
 export interface OwnWrites {

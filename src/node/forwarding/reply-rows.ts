@@ -1,0 +1,43 @@
+/** Hands the rows of a leader's reply to their requesters. */
+import { type ErrorCode, isErrorCode } from '../../base/errors.ts';
+import { decodeUtf8 } from '../../base/text.ts';
+import { type ReplyRow, ROW_KIND } from '../../core/forward/codec.ts';
+import { STATUS } from '../../core/types.ts';
+import type { ReadRows } from '../requests/batch.ts';
+import { refuseOne } from '../requests/requester.ts';
+import type { NodeState } from '../state.ts';
+import { RETRIED } from './retry-reads.ts';
+
+export const newReplyRow = (): ReplyRow => ({ kind: 0, status: 0, revision: 0, at: 0, bytes: 0 });
+
+export function deliverRow(
+  node: NodeState,
+  { rows }: ReadRows,
+  n: number,
+  { row, bytes }: { readonly row: ReplyRow; readonly bytes: Uint8Array },
+): void {
+  const requester = rows.requester[n]!;
+  const slot = rows.slot[n]!;
+  if (slot === RETRIED) return;
+  switch (row.kind) {
+    case ROW_KIND.RESULT: {
+      const lane = node.forwarded;
+      lane.push(row.status, row.revision, bytes, row.at, row.bytes);
+      requester.complete(slot, lane, lane.count - 1);
+      const hasRunAway =
+        row.status === STATUS.SCRIPT_WORK_LIMIT || row.status === STATUS.SCRIPT_MEMORY_LIMIT;
+      if (hasRunAway) node.scriptCosts.beWary();
+      break;
+    }
+    case ROW_KIND.REFUSED:
+      refuseOne(node, requester, slot, codeOf(row, bytes));
+      break;
+    default:
+      requester.endUnknown(slot);
+  }
+}
+
+export function codeOf({ at, bytes: length }: ReplyRow, bytes: Uint8Array): ErrorCode {
+  const text = decodeUtf8(bytes, at, at + length);
+  return isErrorCode(text) ? text : 'UNAVAILABLE';
+}

@@ -57,7 +57,7 @@ class AsyncPool:
         if not options.redirects or options.ordered or (is_welcomed and ring is None):
             return by_lane(calls, links), []
         with self._lock:
-            early = []
+            early: list[int] = []
             if ring is None or self._early:
                 keys = (call.request.key for call in calls)
                 points = (point_of(key) for key in keys if key is not None)

@@ -244,7 +244,6 @@ export class ReferenceStore {
     if (this.settings.featureLevel >= LEVEL.COMMANDS) this.revision++;
   }
 
-  /** From level 2 on: the first free id at or after a hash of group, term, time and revision. */
   /** Eight bytes, little-endian. 0: it may not be used. */
   #givenId(value: string): number {
     const id = [...value].reduceRight((high, byte) => high * 256 + byte.charCodeAt(0), 0);
@@ -252,6 +251,7 @@ export class ReferenceStore {
     return isFree && this.settings.groupCount > 1 ? id : 0;
   }
 
+  /** From level 2 on: the first free id at or after a hash of group, term, time and revision. */
   #drawId(): number {
     if (this.settings.featureLevel < LEVEL.SESSIONS) return this.revision;
     const words = new BigUint64Array(4);

@@ -39,7 +39,8 @@ function bench(...ids: number[]) {
   const local = {
     server: 'test',
     metrics: () => ({ opsGet: 0, opsPut: 0, p99GetMicros: 0, p99PutMicros: 0 }),
-    addressOf: () => null, groups: () => 0,
+    addressOf: () => null,
+    groups: () => 0,
     members: () => [],
     status: NO_SERVER.status,
     level: () => 0,

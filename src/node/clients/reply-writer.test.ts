@@ -47,7 +47,8 @@ class Fixture {
     const local = {
       server: 'test',
       metrics: () => ({ opsGet: 0, opsPut: 0, p99GetMicros: 0, p99PutMicros: 0 }),
-      addressOf: () => null, groups: () => 0,
+      addressOf: () => null,
+      groups: () => 0,
       members: () => [],
       status: () => expect.unreachable(),
       level: () => 0,

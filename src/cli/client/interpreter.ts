@@ -37,6 +37,12 @@ const NOT_RUN = {
   busy: refused('OVERLOADED', 'the key kept changing; nothing ran'),
 };
 
+const SPLIT_BY_GROUP: ReadonlySet<string> = new Set(['DEL', 'UNLINK', 'MGET', 'EXISTS', 'TOUCH']);
+
+/** Steps need one group. As words, these commands may have keys of several. */
+const maySpanGroups = (name: string, { steps, call }: Steps): boolean =>
+  steps.length > 1 && call !== null && SPLIT_BY_GROUP.has(name);
+
 export class Interpreter {
   readonly #link: Link;
   #transaction = new Transaction();
@@ -54,7 +60,9 @@ export class Interpreter {
 
   /** Whether the commands before and after this one must wait: it takes several requests. */
   runsAlone({ name, action }: Parsed): boolean {
-    if (action.kind === 'steps') return guardedKeysOf([action]).length > 0;
+    if (action.kind === 'steps') {
+      return guardedKeysOf([action]).length > 0 || maySpanGroups(name, action);
+    }
     if (name === 'EXEC') return this.#transaction.takesRounds;
     return name === 'KEYS' || name === 'WATCH' || name === 'AUTH';
   }
@@ -92,7 +100,11 @@ export class Interpreter {
       case 'mistake':
         return action;
       case 'steps':
-        return await this.#steps(action);
+        return await this.#steps(action).catch((error) => {
+          const isSplit = error instanceof ApexError && error.code === 'CROSSSLOT';
+          if (isSplit && maySpanGroups(name, action)) return this.#call(action.call!);
+          throw error;
+        });
       case 'call':
         return await this.#call(action);
       case 'select':

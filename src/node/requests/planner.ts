@@ -112,6 +112,8 @@ export class Planner {
       if (this.#spansGroups(command, list.args)) spanning++;
       else keyless = this.#noteCommand(command, list.args) || keyless;
     }
+    // A restore gives each group its scripts itself.
+    if ((this.flags & COMMAND.RESTORES) !== 0) this.mayLoadScripts = false;
     if (loads === list.commands && this.#owner === NONE) return this.scripts.toAll(node, request);
     if (spanning === 0 && !this.#hasOthers) {
       return this.#owner === NONE ? keyless : (this.#owner as GroupId);

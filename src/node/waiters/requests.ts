@@ -22,7 +22,7 @@ import type { Group } from '../group.ts';
 import type { Requester } from '../requests/requester.ts';
 import { execute, hasLeader } from '../requests/route.ts';
 import type { Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
+import { type NodeState, wake } from '../state.ts';
 
 /** It is valid only during the call that gets it. */
 export interface Result {
@@ -95,7 +95,9 @@ export class Requests implements Requester {
   }
 
   /** A read of this node's replica. */
-  look({ batch: { staleReads } }: Group, value: Uint8Array, answered: Answered): void {
+  look(node: NodeState, group: Group, value: Uint8Array, answered: Answered): void {
+    const { staleReads } = group.batch;
+    wake(node, group);
     const command = encodeCommand({ operation: OPERATION.READ_COMMANDS, value });
     this.#reads.set(this.#next, answered);
     staleReads.append(command, 0, command.length, 0);

@@ -98,7 +98,7 @@ function look(node: NodeState, queue: Queue, replica: Group | null): void {
   };
   queue.look = 'open';
   if (replica === null) requests.read(node, route, payloadOf(database, commands), answered);
-  else requests.look(replica, payloadOf(database, commands), answered);
+  else requests.look(node, replica, payloadOf(database, commands), answered);
 }
 
 function wakeReaders(queue: Queue, last: RespReply | undefined, groups: RespReply): void {

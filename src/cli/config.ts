@@ -21,7 +21,7 @@ import {
   denialIn,
   HTTP_HINT,
   type HttpResponse,
-  httpAddressesIn,
+  leaderIn,
   httpAsk,
   httpGet,
   readMetric,
@@ -176,7 +176,7 @@ async function requestAndPrint(
     const { code, detail } = body;
     refusal = { code: code as ErrorCode, detail: `${detail}` };
     // It is tried last, and once: the given addresses may be the only ones that reach the nodes.
-    if (candidates.length === nodes.length) candidates.push(...httpAddressesIn(body).slice(0, 1));
+    if (candidates.length === nodes.length) candidates.push(...leaderIn(page));
     if (page.status === 503) continue;
     denial = null;
     break;

@@ -103,6 +103,15 @@ export function httpAddressesIn({ addresses }: { readonly addresses?: unknown })
   return clients.flatMap((client) => httpAddressOf(client) ?? []);
 }
 
+/** With several groups, a node that refuses a setting names the leader. Empty: it has not. */
+export function leaderIn({ status, body }: HttpResponse): Address[] {
+  try {
+    return status === 503 ? httpAddressesIn(JSON.parse(body)).slice(0, 1) : [];
+  } catch {
+    return [];
+  }
+}
+
 /** The refusal, if TLS failed, or if TLS, a login or a right is missing. */
 export function denialIn(page: HttpResponse | string): Failure | null {
   if (typeof page === 'string' || page.status < 400 || page.status >= 500) return null;

@@ -25,7 +25,7 @@ import { Target } from './backup/target.ts';
 import { type Moment, timeText } from './backup/time.ts';
 import { covers, type Plan, planAt, planLatest } from './backup/timeline.ts';
 import { restoreWhole, type SettingsChange, type WholeReport } from './backup/whole.ts';
-import { denialIn, HTTP_HINT, httpAsk } from './http-client.ts';
+import { denialIn, HTTP_HINT, httpAsk, leaderIn } from './http-client.ts';
 import { httpAddressOrExit } from './http-nodes.ts';
 
 const TIMEOUT_MS = 60_000;
@@ -200,11 +200,13 @@ async function configure(
   };
   for (const giveUpAt = performance.now() + timeoutMs; ; await sleep(RETRY_AFTER_MS)) {
     const reasons: string[] = [];
-    for await (const node of endpointsOf(nodes)) {
+    const candidates = [...nodes];
+    for await (const node of endpointsOf(candidates)) {
       const page = await httpAsk(node, request);
       if ('status' in page && page.status === 200) return;
       const denial = 'status' in page ? denialIn(page) : null;
       if (denial !== null) throw new BackupError(denial.code, denial.detail);
+      if ('status' in page && candidates.length === nodes.length) candidates.push(...leaderIn(page));
       reasons.push(
         `${addressText(node)}: ${'reason' in page ? page.reason : `HTTP ${page.status}`}`,
       );

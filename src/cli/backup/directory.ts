@@ -64,7 +64,9 @@ export function readDirectory(path: string): Directory {
     } as const;
     wal.step(state, { kind: 'disk', completion }, 0 as Millis, out);
   }
-  const groups = [...state.ledger.groups.values()].map((row) => survivorOf(path, row));
+  // Of a group that has moved away, only a position is left.
+  const rows = [...state.ledger.groups.values()].filter(({ isDropped }) => !isDropped);
+  const groups = rows.map((row) => survivorOf(path, row));
   return { path, cluster, isDamaged: out.recovered.damage !== null, groups };
 }
 

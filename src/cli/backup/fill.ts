@@ -1,7 +1,7 @@
 /** Writes a replica's keys and scripts to a closed cluster, by the ring of that cluster. */
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import type { Declared } from '../../core/commands/ranges/declared.ts';
-import { buildRing, type Ring } from '../../core/router/ring.ts';
+import { keyRing, type Ring } from '../../core/router/ring.ts';
 import { CollectionCommands } from '../transfer/commands.ts';
 import type { Item, LoadedScript } from './contents.ts';
 import { BackupError } from './failure.ts';
@@ -35,7 +35,7 @@ export class Filler {
   readonly #expected: Expected[];
 
   constructor(target: Target, groups: number, attempt: string) {
-    this.ring = buildRing(groups);
+    this.ring = keyRing(groups);
     this.#target = target;
     this.#attempt = attempt;
     this.#batches = Array.from({ length: groups }, (_, group) => newBatch(group, 0));

@@ -1,7 +1,7 @@
 /** `kv backup history`: replays an archive, and reports what happened to one key. */
 import { TYPE } from '../../core/commands/collection.ts';
 import { COLLECTION_TYPES } from '../../core/commands/collection-types.ts';
-import { buildRing } from '../../core/router/ring.ts';
+import { keyRing } from '../../core/router/ring.ts';
 import { CHANGE, ChangeLane } from '../../core/store/change-lane.ts';
 import { countOfTyped } from '../../core/store/collections/typed-value.ts';
 import {
@@ -54,7 +54,7 @@ const EVENTS: Readonly<Record<number, KeyEvent['event']>> = {
 
 export async function historyOf(archive: Archive, question: Question): Promise<void> {
   const { key, since, until } = question;
-  const group = buildRing(groupsOf(archive).length).ownerOf(key, 0, key.length);
+  const group = keyRing(groupsOf(archive).length).ownerOf(key, 0, key.length);
   const runs = runsOf(archive, group);
   const clockOf = (full: Full): number => stateIn(full, group).time - stateIn(full, group).offset;
   for (const full of archive.fulls.filter((it) => clockOf(it) <= until)) {

@@ -1,4 +1,4 @@
-/** Reads a running cluster over HTTP, at whichever node can answer. */
+/** Reads a running cluster over HTTP, at whichever node can answer. With several groups it finds the other members. */
 import http from 'node:http';
 import https from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,7 +8,7 @@ import { type Address, addressText } from '../../client/address.ts';
 import { allEndpointsOf } from '../../client/endpoints.ts';
 import { reasonOf } from '../../client/socket-error.ts';
 import { BACKUP_PATH, type BackupSource, type LogPosition } from '../../runtime/backup/types.ts';
-import { HTTP_HINT, readWhole } from '../http-client.ts';
+import { HTTP_HINT, httpAddressesIn, readWhole } from '../http-client.ts';
 import { BackupError } from './failure.ts';
 import type { Mark } from './manifest.ts';
 
@@ -33,6 +33,8 @@ export class Source {
   groups = 0;
   readonly #addresses: readonly Address[];
   readonly #access: Access;
+  /** The members that nodes have named. They outlast a removal of all the given nodes. */
+  #named: readonly Address[] = [];
   /** The node that gave the last position. */
   #last = '';
 
@@ -53,7 +55,7 @@ export class Source {
   /** Everything that was acknowledged before this call is in the log through the mark. */
   async position(group: number, signal?: AbortSignal): Promise<Mark> {
     const isLast = (node: Address): number => Number(addressText(node) === this.#last);
-    const nodes = (await allEndpointsOf(this.#addresses)).sort((a, b) => isLast(b) - isLast(a));
+    const nodes = (await this.#nodes()).sort((a, b) => isLast(b) - isLast(a));
     const call = { path: this.#pathOf('position', group), method: 'GET', signal } as const;
     return await firstOf(nodes, async (node) => {
       const position = await jsonOf<LogPosition>(await this.#request(node, call));
@@ -89,19 +91,34 @@ export class Source {
   }
 
   async #describe(node: Address, signal?: AbortSignal): Promise<BackupSource> {
-    return await jsonOf(await this.#request(node, { path: BACKUP_PATH, method: 'GET', signal }));
+    const call = { path: BACKUP_PATH, method: 'GET', signal } as const;
+    const source = await jsonOf<BackupSource>(await this.#request(node, call));
+    const named = httpAddressesIn(source);
+    const isOurs = this.cluster === '' || source.cluster === this.cluster;
+    if (isOurs && named.length > 0) this.#named = [node, ...named];
+    return source;
   }
 
-  /** Clients wait for the leader, and for only one of two followers. A silent node comes last. */
+  /** The given ones first. */
+  async #nodes(): Promise<Address[]> {
+    const given = await allEndpointsOf(this.#addresses);
+    const isNew = (node: Address): boolean => !given.some((it) => addressText(it) === addressText(node));
+    return [...given, ...this.#named.filter(isNew)];
+  }
+
+  /**
+   * Clients wait for the leader, and for only one of two followers. Silent nodes come next, and last
+   * those without the group.
+   */
   async #followersFirst(group: number): Promise<Address[]> {
-    const nodes = await allEndpointsOf(this.#addresses);
+    const nodes = await this.#nodes();
     const rankOf = (node: Address): Promise<number> =>
       this.#describe(node, AbortSignal.timeout(1000)).then(
-        ({ leads }) => Number(leads[group]),
+        ({ leads, holds }) => (holds[group] ? Number(leads[group]) : 3),
         () => 2,
       );
     const ranks = await Promise.all(nodes.map(rankOf));
-    return [0, 1, 2].flatMap((rank) => nodes.filter((_, at) => ranks[at] === rank));
+    return [0, 1, 2, 3].flatMap((rank) => nodes.filter((_, at) => ranks[at] === rank));
   }
 
   /** Returns a response of status 200 or 202. */

@@ -1,4 +1,5 @@
 /** `kv recover`: makes a backup from the most recent log of each group in some data directories. */
+import { listText } from '../../runtime/groups/texts.ts';
 import { type Directory, directoriesIn, readDirectory, replicaOf } from './directory.ts';
 import { BackupError, expecting } from './failure.ts';
 import { type Written, writeFull } from './full.ts';
@@ -23,6 +24,7 @@ export async function recover({ paths, progress, destination }: Recovery) {
   const directories = usableIn(paths.flatMap(directoriesIn), progress);
   let replica: Replica | null = await bestOf(directories, 0, progress);
   const { clusterId: cluster, groupCount: groups } = replica.state.settings!;
+  demandAll(directories, groups);
   const times = [clockOf(replica)];
   // With several groups each is replayed twice, so that only one is in memory.
   if (groups > 1) replica = null;
@@ -43,6 +45,17 @@ export async function recover({ paths, progress, destination }: Recovery) {
 }
 
 const clockOf = ({ state }: Replica): number => state.logTime - state.clockOffset;
+
+/** A node holds only some of several groups. */
+function demandAll(directories: readonly Directory[], count: number): void {
+  const found = directories.flatMap(({ groups }) => groups.filter((it) => it.lastIndex > 0));
+  const ids = Array.from({ length: count }, (_, id) => id);
+  const missing = ids.filter((id) => !found.some(({ group }) => group === id));
+  if (missing.length === 0) return;
+  const advice = 'name the directories of further nodes';
+  const detail = `no directory has a log of ${listText('group', missing)}; ${advice}`;
+  throw new BackupError('BACKUP_NOT_FOUND', detail);
+}
 
 function usableIn(paths: readonly string[], progress: Progress): Directory[] {
   const directories: Directory[] = [];

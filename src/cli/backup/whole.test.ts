@@ -68,7 +68,7 @@ test.each([1, 4])('indexes and notifications come back in %d groups', async (gro
 });
 
 test('a backup goes from one group to four, and back', async () => {
-  const [[source, target], split] = [await boot(), await LoneNode.boot({ groupCount: 4 })];
+  const [[source, target], split] = [await boot(), await LoneNode.boot({ groupCount: 5 })];
   await source.run(...EVERY_TYPE);
   await split.restore(await source.backUp());
   const plan = await split.backUp();

@@ -7,7 +7,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { DEFAULT_USER, nameIn } from '../../core/access/record.ts';
-import { buildRing } from '../../core/router/ring.ts';
+import { dataGroupCount, keyRing } from '../../core/router/ring.ts';
 import { DEFAULT_SETTINGS, QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import type { StoreState } from '../../core/store/state.ts';
@@ -199,7 +199,7 @@ class WholeRestore {
 
   /** Counts the keys, and refuses them if they exceed the quota. Returns their bytes. */
   #measure(state: StoreState, time: number, now: number): number {
-    const ring = buildRing(this.#status.groups);
+    const ring = keyRing(this.#status.groups);
     let total = 0;
     for (const { key, expiresAt, bytes, isLeased } of itemsOf(state, time, () => true)) {
       const hasExpired = expiresAt !== null && expiresAt <= now;
@@ -250,7 +250,7 @@ class WholeRestore {
 
 /** A setting that the new cluster was given stays. One that has its default takes the backup's. */
 function changeOf(status: GroupStatus, old: Settings): SettingsChange {
-  const share = Math.max(1, old.groupCount / status.groups);
+  const share = Math.max(1, dataGroupCount(old.groupCount) / dataGroupCount(status.groups));
   const quota = Math.min(Math.ceil(old.quotaBytes * share), QUOTA_BYTES_MAX);
   const rows = [
     ['quota', DEFAULT_SETTINGS.quotaBytes, quota],

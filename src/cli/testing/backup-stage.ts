@@ -83,9 +83,7 @@ export class LoneNode extends Stage {
     const { state } = daemon.node;
     const { groupCount = 1 } = settings;
     await until(() => state.groups.filter(({ store }) => store.settings).length === groupCount);
-    // A session belongs to one group.
-    const sessions = groupCount === 1;
-    node.client = new ApexClient(HOST, listeners.ports.port, { environment: false, sessions });
+    node.client = new ApexClient(HOST, listeners.ports.port, { environment: false });
     cleanups.push(() => node.client.close());
     return node;
   }

@@ -16,12 +16,14 @@ import { storedBytes } from '../../core/store/state.ts';
 import type { AdminRequest } from '../../node/contract.ts';
 import { type Group, isLeading } from '../../node/group.ts';
 import { stampOf } from '../../node/replication/log-clock.ts';
-import { findGroup, type NodeState } from '../../node/state.ts';
+import { leaderOf, servingReplica } from '../../node/route.ts';
+import type { NodeState } from '../../node/state.ts';
 import { mayBackUp } from '../api/access.ts';
 import { type Answer, json, refusal, STREAM_HEADERS } from '../api/answer.ts';
 import type { Exchange, Route } from '../api/api.ts';
 import { addressOf, type Caller } from '../api/callers.ts';
 import type { Members } from '../api/members.ts';
+import { settingsOf } from '../groups/catalog.ts';
 import type { DaemonLog } from '../log/log.ts';
 import { streamLog } from './log-stream.ts';
 import { BACKUP_PATH, type BackupSource, type LogPosition } from './types.ts';
@@ -67,16 +69,14 @@ export class BackupRoutes {
       needs: 'backup',
       answer: (exchange, caller) => this.#inGroup(exchange, caller!, serve),
     });
+    const position = ofGroup('position', 'GET', (group) => this.#position(group));
     return [
       { path: BACKUP_PATH, methods: ['GET'], needs: 'backup', answer: () => this.#describe() },
-      ofGroup('position', 'GET', (group, { search }) =>
-        isLeading(group) ? this.#position(group) : this.#askLeader(group, search),
-      ),
       {
-        ...ofGroup('', 'GET', (it) => this.#position(it)),
-        path: PEER_POSITION_PATH,
-        needs: 'peer',
+        ...position,
+        answer: (exchange, caller) => this.#askLeader(exchange) ?? position.answer(exchange, caller),
       },
+      { ...position, path: PEER_POSITION_PATH, needs: 'peer' },
       ofGroup('snapshot', 'POST', (...args) => this.#snapshot(...args)),
       ofGroup('log', 'GET', (...args) => this.#log(...args)),
     ];
@@ -89,42 +89,65 @@ export class BackupRoutes {
 
   #describe(): Answer {
     const { node } = this.#sources;
-    const settings = node.groups.find(({ store }) => store.settings !== null)?.store.settings;
-    if (!this.#isServing || !settings) return unavailable('this node does not serve');
-    const leads = Array.from({ length: settings.groupCount }, (_, id) => {
-      const group = findGroup(node, id as GroupId);
-      return group !== null && isLeading(group);
-    });
-    const source = { cluster: settings.clusterId, node: node.config.id, leads };
-    return json(200, source satisfies BackupSource);
+    const settings = settingsOf(node);
+    if (!this.#isServing || settings === null) return unavailable('this node does not serve');
+    const replicas = Array.from({ length: settings.groupCount }, (_, id) => this.#replicaOf(id));
+    return json(200, {
+      cluster: settings.clusterId,
+      node: node.config.id,
+      leads: replicas.map((group) => group !== null && isLeading(group)),
+      holds: replicas.map((group) => group !== null),
+      addresses: replicas.length === 1 ? [] : this.#members.peers.map(({ address }) => address),
+    } satisfies BackupSource);
+  }
+
+  /** Null: this node has none, or one that is being filled or dropped. */
+  #replicaOf(id: number): Group | null {
+    const route = this.#sources.node.routes[id];
+    const group = route === undefined ? null : servingReplica(route);
+    return this.#isServing && group?.rebuild === null ? group : null;
   }
 
   async #inGroup(exchange: Exchange, caller: Caller, serve: Serve): Promise<Answer | null> {
     const { node } = this.#sources;
     const id = numberIn(exchange, 'group') as GroupId | null;
     if (id === null) return refusal(400, 'MALFORMED', 'the query needs a group');
-    const group = findGroup(node, id);
-    if (!this.#isServing || group === null || group.rebuild !== null) {
-      return unavailable(`this node does not serve group ${id}`);
-    }
+    const group = this.#replicaOf(id);
+    if (group === null) return unavailable(`this node does not serve group ${id}`);
     if (exchange.query.get('cluster') !== node.cluster) {
       return refusal(409, 'WRONG_CLUSTER', `this node belongs to cluster ${node.cluster}`);
     }
+    return await this.#asReader(id, () => serve(group, exchange, caller));
+  }
+
+  async #asReader(id: GroupId, serve: () => Promise<Answer | null>): Promise<Answer | null> {
     const readers = this.#readers.get(id) ?? 0;
     if (readers >= READERS_MAX) {
       return refusal(503, 'OVERLOADED', `this node already serves ${READERS_MAX} backups`);
     }
     this.#readers.set(id, readers + 1);
     try {
-      return await serve(group, exchange, caller);
+      return await serve();
     } finally {
       this.#readers.set(id, this.#readers.get(id)! - 1);
     }
   }
 
-  /** A caller without a login may reach only the node on its own machine. */
-  async #askLeader({ raft }: Group, search: string): Promise<Answer> {
-    const leader = this.#members.peers.find(({ node }) => node === raft.leader);
+  /**
+   * A caller without a login may reach only the node on its own machine. Null: this node answers
+   * itself, because it leads or because the request is wrong.
+   */
+  #askLeader(exchange: Exchange): Promise<Answer | null> | null {
+    const { node } = this.#sources;
+    const route = node.routes[numberIn(exchange, 'group') ?? -1];
+    if (route === undefined || !this.#isServing) return null;
+    const id = leaderOf(node, route)?.id ?? null;
+    if (id === node.config.id || exchange.query.get('cluster') !== node.cluster) return null;
+    return this.#asReader(route.id, () => this.#positionAt(id, exchange.search));
+  }
+
+  async #positionAt(id: number | null, search: string): Promise<Answer> {
+    const leader = this.#members.peers.find(({ node }) => node === id);
     if (leader === undefined) return refusal(503, 'NO_LEADER', 'this node knows no leader');
     const answer = await this.#members.get(leader, PEER_POSITION_PATH + search);
     if (answer !== null && 'index' in answer) return json(200, answer);
@@ -199,7 +222,7 @@ export class BackupRoutes {
       return refusal(409, 'BACKUP_DIVERGED', `its entry ${after} has term ${ownTerm}, not ${term}`);
     }
     this.#note(exchange, caller, `the log of group ${group.id}`);
-    const mayGoOn = () => this.#isServing && group.rebuild === null && this.#mayRead(caller);
+    const mayGoOn = () => this.#replicaOf(group.id) === group && this.#mayRead(caller);
     await streamLog(exchange.response, group, after, mayGoOn);
     return null;
   }

@@ -8,8 +8,11 @@ export const CHUNK_HEAD_BYTES = 4;
 export interface BackupSource {
   readonly cluster: string;
   readonly node: number;
-  /** By group: whether this node leads it. */
+  /** By group: whether this node leads it, and whether it can send its snapshot and log. */
   readonly leads: readonly boolean[];
+  readonly holds: readonly boolean[];
+  /** With several groups: the client addresses of the other members. */
+  readonly addresses: readonly string[];
 }
 
 /** The log through `index` is committed, and has every entry from before `time`. */

@@ -20,6 +20,7 @@ import { guardedKeysOf, runGuarded } from './guard.ts';
 import { helpOn } from './help.ts';
 import { printable } from './quoting.ts';
 import { conditionFailed, mistake, OK, type Reply, refusalOf, refused, replyOf } from './reply.ts';
+import { maySpread, runSpread } from './spread.ts';
 import { type Listener, subscribe } from './subscription.ts';
 import { MIXED, Transaction } from './transaction.ts';
 import { wait } from './waiting.ts';
@@ -36,12 +37,6 @@ const NOT_RUN = {
   collection: refused('WRONG_TYPE', 'the key holds a collection, not a string; nothing ran'),
   busy: refused('OVERLOADED', 'the key kept changing; nothing ran'),
 };
-
-const SPLIT_BY_GROUP: ReadonlySet<string> = new Set(['DEL', 'UNLINK', 'MGET', 'EXISTS', 'TOUCH']);
-
-/** Steps need one group. As words, these commands may have keys of several. */
-const maySpanGroups = (name: string, { steps, call }: Steps): boolean =>
-  steps.length > 1 && call !== null && SPLIT_BY_GROUP.has(name);
 
 export class Interpreter {
   readonly #link: Link;
@@ -60,9 +55,7 @@ export class Interpreter {
 
   /** Whether the commands before and after this one must wait: it takes several requests. */
   runsAlone({ name, action }: Parsed): boolean {
-    if (action.kind === 'steps') {
-      return guardedKeysOf([action]).length > 0 || maySpanGroups(name, action);
-    }
+    if (action.kind === 'steps') return guardedKeysOf([action]).length > 0 || maySpread(action);
     if (name === 'EXEC') return this.#transaction.takesRounds;
     return name === 'KEYS' || name === 'WATCH' || name === 'AUTH';
   }
@@ -100,11 +93,7 @@ export class Interpreter {
       case 'mistake':
         return action;
       case 'steps':
-        return await this.#steps(action).catch((error) => {
-          const isSplit = error instanceof ApexError && error.code === 'CROSSSLOT';
-          if (isSplit && maySpanGroups(name, action)) return this.#call(action.call!);
-          throw error;
-        });
+        return await this.#steps(action);
       case 'call':
         return await this.#call(action);
       case 'select':
@@ -227,6 +216,7 @@ export class Interpreter {
   }
 
   async #steps(action: Steps): Promise<Reply> {
+    if (maySpread(action)) return await runSpread(this.#link.client, action, this.#database);
     const { steps, reply, request, call, isStale } = action;
     const options = { db: this.#database, stale: isStale };
     if (request === null) {

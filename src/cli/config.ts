@@ -21,9 +21,9 @@ import {
   denialIn,
   HTTP_HINT,
   type HttpResponse,
-  leaderIn,
   httpAsk,
   httpGet,
+  leaderIn,
   readMetric,
 } from './http-client.ts';
 import { nodesOf, withNodes } from './http-nodes.ts';

@@ -5,8 +5,8 @@ import { EXIT, errorRow, type Failure, isErrorCode } from '../base/errors.ts';
 import { type Access, ANONYMOUS, basicOf, tlsFailureOf, tlsOptionsOf } from '../client/access.ts';
 import type { Address } from '../client/address.ts';
 import type { Endpoint } from '../client/endpoints.ts';
-import { readAddress } from '../core/roster/record.ts';
 import { reasonOf as socketReasonOf } from '../client/socket-error.ts';
+import { readAddress } from '../core/roster/record.ts';
 
 const HTTP_PORT_OFFSET = 2000;
 const PORT_MAX = 65_535;
@@ -99,7 +99,8 @@ export async function httpGet(
 
 /** The HTTP addresses of the members that an answer names in `addresses`. */
 export function httpAddressesIn({ addresses }: { readonly addresses?: unknown }): Address[] {
-  const clients = Array.isArray(addresses) ? addresses.flatMap((it) => readAddress(`${it}`) ?? []) : [];
+  if (!Array.isArray(addresses)) return [];
+  const clients = addresses.flatMap((text) => readAddress(`${text}`) ?? []);
   return clients.flatMap((client) => httpAddressOf(client) ?? []);
 }
 

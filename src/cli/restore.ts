@@ -206,7 +206,8 @@ async function configure(
       if ('status' in page && page.status === 200) return;
       const denial = 'status' in page ? denialIn(page) : null;
       if (denial !== null) throw new BackupError(denial.code, denial.detail);
-      if ('status' in page && candidates.length === nodes.length) candidates.push(...leaderIn(page));
+      const isNamed = candidates.length > nodes.length;
+      if ('status' in page && !isNamed) candidates.push(...leaderIn(page));
       reasons.push(
         `${addressText(node)}: ${'reason' in page ? page.reason : `HTTP ${page.status}`}`,
       );

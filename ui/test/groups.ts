@@ -12,13 +12,13 @@ const KEYS = 100;
 export function groupTests(site: Site): void {
   test('the pages show where the groups live, their keys and load, and those that are lost', async (t) => {
     const folder = join(site.cluster.folder, 'groups');
-    const argsOf = (flags: readonly string[], id: number) => [
-      ...['serve', ...flags, '--wal-dir', folder, '--zone', `rack-${id}`, ...FLAGS],
-    ];
+    const serve = ['serve', '--wal-dir', folder, ...FLAGS];
+    const argsOf = (own: readonly string[], id: number) => [...serve, ...own, `--zone=rack-${id}`];
     const cluster = await Cluster.boot({ name: 'groups', folder, argsOf }, false);
     const client = new ApexClient([cluster.address(1)], { timeoutMs: 180_000 });
-    t.after(() => client.close().then(() => cluster.close()));
-    const write = () => Promise.all(Array.from({ length: KEYS }, (_, at) => client.put(`${at}`, 'x')));
+    t.after(() => cluster.close());
+    const keys = Array.from({ length: KEYS }, (_, at) => `${at}`);
+    const write = () => Promise.all(keys.map((key) => client.put(key, 'x')));
     await write();
     const { groups } = await untilView(cluster, [1], 'a view', () => true);
     const [, second] = groups.filter(({ homes }) => homes[0] !== 1);
@@ -37,6 +37,7 @@ export function groupTests(site: Site): void {
       });
       await see(page, `rack-${lost}`);
 
+      await client.close();
       await cluster.end(lost, 'SIGKILL');
       await see(page, 'Some keys are not served');
       await until(async () => (await textOf(row.locator('.seat').nth(lost - 1))) === 'Down');

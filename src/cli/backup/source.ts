@@ -1,4 +1,7 @@
-/** Reads a running cluster over HTTP, at whichever node can answer. With several groups it finds the other members. */
+/**
+ * Reads a running cluster over HTTP, at whichever node can answer. With several groups it finds the
+ * other members.
+ */
 import http from 'node:http';
 import https from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -102,8 +105,8 @@ export class Source {
   /** The given ones first. */
   async #nodes(): Promise<Address[]> {
     const given = await allEndpointsOf(this.#addresses);
-    const isNew = (node: Address): boolean => !given.some((it) => addressText(it) === addressText(node));
-    return [...given, ...this.#named.filter(isNew)];
+    const names = given.map((node) => addressText(node));
+    return [...given, ...this.#named.filter((node) => !names.includes(addressText(node)))];
   }
 
   /**

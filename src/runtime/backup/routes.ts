@@ -72,10 +72,7 @@ export class BackupRoutes {
     const position = ofGroup('position', 'GET', (group) => this.#position(group));
     return [
       { path: BACKUP_PATH, methods: ['GET'], needs: 'backup', answer: () => this.#describe() },
-      {
-        ...position,
-        answer: (exchange, caller) => this.#askLeader(exchange) ?? position.answer(exchange, caller),
-      },
+      { ...position, answer: (it, caller) => this.#askLeader(it) ?? position.answer(it, caller) },
       { ...position, path: PEER_POSITION_PATH, needs: 'peer' },
       ofGroup('snapshot', 'POST', (...args) => this.#snapshot(...args)),
       ofGroup('log', 'GET', (...args) => this.#log(...args)),

@@ -36,9 +36,9 @@ export class Backups {
     return addressText(this.#lone.address(1));
   }
 
-  /** No node holds all groups, and the tools are given only this one. */
+  /** The tools are given only node 1, which holds half of the groups. */
   get #firstAddress(): string {
-    return this.#lab.addresses.at(-1)!;
+    return this.#lab.addressOf(1);
   }
 
   get #groups(): ApexClient {

@@ -17,8 +17,10 @@ export async function grow(lab: Lab): Promise<string> {
   await cluster.untilReady(lab.members, PATIENCE_MS);
   const view = await lab.untilSettled();
   await untilDropped(lab, lab.members);
-  const total = view.groups.reduce((sum, { bytes }) => sum + bytes, 0);
-  const shares = await Promise.all(lab.members.map(async (id) => (await bytesOn(lab, id)) / total));
+  // The data grows meanwhile, so the total comes from the same reading. Each byte is in it thrice.
+  const held = await Promise.all(lab.members.map((id) => bytesOn(lab, id)));
+  const total = held.reduce((sum, bytes) => sum + bytes) / view.replicas;
+  const shares = held.map((bytes) => bytes / total);
   const percent = shares.map((share) => Math.round(100 * share));
   assert(Math.max(...shares) <= SHARE_MAX, `the nodes hold [${percent}] % of the data`);
   const leads = view.nodes.map((node) => node.leads.length);

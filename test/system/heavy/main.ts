@@ -4,6 +4,7 @@
  *   commands     every row of the table, with its largest inputs and in long pipelines
  *   neighbour    measures a second client's longest wait beside heavy input, and beside `kv bench`
  *   fan-out      publishes to 10,000 subscribers, the largest messages, and past many or slow patterns
+ *   coordination full leases, indexes, and crowds of watchers, tracking clients and notified subscribers
  *   huge         collections of ten million elements: linear commands, a snapshot under writes, DEL
  *   appends      measures the nodes' CPU time for N and for 10 N APPENDs to one key
  *
@@ -22,6 +23,7 @@ import { Cluster } from '../harness/cluster.ts';
 import { CheckFailed, demand } from '../harness/verdict.ts';
 import { runAppends } from './appends.ts';
 import { runCommands } from './commands.ts';
+import { runCoordination } from './coordination.ts';
 import { runFanOut } from './fan-out.ts';
 import { runHuge } from './huge.ts';
 import { runNeighbour } from './neighbour.ts';
@@ -31,6 +33,7 @@ const TESTS = new Map([
   ['commands', runCommands],
   ['neighbour', runNeighbour],
   ['fan-out', runFanOut],
+  ['coordination', runCoordination],
   ['huge', runHuge],
   ['appends', runAppends],
 ]);

@@ -49,10 +49,13 @@ type Figures = Readonly<Record<string, number>>;
 async function inTurns(what: string, sides: readonly (() => Promise<Figures>)[]) {
   const samples: Figures[][] = sides.map(() => []);
   for (let round = 0; round <= Number(values.rounds); round++) {
-    console.error(`${what}: round ${round} of ${values.rounds}`);
     for (const side of round % 2 === 0 ? [0, 1] : [1, 0]) {
       const figures = await sides[side]!();
       if (round > 0) samples[side]!.push(figures);
+      const shown = Object.entries(figures).map(([name, figure]) => `${name} ${figure.toFixed(0)}`);
+      console.error(
+        `${what}, round ${round} of ${values.rounds}, side ${side + 1}: ${shown.join(', ')}`,
+      );
     }
   }
   return (name: string) => samples.map((side) => median(side.map((figures) => figures[name]!)));

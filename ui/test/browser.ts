@@ -5,13 +5,13 @@
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import axe from 'axe-core';
+import type axe from 'axe-core';
 import {
   type Browser,
   type BrowserContextOptions,
@@ -33,11 +33,24 @@ const LOOKS = [
   { name: 'dark', colorScheme: 'dark', size: DESKTOP },
   { name: 'light', colorScheme: 'light', size: DESKTOP },
 ] as const;
+/** The dark look differs from the light one only in its colours. */
+const COLOUR_RULES = ['color-contrast', 'link-in-text-block'];
+const AXE = readFileSync(new URL(import.meta.resolve('axe-core/axe.min.js')), 'utf8');
+/** Those that tests listen to. */
+const TAB_EVENTS = [
+  'console',
+  'pageerror',
+  'framenavigated',
+  'request',
+  'requestfinished',
+  'response',
+];
 const { APEX_UI_SHOTS } = process.env;
 
 /** Runs a script of the repository. Returns its output, whatever its exit status. */
 export async function run(script: string, ...args: string[]): Promise<string> {
-  const done = promisify(execFile)(process.execPath, [script, ...args], { cwd: ROOT });
+  const env = { NODE_COMPILE_CACHE: join(ROOT, 'node_modules/.cache/kv'), ...process.env };
+  const done = promisify(execFile)(process.execPath, [script, ...args], { cwd: ROOT, env });
   const { stdout, stderr } = await done.catch((error) => error);
   return stdout + stderr;
 }
@@ -50,10 +63,23 @@ export async function until(isReached: () => boolean | Promise<boolean>): Promis
   }
 }
 
+async function resetTab(page: Page, origins: ReadonlySet<string>): Promise<void> {
+  for (const event of TAB_EVENTS) page.removeAllListeners(event);
+  for (const other of page.context().pages()) if (other !== page) await other.close();
+  await page.goto('about:blank');
+  const session = await page.context().newCDPSession(page);
+  for (const origin of origins) {
+    await session.send('Storage.clearDataForOrigin', { origin, storageTypes: 'local_storage' });
+  }
+  await session.detach();
+}
+
 export class Site {
   readonly cluster: Cluster;
   readonly client: ApexClient;
   readonly #browser: Browser;
+  /** A new tab costs Chromium more time than most tests. */
+  readonly #spareTabs: Page[] = [];
 
   private constructor(cluster: Cluster, browser: Browser) {
     this.cluster = cluster;
@@ -79,24 +105,21 @@ export class Site {
     return run('src/main.ts', 'client', `${host}:${port}`, ...words);
   }
 
-  /** Runs `work` in a new tab. Every error in its console fails, except those that are expected. */
+  /**
+   * Runs `work` in a blank tab without stored data. Every error in its console fails, except those
+   * that are expected. With `options` it gets a profile of its own, and so an empty cache.
+   */
   async visit(
     work: (page: Page) => Promise<void>,
     expected: RegExp | null = null,
-    options: BrowserContextOptions = {},
+    options: BrowserContextOptions | null = null,
   ): Promise<void> {
-    const context = await this.#browser.newContext({
-      viewport: DESKTOP,
-      reducedMotion: 'reduce',
-      // The proxy's certificate is self-signed.
-      ignoreHTTPSErrors: true,
-      ...options,
-    });
-    context.setDefaultTimeout(TIMEOUT_MS);
-    const page = await context.newPage();
+    const page = (options === null ? this.#spareTabs.pop() : null) ?? (await this.#newTab(options));
     const errors: string[] = [];
+    const origins = new Set<string>();
     page.on('console', (message) => message.type() === 'error' && errors.push(message.text()));
     page.on('pageerror', (error) => errors.push(`${error.stack}`));
+    page.on('framenavigated', (frame) => origins.add(new URL(frame.url()).origin));
     try {
       await work(page);
       assert.deepEqual(
@@ -106,10 +129,24 @@ export class Site {
     } catch (error) {
       const text = await textOf(page.locator('body'));
       console.error(`${errors.join('\n')}\nThe page showed:\n${text.slice(0, 2000)}`);
+      await page.context().close();
       throw error;
-    } finally {
-      await context.close();
     }
+    if (options !== null) return await page.context().close();
+    await resetTab(page, origins);
+    this.#spareTabs.push(page);
+  }
+
+  async #newTab(options: BrowserContextOptions | null): Promise<Page> {
+    const context = await this.#browser.newContext({
+      viewport: DESKTOP,
+      reducedMotion: 'reduce',
+      // The proxy's certificate is self-signed.
+      ignoreHTTPSErrors: true,
+      ...options,
+    });
+    context.setDefaultTimeout(TIMEOUT_MS);
+    return await context.newPage();
   }
 
   async close(): Promise<void> {
@@ -128,15 +165,17 @@ export const see = (page: Page, text: string | RegExp) => page.getByText(text).f
 
 /** In both themes and on a phone: nothing is wider than the window, and axe finds nothing serious. */
 export async function checkView(page: Page, view: string): Promise<void> {
-  await page.evaluate(axe.source);
+  if (await page.evaluate("typeof axe === 'undefined'")) await page.evaluate(`${AXE};null`);
   for (const { name, colorScheme, size } of LOOKS) {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize(size);
     await page.locator(`html[data-theme=${colorScheme}]`).waitFor();
     // Charts follow the window's width a frame later.
     await until(() => page.evaluate('document.documentElement.scrollWidth <= innerWidth'));
+    const rules = colorScheme === 'dark' ? { runOnly: COLOUR_RULES } : {};
+    const options = JSON.stringify({ preload: false, resultTypes: ['violations'], ...rules });
     const violations: axe.Result[] = await page.evaluate(
-      "axe.run({ preload: false, resultTypes: ['violations'] }).then((all) => all.violations)",
+      `axe.run(${options}).then((all) => all.violations)`,
     );
     if (APEX_UI_SHOTS)
       await page.screenshot({ path: join(APEX_UI_SHOTS, `${view}-${name}.png`), fullPage: true });

@@ -29,21 +29,25 @@ async function underLoad({ client }: Site, work: () => Promise<void>): Promise<v
 
 export function clusterTests(site: Site): void {
   test('the first view is at most 300 kB, all from the node, and without the simulator', () =>
-    site.visit(async (page) => {
-      const loaded: Promise<[string, number]>[] = [];
-      page.on('requestfinished', (request) => {
-        loaded.push(request.sizes().then((sizes) => [request.url(), sizes.responseBodySize]));
-      });
-      await page.goto(site.url(1));
-      await see(page, 'The cluster can lose 1 node');
-      const files = await Promise.all(loaded);
-      const bytes = files.reduce((sum, [, size]) => sum + size, 0);
-      console.log(`first view: ${bytes} bytes in ${files.length} files`);
-      assert(bytes > 10_000 && bytes <= 300_000);
-      for (const [url] of files)
-        assert.match(url, /^http:\/\/127\.0\.0\.1:\d+\/(api\/|ui\/(?!worker))/);
-      await checkView(page, 'overview-idle');
-    }));
+    site.visit(
+      async (page) => {
+        const loaded: Promise<[string, number]>[] = [];
+        page.on('requestfinished', (request) => {
+          loaded.push(request.sizes().then((sizes) => [request.url(), sizes.responseBodySize]));
+        });
+        await page.goto(site.url(1));
+        await see(page, 'The cluster can lose 1 node');
+        const files = await Promise.all(loaded);
+        const bytes = files.reduce((sum, [, size]) => sum + size, 0);
+        console.log(`first view: ${bytes} bytes in ${files.length} files`);
+        assert(bytes > 10_000 && bytes <= 300_000);
+        for (const [url] of files)
+          assert.match(url, /^http:\/\/127\.0\.0\.1:\d+\/(api\/|ui\/(?!worker))/);
+        await checkView(page, 'overview-idle');
+      },
+      null,
+      {},
+    ));
 
   test('an open page causes no client connection and no request', () =>
     site.visit(async (page) => {

@@ -14,14 +14,22 @@ import { simulatorTests } from './simulator.ts';
 const site = await Site.open();
 after(() => site.close());
 
-suite('overview, ring, latency and logs', () => clusterTests(site));
+const IN_TURN = { concurrency: 1 };
+
+// These mostly wait, for a page's next update or for an election. So they run side by side.
+suite('clusters', { concurrency: 2 }, () => {
+  suite('the shared one', IN_TURN, () => {
+    suite('overview, ring, latency and logs', () => clusterTests(site));
+    suite('failing nodes', () => failureTests(site));
+  });
+  suite('their own', IN_TURN, () => {
+    suite('members', () => memberTests(site));
+    suite('login', () => loginTests(site));
+  });
+});
 suite('console', () => consoleTests(site));
 suite('collections', () => collectionTests(site));
 suite('live changes', () => changeTests(site));
 suite('behind nginx', () => proxyTests(site));
-suite('login', () => loginTests(site));
 suite('simulator', () => simulatorTests(site));
-suite('failing nodes', () => failureTests(site));
-suite('members', () => memberTests(site));
-// Last, because a million keys make restarts slow.
 suite('keys', () => keyTests(site));

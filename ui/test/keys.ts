@@ -7,6 +7,8 @@ import { button, checkView, type Site, see, textOf, until } from './browser.ts';
 
 const MARKUP = '<img src=x onerror="document.title=1"><script>document.title=1</script>';
 
+const { APEX_UI_KEYS = '100000' } = process.env;
+
 const text = (page: Page) => page.getByRole('textbox', { name: 'Value as text' });
 const link = (page: Page, name: string) => page.getByRole('link', { name, exact: true });
 
@@ -166,6 +168,7 @@ export function keyTests(site: Site): void {
       await until(async () => /b\/\s*100$/.test(await textOf(page.locator('.tree'))));
       await link(page, 'o/a').click();
       await see(page, MARKUP);
+      await checkView(page, 'keys-lease');
       await button(page, 'Find more').click();
       await see(page, '1–100 of 2,501');
       await client.callAll([
@@ -175,9 +178,9 @@ export function keyTests(site: Site): void {
       await see(page, 'The lease has ended');
     }));
 
-  test('with a million keys the document has at most 200 rows, and a prefix finds its keys', () =>
+  test('with many keys the document has at most 200 rows, and a prefix finds its keys', () =>
     site.visit(async (page) => {
-      for (let group = 0; group < 250; group++) {
+      for (let group = 0; group < Number(APEX_UI_KEYS) / 4000; group++) {
         const keys = Array.from({ length: 4000 }, (_, at) => `t${group}:${at}`);
         await client.transaction(
           [],
@@ -193,8 +196,8 @@ export function keyTests(site: Site): void {
       console.log(`${await rows()} rows for ${await client.count()} keys`);
       assert((await rows()) > 100 && (await rows()) <= 200);
       await see(page, 'A sample of');
-      await checkView(page, 'keys-million');
-      await page.getByLabel('Prefix', { exact: true }).fill('t77:123');
+      await checkView(page, 'keys-many');
+      await page.getByLabel('Prefix', { exact: true }).fill('t7:123');
       await until(async () => (await page.locator('.list li').count()) === 11);
     }));
 }

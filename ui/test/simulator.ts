@@ -58,37 +58,41 @@ export function simulatorTests(site: Site): void {
     }));
 
   test("a failing run's schedule opens at the failure", () =>
-    site.visit(async (page) => {
-      const out = join(site.cluster.folder, 'mutant');
-      assert.equal(await run('ui/build.ts', '--mutant', MUTANT, '--out', out), '');
-      const body = readFileSync(globSync(join(out, 'worker-*.js'))[0]!);
-      await page
-        .context()
-        .route('**/worker-*.js', (route) =>
-          route.fulfill({ body, contentType: 'text/javascript' }),
+    site.visit(
+      async (page) => {
+        const out = join(site.cluster.folder, 'mutant');
+        assert.equal(await run('ui/build.ts', '--mutant', MUTANT, '--out', out), '');
+        const body = readFileSync(globSync(join(out, 'worker-*.js'))[0]!);
+        await page
+          .context()
+          .route('**/worker-*.js', (route) =>
+            route.fulfill({ body, contentType: 'text/javascript' }),
+          );
+        await page.goto(site.url(1, 'simulator?seed=none'));
+        const open = (text: string) =>
+          page.getByLabel('Open schedule').setInputFiles({
+            name: 'run.json',
+            mimeType: 'application/json',
+            buffer: Buffer.from(text),
+          });
+        await open('not JSON');
+        await see(page, 'This is not a schedule file');
+        await open(`\ufeff${JSON.stringify({ seed: '1', nodes: 3, schedule: WHOLE_SCHEDULE })}`);
+        const printed = await run(
+          'sim/cli/main.ts',
+          '--seed',
+          '1',
+          '--nodes',
+          '3',
+          '--mutant',
+          MUTANT,
         );
-      await page.goto(site.url(1, 'simulator?seed=none'));
-      const open = (text: string) =>
-        page.getByLabel('Open schedule').setInputFiles({
-          name: 'run.json',
-          mimeType: 'application/json',
-          buffer: Buffer.from(text),
-        });
-      await open('not JSON');
-      await see(page, 'This is not a schedule file');
-      await open(`\ufeff${JSON.stringify({ seed: '1', nodes: 3, schedule: WHOLE_SCHEDULE })}`);
-      const printed = await run(
-        'sim/cli/main.ts',
-        '--seed',
-        '1',
-        '--nodes',
-        '3',
-        '--mutant',
-        MUTANT,
-      );
-      const [, checker, message] = /seed 1 {2}([\w-]+): (.*)/.exec(printed)!;
-      await see(page, `Seed 1 violates ${checker}`);
-      assert((await textOf(page.locator('.story [aria-current=step]'))).includes(message!));
-      await checkView(page, 'simulator-failure');
-    }));
+        const [, checker, message] = /seed 1 {2}([\w-]+): (.*)/.exec(printed)!;
+        await see(page, `Seed 1 violates ${checker}`);
+        assert((await textOf(page.locator('.story [aria-current=step]'))).includes(message!));
+        await checkView(page, 'simulator-failure');
+      },
+      null,
+      {},
+    ));
 }

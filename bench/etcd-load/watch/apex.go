@@ -2,18 +2,18 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
-	"io"
 	"net"
 	"strconv"
 )
 
 type apex struct{ leader, follower string }
 
-// A RESP value. Like etcd's client, the reader builds every event with its own key and value.
-type reply struct {
-	text  []byte
-	items []reply
+// Like etcd's client, the reader builds every event with its own key and value.
+type change struct {
+	revision   int
+	key, value []byte
 }
 
 type connection struct {
@@ -36,67 +36,99 @@ func (c connection) send(words ...string) {
 	check(err)
 }
 
-func (c connection) read() reply {
+// head reads the first line of a RESP value, and returns its kind and its number, if it has one.
+func (c connection) head() (kind byte, number int) {
 	line, err := c.reader.ReadSlice('\n')
 	check(err)
-	kind, rest := line[0], line[1:len(line)-2]
-	switch kind {
-	case '-':
-		check(fmt.Errorf("%s", rest))
-	case '+', '_':
-		return reply{}
+	if line[0] == '-' {
+		check(fmt.Errorf("%s", line[1:]))
 	}
-	number, err := strconv.Atoi(string(rest))
+	if line[0] != '+' {
+		for _, digit := range line[1 : len(line)-2] {
+			number = 10*number + int(digit-'0')
+		}
+	}
+	return line[0], number
+}
+
+// text reads a string or a null. The result is valid until the next read.
+func (c connection) text() []byte {
+	kind, length := c.head()
+	if kind != '$' {
+		return nil
+	}
+	text, err := c.reader.Peek(length + 2)
 	check(err)
-	switch kind {
-	case ':':
-		return reply{}
-	case '$':
-		text := make([]byte, number+2)
-		_, err := io.ReadFull(c.reader, text)
-		check(err)
-		return reply{text: text[:number]}
-	case '%':
-		number *= 2
+	_, err = c.reader.Discard(length + 2)
+	check(err)
+	return text[:length]
+}
+
+// skip passes over whole values.
+func (c connection) skip(values int) {
+	for ; values > 0; values-- {
+		switch kind, number := c.head(); kind {
+		case '$':
+			_, err := c.reader.Discard(number + 2)
+			check(err)
+		case '*':
+			values += number
+		case '%':
+			values += 2 * number
+		}
 	}
-	items := make([]reply, number)
-	for at := range items {
-		items[at] = c.read()
+}
+
+func (c connection) changes() []change {
+	_, count := c.head()
+	changes := make([]change, count)
+	for at := range changes {
+		c.head()
+		c.text()
+		_, changes[at].revision = c.head()
+		changes[at].key = bytes.Clone(c.text())
+		c.text()
+		changes[at].value = bytes.Clone(c.text())
 	}
-	return reply{items: items}
+	return changes
 }
 
 func (a apex) writer() func(key, value string) {
 	c := dialApex(a.leader)
 	return func(key, value string) {
 		c.send("SET", key, value)
-		c.read()
+		c.skip(1)
 	}
 }
 
 func (a apex) watch(count int, event func(value []byte)) {
 	c := dialApex(a.follower)
 	c.send("HELLO", "3")
-	c.read()
+	c.skip(1)
 	for id := range count {
 		c.send("CHANGES", "WATCH", strconv.Itoa(id), "PREFIX", prefix)
 	}
 	started := make(chan struct{})
 	go func() {
 		for {
-			push := c.read().items
-			if len(push) == 0 {
+			kind, length := c.head()
+			if kind != '>' {
 				continue
 			}
-			switch string(push[2].text) {
+			c.skip(2)
+			switch string(c.text()) {
 			case "start":
+				c.skip(1)
 				started <- struct{}{}
 			case "events":
-				for _, each := range push[5].items {
-					event(each.items[4].text)
+				c.skip(2)
+				for _, each := range c.changes() {
+					event(each.value)
 				}
 			case "end":
-				check(fmt.Errorf("%s %s", push[3].text, push[4].text))
+				check(fmt.Errorf("the watch has ended with %s", c.text()))
+			default:
+				c.skip(length - 3)
 			}
 		}
 	}()

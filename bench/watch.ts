@@ -1,5 +1,5 @@
 /**
- * node bench/watch.ts [--rounds N] [--writes N] [--ops N] [--only latency,fan-out,history]: watches
+ * node bench/watch.ts [--rounds N] [--writes N] [--ops N] [--only fan-out,latency,history]: watches
  * beside etcd, and what the history costs. It exits with 1 if a figure misses its limit.
  *
  * Three nodes of each get the same load in turns, from one Go program (bench/etcd-load/watch). It
@@ -31,7 +31,7 @@ const { values } = parseArgs({
     rounds: { type: 'string', default: '5' },
     writes: { type: 'string', default: '2000' },
     ops: { type: 'string', default: '1000000' },
-    only: { type: 'string', default: 'latency,fan-out,history' },
+    only: { type: 'string', default: 'fan-out,latency,history' },
   },
 });
 const parts = values.only.split(',');
@@ -85,15 +85,15 @@ async function besideEtcd(folder: string): Promise<string[][]> {
       () => load('etcd', etcd.endpoints(), flags),
     ]);
   const rows = [['', 'APEX-KV', 'etcd', 'ratio']];
-  if (parts.includes('latency')) {
-    const of = await compare('latency', '-pause 1ms');
-    rows.push(row('write to event, p50 µs', of('p50us')));
-    rows.push(row('write to event, p99 µs', of('p99us'), (ratio) => ratio <= 1));
-  }
   if (parts.includes('fan-out')) {
     const of = await compare('fan-out', '-watchers 1000 -connections 50 -writers 50');
     const holds = (ratio: number): boolean => ratio >= FAN_OUT_RATIO_MIN;
     rows.push(row('1,000 watchers, events a second', of('eventsPerSecond'), holds));
+  }
+  if (parts.includes('latency')) {
+    const of = await compare('latency', '-pause 1ms');
+    rows.push(row('write to event, p50 µs', of('p50us')));
+    rows.push(row('write to event, p99 µs', of('p99us'), (ratio) => ratio <= 1));
   }
   return rows;
 }

@@ -29,9 +29,24 @@ async function ioredis(name) {
   return (key, value) => redis.set(key, value);
 }
 
-async function connectNodeRedis() {
+async function connectNodeRedis(options = {}) {
   const { createClient } = await import('redis');
-  return await createClient({ url, RESP: 3 }).on('error', ignore).connect();
+  return await createClient({ url, RESP: 3, ...options })
+    .on('error', ignore)
+    .connect();
+}
+
+/** Entries never expire, so only an invalidation makes the client read again. */
+async function checkCache(writer) {
+  const { BasicClientSideCache } = await import('redis');
+  const clientSideCache = new BasicClientSideCache({ ttl: 0 });
+  const reader = await connectNodeRedis({ clientSideCache });
+  await writer.set(own('cached'), 'old');
+  while (clientSideCache.stats().hitCount === 0)
+    assert.equal(await reader.get(own('cached')), 'old');
+  await writer.set(own('cached'), 'new');
+  while ((await reader.get(own('cached'))) !== 'new') await sleep(10);
+  reader.destroy();
 }
 
 async function nodeRedis() {
@@ -46,6 +61,7 @@ async function nodeRedis() {
   await other.incr(own('a'));
   await assert.rejects(redis.multi().set(own('a'), 'lost').exec(), WatchError);
   assert.deepEqual(await redis.multi().get(own('a')).expire(own('a'), 3600).exec(), ['2', 1]);
+  await checkCache(other);
   other.destroy();
   return (key, value) => redis.set(key, value);
 }

@@ -10,6 +10,10 @@ export const HOST = '127.0.0.1';
 const LOWEST = 20_000;
 const HIGHEST = 29_900;
 const TRIES_MAX = 1000;
+const RECENT_MAX = 300;
+
+/** A port is unbound until its node listens, so clusters that run side by side must not share it. */
+const recent: number[] = [];
 
 /** `taken` are those given out before; the new one is added. */
 export function freePort(taken: Set<number>): Promise<number> {
@@ -21,10 +25,13 @@ export async function freePorts(count: number, taken: Set<number>): Promise<numb
   for (let tries = 0; tries < TRIES_MAX; tries++) {
     const first = LOWEST + Math.floor(Math.random() * (HIGHEST - LOWEST));
     const row = Array.from({ length: count }, (_, at) => first + at);
-    if (row.some((port) => wantedBy(port).some((one) => taken.has(one)))) continue;
+    const wanted = row.flatMap(wantedBy);
+    if (wanted.some((port) => taken.has(port) || recent.includes(port))) continue;
     const areFree = await Promise.all(row.map(isFree));
     if (!areFree.every(Boolean)) continue;
-    for (const port of row) for (const one of wantedBy(port)) taken.add(one);
+    for (const port of wanted) taken.add(port);
+    recent.push(...wanted);
+    recent.splice(0, recent.length - RECENT_MAX);
     return first;
   }
   throw new Error('no free ports');

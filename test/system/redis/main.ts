@@ -48,47 +48,51 @@ const seed = Number(values.seed);
 const commands = Number(values.commands);
 const levels = values.level === undefined ? LEVELS : [Number(values.level)];
 
-let booted: Promise<Cluster> | undefined;
+const booted = new Map<number, Promise<Cluster>>();
 
-/** The cluster at the highest level, which the parts use in turn. */
-function shared(): Promise<Cluster> {
-  booted ??= Cluster.boot({ name: 'redis', folder, size: Number(values.nodes) }, false);
-  return booted;
+/** The clusters that the parts use in turn. */
+function shared(level = FEATURE_LEVEL_MAX): Promise<Cluster> {
+  if (!booted.has(level)) booted.set(level, bootAt(level));
+  return booted.get(level)!;
 }
 
 /** A new cluster forms at the highest level. One that opens a release's data stays at its level. */
 async function bootAt(level: number): Promise<Cluster> {
   const at = { name: 'redis', folder: mkdtempSync(join(folder, `level-${level}-`)) };
+  if (level === FEATURE_LEVEL_MAX) {
+    // These parts compare replies, mostly one round trip at a time. They need not wait for a disk.
+    const own = ['--wal-dir', at.folder, '--durability', 'unsafe'];
+    const argsOf = (flags: readonly string[]) => ['serve', ...flags, ...own];
+    return await Cluster.boot({ ...at, size: Number(values.nodes), argsOf }, false);
+  }
   await unpackReleasedData(RELEASES.find((it) => it.featureLevel === level)!, at.folder);
   return await Cluster.boot(at, false);
 }
 
 /** Each level mostly waits for round trips, so they run together. */
 async function differentials(): Promise<string> {
-  const newest = levels.includes(FEATURE_LEVEL_MAX) ? await shared() : null;
-  const older = levels.includes(TRANSACTIONS_LEVEL) ? await bootAt(TRANSACTIONS_LEVEL) : null;
-  const runs = levels.map((level, at) => {
-    const plan = { seed, level, commands: at === 0 ? commands : commands / 2 };
-    return differential(level === FEATURE_LEVEL_MAX ? newest! : older!, plan);
-  });
+  const clusters = await Promise.all(levels.map((level) => shared(level)));
+  const runs = levels.map((level, at) =>
+    differential(clusters[at]!, { seed, level, commands: at === 0 ? commands : commands / 2 }),
+  );
   await Promise.allSettled(runs);
-  await older?.close();
   return (await Promise.all(runs)).join('; ');
 }
 
 async function collectionImports(): Promise<string> {
-  const older = await bootAt(TRANSACTIONS_LEVEL);
+  const older = await shared(TRANSACTIONS_LEVEL);
+  booted.delete(TRANSACTIONS_LEVEL);
   const refused = await importBelowLevel(older).finally(() => older.close());
   return `${await importCollections(await shared())}; ${refused}`;
 }
 
 const PARTS = new Map<string, () => Promise<string>>([
   ['differential', differentials],
+  ['import-collections', collectionImports],
   ['pubsub', () => shared().then((it) => pubSubDifferential(it, seed, commands / PER_PUBSUB_STEP))],
   ['changes', () => shared().then((it) => changesDifferential(it, seed, commands / PER_CHANGE))],
   ['lua', () => shared().then((it) => luaDifferential(it, seed, commands * SCRIPTS_PER_COMMAND))],
   ['import', () => shared().then(importFromRedis)],
-  ['import-collections', collectionImports],
   ['import-setups', () => shared().then(importFromSetups)],
   ['exporter', () => shared().then(exporter)],
   ['haproxy', () => behindHaproxy(folder)],
@@ -139,7 +143,7 @@ await Promise.all([
   runInTurn(names.filter((name) => !WITH_OWN_CLUSTER.includes(name))),
   runInTurn(names.filter((name) => WITH_OWN_CLUSTER.includes(name))),
 ]);
-await (await booted)?.close();
+for (const cluster of booted.values()) await (await cluster).close();
 if (failed === 0) rmSync(folder, { recursive: true });
 else console.log(`The nodes' logs are in ${folder}.`);
 console.log(`${names.length - failed} passed, ${failed} failed`);

@@ -3,7 +3,8 @@
  * beside etcd, and what the history costs. It exits with 1 if a figure misses its limit.
  *
  * Three nodes of each get the same load in turns, from one Go program (bench/etcd-load/watch). It
- * writes at the leader and watches at a follower. Figures are medians over the rounds.
+ * writes at the leader and watches at a follower. Figures are medians over the rounds, and a ratio
+ * compares the two runs of one round.
  */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
@@ -45,7 +46,7 @@ if (missing !== null) {
 
 type Figures = Readonly<Record<string, number>>;
 
-/** The medians of each side. Round 0 lets V8 compile, and does not count. */
+/** The figures of each side and round. Round 0 lets V8 compile, and does not count. */
 async function inTurns(what: string, sides: readonly (() => Promise<Figures>)[]) {
   const samples: Figures[][] = sides.map(() => []);
   for (let round = 0; round <= Number(values.rounds); round++) {
@@ -58,14 +59,14 @@ async function inTurns(what: string, sides: readonly (() => Promise<Figures>)[])
       );
     }
   }
-  return (name: string) => samples.map((side) => median(side.map((figures) => figures[name]!)));
+  return (name: string) => samples.map((side) => side.map((figures) => figures[name]!));
 }
 
-function row(title: string, [ours, theirs]: number[], holds?: (ratio: number) => boolean) {
-  const ratio = ours! / theirs!;
+function row(title: string, [ours, theirs]: number[][], holds?: (ratio: number) => boolean) {
+  const ratio = median(ours!.map((figure, round) => figure / theirs![round]!));
   const isMissed = holds?.(ratio) === false;
   if (isMissed) process.exitCode = 1;
-  const figures = [ours!, theirs!].map((figure) => figure.toFixed(0));
+  const figures = [ours!, theirs!].map((side) => median(side).toFixed(0));
   return [title, ...figures, ratio.toFixed(2), isMissed ? 'MISSED' : ''];
 }
 

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"bytes"
 	"fmt"
 	"net"
 	"strconv"
@@ -10,7 +9,7 @@ import (
 
 type apex struct{ leader, follower string }
 
-// Like etcd's client, the reader builds every event with its own key and value.
+// Like etcd's client, the reader copies every event's key and value out of its buffer.
 type change struct {
 	revision   int
 	key, value []byte
@@ -82,13 +81,21 @@ func (c connection) skip(values int) {
 func (c connection) changes() []change {
 	_, count := c.head()
 	changes := make([]change, count)
+	var kept []byte
+	keep := func(text []byte) []byte {
+		if cap(kept)-len(kept) < len(text) {
+			kept = make([]byte, 0, count*len(text)*4)
+		}
+		kept = append(kept, text...)
+		return kept[len(kept)-len(text):]
+	}
 	for at := range changes {
 		c.head()
 		c.text()
 		_, changes[at].revision = c.head()
-		changes[at].key = bytes.Clone(c.text())
+		changes[at].key = keep(c.text())
 		c.text()
-		changes[at].value = bytes.Clone(c.text())
+		changes[at].value = keep(c.text())
 	}
 	return changes
 }

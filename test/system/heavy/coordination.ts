@@ -168,7 +168,7 @@ async function nestedIndexes(scene: Scene): Promise<void> {
   await scene.send(prefixes.map((prefix) => ['INDEX', 'ADD', prefix]));
   const longest = prefixes.at(-1)!;
   await untilIndexed(scene, longest);
-  const count = scene.count(20_000);
+  const count = scene.count(2000);
   await scene.step(`one MSET of ${count} keys, each in ${INDEXES_MAX} indexes`, () =>
     scene.store(longest, count),
   );

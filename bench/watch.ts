@@ -35,6 +35,7 @@ const { values } = parseArgs({
     only: { type: 'string', default: 'fan-out,latency,history' },
   },
 });
+const writes = Number(values.writes);
 const parts = values.only.split(',');
 const needsEtcd = parts.includes('latency') || parts.includes('fan-out');
 const addon = nativeLoad();
@@ -77,7 +78,7 @@ async function besideEtcd(folder: string): Promise<string[][]> {
   const ours = cleanup.adopt(await Servers.start(options), (it) => it.stop());
   const etcd = cleanup.adopt(await startEtcdNodes(folder), (it) => it.stop());
   const load = async (system: string, endpoints: string, flags: string): Promise<Figures> => {
-    const args = `-system ${system} -endpoints ${endpoints} -writes ${values.writes} ${flags}`;
+    const args = `-system ${system} -endpoints ${endpoints} ${flags}`;
     return JSON.parse((await promisify(execFile)(program, args.split(' '))).stdout);
   };
   const compare = (what: string, flags: string) =>
@@ -87,12 +88,12 @@ async function besideEtcd(folder: string): Promise<string[][]> {
     ]);
   const rows = [['', 'APEX-KV', 'etcd', 'ratio']];
   if (parts.includes('fan-out')) {
-    const of = await compare('fan-out', '-watchers 1000 -connections 50 -writers 50');
+    const of = await compare('fan-out', `-writes ${3 * writes} -watchers 1000 -connections 50 -writers 50`);
     const holds = (ratio: number): boolean => ratio >= FAN_OUT_RATIO_MIN;
     rows.push(row('1,000 watchers, events a second', of('eventsPerSecond'), holds));
   }
   if (parts.includes('latency')) {
-    const of = await compare('latency', '-pause 1ms');
+    const of = await compare('latency', `-writes ${writes} -pause 1ms`);
     rows.push(row('write to event, p50 µs', of('p50us')));
     rows.push(row('write to event, p99 µs', of('p99us'), (ratio) => ratio <= 1));
   }

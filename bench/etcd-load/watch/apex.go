@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"fmt"
 	"net"
 	"strconv"
@@ -17,16 +16,18 @@ type change struct {
 
 type connection struct {
 	net.Conn
-	reader *bufio.Reader
+	buffer []byte
+	// unread is the part of buffer that is received and not yet parsed.
+	unread []byte
 }
 
-func dialApex(address string) connection {
+func dialApex(address string) *connection {
 	socket, err := net.Dial("tcp", address)
 	check(err)
-	return connection{socket, bufio.NewReaderSize(socket, 64*1024)}
+	return &connection{Conn: socket, buffer: make([]byte, 64*1024)}
 }
 
-func (c connection) send(words ...string) {
+func (c *connection) send(words ...string) {
 	request := fmt.Appendf(nil, "*%d\r\n", len(words))
 	for _, word := range words {
 		request = fmt.Appendf(request, "$%d\r\n%s\r\n", len(word), word)
@@ -35,41 +36,55 @@ func (c connection) send(words ...string) {
 	check(err)
 }
 
-// head reads the first line of a RESP value, and returns its kind and its number, if it has one.
-func (c connection) head() (kind byte, number int) {
-	line, err := c.reader.ReadSlice('\n')
+func (c *connection) receive() {
+	kept := copy(c.buffer, c.unread)
+	count, err := c.Read(c.buffer[kept:])
 	check(err)
-	if line[0] == '-' {
-		check(fmt.Errorf("%s", line[1:]))
-	}
-	if line[0] != '+' {
-		for _, digit := range line[1 : len(line)-2] {
-			number = 10*number + int(digit-'0')
+	c.unread = c.buffer[:kept+count]
+}
+
+// head reads the first line of a RESP value, and returns its kind and its number, if it has one.
+func (c *connection) head() (kind byte, number int) {
+	for ; ; c.receive() {
+		line := c.unread
+		number = 0
+		for at := 1; at+1 < len(line); at++ {
+			if line[at] != '\r' {
+				number = 10*number + int(line[at]-'0')
+				continue
+			}
+			if line[0] == '-' {
+				check(fmt.Errorf("%s", line[1:at]))
+			}
+			c.unread = line[at+2:]
+			return line[0], number
 		}
 	}
-	return line[0], number
+}
+
+func (c *connection) body(length int) []byte {
+	for len(c.unread) < length+2 {
+		c.receive()
+	}
+	text := c.unread[:length]
+	c.unread = c.unread[length+2:]
+	return text
 }
 
 // text reads a string or a null. The result is valid until the next read.
-func (c connection) text() []byte {
-	kind, length := c.head()
-	if kind != '$' {
-		return nil
+func (c *connection) text() []byte {
+	if kind, length := c.head(); kind == '$' {
+		return c.body(length)
 	}
-	text, err := c.reader.Peek(length + 2)
-	check(err)
-	_, err = c.reader.Discard(length + 2)
-	check(err)
-	return text[:length]
+	return nil
 }
 
 // skip passes over whole values.
-func (c connection) skip(values int) {
+func (c *connection) skip(values int) {
 	for ; values > 0; values-- {
 		switch kind, number := c.head(); kind {
 		case '$':
-			_, err := c.reader.Discard(number + 2)
-			check(err)
+			c.body(number)
 		case '*':
 			values += number
 		case '%':
@@ -78,7 +93,7 @@ func (c connection) skip(values int) {
 	}
 }
 
-func (c connection) changes() []change {
+func (c *connection) changes() []change {
 	_, count := c.head()
 	changes := make([]change, count)
 	var kept []byte

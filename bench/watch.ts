@@ -88,7 +88,10 @@ async function besideEtcd(folder: string): Promise<string[][]> {
     ]);
   const rows = [['', 'APEX-KV', 'etcd', 'ratio']];
   if (parts.includes('fan-out')) {
-    const of = await compare('fan-out', `-writes ${3 * writes} -watchers 1000 -connections 50 -writers 50`);
+    const of = await compare(
+      'fan-out',
+      `-writes ${3 * writes} -watchers 1000 -connections 50 -writers 50`,
+    );
     const holds = (ratio: number): boolean => ratio >= FAN_OUT_RATIO_MIN;
     rows.push(row('1,000 watchers, events a second', of('eventsPerSecond'), holds));
   }

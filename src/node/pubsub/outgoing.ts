@@ -2,7 +2,6 @@
  * The pushes that wait for their connections. Subscribers share a message's bytes, and each gets
  * all that has gathered for it in one piece.
  */
-import { copyBytes } from '../../base/copy.ts';
 import { Arena } from '../../core/arena.ts';
 import { type Budget, WORK } from '../../core/budget.ts';
 import type { Connections } from '../clients/connections.ts';
@@ -74,7 +73,7 @@ export function joinPieces(arena: Arena, pieces: readonly Uint8Array[]): readonl
   for (const piece of pieces) {
     if (piece.length < LARGE_PIECE_BYTES) {
       const at = arena.reserve(piece.length);
-      copyBytes(arena.bytes, at, piece, 0, piece.length);
+      arena.bytes.set(piece, at);
       continue;
     }
     if (arena.pendingBytes > 0) joined.push(arena.take());

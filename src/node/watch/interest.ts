@@ -32,6 +32,8 @@ export interface Batch {
   /** False: the next batch has more of that revision. */
   readonly isWhole: boolean;
   readonly work: number;
+  /** Its last push without the watcher's own head, and the cursor in that. */
+  frame: { readonly revisions: readonly number[]; readonly bytes: Uint8Array } | null;
 }
 
 /** What a batch is made with. */
@@ -106,7 +108,8 @@ export class Interest implements Named {
       revision = record.revision;
     }
     work += 2 * out.mark;
-    return { from, to, count, bytes: out.arena.take(), group, revision, isWhole, work };
+    const bytes = out.arena.take();
+    return { from, to, count, bytes, group, revision, isWhole, work, frame: null };
   }
 
   #covers(record: HistoryReader): boolean {

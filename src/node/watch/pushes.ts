@@ -11,9 +11,10 @@ export const cursorOf = ({ cluster }: NodeState, revisions: readonly number[]): 
   cursorText(cluster!, revisions);
 
 /** `more`: how many elements follow the name. */
-function begin({ watch: { out } }: NodeState, { head }: Watcher, name: string, more: number) {
+function begin({ watch: { out } }: NodeState, { request }: Watcher, name: string, more: number) {
   out.push(3 + more);
-  out.raw(head);
+  out.string('watch');
+  out.string(request.id);
   out.string(name);
   return out;
 }
@@ -34,14 +35,31 @@ export function pushProgress(node: NodeState, watcher: Watcher, ageMs: number): 
   return finish(node, watcher, out);
 }
 
+/** Watchers that share a batch and a cursor need no bytes of their own. */
 export function pushEvents(node: NodeState, watcher: Watcher, batch: Batch): number {
-  const out = begin(node, watcher, 'events', 3);
+  const { outlet, revisions } = watcher;
+  const { outlets } = node.watch.watchers;
+  watcher.eventsHead ??= begin(node, watcher, 'events', 3).arena.take().slice();
+  if (batch.frame === null || !areEqual(batch.frame.revisions, revisions)) {
+    batch.frame = { revisions: [...revisions], bytes: frameOf(node, batch, revisions) };
+  }
+  node.watch.events += batch.count;
+  return outlets.add(outlet, watcher.eventsHead) + outlets.add(outlet, batch.frame.bytes);
+}
+
+function areEqual(left: readonly number[], right: readonly number[]): boolean {
+  for (let group = 0; group < left.length; group++) if (left[group] !== right[group]) return false;
+  return true;
+}
+
+function frameOf(node: NodeState, batch: Batch, revisions: readonly number[]): Uint8Array {
+  const { out } = node.watch;
   out.integer(batch.group);
-  if (batch.isWhole) out.string(cursorOf(node, watcher.revisions));
+  if (batch.isWhole) out.string(cursorOf(node, revisions));
   else out.null();
   out.array(batch.count);
-  node.watch.events += batch.count;
-  return finish(node, watcher, out) + node.watch.watchers.outlets.add(watcher.outlet, batch.bytes);
+  out.copy(batch.bytes, 0, batch.bytes.length);
+  return out.arena.take();
 }
 
 /** Removes the watcher too. */

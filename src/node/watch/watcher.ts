@@ -6,8 +6,8 @@ import type { Outlet } from './outlets.ts';
 export class Watcher {
   readonly outlet: Outlet;
   readonly request: WatchRequest;
-  /** The first two elements of its pushes. */
-  readonly head: string;
+  /** The start of its pushes of events, once it has had one. */
+  eventsHead: Uint8Array | null = null;
   /** Null until it has started. */
   interest: Interest | null = null;
   hasEnded = false;
@@ -24,7 +24,6 @@ export class Watcher {
   constructor(outlet: Outlet, request: WatchRequest) {
     this.outlet = outlet;
     this.request = request;
-    this.head = `$5\r\nwatch\r\n$${request.id.length}\r\n${request.id}\r\n`;
   }
 
   /** What it counts towards the limit. */

@@ -19,10 +19,10 @@ const ENGINE_SEEDS = '5..7';
 const ENGINES = ['node', 'scripts/engines/main.ts', '--seeds', ENGINE_SEEDS] as const;
 
 /** The full minutes of the mirrors, the counters, the locks and the rollout are on demand. */
-const CLIENT_CHECKS =
-  'tests corpus secure pubsub install snippets counters locks kv-lock rollout --seconds 9'.split(
-    ' ',
-  );
+const CLIENT_CHECKS = [
+  ...['tests', 'install', 'snippets', 'corpus', 'counters', 'locks', 'kv-lock'],
+  ...['secure', 'pubsub', 'restore', 'rollout', '--seconds', '9'],
+];
 
 /** Twenty kills and the default budget are on demand. */
 const SCRIPT_CHECKS = ['--kills', '3', '--budget', '200k'];

@@ -94,7 +94,8 @@ export const LOCKS: Script[] = [
     async run({ server, open }) {
       const client = await open({ backoffMaxMs: 10 });
       let fate = answer('_\r\n');
-      const verbs = serveLeases(server, () => fate);
+      const first = [fate, fate, refuse('RESTORING')];
+      const verbs = serveLeases(server, () => first.shift() ?? fate);
       const untilGrants = (count: number) => until(`${count} grants`, () => verbs.length >= count);
       const locked = later(client.expect(lock('a'), 7));
       await untilGrants(2);
@@ -105,14 +106,15 @@ export const LOCKS: Script[] = [
       await sleep(400);
       assert.equal(verbs.length, 2);
       server.subscribers[0]!.send(events(4, ['expire', 4, 'a', null, null]));
-      await untilGrants(3);
+      // It outlasts the refusal.
+      await untilGrants(4);
       // The release may have been in the gap.
       fate = TOKEN;
       server.subscriberRule = (words) =>
         words.includes('AFTER') ? `+OK\r\n${watchPush('end', 'COMPACTED', 'No.')}` : undefined;
       server.subscribers[0]!.socket.end();
       await locked;
-      assert.equal(verbs.length, 4);
+      assert.equal(verbs.length, 5);
       await until('the watch is closed', () => server.sockets.size === 1);
       await client.expect(RELEASE, true);
     },

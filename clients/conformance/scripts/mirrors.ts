@@ -191,6 +191,7 @@ export const MIRRORS: Script[] = [
       );
       const acknowledgedAt: number[] = [];
       while (isKilling) {
+        const began = performance.now();
         await write(client, prefix, acknowledgedAt.length);
         const askedAt = performance.now();
         acknowledgedAt.push(askedAt);
@@ -204,7 +205,8 @@ export const MIRRORS: Script[] = [
           left! >= promised,
           `the mirror has ${left} rounds, but its freshness promises ${promised}`,
         );
-        await sleep(100);
+        // On a busy machine, the writers leave a killed node time to start.
+        await sleep(Math.min(1000, 50 + 2 * (performance.now() - began)));
       }
       await kills;
       // The last keys with a time to live must be gone before the two are compared.

@@ -1,4 +1,5 @@
 /** While a restore fills a node, calls end with RESTORING. Mirrors and observers outlast it. */
+import assert from 'node:assert/strict';
 import { PATIENT } from '../../../clients/conformance/runner/corpus.ts';
 import { type Client, hex, later } from '../../../clients/conformance/runner/driver.ts';
 import { call, get, increment, until } from '../../../clients/conformance/runner/script.ts';
@@ -27,21 +28,21 @@ export async function restore(run: Run): Promise<void> {
       await all((it) => it.must({ op: 'mirror', prefix: '' }));
       await all((it) => it.expect(OBSERVE, null));
       await admin.call(['BACKUP', 'BEGIN', 0, 'attempt', 2 ** 47]);
-      const [, , token] = (await admin.callAll([
+      await admin.callAll([
         ['BACKUP', 'FILL', 0, 'attempt'],
         ['SET', 'key', 'restored'],
-        ['LEASE', 'GRANT', 'leader', 3_600_000, 'VALUE', 'old'],
-      ]))!;
-      const observed = later(all((it) => it.expect(OBSERVE, { token, value: hex('old') })));
+      ]);
+      const observed = later(Promise.all(clients.map((it) => it.must(OBSERVE))));
       for (const refused of REFUSED) await all((it) => it.expect(refused, 'RESTORING not-applied'));
-      await all((it) =>
-        until('the client tries again', async () => {
-          const refusals = (await it.events('call')).filter(({ code }) => code === 'RESTORING');
-          return refusals.length > REFUSED.length + 1;
-        }),
-      );
       await admin.call(['BACKUP', 'END', 0, 'attempt']);
-      await observed;
+      await using lock = await admin.lock('leader', {
+        ttlMs: 10 * PATIENT.timeoutMs,
+        value: 'new',
+      });
+      assert(lock.token > 2 ** 47, 'the token is below the restored revision');
+      for (const seen of await observed) {
+        assert.deepEqual(seen, { token: lock.token, value: hex('new') });
+      }
       await all((it) => it.expect(get('key'), 'restored'));
       await all((it) =>
         until('the mirror has the key', async () => {

@@ -203,6 +203,8 @@ export class Cluster {
   /** Starts nodes that have ended, and waits until the whole cluster is ready. */
   async bringBack(...ids: number[]): Promise<void> {
     for (const id of ids) this.start(id);
+    // Polling the others meanwhile would take the CPU that these need to start.
+    await this.untilReady(ids, BOOT_WITHIN_MS);
     await this.untilReady(this.ids, BOOT_WITHIN_MS);
   }
 

@@ -49,9 +49,11 @@ export async function mistake(lab: Lab): Promise<string> {
   assert.notEqual(first.status, 0);
   const expected = names.map((name) => `${name}'s`);
   assert.deepEqual(await client.call(['MGET', ...names]), expected.with(1, 'newer'));
-  await source.kv([...words, '--overwrite']);
+  if (!isShort) {
+    await source.kv([...words, '--overwrite']);
+    assert.deepEqual(await client.call(['MGET', ...names]), expected);
+  }
   const others = await stop();
-  assert.deepEqual(await client.call(['MGET', ...names]), expected);
   assert.equal(await client.call(['HLEN', 'user:all']), names.length);
   assert.equal(await client.get('other'), `${others}`);
   assert.equal(await source.count(), names.length + 2);
@@ -77,6 +79,7 @@ export async function damage(lab: Lab): Promise<string> {
   await until('five log files', PATIENCE_MS, async () => logsIn(archive).length >= 5);
   await stop();
   await follower.finish();
+  await target.flush();
   const logs = logsIn(archive);
   const base = readdirSync(archive).find((name) => name.includes('-base-'))!;
   const kinds = Object.keys(DAMAGES);

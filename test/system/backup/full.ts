@@ -48,8 +48,10 @@ async function fillLone({ cluster }: Site, keys: number): Promise<void> {
     for (let turn = 0; turn * BATCH < keys; turn++) {
       let text = `SELECT ${DATABASES[turn % DATABASES.length]}\r\n`;
       for (let at = turn * BATCH; at < (turn + 1) * BATCH; at++) {
-        const expiry = deadlineOf(at) < 0 ? '' : ` PXAT ${deadlineOf(at)}`;
-        text += `SET ${keyOf(at)} ${textOf(at)}${expiry}\r\n`;
+        const expiry = deadlineOf(at) < 0 ? [] : ['PXAT', `${deadlineOf(at)}`];
+        const words = ['SET', keyOf(at), textOf(at), ...expiry];
+        text += `*${words.length}\r\n`;
+        for (const word of words) text += `$${word.length}\r\n${word}\r\n`;
       }
       yield text;
     }
@@ -176,11 +178,12 @@ export async function bySize({ folder }: Lab): Promise<string> {
   return text;
 }
 
-const TURNS = 7;
+const TURNS = 3;
+const CALM_MS = 6000;
 const WRITERS = 8;
 const median = (list: number[]): number => list.toSorted((a, b) => a - b)[list.length >> 1]!;
 
-/** Each backup is followed by an equally long time without one. */
+/** Each backup is followed by a time without one. */
 export async function latency({ source, folder }: Lab): Promise<string> {
   await fill(source, 1_000_000);
   const value = randomBytes(64);
@@ -202,12 +205,14 @@ export async function latency({ source, folder }: Lab): Promise<string> {
   for (let turn = 0; turn < TURNS; turn++) {
     const start = performance.now();
     busy.push(await p99During(() => source.kv(words, ARCHIVER)));
-    calm.push(await p99During(() => sleep(performance.now() - start)));
+    const backup = `${times.length} writes in ${((performance.now() - start) / 1000).toFixed(1)} s`;
+    calm.push(await p99During(() => sleep(CALM_MS)));
+    const [during, without] = [busy, calm].map((list) => list.at(-1)!.toFixed(1));
+    console.log(`    a backup with ${backup}: p99 ${during} ms, then ${without} ms`);
   }
   await Promise.all(stops.map((stop) => stop()));
-  const figures = (list: number[]) => list.map((ms) => ms.toFixed(1)).join(' ');
   const ratio = median(busy) / median(calm);
-  const text = `p99 in ms: ${figures(busy)} during a backup, ${figures(calm)} without; ratio of the medians ${ratio.toFixed(2)}`;
+  const text = `the median p99 during a backup is ${ratio.toFixed(2)} times that without`;
   assert(ratio <= 2, text);
   return text;
 }

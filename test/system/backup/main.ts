@@ -48,13 +48,12 @@ const names = Object.keys(CHECKS).filter((name) =>
 const folder = mkdtempSync(join(tmpdir(), 'apex-kv-backup-'));
 let [passed, failed] = [0, 0];
 
-/** One after the other, up to the first failure. */
+/** One after the other, up to the first failure. A lone source is the target too. */
 async function runChecks(own: readonly string[], size: number): Promise<void> {
   if (own.length === 0) return;
-  const [source, target] = await Promise.all([
-    Site.boot(join(folder, `source-${size}`), size),
-    Site.boot(join(folder, `target-${size}`), 1),
-  ]);
+  const sizes = size === 1 ? [1] : [size, 1];
+  const sites = await Promise.all(sizes.map((it) => Site.boot(join(folder, `${size}-${it}`), it)));
+  const [source, target] = [sites[0]!, sites.at(-1)!];
   let name = own[0]!;
   try {
     await source.addArchiver();
@@ -70,7 +69,7 @@ async function runChecks(own: readonly string[], size: number): Promise<void> {
     console.log(`FAILED  ${name}; the logs are in ${folder}`);
     console.log(error);
   }
-  await Promise.all([source.close(), target.close()]);
+  await Promise.all(sites.map((site) => site.close()));
 }
 
 const onOneNode = names.filter((name) => isShort && /moments|mistake|damage/.test(name));

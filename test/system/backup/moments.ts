@@ -63,9 +63,11 @@ async function untilCurrent(address: string): Promise<number> {
 export async function moments({ source, target, folder, isShort }: Lab): Promise<string> {
   const [outageMs, aroundMs, count] = isShort ? [1500, 500, 1] : [60_000, 5000, 10];
   const s3 = await S3Server.open(join(folder, 's3'));
-  const places = [[join(folder, 'moments')], s3.place('moments')];
+  // In the short form, `mistake` restores a moment from a folder.
+  const places = [s3.place('moments'), ...(isShort ? [] : [[join(folder, 'moments')]])];
   const taken = new Set<number>();
-  const metrics = [`${HOST}:${await freePort(taken)}`, `${HOST}:${await freePort(taken)}`];
+  const metrics: string[] = [];
+  for (const _ of places) metrics.push(`${HOST}:${await freePort(taken)}`);
   const pace = ['--interval', isShort ? '200ms' : '1s', '--snapshot-every', isShort ? '2s' : '20s'];
   const followers = places.map((place, at) =>
     source.start(['backup', 'follow', ...place, ...pace, '--metrics', metrics[at]!], ARCHIVER),
@@ -87,10 +89,10 @@ export async function moments({ source, target, folder, isShort }: Lab): Promise
   await sleep(aroundMs);
   await s3.stop();
   await sleep(outageMs);
-  const age = await ageAt(metrics[1]!);
+  const age = await ageAt(metrics[0]!);
   assert(age >= outageMs / 1000 - 0.01, `the archive's age is ${age} s after the outage`);
   await s3.start();
-  const caughtUpMs = await untilCurrent(metrics[1]!);
+  const caughtUpMs = await untilCurrent(metrics[0]!);
   await sleep(aroundMs);
   await stop();
   await Promise.all(metrics.map(untilCurrent));

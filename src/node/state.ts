@@ -165,6 +165,10 @@ export interface NodeState {
   readonly space: DiskSpace;
 }
 
+/** A node that joins learns of its groups one by one. */
+export const hasAllGroups = ({ groups }: NodeState): boolean =>
+  groups.length === groups[0]?.store.settings?.groupCount;
+
 export function findGroup(node: NodeState, id: GroupId): Group | null {
   const likely = node.groups[id];
   return likely?.id === id ? likely : (node.groups.find((group) => group.id === id) ?? null);

@@ -15,7 +15,7 @@ import { type Change, commandOf } from '../../core/protocol/resp/pubsub.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { knownLevel } from '../replication/feature-level.ts';
-import type { NodeState } from '../state.ts';
+import { hasAllGroups, type NodeState } from '../state.ts';
 import type { Job } from './fan-out.ts';
 import type { Subscriber } from './subscribers.ts';
 
@@ -152,7 +152,7 @@ export const hasPubSub = (node: NodeState): boolean =>
 const knowsUsers = ({ connections }: NodeState): boolean => connections.logins.users.isKnown;
 
 export function readIndexes(node: NodeState, round: number): number[] | null {
-  if (!hasPubSub(node)) return null;
+  if (!hasPubSub(node) || !hasAllGroups(node)) return null;
   const indexes = node.groups.map((group) => node.pubsub.links.readIndex(node, group, round));
   return indexes.every((index) => index !== null) ? indexes : null;
 }

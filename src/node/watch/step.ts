@@ -12,7 +12,7 @@ import { Budget, WORK } from '../../core/budget.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import { isClosing } from '../lifecycle/stopping.ts';
 import { faultOf } from '../pubsub/gaps.ts';
-import type { NodeState } from '../state.ts';
+import { hasAllGroups, type NodeState } from '../state.ts';
 import { checkRights, deliver } from './delivery.ts';
 import { followGroup, followsAllGroups, notificationClasses } from './entries.ts';
 import { serveTrackers } from './invalidations.ts';
@@ -57,8 +57,7 @@ function faultOfNode(node: NodeState): EndCode | null {
   if (node.watch.isRestoring) return 'UNAVAILABLE';
   const fault = faultOf(node);
   if (fault !== null) return fault === 'no-leader' ? 'NO_LEADER' : 'UNAVAILABLE';
-  const groupCount = node.groups[0]?.store.settings?.groupCount ?? -1;
-  return isClosing(node.stopping) || node.groups.length !== groupCount ? 'UNAVAILABLE' : null;
+  return isClosing(node.stopping) || !hasAllGroups(node) ? 'UNAVAILABLE' : null;
 }
 
 function stepWatchers(node: NodeState, fault: EndCode | null): void {

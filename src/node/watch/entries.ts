@@ -23,14 +23,6 @@ export function followGroup({ watch: { history } }: NodeState, { id, store }: Gr
   return isKept;
 }
 
-/** While a job is paused, the history cannot learn of a group that was just loaded or installed. */
-export function followsAllGroups({ groups, pausedJob, watch }: NodeState): boolean {
-  const { latest } = watch.history;
-  return groups.every(({ id, store }) =>
-    pausedJob?.group.id === id ? (latest[id] ?? -1) >= 0 : latest[id] === store.revision,
-  );
-}
-
 export function notificationClasses(node: NodeState): number {
   const { watch, pausedJob } = node;
   const store = findGroup(node, CATALOG_GROUP)?.store;

@@ -43,10 +43,6 @@ export class Rounds {
     return this.#waiting.length > 0;
   }
 
-  get isDue(): boolean {
-    return this.isWaiting || this.hasArrivals;
-  }
-
   add(watcher: Watcher, syncs: number): void {
     this.#arrived.set(watcher, (this.#arrived.get(watcher) ?? 0) + syncs);
   }

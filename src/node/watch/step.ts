@@ -14,7 +14,7 @@ import { isClosing } from '../lifecycle/stopping.ts';
 import { faultOf } from '../pubsub/gaps.ts';
 import { hasAllGroups, type NodeState } from '../state.ts';
 import { checkRights, deliver } from './delivery.ts';
-import { followGroup, followsAllGroups, notificationClasses } from './entries.ts';
+import { followGroup, notificationClasses } from './entries.ts';
 import { serveTrackers } from './invalidations.ts';
 import { endCompacted, endWatcher } from './pushes.ts';
 import type { EndCode } from './state.ts';
@@ -23,7 +23,7 @@ import type { EndCode } from './state.ts';
 const PROGRESS_TIMEOUTS = 2;
 
 const hasWatchers = ({ watch: { watchers, rounds } }: NodeState): boolean =>
-  watchers.all.size > 0 || rounds.isDue;
+  watchers.all.size > 0 || rounds.isWaiting || rounds.hasArrivals;
 
 const isIdle = (node: NodeState): boolean =>
   (!hasWatchers(node) && node.watch.trackers.byConnection.size === 0) ||
@@ -72,7 +72,7 @@ function stepWatchers(node: NodeState, fault: EndCode | null): void {
   const isFollowed = watchers.position === history.end;
   // Nothing is shown by rights that may be out of date.
   const isCurrent = mayServe && isFollowed && node.connections.logins.users.isKnown;
-  rounds.step(node, isCurrent && (!rounds.isDue || followsAllGroups(node)), newBudget());
+  rounds.step(node, isCurrent, newBudget());
   if (isCurrent) {
     tick(node, newBudget());
     resumeStalled(node);

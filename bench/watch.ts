@@ -1,6 +1,6 @@
 /**
- * node bench/watch.ts [--rounds N] [--writes N] [--ops N] [--only fan-out,latency,history]: watches
- * beside etcd, and what the history costs. It exits with 1 if a figure misses its limit.
+ * node bench/watch.ts [--rounds N] [--writes N] [--warm-up N] [--ops N] [--only fan-out,latency,history]:
+ * watches beside etcd, and what the history costs. It exits with 1 if a figure misses its limit.
  *
  * Three nodes of each get the same load in turns, from one Go program (bench/etcd-load/watch). It
  * writes at the leader and watches at a follower. Figures are medians over the rounds, and a ratio
@@ -31,6 +31,7 @@ const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '5' },
     writes: { type: 'string', default: '2000' },
+    'warm-up': { type: 'string', default: '20000' },
     ops: { type: 'string', default: '1000000' },
     only: { type: 'string', default: 'fan-out,latency,history' },
   },
@@ -86,6 +87,13 @@ async function besideEtcd(folder: string): Promise<string[][]> {
       async () => load('apex', `${await ours.addresses()}`, flags),
       () => load('etcd', etcd.endpoints(), flags),
     ]);
+  // V8 optimizes the steps of a turn only after many thousands of turns.
+  if (Number(values['warm-up']) > 0) {
+    console.error(`warming up both with ${values['warm-up']} writes`);
+    const flags = `-writes ${values['warm-up']} -writers 4`;
+    await load('apex', `${await ours.addresses()}`, flags);
+    await load('etcd', etcd.endpoints(), flags);
+  }
   const rows = [['', 'APEX-KV', 'etcd', 'ratio']];
   if (parts.includes('fan-out')) {
     const of = await compare(

@@ -210,6 +210,17 @@ describe('a login', () => {
     expect(texts.at(-1)).toMatch(/^AUTH_REQUIRED /);
   });
 
+  test('a console that hangs up ends its wait, and takes no element', async () => {
+    const headers = await logIn('app', PASSWORD);
+    const response = await begin('POST /api/v1/console', headers, { body: 'BLPOP app:list 0' });
+    const ended = once(response.resume(), 'end');
+    response.socket.end();
+    await ended;
+    await stage.run('RPUSH', 'app:list', 'one');
+    const length = await ask('POST /api/v1/console', headers, { body: 'LLEN app:list' });
+    expect(JSON.parse(length.text).text).toMatch(/\b1$/);
+  });
+
   test('follows the rights of its user, and ends with the password', async () => {
     const headers = await logIn('app', PASSWORD);
     expect(await statusOf('GET /api/v1/kv/app:a', headers)).toBe(200);

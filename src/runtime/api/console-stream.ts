@@ -61,7 +61,15 @@ export class ConsoleStream {
       if (!this.#caller.isValid()) this.stop('AUTH_REQUIRED');
       else if (++checks % CHECKS_PER_LINE === 0) this.#response.write('\n');
     }, CHECK_EVERY_MS);
-    this.signal.addEventListener('abort', () => clearInterval(timer));
+    // The server keeps a half-closed connection, so `close` does not show that a caller has hung up.
+    const { socket } = this.#response.req;
+    const hangUp = (): void => this.#stop.abort();
+    socket.once('end', hangUp);
+    this.signal.addEventListener('abort', () => {
+      clearInterval(timer);
+      socket.off('end', hangUp);
+    });
+    if (socket.readableEnded) hangUp();
   }
 
   #lineOf(output: ConsoleOutput): string {

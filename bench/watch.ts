@@ -1,9 +1,10 @@
 /**
- * node bench/watch.ts [--rounds N] [--writes N] [--ops N] [--only latency,fan-out,history]: watches
- * beside etcd, and what the history costs. It exits with 1 if a figure misses its limit.
+ * node bench/watch.ts [--rounds N] [--writes N] [--warm-up N] [--ops N] [--only fan-out,latency,history]:
+ * watches beside etcd, and what the history costs. It exits with 1 if a figure misses its limit.
  *
  * Three nodes of each get the same load in turns, from one Go program (bench/etcd-load/watch). It
- * writes at the leader and watches at a follower. Figures are medians over the rounds.
+ * writes at the leader and watches at a follower. Figures are medians over the rounds, and a ratio
+ * compares the two runs of one round.
  */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
@@ -30,10 +31,12 @@ const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '5' },
     writes: { type: 'string', default: '2000' },
+    'warm-up': { type: 'string', default: '20000' },
     ops: { type: 'string', default: '1000000' },
-    only: { type: 'string', default: 'latency,fan-out,history' },
+    only: { type: 'string', default: 'fan-out,latency,history' },
   },
 });
+const writes = Number(values.writes);
 const parts = values.only.split(',');
 const needsEtcd = parts.includes('latency') || parts.includes('fan-out');
 const addon = nativeLoad();
@@ -45,24 +48,27 @@ if (missing !== null) {
 
 type Figures = Readonly<Record<string, number>>;
 
-/** The medians of each side. Round 0 lets V8 compile, and does not count. */
+/** The figures of each side and round. Round 0 lets V8 compile, and does not count. */
 async function inTurns(what: string, sides: readonly (() => Promise<Figures>)[]) {
   const samples: Figures[][] = sides.map(() => []);
   for (let round = 0; round <= Number(values.rounds); round++) {
-    console.error(`${what}: round ${round} of ${values.rounds}`);
     for (const side of round % 2 === 0 ? [0, 1] : [1, 0]) {
       const figures = await sides[side]!();
       if (round > 0) samples[side]!.push(figures);
+      const shown = Object.entries(figures).map(([name, figure]) => `${name} ${figure.toFixed(0)}`);
+      console.error(
+        `${what}, round ${round} of ${values.rounds}, side ${side + 1}: ${shown.join(', ')}`,
+      );
     }
   }
-  return (name: string) => samples.map((side) => median(side.map((figures) => figures[name]!)));
+  return (name: string) => samples.map((side) => side.map((figures) => figures[name]!));
 }
 
-function row(title: string, [ours, theirs]: number[], holds?: (ratio: number) => boolean) {
-  const ratio = ours! / theirs!;
+function row(title: string, [ours, theirs]: number[][], holds?: (ratio: number) => boolean) {
+  const ratio = median(ours!.map((figure, round) => figure / theirs![round]!));
   const isMissed = holds?.(ratio) === false;
   if (isMissed) process.exitCode = 1;
-  const figures = [ours!, theirs!].map((figure) => figure.toFixed(0));
+  const figures = [ours!, theirs!].map((side) => median(side).toFixed(0));
   return [title, ...figures, ratio.toFixed(2), isMissed ? 'MISSED' : ''];
 }
 
@@ -73,7 +79,7 @@ async function besideEtcd(folder: string): Promise<string[][]> {
   const ours = cleanup.adopt(await Servers.start(options), (it) => it.stop());
   const etcd = cleanup.adopt(await startEtcdNodes(folder), (it) => it.stop());
   const load = async (system: string, endpoints: string, flags: string): Promise<Figures> => {
-    const args = `-system ${system} -endpoints ${endpoints} -writes ${values.writes} ${flags}`;
+    const args = `-system ${system} -endpoints ${endpoints} ${flags}`;
     return JSON.parse((await promisify(execFile)(program, args.split(' '))).stdout);
   };
   const compare = (what: string, flags: string) =>
@@ -81,16 +87,26 @@ async function besideEtcd(folder: string): Promise<string[][]> {
       async () => load('apex', `${await ours.addresses()}`, flags),
       () => load('etcd', etcd.endpoints(), flags),
     ]);
-  const rows = [['', 'APEX-KV', 'etcd', 'ratio']];
-  if (parts.includes('latency')) {
-    const of = await compare('latency', '-pause 1ms');
-    rows.push(row('write to event, p50 µs', of('p50us')));
-    rows.push(row('write to event, p99 µs', of('p99us'), (ratio) => ratio <= 1));
+  // V8 optimizes the steps of a turn only after many thousands of turns.
+  if (Number(values['warm-up']) > 0) {
+    console.error(`warming up both with ${values['warm-up']} writes`);
+    const flags = `-writes ${values['warm-up']} -writers 4`;
+    await load('apex', `${await ours.addresses()}`, flags);
+    await load('etcd', etcd.endpoints(), flags);
   }
+  const rows = [['', 'APEX-KV', 'etcd', 'ratio']];
   if (parts.includes('fan-out')) {
-    const of = await compare('fan-out', '-watchers 1000 -connections 50 -writers 50');
+    const of = await compare(
+      'fan-out',
+      `-writes ${3 * writes} -watchers 1000 -connections 50 -writers 50`,
+    );
     const holds = (ratio: number): boolean => ratio >= FAN_OUT_RATIO_MIN;
     rows.push(row('1,000 watchers, events a second', of('eventsPerSecond'), holds));
+  }
+  if (parts.includes('latency')) {
+    const of = await compare('latency', `-writes ${writes} -pause 1ms`);
+    rows.push(row('write to event, p50 µs', of('p50us')));
+    rows.push(row('write to event, p99 µs', of('p99us'), (ratio) => ratio <= 1));
   }
   return rows;
 }

@@ -166,7 +166,8 @@ const isLeftOut = (node: NodeState, route: Route): boolean =>
   route.id !== CATALOG_GROUP && isLeaderless(node, route);
 
 function readIndexes(node: NodeState, round: number): number[] | null {
-  if (!hasPubSub(node)) return null;
+  // A node that joins learns of its groups one by one.
+  if (!hasPubSub(node) || node.ring === null) return null;
   const indexes = node.routes.map((it) => (isLeftOut(node, it) ? 0 : readIndex(node, it, round)));
   return indexes.every((index) => index !== null) ? indexes : null;
 }

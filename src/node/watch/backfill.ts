@@ -126,7 +126,7 @@ function takeAnswer(node: NodeState, fetch: Fetch, answer: Uint8Array): boolean 
   if (watcher.hasEnded) return true;
   const isWhole = outcome !== OUTCOME.INSIDE_REVISION;
   if (count > 0 && isWhole) watcher.revisions[group] = revision;
-  if (count > 0) pushEvents(node, watcher, { group, isWhole, count, bytes });
+  if (count > 0) pushEvents(node, watcher, { group, isWhole, count, bytes, frame: null });
   if (outcome === OUTCOME.DONE) watcher.revisions[group] = fetch.through;
   Object.assign(fetch, { source, position, isInsideRevision: !isWhole, answer: null, askAt: 0 });
   fetch.page++;

@@ -49,10 +49,6 @@ export class Rounds {
     return this.#waiting.size > 0;
   }
 
-  get isDue(): boolean {
-    return this.isWaiting || this.hasArrivals;
-  }
-
   add(watcher: Watcher, syncs: number): void {
     this.#arrived.set(watcher, (this.#arrived.get(watcher) ?? 0) + syncs);
   }
@@ -98,7 +94,7 @@ function advance(
   isCurrent: boolean,
   budget: Budget,
 ): void {
-  for (const round of hasPubSub(node) ? waiting : []) {
+  for (const round of hasPubSub(node) && node.ring !== null ? waiting : []) {
     if (round.indexes !== null) continue;
     const indexes = routes.map((route) => readIndex(node, route, round.number));
     if (!indexes.every((index) => index !== null)) break;

@@ -28,7 +28,7 @@ import { ALL_GROUPS } from './watcher.ts';
 const PROGRESS_TIMEOUTS = 2;
 
 const hasWatchers = ({ watch: { watchers, rounds } }: NodeState): boolean =>
-  watchers.all.size > 0 || rounds.isDue;
+  watchers.all.size > 0 || rounds.isWaiting || rounds.hasArrivals;
 
 const isIdle = (node: NodeState): boolean =>
   (!hasWatchers(node) && node.watch.trackers.byConnection.size === 0) ||

@@ -19,12 +19,13 @@ export const ownRevisions = ({ group: scope, revisions }: Watcher): number[] =>
 export class Watcher {
   readonly outlet: Outlet;
   readonly request: WatchRequest;
-  /** The first two elements of its pushes. */
-  readonly head: string;
+
   /** The only group that has its keys, or ALL_GROUPS. */
   readonly group: number;
   /** It gets its first events from other nodes (backfill.ts). */
   isBackfilled = false;
+  /** The start of its pushes of events, once it has had one. */
+  eventsHead: Uint8Array | null = null;
   /** Null until it has started. */
   interest: Interest | null = null;
   hasEnded = false;
@@ -42,7 +43,6 @@ export class Watcher {
     this.group = group;
     this.outlet = outlet;
     this.request = request;
-    this.head = `$5\r\nwatch\r\n$${request.id.length}\r\n${request.id}\r\n`;
   }
 
   /** What it counts towards the limit. */

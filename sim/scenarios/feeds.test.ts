@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import type { GroupId } from '../../src/base/units.ts';
 import { latin1 } from '../../src/core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../src/core/protocol/resp/client.ts';
 import type { ScriptedRedisClient } from './redis-client.ts';
@@ -120,6 +121,21 @@ describe('at a node without the replica', () => {
     const { client } = watch(cluster, `PREFIX { AFTER ${cursor}`);
     writer.ask('SET {a} last');
     expect(values(client, 61)).toEqual([...numbers, 'last']);
+  });
+
+  test('a cursor may name only the groups that the watch follows', () => {
+    const cluster = new SpreadCluster();
+    const { scenario } = cluster;
+    const writer = cluster.connect();
+    writer.ask(...cluster.keysOfAll().map((key) => `SET ${key} v`), 'SET {a} 1');
+    const revisionOf = (group: GroupId) =>
+      scenario.replica(scenario.leader(group)!, group)!.store.revision;
+    const [own, all] = [revisionOf(cluster.group), scenario.groups.slice(1).map(revisionOf)];
+    writer.ask('SET {a} 2');
+    for (const words of [`PREFIX {a} AFTER ${own}`, `PREFIX { AFTER ${all}`]) {
+      expect(values(watch(cluster, words).client, 1), words).toEqual(['2']);
+    }
+    expect(watch(cluster, `PREFIX { AFTER ${own}`)).toMatchObject({ cursor: 'BAD_CURSOR' });
   });
 
   test('a feed ends soon after its last use', () => {

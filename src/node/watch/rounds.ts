@@ -18,7 +18,7 @@ import { isInHistory } from './entries.ts';
 import { endCompacted, endWatcher, pushCursor } from './pushes.ts';
 import { faultOfRoute, routesOf } from './scopes.ts';
 import type { EndCode } from './state.ts';
-import { covers, ownRevisions, type Watcher } from './watcher.ts';
+import { ALL_GROUPS, covers, ownRevisions, type Watcher } from './watcher.ts';
 
 /** Finding the chunk of a cursor. */
 const START_WORK = 16 * WORK.KEY;
@@ -150,7 +150,7 @@ function accept(node: NodeState, watcher: Watcher): number {
   const { login, isResp3 } = outlet.observer;
   if (!isResp3 || !allowsScope(login.rights, request))
     return endWatcher(node, watcher, 'FORBIDDEN');
-  watcher.revisions = (after?.revisions ?? history.latest).map((it) => Math.max(0, it));
+  watcher.revisions = revisionsOf(watcher, history.latest).map((it) => Math.max(0, it));
   const fault = after === null ? null : faultOfCursor(node, watcher, after);
   if (fault !== null) return endWatcher(node, watcher, 'BAD_CURSOR', fault);
   const revisions = ownRevisions(watcher);
@@ -159,6 +159,15 @@ function accept(node: NodeState, watcher: Watcher): number {
     backfills.add(watcher);
   } else return endCompacted(node, watcher);
   return pushCursor(node, watcher, 'start');
+}
+
+/** A cursor may name only the groups that the watcher follows, as a read or a range does. */
+function revisionsOf({ request, group: scope }: Watcher, latest: readonly number[]) {
+  const given = request.after?.revisions ?? latest;
+  if (scope === ALL_GROUPS) {
+    return given.length === latest.length - 1 ? [latest[0]!, ...given] : given;
+  }
+  return given.length === 1 ? latest.with(scope, given[0]!) : given;
 }
 
 /** The lower of this node's floor and the leader's. */

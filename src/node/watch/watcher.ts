@@ -19,7 +19,6 @@ export const ownRevisions = ({ group: scope, revisions }: Watcher): number[] =>
 export class Watcher {
   readonly outlet: Outlet;
   readonly request: WatchRequest;
-
   /** The only group that has its keys, or ALL_GROUPS. */
   readonly group: number;
   /** It gets its first events from other nodes (backfill.ts). */

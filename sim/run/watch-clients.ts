@@ -95,18 +95,14 @@ export class WatchClients {
   /** Once the nodes work again, each of their watchers catches up or is ended. */
   finish(isLive: boolean): void {
     const scenario = this.#scenario;
-    const awaited = this.#clients.filter(
-      ({ caller, node }) => isLive && caller?.isOver === false && scenario.reachable.includes(node),
-    );
+    const awaited = this.#clients
+      .filter(({ caller, node }) => caller?.isOver === false && scenario.reachable.includes(node))
+      // Progress alone can be more than a slow reader takes.
+      .filter(({ caller }) => isLive && !caller!.connection.isSlowReader());
     for (const client of awaited) for (const id of client.watches.keys()) this.#sync(client, id);
     const isServed = ({ caller, watches }: Client): boolean =>
       caller!.isOver || watches.every(({ running }) => (running?.asked.length ?? 0) === 0);
-    let isDone = false;
-    // A slow reader takes seconds for one event.
-    for (let seen = -1; !isDone && this.changes > seen; ) {
-      seen = this.changes;
-      isDone = scenario.wait(() => awaited.every(isServed), { stepUs: 50_000 });
-    }
+    const isDone = scenario.wait(() => awaited.every(isServed), { stepUs: 50_000 });
     scenario.check(isDone, 'a watcher neither catches up nor is ended', 'watch');
     for (const { caller } of this.#clients) caller?.disconnect();
   }

@@ -25,6 +25,8 @@ export interface ClientConnection {
   takenBytes(): number;
   /** Whether any bytes from the node were lost. */
   isCutShort(): boolean;
+  /** It may read as little as 50 bytes a second. */
+  isSlowReader(): boolean;
 }
 
 export interface ClientsOptions {
@@ -128,6 +130,7 @@ export class ClientNetwork {
       unsentBytes: () => connection?.unsentFromClient() ?? 0,
       takenBytes: () => connection?.takenFromClient() ?? 0,
       isCutShort: () => connection?.isCutShort() ?? false,
+      isSlowReader: () => connection?.isSlowReader ?? false,
     };
   }
 

@@ -52,7 +52,7 @@ export class Connection {
   private readonly host: ConnectionHost;
   private readonly stream: Stream;
   private readonly client: ClientSink;
-  private readonly isSlowReader: boolean;
+  readonly isSlowReader: boolean;
   private readonly pipes: Record<Side, Pipe>;
   private readonly isPumping: Record<Side, boolean> = { toNode: false, toClient: false };
   /** Runs when a pipe becomes empty. */

@@ -42,6 +42,8 @@ const SCRIPT = "return ARGV[1] and redis.call('get', ARGV[1])";
 
 /** The same for placeholders that are also tried with the largest words. */
 const OPEN_WORDS: Readonly<Record<string, string>> = {
+  // The longest lease is a little longer.
+  milliseconds: '1000000000000',
   pattern: '*',
   script: SCRIPT,
   sha1: createHash('sha1').update(SCRIPT).digest('hex'),

@@ -7,6 +7,7 @@ import {
   readFileSync,
   rmSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -62,4 +63,24 @@ test('a package runs its bundle, and a clone ignores a bundle that `npm pack` le
   expect(given(kv, ['status'])).toEqual([join(root, 'lib/kv.js'), 'status']);
   write('scripts', 'install.mjs', '');
   expect(given(kv, ['status'])).toEqual([main, 'status']);
+});
+
+test('a node of a clone first fills the compile cache, once for each change of the sources', () => {
+  const calls = join(root, 'calls');
+  const cache = join(root, 'cache');
+  write('scripts', 'install.mjs', '');
+  write('src', 'main.ts', '');
+  write('node_modules/.bin', 'node', `#!/bin/sh\necho "$*" >> '${calls}'\n`);
+  const env = { ...process.env, NODE_COMPILE_CACHE: cache };
+  const runs = (...args: string[]): string[] => {
+    writeFileSync(calls, '');
+    execFileSync(kv, args, { env });
+    return readFileSync(calls, 'utf8').trimEnd().split('\n').slice(1);
+  };
+  expect(runs('status')).toHaveLength(1);
+  const [filling, serving] = runs('serve');
+  expect(filling).toBe(`${serving} --help`);
+  expect(runs('serve')).toEqual([serving]);
+  utimesSync(join(cache, 'filled'), 1, 1);
+  expect(runs('serve')).toEqual([filling, serving]);
 });

@@ -142,4 +142,3 @@ test('below feature level 3, plain commands work and the others name the remedy'
     error('ERR FEATURE_LEVEL_TOO_LOW .*kv config set feature-level 4'),
   ]);
 });
-

@@ -76,7 +76,10 @@ test('the Host header is always localhost', async () => {
 test.each([
   [['quota', '1.5'], 'a quota is a size, like 1.5GiB, or a whole number of bytes'],
   [['durability', 'high'], 'durability is one of unsafe, durable, strict'],
-  [['size', '1GiB'], 'the settings are quota, durability, script-budget, feature-level, replicas, heal-after and healing'],
+  [
+    ['size', '1GiB'],
+    'the settings are quota, durability, script-budget, feature-level, replicas, heal-after and healing',
+  ],
 ])('%j is refused with the valid choices', async (words, help) => {
   await set(...words);
   expect(complaints).toBe(`BAD_SETTING ${words.join(' ')}: ${help}\n`);

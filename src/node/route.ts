@@ -30,7 +30,12 @@ export interface Heard extends Announcement {
 /** Creates the routes up to `id` if they are new. */
 export function routeOf({ routes }: NodeState, id: GroupId): Route {
   while (routes.length <= id) {
-    routes.push({ id: routes.length as GroupId, replica: null, heard: null, routing: newRouting() });
+    routes.push({
+      id: routes.length as GroupId,
+      replica: null,
+      heard: null,
+      routing: newRouting(),
+    });
   }
   return routes[id]!;
 }

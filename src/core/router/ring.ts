@@ -128,7 +128,9 @@ export const groupCountFor = (dataGroups: number): number => (dataGroups > 1 ? d
 /** A cluster's ring. With several groups, owner `i` of `buildRing` is group `i` + 1. */
 export function keyRing(groupCount: number): Ring {
   if (groupCount === 1) return buildRing(1);
-  return new Ring(ringPoints(groupCount - 1).map((point) => ({ ...point, group: point.group + 1 })));
+  return new Ring(
+    ringPoints(groupCount - 1).map((point) => ({ ...point, group: point.group + 1 })),
+  );
 }
 
 /** The points of groups 0…groupCount - 1, by group. */

@@ -159,7 +159,7 @@ describe('an invalid command line', () => {
     ['serve --quota lots', 'Expected a size such as 64MiB.'],
     ['serve --net raw', 'Allowed choices are native, node.'],
     ['serve more', 'too many arguments'],
-    ['serve --groups 4', "unknown option '--groups'"],
+    ['serve --groups 33', 'Expected an integer from 1 to 32.'],
   ])('%s', async (line, reason) => {
     const { status, said } = await run(line);
     expect(said).toContain(reason);

@@ -25,6 +25,7 @@ export class Connection {
   private constructor(address: Address, timeoutMs: number, done: (failure: string | null) => void) {
     const options = checkOptions({ connectTimeoutMs: timeoutMs, stallTimeoutMs: timeoutMs });
     this.#transport = new Transport<Attempt>(addressText(address), options, {
+      home: 0,
       opened: () => done(null),
       replied: ({ resolve }, reply) => resolve(reply),
       idled: () => {},

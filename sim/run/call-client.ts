@@ -176,7 +176,9 @@ export class CallClient {
     const drawn = drawCall(stream, setting, isWrite);
     const name = this.#keys.drawUnique(prefix);
     const group = this.#keys.groupOf(asciiBytes(prefix));
-    const hasSeveralGroups = this.#keys.groupOf(asciiBytes(name)) !== group;
+    const hasSeveralGroups =
+      this.#keys.groupOf(asciiBytes(name)) !== group ||
+      (!isOneGroup && drawn.commands.some(({ words }) => `${words}`.startsWith('SCRIPT,FLUSH')));
     // The drawn commands may name no key, as a script that declares none.
     for (const key of hasSeveralGroups ? [prefix, name] : [name])
       drawn.commands.push({ database: 0, protocol: 2, words: ['GET', key] });

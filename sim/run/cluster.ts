@@ -200,15 +200,23 @@ export class Cluster {
     this.#raftTrace = sink;
   }
 
-  /** The step checker, plus the tracer if there is one. */
+  /** The checkers of steps and of sessions, plus the tracer if there is one. */
   #newObserver(id: NodeId): StepObserver {
     const stepChecker = new StepSpec(this.#draws, () => this.#nodes.get(id)!.state.now);
     stepChecker.isOff = this.#allowsDataLoss;
     this.#stepCheckers.set(id, stepChecker);
     const sink = this.#raftTrace;
-    if (sink === null) return stepChecker;
+    const checkers: StepObserver = {
+      began: (raft) => stepChecker.began(raft),
+      stepped: (raft, event, out) => stepChecker.stepped(raft, event, out),
+      applied: (group, entry, lane, first) => {
+        if (this.#allowsDataLoss || this.corrupted.has(id)) return;
+        this.#sessions.applied(group, entry, lane, first);
+      },
+    };
+    if (sink === null) return checkers;
     const tracer = new RaftTracer((event) => sink(this.world.scheduler.nowUs(), event));
-    return bothOf(tracer, stepChecker);
+    return bothOf(tracer, checkers);
   }
 
   transactionResults(group: GroupId): TransactionResults {
@@ -286,7 +294,7 @@ export class Cluster {
       }
     }
     this.#checkDrops(state, steppedMachines);
-    if (isStateChecked) this.#sessions.afterTurn(state);
+
     for (const group of state.groups) if (steppedMachines.has(group.raft)) raft.check(group.raft);
     steppedMachines.clear();
     checkGroups(state, this.#turns);

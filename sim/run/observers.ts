@@ -10,4 +10,8 @@ export const bothOf = (first: StepObserver, second: StepObserver): StepObserver 
     first.stepped(raft, event, out);
     second.stepped(raft, event, out);
   },
+  applied: (...results) => {
+    first.applied?.(...results);
+    second.applied?.(...results);
+  },
 });

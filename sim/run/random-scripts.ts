@@ -51,7 +51,7 @@ export function scriptMixOf(first: Pick<Settings, 'quotaBytes' | 'scriptBudget'>
 export interface ScriptSetting {
   readonly hasRunaways: boolean;
   readonly isWrite: boolean;
-  /** With several groups, a node may turn EVALSHA into EVAL, which no checker of reads can foresee. */
+
   /** Expands a template of random-calls.ts. */
   expand(template: string): string[];
   /** The words of a command on keys. */

@@ -186,8 +186,8 @@ test('watchers and subscribers miss nothing while groups move to and from their 
     }
   };
   const before = held();
-  expect(writer.ask('MEMBER ADD 5 node:5')[0]).not.toMatch(/^-/);
+  expect(cluster.operator().ask('MEMBER ADD 5 node:5')[0]).not.toMatch(/^-/);
   writeUntil(() => held() !== before);
-  writer.ask('MEMBER REMOVE 5');
+  cluster.operator().ask('MEMBER REMOVE 5');
   writeUntil(() => scenario.state(5).roster.standing === 'removed');
 });

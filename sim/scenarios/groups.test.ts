@@ -217,15 +217,17 @@ describe('one group holds up no other', () => {
 
     const client = new ScriptedRedisClient(scenario, scenario.leader(other)!);
     const set = ['SET', keyIn(scenario, other), 'v'.repeat(20_000)];
-    for (let n = 0; n < 250; n++) expect(client.ask(set)).toEqual([OK]);
+    for (let n = 0; n < 250; n++) expect(client.ask(set), `${n}`).toEqual([OK]);
     expect(footprintBytes(scenario.state(leader).wal!)).toBeLessThan(4 * 2 ** 20);
   });
 
   test('a turn visits only the groups that have work', () => {
     const scenario = start({ nodes: 1, groups: 8 });
     const { awake } = scenario.state(1);
+    const client = new ScriptedRedisClient(scenario, 1);
+    const key = [...Array(99).keys()].find((it) => scenario.groupOf(`${it}`) === 5);
     scenario.until(() => awake.length === 0);
-    write(scenario, 5);
+    client.send([`SET ${key} v`]);
     scenario.until(() => awake.length > 0, { stepUs: 5 });
     expect(awake.map(({ id }) => id)).toEqual([5]);
   });

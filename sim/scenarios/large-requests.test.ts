@@ -21,7 +21,7 @@ function putAtOnce(scenario: Scenario, id: number, values: readonly (readonly [s
 }
 
 test('the entries of one turn share the capacity of the log queue', () => {
-  const settings = { ...DEFAULT_SETTINGS, groupCount: 4 };
+  const settings = { ...DEFAULT_SETTINGS, groupCount: 5 };
   const logSizes = { ...WAL_SIZES, queueBytesMax: 300_000 };
   const scenario = startScenario(1, { settings, logSizes, appendBytesMax: 256 }, { clients: 0 });
   scenario.until(() => scenario.leader() !== null);
@@ -29,7 +29,8 @@ test('the entries of one turn share the capacity of the log queue', () => {
   const { ring } = scenario.state(1);
   const keyOf = (group: number): string =>
     [...'abcdefghijklmnop'].find((key) => ring!.ownerOf(asciiBytes(key), 0, 1) === group)!;
-  const values = [0, 1, 2, 3].map((group) => [keyOf(group), 'x'.repeat(140_000)] as const);
+  scenario.converge();
+  const values = [1, 2, 3, 4].map((group) => [keyOf(group), 'x'.repeat(140_000)] as const);
   const result = putAtOnce(scenario, 1, values);
   const done = result.filter((answer) => answer?.status === STATUS.OK);
   const refused = result.filter((answer) => answer?.status === NO_STATUS);

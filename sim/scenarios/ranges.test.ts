@@ -23,7 +23,8 @@ const fieldIn = (reply: string, name: string): number =>
   Number(new RegExp(`${name}\r\n:(\\d+)`).exec(reply)![1]);
 
 function awaitIndexes(scenario: Scenario): void {
-  const groups = () => [1, 2, 3].flatMap((id) => scenario.state(id).groups);
+  const groups = () =>
+    scenario.replicas().filter(({ id }) => id > 0 || scenario.groups.length === 1);
   scenario.until(() =>
     groups().every(({ store }) => store.indexes.isUsed && !store.indexes.isBuilding),
   );
@@ -39,7 +40,7 @@ test('an idle leader builds an index to its end', () => {
   expect(fieldIn(client.ask('INDEX LIST')[0]!, 'keys')).toBe(900);
 });
 
-describe.each(['leader', 'follower'] as const)('with four groups, at the %s', (place) => {
+describe.each(['leader', 'follower'] as const)('with three groups of keys, at the %s', (place) => {
   test.each([2, 3])('pages of RESP%d hold every key once, in order', (protocol) => {
     const scenario = start(4);
     const client = new ScriptedRedisClient(scenario, scenario[place]()!);
@@ -55,7 +56,7 @@ describe.each(['leader', 'follower'] as const)('with four groups, at the %s', (p
       for (let bound = '', hasMore = true; hasMore; ) {
         const [page] = client.ask(`RANGE k/ LIMIT 7 WITHCOUNT${isReverse ? ' REV' : ''}${bound}`);
         expect(fieldIn(page!, 'count')).toBe(NAMES.length - seen.length);
-        expect(page).toMatch(/revisions\r\n\*8\r\n:0\r\n:\d+\r\n:1\r\n/);
+        expect(page).toMatch(/revisions\r\n\*6\r\n:1\r\n:\d+\r\n:2\r\n/);
         seen.push(...keysIn(page!));
         hasMore = fieldIn(page!, 'more') === 1;
         bound = ` ${isReverse ? 'BEFORE' : 'AFTER'} ${seen.at(-1)}`;

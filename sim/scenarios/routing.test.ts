@@ -119,10 +119,10 @@ describe('a Redis client sees one server', () => {
     const { source } = FAMILY.unlock;
     const sha = shaOf(source);
     const calls = cluster.keysOfAll().map((key) => `EVALSHA ${sha} 1 ${key} me`);
-    const zeros = calls.map(() => ':0\r\n');
-    expect(client.ask(['EVAL', source, '1', 'k', 'me'], ...calls).slice(1)).toEqual(zeros);
+    const nulls = calls.map(() => NULL);
+    expect(client.ask(['EVAL', source, '1', 'k', 'me'], ...calls).slice(1)).toEqual(nulls);
     const other = cluster.connect(cluster.leader);
-    expect(other.ask(...calls)).toEqual(zeros);
+    expect(other.ask(...calls)).toEqual(nulls);
     cluster.scenario.until(() => other.ask(`SCRIPT EXISTS ${sha}`)[0] === '*1\r\n:1\r\n');
     for (const reply of other.ask('SCRIPT FLUSH', ...calls).slice(1))
       expect(reply).toMatch(/^-NOSCRIPT/);
@@ -179,7 +179,7 @@ describe('a node without the replica hides a change of leader', () => {
     const { scenario, leader } = cluster;
     const client = cluster.connect();
     const keys = cluster.keysOfAll();
-    client.ask(`MEMBER REMOVE ${leader}`);
+    expect(cluster.operator().ask(`MEMBER REMOVE ${leader}`)).toEqual([OK]);
     for (let count = 1; scenario.state(leader).roster.standing === 'member'; count++) {
       expect(client.ask(...keys.map((key) => `INCR ${key}`))).toEqual(
         keys.map(() => `:${count}\r\n`),

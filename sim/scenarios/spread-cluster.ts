@@ -39,6 +39,11 @@ export class SpreadCluster {
     return new ScriptedRedisClient(this.scenario, node);
   }
 
+  /** Members change only on loopback. */
+  operator(): ScriptedRedisClient {
+    return new ScriptedRedisClient(this.scenario, this.outsider, '127.0.0.1:1');
+  }
+
   /** A key of each group, in the order of the groups. */
   keysOfAll(prefix = 'k'): string[] {
     return this.scenario.groups.slice(1).map((group) => this.keyOf(group, prefix));

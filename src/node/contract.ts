@@ -11,6 +11,7 @@ import type { DiskCompletion } from '../core/disk.ts';
 import type { RaftEvent } from '../core/raft/event.ts';
 import type { RaftOut } from '../core/raft/out.ts';
 import type { RaftState } from '../core/raft/state.ts';
+import type { ResultLane } from '../core/results.ts';
 import type { Member } from '../core/types.ts';
 import type { AccessPort, PasswordEvent } from '../ports/access.ts';
 import type { DiskPort } from '../ports/disk.ts';
@@ -81,4 +82,6 @@ export interface NodeDriver {
 export interface StepObserver {
   began(raft: RaftState): void;
   stepped(raft: RaftState, event: RaftEvent, out: RaftOut): void;
+  /** The entry's results start at row `first` of the lane. */
+  applied?(group: GroupId, entry: Uint8Array, lane: ResultLane, first: number): void;
 }

@@ -7,7 +7,7 @@ const LEADER = { id: 2, store: 's2' };
 function setup() {
   const raft = {
     config: { self: { id: 1, store: 's1' } },
-    leader: 2,
+
     leaderMember: LEADER as object | null,
     currentTerm: 3,
     lastTicket: 5,
@@ -76,10 +76,10 @@ test('a request gets its reply when its entry is applied', () => {
 test('parked requests continue once a leader is known', () => {
   const { raft, parked, turn } = setup();
   parked.push({});
-  raft.leader = 0;
+  raft.leaderMember = null;
   turn();
   turn();
-  raft.leader = 2;
+  raft.leaderMember = LEADER;
   turn();
   expect(turn).toThrow('keeps requests that are for node 2');
 });

@@ -23,13 +23,20 @@ function withClients(clients: readonly Client[]): () => void {
     const answers = [null, ...kept.map((bytes) => new Uint8Array(bytes))];
     return {
       ...{ isPaused: false, unsent: 0, stuckSince: 0, ...rest },
-      slots: { pending, kept: answers, keptBytes },
+      slots: { pending, kept: answers, keptBytes, partBytes: 0 },
       protocol: { tail: { bytes: new Uint8Array(held), used }, resp: null },
     };
   });
   const limits = { connectionsMax: 2, pipelineMax: 3, unsentBytesMax: 300, slowReaderMs: 500 };
   const connections = { count: all.length, all: () => all };
-  const node = { config: { id: 1, limits }, groups: [], connections, phase: 'serving', now: 1_000 };
+  const node = {
+    config: { id: 1, limits },
+    groups: [],
+    routes: [],
+    connections,
+    phase: 'serving',
+    now: 1_000,
+  };
   return () => checkClientLimits(node as unknown as NodeState);
 }
 

@@ -58,10 +58,11 @@ export function pull(node: NodeState, route: Route): void {
   if (isOpen && now - last.at < REPEAT_HEARTBEATS * config.heartbeatMs) return;
   // The answer to a repeated PULL may only be slow.
   const id = isOpen ? last.id : node.feeds.nextId++;
+  const afterIndex = isOpen ? last.afterIndex : feed.index;
   const offset = feed.pieces.reduce((sum, { length }) => sum + length, 0);
-  feed.pull = { id, kinds, to: leader, at: now };
+  feed.pull = { id, kinds, afterIndex, to: leader, at: now };
   const isNew = Number((kinds & ~feed.kinds) !== 0);
-  const body = encodeFields([node.nonce, id, kinds, feed.index, offset, isNew]);
+  const body = encodeFields([node.nonce, id, kinds, afterIndex, offset, isNew]);
   send(node, leader, { type: FEED_TYPE.PULL, group: route.id }, [body]);
 }
 
@@ -82,7 +83,8 @@ export function takeAnswer(node: NodeState, route: Route): number {
     head.number(),
     head.number(),
   ];
-  const piecesOf = `${source} ${feed.pull!.kinds}`;
+  // A replica that is being filled may move the feed on between two pieces.
+  const piecesOf = `${source} ${feed.pull!.kinds} ${feed.pull!.afterIndex}`;
   const bytes = feed.pieces.reduce((sum, { length }) => sum + length, 0);
   const fits = offset === 0 || (offset === bytes && piecesOf === feed.piecesOf);
   if (offset === 0 || !fits) feed.pieces = [];

@@ -28,11 +28,10 @@ export class Feed {
   /** Reports come from the leader. Otherwise they come from the replica, if there is one. */
   isRemote = false;
   /** The open PULL. Null: the next is due. */
-  pull: { readonly id: number; readonly kinds: number; readonly to: Member; at: number } | null =
-    null;
+  pull: OpenPull | null = null;
   /** Its answer, until the stores are between two entries. */
   answer: Uint8Array | null = null;
-  /** The start of a large report, and the process and kinds that it is for. */
+  /** The start of a large report, and the process, the kinds and the index that it is for. */
   pieces: Uint8Array[] = [];
   piecesOf = '';
   /** When the feed last advanced or was current, and as of when it was current. */
@@ -46,6 +45,14 @@ export class Feed {
   askedAt = 0;
   /** The newest answer. The leader's history has the group's changes after `floor`. */
   synced = { round: 0, index: 0, floor: 0 };
+}
+
+interface OpenPull {
+  readonly id: number;
+  readonly kinds: number;
+  readonly afterIndex: number;
+  readonly to: Member;
+  readonly at: number;
 }
 
 export interface Pull {

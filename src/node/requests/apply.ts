@@ -103,6 +103,7 @@ function applyEntry(node: NodeState, group: Group, index: LogIndex, entry: Uint8
   const firstRow = node.storeOut.writes.count;
   const endReports = beginReports(node, group);
   runJob(node, group, { kind: 'apply', entry, reads }, () => {
+    node.observer?.applied?.(group.id, entry, node.storeOut.writes, firstRow);
     answer();
     if (node.routes.length > 1) group.routing.kept.note(node, entry, firstRow);
     endReports(node, group, entry, firstRow);

@@ -55,7 +55,7 @@ describe('at a node without the replica', () => {
   });
 
   test('a message larger than an answer arrives whole', () => {
-    const cluster = new SpreadCluster({ turnWorkMax: 256 * 1024 });
+    const cluster = new SpreadCluster({ turnWorkMax: 250_004 });
     const listener = cluster.connect();
     const text = 'abcdefg'.repeat(40_000);
     listener.ask('SUBSCRIBE {a}');

@@ -317,5 +317,8 @@ export function newGroup({ route, raft, store, files, hashes }: GroupParts): Gro
 /** Whether requests of this group are executed here. */
 export const isLeading = (group: Group): boolean => group.raft.role === 'leader';
 
+/** It was dropped here, and waits for its state again (placement/drop.ts). */
+export const isReturning = ({ rebuild }: Group): boolean => rebuild?.code === 'UNAVAILABLE';
+
 export const isTransferring = ({ raft }: Group): boolean =>
   raft.leading !== null && raft.leading.transfer !== null;

@@ -28,8 +28,9 @@ export class FieldReader {
     this.#body = body;
   }
 
+  /** A peer frame pads each body with up to 7 bytes. */
   get hasMore(): boolean {
-    return this.isValid && this.at < this.#body.length;
+    return this.isValid && this.at + 8 <= this.#body.length;
   }
 
   number(): number {

@@ -9,7 +9,7 @@ import type { Published } from '../../core/commands/publish.ts';
 import { entryIndex } from '../../core/entry.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import type { Group } from '../group.ts';
+import { type Group, isReturning } from '../group.ts';
 import { closeSubscribers } from '../pubsub/gaps.ts';
 import type { NodeState } from '../state.ts';
 import { noteGap } from '../waiters/step.ts';
@@ -93,7 +93,7 @@ function limitJournals({ routes, config }: NodeState): void {
 
 /** A snapshot has replaced the replica's state. Before a rebuild, its reports may have been wrong. */
 export function noteSnapshot(node: NodeState, group: Group): void {
-  const isRebuild = group.rebuild !== null;
+  const isRebuild = group.rebuild !== null && !isReturning(group);
   const { feed, journal, kept } = group.routing;
   const { appliedIndex } = group.store;
   journal.clear();

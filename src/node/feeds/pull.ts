@@ -89,9 +89,10 @@ export function takeAnswer(node: NodeState, route: Route): number {
   const fits = offset === 0 || (offset === bytes && piecesOf === feed.piecesOf);
   if (offset === 0 || !fits) feed.pieces = [];
   Object.assign(feed, { pull: null, answer: null, piecesOf });
+  const piece = head.bytes();
   if (!head.isValid || !fits) return 0;
   if ((flags & ANSWER_FLAG.BEHIND) === 0) feed.heardAt = node.now;
-  feed.pieces.push(answer.subarray(head.at));
+  feed.pieces.push(piece);
   if ((flags & ANSWER_FLAG.PARTIAL) !== 0) return answer.length;
   const whole = feed.pieces.length === 1 ? feed.pieces[0]! : concatBytes(feed.pieces);
   feed.pieces = [];

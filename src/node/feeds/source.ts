@@ -60,7 +60,8 @@ export function answerPulls(node: NodeState, group: Group): number {
     if (group.rebuild !== null) continue;
     const { flags, offset, pieces } = answerTo(node, group, pull);
     const head = [pull.nonce, pull.id, node.nonce, flags, offset, Math.ceil(ageOf(node, group))];
-    const parts = [encodeFields(head), ...pieces];
+    const bytes = pieces.reduce((sum, { length }) => sum + length, 0);
+    const parts = [encodeFields([...head, bytes]), ...pieces];
     send(node, pull.from, { type: FEED_TYPE.REPORTS, group: group.id }, parts);
     for (const { length } of parts) work += length;
   }

@@ -118,6 +118,20 @@ describe('placement', () => {
     expect(scenario.cluster.probes.summary({})['replica-returned']).toBeGreaterThan(0);
   });
 
+  test('the moves that wait for a silent node still count', () => {
+    const scenario = start({ nodes: 4, founders: 3, groups: 4 }, { probePeriodMs: 500 });
+    const wait = (ms: number): void => {
+      const end = scenario.state(4).now + ms;
+      scenario.until(() => scenario.state(4).now > end, LIMIT);
+    };
+    wait(1_500);
+    scenario.kill(victimOf(scenario, [scenario.awaitLeader()]));
+    wait(1_000);
+    expect(ask(scenario, 'MEMBER ADD 4 node:4')).toBe(OK);
+    wait(1_000);
+    expect(statusOf(scenario)).toMatchObject({ move: null, healing: 'idle', movesLeft: 3 });
+  });
+
   test('a move whose target dies is taken back, and holds up no other', () => {
     const scenario = start({ nodes: 5, founders: 3, groups: 2 }, { healAfterMs: 600_000 });
     expect(ask(scenario, 'MEMBER ADD 4 node:4 5 node:5')).toBe(OK);

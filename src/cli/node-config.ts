@@ -6,6 +6,7 @@ import { writeAddress } from '../core/roster/record.ts';
 import { DEFAULT_SETTINGS } from '../core/settings.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../node/config.ts';
 import type { Asked } from '../runtime/log/ignored-flags.ts';
+import { defaultQuotaBytes } from '../runtime/memory/limit.ts';
 import type { PeerEndpoint } from '../runtime/net/endpoints.ts';
 import {
   CLIENTS_MAX,
@@ -30,7 +31,7 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
     joinAs: flags.join.length === 0 ? null : flags.learner ? 'learner' : 'voter',
     advertised: flags.advertise === null ? null : addressText(flags.advertise, flags.port),
     server: `apex-kv/${version}`,
-    settings: { ...DEFAULT_SETTINGS, ...settings },
+    settings: { ...DEFAULT_SETTINGS, quotaBytes: defaultQuotaBytes(flags.groups), ...settings },
     zone: zone ?? NODE_DEFAULTS.zone,
     replicas: replicas ?? NODE_DEFAULTS.replicas,
     healAfterMs: healAfterMs ?? NODE_DEFAULTS.healAfterMs,

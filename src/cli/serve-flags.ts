@@ -124,7 +124,7 @@ function serveOptions(): Option[] {
     ),
     new Option(
       '--quota <size>',
-      `storage quota of each group of a new cluster (default: ${defaultQuota()})`,
+      `storage quota of each group of a new cluster (default: ${defaultQuota()}, divided by the groups)`,
     ).argParser(size),
     new Option(
       '--script-budget <steps>',

@@ -23,8 +23,14 @@ test('the flags of groups reach the node, which has one more group for the catal
   const flags = flagsOf(...'--groups 12 --zone eu-1a --replicas 5 --heal-after 1h30m'.split(' '));
   const config = nodeConfigOf(flags, '1');
   expect(config).toMatchObject({ zone: 'eu-1a', replicas: 5, healAfterMs: 5_400_000 });
-  expect(config.settings).toEqual({ ...DEFAULT_SETTINGS, groupCount: 13 });
-  expect(nodeConfigOf(flagsOf('--groups', '1'), '1').settings.groupCount).toBe(1);
+  expect(config.settings.groupCount).toBe(13);
+  expect(nodeConfigOf(flagsOf('--groups', '1'), '1').settings).toEqual(DEFAULT_SETTINGS);
+});
+
+test('groups share the default quota, and each has one that is named', () => {
+  const mibOf = (...words: string[]): number =>
+    nodeConfigOf(flagsOf('--groups', '12', ...words), '1').settings.quotaBytes / 2 ** 20;
+  expect([mibOf(), mibOf('--quota', '1GiB')]).toEqual([85, 1024]);
 });
 
 test.each([

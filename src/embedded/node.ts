@@ -21,6 +21,7 @@ import { Daemon, type DaemonEnd } from '../runtime/daemon.ts';
 import { openDataDirectory } from '../runtime/disk/data-directory.ts';
 import { settingsOf } from '../runtime/groups/catalog.ts';
 import { DaemonLog } from '../runtime/log/log.ts';
+import { defaultQuotaBytes } from '../runtime/memory/limit.ts';
 import { type Listeners, openListeners } from '../runtime/net/listeners.ts';
 
 export interface NodeOptions {
@@ -97,7 +98,7 @@ function newDaemon(listeners: Listeners, directory: string, { log, groups }: Nod
       ids: [ID],
       addresses: new Map([[ID, `${HOST}:${listeners.ports.port}`]]),
       server: `${SERVICE}/${VERSION}`,
-      settings: { ...DEFAULT_SETTINGS, ...asked },
+      settings: { ...DEFAULT_SETTINGS, quotaBytes: defaultQuotaBytes(groups), ...asked },
       replicas: 1,
     },
     listeners,

@@ -66,10 +66,15 @@ describe('a cluster of one', () => {
     const [member] = stage.members;
     const before = exposition((await ask(member!, '/metrics')).body);
     await until(() => isReady(member!));
+    const formed = exposition((await ask(member!, '/metrics')).body);
     await putAndGet(member!.listeners.ports.port, 20);
     const after = exposition((await ask(member!, '/metrics')).body);
     expect([before.problems, after.problems]).toEqual([[], []]);
-    expect([...before.samples.keys()]).toEqual([...after.samples.keys()]);
+    expect([...formed.samples.keys()]).toEqual([...after.samples.keys()]);
+    // Only a formed cluster knows its groups.
+    const others = ({ samples }: typeof after): string[] =>
+      [...samples.keys()].filter((series) => !series.startsWith('apex_group'));
+    expect(others(before)).toEqual(others(after));
     const value = (series: string): number => after.samples.get(series)!;
     expect(value('apex_ops_total{op="put"}')).toBe(20);
     expect(value('apex_ops_total{op="get"}')).toBe(20);

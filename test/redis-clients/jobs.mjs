@@ -1,6 +1,6 @@
 // `node jobs.mjs COUNT PORT…` adds BullMQ jobs and works on them. It prints `ack` for each added job,
 // and ends once the server holds all as completed. Each new connection goes to the next port.
-// Each line of its input says how many jobs it may have added.
+// Each line of its input says how many jobs it may have added. BULL_PREFIX is the prefix of its keys.
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { createInterface } from 'node:readline';
@@ -27,7 +27,8 @@ await once(balancer, 'listening');
 
 const connection = { host, port: balancer.address().port, retryStrategy: () => 50 };
 const ignore = () => {};
-const queue = new Queue('jobs', { connection }).on('error', ignore);
+const shared = { connection, prefix: process.env.BULL_PREFIX ?? 'bull' };
+const queue = new Queue('jobs', shared).on('error', ignore);
 const stalls = { lockDuration: 3000, stalledInterval: 1000, maxStalledCount: 1000 };
 let runs = 0;
 const work = async ({ data }) => {
@@ -35,7 +36,7 @@ const work = async ({ data }) => {
   return -data;
 };
 for (const _ of ports) {
-  new Worker('jobs', work, { connection, concurrency: 4, runRetryDelay: 200, ...stalls }).on(
+  new Worker('jobs', work, { ...shared, concurrency: 4, runRetryDelay: 200, ...stalls }).on(
     'error',
     ignore,
   );

@@ -19,5 +19,5 @@ test('with several groups the prompt reads, counts and deletes keys of all, but 
   expect(await answerTo(`EXISTS ${all} missing`)).toBe('20');
   expect(await answerTo('DBSIZE')).toBe('20');
   expect(await answerTo(`DEL ${all} missing`)).toBe('20');
-  expect(await console.run(`DEL ${all}`)).toMatchObject({ text: '0', isError: true });
+  expect(await console.run(`DEL ${all}`)).toEqual(await console.run('DEL {one}a {one}b'));
 });

@@ -102,14 +102,12 @@ export function placementStatus(node: NodeState): PlacementStatus | null {
   };
 }
 
-/** A node that has just joined is about to get groups, although it has not said a word yet. */
+/** A node that joins or restarts is silent at first. Its moves are still to come, unless it is dead. */
 function expectedLayout(node: NodeState, record: Placement): Layout {
   const layout = layoutOf(node, record);
-  const isNew = ({ id }: Host): boolean =>
-    presenceOf(node, id)?.isConnected !== true &&
-    !node.placement.deadSince.has(id) &&
-    !record.homes.flat().includes(id);
-  const hosts = layout.hosts.map((host): Host => (isNew(host) ? { ...host, state: 'up' } : host));
+  const isDue = ({ id }: Host): boolean =>
+    presenceOf(node, id)?.isConnected !== true && !node.placement.deadSince.has(id);
+  const hosts = layout.hosts.map((host): Host => (isDue(host) ? { ...host, state: 'up' } : host));
   return { ...layout, hosts };
 }
 

@@ -8,6 +8,7 @@
  *    lower its quota.
  */
 import { totalmem } from 'node:os';
+import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import type { Settings } from '../../core/types.ts';
 import { NODE_DEFAULTS } from '../../node/config.ts';
 import type { DaemonLog } from '../log/log.ts';
@@ -22,6 +23,10 @@ const OVERHEAD_BYTES = 512 * MIB;
 const STATES_MAX = 2;
 /** The log in memory has the limit of the log on disk: this, or the data size if that is more. */
 const LOG_BYTES_MIN = NODE_DEFAULTS.logDiskBytesMax;
+
+/** The quota of each group. Several share the default, so they need no more memory than one. */
+export const defaultQuotaBytes = (groups = 1): number =>
+  Math.floor(DEFAULT_SETTINGS.quotaBytes / groups / MIB) * MIB;
 
 /** The memory rule (docs/production.md#memory). */
 export const neededMemoryBytes = (quotaBytes: number): number =>

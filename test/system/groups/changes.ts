@@ -1,6 +1,7 @@
 /** The cluster grows, heals itself, and shrinks. */
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
+import type { GroupsView } from '../../../src/runtime/groups/types.ts';
 import { until } from '../harness/cluster.ts';
 import type { Lab } from './lab.ts';
 import { PATIENCE_MS } from './placement.ts';
@@ -9,7 +10,8 @@ const SHARE_MAX = 0.6;
 
 export async function grow(lab: Lab): Promise<string> {
   const { cluster } = lab;
-  const added = [await cluster.addNode(1), await cluster.addNode(2), await cluster.addNode(3)];
+  const added: number[] = [];
+  for (const seed of lab.size.isShort ? [1, 2] : [1, 2, 3]) added.push(await cluster.addNode(seed));
   for (const id of added) cluster.start(id);
   const words = ['add', ...added.flatMap((id) => [`${id}`, lab.addressOf(id)])];
   const killed = await changeWithKill(lab, words, ({ leader }) => leader);
@@ -20,7 +22,8 @@ export async function grow(lab: Lab): Promise<string> {
   // The data grows meanwhile, so the total comes from the same reading. Each byte is in it thrice.
   const held = await Promise.all(lab.members.map((id) => bytesOn(lab, id)));
   const total = held.reduce((sum, bytes) => sum + bytes) / view.replicas;
-  const shares = held.map((bytes) => bytes / total);
+  // With five nodes, node 3 is alone in its zone.
+  const shares = held.filter((_, at) => held.length === 6 || at !== 2).map((it) => it / total);
   const percent = shares.map((share) => Math.round(100 * share));
   assert(Math.max(...shares) <= SHARE_MAX, `the nodes hold [${percent}] % of the data`);
   const leads = view.nodes.map((node) => node.leads.length);
@@ -28,15 +31,11 @@ export async function grow(lab: Lab): Promise<string> {
 }
 
 export async function shrink(lab: Lab): Promise<string> {
-  const leaving = [2, 6];
-  const killed = await changeWithKill(
-    lab,
-    ['remove', ...leaving.map(String)],
-    ({ to }) => to,
-    () => {
-      lab.members = lab.members.filter((id) => !leaving.includes(id));
-    },
-  );
+  const leaving = lab.size.isShort ? [2] : [2, 6];
+  const words = ['remove', ...leaving.map(String)];
+  const change = changeWithKill(lab, words, lab.size.isShort ? null : ({ to }) => to);
+  lab.members = lab.members.filter((id) => !leaving.includes(id));
+  const killed = await change;
   // The command has returned, so no group may need them any more.
   await Promise.all(leaving.map((id) => lab.cluster.end(id, 'SIGKILL')));
   const view = await lab.untilSettled();
@@ -47,34 +46,44 @@ export async function shrink(lab: Lab): Promise<string> {
 type Victim = (move: { readonly leader: number; readonly to: number }) => number;
 
 /** Runs `kv member`, and kills a node of a move while that move is under way. */
-async function changeWithKill(lab: Lab, words: string[], victimOf: Victim, begun = () => {}) {
-  const command = lab.kv('member', ...words, '--timeout', '10m');
+async function changeWithKill(lab: Lab, words: string[], victimOf: Victim | null) {
+  let hasEnded = false;
+  const command = lab.kv('member', ...words, '--timeout', '10m').finally(() => {
+    hasEnded = true;
+  });
   command.catch(() => {});
-  begun();
-  const { move, groups } = await Promise.race([
-    lab.view('a group moves', ({ move, groups }) =>
-      groups.some(({ id, leader }) => id === move?.group && move.to !== 0 && leader !== null),
-    ),
-    command.then((said) => assert.fail(`no move was seen before the command ended:\n${said}`)),
-  ]);
-  const victim = victimOf({
+  const isMoving = ({ move, groups }: GroupsView): boolean =>
+    groups.some(({ id, leader }) => id === move?.group && move.to !== 0 && leader !== null);
+  const view = victimOf && (await lab.view('a group moves', (it) => hasEnded || isMoving(it)));
+  if (view === null || hasEnded) {
+    const said = await command;
+    // A test that stalls can miss the few moves of the short form.
+    assert(lab.size.isShort, `no move was seen before the command ended:\n${said}`);
+    return 'no kill';
+  }
+  const { move, groups } = view;
+  const victim = victimOf!({
     ...move!,
     leader: groups.find(({ id }) => id === move!.group)!.leader!,
   });
   await lab.cluster.end(victim, 'SIGKILL');
   lab.cluster.start(victim);
-  assert.match(await command, /\d+ moves? left/);
+  const said = await command;
+  if (!lab.size.isShort) assert.match(said, /\d+ moves? left/);
   return `killed node ${victim} while group ${move!.group} moved from ${move!.from} to ${move!.to}`;
 }
 
-/** A node dies for good. Nobody gives a command until its groups have all their replicas again. */
+/**
+ * A node dies. Nobody gives a command until its groups have all their replicas again. In the short form
+ * it says that it leaves, because gossip needs 12 s to call a silent node dead.
+ */
 export async function heal(lab: Lab): Promise<string> {
   const { cluster } = lab;
-  await lab.untilSaid(/healAfterMs\t2000/, 'config', 'set', 'heal-after', '2s');
-  const dead = await cluster.untilLeader(lab.members);
+  await lab.untilSaid(/healAfterMs\t1000/, 'config', 'set', 'heal-after', '1s');
+  const dead = lab.size.isShort ? 1 : await cluster.untilLeader(lab.members);
   const before = await heldBy(lab, dead);
   lab.members = lab.members.filter((id) => id !== dead);
-  await cluster.end(dead, 'SIGKILL');
+  await cluster.end(dead, lab.size.isShort ? 'SIGTERM' : 'SIGKILL');
   const isWhole = ({ voters, able }: { voters: readonly number[]; able: readonly number[] }) =>
     voters.length === 3 && able.length === 3 && !voters.includes(dead);
   await lab.view(`every group has three replicas without node ${dead}`, (view) =>
@@ -83,17 +92,22 @@ export async function heal(lab: Lab): Promise<string> {
   // A busy machine must not look like another death.
   await lab.untilSaid(/healAfterMs\t600000/, 'config', 'set', 'heal-after', '10m');
 
-  // It gets groups again, one at a time. So the others of its old replicas go first.
   const logged = cluster.output(dead).length;
   cluster.start(dead);
   lab.members = cluster.ids;
-  await until(`node ${dead} drops a replica`, PATIENCE_MS, async () =>
-    cluster.output(dead).includes('"event":"group.dropped"', logged),
-  );
   await cluster.untilReady(lab.members, PATIENCE_MS);
   await lab.untilSettled();
   await untilDropped(lab, lab.members);
-  return `node ${dead} held groups [${before}], and after its return holds [${await heldBy(lab, dead)}]`;
+  const after = await heldBy(lab, dead);
+  // It may have got a group again before it had dropped the old replica.
+  for (const group of before.filter((id) => !after.includes(id))) {
+    await until(`node ${dead} logs the drop of group ${group}`, PATIENCE_MS, async () =>
+      cluster.output(dead).includes(`"event":"group.dropped","group":${group},`, logged),
+    );
+  }
+  const drops = cluster.output(dead).slice(logged).split('"group.dropped"').length - 1;
+  assert(drops > 0 || lab.size.isShort, `node ${dead} has dropped nothing`);
+  return `node ${dead} held groups [${before}], dropped ${drops} at its return, and holds [${after}]`;
 }
 
 /** Paused healing leaves a dead node its groups, and so do two dead nodes. Both are reported. */

@@ -5,12 +5,13 @@
  *   node test/system/groups/main.ts [--short] [--only js,go]
  *
  * All the while programs write, count and scan, also with the libraries of a release that knows only
- * one group, and an archive follows. Nothing may be lost, every counter must be exact, every scan
- * complete, and no group may have two voters in one zone. Then a backup of one group is restored into
- * the twelve, and back.
+ * one group. BullMQ works on jobs, and an archive follows.
+ * Nothing may be lost, every counter must be exact, every scan complete, and no group may have two
+ * voters in one zone. Then a backup of one group is restored into the twelve, and back.
  *
- * --short has four groups and few keys, and only the released JavaScript library. It leaves out the
- * archive, the stops of healing, and the other tools. --only chooses the released libraries.
+ * --short has four groups on at most five nodes, few keys, one kill, and only the released JavaScript
+ * library. It leaves out BullMQ, the archive, the stops of healing, and the other tools. --only chooses
+ * the released libraries.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -22,6 +23,7 @@ import { Backups } from './backups.ts';
 import { grow, heal, shrink, stops } from './changes.ts';
 import { Lab } from './lab.ts';
 import { Load } from './load.ts';
+import { withQueue } from './queue.ts';
 import { RELEASE, ReleasedProgram, releasedDrivers } from './released.ts';
 
 const { values: flags } = parseArgs({
@@ -29,6 +31,7 @@ const { values: flags } = parseArgs({
 });
 const isShort = flags.short === true;
 const size = isShort ? { isShort, groups: 4, keys: 2000 } : { isShort, groups: 12, keys: 50_000 };
+const most = isShort ? 5 : 6;
 const languages = flags.only?.split(',') ?? (isShort ? ['js'] : null);
 
 const folder = mkdtempSync(join(tmpdir(), 'apex-kv-groups-'));
@@ -57,10 +60,13 @@ async function underLoad(lab: Lab, drivers: readonly Driver[]): Promise<void> {
   const failure = Promise.all([load.failure, ...programs.map(({ counting }) => counting)]);
   const during = (name: string, work: (lab: Lab) => Promise<string>): Promise<void> =>
     check(name, () => Promise.race([work(lab), failure.then(() => '')]));
-  await during('3 to 6 nodes', grow);
-  if (!isShort) await during('healing stops', stops);
-  await during('healing', heal);
-  await during('6 to 4 nodes', shrink);
+  const changes = async (): Promise<void> => {
+    await during(`3 to ${most} nodes`, grow);
+    if (!isShort) await during('healing stops', stops);
+    await during('healing', heal);
+    await during(`${most} to 4 nodes`, shrink);
+  };
+  await (isShort ? changes() : check('BullMQ', () => withQueue(lab, changes)));
   await Promise.all(programs.map((program) => program.stop()));
   await check('the load', () => load.stop());
   await check('zones', async () => `${await endZones()} configurations, none with two in a zone`);

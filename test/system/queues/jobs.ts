@@ -6,13 +6,29 @@ import { type Cluster, until } from '../harness/cluster.ts';
 import { PATIENCE_MS } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
 import { CLIENTS, installPackages } from '../redis/install.ts';
-import { killLeaders } from './shared.ts';
+import { killLeaders, type Work } from './shared.ts';
 
 export async function jobs(cluster: Cluster, count: number, kills: number): Promise<string> {
+  const ports = cluster.ids.map((id) => cluster.address(id).port);
+  const verdict = await withJobs({ count, ports }, (work) => killLeaders(cluster, kills, work));
+  return `${verdict}, over ${kills} kills`;
+}
+
+interface Jobs {
+  readonly count: number;
+  readonly ports: readonly number[];
+  readonly prefix?: string;
+}
+
+/** `disturb` must allow all of the work before it ends. */
+export async function withJobs(
+  { count, ports, prefix }: Jobs,
+  disturb: (work: Work) => Promise<void>,
+): Promise<string> {
   await installPackages();
-  const ports = cluster.ids.map((id) => `${cluster.address(id).port}`);
-  const child = spawn(process.execPath, ['jobs.mjs', `${count}`, ...ports], {
+  const child = spawn(process.execPath, ['jobs.mjs', `${count}`, ...ports.map(String)], {
     cwd: CLIENTS,
+    env: { ...process.env, BULL_PREFIX: prefix },
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   child.stdin.on('error', () => {});
@@ -24,7 +40,7 @@ export async function jobs(cluster: Cluster, count: number, kills: number): Prom
     else verdict = line;
   });
   try {
-    await killLeaders(cluster, kills, {
+    await disturb({
       progress: () => acknowledged / count,
       allow: (share) => child.stdin.write(`${share * count}\n`),
     });
@@ -34,5 +50,5 @@ export async function jobs(cluster: Cluster, count: number, kills: number): Prom
     await closed;
   }
   demand(child.exitCode === 0, `BullMQ: ${verdict}`);
-  return `${verdict}, over ${kills} kills`;
+  return verdict;
 }

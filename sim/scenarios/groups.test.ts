@@ -226,12 +226,12 @@ describe('one group holds up no other', () => {
     write(scenario, stuck);
     scenario.until(() => scenario.replica(leader, stuck)!.hashes.tiedIndex > 0);
     for (let n = 0; n < 30; n++) write(scenario, stuck, 10_000);
-    scenario.pass(200);
+    scenario.until(() => [1, 2].every((id) => scenario.replica(id, stuck)!.saving.pinned !== null));
     expect(exceedsShare(scenario.state(leader), scenario.replica(leader, stuck)!, 1)).toBe(true);
 
     const client = new ScriptedRedisClient(scenario, scenario.leader(other)!);
     const set = ['SET', keyIn(scenario, other), 'v'.repeat(20_000)];
-    for (let n = 0; n < 250; n++) expect(client.ask(set), `${n}`).toEqual([OK]);
+    for (let n = 0; n < 250; n++) expect(client.ask(set)).toEqual([OK]);
     expect(footprintBytes(scenario.state(leader).wal!)).toBeLessThan(4 * 2 ** 20);
   });
 

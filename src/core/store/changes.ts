@@ -17,6 +17,8 @@ import { rootsOfTyped } from './collections/typed-value.ts';
 import { newTable } from './databases.ts';
 import { allocateRecord, editRecord } from './large-records.ts';
 import {
+  hasDeadline,
+  NO_DEADLINE,
   REVISION_MAX,
   readRecord,
   recordKeyAt,
@@ -48,10 +50,14 @@ export function storeRecord(state: StoreState): void {
   if (table.address !== 0) savePreimage(state);
   if (canOverwriteInPlace(state, units)) {
     const { address } = table;
-    const keyAt = recordKeyAt(slab.bytesAt(address), slab.offsetAt(address));
-    table.beginRewrite();
-    writeRecord(state, address, keyAt);
-    table.endRewrite(address);
+    const bytes = slab.bytesAt(address);
+    const at = slab.offsetAt(address);
+    const isRenewal = write.deadline !== NO_DEADLINE && hasDeadline(bytes, at);
+    if (isRenewal) table.beginRenewal();
+    else table.beginRewrite();
+    writeRecord(state, address, recordKeyAt(bytes, at));
+    if (isRenewal) table.endRenewal();
+    else table.endRewrite(address);
   } else {
     const address = allocateRecord(slab, units, valueBytes);
     writeRecord(state, address, NO_OFFSET);

@@ -31,6 +31,7 @@ import {
   storeRecord,
 } from './changes.ts';
 import { isAtCommandsLevel, select } from './databases.ts';
+import { trySet } from './direct.ts';
 import { hasPassed, isLarge, NO_DEADLINE, readRecord } from './record.ts';
 import { isRestoring } from './restore.ts';
 import { newSessionId } from './session-ids.ts';
@@ -88,8 +89,8 @@ function executeSelected(
       transact(state, bytes, view, lane);
       return;
     case OPERATION.COMMANDS:
-      if (isAtCommandsLevel(state)) runWords(state, bytes, view, lane);
-      else pushStatus(lane, STATUS.MALFORMED);
+      if (!isAtCommandsLevel(state)) pushStatus(lane, STATUS.MALFORMED);
+      else if (!trySet(state, bytes, view, lane)) runWords(state, bytes, view, lane);
       return;
     case OPERATION.CLOCK:
       pushStatus(lane, setClockOffset(state, bytes, view));

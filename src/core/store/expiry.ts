@@ -17,6 +17,9 @@ import type { Slab } from './slab.ts';
 export type RecordOrder = (left: number, right: number) => number;
 
 const SIZE_MIN = 4;
+/** An item is 16 bytes of one buffer, so it costs one cache miss: the deadline, then these words. */
+const ADDRESS = 2;
+const RANK = 3;
 /** Most shards of a small table have no deadlines, so they share these empty arrays. */
 const NO_DEADLINES = new Float64Array(0);
 const NO_ADDRESSES = new Uint32Array(0);
@@ -43,17 +46,17 @@ export class ExpiryHeap {
 
   /** Memory that the heap uses. */
   get bytes(): number {
-    return this.#deadlines.byteLength + this.#addresses.byteLength + this.#ranks.byteLength;
+    return this.#deadlines.byteLength;
   }
 
   /** The record that expires first. */
   get first(): number {
     assert(this.count > 0, 'internal', 'no deadline in this shard');
-    return this.#addresses[0]!;
+    return this.#addresses[ADDRESS]!;
   }
 
   add(address: number, deadline: number, hashHigh: number): void {
-    if (this.count === this.#deadlines.length) this.#resize(Math.max(SIZE_MIN, this.count * 2));
+    if (2 * this.count === this.#deadlines.length) this.#resize(Math.max(SIZE_MIN, this.count * 2));
     this.#siftUp(this.count++, address, deadline, hashHigh ^ 0x8000_0000);
   }
 
@@ -61,23 +64,29 @@ export class ExpiryHeap {
     const index = this.#indexOf(address);
     const last = --this.count;
     if (index !== last) {
-      const moved = this.#addresses[last]!;
-      const deadline = this.#deadlines[last]!;
-      const rank = this.#ranks[last]!;
-      if (index > 0 && this.#isBefore(moved, deadline, rank, (index - 1) >>> 1)) {
-        this.#siftUp(index, moved, deadline, rank);
-      } else {
-        this.#siftDown(index, moved, deadline, rank);
-      }
+      this.#sift(
+        index,
+        this.#addresses[4 * last + ADDRESS]!,
+        this.#deadlines[2 * last]!,
+        this.#ranks[4 * last + RANK]!,
+      );
     }
-    if (last > SIZE_MIN && last * 4 < this.#deadlines.length) this.#resize(last * 2);
+    if (last > SIZE_MIN && last * 8 < this.#deadlines.length) this.#resize(last * 2);
+  }
+
+  /** Gives a record of the heap another deadline. */
+  renew(address: number, deadline: number): void {
+    const index = this.#indexOf(address);
+    const rank = this.#ranks[4 * index + RANK]!;
+    if (deadline > this.#deadlines[2 * index]!) this.#siftDown(index, address, deadline, rank);
+    else this.#siftUp(index, address, deadline, rank);
   }
 
   /** Updates the address of a moved record. The copy already holds its heap index. */
   moved(from: number, to: number): void {
     const index = heapIndex(this.#slab.bytesAt(to), this.#slab.offsetAt(to));
-    assert(this.#addresses[index] === from, 'internal', 'expiry heap lost a record');
-    this.#addresses[index] = to;
+    assert(this.#addresses[4 * index + ADDRESS] === from, 'internal', 'expiry heap lost a record');
+    this.#addresses[4 * index + ADDRESS] = to;
   }
 
   /** How many deadlines have passed at `time`, up to `most`. Visits only those and their children. */
@@ -86,7 +95,7 @@ export class ExpiryHeap {
     const deadlines = this.#deadlines;
     let expired = 0;
     for (let index = 0; expired < most; ) {
-      if (index < this.count && time > deadlines[index]!) {
+      if (index < this.count && time > deadlines[2 * index]!) {
         expired++;
         index = 2 * index + 1;
         continue;
@@ -103,8 +112,8 @@ export class ExpiryHeap {
   *expired(time: number): Iterable<number> {
     for (const left = [0]; left.length > 0; ) {
       const index = left.pop()!;
-      if (index >= this.count || !(time > this.#deadlines[index]!)) continue;
-      yield this.#addresses[index]!;
+      if (index >= this.count || !(time > this.#deadlines[2 * index]!)) continue;
+      yield this.#addresses[4 * index + ADDRESS]!;
       left.push(2 * index + 1, 2 * index + 2);
     }
   }
@@ -112,18 +121,18 @@ export class ExpiryHeap {
   /** Whether the heap has the record at the index that the record stores. */
   contains(address: number): boolean {
     const index = heapIndex(this.#slab.bytesAt(address), this.#slab.offsetAt(address));
-    return index < this.count && this.#addresses[index] === address;
+    return index < this.count && this.#addresses[4 * index + ADDRESS] === address;
   }
 
   /** Checks the heap order and each record's heap index. */
   check(): void {
     for (let index = 0; index < this.count; index++) {
-      const address = this.#addresses[index]!;
+      const address = this.#addresses[4 * index + ADDRESS]!;
       assert(this.#indexOf(address) === index, 'internal', 'record has a wrong heap index');
       if (index === 0) continue;
       const parent = (index - 1) >>> 1;
-      const gap = this.#deadlines[index]! - this.#deadlines[parent]!;
-      const isInOrder = (gap || this.#order(address, this.#addresses[parent]!)) > 0;
+      const gap = this.#deadlines[2 * index]! - this.#deadlines[2 * parent]!;
+      const isInOrder = (gap || this.#order(address, this.#addresses[4 * parent + ADDRESS]!)) > 0;
       assert(isInOrder, 'internal', 'child before its parent in the expiry heap');
     }
   }
@@ -134,10 +143,16 @@ export class ExpiryHeap {
   }
 
   #isBefore(address: number, deadline: number, rank: number, index: number): boolean {
-    const other = this.#deadlines[index]!;
+    const other = this.#deadlines[2 * index]!;
     if (deadline !== other) return deadline < other;
-    if (rank !== this.#ranks[index]) return rank < this.#ranks[index]!;
-    return this.#order(address, this.#addresses[index]!) < 0;
+    if (rank !== this.#ranks[4 * index + RANK]) return rank < this.#ranks[4 * index + RANK]!;
+    return this.#order(address, this.#addresses[4 * index + ADDRESS]!) < 0;
+  }
+
+  #sift(index: number, address: number, deadline: number, rank: number): void {
+    if (index > 0 && this.#isBefore(address, deadline, rank, (index - 1) >>> 1)) {
+      this.#siftUp(index, address, deadline, rank);
+    } else this.#siftDown(index, address, deadline, rank);
   }
 
   #siftUp(from: number, address: number, deadline: number, rank: number): void {
@@ -145,7 +160,12 @@ export class ExpiryHeap {
     while (index > 0) {
       const parent = (index - 1) >>> 1;
       if (!this.#isBefore(address, deadline, rank, parent)) break;
-      this.#put(index, this.#addresses[parent]!, this.#deadlines[parent]!, this.#ranks[parent]!);
+      this.#put(
+        index,
+        this.#addresses[4 * parent + ADDRESS]!,
+        this.#deadlines[2 * parent]!,
+        this.#ranks[4 * parent + RANK]!,
+      );
       index = parent;
     }
     this.#put(index, address, deadline, rank);
@@ -159,33 +179,39 @@ export class ExpiryHeap {
       const other = child + 1;
       if (
         other < this.count &&
-        this.#isBefore(this.#addresses[other]!, this.#deadlines[other]!, this.#ranks[other]!, child)
+        this.#isBefore(
+          this.#addresses[4 * other + ADDRESS]!,
+          this.#deadlines[2 * other]!,
+          this.#ranks[4 * other + RANK]!,
+          child,
+        )
       ) {
         child = other;
       }
       if (this.#isBefore(address, deadline, rank, child)) break;
-      this.#put(index, this.#addresses[child]!, this.#deadlines[child]!, this.#ranks[child]!);
+      this.#put(
+        index,
+        this.#addresses[4 * child + ADDRESS]!,
+        this.#deadlines[2 * child]!,
+        this.#ranks[4 * child + RANK]!,
+      );
       index = child;
     }
     this.#put(index, address, deadline, rank);
   }
 
   #put(index: number, address: number, deadline: number, rank: number): void {
-    this.#ranks[index] = rank;
-    this.#addresses[index] = address;
-    this.#deadlines[index] = deadline;
+    this.#ranks[4 * index + RANK] = rank;
+    this.#addresses[4 * index + ADDRESS] = address;
+    this.#deadlines[2 * index] = deadline;
     setHeapIndex(this.#slab.bytesAt(address), this.#slab.offsetAt(address), index);
   }
 
   #resize(size: number): void {
-    const deadlines = new Float64Array(size);
-    const addresses = new Uint32Array(size);
-    deadlines.set(this.#deadlines.subarray(0, this.count));
-    addresses.set(this.#addresses.subarray(0, this.count));
-    this.#deadlines = deadlines;
+    const addresses = new Uint32Array(4 * size);
+    addresses.set(this.#addresses.subarray(0, 4 * this.count));
     this.#addresses = addresses;
-    const ranks = new Int32Array(size);
-    ranks.set(this.#ranks.subarray(0, this.count));
-    this.#ranks = ranks;
+    this.#deadlines = new Float64Array(addresses.buffer);
+    this.#ranks = new Int32Array(addresses.buffer);
   }
 }

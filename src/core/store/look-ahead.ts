@@ -11,6 +11,7 @@
  * 3. The caller locates keys in the order it added them. A key out of order costs one extra hash.
  */
 import type { FoundKeys } from '../../base/key-lookup.ts';
+import type { Arguments } from '../commands/arguments.ts';
 
 /** Batch size, chosen to suit the CPU cache and the processor's outstanding loads. */
 export const LOOK_AHEAD_KEYS = 64;
@@ -25,12 +26,17 @@ export class LookAhead implements FoundKeys {
   readonly to = new Uint32Array(LOOK_AHEAD_KEYS);
   readonly high = new Uint32Array(LOOK_AHEAD_KEYS);
   readonly low = new Uint32Array(LOOK_AHEAD_KEYS);
-  /** The size of the command if it is a GET, else 0. */
-  readonly getCommandBytes = new Uint32Array(LOOK_AHEAD_KEYS);
+  /** At a read's first key: its size if it is a plain GET or MGET, else 0. */
+  readonly directBytes = new Uint32Array(LOOK_AHEAD_KEYS);
+  /** There too: the keys of such an MGET, else 0, and its protocol. */
+  readonly mgetKeys = new Uint8Array(LOOK_AHEAD_KEYS);
+  readonly isResp3 = new Uint8Array(LOOK_AHEAD_KEYS);
   /** The range of the value to store under the key; empty if there is none. */
   readonly valueFrom = new Uint32Array(LOOK_AHEAD_KEYS);
   readonly valueTo = new Uint32Array(LOOK_AHEAD_KEYS);
   readonly valueCrc = new Uint32Array(LOOK_AHEAD_KEYS);
+  /** The keys are too few, and were not hashed. */
+  isSkipped = false;
   /** Whether `valueCrc` is filled in. */
   hasCrcs = false;
   /** Whether native key lookup has filled in `slot` and `address`. */
@@ -46,6 +52,7 @@ export class LookAhead implements FoundKeys {
     this.#bytes = bytes;
     this.count = 0;
     this.#next = 0;
+    this.isSkipped = false;
     this.hasCrcs = false;
     this.hasNativeResults = false;
   }
@@ -63,6 +70,11 @@ export class LookAhead implements FoundKeys {
     this.count++;
   }
 
+  addMget({ at, bytes, count }: Arguments, isResp3: boolean): void {
+    this.isResp3[this.count] = Number(isResp3);
+    for (let word = 1; word < count; word++) this.add(at[word]!, at[word]! + bytes[word]!);
+  }
+
   reset(): void {
     this.begin(NONE);
   }
@@ -77,7 +89,7 @@ export class LookAhead implements FoundKeys {
 
   /** The row of the key that starts at `from`; -1 if it was not prefetched. */
   rowOf(bytes: Uint8Array, from: number): number {
-    if (bytes !== this.#bytes) return -1;
+    if (this.isSkipped || bytes !== this.#bytes) return -1;
     while (this.#next < this.count && this.from[this.#next]! < from) this.#next++;
     return this.#next < this.count && this.from[this.#next] === from ? this.#next : -1;
   }

@@ -14,7 +14,9 @@ import { type CommandView, readCommand } from '../command.ts';
 import type { ResultLane } from '../results.ts';
 import { DATABASES, KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
 import { isAtCommandsLevel, select } from './databases.ts';
+import { mgetWords, tryMget } from './direct.ts';
 import { addFirstKey } from './first-key.ts';
+import { LOOK_AHEAD_KEYS } from './look-ahead.ts';
 import { hasPassed, readRecord } from './record.ts';
 import { isRestoring } from './restore.ts';
 import type { ReadBatch, ReadTimes, StoreState } from './state.ts';
@@ -59,41 +61,53 @@ export class ReadCursor {
     const { table, budget } = state;
     const isOpen = !isRestoring(state);
     const found = this.#lookAhead(state);
-    for (let row = 0; row < found; row++) {
+    const { directBytes, mgetKeys } = table.ahead;
+    for (let row = 0; row < found; row += mgetKeys[row] || 1) {
       if (budget.isSpent) return false;
-      const isGet = isOpen && table.ahead.getCommandBytes[row] !== 0;
-      if (isGet) this.#answerPrefetchedGet(state, row, lane);
-      else if (!this.#answerNext(state, lane)) return false;
+      if (isOpen && directBytes[row] !== 0 && this.#answerDirectly(state, row, lane)) {
+        this.#next++;
+        this.#at += directBytes[row]!;
+      } else if (!this.#answerNext(state, lane)) return false;
     }
     // The next read is malformed, so those after it cannot be decoded either.
     return found > 0 || this.#answerNext(state, lane);
   }
 
-  /** Prefetches the keys of the next reads, up to the first undecodable one. Returns the count. */
-  #lookAhead({ table, scratch }: StoreState): number {
+  /** Prefetches the keys of the next reads, up to the first undecodable one. Returns their count. */
+  #lookAhead(state: StoreState): number {
+    const { table, scratch } = state;
     const { bytes, used, count } = this.#batch;
     const { ahead } = table;
     const { read } = scratch;
+    const { list } = scratch.transaction;
     ahead.begin(bytes);
     let at = this.#at;
     for (let next = this.#next; next < count && !ahead.isFull; next++) {
       if (!readCommand(bytes, at, used, read)) break;
-      ahead.getCommandBytes[ahead.count] = isValidGet(read) && read.database === 0 ? read.size : 0;
-      addFirstKey(ahead, bytes, read);
+      const row = ahead.count;
+      const words = mgetWords(state, bytes, read);
+      const keys = words === null ? 0 : words.count - 1;
+      if (row + keys > LOOK_AHEAD_KEYS) break;
+      ahead.directBytes[row] =
+        keys > 0 || (isValidGet(read) && read.database === 0) ? read.size : 0;
+      ahead.mgetKeys[row] = keys;
+      if (words === null) addFirstKey(ahead, bytes, read);
+      else ahead.addMget(words, list.isResp3);
       at += read.size;
     }
+    list.end();
     table.lookAhead(bytes, false);
     return ahead.count;
   }
 
-  /** Answers the next read, a GET whose key was prefetched. */
-  #answerPrefetchedGet(state: StoreState, row: number, lane: ResultLane): void {
+  /** Answers a GET or MGET whose keys were prefetched. False: it has done nothing. */
+  #answerDirectly(state: StoreState, row: number, lane: ResultLane): boolean {
     const { table } = state;
-    this.#next++;
-    this.#at += table.ahead.getCommandBytes[row]!;
+    if (table.ahead.mgetKeys[row] !== 0) return tryMget(state, this.#batch.bytes, row, lane);
     const isLocated = table.findRow(this.#batch.bytes, row);
     pushRecord(state, isLocated, lane);
     state.budget.spent += WORK.KEY + (isLocated ? state.scratch.record.valueBytes : 0);
+    return true;
   }
 
   #answerNext(state: StoreState, lane: ResultLane): boolean {

@@ -89,7 +89,6 @@ export function newRecordView(): RecordView {
 
 export function readRecord(bytes: Uint8Array, at: number, view: RecordView): void {
   const top = bytes[at + 3]!;
-  const hasDeadline = (top & HAS_DEADLINE) !== 0;
   view.bytes = bytes;
   view.keyBytes = recordKeyBytes(bytes, at);
   view.valueBytes = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16);
@@ -98,7 +97,7 @@ export function readRecord(bytes: Uint8Array, at: number, view: RecordView): voi
   view.revision = recordRevision(bytes, at);
   view.isTyped = (top & TYPED) !== 0;
   view.valueCrc = getU32(bytes, at + CRC_AT);
-  view.deadline = hasDeadline ? getU64(bytes, at + HEAD_BYTES) : NO_DEADLINE;
+  view.deadline = hasDeadline(bytes, at) ? getU64(bytes, at + HEAD_BYTES) : NO_DEADLINE;
 }
 
 export function recordRevision(bytes: Uint8Array, at: number): number {
@@ -115,14 +114,14 @@ export function setRevision(bytes: Uint8Array, at: number, revision: number): vo
 
 /** Writes all but key and value at `at`, and sets `view.keyAt`, `view.valueAt`, `view.bytes`. */
 export function writeRecordHead(bytes: Uint8Array, at: number, view: RecordView): void {
-  const hasDeadline = view.deadline !== NO_DEADLINE;
+  const expires = view.deadline !== NO_DEADLINE;
   const revisionHigh = Math.floor(view.revision / TWO_32);
   bytes[at] = view.valueBytes;
   bytes[at + 1] = view.valueBytes >>> 8;
   bytes[at + 2] = view.valueBytes >>> 16;
   bytes[at + 3] =
     IN_USE |
-    (hasDeadline ? HAS_DEADLINE : 0) |
+    (expires ? HAS_DEADLINE : 0) |
     (view.keyBytes > 0xffff ? KEY_BIT_16 : 0) |
     (view.isTyped ? TYPED : 0) |
     (revisionHigh >>> 16);
@@ -132,7 +131,7 @@ export function writeRecordHead(bytes: Uint8Array, at: number, view: RecordView)
   putU32(bytes, at + CRC_AT, view.valueCrc);
   view.bytes = bytes;
   view.keyAt = at + HEAD_BYTES;
-  if (hasDeadline) {
+  if (expires) {
     putU64(bytes, at + HEAD_BYTES, view.deadline);
     view.keyAt += DEADLINE_BYTES;
   }
@@ -158,6 +157,9 @@ export function copyKeyAndValue(
 export function recordKeyBytes(bytes: Uint8Array, at: number): number {
   return getU16(bytes, at + 4) + ((bytes[at + 3]! & KEY_BIT_16) === 0 ? 0 : 0x1_0000);
 }
+
+export const hasDeadline = (bytes: Uint8Array, at: number): boolean =>
+  (bytes[at + 3]! & HAS_DEADLINE) !== 0;
 
 export function recordKeyAt(bytes: Uint8Array, at: number): number {
   return at + ((bytes[at + 3]! & HAS_DEADLINE) === 0 ? HEAD_BYTES : HEAD_BYTES + DEADLINE_BYTES);

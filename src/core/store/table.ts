@@ -22,6 +22,7 @@ import { ExpiryHeap } from './expiry.ts';
 import { LookAhead } from './look-ahead.ts';
 import { PageAddresses } from './page-addresses.ts';
 import {
+  hasPassed,
   NO_DEADLINE,
   newRecordView,
   type RecordView,
@@ -38,6 +39,9 @@ const RECORD_ELEMENT = 1;
 const TYPED_ELEMENT = 129;
 /** The limit for `reserve`. Reserved slots use no physical memory until they are touched. */
 const KEYS_RESERVED_MAX = 2 ** 27;
+
+/** For fewer keys, a batch costs more than it saves. */
+const KEYS_AHEAD_MIN = 3;
 
 /** What a key counts towards the quota. */
 export function logicalBytesOf(record: RecordView): number {
@@ -104,6 +108,9 @@ export class Table {
   hashLow = 0;
   slot = 0;
   address = 0;
+  /** Every turn asks for the earliest deadline, and finding it visits all shards. */
+  #earliest = Number.POSITIVE_INFINITY;
+  #isEarliestKnown = false;
   readonly #hash: KeyHash;
   readonly #map: TableMap;
   readonly #element = new Element();
@@ -207,6 +214,8 @@ export class Table {
    * also checksums their values.
    */
   lookAhead(bytes: Uint8Array, isStoring: boolean): void {
+    this.ahead.isSkipped = this.ahead.count < KEYS_AHEAD_MIN;
+    if (this.ahead.isSkipped) return;
     const { keyLookup } = this.slab.blocks;
     if (keyLookup === null || !(this.#hash instanceof Wyhash)) this.#readAhead(bytes);
     else this.#lookAheadNatively(bytes, isStoring, keyLookup, this.#hash);
@@ -296,6 +305,20 @@ export class Table {
     this.#untrackRecord(this.shards[shardOf(this.hashHigh)]!, this.address);
   }
 
+  /** The same for a record that has a deadline before and after, and stays at its address. */
+  beginRenewal(): void {
+    this.shards[shardOf(this.hashHigh)]!.digest.subtract(this.elementOf(this.address));
+    this.#countRecord(-1);
+  }
+
+  endRenewal(): void {
+    const shard = this.shards[shardOf(this.hashHigh)]!;
+    shard.digest.add(this.elementOf(this.address));
+    this.#countRecord(1);
+    shard.expiry.renew(this.address, this.#record.deadline);
+    this.#isEarliestKnown = false;
+  }
+
   /** `address`: where the record is now. */
   endRewrite(address: number): void {
     const shard = this.shards[shardOf(this.hashHigh)]!;
@@ -378,13 +401,17 @@ export class Table {
   earliestDeadline(): number {
     let earliest = Number.POSITIVE_INFINITY;
     if (this.expiringKeys === 0) return earliest;
+    if (this.#isEarliestKnown) return this.#earliest;
     for (const shard of this.shards) earliest = Math.min(earliest, shard.expiry.deadline);
+    this.#earliest = earliest;
+    this.#isEarliestKnown = true;
     return earliest;
   }
 
   /** The number of records whose deadline has passed at `time`, up to `most`. */
   countExpired(time: number, most = this.expiringKeys): number {
     let expired = 0;
+    if (!hasPassed(this.earliestDeadline(), time)) return expired;
     for (const { expiry } of this.shards) {
       if (expired < most) expired += expiry.countExpired(time, most - expired);
     }
@@ -431,6 +458,7 @@ export class Table {
     if (this.#record.deadline !== NO_DEADLINE) {
       shard.expiry.add(address, this.#record.deadline, this.hashHigh);
       this.expiringKeys++;
+      this.#isEarliestKnown = false;
     }
   }
 
@@ -440,6 +468,7 @@ export class Table {
     if (this.#record.deadline === NO_DEADLINE) return;
     shard.expiry.remove(address);
     this.expiringKeys--;
+    this.#isEarliestKnown = false;
   }
 
   #countRecord(sign: number): void {

@@ -1,4 +1,4 @@
-/** The node's timers. One table says what runs when it is due, and when the next turn is needed. */
+/** The node's timers: what runs when it is due, and when the next turn is needed. */
 
 import type { Millis } from '../base/units.ts';
 import { formation } from '../core/formation/step.ts';
@@ -25,60 +25,57 @@ import { noteOwnCommit } from './requests/freshness.ts';
 import { throttleDeadline } from './requests/throttle.ts';
 import { sweepDeadline } from './requests/timeouts.ts';
 import { snapshotsDeadline, tickSnapshots } from './snapshots/snapshots.ts';
-import type { NodeState, Phase } from './state.ts';
+import type { NodeState } from './state.ts';
 import { reclaimDeadline } from './storage/reclaim.ts';
 import { waitersDeadline } from './waiters/step.ts';
 import { watchDeadline } from './watch/step.ts';
 
-interface Timer {
-  /** The phase in which the timer runs. */
-  readonly phase: Phase | 'any';
-  /** Called every turn; does the work that is due. Null: a later step of the turn does it. */
-  readonly tick: ((node: NodeState) => void) | null;
-  /** The latest time for the next turn. Null: only an input can make work due. */
-  readonly deadline: ((node: NodeState) => number) | null;
-}
-
-/** Ticks run in this order. */
-const TIMERS: readonly Timer[] = [
-  { phase: 'repairing', tick: tickRepair, deadline: repairDeadline },
-  { phase: 'serving', tick: tickFormation, deadline: formationDeadline },
-  { phase: 'serving', tick: tickWal, deadline: walDeadline },
-  { phase: 'serving', tick: tickGroups, deadline: groupsDeadline },
-  { phase: 'serving', tick: noteLeaderContact, deadline: null },
-  { phase: 'serving', tick: answerDiscardRequests, deadline: null },
-  { phase: 'serving', tick: tickSnapshots, deadline: snapshotsDeadline },
-  { phase: 'serving', tick: tickRebuilds, deadline: rebuildDeadline },
-  { phase: 'serving', tick: tickHashes, deadline: hashesDeadline },
-  { phase: 'serving', tick: tickGossip, deadline: gossipDeadline },
-  { phase: 'serving', tick: null, deadline: forwardDeadline },
-  { phase: 'serving', tick: null, deadline: sweepDeadline },
-  { phase: 'serving', tick: null, deadline: reclaimDeadline },
-  { phase: 'serving', tick: null, deadline: throttleDeadline },
-  { phase: 'serving', tick: null, deadline: waitersDeadline },
-  { phase: 'serving', tick: null, deadline: feedsDeadline },
-  { phase: 'any', tick: null, deadline: pubSubDeadline },
-  { phase: 'any', tick: null, deadline: watchDeadline },
-  { phase: 'any', tick: null, deadline: stoppingDeadline },
-  { phase: 'any', tick: null, deadline: ({ connections }) => connections.silenceDeadline },
-];
-
-const runsIn = (timer: Timer, phase: Phase): boolean =>
-  timer.phase === phase || timer.phase === 'any';
-
 export function tickMachines(node: NodeState): void {
-  const { phase } = node;
-  for (const timer of TIMERS) if (runsIn(timer, phase)) timer.tick?.(node);
+  if (node.phase === 'repairing') tickRepair(node);
+  else if (node.phase === 'serving') {
+    tickFormation(node);
+    tickWal(node);
+    tickGroups(node);
+    noteLeaderContact(node);
+    answerDiscardRequests(node);
+    tickSnapshots(node);
+    tickRebuilds(node);
+    tickHashes(node);
+    tickGossip(node);
+  }
 }
 
+/** The latest time for the next turn. */
 export function nodeDeadline(node: NodeState): Millis {
-  if (node.phase === 'serving' && hasWorkLeft(node)) return node.now;
-  let earliest = Number.POSITIVE_INFINITY;
-  for (const timer of TIMERS) {
-    if (timer.deadline === null || !runsIn(timer, node.phase)) continue;
-    earliest = Math.min(earliest, timer.deadline(node));
-  }
-  return earliest as Millis;
+  const { phase } = node;
+  if (phase === 'serving' && hasWorkLeft(node)) return node.now;
+  return Math.min(
+    phase === 'repairing' ? repairDeadline(node) : Number.POSITIVE_INFINITY,
+    phase === 'serving' ? servingDeadline(node) : Number.POSITIVE_INFINITY,
+    pubSubDeadline(node),
+    watchDeadline(node),
+    stoppingDeadline(node),
+    node.connections.silenceDeadline,
+  ) as Millis;
+}
+
+function servingDeadline(node: NodeState): number {
+  return Math.min(
+    formationDeadline(node),
+    walDeadline(node),
+    groupsDeadline(node),
+    snapshotsDeadline(node),
+    rebuildDeadline(node),
+    hashesDeadline(node),
+    gossipDeadline(node),
+    // Later steps of the turn do the work of these.
+    forwardDeadline(node),
+    sweepDeadline(node),
+    reclaimDeadline(node),
+    throttleDeadline(node),
+    waitersDeadline(node),
+    feedsDeadline(node),
+  );
 }
 
 /** Records that were made after the turn's WAL append go to disk in the next turn. */

@@ -31,12 +31,15 @@ export function clusterTime(
   const configuration = currentConfiguration(state);
   const isKnown = (member: Member) => (findProgress(leading, member)?.clockOffset ?? null) !== null;
   if (!hasQuorum(configuration, isKnown)) return 0;
+  // Most turns come here, and `sort` would cost more than all the rest.
   const offsets: number[] = [];
   for (const { member, clockOffset } of leading.progress) {
     if (clockOffset === null || !isVoter(configuration, member)) continue;
-    offsets.push(sameMember(member, state.config.self) ? wall - now : clockOffset);
+    const offset = sameMember(member, state.config.self) ? wall - now : clockOffset;
+    let at = offsets.push(offset) - 1;
+    for (; at > 0 && offsets[at - 1]! > offset; at--) offsets[at] = offsets[at - 1]!;
+    offsets[at] = offset;
   }
-  offsets.sort((left, right) => left - right);
   return Math.max(0, now + offsets[(offsets.length - 1) >> 1]!);
 }
 

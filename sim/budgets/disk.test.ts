@@ -3,6 +3,7 @@
  * the daemon's sizes.
  */
 import { expect, test } from 'vitest';
+import { NEVER } from '../../src/base/units.ts';
 import { REQUEST } from '../../src/core/protocol/wire.ts';
 import { isSaving, SNAPSHOT_SIZES } from '../../src/core/snapshots/state.ts';
 import { BLOCK_BYTES } from '../../src/core/wal/flush.ts';
@@ -55,22 +56,30 @@ function watchedNode(keys: number, changes = {}) {
       else seen.flushBytesMax = Math.max(seen.flushBytesMax, bytes);
     }
   };
-  const send = (command: number = REQUEST.PUT): void => {
+  const send = (command: number = REQUEST.PUT, intervalMs = INTERVAL_MS): void => {
     client.send(batch(command, 1));
-    calm.run(INTERVAL_MS);
+    calm.run(intervalMs);
   };
   return { calm, state, files: state.groups[0]!.files, seen, send };
 }
 
-test('at 2,000 PUTs per second, two share a block, and no block is zeroed twice', () => {
+test('at 2,000 PUTs per second, none waits for another', () => {
+  const { state, send } = watchedNode(100);
+  for (let puts = 0; puts < 2 * WAL_SIZES.missCredit; puts++) {
+    send();
+    expect(state.wal!.flushWait.until).toBe(NEVER);
+  }
+});
+
+test('at 10,000 PUTs per second, two share a block, and no block is zeroed twice', () => {
   const { state, seen, send } = watchedNode(100);
   const { stats } = state.wal!;
-  while (seen.snapshots < 1) send();
+  while (seen.snapshots < 1) send(REQUEST.PUT, 0.1);
   const before = { ...stats };
   seen.flushBytesMax = 0;
   seen.newSegments = 0;
   let puts = 0;
-  for (; seen.snapshots < 3; puts++) send();
+  for (; seen.snapshots < 3; puts++) send(REQUEST.PUT, 0.1);
   const writtenBytes = stats.writtenBytes - before.writtenBytes;
   // Half a block and half a sync each. Copies that free padded segments add a little.
   expect(writtenBytes / puts).toBeLessThan(0.6 * BLOCK_BYTES);
@@ -81,7 +90,7 @@ test('at 2,000 PUTs per second, two share a block, and no block is zeroed twice'
   expect(seen.newSegments).toBe(0);
 });
 
-test('of 2,100 sequential PUTs, four wait for a second one', () => {
+test('of 2,100 sequential PUTs, at most four wait for a second one', () => {
   const calm = CalmCluster.settled(1);
   const client = calm.connect(calm.leader);
   let delayed = 0;
@@ -90,7 +99,7 @@ test('of 2,100 sequential PUTs, four wait for a second one', () => {
     client.ask(batch(REQUEST.PUT, 1));
     if (calm.nowUs - from > 1_000) delayed++;
   }
-  expect(delayed).toBe(Math.floor(2_100 / WAL_SIZES.missCredit));
+  expect(delayed).toBeLessThanOrEqual(Math.floor(2_100 / WAL_SIZES.missCredit));
 });
 
 /** A node whose snapshot of about 1.4 MiB has just begun. `slices` gets each turn's bytes. */

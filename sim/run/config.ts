@@ -301,7 +301,8 @@ function drawSizes(stream: Stream, appendBytesMax: number) {
   const missCredit = stream.pick([1, 4, WAL_SIZES.missCredit]);
   const messageBytesMax = stream.pick([12_000, NODE_DEFAULTS.messageBytesMax]);
   const historyBytesMax = stream.pick([4_096, 65_536, 4 * 1024 * 1024]);
-  const logSizes = { ...sizes.logSizes, missCredit };
+  const waitAppendsMin = missCredit === WAL_SIZES.missCredit ? WAL_SIZES.waitAppendsMin : 0;
+  const logSizes = { ...sizes.logSizes, missCredit, waitAppendsMin };
   return { ...sizes, messageBytesMax, historyBytesMax, logSizes };
 }
 

@@ -12,7 +12,12 @@ class Writer {
   #index = 0;
 
   constructor(changes: Partial<WalConfig> = {}) {
-    const config = tinyConfig({ segmentBytes: 1 << 20, missCredit: MISS_CREDIT, ...changes });
+    const config = tinyConfig({
+      segmentBytes: 1 << 20,
+      missCredit: MISS_CREDIT,
+      waitAppendsMin: 0,
+      ...changes,
+    });
     this.bench = new Bench(config).open();
     this.bench.now = 1000;
   }
@@ -63,6 +68,18 @@ test.each([
     expect(writer.write(bytes)).toBe(false);
     writer.bench.now += pauseMs;
   }
+});
+
+test.each([
+  [7, false],
+  [8, true],
+])('with %i appends in each millisecond, flushes wait: %s', (appends, waits) => {
+  const writer = new Writer({ waitAppendsMin: 8 });
+  let hasWaited = false;
+  for (let ms = 0; ms < 8; ms++, writer.bench.now++) {
+    for (let n = 0; n < appends; n++) hasWaited = writer.write() || hasWaited;
+  }
+  expect(hasWaited).toBe(waits);
 });
 
 test('a vote never waits, and ends a wait', () => {

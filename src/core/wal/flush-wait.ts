@@ -4,8 +4,8 @@
  *
  * 1. Only a flush of entries that fills less than half a block waits, and only with `durable`
  *    durability. The previous flush must have started within the last WAIT_MS.
- * 2. The next append ends the wait. So the wait costs the time between two writes, and shrinks as
- *    the load grows.
+ * 2. The next append ends the wait. So the wait costs the time between two writes, and is tried only
+ *    while that is short. At lower rates the padding is no burden to a disk.
  * 3. A wait that lasts WAIT_MS is a miss. The log cannot know whether a writer will come: a client
  *    that sends one write at a time looks like a steady stream. So it tries, and pays for misses
  *    with credit. Every such flush earns one credit, and one that got its append earns HIT_CREDIT.
@@ -28,6 +28,11 @@ const MISSES_MAX = 4;
 export function mustFlushWait(state: WalState, now: Millis): boolean {
   const { flushWait: wait, lastTicket } = state;
   const { missCredit } = state.config;
+  if (now !== wait.countedAt) {
+    wait.appends = now === wait.countedAt + 1 ? lastTicket - wait.countedFrom : 0;
+    wait.countedAt = now;
+    wait.countedFrom = lastTicket;
+  }
   if (wait.until !== NEVER) {
     const isHit = lastTicket > wait.afterTicket;
     if (!isHit && now < wait.until) return true;
@@ -45,7 +50,8 @@ export function mustFlushWait(state: WalState, now: Millis): boolean {
   return false;
 }
 
-function isWorthWaiting({ queue, durability }: WalState): boolean {
+function isWorthWaiting({ queue, durability, flushWait, config }: WalState): boolean {
+  if (flushWait.appends < config.waitAppendsMin) return false;
   if (durability !== 'durable' || queue.length === 0) return false;
   let bytes = 0;
   for (const logged of queue) {

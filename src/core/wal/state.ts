@@ -47,6 +47,8 @@ export interface WalConfig {
   readonly readBytesMax: number;
   /** A flush that waits in vain stops this many later ones from waiting (flush-wait.ts). */
   readonly missCredit: number;
+  /** A flush waits only after a millisecond with so many appends. */
+  readonly waitAppendsMin: number;
 }
 
 /** The limits that a node can configure, besides the segment size. */
@@ -58,6 +60,7 @@ export type WalSizes = Pick<
   | 'queueHeadroomBytes'
   | 'readBytesMax'
   | 'missCredit'
+  | 'waitAppendsMin'
 >;
 
 const MIB = 1024 * 1024;
@@ -69,6 +72,7 @@ export const WAL_SIZES: WalSizes = {
   queueHeadroomBytes: 32 * MIB,
   readBytesMax: MIB,
   missCredit: 512,
+  waitAppendsMin: 8,
 };
 
 export function defaultWalConfig(storeId: StoreId): WalConfig {
@@ -185,6 +189,11 @@ export interface FlushWait {
   /** When a flush was last allowed to start. */
   flushedAt: Millis;
   credit: number;
+  /** The millisecond whose appends are being counted, and the last append before it. */
+  countedAt: Millis;
+  countedFrom: number;
+  /** The appends of the millisecond before. */
+  appends: number;
 }
 
 /** The purpose of an outstanding disk ticket. */
@@ -311,7 +320,15 @@ export function initialState(config: WalConfig): WalState {
     queue: [],
     queuedBytes: 0,
     lastTicket: ZERO_TICKET,
-    flushWait: { until: NEVER, afterTicket: ZERO_TICKET, flushedAt: millis(0), credit: 0 },
+    flushWait: {
+      until: NEVER,
+      afterTicket: ZERO_TICKET,
+      flushedAt: millis(0),
+      credit: 0,
+      countedAt: millis(0),
+      countedFrom: 0,
+      appends: 0,
+    },
     flushes: [],
     end: LOG_START,
     doneEnd: LOG_START,

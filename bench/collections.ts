@@ -21,11 +21,11 @@ import { type LocalContestant, NO_NATIVE_LOAD, nativeLoad } from './compare/cont
 import { startNodes } from './compare/nodes.ts';
 import { TICKS_PER_SECOND } from './compare/processes.ts';
 import { redisMissing, startRedis } from './compare/redis.ts';
+import { inTurns, type Measured, sendBurst } from './compare/redis-benchmark.ts';
 import { HOST } from './ports.ts';
-import { median, tableOf } from './table.ts';
+import { tableOf } from './table.ts';
 
 const RATIO_MIN = 0.7;
-const RANDOM_MAX = '100000';
 const MEASURED_ELEMENTS = 1_000_000;
 const BULLMQ: Load = { words: ['BullMQ'] };
 
@@ -45,20 +45,9 @@ if (missing !== null) {
   process.exit(1);
 }
 
-/** Returns the requests per second. The program fails on an error reply. */
 async function send(server: LocalContestant, words: readonly string[]): Promise<number> {
-  const { port } = await server.target();
-  const shape = ['-c', '50', '-P', '16', '-n', values.ops, '-r', RANDOM_MAX, '--csv'];
-  const program = values.server.replace(/-server$/, '-benchmark');
-  const { stdout } = await promisify(execFile)(program, [
-    '-h',
-    HOST,
-    '-p',
-    `${port}`,
-    ...shape,
-    ...words,
-  ]);
-  return Number(stdout.trim().split('\n').at(-1)!.split('","')[1]);
+  const burst = { words, connections: 50, pipeline: 16, requests: Number(values.ops) };
+  return sendBurst(values.server, (await server.target()).port, burst);
 }
 
 /** Returns the jobs per second. */
@@ -68,26 +57,22 @@ async function runJobs(server: LocalContestant): Promise<number> {
   return Number((await promisify(execFile)(process.execPath, args, { cwd: CLIENTS })).stdout);
 }
 
-async function measure(server: LocalContestant, load: Load) {
+async function measure(server: LocalContestant, load: Load): Promise<Measured> {
   if (load.before !== undefined) await send(server, load.before);
   const ticks = server.cpuTicks();
   const rate = await (load === BULLMQ ? runJobs(server) : send(server, load.words));
   const count = Number(load === BULLMQ ? values.jobs : values.ops);
-  return { rate, micros: ((server.cpuTicks() - ticks) * 1e6) / TICKS_PER_SECOND / count };
+  return { rate, micros: [((server.cpuTicks() - ticks) * 1e6) / TICKS_PER_SECOND / count] };
 }
 
-async function compare(load: Load, [ours, theirs]: readonly LocalContestant[]): Promise<string[]> {
-  const rounds: number[][] = [];
-  // Round 0 lets V8 compile.
-  for (let round = 0; round <= Number(values.rounds); round++) {
-    const first = round % 2 === 0 ? await measure(theirs!, load) : null;
-    const own = await measure(ours!, load);
-    const other = first ?? (await measure(theirs!, load));
-    if (round > 0)
-      rounds.push([own.rate, other.rate, own.rate / other.rate, own.micros, other.micros]);
-  }
-  const figures = rounds[0]!.map((_, column) => median(rounds.map((round) => round[column]!)));
-  if (figures[2]! < RATIO_MIN) process.exitCode = 1;
+async function compare(load: Load, [own, other]: readonly LocalContestant[]): Promise<string[]> {
+  const { ours, theirs, ratio } = await inTurns(
+    Number(values.rounds),
+    () => measure(own!, load),
+    () => measure(other!, load),
+  );
+  if (ratio < RATIO_MIN) process.exitCode = 1;
+  const figures = [ours.rate, theirs.rate, ratio, ...ours.micros, ...theirs.micros];
   return [load.words[0]!, ...figures.map((figure, column) => figure.toFixed(column < 2 ? 0 : 2))];
 }
 

@@ -22,6 +22,7 @@ import { runSecure } from './secure.ts';
 import { isWithinLimits, secureJson, secureTable } from './secure-report.ts';
 import { runThroughput } from './throughput.ts';
 import { hasErrors, throughputJson, throughputTable } from './throughput-report.ts';
+import { isMissed, LOAD_NAMES, runValkey, SETUPS, valkeyTable } from './valkey.ts';
 
 const MIB = 1024 * 1024;
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
@@ -52,12 +53,6 @@ function print(isJson: boolean, table: string, json: string): void {
 }
 
 const program = new Command('bench').showSuggestionAfterError().showHelpAfterError();
-
-function peers(text: string): PeerName[] {
-  const names = text.split(',').map((name) => PEER_NAMES.find((known) => known === name));
-  if (names.every((name) => name !== undefined)) return [...new Set(names)];
-  throw new InvalidArgumentError(`Expected a list of ${PEER_NAMES.join(', ')}.`);
-}
 
 function rates(text: string): string[] {
   const list = text.split(',');
@@ -106,7 +101,11 @@ async function compareLatency(
 // A flag after a subcommand belongs to that subcommand.
 program
   .enablePositionalOptions()
-  .option('--compare <peers>', 'compare with redis, etcd: ratios of interleaved runs', peers)
+  .option(
+    '--compare <peers>',
+    'compare with redis, etcd: ratios of interleaved runs',
+    namesFrom(PEER_NAMES),
+  )
   .option(
     '--rounds <n>',
     'rounds; without --rate, only undisturbed ones count',
@@ -206,6 +205,30 @@ withLoad(program.command('secure'))
     if (typeof rows === 'string') say(rows);
     else print(json, secureTable(rows), secureJson(rows));
     process.exitCode = typeof rows !== 'string' && isWithinLimits(rows) ? 0 : 1;
+  });
+
+function namesFrom<Name extends string>(known: readonly Name[]): (text: string) => Name[] {
+  return (text) => {
+    const names = text.split(',').map((name) => known.find((it) => it === name));
+    if (names.every((name) => name !== undefined)) return [...new Set(names)];
+    throw new InvalidArgumentError(`Expected a list of ${known.join(', ')}.`);
+  };
+}
+
+program
+  .command('valkey')
+  .description('the requests that programs send, against Valkey: one node and three')
+  .option('--setups <list>', SETUPS.join(', '), namesFrom(SETUPS), ['one', 'three'])
+  .option('--only <list>', LOAD_NAMES.join(', '), namesFrom(LOAD_NAMES))
+  .option('--rounds <n>', 'rounds', integer(1, 1000), 5)
+  .option('--ms <n>', 'the length of a run', integer(100, 400_000), 1000)
+  .option('--server <program>', 'with its benchmark program beside it', 'valkey-server')
+  .option('--json', 'print one JSON object as the last line', false)
+  .action(async ({ json, only = null, ms, ...plan }) => {
+    const rows = await runValkey({ ...plan, only, seconds: ms / 1000 }, say);
+    if (typeof rows === 'string') return program.error(rows);
+    print(json, valkeyTable(rows), JSON.stringify({ bench: 'valkey', rows }));
+    process.exitCode = rows.some(isMissed) ? 1 : 0;
   });
 
 /** What the busiest node of the second case may cost, against that of the first. */

@@ -12,13 +12,20 @@ const PROGRAM = 'redis-server';
 export const redisMissing = (program = PROGRAM): string | null =>
   isInstalled(program) ? null : `${program} is not installed`;
 
+/** Resolves when so many replicas have the primary's data. */
+export async function untilReplicating(port: number, replicas: number): Promise<void> {
+  const wait = `WAIT ${replicas} 100\r\n`;
+  await untilReady('replication', [], () => answers(port, wait, `:${replicas}\r\n`));
+}
+
 export async function startRedis(
   addon: Addon,
   folder: string,
   program = PROGRAM,
+  primaryPort: number | null = null,
 ): Promise<LocalContestant> {
   const directory = join(folder, 'redis');
-  await mkdir(directory);
+  await mkdir(directory, { recursive: true });
   const [port] = (await freePorts(1, PEER_PORTS)) as [number];
   const settings = {
     bind: HOST,
@@ -27,8 +34,10 @@ export async function startRedis(
     appendonly: 'yes',
     appendfsync: 'always',
     save: '',
+    'repl-diskless-sync-delay': '0',
   };
   const flags = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
+  if (primaryPort !== null) flags.push('--replicaof', HOST, `${primaryPort}`);
   const daemon = new Daemon(program, flags);
   await untilReady(program, [daemon], () => answers(port, 'PING\r\n', '+PONG'));
   const target = { port, wire: 'resp' } as const;

@@ -29,7 +29,7 @@ export class Load {
   #scans = 0;
   /** Of the Redis client: what it has seen counted, and the increments with an unknown outcome. */
   readonly #redis = range(0, COUNTERS).map(() => ({ sum: 0, inDoubt: 0 }));
-  #redisErrors = 0;
+  readonly #redisErrors: string[] = [];
 
   constructor(lab: Lab) {
     this.#lab = lab;
@@ -68,9 +68,12 @@ export class Load {
       assert(unseen >= 0 && unseen <= inDoubt, `redis:${at} is ${sum + unseen}, not ${sum}`);
     }
     const redis = this.#redis.reduce((total, { sum }) => total + sum, 0);
+    const errors = [...Map.groupBy(this.#redisErrors, (text) => text.replace(/\d+/g, 'N'))]
+      .map(([text, all]) => `\n      ${all.length} times ${text}`)
+      .join('');
     return (
       `${this.written} keys, ${COUNTERS * this.#rounds} exact increments, ${this.#scans} complete scans; ` +
-      `a Redis client counted to ${redis} and saw ${this.#redisErrors} errors`
+      `a Redis client counted to ${redis} and saw ${this.#redisErrors.length} errors${errors}`
     );
   }
 
@@ -140,7 +143,7 @@ export class Load {
     for (const [at, reply] of replies.entries()) {
       const [counter, text] = [this.#redis[at]!, textOf(reply)!];
       if (reply.kind === '-') {
-        this.#redisErrors++;
+        this.#redisErrors.push(text);
         // Any other error says that nothing was applied, and the sums check that.
         if (!text.startsWith('UNCERTAIN')) counter.inDoubt--;
         continue;
@@ -158,7 +161,7 @@ export class Load {
     let cursor = '0';
     do {
       const page = await connection.call('SCAN', cursor, 'MATCH', 'key:*', 'COUNT', '1000');
-      if (page.kind === '-') return void this.#redisErrors++;
+      if (page.kind === '-') return void this.#redisErrors.push(textOf(page)!);
       cursor = textOf(page.items[0]!)!;
       for (const key of page.items[1]!.items) keys.add(textOf(key)!);
     } while (cursor !== '0');

@@ -15,7 +15,7 @@ import { plannedMoves } from '../../node/placement/status.ts';
 import type { NodeState } from '../../node/state.ts';
 import { moveText } from './texts.ts';
 
-/** `now` is about group 0. A step's voters are those of its group after the step. */
+/** `now` is about group 0. A step names its group's voters after it, and what all groups survive. */
 export function planWithMoves(
   node: NodeState,
   record: MemberRecord,
@@ -36,8 +36,8 @@ export function planWithMoves(
   const reachable = [...now.reachable, ...added];
   let { homes } = placement;
   const stepOf = (text: string, group: number): PlanStep => {
-    const voters = homes[group]!;
-    return { text, voters, survives: survivesOf({ voters, reachable }) };
+    const survives = Math.min(...homes.map((voters) => survivesOf({ voters, reachable })));
+    return { text, voters: homes[group]!, survives };
   };
   const plan = added.length === 0 ? [] : [stepOf(`copy the catalog to ${nodesText(added)}`, 0)];
   for (const move of plannedMoves(node, next)!.moves) {

@@ -55,6 +55,10 @@ const LATE_MESSAGE_MS = [100, 2_000, 10_000, 20_000];
 /** An undisturbed cluster forms within this time. */
 const BOOTSTRAP_MS = 800;
 
+/** With several groups, this share of the crashes lasts long enough for healing, one at a time. */
+const OUTAGE_PERMILLE = 400;
+const OUTAGE_MS = [6_000, 12_000, 25_000];
+
 /** The share of pauses that suspend the whole machine. */
 const SUSPENDED_PERMILLE = 300;
 
@@ -63,6 +67,7 @@ export class Nemesis {
   readonly #ordinals = new Map<string, number>();
   readonly #promises: Stream;
   #promisesLeft = 0;
+  #outageEndMs = 0;
   /** The injected faults, in order. */
   readonly strikes: NemesisFault[] = [];
   isOver = false;
@@ -152,9 +157,19 @@ export class Nemesis {
     const polls = stream.permille(800) ? BUSY_POLLS_MAX : 0;
     const inARow = stream.permille(200) ? stream.between(1, 4) : 0;
     this.#crashBusy(node, stream, polls, () => {
-      this.#crashOne(node, stream);
+      this.#crashOne(node, stream, this.#drawOutage(stream));
       if (inARow > 0) this.#crashAgain(node, stream, inARow);
     });
+  }
+
+  /** 0: an ordinary crash. */
+  #drawOutage(stream: Stream): number {
+    const { world, groups } = this.#options;
+    const isPossible = groups > 1 && world.nodes.length > 3;
+    if (!isPossible || world.elapsedMs() < this.#outageEndMs) return 0;
+    const spanMs = stream.permille(OUTAGE_PERMILLE) ? stream.pick(OUTAGE_MS) : 0;
+    this.#outageEndMs = world.elapsedMs() + 2 * spanMs;
+    return spanMs;
   }
 
   /** Crashes as soon as the disk is busy, or after `polls` polls. */
@@ -207,12 +222,12 @@ export class Nemesis {
     });
   }
 
-  #crashOne(node: NodeId, stream: Stream): void {
+  #crashOne(node: NodeId, stream: Stream, outageMs = 0): void {
     const { world, config } = this.#options;
     const process = world.process(node);
     if (process.current() === null) return;
     process.crash(process.drawCrashKind());
-    this.#after(stream.between(1, config.downMsMax), () => process.start());
+    this.#after(outageMs + stream.between(1, config.downMsMax), () => process.start());
   }
 
   #crashAll(stream: Stream): void {

@@ -25,8 +25,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/pubsub/changes.ts',
-        find: 'indexes !== null && hasApplied(node, indexes);',
-        replace: 'indexes !== null;',
+        find: 'readIndexes(node, batch) && hasApplied(node, indexes);',
+        replace: 'readIndexes(node, batch);',
       },
     ],
   },

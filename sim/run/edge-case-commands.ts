@@ -13,7 +13,7 @@ import { encodeCommand, encodeSwap } from '../../src/core/command.ts';
 import { isAtCommandsLevel } from '../../src/core/store/databases.ts';
 import { EXPIRY, TX } from '../../src/core/transaction.ts';
 import { encodeTransaction } from '../../src/core/transaction-objects.ts';
-import { OPERATION } from '../../src/core/types.ts';
+import { CATALOG_GROUP, OPERATION } from '../../src/core/types.ts';
 import type { Group } from '../../src/node/group.ts';
 import { RIGHTS } from '../check/reference/scripts/family.ts';
 import type { Stream } from '../world/streams.ts';
@@ -51,6 +51,7 @@ const BULK_WRITES = [1, 1, 1, 8];
 const BULK_SIZE = 80;
 const BULK_KEYS = 600;
 const BULK_PERMILLE = 100;
+const SETTINGS_PERMILLE = 50;
 const CLOSE: Command = { operation: OPERATION.CLOSE_SESSION };
 
 export interface Owners {
@@ -92,7 +93,7 @@ export class EdgeCaseCommands {
     let left = SCRIPT_CALLS_MAX;
     recur({ scheduler: world.scheduler, kind: ROUGH_EVENT, stream, meanMs }, () => {
       if (this.isOver || left === 0) return 'over';
-      this.#propose(stream.below(config.node.settings.groupCount) as GroupId, (led, wall) => {
+      this.#propose(this.#drawGroup(stream), (led, wall) => {
         if (!isAtCommandsLevel(led.store)) return [];
         left--;
         const prefix = stream.pick(['{a}', '{a}', '{b}']);
@@ -105,8 +106,19 @@ export class EdgeCaseCommands {
     });
   }
 
+  /** With several groups, no key can get into the catalog's. */
+  #drawGroup(stream: Stream): GroupId {
+    const { groupCount } = this.#cluster.config.node.settings;
+    return (stream.below(Math.max(1, groupCount - 1)) + Number(groupCount > 1)) as GroupId;
+  }
+
   #write(): void {
-    const group = this.#stream.below(this.#cluster.config.node.settings.groupCount) as GroupId;
+    const group = this.#drawGroup(this.#stream);
+    if (group !== CATALOG_GROUP && this.#stream.permille(SETTINGS_PERMILLE)) {
+      const value = this.#drawSettings();
+      this.#propose(CATALOG_GROUP, () => [encodeCommand({ operation: OPERATION.SETTINGS, value })]);
+      return;
+    }
     if (this.#bulkWritesLeft > 0 && this.#stream.permille(BULK_PERMILLE)) {
       this.#bulkWritesLeft--;
       this.#propose(group, (led, wall) => this.#bulkWrite(led, wall));

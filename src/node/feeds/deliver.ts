@@ -14,6 +14,8 @@ export function noteKinds(node: NodeState, route: Route, kinds: number, isNext: 
   const { feed } = route.routing;
   const broken = isNext ? feed.kinds ^ kinds : feed.kinds | kinds;
   feed.kinds = kinds;
+  if (feed.isLeftOut) closeSubscribers(node, 'no-leader');
+  feed.isLeftOut = false;
   if (!feed.isRemote) return;
   if ((broken & KIND.MESSAGES) !== 0) closeSubscribers(node, 'gap');
   if ((broken & KIND.CHANGES) !== 0) noteGap(node, route);

@@ -48,7 +48,8 @@ export const reportedIndex = ({ replica, routing: { feed } }: Route): number =>
 /** No leader has been heard for longer than an election takes. */
 export function isLeaderless(node: NodeState, route: Route): boolean {
   if (route.id === CATALOG_GROUP) return isCutOff(node);
-  const silentMs = node.now - (route.heard?.at ?? 0);
+  const { record, recordSince } = node.placement;
+  const silentMs = node.now - (route.heard?.at ?? (record === null ? node.now : recordSince));
   const patienceMs = LEADERLESS_TIMEOUTS * node.config.electionTimeoutMs;
   return silentMs > patienceMs && leaderOf(node, route) === null;
 }

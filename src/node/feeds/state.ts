@@ -27,6 +27,8 @@ export class Feed {
   kinds = 0;
   /** Reports come from the leader. Otherwise they come from the replica, if there is one. */
   isRemote = false;
+  /** A subscription has started without this group, and must not get its older messages. */
+  isLeftOut = false;
   /** The open PULL. Null: the next is due. */
   pull: OpenPull | null = null;
   /** Its answer, until the stores are between two entries. */

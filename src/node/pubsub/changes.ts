@@ -22,6 +22,7 @@ import {
   wantReports,
 } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
+import type { Feed } from '../feeds/state.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { knownLevel } from '../replication/feature-level.ts';
 import type { Route } from '../route.ts';
@@ -38,8 +39,8 @@ interface Batch {
   readonly round: number;
   readonly since: number;
   readonly subscribers: readonly Subscriber[];
-  /** By group. */
-  indexes: readonly number[] | null;
+  /** By group. Null: not yet known. */
+  readonly indexes: (number | null)[];
 }
 
 export class Changes {
@@ -78,39 +79,40 @@ export class Changes {
   beforeFanOut(node: NodeState): void {
     const reading = this.#reading;
     if (this.#arrived.length > 0) reading.push(newBatch(node, this.#arrived));
-    for (const batch of reading) {
-      batch.indexes ??= readIndexes(node, batch.round);
-      if (batch.indexes === null) break;
-    }
+    for (const batch of reading) if (!readIndexes(node, batch)) break;
     while (reading.length > 0 && this.#tryQueue(node, reading[0]!)) reading.shift();
   }
 
   /** False: the batch must wait. */
-  #tryQueue(node: NodeState, { indexes, since, subscribers }: Batch): boolean {
+  #tryQueue(node: NodeState, batch: Batch): boolean {
+    const { indexes, since, subscribers } = batch;
     const { config, now, pubsub } = node;
     const level = knownLevel(node);
     const isTooLow = level > 0 && level < COMMANDS_LEVEL;
-    const isReady = knowsUsers(node) && indexes !== null && hasApplied(node, indexes);
+    const isReady = knowsUsers(node) && readIndexes(node, batch) && hasApplied(node, indexes);
     const patienceMs = isTooLow ? LEVEL_HEARTBEATS * config.heartbeatMs : config.requestTimeoutMs;
     if (!isReady && now - since < patienceMs) return false;
+    const leftOut = node.routes.filter((it) => isLeftOut(node, it)).map((it) => it.routing.feed);
     for (const subscriber of subscribers) {
       if (subscriber.hasLeft) continue;
-      if (isReady || !subscriber.change!.isAdding)
-        pubsub.fanOut.addJob(this.#make(node, subscriber));
-      else if (isTooLow) refuse(node, subscriber, failureText('FEATURE_LEVEL_TOO_LOW'));
-      else {
-        // Client libraries subscribe again after a lost connection, but not after an error.
-        subscriber.isLastReply = true;
-        refuse(node, subscriber, failureText(isCutOff(node) ? 'NO_LEADER' : 'UNAVAILABLE'));
-      }
+      if (!subscriber.change!.isAdding) pubsub.fanOut.addJob(this.#make(node, subscriber, []));
+      else if (isReady) {
+        for (const feed of leftOut) feed.isLeftOut = true;
+        pubsub.fanOut.addJob(this.#make(node, subscriber, leftOut));
+      } else if (isTooLow) refuse(node, subscriber, failureText('FEATURE_LEVEL_TOO_LOW'));
+      else turnAway(node, subscriber);
     }
     return true;
   }
 
-  *#make(node: NodeState, subscriber: Subscriber): Job {
+  *#make(node: NodeState, subscriber: Subscriber, leftOut: readonly Feed[]): Job {
     const { subscribers, outgoing } = node.pubsub;
     if (subscriber.hasLeft) return;
     const change = subscriber.change!;
+    if (leftOut.some((feed) => !feed.isLeftOut)) {
+      turnAway(node, subscriber);
+      return;
+    }
     if (!subscribers.hasRoom(subscriber, change)) {
       refuse(node, subscriber, NO_ROOM);
       return;
@@ -152,7 +154,7 @@ const slotsOf = ({ connections }: NodeState, { listener }: Subscriber) =>
 function newBatch({ pubsub, now }: NodeState, waiting: Subscriber[]): Batch {
   const subscribers = [...waiting];
   clearList(waiting);
-  return { round: pubsub.links.newRound(), since: now, subscribers, indexes: null };
+  return { round: pubsub.links.newRound(), since: now, subscribers, indexes: [] };
 }
 
 /** Below this level, a peer may be of a release that knows no pub/sub. */
@@ -165,20 +167,21 @@ const knowsUsers = ({ connections }: NodeState): boolean => connections.logins.u
 const isLeftOut = (node: NodeState, route: Route): boolean =>
   route.id !== CATALOG_GROUP && isLeaderless(node, route);
 
-function readIndexes(node: NodeState, round: number): number[] | null {
+/** Returns whether the batch has all that it needs. */
+function readIndexes(node: NodeState, { round, indexes }: Batch): boolean {
   // A node that joins learns of its groups one by one.
-  if (!hasPubSub(node) || node.ring === null) return null;
-  const indexes = node.routes.map((it) => (isLeftOut(node, it) ? 0 : readIndex(node, it, round)));
-  return indexes.every((index) => index !== null) ? indexes : null;
+  if (!hasPubSub(node) || node.ring === null) return false;
+  for (const route of node.routes) indexes[route.id] ??= readIndex(node, route, round);
+  return node.routes.every((route) => indexes[route.id] !== null || isLeftOut(node, route));
 }
 
 /** A paused entry has published only some of its messages. */
-const hasApplied = (node: NodeState, indexes: readonly number[]): boolean =>
+const hasApplied = (node: NodeState, indexes: Batch['indexes']): boolean =>
   node.pausedJob === null &&
   node.routes.every(
     (route) =>
       isLeftOut(node, route) ||
-      (isFollowed(route, KIND.MESSAGES) && reportedIndex(route) >= (indexes[route.id] ?? 0)),
+      (isFollowed(route, KIND.MESSAGES) && reportedIndex(route) >= indexes[route.id]!),
   );
 
 function isUpToDate(node: NodeState, route: Route): boolean {
@@ -194,6 +197,12 @@ function immediateFault(node: NodeState): string | null {
   const isCurrent = node.routes.every((route) => isUpToDate(node, route));
   if (!isCurrent || isCutOff(node) || !knowsUsers(node)) return failureText('UNAVAILABLE');
   return hasPubSub(node) ? null : failureText('FEATURE_LEVEL_TOO_LOW');
+}
+
+/** Client libraries subscribe again after a lost connection, but not after an error. */
+function turnAway(node: NodeState, subscriber: Subscriber): void {
+  subscriber.isLastReply = true;
+  refuse(node, subscriber, failureText(isCutOff(node) ? 'NO_LEADER' : 'UNAVAILABLE'));
 }
 
 function refuse(node: NodeState, subscriber: Subscriber, text: string): void {

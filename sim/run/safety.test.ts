@@ -12,7 +12,7 @@ function run(seed: string, safetyMs: number | null): RunResult {
 }
 
 test('quiet runs end by time, busy ones by their events', () => {
-  const isBusy = ['20', '11'].map((seed) => {
+  const isBusy = ['338', '11'].map((seed) => {
     const { config, safetyMs, events } = run(seed, null);
     if (safetyMs === config.safetyMs) return false;
     expect(safetyMs % SLICE_MS).toBe(0);

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { GroupId } from '../../src/base/units.ts';
 import { latin1 } from '../../src/core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../src/core/protocol/resp/client.ts';
+import { isLeaderless } from '../../src/node/feeds/progress.ts';
 import type { ScriptedRedisClient } from './redis-client.ts';
 import { SpreadCluster } from './spread-cluster.ts';
 
@@ -52,6 +53,23 @@ describe('at a node without the replica', () => {
     send('three');
     const got = Array.from({ length: 6 }, () => next(listener).split(' ')[2]);
     expect(got).toEqual(['incrby', 'one', 'incrby', 'two', 'incrby', 'three']);
+  });
+
+  test('a subscriber that began without a silent group gets none of its older messages', () => {
+    const cluster = new SpreadCluster({ electionTimeoutMs: 200, requestTimeoutMs: 1_500 });
+    const { scenario, leader, outsider, group } = cluster;
+    if (scenario.leader() === leader) scenario.transfer(leader, outsider);
+    scenario.until(() => ![null, leader].includes(scenario.leader()));
+    cluster.connect().ask('SUBSCRIBE {a}');
+    const rule = scenario.hold(leader, outsider);
+    cluster.connect(leader).ask('PUBLISH {a} old');
+    const state = scenario.state(outsider);
+    scenario.until(() => isLeaderless(state, state.routes[group]!), { stepUs: 20_000 });
+    const late = cluster.connect();
+    expect(late.ask('SUBSCRIBE {a}')[0]).toContain('subscribe');
+    scenario.release(rule);
+    scenario.until(() => late.isClosed, { ms: 1_000 });
+    expect(late.texts()).toEqual([]);
   });
 
   test('a message larger than an answer arrives whole', () => {

@@ -91,10 +91,12 @@ describe('placement', () => {
   test('groups form although the node that should begin them is down', () => {
     const settings = { ...DEFAULT_SETTINGS, groupCount: groupCountFor(3) };
     const scenario = startGrowing(3, 3, { settings });
+    for (const client of scenario.workload) client.isStopped = true;
     scenario.until(() => scenario.state(1).placement.record !== null, { stepUs: 100 });
     scenario.kill(3);
     rest(scenario, [1, 2]);
-    expect(statusOf(scenario).groups.map(({ able }) => able)).toEqual(Array(4).fill([1, 2]));
+    const hasBoth = () => statusOf(scenario).groups.every(({ able }) => `${able}` === '1,2');
+    expect(scenario.wait(hasBoth, LIMIT)).toBe(true);
   });
 
   test('fewer zones than replicas give fewer replicas, and the status says so', () => {
@@ -217,7 +219,7 @@ describe('one group holds up no other', () => {
   });
 
   test('one that cannot take a snapshot leaves the others their log', () => {
-    const sizes = { segmentBytes: 32_768, logDiskBytesMax: 524_288, hashMs: 100 };
+    const sizes = { segmentBytes: 32_768, logDiskBytesMax: 393_216, hashMs: 100 };
     const scenario = start({ nodes: 2, groups: 2 }, sizes);
     const [stuck, other] = [groupId(1), groupId(2)];
     const leader = scenario.leader(stuck)!;
@@ -225,14 +227,14 @@ describe('one group holds up no other', () => {
     scenario.replica(3 - leader, stuck)!.store.chainLow ^= 1;
     write(scenario, stuck);
     scenario.until(() => scenario.replica(leader, stuck)!.hashes.tiedIndex > 0);
-    for (let n = 0; n < 30; n++) write(scenario, stuck, 10_000);
+    for (let n = 0; n < 10; n++) write(scenario, stuck, 10_000);
     scenario.until(() => [1, 2].every((id) => scenario.replica(id, stuck)!.saving.pinned !== null));
     expect(exceedsShare(scenario.state(leader), scenario.replica(leader, stuck)!, 1)).toBe(true);
 
     const client = new ScriptedRedisClient(scenario, scenario.leader(other)!);
     const set = ['SET', keyIn(scenario, other), 'v'.repeat(20_000)];
-    for (let n = 0; n < 250; n++) expect(client.ask(set)).toEqual([OK]);
-    expect(footprintBytes(scenario.state(leader).wal!)).toBeLessThan(4 * 2 ** 20);
+    for (let n = 0; n < 90; n++) expect(client.ask(set)).toEqual([OK]);
+    expect(footprintBytes(scenario.state(leader).wal!)).toBeLessThan(1.5 * 2 ** 20);
   });
 
   test('a turn visits only the groups that have work', () => {

@@ -22,7 +22,7 @@ import { CATALOG_GROUP, type Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
 import { memberReport } from '../membership/report.ts';
 import { hasCaughtUp } from '../membership/steer.ts';
-import { learnGroupCount } from '../replication/settings.ts';
+
 import type { Route } from '../route.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { isCutOff, presenceOf } from './hosts.ts';
@@ -134,9 +134,9 @@ export function receivePlacement(node: NodeState, view: PeerFrameView, from: Mem
     if (node.roster.ids.includes(from.id)) notePresence(node, from, presence);
     return;
   }
-  if (announcement !== null && node.ring === null) learnGroupCount(node, announcement.groupCount);
   const route = node.routes[view.group];
-  if (announcement === null || route === undefined) node.counters.badFrames++;
+  if (announcement !== null && node.ring === null) node.placement.groups = announcement.groupCount;
+  else if (announcement === null || route === undefined) node.counters.badFrames++;
   else hear(node, route, from, announcement);
 }
 

@@ -26,6 +26,8 @@ export interface Vacancy {
 export interface PlacementState {
   /** As this node has applied it. Null: there is one group, or the cluster is still forming. */
   record: Placement | null;
+  /** The number of groups, if a leader has announced it before this node knew it. */
+  groups: number;
   /** When this process first had a record. */
   recordSince: Millis;
   /** The store whose catalog was read, and its count of changes then. */
@@ -47,6 +49,7 @@ export interface PlacementState {
 
 export const newPlacementState = (): PlacementState => ({
   record: null,
+  groups: 0,
   recordSince: millis(0),
   store: null,
   changes: 0,

@@ -24,13 +24,15 @@ const GROUP_ZERO = groupId(0);
 export function applySettings(node: NodeState): void {
   const zero = findGroup(node, GROUP_ZERO);
   if (node.wal === null) return;
-  // The catalog may have no quorum.
-  const known = node.ring === null && node.groups.find(({ store }) => store.settings !== null);
-  if (known) learnGroupCount(node, known.store.settings!.groupCount);
+  if (node.ring === null) learnGroupCount(node);
   applyDurability(node, node.wal, requiredDurability(node, zero));
 }
 
-export function learnGroupCount(node: NodeState, groupCount: number): void {
+/** The catalog may have no quorum. No request is parsed before this and routed after it. */
+function learnGroupCount(node: NodeState): void {
+  const known = node.groups.find(({ store }) => store.settings !== null);
+  const groupCount = known?.store.settings?.groupCount ?? node.placement.groups;
+  if (groupCount === 0) return;
   node.ring = keyRing(groupCount);
   routeOf(node, groupId(groupCount - 1));
 }

@@ -10,7 +10,7 @@ import { type GroupId, NOBODY } from '../../base/units.ts';
 import { COMMAND } from '../../core/commands/row.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
-import { CATALOG_GROUP, isRead, isTransaction } from '../../core/types.ts';
+import { CATALOG_GROUP, isRead } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { SEVERAL } from '../clients/slots.ts';
 import { endStaleStreams, forward } from '../forwarding/follower.ts';
@@ -101,9 +101,7 @@ function routeCommand(
   const isExec = (flags & RESP_FLAG.EXEC) !== 0;
   const plan = isPlanned ? node.planner.plan(node, request, isExec) : CATALOG_GROUP;
   if (plan === 'CROSSSLOT') {
-    // A Redis command became steps if it was parsed just before this node learned of the groups.
-    const isEarly = connection.protocol.resp !== null && isTransaction(operation);
-    refuseOne(node, request.requester, slot, isEarly ? 'UNAVAILABLE' : plan);
+    refuseOne(node, request.requester, slot, plan);
     return;
   }
   count(node, operation);

@@ -10,6 +10,7 @@ import { MEMBERSHIP_MUTANTS } from './membership.ts';
 import type { Mutant } from './mutant.ts';
 import { PUBSUB_MUTANTS } from './pubsub.ts';
 import { RANGE_MUTANTS } from './ranges.ts';
+import { READ_MUTANTS } from './reads.ts';
 import { REDIS_MUTANTS } from './redis.ts';
 import { REPAIR_MUTANTS } from './repair.ts';
 import { REPLICATION_MUTANTS } from './replication.ts';
@@ -28,6 +29,7 @@ const BUGS: readonly Mutant[] = [
   ...MEMBER_MUTANTS,
   ...SNAPSHOT_MUTANTS,
   ...CLIENT_MUTANTS,
+  ...READ_MUTANTS,
   ...REDIS_MUTANTS,
   ...BUDGET_MUTANTS,
   ...ACCESS_MUTANTS,

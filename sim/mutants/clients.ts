@@ -105,7 +105,7 @@ const rows: readonly MutantRow[] = [
     note: 'a read waits for every voter, not for a quorum',
     edits: [
       {
-        file: 'src/core/raft/reads.ts',
+        file: 'src/core/raft/lease.ts',
         find: '  return hasQuorum(\n    currentConfiguration(state),\n',
         replace: '  return currentConfiguration(state).voters.every(\n',
       },

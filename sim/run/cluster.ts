@@ -23,6 +23,7 @@ import { LogTimeCheck } from '../check/invariants/log-time.ts';
 import { PromotionCheck } from '../check/invariants/member-changes.ts';
 import { checkZones } from '../check/invariants/placement.ts';
 import { checkQueueBounds, StormCheck } from '../check/invariants/queue-bounds.ts';
+import { LeaseCheck } from '../check/invariants/read-lease.ts';
 import {
   checkAnswered,
   checkForwards,
@@ -82,6 +83,7 @@ export class Cluster {
   readonly probes: ClusterProbes;
   readonly #online: OnlineCheck;
   readonly #promotions = new PromotionCheck();
+  readonly #leases = new LeaseCheck();
   readonly #storms = new StormCheck();
   readonly #logTime = new LogTimeCheck();
   readonly #stateOf = (id: NodeId): NodeState | null => this.node(id)?.state ?? null;
@@ -293,6 +295,7 @@ export class Cluster {
         checkZones(group, (id) => zoneOf(this.config, id));
       }
     }
+    this.#leases.afterTurn(state);
     this.#checkDrops(state, steppedMachines);
 
     for (const group of state.groups) if (steppedMachines.has(group.raft)) raft.check(group.raft);

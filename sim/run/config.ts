@@ -116,7 +116,8 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   const groups = stream.pick([1, 1, 1, 2, 4]);
   const ring = streams.stream('ring');
   const isLarge = groups === 4 && ring.permille(LARGE_RING_PERMILLE);
-  const node = drawNode(stream.fork(), groupCountFor(overrides.groups ?? (isLarge ? 12 : groups)));
+  const drawn = drawNode(stream.fork(), groupCountFor(overrides.groups ?? (isLarge ? 12 : groups)));
+  const node = withReads(drawn, streams.stream('reads'));
   const isRing = node.settings.groupCount > 1;
   const workload = drawWorkload(stream.fork());
   const { schedule } = overrides;
@@ -260,6 +261,16 @@ function drawNode(stream: Stream, groupCount: number): NodeKnobs {
   const scriptBudget =
     limits.featureLevel < COMMANDS_LEVEL ? {} : { scriptBudget: SCRIPT_BUDGETS[0] };
   return { ...knobs, settings: { ...knobs.settings, quotaBytes, ...limits, ...scriptBudget } };
+}
+
+/** A cluster that forms below feature level 4 starts without leases. */
+function withReads(node: NodeKnobs, stream: Stream): NodeKnobs {
+  return {
+    ...node,
+    readLeaseMs: Math.floor(node.electionTimeoutMs * stream.pick([1, 1, 1, 0.5])),
+    followerReadsMax: stream.pick([0, 2, node.followerReadsMax, node.followerReadsMax]),
+    settings: { ...node.settings, readLeases: stream.permille(600) },
+  };
 }
 
 const LARGE_VALUE_BYTES = 40_000;

@@ -51,6 +51,8 @@ function drawChange(stream: Stream, name: SettingName, first: First): SettingCha
       return { name, value: stream.pick([1, 2, 3, 3, 4]) };
     case 'scriptBudget':
       return { name, value: stream.pick(SCRIPT_BUDGETS) };
+    case 'readLeases':
+      return { name, value: stream.below(2) };
   }
 }
 
@@ -61,7 +63,7 @@ function malformed(stream: Stream, good: Uint8Array): Uint8Array {
     case 0:
       return bytes.subarray(0, bytes.length - 1 - stream.below(8));
     case 1:
-      putU16(bytes, 0, stream.pick([0, 8, 0xffff]));
+      putU16(bytes, 0, stream.pick([0, 9, 0xffff]));
       return bytes;
     case 2:
       bytes[2 + stream.below(6)] = 1;

@@ -56,6 +56,7 @@ function configOf(
     settings: DEFAULT_SETTINGS,
     electionTimeoutMs: 150,
     heartbeatMs: 25,
+    readLeaseMs: 150,
     announceMs: 50,
     idleMarkMs: 50,
     segmentBytes: 262_144,

@@ -78,7 +78,7 @@ test.each([
   [['durability', 'high'], 'durability is one of unsafe, durable, strict'],
   [
     ['size', '1GiB'],
-    'the settings are quota, durability, script-budget, feature-level, replicas, heal-after and healing',
+    'the settings are quota, durability, script-budget, read-leases, feature-level, replicas, heal-after and healing',
   ],
 ])('%j is refused with the valid choices', async (words, help) => {
   await set(...words);

@@ -39,6 +39,7 @@ const HEADERS = { 'x-apex-kv': 'config', 'content-type': 'application/json', hos
 const JSON_NAMES: Readonly<Record<string, string>> = {
   'feature-level': 'featureLevel',
   'script-budget': 'scriptBudget',
+  'read-leases': 'readLeases',
   'heal-after': 'healAfterMs',
 };
 
@@ -73,7 +74,7 @@ export function register(program: Command): void {
     .description('change one setting')
     .argument(
       '<setting>',
-      `quota (a size, like 2GiB), durability (unsafe, durable, strict), script-budget (steps, like 20M) or feature-level (up to ${FEATURE_LEVEL_MAX}; it cannot go back); with several groups also replicas (1 to ${REPLICAS_MAX}), heal-after (a duration, like 10m) or healing (on, paused)`,
+      `quota (a size, like 2GiB), durability (unsafe, durable, strict), script-budget (steps, like 20M), read-leases (on, off) or feature-level (up to ${FEATURE_LEVEL_MAX}; it cannot go back); with several groups also replicas (1 to ${REPLICAS_MAX}), heal-after (a duration, like 10m) or healing (on, paused)`,
     )
     .argument('<value>', 'the new value')
     .option('--force', 'allow a quota below the stored size');
@@ -100,6 +101,7 @@ function withFlags(command: Command): Command {
 function settingOf(name: string, text: string): number | string | null {
   if (name === 'quota') return parseSize(text);
   if (name === 'script-budget') return parseCount(text);
+  if (name === 'read-leases') return text === 'on' || text === 'off' ? text : null;
   if (name === 'replicas') return parseInteger(text, 1, REPLICAS_MAX);
   if (name === 'heal-after') return parseHealAfter(text);
   if (name === 'healing') return text === 'on' || text === 'paused' ? text : null;
@@ -117,6 +119,8 @@ function helpFor(name: string): string {
       return `a feature level is a whole number; this version knows up to ${FEATURE_LEVEL_MAX}`;
     case 'script-budget':
       return 'a script budget is a number of steps, like 500k or 20M';
+    case 'read-leases':
+      return 'read leases are on or off';
     case 'replicas':
       return `a group has 1 to ${REPLICAS_MAX} replicas`;
     case 'heal-after':
@@ -126,7 +130,7 @@ function helpFor(name: string): string {
     case 'groups':
       return 'the number of groups is fixed; restore a backup into a new cluster with --groups';
     default:
-      return 'the settings are quota, durability, script-budget, feature-level, replicas, heal-after and healing';
+      return 'the settings are quota, durability, script-budget, read-leases, feature-level, replicas, heal-after and healing';
   }
 }
 

@@ -55,6 +55,7 @@ const anySettings: fc.Arbitrary<Settings> = fc.record({
   sessionResultBytesMax: safe(4096),
   featureLevel: fc.nat(0xffff),
   scriptBudget: fc.constant(DEFAULT_SETTINGS.scriptBudget),
+  readLeases: fc.constant(false),
 });
 const anyChange: fc.Arbitrary<SettingChange> = fc.oneof(
   fc.record({ name: fc.constant<SettingName>('durability'), value: fc.nat(2) }),
@@ -189,6 +190,15 @@ describe('settings', () => {
     expect(checkChanges(SETTINGS, change(50_001))!.detail).toContain('not a multiple of 1000');
     const level3 = { ...SETTINGS, featureLevel: 3 };
     expect(checkChanges(level3, change(50_000))!.detail).toContain('raise the feature level');
+    expect(checkSettings({ ...changed, featureLevel: 3 })).not.toBeNull();
+  });
+
+  test('have read leases only at feature level 4, in the durability’s byte', () => {
+    const on: SettingChange[] = [{ name: 'readLeases', value: 1 }];
+    const changed = changeSettings(SETTINGS, on);
+    expect(toHex(encodeSettings(changed).subarray(28, 32))).toBe('81000000');
+    expect(decodeSettings(encodeSettings(changed), 0, 64)).toEqual(changed);
+    expect(checkChanges({ ...SETTINGS, featureLevel: 3 }, on)!.detail).toContain('raise the');
     expect(checkSettings({ ...changed, featureLevel: 3 })).not.toBeNull();
   });
 

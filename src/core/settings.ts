@@ -21,7 +21,8 @@
  * 4. A requested quota is at most QUOTA_BYTES_MAX. Logs of earlier versions may have larger ones,
  *    which are still applied. node/storage/disk-space.ts keeps their states within the same bound.
  * 5. The script budget is stored in thousands, and its default as 0. Earlier versions accept only 0
- *    there, so it can differ from the default only at feature level 4.
+ *    there, so it can differ from the default only at feature level 4. The same holds for read
+ *    leases, which are the highest bit of the durability's byte.
  *
  * Decoders return null for invalid input. User errors are Failures. The CLI parses human-readable
  * sizes and durations.
@@ -52,6 +53,7 @@ import {
 
 export const SETTINGS_BYTES = 64;
 const CHANGE_BYTES = 16;
+const READ_LEASES_BIT = 0x80;
 
 /** Weakest first. A durability level is encoded as its index here. */
 export const DURABILITIES = ['unsafe', 'durable', 'strict'] as const satisfies Durability[];
@@ -65,10 +67,11 @@ export const SETTING_FIELD = {
   sessionResultBytesMax: 5,
   featureLevel: 6,
   scriptBudget: 7,
+  readLeases: 8,
 } as const;
 export type SettingName = keyof typeof SETTING_FIELD;
 
-/** For durability, `value` is an index into DURABILITIES. */
+/** For durability, `value` is an index into DURABILITIES. For read leases it is 0 or 1. */
 export interface SettingChange {
   readonly name: SettingName;
   readonly value: number;
@@ -111,6 +114,7 @@ export const DEFAULT_SETTINGS: Omit<Settings, 'clusterId' | 'tableSeed'> = {
   sessionResultBytesMax: 64 * 1024 * 1024,
   featureLevel: FEATURE_LEVEL_MAX,
   scriptBudget: SCRIPT_BUDGET_DEFAULT,
+  readLeases: false,
 };
 
 /**
@@ -137,13 +141,14 @@ const BOUNDS = {
   sessionResultBytesMax: { low: SESSION_RESULT_BYTES_MAX, high: Number.MAX_SAFE_INTEGER },
   featureLevel: { low: 0, high: 0xffff },
   scriptBudget: { low: 10_000, high: 1_000_000_000 },
+  readLeases: { low: 0, high: 1 },
 } as const satisfies Record<SettingName | 'groupCount', Bounds>;
 
 const CHANGEABLE = Object.keys(SETTING_FIELD) as readonly SettingName[];
 
 /** A setting as its encoded number. */
 export function settingValue(settings: Settings, name: SettingName): number {
-  return name === 'durability' ? DURABILITIES.indexOf(settings.durability) : settings[name];
+  return name === 'durability' ? DURABILITIES.indexOf(settings.durability) : Number(settings[name]);
 }
 
 /** Returns the first problem with `settings`, or null. */
@@ -156,12 +161,14 @@ export function checkSettings(settings: Settings): Failure | null {
     const problem = checkBounds(name, settingValue(settings, name));
     if (problem !== null) return problem;
   }
-  return settings.scriptBudget === SCRIPT_BUDGET_DEFAULT ? null : checkScriptLevel(settings);
+  if (settings.scriptBudget !== SCRIPT_BUDGET_DEFAULT) return checkLevel(settings, 'scriptBudget');
+  return settings.readLeases ? checkLevel(settings, 'readLeases') : null;
 }
 
-function checkScriptLevel({ featureLevel }: Settings): Failure | null {
-  if (featureLevel >= COMMANDS_LEVEL) return null;
-  return badSetting(`scriptBudget: raise the feature level to ${COMMANDS_LEVEL} first`);
+function checkLevel({ featureLevel }: Settings, name: SettingName): Failure | null {
+  const isNew = name === 'scriptBudget' || name === 'readLeases';
+  if (!isNew || featureLevel >= COMMANDS_LEVEL) return null;
+  return badSetting(`${name}: raise the feature level to ${COMMANDS_LEVEL} first`);
 }
 
 /** Why `changes` may not be made to `settings`, or null. */
@@ -170,8 +177,7 @@ export function checkChanges(
   changes: readonly SettingChange[],
 ): Failure | null {
   for (const { name, value } of changes) {
-    const problem =
-      checkBounds(name, value) ?? (name === 'scriptBudget' ? checkScriptLevel(settings) : null);
+    const problem = checkBounds(name, value) ?? checkLevel(settings, name);
     if (problem !== null) return problem;
     if (name === 'featureLevel' && value < settings.featureLevel) {
       return badSetting(`featureLevel: ${settings.featureLevel} cannot go back to ${value}`);
@@ -202,6 +208,7 @@ export function changeSettings(settings: Settings, changes: readonly SettingChan
     sessionResultBytesMax: after('sessionResultBytesMax'),
     featureLevel: after('featureLevel'),
     scriptBudget: after('scriptBudget'),
+    readLeases: after('readLeases') === 1,
   };
 }
 
@@ -227,7 +234,8 @@ export function encodeSettings(settings: Settings): Uint8Array {
   putU32(bytes, 24, settings.groupCount);
   const { scriptBudget } = settings;
   const thousands = scriptBudget === SCRIPT_BUDGET_DEFAULT ? 0 : scriptBudget / SCRIPT_BUDGET_UNIT;
-  putU32(bytes, 28, DURABILITIES.indexOf(settings.durability) | (thousands << 8));
+  const leases = settings.readLeases ? READ_LEASES_BIT : 0;
+  putU32(bytes, 28, DURABILITIES.indexOf(settings.durability) | leases | (thousands << 8));
   putU64(bytes, 32, settings.quotaBytes);
   putU32(bytes, 40, settings.sessionsMax);
   putU32(bytes, 44, settings.featureLevel);
@@ -239,7 +247,7 @@ export function encodeSettings(settings: Settings): Uint8Array {
 /** The settings in the 64 bytes at `at`, or null: malformed, out of bounds, or not within `end`. */
 export function decodeSettings(bytes: Uint8Array, at: number, end: number): Settings | null {
   if (end - at < SETTINGS_BYTES) return null;
-  const durability = DURABILITIES[bytes[at + 28]!];
+  const durability = DURABILITIES[bytes[at + 28]! & ~READ_LEASES_BIT];
   const scriptBudget = (getU32(bytes, at + 28) >>> 8) * SCRIPT_BUDGET_UNIT;
   if (durability === undefined || scriptBudget === SCRIPT_BUDGET_DEFAULT) return null;
   if (!isSafeU64(bytes, at + 32) || !isSafeU64(bytes, at + 48) || !isSafeU64(bytes, at + 56)) {
@@ -256,6 +264,7 @@ export function decodeSettings(bytes: Uint8Array, at: number, end: number): Sett
     sessionResultBytesMax: getU64(bytes, at + 56),
     featureLevel: getU32(bytes, at + 44),
     scriptBudget: scriptBudget === 0 ? SCRIPT_BUDGET_DEFAULT : scriptBudget,
+    readLeases: (bytes[at + 28]! & READ_LEASES_BIT) !== 0,
   };
   return checkSettings(settings) === null ? settings : null;
 }

@@ -59,6 +59,8 @@ export interface Settings {
   readonly featureLevel: number;
   /** The steps (fuel) that one script may use. A multiple of 1,000. */
   readonly scriptBudget: number;
+  /** Whether leaders answer reads under a lease (raft/lease.ts). */
+  readonly readLeases: boolean;
 }
 
 /** One WAL record. Recovery must return records in write order. */

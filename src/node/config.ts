@@ -90,6 +90,8 @@ export interface NodeConfig extends RaftTuning {
   readonly requestTimeoutMs: number;
   /** Forwarded batches per group, counted from the oldest unanswered one. */
   readonly forwardsMax: number;
+  /** Batches of reads per group that a follower holds to answer them itself. More are forwarded. */
+  readonly followerReadsMax: number;
   /** With this many forwarded bytes unanswered, batches wait and writing clients are not read. */
   readonly forwardWindowBytes: number;
   /** Requests per forwarded batch. */
@@ -146,6 +148,7 @@ export const NODE_DEFAULTS = {
   trailingEntries: 1024,
   trailingBytesMax: 16 * MIB,
   clockSkewMsMax: 5000,
+  readLeaseMs: 500,
   segmentBytes: 32 * MIB,
   diskReserveBytes: 64 * MIB,
   flushesInFlightMax: 1,
@@ -167,6 +170,7 @@ export const NODE_DEFAULTS = {
   probePeriodMs: 1000,
   requestTimeoutMs: 5000,
   forwardsMax: 256,
+  followerReadsMax: 256,
   // The window plus one largest message must fit into a peer link's queue.
   forwardWindowBytes: 16 * MIB,
   forwardRowsMax: FORWARD_ROWS_MAX,

@@ -20,6 +20,7 @@ import type { SnapshotsState } from '../core/snapshots/state.ts';
 import type { StoreState } from '../core/store/state.ts';
 import type { Member, SnapshotMeta } from '../core/types.ts';
 
+import type { IndexQuestion, IndexRound } from './forwarding/read-indexes.ts';
 import type { PendingDiscard } from './repair/discard-requests.ts';
 import { HeldMessages } from './replication/held-messages.ts';
 import type { LogClock } from './replication/log-clock.ts';
@@ -151,6 +152,9 @@ interface ReadRounds {
   nextId: number;
   /** Waiting for Raft's confirmation, oldest first. */
   requested: WaitingRead[];
+  /** Followers' questions for a read index: those of this turn, and those that wait for Raft. */
+  questions: IndexQuestion[];
+  readonly asked: IndexRound[];
   /** The rounds that Raft confirmed in this turn. */
   confirmed: SafeRead[];
   /** The ids of the rounds that Raft refused in this turn. */
@@ -200,6 +204,10 @@ interface Saving {
   isWanted: boolean;
   /** A backup waits for a snapshot at this index or later. */
   backupIndex: number;
+  /** The leader has cued the snapshot after the one at this index (stagger.ts). -1: it has not. */
+  cuedAfter: number;
+  /** A leader's term, next heartbeat and `dueShare` when it last looked for followers to cue. */
+  readonly cues: { term: number; heartbeat: number; share: number };
   /** The newest file is unreadable, so take another even if nothing has changed. */
   isDamaged: boolean;
   /** The last attempt failed on a full disk, and there is no newer snapshot yet. */
@@ -275,6 +283,8 @@ export function newGroup({ route, raft, store, files, hashes }: GroupParts): Gro
     readRounds: {
       nextId: 1,
       requested: [],
+      questions: [],
+      asked: [],
       confirmed: [],
       refused: [],
       safe: [],
@@ -291,6 +301,8 @@ export function newGroup({ route, raft, store, files, hashes }: GroupParts): Gro
     saving: {
       isWanted: false,
       backupIndex: 0,
+      cuedAfter: -1,
+      cues: { term: 0, heartbeat: 0, share: 0 },
       isDamaged: false,
       isOutOfSpace: false,
       retryAt: millis(0),
@@ -319,6 +331,8 @@ export const isLeading = (group: Group): boolean => group.raft.role === 'leader'
 
 /** It was dropped here, and waits for its state again (placement/drop.ts). */
 export const isReturning = ({ rebuild }: Group): boolean => rebuild?.code === 'UNAVAILABLE';
+
+export const usesLeases = ({ store }: Group): boolean => store.settings?.readLeases === true;
 
 export const isTransferring = ({ raft }: Group): boolean =>
   raft.leading !== null && raft.leading.transfer !== null;

@@ -189,6 +189,8 @@ function newCounters(): Counters {
   return {
     gets: 0,
     puts: 0,
+    leaseReads: 0,
+    followerReads: 0,
     proposals: 0,
     badFrames: 0,
     foreignFrames: 0,

@@ -67,6 +67,9 @@ export interface Loading {
 export interface Counters {
   gets: number;
   puts: number;
+  /** Reads that a lease has confirmed, and linearizable reads that this node ran as a follower. */
+  leaseReads: number;
+  followerReads: number;
   proposals: number;
   badFrames: number;
   foreignFrames: number;

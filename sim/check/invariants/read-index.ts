@@ -6,7 +6,7 @@
  * 2. A quorum of voters has replied since then. Replies count when they are sent, because a reply
  *    that was already in flight proves nothing.
  *
- * A read that leaves the queue of a continuing leader counts as confirmed if its index is
+ * A lease replaces rule 2 (read-lease.ts). A read that leaves the queue of a continuing leader counts as confirmed if its index is
  * committed. ../steps/leader.ts checks that no other read is confirmed.
  */
 import type { GroupId } from '../../../src/base/units.ts';
@@ -19,6 +19,7 @@ import { violate } from '../online/violate.ts';
 
 interface PendingRead {
   readonly index: number;
+  readonly round: number;
   /** The highest index committed anywhere before the turn in which the read arrived. */
   readonly floor: number;
   /** How many append replies all nodes had sent by then. */
@@ -53,13 +54,14 @@ export class ReadCheck {
       return;
     const known = before?.term === currentTerm ? before.pending : new Map<number, PendingRead>();
     const pending = new Map<number, PendingRead>();
-    for (const { id, index } of leading.reads) {
-      pending.set(id, known.get(id) ?? { index, floor, answers: this.#count });
+    for (const { id, index, round } of leading.reads) {
+      pending.set(id, known.get(id) ?? { index, round, floor, answers: this.#count });
     }
     const configuration = configurationInForce(store);
     for (const [id, read] of known) {
       if (pending.has(id) || read.index > raft.commitIndex) continue;
       checkFloor(read);
+      if (read.round <= leading.leasedRound) continue;
       // Membership may have changed in this turn.
       const isHeard = [configuration, before!.configuration].some(
         (members) => members === null || this.#isHeard(raft, members, read),

@@ -72,6 +72,7 @@ function countHeld(routes: readonly Route[]): number {
     const rows = replica === null ? [] : rowsOf(replica);
     if (stream !== null)
       rows.push(stream.batched.rows, ...stream.outstanding.map((it) => it.requests.rows));
+    if (stream !== null) rows.push(...stream.held.batches.map((it) => it.reads.rows));
     for (const { count, requester, slot } of rows) {
       for (let row = 0; row < count; row++) note(requester[row]!, slot[row]!);
     }
@@ -135,6 +136,7 @@ const oldestOf = ({ routing, replica }: Route, isSwept: boolean): (number | unde
     isSwept ? replica?.readRounds.expiring : [],
     replica?.readRounds.requested,
     routing.stream?.outstanding,
+    routing.stream?.held.batches,
   ].map((rows) => rows?.[0]?.since);
 
 /** Runs periodically, after a turn. */

@@ -89,6 +89,8 @@ const CLUSTER = {
   'scan-continued': 'A client continued a scan from the cursor of an earlier reply.',
   'read-refused-cut-off': 'A leader that had lost touch with a quorum refused its reads.',
   'read-over-leader-change': 'A leader saw a higher term while reads waited for confirmation.',
+  'read-under-lease': 'A leader confirmed a read by its lease.',
+  'read-at-follower': 'A follower answered a linearizable read from its own state.',
   'forward-lost': 'A leader failed or went silent before it answered forwarded requests.',
   'forward-outlived-term': 'A Redis request at a follower waited for the log of a later term.',
   'request-parked': 'A request waited for a leader.',

@@ -92,6 +92,8 @@ export class ClusterProbes {
   crashed(state: NodeState): void {
     const nodeRecord = this.#nodeRecord(state);
     nodeRecord.unsynced = unsyncedOf(state, this.#ledger);
+    this.#ledger.sometimes('read-under-lease', state.counters.leaseReads > 0);
+    this.#ledger.sometimes('read-at-follower', state.counters.followerReads > 0);
     const others = this.#cluster.states().filter((other) => other !== state);
     this.#ledger.sometimes('whole-cluster-down', others.length === 0);
   }

@@ -73,6 +73,7 @@ const FIELDS = [
   { name: 'sessionResultBytesMax', low: 4_096, high: LARGEST },
   { name: 'featureLevel', low: 0, high: 65_535 },
   { name: 'scriptBudget', low: 10_000, high: 1_000_000_000 },
+  { name: 'readLeases', low: 0, high: 1 },
 ] as const;
 const ROW_BYTES = 16;
 
@@ -93,7 +94,8 @@ export function settingsAfter(before: Settings, value: string): Settings | null 
     const mayBeBudget = amount % 1_000 === 0 && before.featureLevel >= LEVEL.COMMANDS;
     if (field.name === 'scriptBudget' && !mayBeBudget) return null;
     const setting = field.name === 'durability' ? DURABILITIES[amount] : amount;
-    after = { ...after, [field.name]: setting };
+    if (field.name === 'readLeases' && before.featureLevel < LEVEL.COMMANDS) return null;
+    after = { ...after, [field.name]: field.name === 'readLeases' ? amount === 1 : setting };
     last = number;
   }
   return after;

@@ -6,11 +6,13 @@
  * 2. The leader commits exactly the entries of its term that a quorum is known to hold.
  * 3. It sends entries whenever a follower's window allows, and never twice in `replicate` mode.
  *    After a rejection it probes a lower index.
- * 4. A read starts a round to all members. It is then confirmed, rejected or still pending.
+ * 4. A read starts a round to all members, unless it may use a lease. It is then confirmed, rejected or still pending.
  * 5. The leader leaves a committed joint configuration, and steps down once its removal commits.
  */
+import { millis } from '../../../src/base/units.ts';
 import { isJoint, sameMember } from '../../../src/core/members.ts';
 import type { RaftEvent } from '../../../src/core/raft/event.ts';
+import { holdsLease } from '../../../src/core/raft/lease.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import type { AppendReply } from '../../../src/core/raft/message.ts';
 import type { Progress, RaftConfig, RaftState } from '../../../src/core/raft/state.ts';
@@ -252,7 +254,8 @@ export function checkNewLeader(step: Step, before: Mirror): void {
   violate('election-safety', `a ${before.role} leads`);
 }
 
-export function checkRead(step: Step, id: number, minIndex: number): void {
+export function checkRead(step: Step, event: Extract<RaftEvent, { kind: 'read' }>): void {
+  const { id, minIndex } = event;
   const { raft, out, before } = step;
   const { leading } = raft;
   if (leading === null) {
@@ -272,6 +275,12 @@ export function checkRead(step: Step, id: number, minIndex: number): void {
   if (read.index < least) violate('linearizable', `a read of ${read.index} must see ${least}`);
   // Uncommitted entries may take long, and no client has seen them.
   if (read.index > least) violate('liveness', `a read waits for ${read.index}, and not ${least}`);
+  // ../invariants/read-lease.ts checks the lease itself.
+  if (event.wall !== undefined && holdsLease(raft, event.wall, millis(step.now))) {
+    if (step.messages.length > 0) violate('liveness', 'a read under a lease starts a round');
+    return;
+  }
+  if (leading.leasedRound > before.round) violate('linearizable', 'a read counts as leased');
   for (const { member } of leading.progress) {
     if (sameMember(member, self)) continue;
     const asked = sentTo(step, 'append', member);
@@ -303,6 +312,7 @@ export function checkReads({ raft, out }: Step, before: Mirror, asked: number | 
 }
 
 const isAnswered = (raft: RaftState, round: number): boolean =>
+  round <= raft.leading!.leasedRound ||
   isQuorum(
     raft.configurations.at(-1)!.configuration,
     (voter) =>

@@ -54,6 +54,8 @@ export interface Mirror {
   role: Role;
   leader: NodeId;
   contact: number;
+  /** Derived from the appends that it has handled, not copied from the machine. */
+  promise: { readonly to: Member | null; readonly until: number };
   electionDeadline: number;
   heartbeatDeadline: number;
   commitIndex: number;
@@ -132,6 +134,10 @@ export function newMirror(raft: RaftState): Mirror {
     lastTerm: 0,
     role: raft.role,
     leader: raft.leader,
+    promise: {
+      to: null,
+      until: raft.currentTerm === 0 ? 0 : raft.config.startedAt + raft.config.readLeaseMs,
+    },
     contact: 0,
     electionDeadline: 0,
     heartbeatDeadline: 0,

@@ -170,7 +170,7 @@ function checkEvent(step: Step, event: RaftEvent, was: PriorLog): void {
       checkOwnVote(step, before);
       break;
     case 'read':
-      checkRead(step, event.id, event.minIndex);
+      checkRead(step, event);
       break;
     case 'transfer':
       checkTransfer(step, event.target, before);

@@ -35,6 +35,11 @@ export function sentTo<Type extends Message['type']>(
 export const otherVoters = (configuration: Configuration, self: Member): Member[] =>
   membersOf({ ...configuration, learners: [] }).filter((member) => !sameMember(member, self));
 
+/** Whether a vote for `candidate` might end a read lease early. */
+export function isPromised({ before: { promise }, now }: Step, candidate: Member): boolean {
+  return now < promise.until && (promise.to === null || !sameMember(promise.to, candidate));
+}
+
 /** Whether the node leads, or heard a leader within the minimum election timeout (§4.2.3). */
 export function hasActiveLeader({ raft, before, now }: Step): boolean {
   if (before.role === 'leader') return true;

@@ -14,7 +14,7 @@ import { raft as machine } from '../../../src/core/raft/step.ts';
 import { isQuorum } from '../online/quorum.ts';
 import { violate } from '../online/violate.ts';
 import type { Mirror } from './mirror.ts';
-import { otherVoters, type Step, sentTo } from './step.ts';
+import { isPromised, otherVoters, type Step, sentTo } from './step.ts';
 
 /** A node with a skewed clock may campaign after this many timeouts of silence. */
 const SKEW_TIMEOUTS = 10;
@@ -141,7 +141,8 @@ function checkElectionTick(step: Step, before: Mirror): void {
     return;
   }
   const isCampaigning = raft.role !== 'follower';
-  const isDue = before.isNeeded && !before.isQuarantined && isClockTrusted(step, before);
+  const isFree = !before.isQuarantined && !isPromised(step, raft.config.self);
+  const isDue = before.isNeeded && isFree && isClockTrusted(step, before);
   // A node that may not start a new campaign continues its current one.
   if (isDue === isCampaigning || (isSame && !isDue)) return;
   if (isDue) violate('liveness', `node ${id} times out, but does not campaign`);

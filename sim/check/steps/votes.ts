@@ -2,7 +2,7 @@
  * How a node must handle election messages (thesis §3.4, §3.6.1, §4.2.3, §9.6).
  *
  * 1. It grants a vote exactly when the rules allow, and replies to every request. Exception: it
- *    ignores a request that would depose an active leader.
+ *    ignores a request that would depose an active leader, or break a promise.
  * 2. A pre-vote request changes no state.
  * 3. A reply counts only for the role and term of its request. The node advances to the next role
  *    exactly when it has a quorum.
@@ -22,7 +22,7 @@ import type { Member } from '../../../src/core/types.ts';
 import { isQuorum } from '../online/quorum.ts';
 import { violate } from '../online/violate.ts';
 import type { Mirror } from './mirror.ts';
-import { hasActiveLeader, otherVoters, type Step, sentTo } from './step.ts';
+import { hasActiveLeader, isPromised, otherVoters, type Step, sentTo } from './step.ts';
 
 function isUpToDate(request: PreVote | Vote, { lastIndex, lastTerm }: Mirror): boolean {
   if (request.lastTerm !== lastTerm) return request.lastTerm > lastTerm;
@@ -48,6 +48,10 @@ export function checkVoteRequest(step: Step, request: Vote, before: Mirror): voi
     }
     return;
   }
+  if (request.term >= before.term && !request.isTransfer && isPromised(step, request.from)) {
+    checkWithheld(step);
+    return;
+  }
   const reply = sentTo(step, 'vote-reply', request.from);
   if (reply === null) violate('liveness', 'a candidate is not answered');
   if (raft.currentTerm !== Math.max(before.term, request.term)) {
@@ -65,6 +69,11 @@ export function checkVoteRequest(step: Step, request: Vote, before: Mirror): voi
   violate(isTaken ? 'one-vote' : 'leader-completeness', 'a vote is wrongly granted');
 }
 
+function checkWithheld({ raft, before, messages }: Step): void {
+  if (raft.currentTerm === before.term && messages.length === 0) return;
+  violate('linearizable', `node ${raft.config.self.id} answers a candidate during a read lease`);
+}
+
 function isVoteDue(request: Vote, before: Mirror): boolean {
   if (request.term < before.term) return false;
   const isSameTerm = request.term === before.term;
@@ -74,6 +83,10 @@ function isVoteDue(request: Vote, before: Mirror): boolean {
 
 export function checkPreVoteRequest(step: Step, request: PreVote, before: Mirror): void {
   const { raft } = step;
+  if (!hasActiveLeader(step) && isPromised(step, request.from)) {
+    checkWithheld(step);
+    return;
+  }
   const isDisturbing = hasActiveLeader(step) && request.from.id !== before.leader;
   const mayBeGiven = request.askedTerm > before.term && !isDisturbing;
   const isDue = mayBeGiven && isUpToDate(request, before);

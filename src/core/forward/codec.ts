@@ -31,6 +31,9 @@ export const FORWARD_TYPE = {
   /** These two only with several groups. Their bodies are fields (fields.ts). */
   ASK: 5,
   OUTCOMES: 6,
+  /** For follower reads (read-index.ts). */
+  INDEX_QUESTION: 7,
+  INDEX_ANSWER: 8,
 } as const;
 export const STREAMS_PER_BOOT = 0x10_0000;
 /** No stream has these nonces, because a boot's nonce is at least 1. */

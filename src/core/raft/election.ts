@@ -3,14 +3,15 @@
  *
  * 1. A pre-candidate changes no term. It asks whether it could win an election.
  * 2. Votes are tallied as sets of members, not as a count, because replies may be duplicated.
- * 3. A node does not campaign if its vote cannot be needed, its clock is skewed, or it is
- *    quarantined.
+ * 3. A node does not campaign if its vote cannot be needed or is withheld, its clock is skewed, or
+ *    it is quarantined.
  */
 import type { Millis, Term } from '../../base/units.ts';
 import { allMembers, includesMember, isVoter, sameMember } from '../members.ts';
 import type { Member } from '../types.ts';
 import { isVoteNeeded } from './configurations.ts';
 import { becomeLeader } from './leader.ts';
+import { isVoteWithheld } from './lease.ts';
 import { lastIndex, lastTerm } from './log.ts';
 import type { PreVoteReply, VoteReply } from './message.ts';
 import type { RaftOut } from './out.ts';
@@ -31,6 +32,7 @@ export function electionTimeout(state: RaftState, out: RaftOut, now: Millis): vo
   resetElectionDeadline(state, now);
   if (!isVoteNeeded(state) || state.isQuarantined) return;
   if (!mayCampaignByClock(state, now)) return;
+  if (isVoteWithheld(state, state.config.self, now)) return;
   forgetLeader(state);
   startPreVote(state, out, now);
 }

@@ -1,7 +1,7 @@
 /**
  * The input events of a Raft machine.
  *
- * `wall` is the node's wall clock in milliseconds when the event arrived. Only log time uses it.
+ * `wall` is the node's wall clock in milliseconds when the event arrived. Log time and leases use it.
  */
 import type { LogIndex, Term } from '../../base/units.ts';
 import type { EntryKind } from '../entry.ts';
@@ -30,8 +30,16 @@ export type RaftEvent =
       readonly index: LogIndex;
       readonly term: Term;
     }
-  /** Reads that arrived together; `minIndex` is the last write they must see. */
-  | { readonly kind: 'read'; readonly id: number; readonly minIndex: LogIndex }
+  /**
+   * Reads that arrived together; `minIndex` is the last write they must see. With `wall`, a lease may
+   * confirm them. Both clocks must then have been read after the reads arrived.
+   */
+  | {
+      readonly kind: 'read';
+      readonly id: number;
+      readonly minIndex: LogIndex;
+      readonly wall?: number;
+    }
   /** Reads timed out. Refuses those that wait for an uncommitted index. */
   | { readonly kind: 'end-reads' }
   | { readonly kind: 'transfer'; readonly target: Member }

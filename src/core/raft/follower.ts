@@ -12,6 +12,7 @@ import { assert } from '../../base/assert.ts';
 import { type LogIndex, type Millis, ZERO_TERM } from '../../base/units.ts';
 import { entryIndex, entryTerm } from '../entry.ts';
 import { commitThrough } from './commit.ts';
+import { promiseLease } from './lease.ts';
 import { findConflictByTerm, lastIndex, termAt, ticketAt } from './log.ts';
 import type { Append } from './message.ts';
 import type { RaftOut } from './out.ts';
@@ -33,6 +34,7 @@ export function receiveAppend(
   }
   assert(state.role !== 'leader', 'election-safety', 'two leaders in one term');
   followLeader(state, out, append, now);
+  promiseLease(state, append.from, now);
   noteClusterTime(state, append.clock, wall);
   if (!matchesLog(state, append)) {
     if (append.previousIndex < state.log.baseIndex) abandonFrom(state, append.previousIndex);

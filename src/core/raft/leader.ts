@@ -5,6 +5,7 @@ import { ENTRY_HEADER_BYTES, ENTRY_KIND, type EntryKind, sealEntry } from '../en
 import { isVoter, sameMember } from '../members.ts';
 import { advanceCommit } from './commit.ts';
 import { configurationOf, isFormed } from './configurations.ts';
+import { renewLease } from './lease.ts';
 import { bytesBetween, lastIndex } from './log.ts';
 import type { RaftOut, Refusal } from './out.ts';
 import { persistEntry } from './persist.ts';
@@ -43,7 +44,10 @@ export function becomeLeader(state: RaftState, out: RaftOut, now: Millis): void 
     noopIndex: (lastIndex(state.log) + 1) as LogIndex,
     round: 0,
     reads: [],
+    renewals: [],
+    leasedRound: 0,
     transfer: null,
+    hasSentTimeoutNow: false,
     uncommittedBytes: bytesBetween(state.log, state.commitIndex, lastIndex(state.log)),
     nextQuorumCheck: (now + state.config.electionTimeoutMs) as Millis,
     stampFloor: 0,
@@ -129,6 +133,7 @@ export function leaderTick(state: RaftState, out: RaftOut, wall: number, now: Mi
   if (leading.transfer !== null && now >= leading.transfer.deadline) leading.transfer = null;
   if (now >= state.heartbeatDeadline) {
     state.heartbeatDeadline = (now + state.config.heartbeatMs) as Millis;
+    renewLease(state, leading, wall, now);
     // Retry probes only here. Reads send heartbeats too, and must not set the retry rate.
     for (const progress of leading.progress) progress.isProbeOut = false;
     heartbeatToAll(state, out, leading, clusterTime(state, leading, wall, now));

@@ -9,20 +9,21 @@
  *    flight.
  * 3. The read runs once its index is applied. A leader that steps down refuses all unconfirmed
  *    reads.
+ * 4. A lease replaces the round. It also confirms the earlier reads, so that none is overtaken.
  */
-import type { LogIndex } from '../../base/units.ts';
-import { sameMember } from '../members.ts';
+import type { LogIndex, Millis } from '../../base/units.ts';
+import type { RaftEvent } from './event.ts';
+import { holdsLease, isConfirmed } from './lease.ts';
 import { lastIndex } from './log.ts';
 import type { RaftOut } from './out.ts';
-import { findProgress } from './progress.ts';
-import { hasQuorum } from './quorum.ts';
 import { heartbeatToAll } from './replicate.ts';
-import { currentConfiguration, type LeaderState, type RaftState } from './state.ts';
+import type { RaftState } from './state.ts';
 
 export function receiveRead(
   state: RaftState,
   out: RaftOut,
-  read: { readonly id: number; readonly minIndex: LogIndex },
+  read: Extract<RaftEvent, { kind: 'read' }>,
+  now: Millis,
 ): void {
   const leading = state.leading;
   if (leading === null || leading.reads.length >= state.config.readsMax) {
@@ -31,9 +32,11 @@ export function receiveRead(
   }
   const seen = Math.min(read.minIndex, lastIndex(state.log));
   const index = Math.max(state.commitIndex, leading.noopIndex, seen) as LogIndex;
-  leading.round++;
+  const isLeased = read.wall !== undefined && holdsLease(state, read.wall, now);
+  if (isLeased) leading.leasedRound = leading.round;
+  else leading.round++;
   leading.reads.push({ id: read.id, round: leading.round, index });
-  heartbeatToAll(state, out, leading, 0);
+  if (!isLeased) heartbeatToAll(state, out, leading, 0);
   confirmReads(state, out);
 }
 
@@ -44,7 +47,8 @@ export function confirmReads(state: RaftState, out: RaftOut): void {
   const waiting = leading.reads;
   leading.reads = [];
   for (const read of waiting) {
-    if (read.index <= state.commitIndex && isConfirmed(state, leading, read.round)) {
+    const isProven = read.round <= leading.leasedRound || isConfirmed(state, leading, read.round);
+    if (read.index <= state.commitIndex && isProven) {
       out.readsSafe.push({ id: read.id, index: read.index });
     } else {
       leading.reads.push(read);
@@ -57,13 +61,4 @@ export function endReads({ leading, commitIndex }: RaftState, out: RaftOut): voi
   if (leading === null) return;
   for (const { id, index } of leading.reads) if (index > commitIndex) out.readsRefused.push(id);
   leading.reads = leading.reads.filter(({ index }) => index <= commitIndex);
-}
-
-export function isConfirmed(state: RaftState, leading: LeaderState, round: number): boolean {
-  return hasQuorum(
-    currentConfiguration(state),
-    (member) =>
-      sameMember(member, state.config.self) ||
-      (findProgress(leading, member)?.ackedRound ?? 0) >= round,
-  );
 }

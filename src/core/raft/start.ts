@@ -21,6 +21,8 @@ import type { RaftConfig, RaftState } from './state.ts';
 
 export function newRaft(config: RaftConfig): RaftState {
   const log = newLog(config.snapshotIndex, config.snapshotTerm);
+  // No reply is sent before its term is durable.
+  const mayHavePromised = config.hardState.term > 0;
   const state: RaftState = {
     config,
     currentTerm: config.hardState.term,
@@ -42,6 +44,8 @@ export function newRaft(config: RaftConfig): RaftState {
     electionDeadline: 0 as Millis,
     heartbeatDeadline: NEVER,
     lastLeaderContact: 0 as Millis,
+    promisedUntil: (mayHavePromised ? config.startedAt + config.readLeaseMs : 0) as Millis,
+    promisedTo: null,
     isQuarantined: false,
     isClockSkewed: false,
     durability: config.durability,

@@ -39,6 +39,8 @@ export interface RaftTuning {
   readonly trailingBytesMax: number;
   /** How far a wall clock may be off the cluster's before its node stops campaigning. */
   readonly clockSkewMsMax: number;
+  /** How long a promise to a leader lasts (lease.ts). It is part of the protocol: all nodes agree. */
+  readonly readLeaseMs: number;
 }
 
 export interface RaftConfig extends RaftTuning {
@@ -55,6 +57,8 @@ export interface RaftConfig extends RaftTuning {
   readonly configuration: Configuration;
   readonly entries: readonly Uint8Array[];
   readonly durability: Durability;
+  /** When the machine was created. */
+  readonly startedAt: Millis;
 }
 
 /** roles.ts lists the legal transitions and checks each one. */
@@ -103,6 +107,13 @@ export interface PendingRead {
   readonly index: LogIndex;
 }
 
+/** A round of heartbeats, and both clocks before it was sent. */
+export interface Renewal {
+  readonly round: number;
+  readonly sentAt: Millis;
+  readonly wall: number;
+}
+
 export interface LeaderState {
   /** When this node became leader. */
   readonly since: Millis;
@@ -111,7 +122,12 @@ export interface LeaderState {
   readonly noopIndex: LogIndex;
   round: number;
   reads: PendingRead[];
+  /** The rounds that may still give a lease, oldest first. */
+  readonly renewals: Renewal[];
+  /** A lease has confirmed the reads of the rounds through this one. */
+  leasedRound: number;
   transfer: Transfer | null;
+  hasSentTimeoutNow: boolean;
   uncommittedBytes: number;
   nextQuorumCheck: Millis;
   /** No stamp is lower. The node keeps it running after the clocks were set back. */
@@ -162,6 +178,9 @@ export interface RaftState {
   electionDeadline: Millis;
   heartbeatDeadline: Millis;
   lastLeaderContact: Millis;
+  /** Until then only this member may get our vote (lease.ts). Null: nobody may. */
+  promisedUntil: Millis;
+  promisedTo: Member | null;
   /** The applied state is lost or wrong, and is being replaced (quarantine.ts). */
   isQuarantined: boolean;
   /** Whether this node's clock was far from the last cluster time that a leader sent. */

@@ -12,9 +12,9 @@
  *   membership  membership changes        configurations  the active configuration
  *   transfer    leadership transfer       snapshot        compaction and installation
  *   persist     writes, held messages     time            log time
- *   quarantine  intact log, bad state
+ *   quarantine  intact log, bad state     lease           read leases
  *
- * Out of scope: I/O, snapshot contents, leases, sessions, and the meaning of commands.
+ * Out of scope: I/O, snapshot contents, sessions, and the meaning of commands.
  */
 import { unreachable } from '../../base/assert.ts';
 import { type Millis, ZERO_INDEX } from '../../base/units.ts';
@@ -85,7 +85,7 @@ function step(state: RaftState, event: RaftEvent, now: Millis, out: RaftOut): vo
       synced(state, out, event.ticket, now);
       break;
     case 'read':
-      receiveRead(state, out, event);
+      receiveRead(state, out, event, now);
       break;
     case 'end-reads':
       endReads(state, out);

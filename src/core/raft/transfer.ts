@@ -47,6 +47,7 @@ export function continueTransfer(state: RaftState, out: RaftOut): void {
   }
   if (progress.matchIndex < lastIndex(state.log)) return;
   transfer.isTimeoutNowSent = true;
+  state.leading!.hasSentTimeoutNow = true;
   send(state, out, {
     type: 'timeout-now',
     from: state.config.self,

@@ -8,10 +8,13 @@
  *    that leader itself, which must have stepped down.
  * 3. A learner replies too: the candidate may know a newer configuration.
  * 4. A pre-vote changes no term, no vote and no timer.
+ * 5. A node ignores requests that would break its promise to a leader (lease.ts). The candidate
+ *    repeats them.
  */
 import type { Millis } from '../../base/units.ts';
 import { NOBODY } from '../../base/units.ts';
 import { sameMember } from '../members.ts';
+import { isVoteWithheld } from './lease.ts';
 import { lastIndex, lastTerm } from './log.ts';
 import type { PreVote, Vote } from './message.ts';
 import type { RaftOut } from './out.ts';
@@ -33,6 +36,8 @@ export function hasFreshLeader(state: RaftState, now: Millis): boolean {
 }
 
 export function receivePreVote(state: RaftState, out: RaftOut, asked: PreVote, now: Millis): void {
+  // A denial might end the campaign, although this node knows no leader.
+  if (!hasFreshLeader(state, now) && isVoteWithheld(state, asked.from, now)) return;
   const isDisturbing = hasFreshLeader(state, now) && asked.from.id !== state.leader;
   send(state, out, {
     type: 'pre-vote-reply',
@@ -50,6 +55,8 @@ export function receiveVote(
   { asked, wall }: { readonly asked: Vote; readonly wall: number },
   now: Millis,
 ): void {
+  const isCurrent = asked.term >= state.currentTerm;
+  if (isCurrent && !asked.isTransfer && isVoteWithheld(state, asked.from, now)) return;
   if (asked.term > state.currentTerm) {
     const isDisturbing = hasFreshLeader(state, now) && asked.from.id !== state.leader;
     if (isDisturbing && !asked.isTransfer) return;

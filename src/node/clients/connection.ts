@@ -39,6 +39,11 @@ export interface Connection {
   readonly lastEntries: LogIndex[];
   /** By group: the newest entry that holds a write of this connection. */
   readonly lastWrites: LogIndex[];
+  /** By group: the slot after its newest held read, and after its newest forwarded request. */
+  readonly heldBefore: number[];
+  readonly forwardedBefore: number[];
+  /** Its reads are forwarded until then (forwarding/follower-reads.ts). */
+  forwardsUntil: number;
   unsentBefore: number;
   /** Unsent bytes at the last measurement, including replies that wait for earlier ones. */
   unsent: number;
@@ -80,6 +85,9 @@ export function newConnection(requester: Requester, now: Millis, address: string
     stuckSince: 0,
     lastEntries: [],
     lastWrites: [],
+    heldBefore: [],
+    forwardedBefore: [],
+    forwardsUntil: 0,
     unsentBefore: 0,
     unsent: 0,
     unreadBefore: 0,

@@ -12,6 +12,7 @@
  *    the window is full, later batches wait here and clients that write are not read
  *    (back-pressure.ts).
  * 5. Unanswered batches and bytes are limited. Above the limits, requests are refused.
+ * 6. Most reads do not enter the stream (follower-reads.ts).
  */
 
 import {
@@ -46,9 +47,19 @@ import { leaderOf, type Route, termOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { answerAsk, takeAnswer } from './ask-outcomes.ts';
 import { receiveCredit, receivePause } from './back-pressure.ts';
+import {
+  askForIndex,
+  FollowerReads,
+  heldDeadline,
+  holdRead,
+  noteForwarded,
+  recallReads,
+  receiveIndex,
+} from './follower-reads.ts';
 import { receiveRequest } from './leader.ts';
 import { areOutcomesKnown, awaitOutcomes } from './outcomes.ts';
 import { hasPatientRequest } from './patience.ts';
+import { receiveIndexQuestion } from './read-indexes.ts';
 import { codeOf, deliverRow, newReplyRow } from './reply-rows.ts';
 import { retryReads } from './retry-reads.ts';
 
@@ -107,6 +118,7 @@ export interface ForwardStream {
   sentBytes: number;
   /** The leader has asked us not to read from writing clients until then. */
   pausedUntil: Millis;
+  readonly held: FollowerReads;
 }
 
 /**
@@ -148,6 +160,7 @@ function newStream(route: Route, leader: Member, nonce: number): ForwardStream {
     waitingBytes: 0,
     sentBytes: 0,
     pausedUntil: 0 as Millis,
+    held: new FollowerReads(),
   };
 }
 
@@ -157,6 +170,15 @@ export function forward(node: NodeState, route: Route, leader: Member, request: 
     return;
   }
   const stream = openStream(node, route, leader);
+  if (!holdRead(node, route, stream, request)) addToStream(node, route, stream, request);
+}
+
+export function addToStream(
+  node: NodeState,
+  route: Route,
+  stream: ForwardStream,
+  request: RoutedRequest,
+): void {
   const { forwardsMax, waitingBytesMax } = node.config;
   if (windowOf(stream) >= forwardsMax || stream.waitingBytes + request.bytes > waitingBytesMax) {
     refuseOne(node, request.requester, request.slot, 'OVERLOADED');
@@ -169,6 +191,7 @@ export function forward(node: NodeState, route: Route, leader: Member, request: 
   stream.batched.rows.push(request.requester, request.slot);
   stream.batchedBytes += request.bytes;
   stream.waitingBytes += request.bytes;
+  noteForwarded(node, route, request);
 }
 
 function openStream(node: NodeState, route: Route, leader: Member): ForwardStream {
@@ -189,6 +212,7 @@ export function endStaleStreams(node: NodeState): void {
     const leader = leaderOf(node, route);
     const term = termOf(route);
     stream.isCurrent = leader !== null && term === stream.term && sameMember(leader, stream.leader);
+    if (!stream.isCurrent) recallReads(node, route);
     if (stream.isCurrent || outlastsSilence(stream, term, node.config.forwardWindowBytes)) continue;
     if (!awaitOutcomes(node, route, stream)) route.routing.stream = null;
   }
@@ -198,6 +222,7 @@ export function endStaleStreams(node: NodeState): void {
 export function sendForwards(node: NodeState): void {
   for (const route of node.routes) {
     if (route.routing.stream === null) continue;
+    if (!route.routing.stream.held.isEmpty) askForIndex(node, route, route.routing.stream);
     if (route.routing.stream.batched.rows.count > 0) closeBatch(node, route);
     sendWaiting(node, route, route.routing.stream);
     if (node.now >= nextQueryAt(node, route.routing.stream))
@@ -205,7 +230,7 @@ export function sendForwards(node: NodeState): void {
   }
 }
 
-function closeBatch(node: NodeState, route: Route): void {
+export function closeBatch(node: NodeState, route: Route): void {
   const stream = route.routing.stream!;
   const requests = stream.batched.take();
   stream.batchedBytes = 0;
@@ -281,7 +306,7 @@ export function forwardDeadline(node: NodeState): number {
     const { stream } = route.routing;
     if (stream === null) continue;
     if (areOutcomesKnown(route, stream)) return node.now;
-    deadline = Math.min(deadline, nextQueryAt(node, stream));
+    deadline = Math.min(deadline, nextQueryAt(node, stream), heldDeadline(node, stream.held));
     if (stream.askAt > node.now) deadline = Math.min(deadline, stream.askAt);
   }
   return deadline;
@@ -301,6 +326,12 @@ export function receiveForward(node: NodeState, view: PeerFrameView, from: Membe
       break;
     case FORWARD_TYPE.OUTCOMES:
       takeAnswer(node, route, bodyOf(view));
+      break;
+    case FORWARD_TYPE.INDEX_QUESTION:
+      if (replica !== null) receiveIndexQuestion(node, replica, view, from);
+      break;
+    case FORWARD_TYPE.INDEX_ANSWER:
+      receiveIndex(node, route, view, from);
       break;
     case FORWARD_TYPE.REPLY:
       receiveReply(node, route, view, from);
@@ -394,6 +425,7 @@ export function expireForwards(node: NodeState, before: number): void {
   for (const route of node.routes) {
     const { stream } = route.routing;
     if (stream === null || (stream.outstanding[0]?.since ?? node.now) >= before) continue;
+    recallReads(node, route);
     for (const { requests } of stream.outstanding) endUnknown(requests.rows);
     // The leader may still run them. The sequence may have a gap now, so start a new stream.
     route.routing.stream = null;

@@ -99,6 +99,8 @@ export function addGroup(
     trailingEntries: config.trailingEntries,
     trailingBytesMax: Math.floor(config.trailingBytesMax / shares),
     clockSkewMsMax: config.clockSkewMsMax,
+    readLeaseMs: config.readLeaseMs,
+    startedAt: node.now,
     seed: [word(), word(), word(), word()],
     hardState: recovered.hardState,
     snapshotIndex: recovered.snapshotIndex,

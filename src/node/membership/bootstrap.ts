@@ -22,7 +22,7 @@ import {
   SCRIPT_BUDGET_DEFAULT,
   SESSIONS_LEVEL,
 } from '../../core/settings.ts';
-import { CATALOG_GROUP, type Configuration, type Member, type Settings } from '../../core/types.ts';
+import { CATALOG_GROUP, type Configuration, type Member } from '../../core/types.ts';
 import { hasFlush } from '../../core/wal/state.ts';
 import type { Group } from '../group.ts';
 import { ensureGroup } from '../lifecycle/create-group.ts';
@@ -139,7 +139,8 @@ function writeFormation(node: NodeState, clusterId: ClusterId, voters: readonly 
   const lowest = asked.groupCount > 1 ? COMMANDS_LEVEL : 0;
   const featureLevel = Math.max(lowest, Math.min(asked.featureLevel, ...levels));
   const scriptBudget = featureLevel < COMMANDS_LEVEL ? SCRIPT_BUDGET_DEFAULT : asked.scriptBudget;
-  const settings: Settings = { ...asked, clusterId, tableSeed, featureLevel, scriptBudget };
+  const readLeases = asked.readLeases && featureLevel >= COMMANDS_LEVEL;
+  const settings = { ...asked, clusterId, tableSeed, featureLevel, scriptBudget, readLeases };
   formGroup(node, ensureGroup(node, CATALOG_GROUP), { settings, configuration });
 }
 

@@ -15,6 +15,7 @@ import { entryTerm } from '../../core/entry.ts';
 import { entryAt } from '../../core/raft/log.ts';
 import type { ReadBatch } from '../../core/store/state.ts';
 import { beginReports } from '../feeds/entries.ts';
+import { hasFollowerReads, runFollowerReads } from '../forwarding/follower-reads.ts';
 import { answeringForwarded, noteNextEntry } from '../forwarding/outcomes.ts';
 import type { Group, WaitingEntry } from '../group.ts';
 import { notePart, noteStage, readStopwatch } from '../metrics/stages.ts';
@@ -59,7 +60,7 @@ const hasEntry = ({ store, applyThrough }: Group): boolean => store.appliedIndex
 function hasJob(group: Group): boolean {
   if (group.rebuild !== null) return false;
   if (hasStaleReads(group) || group.readRounds.retry !== null || hasSafeReads(group)) return true;
-  return hasEntry(group) || isRetryDue(group, false);
+  return hasEntry(group) || hasFollowerReads(group) || isRetryDue(group, false);
 }
 
 function runJobs(node: NodeState, group: Group): void {
@@ -69,6 +70,7 @@ function runJobs(node: NodeState, group: Group): void {
     if (hasStaleReads(group)) runStaleReads(node, group);
     else if (readRounds.retry !== null) retryNext(node, group, readRounds.retry);
     else if (hasSafeReads(group)) runSafeReads(node, group);
+    else if (hasFollowerReads(group)) runFollowerReads(node, group);
     else if (hasEntry(group)) applyNext(node, group);
     else beginRetry(group, null);
   }

@@ -11,6 +11,7 @@ import { addOrigin } from '../../core/forward/origins.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Refusal } from '../../core/raft/out.ts';
 import { ENTRY_BODY_BYTES_MAX, isRead, OPERATION } from '../../core/types.ts';
+import { confirmIndexQuestions } from '../forwarding/read-indexes.ts';
 import type { Group } from '../group.ts';
 import { noteStage } from '../metrics/stages.ts';
 import { isTied } from '../repair/hash-checks.ts';
@@ -24,6 +25,7 @@ import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
 import { exceedsShare } from '../storage/shares.ts';
 import type { ReadRows, RoutedRequest, Rows, WriteBatch } from './batch.ts';
 import { areReadsBlocked, takeUnblockedReads } from './blocked-reads.ts';
+import { startReadRound } from './reads.ts';
 import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from './requester.ts';
 import { hasScripts, spaceOperation, withoutGrowth } from './transactions.ts';
 
@@ -78,7 +80,9 @@ export function proposeBatches(node: NodeState): void {
     if (batch.staleReads.rows.count > 0) {
       readRounds.stale.push({ index, reads: batch.staleReads.take() });
     }
+    const { nextId, questions } = readRounds;
     proposeGroup(node, group);
+    if (questions.length > 0) confirmIndexQuestions(node, group, readRounds.nextId > nextId);
   }
 }
 
@@ -192,12 +196,13 @@ function requestReadIndex(node: NodeState, group: Group, reads: ReadRows): void 
     return;
   }
   group.counters.reads += reads.rows.count;
-  const id = group.readRounds.nextId++;
   const minIndex = lastEntry(reads.rows, group);
   // The whole batch will see `minIndex`, so its requesters' later reads must see it too.
   if (minIndex > group.raft.commitIndex) noteEntry(reads.rows, group, minIndex);
   const { currentTerm: term, log } = group.raft;
   const arrival = { stamp: stampOf(node, group), term, lastIndex: lastIndex(log) };
+  const id = startReadRound(node, group, minIndex);
   group.readRounds.requested.push({ id, since: node.now, arrival, reads });
-  stepRaft(node, group, { kind: 'read', id, minIndex });
+  const isLeased = leading !== null && leading.leasedRound === leading.round;
+  if (isLeased) node.counters.leaseReads += reads.rows.count;
 }

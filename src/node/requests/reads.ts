@@ -1,19 +1,31 @@
 /** Linearizable reads: Raft confirms a read index, and the reads run once it is applied. */
 
+import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import { expiringKeys } from '../../core/store/databases.ts';
 import type { StoreEvent } from '../../core/store/state.ts';
 import { STATUS } from '../../core/types.ts';
-import type { Group, WaitingRead } from '../group.ts';
+import { answerIndexQuestions } from '../forwarding/read-indexes.ts';
+import { type Group, usesLeases, type WaitingRead } from '../group.ts';
 import { stampOf } from '../replication/log-clock.ts';
+import { stepRaft } from '../replication/step-raft.ts';
 import type { NodeState } from '../state.ts';
 import type { ReadRows } from './batch.ts';
 import { answerOrDelay, refuseExpiring } from './expiring-reads.ts';
 import { answerAll, refuse } from './requester.ts';
 import { runJob } from './store-jobs.ts';
 
+/** Asks Raft to confirm reads that arrived before this turn began. Returns the round's id. */
+export function startReadRound(node: NodeState, group: Group, minIndex: LogIndex): number {
+  const id = group.readRounds.nextId++;
+  if (usesLeases(group)) stepRaft(node, group, { kind: 'read', id, minIndex, wall: node.wall });
+  else stepRaft(node, group, { kind: 'read', id, minIndex });
+  return id;
+}
+
 /** Processes the read rounds that Raft has confirmed or refused. */
 export function resolveReadRounds(node: NodeState, group: Group): void {
   for (const { id, index } of group.readRounds.confirmed) {
+    if (group.readRounds.asked.length > 0) answerIndexQuestions(node, group, id, index);
     const round = takeRequested(group, id);
     if (round === null) continue;
     const { since, arrival, reads } = round;
@@ -21,6 +33,7 @@ export function resolveReadRounds(node: NodeState, group: Group): void {
   }
   // These reads did not run, so clients may retry them.
   for (const id of group.readRounds.refused) {
+    answerIndexQuestions(node, group, id, ZERO_INDEX);
     const round = takeRequested(group, id);
     if (round !== null) refuse(node, round.reads.rows, 'UNAVAILABLE');
   }

@@ -10,6 +10,8 @@ export function isReplicaBusy(node: NodeState, group: Group): boolean {
   const { writes, reads, staleReads } = group.batch;
   if (node.pausedJob?.group === group || retry !== null) return true;
   if (writes.rows.count + reads.rows.count + staleReads.rows.count > 0) return true;
+  if (group.readRounds.questions.length + group.readRounds.asked.length > 0) return true;
+  if (group.routing.stream?.held.isEmpty === false) return true;
   if (requested.length + confirmed.length + refused.length > 0) return true;
   return group.proposals.waiting.length + safe.length + expiring.length + stale.length > 0;
 }

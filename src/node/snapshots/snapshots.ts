@@ -38,6 +38,7 @@ import {
   mayFinishSave,
 } from './confirmation.ts';
 import { beginPace, nextSliceBytes } from './pace.ts';
+import { CUE_TYPE, cueFollowers, isCued, receiveCue } from './stagger.ts';
 
 export function snapshotsCompleted(node: NodeState, id: number, completion: DiskCompletion): void {
   const event = { kind: 'disk', completion } as const;
@@ -243,6 +244,10 @@ export function receiveSnapshotMessage(
   view: PeerFrameView,
   from: Member,
 ): void {
+  if (view.type === CUE_TYPE) {
+    receiveCue(node, group);
+    return;
+  }
   const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
   const { currentTerm: term } = group.raft;
   // A rebuilding group accepts any snapshot that its log continues from, even an old one.
@@ -266,6 +271,7 @@ export function takeSnapshots(node: NodeState): void {
       stepFiles(node, group, { kind: 'release', index });
     }
     if (group.files.phase !== 'open') continue;
+    if (isLeading(group)) cueFollowers(node, group);
     if (group.rebuild !== null) stopSaving(node, group);
     if (!isSaving(group.files) && isDue(node, group) && hasTurn(node, group))
       beginSave(node, group);
@@ -295,7 +301,7 @@ function isDue(node: NodeState, group: Group): boolean {
   if (group.store.paused !== null) return false;
   if (!maySnapshot(group) || node.now < group.saving.retryAt) return false;
   if (group.saving.isOutOfSpace && !hasSpaceAgain(node, group)) return false;
-  if (isAwaitedByBackup(group)) return true;
+  if (isAwaitedByBackup(group) || isCued(group)) return true;
   return isLogLong(node, group) || group.saving.isDamaged || isWanted(group);
 }
 

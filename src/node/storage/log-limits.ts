@@ -75,6 +75,19 @@ export function isLogLong(node: NodeState, group: Group): boolean {
   return isMostlyFull(node);
 }
 
+/** About how far the group is from the start of its last snapshot (0) to that of the next (1). */
+export function dueShare(node: NodeState, { raft, store, saving, files }: Group): number {
+  const { config, groups } = node;
+  const running = isSaving(files) ? saving.confirmation?.chain.index : undefined;
+  const entries = store.appliedIndex - (running ?? raft.snapshotIndex);
+  const dueBytes = replayBytesMax(config.snapshotLogBytes, logicalBytes(store));
+  return Math.max(
+    (entries * groups.length) / config.snapshotLogEntries,
+    (saving.newBytes - saving.coveredBytes) / dueBytes,
+    ((loggedBytes(node) - saving.logBytesAtStart) * 8) / (fullBytes(node) * 5),
+  );
+}
+
 const isMostlyFull = (node: NodeState): boolean => usedBytes(node.wal!) * 8 >= fullBytes(node) * 5;
 
 /** Whether a snapshot will probably be due once the entries in flight are applied. */

@@ -2,8 +2,8 @@
  * /api/v1/config: the cluster's settings, the only thing that HTTP may change.
  *
  * 1. GET returns the settings in force on this node.
- * 2. POST {"quota": bytes, "durability": "…", "featureLevel": n, "scriptBudget": n}, any of them,
- *    proposes a change at the leader and replies when it is in force there. Errors: 400 BAD_SETTING, 503 with the leader's id if this
+ * 2. POST {"quota": bytes, "durability": "…", "featureLevel": n, "scriptBudget": n,
+ *    "readLeases": "on" or "off"}, any of them, proposes a change at the leader and replies when it is in force there. Errors: 400 BAD_SETTING, 503 with the leader's id if this
  *    node is not the leader, 504 UNCERTAIN if the proposal was not applied in time. Matching
  *    settings prove nothing, because an earlier change may still be in the log. So the proposal
  *    must be applied in the term in which it was made.
@@ -127,6 +127,7 @@ const settingsJson = ({ quotaBytes, durability, groupCount, ...rest }: Settings)
   sessionResultBytesMax: rest.sessionResultBytesMax,
   featureLevel: rest.featureLevel,
   scriptBudget: rest.scriptBudget,
+  readLeases: rest.readLeases ? 'on' : 'off',
 });
 
 function refusal(status: number, code: ErrorCode, detail: string): Answer {
@@ -170,6 +171,8 @@ function changeOf(name: string, value: unknown): SettingChange | null {
   if (name === 'quota' && typeof value === 'number') return { name: 'quotaBytes', value };
   const isNumber = name === 'featureLevel' || name === 'scriptBudget';
   if (isNumber && typeof value === 'number') return { name, value };
+  const isSwitch = value === 'on' || value === 'off';
+  if (name === 'readLeases' && isSwitch) return { name, value: Number(value === 'on') };
   const place = DURABILITIES.indexOf(value as Durability);
   return name === 'durability' && place >= 0 ? { name, value: place } : null;
 }

@@ -10,11 +10,12 @@
  */
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { NOBODY } from '../../base/units.ts';
+import { holdsLease } from '../../core/raft/lease.ts';
 import type { Role } from '../../core/raft/state.ts';
 import { clientKeys, logicalBytes } from '../../core/store/state.ts';
 import type { Durability } from '../../core/types.ts';
 import { reservedBytes } from '../../core/wal/state.ts';
-import type { Group } from '../../node/group.ts';
+import { type Group, usesLeases } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
 import { catalogOf, heldGroups, settingsOf } from '../groups/catalog.ts';
 import { checkClock } from '../health/clock-check.ts';
@@ -122,6 +123,16 @@ export class Metrics {
         'Requests refused with OVERLOADED.',
         () => node.counters.overloaded,
       ],
+      [
+        'apex_lease_reads_total',
+        'Reads that this node confirmed by its read lease, without a round trip.',
+        () => node.counters.leaseReads,
+      ],
+      [
+        'apex_follower_reads_total',
+        'Linearizable reads that this node answered as a follower, from its own state.',
+        () => node.counters.followerReads,
+      ],
       ['apex_bad_frames_total', 'Invalid peer frames.', () => node.counters.badFrames],
       [
         'apex_foreign_frames_total',
@@ -183,6 +194,11 @@ export class Metrics {
       ],
       ['apex_memory_limit_bytes', 'Memory of the container or machine.', memoryLimitBytes],
       ['apex_raft_has_leader', 'Whether this node knows a leader.', hasLeader],
+      [
+        'apex_read_lease_held',
+        'Groups in which read leases are on, and this node holds one.',
+        total((group) => Number(usesLeases(group) && holdsLease(group.raft, node.wall, node.now))),
+      ],
       ['apex_raft_term', 'Current term.', () => raft()?.currentTerm ?? 0],
       ['apex_raft_commit_index', 'Highest committed index.', () => raft()?.commitIndex ?? 0],
       [

@@ -67,5 +67,7 @@ export const DEFAULTS: Omit<
   trailingEntries: 0,
   trailingBytesMax: 1_000_000,
   clockSkewMsMax: 500,
+  readLeaseMs: 0,
+  startedAt: 0 as RaftConfig['startedAt'],
   durability: 'durable',
 };

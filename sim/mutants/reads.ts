@@ -1,0 +1,61 @@
+/** Bugs in read leases and follower reads. */
+import { type Mutant, newMutant } from './mutant.ts';
+
+const LEASE = 'src/core/raft/lease.ts';
+const FOLLOWER = 'src/node/forwarding/follower-reads.ts';
+
+const rows = [
+  {
+    id: 'RLEASE1',
+    note: 'a lease outlives a transfer that seemed to have failed',
+    file: LEASE,
+    find: ' || leading.hasSentTimeoutNow',
+    replace: '',
+  },
+  {
+    id: 'RLEASE2',
+    note: 'a lease ignores that clocks drift',
+    file: LEASE,
+    find: 'const USED_SHARE = 0.9;',
+    replace: 'const USED_SHARE = 1;',
+  },
+  {
+    id: 'RLEASE3',
+    note: 'a voter that restarts forgets that it may have promised a lease',
+    file: 'src/core/raft/start.ts',
+    find: 'const mayHavePromised = config.hardState.term > 0;',
+    replace: 'const mayHavePromised = false;',
+  },
+  {
+    id: 'RLEASE4',
+    note: 'a lease stands still while its host is suspended',
+    file: LEASE,
+    find: 'ageMs < usedMs && areAlike',
+    replace: 'ageMs < usedMs',
+  },
+  {
+    id: 'FREAD1',
+    note: 'a follower reads before it has applied the read index',
+    file: FOLLOWER,
+    find: ' && batch.index <= store.appliedIndex',
+    replace: '',
+  },
+  {
+    id: 'FREAD2',
+    note: 'a write overtakes the reads that its connection has at the follower',
+    file: FOLLOWER,
+    find: '(connection.heldBefore[route.id] ?? 0) > connection.slots.head',
+    replace: 'false',
+  },
+  {
+    id: 'FREAD3',
+    note: 'a follower judges expiry by log time alone',
+    file: FOLLOWER,
+    find: 'sentAt: stamp }',
+    replace: 'sentAt: 0 }',
+  },
+];
+
+export const READ_MUTANTS: readonly Mutant[] = rows.map(({ id, note, ...edit }) =>
+  newMutant({ id, note, tier: 'directed', violates: ['LIN'], edits: [edit] }, 'cluster'),
+);

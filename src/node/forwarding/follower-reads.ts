@@ -1,0 +1,254 @@
+/**
+ * A follower answers linearizable reads from its own state (thesis §6.4, ADR 0041).
+ *
+ * 1. It asks the leader for a read index after the reads have arrived, and runs them once it has
+ *    applied that index. An answer also serves all earlier batches.
+ * 2. A connection never has open requests both here and in the stream, so its order is kept. A read
+ *    behind a forwarded request is forwarded too. Before any other request is, the reads that wait
+ *    here are *recalled*: they go into the stream, in their order.
+ * 3. That is also the remedy for all trouble: a late or refused answer, another leader, a replica
+ *    that lags, a value beyond the turn's budget, a key whose time is up by the leader's stamp.
+ * 4. A recall moves the reads of all connections, so it moves no read twice. A connection whose write
+ *    has caused one forwards its reads for a while.
+ */
+import { newCommandView, readCommand } from '../../core/command.ts';
+import { FORWARD_TYPE } from '../../core/forward/codec.ts';
+import { encodeReadIndex, readReadIndex } from '../../core/forward/read-index.ts';
+import { sameMember } from '../../core/members.ts';
+import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
+import { lastIndex } from '../../core/raft/log.ts';
+import { isAtCommandsLevel } from '../../core/store/databases.ts';
+import { isRead, type Member, STATUS } from '../../core/types.ts';
+import type { Connection } from '../clients/connection.ts';
+import type { Group } from '../group.ts';
+import { isTied } from '../repair/hash-checks.ts';
+import { ReadBatchBuilder, type ReadRows, type RoutedRequest } from '../requests/batch.ts';
+import { runJob } from '../requests/store-jobs.ts';
+import { type Route, servingReplica } from '../route.ts';
+import { type NodeState, wake } from '../state.ts';
+import { addToStream, closeBatch, type ForwardStream } from './follower.ts';
+
+/** Reads wait this many heartbeats for their index and its entries. */
+const WAIT_HEARTBEATS = 2;
+/** After that, and under rule 4, reads are forwarded for this many election timeouts. */
+const REST_TIMEOUTS = 4;
+/** Further batches share the next question, which saves the leader work. */
+const QUESTIONS_MAX = 2;
+
+interface HeldBatch {
+  readonly sequence: number;
+  readonly since: number;
+  readonly reads: ReadRows;
+  /** From the leader's answer. 0: there is none yet. */
+  index: number;
+  stamp: number;
+}
+
+export class FollowerReads {
+  batched = new ReadBatchBuilder();
+  /** Oldest first. A batch stays here while it runs. */
+  batches: HeldBatch[] = [];
+  bytes = 0;
+  lastSequence = 0;
+  /** The sequences of the unanswered questions. */
+  asked: number[] = [];
+  /** No read is held before this time, or before this index is applied. */
+  restUntil = 0;
+  missedIndex = 0;
+  /** The stream's last batch with a request that may be ordered with those of any connection. */
+  barrier = 0;
+
+  get isEmpty(): boolean {
+    return this.batches.length + this.batched.rows.count === 0;
+  }
+}
+
+/** Holds a read for this replica. False: the caller must forward the request now. */
+export function holdRead(
+  node: NodeState,
+  route: Route,
+  stream: ForwardStream,
+  request: RoutedRequest,
+): boolean {
+  const { held } = stream;
+  const connection = node.connections.find(request.requester.id);
+  if (connection === null) {
+    recallReads(node, route);
+    return false;
+  }
+  const isReading = isRead(request.operation);
+  if (isReading && mayHold(node, route, connection, request.bytes)) {
+    held.batched.append(request.source, request.at, request.bytes, 0);
+    held.batched.rows.push(request.requester, request.slot);
+    held.bytes += request.bytes;
+    noteSlot(connection.heldBefore, route, request.slot);
+    return true;
+  }
+  if (!held.isEmpty && (connection.heldBefore[route.id] ?? 0) > connection.slots.head) {
+    if (!isReading) connection.forwardsUntil = restEnd(node);
+    recallReads(node, route);
+  }
+  return false;
+}
+
+/** Call it for each request that has entered the stream. */
+export function noteForwarded(node: NodeState, route: Route, request: RoutedRequest): void {
+  const stream = route.routing.stream!;
+  const connection = node.connections.find(request.requester.id);
+  if (connection === null) stream.held.barrier = stream.nextSequence;
+  else noteSlot(connection.forwardedBefore, route, request.slot);
+}
+
+function noteSlot(ends: number[], { id }: Route, slot: number): void {
+  while (ends.length <= id) ends.push(0);
+  if (slot >= ends[id]!) ends[id] = slot + 1;
+}
+
+const restEnd = ({ now, config }: NodeState): number =>
+  now + REST_TIMEOUTS * config.electionTimeoutMs;
+
+function mayHold(node: NodeState, route: Route, connection: Connection, bytes: number): boolean {
+  const { now, config } = node;
+  const { held, isCurrent, outstanding, nextSequence, waitingBytes } = route.routing.stream!;
+  if (!isCurrent || now < held.restUntil || now < connection.forwardsUntil) return false;
+  if ((connection.forwardedBefore[route.id] ?? 0) > connection.slots.head) return false;
+  if ((outstanding[0]?.sequence ?? nextSequence) <= held.barrier) return false;
+  if (held.batches.length >= config.followerReadsMax) return false;
+  if (held.bytes + waitingBytes + bytes > config.waitingBytesMax) return false;
+  // The turn's first read has checked the replica.
+  return held.batched.rows.count > 0 || isFit(route, held);
+}
+
+function isFit(route: Route, held: FollowerReads): boolean {
+  const group = servingReplica(route);
+  if (group === null || group.rebuild !== null || isTied(group)) return false;
+  const { store, raft, proposals, readRounds } = group;
+  if (store.appliedTerm !== raft.currentTerm || store.appliedIndex < held.missedIndex) return false;
+  // A former leader may still have requests of the same connections.
+  const left = proposals.waiting.length + readRounds.safe.length + readRounds.expiring.length;
+  return left === 0 && readRounds.retry === null && isAtCommandsLevel(store);
+}
+
+/** Runs once a turn while reads are held, after routing. */
+export function askForIndex(node: NodeState, route: Route, stream: ForwardStream): void {
+  const { held } = stream;
+  if (held.batched.rows.count > 0) {
+    const reads = held.batched.take();
+    held.batches.push({
+      sequence: ++held.lastSequence,
+      since: node.now,
+      reads,
+      index: 0,
+      stamp: 0,
+    });
+  }
+  if (node.now >= heldDeadline(node, held)) rest(node, route, held.batches[0]!.index);
+  else if (!isFit(route, held)) recallReads(node, route);
+  else if (held.asked.length < QUESTIONS_MAX) ask(node, route.replica!, stream);
+}
+
+function ask(node: NodeState, { id, raft }: Group, stream: ForwardStream): void {
+  const { held, nonce, term } = stream;
+  const lastAsked = held.asked.at(-1) ?? 0;
+  let count = 0;
+  for (const { sequence, index, reads } of held.batches) {
+    if (index === 0 && sequence > lastAsked) count += reads.rows.count;
+  }
+  if (count === 0) return;
+  const sequence = held.lastSequence;
+  held.asked.push(sequence);
+  const body = encodeReadIndex({ nonce, term, sequence, index: raft.commitIndex, value: count });
+  const head = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.INDEX_QUESTION, group: id };
+  node.peers!.send(stream.leader, head, [body]);
+}
+
+export function heldDeadline({ config }: NodeState, { batches }: FollowerReads): number {
+  if (batches.length === 0) return Number.POSITIVE_INFINITY;
+  return batches[0]!.since + WAIT_HEARTBEATS * config.heartbeatMs;
+}
+
+export function receiveIndex(node: NodeState, route: Route, view: PeerFrameView, from: Member) {
+  const answer = readReadIndex(view.bytes, view.bodyAt, view.bodyAt + view.bodyBytes);
+  const { replica, routing } = route;
+  const { stream } = routing;
+  if (answer === null) node.counters.badFrames++;
+  if (answer === null || stream === null || replica === null) return;
+  const { held } = stream;
+  const isOurs = answer.nonce === stream.nonce && answer.term === stream.term;
+  const at = held.asked.indexOf(answer.sequence);
+  if (!isOurs || at < 0 || !sameMember(from, stream.leader)) return;
+  // Entries travel ahead of the answer, unless this replica lags.
+  if (answer.index === 0 || answer.index > lastIndex(replica.raft.log)) {
+    rest(node, route, answer.index);
+    return;
+  }
+  held.asked.splice(0, at + 1);
+  for (const batch of held.batches) {
+    if (batch.index !== 0 || batch.sequence > answer.sequence) continue;
+    batch.index = answer.index;
+    batch.stamp = answer.value;
+  }
+  wake(node, replica);
+}
+
+function rest(node: NodeState, route: Route, missedIndex: number): void {
+  const { held } = route.routing.stream!;
+  held.restUntil = restEnd(node);
+  held.missedIndex = missedIndex;
+  recallReads(node, route);
+}
+
+/** Forwards all held reads that are still open. */
+export function recallReads(node: NodeState, route: Route): void {
+  const stream = route.routing.stream!;
+  const { held } = stream;
+  if (held.isEmpty) return;
+  const all = held.batches.map(({ reads }) => reads);
+  if (held.batched.rows.count > 0) all.push(held.batched.take());
+  held.batches = [];
+  held.asked = [];
+  held.bytes = 0;
+  const command = newCommandView();
+  for (const { batch, rows } of all) {
+    const source = batch.bytes;
+    for (let row = 0, at = 0; row < rows.count; row++, at += command.size) {
+      readCommand(source, at, batch.used, command);
+      const { operation, size: bytes } = command;
+      const requester = rows.requester[row]!;
+      const slot = rows.slot[row]!;
+      if (!requester.isOpen(slot)) continue;
+      addToStream(node, route, stream, { requester, slot, operation, source, at, bytes });
+    }
+  }
+  if (stream.batched.rows.count > 0) closeBatch(node, route);
+}
+
+export function hasFollowerReads({ routing: { stream }, store }: Group): boolean {
+  const batch = stream?.held.batches[0];
+  return batch !== undefined && batch.index > 0 && batch.index <= store.appliedIndex;
+}
+
+export function runFollowerReads(node: NodeState, group: Group): void {
+  const { held } = group.routing.stream!;
+  const batch = held.batches[0]!;
+  const { reads, stamp } = batch;
+  const lane = node.storeOut.reads;
+  const first = lane.count;
+  const times = { stampNow: stamp, logTime: 0, sentAt: stamp };
+  runJob(node, group, { kind: 'read', batch: reads.batch, times }, () => {
+    // The batch may have been recalled while its job was paused.
+    if (held.batches[0] !== batch) return;
+    const { count, requester, slot } = reads.rows;
+    for (let row = 0; row < count; row++) {
+      if (lane.isShort(first + row) || lane.status[first + row] === STATUS.EXPIRY_PENDING) {
+        recallReads(node, group.route);
+        return;
+      }
+      requester[row]!.complete(slot[row]!, lane, first + row);
+      node.counters.followerReads++;
+    }
+    held.batches.shift();
+    held.bytes -= reads.batch.used;
+    held.batched.recycle(reads);
+  });
+}

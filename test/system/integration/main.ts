@@ -6,6 +6,7 @@
  *                   removed on success
  *   --seed N        seeds the clients' workload; timing is not deterministic
  *   --lock-seconds N  the least duration of each lock scenario. Default: 5
+ *   --read-leases on|off  for all scenarios without an older release. Default: on for some
  *   --keep          keep the temporary folder
  *
  * After each scenario the clients pause, all written keys are read on every node, and the state
@@ -19,6 +20,7 @@ import { parseSeed, Streams } from '../../../sim/world/streams.ts';
 import { Cluster } from '../harness/cluster.ts';
 import { CheckFailed, Skipped } from '../harness/verdict.ts';
 import { Load } from './load.ts';
+import { leaseReads, setReadLeases } from './read-leases.ts';
 import { Recorder } from './recorder.ts';
 import { RELEASES } from './released.ts';
 import { type Scenario, type Stage, seconds } from './scenario.ts';
@@ -58,6 +60,7 @@ const SCENARIOS: readonly Scenario[] = [
   grow(RELEASES.at(-1)!),
 ];
 const NAMES = [...new Set(SCENARIOS.map(({ name }) => name))];
+const LEASED_BY_DEFAULT: readonly Scenario[] = [pause, crash, partition];
 const CHECK_WITHIN_MS = 60_000;
 const EXIT_USAGE = 2;
 
@@ -67,6 +70,8 @@ interface Options {
   readonly isKept: boolean;
   readonly seed: string;
   readonly lockMs: number;
+  /** The scenarios that run with read leases. */
+  readonly leased: readonly Scenario[];
 }
 
 /** Returns the options or an error message. */
@@ -77,13 +82,19 @@ function readOptions(argv: string[]): Options | string {
   if (seed === null) return `--seed is a number, not ${values.seed}`;
   const lockMs = Number(values['lock-seconds']) * 1000;
   if (!(lockMs > 0)) return `--lock-seconds is a positive number, not ${values['lock-seconds']}`;
+  const leases = values['read-leases'];
+  if (![undefined, 'on', 'off'].includes(leases)) return `--read-leases is on or off, not ${leases}`;
+  const leased = (leases === undefined ? LEASED_BY_DEFAULT : SCENARIOS).filter(
+    ({ prepare }) => leases !== 'off' && prepare === undefined,
+  );
   const names = values.only?.split(',') ?? NAMES;
   const unknown = names.find((name) => !NAMES.includes(name));
   if (unknown !== undefined) return `no scenario ${unknown}; there are ${NAMES.join(', ')}`;
   const folder = resolve(values.out ?? mkdtempSync(join(tmpdir(), 'apex-kv-integration-')));
   mkdirSync(folder, { recursive: true });
   const scenarios = SCENARIOS.filter(({ name }) => names.includes(name));
-  return { scenarios, folder, isKept: values.keep || values.out !== undefined, seed, lockMs };
+  const isKept = values.keep || values.out !== undefined;
+  return { scenarios, folder, isKept, seed, lockMs, leased };
 }
 
 function parse(args: string[]) {
@@ -93,6 +104,7 @@ function parse(args: string[]) {
       out: { type: 'string' },
       seed: { type: 'string', default: '1' },
       'lock-seconds': { type: 'string', default: '5' },
+      'read-leases': { type: 'string' },
       keep: { type: 'boolean', default: false },
     } as const;
     return parseArgs({ args, options }).values;
@@ -105,6 +117,8 @@ class Run {
   readonly #options: Options;
   readonly #recorder: Recorder;
   readonly #stages = new Map<Scenario['cluster'], Stage>();
+  /** The clusters whose read leases are on. */
+  readonly #leased = new Set<Cluster>();
   failed = 0;
 
   constructor(options: Options) {
@@ -137,11 +151,13 @@ class Run {
     let figures: readonly string[] = [];
     try {
       const stage = await this.#stage(scenario);
+      const isLeased = await this.#setLeases(scenario, stage.cluster);
       stage.load.work();
       figures = await scenario.run(stage);
       await stage.load.restAndVerify();
       const { size } = stage.load.ledger.acknowledged;
       figures = [...figures, `${size} acknowledged writes found at every node; hashes agree`];
+      if (isLeased) figures = [...figures, `${await leaseReads(stage.cluster)} reads under a lease`];
     } catch (error) {
       if (error instanceof Skipped) return say(`skip  ${scenario.name}: ${error.message}`);
       if (!(error instanceof CheckFailed)) throw error;
@@ -151,6 +167,14 @@ class Run {
     const mark = failures.length === 0 ? 'ok  ' : 'FAIL';
     say(`${mark}  ${scenario.about} (${scenario.name}, ${seconds(performance.now() - beganAt)})`);
     for (const line of [...figures, ...failures]) say(`        ${line}`);
+  }
+
+  async #setLeases(scenario: Scenario, cluster: Cluster): Promise<boolean> {
+    const isOn = this.#options.leased.includes(scenario);
+    if (isOn !== this.#leased.has(cluster)) await setReadLeases(cluster, isOn);
+    if (isOn) this.#leased.add(cluster);
+    else this.#leased.delete(cluster);
+    return isOn;
   }
 
   async #stage({ cluster: name, prepare }: Scenario): Promise<Stage> {

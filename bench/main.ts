@@ -7,6 +7,7 @@ import { compare, PEER_NAMES, type PeerName } from './compare/compare.ts';
 import { compareJson, compareTable } from './compare/report.ts';
 import { runDisk } from './disk.ts';
 import { diskJson, diskTable } from './disk-report.ts';
+import { FOLLOWER_READS_LIMIT, followerReadsTable, runFollowerReads } from './follower-reads.ts';
 import { type GroupsCase, runGroups } from './groups.ts';
 import { groupsFigures, groupsJson, groupsTable } from './groups-report.ts';
 import { latencyJson, latencyTable } from './latency/report.ts';
@@ -229,6 +230,21 @@ program
     if (typeof rows === 'string') return program.error(rows);
     print(json, valkeyTable(rows), JSON.stringify({ bench: 'valkey', rows }));
     process.exitCode = rows.some(isMissed) ? 1 : 0;
+  });
+
+program
+  .command('follower-reads')
+  .description("the leader's CPU for a read, with all at the leader and spread over three nodes")
+  .option('--benchmark <path>', 'valkey-benchmark or redis-benchmark', 'valkey-benchmark')
+  .option('--rounds <n>', 'rounds', integer(1, 1000), 5)
+  .option('--ops <n>', 'requests in a run', integer(10_000, 1e9), 1_000_000)
+  .option('--json', 'print one JSON object as the last line', false)
+  .action(async ({ json, ...plan }) => {
+    const finding = await runFollowerReads(plan);
+    if (typeof finding === 'string') return program.error(finding);
+    const table = followerReadsTable(finding);
+    print(json, table, JSON.stringify({ bench: 'follower-reads', ...finding }));
+    process.exitCode = finding.ratio <= FOLLOWER_READS_LIMIT ? 0 : 1;
   });
 
 /** What the busiest node of the second case may cost, against that of the first. */

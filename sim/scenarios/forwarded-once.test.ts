@@ -10,7 +10,7 @@ const FAR_US = 400_000;
 
 /** A slow link between leader and follower. Counts the values sent in each direction. */
 function begin() {
-  const knobs = { electionTimeoutMs: 2_000, heartbeatMs: 100 };
+  const knobs = { electionTimeoutMs: 2_000, heartbeatMs: 100, followerReadsMax: 0 };
   const scenario = startScenario(3, knobs, { clients: 0 });
   scenario.request((client) => client.put('k', VALUE));
   scenario.pass(1_000);

@@ -12,7 +12,8 @@ const READS = 64;
 const VALUE = 'v'.repeat(2_048);
 
 function begin(): { scenario: Scenario; client: Client } {
-  const scenario = startScenario(3, { forwardReplyBytesMax: 32_768 }, { clients: 0 });
+  const knobs = { forwardReplyBytesMax: 32_768, followerReadsMax: 0 };
+  const scenario = startScenario(3, knobs, { clients: 0 });
   scenario.request((client) => client.put('k', VALUE));
   scenario.pass(500);
   return { scenario, client: scenario.client(scenario.others(scenario.leader()!)[0]!) };

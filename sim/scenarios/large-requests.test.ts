@@ -53,7 +53,7 @@ test('a leader keeps a bounded amount of replies for a slow follower', () => {
   const forwardKeptBytesMax = 350_000;
   const scenario = startScenario(
     3,
-    { forwardKeptBytesMax, electionTimeoutMs: 1_000 },
+    { forwardKeptBytesMax, followerReadsMax: 0, electionTimeoutMs: 1_000 },
     { clients: 0 },
   );
   scenario.request((client) => client.put('large', 'x'.repeat(100_000)));

@@ -72,7 +72,7 @@ test('a read whose reply was lost gets the value from before the next write', ()
 });
 
 test('a refused read has no word that clients retry if a later write has run', () => {
-  const { scenario, leader, near, client } = start();
+  const { scenario, leader, near, client } = start({ followerReadsMax: 0 });
   const value = 'v'.repeat(2_048);
   client.ask(`SET k ${value}`);
   scenario.world.net.drop((it) => it.target === near && it.bytes.length > value.length);
@@ -274,7 +274,10 @@ test('a native client of the same node does not wait for a leader', () => {
 });
 
 test('a read is not retried behind a later write that waits for a leader', () => {
-  const { scenario, leader, near, client } = start({ forwardReplyBytesMax: 32_768 });
+  const { scenario, leader, near, client } = start({
+    forwardReplyBytesMax: 32_768,
+    followerReadsMax: 0,
+  });
   const value = 'v'.repeat(2_048);
   client.ask(`SET k ${value}`);
   scenario.converge();

@@ -52,7 +52,8 @@ describe('timeouts', () => {
 
   function setup() {
     const lists = { parked: [], waiting: [], safe: [], expiring: [], requested: [] };
-    const group = { ...lists, stream: { outstanding: [] as { since: number }[] } };
+    const stream = { outstanding: [] as { since: number }[], held: { batches: [] } };
+    const group = { ...lists, stream };
     const runCheck = (now: number): void => {
       const config = { id: 1, requestTimeoutMs: TIMEOUT_MS };
       checkRequestTimeouts({

@@ -83,7 +83,8 @@ function readOptions(argv: string[]): Options | string {
   const lockMs = Number(values['lock-seconds']) * 1000;
   if (!(lockMs > 0)) return `--lock-seconds is a positive number, not ${values['lock-seconds']}`;
   const leases = values['read-leases'];
-  if (![undefined, 'on', 'off'].includes(leases)) return `--read-leases is on or off, not ${leases}`;
+  if (![undefined, 'on', 'off'].includes(leases))
+    return `--read-leases is on or off, not ${leases}`;
   const leased = (leases === undefined ? LEASED_BY_DEFAULT : SCENARIOS).filter(
     ({ prepare }) => leases !== 'off' && prepare === undefined,
   );
@@ -157,7 +158,8 @@ class Run {
       await stage.load.restAndVerify();
       const { size } = stage.load.ledger.acknowledged;
       figures = [...figures, `${size} acknowledged writes found at every node; hashes agree`];
-      if (isLeased) figures = [...figures, `${await leaseReads(stage.cluster)} reads under a lease`];
+      if (isLeased)
+        figures = [...figures, `${await leaseReads(stage.cluster)} reads under a lease`];
     } catch (error) {
       if (error instanceof Skipped) return say(`skip  ${scenario.name}: ${error.message}`);
       if (!(error instanceof CheckFailed)) throw error;

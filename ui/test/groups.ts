@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ApexClient } from '../../clients/js/apex_kv.mjs';
-import { untilView } from '../../test/system/groups/placement.ts';
+import { untilSettled } from '../../test/system/groups/placement.ts';
 import { Cluster } from '../../test/system/harness/cluster.ts';
 import { checkView, type Site, see, textOf, until } from './browser.ts';
 
@@ -20,7 +20,7 @@ export function groupTests(site: Site): void {
     const keys = Array.from({ length: KEYS }, (_, at) => `${at}`);
     const write = () => Promise.all(keys.map((key) => client.put(key, 'x')));
     await write();
-    const { groups } = await untilView(cluster, [1], 'a view', () => true);
+    const { groups } = await untilSettled(cluster, cluster.ids);
     const [, second] = groups.filter(({ homes }) => homes[0] !== 1);
     const lost = second!.homes[0]!;
 

@@ -12,6 +12,7 @@ import { DEFAULT_SETTINGS, QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP, type Settings } from '../../core/types.ts';
+import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { printable } from '../client/quoting.ts';
 import { endOf } from './archive.ts';
 import { itemsOf, notificationsOf, scriptsOf, usersOf } from './contents.ts';
@@ -253,7 +254,7 @@ function changeOf(status: GroupStatus, old: Settings): SettingsChange {
   const share = Math.max(1, dataGroupCount(old.groupCount) / dataGroupCount(status.groups));
   const quota = Math.min(Math.ceil(old.quotaBytes * share), QUOTA_BYTES_MAX);
   const rows = [
-    ['quota', DEFAULT_SETTINGS.quotaBytes, quota],
+    ['quota', defaultQuotaBytes(dataGroupCount(status.groups)), quota],
     ['durability', DEFAULT_SETTINGS.durability, old.durability],
     ['scriptBudget', DEFAULT_SETTINGS.scriptBudget, old.scriptBudget],
   ] as const;

@@ -244,7 +244,8 @@ async function poorGroups(lab: Lab): Promise<void> {
   await eventually(async () =>
     assert.match(await run(kv('group', 'list')), /^(\d\tok\t\d+\t[89],10\t.*\n){2}$/),
   );
-  await lab.end([10], 'SIGKILL');
+  // Gossip would need 8 s to call a silent node dead.
+  await lab.end([10], 'SIGTERM');
   await expect(kv('doctor'), [
     zone,
     ['NO_ANSWER', 10, /./],
@@ -265,11 +266,11 @@ await inLab({ machines: 10, tools }, async (lab) => {
     await step('members with flaws', () => clinic.poorMembers());
     await step('members that are down', () => clinic.lostMembers());
   };
-  const others = async (): Promise<void> => {
-    await step('an upgrade that has not ended', () => halfUpgraded(lab));
-    await step('groups with flaws', () => poorGroups(lab));
-  };
-  await Promise.all([worsen(), others()]);
+  await Promise.all([
+    worsen(),
+    step('an upgrade that has not ended', () => halfUpgraded(lab)),
+    step('groups with flaws', () => poorGroups(lab)),
+  ]);
   const codes = Object.keys(FINDINGS) as Code[];
   const page = readFileSync(join(REPOSITORY, 'docs/doctor.md'), 'utf8');
   const uncaused = codes.filter((code) => !caused.has(code));

@@ -38,10 +38,10 @@ export class Load {
 
   async start(): Promise<void> {
     while (this.written < this.#lab.size.keys) await this.#write(FILL_BATCH);
-    const scanRestMs = this.#lab.size.isShort ? 300 : 1500;
-    this.#repeat(REST_MS, () => this.#write(5));
-    this.#repeat(REST_MS, () => this.#count());
-    this.#repeat(4 * REST_MS, (turn) => this.#withRedis(turn, (it) => this.#countByRedis(it)));
+    const [restMs, scanRestMs] = this.#lab.size.isShort ? [3 * REST_MS, 600] : [REST_MS, 1500];
+    this.#repeat(restMs, () => this.#write(5));
+    this.#repeat(restMs, () => this.#count());
+    this.#repeat(4 * restMs, (turn) => this.#withRedis(turn, (it) => this.#countByRedis(it)));
     this.#repeat(scanRestMs, (turn) =>
       turn % 2 === 0 ? this.#scan() : this.#withRedis(turn >> 1, (it) => this.#scanByRedis(it)),
     );

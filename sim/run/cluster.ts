@@ -22,7 +22,7 @@ import { checkTruncatedTail } from '../check/invariants/log-matching.ts';
 import { LogTimeCheck } from '../check/invariants/log-time.ts';
 import { PromotionCheck } from '../check/invariants/member-changes.ts';
 import { checkZones } from '../check/invariants/placement.ts';
-import { checkQueueBounds, StormCheck } from '../check/invariants/queue-bounds.ts';
+import { checkQueueBounds, noteResults, StormCheck } from '../check/invariants/queue-bounds.ts';
 import { LeaseCheck } from '../check/invariants/read-lease.ts';
 import {
   checkAnswered,
@@ -212,6 +212,7 @@ export class Cluster {
       began: (raft) => stepChecker.began(raft),
       stepped: (raft, event, out) => stepChecker.stepped(raft, event, out),
       applied: (group, entry, lane, first) => {
+        noteResults(lane, first);
         if (this.#allowsDataLoss || this.corrupted.has(id)) return;
         this.#sessions.applied(group, entry, lane, first);
       },

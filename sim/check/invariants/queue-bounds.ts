@@ -23,8 +23,19 @@ import { violate } from '../online/violate.ts';
 
 /** The initial size of the read lane's buffer. */
 const READ_LANE_BYTES = 256 * 1024;
-/** A lane always accepts its first value. No value in a run is this long, even after appends. */
+/** A lane always accepts its first value. Few results in a run are longer than this. */
 const VALUE_BYTES = 60_000;
+const largestValues = new WeakMap<ResultLane, number>();
+
+const largestOf = (lane: ResultLane): number => largestValues.get(lane) ?? VALUE_BYTES;
+
+/** Call it for each applied entry, whose results start at row `first`. */
+export function noteResults(lane: ResultLane, first: number): void {
+  for (let row = first; row < lane.count; row++) {
+    const bytes = lane.valueBytes[row]!;
+    if (bytes > largestOf(lane)) largestValues.set(lane, bytes);
+  }
+}
 
 /** Runs periodically, after a turn. */
 export function checkQueueBounds(node: NodeState): void {
@@ -62,7 +73,8 @@ export function checkQueueBounds(node: NodeState): void {
   }
   const { reads, writes } = storeOut;
   checkLane(reads, Math.max(config.turnValueBytesMax, READ_LANE_BYTES));
-  checkLane(writes, Math.max(config.turnValueBytesMax, VALUE_BYTES));
+  if (node.pausedJob !== null) return;
+  checkLane(writes, Math.max(config.turnValueBytesMax, largestOf(writes)));
 }
 
 function checkLane({ values }: ResultLane, bytesMax: number): void {

@@ -33,7 +33,7 @@ const rows: readonly MutantRow[] = [
   },
   {
     id: 'GROUPS1',
-    tier: 2,
+    tier: 1,
     violates: [],
     also: ['one-vote', 'monotonic'],
     note: 'a dropped replica forgets its vote',

@@ -4,7 +4,7 @@ import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
 const rows: readonly MutantRow[] = [
   {
     id: 'ROUTE1',
-    tier: 2,
+    tier: 1,
     violates: ['LIN'],
     note: 'a scan skips a group',
     edits: [

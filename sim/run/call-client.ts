@@ -206,6 +206,8 @@ export class CallClient {
     probes.sometimes('script-missing', answer.value!.includes('-NOSCRIPT'));
     probes.sometimes('script-across-groups', answer.value!.includes('a non local key'));
     probes.sometimes('range-read', /keys\r\n\*[1-9]/.test(answer.value!));
+    const isAdding = commands.some(({ words }) => /^(HSET|[LR]PUSH|[SZX]ADD)$/.test(words[0]!));
+    probes.sometimes('collection-written', isAdding && answer.status === STATUS.VALUE);
     probes.sometimes('guard-failed', answer.value!.includes('-NOLEASE Not run'));
     noteTokens(this.#revisions, call.drawn, answer);
     if (answer.status === STATUS.CONDITION_FAILED) {

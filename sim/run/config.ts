@@ -115,7 +115,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   const nodes = stream.pick([1, 3, 3, 3, 3, 4, 5, 5, 7]);
   const groups = stream.pick([1, 1, 1, 2, 4]);
   const ring = streams.stream('ring');
-  const isLarge = groups === 4 && ring.permille(LARGE_RING_PERMILLE);
+  const isLarge = groups === 4 && !ring.permille(SMALL_RING_PERMILLE);
   const drawn = drawNode(stream.fork(), groupCountFor(overrides.groups ?? (isLarge ? 12 : groups)));
   const node = withReads(drawn, streams.stream('reads'));
   const isRing = node.settings.groupCount > 1;
@@ -166,8 +166,8 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
 
 const OPERATOR_PERMILLE = 280;
 const RING_OPERATOR_PERMILLE = 500;
-/** Of the seeds that would have four groups. */
-const LARGE_RING_PERMILLE = 250;
+/** The other seeds that would have four groups get twelve. */
+const SMALL_RING_PERMILLE = 750;
 
 /** Its `reconfigure` fault changes the number of replicas (ring.ts). */
 function asRing(config: RunConfig, reconfigureMs: number, stream: Stream): RunConfig {

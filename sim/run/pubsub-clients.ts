@@ -172,6 +172,7 @@ export class PubSubClients {
     if (words[0]?.endsWith('message') !== true) return false;
     const subscription = subscriptions.get(words[1]!);
     if (subscription === undefined) violate('delivery', `a message for ${words[1]} is unasked`);
+    this.#scenario.cluster.probes.sometimes('message-received', true);
     this.#check.receive(subscription, words.at(-2)!, Number(words.at(-1)));
     return true;
   }

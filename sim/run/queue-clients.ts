@@ -187,6 +187,7 @@ export class QueueClients {
       consumer.open = null;
       if (words[0] === 'BLMOVE') return;
       if (isUncertain(reply)) this.check.mayLose += TAKEN_MAX;
+      this.#scenario.cluster.probes.sometimes('element-awaited', elementsIn(reply).length > 0);
       for (const id of elementsIn(reply)) this.check.find(id);
     });
   }

@@ -24,8 +24,6 @@ interface Scan {
 }
 
 export class SpanningClient {
-  /** Scans that have reached their end. */
-  scans = 0;
   readonly #scenario: Scenario;
   readonly #stream: Stream;
   readonly #prefix: string;
@@ -140,7 +138,7 @@ export class SpanningClient {
       if (scan.cursor !== '0') return;
       if (scan.owed.size > 0) violate('client-oracle', `a scan has left out ${[...scan.owed]}`);
       this.#scan = null;
-      this.scans++;
+      this.#scenario.cluster.probes.sometimes('groups-scanned', true);
     });
   }
 

@@ -181,6 +181,7 @@ export class WatchClients {
     } else if (news.kind === 'progress') check.progress(news.cursor);
     else if (news.kind === 'change') {
       this.changes++;
+      this.#scenario.cluster.probes.sometimes('change-watched', true);
       check.change(news);
     } else if (news.kind === 'end') {
       watch.running = null;

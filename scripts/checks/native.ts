@@ -35,7 +35,7 @@ function check(name: string, options: readonly string[]): boolean {
   return (
     run('cmake', ['-S', SOURCE, '-B', folder, '-DAPEX_WERROR=ON', ...options]) &&
     run('cmake', ['--build', folder, '--parallel', '2']) &&
-    (values.build || run('ctest', ['--test-dir', folder, '--output-on-failure']))
+    (values.build || run('ctest', ['--test-dir', folder, '-j', '2', '--output-on-failure']))
   );
 }
 

@@ -24,11 +24,13 @@ function setup() {
     store: { appliedIndex: 7, appliedTerm: 3 },
   };
   const connections = { logins: { users: { isKnown: true } } };
-  const routes = [{ id: 0, replica: group, routing: { stream, parked } }];
+  const routing = { stream: stream as object | null, parked };
+  const routes = [{ id: 0, replica: group, routing }];
   const node = { config: { id: 1 }, connections, groups: [group], routes, records: [], now: 100 };
   const stalledWork = new StalledWorkCheck();
   return {
     raft,
+    routing,
     stream,
     waiting,
     parked,
@@ -74,7 +76,8 @@ test('a request gets its reply when its entry is applied', () => {
 });
 
 test('parked requests continue once a leader is known', () => {
-  const { raft, parked, turn } = setup();
+  const { raft, routing, parked, turn } = setup();
+  routing.stream = null;
   parked.push({});
   raft.leaderMember = null;
   turn();

@@ -18,6 +18,10 @@ const PAGES = [
   '../../run/call-client.ts',
   '../../run/checked-keys.ts',
   '../../run/operator.ts',
+  '../../run/queue-clients.ts',
+  '../../run/watch-clients.ts',
+  '../../run/pubsub-clients.ts',
+  '../../run/spanning-clients.ts',
   '../../run/cluster.ts',
 ];
 

@@ -6,6 +6,7 @@
  */
 import { Duplex } from 'node:stream';
 import { HTTP_ADDRESS } from '../../node/membership/changes.ts';
+import { ERRAND_ID } from '../../node/requests/requester.ts';
 import type { ConnectionId, NetEvent, NetPort } from '../../ports/net.ts';
 
 type Deliver = (event: NetEvent) => void;
@@ -76,7 +77,8 @@ export class LocalStream extends Duplex {
 export class LocalConnections {
   readonly #streams = new Map<ConnectionId, LocalStream>();
   readonly #deliver: Deliver;
-  #lastId = -1;
+  /** The node's own requesters have the ids down to this one. */
+  #lastId = ERRAND_ID;
 
   constructor(deliver: Deliver) {
     this.#deliver = deliver;

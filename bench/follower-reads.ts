@@ -55,7 +55,7 @@ export async function runFollowerReads(
   const servers = await Servers.start({ nodes: 3, walDirectory, nodeFlags: [] });
   try {
     const ports = await portsOf(servers);
-    await load(plan, ports[0]!, { test: 'set', connections: CONNECTIONS, ops: 5 * KEYS });
+    await load(plan, ports[0]!, { test: 'set', connections: CONNECTIONS, ops: 3 * KEYS });
     const costs: [Cost[], Cost[]] = [[], []];
     // One more round comes first and does not count: it warms the compiler up.
     for (let round = 0; round <= plan.rounds; round++) {

@@ -237,7 +237,7 @@ program
   .description("the leader's CPU for a read, with all at the leader and spread over three nodes")
   .option('--benchmark <path>', 'valkey-benchmark or redis-benchmark', 'valkey-benchmark')
   .option('--rounds <n>', 'rounds', integer(1, 1000), 5)
-  .option('--ops <n>', 'requests in a run', integer(10_000, 1e9), 1_000_000)
+  .option('--ops <n>', 'requests in a run', integer(10_000, 1e9), 500_000)
   .option('--json', 'print one JSON object as the last line', false)
   .action(async ({ json, ...plan }) => {
     const finding = await runFollowerReads(plan);

@@ -74,7 +74,7 @@ export class Backups {
     const lines = await this.#exportOf(this.#firstAddress);
     assert.deepEqual(await this.#exportOf(this.#loneAddress), lines);
     assert.match(await this.#lab.kv('backup', 'history', archive, 'key:7'), /7 \.\.\./);
-    return `an archive that followed all moves restores the same ${lines.length} keys`;
+    return `an archive that followed all moves restores the same ${lines.length} keys and elements`;
   }
 
   async roundTrip(): Promise<string> {
@@ -135,8 +135,16 @@ export class Backups {
 
   async #exportOf(address: string): Promise<string[]> {
     await this.#lab.kv('export', this.#path('export.jsonl'), '--nodes', address);
-    return readFileSync(this.#path('export.jsonl'), 'utf8').trimEnd().split('\n').sort();
+    const lines = readFileSync(this.#path('export.jsonl'), 'utf8').trimEnd().split('\n');
+    return lines.flatMap(byElement).sort();
   }
+}
+
+/** Clusters list the elements of a collection in different orders, and so cut its lines differently. */
+function byElement(line: string): string[] {
+  const { value, ...key } = JSON.parse(line);
+  if (!Array.isArray(value) || key.type === 'list') return [line];
+  return value.map((element) => JSON.stringify({ ...key, element }));
 }
 
 const clientOf = (addresses: readonly string[]): ApexClient =>

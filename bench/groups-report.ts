@@ -21,12 +21,22 @@ export function groupsFigures(rows: readonly GroupsRow[]) {
       highest: rounded(Math.max(...ratios), 2),
       totalUs: rounded(median(totalOf(row)), 2),
       totalRatio: rounded(median(ratiosOf(totalOf, row)), 2),
+      failed: `${row.failed.reduce((sum, one) => sum + one)}`,
     };
   });
 }
 
 export function groupsTable(rows: readonly GroupsRow[], plan: GroupsPlan): string {
-  const title = ['CASE', 'BUSIEST µs', 'RATIO', 'LOWEST', 'HIGHEST', 'ALL NODES µs', 'RATIO'];
+  const title = [
+    'CASE',
+    'BUSIEST µs',
+    'RATIO',
+    'LOWEST',
+    'HIGHEST',
+    'ALL NODES µs',
+    'RATIO',
+    'FAILED',
+  ];
   const lines = groupsFigures(rows).map((figures) =>
     Object.values(figures).map((cell) => (typeof cell === 'number' ? cell.toFixed(2) : cell)),
   );

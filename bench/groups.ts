@@ -4,18 +4,14 @@
  * Each case has a cluster of its own. In each round they take the same load in turns, in rotating
  * order. The connections are spread evenly over a cluster's nodes, which forward to the leaders.
  */
+
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fillSharesOf, type Plan, sharesOf } from '../src/cli/bench/plan.ts';
+import { runNativeShares } from '../src/cli/bench/native-run.ts';
+import { type Plan, sharesOf } from '../src/cli/bench/plan.ts';
 import type { Addon } from '../src/runtime/native/addon.ts';
-import {
-  NO_NATIVE_LOAD,
-  nativeLoad,
-  planFor,
-  runOrThrow,
-  type Shape,
-} from './compare/contestant.ts';
+import { NO_NATIVE_LOAD, nativeLoad, planFor, type Shape } from './compare/contestant.ts';
 import { HOST } from './ports.ts';
 import { Servers } from './servers.ts';
 
@@ -37,7 +33,12 @@ export interface GroupsCase {
 export interface GroupsRow extends GroupsCase {
   /** Microseconds of CPU per write, by round and then by node. */
   readonly cpuUs: number[][];
+  /** By round: the writes that failed. They do not count as writes. */
+  readonly failed: number[];
 }
+
+/** They write the keys, and give the compiler its time. */
+const WARM_UP_ROUNDS = 2;
 
 /** Small enough that no node warns of its memory. */
 const QUOTA = '64MiB';
@@ -56,16 +57,15 @@ export async function runGroups(
       const servers = await start(one, join(folder, `${at}`));
       clusters.push(servers);
       if (one.groups > 1) await servers.untilBalanced();
-      const filling = { ...loadOf(servers, plan), rate: null };
-      await runOrThrow(addon, filling, fillSharesOf(filling));
     }
-    const rows = cases.map((one): GroupsRow => ({ ...one, cpuUs: [] }));
-    // One more round comes first and does not count: it warms the compiler up.
-    for (let round = 0; round <= plan.rounds; round++) {
+    const rows = cases.map((one): GroupsRow => ({ ...one, cpuUs: [], failed: [] }));
+    for (let round = -WARM_UP_ROUNDS; round < plan.rounds; round++) {
       for (let turn = 0; turn < cases.length; turn++) {
-        const at = (round + turn) % cases.length;
-        const cpuUs = await measure(addon, clusters[at]!, plan);
-        if (round > 0) rows[at]!.cpuUs.push(cpuUs);
+        const at = (round + WARM_UP_ROUNDS + turn) % cases.length;
+        const { cpuUs, failed } = await measure(addon, clusters[at]!, plan);
+        if (round < 0) continue;
+        rows[at]!.cpuUs.push(cpuUs);
+        rows[at]!.failed.push(failed);
       }
     }
     return rows;
@@ -90,10 +90,13 @@ function loadOf({ ports }: Servers, plan: GroupsPlan): Plan {
   };
 }
 
-async function measure(addon: Addon, servers: Servers, plan: GroupsPlan): Promise<number[]> {
+async function measure(addon: Addon, servers: Servers, plan: GroupsPlan) {
   const load = loadOf(servers, plan);
   const before = servers.cpuSecondsByNode();
-  await runOrThrow(addon, load, sharesOf(load));
+  const finding = await runNativeShares(addon, load, sharesOf(load));
+  if (typeof finding === 'string') throw new Error(finding);
   const after = servers.cpuSecondsByNode();
-  return after.map((seconds, at) => ((seconds - before[at]!) * 1e6) / load.operations);
+  const failed = finding.tally.total().errors;
+  const writes = load.operations - failed;
+  return { cpuUs: after.map((seconds, at) => ((seconds - before[at]!) * 1e6) / writes), failed };
 }

@@ -275,7 +275,7 @@ program
   .option('--connections <n>', 'connections', integer(1, 1024), 12)
   .option('--json', 'print one JSON object as the last line', false)
   .action(async ({ shapes, against, json, ...given }) => {
-    const plan = { ...given, pipeline: 1024, keys: 100_000, valueBytes: 100 };
+    const plan = { ...given, pipeline: 1024, keys: 20_000, valueBytes: 100 };
     const oneGroup = (name: string, tree: string | null) => ({ name, nodes: 3, groups: 1, tree });
     const cases =
       against === undefined

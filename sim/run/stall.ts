@@ -83,11 +83,12 @@ function formationStall(
   return { reason: 'formation', detail: `group ${group} is not formed, and ${subject} is lost` };
 }
 
-/** Whether the node votes in any configuration that it knows. Raft lets fewer nodes campaign. */
-const isNamed = ({ configurations, config }: RaftState): boolean =>
-  configurations.some(({ configuration: { voters, outgoing } }) =>
-    includesMember([...voters, ...outgoing], config.self),
-  );
+/** Whether the node votes in a configuration that no committed one has replaced, as far as it knows. */
+const isNamed = ({ configurations, config, commitIndex }: RaftState): boolean =>
+  configurations.some(({ configuration: { voters, outgoing } }, at) => {
+    const isReplaced = (configurations[at + 1]?.index ?? Number.POSITIVE_INFINITY) <= commitIndex;
+    return !isReplaced && includesMember([...voters, ...outgoing], config.self);
+  });
 
 /**
  * Whether the candidate's log is at least as up to date as those of a quorum in its configuration.

@@ -89,4 +89,31 @@ describe('a stall is proved', () => {
     const core = ids(1, 2, 3).filter((id) => id !== leader);
     expect(whyStalled(scenario.cluster, core)).toMatchObject({ reason: 'quorum' });
   });
+
+  test('the last voter still needs the lost leader, although a learner has left joint consensus', () => {
+    const scenario = busyScenario(3);
+    const leader = scenario.leader()!;
+    const [voter, learner] = ids(1, 2, 3).filter((id) => id !== leader);
+    const configurationAt = (id: number) =>
+      currentConfiguration(scenario.state(id).groups[0]!.raft);
+    const members = configurationAt(leader).voters;
+    const keep = (...kept: number[]): void => {
+      const voters = members.filter(({ id }) => kept.includes(id));
+      const learners = members.filter((member) => !voters.includes(member));
+      scenario.reconfigure(leader, voters, learners);
+    };
+    const hasVoters = (id: number, count: number): boolean =>
+      configurationAt(id).voters.length === count && configurationAt(id).outgoing.length === 0;
+    keep(leader, voter!);
+    scenario.until(() => hasVoters(learner!, 2));
+    scenario.pass(500);
+    keep(voter!);
+    scenario.until(() => hasVoters(leader, 1), { stepUs: 10 });
+    scenario.cut(leader, voter!);
+    scenario.until(() => hasVoters(learner!, 1));
+    scenario.powerOff(leader);
+    scenario.pass(1_000);
+    expect(hasVoters(voter!, 1)).toBe(false);
+    expect(whyStalled(scenario.cluster, [voter!, learner!])).toMatchObject({ reason: 'quorum' });
+  });
 });

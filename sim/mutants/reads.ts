@@ -54,6 +54,13 @@ const rows = [
     find: 'sentAt: stamp }',
     replace: 'sentAt: 0 }',
   },
+  {
+    id: 'FREAD4',
+    note: 'a leader and the follower that asks count as a quorum of any size',
+    file: 'src/core/raft/reads.ts',
+    find: 'return hasQuorum(currentConfiguration(state), isKnown);',
+    replace: 'return true;',
+  },
 ];
 
 export const READ_MUTANTS: readonly Mutant[] = rows.map(({ id, note, ...edit }) =>

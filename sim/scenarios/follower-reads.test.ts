@@ -75,3 +75,32 @@ test('a Redis client’s read at a follower outlasts the leader', () => {
   expect(client.ask('GET k')).toEqual(['$3\r\nold\r\n']);
   scenario.finish();
 });
+
+test('with three voters a follower’s question needs no read round', () => {
+  const { scenario, leader, reader } = start({ hashMs: 60_000 });
+  scenario.awaitHeartbeat(leader);
+  const { round } = scenario.leaderState()!.leading!;
+  reader.get('k');
+  expect(reader.answer()?.value).toBe('old');
+  expect(scenario.leaderState()!.leading!.round).toBe(round);
+  scenario.finish();
+});
+
+test('a deposed leader of five and one follower serve no read together', () => {
+  const scenario = startScenario(5, { electionTimeoutMs: 2_000 }, { clients: 0 });
+  scenario.request((client) => client.put('k', 'old'));
+  scenario.converge();
+  const leader = scenario.awaitLeader();
+  const [near, target, ...rest] = scenario.others(leader);
+  const reader = scenario.client(near!);
+  scenario.pause(target!);
+  scenario.transfer(leader, target!);
+  scenario.pass(50);
+  for (const far of [target!, ...rest]) for (const id of [leader, near!]) scenario.cut(id, far);
+  scenario.resume(target!);
+  const writer = scenario.client(scenario.awaitNewLeader(leader));
+  writer.retry(() => writer.put('k', 'new'), 'the new leader takes no write');
+  reader.get('k');
+  expect(reader.answer()?.outcome).toBe('not-applied');
+  scenario.finish();
+});

@@ -153,7 +153,7 @@ interface ReadRounds {
   /** Waiting for Raft's confirmation, oldest first. */
   requested: WaitingRead[];
   /** Followers' questions for a read index: those of this turn, and those that wait for Raft. */
-  questions: IndexQuestion[];
+  readonly questions: IndexQuestion[];
   readonly asked: IndexRound[];
   /** The rounds that Raft confirmed in this turn. */
   confirmed: SafeRead[];

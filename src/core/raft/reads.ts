@@ -12,12 +12,15 @@
  * 4. A lease replaces the round. It also confirms the earlier reads, so that none is overtaken.
  */
 import type { LogIndex, Millis } from '../../base/units.ts';
+import { sameMember } from '../members.ts';
+import type { Member } from '../types.ts';
 import type { RaftEvent } from './event.ts';
 import { holdsLease, isConfirmed } from './lease.ts';
 import { lastIndex } from './log.ts';
 import type { RaftOut } from './out.ts';
+import { hasQuorum } from './quorum.ts';
 import { heartbeatToAll } from './replicate.ts';
-import type { RaftState } from './state.ts';
+import { currentConfiguration, type RaftState } from './state.ts';
 
 export function receiveRead(
   state: RaftState,
@@ -54,6 +57,17 @@ export function confirmReads(state: RaftState, out: RaftOut): void {
       leading.reads.push(read);
     }
   }
+}
+
+/**
+ * Whether the commit index serves reads that arrived at `member` before it said that it is in our
+ * term. If the two of us are a quorum, no later leader had been elected by then.
+ */
+export function isConfirmedWith(state: RaftState, member: Member): boolean {
+  if (state.leading === null || state.commitIndex < state.leading.noopIndex) return false;
+  const isKnown = (voter: Member) =>
+    sameMember(voter, state.config.self) || sameMember(voter, member);
+  return hasQuorum(currentConfiguration(state), isKnown);
 }
 
 /** Refuses the reads whose index is not committed. */

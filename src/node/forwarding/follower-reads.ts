@@ -11,6 +11,7 @@
  * 4. A recall moves the reads of all connections, so it moves no read twice. A connection whose write
  *    has caused one forwards its reads for a while.
  */
+import { assert } from '../../base/assert.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
 import { FORWARD_TYPE } from '../../core/forward/codec.ts';
 import { encodeReadIndex, readReadIndex } from '../../core/forward/read-index.ts';
@@ -155,6 +156,7 @@ function ask(node: NodeState, { id, raft }: Group, stream: ForwardStream): void 
     if (index === 0 && sequence > lastAsked) count += reads.rows.count;
   }
   if (count === 0) return;
+  assert(term === raft.currentTerm, 'linearizable', 'a question names a term that is over');
   const sequence = held.lastSequence;
   held.asked.push(sequence);
   const body = encodeReadIndex({ nonce, term, sequence, index: raft.commitIndex, value: count });

@@ -1,8 +1,10 @@
 /**
  * The leader's side of follower reads (follower-reads.ts): confirms a read index and tells it.
  *
- * The index also covers the writes that the follower has forwarded. Its clients may have been told
- * that their outcome is unknown, and a later read must still run after them.
+ * 1. The index also covers the writes that the follower has forwarded. Its clients may have been told
+ *    that their outcome is unknown, and a later read must still run after them.
+ * 2. A question shows that its sender was in our term after its reads had arrived. With up to three
+ *    voters that makes a quorum, so it needs no read round.
  */
 import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import { FORWARD_TYPE } from '../../core/forward/codec.ts';
@@ -12,6 +14,7 @@ import {
   readReadIndex,
 } from '../../core/forward/read-index.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
+import { isConfirmedWith } from '../../core/raft/reads.ts';
 import type { Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
 import { isTied } from '../repair/hash-checks.ts';
@@ -51,17 +54,24 @@ export function receiveIndexQuestion(
 
 /** Runs after the turn's writes are proposed. `hasRound`: that has started a read round. */
 export function confirmIndexQuestions(node: NodeState, group: Group, hasRound: boolean): void {
-  const { readRounds } = group;
-  const { questions } = readRounds;
-  readRounds.questions = [];
+  const { readRounds, raft } = group;
+  const stamp = stampOf(node, group);
+  const questions: IndexQuestion[] = [];
   let minIndex = ZERO_INDEX;
-  for (const { stream, message } of questions) {
-    if (stream.lastWrite > minIndex) minIndex = stream.lastWrite;
+  for (const question of readRounds.questions.splice(0)) {
+    const { stream, message } = question;
     group.counters.reads += message.value;
+    if (stream.lastWrite <= raft.commitIndex && isConfirmedWith(raft, stream.from)) {
+      answer(node, question, raft.commitIndex, stamp);
+      continue;
+    }
+    questions.push(question);
+    if (stream.lastWrite > minIndex) minIndex = stream.lastWrite;
   }
-  const isShared = hasRound && minIndex <= group.raft.commitIndex;
+  if (questions.length === 0) return;
+  const isShared = hasRound && minIndex <= raft.commitIndex;
   const id = isShared ? readRounds.nextId - 1 : startReadRound(node, group, minIndex);
-  readRounds.asked.push({ id, stamp: stampOf(node, group), questions });
+  readRounds.asked.push({ id, stamp, questions });
 }
 
 /** Raft has confirmed round `id` with `index`, or refused it with index 0. */
@@ -70,16 +80,13 @@ export function answerIndexQuestions(node: NodeState, group: Group, id: number, 
   const at = asked.findIndex((round) => round.id === id);
   if (at < 0) return;
   const { stamp, questions } = asked.splice(at, 1)[0]!;
-  for (const question of questions) {
-    const isNews = index > question.message.index;
-    if (isNews) stepRaft(node, group, { kind: 'tell-commit', member: question.stream.from });
-    answer(node, question, index, stamp);
-  }
+  for (const question of questions) answer(node, question, index, stamp);
 }
 
 function answer(node: NodeState, question: IndexQuestion, index: LogIndex, stamp: number): void {
   const { from, group } = question.stream;
-  const { nonce, term, sequence } = question.message;
+  const { nonce, term, sequence, index: known } = question.message;
+  if (index > known) stepRaft(node, group, { kind: 'tell-commit', member: from });
   const head = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.INDEX_ANSWER, group: group.id };
   node.peers!.send(from, head, [encodeReadIndex({ nonce, term, sequence, index, value: stamp })]);
 }

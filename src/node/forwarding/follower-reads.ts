@@ -33,8 +33,6 @@ import { addToStream, closeBatch, type ForwardStream } from './follower.ts';
 const WAIT_HEARTBEATS = 2;
 /** After that, and under rule 4, reads are forwarded for this many election timeouts. */
 const REST_TIMEOUTS = 4;
-/** Further batches share the next question, which saves the leader work. */
-const QUESTIONS_MAX = 2;
 
 interface HeldBatch {
   readonly sequence: number;
@@ -51,8 +49,8 @@ export class FollowerReads {
   batches: HeldBatch[] = [];
   bytes = 0;
   lastSequence = 0;
-  /** The sequences of the unanswered questions. */
-  asked: number[] = [];
+  /** The sequence of the unanswered question, or 0. Later batches share the next one. */
+  asked = 0;
   /** No read is held before this time, or before this index is applied. */
   restUntil = 0;
   missedIndex = 0;
@@ -145,20 +143,17 @@ export function askForIndex(node: NodeState, route: Route, stream: ForwardStream
   }
   if (node.now >= heldDeadline(node, held)) rest(node, route, held.batches[0]!.index);
   else if (!isFit(route, held)) recallReads(node, route);
-  else if (held.asked.length < QUESTIONS_MAX) ask(node, route.replica!, stream);
+  else if (held.asked === 0) ask(node, route.replica!, stream);
 }
 
 function ask(node: NodeState, { id, raft }: Group, stream: ForwardStream): void {
   const { held, nonce, term } = stream;
-  const lastAsked = held.asked.at(-1) ?? 0;
   let count = 0;
-  for (const { sequence, index, reads } of held.batches) {
-    if (index === 0 && sequence > lastAsked) count += reads.rows.count;
-  }
+  for (const { index, reads } of held.batches) if (index === 0) count += reads.rows.count;
   if (count === 0) return;
   assert(term === raft.currentTerm, 'linearizable', 'a question names a term that is over');
   const sequence = held.lastSequence;
-  held.asked.push(sequence);
+  held.asked = sequence;
   const body = encodeReadIndex({ nonce, term, sequence, index: raft.commitIndex, value: count });
   const head = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.INDEX_QUESTION, group: id };
   node.peers!.send(stream.leader, head, [body]);
@@ -177,14 +172,13 @@ export function receiveIndex(node: NodeState, route: Route, view: PeerFrameView,
   if (answer === null || stream === null || replica === null) return;
   const { held } = stream;
   const isOurs = answer.nonce === stream.nonce && answer.term === stream.term;
-  const at = held.asked.indexOf(answer.sequence);
-  if (!isOurs || at < 0 || !sameMember(from, stream.leader)) return;
+  if (!isOurs || answer.sequence !== held.asked || !sameMember(from, stream.leader)) return;
   // Entries travel ahead of the answer, unless this replica lags.
   if (answer.index === 0 || answer.index > lastIndex(replica.raft.log)) {
     rest(node, route, answer.index);
     return;
   }
-  held.asked.splice(0, at + 1);
+  held.asked = 0;
   for (const batch of held.batches) {
     if (batch.index !== 0 || batch.sequence > answer.sequence) continue;
     batch.index = answer.index;
@@ -208,7 +202,7 @@ export function recallReads(node: NodeState, route: Route): void {
   const all = held.batches.map(({ reads }) => reads);
   if (held.batched.rows.count > 0) all.push(held.batched.take());
   held.batches = [];
-  held.asked = [];
+  held.asked = 0;
   held.bytes = 0;
   const command = newCommandView();
   for (const { batch, rows } of all) {

@@ -72,7 +72,9 @@ export class Backups {
     await this.#lab.kv('backup', 'verify', archive);
     await this.#lab.kv('restore', archive, '--nodes', this.#loneAddress);
     const lines = await this.#exportOf(this.#firstAddress);
-    assert.deepEqual(await this.#exportOf(this.#loneAddress), lines);
+    const restored = await this.#exportOf(this.#loneAddress);
+    for (const [at, line] of lines.entries()) assert.equal(restored[at], line);
+    assert.equal(restored.length, lines.length);
     assert.match(await this.#lab.kv('backup', 'history', archive, 'key:7'), /7 \.\.\./);
     return `an archive that followed all moves restores the same ${lines.length} keys and elements`;
   }
@@ -142,7 +144,7 @@ export class Backups {
 
 /** Clusters list the elements of a collection in different orders, and so cut its lines differently. */
 function byElement(line: string): string[] {
-  const { value, ...key } = JSON.parse(line);
+  const { value, more: _, ...key } = JSON.parse(line);
   if (!Array.isArray(value) || key.type === 'list') return [line];
   return value.map((element) => JSON.stringify({ ...key, element }));
 }

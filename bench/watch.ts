@@ -25,13 +25,15 @@ import { median, mib, tableOf } from './table.ts';
 const FAN_OUT_RATIO_MIN = 5;
 const HISTORY_RATIO_MAX = 1.1;
 const UNSENT_BYTES_MAX = 2 ** 20;
+/** etcd compiles nothing while it runs. */
+const ETCD_WARM_UP_WRITES = 2000;
 const SHAPE = { connections: 50, pipeline: 64, keys: 100_000, valueBytes: 64 };
 
 const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '5' },
     writes: { type: 'string', default: '2000' },
-    'warm-up': { type: 'string', default: '20000' },
+    'warm-up': { type: 'string', default: '60000' },
     ops: { type: 'string', default: '1000000' },
     only: { type: 'string', default: 'fan-out,latency,history' },
   },
@@ -72,6 +74,12 @@ function row(title: string, [ours, theirs]: number[][], holds?: (ratio: number) 
   return [title, ...figures, ratio.toFixed(2), isMissed ? 'MISSED' : ''];
 }
 
+function spreadOf(rounds: readonly number[]): string {
+  const ratios = rounds.slice(1).map((figure, at) => figure / rounds[at]!);
+  if (ratios.length === 0) return '';
+  return `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
+}
+
 async function besideEtcd(folder: string): Promise<string[][]> {
   await using cleanup = new AsyncDisposableStack();
   const program = buildLoad(folder, './watch');
@@ -89,10 +97,9 @@ async function besideEtcd(folder: string): Promise<string[][]> {
     ]);
   // V8 optimizes the steps of a turn only after many thousands of turns.
   if (Number(values['warm-up']) > 0) {
-    console.error(`warming up both with ${values['warm-up']} writes`);
-    const flags = `-writes ${values['warm-up']} -writers 4`;
-    await load('apex', `${await ours.addresses()}`, flags);
-    await load('etcd', etcd.endpoints(), flags);
+    console.error(`warming up with ${values['warm-up']} writes`);
+    await load('apex', `${await ours.addresses()}`, `-writes ${values['warm-up']} -writers 2`);
+    await load('etcd', etcd.endpoints(), `-writes ${ETCD_WARM_UP_WRITES} -writers 2`);
   }
   const rows = [['', 'APEX-KV', 'etcd', 'ratio']];
   if (parts.includes('fan-out')) {
@@ -107,6 +114,7 @@ async function besideEtcd(folder: string): Promise<string[][]> {
     const of = await compare('latency', `-writes ${writes} -pause 1ms`);
     rows.push(row('write to event, p50 µs', of('p50us')));
     rows.push(row('write to event, p99 µs', of('p99us'), (ratio) => ratio <= 1));
+    rows.push(["etcd's p99 ÷ that of its previous round", '', spreadOf(of('p99us')[1]!), '']);
   }
   return rows;
 }

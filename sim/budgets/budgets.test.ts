@@ -136,10 +136,10 @@ describe('a batch of GETs', () => {
     expect(costs).toMatchObject({ ...NOTHING, appends: 2, replies: 2, frames: 4 });
   });
 
-  test('through a follower is one frame there, the same round, one frame back', () => {
+  test('through a follower is one frame there and one back, without a round', () => {
     const calm = CalmCluster.settled(3);
     const costs = costOf(calm, gets(256), true);
-    expect(costs).toMatchObject({ ...NOTHING, appends: 2, frames: 6, forwards: 2 });
+    expect(costs).toMatchObject({ ...NOTHING, frames: 2, forwards: 2 });
   });
 
   test.each([true, false])('stale, costs nothing at all (follower: %s)', (asksFollower) => {

@@ -184,7 +184,7 @@ const rows: readonly MutantRow[] = [
     note: 'a follower forwards all requests of a turn in one message of any size',
     edits: [
       {
-        file: 'src/node/forwarding/follower.ts',
+        file: 'src/node/forwarding/stream.ts',
         find: '  if (isFull || bytes > ENTRY_BODY_BYTES_MAX) closeBatch(node, route);',
         replace: '  if (isFull) closeBatch(node, route);',
       },

@@ -329,6 +329,9 @@ export function newGroup({ route, raft, store, files, hashes }: GroupParts): Gro
 /** Whether requests of this group are executed here. */
 export const isLeading = (group: Group): boolean => group.raft.role === 'leader';
 
+/** No state has a majority of the voters (repair/hash-checks.ts). */
+export const isTied = ({ hashes: { tiedIndex } }: Group): boolean => tiedIndex > 0;
+
 /** It was dropped here, and waits for its state again (placement/drop.ts). */
 export const isReturning = ({ rebuild }: Group): boolean => rebuild?.code === 'UNAVAILABLE';
 

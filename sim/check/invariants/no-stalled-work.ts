@@ -11,7 +11,7 @@
  *    and transfer leadership, or must first learn whether the users have changed.
  * 6. Entries that are committed and locally durable are applied.
  */
-import { type ForwardStream, outlastsSilence } from '../../../src/node/forwarding/follower.ts';
+import { type ForwardStream, outlastsSilence } from '../../../src/node/forwarding/stream.ts';
 import { leaderOf, type Route, termOf } from '../../../src/node/route.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { nodeDeadline } from '../../../src/node/tick.ts';

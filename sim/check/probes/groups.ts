@@ -17,8 +17,8 @@ import { FEATURE_LEVEL_MAX } from '../../../src/core/settings.ts';
 import { earliestDeadline } from '../../../src/core/store/state.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { SCRIPTS } from '../../../src/core/types.ts';
-import type { ForwardStream } from '../../../src/node/forwarding/follower.ts';
 import { isAwaitingOutcomes } from '../../../src/node/forwarding/outcomes.ts';
+import type { ForwardStream } from '../../../src/node/forwarding/stream.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { ProbeLedger } from './ledger.ts';
 

@@ -12,8 +12,8 @@ import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
-import type { ForwardStream } from './follower.ts';
 import { deliverRow, newReplyRow } from './reply-rows.ts';
+import type { ForwardStream } from './stream.ts';
 
 /** Every turn while requests wait for their outcome. */
 export function askForOutcomes(node: NodeState, route: Route, stream: ForwardStream): void {

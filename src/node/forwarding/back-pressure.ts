@@ -3,7 +3,7 @@
  * lost one does no harm, and versions that do not know them ignore them.
  *
  * 1. A follower stops reading from clients that write while its window to a leader is full
- *    (follower.ts), or while the leader asks for a pause. The leader repeats the request every
+ *    (stream.ts), or while the leader asks for a pause. The leader repeats the request every
  *    heartbeat and cancels it at the end.
  * 2. A follower that has forwarded less than one window in this term does not fill the log, and is
  *    not asked.
@@ -30,7 +30,7 @@ import { type Group, isLeading } from '../group.ts';
 import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import type { Credit, LogCredit } from '../storage/log-credit.ts';
-import type { ForwardStream } from './follower.ts';
+import type { ForwardStream } from './stream.ts';
 
 const PAUSE_ELECTION_TIMEOUTS = 2;
 const REPORTS_PER_HEARTBEAT = 4;

@@ -21,13 +21,12 @@ import { lastIndex } from '../../core/raft/log.ts';
 import { isAtCommandsLevel } from '../../core/store/databases.ts';
 import { isRead, type Member, STATUS } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
-import type { Group } from '../group.ts';
-import { isTied } from '../repair/hash-checks.ts';
+import { type Group, isTied } from '../group.ts';
 import { ReadBatchBuilder, type ReadRows, type RoutedRequest } from '../requests/batch.ts';
 import { runJob } from '../requests/store-jobs.ts';
 import { type Route, servingReplica } from '../route.ts';
 import { type NodeState, wake } from '../state.ts';
-import { addToStream, closeBatch, type ForwardStream } from './follower.ts';
+import { addToStream, closeBatch, type ForwardStream, noteSlot } from './stream.ts';
 
 /** Reads wait this many heartbeats for their index and its entries. */
 const WAIT_HEARTBEATS = 2;
@@ -88,19 +87,6 @@ export function holdRead(
     recallReads(node, route);
   }
   return false;
-}
-
-/** Call it for each request that has entered the stream. */
-export function noteForwarded(node: NodeState, route: Route, request: RoutedRequest): void {
-  const stream = route.routing.stream!;
-  const connection = node.connections.find(request.requester.id);
-  if (connection === null) stream.held.barrier = stream.nextSequence;
-  else noteSlot(connection.forwardedBefore, route, request.slot);
-}
-
-function noteSlot(ends: number[], { id }: Route, slot: number): void {
-  while (ends.length <= id) ends.push(0);
-  if (slot >= ends[id]!) ends[id] = slot + 1;
 }
 
 const restEnd = ({ now, config }: NodeState): number =>

@@ -15,20 +15,13 @@
  * 6. Most reads do not enter the stream (follower-reads.ts).
  */
 
-import {
-  type GroupId,
-  type LogIndex,
-  type Millis,
-  type Term,
-  ZERO_INDEX,
-} from '../../base/units.ts';
+import { type Millis, ZERO_INDEX } from '../../base/units.ts';
 import {
   CREDIT_NONCE,
   encodeRequestHead,
   FORWARD_TYPE,
   PAUSE_NONCE,
   REPLY_HEAD_BYTES,
-  REQUEST_FLAG,
   ROW_KIND,
   readReplyHead,
   readReplyRow,
@@ -38,11 +31,11 @@ import {
 import { LEADER_ADDRESS_NONCE } from '../../core/forward/leader-address.ts';
 import { sameMember } from '../../core/members.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
-import { ENTRY_BODY_BYTES_MAX, type Member } from '../../core/types.ts';
+import type { Member } from '../../core/types.ts';
 import { isUnknownTo } from '../replication/feature-level.ts';
-import { ReadBatchBuilder, type ReadRows, type RoutedRequest } from '../requests/batch.ts';
+import { ReadBatchBuilder, type RoutedRequest } from '../requests/batch.ts';
 import { receiveLeaderAddress } from '../requests/redirect-address.ts';
-import { endUnknown, markSent, refuseOne } from '../requests/requester.ts';
+import { endUnknown, refuseOne } from '../requests/requester.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { answerAsk, takeAnswer } from './ask-outcomes.ts';
@@ -52,93 +45,25 @@ import {
   FollowerReads,
   heldDeadline,
   holdRead,
-  noteForwarded,
   recallReads,
   receiveIndex,
 } from './follower-reads.ts';
 import { receiveRequest } from './leader.ts';
 import { areOutcomesKnown, awaitOutcomes } from './outcomes.ts';
-import { hasPatientRequest } from './patience.ts';
 import { receiveIndexQuestion } from './read-indexes.ts';
 import { codeOf, deliverRow, newReplyRow } from './reply-rows.ts';
 import { retryReads } from './retry-reads.ts';
+import {
+  addToStream,
+  closeBatch,
+  type ForwardStream,
+  type Outstanding,
+  outlastsSilence,
+  sendBatch,
+  sendWaiting,
+} from './stream.ts';
 
 const QUERY_HEARTBEATS = 2;
-
-/** From this fraction of the window on, the bytes in flight count as large. */
-const LARGE_PER_WINDOW = 16;
-
-export interface Outstanding {
-  readonly sequence: number;
-  readonly since: Millis;
-  sentAt: Millis;
-  /** The number of the last progress query before this batch was sent. */
-  lastQuery: number;
-  readonly requests: ReadRows;
-  /** Whether our log will show the outcome of its writes (outcomes.ts). */
-  isTracked: boolean;
-  /** Whether the replicas keep their results, and whether one has told them all (ask-outcomes.ts). */
-  isKept: boolean;
-  isSettled: boolean;
-  /** An index that was committed before it was sent. */
-  readonly afterIndex: number;
-  /** Whose requests have not been ended because the leader was lost. */
-  waitingClients: 'all' | 'patient' | 'none';
-  /** The requests that precede a write in our applied log, and their size (reads-from-log.ts). */
-  passedRows: number;
-  passedBytes: number;
-}
-
-export interface ForwardStream {
-  /** Distinguishes this stream from all other streams of this node. */
-  readonly nonce: number;
-  readonly group: GroupId;
-  readonly leader: Member;
-  readonly term: Term;
-  /** At the start of this turn, its leader was still known to lead. */
-  isCurrent: boolean;
-  /** When a later leader may be asked for outcomes again. */
-  askAt: number;
-  /** The last applied entry that was searched for our writes, or preceded the stream. */
-  seenIndex: LogIndex;
-  /** Whether reads may be answered from our own state (reads-from-log.ts). */
-  readsFromLog: boolean;
-  nextSequence: number;
-  /** The last batch that was sent. Later ones wait for space in the window. */
-  sentSequence: number;
-  /** The number of progress queries so far, and the time of the last one. */
-  queries: number;
-  queriedAt: Millis;
-  outstanding: Outstanding[];
-  batched: ReadBatchBuilder;
-  batchedBytes: number;
-  /** Bytes of all unanswered requests. */
-  waitingBytes: number;
-  /** The part of `waitingBytes` that was sent. */
-  sentBytes: number;
-  /** The leader has asked us not to read from writing clients until then. */
-  pausedUntil: Millis;
-  readonly held: FollowerReads;
-}
-
-/**
- * Counts the batches since the oldest unanswered one. The leader caches its replies to all of them,
- * because only the next batch acknowledges replies.
- */
-export function windowOf({ outstanding, nextSequence }: ForwardStream): number {
-  const oldest = outstanding[0];
-  return oldest === undefined ? 0 : nextSequence - oldest.sequence;
-}
-
-/**
- * Whether the stream goes on although its leader has been silent for an election timeout.
- * Heartbeats queue behind large entries, so the leader is probably still there unless the term has
- * changed. Small requests explain no silence: they end at once, and their clients can try another
- * node.
- */
-export function outlastsSilence(stream: ForwardStream, term: Term, windowBytes: number): boolean {
-  return term === stream.term && stream.sentBytes * LARGE_PER_WINDOW >= windowBytes;
-}
 
 function newStream(route: Route, leader: Member, nonce: number): ForwardStream {
   return {
@@ -171,27 +96,6 @@ export function forward(node: NodeState, route: Route, leader: Member, request: 
   }
   const stream = openStream(node, route, leader);
   if (!holdRead(node, route, stream, request)) addToStream(node, route, stream, request);
-}
-
-export function addToStream(
-  node: NodeState,
-  route: Route,
-  stream: ForwardStream,
-  request: RoutedRequest,
-): void {
-  const { forwardsMax, waitingBytesMax } = node.config;
-  if (windowOf(stream) >= forwardsMax || stream.waitingBytes + request.bytes > waitingBytesMax) {
-    refuseOne(node, request.requester, request.slot, 'OVERLOADED');
-    return;
-  }
-  const isFull = stream.batched.rows.count >= node.config.forwardRowsMax;
-  const bytes = stream.batchedBytes + request.bytes;
-  if (isFull || bytes > ENTRY_BODY_BYTES_MAX) closeBatch(node, route);
-  stream.batched.append(request.source, request.at, request.bytes, 0);
-  stream.batched.rows.push(request.requester, request.slot);
-  stream.batchedBytes += request.bytes;
-  stream.waitingBytes += request.bytes;
-  noteForwarded(node, route, request);
 }
 
 function openStream(node: NodeState, route: Route, leader: Member): ForwardStream {
@@ -228,59 +132,6 @@ export function sendForwards(node: NodeState): void {
     if (node.now >= nextQueryAt(node, route.routing.stream))
       queryProgress(node, route, route.routing.stream);
   }
-}
-
-export function closeBatch(node: NodeState, route: Route): void {
-  const stream = route.routing.stream!;
-  const requests = stream.batched.take();
-  stream.batchedBytes = 0;
-  markSent(node, requests.rows);
-  const isPatient = hasPatientRequest(node, requests.rows);
-  const { replica, heard } = route;
-  stream.outstanding.push({
-    sequence: stream.nextSequence++,
-    since: node.now,
-    sentAt: node.now,
-    lastQuery: 0,
-    requests,
-    isTracked: isPatient && replica !== null,
-    isKept: isPatient && node.routes.length > 1,
-    isSettled: false,
-    afterIndex: Math.max(replica?.raft.commitIndex ?? 0, heard?.commitIndex ?? 0),
-    waitingClients: 'all',
-    passedRows: 0,
-    passedBytes: 0,
-  });
-  sendWaiting(node, route, stream);
-}
-
-/** Sends the unsent batches in order, until the window is full. */
-function sendWaiting(node: NodeState, route: Route, stream: ForwardStream): void {
-  while (stream.sentBytes < node.config.forwardWindowBytes) {
-    const unsent = stream.nextSequence - 1 - stream.sentSequence;
-    if (unsent === 0) return;
-    const batch = stream.outstanding.at(-unsent)!;
-    stream.sentSequence = batch.sequence;
-    stream.sentBytes += batch.requests.batch.bytes.length;
-    sendBatch(node, route, stream, batch);
-  }
-}
-
-function sendBatch(node: NodeState, route: Route, stream: ForwardStream, batch: Outstanding): void {
-  batch.sentAt = node.now;
-  batch.lastQuery = stream.queries;
-  const request = {
-    nonce: stream.nonce,
-    term: stream.term,
-    sequence: batch.sequence,
-    lowestUnanswered: stream.outstanding[0]!.sequence,
-    count: batch.requests.batch.count,
-  };
-  const { RECORD_ORIGINS, KEEP_RESULTS } = REQUEST_FLAG;
-  const flags = batch.isKept ? RECORD_ORIGINS | KEEP_RESULTS : batch.isTracked ? RECORD_ORIGINS : 0;
-  const head = encodeRequestHead(request, flags);
-  const message = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.REQUEST, group: route.id };
-  node.peers!.send(stream.leader, message, [head, batch.requests.batch.bytes]);
 }
 
 function nextQueryAt({ config }: NodeState, { outstanding, queriedAt }: ForwardStream): number {

@@ -28,11 +28,11 @@ import { endUnknown, refuseOne } from '../requests/requester.ts';
 import { type Route, termOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { askForOutcomes } from './ask-outcomes.ts';
-import type { ForwardStream, Outstanding } from './follower.ts';
 import { harmlessReads } from './overtaken.ts';
 import { isPatient } from './patience.ts';
 import { answerReads, type OwnWrites, readsBefore } from './reads-from-log.ts';
 import { requestsOf } from './retry-reads.ts';
+import type { ForwardStream, Outstanding } from './stream.ts';
 
 /** Call it before each entry is applied, and set `seenIndex` afterwards. */
 export function noteNextEntry(stream: ForwardStream, index: LogIndex): void {

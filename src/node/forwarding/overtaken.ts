@@ -9,7 +9,7 @@ import { hasTarget, usesKey } from '../../core/transaction.ts';
 import { isCommandList, isRead, isTransaction } from '../../core/types.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { listOf, readerOf, viewOf } from '../requests/transactions.ts';
-import type { ForwardStream } from './follower.ts';
+import type { ForwardStream } from './stream.ts';
 
 const ON_ANY_KEY = COMMAND.SPANS_KEYS | COMMAND.SCRIPT;
 

@@ -16,11 +16,10 @@ import {
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { isConfirmedWith } from '../../core/raft/reads.ts';
 import type { Member } from '../../core/types.ts';
-import { type Group, isLeading } from '../group.ts';
-import { isTied } from '../repair/hash-checks.ts';
+import { type Group, isLeading, isTied } from '../group.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { startReadRound } from '../requests/reads.ts';
+import { startReadRound } from '../requests/read-round.ts';
 import { type NodeState, wake } from '../state.ts';
 import type { ServedStream } from './leader.ts';
 

@@ -16,8 +16,8 @@ import { isRead } from '../../core/types.ts';
 import { ReadBatchBuilder, type ReadRows, type Rows } from '../requests/batch.ts';
 import type { Requester } from '../requests/requester.ts';
 import type { NodeState } from '../state.ts';
-import type { ForwardStream, Outstanding } from './follower.ts';
 import { isPatient } from './patience.ts';
+import type { ForwardStream, Outstanding } from './stream.ts';
 
 /** Writes of an unanswered batch that are in the entry about to be applied. */
 export interface OwnWrites {

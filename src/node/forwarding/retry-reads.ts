@@ -18,7 +18,7 @@ import { park } from '../requests/park.ts';
 import { type Requester, wholeOf } from '../requests/requester.ts';
 import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
-import type { Outstanding } from './follower.ts';
+import type { Outstanding } from './stream.ts';
 
 /** Replaces the slot of a retried row, so that its first result is ignored. */
 export const RETRIED = -1;

@@ -1,7 +1,7 @@
 /** Tells a lost quorum from an election, for the balancers that check a node with Redis' INFO. */
 import { NOBODY } from '../../base/units.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import { findGroup, type NodeState } from '../state.ts';
+import type { NodeState } from '../state.ts';
 
 /**
  * An election with several split votes still ends within this many election timeouts. A shorter
@@ -14,7 +14,7 @@ const LEADERLESS_TIMEOUTS_MAX = 10;
  * counts: a balancer must keep a node that serves all groups but one.
  */
 export function noteLeaderContact(node: NodeState): void {
-  const raft = findGroup(node, CATALOG_GROUP)?.raft;
+  const raft = node.routes[CATALOG_GROUP]?.replica?.raft;
   if (raft === undefined || raft.leader === NOBODY) return;
   const isOwn = raft.role === 'leader' || raft.lastLeaderContact > node.now;
   node.leaderContactAt = isOwn ? node.now : raft.lastLeaderContact;

@@ -18,8 +18,6 @@ import { finishJob } from '../requests/store-jobs.ts';
 import { type NodeState, wake } from '../state.ts';
 import { beginRebuild } from './rebuild.ts';
 
-export const isTied = ({ hashes: { tiedIndex } }: Group): boolean => tiedIndex > 0;
-
 const chainAt = ({ appliedIndex: index, chainLow: low, chainHigh: high }: StoreState): ChainAt => ({
   index,
   low,

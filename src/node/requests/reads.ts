@@ -1,26 +1,17 @@
 /** Linearizable reads: Raft confirms a read index, and the reads run once it is applied. */
 
-import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
+import { ZERO_INDEX } from '../../base/units.ts';
 import { expiringKeys } from '../../core/store/databases.ts';
 import type { StoreEvent } from '../../core/store/state.ts';
 import { STATUS } from '../../core/types.ts';
 import { answerIndexQuestions } from '../forwarding/read-indexes.ts';
-import { type Group, usesLeases, type WaitingRead } from '../group.ts';
+import type { Group, WaitingRead } from '../group.ts';
 import { stampOf } from '../replication/log-clock.ts';
-import { stepRaft } from '../replication/step-raft.ts';
 import type { NodeState } from '../state.ts';
 import type { ReadRows } from './batch.ts';
 import { answerOrDelay, refuseExpiring } from './expiring-reads.ts';
 import { answerAll, refuse } from './requester.ts';
 import { runJob } from './store-jobs.ts';
-
-/** Asks Raft to confirm reads that arrived before this turn began. Returns the round's id. */
-export function startReadRound(node: NodeState, group: Group, minIndex: LogIndex): number {
-  const id = group.readRounds.nextId++;
-  if (usesLeases(group)) stepRaft(node, group, { kind: 'read', id, minIndex, wall: node.wall });
-  else stepRaft(node, group, { kind: 'read', id, minIndex });
-  return id;
-}
 
 /** Processes the read rounds that Raft has confirmed or refused. */
 export function resolveReadRounds(node: NodeState, group: Group): void {

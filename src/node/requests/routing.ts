@@ -1,8 +1,8 @@
 /** How requests reach a group's leader when this node does not lead. */
 import type { Term } from '../../base/units.ts';
 import { Feed, Journal } from '../feeds/state.ts';
-import type { ForwardStream } from '../forwarding/follower.ts';
 import { KeptResults } from '../forwarding/kept-results.ts';
+import type { ForwardStream } from '../forwarding/stream.ts';
 import type { Parked } from '../group.ts';
 
 export interface Routing {

@@ -30,8 +30,7 @@ import { isSaving } from '../../core/snapshots/state.ts';
 import { logicalBytes } from '../../core/store/state.ts';
 import { isFreeingSegments } from '../../core/wal/segments.ts';
 import { queueFreeBytes, usedBytes } from '../../core/wal/state.ts';
-import type { Group } from '../group.ts';
-import { isTied } from '../repair/hash-checks.ts';
+import { type Group, isTied } from '../group.ts';
 import { isConfirmationStalled } from '../snapshots/confirmation.ts';
 import type { NodeState } from '../state.ts';
 

@@ -1,0 +1,178 @@
+/** A follower's stream to one leader: its batches and its window. follower.ts has the rules. */
+import type { GroupId, LogIndex, Millis, Term } from '../../base/units.ts';
+import { encodeRequestHead, FORWARD_TYPE, REQUEST_FLAG } from '../../core/forward/codec.ts';
+import { CHANNEL } from '../../core/protocol/peer-frame.ts';
+import { ENTRY_BODY_BYTES_MAX, type Member } from '../../core/types.ts';
+import type { ReadBatchBuilder, ReadRows, RoutedRequest } from '../requests/batch.ts';
+import { markSent, refuseOne } from '../requests/requester.ts';
+import type { Route } from '../route.ts';
+import type { NodeState } from '../state.ts';
+import type { FollowerReads } from './follower-reads.ts';
+import { hasPatientRequest } from './patience.ts';
+
+/** From this fraction of the window on, the bytes in flight count as large. */
+const LARGE_PER_WINDOW = 16;
+
+export interface Outstanding {
+  readonly sequence: number;
+  readonly since: Millis;
+  sentAt: Millis;
+  /** The number of the last progress query before this batch was sent. */
+  lastQuery: number;
+  readonly requests: ReadRows;
+  /** Whether our log will show the outcome of its writes (outcomes.ts). */
+  isTracked: boolean;
+  /** Whether the replicas keep their results, and whether one has told them all (ask-outcomes.ts). */
+  isKept: boolean;
+  isSettled: boolean;
+  /** An index that was committed before it was sent. */
+  readonly afterIndex: number;
+  /** Whose requests have not been ended because the leader was lost. */
+  waitingClients: 'all' | 'patient' | 'none';
+  /** The requests that precede a write in our applied log, and their size (reads-from-log.ts). */
+  passedRows: number;
+  passedBytes: number;
+}
+
+export interface ForwardStream {
+  /** Distinguishes this stream from all other streams of this node. */
+  readonly nonce: number;
+  readonly group: GroupId;
+  readonly leader: Member;
+  readonly term: Term;
+  /** At the start of this turn, its leader was still known to lead. */
+  isCurrent: boolean;
+  /** When a later leader may be asked for outcomes again. */
+  askAt: number;
+  /** The last applied entry that was searched for our writes, or preceded the stream. */
+  seenIndex: LogIndex;
+  /** Whether reads may be answered from our own state (reads-from-log.ts). */
+  readsFromLog: boolean;
+  nextSequence: number;
+  /** The last batch that was sent. Later ones wait for space in the window. */
+  sentSequence: number;
+  /** The number of progress queries so far, and the time of the last one. */
+  queries: number;
+  queriedAt: Millis;
+  outstanding: Outstanding[];
+  batched: ReadBatchBuilder;
+  batchedBytes: number;
+  /** Bytes of all unanswered requests. */
+  waitingBytes: number;
+  /** The part of `waitingBytes` that was sent. */
+  sentBytes: number;
+  /** The leader has asked us not to read from writing clients until then. */
+  pausedUntil: Millis;
+  readonly held: FollowerReads;
+}
+
+/**
+ * Counts the batches since the oldest unanswered one. The leader caches its replies to all of them,
+ * because only the next batch acknowledges replies.
+ */
+export function windowOf({ outstanding, nextSequence }: ForwardStream): number {
+  const oldest = outstanding[0];
+  return oldest === undefined ? 0 : nextSequence - oldest.sequence;
+}
+
+/**
+ * Whether the stream goes on although its leader has been silent for an election timeout.
+ * Heartbeats queue behind large entries, so the leader is probably still there unless the term has
+ * changed. Small requests explain no silence: they end at once, and their clients can try another
+ * node.
+ */
+export function outlastsSilence(stream: ForwardStream, term: Term, windowBytes: number): boolean {
+  return term === stream.term && stream.sentBytes * LARGE_PER_WINDOW >= windowBytes;
+}
+
+export function addToStream(
+  node: NodeState,
+  route: Route,
+  stream: ForwardStream,
+  request: RoutedRequest,
+): void {
+  const { forwardsMax, waitingBytesMax } = node.config;
+  if (windowOf(stream) >= forwardsMax || stream.waitingBytes + request.bytes > waitingBytesMax) {
+    refuseOne(node, request.requester, request.slot, 'OVERLOADED');
+    return;
+  }
+  const isFull = stream.batched.rows.count >= node.config.forwardRowsMax;
+  const bytes = stream.batchedBytes + request.bytes;
+  if (isFull || bytes > ENTRY_BODY_BYTES_MAX) closeBatch(node, route);
+  stream.batched.append(request.source, request.at, request.bytes, 0);
+  stream.batched.rows.push(request.requester, request.slot);
+  stream.batchedBytes += request.bytes;
+  stream.waitingBytes += request.bytes;
+  noteForwarded(node, route, request);
+}
+
+/** Later reads must not overtake the request (follower-reads.ts). */
+function noteForwarded(node: NodeState, route: Route, request: RoutedRequest): void {
+  const stream = route.routing.stream!;
+  const connection = node.connections.find(request.requester.id);
+  if (connection === null) stream.held.barrier = stream.nextSequence;
+  else noteSlot(connection.forwardedBefore, route, request.slot);
+}
+
+export function noteSlot(ends: number[], { id }: Route, slot: number): void {
+  while (ends.length <= id) ends.push(0);
+  if (slot >= ends[id]!) ends[id] = slot + 1;
+}
+
+export function closeBatch(node: NodeState, route: Route): void {
+  const stream = route.routing.stream!;
+  const requests = stream.batched.take();
+  stream.batchedBytes = 0;
+  markSent(node, requests.rows);
+  const isPatient = hasPatientRequest(node, requests.rows);
+  const { replica, heard } = route;
+  stream.outstanding.push({
+    sequence: stream.nextSequence++,
+    since: node.now,
+    sentAt: node.now,
+    lastQuery: 0,
+    requests,
+    isTracked: isPatient && replica !== null,
+    isKept: isPatient && node.routes.length > 1,
+    isSettled: false,
+    afterIndex: Math.max(replica?.raft.commitIndex ?? 0, heard?.commitIndex ?? 0),
+    waitingClients: 'all',
+    passedRows: 0,
+    passedBytes: 0,
+  });
+  sendWaiting(node, route, stream);
+}
+
+/** Sends the unsent batches in order, until the window is full. */
+export function sendWaiting(node: NodeState, route: Route, stream: ForwardStream): void {
+  while (stream.sentBytes < node.config.forwardWindowBytes) {
+    const unsent = stream.nextSequence - 1 - stream.sentSequence;
+    if (unsent === 0) return;
+    const batch = stream.outstanding.at(-unsent)!;
+    stream.sentSequence = batch.sequence;
+    stream.sentBytes += batch.requests.batch.bytes.length;
+    sendBatch(node, route, stream, batch);
+  }
+}
+
+export function sendBatch(
+  node: NodeState,
+  route: Route,
+  stream: ForwardStream,
+  batch: Outstanding,
+): void {
+  batch.sentAt = node.now;
+  batch.lastQuery = stream.queries;
+  const request = {
+    nonce: stream.nonce,
+    term: stream.term,
+    sequence: batch.sequence,
+    lowestUnanswered: stream.outstanding[0]!.sequence,
+    count: batch.requests.batch.count,
+  };
+  const { RECORD_ORIGINS, KEEP_RESULTS } = REQUEST_FLAG;
+  const flags = batch.isKept ? RECORD_ORIGINS | KEEP_RESULTS : batch.isTracked ? RECORD_ORIGINS : 0;
+  const head = encodeRequestHead(request, flags);
+  const message = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.REQUEST, group: route.id };
+  node.peers!.send(stream.leader, message, [head, batch.requests.batch.bytes]);
+}

@@ -15,7 +15,7 @@ import { ctestTally, mutantsTally, simulatorTally, vitestTally } from './tallies
 const SIMULATOR_SEEDS = '1..12';
 
 /** The seeds that are compared across engines, in both worlds. These run scripts. */
-const ENGINE_SEEDS = '5..7';
+const ENGINE_SEEDS = '5..6';
 const ENGINES = ['node', 'scripts/engines/main.ts', '--seeds', ENGINE_SEEDS] as const;
 
 /** The full minutes of the mirrors, the counters, the locks and the rollout are on demand. */

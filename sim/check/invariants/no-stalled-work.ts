@@ -53,12 +53,12 @@ export class StalledWorkCheck {
   #checkParked(node: NodeState, route: Route): void {
     const { parked, stream } = route.routing;
     const isTransferring = (route.replica?.raft.leading?.transfer ?? null) !== null;
-    if (isTransferring || !node.connections.logins.users.isKnown) {
+    const leader = leaderOf(node, route);
+    if (leader === null || isTransferring || !node.connections.logins.users.isKnown) {
       this.#led.delete(parked);
       return;
     }
-    const leader = leaderOf(node, route);
-    if (leader === null || (stream !== null && stream.term !== termOf(route))) return;
+    if (stream !== null && stream.term !== termOf(route)) return;
     if (this.#led.has(parked)) {
       violate('liveness', `node ${node.config.id} keeps requests that are for node ${leader.id}`);
     }

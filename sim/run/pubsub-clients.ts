@@ -151,7 +151,8 @@ export class PubSubClients {
     const known = subscriptions.get(name);
     if (known !== undefined) {
       this.#check.unsubscribe(known);
-      caller.send([`${prefix}UNSUBSCRIBE`, name], () => {
+      caller.send([`${prefix}UNSUBSCRIBE`, name], (reply) => {
+        if (reply.kind === '-') return;
         subscriptions.delete(name);
         const [missed] = this.#check.missing(known, known.endedAt);
         if (missed !== undefined) violate('delivery', `${name} is left without ${missed.id}`);

@@ -193,6 +193,15 @@ test('a node without a leader closes its subscribers, and accepts no new one', (
   expect([subscriber.isClosed, late.isClosed, closed(one)['no-leader']]).toEqual([true, true, 1]);
 });
 
+test('an UNSUBSCRIBE is not confirmed without the messages before it', () => {
+  const { scenario, leader, one, connect, subscribe } = start({ requestTimeoutMs: 1_000 });
+  const subscriber = subscribe(one);
+  scenario.isolate(one);
+  expect(connect(leader).ask('PUBLISH c missed')).toEqual([':1\r\n']);
+  expect(subscriber.ask('UNSUBSCRIBE c', 'PING')).toEqual([expect.stringMatching(/^-CLUSTERDOWN/)]);
+  expect(subscriber.isClosed).toBe(true);
+});
+
 test('a subscriber that does not read is closed, and the others go on', () => {
   const limits = { ...NODE_DEFAULTS.limits, unsentBytesMax: 50_000, unsentTotalBytesMax: 800_000 };
   const { leader, one, connect, subscribe, closed } = start({ limits });

@@ -95,8 +95,11 @@ export class Changes {
     const leftOut = node.routes.filter((it) => isLeftOut(node, it)).map((it) => it.routing.feed);
     for (const subscriber of subscribers) {
       if (subscriber.hasLeft) continue;
-      if (!subscriber.change!.isAdding) pubsub.fanOut.addJob(this.#make(node, subscriber, []));
-      else if (isReady) {
+      if (!subscriber.change!.isAdding) {
+        // A confirmation would hide that the subscriber may lack messages.
+        if (!isReady && subscriber.bytes > 0) turnAway(node, subscriber);
+        else pubsub.fanOut.addJob(this.#make(node, subscriber, []));
+      } else if (isReady) {
         for (const feed of leftOut) feed.isLeftOut = true;
         pubsub.fanOut.addJob(this.#make(node, subscriber, leftOut));
       } else if (isTooLow) refuse(node, subscriber, failureText('FEATURE_LEVEL_TOO_LOW'));

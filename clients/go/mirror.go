@@ -172,13 +172,16 @@ func (m *Mirror) apply(ctx context.Context, changes []Change) error {
 	}
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
+	isChanged := false
 	for key, it := range news {
-		if _, had := items[key]; m.draft == nil && (had || it.Value != nil) {
-			m.notify()
-		}
+		_, had := items[key]
+		isChanged = isChanged || had || it.Value != nil
 		if items[key] = it; it.Value == nil {
 			delete(items, key)
 		}
+	}
+	if isChanged && m.draft == nil {
+		m.notify()
 	}
 	return nil
 }

@@ -96,9 +96,11 @@ export const MIRRORS: Script[] = [
       await opened;
       await holds({ a: 'listed', d: '' });
 
+      // A program that already waits hears of a transaction once, however many keys it changes.
+      const updated = later(client.expect({ op: 'changed' }, true));
       await client.must(put('large', LARGE));
       node().send(events(7, ['put', 7, 'large', 'string', null], ['put', 7, 'd', 'hash', null]));
-      await client.expect({ op: 'changed' }, true);
+      await updated;
       await holds({ a: 'listed', large: LARGE });
 
       server.subscriberRule = (words) =>
@@ -108,11 +110,12 @@ export const MIRRORS: Script[] = [
         'the listing fails',
         async () => (await client.must<Mirrored>(MIRRORED)).error === 'FORBIDDEN',
       );
+      const replaced = later(client.expect({ op: 'changed' }, true));
       pages.push(page(0, ['e', 'new', 1, 'string']));
       await untilSync();
       await holds({ a: 'listed', large: LARGE });
       await synced();
-      await client.expect({ op: 'changed' }, true);
+      await replaced;
       await holds({ e: 'new' });
       assert.equal((await client.must<Mirrored>(MIRRORED)).error, null);
 

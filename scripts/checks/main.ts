@@ -10,7 +10,8 @@ import { listNames, stagesOf } from './stages.ts';
 const STAGES_AT_ONCE = 2;
 
 const FAILURE_LINE = /\bFAIL|✖|Error\b|❯ .*:\d+/;
-const RECALLED_LINES = 6;
+const CONTEXT_LINES = 6;
+const RECALLED_LINES = 24;
 const RECALLED_WIDTH = 200;
 
 async function main(): Promise<void> {
@@ -56,9 +57,13 @@ async function runAndReport(stage: Stage): Promise<Outcome> {
   return outcome;
 }
 
-/** Repeats what failed at the end of the log, where a reader looks first. */
+/** Repeats what failed, and the lines that say why, at the end of the log. A cut log keeps its end. */
 function recall({ stage, output }: Outcome): void {
-  const lines = output.split('\n').filter((line) => FAILURE_LINE.test(line));
+  let failedAt = -Infinity;
+  const lines = output.split('\n').filter((line, at) => {
+    if (FAILURE_LINE.test(line)) failedAt = at;
+    return at - failedAt <= CONTEXT_LINES;
+  });
   const shown = [...new Set(lines.map((line) => line.trim().slice(0, RECALLED_WIDTH)))];
   process.stdout.write(`\nFAIL ${stage.name}\n`);
   for (const line of shown.slice(0, RECALLED_LINES)) process.stdout.write(`${indented(line)}\n`);

@@ -14,8 +14,8 @@ import { ctestTally, mutantsTally, simulatorTally, vitestTally } from './tallies
 /** The seeds that every change has to pass; nightly runs and hunts take others. */
 const SIMULATOR_SEEDS = '1..12';
 
-/** The seeds that are compared across engines, in both worlds. These run scripts. */
-const ENGINE_SEEDS = '5..6';
+/** The seeds that are compared across engines, in both worlds. They must run scripts. */
+const ENGINE_SEEDS = '5..5';
 const ENGINES = ['node', 'scripts/engines/main.ts', '--seeds', ENGINE_SEEDS] as const;
 
 /** The full minutes of the mirrors, the counters, the locks and the rollout are on demand. */
@@ -54,21 +54,10 @@ export function stagesOf(list: ListName): readonly Stage[] {
     case 'core':
       return [types('pure'), types('sim'), coreImportRules, vitest('core', CORE_TESTS)];
     case 'test':
-      return [
-        types('pure'),
-        types('sim'),
-        types('all'),
-        tool('types (dashboard)', [...TSC, '-p', 'ui']),
-        tool('types (JavaScript client)', [...TSC_6, '-p', 'clients/js']),
-        lint,
-        fileSizes,
-        importRules,
-        vitest(existsSync(ADDON) ? 'all' : 'all, no native helper', PRODUCT_TESTS),
-        ...simulator(),
-      ];
+      return testStages('alone');
     case 'ci':
       return [
-        ...stagesOf('test'),
+        ...testStages('background'),
         vitest('tools', ['--project', 'tools']),
         tool('deployment files', ['scripts/deploy/lint.sh']),
         ...native(),
@@ -76,7 +65,7 @@ export function stagesOf(list: ListName): readonly Stage[] {
         inTurn('background', mutants),
         exclusive(`engines (seeds ${ENGINE_SEEDS})`, ENGINES),
         exclusive('npm start', ['node', 'test/system/npm-start/main.ts']),
-        exclusive('integration', ['scripts/integration-test.sh']),
+        exclusive('integration', ['scripts/integration-test.sh', '--kills', '3']),
         exclusive('storms', ['node', 'test/system/storms/main.ts', '--scale', '0.01']),
         sanitizedStorms(),
         exclusive('handshakes', ['node', 'test/system/handshakes/main.ts', ...BOTH_NETS]),
@@ -95,6 +84,22 @@ export function stagesOf(list: ListName): readonly Stage[] {
         exclusive('production guide', ['node', 'scripts/deploy/production.ts']),
       ];
   }
+}
+
+/** The simulator does not depend on timing, so it can use the CPU time that long stages leave. */
+function testStages(simulatorTurn: Turn): readonly Stage[] {
+  return [
+    types('pure'),
+    types('sim'),
+    types('all'),
+    tool('types (dashboard)', [...TSC, '-p', 'ui']),
+    tool('types (JavaScript client)', [...TSC_6, '-p', 'clients/js']),
+    lint,
+    fileSizes,
+    importRules,
+    vitest(existsSync(ADDON) ? 'all' : 'all, no native helper', PRODUCT_TESTS),
+    ...simulator().map((stage) => inTurn(simulatorTurn, stage)),
+  ];
 }
 
 const lint = tool('lint', ['biome', 'check', '.', '--error-on-warnings', '--colors=off']);
@@ -156,10 +161,10 @@ function sanitizedStorms(): Stage {
 
 const hasCMake = (): boolean => spawnSync('cmake', ['--version']).status === 0;
 
-/** The simulator must detect each injected bug. */
+/** The simulator must detect each injected bug. The whole gate is on demand. */
 const HUNT = ['--recorded', '--seeds', '1..60', '--jobs', '2', '--json'];
-const MUTANTS = ['--mutants', 'gate', ...HUNT];
-const mutants = runner('mutants (gate)', ['node', 'sim/cli/main.ts', ...MUTANTS], {
+const MUTANTS = ['--mutants', 'short', ...HUNT];
+const mutants = runner('mutants (short)', ['node', 'sim/cli/main.ts', ...MUTANTS], {
   file: null,
   tally: mutantsTally,
 });

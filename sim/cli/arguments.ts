@@ -150,7 +150,7 @@ function newProgram(write: (text: string) => void): Command {
       'inject a known bug: run one seed, or hunt for a seed that kills it',
       asMutant,
     )
-    .option('--mutants <gate|tier1|all>', 'hunt many mutants and print a table', asMutants)
+    .option('--mutants <short|gate|tier1|all>', 'hunt many mutants and print a table', asMutants)
     .option('--recorded', 'in a hunt, try the recorded seeds first')
     .option('--record', 'in a hunt, record the seeds that kill')
     .option('--sweep <loss|slow>', "measure SWIM's false positives and detection time", asSweep)
@@ -314,6 +314,10 @@ function asMutants(text: string): readonly Mutant[] {
   const first = MUTANTS.filter(({ tier }) => tier === 1);
   if (text === 'tier1') return first;
   // What was killed once must be killed for ever.
-  if (text === 'gate') return first.filter(({ id }) => readKills(KILLS_FILE).has(id));
-  throw new InvalidArgumentError('Expected gate, tier1 or all.');
+  const kills = readKills(KILLS_FILE);
+  const gate = first.filter(({ id }) => kills.has(id));
+  if (text === 'gate') return gate;
+  if (text !== 'short') throw new InvalidArgumentError('Expected short, gate, tier1 or all.');
+  const byCheckers = Map.groupBy(gate, ({ expected }) => expected.join());
+  return [...byCheckers.values()].map((alike) => alike[0]!);
 }

@@ -131,6 +131,16 @@ describe('an invalid command line exits with 2', () => {
   });
 });
 
+test('the short list of mutants expects every set of checkers that the gate does, once', () => {
+  const checkersOf = (list: string): string[] => {
+    const { task } = parseRequest(['--mutants', list, '--seeds', '1..2']);
+    return task.kind === 'mutants' ? task.mutants.map(({ expected }) => expected.join()) : [];
+  };
+  const gate = checkersOf('gate');
+  expect(checkersOf('short')).toEqual([...new Set(gate)]);
+  expect(checkersOf('short').length).toBeLessThan(gate.length);
+});
+
 describe('the entry point', () => {
   const runProcess = (...args: readonly string[]) =>
     spawnSync(process.execPath, [MAIN, ...args], { encoding: 'utf8' });

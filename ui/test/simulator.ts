@@ -22,12 +22,12 @@ export function simulatorTests(site: Site): void {
     site.visit(async (page) => {
       await page.goto(site.url(1, 'simulator?seed=none'));
       await see(page, 'A seed is a whole number');
-      await page.getByLabel('Seed').fill('42');
+      await page.getByLabel('Seed').fill('1');
       await page.getByLabel('Nodes').selectOption('Nodes: 3');
       await button(page, 'Disks').click();
       await page.evaluate(RECORD_PROGRESS);
       await button(page, 'Run').click();
-      const flags = '--seed 42 --nodes 3 --faults net,process,clock,client,admin';
+      const flags = '--seed 1 --nodes 3 --faults net,process,clock,client,admin';
       const digest = /digest (\w{16})/.exec(await run('sim/cli/main.ts', ...flags.split(' ')))![1]!;
       await see(page, `npm run sim -- ${flags}`);
       assert(await page.getByText(digest).isVisible(), `the digest is not ${digest}`);

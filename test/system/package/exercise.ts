@@ -116,7 +116,7 @@ export async function exerciseSelfTest(installation: Installation, seeds?: numbe
   assert.match(said, new RegExp(`seeds: ${seeds ?? 20} passed, 0 failed\n\\d+ passed, 0 failed$`));
 }
 
-const SEED = ['--seed', '3'];
+const SEED = ['--seed', '1'];
 
 export const simulateInClone = async (): Promise<string> =>
   (await start(process.execPath, ['sim/cli/main.ts', ...SEED])).trim();

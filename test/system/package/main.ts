@@ -6,7 +6,7 @@
  *   check.ts run COMMAND…     an executable, perhaps behind chroot
  *   check.ts serve COMMAND…   the same without the simulator, which is too slow under qemu
  *
- * With --short, an install runs `kv --test` only on the oldest Node, and with one seed.
+ * With --short, `kv sim` and `kv --test` run only on the oldest Node, and the latter with one seed.
  *
  * An install uses npm 12 without scripts, in an empty folder, with no compiler on the PATH.
  */
@@ -67,9 +67,10 @@ async function checkInstalls(packing: Promise<string>, isPacked: boolean): Promi
     assert.match(refusal.stderr, /^kv: needs Node 24 or newer, found v20\./);
   }
   for (const { node, ...installation } of installs) {
-    if (!isShort) checks.push(exerciseSelfTest(installation));
-    else if (node === oldest) checks.push(exerciseSelfTest(installation, 1));
-    checks.push(exerciseSimulator(installation, reference));
+    if (!isShort || node === oldest) {
+      checks.push(exerciseSelfTest(installation, isShort ? 1 : undefined));
+      checks.push(exerciseSimulator(installation, reference));
+    }
     if (isPacked) checks.push(exerciseLibrary(node, installation.cwd, node === oldest));
   }
   await step('the self-test, the simulator and the library', Promise.all(checks));

@@ -12,6 +12,7 @@ import { frameCutter, type Request, readRequest, refusal, result } from './frame
 import { FakeSubscriber, type SubscriberRule } from './subscribers.ts';
 
 const HOST = '127.0.0.1';
+const PORT_ATTEMPTS = 100;
 const TYPED_REPLIES = 4;
 const HOME_BITS = 0xff00;
 const ASK = 'MEMBER\0\0\0\x04LIST';
@@ -64,12 +65,10 @@ export class ScriptedServer {
   static async open(backend: Backend): Promise<ScriptedServer> {
     const server = new ScriptedServer(backend);
     for (const node of NODES) {
-      const listener = net.createServer({ noDelay: true }, (socket) =>
-        server.#accept(node, socket),
-      );
-      await once(listener.listen(0, HOST), 'listening');
+      const listener = await listenOnNewPort();
+      listener.on('connection', (socket) => server.#accept(node, socket));
       server.#listeners.push(listener);
-      server.addresses.push(`${HOST}:${(listener.address() as net.AddressInfo).port}`);
+      server.addresses.push(`${HOST}:${portOf(listener)}`);
     }
     return server;
   }
@@ -184,6 +183,24 @@ export class ScriptedServer {
     demand(this.#payloads.get(name)?.equals(payload) ?? true, `two writes share sequence ${name}`);
     this.#payloads.set(name, payload);
   }
+}
+
+const portOf = (listener: net.Server): number => (listener.address() as net.AddressInfo).port;
+
+/** Clients of a finished script may still dial its ports, so no later script gets one of them. */
+const usedPorts = new Set<number>();
+
+async function listenOnNewPort(): Promise<net.Server> {
+  for (let attempt = 0; attempt < PORT_ATTEMPTS; attempt++) {
+    const listener = net.createServer({ noDelay: true });
+    await once(listener.listen(0, HOST), 'listening');
+    if (!usedPorts.has(portOf(listener))) {
+      usedPorts.add(portOf(listener));
+      return listener;
+    }
+    listener.close();
+  }
+  throw new Error('the scripts have used up the free ports; run fewer in one process');
 }
 
 async function answer(socket: net.Socket, fate: Fate, bytes: Buffer | null): Promise<void> {

@@ -65,7 +65,7 @@ export function stagesOf(list: ListName): readonly Stage[] {
         inTurn('background', mutants),
         exclusive(`engines (seeds ${ENGINE_SEEDS})`, ENGINES),
         exclusive('npm start', ['node', 'test/system/npm-start/main.ts']),
-        exclusive('integration', ['scripts/integration-test.sh', '--kills', '3']),
+        exclusive('integration', ['scripts/integration-test.sh']),
         exclusive('storms', ['node', 'test/system/storms/main.ts', '--scale', '0.01']),
         sanitizedStorms(),
         exclusive('handshakes', ['node', 'test/system/handshakes/main.ts', ...BOTH_NETS]),

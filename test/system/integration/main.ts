@@ -5,7 +5,6 @@
  *   --out DIR       keep history.jsonl, logs and data there. Default: a temporary folder that is
  *                   removed on success
  *   --seed N        seeds the clients' workload; timing is not deterministic
- *   --kills N       how often `kill` kills the leader. Default: 10
  *   --lock-seconds N  the least duration of each lock scenario. Default: 5
  *   --read-leases on|off  for all scenarios without an older release. Default: on for some
  *   --keep          keep the temporary folder
@@ -71,7 +70,6 @@ interface Options {
   readonly isKept: boolean;
   readonly seed: string;
   readonly lockMs: number;
-  readonly kills: number;
   /** The scenarios that run with read leases. */
   readonly leased: readonly Scenario[];
 }
@@ -84,7 +82,6 @@ function readOptions(argv: string[]): Options | string {
   if (seed === null) return `--seed is a number, not ${values.seed}`;
   const lockMs = Number(values['lock-seconds']) * 1000;
   if (!(lockMs > 0)) return `--lock-seconds is a positive number, not ${values['lock-seconds']}`;
-  if (!/^[1-9]\d*$/.test(values.kills)) return `--kills is a positive integer, not ${values.kills}`;
   const leases = values['read-leases'];
   if (![undefined, 'on', 'off'].includes(leases))
     return `--read-leases is on or off, not ${leases}`;
@@ -98,7 +95,7 @@ function readOptions(argv: string[]): Options | string {
   mkdirSync(folder, { recursive: true });
   const scenarios = SCENARIOS.filter(({ name }) => names.includes(name));
   const isKept = values.keep || values.out !== undefined;
-  return { scenarios, folder, isKept, seed, lockMs, kills: Number(values.kills), leased };
+  return { scenarios, folder, isKept, seed, lockMs, leased };
 }
 
 function parse(args: string[]) {
@@ -107,7 +104,6 @@ function parse(args: string[]) {
       only: { type: 'string' },
       out: { type: 'string' },
       seed: { type: 'string', default: '1' },
-      kills: { type: 'string', default: '10' },
       'lock-seconds': { type: 'string', default: '5' },
       'read-leases': { type: 'string' },
       keep: { type: 'boolean', default: false },
@@ -193,8 +189,7 @@ class Run {
     const programs = await prepare?.(folder);
     const cluster = await Cluster.boot({ name, folder }, name === 'proxied', programs);
     const load = new Load(cluster, this.#recorder, new Streams(this.#options.seed));
-    const { lockMs, kills } = this.#options;
-    const stage = { cluster, load, lockMs, kills };
+    const stage = { cluster, load, lockMs: this.#options.lockMs };
     this.#stages.set(name, stage);
     return stage;
   }

@@ -8,8 +8,6 @@ export interface Stage {
   readonly load: Load;
   /** The least duration of a lock scenario. */
   readonly lockMs: number;
-  /** How often the scenario `kill` kills the leader. */
-  readonly kills: number;
 }
 
 export interface Scenario {

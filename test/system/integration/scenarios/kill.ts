@@ -1,25 +1,24 @@
-/** kill −9 of the leader, several times in a row. */
+/** kill −9 of the leader, ten times in a row. */
 
 import { demand } from '../../harness/verdict.ts';
 import { Pulse } from '../pulse.ts';
 import { type Scenario, type Stage, seconds } from '../scenario.ts';
 
+const KILLS = 10;
 const LIMIT_MS = 2000;
-/** One kill in this many may take longer. */
-const LATE_ONE_IN = 10;
+const WITHIN_LIMIT_MIN = 9;
 const NEVER_OVER_MS = 5000;
 
 export const kill: Scenario = {
   name: 'kill',
-  about: 'kill -9 of the leader, several times in a row',
+  about: 'kill -9 of the leader, ten times in a row',
   cluster: 'direct',
   async run(stage) {
     const spans: number[] = [];
-    for (let round = 1; round <= stage.kills; round++) spans.push(await killOnce(stage, round));
-    const late = spans.filter((span) => span > LIMIT_MS).length;
-    const lateMax = Math.ceil(stage.kills / LATE_ONE_IN);
+    for (let round = 1; round <= KILLS; round++) spans.push(await killOnce(stage, round));
+    const inTime = spans.filter((span) => span <= LIMIT_MS).length;
     const all = spans.map(seconds).join(', ');
-    demand(late <= lateMax, `writes took over 2 s to resume ${late} times: ${all}`);
+    demand(inTime >= WITHIN_LIMIT_MIN, `writes resumed within 2 s only ${inTime} times: ${all}`);
     demand(Math.max(...spans) <= NEVER_OVER_MS, `writes took over 5 s to resume: ${all}`);
     return [`writes resumed after ${all} (at most ${seconds(Math.max(...spans))})`];
   },

@@ -95,8 +95,11 @@ export const TRANSACTIONS_LEVEL = 3;
 /** From this level on: commands as words, databases, and more (docs/protocol/commands.md). */
 export const COMMANDS_LEVEL = 4;
 
+/** Level 4 is released, so every later change to apply starts here (docs/protocol/commands.md). */
+export const LEVEL_5 = 5;
+
 /** A higher level needs a later version: see node/replication/feature-level.ts. */
-export const FEATURE_LEVEL_MAX = 4;
+export const FEATURE_LEVEL_MAX = 5;
 
 /** It is part of the format (rule 5). */
 export const SCRIPT_BUDGET_DEFAULT = 20_000_000;

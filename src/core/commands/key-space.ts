@@ -20,6 +20,8 @@ export interface StringKey {
 }
 
 export interface KeySpace {
+  /** The group's feature level. A new option or a changed result must depend on it. */
+  readonly level: number;
   /** The key that a word names. Null: it has another type. */
   string(args: Arguments, word: number): StringKey | null;
   /** A key of any type, only for `replace` and `remove`. */

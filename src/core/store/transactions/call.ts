@@ -43,6 +43,7 @@ export class StoreCall implements ScriptCall, KeySpace {
   /** A guard has failed. */
   skipsRest = false;
   clockMs = 0;
+  level = 0;
   /** The first request sets these two. */
   runner: ScriptRunner | null = null;
   wholeGroup: WholeGroup | null = null;

@@ -58,6 +58,7 @@ export function runWords(
   context.draft.begin(state, context.logTime);
   context.hasDatabases = true;
   call.begin(isRead ? ++call.reads : state.revision + state.logTime);
+  call.level = state.settings!.featureLevel;
   call.clockMs = Math.max(0, context.now - state.clockOffset);
   call.out.arena.reserve(RESULT_HEAD_BYTES);
   progress.begin(true);

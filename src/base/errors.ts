@@ -459,6 +459,16 @@ const BACKUPS = {
     'Reading or writing the file, folder or bucket failed.',
     'Check the space, the permissions and the connection, and run the command again.',
   ),
+  CREDENTIALS_EXPIRED: notApplied(
+    EXIT.NOT_AUTHORISED,
+    'The credentials for S3 have expired, and their source gives no new ones.',
+    'Start the command with new ones, or with a source that renews them (`--s3-credentials`).',
+  ),
+  BACKUP_COLD: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'A file that is needed is in cold storage, such as Glacier, and cannot be read now.',
+    'Have the store bring it back (`aws s3api restore-object`), and run the command again.',
+  ),
   BACKUP_NOT_FOUND: notApplied(
     EXIT.NOT_FOUND,
     'The place has no backup of that cluster, or none for that time.',

@@ -151,18 +151,29 @@ const list: Action = async (command, flags, progress) => {
 };
 
 const verify: Action = async (command, flags, progress) => {
-  let count = 0;
+  let [count, checked, passed] = [0, 0, 0];
   for (const archive of await archivesOf(command, flags)) {
-    const faults = await verifyArchive(archive, progress);
+    const cold = new Set<string>();
+    const faults = await verifyArchive(archive, progress, cold);
+    for (const name of cold) progress.print(`cold: ${escapeControls(archive.place.pathOf(name))}`);
     for (const gap of holesOf(archive).filter(({ isGap }) => isGap)) {
       progress.print(`gap: ${holeText(gap)}`);
     }
     for (const fault of faults) progress.print(`fault: ${escapeControls(fault)}`);
-    const files = `${countText(archive.fulls.length, 'snapshot')} and ${countText(archive.logs.length, 'log file')}`;
-    if (faults.length === 0) progress.print(`ok: cluster ${archive.id}, ${files}`);
+    const [fulls = 0, logs = 0] = [archive.fulls, archive.logs].map(
+      (files) => files.filter(({ name }) => !cold.has(name)).length,
+    );
+    const files = `${countText(fulls, 'snapshot')} and ${countText(logs, 'log file')}`;
+    const rest = cold.size === 0 ? '' : `; not checked: ${countText(cold.size, 'cold file')}`;
+    const isAllCold = cold.size > 0 && fulls + logs === 0;
+    if (faults.length === 0 && !isAllCold)
+      progress.print(`ok: cluster ${archive.id}, ${files}${rest}`);
     count += faults.length;
+    checked += fulls + logs;
+    passed += cold.size;
   }
   if (count > 0) throw new BackupError('BACKUP_DAMAGED', `found ${countText(count, 'fault')}`);
+  if (checked === 0 && passed > 0) throw new BackupError('BACKUP_COLD', 'no file could be checked');
 };
 
 const history: Action = async (command, flags, progress) => {

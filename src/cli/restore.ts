@@ -7,7 +7,7 @@ import { type Address, addressText } from '../client/address.ts';
 import { endpointsOf, routesOf } from '../client/endpoints.ts';
 import { type AccessFlags, accessOf, nodesOption, withAccess } from './access-flags.ts';
 import { addresses, databaseNumber, integerWithin, timeoutOption } from './arguments.ts';
-import { type Archive, findArchives } from './backup/archive.ts';
+import { type Archive, findArchives, isCold } from './backup/archive.ts';
 import { BackupError, expecting, runAction } from './backup/failure.ts';
 import {
   chooseArchive,
@@ -143,7 +143,11 @@ async function planOf(
     flags.match === undefined
       ? chooseArchive(archives, (it) => !isOwn(it), hasTime)
       : chooseArchive(archives, hasTime, isOwn);
-  return ms === null ? planLatest(archive) : planAt(archive, ms, flags.occurrence ?? null);
+  const plan = ms === null ? planLatest(archive) : planAt(archive, ms, flags.occurrence ?? null);
+  for (const { name } of archive.unreadable.filter(isCold)) {
+    progress.say(`note: passing over ${archive.place.pathOf(name)}, which is in cold storage`);
+  }
+  return plan;
 }
 
 function reportWhole(report: WholeReport | null, isDryRun: boolean, progress: Progress): void {

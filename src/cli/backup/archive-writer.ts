@@ -5,11 +5,19 @@
  * So a crash never leaves a head that promises a missing file.
  */
 import { buffer } from 'node:stream/consumers';
-import { type Archive, type Full, inOrder, type LogFile } from './archive.ts';
+import { type Archive, type Full, inOrder, isCold, type LogFile } from './archive.ts';
 import { BackupFile, FileWriter } from './file.ts';
 import type { Written } from './full.ts';
 import type { Piece } from './group-tail.ts';
-import { type GroupHead, type HeadManifest, headName, logName, type Mark } from './manifest.ts';
+import {
+  type GroupHead,
+  type HeadManifest,
+  headName,
+  isBaseName,
+  logName,
+  type Mark,
+  timeInName,
+} from './manifest.ts';
 import { stateIn } from './timeline.ts';
 
 /** Removals must not delay the next log file for long. */
@@ -104,16 +112,18 @@ export class ArchiveWriter {
 
   /** Drops what no restore to the last `keepMs` needs. Returns the number of files. */
   prune(keepMs: number): number {
-    const { fulls } = this.archive;
+    const { fulls, unreadable } = this.archive;
     const isOwn = ({ manifest }: Full): boolean => manifest.origin === 'follow';
     const oldest = fulls.findLast((it) => isOwn(it) && stateIn(it, 0).time <= this.time - keepMs);
     if (oldest === undefined) return 0;
     const bases = fulls.slice(0, fulls.indexOf(oldest)).filter(isOwn);
     const isOld = ({ group, index }: Pick<Mark, 'group' | 'index'>): boolean =>
       index < stateIn(oldest, group).index;
-    const names = [...bases, ...this.#logs.filter(isOld)].map(({ name }) => name);
+    const cold = this.#coldBases.filter(({ time }) => time! < timeInName(oldest.name)!);
+    const names = [...bases, ...cold, ...this.#logs.filter(isOld)].map(({ name }) => name);
     if (names.length === 0) return 0;
     for (const base of bases) fulls.splice(fulls.indexOf(base), 1);
+    for (const base of cold) unreadable.splice(unreadable.indexOf(base), 1);
     this.#logs = this.#logs.filter((log) => !isOld(log));
     for (const head of this.#groups) {
       const first = Math.max(head.first, stateIn(oldest, head.group).index);
@@ -123,6 +133,11 @@ export class ArchiveWriter {
     this.#unwanted = this.#unwanted.concat(names);
     this.#isChanged = true;
     return names.length;
+  }
+
+  /** Our snapshots that were in cold storage at the start. Only their names are known. */
+  get #coldBases() {
+    return this.archive.unreadable.filter((it) => isCold(it) && isBaseName(it.name));
   }
 
   async #pack({ log, entries }: NonNullable<Piece['file']>): Promise<Buffer> {
@@ -143,7 +158,7 @@ export class ArchiveWriter {
   async #storeHead(): Promise<void> {
     const { archive } = this;
     const own = archive.fulls.filter(({ manifest }) => manifest.origin === 'follow');
-    const bases = own.map(({ name }) => name);
+    const bases = [...this.#coldBases, ...own].map(({ name }) => name);
     const groups = [...this.#groups];
     const head: HeadManifest = { kind: 'head', cluster: this.#cluster, groups, bases };
     const writer = new FileWriter();

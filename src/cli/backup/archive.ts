@@ -8,6 +8,7 @@ import {
   type LogRange,
   rangeInName,
   shortId,
+  timeInName,
   timeOfFull,
 } from './manifest.ts';
 import { EXTENSION, type Location, type Place, type PlaceFile } from './place.ts';
@@ -21,7 +22,13 @@ export interface LogFile extends PlaceFile, LogRange {}
 export interface Unreadable {
   readonly name: string;
   readonly error: BackupError;
+  /** When it was begun. Null: unknown. */
+  readonly time: number | null;
 }
+
+/** Such a file is whole as far as we know, so it is no fault. */
+export const isCold = ({ error }: Pick<Unreadable, 'error'>): boolean =>
+  error.code === 'BACKUP_COLD';
 
 export interface Archive {
   readonly place: Place;
@@ -67,19 +74,24 @@ export async function readArchives({ place, file }: Location, prefix = ''): Prom
   const archives = new Map<string, Archive>();
   const archiveOf = (id: string): Archive =>
     archives.get(id) ?? archives.set(id, newArchive(place, id)).get(id)!;
-  const noting = (name: string) => (thrown: unknown) => {
-    archiveOf(idInName(name)).unreadable.push({ name, error: expecting('BACKUP_DAMAGED')(thrown) });
-    return null;
-  };
+  const noting =
+    ({ name, storedAt }: PlaceFile) =>
+    (thrown: unknown) => {
+      const error = expecting('BACKUP_DAMAGED', 'BACKUP_COLD')(thrown);
+      const time =
+        timeInName(name) ?? (isCold({ error }) && !isHead(name) ? storedAt : null) ?? null;
+      archiveOf(idInName(name)).unreadable.push({ name, error, time });
+      return null;
+    };
   const list = async () =>
     (await place.list(file ?? prefix)).filter(({ name }) =>
       file === null ? name.endsWith(EXTENSION) : name === file,
     );
   let files = await list();
   const heads = file === null ? files.filter(({ name }) => isHead(name)) : [];
-  for (const { name } of heads) {
-    const head = await BackupFile.readHead(place, name).catch(noting(name));
-    if (head !== null) archiveOf(idInName(name)).head = head;
+  for (const each of heads) {
+    const head = await BackupFile.readHead(place, each.name).catch(noting(each));
+    if (head !== null) archiveOf(idInName(each.name)).head = head;
   }
   // A head is written after the files that it names, so only a later listing has them all.
   if (heads.length > 0) files = await list();
@@ -89,7 +101,7 @@ export async function readArchives({ place, file }: Location, prefix = ''): Prom
     if (range !== null) archiveOf(idInName(each.name)).logs.push({ ...each, ...range });
     else if (file !== null || !isHead(each.name)) fulls.push(each);
   }
-  const open = (each: PlaceFile) => BackupFile.open(place, each, 'full').catch(noting(each.name));
+  const open = (each: PlaceFile) => BackupFile.open(place, each, 'full').catch(noting(each));
   for await (const full of inOrder(fulls, open)) {
     if (full !== null) archiveOf(shortId(full.manifest.cluster)).fulls.push(full);
   }
@@ -101,8 +113,9 @@ const byAge = ({ manifest: left }: Full, { manifest: right }: Full): number =>
   left.groups[0]!.time - right.groups[0]!.time;
 
 /** The last time by the clocks that the archive knows of. 0: none. */
-export function endOf({ fulls, head }: Archive): number {
+export function endOf({ fulls, head, unreadable }: Archive): number {
   const ends = (head?.groups ?? []).map(({ time, offset }) => time - offset);
+  for (const { time } of unreadable.filter(isCold)) ends.push(time ?? 0);
   return Math.max(0, ...ends, ...fulls.slice(-1).map(({ manifest }) => timeOfFull(manifest)));
 }
 
@@ -116,7 +129,7 @@ export async function findArchives(location: Location, cluster = ''): Promise<Ar
   throw new BackupError('BACKUP_NOT_FOUND', `there is no ${what} at ${path}`);
 }
 
-/** Throws BACKUP_DAMAGED. The whole file is checked before any entry is returned. */
+/** Throws BACKUP_DAMAGED or BACKUP_COLD. The whole file is checked before any entry is returned. */
 export async function readLog({ place, id }: Archive, file: LogFile) {
   const opened = await BackupFile.open(place, file, 'log');
   const { cluster, groups } = opened.manifest;

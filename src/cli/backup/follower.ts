@@ -213,8 +213,8 @@ export class Follower {
   }
 }
 
-/** A new cluster needs a new start, and one that has lost entries needs a new place. */
-const FINAL: readonly string[] = ['WRONG_CLUSTER', 'BACKUP_DIVERGED'];
+/** A new cluster or new credentials need a new start. A cluster that lost entries needs a new place. */
+const FINAL: readonly string[] = ['WRONG_CLUSTER', 'BACKUP_DIVERGED', 'CREDENTIALS_EXPIRED'];
 
 interface Start {
   readonly archive: Archive;

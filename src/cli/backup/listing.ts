@@ -2,7 +2,7 @@
 import type { OutputForm } from '../arguments.ts';
 import { escapeControls, printableJson } from '../client/quoting.ts';
 import { tableText } from '../output.ts';
-import type { Archive } from './archive.ts';
+import { type Archive, isCold } from './archive.ts';
 import { timeOfFull } from './manifest.ts';
 import { sizeText } from './progress.ts';
 import { timeText } from './time.ts';
@@ -10,7 +10,7 @@ import { holesOf, periodsOf } from './timeline.ts';
 
 interface Row {
   readonly cluster: string;
-  readonly kind: 'full' | 'recovered' | 'log' | 'gap' | 'missing' | 'damaged';
+  readonly kind: 'full' | 'recovered' | 'log' | 'gap' | 'missing' | 'damaged' | 'cold';
   readonly from: string | null;
   readonly to: string | null;
   readonly keys: number | null;
@@ -38,7 +38,10 @@ export function rowsOf(archive: Archive): Row[] {
     return row('log', from, to, { bytes: logs.reduce((sum, { bytes }) => sum + bytes, 0) });
   });
   const holes = holesOf(archive).map((it) => row(it.isGap ? 'gap' : 'missing', it.from, it.to));
-  const unreadable = archive.unreadable.map(({ name }) => row('damaged', 0, 0, { file: name }));
+  const unreadable = archive.unreadable.map((it) => {
+    const time = isCold(it) ? (it.time ?? 0) : 0;
+    return row(isCold(it) ? 'cold' : 'damaged', time, time, { file: it.name });
+  });
   const rows = [...unreadable, ...fulls, ...periods, ...holes];
   return rows.sort((left, right) => (left.from ?? '').localeCompare(right.from ?? ''));
 }

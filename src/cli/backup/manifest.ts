@@ -94,6 +94,9 @@ export function timeInName(name: string): number | null {
   return parts && Date.parse(`${parts[1]}-${parts[2]}-${parts[3]}:${parts[4]}:${parts[5]}`);
 }
 
+export const isBaseName = (name: string): boolean =>
+  name.startsWith('-base-', 12) && timeInName(name) !== null;
+
 export type LogRange = Omit<GroupLog, 'term' | 'quietUntil'>;
 
 /** The name says all that planning needs, so that a restore opens only the files that it replays. */

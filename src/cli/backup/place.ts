@@ -9,11 +9,13 @@ export const EXTENSION = '.apexkv';
 export interface PlaceFile {
   readonly name: string;
   readonly bytes: number;
+  /** By the clock of a bucket. It dates a file that cannot be read. */
+  readonly storedAt?: number | undefined;
 }
 
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
-/** Its methods throw PLACE_FAILED or BAD_PLACE. */
+/** Its methods throw PLACE_FAILED, BAD_PLACE or CREDENTIALS_EXPIRED, and `read` also BACKUP_COLD. */
 export interface Place {
   /** How messages name a file, or with '' the place. */
   pathOf(name: string): string;
@@ -23,6 +25,7 @@ export interface Place {
   read(name: string, from: number, to: number): Promise<Buffer | null>;
   /** The file appears whole and durable, or not at all. It replaces one of the same name. */
   write(name: string, chunks: Chunks): Promise<void>;
+  /** It succeeds if there is no such file. */
   remove(name: string): Promise<void>;
 }
 

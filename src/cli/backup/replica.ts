@@ -163,7 +163,9 @@ export async function replicaAt(archive: Archive, plan: GroupPlan, progress: Pro
   let replica: Replica | BackupError | null = null;
   for (const base of plan.bases) {
     if (replica !== null) progress.say(`note: ${replica.detail}; trying an older snapshot`);
-    replica = await loadFull(base, plan.group, progress).catch(expecting('BACKUP_DAMAGED'));
+    replica = await loadFull(base, plan.group, progress).catch(
+      expecting('BACKUP_DAMAGED', 'BACKUP_COLD'),
+    );
     if (replica instanceof Replica) break;
   }
   if (!(replica instanceof Replica)) throw replica;

@@ -4,9 +4,16 @@
  * A group's log files form *runs* without holes. A run can be restored from its first snapshot on.
  * Log time never goes back, but the clocks may have: then two log times had one time by the clocks.
  */
-import { type Archive, endOf, type Full, type LogFile } from './archive.ts';
+import {
+  type Archive,
+  endOf,
+  type Full,
+  isCold,
+  type LogFile,
+  type Unreadable,
+} from './archive.ts';
 import { BackupError } from './failure.ts';
-import { clockOf, headName, type LogRange, timeInName, timeOfFull } from './manifest.ts';
+import { clockOf, headName, type LogRange, timeOfFull } from './manifest.ts';
 import { timeText } from './time.ts';
 
 export interface Run {
@@ -146,9 +153,11 @@ export function faultsOf(archive: Archive): string[] {
   const { place, id, head, logs, fulls, unreadable } = archive;
   const present = new Set([...fulls, ...unreadable].map(({ name }) => name));
   const expected = head?.bases ?? (logs.length > 0 ? [headName(id)] : []);
-  const missingLogs = holesOf(archive).filter(({ isGap }) => !isGap);
+  // Only the head tells gaps from missing files.
+  const isHeadCold = unreadable.some((it) => isCold(it) && it.name === headName(id));
+  const missingLogs = holesOf(archive).filter(({ isGap }) => !isGap && !isHeadCold);
   return [
-    ...unreadable.map(({ error }) => error.detail),
+    ...unreadable.filter((it) => !isCold(it)).map(({ error }) => error.detail),
     ...expected.filter((it) => !present.has(it)).map((it) => `${place.pathOf(it)} is missing`),
     ...missingLogs.map((hole) => {
       const name = `${id}-log-${hole.group}-${`${hole.after}`.padStart(12, '0')}-*`;
@@ -188,10 +197,10 @@ export function planLatest(archive: Archive): Plan {
     plan = known.length === ends.length ? { archive, groups, time } : null;
   }
   const lacksHead = archive.head === null && archive.logs.length > 0;
-  const mayBeNewer = ({ name }: { name: string }): boolean =>
-    (timeInName(name) ?? Number.POSITIVE_INFINITY) > plan!.time;
+  const mayBeNewer = ({ time }: Unreadable): boolean =>
+    (time ?? Number.POSITIVE_INFINITY) > plan!.time;
   if (plan !== null && !lacksHead && !archive.unreadable.some(mayBeNewer)) return plan;
-  throw notCovered(archive, 'the latest state', faultsOf(archive));
+  throw notCovered(archive, 'the latest state', faultsOf(archive), coldBefore(archive, Infinity));
 }
 
 export function covers(archive: Archive, ms: number): boolean {
@@ -210,7 +219,12 @@ export function planAt(archive: Archive, ms: number, occurrence: number | null):
     const full = archive.fulls.findLast(({ manifest }) => timeOfFull(manifest) === ms);
     if (full !== undefined) return planOfFull(archive, full);
     const isLate = ms > endOf(archive);
-    throw notCovered(archive, timeText(ms), isLate ? [] : faultsOf(archive));
+    throw notCovered(
+      archive,
+      timeText(ms),
+      isLate ? [] : faultsOf(archive),
+      coldBefore(archive, ms),
+    );
   }
   const most = choices.reduce((all, own) => (own.length > all.length ? own : all));
   if (occurrence === null ? most.length > 1 : occurrence > most.length) throw ambiguity(ms, most);
@@ -234,7 +248,14 @@ function ambiguity(ms: number, stretches: readonly Stretch[]): BackupError {
   );
 }
 
-function notCovered(archive: Archive, what: string, faults: readonly string[]): BackupError {
+/** The last files in cold storage that may have a state from before `ms`. */
+function coldBefore({ unreadable }: Archive, ms: number): string[] {
+  const cold = unreadable.filter((it) => isCold(it) && (it.time ?? 0) <= ms);
+  cold.sort((left, right) => (left.time ?? ms) - (right.time ?? ms));
+  return cold.slice(-2).map(({ error }) => error.detail);
+}
+
+function notCovered(archive: Archive, what: string, faults: string[], cold: string[]): BackupError {
   const periods = periodsOf(archive);
   const points = archive.fulls
     .map(({ manifest }) => timeOfFull(manifest))
@@ -247,10 +268,9 @@ function notCovered(archive: Archive, what: string, faults: readonly string[]): 
   const parts = [
     `${what} cannot be restored`,
     ...causes,
+    ...cold,
     ...(choices.length > 0 ? [`--at takes ${choices.slice(-5).join(', ')}`] : []),
   ];
-  return new BackupError(
-    faults.length > 0 ? 'BACKUP_DAMAGED' : 'BACKUP_NOT_FOUND',
-    parts.join('; '),
-  );
+  const code = cold.length > 0 ? 'BACKUP_COLD' : 'BACKUP_NOT_FOUND';
+  return new BackupError(faults.length > 0 ? 'BACKUP_DAMAGED' : code, parts.join('; '));
 }

@@ -3,21 +3,31 @@
  *
  * Where the replay reaches a later snapshot, both must have the same state hash.
  */
-import { type Archive, type Full, inOrder, type LogFile, readLog } from './archive.ts';
+import { type Archive, type Full, inOrder, isCold, type LogFile, readLog } from './archive.ts';
 import { BackupError, expecting } from './failure.ts';
 import type { Progress } from './progress.ts';
 import { hashText, loadFull, type Replica, replay } from './replica.ts';
 import { faultsOf, groupsOf, logsIn, type Run, runsOf, stateIn } from './timeline.ts';
 
-/** Returns each fault once. */
-export async function verifyArchive(archive: Archive, progress: Progress): Promise<string[]> {
+/** Returns each fault once. `cold` gets the names of the files that are in cold storage. */
+export async function verifyArchive(
+  archive: Archive,
+  progress: Progress,
+  cold = new Set<string>(),
+): Promise<string[]> {
   const faults = new Set(faultsOf(archive));
-  const noting = (error: unknown): null => {
-    faults.add(expecting('BACKUP_DAMAGED')(error).detail);
-    return null;
-  };
+  for (const { name } of archive.unreadable.filter(isCold)) cold.add(name);
+  const noting =
+    ({ name }: { name: string }) =>
+    (thrown: unknown): null => {
+      const error = expecting('BACKUP_DAMAGED', 'BACKUP_COLD')(thrown);
+      if (isCold({ error })) cold.add(name);
+      else faults.add(error.detail);
+      return null;
+    };
   const intact = new Set<LogFile>();
-  const check = (file: LogFile) => readLog(archive, file).then(() => intact.add(file), noting);
+  const check = (file: LogFile) =>
+    readLog(archive, file).then(() => intact.add(file), noting(file));
   let done = 0;
   for await (const _ of inOrder(archive.logs, check)) {
     progress.show('checking the log files', ++done, archive.logs.length);
@@ -25,10 +35,10 @@ export async function verifyArchive(archive: Archive, progress: Progress): Promi
   for (const group of groupsOf(archive)) {
     const runs = runsOf(archive, group);
     for (const full of archive.fulls) {
-      const replica = await loadFull(full, group, progress).catch(noting);
+      const replica = await loadFull(full, group, progress).catch(noting(full));
       const run = runs.find(({ bases }) => bases.includes(full));
       if (replica === null || run === undefined) continue;
-      await replayToNext({ archive, run, intact, progress }, full, replica).catch(noting);
+      await replayToNext({ archive, run, intact, progress }, full, replica).catch(noting(full));
     }
   }
   return [...faults];

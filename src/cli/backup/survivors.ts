@@ -1,4 +1,5 @@
 /** `kv recover`: makes a backup from the most recent log of each group in some data directories. */
+import { useOf } from '../../runtime/disk/data-directory.ts';
 import { listText } from '../../runtime/groups/texts.ts';
 import { type Directory, directoriesIn, readDirectory, replicaOf } from './directory.ts';
 import { BackupError, expecting } from './failure.ts';
@@ -7,6 +8,10 @@ import type { Place } from './place.ts';
 import { Progress } from './progress.ts';
 import type { Replica } from './replica.ts';
 import { timeText } from './time.ts';
+
+const WHILE_RUNNING =
+  'A running node may take writes that this backup lacks. Stop it and run this again, ' +
+  'or use `kv backup create` if the cluster has a quorum';
 
 export interface Recovery {
   readonly paths: readonly string[];
@@ -60,6 +65,8 @@ function demandAll(directories: readonly Directory[], count: number): void {
 function usableIn(paths: readonly string[], progress: Progress): Directory[] {
   const directories: Directory[] = [];
   for (const path of paths) {
+    const use = useOf(path);
+    if (use !== null) progress.say(`warning: ${use}. ${WHILE_RUNNING}`);
     try {
       directories.push(readDirectory(path));
     } catch (error) {

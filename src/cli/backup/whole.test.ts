@@ -1,10 +1,13 @@
 import { expect, test, vi } from 'vitest';
-import { until } from '../../runtime/testing/cluster.ts';
+import { groupCountFor } from '../../core/router/ring.ts';
+import { openDataDirectory } from '../../runtime/disk/data-directory.ts';
+import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
+import { good, until } from '../../runtime/testing/cluster.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
 import { dump, EVERY_TYPE } from '../testing/every-type.ts';
 import { recover } from './survivors.ts';
 import { Target } from './target.ts';
-import { planLatest } from './timeline.ts';
+import { planAt, planLatest } from './timeline.ts';
 
 const boot = () => Promise.all([LoneNode.boot(), LoneNode.boot()]);
 const code = (name: string): unknown => expect.objectContaining({ code: name });
@@ -86,6 +89,74 @@ test('a setting comes from the backup only where the cluster has the default', a
   expect(changeSettings.mock.calls).toEqual([[{ scriptBudget: 200_000 }]]);
 });
 
+const MIB = 1024 * 1024;
+
+/** Returns the quota that a restore into that many groups asks for, and its note on it. */
+async function quotaAfter(
+  source: LoneNode,
+  groups: number,
+  quotaBytes = defaultQuotaBytes(groups),
+) {
+  const target = await LoneNode.boot({ groupCount: groupCountFor(groups), quotaBytes });
+  const progress = new Transcript();
+  const report = await target.restore(await source.backUp(), { progress, isDryRun: true });
+  return [report!.settings.quota, ...progress.lines.filter((line) => line.includes('quota'))];
+}
+
+test('12 groups share the quota of one, and one gets that of four', async () => {
+  const one = await LoneNode.boot({ quotaBytes: 2048 * MIB });
+  await one.run(...EVERY_TYPE);
+  expect(await quotaAfter(one, 12)).toEqual([
+    Math.ceil((2048 * MIB) / 12),
+    'note: the quota stays 2.0 GiB in all, 170.7 MiB for each of 12 groups',
+  ]);
+  expect(await quotaAfter(one, 2, 100 * MIB)).toEqual([
+    undefined,
+    'note: the quota goes from 2.0 GiB to 200.0 MiB in all, 100.0 MiB for each of 2 groups, because the cluster keeps its own',
+  ]);
+  const four = await LoneNode.boot({ groupCount: groupCountFor(4), quotaBytes: 100 * MIB });
+  expect(await quotaAfter(four, 1)).toEqual([400 * MIB, 'note: the quota stays 400.0 MiB in all']);
+});
+
+test.each([1, 2])('keys of %d groups that exceed a share raise the quota', async (groups) => {
+  const quotaBytes = (4 * MIB) / groups;
+  const source = await LoneNode.boot({ groupCount: groupCountFor(groups), quotaBytes });
+  for (const at of [1, 2, 3]) await source.run(['SET', `{tag}${at}`, 'x'.repeat(MIB / 2)]);
+  expect(await quotaAfter(source, 4)).toEqual([
+    2 * MIB,
+    'note: the quota goes from 4.0 MiB to 8.0 MiB in all, 2.0 MiB for each of 4 groups, because the fullest group needs 1.5 MiB',
+  ]);
+});
+
+test('a restore to an earlier moment names the users that return or change', async () => {
+  const [[source, target], place] = [await boot(), new MemoryPlace()];
+  const names = ['ann', 'bob', 'cat', 'dan'];
+  await source.run(...names.map((name) => `ACL SETUSER ${name} on nopass ~* +@read`), 'SET a 1');
+  const { time } = await source.backUp(place, 'early.apexkv');
+  await until(async () => (await new Target(source.client).status(0)).time > time);
+  await source.run('ACL DELUSER ann', 'ACL SETUSER bob off >new', 'ACL SETUSER cat -@read');
+  await source.run('ACL SETUSER eve', 'FLUSHALL');
+  await source.backUp(place, 'late.apexkv');
+  const notesOf = async (node: LoneNode): Promise<string[]> => {
+    const progress = new Transcript();
+    await node.restore(planAt(await archiveIn(place), time, null), { progress });
+    return progress.lines.filter((line) => line.includes('users'));
+  };
+  expect(await notesOf(target)).toEqual([
+    'note: users that the cluster lacks, and gets from the backup: ann, bob, cat, dan',
+    'note: users that were removed after that time, and return: ann',
+    'note: users that were changed after that time, and go back: bob (enabled, password), cat (rights)',
+    'note: users that were added after that time, and are left out: eve',
+  ]);
+  expect(await notesOf(source)).toEqual([
+    'note: users that the cluster lacks, and gets from the backup: ann',
+    'note: users of the cluster that the backup changes: bob (enabled, password), cat (rights)',
+  ]);
+  await target.run('FLUSHALL');
+  place.files.get('late.apexkv')![100]! ^= 1;
+  expect(await notesOf(target)).toEqual([expect.stringMatching(/later changes .* are unknown/)]);
+});
+
 test('a dry run, a cluster with keys and a small quota leave the cluster as it was', async () => {
   const [source, target] = [await LoneNode.boot(), await LoneNode.boot({ quotaBytes: 1000 })];
   await source.run('SET a 1');
@@ -150,4 +221,20 @@ test('recover makes a backup from a snapshot and the log after it', async () => 
   await recover({ paths: [source.path], progress: new Transcript(), destination });
   await target.restore(planLatest(await archiveIn(place)));
   expect(await dump(target.client)).toEqual(expected);
+});
+
+test('recover warns of a directory that a node holds, and leaves a free one free', async () => {
+  const source = await LoneNode.boot();
+  await source.client.close();
+  await source.stop();
+  const warnings = async (): Promise<string[]> => {
+    const progress = new Transcript();
+    await recover({ paths: [source.path], progress, destination: async () => null });
+    return progress.lines.filter((line) => line.startsWith('warning'));
+  };
+  const held = good(openDataDirectory(source.directory, 1));
+  expect(await warnings()).toEqual([expect.stringContaining(`in use by process ${process.pid}`)]);
+  held.release();
+  expect(await warnings()).toEqual([]);
+  good(openDataDirectory(source.directory, 1)).release();
 });

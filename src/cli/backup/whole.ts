@@ -6,23 +6,23 @@
  * Only one group of the backup is in memory at a time. Nothing is written before the first is.
  */
 import { randomBytes } from 'node:crypto';
-import { DEFAULT_USER, nameIn } from '../../core/access/record.ts';
-import { dataGroupCount, keyRing } from '../../core/router/ring.ts';
-import { DEFAULT_SETTINGS, QUOTA_BYTES_MAX } from '../../core/settings.ts';
+import { keyRing } from '../../core/router/ring.ts';
+import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP, type Settings } from '../../core/types.ts';
-import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { printable } from '../client/quoting.ts';
 import { endOf } from './archive.ts';
 import { itemsOf, notificationsOf, scriptsOf, usersOf } from './contents.ts';
 import { BackupError } from './failure.ts';
 import { Filler } from './fill.ts';
 import { type Progress, sizeText } from './progress.ts';
+import { chooseQuota } from './quota.ts';
 import { replicaAt } from './replica.ts';
 import type { GroupStatus, Target } from './target.ts';
 import { timeText } from './time.ts';
 import type { GroupPlan, Plan } from './timeline.ts';
+import { chooseUsers, latestUsers } from './users.ts';
 
 const EPOCH_MS = Date.UTC(2025, 0, 1);
 /** More than a group can use. A record's 52 bits last until 2094. */
@@ -115,6 +115,7 @@ class WholeRestore {
   /** By group of the target: what the keys so far count towards the quota. */
   readonly #bytes: number[];
   #users: string[] = [];
+  #latestUsers: string[] | null = null;
 
   constructor(job: WholeJob, status: GroupStatus, attempt: string) {
     this.#job = job;
@@ -125,7 +126,8 @@ class WholeRestore {
   }
 
   async fill(): Promise<void> {
-    const { plan, target, isDryRun } = this.#job;
+    const { plan, target, isDryRun, keepsUsers } = this.#job;
+    if (!keepsUsers) this.#latestUsers = await latestUsers(this.#job, this.#status.cluster);
     for (const group of plan.groups) await this.#fillFrom(group);
     if (isDryRun) return;
     for (let group = 0; group < this.#status.groups; group++) {
@@ -162,7 +164,8 @@ class WholeRestore {
     }
     const { time: now } = await this.#job.target.status(0);
     if (group.group === CATALOG_GROUP) {
-      this.report.settings = changeOf(this.#status, state.settings!);
+      const quota = await chooseQuota(this.#job, state, this.#status);
+      this.report.settings = changeOf(this.#status, state.settings!, quota);
       this.report.indexes = state.indexes.declared.length;
       const [own] = (await this.#job.target.write(0, [['NOTIFICATIONS', 'GET']]))!;
       if (`${own}` === '') this.report.notifications = notificationsOf(state);
@@ -235,26 +238,17 @@ class WholeRestore {
     }
   }
 
-  /** A restore never lets anonymous clients into a cluster that refuses them. */
   async #takeUsers(state: StoreState): Promise<void> {
-    const { target, keepsUsers, progress } = this.#job;
-    const lines = keepsUsers ? [] : usersOf(state);
-    const [own] = (await target.write(0, [['ACL', 'LIST']])) as Buffer[][];
-    const isOpen = (line: string): boolean => /^(user default|default \d+) on nopass /.test(line);
-    const staysClosed = !own!.some((line) => isOpen(`${line}`)) && lines.some(isOpen);
-    if (staysClosed)
-      progress.say('note: the user default stays as it is, so a login is still needed');
-    this.#users = lines.filter((line) => !staysClosed || nameIn(line) !== DEFAULT_USER);
+    if (this.#job.keepsUsers) return;
+    this.#users = await chooseUsers(this.#job, usersOf(state), this.#latestUsers);
     this.report.users = this.#users.length;
   }
 }
 
 /** A setting that the new cluster was given stays. One that has its default takes the backup's. */
-function changeOf(status: GroupStatus, old: Settings): SettingsChange {
-  const share = Math.max(1, dataGroupCount(old.groupCount) / dataGroupCount(status.groups));
-  const quota = Math.min(Math.ceil(old.quotaBytes * share), QUOTA_BYTES_MAX);
+function changeOf(status: GroupStatus, old: Settings, quota: number): SettingsChange {
   const rows = [
-    ['quota', defaultQuotaBytes(dataGroupCount(status.groups)), quota],
+    ['quota', status.quota, quota],
     ['durability', DEFAULT_SETTINGS.durability, old.durability],
     ['scriptBudget', DEFAULT_SETTINGS.scriptBudget, old.scriptBudget],
   ] as const;

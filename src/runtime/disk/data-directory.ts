@@ -48,6 +48,22 @@ export function openDataDirectory(walDirectory: string, id: number): DataDirecto
   }
 }
 
+/**
+ * Says that a node uses the directory, or that this is unknown. Null: none does. It changes no file,
+ * but holds a free lock for a moment, because SQLite has no other test.
+ */
+export function useOf(path: string): string | null {
+  const file = join(path, LOCK_FILE);
+  if (!fs.existsSync(file)) return null;
+  try {
+    const lock = takeLock(file);
+    lock?.close();
+    return lock === null ? `${path} is in use${describeOwner(path)}` : null;
+  } catch (error) {
+    return `${path} may be in use: its lock cannot be tested (${(error as Error).message})`;
+  }
+}
+
 /** Avoids `recursive`: Node retries forever where directories cannot be created (/proc). */
 function makeDirectory(path: string): void {
   const isThere = (): boolean =>

@@ -5,13 +5,13 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { isIP } from 'node:net';
-import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
 import type { AccessOptions } from '../../clients/js/apex_kv.mjs';
 import type { ErrorCode, Failure } from '../base/errors.ts';
 import type { Address } from './address.ts';
 import type { Endpoint } from './endpoints.ts';
 import { reasonOf } from './socket-error.ts';
+import { expectingHost } from './trust.ts';
 
 export interface TlsFiles {
   /** Null: the system's authorities. */
@@ -71,13 +71,7 @@ export const basicOf = (login: Login): string =>
 
 /** For `tls.connect` and `https.request`. Throws AccessError. */
 export function tlsOptionsOf(tls: TlsFiles, address: Address | Endpoint): ConnectionOptions {
-  const name = tls.serverName ?? hostNameOf(address);
-  return {
-    ...pemsOf(tls),
-    // The handshake cannot name an IP address, but a certificate can.
-    servername: isIP(name) === 0 ? name : '',
-    checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
-  };
+  return { ...pemsOf(tls), ...expectingHost(tls.serverName ?? hostNameOf(address)) };
 }
 
 /** An endpoint is one IP address of a name, and the certificate has the name. */
@@ -138,10 +132,7 @@ export function tlsFailureOf(error: NodeJS.ErrnoException): string | null {
     return 'it ended the handshake; does the node run with --tls?';
   }
   if (!TLS_CODE.test(code)) return null;
-  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
-    const names = (error as { cert?: { subjectaltname?: string } }).cert?.subjectaltname;
-    return `its certificate is for other names (${names ?? 'none'}); give one with --tls-server-name`;
-  }
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return `${message}; give one with --tls-server-name`;
   const isUnknown = /^UNABLE_TO_|SELF_SIGNED|SIGNATURE_FAILURE/.test(code);
   if (isUnknown) return `its certificate is from another authority; give that with --tls-ca`;
   return /:SSL routines:[^:]*:([^:]+)/.exec(message)?.[1] ?? reasonOf(error);

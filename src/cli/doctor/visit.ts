@@ -1,9 +1,9 @@
 /** What a machine learns from the members that it is to join: ports, TLS, clocks and versions. */
-import { X509Certificate } from 'node:crypto';
 import http from 'node:http';
 import https from 'node:https';
 import { basicOf, type Login } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
+import { expecting } from '../../client/trust.ts';
 import { allMembers } from '../../core/members.ts';
 import { FEATURE_LEVEL_MAX } from '../../core/settings.ts';
 import type { Configuration } from '../../core/types.ts';
@@ -153,13 +153,12 @@ function asPeer({ certificates: { set } }: NodeTls): https.RequestOptions {
     ca: [set.ca],
     cert: set.node.cert,
     key: set.node.key,
-    allowPartialTrustChain: true,
-    servername: PEER_SERVER_NAME,
-    checkServerIdentity: (_, { raw }) => {
-      const named = identitiesOf(new X509Certificate(raw));
-      if (named.some(({ kind, cluster }) => kind === 'node' && cluster === set.cluster)) return;
+    ...expecting(PEER_SERVER_NAME, (certificate) => {
+      const named = identitiesOf(certificate);
+      const fits = named.some(({ kind, cluster }) => kind === 'node' && cluster === set.cluster);
+      if (fits) return null;
       const theirs = identitiesText(named);
       return new Error(`its certificate names ${theirs}, not a node of ${set.cluster}`);
-    },
+    }),
   };
 }

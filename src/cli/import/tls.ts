@@ -5,6 +5,7 @@ import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import type { Command } from 'commander';
 import { EXIT } from '../../base/errors.ts';
 import { reasonOf } from '../../client/socket-error.ts';
+import { STRICT_TLS } from '../../client/trust.ts';
 import { TransferFailure } from '../transfer/failure.ts';
 
 export interface TlsFlags {
@@ -37,7 +38,9 @@ export function tlsOptionsOf(flags: TlsFlags, urlUsesTls: boolean): ConnectionOp
     if (stray === undefined) return null;
     throw usage(`--${stray} needs TLS. Begin the URL with rediss://, or add --tls.`);
   }
+  // Node's own check of the name stays: a Redis server's certificate often has only a common name.
   return {
+    ...STRICT_TLS,
     secureContext: contextOf(flags),
     ...(flags.sni === undefined ? {} : { servername: flags.sni }),
     ...(flags.insecure ? { rejectUnauthorized: false } : {}),
@@ -50,7 +53,7 @@ function contextOf(flags: TlsFlags) {
   const [cert] = read(flags, 'cert');
   const [key = cert] = read(flags, 'key');
   try {
-    return createSecureContext({ ca: ca.length > 0 ? ca : undefined, cert, key });
+    return createSecureContext({ ...STRICT_TLS, ca: ca.length > 0 ? ca : undefined, cert, key });
   } catch (error) {
     const remedy = 'They must name a certificate and its private key, without a passphrase.';
     throw usage(`cannot use --cert and --key (${reasonOf(error as Error)}). ${remedy}`);

@@ -1,7 +1,7 @@
 /** Connections to the peers' HTTP ports. With TLS, a peer's certificate must name that node. */
-import { X509Certificate } from 'node:crypto';
 import http from 'node:http';
 import https from 'node:https';
+import { expecting } from '../../client/trust.ts';
 import { identitiesOf, namesNode } from '../tls/identity.ts';
 import { type NodeTls, PEER_SERVER_NAME } from '../tls/node-tls.ts';
 
@@ -41,12 +41,10 @@ function secureAgent({ certificates: { set } }: NodeTls, node: number): https.Ag
   return new https.Agent({
     ...POOL,
     ca: [set.ca],
-    allowPartialTrustChain: true,
-    servername: PEER_SERVER_NAME,
-    checkServerIdentity: (_, { raw }) => {
-      const identities = identitiesOf(new X509Certificate(raw));
+    ...expecting(PEER_SERVER_NAME, (certificate) => {
+      const identities = identitiesOf(certificate);
       const fits = identities.some((one) => one.cluster === set.cluster && namesNode(one, node));
-      return fits ? undefined : new Error(`the certificate is not that of node ${node}`);
-    },
+      return fits ? null : new Error(`the certificate is not that of node ${node}`);
+    }),
   });
 }

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { EXIT } from '../base/errors.ts';
 import {
   type Authority,
+  hostsOf,
   type Issued,
   issue,
   keyPem,
@@ -61,14 +62,37 @@ export function issueOne(subject: Subject, flags: IssueFlags): Promise<void> {
     const { dir, days, out = dir, force } = flags;
     const authority = await readAuthority(dir);
     if (!force) demandNew(join(out, fileNameOf(subject)), 'Add --force to replace it');
-    await issueInto(out, authority, subject, days);
+    if (subject.kind === 'user') return void (await issueInto(out, authority, subject, days));
+    const name = `${fileNameOf(subject)}.crt`;
+    const old = [out, dir].map((folder) => join(folder, name)).find((path) => existsSync(path));
+    const had = old === undefined ? [] : await hostsIn(old, subject.hosts.length === 0);
+    const hosts = subject.hosts.length > 0 ? subject.hosts : had;
+    if (subject.kind === 'server' && hosts.length === 0) {
+      throw new BadFile({ path: join(out, name) }, 'it would have no name. Give them with --host');
+    }
+    const made = await issueInto(out, authority, { ...subject, hosts }, days);
+    const lost = had.filter((host) => !hostsOf(made).includes(host));
+    if (lost.length > 0) process.stderr.write(`note: --host leaves out ${lost.join(', ')}\n`);
   });
+}
+
+/** The names of an earlier certificate. A damaged one stops only a renewal that needs them. */
+async function hostsIn(path: string, areNeeded: boolean): Promise<string[]> {
+  try {
+    return hostsOf(certificatesIn(await readTlsFile(path))[0]!.toString());
+  } catch (error) {
+    if (!(error instanceof BadFile)) throw error;
+    if (!areNeeded) return [];
+    throw new BadFile({ path }, 'cannot read the names to keep. Give them with --host');
+  }
 }
 
 async function issueInto(folder: string, authority: Authority, subject: Subject, days: number) {
   const whole =
     subject.kind === 'node' ? { ...subject, hosts: [...subject.hosts, ...LOOPBACK] } : subject;
-  write(join(folder, fileNameOf(subject)), await issue(authority, whole, days));
+  const issued = await issue(authority, whole, days);
+  write(join(folder, fileNameOf(subject)), issued);
+  return issued.cert;
 }
 
 function fileNameOf(subject: Subject): string {

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { afterEach, expect, test, vi } from 'vitest';
@@ -22,6 +22,7 @@ async function kvTls(dir: string, line: string): Promise<string> {
     complaints += text;
     return true;
   });
+  vi.spyOn(process.stdout, 'on').mockReturnThis();
   const status = await runProgram(newProgram([tls]), ['tls', ...line.split(' '), '--dir', dir]);
   const exit = status ?? process.exitCode ?? 0;
   process.exitCode = undefined;
@@ -62,6 +63,31 @@ test('issue makes each kind, and renews only with --force', async () => {
   expect(await kvTls(dir, 'issue node 1 --force')).toBe('0');
   expect(certificateIn(dir, 'node-1').serialNumber).not.toBe(serialNumber);
   expect(await kvTls(dir, 'issue server --host kv:7001')).toContain('is not a host name');
+});
+
+test('a renewal keeps the names, and says which ones --host leaves out', async () => {
+  const dir = await testFolder();
+  await kvTls(dir, 'init --nodes kv1.example.com');
+  expect(await kvTls(dir, 'issue server')).toMatch(/^2 .*Give them with --host/);
+  await kvTls(dir, 'issue server --host kv.example.com,*.kv.svc,10.0.0.1,fd00::5');
+  await kvTls(dir, 'issue node * --host *.kv.svc');
+  for (const [what, name] of Object.entries({
+    'node 1': 'node-1',
+    'node *': 'node',
+    server: 'server',
+  })) {
+    const { subjectAltName, serialNumber } = certificateIn(dir, name);
+    expect(await kvTls(dir, `issue ${what} --force`)).toBe('0');
+    expect(await kvTls(dir, `issue ${what} --out ${dir}/next`)).toBe('0');
+    expect(certificateIn(dir, name).serialNumber).not.toBe(serialNumber);
+    expect(certificateIn(dir, name).subjectAltName).toBe(subjectAltName);
+    expect(certificateIn(`${dir}/next`, name).subjectAltName).toBe(subjectAltName);
+  }
+  const moved = 'issue node 1 --force --host kv9.example.com';
+  expect(await kvTls(dir, moved)).toBe('0 note: --host leaves out kv1.example.com');
+  writeFileSync(join(dir, 'node-1.crt'), 'damaged');
+  expect(await kvTls(dir, 'issue node 1 --force')).toMatch(/^2 .*Give them with --host/);
+  expect(await kvTls(dir, moved)).toBe('0');
 });
 
 function serveTls(line: string) {

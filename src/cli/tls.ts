@@ -9,6 +9,7 @@ import type { InitFlags, IssueFlags, ListedNode } from './tls-folder.ts';
 const DAYS_MAX = 36_500;
 const NODE = /^(\[[^\]]+\]|[^:]+)(?::\d+(?:\/\d+)?(?::(\d+))?)?$/;
 const LOCAL_NODES = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
+const KEPT = '(default: those of the old certificate)';
 
 const nodeId = integerWithin(1, NODE_ID_MAX);
 /** The library for certificates is loaded only when one is made. */
@@ -31,7 +32,11 @@ export function register(program: Command): void {
   withOutput(issue.command('node'))
     .description("make a node's certificate: node-ID.crt and node-ID.key")
     .argument('<id>', "the node's id, or * for node.crt, which all nodes can share", idOrAny)
-    .option('--host <names>', 'the names and addresses that clients use, besides loopback', hosts)
+    .option(
+      '--host <names>',
+      `the names and addresses that clients use, besides loopback ${KEPT}`,
+      hosts,
+    )
     .action(async (node: number | '*', flags: IssueFlags & { host?: string[] }) =>
       (await folder()).issueOne({ kind: 'node', node, hosts: flags.host ?? [] }, flags),
     );
@@ -43,9 +48,9 @@ export function register(program: Command): void {
     );
   withOutput(issue.command('server'))
     .description('make a certificate for --tls-public-cert: server.crt and server.key')
-    .requiredOption('--host <names>', 'the names and addresses that clients use', hosts)
-    .action(async (flags: IssueFlags & { host: string[] }) =>
-      (await folder()).issueOne({ kind: 'server', hosts: flags.host }, flags),
+    .option('--host <names>', `the names and addresses that clients use ${KEPT}`, hosts)
+    .action(async (flags: IssueFlags & { host?: string[] }) =>
+      (await folder()).issueOne({ kind: 'server', hosts: flags.host ?? [] }, flags),
     );
 }
 

@@ -77,6 +77,15 @@ export async function issue(authority: Authority, subject: Subject, days: number
   return { cert: pemOf(certificate), key: keyPem(KeyObject.from(keys.privateKey)) };
 }
 
+/** The host names and addresses of a certificate in PEM, in the form that `issue` takes. */
+export function hostsOf(cert: string): string[] {
+  const extension = new x509.X509Certificate(cert).getExtension(
+    x509.SubjectAlternativeNameExtension,
+  );
+  const names = extension?.names.items ?? [];
+  return names.filter(({ type }) => type === 'dns' || type === 'ip').map(({ value }) => value);
+}
+
 export const keyPem = (key: KeyObject): string =>
   key.export({ type: 'pkcs8', format: 'pem' }).toString();
 

@@ -4,17 +4,36 @@
  * 1. Content is compared, not times or inodes: Kubernetes swaps a symbolic link.
  * 2. An invalid set never replaces a valid one. It is reported when it is found twice, because a
  *    certificate and its key are not written at the same instant.
+ * 3. A bad file keeps out only what depends on it. So a removed authority goes at once, even if
+ *    the public certificate has expired.
  */
-import { createHash } from 'node:crypto';
 import { type Failure, failure } from '../../base/errors.ts';
 import type { DaemonLog } from '../log/log.ts';
 import { BadFile, type TlsFile } from './pem.ts';
-import { checkedSet, type Holder, readFiles, type TlsFiles, type TlsSet } from './set.ts';
+import {
+  checkedSet,
+  type Holder,
+  isSamePart,
+  type Part,
+  readFiles,
+  type TlsFiles,
+  type TlsSet,
+} from './set.ts';
 
 const LOOK_EVERY_MS = 2000;
 const DAY_MS = 86_400_000;
 /** The alert in deploy/prometheus has the same limit. */
 const WARN_BELOW_DAYS = 14;
+/** Which parts to take from the disk, in the order to try them. The authorities matter most. */
+const CHOICES: readonly (readonly Part[])[] = [
+  ['node', 'public', 'ca'],
+  ['node', 'ca'],
+  ['public', 'ca'],
+  ['ca'],
+  ['node', 'public'],
+  ['node'],
+  ['public'],
+];
 
 export interface CertificateSources {
   readonly files: TlsFiles;
@@ -33,17 +52,15 @@ export class Certificates {
   readonly #listeners: (() => void)[] = [];
   readonly #timer: NodeJS.Timeout;
   #set: TlsSet;
-  #digest: string;
   #reading: Promise<void> | null = null;
   #failedLooks = 0;
-  /** Why the files on disk are not in use; null: they are. */
+  /** Why a file on disk is not in use; null: all are. */
   problem: string | null = null;
   reloads = 0;
 
   private constructor(sources: CertificateSources, files: TlsFiles<TlsFile>) {
     this.#sources = sources;
     this.#set = checkedSet(files, sources.holder, new Date());
-    this.#digest = digestOf(files);
     this.#timer = setInterval(() => this.#reading ?? this.#read(false), LOOK_EVERY_MS).unref();
     this.#report('tls.loaded');
   }
@@ -72,20 +89,16 @@ export class Certificates {
     return [...this.#set.warnings, ...ending, ...kept];
   }
 
-  /** A chain lasts as long as its first certificate to expire. */
   lifetimes(): Lifetime[] {
-    const { node, public: shown, authority } = this.#set;
-    const own = authority === null ? null : { path: this.#sources.files.ca!, chain: [authority] };
+    const { node, public: shown, authority, ends } = this.#set;
     const all = [
-      ['node', node],
-      ['public', shown],
-      ['authority', own],
+      ['node', node.path, ends.node],
+      ['public', shown?.path, ends.public],
+      ['authority', this.#sources.files.ca, authority && +authority.validToDate],
     ] as const;
-    return all.flatMap(([certificate, held]) => {
-      if (held === null) return [];
-      const end = Math.min(...held.chain.map(({ validToDate }) => +validToDate));
-      return [{ certificate, path: held.path, daysLeft: (end - Date.now()) / DAY_MS }];
-    });
+    return all.flatMap(([certificate, path, end]) =>
+      end === null ? [] : [{ certificate, path: path!, daysLeft: (end - Date.now()) / DAY_MS }],
+    );
   }
 
   /** `listener` runs after `set` has changed. */
@@ -105,8 +118,13 @@ export class Certificates {
   }
 
   #read(isAsked: boolean): Promise<void> {
-    this.#reading = readFiles(this.#sources.files)
-      .then((files) => this.#adopt(files, isAsked))
+    const problems = new Set<string>();
+    const keepOld = ({ message }: Error): TlsFiles<TlsFile> => {
+      problems.add(message);
+      return this.#set.files;
+    };
+    this.#reading = readFiles(this.#sources.files, keepOld)
+      .then((files) => this.#adopt(files, problems, isAsked))
       .catch((error: Error) => this.#failed(error.message, isAsked))
       .finally(() => {
         this.#reading = null;
@@ -114,24 +132,41 @@ export class Certificates {
     return this.#reading;
   }
 
-  #adopt(files: TlsFiles<TlsFile>, isAsked: boolean): void {
-    const digest = digestOf(files);
-    const set = digest === this.#digest ? null : this.#successor(files);
-    this.problem = null;
-    this.#failedLooks = 0;
-    if (set === null) {
-      if (isAsked) this.#report('tls.unchanged');
+  #adopt(files: TlsFiles<TlsFile>, problems: Set<string>, isAsked: boolean): void {
+    const set = this.#bestSet(files, problems);
+    const [problem] = problems;
+    if (problem !== undefined) this.#failed(problem, isAsked);
+    else {
+      this.problem = null;
+      this.#failedLooks = 0;
+    }
+    if (set === this.#set) {
+      if (isAsked && problem === undefined) this.#report('tls.unchanged');
       return;
     }
     this.#set = set;
-    this.#digest = digest;
     this.reloads++;
     this.#report('tls.reloaded');
     for (const listener of this.#listeners) listener();
   }
 
+  /** Rule 3. It adds to `problems` why it has not taken all files. */
+  #bestSet(files: TlsFiles<TlsFile>, problems: Set<string>): TlsSet {
+    const old = this.#set.files;
+    for (const parts of CHOICES) {
+      if (parts.every((part) => isSamePart(part, files, old))) continue;
+      const taken = Object.fromEntries(parts.map((part) => [part, files[part]]));
+      try {
+        return this.#successor({ ...old, ...taken });
+      } catch (error) {
+        problems.add((error as Error).message);
+      }
+    }
+    return this.#set;
+  }
+
   #successor(files: TlsFiles<TlsFile>): TlsSet {
-    const set = checkedSet(files, this.#sources.holder, new Date());
+    const set = checkedSet(files, this.#sources.holder, new Date(), this.#set);
     const { cluster } = this.#set;
     if (cluster === null || set.cluster === cluster) return set;
     const named = set.cluster === null ? 'no cluster' : `the cluster ${set.cluster}`;
@@ -143,7 +178,10 @@ export class Certificates {
     if (!isAsked && (!isSettled || this.problem !== null)) return;
     this.problem = problem;
     const line = { component: 'net', event: 'tls.reload-failed', code: 'BAD_CERTIFICATE' } as const;
-    this.#sources.log.error(line, `BAD_CERTIFICATE: ${problem}. The old certificates stay in use`);
+    this.#sources.log.error(
+      line,
+      `BAD_CERTIFICATE: ${problem}. The old certificates stay in use in its place`,
+    );
   }
 
   #report(event: string): void {
@@ -157,12 +195,4 @@ export class Certificates {
     );
     for (const text of this.warnings) log.warn({ component: 'net', event: 'node.warning' }, text);
   }
-}
-
-function digestOf({ node, public: shown, ca }: TlsFiles<TlsFile>): string {
-  const hash = createHash('sha256');
-  for (const file of [node.cert, node.key, shown?.cert, shown?.key, ca]) {
-    hash.update(`${file?.bytes.length}:`).update(file?.bytes ?? '');
-  }
-  return hash.digest('hex');
 }

@@ -126,7 +126,9 @@ export class NodeTls {
   /** Whether today's authorities vouch for a handshake that was accepted earlier. */
   isTrusted({ chain: [leaf, ...others] }: Handshake): boolean {
     if (leaf === undefined) return true;
-    return authorityOf(chainFrom(leaf, others), this.certificates.set.authorities) !== null;
+    const now = new Date();
+    const chain = chainFrom(leaf, others, now);
+    return authorityOf(chain, this.certificates.set.authorities, now) !== null;
   }
 
   connections(kind: ConnectionKind, isEncrypted: boolean): number {

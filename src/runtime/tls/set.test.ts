@@ -70,6 +70,12 @@ describe.skipIf(spawnSync('openssl', ['version']).status !== 0)('files from open
     openssl('ecparam -name prime256v1 -out parameters.pem');
     openssl('pkcs12 -export -in ec.crt -inkey ec.key -passout pass: -out all.p12');
     write('chain.crt', read('ec.crt') + read('middle.crt'));
+    // An earlier root has signed the root and the intermediate too, for 5 days.
+    make('old', 20, P256);
+    for (const name of ['root', 'middle']) {
+      const signed = `-CA old.crt -CAkey old.key -days 5 -out cross-${name}.crt`;
+      openssl(`req -x509 -key ${name}.key -subj /CN=${name} ${signed}`);
+    }
   });
   afterAll(() => removeDirectory(folder));
 
@@ -160,6 +166,30 @@ describe.skipIf(spawnSync('openssl', ['version']).status !== 0)('files from open
     ['it is not a regular file', () => ({ ca: '.' })],
   ])('%s', async (message, given) => {
     await expect(load(given())).rejects.toThrow(message);
+  });
+
+  test.each([
+    ['ec middle cross-root', 'root'],
+    ['ec cross-middle middle', 'root'],
+    ['ec cross-middle', 'middle'],
+  ])('%s needs no expired cross-signature if %s is trusted', async (names, trusted) => {
+    const cert = write(
+      'g',
+      names.replace(/(\S+) ?/g, (_, name) => read(`${name}.crt`)),
+    );
+    const { node, warnings } = await load({ cert, ca: `${trusted}.crt`, inDays: 10 });
+    expect([node.cert, warnings]).toEqual([read(trusted === 'root' ? 'chain.crt' : 'ec.crt'), []]);
+  });
+
+  test('a cross-signature limits the lifetime only where it is needed', async () => {
+    const cert = write('h', read('chain.crt') + read('cross-root.crt'));
+    const daysLeft = async (ca: string) =>
+      Math.round(((await load({ cert, ca })).ends.node - Date.now()) / DAY_MS);
+    expect([await daysLeft('root.crt'), await daysLeft('old.crt')]).toEqual([30, 5]);
+    const late = { cert, ca: 'old.crt', inDays: 10 };
+    await expect(load(late)).rejects.toThrow('h: the issuer "CN=root" expired at');
+    const { warnings } = await load({ ...late, hasPeers: false });
+    expect(warnings).toEqual([expect.stringMatching(/"CN=root" expired at .* is not sent/)]);
   });
 
   test('a lone node needs no URI, and is warned of a host that its certificate lacks', async () => {

@@ -1,8 +1,8 @@
 /** A node's certificates, keys and authorities, checked against each other and against its flags. */
 import type { X509Certificate } from 'node:crypto';
-import { isIP } from 'node:net';
 import { createSecureContext } from 'node:tls';
-import { authorityOf, chainFrom, nameText } from './chain.ts';
+import { namesHost } from '../../client/trust.ts';
+import { authorityOf, chainFrom, isInDate, linksTo, nameText } from './chain.ts';
 import { identitiesOf, identitiesText, namesNode } from './identity.ts';
 import { BadFile, certificatesIn, keyIn, readTlsFile, type TlsFile } from './pem.ts';
 
@@ -35,9 +35,13 @@ export interface Credential {
   readonly key: string;
   readonly path: string;
   readonly chain: readonly X509Certificate[];
+  /** Why the file's next issuer is not in `chain`. Null: there is none. */
+  readonly leftOut: string | null;
 }
 
 export interface TlsSet {
+  /** What it was made from. */
+  readonly files: TlsFiles<TlsFile>;
   readonly node: Credential;
   readonly public: Credential | null;
   /** Clean PEM of `authorities`. Each is trusted, whether it is a root or not. */
@@ -47,41 +51,80 @@ export interface TlsSet {
   readonly authority: X509Certificate | null;
   /** From the node's URI; null: a lone node's certificate has none. */
   readonly cluster: string | null;
+  /** When the first certificate expires that `node` needs, and the same for `public`. */
+  readonly ends: { readonly node: number; readonly public: number | null };
   readonly warnings: readonly string[];
 }
 
-/** Throws BadFile. */
-export async function readFiles(paths: TlsFiles): Promise<TlsFiles<TlsFile>> {
-  const readPair = async ({ cert, key }: Pair<string>): Promise<Pair<TlsFile>> => ({
-    cert: await readTlsFile(cert),
-    key: await readTlsFile(key),
-  });
+/** The parts of a set that can be replaced on their own. */
+export type Part = keyof TlsFiles;
+
+const readPair = async ({ cert, key }: Pair<string>): Promise<Pair<TlsFile>> => ({
+  cert: await readTlsFile(cert),
+  key: await readTlsFile(key),
+});
+
+/** Throws BadFile, or asks `instead` for a part that cannot be read. */
+export async function readFiles(
+  paths: TlsFiles,
+  instead = (error: Error): TlsFiles<TlsFile> => {
+    throw error;
+  },
+): Promise<TlsFiles<TlsFile>> {
+  const { node, public: shown, ca } = paths;
   return {
-    node: await readPair(paths.node),
-    public: paths.public === null ? null : await readPair(paths.public),
-    ca: paths.ca === null ? null : await readTlsFile(paths.ca),
+    node: await readPair(node).catch((error) => instead(error).node),
+    public: shown && (await readPair(shown).catch((error) => instead(error).public)),
+    ca: ca === null ? null : await readTlsFile(ca).catch((error) => instead(error).ca),
   };
 }
 
-/** Throws BadFile. */
-export function checkedSet(files: TlsFiles<TlsFile>, holder: Holder, now: Date): TlsSet {
-  const node = credentialOf(files.node, now);
-  const shown = files.public === null ? null : credentialOf(files.public, now);
+export function isSamePart(part: Part, left: TlsFiles<TlsFile>, right: TlsFiles<TlsFile>): boolean {
+  const [one, other] = [left[part], right[part]];
+  if (one === null || other === null) return one === other;
+  const contents = (it: TlsFile | Pair<TlsFile>): Buffer[] =>
+    'bytes' in it ? [it.bytes] : [it.cert.bytes, it.key.bytes];
+  return contents(one).every((bytes, at) => bytes.equals(contents(other)[at]!));
+}
+
+/**
+ * Throws BadFile. What is `inUse` already is not checked for its dates again: it would stay in use
+ * anyway, and must not keep another file out.
+ */
+export function checkedSet(
+  files: TlsFiles<TlsFile>,
+  holder: Holder,
+  now: Date,
+  inUse: TlsSet | null = null,
+): TlsSet {
+  const kept = (part: 'node' | 'public'): Credential | null =>
+    inUse !== null && isSamePart(part, files, inUse.files) ? inUse[part] : null;
+  const node = kept('node') ?? credentialOf(files.node, now);
+  const shown = files.public && (kept('public') ?? credentialOf(files.public, now));
   const authorities = files.ca === null ? [] : certificatesIn(files.ca);
-  const authority = authorityOf(node.chain, authorities);
+  const authority = authorityOf(node.chain, authorities, now);
   const cluster = clusterOf(node, holder);
-  if (authority !== null) checkDates(files.ca!, authority, 'the authority', now);
+  const isAsBefore = node === inUse?.node && `${authority}` === `${inUse.authority}`;
+  const fault = authority === null || isAsBefore ? null : dateFault(authority, 'authority', now);
+  if (fault !== null) throw new BadFile(files.ca!, fault);
   if (holder.hasPeers) {
     checkUsage(node, 'clientAuth');
     if (authority === null) throw unknownIssuer(node, files.ca);
   }
-  const warnings = [hostWarning(shown ?? node, holder.advertised)];
+  const warnings = [
+    hostWarning(shown ?? node, holder.advertised),
+    ...[node, shown].map((one) => one && issuerWarning(one, authorities, now)),
+  ].filter((warning) => warning !== null);
   if (cluster === null && files.ca !== null) {
     warnings.push(`${node.path} has no apex-kv:// URI, so no certificate can log a user in`);
   }
   const ca = authorities.join('');
-  const given = warnings.filter((warning) => warning !== null);
-  return { node, public: shown, ca, authorities, authority, cluster, warnings: given };
+  const endOf = ({ chain }: Credential): number => {
+    const needed = linksTo(authorityOf(chain, authorities, now), chain);
+    return Math.min(...needed.map(({ validToDate }) => +validToDate));
+  };
+  const ends = { node: endOf(node), public: shown && endOf(shown) };
+  return { files, node, public: shown, ca, authorities, authority, cluster, ends, warnings };
 }
 
 function credentialOf(files: Pair<TlsFile>, now: Date): Credential {
@@ -92,12 +135,15 @@ function credentialOf(files: Pair<TlsFile>, now: Date): Credential {
   if (leaf === undefined) {
     throw new BadFile(files.key, `the key does not belong to the certificate in ${path}`);
   }
-  const chain = chainFrom(leaf, certificates);
-  for (const link of chain) {
-    checkDates(files.cert, link, link === leaf ? 'the certificate' : 'the issuer', now);
-  }
+  const fault = dateFault(leaf, 'certificate', now);
+  if (fault !== null) throw new BadFile(files.cert, fault);
+  // An issuer that is out of date helps nobody, and the other side may have a path without it.
+  const whole = chainFrom(leaf, certificates, now);
+  const stale = whole.find((link) => !isInDate(link, now));
+  const chain = stale === undefined ? whole : whole.slice(0, whole.indexOf(stale));
+  const leftOut = stale === undefined ? null : dateFault(stale, 'issuer', now);
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
-  const credential = { cert: chain.join(''), key, path, chain };
+  const credential = { cert: chain.join(''), key, path, chain, leftOut };
   checkUsage(credential, 'serverAuth');
   try {
     createSecureContext({ cert: credential.cert, key, ciphers: CIPHERS });
@@ -111,13 +157,13 @@ function credentialOf(files: Pair<TlsFile>, now: Date): Credential {
 /** For TLS 1.2: forward secrecy and AEAD only. Level 2 refuses RSA below 2048 bits, and SHA-1. */
 export const CIPHERS = 'ECDHE+AESGCM:ECDHE+CHACHA20:@SECLEVEL=2';
 
-function checkDates(file: TlsFile, certificate: X509Certificate, role: string, now: Date): void {
+function dateFault(certificate: X509Certificate, role: string, now: Date): string | null {
+  if (isInDate(certificate, now)) return null;
   const { subject, validFromDate, validToDate } = certificate;
-  const name = `${role} ${nameText(subject)}`;
-  if (now > validToDate) throw new BadFile(file, `${name} expired at ${validToDate.toISOString()}`);
-  if (now >= validFromDate) return;
+  const name = `the ${role} ${nameText(subject)}`;
+  if (now > validToDate) return `${name} expired at ${validToDate.toISOString()}`;
   const dates = `${validFromDate.toISOString()}, and this machine's clock says ${now.toISOString()}`;
-  throw new BadFile(file, `${name} is not valid before ${dates}`);
+  return `${name} is not valid before ${dates}`;
 }
 
 function checkUsage(credential: Credential, usage: keyof typeof USAGES): void {
@@ -141,15 +187,23 @@ function clusterOf(credential: Credential, { node, hasPeers }: Holder): string |
 }
 
 function unknownIssuer(node: Credential, ca: TlsFile | null): BadFile {
+  if (node.leftOut !== null) return new BadFile(node, node.leftOut);
   const issuer = nameText(node.chain.at(-1)!.issuer);
   const cause = `its issuer ${issuer} is not among the authorities in ${ca?.path ?? '--tls-ca'}`;
   return new BadFile(node, `${cause}. Add it there, or append the intermediate certificates here`);
 }
 
-export function isValidFor({ chain }: Credential, host: string): boolean {
-  const leaf = chain[0]!;
-  const match = isIP(host) > 0 ? leaf.checkIP(host) : leaf.checkHost(host, { subject: 'never' });
-  return match !== undefined;
+export const isValidFor = ({ chain }: Credential, host: string): boolean =>
+  namesHost(chain[0]!, host);
+
+/** Only a warning: a node does not know which authorities its clients trust. */
+function issuerWarning(
+  { path, chain, leftOut }: Credential,
+  authorities: readonly X509Certificate[],
+  now: Date,
+): string | null {
+  if (leftOut === null || authorityOf(chain, authorities, now) !== null) return null;
+  return `${path}: ${leftOut}. It is not sent, so clients that need it will refuse this node`;
 }
 
 /** Only a warning: a client may be told to expect another name. */

@@ -274,7 +274,7 @@ const SECURITY = {
   ),
   AUTH_FAILED: notApplied(
     EXIT.NOT_AUTHORISED,
-    'The password is wrong, or the user does not exist or is disabled.',
+    'The password is wrong, or the user does not exist or is disabled. Spaces in a password file count.',
     'Check the name and the password. An admin sets a new one with `kv user passwd`.',
   ),
   FORBIDDEN: notApplied(

@@ -75,8 +75,19 @@ export async function accessOf(
   if (tls !== null) pemsOf(tls);
   const { APEX_PASSWORD = '' } = environment;
   const login = await loginOf(given('user'), given('passwordFile'), APEX_PASSWORD);
-  if (login !== null) passwordOf(login);
+  if (login !== null) notedPassword(login);
   return { tls, login };
+}
+
+/** For a command's first reading of a password. Spaces around one in a file are seldom meant. */
+export function notedPassword(login: Login): string {
+  const password = passwordOf(login);
+  const where = /\s$/.test(password) ? 'ends in' : /^\s/.test(password) ? 'begins with' : null;
+  if (where !== null && 'passwordFile' in login) {
+    const text = `the password in ${login.passwordFile} ${where} spaces, which are a part of it`;
+    process.stderr.write(`note: ${text}\n`);
+  }
+  return password;
 }
 
 function tlsOf(given: (name: Name) => string | null): TlsFiles | null {

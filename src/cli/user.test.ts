@@ -56,6 +56,55 @@ async function ask(login: { user: string; password: string } | null, ...words: s
   return textOf(await connection.call(...words).finally(() => connection.close()));
 }
 
+test('a user has scripts only while it has keys, and a revoke says what remains', async () => {
+  const password = /^0 (\S+)/.exec(await kv('add probe --generate'))![1]!;
+  const asProbe = (line: string) => ask({ user: 'probe', password }, ...line.split('|'));
+  const hasScripts = async () => {
+    const replies = [await asProbe('EVAL|return 1|0'), await asProbe('SCRIPT|FLUSH')];
+    return replies.map((reply) => !`${reply}`.startsWith('NOPERM'));
+  };
+  expect(await hasScripts()).toEqual([false, false]);
+  expect([await asProbe('PING'), await asProbe('INFO|replication')]).toEqual([
+    'PONG',
+    expect.stringContaining('role:'),
+  ]);
+  await kv('grant probe --read a: --channel news');
+  expect(await hasScripts()).toEqual([true, true]);
+  expect(await kv('revoke probe --read a:')).toContain('probe still has: channels &news*;');
+  expect(await hasScripts()).toEqual([false, false]);
+  await kv('grant probe --admin');
+  expect(await kv('revoke probe --admin')).toBe(
+    '0 revoked the rights of user probe\n' +
+      'probe still has: keys ~*; channels &news* &*; commands +@all -@admin\n' +
+      'That allows FLUSHALL. To take all keys too: kv user revoke probe --all\n',
+  );
+  expect(await kv('revoke probe --all')).toContain('probe has no keys or channels left');
+  expect([await asProbe('FLUSHALL'), await hasScripts()]).toEqual([
+    expect.stringMatching(/^NOPERM/),
+    [false, false],
+  ]);
+});
+
+test.each([
+  ['', '-@all'],
+  ['--channel news', '-@all +@pubsub'],
+  ['--backup', '-@all +@read +@backup'],
+  ['--read a:', '+@all -@admin'],
+  ['--admin', '+@all'],
+])('a user who is added with "%s" has the commands %s', async (flags, commands) => {
+  await kv(`add new --no-password ${flags}`.trim());
+  expect(/^new\t.*\t(.*)$/m.exec(await kv('list -o raw'))![1]).toBe(commands);
+  await kv('remove new');
+});
+
+test('a password file that ends in spaces is pointed out, when it is set and when it is used', async () => {
+  const file = join(directory, 'padded');
+  writeFileSync(file, 'secret  \n');
+  const note = `note: the password in ${file} ends in spaces, which are a part of it\n`;
+  expect(await kv(`list --user probe --password-file ${file}`)).toContain(`7 ${note}AUTH_FAILED`);
+  expect(await kv(`passwd probe --new-password-file ${file}`)).toContain(`0 ${note}set the`);
+});
+
 test('an operator closes a cluster, changes rights and passwords, and recovers a lost one', async () => {
   const file = join(directory, 'password');
   writeFileSync(file, '\ufeffp\u00e4ss word\r\n');

@@ -4,20 +4,22 @@ import { EXIT } from '../base/errors.ts';
 import { AccessError } from '../client/access.ts';
 import type { Address } from '../client/address.ts';
 import { DEFAULT_USER, isUserName } from '../core/access/record.ts';
-import { ALL_COMMANDS, RIGHT } from '../core/access/rights.ts';
-import { type Account, applyRule, PASSWORDS_MAX } from '../core/access/rules.ts';
+import { RIGHT } from '../core/access/rights.ts';
+import { type Account, PASSWORDS_MAX } from '../core/access/rules.ts';
 import { type AccessFlags, accessOf, nodesOption, withAccess } from './access-flags.ts';
 import { type OutputForm, outputOption, timeoutOption } from './arguments.ts';
 import { exitOnClosedStdout } from './output.ts';
 import { AdminLinks } from './user/cluster.ts';
 import {
+  changedBy,
+  firstRules,
   type GrantFlags,
   grantRules,
   namesRights,
   revokeRules,
   withGrants,
 } from './user/grants.ts';
-import { type Accounts, accountsText, readAccounts } from './user/listing.ts';
+import { type Accounts, accountsText, readAccounts, remainsText } from './user/listing.ts';
 import { localLogin, newPassword, type PasswordFlags, withNewPassword } from './user/secrets.ts';
 
 const TIMEOUT_MS = 10_000;
@@ -37,6 +39,8 @@ interface Change {
   readonly rules: readonly string[] | null;
   readonly done: string;
   readonly password?: string | null;
+  /** Lines to print after it. */
+  readonly remarks?: string;
 }
 
 /** `account` is the user as it is now. Only `add` gets none. */
@@ -96,9 +100,9 @@ const setting = (password: string | null): string[] =>
   password === null ? [] : [`>${Buffer.from(password).toString('latin1')}`];
 
 const add: Plan = async (name, flags) => {
-  const rights = grantRules(flags, ALL_COMMANDS & ~RIGHT.ADMIN);
+  const rights = firstRules(flags);
   const password = await newPassword(name, flags);
-  const rules = ['on', ...setting(password), '+@all', '-@admin', ...rights];
+  const rules = ['on', ...setting(password), ...rights];
   return { rules, password, done: 'added' };
 };
 
@@ -119,14 +123,16 @@ function needRights(flags: Flags): void {
   if (!namesRights(flags)) throw new AccessError('BAD_FLAG', 'name a right, such as --read PREFIX');
 }
 
-const grant: Plan = (_, flags, { classes }) => {
+const grant: Plan = (_, flags, account) => {
   needRights(flags);
-  return { rules: grantRules(flags, classes), done: 'granted the rights to' };
+  return { rules: grantRules(flags, account), done: 'granted the rights to' };
 };
 
-const revoke: Plan = (_, flags) => {
+const revoke: Plan = (name, flags, account) => {
   needRights(flags);
-  return { rules: revokeRules(flags), done: 'revoked the rights of' };
+  const rules = revokeRules(flags, account);
+  const remarks = remainsText(name, changedBy(rules, account));
+  return { rules, done: 'revoked the rights of', remarks };
 };
 
 async function withLinks(flags: Flags, use: (links: AdminLinks) => Promise<void>): Promise<void> {
@@ -158,12 +164,13 @@ const change = (name: string, flags: Flags, plan: Plan): Promise<void> =>
   withLinks(flags, async (links) => {
     const accounts = await readAccounts(links);
     if (accounts.has(name) === (plan === add)) refuse(name, accounts);
-    const { rules, done, password } = await plan(name, flags, accounts.get(name)!);
+    const { rules, done, password, remarks = '' } = await plan(name, flags, accounts.get(name)!);
     if (flags.force !== true && plan !== add) await guard(links, accounts, name, rules);
     const words = rules === null ? ['DELUSER', name] : ['SETUSER', name, ...rules];
     const late = await links.change(['ACL', ...words]);
     if (flags.generate === true) process.stdout.write(`${password}\n`);
-    (flags.generate === true ? process.stderr : process.stdout).write(`${done} user ${name}\n`);
+    const out = flags.generate === true ? process.stderr : process.stdout;
+    out.write(`${done} user ${name}\n${remarks}`);
     // The local secret opens only one node.
     const unasked = flags.local === undefined ? links.missing : [];
     for (const node of unasked) process.stderr.write(`note: could not ask ${node}\n`);
@@ -184,8 +191,7 @@ const isAdmin = ({ isEnabled, classes }: Account): boolean =>
 /** Refuses a change that locks the admins out, or that only seems to close the cluster. */
 async function guard(links: AdminLinks, all: Accounts, name: string, rules: Change['rules']) {
   const before = all.get(name)!;
-  const after = { ...before, isEnabled: before.isEnabled && rules !== null };
-  for (const rule of rules ?? []) applyRule(after, rule);
+  const after = changedBy(rules ?? ['off'], before);
   const hasOther = [...all].some(([other, account]) => other !== name && isAdmin(account));
   if (isAdmin(before) && !isAdmin(after) && !hasOther) {
     const advice = 'run kv user add NAME --admin first, or use --force';

@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { AccessError } from '../../client/access.ts';
 import { escapePattern, RIGHT } from '../../core/access/rights.ts';
+import { type Account, accountOf, applyRule } from '../../core/access/rules.ts';
 import { databaseNumber } from '../arguments.ts';
 
 export interface GrantFlags {
@@ -46,13 +47,23 @@ function nameRules({ read = [], write = [], readWrite = [], channel = [], db }: 
   return [...keys, ...channel.map((pattern) => `&${pattern}`)];
 }
 
-/** `classes`: the commands that the user has. Those that the new rights need are added. */
-export function grantRules(flags: GrantFlags, classes: number): string[] {
+const namesKeys = ({ read, write, readWrite, all }: GrantFlags): boolean =>
+  (read ?? write ?? readWrite ?? all) !== undefined;
+
+/** A user with keys gets the commands of a program. Any other gets only what its rights need. */
+export function firstRules(flags: GrantFlags): string[] {
+  const commands = namesKeys(flags) ? ['+@all', '-@admin'] : [];
+  return [...commands, ...grantRules(flags, accountOf(commands)!)];
+}
+
+/** Adds the commands that the new rights need. Scripts come with the first keys. */
+export function grantRules(flags: GrantFlags, { classes, keys }: Account): string[] {
   const { read, write, readWrite, channel, all, backup, admin } = flags;
   const needs = [
     [read ?? readWrite ?? all ?? backup, RIGHT.READ, '+@read'],
     [write ?? readWrite ?? all, RIGHT.WRITE, '+@write'],
     [channel ?? all, RIGHT.PUBSUB, '+@pubsub'],
+    [keys.length === 0 && namesKeys(flags) ? true : undefined, RIGHT.SCRIPTING, '+@scripting'],
     [backup, RIGHT.BACKUP, '+@backup'],
     [admin, RIGHT.ADMIN, '+@all'],
   ] as const;
@@ -61,7 +72,22 @@ export function grantRules(flags: GrantFlags, classes: number): string[] {
   return [...nameRules(flags), ...everything, ...lacking.map(([, , rule]) => rule)];
 }
 
-export function revokeRules(flags: GrantFlags): string[] {
+/** The account as the rules leave it. */
+export function changedBy(rules: readonly string[], account: Account): Account {
+  const after = { ...account };
+  for (const rule of rules) applyRule(after, rule);
+  return after;
+}
+
+/** Scripts go with the last keys: SCRIPT FLUSH needs no key, and hits every other user. */
+export function revokeRules(flags: GrantFlags, account: Account): string[] {
+  const rules = namedRevokes(flags);
+  const { keys, classes } = changedBy(rules, account);
+  const losesAll = namesKeys(flags) && keys.length === 0 && (classes & RIGHT.ADMIN) === 0;
+  return losesAll ? [...rules, '-@scripting'] : rules;
+}
+
+function namedRevokes(flags: GrantFlags): string[] {
   return [
     ...nameRules(flags).map((rule) => `-${rule}`),
     ...(flags.all === true ? ['resetkeys', 'resetchannels'] : []),
@@ -70,4 +96,4 @@ export function revokeRules(flags: GrantFlags): string[] {
   ];
 }
 
-export const namesRights = (flags: GrantFlags): boolean => revokeRules(flags).length > 0;
+export const namesRights = (flags: GrantFlags): boolean => namedRevokes(flags).length > 0;

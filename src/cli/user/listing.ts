@@ -1,11 +1,12 @@
 /** The users as ACL LIST has them, and as `kv user list` prints them. */
-import { RIGHT } from '../../core/access/rights.ts';
+import { ACCESS, EVERY_DATABASE, RIGHT } from '../../core/access/rights.ts';
 import {
   type Account,
   accountOf,
   channelRule,
   commandRules,
   keyRule,
+  rightsOf,
 } from '../../core/access/rules.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import type { OutputForm } from '../arguments.ts';
@@ -68,4 +69,19 @@ export function accountsText(accounts: Accounts, form: OutputForm): string {
     case 'jsonl':
       return rows.map((row) => `${printableJson(row)}\n`).join('');
   }
+}
+
+/** What a user may still do after a revoke. */
+export function remainsText(name: string, account: Account): string {
+  const { keys, channels, commands, admin, backup } = rowOf([name, account]);
+  const lists = Object.entries({ keys, channels })
+    .filter(([, rules]) => rules.length > 0)
+    .map(([title, rules]) => `${title} ${escapeControls(rules.join(' '))}`);
+  const held = [...(admin ? ['admin'] : []), ...(backup ? ['backup'] : []), ...lists];
+  if (held.length === 0) return `${name} has no keys or channels left\n`;
+  const text = `${name} still has: ${held.join('; ')}; commands ${commands.join(' ')}\n`;
+  const rights = rightsOf(account);
+  const mayFlush = rights.has(RIGHT.FLUSH) && rights.allowsKeys(ACCESS.WRITE, EVERY_DATABASE, '');
+  if (!mayFlush) return text;
+  return `${text}That allows FLUSHALL. To take all keys too: kv user revoke ${name} --all\n`;
 }

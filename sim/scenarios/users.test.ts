@@ -6,6 +6,8 @@ import {
   nextMessage,
   readPeerFrame,
 } from '../../src/core/protocol/peer-frame.ts';
+import { REQUEST } from '../../src/core/protocol/wire.ts';
+import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { hashOf } from '../world/passwords.ts';
 import { startScenario } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
@@ -82,6 +84,58 @@ test.each<[string, (it: Setting) => void, (it: Setting) => void]>([
   expect(stranger.ask('SET k stolen')).toEqual([error('NOAUTH')]);
   expect(at(follower).ask('AUTH admin pw', 'GET k')).toEqual([OK, '$-1\r\n']);
   expect(admin.ask('GET k')).toEqual(['$-1\r\n']);
+});
+
+test.each([1, 4])('an emptied node admits nobody before a peer reaches it (%i groups)', (count) => {
+  const settings = { ...DEFAULT_SETTINGS, groupCount: count };
+  const { scenario, follower, at, close } = start({ settings });
+  close();
+  scenario.converge();
+  scenario.isolate(follower);
+  scenario.replaceDisk(follower);
+  const isRefused = () => {
+    for (const line of ['MONITOR', 'CLIENT LIST', 'SLOWLOG GET', 'CONFIG RESETSTAT', 'GET k']) {
+      expect(at(follower).ask(line), line).toEqual([NO_VERDICT]);
+    }
+    for (const line of ['AUTH admin pw', 'AUTH default pw', 'HELLO 3 AUTH admin pw']) {
+      expect(at(follower).ask(line), line).toEqual([NO_VERDICT]);
+    }
+    const native = scenario.client(follower);
+    native.send(REQUEST.AUTH, 'admin', 'pw');
+    expect(native.answer()?.code).toBe('UNAVAILABLE');
+  };
+  scenario.pass(1000);
+  isRefused();
+  scenario.powerCycle([follower]);
+  scenario.pass(1000);
+  isRefused();
+  scenario.heal();
+  const { users } = scenario.state(follower).connections.logins;
+  scenario.until(() => users.isKnown, { stepUs: 100 });
+  expect(at(follower).ask('MONITOR', 'AUTH admin pw')).toEqual([error('NOAUTH'), OK]);
+});
+
+test("an emptied node does not take the first admin's password, which may have changed", () => {
+  const firstUsers = `admin 0 on #${hashOf('first')} ~* &* +@all\ndefault 0 off -@all`;
+  const scenario = startScenario(3, { firstUsers }, { clients: 0 });
+  scenario.converge();
+  scenario.isolate(3);
+  scenario.replaceDisk(3);
+  scenario.pass(1000);
+  expect(new ScriptedRedisClient(scenario, 3).ask('AUTH admin first')).toEqual([NO_VERDICT]);
+});
+
+test('a node of a new cluster answers PING, and admits all as soon as it has the settings', () => {
+  const scenario = startScenario(3, {}, { clients: 0 });
+  scenario.isolate(3);
+  scenario.pass(1000);
+  const client = new ScriptedRedisClient(scenario, 3);
+  expect(client.ask('PING')).toEqual(['+PONG\r\n']);
+  scenario.heal();
+  scenario.until(() => scenario.state(3).ring !== null, { stepUs: 100 });
+  expect(scenario.state(3).connections.logins.users.isKnown).toBe(true);
+  scenario.converge();
+  expect(client.ask('SET k v', 'MONITOR')).toEqual([OK, OK]);
 });
 
 test.each(['restarted', 'was cut off'])('a node that %s drops the requests that waited', (how) => {

@@ -105,7 +105,9 @@ export class Gate {
   logIn(login: Login, nameBytes: Uint8Array, password: Uint8Array): ErrorCode | 'wait' | null {
     const { users } = this;
     const name = latin1(nameBytes.subarray(0, NAME_BYTES_MAX));
-    if (name === DEFAULT_USER && users.anonymous !== null) return this.logOut(login);
+    // A node that has seen no users yet cannot know whether `default` needs its password.
+    const isOpen = users.anonymous !== null && (users.isKnown || users.revision > 0);
+    if (name === DEFAULT_USER && isOpen) return this.logOut(login);
     if (!users.isKnown && name !== LOCAL_ADMIN) return 'UNAVAILABLE';
     const found = users.find(name);
     const user = found?.isEnabled === true ? found : null;

@@ -126,13 +126,23 @@ function serve(node: NodeState): void {
     isEmpty: hasNoHistory(node),
   });
   checkOwnMembership(node);
-  node.userWatch.hasPendingChange ||= isStillJoining(node);
+  const { userWatch, roster } = node;
+  userWatch.lacksCatalog = lacksCatalog(node);
+  const isJoining = !roster.mayForm && roster.standing !== 'removed' && !isInCatalogGroup(node);
+  userWatch.hasPendingChange ||= isJoining;
 }
 
-/** Such a node has not seen the whole catalog, and no peer need have told it that there are users. */
-function isStillJoining(node: NodeState): boolean {
-  const { mayForm, standing } = node.roster;
-  if (mayForm || standing === 'removed') return false;
+/**
+ * Such a node has not seen the whole catalog, and no peer need have told it that there are users.
+ * An emptied node cannot tell its cluster from a new one.
+ */
+function lacksCatalog(node: NodeState): boolean {
+  const group = findGroup(node, CATALOG_GROUP);
+  if (group === null || group.rebuild !== null) return true;
+  return node.roster.standing !== 'removed' && !isInCatalogGroup(node);
+}
+
+function isInCatalogGroup(node: NodeState): boolean {
   const raft = findGroup(node, CATALOG_GROUP)?.raft;
-  return raft === undefined || !includesMember(allMembers(currentConfiguration(raft)), node.self!);
+  return raft !== undefined && includesMember(allMembers(currentConfiguration(raft)), node.self!);
 }

@@ -5,7 +5,8 @@
  * have missed a change admits nobody. That is so
  *
  * 1. until the boot has loaded the snapshot,
- * 2. until it has caught up, if it is joining or its log held a change of users at the boot, and
+ * 2. until it has caught up, if at the boot its log held a change of users, or it lacked the
+ *    catalog: it is joining or empty, or its snapshot is damaged, and
  * 3. while it knows a leader but is far behind it, or has not caught up since it found one.
  *
  * Rule 3 holds only if this node or a peer has users, so a cluster without them is not affected.
@@ -40,6 +41,8 @@ export interface UserWatch {
   exist: boolean;
   /** Rule 2. */
   hasPendingChange: boolean;
+  /** Rule 2 as well, but nothing shows that there are users: the cluster may be a new one. */
+  lacksCatalog: boolean;
   isCaughtUp: boolean;
   /** When a leader was last known, and when one was found after a long time without. */
   leaderAt: Millis;
@@ -51,6 +54,7 @@ export const newUserWatch = (): UserWatch => ({
   changes: 0,
   exist: false,
   hasPendingChange: false,
+  lacksCatalog: false,
   isCaughtUp: false,
   leaderAt: 0 as Millis,
   foundAt: null,
@@ -67,7 +71,7 @@ export function doubtUsers(node: NodeState): void {
 
 /** Whether a node that doubts its users has had a record of them, and only needs to catch up. */
 export const mayHoldRequests = ({ userWatch, connections }: NodeState): boolean =>
-  !userWatch.hasPendingChange && connections.logins.users.revision > 0;
+  !userWatch.hasPendingChange && !userWatch.lacksCatalog && connections.logins.users.revision > 0;
 
 /** After apply. */
 export function followUsers(node: NodeState): void {
@@ -120,12 +124,14 @@ function noteProgress(node: NodeState, group: Group): void {
   // A goal is replaced only once it is reached.
   const { index, since } = freshness.goal;
   watch.isCaughtUp = store.appliedIndex >= index || (since ?? 0) > watch.foundAt;
-  if (watch.isCaughtUp) watch.hasPendingChange = false;
+  if (!watch.isCaughtUp) return;
+  watch.hasPendingChange = false;
+  watch.lacksCatalog = false;
 }
 
 function knowsUsers(node: NodeState): boolean {
   const { userWatch: watch, now } = node;
-  if (watch.hasPendingChange) return false;
+  if (watch.hasPendingChange || watch.lacksCatalog) return false;
   const group = watch.exist ? findGroup(node, CATALOG_GROUP) : null;
   // Other groups can have a leader before group 0 has reached this node.
   if (group === null) return !watch.exist;

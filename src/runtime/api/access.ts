@@ -56,9 +56,9 @@ export class Gate {
   }
 
   async admitUser(request: IncomingMessage, rule: Rule): Promise<Caller | Answer> {
-    const caller = await this.#callers.identify(request);
-    if ('code' in caller) return denial(caller, request);
     const { needs } = rule;
+    const caller = await this.#callers.identify(request, needs !== 'user');
+    if ('code' in caller) return denial(caller, request);
     const isPrivate = needs !== 'user' && needs !== 'settings';
     const reason = isPrivate ? this.#whyForbidden(request, caller, rule) : null;
     if (reason !== null) return refusal(403, 'HTTP_FORBIDDEN', reason);

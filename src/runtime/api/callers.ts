@@ -55,10 +55,15 @@ export class Callers {
     return userWatch.exist || userWatch.hasPendingChange || config.firstUsers !== '';
   }
 
-  async identify(request: IncomingMessage): Promise<Caller | Failure> {
+  /**
+   * A node that knows no users and has no sign of any may be a new one. It shows its figures, so that
+   * an operator sees why no cluster forms, but nothing that `isPrivate`.
+   */
+  async identify(request: IncomingMessage, isPrivate = false): Promise<Caller | Failure> {
     const { [TOKEN_HEADER]: token, authorization = '' } = request.headers;
     const { hasUsers } = this;
-    if (!this.#users.isKnown && (hasUsers || token !== undefined)) return FAILURES.UNAVAILABLE;
+    const needsUsers = hasUsers || isPrivate || token !== undefined;
+    if (needsUsers && !this.#users.isKnown) return FAILURES.UNAVAILABLE;
     if (typeof token === 'string') return await this.#byToken(digestOf(token));
     // In a cluster without users, a password is meant for a proxy.
     const basic = hasUsers ? /^Basic +(\S*)$/i.exec(authorization) : null;

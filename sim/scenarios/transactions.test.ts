@@ -95,7 +95,7 @@ test('the level is not raised while a member has not named its own', () => {
 });
 
 test('a new cluster begins at the highest level that all its members know', () => {
-  expect(levelAt(start(), 1)).toBe(4);
+  expect(levelAt(start(), 1)).toBe(DEFAULT_SETTINGS.featureLevel);
   const scenario = startScenario(3, {}, { clients: 0 });
   scenario.until(() => scenario.cluster.node(nodeId(1)) !== null, { stepUs: 1 });
   downgrade(scenario, 1, 3);

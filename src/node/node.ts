@@ -30,7 +30,7 @@ import { newTimings } from './metrics/stages.ts';
 import { newPlacementState } from './placement/state.ts';
 import { pubSubServer } from './pubsub/server.ts';
 import { newPubSub } from './pubsub/state.ts';
-import { knownLevel } from './replication/feature-level.ts';
+import { knownLevel, offeredLevel } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
 import { Estimator } from './requests/estimate.ts';
 import { HeldPublishes } from './requests/held-publishes.ts';
@@ -106,6 +106,7 @@ export class Node implements NodeDriver {
           metrics: () => wireMetrics(state),
           status: () => serverStatus(state),
           level: () => knownLevel(state),
+          offeredLevel: () => offeredLevel(state),
           members: () => listMembers(state),
           pubsub: pubSubServer(() => state),
           watching: watchingServer(() => state),

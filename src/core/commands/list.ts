@@ -6,11 +6,13 @@
  *   condition  u8 database · u8 kind · u16 zero · u64 revision · str(key)
  *   command    u8 database · u8 protocol · u16 zero · u32 words · str(word)…
  */
+
 import { getU32BE, getU64BE, putU32BE, putU64BE } from '../../base/bytes.ts';
 import { Copier } from '../../base/copier.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { RIGHTS_BYTES_MAX, RightsDecoder } from '../access/encoding.ts';
 import { ALL_RIGHTS } from '../access/rights.ts';
+import { FEATURE_LEVEL_MAX } from '../settings.ts';
 import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../types.ts';
 import { Arguments, COMMAND_WORDS_MAX, latin1Bytes } from './arguments.ts';
 import type { Command } from './row.ts';
@@ -190,6 +192,8 @@ export class ListReader {
   isResp3 = false;
   /** After `validate`: the COMMAND bits of all commands. */
   flags = 0;
+  /** After `validate`: the highest feature level that a command needs. */
+  level = 0;
   #at = 0;
   #end = 0;
   /** The last command that was validated, and the one that `args` holds after `restart`. */
@@ -278,8 +282,16 @@ export class ListReader {
     return storeCommand(this.args)!;
   }
 
-  /** Returns the first fault, or null. After UNKNOWN_COMMAND, `args` has the words. */
-  validate(bytes: Uint8Array, at: number, end: number): ListFault | null {
+  /**
+   * Returns the first fault, or null. A command above `levelMax` is unknown. After UNKNOWN_COMMAND,
+   * `args` has the words.
+   */
+  validate(
+    bytes: Uint8Array,
+    at: number,
+    end: number,
+    levelMax = FEATURE_LEVEL_MAX,
+  ): ListFault | null {
     if (end - at <= LIST_HEAD_BYTES) return 'MALFORMED';
     this.begin(bytes, at, end);
     if (this.#at >= end || this.rightsBytes > RIGHTS_BYTES_MAX) return 'MALFORMED';
@@ -287,6 +299,7 @@ export class ListReader {
     if (rights === null) return 'MALFORMED';
     this.rights = rights;
     this.flags = 0;
+    this.level = 0;
     for (let left = this.conditions; left > 0; left--) {
       if (!this.nextCondition()) return 'MALFORMED';
       if (this.keyBytes > KEY_BYTES_MAX) return 'KEY_TOO_LARGE';
@@ -295,12 +308,13 @@ export class ListReader {
     for (let left = this.commands; left > 0; left--) {
       if (!this.nextCommand()) return 'MALFORMED';
       const command = storeCommand(args);
-      if (command === null) return 'UNKNOWN_COMMAND';
+      if (command === null || command.level > levelMax) return 'UNKNOWN_COMMAND';
       if (hasLongKey(command, args)) return 'KEY_TOO_LARGE';
       for (let word = 1; end - at > VALUE_BYTES_MAX && word < args.count; word++) {
         if (args.bytes[word]! > VALUE_BYTES_MAX) return 'VALUE_TOO_LARGE';
       }
       this.flags |= command.flags;
+      this.level = Math.max(this.level, command.level);
       this.#validated = command;
     }
     return this.#at === end ? null : 'MALFORMED';

@@ -1,5 +1,6 @@
 /** Finds the row that a command's first words name. A lookup allocates nothing. */
 import { asciiBytes } from '../../base/text.ts';
+import { COMMANDS_LEVEL, FEATURE_LEVEL_MAX } from '../settings.ts';
 import type { Arguments } from './arguments.ts';
 import type { Command } from './row.ts';
 
@@ -70,6 +71,23 @@ export class CommandIndex<Translator> {
     if (entry.subcommands.length === 0 || args.count === 1) return entry.command;
     return findAmong(entry.subcommands, args, 1)?.command ?? null;
   }
+}
+
+/**
+ * An index for each feature level. One lacks the rows of higher levels, as a version that knows only
+ * its level does. Levels below 4 share that of level 4, because clients there are told to raise it.
+ */
+export function indexByLevel<Translator>(
+  commands: readonly Command<Translator>[],
+  derived: (rows: readonly Command<Translator>[]) => readonly Command<Translator>[] = () => [],
+): (level: number) => CommandIndex<Translator> {
+  const indexes: CommandIndex<Translator>[] = [];
+  for (let level = COMMANDS_LEVEL; level <= FEATURE_LEVEL_MAX; level++) {
+    const rows = commands.filter((row) => row.level <= level);
+    const isSame = level > COMMANDS_LEVEL && rows.every((row) => row.level < level);
+    indexes.push(isSame ? indexes.at(-1)! : new CommandIndex([...rows, ...derived(rows)]));
+  }
+  return (level) => indexes[Math.max(0, Math.min(level, FEATURE_LEVEL_MAX) - COMMANDS_LEVEL)]!;
 }
 
 function findAmong<Translator>(

@@ -58,6 +58,9 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...SCRIPT_COMMANDS,
 ];
 
+/** From this feature level on, a store has all of these commands. */
+export const ALL_COMMANDS_LEVEL = Math.max(...STORE_COMMANDS.map(({ level }) => level));
+
 const INDEX = new CommandIndex(STORE_COMMANDS);
 
 /** Null: the words are no command on keys, or too many or too few. */

@@ -17,7 +17,8 @@ import { FLAG, REQUEST, SESSION_PREFIX_BYTES } from './wire.ts';
 export function pushCall(login: Login, out: ProtocolOut): void {
   const { frame, requests } = out;
   const list = out.call.listReader;
-  const fault = list.validate(frame.source, frame.valueAt, frame.valueAt + frame.valueBytes);
+  const end = frame.valueAt + frame.valueBytes;
+  const fault = list.validate(frame.source, frame.valueAt, end, out.call.server.offeredLevel());
   const isWrite = (list.flags & COMMAND.WRITES) !== 0;
   const isReadOnly = frame.command === REQUEST.READ_CALL || (frame.flags & FLAG.STALE) !== 0;
   if (fault === 'UNKNOWN_COMMAND') {
@@ -113,7 +114,7 @@ function pushChange(login: Login, out: ProtocolOut): void {
 /** The reader stands at the first command that the store does not know. */
 function answerLocally(login: Login, { call }: ProtocolOut): Reply | ErrorCode {
   const { args, commands, conditions, database } = call.listReader;
-  const command = findCommand(args);
+  const command = findCommand(args, call.server.offeredLevel());
   if (typeof command === 'function') return command;
   if (hasFlag(command, COMMAND.CONNECTION)) {
     return error(`ERR '${command.name}' needs a connection of a Redis client`);

@@ -44,6 +44,7 @@ function bench(...ids: number[]) {
     members: () => [],
     status: NO_SERVER.status,
     level: () => 0,
+    offeredLevel: () => 4,
     pubsub: NO_SERVER.pubsub,
     watching: NO_SERVER.watching,
   };

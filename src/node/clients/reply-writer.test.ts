@@ -52,6 +52,7 @@ class Fixture {
       members: () => [],
       status: () => expect.unreachable(),
       level: () => 0,
+      offeredLevel: () => 4,
       pubsub: NO_SERVER.pubsub,
       watching: NO_SERVER.watching,
     };

@@ -6,10 +6,12 @@
  *    The disk stays unchanged, so a later version can continue.
  * 2. A leader proposes a level only if every member has named it in its frames.
  * 3. An operation of a higher level than the cluster's is refused before it is proposed.
+ * 4. From level 4 on, a command of a higher level is unknown, as it is to a version without it.
  */
 import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { NOBODY } from '../../base/units.ts';
 import { DATABASE_AT, newCommandView, readCommand } from '../../core/command.ts';
+import { ALL_COMMANDS_LEVEL } from '../../core/commands/table.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind } from '../../core/entry.ts';
 import { allMembers, sameMember } from '../../core/members.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
@@ -23,6 +25,7 @@ import {
 import { isCommandList, isTransaction, type Member, OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
+import { listOf } from '../requests/transactions.ts';
 import type { NodeState } from '../state.ts';
 
 const OPERATION_AT = ENTRY_HEADER_BYTES + 4;
@@ -68,27 +71,44 @@ export function checkLevel(node: NodeState, group: Group, level: number): Failur
   return null;
 }
 
-function levelNeededBy({ operation, source, at }: RoutedRequest): number {
-  if (source[at + DATABASE_AT] !== 0 || isCommandList(operation)) return COMMANDS_LEVEL;
-  return isTransaction(operation) ? TRANSACTIONS_LEVEL : 0;
+/** Whether a store at `level` can run the request. It reads the commands only if it must. */
+function isWithin(level: number, request: RoutedRequest): boolean {
+  const { operation, source, at } = request;
+  if (level >= ALL_COMMANDS_LEVEL) return true;
+  if (level >= COMMANDS_LEVEL) {
+    return !isCommandList(operation) || (listOf(request)?.level ?? 0) <= level;
+  }
+  if (source[at + DATABASE_AT] !== 0 || isCommandList(operation)) return false;
+  return level >= TRANSACTIONS_LEVEL || !isTransaction(operation);
 }
+
+/** False: an entry that the replica has yet to apply may have raised its level. */
+const isCurrent = ({ store, raft }: Group): boolean =>
+  raft.leader !== NOBODY && store.appliedTerm === raft.currentTerm;
 
 /** The lowest level of the groups. 0: an entry that this node has yet to apply may have raised it. */
 export function knownLevel({ groups, routes }: NodeState): number {
   // Several groups form at this level, and a replica that is being filled shows none.
   if (routes.length > 1) return routes[0]!.replica?.store.settings?.featureLevel ?? COMMANDS_LEVEL;
   let lowest = groups.length === 0 ? 0 : FEATURE_LEVEL_MAX;
-  for (const { store, raft } of groups) {
-    const level = store.settings?.featureLevel ?? 0;
-    const isCurrent = raft.leader !== NOBODY && store.appliedTerm === raft.currentTerm;
-    if (level < lowest) lowest = isCurrent ? level : 0;
+  for (const group of groups) {
+    const level = group.store.settings?.featureLevel ?? 0;
+    if (level < lowest) lowest = isCurrent(group) ? level : 0;
   }
   return lowest;
 }
 
+/** The level for rule 4. A node that is not sure of it offers all commands, and rule 3 decides. */
+export function offeredLevel({ routes }: NodeState): number {
+  const group = routes[0]?.replica ?? null;
+  const level = group?.store.settings?.featureLevel ?? FEATURE_LEVEL_MAX;
+  const isLower = level < FEATURE_LEVEL_MAX && isCurrent(group!);
+  return isLower ? Math.max(level, COMMANDS_LEVEL) : FEATURE_LEVEL_MAX;
+}
+
 /** Why this node may not run or propose the request at the level that it has applied, or null. */
 export function levelRefusal({ store, raft }: Group, request: RoutedRequest): ErrorCode | null {
-  if ((store.settings?.featureLevel ?? 0) >= levelNeededBy(request)) return null;
+  if (isWithin(store.settings?.featureLevel ?? 0, request)) return null;
   // The entry that raised the level may be among those that a new leader has yet to apply.
   const isBehind = raft.leading !== null && store.appliedIndex < raft.leading.noopIndex;
   return isBehind ? 'UNAVAILABLE' : 'FEATURE_LEVEL_TOO_LOW';
@@ -96,6 +116,5 @@ export function levelRefusal({ store, raft }: Group, request: RoutedRequest): Er
 
 /** A leader of an older version would propose the operation without a check. */
 export function isUnknownTo(node: NodeState, leader: Member, request: RoutedRequest): boolean {
-  const needed = levelNeededBy(request);
-  return needed > 0 && (node.levels.of(leader) ?? needed) < needed;
+  return !isWithin(node.levels.of(leader) ?? FEATURE_LEVEL_MAX, request);
 }

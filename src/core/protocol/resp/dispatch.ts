@@ -71,7 +71,7 @@ export function dispatch(state: RespState, out: ProtocolOut): boolean {
 export function runCommand(state: RespState, out: ProtocolOut): boolean {
   const { call } = out;
   call.begin(state);
-  const command = findCommand(call.args);
+  const command = findCommand(call.args, call.server.offeredLevel());
   const { queue } = state;
   const reply = replyTo(call, state, command);
   if (reply === WAIT) call.gate.beginWait(state.login, call.args.copy());
@@ -128,8 +128,8 @@ function replyTo(call: Call, state: RespState, command: AnyCommand | Reply): Rep
 }
 
 /** The command does not run, and neither does its transaction. */
-function reject({ args, activity }: Call, state: RespState, reply: Reply): Reply {
-  state.lastCommand = activity.counts.numberOf(nameOf(args));
+function reject({ args, activity, server }: Call, state: RespState, reply: Reply): Reply {
+  state.lastCommand = activity.counts.numberOf(nameOf(args, server.offeredLevel()));
   state.tag = state.lastCommand | TAG.REJECTED;
   abortQueue(state);
   if (args.is(0, 'EXEC')) endTransaction(state);
@@ -210,7 +210,7 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   if (hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX) return false;
   if (args.spanBytes > PLAIN_BYTES_MAX || call.gate.restricts(state.login)) return false;
   if (hasFlag(command, COMMAND.SCRIPT) && state.login.user!.encodedRights.length > 0) return false;
-  if (call.server.level() < COMMANDS_LEVEL) return false;
+  if (call.server.level() < Math.max(command.level, COMMANDS_LEVEL)) return false;
   const { counts } = call.activity;
   const isAgain = counts.commands[state.lastCommand]!.name === command.name;
   observe(call, state, isAgain ? state.lastCommand : counts.numberOf(command.name), command);

@@ -1,4 +1,5 @@
 /** What the commands that a node answers can ask it. */
+import { FEATURE_LEVEL_MAX } from '../../settings.ts';
 import { NO_PUBSUB, type PubSub } from './pubsub.ts';
 import type { RespState } from './state.ts';
 import { NO_WATCHING, type Watching } from './watching.ts';
@@ -6,6 +7,8 @@ import { NO_WATCHING, type Watching } from './watching.ts';
 export interface Server {
   /** The cluster's feature level. 0: this node does not know it yet. */
   level(): number;
+  /** Commands above this feature level are unknown to clients. It is at least 4. */
+  offeredLevel(): number;
   status(): ServerStatus;
   members(): readonly ListedMember[];
   readonly pubsub: PubSub;
@@ -102,6 +105,7 @@ export const NO_CLIENTS: Clients = {
 
 export const NO_SERVER: Server = {
   level: () => 0,
+  offeredLevel: () => FEATURE_LEVEL_MAX,
   members: () => [],
   pubsub: NO_PUBSUB,
   watching: NO_WATCHING,

@@ -1,9 +1,10 @@
 /** The table of all commands: those on keys, and those that a node answers. */
 import { type Arguments, QUOTED_BYTES_MAX } from '../../commands/arguments.ts';
-import { CommandIndex, hasArity } from '../../commands/lookup.ts';
+import { type CommandIndex, hasArity, indexByLevel } from '../../commands/lookup.ts';
 import { error, type Reply, refusal, wrongArity } from '../../commands/replies.ts';
 import { COMMAND, hasFlag, hasKeys } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
+import { FEATURE_LEVEL_MAX } from '../../settings.ts';
 import { ACL_COMMANDS } from './commands/acl.ts';
 import { CHANGES_COMMANDS } from './commands/changes.ts';
 import { CLIENT_COMMANDS } from './commands/clients.ts';
@@ -17,7 +18,7 @@ import { SLOWLOG_COMMANDS } from './commands/slowlog.ts';
 import { SUBSCRIBE_COMMANDS } from './commands/subscribe.ts';
 import { TRACKING_COMMANDS } from './commands/tracking.ts';
 import { helpCommands } from './help.ts';
-import type { AnyCommand } from './local.ts';
+import type { Answer, AnyCommand } from './local.ts';
 
 export const COMMANDS: readonly AnyCommand[] = [
   ...STORE_COMMANDS,
@@ -33,13 +34,10 @@ export const COMMANDS: readonly AnyCommand[] = [
   ...SUBSCRIBE_COMMANDS,
   ...ACL_COMMANDS,
   ...LOCAL_MEMBER_COMMANDS,
-  ...describingCommands(() => INDEX),
+  ...describingCommands((level) => indexAt(level)),
 ];
 
-const INDEX: CommandIndex<NonNullable<AnyCommand['translate']>> = new CommandIndex([
-  ...COMMANDS,
-  ...helpCommands(COMMANDS),
-]);
+const indexAt: (level: number) => CommandIndex<Answer> = indexByLevel(COMMANDS, helpCommands);
 
 /** A command without keys, such as CONFIG GET, goes through all its words in one turn. */
 const KEYLESS_WORDS_MAX = 65_536;
@@ -52,13 +50,15 @@ const KEY_READERS: ReadonlySet<string> = new Set(
 export const readsKeys = (name: string): boolean => KEY_READERS.has(name);
 
 /** The name of the command, whatever the number of words. Empty: it is unknown. */
-export const nameOf = (args: Arguments): string => INDEX.find(args)?.name ?? '';
+export const nameOf = (args: Arguments, level: number): string =>
+  indexAt(level).find(args)?.name ?? '';
 
-/** The command, or the error that rejects it. */
-export function findCommand(args: Arguments): AnyCommand | Reply {
-  const command = INDEX.find(args);
+/** The command at that feature level, or the error that rejects it. */
+export function findCommand(args: Arguments, level = FEATURE_LEVEL_MAX): AnyCommand | Reply {
+  const index = indexAt(level);
+  const command = index.find(args);
   if (command !== null) return faultOf(command, args) ?? command;
-  const entry = INDEX.entry(args, 0);
+  const entry = index.entry(args, 0);
   if (entry === null) return unknownCommand(args);
   if (args.count === 1) return wrongArity(entry.word.toLowerCase());
   return error(`ERR unknown subcommand '${args.quoted(1)}'. Try ${entry.word} HELP.`);

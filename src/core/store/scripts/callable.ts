@@ -1,7 +1,7 @@
 /** The commands that a script can call. Scripts see these texts, so they are replicated behaviour. */
 import type { Arguments } from '../../commands/arguments.ts';
 import { readDatabase } from '../../commands/databases.ts';
-import { CommandIndex, hasArity } from '../../commands/lookup.ts';
+import { hasArity, indexByLevel } from '../../commands/lookup.ts';
 import { literal, OK, type Reply, wrongArity } from '../../commands/replies.ts';
 import {
   COMMAND,
@@ -57,7 +57,7 @@ const select: Translate = (call) => {
 const isCallable = (command: Command): boolean =>
   command.group !== 'scripting' && !hasFlag(command, COMMAND.ADMIN | COMMAND.CATALOG);
 
-const INDEX = new CommandIndex<Translate>([
+const indexAt = indexByLevel<Translate>([
   ...STORE_COMMANDS.filter(isCallable),
   ...translated<Translate>('connection', 0, [
     ['PING', -1, LOCAL, NO_KEY, ping, ''],
@@ -74,10 +74,11 @@ const OUTSIDE = (
   'SSUBSCRIBE SUBSCRIBE SUNSUBSCRIBE UNSUBSCRIBE UNWATCH WAIT WATCH'
 ).split(' ');
 
-/** The command, or the text of an error. */
-export function findCallable(args: Arguments): Callable | string {
-  const command = INDEX.find(args);
+/** The command at that feature level, or the text of an error. */
+export function findCallable(args: Arguments, level: number): Callable | string {
+  const index = indexAt(level);
+  const command = index.find(args);
   if (command !== null) return hasArity(command, args) ? command : WRONG_ARITY;
   if (args.oneOf(0, OUTSIDE) !== null) return NOT_ALLOWED;
-  return args.count === 1 && INDEX.entry(args, 0) !== null ? WRONG_ARITY : UNKNOWN;
+  return args.count === 1 && index.entry(args, 0) !== null ? WRONG_ARITY : UNKNOWN;
 }

@@ -63,7 +63,7 @@ export class Host implements ScriptHost {
     const { foundKeys } = draft;
     const before = budget.spent;
     budget.spent += WORK.KEY + WORK.STEP * words.count;
-    const command = findCallable(words);
+    const command = findCallable(words, this.#state.settings!.featureLevel);
     const fault = typeof command === 'string' ? command : this.#faultOf(command, words);
     this.stop = RUN.DONE;
     if (fault === null) this.stop = this.#run(command as Callable, words, out);
@@ -82,7 +82,7 @@ export class Host implements ScriptHost {
   }
 
   mayCall(words: Arguments): boolean | null {
-    const command = findCallable(words);
+    const command = findCallable(words, this.#state.settings!.featureLevel);
     if (typeof command === 'string') return command === UNKNOWN ? null : false;
     return this.#denial(command, words) === null;
   }

@@ -41,7 +41,8 @@ export function runWords(
   const context = state.scratch.transaction;
   const { list, call, progress } = context;
   const isRead = operation === OPERATION.READ_COMMANDS;
-  const isValid = list.validate(bytes, valueAt, valueAt + valueBytes) === null;
+  const { featureLevel } = state.settings!;
+  const isValid = list.validate(bytes, valueAt, valueAt + valueBytes, featureLevel) === null;
   state.budget.spent += valueBytes;
   if (!isValid || (isRead && (list.flags & COMMAND.WRITES) !== 0)) {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
@@ -58,7 +59,7 @@ export function runWords(
   context.draft.begin(state, context.logTime);
   context.hasDatabases = true;
   call.begin(isRead ? ++call.reads : state.revision + state.logTime);
-  call.level = state.settings!.featureLevel;
+  call.level = featureLevel;
   call.clockMs = Math.max(0, context.now - state.clockOffset);
   call.out.arena.reserve(RESULT_HEAD_BYTES);
   progress.begin(true);

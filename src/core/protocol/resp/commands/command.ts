@@ -15,9 +15,11 @@ import {
 } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { ADMIN, type Answer, type AnyCommand, inOrder, localCommands } from '../local.ts';
+import type { Call } from '../state.ts';
 import { type Argument, argumentsOf } from '../syntax.ts';
 
 type Index = CommandIndex<Answer>;
+type IndexOf = (call: Call) => Index;
 type Described = Omit<AnyCommand, 'level' | 'translate' | 'run' | 'reach' | 'portion'>;
 
 /** Bounds the reply. Later names are ignored. */
@@ -213,10 +215,11 @@ function listFilter(args: Arguments): ((command: Described) => boolean) | null {
 }
 
 const getKeys =
-  (index: () => Index, hasFlags: boolean): Answer =>
-  ({ args }) => {
+  (index: IndexOf, hasFlags: boolean): Answer =>
+  (call) => {
+    const { args } = call;
     const words = Arguments.of(Array.from({ length: args.count - 2 }, (_, n) => args.view(n + 2)));
-    const command = index().find(words);
+    const command = index(call).find(words);
     if (command === null) return error('ERR Invalid command specified');
     if (!hasKeys(command)) return error('ERR The command has no key arguments');
     if (!hasArity(command, words))
@@ -240,25 +243,26 @@ const getKeys =
     };
   };
 
-/** `index` is asked only when a command runs, because it holds these rows too. */
-export function describingCommands(index: () => Index): readonly AnyCommand[] {
+/** `indexAt` is asked only when a command runs, because it holds these rows too. */
+export function describingCommands(indexAt: (level: number) => Index): readonly AnyCommand[] {
+  const index: IndexOf = ({ server }) => indexAt(server.offeredLevel());
   const info: Answer = (call) => {
-    const entries = named(index(), call.args);
+    const entries = named(index(call), call.args);
     return inOrder(call, (out) => {
       out.array(entries.length);
       for (const entry of entries) entry === null ? out.null() : writeInfo(out, entry);
     });
   };
   const docs: Answer = (call) => {
-    const entries = named(index(), call.args).filter((entry) => entry !== null);
+    const entries = named(index(call), call.args).filter((entry) => entry !== null);
     return inOrder(call, (out) => writeDocs(out, entries));
   };
-  const count: Answer = () => (out) => out.integer(index().entries.length);
-  const list: Answer = ({ args }) => {
-    const filter = listFilter(args);
+  const count: Answer = (call) => (out) => out.integer(index(call).entries.length);
+  const list: Answer = (call) => {
+    const filter = listFilter(call.args);
     if (filter === null) return SYNTAX_ERROR;
     return (out) => {
-      const found = everyEntry(index()).map(described).filter(filter);
+      const found = everyEntry(index(call)).map(described).filter(filter);
       out.array(found.length);
       for (const { name } of found) out.string(name);
     };

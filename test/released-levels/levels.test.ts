@@ -1,0 +1,49 @@
+/**
+ * A released feature level never changes, or replicas of two versions would diverge in an upgrade.
+ * If a test here fails, make the change depend on `keys.level`. Never record a level again.
+ */
+import { describe, expect, test } from 'vitest';
+import { digestOf, newStore, readRecording, rowsUpTo } from './recording.ts';
+
+const RELEASED_LEVELS = [4];
+
+/** For each option that a later level adds to a released command: the option, and a use of it. */
+const LATER_OPTIONS: readonly (readonly [option: string, command: string])[] = [];
+
+describe.each(RELEASED_LEVELS)('feature level %i', (level) => {
+  const recording = readRecording(level);
+  const rows = rowsUpTo(level);
+
+  test('has the released commands, and no other', () => {
+    const factsOf = (all: typeof rows) =>
+      Object.fromEntries(Object.entries(all).map(([name, { facts }]) => [name, facts]));
+    expect(factsOf(rows)).toEqual(factsOf(recording.rows));
+  });
+
+  test('takes an option of a later level as any other word', () => {
+    const reply = (command: string): string => {
+      const commands = [{ database: 0, protocol: 2, words: command.split(' ') }] as const;
+      return newStore({ featureLevel: level })({ stamp: 0, commands }).value;
+    };
+    for (const [name, { options }] of Object.entries(rows)) {
+      for (const option of options.filter((it) => !recording.rows[name]!.options.includes(it))) {
+        const start = `${name.replace('|', ' ').toUpperCase()} `;
+        const use = LATER_OPTIONS.find((it) => it[0] === option && it[1].startsWith(start))?.[1];
+        expect(use, `LATER_OPTIONS lacks ${option} of ${name}`).toBeDefined();
+        const other = reply(use!.replace(option, 'NOSUCH')).replace('NOSUCH', option);
+        expect(reply(use!)).toBe(other);
+      }
+    }
+  });
+
+  test.each(recording.series)('gives the released results and fuel: $name', (series) => {
+    const apply = newStore(series.settings);
+    for (const [at, request] of series.requests.entries()) {
+      const outcome = apply(request);
+      if (digestOf(outcome) === series.digests[at]) continue;
+      expect.fail(
+        `request ${at}, ${JSON.stringify(request)}, now gives ${JSON.stringify(outcome)}`,
+      );
+    }
+  });
+});

@@ -1,0 +1,93 @@
+/**
+ * What a released version did at its highest feature level: its rows of the command table, and the
+ * results of a fixed series of requests. record.ts writes it, and levels.test.ts holds this version
+ * against it.
+ */
+import { createHash } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
+import { STORE_SCRIPTS } from '../../sim/world/scripts.ts';
+import { encodeCommandList } from '../../src/core/commands/list.ts';
+import { COMMAND, hasFlag } from '../../src/core/commands/row.ts';
+import { STORE_COMMANDS } from '../../src/core/commands/table.ts';
+import { bytesOf, Replica, type Row } from '../../src/core/store/fixture.ts';
+import { OPERATION, type Settings } from '../../src/core/types.ts';
+
+export interface Request {
+  /** Log time, in milliseconds. */
+  readonly stamp: number;
+  /** Words have one character for each byte. A string is the payload of a native transaction. */
+  readonly commands:
+    | readonly { database: number; protocol: 2 | 3; words: readonly string[] }[]
+    | string;
+}
+
+/** The requests that one new store gets. */
+export interface Series {
+  readonly name: string;
+  readonly settings: Partial<Settings>;
+  readonly requests: readonly Request[];
+  readonly digests: readonly string[];
+}
+
+export interface Recording {
+  readonly rows: ReturnType<typeof rowsUpTo>;
+  readonly series: readonly Series[];
+}
+
+const fileOf = (level: number) => new URL(`testdata/level-${level}.json.br`, import.meta.url);
+
+export const readRecording = (level: number): Recording =>
+  JSON.parse(brotliDecompressSync(readFileSync(fileOf(level))).toString());
+
+export const writeRecording = (level: number, recording: Recording): void =>
+  writeFileSync(fileOf(level), brotliCompressSync(JSON.stringify(recording)));
+
+/** The flags that apply reads, for the quota, for rights and for what a script may call. */
+const REPLICATED_FLAGS = [
+  ...['READS', 'WRITES', 'FREES', 'SPANS_KEYS', 'ADMIN', 'BLIND', 'MOVES', 'CATALOG'],
+  ...['SCRIPT', 'RESTORES', 'PUBLISHES'],
+] as (keyof typeof COMMAND)[];
+
+export function rowsUpTo(level: number) {
+  const rows = STORE_COMMANDS.filter((row) => row.level <= level).map((row) => {
+    const { name, arity, group, keys, syntax } = row;
+    const flags = REPLICATED_FLAGS.filter((flag) => hasFlag(row, COMMAND[flag]));
+    const options: string[] = syntax.match(/\b[A-Z][A-Z0-9_-]+\b/g) ?? [];
+    const facts = { level: row.level, arity, group, keys: JSON.stringify(keys), flags };
+    return [name, { facts, options }] as const;
+  });
+  return Object.fromEntries(rows);
+}
+
+export interface Outcome extends Row {
+  /** What the request's scripts used. It includes the work of their commands. */
+  readonly fuel: number;
+  readonly stateHash: string;
+}
+
+/** Returns a function that applies one request to a new store. */
+export function newStore(settings: Partial<Settings>): (request: Request) => Outcome {
+  let fuel = 0;
+  const { engine } = STORE_SCRIPTS;
+  const ran = (): void => {
+    fuel += engine.fuelUsed;
+  };
+  const scripts = { ...STORE_SCRIPTS, ran };
+  const replica = Replica.formed(settings, { regionBytes: 16 * 1024 * 1024, scripts });
+  return ({ stamp, commands }) => {
+    fuel = 0;
+    const command =
+      typeof commands === 'string'
+        ? { operation: OPERATION.TRANSACTION, value: bytesOf(commands) }
+        : { operation: OPERATION.COMMANDS, value: encodeCommandList(commands) };
+    const row = replica.one(command, stamp);
+    return { ...row, fuel, stateHash: `${replica.state.chainHigh} ${replica.state.chainLow}` };
+  };
+}
+
+export const digestOf = ({ status, revision, value, fuel, stateHash }: Outcome): string =>
+  createHash('sha256')
+    .update(JSON.stringify([status, revision, value, fuel, stateHash]))
+    .digest('base64')
+    .slice(0, 4);

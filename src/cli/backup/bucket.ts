@@ -1,9 +1,5 @@
-/**
- * A place in an S3 bucket.
- *
- * The endpoint and the credentials are always given, so the library never looks for them in files or
- * at a metadata service. It retries 5xx, SlowDown, lost connections, and errors in a body of status 200.
- */
+/** A place in an S3 bucket. It keeps to what Amazon's S3 and the stores that imitate it all accept. */
+import { hash } from 'node:crypto';
 import {
   AbortMultipartUploadCommand,
   CompleteMultipartUploadCommand,
@@ -13,28 +9,20 @@ import {
   HeadObjectCommand,
   PutObjectCommand,
   paginateListObjectsV2,
-  S3Client,
-  S3ServiceException,
+  type S3Client,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
-import { BackupError } from './failure.ts';
+import { ATTEMPTS, type BucketClient, connect } from './bucket-client.ts';
+import { nameOf, statusOf } from './bucket-failure.ts';
 import type { Chunks, Place, PlaceFile, PlaceFlags } from './place.ts';
 
-/** S3 takes 10,000 parts of at least 5 MiB. Ours grow by this much after each 500, for 820 GiB. */
-const PART_BYTES = 8 * 1024 * 1024;
-const PARTS_OF_A_SIZE = 500;
-const ATTEMPTS = 5;
-const CONNECT_WITHIN_MS = 10_000;
-const SILENCE_MS_MAX = 30_000;
+const MIB = 1024 * 1024;
 
-const ADVICE: Readonly<Record<string, string>> = {
-  NoSuchBucket: 'Create the bucket first',
-  InvalidAccessKeyId: 'Check AWS_ACCESS_KEY_ID',
-  SignatureDoesNotMatch: 'Check AWS_SECRET_ACCESS_KEY',
-  AccessDenied: 'The key needs the rights to list, get, put and delete objects',
-  AuthorizationHeaderMalformed: "Give the bucket's region with --s3-region",
-  PermanentRedirect: "Give the endpoint and the region of the bucket's location",
-};
+/**
+ * S3 takes 10,000 parts, and a file's size is not known at its start. Cloudflare's R2 wants all
+ * but the last of one size. So they are equal for 78 GiB, and larger ones then reach 859 GiB.
+ */
+export const partBytes = (number: number): number => (number <= 5000 ? 16 : 160) * MIB;
 
 interface Root {
   readonly bucket: string;
@@ -42,47 +30,17 @@ interface Root {
   readonly prefix: string;
 }
 
-export function openBucket(root: Root, flags: PlaceFlags, environment: NodeJS.ProcessEnv): Place {
-  const { AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, AWS_REGION, AWS_DEFAULT_REGION } = environment;
-  const { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN } = environment;
-  const url = URL.parse(flags.s3Endpoint || AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL || '');
-  if (url === null || !/^https?:$/.test(url.protocol) || url.password !== '') {
-    const example = 'such as https://s3.eu-west-1.amazonaws.com';
-    throw new BackupError('BAD_PLACE', `s3:// needs --s3-endpoint or AWS_ENDPOINT_URL, ${example}`);
-  }
-  if (!AWS_ACCESS_KEY_ID || !AWS_SECRET_ACCESS_KEY) {
-    throw new BackupError('BAD_PLACE', 's3:// needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY');
-  }
-  const regionInName = /^s3[.-](?:dualstack\.)?([a-z0-9-]+)\.amazonaws\./.exec(url.hostname)?.[1];
-  const client = new S3Client({
-    endpoint: url.href,
-    region: flags.s3Region || AWS_REGION || AWS_DEFAULT_REGION || regionInName || 'us-east-1',
-    credentials: {
-      accessKeyId: AWS_ACCESS_KEY_ID,
-      secretAccessKey: AWS_SECRET_ACCESS_KEY,
-      ...(AWS_SESSION_TOKEN ? { sessionToken: AWS_SESSION_TOKEN } : {}),
-    },
-    // The mode `auto` would ask the metadata service for the region.
-    defaultsMode: 'standard',
-    forcePathStyle: true,
-    maxAttempts: ATTEMPTS,
-    // Many servers lack the newer checksums. The signature covers the body's SHA-256.
-    requestChecksumCalculation: 'WHEN_REQUIRED',
-    responseChecksumValidation: 'WHEN_REQUIRED',
-    expectContinueHeader: false,
-    requestHandler: { connectionTimeout: CONNECT_WITHIN_MS, socketTimeout: SILENCE_MS_MAX },
-  });
-  return new Bucket(client, root);
-}
+export const openBucket = async (root: Root, flags: PlaceFlags): Promise<Place> =>
+  new Bucket(await connect(flags), root);
 
-const statusOf = (error: unknown): number =>
-  error instanceof S3ServiceException ? (error.$metadata.httpStatusCode ?? 0) : 0;
+/** A bucket with Object Lock refuses an upload without a checksum. Every store knows this one. */
+const withChecksum = (Body: Buffer) => ({ Body, ContentMD5: hash('md5', Body, 'base64') });
 
 class Bucket implements Place {
-  readonly #client: S3Client;
+  readonly #client: BucketClient;
   readonly #root: Root;
 
-  constructor(client: S3Client, root: Root) {
+  constructor(client: BucketClient, root: Root) {
     this.#client = client;
     this.#root = root;
   }
@@ -93,12 +51,13 @@ class Bucket implements Place {
 
   list(start: string): Promise<PlaceFile[]> {
     const { bucket, prefix } = this.#root;
-    const input = { Bucket: bucket, Prefix: prefix + start, Delimiter: '/' };
-    return this.#trying('list', '', async () => {
+    return this.#trying('list', '', async (client) => {
+      const input = { Bucket: bucket, Prefix: prefix + start, Delimiter: '/' };
       const files: PlaceFile[] = [];
-      for await (const page of paginateListObjectsV2({ client: this.#client }, input)) {
-        for (const { Key = '', Size = 0 } of page.Contents ?? []) {
-          files.push({ name: Key.slice(prefix.length), bytes: Size });
+      for await (const page of paginateListObjectsV2({ client }, input)) {
+        for (const { Key = '', Size = 0, LastModified } of page.Contents ?? []) {
+          const storedAt = LastModified?.getTime();
+          files.push({ name: Key.slice(prefix.length), bytes: Size, storedAt });
         }
       }
       return files;
@@ -107,11 +66,11 @@ class Bucket implements Place {
 
   read(name: string, from: number, to: number): Promise<Buffer | null> {
     const input = { ...this.#object(name), Range: `bytes=${from}-${to - 1}` };
-    return this.#trying('read', name, async () => {
+    return this.#trying('read', name, async (client) => {
       // The library does not retry a body that breaks off.
       for (let attempt = 1; ; attempt++) {
-        const answer = await this.#client.send(new GetObjectCommand(input)).catch((error) => {
-          if (error.name === 'NoSuchKey') return null;
+        const answer = await client.send(new GetObjectCommand(input)).catch((error) => {
+          if (nameOf(error) === 'NoSuchKey') return null;
           if (statusOf(error) === 416) return { Body: undefined };
           throw error;
         });
@@ -127,14 +86,13 @@ class Bucket implements Place {
   }
 
   async write(name: string, chunks: Chunks): Promise<void> {
-    const object = this.#object(name);
     const parts = partsOf(chunks);
     const first = (await parts.next()).value!;
     try {
-      if (first.length >= PART_BYTES) await this.#writeParts(name, first, parts);
+      if (first.length === partBytes(1)) await this.#writeParts(name, first, parts);
       else {
-        const command = new PutObjectCommand({ ...object, Body: first });
-        await this.#trying('write', name, () => this.#client.send(command));
+        const input = { ...this.#object(name), ...withChecksum(first) };
+        await this.#trying('write', name, (client) => client.send(new PutObjectCommand(input)));
       }
     } finally {
       await parts.return();
@@ -142,68 +100,66 @@ class Bucket implements Place {
   }
 
   async #writeParts(name: string, first: Buffer, rest: AsyncIterator<Buffer, void>): Promise<void> {
-    const client = this.#client;
     const object = this.#object(name);
-    const trying = <Result>(act: () => Promise<Result>) => this.#trying('write', name, act);
-    const { UploadId } = await trying(() => client.send(new CreateMultipartUploadCommand(object)));
+    const trying = <Result>(act: (client: S3Client) => Promise<Result>) =>
+      this.#trying('write', name, act);
+    const { UploadId } = await trying((it) => it.send(new CreateMultipartUploadCommand(object)));
     const upload = { ...object, UploadId };
     const Parts: { PartNumber: number; ETag: string | undefined }[] = [];
     let bytes = 0;
     try {
-      for (let Body: Buffer | undefined = first; Body?.length; Body = (await rest.next()).value!) {
-        const PartNumber = Parts.length + 1;
-        const command = new UploadPartCommand({ ...upload, PartNumber, Body });
-        Parts.push({ PartNumber, ETag: (await trying(() => client.send(command))).ETag });
-        bytes += Body.length;
+      for (let part: Buffer | undefined = first; part?.length; part = (await rest.next()).value!) {
+        const input = { ...upload, PartNumber: Parts.length + 1, ...withChecksum(part) };
+        const { ETag } = await trying((client) => client.send(new UploadPartCommand(input)));
+        Parts.push({ PartNumber: input.PartNumber, ETag });
+        bytes += part.length;
       }
-      const command = new CompleteMultipartUploadCommand({ ...upload, MultipartUpload: { Parts } });
-      await trying(() =>
-        client.send(command).catch(async (error) => {
+      const input = { ...upload, MultipartUpload: { Parts } };
+      await trying((client) =>
+        client.send(new CompleteMultipartUploadCommand(input)).catch(async (error) => {
           // The first attempt may have succeeded, and lost its answer.
-          if (error.name !== 'NoSuchUpload') throw error;
+          if (nameOf(error) !== 'NoSuchUpload') throw error;
           const head = await client.send(new HeadObjectCommand(object)).catch(() => null);
           if (head?.ContentLength !== bytes) throw error;
         }),
       );
     } catch (error) {
       // Parts are stored and billed until then. The first error says more than this one.
-      await client.send(new AbortMultipartUploadCommand(upload)).catch(() => null);
+      await trying((it) => it.send(new AbortMultipartUploadCommand(upload))).catch(() => null);
       throw error;
     }
   }
 
   async remove(name: string): Promise<void> {
-    const command = new DeleteObjectCommand(this.#object(name));
-    await this.#trying('remove', name, () => this.#client.send(command));
+    await this.#trying('remove', name, (client) =>
+      client.send(new DeleteObjectCommand(this.#object(name))).catch((error) => {
+        // For a file that is gone, Amazon answers 204 and Google 404.
+        if (statusOf(error) !== 404 || nameOf(error) === 'NoSuchBucket') throw error;
+      }),
+    );
   }
 
   #object(name: string) {
     return { Bucket: this.#root.bucket, Key: this.#root.prefix + name };
   }
 
-  async #trying<Result>(verb: string, file: string, act: () => Promise<Result>): Promise<Result> {
-    try {
-      return await act();
-    } catch (error) {
-      const { name, message, code } = error as NodeJS.ErrnoException;
-      const cause = statusOf(error) === 0 ? message || code : `${name} (HTTP ${statusOf(error)})`;
-      const advice = Object.hasOwn(ADVICE, name) ? `. ${ADVICE[name]}` : '';
-      const detail = `cannot ${verb} ${this.pathOf(file)}: ${cause}${advice}`;
-      throw new BackupError(advice === '' ? 'PLACE_FAILED' : 'BAD_PLACE', detail);
-    }
+  #trying<Result>(verb: string, file: string, act: (client: S3Client) => Promise<Result>) {
+    return this.#client.run(`${verb} ${this.pathOf(file)}`, act);
   }
 }
 
-/** Only the last part is smaller than PART_BYTES. It may be empty. */
+/** Each has exactly its size, but the last is smaller. That one may be empty. */
 async function* partsOf(chunks: Chunks): AsyncGenerator<Buffer, void> {
   let held: Uint8Array[] = [];
-  let [bytes, count] = [0, 0];
-  for await (const chunk of chunks) {
+  let [number, room] = [1, partBytes(1)];
+  for await (let chunk of chunks) {
+    while (chunk.length >= room) {
+      const part = Buffer.concat([...held, chunk.subarray(0, room)]);
+      [held, chunk, room] = [[], chunk.subarray(room), partBytes(++number)];
+      yield part;
+    }
     held.push(chunk);
-    bytes += chunk.length;
-    if (bytes < PART_BYTES * (1 + Math.floor(count / PARTS_OF_A_SIZE))) continue;
-    yield Buffer.concat(held);
-    [held, bytes, count] = [[], 0, count + 1];
+    room -= chunk.length;
   }
   yield Buffer.concat(held);
 }

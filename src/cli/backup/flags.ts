@@ -1,6 +1,7 @@
 /** The flags and choices that `kv backup`, `kv restore` and `kv recover` share. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type Archive, endOf } from './archive.ts';
+import { CREDENTIAL_SOURCES } from './credential-source.ts';
 import { BackupError } from './failure.ts';
 import type { Written } from './full.ts';
 import { timeOfFull } from './manifest.ts';
@@ -9,12 +10,21 @@ import { countText, type Progress, sizeText } from './progress.ts';
 import { type Moment, parseMoment, parseSpan, timeText } from './time.ts';
 
 export const PLACE = 'a file, a folder or s3://BUCKET/PREFIX';
-const S3_HEADING = 'S3, with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY:';
+const S3_HEADING = 'S3:';
 
 export function withPlaceFlags(command: Command): Command {
   const options = [
     new Option('--s3-endpoint <url>', 'the server (env: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL)'),
     new Option('--s3-region <name>', "the bucket's region (env: AWS_REGION)"),
+    new Option(
+      '--s3-credentials <source>',
+      'AWS_ACCESS_KEY_ID, a profile or a web identity are found without it (env: APEX_S3_CREDENTIALS)',
+    ).choices(CREDENTIAL_SOURCES),
+    new Option('--s3-ca <file>', "the server's private authority (env: AWS_CA_BUNDLE)"),
+    new Option(
+      '--s3-virtual-hosts',
+      "put the bucket's name before the server's (env: APEX_S3_VIRTUAL_HOSTS)",
+    ),
   ];
   for (const option of options) command.addOption(option.helpGroup(S3_HEADING));
   return command;

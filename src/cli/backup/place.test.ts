@@ -2,12 +2,11 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { stageOfTest } from '../../runtime/testing/stage.ts';
+import { KEYS, S3Mock } from '../testing/s3-mock.ts';
 import { locate } from './place.ts';
 
 const stage = stageOfTest();
-const KEYS = { AWS_ACCESS_KEY_ID: 'made-up', AWS_SECRET_ACCESS_KEY: 'made-up' };
 
-/** Nothing here sends a request. */
 test.each([
   ['s3://bucket', 's3://bucket/', null],
   ['s3://bucket/a/b', 's3://bucket/a/b/', null],
@@ -16,15 +15,16 @@ test.each([
   ['new/folder.d/', 'new/folder.d/', null],
   ['new/file.bak', 'new', 'file.bak'],
 ])('%s is in %s', async (text, folder, name) => {
-  const { place, file } = await locate(text, { s3Endpoint: 'http://s3.invalid' }, KEYS);
+  await S3Mock.open(stage.directory);
+  Object.assign(process.env, KEYS);
+  const { place, file } = await locate(text, {});
   expect([place.pathOf(''), file]).toEqual([folder, name]);
 });
 
-test('S3 has no default endpoint, and no other source of credentials', async () => {
-  await expect(locate('s3://bucket', {}, KEYS)).rejects.toThrow(/needs --s3-endpoint/);
-  const endpoint = { AWS_ENDPOINT_URL: 'http://s3.invalid' };
-  await expect(locate('s3://bucket', {}, endpoint)).rejects.toThrow(/needs AWS_ACCESS_KEY_ID/);
-  await expect(locate('gs://bucket', {}, KEYS)).rejects.toThrow(/BAD_PLACE/);
+test('S3 has no default endpoint, and there is no other kind of bucket', async () => {
+  const s3 = await S3Mock.open(stage.directory);
+  await expect(s3.place({}, { AWS_ENDPOINT_URL: '' })).rejects.toThrow(/needs --s3-endpoint/);
+  await expect(locate('gs://bucket', {})).rejects.toThrow(/BAD_PLACE/);
 });
 
 test('a file is private, and appears whole or not at all', async () => {

@@ -1,6 +1,7 @@
 /** Where backups are kept: a folder or a bucket, and perhaps one file in it. */
 import { statSync } from 'node:fs';
 import { basename, dirname, extname } from 'node:path';
+import type { CredentialSource } from './credential-source.ts';
 import { BackupError } from './failure.ts';
 import { Folder } from './folder.ts';
 
@@ -38,19 +39,18 @@ export interface Location {
 export interface PlaceFlags {
   readonly s3Endpoint?: string;
   readonly s3Region?: string;
+  readonly s3Credentials?: CredentialSource;
+  readonly s3Ca?: string;
+  readonly s3VirtualHosts?: true;
 }
 
-export async function locate(
-  text: string,
-  flags: PlaceFlags,
-  environment: NodeJS.ProcessEnv = process.env,
-): Promise<Location> {
+export async function locate(text: string, flags: PlaceFlags): Promise<Location> {
   const [, bucket, path = ''] = /^s3:\/\/([^/]+)\/?(.*)$/is.exec(text) ?? [];
   if (bucket !== undefined) {
     const { openBucket } = await import('./bucket.ts');
     const file = path.endsWith(EXTENSION) ? basename(path) : null;
     const prefix = path.slice(0, path.length - (file?.length ?? 0)).replace(/([^/])$/, '$1/');
-    return { place: openBucket({ bucket, prefix }, flags, environment), file };
+    return { place: await openBucket({ bucket, prefix }, flags), file };
   }
   if (text === '' || /^[a-z][a-z0-9+.-]*:\/\//i.test(text)) {
     throw new BackupError('BAD_PLACE', 'a place is a file, a folder or s3://BUCKET/PREFIX');

@@ -140,7 +140,9 @@ export class LoneNode extends Stage {
       await until(() => follower.writer.base !== null && follower.ageMs < performance.now() - now);
     };
     await untilStored();
-    return { follower, progress, stop, untilStored };
+    /** For a run that should fail by itself. */
+    const untilEnded = () => running.finally(() => cleanups.splice(cleanups.indexOf(stop), 1));
+    return { follower, progress, stop, untilStored, untilEnded };
   }
 
   restore(plan: Plan, given: Partial<WholeJob> = {}) {

@@ -24,7 +24,7 @@ import { Source } from './import/source.ts';
 import { Target } from './import/target.ts';
 import { addTlsFlags, NEED_TLS, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
 import { parseRedisUrl, URL_FORM } from './import/url.ts';
-import { notesOn, runTransfer, TransferFailure } from './transfer/failure.ts';
+import { notesOn, runTransfer, TransferFailure, unsureText } from './transfer/failure.ts';
 
 const TIMEOUT_MS = 30_000;
 
@@ -89,7 +89,7 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
     progress.say(`copied ${countText(copy.copied, 'key')}, skipped ${copy.skipped}`);
     return copy.skipped === 0 ? EXIT.OK : EXIT.ERROR;
   } catch (error) {
-    if (copy?.copied) progress.say(`copied ${countText(copy.copied, 'key')}; ${REPEATABLE}`);
+    if (copy?.copied) progress.say(`copied ${countText(copy.copied, 'key')}${repeatable(error)}`);
     throw error;
   } finally {
     source.close();
@@ -97,7 +97,7 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
   }
 }
 
-const REPEATABLE = 'it is safe to import again';
+const repeatable = (error: unknown): string => `${unsureText(error)}; it is safe to import again`;
 
 async function fromFile(path: string, flags: ImportFlags, progress: Progress): Promise<number> {
   const stray = NEED_TLS.find((name) => flags[name] !== undefined);
@@ -119,7 +119,7 @@ async function fromFile(path: string, flags: ImportFlags, progress: Progress): P
     progress.say(target === null ? `checked ${countText(copy.keys, 'key')}` : copy.summary);
     return EXIT.OK;
   } catch (error) {
-    if (copy.imported > 0) progress.say(`${copy.summary}; ${REPEATABLE}`);
+    if (copy.imported > 0) progress.say(`${copy.summary}${repeatable(error)}`);
     if (!(error instanceof FileFault)) throw error;
     throw new TransferFailure(EXIT.ERROR, `${path} has changed since it was checked.`);
   } finally {

@@ -1,11 +1,12 @@
 /** Restores the keys that match a pattern into a cluster that serves. It deletes nothing. */
 import { Glob } from '../../base/glob.ts';
 import { printable } from '../client/quoting.ts';
+import { unsureText } from '../transfer/failure.ts';
 import { type Item, itemsOf, type KeyFilter } from './contents.ts';
 import { BackupError, expecting } from './failure.ts';
 import { partsOf } from './parts.ts';
 import { isSameReply, probesOf } from './probes.ts';
-import type { Progress } from './progress.ts';
+import { countText, type Progress } from './progress.ts';
 import { replicaAt } from './replica.ts';
 import { type Target, Window } from './target.ts';
 import type { Plan } from './timeline.ts';
@@ -29,10 +30,22 @@ export interface MatchJob {
 }
 
 export async function restoreMatching(job: MatchJob): Promise<MatchReport> {
+  const report = { restored: 0, overwritten: 0, equal: 0, conflict: 0, expired: 0, leased: 0 };
+  await restoreAll(job, report).catch((error) => {
+    const written = report.restored + report.overwritten;
+    if (written > 0 && !job.isDryRun) {
+      const count = `${countText(written, 'key')}${unsureText(error)}`;
+      job.progress.say(`wrote ${count}; it is safe to restore again`);
+    }
+    throw error;
+  });
+  return report;
+}
+
+async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
   const { plan, progress, database, isDryRun } = job;
   const glob = new Glob(job.pattern);
   const wants: KeyFilter = (own, ...key) => (database ?? own) === own && glob.matches(...key);
-  const report = { restored: 0, overwritten: 0, equal: 0, conflict: 0, expired: 0, leased: 0 };
   const window = new Window(BYTES_AT_ONCE);
   for (const group of plan.groups) {
     const { state } = await replicaAt(plan.archive, group, progress);
@@ -54,7 +67,6 @@ export async function restoreMatching(job: MatchJob): Promise<MatchReport> {
     }
     await window.drain();
   }
-  return report;
 }
 
 async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {

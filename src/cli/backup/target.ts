@@ -103,7 +103,8 @@ export class Window {
   }
 
   async #until(isReached: () => boolean): Promise<void> {
-    while (this.#failure === null && !isReached()) {
+    // A failure is thrown only when the other jobs have ended, so that their counts are final.
+    while (this.#failure === null ? !isReached() : this.#running.size > 0) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });

@@ -2,7 +2,7 @@
 import { Glob } from '../../base/glob.ts';
 import { countText, type Progress, sizeText } from '../backup/progress.ts';
 import { whyTooLarge } from '../transfer/parts.ts';
-import type { KeyWriter, Upload } from '../transfer/writer.ts';
+import { allEnded, type KeyWriter, type Upload } from '../transfer/writer.ts';
 import { readCsv } from './csv.ts';
 import { readJsonLines } from './json-reader.ts';
 import { bufferOf, FileFault, type Note, type ReadRecord } from './records.ts';
@@ -104,9 +104,7 @@ export class FileImport {
   }
 
   async #flush(): Promise<void> {
-    await Promise.all(
-      [...this.#batch.values()].map((write) => write().then(() => this.imported++)),
-    );
+    await allEnded([...this.#batch.values()].map((write) => write().then(() => this.imported++)));
     this.#batch.clear();
     this.#flushedAt = this.#file.position;
   }

@@ -75,13 +75,15 @@ export class RedisImport {
   async #copySmall(items: readonly Item[]): Promise<void> {
     const leftMs = ({ expiry }: Item): bigint => expiry?.leftMs ?? 0n;
     const expiring = this.#knowsClocks ? [] : items.filter(({ expiry }) => expiry !== null);
+    let longest: Item | null = null;
     if (expiring.length > 0) {
-      const longest = expiring.reduce((best, item) => (leftMs(item) > leftMs(best) ? item : best));
-      await this.#target.write([longest]);
+      longest = expiring.reduce((best, item) => (leftMs(item) > leftMs(best) ? item : best));
+      await this.#target.write([longest], () => this.copied++);
       await this.#compareClocks(longest.key);
     }
-    await this.#target.write(items);
-    this.copied += items.length;
+    await this.#target.write(items, (item) => {
+      if (item !== longest) this.copied++;
+    });
   }
 
   async #copyLarge({ key, type, length, parts }: LargeKey): Promise<void> {
@@ -108,8 +110,8 @@ export class RedisImport {
       return await upload.abandon();
     }
     await upload.finish(this.#target.expiryOf(expiry));
-    await this.#correctExpiry(key, expiry);
     this.copied++;
+    await this.#correctExpiry(key, expiry);
     if (type === 'list' && count !== length) {
       this.#progress.say(`note: the list ${name} ${CHANGED}; elements may be missing or repeated`);
     }

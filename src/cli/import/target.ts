@@ -8,7 +8,7 @@ import { textOf } from '../../core/protocol/resp/client.ts';
 import { ClusterConnection } from '../transfer/connection.ts';
 import { TransferFailure } from '../transfer/failure.ts';
 import type { Expiry, Item } from '../transfer/reader.ts';
-import { KeyWriter, type Upload } from '../transfer/writer.ts';
+import { allEnded, KeyWriter, type Upload } from '../transfer/writer.ts';
 import { clockByKey, type Reading } from './clocks.ts';
 
 export class Target {
@@ -28,14 +28,14 @@ export class Target {
     return new Target(connection, await KeyWriter.open(to, timeoutMs, access));
   }
 
-  /** Writes to the connection's database. */
-  async write(items: readonly Item[]): Promise<void> {
+  /** Writes to the connection's database. Some keys may be written although it fails. */
+  async write(items: readonly Item[], written: (item: Item) => void): Promise<void> {
     const db = this.connection.database;
-    await Promise.all(
-      items.map(({ key, parts, expiry }) =>
-        this.writer.write({ db, key }, parts, this.expiryOf(expiry)),
-      ),
-    );
+    const write = async (item: Item): Promise<void> => {
+      await this.writer.write({ db, key: item.key }, item.parts, this.expiryOf(item.expiry));
+      written(item);
+    };
+    await allEnded(items.map(write));
   }
 
   begin(key: Uint8Array): Upload {

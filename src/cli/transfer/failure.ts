@@ -37,3 +37,9 @@ export function notesOn(progress: Progress): (topic: string, text: string) => vo
     progress.say(`note: ${text}`);
   };
 }
+
+/** What to add to a count of written keys. Writes that got no answer may have been applied. */
+export function unsureText(error: unknown): string {
+  const isUnsure = error instanceof TransferFailure && error.exit === EXIT.UNAVAILABLE;
+  return isUnsure ? ' for certain' : '';
+}

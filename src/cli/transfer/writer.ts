@@ -69,6 +69,12 @@ export class KeyWriter {
   }
 }
 
+/** Like `Promise.all`, but it fails only when all have ended. So a count of the written keys is final. */
+export async function allEnded(writes: readonly Promise<unknown>[]): Promise<void> {
+  const failed = (await Promise.allSettled(writes)).find((it) => it.status === 'rejected');
+  if (failed !== undefined) throw failed.reason;
+}
+
 async function putString(
   client: ApexClient,
   { db, key, onlyIfMissing }: Destination,

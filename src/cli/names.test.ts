@@ -53,6 +53,6 @@ test('kv import does', async () => {
   const target = await Target.open([{ host: NAME, port: ports().port }], 60_000, ANONYMOUS);
   onTestFinished(() => target.close());
   const parts = [{ type: 'string', value: Buffer.from('v') }] as const;
-  await target.write([{ key: Buffer.from('k'), parts, expiry: null }]);
+  await target.write([{ key: Buffer.from('k'), parts, expiry: null }], () => {});
   expect(await printedBy('client', `127.0.0.1:${ports().port}`, 'GET', 'k')).toBe('v\n');
 });

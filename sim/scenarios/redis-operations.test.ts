@@ -165,10 +165,9 @@ test("MONITOR shows this node's clients, without passwords, until RESET", () => 
     '[0 tool] "SET" "k" "v"',
     '[0 tool] "STRLEN" "k"',
   ]);
-  monitor.send(['RESET']);
-  expect(monitor.texts(2)[1]).toBe('+RESET\r\n');
+  expect(monitor.ask('RESET')).toEqual(['+RESET\r\n']);
   client.ask('GET a');
-  expect(monitor.ask('PING')).toEqual(['+PONG\r\n']);
+  expect(monitor.ask('PING', 'MONITOR', 'QUIT')).toEqual(['+PONG\r\n', OK, OK]);
 });
 
 test('CONFIG SET checks and keeps the settings for encodings, and changes all or none', () => {

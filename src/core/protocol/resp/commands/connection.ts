@@ -137,7 +137,13 @@ const select: Answer = (call, state) => {
   return OK;
 };
 
-const quit: Answer = (call) => {
+/** Lines are sent before the turn's replies, so a later end would show the command itself. */
+function endMonitor({ activity }: Call, { connection }: RespState): void {
+  if (activity.monitors.connections.delete(connection)) activity.refresh();
+}
+
+const quit: Answer = (call, state) => {
+  endMonitor(call, state);
   call.closes = true;
   return OK;
 };
@@ -155,9 +161,8 @@ const reset: Answer = (call, state) => {
   state.queue = null;
   state.watch = null;
   state.tracking = null;
-  const { connections } = call.activity.monitors;
+  endMonitor(call, state);
   return inOrder(call, (out) => {
-    connections.delete(state.connection);
     call.server.watching.leave(state);
     out.raw('+RESET\r\n');
   });

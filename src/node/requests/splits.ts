@@ -17,8 +17,7 @@ import { commandOf, loneCommand, withWords } from './transactions.ts';
 type Merge = Spread['merge'];
 
 const BY_KEY: ReadonlySet<string> = new Set(['mget', 'del', 'unlink', 'exists', 'touch']);
-const BULK = 0x24;
-const MINUS = 0x2d;
+const DBSIZE = asciiBytes('DBSIZE');
 const ROW_LENGTH_AT = 12;
 
 /** One part for each group of keys. By default, each reply is the sum of the groups' numbers. */
@@ -49,7 +48,7 @@ export function splitWords(node: NodeState, request: RoutedRequest): Spread | 'C
   if (name === 'scan') return scanWords(node.ring!, request, args);
   if (name === 'keys') return toAllGroups(node, request, joinedArrays);
   if (name === 'flushall' || name === 'flushdb') return toAllGroups(node, request, latest);
-  if (name === 'randomkey') return toAllGroups(node, request, (all) => anyOf(node, all, hasBulk));
+  if (name === 'randomkey') return randomKey(node, request, args.view(0));
   if (command.group !== 'index') return 'CROSSSLOT';
   const merge = mergeOf(name, args.copy(), isResp3);
   return toAllGroups(node, request, (results) =>
@@ -92,8 +91,22 @@ function anyOf(node: NodeState, results: readonly Result[], test: (it: Result) =
   return found[node.ports.entropy.word() % found.length] ?? results[0]!;
 }
 
-const hasBulk = ({ value }: Result): boolean =>
-  value[RESULT_HEAD_BYTES] === BULK && value[RESULT_HEAD_BYTES + 1] !== MINUS;
+/** Each group tells its number of keys and one of them. Its key is chosen in proportion. */
+function randomKey(node: NodeState, request: RoutedRequest, name: Uint8Array): Spread {
+  const command = withWords(request, [DBSIZE], [name]);
+  const merge: Merge = (results) =>
+    replies(results, (readers, out) => {
+      const counts = readers.map((reader) => reader.nextInteger());
+      const keys = counts.reduce((sum, count) => sum + count);
+      let rank = Math.floor(((node.ports.entropy.word() >>> 0) / 2 ** 32) * keys);
+      let part = 0;
+      while (part < counts.length - 1 && rank >= counts[part]!) rank -= counts[part++]!;
+      const { source, at, end } = readers[part]!;
+      out.copy(source, at, end - at);
+    });
+  const parts = node.routes.slice(1).map(({ id }) => ({ group: id, command }));
+  return { parts, errands: [], merge };
+}
 
 /** Adds up the heads of the results, and lets `write` make the replies. */
 function replies(results: readonly Result[], write: (readers: Rows[], out: RespWriter) => void) {

@@ -46,8 +46,11 @@ export function loneCommand(request: RoutedRequest) {
 export const commandOf = ({ source, at, bytes }: RoutedRequest): Uint8Array =>
   new Uint8Array(source.subarray(at, at + bytes));
 
-/** The same with other words for its only command, which is no script. */
-export function withWords(request: RoutedRequest, words: readonly Uint8Array[]): Uint8Array {
+/** The same with other commands in place of its only one, which is no script. */
+export function withWords(
+  request: RoutedRequest,
+  ...commands: (readonly Uint8Array[])[]
+): Uint8Array {
   const view = viewOf(request);
   const list = new ListReader();
   const copy = new CommandList();
@@ -58,7 +61,7 @@ export function withWords(request: RoutedRequest, words: readonly Uint8Array[]):
     copy.addCondition({ database, kind, revision, key: bytes.subarray(keyAt, keyAt + keyBytes) });
   }
   const { flags } = list.next();
-  copy.add(Arguments.of(words), flags, list.database, list.isResp3);
+  for (const words of commands) copy.add(Arguments.of(words), flags, list.database, list.isResp3);
   copy.finish();
   const head = view.flags === 0 ? { operation: view.operation } : view;
   return encodeCommand({ ...head, value: copy.bytes.subarray(0, copy.used) });

@@ -1,6 +1,7 @@
 /** Draws the commands about scripts. The scripts are those that the reference store knows. */
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import type { Settings } from '../../src/core/types.ts';
+import { NODE_CALLS } from '../check/reference/scripts/about-nodes.ts';
 import { FAMILY } from '../check/reference/scripts/family.ts';
 import { shaOf } from '../check/reference/scripts/rows.ts';
 import type { Stream } from '../world/streams.ts';
@@ -12,6 +13,7 @@ const WORDS: Readonly<Record<Name, string>> = {
   call: '1 key command',
   pcall: '0 command',
   noWrites: '0 command',
+  quoted: '0 command',
   allowOom: '1 key command',
   unlock: '1 key value',
   move: '2 key key value',
@@ -69,7 +71,8 @@ export function drawScriptCommand(stream: Stream, setting: ScriptSetting): strin
   if (setting.isWrite && kind < 15) return ['SCRIPT', 'LOAD', source];
   if (setting.isWrite && kind < 17) return ['SCRIPT', 'FLUSH', ...setting.expand('flushing')];
   const words = WORDS[name].split(' ').flatMap((word) => {
-    return word === 'command' ? cheapCommand(setting) : setting.expand(word);
+    if (word !== 'command') return setting.expand(word);
+    return stream.permille(30) ? stream.pick(NODE_CALLS) : cheapCommand(setting);
   });
   if (stream.permille(30)) words[0] = stream.pick(['-1', '99', '?']);
   const isReadOnly = !setting.isWrite || stream.permille(100);

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { type RespReply, textOf } from '../../src/core/protocol/resp/client.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
+import { FAMILY } from '../check/reference/scripts/family.ts';
 import type { NodeKnobs } from '../run/config.ts';
 import { startScenario } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
@@ -84,6 +85,49 @@ test('an invalidation waits for the reply to a read that is under way', () => {
   scenario.until(() => !trackers.names.has('k'));
   scenario.release(held);
   expect(next(reader, 2)).toEqual(['1', 'invalidate k']);
+});
+
+const script = (source: string): string[] => ['EVAL_RO', source, '1', 'declared'];
+const logged = (line: string): string[] => ['EVAL', FAMILY.call.source, '0', ...line.split(' ')];
+
+test('the keys that a script reads are tracked, and no others', () => {
+  const { one, connect, track, writer } = start();
+  const reader = track();
+  connect(one).ask('SUBSCRIBE news');
+  const queued = [logged('INCR written'), logged('HLEN {a}h'), 'PUBLISH news x'];
+  expect(reader.ask(script("return redis.call('get', 'a')"))).toEqual(['_\r\n']);
+  expect(reader.ask('MULTI', ...queued, 'EXEC')[4]).toBe('*3\r\n:1\r\n:0\r\n:1\r\n');
+  writer.ask('SET declared 1', 'SET written 1', 'SET a 1');
+  expect(next(reader)).toEqual(['invalidate a']);
+  writer.ask('HSET {a}h f v');
+  expect(next(reader)).toEqual(['invalidate {a}h']);
+  reader.send([script("for n = 1, 300 do redis.call('get', string.rep('k', 1000)) end return 7")]);
+  expect(next(reader, 2)).toEqual(['7', 'invalidate null']);
+});
+
+test("a change that the node sees before a script's reply is not missed", () => {
+  const { scenario, one } = start();
+  const { trackers } = scenario.state(one).watch;
+  const reader = new ScriptedRedisClient(scenario, one);
+  const id = Number(reader.ask('CLIENT ID', 'HELLO 3', 'CLIENT TRACKING ON')[0]!.slice(1, -2));
+  const { protocol, slots } = scenario.state(one).connections.find(id)!;
+  const writer = new ScriptedRedisClient(scenario, one);
+  writer.ask('SET before 1');
+  scenario.converge();
+  const reply = trackers.noteScripts(protocol.resp!, slots);
+  writer.ask('SET during 1');
+  scenario.converge();
+  reply(['before', 'during']);
+  expect(next(reader)).toEqual(['invalidate during']);
+  expect([...trackers.names.keys()]).toEqual(['before']);
+});
+
+test('below level 5, the declared keys of a script are tracked', () => {
+  const { track, writer } = start({ settings: { ...DEFAULT_SETTINGS, featureLevel: 4 } });
+  const reader = track();
+  expect(reader.ask(script("return redis.call('exists', KEYS[1])"))).toEqual([':0\r\n']);
+  writer.ask('SET declared 1');
+  expect(next(reader)).toEqual(['invalidate declared']);
 });
 
 test('a full table invalidates its oldest keys', () => {

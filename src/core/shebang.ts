@@ -1,5 +1,7 @@
 /** The first line of a script, such as `#!lua flags=no-writes`. */
-import { latin1 } from './commands/arguments.ts';
+import { Arguments, latin1 } from './commands/arguments.ts';
+import { splitInline } from './commands/inline.ts';
+import { FEATURE_LEVEL_MAX, LEVEL_5 } from './settings.ts';
 
 export const SCRIPT_FLAG = {
   /** The script has a shebang. Redis applies older rules to one without. */
@@ -26,12 +28,22 @@ export function shebangBytes(source: Uint8Array): number {
   return source[0] === 0x23 && source[1] === 0x21 ? source.indexOf(10) : 0;
 }
 
-/** The script's flags, or an error reply. */
-export function scriptFlags(source: Uint8Array): number | string {
+/** From level 5 on, words may be quoted. Null: a quote is not closed. */
+function wordsOf(line: Uint8Array, level: number): string[] | null {
+  if (level < LEVEL_5) return latin1(line).match(/[^ \t\r]+/g);
+  const args = new Arguments();
+  if (!splitInline(line, args)) return null;
+  return Array.from({ length: args.count }, (_, word) => args.text(word));
+}
+
+/** The script's flags, or an error reply. A line that is valid at one level is at all later ones. */
+export function scriptFlags(source: Uint8Array, level = FEATURE_LEVEL_MAX): number | string {
   const bytes = shebangBytes(source);
   if (bytes === 0) return 0;
   if (bytes < 0 || bytes > LINE_BYTES_MAX) return 'ERR Invalid script shebang';
-  const [engine, ...options] = latin1(source.subarray(0, bytes)).match(/[^ \t\r]+/g)!;
+  const words = wordsOf(source.subarray(0, bytes), level);
+  if (words === null) return 'ERR Invalid engine in script shebang';
+  const [engine, ...options] = words;
   if (engine !== '#!lua') return `ERR Unexpected engine in script shebang: ${engine}`;
   let flags: number = SCRIPT_FLAG.DECLARED;
   for (const option of options) {

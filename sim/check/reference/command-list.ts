@@ -7,9 +7,10 @@ import { type Answer, answer } from './answer.ts';
 import { bytesOf } from './commands.ts';
 import type { Draft } from './draft.ts';
 import { DATABASES, type Place, VALUE_BYTES_MAX } from './key-space.ts';
+import { LEVEL } from './operands.ts';
 import { RIGHTS } from './scripts/family.ts';
 import { bigEndian } from './values.ts';
-import { replyTo, rowOf } from './words/table.ts';
+import { encode, replyTo, rowOf } from './words/table.ts';
 
 const KEY_BYTES_MAX = 65_536;
 const OBSERVED = 1;
@@ -24,6 +25,8 @@ interface Condition extends Place {
 interface Command {
   readonly database: number;
   readonly protocol: number;
+  /** 1: the request asks which keys its scripts read. */
+  readonly asks: number;
   readonly words: readonly string[];
 }
 
@@ -69,19 +72,20 @@ export function commandListOf(payload: string): TextCommandList | null {
   const counts = [reader.number(4), reader.number(4)] as const;
   const rights = reader.text();
   let padding = 0;
-  const head = (): readonly [number, number] => {
-    const fields = [reader.number(1), reader.number(1)] as const;
-    padding += reader.number(2);
+  const head = (): readonly [number, number, number] => {
+    const fields = [reader.number(1), reader.number(1), reader.number(1)] as const;
+    padding += reader.number(1);
     return fields;
   };
   const conditions = reader.many(counts[0], () => {
-    const [database, kind] = head();
+    const [database, kind, zero] = head();
+    padding += zero;
     const revision = (BigInt(reader.number(4)) << 32n) | BigInt(reader.number(4));
     return { database, kind, revision, key: reader.text() };
   });
   const commands = reader.many(counts[1], () => {
-    const [database, protocol] = head();
-    return { database, protocol, words: reader.many(reader.number(4), () => reader.text()) };
+    const [database, protocol, asks] = head();
+    return { database, protocol, asks, words: reader.many(reader.number(4), () => reader.text()) };
   });
   const isValid =
     reader.at === payload.length &&
@@ -99,7 +103,8 @@ const isValidCondition = ({ database, kind, revision, key }: Condition): boolean
   (kind === OBSERVED ? revision === 0n : kind === 0 && revision < 2n ** 53n);
 
 /** It does not know which words are keys. No workload sends one that is too long. */
-const isValidCommand = ({ database, protocol, words }: Command): boolean =>
+const isValidCommand = ({ database, protocol, asks, words }: Command): boolean =>
+  asks <= 1 &&
   database < DATABASES &&
   (protocol === 2 || protocol === 3) &&
   words.every(({ length }) => length <= VALUE_BYTES_MAX) &&
@@ -114,6 +119,10 @@ export const mayWrite = (words: readonly string[]): boolean =>
  */
 export function runCommandList(draft: Draft, list: TextCommandList): Answer {
   const { conditions, commands } = list;
+  const asksForKeys = commands.some(({ asks }) => asks === 1);
+  const mayAsk =
+    draft.level >= LEVEL.FIVE && commands.some(({ words }) => /^EVAL/i.test(words[0]!));
+  if (asksForKeys && !mayAsk) return answer(STATUS.MALFORMED);
   draft.request.rights = list.rights;
   const revisions = conditions.map(({ database, key }) => draft.find(key, database)?.revision ?? 0);
   const failed = conditions.findIndex(
@@ -124,6 +133,7 @@ export function runCommandList(draft: Draft, list: TextCommandList): Answer {
     draft.database = database;
     return replyTo(draft, words, protocol);
   });
+  if (asksForKeys) replies.push(encode(draft.readKeys, 2));
   draft.request.hasMargin ||= commands.every(({ words }) => rowOf(words)!.access !== 'write');
   const isTouched = conditions.some(
     (condition, at) =>

@@ -25,6 +25,7 @@ export interface Before {
   readonly revision: number;
   readonly clockOffset: number;
   readonly group: number;
+  readonly settings: { readonly featureLevel: number; readonly quotaBytes: number };
   /** Null: there is only one group. */
   readonly owns: ((key: string) => boolean) | null;
 }
@@ -47,6 +48,8 @@ export class Draft {
   revision: number;
   /** For scripts: the caller's rights, and whether the request may exceed the quota a little. */
   readonly request = { rights: '', hasMargin: false };
+  /** Each key of each command of a script that cannot write. */
+  readonly readKeys: string[] = [];
   readonly #before: Before;
   readonly #now: number;
   #draws = 0;
@@ -77,6 +80,17 @@ export class Draft {
 
   get group(): number {
     return this.#before.group;
+  }
+
+  get level(): number {
+    return this.#before.settings.featureLevel;
+  }
+
+  /** What is left of the quota and its margin. */
+  get spareBytes(): number {
+    const { settings, keys } = this.#before;
+    const margin = Math.min(Math.floor(settings.quotaBytes / 16), 16 * 1024 * 1024);
+    return settings.quotaBytes + margin - keys.logicalBytes;
   }
 
   get isSplit(): boolean {

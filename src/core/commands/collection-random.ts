@@ -33,7 +33,7 @@ export const randomCells = (type: CollectionType, option: ValueOption | null): R
     if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
     const size = cells.count;
     if (args.count === 2) {
-      return size > 0 && cells.seek(keys.below(size)) ? out.span(cells.key) : out.null();
+      return size > 0 && cells.seek(keys.sample(size)) ? out.span(cells.key) : out.null();
     }
     const count =
       size === 0 ? 0 : wanted < 0 ? Math.min(-wanted, REPEATS_MAX) : Math.min(wanted, size);
@@ -47,7 +47,7 @@ export const randomCells = (type: CollectionType, option: ValueOption | null): R
     // A shuffle that stops early (Durstenfeld 1964). The map has the places that it has changed.
     const moved = new Map<number, number>();
     for (let n = 0; n < count; n++) {
-      const place = wanted < 0 ? keys.below(size) : n + keys.below(size - n);
+      const place = wanted < 0 ? keys.sample(size) : n + keys.sample(size - n);
       cells.seek(moved.get(place) ?? place);
       if (wanted > 0) moved.set(place, moved.get(n) ?? n);
       write();

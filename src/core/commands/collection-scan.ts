@@ -12,6 +12,7 @@ import type { KeySpace } from './key-space.ts';
 import { INVALID_CURSOR, LONG_PATTERN_TEXT, readCursor } from './listing.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from './replies.ts';
 import type { Run } from './row.ts';
+import { isFull } from './shorter-replies.ts';
 import type { RespWriter } from './writer.ts';
 
 const CELLS_DEFAULT = 10;
@@ -67,18 +68,23 @@ export const scanCells = (
     let bytes = 0;
     let has = isSmall ? cells.seek(0) : cells.seekHash(cursor % HASHES);
     for (let left = options.count, hash = -1; has; has = cells.next(), left--) {
-      if (!isSmall) {
-        if ((left <= 0 || bytes >= SCAN_BYTES_MAX) && cells.hash !== hash) break;
-        hash = cells.hash;
-      }
+      const mayEnd = !isSmall && hash >= 0 && cells.hash !== hash;
+      if (mayEnd && (left <= 0 || bytes >= SCAN_BYTES_MAX)) break;
+      if (!isSmall) hash = cells.hash;
+      const before = out.mark;
       const key = order?.keyOf(cells) ?? cells.key;
       bytes += key.bytes + cells.value.bytes;
-      if (glob?.matches(key.source, key.at, key.at + key.bytes) !== false) {
+      const isFound = glob?.matches(key.source, key.at, key.at + key.bytes) !== false;
+      if (isFound) {
         out.span(key);
         (order?.writeValue ?? writeValue)?.(out, cells, keys);
-        found++;
       }
       if (glob !== null) keys.charge(WORK.STEP * glob.takeSteps());
+      if (mayEnd && isFull(keys)) {
+        out.cut(before);
+        break;
+      }
+      if (isFound) found++;
       if (keys.isDue) yield;
     }
     const end = out.mark;

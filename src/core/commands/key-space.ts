@@ -38,11 +38,17 @@ export interface KeySpace {
   assign(args: Arguments, word: number, fresh: Collection): void;
   /** A job must yield now. It is not resumed if the request has exceeded a limit. */
   readonly isDue: boolean;
+  /** Whether 1/`share` of the request's limits on replies and on work is still unused. */
+  hasRoom(share: number): boolean;
+  /** What a request that drains a queue may still add to the quota. It can be negative. */
+  readonly spareBytes: number;
   /** Counts work for the turn's budget, but not for the request's limit. */
   spend(work: number): void;
   readonly isInScript: boolean;
   /** A random number below `bound`. In a write it is the same on every replica. */
   below(bound: number): number;
+  /** The same for a command that changes nothing, so that the revision cannot vary its choices. */
+  sample(bound: number): number;
   /** 32 bits of a hash that clients cannot predict. It is the same on every replica. */
   hashOf(bytes: Span): number;
   /** The time by the clocks in milliseconds. In a write it comes from the entry's stamp. */

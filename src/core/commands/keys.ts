@@ -116,7 +116,7 @@ const ENCODING = either((out, { source, valueAt, valueBytes }) => {
 const encoding: Translate = (call) => {
   const { args, payload } = call;
   const collection = call.collectionAt?.(2) ?? null;
-  if (collection !== null) return (out) => out.string(encodingOf(collection));
+  if (collection !== null) return (out) => out.string(encodingOf(collection, call.level!));
   payload.add(TX.GET_RANGE, args, 2).second(EMBEDDED_BYTES_MAX);
   return ENCODING;
 };

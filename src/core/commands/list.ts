@@ -4,7 +4,7 @@
  *
  *   head       u32 conditions · u32 commands · str(rights)
  *   condition  u8 database · u8 kind · u16 zero · u64 revision · str(key)
- *   command    u8 database · u8 protocol · u16 zero · u32 words · str(word)…
+ *   command    u8 database · u8 protocol · u8 asks · u8 zero · u32 words · str(word)…
  */
 
 import { getU32BE, getU64BE, putU32BE, putU64BE } from '../../base/bytes.ts';
@@ -12,10 +12,10 @@ import { Copier } from '../../base/copier.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { RIGHTS_BYTES_MAX, RightsDecoder } from '../access/encoding.ts';
 import { ALL_RIGHTS } from '../access/rights.ts';
-import { FEATURE_LEVEL_MAX } from '../settings.ts';
+import { FEATURE_LEVEL_MAX, LEVEL_5 } from '../settings.ts';
 import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../types.ts';
 import { Arguments, COMMAND_WORDS_MAX, latin1Bytes } from './arguments.ts';
-import type { Command } from './row.ts';
+import { COMMAND, type Command } from './row.ts';
 import { hasLongKey, storeCommand } from './table.ts';
 
 export const LIST_HEAD_BYTES = 12;
@@ -23,6 +23,7 @@ export const CONDITION_KIND = { REVISION: 0, OBSERVED: 1 } as const;
 
 const CONDITION_BYTES = 16;
 const COMMAND_BYTES = 8;
+const ASKS_AT = 2;
 /** The copier's views cost more than they save on so few. */
 const FEW_WORDS = 12;
 const BYTES_FIRST = 256;
@@ -85,6 +86,7 @@ export class CommandList {
   commands = 0;
   /** The COMMAND bits of all commands. */
   flags = 0;
+  #lastCommandAt = 0;
   readonly #copier = new Copier();
 
   clear(): void {
@@ -107,6 +109,7 @@ export class CommandList {
   add(args: Arguments, flags: number, database: number, isResp3: boolean): void {
     let at = this.#reserve(commandBytesOf(args));
     const { bytes } = this;
+    this.#lastCommandAt = at;
     putU32BE(bytes, at, headOf(database, isResp3));
     putU32BE(bytes, at + 4, args.count);
     at += COMMAND_BYTES;
@@ -127,8 +130,14 @@ export class CommandList {
     const size = other.used - LIST_HEAD_BYTES;
     const at = this.#reserve(size);
     copyBytes(this.bytes, at, other.bytes, LIST_HEAD_BYTES, size);
+    if (size > 0) this.#lastCommandAt = at + other.#lastCommandAt - LIST_HEAD_BYTES;
     this.commands += other.commands;
     this.flags |= other.flags;
+  }
+
+  /** The keys that its scripts read will follow the replies. It has a command, and needs level 5. */
+  askForReadKeys(): void {
+    this.bytes[this.#lastCommandAt + ASKS_AT] = 1;
   }
 
   /** Starts over with a copy of a valid payload that has no rights. */
@@ -194,6 +203,8 @@ export class ListReader {
   flags = 0;
   /** After `validate`: the highest feature level that a command needs. */
   level = 0;
+  /** After `validate`: the keys that its scripts read are wanted. */
+  asksForReadKeys = false;
   #at = 0;
   #end = 0;
   /** The last command that was validated, and the one that `args` holds after `restart`. */
@@ -223,7 +234,7 @@ export class ListReader {
     const { bytes } = this;
     const at = this.#at;
     const spare = this.#end - at - CONDITION_BYTES;
-    if (spare < 0 || !this.#readHead(at) || getU32BE(bytes, at + 4) >= 0x20_0000) return false;
+    if (spare < 0 || !this.#readHead(at, 0) || getU32BE(bytes, at + 4) >= 0x20_0000) return false;
     this.kind = bytes[at + 1]!;
     this.revision = getU64BE(bytes, at + 4);
     this.keyAt = at + CONDITION_BYTES;
@@ -242,12 +253,16 @@ export class ListReader {
     return Math.min(getU32BE(this.bytes, this.#at + 4), this.#end - this.#at);
   }
 
-  /** Reads the next command into `args`. False: the payload holds no valid one. */
-  nextCommand(): boolean {
+  /**
+   * Reads the next command into `args`. False: the payload holds no valid one. By default that goes
+   * for one that asks for the keys of scripts too, so that only `validate` judges it.
+   */
+  nextCommand(asksMax = 0): boolean {
     const { bytes, args } = this;
     const end = this.#end;
     let at = this.#at;
-    if (end - at < COMMAND_BYTES || !this.#readHead(at)) return false;
+    if (end - at < COMMAND_BYTES || !this.#readHead(at, asksMax)) return false;
+    this.asksForReadKeys ||= bytes[at + ASKS_AT] === 1;
     const protocol = bytes[at + 1]!;
     this.isResp3 = protocol === 3;
     const words = this.nextWords;
@@ -278,7 +293,7 @@ export class ListReader {
   /** The row of the next command of a valid payload. */
   next(): Command {
     if (this.#only !== null) return this.#only;
-    this.nextCommand();
+    this.nextCommand(1);
     return storeCommand(this.args)!;
   }
 
@@ -300,13 +315,14 @@ export class ListReader {
     this.rights = rights;
     this.flags = 0;
     this.level = 0;
+    this.asksForReadKeys = false;
     for (let left = this.conditions; left > 0; left--) {
       if (!this.nextCondition()) return 'MALFORMED';
       if (this.keyBytes > KEY_BYTES_MAX) return 'KEY_TOO_LARGE';
     }
     const { args } = this;
     for (let left = this.commands; left > 0; left--) {
-      if (!this.nextCommand()) return 'MALFORMED';
+      if (!this.nextCommand(1)) return 'MALFORMED';
       const command = storeCommand(args);
       if (command === null || command.level > levelMax) return 'UNKNOWN_COMMAND';
       if (hasLongKey(command, args)) return 'KEY_TOO_LARGE';
@@ -317,12 +333,17 @@ export class ListReader {
       this.level = Math.max(this.level, command.level);
       this.#validated = command;
     }
+    if (this.asksForReadKeys) {
+      if (levelMax < LEVEL_5 || (this.flags & COMMAND.SCRIPT) === 0) return 'MALFORMED';
+      this.level = Math.max(this.level, LEVEL_5);
+    }
     return this.#at === end ? null : 'MALFORMED';
   }
 
-  #readHead(at: number): boolean {
+  #readHead(at: number, asksMax: number): boolean {
     this.database = this.bytes[at]!;
-    return this.database < DATABASES && this.bytes[at + 2] === 0 && this.bytes[at + 3] === 0;
+    const isPadded = this.bytes[at + ASKS_AT]! <= asksMax && this.bytes[at + 3] === 0;
+    return this.database < DATABASES && isPadded;
   }
 }
 

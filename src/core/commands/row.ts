@@ -104,6 +104,8 @@ export interface Translation {
   needsRows: boolean;
   /** Only in apply: the collection in the key that a word names, if it holds one. */
   collectionAt?(word: number): Collection | null;
+  /** Only in apply: the group's feature level. */
+  readonly level?: number;
   /** Only in apply: the TYPE of the keys that a SCAN step returns. Null: any. */
   wantedType?: number | null;
   /** 32 random bits. In apply they are the same on every replica. */

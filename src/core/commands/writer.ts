@@ -70,6 +70,19 @@ export class RespWriter {
     this.moveBefore(mark, end);
   }
 
+  /** Takes back what was written since `mark`. */
+  cut(mark: number): void {
+    this.arena.used = this.arena.start + mark;
+  }
+
+  /** Replaces the array's header between the marks `from` and `to`. */
+  recount(from: number, to: number, count: number): void {
+    const { bytes, start, used } = this.arena;
+    bytes.copyWithin(start + from, start + to, used);
+    this.arena.used -= to - from;
+    this.insertHeader(from, 'array', count);
+  }
+
   /** Moves the few bytes that were written since the mark `end` before those since `mark`. */
   moveBefore(mark: number, end: number): void {
     const { bytes, start, used } = this.arena;

@@ -77,7 +77,7 @@ export class NativeCommands {
     list.skipConditions();
     let tag = list.commands === 1 ? COUNTED.NONE : counts.numberOf('exec');
     for (let position = 0; position < list.commands; position++) {
-      list.nextCommand();
+      list.nextCommand(1);
       const command = findCommand(list.args);
       if (typeof command === 'function') return TAG.REJECTED;
       const number = counts.numberOf(command.name);

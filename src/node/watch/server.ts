@@ -30,6 +30,10 @@ export const watchingServer = (getNode: () => NodeState): Watching => ({
   track: (observer) => getNode().watch.trackers.update(observer),
   noteReads: (observer, keys) => getNode().watch.trackers.noteReads(observer, keys),
   noteWrites: (observer, keys) => getNode().watch.trackers.noteWrites(observer, keys),
+  noteScripts(observer) {
+    const { watch, connections } = getNode();
+    return watch.trackers.noteScripts(observer, connections.find(observer.connection)!.slots);
+  },
   leave({ connection }) {
     const { watchers, trackers } = getNode().watch;
     const own = watchers.outlets.byConnection.get(connection)?.watchers.values() ?? [];

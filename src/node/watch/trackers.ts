@@ -4,6 +4,8 @@
  * 1. As in Redis, a name stands for its keys in all databases, and is forgotten at its first change.
  * 2. When the table is full, the oldest names are invalidated. Those of a connection that has left
  *    stay until then.
+ * 3. A script's keys are registered with its reply. One that has changed since the script was sent
+ *    is invalidated at once.
  */
 import { ACCESS, RIGHT } from '../../core/access/rights.ts';
 import { type Budget, WORK } from '../../core/budget.ts';
@@ -14,6 +16,7 @@ import { type History, HistoryReader } from '../../core/store/history.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import { RECORD_WORK } from './interest.ts';
 import { NameIndex } from './name-index.ts';
+import { RecentChanges } from './recent-changes.ts';
 import { type TrackedPrefix, Tracker } from './tracker.ts';
 
 /** The memory of a name or a prefix without its bytes, and of one reader of a name. */
@@ -42,6 +45,8 @@ export class Trackers {
   #prefixBytes = 0;
   #position = 0;
   #gaps = 0;
+  /** Null: no tracked script was sent lately. */
+  #recent: RecentChanges | null = null;
   /** The key of the current record, once it is needed, and the work of its invalidations. */
   #key: string | null = null;
   #work = 0;
@@ -82,7 +87,9 @@ export class Trackers {
     this.asking.delete(tracker);
     this.due.delete(tracker);
     this.#setPrefixes(tracker, []);
-    if (this.byConnection.size === 0) this.#forgetNames();
+    if (this.byConnection.size > 0) return;
+    this.#forgetNames();
+    this.#recent = null;
   }
 
   noteReads({ connection }: Observer, keys: readonly string[]): void {
@@ -101,6 +108,31 @@ export class Trackers {
     this.asking.add(tracker);
     return (revision) => {
       if (revision > 0) for (const key of keys) tracker.noteOwn(key, revision);
+    };
+  }
+
+  /** Rule 3. */
+  noteScripts(observer: Observer, slots: { readonly tail: number }) {
+    const tracker = this.byConnection.get(observer.connection)!;
+    this.asking.add(tracker);
+    this.#recent ??= new RecentChanges();
+    const recent = this.#recent;
+    const { end } = this.#history;
+    return (keys: readonly string[] | null): void => {
+      if (tracker.hasLeft) return;
+      // The reply may still wait for earlier ones.
+      tracker.slot = slots.tail;
+      if (keys === null) {
+        tracker.invalidateAll();
+        this.due.add(tracker);
+        return;
+      }
+      const kept = keys.filter((key) => {
+        const revision = recent.since(end, key);
+        if (revision !== null) this.#invalidate(tracker, key, revision);
+        return revision === null || observer.tracking?.noLoop === true;
+      });
+      this.noteReads(observer, kept);
     };
   }
 
@@ -148,8 +180,10 @@ export class Trackers {
     this.#key = null;
     this.#work = 0;
     const work = this.#index.find(record, this.#matchPrefix);
-    if (this.names.size === 0) return work + this.#work;
+    if (this.names.size === 0 && this.#recent === null) return work + this.#work;
     this.#key ??= latin1(record.key);
+    this.#recent?.add(this.#key, this.#position, record.revision);
+    if (this.#recent?.isFull === true) this.#recent = null;
     for (const tracker of this.#takeReaders(this.#key)) {
       // If the change is not reported, the name must stay tracked.
       const isReported = this.#report(tracker);

@@ -108,7 +108,7 @@ async function compareNotifications(sides: readonly Side[], seed: number, comman
   return `${count} notifications of ${names.size} kinds`;
 }
 
-/** Commands are separated by `;`. `k` is a key, and `id` the subscriber's. */
+/** Commands are separated by `;`. `k` is a key, `read` a script, and `id` the subscriber's. */
 const TRACKING_STEPS = [
   ...['', 'OPTIN', 'OPTOUT', 'BCAST', 'BCAST PREFIX a', 'BCAST PREFIX a PREFIX b', 'REDIRECT id']
     .concat('OPTIN REDIRECT id', 'BCAST PREFIX b REDIRECT id', 'BCAST NOLOOP')
@@ -121,8 +121,10 @@ const TRACKING_STEPS = [
 const READ_STEPS = [
   ...['GET k', 'MGET k k', 'EXISTS k ; STRLEN k', 'HGETALL h', 'SET k own'],
   ...['CLIENT CACHING YES ; GET k ; GET k', 'CLIENT CACHING NO ; GET k ; GET k'],
+  ...['EVAL_RO read 1 k k', 'CLIENT CACHING YES ; MULTI ; EVAL read 0 k ; EXEC'],
   'CLIENT CACHING YES ; CLIENT TRACKINGINFO ; MULTI ; TYPE k ; GET k ; EXEC',
 ];
+const READ_SCRIPT = "return redis.call('get', ARGV[1])";
 const WRITE_STEPS = ['SET k v', 'DEL k', 'MSET k v k v', 'HSET h f v', 'APPEND k v', 'RENAME k k'];
 
 interface TrackingStep {
@@ -132,7 +134,8 @@ interface TrackingStep {
 
 function drawTrackingStep(stream: Stream): TrackingStep {
   const list = stream.pick([TRACKING_STEPS, READ_STEPS, READ_STEPS, WRITE_STEPS, WRITE_STEPS]);
-  const key = (word: string): string => (word === 'k' ? stream.pick(['a', 'ab', 'b', 'c']) : word);
+  const key = (word: string): string =>
+    word === 'k' ? stream.pick(['a', 'ab', 'b', 'c']) : word === 'read' ? READ_SCRIPT : word;
   const lines = stream.pick(list).split(' ; ');
   return { isOwn: list !== WRITE_STEPS, commands: lines.map((line) => line.split(' ').map(key)) };
 }
@@ -177,7 +180,9 @@ function trackingOf({ writer: far, listener: near }: Side, steps: readonly Track
         else await ask(writer!, part);
         const [own, early] = await drain(reader!);
         await catchUp(probe!);
-        replies.push(...own.map((text) => text.replace(`:${id}\r\n`, ':id\r\n')));
+        // An id can equal a key's length.
+        const shown = part.some(([, word]) => word === 'GETREDIR' || word === 'TRACKINGINFO');
+        replies.push(...own.map((text) => (shown ? text.replace(`:${id}\r\n`, ':id\r\n') : text)));
         keys.push([...early, ...(await drain(reader!))[1]].sort(), (await drain(subscriber!))[1]);
       }
       outcomes.push(JSON.stringify([replies, keys]));

@@ -85,12 +85,14 @@ export class RandomCommands {
   readonly types: readonly TypeTest[];
   readonly #typeKinds: readonly (() => Words[])[];
   readonly #prng: Prng;
+  readonly level: number;
   readonly #kinds: readonly (() => Words)[];
   #hours = 0;
 
   /** Draws only what a cluster at feature level `level` has. */
   constructor(seed: number, level: number) {
     this.#prng = newPrng([seed]);
+    this.level = level;
     const isLevel4 = level >= COMMANDS_LEVEL;
     this.databases = isLevel4 ? DATABASES : ['0'];
     const later = isLevel4 ? [...this.#databaseKinds, ...new RandomBits(this).kinds()] : [];

@@ -109,10 +109,14 @@ const SHEBANGS = [
     '#!lua  flags=allow-oom \n',
   ],
   ...['#!lua flags=no-cluster flags=allow-cross-slot-keys\n', '#!lua flags=x\n', '#!lua name=x\n'],
+  ...['#!lua flags="no-writes"\n', "#!lua 'flags=allow-oom,allow-stale'\n", '#!"lua" flags=""\n'],
+  ...['#!lua flags="no\\x2dwrites"\n', '#!lua flags="no-writes\n', '#!lua flags="a b"c\n'],
   ...['#!js\n', '#!LUA\n', '#!\n', '#!lua ', '#lua\n', '#!lua flags=no-writes,\n'],
 ];
 
 const COMMANDS = [
+  ...['"wait", 1, 0', '"wait", 0, $n', '"info", "cluster", "x"', '"cluster", "info"'],
+  ...['"pubsub", "numsub", "a", $n', '"pubsub", "channels", "a", "b"', '"pubsub"', '"pubsub", "x"'],
   ...['"set", KEYS[1], $a', '"set", KEYS[1], $n, "get"', '"get", KEYS[1]', '"incr", KEYS[1]'],
   ...['"mget", KEYS[1], "none"', '"del", KEYS[1]', '"incrby", KEYS[1], $n', '"type", KEYS[1]'],
   ...['"lcs", KEYS[1], KEYS[1], "idx"', '"get"', '"multi"', '"ping"', '"pttl", KEYS[1]'],

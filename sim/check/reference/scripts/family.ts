@@ -54,6 +54,7 @@ export const FAMILY = {
   call: { source: 'return redis.call(unpack(ARGV))', run: command },
   pcall: { source: 'return redis.pcall(unpack(ARGV))', run: protectedCall },
   noWrites: { source: '#!lua flags=no-writes\nreturn redis.call(unpack(ARGV))', run: command },
+  quoted: { source: '#!lua flags="no-writes"\nreturn redis.call(unpack(ARGV))', run: command },
   allowOom: { source: '#!lua flags=allow-oom\nreturn redis.call(unpack(ARGV))', run: command },
   unlock: {
     source: "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end",

@@ -2,6 +2,7 @@
 import { sha1Hex } from '../../../../src/base/sha1.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
+import { LEVEL } from '../operands.ts';
 import {
   databaseIn,
   ErrorReply,
@@ -12,6 +13,7 @@ import {
   type Rows,
   upper,
 } from '../words/row.ts';
+import { aboutNodes } from './about-nodes.ts';
 import { FAMILY, type Known, Returned, RIGHTS } from './family.ts';
 import { flushScripts, keep, sourceOf } from './library.ts';
 
@@ -42,7 +44,11 @@ function keysIn(words: readonly string[]): string[] {
   return end <= words.length ? words.slice(at + 1, end) : [];
 }
 
-function compiled(source: string): Known {
+function compiled(draft: Draft, source: string): Known {
+  const quoted = /^#!lua flags=(".*")/.exec(source)?.[1];
+  if (quoted !== undefined && draft.level < LEVEL.FIVE) {
+    fail(`Unexpected flag in script shebang: ${quoted}`);
+  }
   const known = BY_SOURCE.get(source);
   if (known === undefined) throw new Error(`the reference does not know the script ${source}`);
   if (known.run === null) throw new ErrorReply(known.error!);
@@ -86,6 +92,13 @@ function caller(draft: Draft, find: Find, isReadOnly: boolean) {
       draft.database = databaseIn(words[1]!);
       return OK;
     }
+    const about = aboutNodes(draft, words);
+    if (about !== null) {
+      const isDenied = words[0] === 'PUBSUB' && RIGHTS.get(draft.request.rights) === 'writes';
+      const name = `pubsub|${words[1]!.toLowerCase()}`;
+      if (isDenied) fail(`ACL failure in script: No permissions to run the '${name}' command`);
+      return about;
+    }
     const found = find(words);
     checkAllowed(draft, found, words);
     if (isReadOnly && found.isWrite) fail('Write commands are not allowed from read-only scripts.');
@@ -95,6 +108,7 @@ function caller(draft: Draft, find: Find, isReadOnly: boolean) {
     }
     if (found.isWrite && !hasWritten) draft.request.hasMargin ||= found.frees;
     hasWritten ||= found.isWrite;
+    if (!found.isWrite) draft.readKeys.push(...keysIn(words));
     draft.isInScript = true;
     try {
       return throughLua(found.run(draft));
@@ -114,9 +128,9 @@ const evaluate =
     if (count > rest.length) fail("Number of keys can't be greater than number of args");
     const source = isBySha ? sourceOf(draft, script) : script;
     if (source === null) throw missing;
-    const { run } = compiled(source);
+    const { run } = compiled(draft, source);
     if (!isReadOnly) keep(draft, shaOf(source), source, false);
-    const flags = /^#!lua flags=(.*)/.exec(source)?.[1] ?? null;
+    const flags = /^#!lua flags="?([\w-]*)/.exec(source)?.[1] ?? null;
     draft.request.hasMargin ||= flags === 'allow-oom';
     if (isReadOnly && flags === 'allow-oom') {
       fail('Can not execute a script with write flag using *_ro command.');
@@ -132,7 +146,7 @@ const evaluate =
   };
 
 function load(draft: Draft, source: string, isPinned: boolean): Reply {
-  compiled(source);
+  compiled(draft, source);
   keep(draft, shaOf(source), source, isPinned);
   return shaOf(source);
 }

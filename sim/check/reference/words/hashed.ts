@@ -11,6 +11,7 @@ import { fail, integer, type Reply, SYNTAX, upper } from './row.ts';
 
 export const CELL_OVERHEAD = 24;
 const SMALL = { cells: 128, bytes: 4096 };
+export const SMALL_HASH = { cells: 512, bytes: 12_288 };
 const SMALL_AGAIN = { cells: 32, bytes: 1024 };
 const PAGE_BYTES_MAX = 1024 * 1024;
 
@@ -46,14 +47,18 @@ export class Hashed {
 
   /** Whether Redis would use a listpack. */
   get isCompact(): boolean {
-    return this.size <= 128 && this.entries.every((parts) => parts.every((it) => it.length <= 64));
+    return this.size <= 128 && this.hasShortParts;
+  }
+
+  get hasShortParts(): boolean {
+    return this.entries.every((parts) => parts.every((it) => it.length <= 64));
   }
 
   get(key: string): string | null {
     return this.entries.find(([other]) => other === key)?.[1] ?? null;
   }
 
-  with(draft: Draft, key: string, value: string): Hashed {
+  with(draft: Draft, key: string, value: string, small = SMALL): Hashed {
     const at = this.entries.findIndex(([other]) => other === key);
     const old = this.entries[at]?.[1];
     const entries =
@@ -61,7 +66,7 @@ export class Hashed {
         ? [...this.entries, [key, value] as const]
         : this.entries.with(at, [key, value]);
     const bytes = this.#partBytes + value.length + (old === undefined ? key.length : -old.length);
-    const next = this.#next(entries, bytes);
+    const next = this.#next(entries, bytes, small);
     if (next.isSmall || (!this.isSmall && old !== undefined)) return next;
     const precedes = ([a]: Entry, [b]: Entry) =>
       rankOf(draft, a) - rankOf(draft, b) || (a < b ? -1 : 1);
@@ -83,11 +88,12 @@ export class Hashed {
     const value = this.get(key);
     if (value === null) return this;
     const entries = this.entries.filter(([other]) => other !== key);
-    return this.#next(entries, this.#partBytes - key.length - value.length);
+    // With the highest limits, a small one stays small.
+    return this.#next(entries, this.#partBytes - key.length - value.length, SMALL_HASH);
   }
 
-  #next(entries: readonly Entry[], bytes: number): Hashed {
-    const limit = this.isSmall ? SMALL : SMALL_AGAIN;
+  #next(entries: readonly Entry[], bytes: number, small: typeof SMALL): Hashed {
+    const limit = this.isSmall ? small : SMALL_AGAIN;
     return new Hashed(entries, entries.length <= limit.cells && bytes <= limit.bytes, bytes);
   }
 }

@@ -2,8 +2,9 @@
 import { STATUS } from '../../../../src/core/types.ts';
 import type { Draft } from '../draft.ts';
 import type { Model } from '../key-space.ts';
+import { LEVEL } from '../operands.ts';
 import { floatSum, integerOf, integerSum } from '../values.ts';
-import { Hashed, sampleOf, scanOf, signedIn } from './hashed.ts';
+import { Hashed, SMALL_HASH, sampleOf, scanOf, signedIn } from './hashed.ts';
 import { fail, integer, modelAt, OK, type Rows, type Run, SYNTAX, upper } from './row.ts';
 
 interface HashModel extends Model {
@@ -18,7 +19,11 @@ function store(draft: Draft, key: string, fields: Hashed): void {
     type: 'hash',
     fields,
     bytes: fields.bytes,
-    encoding: fields.isCompact ? 'listpack' : 'hashtable',
+    // The level may rise while the hash stays as it is.
+    get encoding() {
+      const fieldsMax = draft.level >= LEVEL.FIVE ? 512 : 128;
+      return fields.size <= fieldsMax && fields.hasShortParts ? 'listpack' : 'hashtable';
+    },
     probes: (name) => [['HGETALL', name]],
   };
   if (fields.size === 0) draft.remove(key);
@@ -28,9 +33,10 @@ function store(draft: Draft, key: string, fields: Hashed): void {
 function setFields(draft: Draft, name: string, key: string, words: string[]): number {
   if (words.length % 2 === 1) fail(`wrong number of arguments for '${name}' command`);
   const before = fieldsAt(draft, key);
+  const small = draft.level >= LEVEL.FIVE ? SMALL_HASH : undefined;
   let fields = before;
   for (let at = 0; at < words.length; at += 2)
-    fields = fields.with(draft, words[at]!, words[at + 1]!);
+    fields = fields.with(draft, words[at]!, words[at + 1]!, small);
   store(draft, key, fields);
   return fields.size - before.size;
 }

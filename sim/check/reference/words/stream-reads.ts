@@ -1,5 +1,6 @@
-/** XREAD and XREADGROUP, which never wait in the store. */
+/** XREAD and XREADGROUP, which never wait in the store. No workload's reply comes near 15 MiB. */
 import type { Draft } from '../draft.ts';
+import { LEVEL } from '../operands.ts';
 import { integerOf } from '../values.ts';
 import {
   fail,
@@ -91,11 +92,12 @@ function readNew(
   stream: Stream,
   group: Group,
   { consumer, time, count, needsAck }: Reader,
+  room: number,
 ): Reply[] | null {
   const entries = firstOf(
     stream.entries.filter(({ id }) => id > group.last),
     count,
-  );
+  ).slice(0, room);
   for (const { id } of entries) {
     const hasMissed = group.last < stream.first || stream.hasGapFrom(group.last);
     if (group.read !== null && !hasMissed) group.read = BigInt.asIntN(64, group.read + 1n);
@@ -147,11 +149,17 @@ const xreadgroup: Run = (draft, ...words) => {
     );
   });
   const reader = { ...options, consumer: consumer!, time: draft.clockMs };
+  const spareBytes = draft.spareBytes - sources.length * (84 + 2 * consumer!.length);
+  const isLimited = draft.level >= LEVEL.FIVE && options.needsAck;
+  let room = isLimited ? Math.max(1, Math.floor(spareBytes / 118)) : Number.POSITIVE_INFINITY;
   const found = sources.map(([key], at) => {
     const [stream, group] = groupAt(draft, key, name);
     const after = starts[at]!;
     const entries =
-      after === ID_MAX ? readNew(stream, group, reader) : readAgain(stream, group, reader, after);
+      after === ID_MAX
+        ? readNew(stream, group, reader, room)
+        : readAgain(stream, group, reader, after);
+    if (after === ID_MAX) room -= entries?.length ?? 0;
     draft.rewrite(key, stream);
     return [key, entries] as const;
   });

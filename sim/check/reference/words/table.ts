@@ -94,7 +94,7 @@ export function replyTo(draft: Draft, words: readonly string[], protocol: number
   }
 }
 
-function encode(reply: Reply, protocol: number): string {
+export function encode(reply: Reply, protocol: number): string {
   if (reply === null) return protocol === 3 ? '_\r\n' : '$-1\r\n';
   if (typeof reply === 'string') return `$${reply.length}\r\n${reply}\r\n`;
   if (typeof reply !== 'object') return `:${BigInt(reply)}\r\n`;

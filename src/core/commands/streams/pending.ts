@@ -1,7 +1,7 @@
 /** Lists, acknowledges and claims the entries that a group has delivered. */
 import { I64_MAX } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { COMMANDS_LEVEL, LEVEL_5 } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Job } from '../collection.ts';
 import { STREAM } from '../collection-types.ts';
@@ -9,6 +9,7 @@ import { CELL_PER_WORD, costly, countOption } from '../collection-words.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { BLIND, commands, FREES, ONE_KEY, portion, READS, SHALLOW } from '../row.ts';
+import { isFull } from '../shorter-replies.ts';
 import type { RespWriter } from '../writer.ts';
 import { endOfIds } from './entries.ts';
 import { noGroup, quotedName } from './group-commands.ts';
@@ -31,6 +32,8 @@ const CLAIMS_DEFAULT = 100;
 const CLAIMS_MAX = I64_MAX / 16n;
 /** XAUTOCLAIM looks at so many entries for each that it may claim. */
 const VISITS_PER_CLAIM = 10;
+/** So many ids of deleted entries fit behind a full reply. */
+const DELETED_MAX = 16_384;
 
 function groupOf(args: Arguments, keys: KeySpace): Group | string {
   const stream = keys.collection(args, 1, STREAM);
@@ -160,19 +163,27 @@ interface Claiming {
   readonly out: RespWriter;
 }
 
-/** Writes the entry if it is claimed. One that was deleted stops being pending. */
-function claimOne({ claim, group, consumer, keys, out }: Claiming, id: Id) {
+/**
+ * Writes the entry if it is claimed. One that was deleted stops being pending. With `mayStop`, one
+ * that does not fit into the reply stays as it is.
+ */
+function claimOne({ claim, group, consumer, keys, out }: Claiming, id: Id, mayStop = false) {
   const { cells } = group.stream;
   keys.spend(2 * PENDING_WORK);
   if (!cells.find(entryKey(id))) return group.acknowledge(id) ? 'deleted' : 'skipped';
   const old = group.deliveryOf(id);
   if (old === null ? !claim.isForced : !isIdle(old, claim.idleMs, keys.clockMs)) return 'skipped';
+  const { mark } = out;
+  if (claim.hasOnlyIds) out.string(formatIdIn(cells.key));
+  else writeEntry(cells, keys, out);
+  if (mayStop && isFull(keys)) {
+    out.cut(mark);
+    return 'stopped';
+  }
   const counted = (old?.count ?? 1n) + (claim.hasOnlyIds ? 0n : 1n);
   const count = claim.deliveries < 0n ? counted : claim.deliveries;
   group.deliver(id, { consumer: consumer.number, timeMs: claim.timeMs, count });
   consumer.activeMs = keys.clockMs;
-  if (claim.hasOnlyIds) out.string(formatIdIn(cells.key));
-  else writeEntry(cells, keys, out);
   return 'claimed';
 }
 
@@ -257,7 +268,10 @@ function* xautoclaim(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   for (; rank < end && count + deleted.length < most; rank++) {
     group.pending.seek(rank - deleted.length);
     const id = idIn(group.pending.key);
-    const outcome = claimOne(claiming, id);
+    const hasManyDeleted = deleted.length === DELETED_MAX && keys.level >= LEVEL_5;
+    if (rank > from && (hasManyDeleted || isFull(keys))) break;
+    const outcome = claimOne(claiming, id, count + deleted.length > 0);
+    if (outcome === 'stopped') break;
     if (outcome === 'claimed') count++;
     else if (outcome === 'deleted') deleted.push(id);
     if (keys.isDue) yield;

@@ -1,22 +1,26 @@
 /** XREAD and XREADGROUP. They check BLOCK, but never wait. */
 import { I64_MAX } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { COMMANDS_LEVEL, LEVEL_5 } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
-import type { Collection, Job } from '../collection.ts';
+import type { Cells, Collection, Job } from '../collection.ts';
 import { STREAM } from '../collection-types.ts';
-import { costly, eachCell } from '../collection-words.ts';
+import { costly } from '../collection-words.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { COMMAND, commands, FREES, type KeyWords, portion, READS, type Run } from '../row.ts';
+import { FIRST_ENTRY_SHARE, isFull } from '../shorter-replies.ts';
 import type { RespWriter } from '../writer.ts';
 import { noGroup } from './group-commands.ts';
 import { type Consumer, Group } from './groups.ts';
 import { formatId, ID_MAX, ID_WORK, type Id, INVALID_ID, idIn, idText, parseId } from './ids.ts';
 import { Progress } from './progress.ts';
-import { atMost, entryKey, lastIdOf, rankOf, writeEntries, writeEntry } from './stream.ts';
+import { atMost, entryKey, lastIdOf, rankOf, writeEntry } from './stream.ts';
 
 const DELIVERY_WORK = 2 * WORK.KEY;
+/** What a pending entry counts towards the quota, and a consumer without its name. */
+const PENDING_BYTES = 118;
+const CONSUMER_BYTES = 84;
 /** The first word of each option, and how many follow it. */
 const OPERANDS = { BLOCK: 1, COUNT: 1, STREAMS: 1, GROUP: 2, NOACK: 0 } as const;
 const OPTIONS = ['COUNT', 'STREAMS', 'GROUP', 'BLOCK', 'NOACK'] as const;
@@ -133,39 +137,78 @@ interface Reading {
   readonly request: ReadRequest;
   /** How many streams the reply has. */
   served: number;
+  hasEntries: boolean;
+  /** How many more entries may become pending. */
+  pendingLeft: number;
 }
 
-function beginStream(reading: Reading, word: number): void {
+/** The entries that one stream has for the reply. */
+interface Part {
+  readonly word: number;
+  readonly cells: Cells;
+  readonly rank: number;
+  readonly count: number;
+  /** Both act on the current cell. `take` follows if the reply keeps what `write` wrote. */
+  write(): void;
+  take(): void;
+}
+
+/** Writes as many as fit, and returns their number. If none does, the stream is left out. */
+function* writePart(reading: Reading, part: Part): Generator<void, number, void> {
+  const { args, keys, out } = reading;
+  const { cells, count } = part;
+  const start = out.mark;
+  if (!out.isResp3) out.array(2);
+  out.span(args.span(part.word));
+  const header = out.mark;
+  out.array(count);
+  const first = out.mark;
+  let taken = 0;
+  for (; taken < count; taken++) {
+    if (taken === 0) cells.seek(part.rank);
+    else cells.next();
+    const { mark } = out;
+    part.write();
+    if (taken > 0 ? isFull(keys) : reading.hasEntries && isFull(keys, FIRST_ENTRY_SHARE)) {
+      out.cut(taken > 0 ? mark : start);
+      if (taken === 0) return 0;
+      out.recount(header, first, taken);
+      break;
+    }
+    part.take();
+    reading.hasEntries = true;
+    if (keys.isDue) yield;
+  }
   reading.served++;
-  if (!reading.out.isResp3) reading.out.array(2);
-  reading.out.span(reading.args.span(word));
+  return taken;
 }
 
 function* readPlainly(reading: Reading, { word, stream: { cells }, after }: Source): Job {
   const rank = rankOf(cells, after + 1n);
   const count = atMost(cells.count - rank, reading.request.count);
   if (count === 0) return;
-  beginStream(reading, word);
-  yield* writeEntries(cells, { rank, count }, reading.keys, reading.out);
+  const write = () => writeEntry(cells, reading.keys, reading.out);
+  yield* writePart(reading, { word, cells, rank, count, write, take() {} });
 }
 
 function* deliverNew(reading: Reading, word: number, group: Group, consumer: Consumer): Job {
   const { keys, out, request } = reading;
   const { cells } = group.stream;
   const rank = rankOf(cells, group.lastId + 1n);
-  const count = atMost(cells.count - rank, request.count);
+  const count = Math.min(atMost(cells.count - rank, request.count), reading.pendingLeft);
   if (count === 0) return;
   const progress = new Progress(group.stream);
   const delivery = { consumer: consumer.number, timeMs: keys.clockMs, count: 1n };
-  beginStream(reading, word);
-  out.array(count);
-  yield* eachCell(cells, keys, { rank, count }, () => {
+  const write = () => writeEntry(cells, keys, out);
+  const take = (): void => {
     const id = idIn(cells.key);
-    writeEntry(cells, keys, out);
     progress.advance(group, id);
     if (request.needsAck) group.deliver(id, delivery);
     keys.spend(DELIVERY_WORK);
-  });
+  };
+  const taken = yield* writePart(reading, { word, cells, rank, count, write, take });
+  if (taken === 0) return;
+  reading.pendingLeft -= taken;
   if (request.needsAck) consumer.activeMs = keys.clockMs;
   group.save();
 }
@@ -174,26 +217,34 @@ function* deliverNew(reading: Reading, word: number, group: Group, consumer: Con
 function* deliverAgain(reading: Reading, source: Source, group: Group, consumer: number): Job {
   const { keys, out, request } = reading;
   const { cells } = group.stream;
-  const { from, to } = group.ownedRanks(consumer, source.after + 1n);
-  const count = atMost(to - from, request.count);
-  beginStream(reading, source.word);
-  out.array(count);
-  yield* eachCell(group.owned, keys, { rank: from, count }, () => {
-    const id = idIn(group.owned.key);
+  const { from: rank, to } = group.ownedRanks(consumer, source.after + 1n);
+  let id = 0n;
+  let exists = false;
+  const write = (): void => {
+    id = idIn(group.owned.key);
     keys.spend(DELIVERY_WORK);
-    if (cells.find(entryKey(id))) {
-      writeEntry(cells, keys, out);
-      group.deliver(id, {
-        consumer,
-        timeMs: keys.clockMs,
-        count: group.deliveryOf(id)!.count + 1n,
-      });
-    } else {
+    exists = cells.find(entryKey(id));
+    if (exists) writeEntry(cells, keys, out);
+    else {
       out.array(2);
       out.string(formatId(id));
       out.nullArray();
     }
-  });
+  };
+  const take = (): void => {
+    if (!exists) return;
+    group.deliver(id, { consumer, timeMs: keys.clockMs, count: group.deliveryOf(id)!.count + 1n });
+  };
+  const count = atMost(to - rank, request.count);
+  yield* writePart(reading, { word: source.word, cells: group.owned, rank, count, write, take });
+}
+
+/** As many as the quota takes beside a new consumer in each stream, but at least one. */
+function pendingMax(args: Arguments, keys: KeySpace, request: ReadRequest): number {
+  const isLimited = request.group > 0 && request.needsAck && keys.level >= LEVEL_5;
+  if (!isLimited) return Number.POSITIVE_INFINITY;
+  const consumerBytes = request.keys * (CONSUMER_BYTES + 2 * args.bytes[request.group + 1]!);
+  return Math.max(1, Math.floor((keys.spareBytes - consumerBytes) / PENDING_BYTES));
 }
 
 function* readAsConsumer(reading: Reading, source: Source): Job {
@@ -216,7 +267,8 @@ const read = (isGroup: boolean): Run =>
       sources.push(source);
       if (keys.isDue) yield;
     }
-    const reading = { args, keys, out, request, served: 0 };
+    const pendingLeft = pendingMax(args, keys, request);
+    const reading = { args, keys, out, request, served: 0, hasEntries: false, pendingLeft };
     const { mark } = out;
     for (const source of sources) {
       yield* (isGroup ? readAsConsumer : readPlainly)(reading, source);

@@ -11,11 +11,12 @@
  * 4. It accepts and rejects what Redis does. For example, it does not look at the two bytes after a
  *    bulk string.
  */
+
 import { parseI64 } from '../../../base/text.ts';
 import { type Arguments, COMMAND_WORDS_MAX } from '../../commands/arguments.ts';
+import { splitInline } from '../../commands/inline.ts';
 import { TX_BYTES_MAX } from '../../transaction.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
-import { splitInline } from './inline.ts';
 
 export const LINE_BYTES_MAX = 64 * 1024;
 export const COMMAND_BYTES_MAX = TX_BYTES_MAX;

@@ -52,6 +52,8 @@ const patched =
         if (count > 0 && rows.source[at] === INTEGER) copy.integer(count);
         else copy.copy(rows.source, at, rows.at - at);
       }
+      // A tracked script's keys may follow.
+      copy.copy(rows.source, rows.at, rows.end - rows.at);
       const bytes = copy.arena.take();
       rows.beginRows(bytes, bytes.length);
     }

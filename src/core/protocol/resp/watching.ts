@@ -77,6 +77,8 @@ export interface Watching {
   /** It is about to read these keys, or has written them at this revision. */
   noteReads(observer: Observer, keys: readonly string[]): void;
   noteWrites(observer: Observer, keys: readonly string[]): (revision: number) => void;
+  /** It is about to run scripts. Their reply tells which keys they have read. Null: unknown ones. */
+  noteScripts(observer: Observer): (keys: readonly string[] | null) => void;
   /** Ends its watches and its tracking without a push. */
   leave(observer: Observer): void;
   /** The classes of keyspace notifications, by this node's replica. */
@@ -92,6 +94,7 @@ export const NO_WATCHING: Watching = {
   track: () => false,
   noteReads: () => {},
   noteWrites: () => () => {},
+  noteScripts: () => () => {},
   leave: () => {},
   notifications: () => 0,
 };

@@ -39,6 +39,10 @@ export class DraftCollections implements Workspace {
     return this.#state.tables[0]!.hash;
   }
 
+  get level(): number {
+    return this.#state.settings!.featureLevel;
+  }
+
   visit(cells: number): void {
     this.budget.spent += WORK.CELL * cells;
     this.#draft.workBytes += VISIT_BYTES * cells;

@@ -6,15 +6,21 @@ import {
   type CollectionType,
   EMPTY,
   type Job,
+  TYPE,
 } from '../../commands/collection.ts';
+import { LEVEL_5 } from '../../settings.ts';
 import type { DraftKey } from '../transactions/draft.ts';
 import type { DraftCollections } from './draft-collections.ts';
 import { linkRoot, unlinkRoot } from './garbage.ts';
 import { getU48, putU48 } from './page.ts';
-import { type Owner, Sequence } from './sequence.ts';
+import { type Limits, type Owner, Sequence } from './sequence.ts';
 import { SMALL_HEAD_BYTES, TREE_BYTES, TYPED } from './typed-value.ts';
 
-const SMALL_BYTES_MAX = 4096;
+/** They keep the record below LARGE_VALUE_BYTES. A type with over two sequences has half the bytes. */
+const SMALL: Limits = { cells: 128, bytes: 4096 };
+const SMALL_HALF: Limits = { cells: 128, bytes: 2048 };
+/** From level 5 on. Redis keeps the order of as many fields. */
+const SMALL_HASH: Limits = { cells: 512, bytes: 12 * 1024 };
 const NO_META = new DataView(new ArrayBuffer(0));
 
 export class OpenCollection implements Collection, Owner {
@@ -22,13 +28,13 @@ export class OpenCollection implements Collection, Owner {
   readonly cells: Sequence;
   readonly sequences: readonly Sequence[];
   readonly meta: DataView;
-  /** It keeps the record below LARGE_VALUE_BYTES. */
-  readonly smallBytesMax: number;
+  readonly smallAgain: Limits;
   /** Null: it is fresh, or its key has got another value. */
   key: DraftKey | null = null;
   database = 0;
   /** The running command has changed it. */
   isTouched = false;
+  readonly #small: Limits;
   readonly #metaBytes: Uint8Array;
   readonly #space: DraftCollections;
 
@@ -37,9 +43,14 @@ export class OpenCollection implements Collection, Owner {
     this.type = type;
     this.sequences = type.orders.map((order) => new Sequence(space, order, this));
     this.cells = this.sequences[0]!;
-    this.smallBytesMax = type.orders.length > 2 ? SMALL_BYTES_MAX / 2 : SMALL_BYTES_MAX;
+    this.#small = type.orders.length > 2 ? SMALL_HALF : SMALL;
+    this.smallAgain = { cells: this.#small.cells / 4, bytes: this.#small.bytes / 4 };
     this.#metaBytes = type.metaBytes === 0 ? EMPTY.source : new Uint8Array(type.metaBytes);
     this.meta = type.metaBytes === 0 ? NO_META : new DataView(this.#metaBytes.buffer);
+  }
+
+  get small(): Limits {
+    return this.type.code === TYPE.HASH && this.#space.level >= LEVEL_5 ? SMALL_HASH : this.#small;
   }
 
   get exists(): boolean {

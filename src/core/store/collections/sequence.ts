@@ -1,8 +1,8 @@
 /**
  * Changes a sequence of cells, and moves it between its key's record and a tree.
  *
- * It is small up to 128 cells and 4 KiB of keys and values. A large one becomes small again at a
- * quarter of both. A type with more than two sequences has half the bytes.
+ * Its owner says up to how many cells, and bytes of keys and values, it is small. A large one becomes
+ * small again at a lower pair of limits.
  */
 import { getU16, putU16 } from '../../../base/bytes.ts';
 import { copyBytes, equalRanges } from '../../../base/copy.ts';
@@ -20,13 +20,17 @@ import { dropTree, linkRoot } from './garbage.ts';
 import { CELL_HEAD_BYTES, PAGE, VALUE_IS_BLOB } from './page.ts';
 import { cutFromLeaf, cutRange, insertIntoLeaf, rebalance } from './reshape.ts';
 
-const SMALL_CELLS_MAX = 128;
-const SMALL_AGAIN = 4;
 const ROOM_BYTES_MIN = 128;
+
+export interface Limits {
+  readonly cells: number;
+  readonly bytes: number;
+}
 
 export interface Owner {
   readonly database: number;
-  readonly smallBytesMax: number;
+  readonly small: Limits;
+  readonly smallAgain: Limits;
   touch(): void;
 }
 
@@ -139,11 +143,9 @@ export class Sequence extends Cursor implements Cells {
   }
 
   /** Whether it is still small with this many more cells and bytes. */
-  #fits(cells: number, bytes: number, share = 1): boolean {
+  #fits(cells: number, bytes: number, limits = this.#owner.small): boolean {
     const parts = this.bytes - this.count * CELL_OVERHEAD_BYTES + bytes;
-    return (
-      (this.count + cells) * share <= SMALL_CELLS_MAX && parts * share <= this.#owner.smallBytesMax
-    );
+    return this.count + cells <= limits.cells && parts <= limits.bytes;
   }
 
   #insertHere(key: Span, value: Span): void {
@@ -194,7 +196,7 @@ export class Sequence extends Cursor implements Cells {
   }
 
   #shrinkIfFew(): void {
-    if (!this.#fits(0, 0, SMALL_AGAIN)) return;
+    if (!this.#fits(0, 0, this.#owner.smallAgain)) return;
     const { space, count } = this;
     const size = this.bytes - count * (CELL_OVERHEAD_BYTES - CELL_HEAD_BYTES);
     const from = space.reserve(size);

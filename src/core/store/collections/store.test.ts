@@ -205,3 +205,18 @@ test('random members are evenly spread, and distinct for a positive count', () =
   expect(counts).toHaveLength(200);
   expect(counts.every((same) => Math.abs(same!.length - 200) < 70)).toBe(true);
 });
+
+test.each([
+  [4, 128],
+  [5, 512],
+])('at level %i a hash keeps the order of insertion up to %i fields', (featureLevel, most) => {
+  const replica = Replica.formed({ featureLevel });
+  const fields = Array.from({ length: most }, (_, n) => `field:${n}`);
+  const listed = (own: Replica) => reply(own, 'HKEYS h').match(/field:\d+/g);
+  reply(replica, ['HSET', 'h', ...fields.flatMap((field) => [field, 'some value'])]);
+  expect(listed(replica.restored())).toEqual(fields);
+  expect(reply(replica, 'COPY h other', 'OBJECT ENCODING other')).toContain('listpack');
+  expect(reply(replica, 'HSET h more v', 'OBJECT ENCODING h')).toContain('hashtable');
+  expect(listed(replica)!.toSorted()).toEqual(fields.toSorted());
+  checkWholeStore(replica.state);
+});

@@ -13,6 +13,8 @@ import {
   translated,
 } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
+import type { StoreState } from '../state.ts';
+import { NODE_COMMANDS } from './about-nodes.ts';
 
 export const UNKNOWN = 'ERR Unknown Redis command called from script';
 const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
@@ -21,6 +23,7 @@ const WRONG_ARITY = 'ERR Wrong number of args calling Redis command from script'
 export interface ScriptCall extends Translation {
   /** The time by the clocks in milliseconds. It does not advance while a script runs. */
   readonly clockMs: number;
+  readonly state: StoreState;
   select(database: number): void;
 }
 
@@ -59,6 +62,7 @@ const isCallable = (command: Command): boolean =>
 
 const indexAt = indexByLevel<Translate>([
   ...STORE_COMMANDS.filter(isCallable),
+  ...NODE_COMMANDS,
   ...translated<Translate>('connection', 0, [
     ['PING', -1, LOCAL, NO_KEY, ping, ''],
     ['ECHO', 2, LOCAL, NO_KEY, echo, ''],
@@ -67,7 +71,7 @@ const indexAt = indexByLevel<Translate>([
   ]),
 ]);
 
-/** Redis' commands about a connection, a node or scripts. */
+/** Redis' commands about a connection, a node or scripts. A level's own rows come first. */
 const OUTSIDE = (
   'ACL AUTH CLIENT CLUSTER COMMAND CONFIG DISCARD EVAL EVALSHA EVALSHA_RO EVAL_RO EXEC FUNCTION ' +
   'HELLO INFO MODULE MONITOR MULTI PSUBSCRIBE PUBSUB PUNSUBSCRIBE QUIT RESET SCRIPT SLOWLOG ' +
@@ -79,6 +83,7 @@ export function findCallable(args: Arguments, level: number): Callable | string 
   const index = indexAt(level);
   const command = index.find(args);
   if (command !== null) return hasArity(command, args) ? command : WRONG_ARITY;
-  if (args.oneOf(0, OUTSIDE) !== null) return NOT_ALLOWED;
-  return args.count === 1 && index.entry(args, 0) !== null ? WRONG_ARITY : UNKNOWN;
+  const isParent = index.entry(args, 0) !== null;
+  if (args.oneOf(0, OUTSIDE) !== null && !(isParent && args.is(0, 'PUBSUB'))) return NOT_ALLOWED;
+  return args.count === 1 && isParent ? WRONG_ARITY : UNKNOWN;
 }

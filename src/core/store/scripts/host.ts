@@ -132,6 +132,7 @@ export class Host implements ScriptHost {
     if (hasFlag(command, COMMAND.WRITES)) this.beganByFreeing ??= hasFlag(command, COMMAND.FREES);
     const { pendingBytes } = out.arena;
     call.args = this.#args;
+    call.readKeys?.add(command, this.#args);
     draft.notifier?.beginCommand(command.name, this.#args);
     if (command.run !== null) {
       const job = call.start(command.run, out);

@@ -165,7 +165,10 @@ export class ScriptRunner implements Scripts {
   }
 
   #compile(script: Script): string | null {
-    const { budget, config } = this.#state;
+    const { budget, config, settings } = this.#state;
+    // The engine accepts the shebangs of the highest level.
+    const flags = scriptFlags(script.source, settings!.featureLevel);
+    if (typeof flags === 'string') return flags;
     const fault = config.scripts.engine.compile(script);
     budget.spent += WORK.FUEL * config.scripts.engine.localFuel;
     return fault;

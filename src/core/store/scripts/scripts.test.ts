@@ -4,7 +4,8 @@ import { shaOf } from '../../../../sim/check/reference/scripts/rows.ts';
 import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';
 import { WORK } from '../../budget.ts';
 import { COMMAND_FLAG } from '../../command.ts';
-import { encodeCommandList } from '../../commands/list.ts';
+import { Arguments, latin1Bytes } from '../../commands/arguments.ts';
+import { CommandList, encodeCommandList } from '../../commands/list.ts';
 import type { ScriptEngine } from '../../script-engine.ts';
 import { OPERATION, type Settings, STATUS } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
@@ -237,4 +238,35 @@ describe('loaded scripts', () => {
     expect(send(evalOf(d!))).toBe(':1');
     expect(exist(replica, b!, c!, d!)).toBe(':1 :1 :0');
   });
+});
+
+test('from level 5 on, a script may ask about the node and quote its flags', () => {
+  const ask = (replica: Replica, line: string) =>
+    run(replica, evalOf('return redis.pcall(unpack(ARGV))', ...line.split(' ')));
+  const lines = ['wait 1 0', 'wait 0 -1', 'pubsub numsub a', 'pubsub numpat', 'info keyspace'];
+  const quoted = evalOf(`#!lua flags="no-writes" 'flags=allow-stale'\n${SET}`);
+  const [older, replica] = [formed({ featureLevel: 4 }), formed()];
+  run(replica, ['SET', 'a', '1'], ['SET', 'b', '1', 'EX', '9']);
+  expect(lines.map((line) => ask(replica, line))).toEqual([
+    ':0',
+    '-ERR timeout is negative',
+    '*2 $1 a :0',
+    ':0',
+    '$44 # Keyspace db0:keys=2,expires=1,avg_ttl=0',
+  ]);
+  expect(ask(replica, 'info')).toMatch(/redis_version:7\.2\.0 .* role:master /);
+  expect(run(replica, quoted)).toMatch(/^-ERR Write commands are not allowed/);
+  for (const line of lines) expect(ask(older, line)).toMatch(/not allowed from script$/);
+  expect(run(older, quoted)).toBe('-ERR Unexpected flag in script shebang: "no-writes"');
+});
+
+test('only level 5 lists the keys that scripts have read', () => {
+  const list = new CommandList();
+  const words = evalOf("redis.call('mget', 'a', 'b') redis.call('incr', 'c') return 1");
+  list.add(Arguments.of(words.map(latin1Bytes)), 0, 0, false);
+  list.askForReadKeys();
+  list.finish();
+  const command = { operation: OPERATION.COMMANDS, value: list.bytes.slice(0, list.used) };
+  expect(repliesOf(formed().one(command))).toBe(':1 *2 $1 a $1 b');
+  expect(formed({ featureLevel: 4 }).one(command).status).toBe(STATUS.MALFORMED);
 });

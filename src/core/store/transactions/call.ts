@@ -16,15 +16,19 @@ import type { Run } from '../../commands/row.ts';
 import { Rows } from '../../commands/rows.ts';
 import { Payload } from '../../commands/steps.ts';
 import { RespWriter } from '../../commands/writer.ts';
+import { LEVEL_5 } from '../../settings.ts';
 import { TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { CATALOG, DATABASES } from '../../types.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
 import { NO_DEADLINE } from '../record.ts';
 import type { ScriptCall } from '../scripts/callable.ts';
+import type { ReadKeys } from '../scripts/read-keys.ts';
 import type { ScriptRunner } from '../scripts/runner.ts';
+import type { StoreState } from '../state.ts';
 import type { Draft, DraftKey } from './draft.ts';
 import { DraftMessages } from './draft-messages.ts';
 import { beginEdit, copyValue, lengthOf, readRange, writeAt } from './draft-values.ts';
+import { spareBytes } from './margin.ts';
 
 const NONE = new Uint8Array(0);
 
@@ -44,7 +48,10 @@ export class StoreCall implements ScriptCall, KeySpace {
   skipsRest = false;
   clockMs = 0;
   level = 0;
-  /** The first request sets these two. */
+  /** Null: the request does not ask what its scripts read. */
+  readKeys: ReadKeys | null = null;
+  /** The first request sets these three. */
+  store: StoreState | null = null;
   runner: ScriptRunner | null = null;
   wholeGroup: WholeGroup | null = null;
   readonly payload = new Payload();
@@ -60,6 +67,8 @@ export class StoreCall implements ScriptCall, KeySpace {
   #random = 0;
   /** A sequence of its own for `below`, so that a script's seed does not shift it. */
   #choice = 0;
+  /** That of `sample`. */
+  #sample = 0;
   /** Where the running command replies, from which mark on, and up to which that is counted. */
   #reply = this.out;
   #replyFrom = 0;
@@ -73,6 +82,10 @@ export class StoreCall implements ScriptCall, KeySpace {
 
   get database(): number {
     return this.#draft.database;
+  }
+
+  get state(): StoreState {
+    return this.store!;
   }
 
   get scripts(): ScriptRunner {
@@ -91,7 +104,9 @@ export class StoreCall implements ScriptCall, KeySpace {
     this.#draft.database = database;
   }
 
-  begin(seed: number): void {
+  /** `place` tells apart the requests that have the same seed. */
+  begin(seed: number, place: number): void {
+    this.#sample = mixed(mixed(seed | 0) ^ place) | 0;
     this.#random = seed | 0;
     this.#choice = seed | 0;
     this.skipsRest = false;
@@ -118,9 +133,20 @@ export class StoreCall implements ScriptCall, KeySpace {
     return budget.isSpent || this.isTooLarge;
   }
 
+  hasRoom(share: number): boolean {
+    const replyRoom = TX_RESULT_BYTES_MAX - (this.#reply.mark - this.#replyFrom);
+    const workRoom = TX_WORK_BYTES_MAX - this.#draft.workBytes;
+    return replyRoom * share >= TX_RESULT_BYTES_MAX && workRoom * share >= TX_WORK_BYTES_MAX;
+  }
+
+  get spareBytes(): number {
+    return spareBytes(this.state, this.#draft, true);
+  }
+
   /** Frees what a large request has left. */
   end(): void {
     this.payload.clear();
+    this.readKeys = null;
     this.scripts.end();
     this.messages.clear();
     this.out.arena.rewind();
@@ -135,6 +161,12 @@ export class StoreCall implements ScriptCall, KeySpace {
   below(bound: number): number {
     this.#choice = (this.#choice + WEYL_STEP) | 0;
     return Math.floor((mixed(this.#choice) / 2 ** 32) * bound);
+  }
+
+  sample(bound: number): number {
+    if (this.level < LEVEL_5) return this.below(bound);
+    this.#sample = (this.#sample + WEYL_STEP) | 0;
+    return Math.floor((mixed(this.#sample) / 2 ** 32) * bound);
   }
 
   string(args: Arguments, word: number): StringKey | null {

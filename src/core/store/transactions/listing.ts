@@ -12,6 +12,7 @@ import { Glob } from '../../../base/glob.ts';
 import { splitPattern } from '../../access/rights.ts';
 import { WORK } from '../../budget.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { LEVEL_5 } from '../../settings.ts';
 import { SCAN_BYTES_MAX, SCAN_KEYS_MAX, type TxReader } from '../../transaction.ts';
 import { KEY_BYTES_MAX, KEY_OVERHEAD_BYTES, STATUS } from '../../types.ts';
 import { recordsWith } from '../indexes/prefix-records.ts';
@@ -24,6 +25,10 @@ export type Listing = Generator<void, void, void>;
 
 /** The most that the expired keys before a random key add to a transaction's work. */
 const EXPIRED_WORK_BYTES_MAX = 1024 * 1024;
+/** A fair choice cuts the hashes into ranges with so many keys on average, and hardly ever more. */
+const RANGE_KEYS = { MEAN: 4, MAX: 12 } as const;
+/** One of three draws finds a key, unless most have expired. */
+const DRAWS_MAX = 32;
 const START: Hashed = { hashHigh: 0, hashLow: 0 };
 
 export const scan = (context: TxContext): boolean => resume(context, writePage);
@@ -100,9 +105,40 @@ function hasPrefix({ bytes, expectedAt, expectedBytes }: TxReader, walk: KeyWalk
   return true;
 }
 
-/** The first key at or after the client's position, or else the first key of all. */
+/**
+ * Draws a range of hashes and a place in it, until a key has that place. So a key behind a wide gap
+ * is no more likely than another. It does not use the slots, whose layout differs among replicas.
+ */
+function* drawKey({ budget, call, draft }: TxContext): Generator<void, KeyWalk | null, void> {
+  const keys = (draft.isFlushed(draft.database) ? 0 : draft.table.keys) + draft.changedCount;
+  const ranges = Math.ceil(keys / RANGE_KEYS.MEAN);
+  const width = Math.ceil(2 ** 32 / ranges);
+  for (let draws = 0; keys > 0 && draws < DRAWS_MAX; draws++) {
+    const hashHigh = call.sample(Math.ceil(2 ** 32 / width)) * width;
+    const walk = new KeyWalk(draft, { hashHigh, hashLow: 0 });
+    for (let place = call.sample(Math.min(keys, RANGE_KEYS.MAX)); ; ) {
+      if (budget.isSpent) yield;
+      if (!walk.step()) continue;
+      if (walk.isAtEnd || walk.hashHigh >= hashHigh + width) break;
+      if (place-- > 0) continue;
+      if (walk.exists) return walk;
+      break;
+    }
+  }
+  return null;
+}
+
 function* writeRandomKey(context: TxContext): Listing {
-  const { budget, command, draft, rows } = context;
+  const { call, progress, rows } = context;
+  const drawn = progress.isWords && call.level >= LEVEL_5 ? yield* drawKey(context) : null;
+  const walk = drawn ?? (yield* nextKey(context));
+  rows.push(walk === null ? STATUS.NOT_FOUND : STATUS.VALUE, 0);
+  if (walk !== null) rows.append(walk.bytes, walk.keyAt, walk.keyBytes);
+}
+
+/** The first key at or after the client's position, or else the first key of all. */
+function* nextKey(context: TxContext): Generator<void, KeyWalk | null, void> {
+  const { budget, command, draft } = context;
   // Versions without feature level 4 count every expired key, and replicas must agree with them.
   const countsAll = context.isLogged && !context.hasDatabases;
   let workLeft = countsAll ? Number.POSITIVE_INFINITY : EXPIRED_WORK_BYTES_MAX;
@@ -117,12 +153,9 @@ function* writeRandomKey(context: TxContext): Listing {
       draft.workBytes += work;
       workLeft -= work;
     }
-    if (walk.isAtEnd) continue;
-    rows.push(STATUS.VALUE, 0);
-    rows.append(walk.bytes, walk.keyAt, walk.keyBytes);
-    return;
+    if (!walk.isAtEnd) return walk;
   }
-  rows.push(STATUS.NOT_FOUND, 0);
+  return null;
 }
 
 function* writeCount({ budget, draft, rows }: TxContext): Listing {

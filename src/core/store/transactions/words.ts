@@ -15,6 +15,7 @@ import type { ResultLane } from '../../results.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { admitWords, DraftGroup } from '../restore.ts';
+import { ReadKeys } from '../scripts/read-keys.ts';
 import { ScriptRunner } from '../scripts/runner.ts';
 import type { StoreState } from '../state.ts';
 import { commit, endDraft } from './commit.ts';
@@ -58,13 +59,20 @@ export function runWords(
   list.restart(valueAt, valueAt + valueBytes);
   context.draft.begin(state, context.logTime);
   context.hasDatabases = true;
-  call.begin(isRead ? ++call.reads : state.revision + state.logTime);
+  if (isRead) call.begin(++call.reads, 0);
+  else
+    call.begin(
+      state.revision + state.logTime,
+      Math.imul(state.appliedIndex, 2 ** 24 + 1) + valueAt,
+    );
+  if (list.asksForReadKeys) call.readKeys = new ReadKeys();
   call.level = featureLevel;
   call.clockMs = Math.max(0, context.now - state.clockOffset);
   call.out.arena.reserve(RESULT_HEAD_BYTES);
   progress.begin(true);
   progress.isRead = isRead;
   progress.mustNotGrow = (flags & COMMAND_FLAG.NO_GROWTH) !== 0;
+  call.store = state;
   call.runner ??= new ScriptRunner(state);
   call.wholeGroup ??= new DraftGroup(state, context.draft);
   progress.commandsLeft = list.commands;
@@ -155,7 +163,9 @@ function runCommands(context: TxContext): number {
     const isTooLarge = out.arena.pendingBytes > TX_RESULT_BYTES_MAX;
     if (isTooLarge || draft.workBytes > TX_WORK_BYTES_MAX) return RUN.TOO_LARGE;
   }
-  return RUN.DONE;
+  if (call.readKeys === null) return RUN.DONE;
+  call.readKeys.write(out);
+  return out.arena.pendingBytes > TX_RESULT_BYTES_MAX ? RUN.TOO_LARGE : RUN.DONE;
 }
 
 /** Runs the next command, or prepares its steps and its reply. */

@@ -1,4 +1,5 @@
 import type { RespReply } from '../../../../src/core/protocol/resp/client.ts';
+import { LEVEL_5 } from '../../../../src/core/settings.ts';
 import type { Words } from '../random-commands.ts';
 import type { TypeTest } from './index.ts';
 import {
@@ -58,7 +59,18 @@ export const HASHES: TypeTest = {
       ['OBJECT', 'ENCODING', 'h:new'],
       ['DEL', 'h:new'],
     ];
-    return [...single.map((kind) => () => [kind()]), () => (draw.below(8) === 0 ? encoding() : [])];
+    const long = (): Words[] => {
+      const length = draw.pick([100, draw.level >= LEVEL_5 ? 500 : 116]);
+      return [
+        ['HSET', ORDERED, ...Array.from({ length }, (_, n) => [`g${n}`, 'value']).flat()],
+        ['HKEYS', ORDERED],
+        ['OBJECT', 'ENCODING', ORDERED],
+        ['DEL', ORDERED],
+      ];
+    };
+    const rare = (): Words[] =>
+      draw.below(8) === 0 ? draw.pick([encoding, encoding, long])() : [];
+    return [...single.map((kind) => () => [kind()]), rare];
   },
   probes: keysOf('h').map((key) => ['HGETALL', key]),
   views: {

@@ -1,5 +1,5 @@
 /** CLIENT TRACKING and its relatives, and the keys that a tracked connection reads. */
-import type { Arguments } from '../../../commands/arguments.ts';
+import { type Arguments, latin1 } from '../../../commands/arguments.ts';
 import {
   error,
   literal,
@@ -17,8 +17,9 @@ import {
   NO_KEY,
   someKey,
 } from '../../../commands/row.ts';
-import { COMMANDS_LEVEL } from '../../../settings.ts';
-import { KEY_BYTES_MAX } from '../../../types.ts';
+import type { Rows } from '../../../commands/rows.ts';
+import { COMMANDS_LEVEL, LEVEL_5 } from '../../../settings.ts';
+import { KEY_BYTES_MAX, STATUS } from '../../../types.ts';
 import { type Answer, type AnyCommand, localCommands } from '../local.ts';
 import type { Call, Queue, RespState } from '../state.ts';
 import { PREFIX_BYTES_MAX, type Tracking } from '../watching.ts';
@@ -171,11 +172,13 @@ const trackinginfo: Answer = (call, { tracking: own }) => {
 interface Keys {
   readonly read: string[];
   readonly written: string[];
+  /** The store tells which keys a script has read. Below level 5 its declared keys stand for them. */
+  readonly asksStore: boolean;
 }
 
 function addKeys(keys: Keys, command: Command<unknown>, args: Arguments): void {
   const isWrite = hasFlag(command, COMMAND.WRITES);
-  const isRead = !isWrite || hasFlag(command, COMMAND.SCRIPT);
+  const isRead = hasFlag(command, COMMAND.SCRIPT) ? !keys.asksStore : !isWrite;
   someKey(command, args, (_, word) => {
     if (args.bytes[word]! > KEY_BYTES_MAX) return false;
     if (isRead) keys.read.push(args.text(word));
@@ -186,7 +189,7 @@ function addKeys(keys: Keys, command: Command<unknown>, args: Arguments): void {
 
 /** The keys of the request that the command has made. `queue`: what EXEC has sent. */
 function keysOf(call: Call, command: AnyCommand, queue: Queue | null): Keys {
-  const keys: Keys = { read: [], written: [] };
+  const keys: Keys = { read: [], written: [], asksStore: call.server.level() >= LEVEL_5 };
   if (call.payload.count + call.list.commands === 0) return keys;
   if (!hasFlag(command, COMMAND.LOCAL)) addKeys(keys, command, call.args);
   else if (queue !== null) {
@@ -218,15 +221,45 @@ export function trackKeys(call: Call, state: RespState, translated: Translated):
   if (!isKnown || !command.name.startsWith('client|')) own.isException = false;
   const wantsReads = mode === 'default' || mode === (isException ? 'optin' : 'optout');
   if (!isKnown || (!wantsReads && !own.noLoop)) return reply;
-  const { read, written } = keysOf(call, command, queue);
+  const { read, written, asksStore } = keysOf(call, command, queue);
   const { watching } = call.server;
   if (wantsReads && read.length > 0) watching.noteReads(state, read);
-  if (!own.noLoop || written.length === 0) return reply;
+  const hasScripts = wantsReads && (call.list.flags & COMMAND.SCRIPT) !== 0;
+  const tracked = hasScripts ? trackScripts(call, state, asksStore, reply) : reply;
+  if (!own.noLoop || written.length === 0) return tracked;
   const noteRevision = watching.noteWrites(state, written);
   return (out, rows) => {
     noteRevision(rows.requestRevision);
-    reply(out, rows);
+    tracked(out, rows);
   };
+}
+
+function trackScripts({ server, list }: Call, state: RespState, asksStore: boolean, reply: Reply) {
+  // A node that does not know its level yet cannot ask, and must not promise less than level 5.
+  if (!asksStore && server.level() > 0) return reply;
+  const noteKeys = server.watching.noteScripts(state);
+  const { commands } = list;
+  if (asksStore) list.askForReadKeys();
+  return ((out, rows) => {
+    if (rows.status === STATUS.VALUE) noteKeys(asksStore ? takeReadKeys(rows, commands) : null);
+    reply(out, rows);
+  }) satisfies Reply;
+}
+
+/** Takes the reply that follows those of the commands. Null: there were too many keys. */
+function takeReadKeys(rows: Rows, commands: number): string[] | null {
+  const { source, at } = rows;
+  for (let left = commands; left > 0; left--) rows.skipReply();
+  rows.end = rows.at;
+  const count = rows.nextInteger();
+  const keys: string[] = [];
+  while (keys.length < count) {
+    const bytes = rows.nextInteger();
+    keys.push(latin1(source.subarray(rows.at, rows.at + bytes)));
+    rows.at += bytes + 2;
+  }
+  rows.at = at;
+  return count < 0 ? null : keys;
 }
 
 const OPTIONS = '[REDIRECT id] [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]';

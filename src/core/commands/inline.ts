@@ -1,10 +1,10 @@
 /**
- * Splits an inline command into words, by Redis' rules.
+ * Splits an inline command or a shebang into words, by Redis' rules.
  *
  * Blanks separate words. Double quotes know `\n`, `\r`, `\t`, `\b`, `\a` and `\xHH`; single quotes
  * know only `\'`. A quote may open inside a word, but a closing quote must end the word.
  */
-import type { Arguments } from '../../commands/arguments.ts';
+import type { Arguments } from './arguments.ts';
 
 const DOUBLE_QUOTE = 0x22;
 const SINGLE_QUOTE = 0x27;

@@ -1,0 +1,95 @@
+/**
+ * Redis' commands about a node, as a script sees them from level 5 on. Every replica runs the
+ * script, so they tell only what all replicas know. That includes no connection and no subscriber.
+ */
+import { WORK } from '../../budget.ts';
+import type { Arguments } from '../../commands/arguments.ts';
+import { EMPTY_ARRAY, error, literal, NOT_AN_INTEGER, type Reply } from '../../commands/replies.ts';
+import { LOCAL, NO_KEY, translated } from '../../commands/row.ts';
+import { LEVEL_5 } from '../../settings.ts';
+import { DATABASES } from '../../types.ts';
+import { logicalBytes, type StoreState } from '../state.ts';
+import type { ScriptCall } from './callable.ts';
+
+type Translate = (call: ScriptCall) => Reply;
+type Section = readonly [title: string, lines: readonly string[]];
+
+const ZERO = literal(':0\r\n');
+
+const wait: Translate = ({ args }) => {
+  if (args.integer(1) === null) return NOT_AN_INTEGER;
+  const timeout = args.integer(2);
+  if (timeout === null) return error('ERR timeout is not an integer or out of range');
+  return timeout < 0 ? error('ERR timeout is negative') : ZERO;
+};
+
+/** One of several groups does not know the figures of the cluster. Both are from before the request. */
+function figuresOf(state: StoreState): { memory: string[]; keyspace: string[] | null } {
+  if (state.settings!.groupCount > 1) return { memory: [], keyspace: null };
+  const keyspace = state.tables
+    .filter(({ database, keys }) => database < DATABASES && keys > 0)
+    .sort((left, right) => left.database - right.database)
+    .map((it) => `db${it.database}:keys=${it.keys},expires=${it.expiringKeys},avg_ttl=0`);
+  return { memory: [`used_memory:${logicalBytes(state)}`], keyspace };
+}
+
+/** These texts belong to the feature level, so they do not follow the node's INFO. */
+function sectionsOf({ state, clockMs }: ScriptCall): Section[] {
+  const { memory, keyspace } = figuresOf(state);
+  const time = `server_time_usec:${Math.floor(clockMs)}000`;
+  return [
+    ['Server', ['redis_version:7.2.0', 'redis_mode:standalone', 'arch_bits:64', time]],
+    ['Memory', [...memory, 'maxmemory:0', 'maxmemory_policy:noeviction']],
+    ['Persistence', ['loading:0', 'aof_enabled:1']],
+    ['Replication', ['role:master', 'connected_slaves:0']],
+    ['Cluster', ['cluster_enabled:0']],
+    ...(keyspace === null ? [] : [['Keyspace', keyspace] as const]),
+  ];
+}
+
+function isWanted(args: Arguments, title: string): boolean {
+  const names = [title.toUpperCase(), 'DEFAULT', 'ALL', 'EVERYTHING'];
+  for (let word = 1; word < args.count; word++) if (args.oneOf(word, names) !== null) return true;
+  return args.count === 1;
+}
+
+const info: Translate = (call) => {
+  call.state.budget.spent += 16 * WORK.KEY + 8 * WORK.STEP * call.args.count;
+  const texts = sectionsOf(call)
+    .filter(([title]) => isWanted(call.args, title))
+    .map(([title, lines]) => [`# ${title}`, ...lines, ''].join('\r\n'));
+  return (out) => out.verbatim(texts.join('\r\n'));
+};
+
+const channels: Translate = ({ args }) => {
+  if (args.count <= 3) return EMPTY_ARRAY;
+  const cause = `unknown subcommand or wrong number of arguments for '${args.quoted(1)}'`;
+  return error(`ERR ${cause}. Try PUBSUB HELP.`);
+};
+
+const numsub: Translate =
+  ({ args }) =>
+  (out) => {
+    out.array(2 * (args.count - 2));
+    for (let word = 2; word < args.count; word++) {
+      out.span(args.span(word));
+      out.integer(0);
+    }
+  };
+
+const cluster: Translate = () => error('ERR This instance has cluster support disabled');
+
+export const NODE_COMMANDS = [
+  ...translated<Translate>('server', LEVEL_5, [
+    ['WAIT', 3, LOCAL, NO_KEY, wait, ''],
+    ['INFO', -1, LOCAL, NO_KEY, info, ''],
+    ['CLUSTER', -2, LOCAL, NO_KEY, cluster, ''],
+  ]),
+  ...translated<Translate>('pubsub', LEVEL_5, [
+    ['PUBSUB|CHANNELS', -2, LOCAL, NO_KEY, channels, ''],
+    ['PUBSUB|SHARDCHANNELS', -2, LOCAL, NO_KEY, channels, ''],
+    ['PUBSUB|NUMSUB', -2, LOCAL, NO_KEY, numsub, ''],
+    ['PUBSUB|SHARDNUMSUB', -2, LOCAL, NO_KEY, numsub, ''],
+    ['PUBSUB|NUMPAT', 2, LOCAL, NO_KEY, () => ZERO, ''],
+  ]),
+];

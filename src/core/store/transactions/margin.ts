@@ -1,0 +1,13 @@
+/** The margin by which a request that drains a queue may exceed the quota. */
+import { logicalBytes, type StoreState } from '../state.ts';
+import type { Draft } from './draft.ts';
+
+const MARGIN_SHARE = 16;
+const MARGIN_BYTES_MAX = 16 * 1024 * 1024;
+
+/** What the draft may still add. Negative: it has too much. */
+export function spareBytes(state: StoreState, { addedBytes }: Draft, hasMargin: boolean): number {
+  const { quotaBytes } = state.settings!;
+  const margin = Math.min(Math.floor(quotaBytes / MARGIN_SHARE), MARGIN_BYTES_MAX);
+  return quotaBytes + (hasMargin ? margin : 0) - logicalBytes(state) - addedBytes;
+}

@@ -3,10 +3,10 @@
  *
  *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-collections] [import-setups]
  *                              [lua] [exporter] [haproxy] [logins] [programs] [changes]
- *                              [--seed N] [--commands N] [--level 3|4] [--nodes 1|3]
+ *                              [--seed N] [--commands N] [--level N] [--nodes 1|3]
  *
  * The differential test sends that many commands at the given level. Without one it sends them at
- * level 4, and half as many at level 3. One node runs it much faster than three.
+ * the highest level, and half as many at each released one. One node runs it much faster than three.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -40,7 +40,8 @@ const { values, positionals } = parseArgs({
 });
 
 const SCRIPTS_PER_COMMAND = 0.15;
-const LEVELS = [FEATURE_LEVEL_MAX, TRANSACTIONS_LEVEL];
+const RELEASED = RELEASES.filter((it) => it.hasRedisProtocol).map((it) => it.featureLevel);
+const LEVELS = [FEATURE_LEVEL_MAX, ...RELEASED.toReversed()];
 /** A step of the pub/sub test waits for all its replies, so it has fewer. */
 const PER_PUBSUB_STEP = 40;
 const PER_CHANGE = 20;

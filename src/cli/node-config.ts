@@ -48,6 +48,7 @@ export function askedOf(flags: ServeFlags): Asked {
     ...(durability === null ? {} : { durability }),
     ...(quota === null ? {} : { quotaBytes: quota }),
     ...(scriptBudget === null ? {} : { scriptBudget }),
+    ...(flags.awaitRestore ? { awaitsRestore: true } : {}),
   };
 }
 

@@ -46,6 +46,7 @@ export interface ServeFlags extends GroupFlags {
   /** Empty: the node may form a cluster. */
   readonly join: readonly Address[];
   readonly learner: boolean;
+  readonly awaitRestore: boolean;
   readonly walDir: string;
   readonly debug: boolean;
   readonly listen: string;
@@ -119,6 +120,7 @@ function serveOptions(): Option[] {
       'while the cluster has no users: create admin with this password, and turn default off',
     ),
     ...serveGroupOptions(),
+    awaitRestoreOption(),
     new Option('--durability <mode>', `durability of a new cluster (default: "durable")`).choices(
       DURABILITIES,
     ),
@@ -148,6 +150,14 @@ function serveOptions(): Option[] {
       IMPLEMENTATIONS,
     ),
   ];
+}
+
+/** It takes a value, so that APEX_AWAIT_RESTORE=false is false. The help shows its usual form. */
+function awaitRestoreOption(): Option {
+  const text = 'a new cluster refuses clients until `kv restore` has filled it';
+  const option = new Option('--await-restore [flag]', text).argParser(boolean).preset('true');
+  option.flags = '--await-restore';
+  return option.default(false);
 }
 
 /** The parsed flags, with null for those that are not set. */

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { DEFAULT_POLICY } from '../core/placement/record.ts';
 import { DEFAULT_SETTINGS } from '../core/settings.ts';
 import type { Settings } from '../core/types.ts';
@@ -57,4 +57,16 @@ test('a node says which of its flags the cluster has overruled', () => {
     'SETTING_IGNORED: --zone has no effect, because there is one group',
   ]);
   expect(ignored(1, '--zone', '')).toEqual([]);
+});
+
+test('--await-restore closes a new cluster, and is reported only where the cluster formed open', () => {
+  const asked = askedOf(flagsOf('--await-restore'));
+  const { settings } = nodeConfigOf(flagsOf('--await-restore'), '1');
+  expect(settings.awaitsRestore).toBe(true);
+  expect(ignoredFlags(asked, settings as Settings, null)).toEqual([]);
+  expect(ignored(1, '--await-restore')).toEqual([expect.stringContaining('has no effect')]);
+  vi.stubEnv('APEX_AWAIT_RESTORE', 'false');
+  const { awaitRestore } = flagsOf();
+  vi.unstubAllEnvs();
+  expect(awaitRestore).toBe(false);
 });

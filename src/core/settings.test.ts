@@ -53,13 +53,14 @@ const anySettings: fc.Arbitrary<Settings> = fc.record({
   sessionsMax: fc.integer({ min: 1, max: 1 << 20 }),
   sessionIdleMs: safe(1),
   sessionResultBytesMax: safe(4096),
-  featureLevel: fc.nat(0xffff),
+  featureLevel: fc.nat(0x7fff),
   scriptBudget: fc.constant(DEFAULT_SETTINGS.scriptBudget),
   readLeases: fc.constant(false),
+  awaitsRestore: fc.constant(false),
 });
 const anyChange: fc.Arbitrary<SettingChange> = fc.oneof(
   fc.record({ name: fc.constant<SettingName>('durability'), value: fc.nat(2) }),
-  fc.record({ name: fc.constant<SettingName>('featureLevel'), value: fc.nat(0xffff) }),
+  fc.record({ name: fc.constant<SettingName>('featureLevel'), value: fc.nat(0x7fff) }),
   fc.record({
     name: fc.constantFrom<SettingName>('quotaBytes', 'sessionIdleMs', 'sessionResultBytesMax'),
     value: safe(4096),
@@ -200,6 +201,14 @@ describe('settings', () => {
     expect(decodeSettings(encodeSettings(changed), 0, 64)).toEqual(changed);
     expect(checkChanges({ ...SETTINGS, featureLevel: 3 }, on)!.detail).toContain('raise the');
     expect(checkSettings({ ...changed, featureLevel: 3 })).not.toBeNull();
+  });
+
+  test('await a restore only from level 5, which an earlier version reads as a higher level', () => {
+    const closed = { ...SETTINGS, featureLevel: 5, awaitsRestore: true };
+    expect(toHex(encodeSettings(closed).subarray(44, 48))).toBe('05800000');
+    expect(decodeSettings(encodeSettings(closed), 0, 64)).toEqual(closed);
+    expect(changeSettings(closed, [{ name: 'quotaBytes', value: 9 }]).awaitsRestore).toBe(true);
+    expect(checkSettings({ ...closed, featureLevel: 4 })).not.toBeNull();
   });
 
   test('never lower the feature level, and stay within bounds', () => {

@@ -23,6 +23,8 @@
  * 5. The script budget is stored in thousands, and its default as 0. Earlier versions accept only 0
  *    there, so it can differ from the default only at feature level 4. The same holds for read
  *    leases, which are the highest bit of the durability's byte.
+ * 6. `awaitsRestore` needs level 5 and never changes. It is bit 15 of the level, so that earlier
+ *    versions find such data too new, and not damaged (ADR 0047).
  *
  * Decoders return null for invalid input. User errors are Failures. The CLI parses human-readable
  * sizes and durations.
@@ -54,6 +56,7 @@ import {
 export const SETTINGS_BYTES = 64;
 const CHANGE_BYTES = 16;
 const READ_LEASES_BIT = 0x80;
+const AWAITS_RESTORE_BIT = 0x8000;
 
 /** Weakest first. A durability level is encoded as its index here. */
 export const DURABILITIES = ['unsafe', 'durable', 'strict'] as const satisfies Durability[];
@@ -118,6 +121,7 @@ export const DEFAULT_SETTINGS: Omit<Settings, 'clusterId' | 'tableSeed'> = {
   featureLevel: FEATURE_LEVEL_MAX,
   scriptBudget: SCRIPT_BUDGET_DEFAULT,
   readLeases: false,
+  awaitsRestore: false,
 };
 
 /**
@@ -163,6 +167,10 @@ export function checkSettings(settings: Settings): Failure | null {
   for (const name of CHANGEABLE) {
     const problem = checkBounds(name, settingValue(settings, name));
     if (problem !== null) return problem;
+  }
+  if (settings.featureLevel >= AWAITS_RESTORE_BIT) return badSetting('featureLevel: too high');
+  if (settings.awaitsRestore && settings.featureLevel < LEVEL_5) {
+    return badSetting(`awaitsRestore: it needs feature level ${LEVEL_5}`);
   }
   if (settings.scriptBudget !== SCRIPT_BUDGET_DEFAULT) return checkLevel(settings, 'scriptBudget');
   return settings.readLeases ? checkLevel(settings, 'readLeases') : null;
@@ -212,6 +220,7 @@ export function changeSettings(settings: Settings, changes: readonly SettingChan
     featureLevel: after('featureLevel'),
     scriptBudget: after('scriptBudget'),
     readLeases: after('readLeases') === 1,
+    awaitsRestore: settings.awaitsRestore,
   };
 }
 
@@ -241,7 +250,7 @@ export function encodeSettings(settings: Settings): Uint8Array {
   putU32(bytes, 28, DURABILITIES.indexOf(settings.durability) | leases | (thousands << 8));
   putU64(bytes, 32, settings.quotaBytes);
   putU32(bytes, 40, settings.sessionsMax);
-  putU32(bytes, 44, settings.featureLevel);
+  putU32(bytes, 44, settings.featureLevel | (settings.awaitsRestore ? AWAITS_RESTORE_BIT : 0));
   putU64(bytes, 48, settings.sessionIdleMs);
   putU64(bytes, 56, settings.sessionResultBytesMax);
   return bytes;
@@ -265,9 +274,10 @@ export function decodeSettings(bytes: Uint8Array, at: number, end: number): Sett
     sessionsMax: getU32(bytes, at + 40),
     sessionIdleMs: getU64(bytes, at + 48),
     sessionResultBytesMax: getU64(bytes, at + 56),
-    featureLevel: getU32(bytes, at + 44),
+    featureLevel: getU32(bytes, at + 44) & ~AWAITS_RESTORE_BIT,
     scriptBudget: scriptBudget === 0 ? SCRIPT_BUDGET_DEFAULT : scriptBudget,
     readLeases: (bytes[at + 28]! & READ_LEASES_BIT) !== 0,
+    awaitsRestore: (getU32(bytes, at + 44) & AWAITS_RESTORE_BIT) !== 0,
   };
   return checkSettings(settings) === null ? settings : null;
 }

@@ -61,6 +61,8 @@ export interface Settings {
   readonly scriptBudget: number;
   /** Whether leaders answer reads under a lease (raft/lease.ts). */
   readonly readLeases: boolean;
+  /** The cluster formed closed: a group refuses clients until its first restore ends. */
+  readonly awaitsRestore: boolean;
 }
 
 /** One WAL record. Recovery must return records in write order. */

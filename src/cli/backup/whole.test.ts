@@ -1,8 +1,10 @@
 import { expect, test, vi } from 'vitest';
 import { groupCountFor } from '../../core/router/ring.ts';
+import { restoreWarnings } from '../../runtime/backup/warnings.ts';
 import { openDataDirectory } from '../../runtime/disk/data-directory.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { good, until } from '../../runtime/testing/cluster.ts';
+import { HOST } from '../../runtime/testing/ports.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
 import { dump, EVERY_TYPE } from '../testing/every-type.ts';
 import { recover } from './survivors.ts';
@@ -192,6 +194,60 @@ test('an interrupted restore keeps clients out, and can be repeated', async () =
   await expect(target.run('SET text other')).rejects.toEqual(code('RESTORING'));
   await target.restore(plan);
   expect(await dump(target.client)).toEqual(await dump(source.client));
+});
+
+test.each([1, 4])('%d groups that await a restore refuse clients until it ends', async (groups) => {
+  const source = await LoneNode.boot();
+  const target = await LoneNode.boot({ groupCount: groupCountFor(groups), awaitsRestore: true });
+  await source.run(...EVERY_TYPE);
+  const token = await source.lease('lock');
+  const plan = await source.backUp();
+  const { client } = target;
+  const { daemon, listeners } = target.members[0]!;
+  const calls = [
+    () => client.get('text'),
+    () => client.get('text', { stale: true }),
+    () => client.put('text', 'early'),
+    () => client.count(),
+    () => client.tryLock('lock'),
+    () => client.publish('news', 'early'),
+    () => target.run(['EVAL', 'return 1', 1, 'text']),
+    () => target.run('BLPOP list 1'),
+  ];
+  for (const call of calls) await expect(call(), `${call}`).rejects.toEqual(code('RESTORING'));
+  for (const path of ['kv/text', 'keys']) {
+    const page = await fetch(`http://${HOST}:${listeners.ports.httpPort}/api/v1/${path}`);
+    expect(await page.json()).toMatchObject({ code: 'RESTORING' });
+  }
+  await target.restore(plan, { isDryRun: true });
+  expect(restoreWarnings(daemon.node.state)).toHaveLength(1);
+
+  await target.restore(plan);
+  expect(restoreWarnings(daemon.node.state)).toEqual([]);
+  expect(await target.lease('lock')).toBeGreaterThan(token);
+  const third = await LoneNode.boot();
+  await third.restore(await target.backUp());
+  await source.run('DEL lock');
+  expect(await dump(third.client)).toEqual(await dump(source.client));
+});
+
+test.each([
+  [4, 5],
+  [5, 4],
+])('an archive of feature level %d restores into level %d', async (from, to) => {
+  const [source, place] = [await LoneNode.boot({ featureLevel: from }), new MemoryPlace()];
+  const target = await LoneNode.boot({ featureLevel: to, awaitsRestore: to > from });
+  const { stop } = await source.follow(place);
+  await source.run(...EVERY_TYPE, 'ACL SETUSER ann on nopass ~a:* +@read +@write', 'INDEX ADD a');
+  await source.run(['HSET', 'wide', ...Array.from({ length: 400 }, (_, at) => 999 - at)]);
+  await source.lease('lock', 'leased');
+  await stop();
+  const report = await target.restore(planLatest(await archiveIn(place)));
+  expect(report).toMatchObject({ leased: 2, indexes: 1 });
+  await source.run('DEL lock');
+  expect(await dump(target.client)).toEqual(await dump(source.client));
+  expect(await target.run('ACL LIST')).toEqual(await source.run('ACL LIST'));
+  expect(target.members[0]!.daemon.node.state.groups[0]!.store.settings!.featureLevel).toBe(to);
 });
 
 test('fencing tokens rise over two restores of one backup into different clusters', async () => {

@@ -3,6 +3,8 @@
  *
  * The store decides that, not the node. A new leader takes requests before it has applied its log,
  * so only the log's order shows whether a restore had begun.
+ *
+ * A group that awaits a restore is closed from its first entry on, until it has a record (ADR 0047).
  */
 import { latin1 } from '../commands/arguments.ts';
 import { attemptIn, RESTORE_RECORD, type WholeGroup } from '../commands/backup.ts';
@@ -15,6 +17,9 @@ import type { StoreState } from './state.ts';
 import type { Draft } from './transactions/draft.ts';
 import { countUnexpired } from './transactions/key-walk.ts';
 
+/** The attempt of a group that awaits its restore. No request can name it: it is not Latin-1. */
+const NO_ATTEMPT = '∅';
+
 /** The record `restore` as it was when `catalogChanges` had this value. */
 export interface RestoreView {
   changes: number;
@@ -25,13 +30,15 @@ export interface RestoreView {
 /** Call it only between commands. */
 export function isRestoring(state: StoreState): boolean {
   const { restore } = state;
+  if (state.catalogChanges === 0) return state.settings?.awaitsRestore === true;
   if (restore.changes !== state.catalogChanges) readRestore(state);
   return restore.attempt !== null;
 }
 
 function readRestore(state: StoreState): void {
   const record = readCatalog(state, RESTORE_RECORD);
-  const [word, attempt] = record === null ? [] : latin1(record.value).split(' ');
+  const unwritten = state.settings?.awaitsRestore === true ? ['filling', NO_ATTEMPT] : [];
+  const [word, attempt] = record === null ? unwritten : latin1(record.value).split(' ');
   state.restore.changes = state.catalogChanges;
   state.restore.attempt = word === 'filling' ? attempt! : null;
 }

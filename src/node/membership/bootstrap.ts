@@ -19,6 +19,7 @@ import {
   COMMANDS_LEVEL,
   encodeFormation,
   type Formation,
+  LEVEL_5,
   SCRIPT_BUDGET_DEFAULT,
   SESSIONS_LEVEL,
 } from '../../core/settings.ts';
@@ -52,13 +53,15 @@ export function stepFormation(node: NodeState, event: FormationEvent): void {
   }
   if (out.seekers.length > 0) answerSeekers(node, out.seekers);
   const mayForm = node.roster.mayForm && node.initialMembers.length === 0;
-  if (out.form.length > 0 && mayForm && knowGroups(node, out.form)) bootstrap(node, out.form);
+  if (out.form.length > 0 && mayForm && knowLevel(node, out.form)) bootstrap(node, out.form);
 }
 
-/** Several groups need the feature level of the catalog. */
-const knowGroups = (node: NodeState, members: readonly Member[]): boolean =>
-  node.config.settings.groupCount === 1 ||
-  members.every((member) => (levelKnownBy(node, member) ?? 0) >= COMMANDS_LEVEL);
+/** Several groups need the level of the catalog. A cluster that must be closed never forms open. */
+export const levelToForm = ({ config: { settings } }: NodeState): number =>
+  settings.awaitsRestore ? LEVEL_5 : settings.groupCount > 1 ? COMMANDS_LEVEL : 0;
+
+const knowLevel = (node: NodeState, members: readonly Member[]): boolean =>
+  members.every((member) => (levelKnownBy(node, member) ?? 0) >= levelToForm(node));
 
 function answerSeekers(node: NodeState, seekers: readonly Member[]): void {
   noteSeekers(node, seekers);
@@ -136,8 +139,7 @@ function writeFormation(node: NodeState, clusterId: ClusterId, voters: readonly 
   const tableSeed = randomHex(node, 2);
   const levels = voters.map((member) => levelKnownBy(node, member) ?? SESSIONS_LEVEL);
   const asked = node.config.settings;
-  const lowest = asked.groupCount > 1 ? COMMANDS_LEVEL : 0;
-  const featureLevel = Math.max(lowest, Math.min(asked.featureLevel, ...levels));
+  const featureLevel = Math.max(levelToForm(node), Math.min(asked.featureLevel, ...levels));
   const scriptBudget = featureLevel < COMMANDS_LEVEL ? SCRIPT_BUDGET_DEFAULT : asked.scriptBudget;
   const readLeases = asked.readLeases && featureLevel >= COMMANDS_LEVEL;
   const settings = { ...asked, clusterId, tableSeed, featureLevel, scriptBudget, readLeases };

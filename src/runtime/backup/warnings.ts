@@ -7,7 +7,8 @@ import type { NodeState } from '../../node/state.ts';
 export function restoreWarnings({ groups }: NodeState): string[] {
   const isClosed = groups.some(({ store }) => {
     const record = readCatalog(store, RESTORE_RECORD);
-    return record !== null && latin1(record.value).startsWith('filling ');
+    if (record === null) return store.settings?.awaitsRestore === true;
+    return latin1(record.value).startsWith('filling ');
   });
   return isClosed ? ['RESTORING: clients are refused until a restore ends'] : [];
 }

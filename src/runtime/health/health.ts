@@ -9,10 +9,10 @@ import { NOBODY, type NodeId } from '../../base/units.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { hasQuorum, majorityOf } from '../../core/raft/quorum.ts';
 import { currentConfiguration, type RaftState } from '../../core/raft/state.ts';
-import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { isLive } from '../../core/swim/state.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
+import { levelToForm } from '../../node/membership/bootstrap.ts';
 import { levelKnownBy } from '../../node/replication/feature-level.ts';
 import type { NodeState } from '../../node/state.ts';
 import { catalogOf, hasSeveralGroups } from '../groups/catalog.ts';
@@ -190,13 +190,11 @@ export function explainNoLeader(
     return `FORMATION_LISTS_DIFFER: --peers differs on ${listOf(differing.map(({ member }) => member.id))}`;
   }
   const older = heard
-    .filter(
-      ({ member }) =>
-        config.settings.groupCount > 1 && (levelKnownBy(node, member) ?? 0) < COMMANDS_LEVEL,
-    )
+    .filter(({ member }) => (levelKnownBy(node, member) ?? 0) < levelToForm(node))
     .map(({ member }) => member.id);
+  const flag = config.settings.awaitsRestore ? '--await-restore' : '--groups';
   if (older.length > 0)
-    return `FORMATION_INCOMPLETE: --groups needs a newer version on ${listOf(older)}`;
+    return `FORMATION_INCOMPLETE: ${flag} needs a newer version on ${listOf(older)}`;
   return 'FORMATION_INCOMPLETE: all have answered; the lowest id forms the cluster';
 }
 

@@ -19,10 +19,16 @@ const GROUP_FLAGS = {
 
 /** `policy` null: there is one group, or its record is not known yet. */
 export function ignoredFlags(asked: Asked, settings: Settings, policy: Policy | null): string[] {
-  const { replicas, healAfterMs, zone, groupCount = settings.groupCount, ...rest } = asked;
+  const { replicas, healAfterMs, zone, groupCount = settings.groupCount, ...all } = asked;
+  const { awaitsRestore, ...rest } = all;
   const notes = (Object.keys(rest) as (keyof typeof rest)[])
     .filter((name) => rest[name] !== settings[name])
     .map((name) => `${name} is ${settings[name]}, not ${rest[name]} as asked`);
+  if (awaitsRestore === true && !settings.awaitsRestore) {
+    notes.push(
+      '--await-restore has no effect, because the node with the lowest id formed the cluster without it',
+    );
+  }
   if (groupCount !== settings.groupCount) {
     notes.push(
       `groups is ${dataGroupCount(settings.groupCount)}, not ${dataGroupCount(groupCount)} as asked. ` +

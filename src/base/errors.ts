@@ -446,7 +446,7 @@ const NODES = {
 const BACKUPS = {
   RESTORING: notApplied(
     EXIT.UNAVAILABLE,
-    'A restore is filling the cluster, or was interrupted. Clients are refused until one ends.',
+    'A restore is awaited, is filling the cluster, or was interrupted. Clients are refused until one ends.',
     'Wait for `kv restore`, or run it again.',
   ),
   BAD_PLACE: notApplied(

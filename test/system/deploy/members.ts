@@ -1,7 +1,7 @@
 /** Follows the sections of docs/production.md that change the members. */
 import assert from 'node:assert/strict';
 import { eventually } from './processes.ts';
-import { copy, execute, follow, instructions, monitor, on, write } from './reader.ts';
+import { copy, execute, follow, instructions, monitor, NODES, on, write } from './reader.ts';
 
 export const ADDED = ['kv4', 'kv5'];
 
@@ -60,6 +60,7 @@ export async function shrink(): Promise<void> {
 export async function replaceMachine(): Promise<void> {
   await follow('Replace a machine');
   await on('kv3').powerOff();
+  NODES[NODES.indexOf('kv3')] = 'kv4';
   await write();
   await expectVoters([1, 2, 4]);
 }

@@ -1,6 +1,6 @@
 /**
  * The commands of docs/production.md. In a `sh` block, `# on kv1, kv2` names the machines for the
- * lines below it, and `# exits with 9` after a command gives its expected status.
+ * lines below it, `# on every node` stands for the current members, and `# exits with 9` after a command gives its expected status.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -215,19 +215,40 @@ async function loseQuorum(): Promise<void> {
 async function backUpAndRestore(): Promise<void> {
   assert.match(await follow('Back up', 1), /ok: cluster .*today.apexkv: /s);
   // Only kv1 keeps the writes after this.
-  await follow('Restore', 0, 'monitor');
+  await follow('Restore', 0);
   await write();
   await verify();
   await on('kv2').run('systemctl stop apex-kv; rm -r /var/lib/apex-kv');
   assert.match(await follow('The quorum is lost', 1), /writes after .* may be missing/);
   copy('kv1', 'recovered.apexkv', 'monitor');
   await monitor('install -m 600 -o apex-kv recovered.apexkv /var/lib/apex-kv-backup');
-  distribute('admin.password');
-  await follow('Restore');
-  await verify();
+  await restore();
   assert.match(await monitor('kv config get'), /2147483648/);
+  await monitor('systemctl disable --now apex-kv-backup');
+}
+
+/** From the second block on: the archive has stopped. */
+async function restore(): Promise<void> {
+  distribute('restore.env', 'admin.password');
+  await follow('Restore', 1);
+  await follow('Restore', 2);
+  await eventually(() => assert.rejects(monitor('kv client kv2:7001 PUT early 1'), /RESTORING/));
+  await follow('Restore', 3);
+  await verify();
   await monitor('kv client kv1:7001 --user app --password-file app.password GET app:greeting');
   await eventually(() => monitor('test $(ls /var/lib/apex-kv-backup/*-head.apexkv | wc -l) = 2'));
+}
+
+/** One member has only ever joined, and the others' files name a machine that is gone. */
+async function restoreAfterReplacement(): Promise<void> {
+  await follow('Back up', 0);
+  await eventually(() => monitor('ls /var/lib/apex-kv-backup/*-head.apexkv'));
+  await follow('Restore', 0);
+  await restore();
+  // The flag is still in their files.
+  await onNodes('systemctl restart apex-kv');
+  await write();
+  await verify();
   await monitor('systemctl disable --now apex-kv-backup');
 }
 
@@ -260,6 +281,7 @@ async function openStory(): Promise<void> {
   await step('grow to five nodes', grow);
   await step('shrink to three', shrink);
   await step('replace a machine', replaceMachine);
+  await step('restore onto the new members', restoreAfterReplacement);
 }
 
 const STORIES: Readonly<Record<string, readonly [() => Promise<void>, readonly string[]]>> = {

@@ -6,7 +6,9 @@ import type { Machine } from './machine.ts';
 import { type Instruction, readInstructions } from './page.ts';
 import { eventually } from './processes.ts';
 
+/** The members. `replaceMachine` changes them. */
 export const NODES = ['kv1', 'kv2', 'kv3'];
+/** Of the first members. */
 export const ADDRESSES = 'kv1:7001,kv2:7001,kv3:7001';
 /** As the admin. */
 export const CURL = 'curl -fsS --cacert tls/ca.crt -u "admin:$(cat admin.password)"';
@@ -27,6 +29,7 @@ export const onNodes = (commands: string): Promise<string[]> =>
 
 export async function execute(one: Instruction, machine = one.machine): Promise<string> {
   skipped.delete(one);
+  if (machine === 'every node') return (await onNodes(one.commands)).join('');
   return await on(machine).run(one.commands);
 }
 
@@ -53,16 +56,18 @@ export function distribute(...paths: string[]): void {
   }
 }
 
+const addressesNow = (): string => NODES.map((name) => `${name}:7001`).join();
+
 export async function write(): Promise<void> {
   const numbers = `seq ${written + 1} ${written + KEYS_PER_STEP}`;
   const puts = `${numbers} | sed 's/.*/PUT k& &/'`;
-  await eventually(() => monitor(`${puts} | kv client ${ADDRESSES}`));
+  await eventually(() => monitor(`${puts} | kv client ${addressesNow()}`));
   written += KEYS_PER_STEP;
 }
 
 /** All nodes become ready, and each holds every acknowledged key in its own state. */
 export async function verify(): Promise<void> {
-  await monitor(`kv healthcheck --wait 3m ${ADDRESSES}`);
+  await monitor(`kv healthcheck --wait 3m ${addressesNow()}`);
   const reads = `seq ${written} | sed 's/.*/GET k& STALE/'`;
   const check = (name: string) => `${reads} | kv client ${name}:7001 | cmp - <(seq ${written})`;
   await Promise.all(NODES.map((name) => eventually(() => monitor(check(name)))));

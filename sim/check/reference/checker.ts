@@ -18,7 +18,13 @@ import {
 } from '../../../src/core/entry.ts';
 import { decodeFormation } from '../../../src/core/settings.ts';
 import { TableIterator } from '../../../src/core/store/iterator.ts';
-import { newRecordView, readRecord } from '../../../src/core/store/record.ts';
+import {
+  isLease,
+  NO_DEADLINE,
+  newRecordView,
+  type RecordView,
+  readRecord,
+} from '../../../src/core/store/record.ts';
 import type { Session } from '../../../src/core/store/sessions.ts';
 import type { StoreState } from '../../../src/core/store/state.ts';
 import { PAGES, STATUS } from '../../../src/core/types.ts';
@@ -83,7 +89,7 @@ export class ReferenceChecker {
       this.#store.onExecuted = (command, result) => this.transactions.applied(command, result);
     }
     const store = this.#store;
-    store?.atTime(header.stamp, () => this.transactions.changed(store));
+    store?.atTime(header, () => this.transactions.changed(store));
     store?.beginEntry(header);
     if (store !== null) this.transactions.changed(store);
     const isOfCommands = store !== null && header.kind === ENTRY_KIND.COMMANDS;
@@ -155,6 +161,12 @@ export class ReferenceChecker {
   }
 }
 
+/** In log time as of the last entry, whatever a read has looked at since. */
+function deadlineOf(record: RecordView, { leaseClock }: StoreState): number {
+  if (!isLease(record) || record.deadline === NO_DEADLINE) return record.deadline;
+  return Math.min(record.deadline + leaseClock.lagMs, Number.MAX_SAFE_INTEGER);
+}
+
 function checkKeys(state: StoreState, { keys }: ReferenceStore): void {
   const record = newRecordView();
   let count = 0;
@@ -172,7 +184,7 @@ function checkKeys(state: StoreState, { keys }: ReferenceStore): void {
           : !record.isTyped &&
             stored.value === textIn(record.bytes, record.valueAt, record.valueBytes)) &&
         stored.revision === record.revision &&
-        stored.deadline === record.deadline;
+        stored.deadline === deadlineOf(record, state);
       if (isSame) continue;
       const name = `key ${key} of database ${table.database}`;
       violate('state-machine-safety', `${name} differs from the reference`);

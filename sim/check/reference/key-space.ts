@@ -36,7 +36,8 @@ export const typeOf = (value: Value): string => (typeof value === 'string' ? 'st
 export interface StoredKey {
   readonly value: Value;
   readonly revision: number;
-  readonly deadline: number;
+  /** Only `extendLeases` changes it. */
+  deadline: number;
 }
 
 export interface Place {
@@ -112,6 +113,18 @@ export class KeySpace {
     }
     this.onSet({ database, key }, old, stored, isExpiry);
     return old;
+  }
+
+  /** Moves the deadlines of leases that last until `from`, without a revision. Returns a function that undoes it. */
+  extendLeases(ms: number, from = 0): () => void {
+    const leases = [...this.collections.keys()].filter(
+      ({ value, deadline }) => typeOf(value) === 'lease' && deadline >= from && deadline !== NEVER,
+    );
+    const before = leases.map(({ deadline }) => deadline);
+    for (const it of leases) it.deadline = Math.min(it.deadline + ms, Number.MAX_SAFE_INTEGER);
+    return () => {
+      for (const [at, lease] of leases.entries()) lease.deadline = before[at]!;
+    };
   }
 
   /** The keys that have expired at `time`, by (deadline, database, hash, key). */

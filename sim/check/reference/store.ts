@@ -36,9 +36,15 @@ import { attemptIn, refusalOf } from './words/backup.ts';
 
 const RESULT_BYTES_MAX = 15 * 1024 * 1024;
 const DISK_MARGIN_BYTES = 64 * 1024;
+const LEASE_STEP_MS_MAX = 2000;
 const ABSENT = 0xffff_ffff;
 const MALFORMED = answer(STATUS.MALFORMED);
 const RESTORING = answer(STATUS.RESTORING);
+
+interface Stamped {
+  readonly term: number;
+  readonly stamp: number;
+}
 
 export class ReferenceStore {
   readonly keys: KeySpace;
@@ -52,6 +58,8 @@ export class ReferenceStore {
   readonly owns: ((key: string) => boolean) | null;
   readonly group: number;
   #term = 0;
+  /** No entry after the first of this term has advanced log time. */
+  #isTermFresh = false;
 
   readonly #expiredPerEntryMax: number;
 
@@ -66,14 +74,29 @@ export class ReferenceStore {
   }
 
   /** Advances log time. Removes a bounded number of expired keys and sessions, oldest first. */
-  beginEntry({ term, stamp }: { readonly term: number; readonly stamp: number }): void {
+  beginEntry({ term, stamp }: Stamped): void {
     this.sessions.beginEntry(stamp - this.time, this.#expiredPerEntryMax);
+    this.keys.extendLeases(this.#sparedMs({ term, stamp }));
+    if (stamp > this.time) this.#isTermFresh = false;
+    if (this.#isNew(term)) this.#isTermFresh = this.settings.featureLevel >= LEVEL.FIVE;
     this.#term = term;
     this.time = stamp;
     const due = this.keys.expired(stamp);
     let left = this.#expiredPerEntryMax;
     for (const place of due) if (left > 0) left -= this.#expire(place);
     if (due.length > 0) this.#noteExpiry();
+  }
+
+  /** The formation's term follows no other. */
+  #isNew(term: number): boolean {
+    return this.#term !== 0 && term !== this.#term;
+  }
+
+  /** How much of the time up to this entry does not count against leases. */
+  #sparedMs({ term, stamp }: Stamped): number {
+    if (this.settings.featureLevel < LEVEL.FIVE) return 0;
+    const hadLeader = !this.#isNew(term) && !this.#isTermFresh;
+    return Math.max(0, stamp - this.time - (hadLeader ? LEASE_STEP_MS_MAX : 0));
   }
 
   /** Goes on with an index. Returns whether there was one to build. */
@@ -103,10 +126,12 @@ export class ReferenceStore {
    * Calls `look` with the next entry's time, before that entry removes anything. A read that waited
    * for a key's expiry runs in this state. Its scans still visit the expired keys.
    */
-  atTime(stamp: number, look: () => void): void {
+  atTime(next: Stamped, look: () => void): void {
     const { time } = this;
-    this.time = stamp;
+    const undo = this.keys.extendLeases(this.#sparedMs(next));
+    this.time = next.stamp;
     look();
+    undo();
     this.time = time;
   }
 
@@ -130,7 +155,13 @@ export class ReferenceStore {
     if (transaction?.commands.every(({ operation }) => operation < 16) !== true) return MALFORMED;
     const draft = new Draft(this, now);
     draft.database = database;
-    return this.#withinLimits(draft, () => runTransaction(draft, transaction));
+    const undo = this.keys.extendLeases(
+      this.#sparedMs({ term: this.#term, stamp: now }),
+      this.time,
+    );
+    const result = this.#withinLimits(draft, () => runTransaction(draft, transaction));
+    undo();
+    return result;
   }
 
   /** The result of READ_COMMANDS, with 0 for its hits and misses. */

@@ -2,7 +2,7 @@
 import { getU64BE } from '../../base/bytes.ts';
 import { USERS_RECORD } from '../../core/access/record.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
-import { type Collection, TYPE, viewOf } from '../../core/commands/collection.ts';
+import { type Collection, viewOf } from '../../core/commands/collection.ts';
 import { COLLECTION_TYPES } from '../../core/commands/collection-types.ts';
 import { revisionIn } from '../../core/commands/leases.ts';
 import { NOTIFICATIONS_RECORD } from '../../core/commands/notifications.ts';
@@ -13,6 +13,7 @@ import { OpenCollection } from '../../core/store/collections/open-collection.ts'
 import { TableIterator } from '../../core/store/iterator.ts';
 import {
   hasPassed,
+  isLease,
   NO_DEADLINE,
   newRecordView,
   type RecordView,
@@ -53,9 +54,6 @@ function opener(state: StoreState): (record: RecordView) => Collection {
   };
 }
 
-const isLease = ({ isTyped, bytes, valueAt }: RecordView): boolean =>
-  isTyped && bytes[valueAt] === TYPE.LEASE;
-
 /** Tells leases and their keys from others. A lease that has expired still has its keys. */
 export function leasedAmong(state: StoreState, records: Iterable<RecordView>) {
   const opened = opener(state);
@@ -83,7 +81,8 @@ export function* itemsOf(state: StoreState, time: number, wants: KeyFilter): Gen
     const { database } = table;
     const isLeased = leasedAmong(state, recordsOf(table));
     for (const record of recordsOf(table)) {
-      const { bytes, keyAt, keyBytes, valueAt, valueBytes, deadline } = record;
+      const { bytes, keyAt, keyBytes, valueAt, valueBytes } = record;
+      const deadline = state.leaseClock.deadlineOf(record);
       if (hasPassed(deadline, time) || !wants(database, bytes, keyAt, keyAt + keyBytes)) continue;
       yield {
         database,

@@ -132,7 +132,8 @@ function stateOf(
 ): KeyState | null {
   const record = recordOf(state, database, key);
   if (record === null) return null;
-  const { bytes, valueAt, valueBytes, isTyped, revision, deadline } = record;
+  const { bytes, valueAt, valueBytes, isTyped, revision } = record;
+  const deadline = state.leaseClock.deadlineOf(record);
   return {
     type: COLLECTION_TYPES[isTyped ? bytes[valueAt]! : TYPE.STRING]?.name ?? 'string',
     revision,

@@ -35,7 +35,7 @@ import { CHANGE } from './change-lane.ts';
 import { endSession, nextRevision, removeRecord, useSession } from './changes.ts';
 import { endEntry } from './collections/garbage.ts';
 import { closeSession, execute, pushStatus } from './commands.ts';
-import { firstToExpire, isAtCommandsLevel, newTable } from './databases.ts';
+import { firstToExpire, hasLeaseClock, isAtCommandsLevel, newTable } from './databases.ts';
 import { addFirstKey } from './first-key.ts';
 import { dropExcessValues, dropSilentValues, mayKeep, mustAcknowledge } from './kept-results.ts';
 import { LOOK_AHEAD_KEYS } from './look-ahead.ts';
@@ -82,7 +82,7 @@ export function applyEntry(
   const header = validateEntry(state, entry);
   state.budget.spent += WORK.KEY + entry.length;
   reportTo(state, out);
-  advanceTime(state, header.stamp);
+  advanceTime(state, header);
   removeExpiredKeys(state);
   expireSessions(state);
   dropSilentValues(state);
@@ -138,10 +138,11 @@ function* buildAndEnd(state: StoreState): Job {
  * Log time can stall for hours and then jump, when a clock is set or nodes come back. Key expiry
  * follows the jump. Session time limits it, so that active sessions do not all expire.
  */
-function advanceTime(state: StoreState, stamp: number): void {
+function advanceTime(state: StoreState, { stamp, term }: EntryHeader): void {
   const { sessions, settings } = state;
   const elapsed = stamp - state.logTime;
   state.logTime = stamp;
+  if (hasLeaseClock(state)) state.leaseClock.advance(elapsed, term !== state.appliedTerm);
   setEntryTime(state.scratch.transaction, stamp);
   if (settings === null || settings.featureLevel < SESSIONS_LEVEL) {
     sessions.time = stamp;

@@ -12,7 +12,7 @@ import { checkTrees } from './collections/check.ts';
 import { Sum } from './digest.ts';
 import { checkIndexes } from './indexes/check.ts';
 import { roomUnitsMax } from './large-records.ts';
-import { NO_DEADLINE, newRecordView, readRecord, unitsOfRecord } from './record.ts';
+import { isLease, NO_DEADLINE, newRecordView, readRecord, unitsOfRecord } from './record.ts';
 import { SHARDS, type Shard, shardOf } from './shard.ts';
 import { EXACT_UNITS_MAX, PAGE_UNITS, PAGED_UNITS_MAX, type Slab } from './slab.ts';
 import { liveKeys, type StoreState } from './state.ts';
@@ -99,8 +99,10 @@ function checkTableCounters(table: Table): void {
     keys += count;
     expiringKeys += expiry.count;
   }
+  const leases = table.leases.reduce((sum, { count }) => sum + count, 0);
+  assert(leases === table.expiringLeases, 'internal', 'leases miscounted');
   assert(keys === table.keys, 'internal', 'keys miscounted');
-  assert(expiringKeys === table.expiringKeys, 'internal', 'deadlines miscounted');
+  assert(expiringKeys + leases === table.expiringKeys, 'internal', 'deadlines miscounted');
   const least = table.database === PAGES ? 0 : keys * KEY_OVERHEAD_BYTES;
   assert(table.logicalBytes >= least, 'internal', 'logical bytes too few');
 }
@@ -108,6 +110,7 @@ function checkTableCounters(table: Table): void {
 /** Checks one shard and returns its logical bytes. */
 function checkShard(state: StoreState, table: Table, index: number): number {
   const shard = table.shards[index]!;
+  const leases = table.leases[index]!;
   const digest = new Sum();
   let logicalBytes = 0;
   let count = 0;
@@ -122,7 +125,7 @@ function checkShard(state: StoreState, table: Table, index: number): number {
     if (record.deadline !== NO_DEADLINE) {
       deadlines++;
       assert(
-        shard.expiry.contains(address),
+        (isLease(record) ? leases : shard.expiry).contains(address),
         'state-machine-safety',
         'record not in the expiry heap',
       );
@@ -140,13 +143,14 @@ function checkShard(state: StoreState, table: Table, index: number): number {
     count++;
   }
   assert(count === shard.count, 'internal', 'shard miscounted');
-  assert(deadlines === shard.expiry.count, 'internal', 'expiry heap miscounted');
+  assert(deadlines === shard.expiry.count + leases.count, 'internal', 'expiry heap miscounted');
   assert(
     digest.low === shard.digest.low && digest.high === shard.digest.high,
     'state-hash',
     'shard digest does not match its records',
   );
   shard.expiry.check();
+  leases.check();
   return logicalBytes;
 }
 

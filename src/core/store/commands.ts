@@ -265,7 +265,7 @@ function findLiveRecord(state: StoreState, bytes: Uint8Array, view: CommandView)
   write.isTyped = false;
   if (!table.locate(bytes, view.keyAt, keyEnd)) return false;
   readRecord(state.slab.bytesAt(table.address), state.slab.offsetAt(table.address), record);
-  if (!hasPassed(record.deadline, state.logTime)) return true;
+  if (!hasPassed(state.leaseClock.deadlineOf(record), state.logTime)) return true;
   if (isAtCommandsLevel(state)) nextRevision(state);
   removeRecord(state, CHANGE.EXPIRE);
   state.endedLeases.release();

@@ -4,7 +4,7 @@
  *
  * `state.table` is the table that commands act on. Between commands it is that of database 0.
  */
-import { COMMANDS_LEVEL } from '../settings.ts';
+import { COMMANDS_LEVEL, LEVEL_5 } from '../settings.ts';
 import type { StoreState } from './state.ts';
 import { hashOfTable, Table } from './table.ts';
 
@@ -12,8 +12,12 @@ import { hashOfTable, Table } from './table.ts';
 export const isAtCommandsLevel = ({ settings }: StoreState): boolean =>
   settings !== null && settings.featureLevel >= COMMANDS_LEVEL;
 
-export function newTable({ slab, settings }: StoreState, database: number): Table {
-  return new Table(slab, hashOfTable(database, settings!.tableSeed), database);
+/** Whether leases have a clock of their own (lease-clock.ts). */
+export const hasLeaseClock = ({ settings }: StoreState): boolean =>
+  settings !== null && settings.featureLevel >= LEVEL_5;
+
+export function newTable({ slab, settings, leaseClock }: StoreState, database: number): Table {
+  return new Table(slab, hashOfTable(database, settings!.tableSeed), leaseClock, database);
 }
 
 export function tableOf(state: StoreState, database: number): Table {

@@ -37,7 +37,7 @@ test.each([1, 2])('seed %i: the direct path agrees with the draft', (seed) => {
     const writes = Array.from({ length: pick(1, 8) }, write);
     const reads = Array.from({ length: pick(1, 8) }, () => pick(mget(), mget(), ['GET', key()]));
     const stamp = 20 * round;
-    const times = { stampNow: stamp + 30, logTime: 0, sentAt: stamp + pick(0, 30) };
+    const times = { stampNow: stamp + 30, logTime: 0, sentAt: stamp + pick(0, 30), term: 0 };
     const [direct, drafted] = replicas.map((replica, at) => {
       const commandOf = (operation: number) => (words: string[]) => ({
         operation,

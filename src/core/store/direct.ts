@@ -124,7 +124,8 @@ export function tryMget(state: StoreState, bytes: Uint8Array, first: number, lan
   for (let row = first; row < first + keys; row++) {
     const isStored = table.findRow(bytes, row);
     if (isStored) readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
-    if (!isStored || hasPassed(record.deadline, logTime)) {
+    const deadline = isStored ? state.leaseClock.deadlineOf(record) : NO_DEADLINE;
+    if (!isStored || hasPassed(deadline, logTime)) {
       out.null();
       continue;
     }
@@ -133,7 +134,7 @@ export function tryMget(state: StoreState, bytes: Uint8Array, first: number, lan
       return false;
     }
     hits++;
-    if (record.deadline < earliest) earliest = record.deadline;
+    if (deadline < earliest) earliest = deadline;
     if (record.isTyped) out.null();
     else out.bulk(record.bytes, record.valueAt, record.valueBytes);
   }

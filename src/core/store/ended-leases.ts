@@ -16,7 +16,7 @@ import { Cursor } from './collections/cursor.ts';
 import { storedSpace } from './collections/stored-space.ts';
 import { SMALL_HEAD_BYTES, TYPED } from './collections/typed-value.ts';
 import { select } from './databases.ts';
-import { hasPassed, type RecordView, readRecord } from './record.ts';
+import { hasPassed, isLease, type RecordView, readRecord } from './record.ts';
 import { reportReleased } from './reports.ts';
 import type { StoreState } from './state.ts';
 import type { Draft } from './transactions/draft.ts';
@@ -63,7 +63,9 @@ export class EndedLeases {
       cells.setRoot(getU32(bytes, at));
       cells.count = getU32(bytes, at + 4);
     }
-    const kind = hasPassed(deadline, state.logTime) ? CHANGE.EXPIRE : CHANGE.DELETE;
+    const kind = hasPassed(state.leaseClock.inLogTime(deadline), state.logTime)
+      ? CHANGE.EXPIRE
+      : CHANGE.DELETE;
     this.note(cells, state.table.database, kind);
   }
 
@@ -111,8 +113,7 @@ export class EndedLeases {
     state.budget.spent += WORK.KEY + name.length;
     if (table.locate(name, 0, name.length)) {
       readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
-      const isLease = record.isTyped && record.bytes[record.valueAt] === TYPE.LEASE;
-      if (record.revision === revision && !isLease) {
+      if (record.revision === revision && !isLease(record)) {
         const isExpiry = kind === CHANGE.EXPIRE || hasPassed(record.deadline, state.logTime);
         if (!isExpiry) {
           dropStoredTrees(state);

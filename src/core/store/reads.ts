@@ -13,7 +13,7 @@ import { WORK } from '../budget.ts';
 import { type CommandView, readCommand } from '../command.ts';
 import type { ResultLane } from '../results.ts';
 import { DATABASES, KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
-import { isAtCommandsLevel, select } from './databases.ts';
+import { hasLeaseClock, isAtCommandsLevel, select } from './databases.ts';
 import { mgetWords, tryMget } from './direct.ts';
 import { addFirstKey } from './first-key.ts';
 import { LOOK_AHEAD_KEYS } from './look-ahead.ts';
@@ -148,6 +148,10 @@ export function beginReads(
   transaction.logTime = Math.max(state.logTime, times.logTime);
   transaction.now = Math.max(transaction.logTime, times.stampNow);
   transaction.sentAt = times.sentAt;
+  if (hasLeaseClock(state)) {
+    const now = Math.max(transaction.now, times.sentAt);
+    state.leaseClock.lookAhead({ logTime: state.logTime, now }, times.term > state.appliedTerm);
+  }
   continueReads(state, new ReadCursor(batch), lane);
 }
 
@@ -181,7 +185,7 @@ const isValidGet = ({ operation, flags, keyBytes, valueBytes }: CommandView): bo
 function readIfLive({ table, slab, scratch }: StoreState, isLocated: boolean): boolean {
   if (!isLocated) return false;
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), scratch.record);
-  return !hasPassed(scratch.record.deadline, scratch.transaction.logTime);
+  return !hasPassed(table.leaseClock.deadlineOf(scratch.record), scratch.transaction.logTime);
 }
 
 function get(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
@@ -192,7 +196,7 @@ function get(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
 function pushRecord(state: StoreState, isLocated: boolean, lane: ResultLane): void {
   const { record, transaction } = state.scratch;
   if (readIfLive(state, isLocated)) {
-    const isDue = hasPassed(record.deadline, transaction.sentAt);
+    const isDue = hasPassed(state.leaseClock.deadlineOf(record), transaction.sentAt);
     if (isDue) lane.push(STATUS.EXPIRY_PENDING, 0, NONE, 0, 0);
     else if (record.isTyped) lane.push(STATUS.WRONG_TYPE, 0, NONE, 0, 0);
     else lane.push(STATUS.VALUE, record.revision, record.bytes, record.valueAt, record.valueBytes);

@@ -16,6 +16,7 @@
  */
 import { getU16, getU32, getU64, joinU64, putU16, putU32, putU64 } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
+import { TYPE } from '../commands/collection.ts';
 import { UNIT_BYTES } from './blocks.ts';
 
 const HEAD_BYTES = 16;
@@ -66,12 +67,16 @@ export interface RecordView {
   valueAt: number;
   valueBytes: number;
   revision: number;
+  /** That of a lease is not in log time: see `LeaseClock.deadlineOf`. */
   deadline: number;
   /** CRC32C of the value. */
   valueCrc: number;
   /** The value is no string, but a collection (collections/typed-value.ts). */
   isTyped: boolean;
 }
+
+export const isLease = ({ isTyped, bytes, valueAt }: RecordView): boolean =>
+  isTyped && bytes[valueAt] === TYPE.LEASE;
 
 export function newRecordView(): RecordView {
   return {

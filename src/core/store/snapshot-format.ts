@@ -23,6 +23,7 @@ import {
   decodeSettings,
   encodeSettings,
   FEATURE_LEVEL_MAX,
+  LEVEL_5,
   SESSIONS_LEVEL,
   SETTINGS_BYTES,
 } from '../settings.ts';
@@ -40,6 +41,8 @@ const LOG_TIME_AT = 16;
 const SESSION_TIME_AT = HEAD_BYTES + SETTINGS_BYTES;
 const CLOCK_OFFSET_AT = SESSION_TIME_AT + 8;
 const DATABASE_KEYS_AT = Array.from({ length: TABLES }, (_, at) => CLOCK_OFFSET_AT + 8 + 8 * at);
+const LEASE_LAG_AT = DATABASE_KEYS_AT.at(-1)! + 8;
+const LEASE_STOP_AT = LEASE_LAG_AT + 8;
 
 /** Why a snapshot is refused. */
 export type SnapshotFault =
@@ -75,6 +78,8 @@ export interface SnapshotHead {
   /** The keys of each table but PAGES, which has the rest of `keys`. */
   readonly databaseKeys: readonly number[];
   readonly clockOffset: number;
+  readonly leaseLagMs: number;
+  readonly isLeaseClockStopped: boolean;
   readonly logicalBytes: number;
   readonly useCount: number;
   readonly sessionTime: number;
@@ -118,9 +123,10 @@ export function readBlockHeader(bytes: Uint8Array, at: number): BlockHeader | Sn
   };
 }
 
-/** The offset of the configuration. Each of the two levels has added fields before it. */
+/** The offset of the configuration. Levels 2, 4 and 5 have added fields before it. */
 function configurationAt({ featureLevel }: Settings): number {
-  if (featureLevel >= COMMANDS_LEVEL) return DATABASE_KEYS_AT.at(-1)! + 8;
+  if (featureLevel >= LEVEL_5) return LEASE_STOP_AT + 8;
+  if (featureLevel >= COMMANDS_LEVEL) return LEASE_LAG_AT;
   return featureLevel >= SESSIONS_LEVEL ? CLOCK_OFFSET_AT : SESSION_TIME_AT;
 }
 
@@ -149,6 +155,10 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
     for (const [database, at] of DATABASE_KEYS_AT.entries()) {
       putU64(bytes, at, head.databaseKeys[database]!);
     }
+  }
+  if (configurationOffset > LEASE_LAG_AT) {
+    putU64(bytes, LEASE_LAG_AT, head.leaseLagMs);
+    putU64(bytes, LEASE_STOP_AT, Number(head.isLeaseClockStopped));
   }
   bytes.set(configuration, configurationOffset);
   return bytes;
@@ -179,6 +189,8 @@ export function decodeHead(
   if (!isSafeU64(bytes, timeAt)) return null;
   const hasDatabases = configurationOffset > CLOCK_OFFSET_AT;
   if (hasDatabases && !areSafe(bytes, at, [CLOCK_OFFSET_AT, ...DATABASE_KEYS_AT])) return null;
+  const hasLeaseClock = configurationOffset > LEASE_LAG_AT;
+  if (hasLeaseClock && !areSafe(bytes, at, [LEASE_LAG_AT, LEASE_STOP_AT])) return null;
   const keys = getU64(bytes, at + 40);
   return {
     meta: metaOf(bytes, at, group, configuration),
@@ -189,6 +201,8 @@ export function decodeHead(
     keys,
     databaseKeys: hasDatabases ? DATABASE_KEYS_AT.map((to) => getU64(bytes, at + to)) : [keys],
     clockOffset: hasDatabases ? getU64(bytes, at + CLOCK_OFFSET_AT) : 0,
+    leaseLagMs: hasLeaseClock ? getU64(bytes, at + LEASE_LAG_AT) : 0,
+    isLeaseClockStopped: hasLeaseClock && getU64(bytes, at + LEASE_STOP_AT) !== 0,
     logicalBytes: getU64(bytes, at + 48),
     useCount: getU64(bytes, at + 56),
     sessionTime: getU64(bytes, timeAt),

@@ -14,6 +14,7 @@ import { COMMANDS_LEVEL } from '../settings.ts';
 import { SESSION_WINDOW } from '../types.ts';
 import { BlockChecks } from './block-checks.ts';
 import { allocateRecord } from './large-records.ts';
+import type { LeaseClock } from './lease-clock.ts';
 import { copyKeyAndValue, newRecordView, recordUnits, writeRecordHead } from './record.ts';
 import { type Session, Sessions } from './sessions.ts';
 import type { Slab } from './slab.ts';
@@ -35,6 +36,7 @@ const END_BYTES = 16;
 
 export interface ReaderOptions {
   readonly slab: Slab;
+  readonly leaseClock: LeaseClock;
   readonly group: number;
   readonly expiredPerEntryMax: number;
   readonly rebuild: boolean;
@@ -190,7 +192,7 @@ export class SnapshotReader {
       for (const [database, keys] of [...head.databaseKeys, pages].entries()) {
         if (database > 0 && keys <= 0) continue;
         const hash = hashOfTable(database, head.settings.tableSeed);
-        const table = new Table(this.#options.slab, hash, database);
+        const table = new Table(this.#options.slab, hash, this.#options.leaseClock, database);
         table.reserve(keys);
         this.tables.push(table);
       }

@@ -48,6 +48,7 @@ export function beginLoad(state: StoreState, rebuild: boolean): void {
   abortLoad(state);
   state.loading = new SnapshotReader({
     slab: state.slab,
+    leaseClock: state.leaseClock,
     group: state.config.group,
     expiredPerEntryMax: state.config.expiredPerEntryMax,
     rebuild,
@@ -96,6 +97,7 @@ function replaceState(state: StoreState, reader: SnapshotReader, out: StoreOut):
   state.chainLow = head.chainLow;
   state.sessions = reader.sessions;
   state.clockOffset = head.clockOffset;
+  state.leaseClock.set(head.leaseLagMs, head.isLeaseClockStopped);
   replaceTables(state, tables);
   out.loaded = head.meta;
 }
@@ -126,6 +128,8 @@ function headOf(state: StoreState, meta: SnapshotMeta): SnapshotHead {
       (_, at) => state.tables.find(({ database }) => database === at)?.keys ?? 0,
     ),
     clockOffset: state.clockOffset,
+    leaseLagMs: state.leaseClock.lagMs,
+    isLeaseClockStopped: state.leaseClock.isStopped,
     logicalBytes: logicalBytes(state),
     useCount: state.sessions.useCount,
     sessionTime: state.sessions.time,

@@ -22,6 +22,7 @@ import { Sum } from './digest.ts';
 import { EndedLeases } from './ended-leases.ts';
 import type { History } from './history.ts';
 import { KeyIndexes } from './indexes/key-indexes.ts';
+import { LeaseClock } from './lease-clock.ts';
 import type { Notifier } from './notifier.ts';
 import type { ReadCursor } from './reads.ts';
 import { newRecordView, type RecordView } from './record.ts';
@@ -89,10 +90,17 @@ export interface ReadTimes {
   readonly logTime: number;
   /** The stamp when the reads arrived. A live key with an earlier deadline gives EXPIRY_PENDING. */
   readonly sentAt: number;
+  /** The term of the next entry, if that is committed. */
+  readonly term: number;
 }
 
 /** For reads that wait for no expiry. */
-export const timesAt = (stampNow: number): ReadTimes => ({ stampNow, logTime: 0, sentAt: 0 });
+export const timesAt = (stampNow: number): ReadTimes => ({
+  stampNow,
+  logTime: 0,
+  sentAt: 0,
+  term: 0,
+});
 
 export type StoreEvent =
   /** A committed entry, header and body as in entry.ts, and the reads between its commands. */
@@ -133,6 +141,7 @@ export interface StoreState {
   chainLow: number;
   /** Log time minus the clocks' time. It is 0 unless they were set back. */
   clockOffset: number;
+  readonly leaseClock: LeaseClock;
   /** The databases in use, ascending from 0, and the selected one (databases.ts). */
   tables: Table[];
   table: Table;
@@ -276,7 +285,8 @@ type Linked = 'pages' | 'indexes' | 'endedLeases';
 
 export function initStore(config: StoreConfig, budget = new Budget()): StoreState {
   const slab = new Slab(config.allocate, config.regionBytes, config.keyLookup);
-  const table = new Table(slab, tableHash(NO_SEED));
+  const leaseClock = new LeaseClock();
+  const table = new Table(slab, tableHash(NO_SEED), leaseClock);
   const state: Omit<StoreState, Linked> & { [Part in Linked]: StoreState[Part] | null } = {
     config,
     settings: null,
@@ -288,6 +298,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     chainHigh: 0,
     chainLow: 0,
     clockOffset: 0,
+    leaseClock,
     tables: [table],
     table,
     sessions: new Sessions(),

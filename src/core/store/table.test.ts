@@ -5,6 +5,7 @@ import { crc32c } from '../../base/crc32c.ts';
 import { checkWholeStore } from './check.ts';
 import { bytesOf, Replica, textOf } from './fixture.ts';
 import { TableIterator } from './iterator.ts';
+import { LeaseClock } from './lease-clock.ts';
 import { NO_DEADLINE, newRecordView, readRecord, recordUnits, writeRecordHead } from './record.ts';
 import { Slab } from './slab.ts';
 import { type KeyHash, Table, tableHash } from './table.ts';
@@ -29,7 +30,7 @@ class Tabled {
 
   constructor(hash: KeyHash) {
     this.hash = hash;
-    this.table = new Table(this.slab, hash);
+    this.table = new Table(this.slab, hash, new LeaseClock());
   }
 
   put(key: string, revision: number): void {

@@ -19,10 +19,12 @@ import { KEY_OVERHEAD_BYTES, PAGES } from '../types.ts';
 import { quotaOfTyped } from './collections/typed-value.ts';
 import { Element, Sum } from './digest.ts';
 import { ExpiryHeap } from './expiry.ts';
+import type { LeaseClock } from './lease-clock.ts';
 import { LookAhead } from './look-ahead.ts';
 import { PageAddresses } from './page-addresses.ts';
 import {
   hasPassed,
+  isLease,
   NO_DEADLINE,
   newRecordView,
   type RecordView,
@@ -96,6 +98,9 @@ export class Table {
   readonly slab: Slab;
   readonly database: number;
   readonly shards: readonly Shard[];
+  /** For each shard, the leases that have a deadline. They run on a clock of their own. */
+  readonly leases: readonly ExpiryHeap[];
+  readonly leaseClock: LeaseClock;
   keys = 0;
   logicalBytes = 0;
   /** Σ(key + value + 64) of the records as they are stored, minus `logicalBytes`. */
@@ -103,6 +108,8 @@ export class Table {
   typedKeys = 0;
   /** The number of records with a deadline. At 0, expiry skips its search. */
   expiringKeys = 0;
+  /** The leases among them. */
+  expiringLeases = 0;
   /** The result of the last `locate`: hash, slot, and record address (0: absent). */
   hashHigh = 0;
   hashLow = 0;
@@ -110,7 +117,10 @@ export class Table {
   address = 0;
   /** Every turn asks for the earliest deadline, and finding it visits all shards. */
   #earliest = Number.POSITIVE_INFINITY;
+  #earliestLease = Number.POSITIVE_INFINITY;
   #isEarliestKnown = false;
+  /** The record between `beginRenewal` and `endRenewal` was a lease. */
+  #wasLease = false;
   readonly #hash: KeyHash;
   readonly #map: TableMap;
   readonly #element = new Element();
@@ -120,7 +130,8 @@ export class Table {
   /** Only table PAGES has them. */
   readonly pageAddresses: PageAddresses | null;
 
-  constructor(slab: Slab, hash: KeyHash, database = 0) {
+  constructor(slab: Slab, hash: KeyHash, leaseClock: LeaseClock, database = 0) {
+    this.leaseClock = leaseClock;
     this.database = database;
     this.slab = slab;
     this.pageAddresses = database === PAGES ? new PageAddresses() : null;
@@ -132,6 +143,7 @@ export class Table {
       const own = slots.subarray(shard * WORDS_MIN, (shard + 1) * WORDS_MIN);
       return new Shard(own, new ExpiryHeap(slab, order), new Sum());
     });
+    this.leases = this.shards.map(() => new ExpiryHeap(slab, order));
     this.#map = new TableMap(this.shards, slab.blocks);
   }
 
@@ -309,14 +321,20 @@ export class Table {
   beginRenewal(): void {
     this.shards[shardOf(this.hashHigh)]!.digest.subtract(this.elementOf(this.address));
     this.#countRecord(-1);
+    this.#wasLease = isLease(this.#record);
   }
 
   endRenewal(): void {
     const shard = this.shards[shardOf(this.hashHigh)]!;
     shard.digest.add(this.elementOf(this.address));
     this.#countRecord(1);
-    shard.expiry.renew(this.address, this.#record.deadline);
-    this.#isEarliestKnown = false;
+    if (this.#wasLease === isLease(this.#record)) {
+      this.#heapOf(this.#wasLease).renew(this.address, this.#record.deadline);
+      this.#isEarliestKnown = false;
+    } else {
+      this.#removeDeadline(this.address, this.#wasLease);
+      this.#addDeadline(this.address);
+    }
   }
 
   /** `address`: where the record is now. */
@@ -364,7 +382,7 @@ export class Table {
     this.address = to;
     this.pageAddresses?.forget(this.hashHigh);
     readRecord(this.slab.bytesAt(to), this.slab.offsetAt(to), this.#record);
-    if (this.#record.deadline !== NO_DEADLINE) shard.expiry.moved(from, to);
+    if (this.#record.deadline !== NO_DEADLINE) this.#heapOf(isLease(this.#record)).moved(from, to);
     return true;
   }
 
@@ -399,23 +417,44 @@ export class Table {
 
   /** The earliest deadline; Infinity when there is none. */
   earliestDeadline(): number {
+    if (this.expiringKeys === 0) return Number.POSITIVE_INFINITY;
+    if (!this.#isEarliestKnown) this.#findEarliest();
+    return Math.min(this.#earliest, this.leaseClock.inLogTime(this.#earliestLease));
+  }
+
+  #findEarliest(): void {
     let earliest = Number.POSITIVE_INFINITY;
-    if (this.expiringKeys === 0) return earliest;
-    if (this.#isEarliestKnown) return this.#earliest;
     for (const shard of this.shards) earliest = Math.min(earliest, shard.expiry.deadline);
     this.#earliest = earliest;
+    earliest = Number.POSITIVE_INFINITY;
+    if (this.expiringLeases > 0) {
+      for (const heap of this.leases) earliest = Math.min(earliest, heap.deadline);
+    }
+    this.#earliestLease = earliest;
     this.#isEarliestKnown = true;
-    return earliest;
   }
 
   /** The number of records whose deadline has passed at `time`, up to `most`. */
   countExpired(time: number, most = this.expiringKeys): number {
     let expired = 0;
     if (!hasPassed(this.earliestDeadline(), time)) return expired;
-    for (const { expiry } of this.shards) {
-      if (expired < most) expired += expiry.countExpired(time, most - expired);
+    for (let shard = 0; shard < SHARDS && expired < most; shard++) {
+      expired += this.countExpiredIn(shard, time, most - expired);
     }
     return expired;
+  }
+
+  countExpiredIn(shard: number, time: number, most = this.expiringKeys): number {
+    const keys = this.shards[shard]!.expiry.countExpired(time, most);
+    if (this.expiringLeases === 0) return keys;
+    return keys + this.leases[shard]!.countExpired(this.leaseClock.timeAt(time), most - keys);
+  }
+
+  /** The records whose deadline has passed at `time`, in an order that differs between replicas. */
+  *expired(time: number): Iterable<number> {
+    if (!hasPassed(this.earliestDeadline(), time)) return;
+    for (const { expiry } of this.shards) yield* expiry.expired(time);
+    for (const heap of this.leases) yield* heap.expired(this.leaseClock.timeAt(time));
   }
 
   /** Sum of the shards' digests. */
@@ -449,25 +488,42 @@ export class Table {
       earliest = shard.expiry.deadline;
       first = shard.expiry.first;
     }
-    return first;
+    if (this.expiringLeases === 0) return first;
+    const lease = this.leases.reduce((best, heap) => (heap.deadline < best.deadline ? heap : best));
+    const gap = this.leaseClock.inLogTime(lease.deadline) - earliest;
+    return (gap || this.#compareRecords(lease.first, first)) < 0 ? lease.first : first;
   }
 
   #trackRecord(shard: Shard, address: number): void {
     shard.digest.add(this.elementOf(address));
     this.#countRecord(1);
-    if (this.#record.deadline !== NO_DEADLINE) {
-      shard.expiry.add(address, this.#record.deadline, this.hashHigh);
-      this.expiringKeys++;
-      this.#isEarliestKnown = false;
-    }
+    if (this.#record.deadline !== NO_DEADLINE) this.#addDeadline(address);
   }
 
   #untrackRecord(shard: Shard, address: number): void {
     shard.digest.subtract(this.elementOf(address));
     this.#countRecord(-1);
-    if (this.#record.deadline === NO_DEADLINE) return;
-    shard.expiry.remove(address);
+    if (this.#record.deadline !== NO_DEADLINE) this.#removeDeadline(address, isLease(this.#record));
+  }
+
+  /** A heap of the shard that was located last. */
+  #heapOf(isForLeases: boolean): ExpiryHeap {
+    const shard = shardOf(this.hashHigh);
+    return isForLeases ? this.leases[shard]! : this.shards[shard]!.expiry;
+  }
+
+  #addDeadline(address: number): void {
+    const isOfLease = isLease(this.#record);
+    this.#heapOf(isOfLease).add(address, this.#record.deadline, this.hashHigh);
+    this.expiringKeys++;
+    if (isOfLease) this.expiringLeases++;
+    this.#isEarliestKnown = false;
+  }
+
+  #removeDeadline(address: number, isOfLease: boolean): void {
+    this.#heapOf(isOfLease).remove(address);
     this.expiringKeys--;
+    if (isOfLease) this.expiringLeases--;
     this.#isEarliestKnown = false;
   }
 

@@ -216,7 +216,7 @@ export function runFollowerReads(node: NodeState, group: Group): void {
   const { reads, stamp } = batch;
   const lane = node.storeOut.reads;
   const first = lane.count;
-  const times = { stampNow: stamp, logTime: 0, sentAt: stamp };
+  const times = { stampNow: stamp, logTime: 0, term: 0, sentAt: stamp };
   runJob(node, group, { kind: 'read', batch: reads.batch, times }, () => {
     // The batch may have been recalled while its job was paused.
     if (held.batches[0] !== batch) return;

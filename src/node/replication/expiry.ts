@@ -7,6 +7,9 @@
  *    preceded by enough entries to free what they may add.
  * 3. Only an entry frees the pages of deleted collections, or builds an index. An idle leader
  *    proposes one at a time until that is done, or a few for an index.
+ * 4. The time after a leader's last entry does not count against leases (lease-clock.ts). So a leader
+ *    with leases writes an entry each second. A new one does so sooner, whenever the age of its term
+ *    has doubled. Then about half of even a short term counts, and a lease without a holder ends.
  */
 import { type CommandView, newCommandView, readCommand } from '../../core/command.ts';
 import { ListReader } from '../../core/commands/list.ts';
@@ -14,8 +17,10 @@ import { COMMAND, hasFlag } from '../../core/commands/row.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../core/entry.ts';
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
 import { hasGarbage } from '../../core/store/collections/garbage.ts';
-import { countExpired, expiringKeys } from '../../core/store/databases.ts';
+import { countExpired, expiringKeys, hasLeaseClock } from '../../core/store/databases.ts';
+import { LEASE_STEP_MS_MAX } from '../../core/store/lease-clock.ts';
 import { earliestDeadline, logicalBytes } from '../../core/store/state.ts';
+import type { Table } from '../../core/store/table.ts';
 import { TX, TxReader } from '../../core/transaction.ts';
 import { KEY_OVERHEAD_BYTES, OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
 import type { Group } from '../group.ts';
@@ -31,6 +36,8 @@ const BUILD_ENTRIES = 4;
 const ROOM_ENTRIES_MAX = 4096;
 /** The smallest command has 16 bytes, and its key counts 64 more. */
 const GROWTH_PER_BYTE_MAX = 5;
+const LEASE_TICK_MS_MIN = 20;
+const LEASE_TICK_MS_MAX = LEASE_STEP_MS_MAX / 2;
 
 export function tickExpiry(node: NodeState, group: Group): void {
   if (isPageWorkDue(node, group)) {
@@ -118,10 +125,23 @@ function isPageWorkDue(node: NodeState, group: Group): boolean {
   return !isLagging && hasSpaceFor(node, BUILD_ENTRIES * ENTRY_HEADER_BYTES);
 }
 
-/** Whether a key is past its deadline and no entry in flight would remove it. */
+/** The log time after which the next entry is due, for a key or by rule 4. Infinity: never. */
+function entryDueAt(node: NodeState, group: Group): number {
+  const { store, raft } = group;
+  const deadline = earliestDeadline(store);
+  if (!Number.isFinite(deadline) || !hasLeaseClock(store)) return deadline;
+  if (!store.tables.some(hasLeases) || !hasSpaceFor(node, ENTRY_HEADER_BYTES)) return deadline;
+  const ageAtLastEntry = node.now - raft.leading!.since - (stampOf(node, group) - store.logTime);
+  const tickMs = Math.min(Math.max(ageAtLastEntry, LEASE_TICK_MS_MIN), LEASE_TICK_MS_MAX);
+  return Math.min(deadline, store.logTime + tickMs);
+}
+
+const hasLeases = ({ expiringLeases }: Table): boolean => expiringLeases > 0;
+
+/** Whether an entry is due, and none is in flight. */
 function isExpiryDue(node: NodeState, group: Group): boolean {
   if (!mayExpire(group)) return false;
-  const due = earliestDeadline(group.store);
+  const due = entryDueAt(node, group);
   return Number.isFinite(due) && due < stampOf(node, group);
 }
 
@@ -149,7 +169,7 @@ function proposeEmpty(node: NodeState, group: Group, entries: number): void {
 export function expiryDeadline(node: NodeState, group: Group): number {
   if (!mayExpire(group)) return Number.POSITIVE_INFINITY;
   if (isPageWorkDue(node, group)) return node.now + 1;
-  const due = earliestDeadline(group.store);
+  const due = entryDueAt(node, group);
   if (!Number.isFinite(due)) return Number.POSITIVE_INFINITY;
   const left = due - stampOf(node, group);
   const wait = left === 0 ? Math.min(pauseOf(node, group), node.config.heartbeatMs) : left;

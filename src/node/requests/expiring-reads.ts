@@ -83,7 +83,8 @@ export function retryNext(node: NodeState, group: Group, { rounds, next }: Retry
   const sentAt = isClockKnown ? Math.min(round.arrival.stamp, stampNow) : round.arrival.stamp;
   const isOurs = isLast && entryTerm(next) === round.arrival.term;
   const logTime = next === null ? 0 : entryStamp(next);
-  const times = { stampNow, logTime, sentAt: isOurs ? 0 : sentAt };
+  const term = next === null ? 0 : entryTerm(next);
+  const times = { stampNow, logTime, term, sentAt: isOurs ? 0 : sentAt };
   runJob(node, group, { kind: 'read', batch: round.reads.batch, times }, () => {
     answerOrDelay(node, group, round, first);
     if (isLast) refuseExpiring(node, group, Number.POSITIVE_INFINITY);

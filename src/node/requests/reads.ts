@@ -68,7 +68,11 @@ export function runStaleReads(node: NodeState, group: Group): void {
 }
 
 function reading(node: NodeState, group: Group, { batch }: ReadRows, sentAt: number): StoreEvent {
-  return { kind: 'read', batch, times: { stampNow: stampOf(node, group), logTime: 0, sentAt } };
+  return {
+    kind: 'read',
+    batch,
+    times: { stampNow: stampOf(node, group), logTime: 0, term: 0, sentAt },
+  };
 }
 
 /** Refuses the reads that have begun to wait for this state, because it is replaced. */

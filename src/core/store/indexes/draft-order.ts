@@ -124,22 +124,20 @@ export class DraftOrder implements OrderedKeys {
   /** It also notes the deadlines for which a read must wait. */
   *#withoutExpired({ database }: Declared, bounds: Bounds): Iterable<number> {
     const draft = this.#draft;
-    const { slab, shards, expiringKeys } = tableOf(this.#state, database);
-    if (expiringKeys === 0) return;
+    const table = tableOf(this.#state, database);
+    const { slab, leaseClock } = table;
     const time = Math.max(draft.logTime, this.#state.scratch.transaction.sentAt);
     const record = newRecordView();
-    for (const { expiry } of shards) {
-      if (!hasPassed(expiry.deadline, time)) continue;
-      for (const address of expiry.expired(time)) {
-        readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
-        const { bytes, keyAt, keyBytes, deadline } = record;
-        // Heaps differ between replicas, so this must not reach the request's limit.
-        draft.budget.spent += WORK.KEY + keyBytes;
-        const isCounted = isWithin(bytes.subarray(keyAt, keyAt + keyBytes), bounds);
-        const hasExpired = hasPassed(deadline, draft.logTime);
-        if (isCounted && !hasExpired) draft.noteDeadline(deadline);
-        yield isCounted && hasExpired ? -1 : 0;
-      }
+    for (const address of table.expired(time)) {
+      readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
+      const { bytes, keyAt, keyBytes } = record;
+      const deadline = leaseClock.deadlineOf(record);
+      // Heaps differ between replicas, so this must not reach the request's limit.
+      draft.budget.spent += WORK.KEY + keyBytes;
+      const isCounted = isWithin(bytes.subarray(keyAt, keyAt + keyBytes), bounds);
+      const hasExpired = hasPassed(deadline, draft.logTime);
+      if (isCounted && !hasExpired) draft.noteDeadline(deadline);
+      yield isCounted && hasExpired ? -1 : 0;
     }
   }
 
@@ -151,8 +149,9 @@ export class DraftOrder implements OrderedKeys {
     assert(isStored, 'internal', 'an index has a key that its table lacks');
     readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), stored.record);
     stored.name = name;
-    if (hasPassed(stored.record.deadline, this.#draft.logTime)) return false;
-    this.#draft.noteDeadline(stored.record.deadline);
+    const deadline = table.leaseClock.deadlineOf(stored.record);
+    if (hasPassed(deadline, this.#draft.logTime)) return false;
+    this.#draft.noteDeadline(deadline);
     return true;
   }
 

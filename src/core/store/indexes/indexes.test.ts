@@ -175,7 +175,7 @@ test('a read waits only for a due key that it would show or count', () => {
   const { reads } = replica.step({
     kind: 'read',
     batch,
-    times: { stampNow: 9, logTime: 0, sentAt: 9 },
+    times: { stampNow: 9, logTime: 0, sentAt: 9, term: 0 },
   });
   const { VALUE, EXPIRY_PENDING } = STATUS;
   expect([...reads.status.subarray(0, 4)]).toEqual([VALUE, VALUE, EXPIRY_PENDING, EXPIRY_PENDING]);

@@ -132,7 +132,7 @@ function commitKey(state: StoreState, { taken }: Draft, key: DraftKey): void {
   write.headBytes = key.valueBytes;
   write.tail = NONE;
   write.tailBytes = 0;
-  write.deadline = key.deadline;
+  write.deadline = key.type === TYPE.LEASE ? key.deadline - state.leaseClock.lagMs : key.deadline;
   write.revision = key.revision;
   write.isTyped = key.type !== TYPE.STRING;
   if (key.origin === null) storeRecord(state);

@@ -393,15 +393,16 @@ export class Draft {
   }
 
   /** Fills `key` from the record that the table located last. */
-  #load({ slab, address }: Table, key: DraftKey): void {
+  #load({ slab, address, leaseClock }: Table, key: DraftKey): void {
     const record = this.#record;
     readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
     key.logicalBytes = logicalBytesOf(record);
     key.storedBytes = key.logicalBytes;
-    key.wasExpired = hasPassed(record.deadline, this.logTime);
+    const deadline = leaseClock.deadlineOf(record);
+    key.wasExpired = hasPassed(deadline, this.logTime);
     if (key.wasExpired) return;
     this.foundKeys++;
-    this.noteDeadline(record.deadline);
+    this.noteDeadline(deadline);
     key.exists = true;
     key.wasTouched = true;
     key.value = record.bytes;
@@ -410,7 +411,7 @@ export class Draft {
     key.isInSlab = true;
     if (record.isTyped) key.type = record.bytes[record.valueAt]!;
     if (isLarge(record.valueBytes)) key.origin = key;
-    key.deadline = record.deadline;
+    key.deadline = deadline;
     key.revision = record.revision;
   }
 

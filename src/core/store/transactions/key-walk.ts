@@ -33,8 +33,8 @@ const compareKeys = (left: DraftKey, right: DraftKey): number =>
 
 /** The number of records in one shard of the draft's table that have not expired. */
 export function countUnexpired({ table, logTime, budget }: Draft, shard: number): number {
-  const { count, expiry } = table.shards[shard]!;
-  const expired = expiry.countExpired(logTime);
+  const { count } = table.shards[shard]!;
+  const expired = table.countExpiredIn(shard, logTime);
   budget.spent += WORK.STEP * (1 + 2 * expired);
   return count - expired;
 }
@@ -98,8 +98,9 @@ export class KeyWalk implements Hashed {
     if (order <= 0) this.#records.next();
     if (order < 0) {
       const record = this.#record;
-      const exists = !hasPassed(record.deadline, draft.logTime);
-      if (exists) draft.noteDeadline(record.deadline);
+      const deadline = this.#table.leaseClock.deadlineOf(record);
+      const exists = !hasPassed(deadline, draft.logTime);
+      if (exists) draft.noteDeadline(deadline);
       this.#moveTo(record.bytes, record, this.#table, exists);
       this.type = record.isTyped ? record.bytes[record.valueAt]! : 0;
       return true;

@@ -20,12 +20,19 @@ type Lease struct {
 	name, owner string
 	ttl         time.Duration
 	token       uint64
-	life        context.Context
-	cancel      context.CancelCauseFunc
+	life        context.Context // Ends when the lease has ended for good.
+	cancel      context.CancelFunc
 
 	mutex     sync.Mutex
 	renewedAt time.Time // Before the last renewal that succeeded.
 	trouble   string    // Why the latest one failed.
+	// trust ends with the trust. A renewal that then succeeds replaces it.
+	trust    context.Context
+	distrust context.CancelCauseFunc
+	// watched: the program has trust, or has seen it ended.
+	watched bool
+	// unclaimed: it is alive again, but the program knows only of its loss and may have left it.
+	unclaimed bool
 }
 
 // Name is the lease's key.
@@ -36,10 +43,28 @@ func (l *Lease) Token() uint64 { return l.token }
 
 // Context ends at the release or loss, and [context.Cause] says why. Without renewals, that is a
 // fifth of the TTL before the lease can expire.
-func (l *Lease) Context() context.Context { return l.life }
+func (l *Lease) Context() context.Context {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	_ = l.claimLocked()
+	l.watched = true
+	return l.trust
+}
 
 // Held reads the clock: after a pause of the process, the context may not have ended yet.
-func (l *Lease) Held() bool { return l.left() > 0 }
+func (l *Lease) Held() bool { return l.claim() == nil }
+
+// Regained waits until a lease that could not be renewed is held again, with a new [Lease.Context].
+// It returns false if the lease has ended for good, or ctx ends first.
+func (l *Lease) Regained(ctx context.Context) bool {
+	for !l.Held() {
+		if l.life.Err() != nil || ctx.Err() != nil {
+			return false
+		}
+		pause(ctx, renewalPause)
+	}
+	return true
+}
 
 // Put sets the value.
 func (l *Lease) Put(ctx context.Context, key, value string) error {
@@ -78,10 +103,10 @@ func (l *Lease) CallAll(ctx context.Context, commands ...[]string) ([]any, error
 // Release reports whether the lease was held until now. If it fails, the lease expires by itself.
 func (l *Lease) Release() (bool, error) {
 	left := l.left()
+	l.end("it was released")
 	if left <= 0 {
 		return false, nil
 	}
-	l.end("it was released")
 	err := l.ask(left, "release", l.words("REVOKE"))
 	if hasCode(err, "LEASE_LOST") {
 		return false, nil
@@ -99,8 +124,8 @@ func (l *Lease) one(ctx context.Context, asText bool, guard, words []string) (an
 
 // guarded takes the guard as the first command, and returns the replies of the others.
 func (l *Lease) guarded(ctx context.Context, asText bool, commands [][]string) (*call, []any, error) {
-	if !l.Held() {
-		return nil, nil, context.Cause(l.life)
+	if err := l.claim(); err != nil {
+		return nil, nil, err
 	}
 	it := wordsCall(l.client.database, commands...)
 	it.operation = "guarded"
@@ -114,44 +139,80 @@ func (l *Lease) guarded(ctx context.Context, asText bool, commands [][]string) (
 		return nil, nil, verdict
 	}
 	l.end(leaseGone)
-	return nil, nil, context.Cause(l.life)
+	return nil, nil, l.claim()
 }
 
 func (l *Lease) start(token uint64) *Lease {
 	l.token = token
-	l.life, l.cancel = context.WithCancelCause(context.Background())
+	l.life, l.cancel = context.WithCancel(context.Background())
+	l.trust, l.distrust = context.WithCancelCause(context.Background())
 	go l.renew()
 	return l
 }
 
-// renew ends the context on time, because no call or pause outlasts what is left.
+// renew ends the trust on time, because no call or pause outlasts what is left.
 func (l *Lease) renew() {
-	for due := l.renewAt(); ; {
-		pause(l.life, min(time.Until(due), l.left()))
-		sentAt, left := time.Now(), l.left()
-		if left <= 0 {
-			return
-		}
-		err := l.ask(left, "renew", l.words("RENEW", l.millis()))
-		if hasCode(err, "LEASE_LOST") {
-			l.end(leaseGone)
-		} else if hasCode(err, "CLOSED") {
-			l.end("the client is closed")
-		}
+	for due := l.renewAt(); l.life.Err() == nil; {
 		l.mutex.Lock()
-		if err != nil {
-			l.trouble, due = " ("+err.Error()+")", time.Now().Add(renewalPause)
-		} else if l.leftLocked() > 0 {
-			l.renewedAt, l.trouble = sentAt, ""
-			due = l.renewAt()
-		}
+		within, unclaimed := l.leftLocked(), l.unclaimed
 		l.mutex.Unlock()
+		if within <= 0 {
+			within = l.trustFor()
+		}
+		if unclaimed {
+			pause(l.life, min(renewalPause, within))
+		} else if wait := time.Until(due); wait > 0 {
+			pause(l.life, min(wait, within))
+		} else {
+			sentAt := time.Now()
+			due = l.renewed(sentAt, l.ask(within, "renew", l.words("RENEW", l.millis())))
+		}
 	}
+}
+
+// renewed takes the outcome of a renewal, and returns the time for the next.
+func (l *Lease) renewed(sentAt time.Time, err error) time.Time {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	if hasCode(err, "LEASE_LOST") {
+		l.endLocked(leaseGone)
+	} else if hasCode(err, "CLOSED") {
+		l.endLocked("the client is closed")
+	}
+	if err != nil {
+		l.trouble = " (" + err.Error() + ")"
+		return time.Now().Add(renewalPause)
+	}
+	trusted := l.leftLocked() > 0
+	l.renewedAt, l.trouble = sentAt, ""
+	if !trusted && l.life.Err() == nil && time.Since(sentAt) < l.trustFor() {
+		l.trust, l.distrust = context.WithCancelCause(context.Background())
+		l.unclaimed, l.watched = l.watched, false
+	}
+	return l.renewAt()
 }
 
 func (l *Lease) renewAt() time.Time { return l.renewedAt.Add(l.ttl / 3) }
 
-// left is the time for which the lease can be trusted. Once it is 0, it stays 0.
+func (l *Lease) trustFor() time.Duration { return l.ttl - l.ttl/5 }
+
+// claim says why the lease is not held, for an answer to the program.
+func (l *Lease) claim() error {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	return l.claimLocked()
+}
+
+func (l *Lease) claimLocked() error {
+	if l.leftLocked() > 0 {
+		l.unclaimed = false
+	} else {
+		l.watched = true
+	}
+	return context.Cause(l.trust)
+}
+
+// left is the time for which the lease can be trusted.
 func (l *Lease) left() time.Duration {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
@@ -159,18 +220,31 @@ func (l *Lease) left() time.Duration {
 }
 
 func (l *Lease) leftLocked() time.Duration {
-	left := l.ttl - l.ttl/5 - time.Since(l.renewedAt)
-	if left <= 0 {
-		l.end("no renewal succeeded in time" + l.trouble)
+	left := l.trustFor() - time.Since(l.renewedAt)
+	if left <= 0 && l.unclaimed {
+		l.endLocked("it was not used after an outage")
+	} else if left <= 0 {
+		l.distrust(leaseLost("no renewal succeeded in time" + l.trouble))
 	}
-	if l.life.Err() != nil {
+	if l.trust.Err() != nil {
 		return 0
 	}
 	return left
 }
 
 func (l *Lease) end(reason string) {
-	l.cancel(notApplied("LEASE_LOST", "the lease has ended: "+reason))
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.endLocked(reason)
+}
+
+func (l *Lease) endLocked(reason string) {
+	l.cancel()
+	l.distrust(leaseLost(reason))
+}
+
+func leaseLost(reason string) error {
+	return notApplied("LEASE_LOST", "the lease has ended: "+reason)
 }
 
 func (l *Lease) ask(within time.Duration, operation string, words []string) error {

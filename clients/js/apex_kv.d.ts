@@ -379,6 +379,11 @@ export interface Lease {
   /** Aborts at the release or loss. Without renewals, that is a fifth of `ttlMs` before it can expire. */
   readonly signal: AbortSignal;
   readonly isHeld: boolean;
+  /**
+   * Waits until a lease that could not be renewed is held again, with a new `signal`.
+   * False: it has ended for good.
+   */
+  regained(): Promise<boolean>;
   put(key: Bytes, value: Bytes, options?: GuardedOptions): Promise<void>;
   /** Writes a key that vanishes with the lease. */
   attach(key: Bytes, value: Bytes, options?: GuardedOptions): Promise<void>;

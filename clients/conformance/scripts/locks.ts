@@ -21,6 +21,8 @@ const HELD: Call = { op: 'held' };
 const RELEASE: Call = { op: 'release' };
 const LOST = 'LEASE_LOST not-applied';
 const TOKEN = answer(':7\r\n', 7);
+const REGAINED: Call = { op: 'regained' };
+const GONE = answer('-NOLEASE No.\r\n');
 const OK = answer('+OK\r\n', 8);
 
 /** It needs no renewal while the script runs. */
@@ -53,7 +55,7 @@ export const LOCKS: Script[] = [
       for (let ttlMs = 450; ; ttlMs *= 2) {
         const renewals = [OK, refuse('QUOTA_EXCEEDED'), OK, OK];
         const verbs = serveLeases(server, (verb) =>
-          verb === 'GRANT' ? TOKEN : (renewals.shift() ?? answer('-NOLEASE No.\r\n')),
+          verb === 'GRANT' ? TOKEN : (renewals.shift() ?? GONE),
         );
         await client.expect(lock('a', { ttlMs }), 7);
         const { error } = await client.start({ op: 'ended' });
@@ -73,7 +75,7 @@ export const LOCKS: Script[] = [
       let grantedAt = 0;
       const verbs = serveLeases(server, (verb) => {
         if (verb === 'GRANT') grantedAt = performance.now();
-        return verb === 'GRANT' ? TOKEN : { ...OK, after };
+        return verb === 'GRANT' ? TOKEN : { ...GONE, after };
       });
       await client.expect(lock('a', { ttlMs: 1000 }), 7);
       const ended = later(client.expect({ op: 'ended' }, LOST));
@@ -81,11 +83,47 @@ export const LOCKS: Script[] = [
       await client.expect(HELD, false);
       await ended;
       reply();
-      await client.must({ op: 'ping' });
+      await client.expect(REGAINED, false);
       await client.expect(HELD, false);
       await client.expect(guardedPut('b', ''), LOST);
       await client.expect(RELEASE, false);
       assert(!verbs.includes('GUARD') && !verbs.includes('REVOKE'));
+    },
+  },
+  {
+    name: 'a holder goes on if its lease has outlived an outage',
+    on: 'fake',
+    async run({ server, open }) {
+      const client = await open();
+      let renewal = refuse('QUOTA_EXCEEDED');
+      const verbs = serveLeases(server, (verb) => (verb === 'GRANT' ? TOKEN : renewal));
+      await client.expect(lock('a', { ttlMs: 1000 }), 7);
+      await client.expect({ op: 'ended' }, LOST);
+      await client.expect(guardedPut('b', ''), LOST);
+      renewal = OK;
+      await client.expect(REGAINED, true);
+      const before = verbs.length;
+      await until('it renews again', () => verbs.length >= before + 2);
+      renewal = GONE;
+      await client.expect({ op: 'ended' }, LOST);
+      await until('it has ended', async () => !(await client.must(REGAINED)));
+    },
+  },
+  {
+    name: 'a lease that its program has left is not kept alive',
+    on: 'fake',
+    async run({ server, open }) {
+      const client = await open();
+      let renewal = refuse('QUOTA_EXCEEDED');
+      let verbs = serveLeases(server, (verb) => (verb === 'GRANT' ? TOKEN : renewal));
+      await client.expect(lock('a', { ttlMs: 1000 }), 7);
+      await client.expect({ op: 'ended' }, LOST);
+      renewal = OK;
+      verbs = serveLeases(server, () => renewal);
+      await until('it is found alive', () => verbs.length > 0);
+      // Only time can show that nothing more is sent.
+      await sleep(1500);
+      await client.expect(REGAINED, false);
     },
   },
   {

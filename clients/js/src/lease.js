@@ -18,12 +18,22 @@ function grantWords({ name, owner, ttlMs }, value) {
   return ['LEASE', 'GRANT', name, ttlMs, 'OWNER', owner, 'VALUE', value];
 }
 
+/** @param {number} ms @param {AbortSignal} signal */
+const pause = (ms, signal) => sleep(Math.max(0, ms), null, { signal }).catch(() => {});
+
 /** @implements {Api.Lease} */
 class Lease {
   #pool;
   #terms;
   #renewedAt;
-  #ended = new AbortController();
+  /** Aborts when the trust ends. A renewal that then succeeds replaces it. */
+  #trust = new AbortController();
+  /** Aborts when the lease has ended for good. */
+  #life = new AbortController();
+  /** The program has the signal of `#trust`, or has seen it aborted. */
+  #isWatched = false;
+  /** It is alive again, but the program knows only of its loss and may have left it. */
+  #isUnclaimed = false;
   /** @type {NodeJS.Timeout | undefined} */
   #timer;
   /** Why the latest renewal failed. */
@@ -41,13 +51,20 @@ class Lease {
   }
 
   get signal() {
-    return this.#ended.signal;
+    this.#claim();
+    this.#isWatched = true;
+    return this.#trust.signal;
   }
 
   /** It reads the clock: after a pause of the process, the timer may not have fired yet. */
   get isHeld() {
-    if (this.#leftMs() <= 0) this.#end(`no renewal succeeded in time${this.#trouble}`);
-    return !this.signal.aborted;
+    return this.#claim();
+  }
+
+  async regained() {
+    const { signal } = this.#life;
+    while (!this.#claim() && !signal.aborted) await pause(RETRY_AFTER_MS, signal);
+    return !signal.aborted;
   }
 
   /** @type {Api.Lease['put']} */
@@ -83,9 +100,9 @@ class Lease {
   }
 
   async release() {
-    if (!this.isHeld) return false;
-    const timeoutMs = Math.max(1, this.#leftMs());
+    const [wasHeld, timeoutMs] = [this.#isTrusted(), Math.max(1, this.#leftMs())];
     this.#end('it was released');
+    if (!wasHeld) return false;
     try {
       await this.#pool.ask('release', this.#words('REVOKE'), { db: this.#terms.db, timeoutMs });
       return true;
@@ -118,7 +135,7 @@ class Lease {
    * @param {Api.GuardedOptions<Raw> | undefined} options
    */
   async #guarded(commands, options) {
-    if (!this.isHeld) throw this.#error(this.signal.reason.detail);
+    if (!this.isHeld) throw this.#error(this.#trust.signal.reason.detail);
     const [own, call] = split(options, ['raw']);
     const result = await this.#pool.callWords('guarded', commands, { ...call, db: this.#terms.db });
     const [verdict, ...rest] = decodeReplies(result, commands.length, own?.raw === true);
@@ -126,32 +143,62 @@ class Lease {
     if (!(verdict instanceof ApexError)) return { replies, revision: result.revision };
     if (!hasCode(withOwnCode(verdict), 'LEASE_LOST')) throw verdict;
     this.#end('the cluster no longer has it');
-    throw this.#error(this.signal.reason.detail);
+    throw this.#error(this.#trust.signal.reason.detail);
   }
 
   async #renew() {
-    const { signal } = this;
+    const { signal } = this.#life;
     const { ttlMs, db } = this.#terms;
     let waitMs = this.#renewedAt + RENEW_AFTER * ttlMs - performance.now();
     for (;;) {
-      await sleep(Math.max(0, waitMs), null, { signal }).catch(() => {});
-      if (!this.isHeld) return;
+      await pause(waitMs, signal);
+      const isTrusted = this.#isTrusted();
+      if (signal.aborted) return;
+      waitMs = RETRY_AFTER_MS;
+      if (this.#isUnclaimed) continue;
       const sentAt = performance.now();
       try {
-        const timeoutMs = Math.max(1, this.#leftMs());
+        const timeoutMs = Math.max(1, isTrusted ? this.#leftMs() : TRUST_FOR * ttlMs);
         await this.#pool.ask('renew', this.#words('RENEW', ttlMs), { db, timeoutMs });
-        if (this.isHeld) [this.#renewedAt, this.#trouble] = [sentAt, ''];
+        this.#noteRenewal(sentAt);
         waitMs = sentAt + RENEW_AFTER * ttlMs - performance.now();
       } catch (error) {
         if (hasCode(error, 'LEASE_LOST')) this.#end('the cluster no longer has it');
         if (hasCode(error, 'CLOSED')) this.#end('the client is closed');
-        [this.#trouble, waitMs] = [` (${/** @type {Error} */ (error).message})`, RETRY_AFTER_MS];
+        this.#trouble = ` (${/** @type {Error} */ (error).message})`;
       }
     }
   }
 
+  /** @param {number} sentAt */
+  #noteRenewal(sentAt) {
+    const wasTrusted = this.#isTrusted();
+    [this.#renewedAt, this.#trouble] = [sentAt, ''];
+    if (wasTrusted || this.#life.signal.aborted || this.#leftMs() <= 0) return;
+    this.#trust = new AbortController();
+    [this.#isUnclaimed, this.#isWatched] = [this.#isWatched, false];
+    this.#expire();
+  }
+
+  /** Whether it is held, for an answer to the program. */
+  #claim() {
+    const isTrusted = this.#isTrusted();
+    if (isTrusted) this.#isUnclaimed = false;
+    else this.#isWatched = true;
+    return isTrusted;
+  }
+
+  #isTrusted() {
+    if (!this.#trust.signal.aborted && this.#leftMs() <= 0) {
+      if (this.#isUnclaimed) this.#end('it was not used after an outage');
+      else this.#distrust(`no renewal succeeded in time${this.#trouble}`);
+    }
+    return !this.#trust.signal.aborted;
+  }
+
   #expire() {
-    if (this.isHeld) this.#timer = setTimeout(() => this.#expire(), Math.max(1, this.#leftMs()));
+    if (!this.#isTrusted()) return;
+    this.#timer = setTimeout(() => this.#expire(), Math.max(1, this.#leftMs()));
   }
 
   #leftMs() {
@@ -165,9 +212,14 @@ class Lease {
 
   /** @param {string} reason */
   #end(reason) {
-    if (this.signal.aborted) return;
+    this.#life.abort();
+    this.#distrust(reason);
+  }
+
+  /** @param {string} reason */
+  #distrust(reason) {
     clearTimeout(this.#timer);
-    this.#ended.abort(this.#error(`the lease ${this.name} has ended: ${reason}`));
+    this.#trust.abort(this.#error(`the lease ${this.name} has ended: ${reason}`));
   }
 
   /** @param {string} message */

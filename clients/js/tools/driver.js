@@ -181,6 +181,7 @@ const CALLS = {
     return keptBy(client).lease.name;
   },
   held: async (client) => keptBy(client).lease.isHeld,
+  regained: (client) => keptBy(client).lease.regained(),
   ended: async (client) => {
     const { signal } = keptBy(client).lease;
     if (!signal.aborted) await once(signal, 'abort');

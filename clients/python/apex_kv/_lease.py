@@ -13,7 +13,7 @@ from typing import Any
 from ._commands import Data
 from ._errors import ApexError
 from ._flows import run_async, run_blocking
-from ._tenure import Tenure
+from ._tenure import RETRY_AFTER_SECONDS, Tenure
 from ._words import Word
 
 
@@ -27,7 +27,7 @@ class _Held:
     @property
     def held(self) -> bool:
         """Without renewals, it turns False a fifth of `ttl` before the lease can expire."""
-        return self._tenure.left() > 0
+        return self._tenure.claim()
 
     @property
     def error(self) -> ApexError | None:
@@ -58,9 +58,24 @@ class Lease(_Held):
     def wait_ended(self, timeout: float | None = None) -> bool:
         """Waits until it is no longer held. Returns False if it still is after `timeout`."""
         until = math.inf if timeout is None else time.monotonic() + timeout
-        while (seconds := min(self._tenure.left(), until - time.monotonic())) > 0:
-            self._ended.wait(seconds)
-        return not self.held
+        losses = self._tenure.losses
+        while not self._tenure.lost_since(losses):
+            if (rest := until - time.monotonic()) <= 0:
+                return False
+            self._ended.wait(min(self._tenure.left(), rest))
+        return True
+
+    def regained(self, timeout: float | None = None) -> bool:
+        """Waits until a lease that could not be renewed is held again.
+
+        Returns False if it has ended for good, or after `timeout`.
+        """
+        until = math.inf if timeout is None else time.monotonic() + timeout
+        while not self.held:
+            if self._tenure.over or (rest := until - time.monotonic()) <= 0:
+                return False
+            self._ended.wait(min(RETRY_AFTER_SECONDS, rest))
+        return True
 
     def release(self) -> bool:
         """Returns False if it had ended before. If this raises, the lease expires by itself."""
@@ -108,8 +123,17 @@ class AsyncLease(_Held):
 
     async def wait_ended(self) -> None:
         """Waits until it is no longer held."""
-        while left := self._tenure.left():
-            await self._pause(left)
+        losses = self._tenure.losses
+        while not self._tenure.lost_since(losses):
+            await self._pause(self._tenure.left())
+
+    async def regained(self) -> bool:
+        """Waits until a lease that could not be renewed is held again. False: it never will be."""
+        while not self.held:
+            if self._tenure.over:
+                return False
+            await self._pause(RETRY_AFTER_SECONDS)
+        return True
 
     async def release(self) -> bool:
         """Returns False if it had ended before. If this raises, the lease expires by itself."""

@@ -17,7 +17,7 @@ from ._words import Word
 # Shares of the time to live, counted from before the last renewal that succeeded.
 RENEW_AFTER = 1 / 3
 _TRUST_FOR = 4 / 5
-_RETRY_AFTER_SECONDS = 0.1
+RETRY_AFTER_SECONDS = 0.1
 _GONE = "the cluster no longer has it"
 
 
@@ -47,18 +47,42 @@ class Tenure:
         self._trouble = ""
         """Why the latest renewal failed."""
         self._reason = ""
-        """Why it has ended."""
+        """Why it is not trusted, or was not when that last happened."""
+        self._trusted = True
+        self.over = False
+        """It has ended for good."""
+        self._told = False
+        """The program has learnt of a loss, and has not come back since. It may have left."""
+        self.losses = 0
+        """How often the trust has ended."""
 
     def left(self) -> float:
-        """The seconds for which it can be trusted. Once this is 0, it stays 0."""
+        """The seconds for which it can be trusted."""
         if self._pid != os.getpid():
-            self._reason = "it belongs to the parent process"
+            self._reason, self.over = "it belongs to the parent process", True
             return 0
         with self._lock:
             left = self._renewed_at + _TRUST_FOR * self.terms.ttl - time.monotonic()
-            if left <= 0:
-                self._end(f"no renewal succeeded in time{self._trouble}")
-            return 0 if self._reason else left
+            if left <= 0 and self._trusted and self._told:
+                self._end("it was not used after an outage")
+            elif left <= 0:
+                self._distrust(f"no renewal succeeded in time{self._trouble}")
+            return left if self._trusted else 0
+
+    def claim(self) -> bool:
+        """Whether it is held, for an answer to the program."""
+        if self._pid != os.getpid():
+            return self.left() > 0
+        with self._lock:
+            self._told = not self.left()
+            return not self._told
+
+    def lost_since(self, losses: int) -> bool:
+        """Like `not claim()`, but also true if a renewal has already undone a later loss."""
+        if self.losses == losses:
+            return not self.claim()
+        self._told = True
+        return True
 
     def error(self) -> ApexError:
         return NotAppliedError("LEASE_LOST", f"The lease has ended: {self._reason}.")
@@ -67,25 +91,30 @@ class Tenure:
         """`pause` waits for some seconds, or until the lease has ended."""
         due = self._renewed_at + RENEW_AFTER * self.terms.ttl
         while True:
-            yield pause(max(0, min(due - time.monotonic(), self.left())))
-            sent_at = time.monotonic()
-            if not (left := self.left()):
+            left, sent_at = self.left(), time.monotonic()
+            if self.over:
                 return
+            wait = RETRY_AFTER_SECONDS if left and self._told else due - sent_at
+            left = left or _TRUST_FOR * self.terms.ttl
+            if wait > 0:
+                yield pause(min(wait, left))
+                continue
             try:
                 yield self._ask("renew", self._words("RENEW", self.terms.millis), left)
-                with self._lock:
-                    if self.left():
-                        self._renewed_at, self._trouble = sent_at, ""
+                self._note_renewal(sent_at)
                 due = sent_at + RENEW_AFTER * self.terms.ttl
             except ApexError as error:
                 if error.code in ("LEASE_LOST", "CLOSED"):
                     self._end("the client is closed" if error.code == "CLOSED" else _GONE)
-                self._trouble, due = f" ({error})", time.monotonic() + _RETRY_AFTER_SECONDS
+                self._trouble, due = f" ({error})", time.monotonic() + RETRY_AFTER_SECONDS
 
     def release(self) -> Flow[bool]:
-        if not (left := self.left()):
+        left = self.left()
+        if self.over:
             return False
         self._end("it was released")
+        if not left:
+            return False
         try:
             yield self._ask("release", self._words("REVOKE"), left)
         except ApexError as error:
@@ -107,7 +136,7 @@ class Tenure:
     def _guarded(
         self, commands: Sequence[Sequence[Word]], single: bool, as_text: bool, timeout: float | None
     ) -> Flow[Any]:
-        if self.left():
+        if self.claim():
             request = _words.guarded(commands, self._host.options.db, single, as_text)
             try:
                 return (yield self._host.call(request, timeout))
@@ -124,5 +153,19 @@ class Tenure:
         return ["LEASE", verb, self.terms.name, self.token, *rest]
 
     def _end(self, reason: str) -> None:
-        self._reason = self._reason or reason
+        with self._lock:
+            self.over = True
+            self._distrust(reason)
         self.on_end()
+
+    def _distrust(self, reason: str) -> None:
+        if self._trusted:
+            self._trusted, self._reason = False, reason
+            self.losses += 1
+
+    def _note_renewal(self, sent_at: float) -> None:
+        with self._lock:
+            self.left()
+            self._renewed_at, self._trouble = sent_at, ""
+            if not self.over and time.monotonic() - sent_at < _TRUST_FOR * self.terms.ttl:
+                self._trusted = True

@@ -227,6 +227,8 @@ async def hold(client: Any, line: Json, named: Json) -> Any:
             return kept[name, op].name.decode()
         case "held":
             return lease.held
+        case "regained":
+            return await call(lease, op)
         case "ended":
             await call(lease, "wait_ended")
             raise lease.error
@@ -260,7 +262,8 @@ async def perform(line: Json) -> Any:
     client, named = clients[line["client"]], arguments(line)
     if re.fullmatch("(un)?watch|update|(un)?mirror.*|changed|range", op):
         return await follow(client, line, named)
-    if re.fullmatch("lock|lease|held|ended|release|guarded.*|attach|setValue|holder|observe", op):
+    of_leases = "lock|lease|held|ended|regained|release|guarded.*|attach|setValue|holder|observe"
+    if re.fullmatch(of_leases, op):
         return await hold(client, line, named)
     if op == "pipeline":
         results = await call(client, op, commands=map(command, line["calls"]), **named)

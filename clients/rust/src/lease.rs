@@ -24,7 +24,7 @@ macro_rules! lease {
             use std::sync::{Arc, Mutex};
             use std::time::{Duration, Instant};
             use $crate::background::$background::{Flag, finish, spawn};
-            use $crate::lease::tenure::{Tenure, Terms, Words, words};
+            use $crate::lease::tenure::{Next, RETRY_AFTER, Tenure, Terms, Words, words};
             use $crate::options::DURATION_MAX;
             use $crate::pool::lock;
             use $crate::request::Request;
@@ -45,7 +45,7 @@ macro_rules! lease {
                 /// Fails once it is no longer held. Without renewals, that is a fifth of the time
                 /// to live before it can expire.
                 pub fn check(&self) -> Result<()> {
-                    self.0.left().map(drop)
+                    self.0.claim(None).map(drop)
                 }
 
                 /// Waits until it is no longer held, and returns why.
@@ -60,12 +60,27 @@ macro_rules! lease {
                 /// Like `ended`, but `None` if it is still held after the timeout.
                 pub $($async)? fn ended_within(&self, timeout: Duration) -> Option<Error> {
                     let until = Instant::now() + timeout.min(DURATION_MAX);
-                    while let Ok(left) = self.0.left()
-                        && let Some(rest) = until.checked_duration_since(Instant::now())
-                    {
+                    let losses = Some(lock(&self.0.tenure).losses);
+                    loop {
+                        let left = match self.0.claim(losses) {
+                            Ok(left) => left,
+                            Err(error) => return Some(error),
+                        };
+                        let rest = until.checked_duration_since(Instant::now())?;
                         self.0.ended.wait(left.min(rest))$(.$await)?;
                     }
-                    self.check().err()
+                }
+
+                /// Waits until a lease that could not be renewed is held again. False: it has
+                /// ended for good.
+                pub $($async)? fn regained(&self) -> bool {
+                    while self.check().is_err() {
+                        if lock(&self.0.tenure).is_over {
+                            return false;
+                        }
+                        self.0.ended.wait(RETRY_AFTER)$(.$await)?;
+                    }
+                    true
                 }
 
                 /// Sets the value.
@@ -128,30 +143,43 @@ macro_rules! lease {
             }
 
             impl Held {
-                /// It also wakes those that wait for the end.
-                fn left(&self) -> Result<Duration> {
-                    lock(&self.tenure).left(Instant::now()).inspect_err(|_| self.ended.set(true))
+                /// Afterwards it wakes those that wait, if the lease has ended for good.
+                fn change<T>(&self, action: impl FnOnce(&mut Tenure, Instant) -> T) -> T {
+                    let mut tenure = lock(&self.tenure);
+                    let result = action(&mut tenure, Instant::now());
+                    if tenure.is_over {
+                        self.ended.set(true);
+                    }
+                    result
+                }
+
+                fn claim(&self, losses: Option<u64>) -> Result<Duration> {
+                    self.change(|tenure, now| tenure.claim(now, losses))
                 }
 
                 $($async)? fn renew(self: Arc<Self>) {
                     let words = self.terms.with_token("RENEW", &[self.terms.millis().as_bytes()]);
-                    while let Ok(left) = self.left() {
-                        let (sent_at, due) = (Instant::now(), lock(&self.tenure).renew_at);
-                        if sent_at < due {
-                            self.ended.wait(left.min(due - sent_at))$(.$await)?;
-                        } else {
-                            let outcome = self.client.with_timeout(left).ask("renew", &words)$(.$await)?;
-                            lock(&self.tenure).renewed(outcome.map(drop), sent_at, Instant::now());
+                    while let Some(next) = self.change(Tenure::next) {
+                        match next {
+                            Next::Wait(time) => {
+                                self.ended.wait(time)$(.$await)?;
+                            }
+                            Next::Renew(timeout) => {
+                                let sent_at = Instant::now();
+                                let outcome = self.client.with_timeout(timeout).ask("renew", &words)$(.$await)?;
+                                self.change(|tenure, now| tenure.renewed(outcome.map(drop), sent_at, now));
+                            }
                         }
                     }
                 }
 
                 /// Stops the renewals. Returns the time that was left, if any.
                 fn give_up(&self) -> Option<Duration> {
-                    let left = self.left().ok()?;
-                    lock(&self.tenure).end("it was released");
-                    self.ended.set(true);
-                    Some(left)
+                    self.change(|tenure, now| {
+                        let left = tenure.left(now).ok();
+                        tenure.end("it was released");
+                        left
+                    })
                 }
 
                 $($async)? fn revoke(&self, left: Duration) -> Result<bool> {
@@ -168,14 +196,14 @@ macro_rules! lease {
 
                 /// The guard comes first. It returns the replies of the others.
                 $($async)? fn guarded(&self, commands: Vec<Words>) -> Result<(Answer, Vec<Reply>)> {
-                    self.left()?;
+                    self.claim(None)?;
                     let request = Request::commands(self.client.pool.database, &commands)?;
                     let answer = self.client.request(Ok(Request { operation: "guarded", ..request }))$(.$await)??;
                     let mut replies = answer.replies()?.into_iter();
                     if let Err(error) = answer.only(replies.next()).map_err(Error::with_own_code) {
                         if error.code() == "LEASE_LOST" {
                             lock(&self.tenure).gone();
-                            self.left()?;
+                            self.claim(None)?;
                         }
                         return Err(error);
                     }

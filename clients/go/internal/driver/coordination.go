@@ -127,9 +127,12 @@ func hold(ctx context.Context, client *apexkv.Client, l line) (any, error) {
 		return acquire(ctx, client, l)
 	case "held":
 		return lease.Held(), nil
+	case "regained":
+		return lease.Regained(ctx), nil
 	case "ended":
-		<-lease.Context().Done()
-		return nil, context.Cause(lease.Context())
+		trust := lease.Context()
+		<-trust.Done()
+		return nil, context.Cause(trust)
 	case "release":
 		return lease.Release()
 	case "guardedPut":

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 use crate::options::DURATION_MAX;
 use crate::{Error, Result};
 
-const RETRY_AFTER: Duration = Duration::from_millis(100);
+pub const RETRY_AFTER: Duration = Duration::from_millis(100);
 
 pub type Words = Vec<Vec<u8>>;
 
@@ -81,15 +81,30 @@ pub fn random_id() -> String {
     format!("{:016x}{:016x}", half(), half())
 }
 
+/// What the renewing thread or task does next.
+pub enum Next {
+    Wait(Duration),
+    /// With this timeout.
+    Renew(Duration),
+}
+
 pub struct Tenure {
     renew_after: Duration,
     trust_for: Duration,
     /// Before the last renewal that succeeded.
     renewed_at: Instant,
-    pub renew_at: Instant,
+    renew_at: Instant,
     /// Why the latest renewal failed.
     trouble: String,
-    end: Option<Error>,
+    /// Why it is not trusted.
+    doubt: Option<Error>,
+    /// The latest such reason, and how many there were.
+    last_loss: Option<Error>,
+    pub losses: u64,
+    /// It has ended for good.
+    pub is_over: bool,
+    /// The program has learnt of a loss, and has not come back since. It may have left.
+    is_told: bool,
 }
 
 impl Tenure {
@@ -100,26 +115,55 @@ impl Tenure {
             renewed_at: sent_at,
             renew_at: sent_at + terms.renew_after(),
             trouble: String::new(),
-            end: None,
+            doubt: None,
+            last_loss: None,
+            losses: 0,
+            is_over: false,
+            is_told: false,
         }
     }
 
-    /// The time for which the lease can be trusted. Once this fails, it always does.
+    /// The time for which the lease can be trusted.
     pub fn left(&mut self, now: Instant) -> Result<Duration> {
         let left = (self.renewed_at + self.trust_for).saturating_duration_since(now);
-        if left.is_zero() {
-            self.end(&format!("no renewal succeeded in time{}", self.trouble));
+        if left.is_zero() && self.doubt.is_none() {
+            if self.is_told {
+                self.end("it was not used after an outage");
+            }
+            self.distrust(&format!("no renewal succeeded in time{}", self.trouble));
         }
-        self.end.clone().map_or(Ok(left), Err)
+        self.doubt.clone().map_or(Ok(left), Err)
+    }
+
+    /// Like `left`, for an answer to the program. With `losses` it also fails if a renewal has
+    /// already undone a later loss.
+    pub fn claim(&mut self, now: Instant, losses: Option<u64>) -> Result<Duration> {
+        let missed = self.last_loss.clone().filter(|_| losses.is_some_and(|it| it < self.losses));
+        let left = self.left(now).and_then(|left| missed.map_or(Ok(left), Err));
+        self.is_told = left.is_err();
+        left
+    }
+
+    /// None: it has ended for good.
+    pub fn next(&mut self, now: Instant) -> Option<Next> {
+        let left = self.left(now).ok();
+        let is_unclaimed = left.is_some() && self.is_told;
+        let wait =
+            if is_unclaimed { RETRY_AFTER } else { self.renew_at.saturating_duration_since(now) };
+        let limit = left.unwrap_or(self.trust_for);
+        let next = if wait.is_zero() { Next::Renew(limit) } else { Next::Wait(wait.min(limit)) };
+        (!self.is_over).then_some(next)
     }
 
     pub fn renewed(&mut self, outcome: Result<()>, sent_at: Instant, now: Instant) {
         match outcome {
-            Ok(()) if self.left(now).is_ok() => {
+            Ok(()) => {
+                if self.left(now).is_err() && !self.is_over && now < sent_at + self.trust_for {
+                    self.doubt = None;
+                }
                 (self.renewed_at, self.renew_at) = (sent_at, sent_at + self.renew_after);
                 self.trouble.clear();
             }
-            Ok(()) => {}
             Err(error) if error.code() == "LEASE_LOST" => self.gone(),
             Err(error) if error.code() == "CLOSED" => self.end("the client is closed"),
             Err(error) => {
@@ -133,8 +177,15 @@ impl Tenure {
     }
 
     pub fn end(&mut self, reason: &str) {
-        self.end.get_or_insert_with(|| {
-            Error::not_applied("LEASE_LOST", format!("the lease has ended: {reason}"))
-        });
+        self.is_over = true;
+        self.distrust(reason);
+    }
+
+    fn distrust(&mut self, reason: &str) {
+        if self.doubt.is_none() {
+            let error = Error::not_applied("LEASE_LOST", format!("the lease has ended: {reason}"));
+            (self.doubt, self.last_loss) = (Some(error.clone()), Some(error));
+            self.losses += 1;
+        }
     }
 }

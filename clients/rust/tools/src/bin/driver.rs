@@ -292,6 +292,7 @@ macro_rules! perform {
                     json!(String::from_utf8_lossy(LEASES.get(name).name()))
                 }
                 "held" => json!(LEASES.get(name).check().is_ok()),
+                "regained" => json!(LEASES.get(name).regained()$(.$await)?),
                 "ended" => return Err(LEASES.get(name).ended()$(.$await)?),
                 "release" => json!(LEASES.get(name).release()$(.$await)??),
                 "guardedPut" => json!(LEASES.get(name).put(key, value)$(.$await)??),

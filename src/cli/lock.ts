@@ -10,7 +10,7 @@ import type { Address } from '../client/address.ts';
 import { type AccessFlags, accessOf, nodesOption, withAccess } from './access-flags.ts';
 import { databaseNumber, duration, timeoutOption } from './arguments.ts';
 import { escapeControls } from './client/quoting.ts';
-import { runGuarded, STOP_SIGNALS, statusAfter } from './lock/program.ts';
+import { runGuarded, STOP_SIGNALS, statusAfter, untilLost } from './lock/program.ts';
 import { printFailure } from './output.ts';
 
 const TTL_MS = 15_000;
@@ -27,6 +27,7 @@ interface Flags extends AccessFlags {
   /** True: for ever. */
   readonly wait?: number | boolean;
   readonly killAfter?: number;
+  readonly pauseFor?: number;
   readonly timeout: number;
 }
 
@@ -53,6 +54,11 @@ export function register(program: Command): void {
     .option(
       '--kill-after <duration>',
       'from SIGTERM to SIGKILL when the lock is lost (default: a tenth of --ttl)',
+      duration,
+    )
+    .option(
+      '--pause-for <duration>',
+      'if the lock cannot be renewed, pause the program for up to this long, and go on if the lock is still alive',
       duration,
     )
     .addOption(timeoutOption(TIMEOUT_MS));
@@ -95,10 +101,15 @@ async function run(
     return statusAfter(stopping.signal.reason);
   }
   if (lease === null) return printFailure(failure('LOCK_HELD', await holderText(client, name)));
+  const { killAfter: killAfterMs = KILL_AFTER_SHARE * flags.ttl, pauseFor: pauseForMs = 0 } = flags;
   const status = await (words.length === 0
-    ? hold(lease, stopping.signal)
-    : runGuarded(words, lease, flags.killAfter ?? KILL_AFTER_SHARE * flags.ttl));
-  if (!lease.isHeld) return printFailure(failure('LOCK_LOST', lease.signal.reason.detail));
+    ? hold(lease, pauseForMs, stopping.signal)
+    : runGuarded(words, lease, { killAfterMs, pauseForMs }));
+  const loss = typeof status === 'number' ? lease.signal.reason : status;
+  if (typeof status !== 'number' || loss !== undefined) {
+    await release(lease);
+    return printFailure(failure('LOCK_LOST', loss.detail));
+  }
   if (await release(lease)) return status;
   return printFailure(failure('LOCK_LOST', `${name} was removed while the program ran`));
 }
@@ -125,11 +136,14 @@ async function acquire(
   return await client.tryLock(name, { ttlMs, value, signal, waitMs });
 }
 
-async function hold(lease: Lease, stop: AbortSignal): Promise<number> {
+async function hold(
+  lease: Lease,
+  pauseForMs: number,
+  stop: AbortSignal,
+): Promise<number | ApexError> {
   process.stdout.write(`${lease.token}\n`);
-  const either = AbortSignal.any([stop, lease.signal]);
-  if (!either.aborted) await once(either, 'abort');
-  return stop.aborted ? statusAfter(stop.reason) : EXIT.ERROR;
+  const stopped = once(stop, 'abort').then(() => statusAfter(stop.reason));
+  return await Promise.race([stopped, untilLost(lease, pauseForMs, () => {})]);
 }
 
 async function holderText(client: ApexClient, name: string): Promise<string> {

@@ -243,17 +243,29 @@ export class Interpreter {
     return this.#transaction.watch(checks) ?? OK;
   }
 
-  async #keys({ pattern, isStale }: Listing, sink: KeySink | null): Promise<Reply> {
+  async #keys(listing: Listing, sink: KeySink | null): Promise<Reply> {
     const keys: Uint8Array[] = [];
-    const options = { pattern, count: KEYS_PER_PAGE, db: this.#database, stale: isStale };
     let cursor = 0n;
     do {
-      const page = await this.#link.client.scanPage(cursor, options);
+      const page = await this.#page(listing, cursor);
       cursor = page.cursor;
       if (sink === null) keys.push(...page.keys);
       else if (!sink(page.keys)) break;
     } while (cursor !== 0n);
     return { kind: 'keys', keys, cursor: null };
+  }
+
+  async #page({ pattern, type, isStale }: Listing, cursor: bigint) {
+    const { client } = this.#link;
+    const options = { db: this.#database, stale: isStale };
+    if (type === null)
+      return client.scanPage(cursor, { ...options, pattern, count: KEYS_PER_PAGE });
+    const words = ['SCAN', cursor, 'MATCH', pattern, 'COUNT', KEYS_PER_PAGE, 'TYPE', type];
+    const [next, keys] = (await client.call(words, { ...options, raw: true })) as [
+      Buffer,
+      Buffer[],
+    ];
+    return { cursor: BigInt(`${next}`), keys };
   }
 }
 

@@ -5,8 +5,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
-import type { Lease } from '../../../clients/js/apex_kv.mjs';
-import { EXIT } from '../../base/errors.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ApexError, Lease } from '../../../clients/js/apex_kv.mjs';
 import { escapeControls } from '../client/quoting.ts';
 
 export const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
@@ -21,13 +21,35 @@ const WATCHDOG = 'read -r group || exit; read -r _ || kill -s KILL -- "-$group"'
 export const statusAfter = (signal: NodeJS.Signals): number =>
   SIGNAL_BASE + constants.signals[signal];
 
-/** Returns the program's exit status. */
+export interface Patience {
+  readonly killAfterMs: number;
+  /** How long to wait for a lock that could not be renewed. */
+  readonly pauseForMs: number;
+}
+
+/** Resolves when the lock is given up, with the cause. `send` pauses the program meanwhile. */
+export async function untilLost(
+  lease: Lease,
+  pauseForMs: number,
+  send: (signal: NodeJS.Signals) => void,
+): Promise<ApexError> {
+  for (;;) {
+    const { signal } = lease;
+    if (!signal.aborted) await once(signal, 'abort');
+    if (pauseForMs === 0) return signal.reason;
+    send('SIGSTOP');
+    if (!(await Promise.race([lease.regained(), sleep(pauseForMs, false)]))) return signal.reason;
+    send('SIGCONT');
+  }
+}
+
+/** Returns the program's exit status, or why the lock was lost. */
 export async function runGuarded(
   [file, ...args]: readonly string[],
   lease: Lease,
-  killAfterMs: number,
-): Promise<number> {
-  if (!lease.isHeld) return EXIT.ERROR;
+  { killAfterMs, pauseForMs }: Patience,
+): Promise<number | ApexError> {
+  if (!lease.isHeld) return lease.signal.reason;
   const watchdog = spawn('/bin/sh', ['-c', WATCHDOG], {
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
@@ -38,21 +60,25 @@ export async function runGuarded(
   let timer: NodeJS.Timeout | undefined;
   let group: number | undefined;
   const send = (signal: NodeJS.Signals) => signalGroup(group, signal);
-  const stop = () => {
-    send('SIGTERM');
+  let loss: ApexError | null = null;
+  const stop = (cause: ApexError) => {
+    loss = cause;
+    // A paused program must not run again, because another may have the lock by now.
+    send(pauseForMs === 0 ? 'SIGTERM' : 'SIGKILL');
     timer = setTimeout(send, killAfterMs, 'SIGKILL');
   };
   for (const signal of PASSED_ON) process.on(signal, send);
   // Ctrl-Z would stop the renewals, but not the program.
   process.on('SIGTSTP', () => {});
-  lease.signal.addEventListener('abort', stop);
+  void untilLost(lease, pauseForMs, send).then(stop);
   try {
     const child = spawn(file!, args, { detached: true, stdio: 'inherit', env });
     group = child.pid;
     if (group !== undefined) watchdog.stdin.write(`${group}\n`);
     const [status, signal] = await once(child, 'exit');
-    if (!lease.isHeld) send('SIGKILL');
-    return status ?? statusAfter(signal);
+    if (!lease.isHeld) loss ??= lease.signal.reason;
+    if (loss !== null) send('SIGKILL');
+    return loss ?? status ?? statusAfter(signal);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     process.stderr.write(
@@ -60,7 +86,6 @@ export async function runGuarded(
     );
     return code === 'ENOENT' ? NOT_FOUND : NOT_EXECUTABLE;
   } finally {
-    lease.signal.removeEventListener('abort', stop);
     clearTimeout(timer);
     const lastLine = group === undefined ? '' : '\n';
     group = undefined;

@@ -1,12 +1,14 @@
 /** `kv lock` with real programs and signals. */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { PATIENT } from '../../../clients/conformance/runner/corpus.ts';
 import { until } from '../../../clients/conformance/runner/script.ts';
 import { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import { EXIT } from '../../../src/base/errors.ts';
+import { addressText } from '../../../src/client/address.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
+import { lockExamples } from './lock-examples.ts';
 import type { Run } from './run.ts';
 
 const LONG = ['--ttl', '10m'];
@@ -30,10 +32,37 @@ function kvLock(addresses: readonly string[], args: readonly string[]) {
   });
   return {
     child,
+    seen,
     started: (text = '\n') =>
       until('it has started', () => seen.stdout.includes(text) || end !== null),
     ended: () => until('it has ended', () => end !== null).then(() => closed),
   };
+}
+
+async function outage(run: Run): Promise<void> {
+  const cluster = await run.boot({ name: 'outage', size: 1 });
+  try {
+    const flags = [
+      '--ttl',
+      '3s',
+      '--pause-for',
+      '90s',
+      '--',
+      'sh',
+      '-c',
+      'echo $$; read x; exit $x',
+    ];
+    const it = kvLock([addressText(cluster.address(1))], ['e', ...flags]);
+    await it.started();
+    await cluster.member(1).process!.end('SIGKILL');
+    const state = () => `${execFileSync('ps', ['-o', 'stat=', '-p', it.seen.stdout.trim()])}`;
+    await until('the program is paused', () => state().startsWith('T'));
+    it.child.stdin.end('42\n');
+    await cluster.bringBack(1);
+    assert.equal((await it.ended()).status, 42);
+  } finally {
+    await cluster.close();
+  }
 }
 
 export async function lockCommand(run: Run): Promise<void> {
@@ -109,4 +138,6 @@ export async function lockCommand(run: Run): Promise<void> {
     await it.ended();
   });
   await client.close();
+  await run.check('kv lock --pause-for goes on after an outage', () => outage(run));
+  await lockExamples(run);
 }

@@ -32,6 +32,8 @@ export interface Steps {
 export interface Listing {
   readonly kind: 'keys';
   readonly pattern: Uint8Array;
+  /** Null: keys of any type. */
+  readonly type: Uint8Array | null;
   readonly isStale: boolean;
 }
 

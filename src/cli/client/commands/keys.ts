@@ -45,9 +45,9 @@ export const KEY_COMMANDS: readonly Command[] = [
   },
   {
     name: 'KEYS',
-    words: 'pattern [STALE]',
+    words: 'pattern [TYPE type] [STALE]',
     does: 'prints all keys that match a pattern with * ? [a-z] [^a] \\*',
-    parse: (args) => ({ kind: 'keys', pattern: patternOf(args), isStale: args.stale() }),
+    parse: parseKeys,
   },
   {
     name: 'SCAN',
@@ -74,6 +74,17 @@ function patternOf(args: Arguments): Uint8Array {
   const pattern = args.word('pattern');
   if (pattern.length <= PATTERN_BYTES_MAX) return pattern;
   throw new BadArguments(`the pattern has over ${PATTERN_BYTES_MAX} bytes`);
+}
+
+function parseKeys(args: Arguments): Action {
+  const pattern = patternOf(args);
+  let type: Uint8Array | null = null;
+  let isStale = false;
+  for (const option of args.options(['TYPE'], ['STALE'])) {
+    if (option === 'STALE') isStale = true;
+    else type = args.word('type');
+  }
+  return { kind: 'keys', pattern, type, isStale };
 }
 
 function parseScan(args: Arguments): Action {

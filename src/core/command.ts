@@ -12,7 +12,7 @@
  *   PUT, APPEND: the bytes. INCREMENT: a decimal i64 in ASCII. SETTINGS: settings.ts.
  *   COMPARE_AND_SWAP: u32 length of the expected value (ABSENT: the key must not exist),
  *   the expected value, the new value.
- *   OPEN_SESSION: nothing, or with several groups the u64 id. The reply has the id as its revision.
+ *   OPEN_SESSION: nothing, or the u64 id that a node has drawn. The reply has it as its revision.
  *
  * `readCommand` validates its input and returns false if it is malformed.
  */

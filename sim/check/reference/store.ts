@@ -279,7 +279,8 @@ export class ReferenceStore {
   #givenId(value: string): number {
     const id = [...value].reduceRight((high, byte) => high * 256 + byte.charCodeAt(0), 0);
     const isFree = Number.isSafeInteger(id) && !this.sessions.all.has(id);
-    return isFree && this.settings.groupCount > 1 ? id : 0;
+    const { groupCount, featureLevel } = this.settings;
+    return isFree && (groupCount > 1 || featureLevel >= LEVEL.FIVE) ? id : 0;
   }
 
   /** From level 2 on: the first free id at or after a hash of group, term, time and revision. */

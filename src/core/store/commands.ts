@@ -19,7 +19,13 @@ import { equalRanges } from '../../base/copy.ts';
 import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../base/text.ts';
 import { ABSENT, type CommandView } from '../command.ts';
 import type { ResultLane } from '../results.ts';
-import { changeSettings, checkChanges, decodeChanges, TRANSACTIONS_LEVEL } from '../settings.ts';
+import {
+  changeSettings,
+  checkChanges,
+  decodeChanges,
+  LEVEL_5,
+  TRANSACTIONS_LEVEL,
+} from '../settings.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES, OPERATION, STATUS, VALUE_BYTES_MAX } from '../types.ts';
 import { CHANGE } from './change-lane.ts';
 import {
@@ -221,9 +227,10 @@ function setClockOffset(state: StoreState, bytes: Uint8Array, view: CommandView)
   return STATUS.OK;
 }
 
-/** With several groups, the client's node gives a session the same id in all of them. */
+/** The client's node draws the id: from level 5 on, and before that only for several groups. */
 function isFreeId({ settings, sessions }: StoreState, bytes: Uint8Array, { valueAt }: CommandView) {
-  if (settings!.groupCount === 1 || !isSafeU64(bytes, valueAt)) return false;
+  const takesIds = settings!.groupCount > 1 || settings!.featureLevel >= LEVEL_5;
+  if (!takesIds || !isSafeU64(bytes, valueAt)) return false;
   const id = getU64(bytes, valueAt);
   return id > 0 && sessions.find(id) === null;
 }

@@ -1,5 +1,6 @@
 /**
- * Session ids: 1 … 2^53 - 1, derived from a hash that is the same on every replica.
+ * The id of a session whose command names none: 1 … 2^53 - 1, from a hash that is the same on every
+ * replica. It is no secret, so from level 5 on a node draws the id (node/requests/group-sessions.ts).
  *
  * A client can outlive its cluster or, with `unsafe` durability, the entry that opened its session.
  * Its id must then match no other session, or its writes would be mistaken for retries. Each

@@ -36,6 +36,17 @@ describe('a session', () => {
     expect(ids.every((id) => Number.isSafeInteger(id) && id > 2 ** 32)).toBe(true);
   });
 
+  test('takes the id that its command names from level 5 on, unless that is 0 or in use', () => {
+    const named = (id: number): Command => ({
+      ...OPEN,
+      value: Uint8Array.of(id, 0, 0, 0, 0, 0, 0, 0),
+    });
+    expect(Replica.formed({ featureLevel: 4 }).one(named(7)).status).toBe(STATUS.MALFORMED);
+    const replica = Replica.formed({ featureLevel: 5 });
+    expect(replica.one(named(7))).toMatchObject({ status: STATUS.OK, revision: 7 });
+    expect(replica.run([named(7), named(0)]).map(status)).toEqual(Array(2).fill(STATUS.MALFORMED));
+  });
+
   test('takes the next id if the hashed one is in use', () => {
     const id = opened(Replica.formed());
     const replica = Replica.formed();

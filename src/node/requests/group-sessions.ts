@@ -9,6 +9,7 @@
  */
 import { getU64, putU64 } from '../../base/bytes.ts';
 import { COMMAND_FLAG, encodeCommand, FLAGS_AT } from '../../core/command.ts';
+import { LEVEL_5 } from '../../core/settings.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import { leaderOf } from '../route.ts';
 import { findGroup, type NodeState } from '../state.ts';
@@ -36,6 +37,25 @@ function toLedGroups(node: NodeState, command: Uint8Array): Spread {
   return { parts, errands, merge: (results) => results[0]! };
 }
 
+/** An id is a bearer secret, so nothing in the store may tell it. */
+const drawId = ({ ports: { entropy } }: NodeState): number =>
+  Math.max(1, (entropy.word() & ID_HIGH_BITS) * 2 ** 32 + entropy.word());
+
+function commandToOpen(id: number): Uint8Array {
+  const value = new Uint8Array(8);
+  putU64(value, 0, id);
+  return encodeCommand({ operation: OPERATION.OPEN_SESSION, value });
+}
+
+/** An OPEN_SESSION for a cluster of one group. Below level 5 the store makes the id. */
+export function withDrawnId(node: NodeState, request: RoutedRequest): RoutedRequest {
+  const level = findGroup(node, CATALOG_GROUP)?.store.settings?.featureLevel ?? 0;
+  if (level < LEVEL_5) return request;
+  const { requester, slot, operation } = request;
+  const source = commandToOpen(drawId(node));
+  return { requester, slot, operation, source, at: 0, bytes: source.length };
+}
+
 export class SessionSpread {
   /** The sessions that were renewed in this period and in the one before. */
   #renewed = new Set<number>();
@@ -45,12 +65,9 @@ export class SessionSpread {
   readonly #ending = new Set<number>();
 
   open(node: NodeState): Spread {
-    const { entropy } = node.ports;
-    const id = Math.max(1, (entropy.word() & ID_HIGH_BITS) * 2 ** 32 + entropy.word());
-    const value = new Uint8Array(8);
-    putU64(value, 0, id);
+    const id = drawId(node);
     this.#isNew(node, id);
-    return toLedGroups(node, encodeCommand({ operation: OPERATION.OPEN_SESSION, value }));
+    return toLedGroups(node, commandToOpen(id));
   }
 
   close(node: NodeState, request: RoutedRequest): Spread {

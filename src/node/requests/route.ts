@@ -10,7 +10,7 @@ import { type GroupId, NOBODY } from '../../base/units.ts';
 import { COMMAND } from '../../core/commands/row.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
-import { CATALOG_GROUP, isRead } from '../../core/types.ts';
+import { CATALOG_GROUP, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { SEVERAL } from '../clients/slots.ts';
 import { endStaleStreams, forward } from '../forwarding/follower.ts';
@@ -25,6 +25,7 @@ import { addWaiter, takeWait } from '../waiters/arrival.ts';
 import { batchAlike, startsAlike } from './alike.ts';
 import type { RoutedRequest } from './batch.ts';
 import { ageOf } from './freshness.ts';
+import { withDrawnId } from './group-sessions.ts';
 import { park, requestOf, takeParked } from './park.ts';
 import { addToBatch } from './propose.ts';
 import { refuseOne } from './requester.ts';
@@ -110,7 +111,10 @@ function routeCommand(
     return;
   }
   if (isPlanned) routePlanned(node, connection, request, plan);
-  else routeTo(node, node.routes[CATALOG_GROUP]!, connection, request);
+  else {
+    const whole = operation === OPERATION.OPEN_SESSION ? withDrawnId(node, request) : request;
+    routeTo(node, node.routes[CATALOG_GROUP]!, connection, whole);
+  }
   if (!isRead(operation)) noteWrite(node.throttle.turn, connection, request.bytes);
 }
 

@@ -20,7 +20,7 @@ test('it says why it has no cluster, but gives no logs, keys, logins or changes'
   for (const path of ['/livez', '/metrics', '/api/v1/status', '/api/v1/login']) {
     expect(await ask(path), path).toMatch(/^200/);
   }
-  expect(await ask('/readyz')).toMatch(/^503 .*no answer from node 2/s);
+  expect(await ask('/readyz')).toMatch(/^503 \[-\] leader: .*no answer from node 2/);
   const refused = [
     await ask('/api/v1/logs'),
     await ask('/api/v1/kv/k'),

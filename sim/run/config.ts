@@ -4,7 +4,7 @@
  */
 import { groupId, type NodeId, nodeId } from '../../src/base/units.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
-import { COMMANDS_LEVEL, DEFAULT_SETTINGS } from '../../src/core/settings.ts';
+import { COMMANDS_LEVEL, DEFAULT_SETTINGS, TRANSACTIONS_LEVEL } from '../../src/core/settings.ts';
 import type { Durability } from '../../src/core/types.ts';
 import { WAL_SIZES } from '../../src/core/wal/state.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../src/node/config.ts';
@@ -169,6 +169,10 @@ const RING_OPERATOR_PERMILLE = 500;
 /** The other seeds that would have four groups get twelve. */
 const SMALL_RING_PERMILLE = 750;
 
+/** Groups and operators need level 4. Some of these runs start there, and are upgraded later. */
+const withCommands = (level: number): number =>
+  level === TRANSACTIONS_LEVEL ? DEFAULT_SETTINGS.featureLevel : Math.max(level, COMMANDS_LEVEL);
+
 /** Its `reconfigure` fault changes the number of replicas (ring.ts). */
 function asRing(config: RunConfig, reconfigureMs: number, stream: Stream): RunConfig {
   const { node } = config;
@@ -180,7 +184,7 @@ function asRing(config: RunConfig, reconfigureMs: number, stream: Stream): RunCo
     node: {
       ...node,
       healAfterMs: stream.pick([1_000, 1_000, 4_000, node.healAfterMs]),
-      settings: { ...node.settings, featureLevel: DEFAULT_SETTINGS.featureLevel },
+      settings: { ...node.settings, featureLevel: withCommands(node.settings.featureLevel) },
     },
     nemesis: { ...config.nemesis, reconfigureMs },
   };
@@ -201,7 +205,7 @@ function withOperator(config: RunConfig, stream: Stream, off: readonly string[])
     node: {
       ...node,
       arePeersCertified: stream.permille(300),
-      settings: { ...node.settings, featureLevel: DEFAULT_SETTINGS.featureLevel },
+      settings: { ...node.settings, featureLevel: withCommands(node.settings.featureLevel) },
     },
     nemesis: withoutKinds({ ...nemesis, reconfigureMs: 0, memberMs }, off),
   };
@@ -334,7 +338,7 @@ function drawSessionLimits(stream: Stream) {
     sessionIdleMs: stream.pick([sessionIdleMs, sessionIdleMs, 1_000, 2_000]),
     sessionResultBytesMax: stream.pick([sessionResultBytesMax, sessionResultBytesMax, 4_096]),
     // Earlier versions formed clusters at lower levels. Some raise their level during the run.
-    featureLevel: stream.pick([1, 2, 3, 3, ...Array<number>(4).fill(featureLevel)]),
+    featureLevel: stream.pick([1, 2, 3, 3, COMMANDS_LEVEL, ...Array<number>(3).fill(featureLevel)]),
   };
 }
 

@@ -1,4 +1,4 @@
-/** An operator raises the feature level of a running cluster, one group at a time. */
+/** An operator raises the feature level of a running cluster. The other groups follow group 0. */
 import type { GroupId } from '../../src/base/units.ts';
 import { encodeCommand } from '../../src/core/command.ts';
 import { encodeChanges, FEATURE_LEVEL_MAX } from '../../src/core/settings.ts';
@@ -14,12 +14,12 @@ const INTERVALS_MS = [0, 2_000, 8_000];
 
 export function startLevelRaises(cluster: Cluster, isOver: () => boolean): void {
   const { scheduler, streams } = cluster.world;
-  const { featureLevel, groupCount } = cluster.config.node.settings;
+  const { featureLevel } = cluster.config.node.settings;
   if (featureLevel === FEATURE_LEVEL_MAX) return;
   const stream = streams.stream('raise');
   recur({ scheduler, kind: RAISE_EVENT, stream, meanMs: stream.pick(INTERVALS_MS) }, () => {
     if (isOver()) return 'over';
-    const group = stream.below(groupCount) as GroupId;
+    const group = 0 as GroupId;
     const leader = newestLeader(cluster, group)?.config.self.id;
     const led = leader && cluster.node(leader)?.state.groups.find(({ id }) => id === group);
     const level = led?.store.settings?.featureLevel || FEATURE_LEVEL_MAX;

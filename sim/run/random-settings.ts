@@ -48,7 +48,7 @@ function drawChange(stream: Stream, name: SettingName, first: First): SettingCha
     }
     case 'featureLevel':
       // The level only rises. The store refuses a lower one.
-      return { name, value: stream.pick([1, 2, 3, 3, 4]) };
+      return { name, value: stream.pick([1, 2, 3, 4, 5]) };
     case 'scriptBudget':
       return { name, value: stream.pick(SCRIPT_BUDGETS) };
     case 'readLeases':

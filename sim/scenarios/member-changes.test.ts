@@ -212,3 +212,16 @@ test('below feature level 4 nothing changes, and nobody is admitted', () => {
   scenario.pass(1000);
   expect(shapes()).toEqual(['1/']);
 });
+
+test('a removed node closes its Redis clients, so that they move', () => {
+  const { scenario, at, ask, become } = start(3, 3);
+  const removed = scenario.follower();
+  const idle = at(removed);
+  expect(idle.ask('SET k v')).toEqual([OK]);
+  expect(ask(`MEMBER REMOVE ${removed}`)).toBe(OK);
+  become(`${scenario.others(removed).join('')}/`);
+  scenario.until(() => idle.isClosed, SLOWLY);
+  const late = at(removed);
+  expect(late.ask('GET k')[0]).toMatch(/^-CLUSTERDOWN .*was removed/);
+  scenario.until(() => late.isClosed);
+});

@@ -1,10 +1,34 @@
-/** The access port: slow work on passwords, and the log of refusals. Types only. */
+/** The access port: slow work on passwords, and the log of refusals and closed clients. Types only. */
 import type { AccessEvent, PasswordAnswer, PasswordJob } from '../core/access/events.ts';
+
+/** Why a node closes a client's connection. */
+export type CloseCause =
+  | 'too-many-connections'
+  | 'slow-reader'
+  | 'unsent-total'
+  | 'protocol-error'
+  | 'too-much-input'
+  | 'killed'
+  | 'rights'
+  | 'missed-messages'
+  | 'wait-ended'
+  | 'removed'
+  | 'stopping';
+
+export interface ClosedClient {
+  readonly cause: CloseCause;
+  readonly address: string;
+  /** From CLIENT SETNAME. Both are empty if there is none. */
+  readonly name: string;
+  readonly user: string;
+}
 
 export interface AccessPort {
   /** The answer comes as a PasswordEvent, exactly once. `address` is the client's. */
   checkPasswords(job: PasswordJob, address: string): void;
   report(event: AccessEvent, address: string): void;
+  /** The node closes a connection, and the client has not asked for that. */
+  closed(client: ClosedClient): void;
   /** This node has applied a change of these users. */
   usersChanged(names: readonly string[]): void;
   /** For INFO. Peers need no login, so users mean little unless TLS or loopback keeps strangers out. */

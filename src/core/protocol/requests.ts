@@ -259,6 +259,8 @@ export interface PeerFrame {
 export interface Close {
   readonly connection: number;
   readonly reason: ErrorCode;
+  /** The client has sent QUIT. */
+  readonly isAsked: boolean;
 }
 
 export type Estimate = (requests: RequestLane, row: number, call: Call) => number;

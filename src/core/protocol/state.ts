@@ -84,10 +84,15 @@ export function isResumable({ backlog, resp, mode, login }: ProtocolState): bool
   return resp?.flow === 'answered' || (backlog.length > 0 && resp?.flow !== 'blocked');
 }
 
-export function closeProtocol(state: ProtocolState, reason: ErrorCode, out: ProtocolOut): void {
+export function closeProtocol(
+  state: ProtocolState,
+  reason: ErrorCode,
+  out: ProtocolOut,
+  isAsked = false,
+): void {
   state.mode = 'closed';
   state.skipBytes = 0;
   emptyGather(state.tail);
   state.backlog = NO_BYTES;
-  out.closes.push({ connection: state.connection, reason });
+  out.closes.push({ connection: state.connection, reason, isAsked });
 }

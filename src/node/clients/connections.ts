@@ -12,6 +12,7 @@
  * 5. A client that half-closes is closed once it has read all its replies, or stops reading.
  * 6. A monitor or a subscriber cannot slow its source down, so it is closed at its limit of unsent
  *    bytes.
+ * 7. Each client that the node closes is reported once, with the cause.
  */
 
 import type { ErrorCode } from '../../base/errors.ts';
@@ -29,7 +30,7 @@ import { commandRow, FEATURE } from '../../core/protocol/wire.ts';
 import type { WireFailure } from '../../core/protocol/writer.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { isRead } from '../../core/types.ts';
-import type { AccessPort } from '../../ports/access.ts';
+import type { AccessPort, CloseCause } from '../../ports/access.ts';
 import type { ConnectionId, NetPort } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';
 import type { Latencies } from '../metrics/latencies.ts';
@@ -75,6 +76,7 @@ export class Connections {
   /** Caches the last lookup, because requests of one connection come in runs. */
   #lastFound: Connection | null = null;
   readonly #net: NetPort;
+  readonly #access: AccessPort;
   readonly #limits: ConnectionLimits;
   readonly #writer: ReplyWriter;
   readonly #dirty: Connection[] = [];
@@ -107,6 +109,7 @@ export class Connections {
     const counter = new ReplyCounter(this.#activity, options.local);
     this.stages = counter.stages;
     this.#net = options.net;
+    this.#access = options.access;
     this.#limits = options.limits;
     this.#partial = new PartialRequests(this.#rows, this.out, options.limits.partialTotalBytesMax);
     this.intake = new Intake(this.out, this.#partial, options.limits, options.turnWorkMax);
@@ -120,7 +123,7 @@ export class Connections {
       list: () => [...this.all()].filter(({ protocol }) => protocol.mode !== 'peer').map(statusOf),
       status: (id) => (this.#rows.has(id) ? statusOf(this.#rows.get(id)!) : null),
       addressOf: (id) => this.find(id)?.address ?? '',
-      kill: (id, isCaller) => (isCaller ? this.close(id) : this.kill(id)),
+      kill: (id, isCaller) => (isCaller ? this.close(id, 'killed') : this.kill(id, 'killed')),
     };
   }
 
@@ -183,11 +186,19 @@ export class Connections {
   }
 
   /** Closes the connection at once. */
-  kill(id: ConnectionId): void {
-    if (this.#rows.has(id)) this.#abort(id, this.#net.unsentBytes(id) > 0);
+  kill(id: ConnectionId, cause: CloseCause): void {
+    if (this.#rows.has(id)) this.#abort(id, cause, this.#net.unsentBytes(id) > 0);
   }
 
-  #abort(id: ConnectionId, resets = true): void {
+  /** Rule 7. The node's own connections have no address. */
+  #report({ isClosing, address, protocol }: Connection, cause: CloseCause): void {
+    if (isClosing || address === '' || protocol.mode === 'peer') return;
+    const [name, user] = [protocol.resp?.name ?? '', protocol.login.user?.name ?? ''];
+    this.#access.closed({ cause, address, name, user });
+  }
+
+  #abort(id: ConnectionId, cause: CloseCause, resets = true): void {
+    this.#report(this.#rows.get(id)!, cause);
     this.#delete(id);
     this.#net.close(id, resets);
   }
@@ -195,6 +206,7 @@ export class Connections {
   open(id: ConnectionId, now: Millis, address = ''): void {
     if (this.#rows.size >= this.#limits.connectionsMax) {
       this.refused++;
+      this.#access.closed({ cause: 'too-many-connections', address, name: '', user: '' });
       this.#net.close(id, true);
       return;
     }
@@ -345,10 +357,11 @@ export class Connections {
     this.#markDirty(connection);
   }
 
-  /** Closes the connection once its open requests are answered. */
-  close(id: ConnectionId): void {
+  /** Closes the connection once its open requests are answered. No cause: the client has asked for it. */
+  close(id: ConnectionId, cause: CloseCause | null = null): void {
     const connection = this.find(id);
     if (connection === null) return;
+    if (cause !== null) this.#report(connection, cause);
     if (!connection.isClosing) connection.protocol.resp?.waiting?.review();
     connection.isClosing = true;
     this.#markDirty(connection);
@@ -356,7 +369,7 @@ export class Connections {
 
   /** Closes every connection once its replies are sent. */
   closeAll(): void {
-    for (const id of this.#rows.keys()) this.close(id);
+    for (const id of this.#rows.keys()) this.close(id, 'stopping');
   }
 
   /** Closes only idle connections. Busy ones stay, so that requests in transit get a refusal. */
@@ -365,7 +378,7 @@ export class Connections {
     for (const connection of this.#rows.values()) {
       const { id, slots, activeAt, protocol } = connection;
       if (isResumable(protocol)) this.intake.offer(connection);
-      else if (slots.pending === 0 && now - activeAt >= IDLE_MS) this.close(id);
+      else if (slots.pending === 0 && now - activeAt >= IDLE_MS) this.close(id, 'stopping');
     }
   }
 
@@ -405,7 +418,7 @@ export class Connections {
     const pieces = [latin1Bytes(lines ?? '')];
     for (const id of monitors.connections) {
       if (lines === null) this.slowReadersClosed++;
-      if (lines === null || !this.push(id, pieces)) this.#abort(id);
+      if (lines === null || !this.push(id, pieces)) this.#abort(id, 'slow-reader');
     }
   }
 
@@ -442,7 +455,7 @@ export class Connections {
         if (worst === null || connection.unsent > worst.unsent) worst = connection;
       }
       this.evicted++;
-      this.#abort(worst!.id);
+      this.#abort(worst!.id, 'unsent-total');
     }
   }
 
@@ -557,7 +570,7 @@ export class Connections {
       connection.unsentBefore = unsent;
       if (now - connection.stuckSince < this.#limits.slowReaderMs) continue;
       this.slowReadersClosed++;
-      this.#abort(connection.id);
+      this.#abort(connection.id, 'slow-reader');
     }
   }
 }

@@ -12,6 +12,7 @@ import type { Connections } from './connections.ts';
 export const NO_ACCESS: AccessPort = {
   checkPasswords() {},
   report() {},
+  closed() {},
   usersChanged() {},
   arePeersProtected: () => true,
 };
@@ -62,7 +63,8 @@ export class Logins {
     this.users.resolve(login);
     if (login.rights === rights) return;
     if (user !== null && login.user === null) this.gate.report(login, 'revoked', '', user.name);
-    if (!this.#connections.mayStayOpen(connection)) this.#connections.close(connection.id);
+    if (!this.#connections.mayStayOpen(connection))
+      this.#connections.close(connection.id, 'rights');
   }
 
   /** Call it after parsing, while the connections are still there. */

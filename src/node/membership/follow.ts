@@ -1,4 +1,5 @@
 /** Puts a newer record of members into effect, and decides this node's own standing. */
+
 import { type Millis, millis, type NodeId } from '../../base/units.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { allMembers, isVoter } from '../../core/members.ts';
@@ -7,6 +8,7 @@ import type { Revised } from '../../core/roster/codec.ts';
 import { lineOf, MEMBERS_RECORD, readRecord } from '../../core/roster/record.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { dismiss } from '../clients/dismiss.ts';
 import { newDurations } from '../metrics/stages.ts';
 import { refuseParked } from '../requests/park.ts';
 import { findGroup, type NodeState } from '../state.ts';
@@ -70,6 +72,9 @@ export function updateStanding(node: NodeState): void {
   roster.standing = standingOf(node);
   if (roster.standing !== 'member') refuseParked(node);
   if (roster.standing !== 'removed') return;
+  if (node.memberWatch.removedAt === null) {
+    for (const connection of node.connections.all()) dismiss(node, connection);
+  }
   node.memberWatch.removedAt ??= node.now;
   stepGossip(node, { kind: 'leave' });
 }

@@ -67,7 +67,8 @@ function disconnect({ connections }: NodeState, { listener, closedFor }: Subscri
     connections.logins.gate.report(login, 'forbidden', 'subscribe');
     connections.logins.flush();
   }
-  connections.kill(listener.connection);
+  const cause = closedFor === 'slow' ? 'slow-reader' : 'missed-messages';
+  connections.kill(listener.connection, closedFor === 'rights' ? 'rights' : cause);
 }
 
 function takeMessages(node: NodeState): void {

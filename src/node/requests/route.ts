@@ -12,6 +12,7 @@ import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
+import { dismiss } from '../clients/dismiss.ts';
 import { SEVERAL } from '../clients/slots.ts';
 import { endStaleStreams, forward } from '../forwarding/follower.ts';
 import { isAwaitingOutcomes } from '../forwarding/outcomes.ts';
@@ -52,7 +53,10 @@ export function routeRequests(node: NodeState): void {
     const group = findGroup(node, CATALOG_GROUP);
     if (group !== null) row = batchAlike(node, group, connection, { row, request });
   }
-  for (const { connection } of out.closes) node.connections.close(connection);
+  for (const { connection, reason, isAsked } of out.closes) {
+    const cause = reason === 'OVERLOADED' ? 'too-much-input' : 'protocol-error';
+    node.connections.close(connection, isAsked ? null : cause);
+  }
   out.clear();
 }
 
@@ -94,6 +98,7 @@ function routeCommand(
   if (node.ring === null || !isServing || !isMember || isClosing(node.stopping)) {
     const detail = node.roster.standing === 'removed' ? REMOVED : null;
     node.connections.refuse(connection.id, slot, { code: 'UNAVAILABLE', detail });
+    if (detail !== null) dismiss(node, connection);
     return;
   }
   // A pop may wait for keys of several groups.

@@ -40,6 +40,6 @@ export function fail(node: NodeState, waiter: Waiter, code: ErrorCode): void {
 export function hangUp(node: NodeState, waiter: Waiter): void {
   if (isOpen(node, waiter)) {
     answer(node, waiter, () => {});
-    node.connections.close(waiter.connection.id);
+    node.connections.close(waiter.connection.id, 'wait-ended');
   } else node.waiters.remove(waiter);
 }

@@ -46,7 +46,8 @@ function checkTrackers(node: NodeState): void {
   const level = knownLevel(node);
   for (const tracker of trackers.byConnection.values()) {
     // It has asked before the node knew its level.
-    if (level > 0 && level < COMMANDS_LEVEL) node.connections.kill(tracker.observer.connection);
+    if (level > 0 && level < COMMANDS_LEVEL)
+      node.connections.kill(tracker.observer.connection, 'missed-messages');
     else if (checkRights(tracker)) trackers.due.add(tracker);
   }
 }
@@ -100,6 +101,6 @@ function pushKeys(node: NodeState, to: RespState, keys: Set<string> | null, isRe
 
 function push({ watch, connections }: NodeState, id: number): number {
   const bytes = watch.out.arena.take();
-  if (!connections.push(id, [bytes])) connections.kill(id);
+  if (!connections.push(id, [bytes])) connections.kill(id, 'slow-reader');
   return SEND_WORK + WORK.STEP * bytes.length;
 }

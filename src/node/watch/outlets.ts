@@ -60,7 +60,8 @@ export class Outlets {
       outlet.pieceBytes = 0;
       if (connections.find(observer.connection) === null) continue;
       const joined = joinPieces(this.#joined, pieces);
-      if (!connections.push(observer.connection, joined)) connections.kill(observer.connection);
+      if (!connections.push(observer.connection, joined))
+        connections.kill(observer.connection, 'slow-reader');
       if (!ports.net.keepsBytes) this.#joined.rewind();
     }
     this.#filled.clear();

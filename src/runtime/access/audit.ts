@@ -1,5 +1,6 @@
-/** Logs failed logins, refusals and changes of users. */
+/** Logs failed logins, refusals, closed clients and changes of users. */
 import type { AccessEvent } from '../../core/access/events.ts';
+import type { CloseCause, ClosedClient } from '../../ports/access.ts';
 import type { Clock } from '../clock.ts';
 import type { DaemonLog } from '../log/log.ts';
 
@@ -7,6 +8,7 @@ import type { DaemonLog } from '../log/log.ts';
 const LINES_MAX = 20;
 const PERIOD_MS = 10_000;
 const NAMES_SHOWN_MAX = 20;
+const NAME_BYTES_SHOWN_MAX = 100;
 
 type Kind = AccessEvent['kind'];
 export type Audited = Omit<AccessEvent, 'connection'>;
@@ -26,10 +28,27 @@ function messageOf({ kind, user, what }: Audited): string {
   }
 }
 
+const CLOSE_TEXTS: Readonly<Record<CloseCause, string>> = {
+  'too-many-connections': 'this node has as many connections as it allows',
+  'slow-reader': 'it does not read what it is sent',
+  'unsent-total': 'the unsent replies of all clients are at their limit, and it has the most',
+  'protocol-error': 'it sent bytes that are no request',
+  'too-much-input': 'this node has no room for the rest of its request',
+  killed: 'CLIENT KILL named it',
+  rights: 'its user lost a right that it was using',
+  'missed-messages': 'this node cannot give it all messages or changes',
+  'wait-ended': 'this node cannot go on with its blocking command',
+  removed: 'this node was removed from the cluster',
+  stopping: 'this node is stopping',
+};
+
 export class Audit {
   readonly #log: DaemonLog;
   readonly #clock: Clock;
-  readonly #periods = new Map<Kind, { endsAt: number; lines: number; omitted: number }>();
+  readonly #periods = new Map<
+    Kind | CloseCause,
+    { endsAt: number; lines: number; omitted: number }
+  >();
 
   constructor(log: DaemonLog, clock: Clock) {
     this.#log = log;
@@ -47,6 +66,17 @@ export class Audit {
     if (omitted !== null) this.#log.warn({ ...line, omitted }, messageOf(event));
   }
 
+  closed({ cause, address, name, user }: ClosedClient): void {
+    const omitted = this.#admit(cause);
+    if (omitted === null) return;
+    const line = { component: 'node', event: 'client.closed', reason: cause } as const;
+    const client = name === '' ? address : `${address} (${name.slice(0, NAME_BYTES_SHOWN_MAX)})`;
+    this.#log[cause === 'stopping' || cause === 'killed' ? 'info' : 'warn'](
+      { ...line, address, user, omitted },
+      `closed client ${client}: ${CLOSE_TEXTS[cause]}`,
+    );
+  }
+
   usersChanged(names: readonly string[]): void {
     const users = names.slice(0, NAMES_SHOWN_MAX).join(', ');
     const more =
@@ -58,7 +88,7 @@ export class Audit {
   }
 
   /** The number of lines that were left out before this one. Null: leave it out too. */
-  #admit(kind: Kind): number | null {
+  #admit(kind: Kind | CloseCause): number | null {
     const now = this.#clock.now();
     const period = this.#periods.get(kind) ?? { endsAt: 0, lines: 0, omitted: 0 };
     this.#periods.set(kind, period);

@@ -2,7 +2,7 @@
 import type { AccessEvent, PasswordJob } from '../../core/access/events.ts';
 import { LOCAL_ADMIN, type User } from '../../core/access/users.ts';
 import { type Gate, PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';
-import type { AccessPort, PasswordEvent } from '../../ports/access.ts';
+import type { AccessPort, ClosedClient, PasswordEvent } from '../../ports/access.ts';
 import type { Clock } from '../clock.ts';
 import type { DaemonLog } from '../log/log.ts';
 import { Audit } from './audit.ts';
@@ -40,6 +40,10 @@ export class AccessHost implements AccessPort {
 
   report(event: AccessEvent, address: string): void {
     this.#audit.report(event, address);
+  }
+
+  closed(client: ClosedClient): void {
+    this.#audit.closed(client);
   }
 
   usersChanged(names: readonly string[]): void {

@@ -192,6 +192,14 @@ describe.each(TLS_NETS.slice(0, 2))('on the $name net', ({ open }) => {
     await log.says('access.revoked', 'user gone is removed');
   });
 
+  test('a client that the node closes is logged with its name and the reason', async () => {
+    await admin('ACL SETUSER worker on nopass ~* +@all');
+    const ask = await logIn('worker');
+    await ask('CLIENT SETNAME thumbnailer');
+    expect(await admin(`CLIENT KILL ID ${(await ask('CLIENT ID')).slice(1)}`)).toBe(':1');
+    await log.says('client.closed', '(thumbnailer): CLIENT KILL named it');
+  });
+
   test('and no password shows in the log, the slow log or an error', async () => {
     await admin('CONFIG SET slowlog-log-slower-than 0');
     const replies = [await admin('ACL SETUSER app very-secret')];

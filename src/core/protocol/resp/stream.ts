@@ -66,7 +66,7 @@ function parse(state: ProtocolState, source: Uint8Array, end: number, out: Proto
   while (parser.at < end && mayParse(state, out)) {
     const parsed = parser.parse(source, end, out.call.args);
     if (parsed === 'command') {
-      if (!dispatch(resp, out)) close(state, 'BAD_FRAME', out);
+      if (!dispatch(resp, out)) close(state, 'BAD_FRAME', out, out.call.args.is(0, 'QUIT'));
     } else if (parsed === 'more') break;
     else if (parsed === 'broken') {
       answer(resp, out, error(`ERR Protocol error: ${parser.fault}`));
@@ -80,9 +80,9 @@ function parse(state: ProtocolState, source: Uint8Array, end: number, out: Proto
   return parser.at;
 }
 
-function close(state: ProtocolState, reason: ErrorCode, out: ProtocolOut): void {
+function close(state: ProtocolState, reason: ErrorCode, out: ProtocolOut, isAsked = false): void {
   const resp = state.resp!;
   endTransaction(resp);
   resp.listing = null;
-  closeProtocol(state, reason, out);
+  closeProtocol(state, reason, out, isAsked);
 }

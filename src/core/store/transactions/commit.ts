@@ -1,4 +1,5 @@
 /** Moves a draft into the tables. That cannot fail. Every changed key gets the same revision. */
+
 import { WORK } from '../../budget.ts';
 import { TYPE } from '../../commands/collection.ts';
 import type { ResultLane } from '../../results.ts';
@@ -16,16 +17,14 @@ import {
 } from '../changes.ts';
 import { select } from '../databases.ts';
 import { hasPassed } from '../record.ts';
-import { logicalBytes, type StoreState } from '../state.ts';
+import type { StoreState } from '../state.ts';
 import type { TxContext } from './context.ts';
 import type { Draft, DraftKey } from './draft.ts';
 import { copyValue } from './draft-values.ts';
+import { spareBytes } from './margin.ts';
 
 const NONE = new Uint8Array(0);
 
-/** A request with a margin may exceed the quota by this share of it. */
-const MARGIN_SHARE = 16;
-const MARGIN_BYTES_MAX = 16 * 1024 * 1024;
 const DISK_MARGIN_BYTES = 64 * 1024;
 
 const addsData = ({ addedBytes, scriptBytes }: Draft): boolean => addedBytes > scriptBytes;
@@ -36,10 +35,7 @@ export const needsDiskSpace = ({ addedBytes, scriptBytes, hasMargin }: Draft): b
 
 /** The quota refuses only a transaction that raises the logical bytes of the keys. */
 export function exceedsQuota(state: StoreState, draft: Draft): boolean {
-  const { quotaBytes } = state.settings!;
-  const margin = Math.min(Math.floor(quotaBytes / MARGIN_SHARE), MARGIN_BYTES_MAX);
-  const allowedBytes = quotaBytes + (draft.hasMargin ? margin : 0);
-  return addsData(draft) && logicalBytes(state) + draft.addedBytes > allowedBytes;
+  return addsData(draft) && spareBytes(state, draft, draft.hasMargin) < 0;
 }
 
 /**

@@ -52,6 +52,7 @@ export function tappedPorts(
     access: {
       checkPasswords: (job, address) => access.checkPasswords(job, address),
       report: (event, address) => access.report(event, address),
+      closed: (client) => access.closed(client),
       usersChanged: (names) => access.usersChanged(names),
       arePeersProtected: () => ask(() => Number(access.arePeersProtected())) === 1,
     },

@@ -11,7 +11,7 @@ import { TestAuthority, tlsFileFlags } from '../../../src/runtime/testing/certif
 import { eventually, REPOSITORY, run, step } from '../deploy/processes.ts';
 import { LAUNCHER, type Program } from '../harness/node-process.ts';
 import { run as runToEnd } from '../harness/run.ts';
-import { RELEASES, unpackRelease } from '../integration/released.ts';
+import { releaseOf, unpackRelease } from '../integration/released.ts';
 import { addressesOf, addressOf, hostOf, inLab, type Lab, on, runOn } from '../members/lab.ts';
 
 /** A slow or small test machine has these by itself. */
@@ -207,7 +207,7 @@ class Clinic {
 }
 
 async function halfUpgraded(lab: Lab): Promise<void> {
-  const release = RELEASES.at(-1)!;
+  const release = releaseOf('199d320');
   lab.start(5, peersOf([5, 6]), await unpackRelease(release, lab.folder));
   lab.start(6, peersOf([5, 6]));
   await untilReady([5, 6]);

@@ -22,7 +22,7 @@ import { CheckFailed, Skipped } from '../harness/verdict.ts';
 import { Load } from './load.ts';
 import { leaseReads, setReadLeases } from './read-leases.ts';
 import { Recorder } from './recorder.ts';
-import { RELEASES } from './released.ts';
+import { RELEASES, releaseOf } from './released.ts';
 import { type Scenario, type Stage, seconds } from './scenario.ts';
 import { alone } from './scenarios/alone.ts';
 import { crash } from './scenarios/crash.ts';
@@ -35,11 +35,14 @@ import { originalCommands } from './scenarios/original-commands.ts';
 import { partition } from './scenarios/partition.ts';
 import { pause } from './scenarios/pause.ts';
 import { refusals } from './scenarios/refusals.ts';
+import { releasedBackup, releasedGroups } from './scenarios/released-groups.ts';
+import { rolling } from './scenarios/rolling.ts';
 import { stop } from './scenarios/stop.ts';
 import { releasedData, upgrade } from './scenarios/upgrade.ts';
 import { wipe } from './scenarios/wipe.ts';
 import { wrongCluster } from './scenarios/wrong-cluster.ts';
 
+const LATEST = RELEASES.at(-1)!;
 const SCENARIOS: readonly Scenario[] = [
   stop,
   kill,
@@ -56,8 +59,12 @@ const SCENARIOS: readonly Scenario[] = [
   majority,
   partition,
   ...RELEASES.map(releasedData),
-  ...RELEASES.map(upgrade),
-  grow(RELEASES.at(-1)!),
+  releasedGroups(LATEST),
+  releasedBackup(LATEST),
+  ...RELEASES.slice(0, -1).map(upgrade),
+  rolling(LATEST, 1),
+  rolling(LATEST, 4),
+  grow(releaseOf('199d320')),
 ];
 const NAMES = [...new Set(SCENARIOS.map(({ name }) => name))];
 const LEASED_BY_DEFAULT: readonly Scenario[] = [pause, crash, partition];
@@ -153,7 +160,7 @@ class Run {
     try {
       const stage = await this.#stage(scenario);
       const isLeased = await this.#setLeases(scenario, stage.cluster);
-      stage.load.work();
+      if (scenario.startsEmpty !== true) stage.load.work();
       figures = await scenario.run(stage);
       await stage.load.restAndVerify();
       const { size } = stage.load.ledger.acknowledged;
@@ -179,7 +186,7 @@ class Run {
     return isOn;
   }
 
-  async #stage({ cluster: name, prepare }: Scenario): Promise<Stage> {
+  async #stage({ cluster: name, prepare, flags = [] }: Scenario): Promise<Stage> {
     const known = this.#stages.get(name);
     if (known !== undefined) return known;
     const folder = join(this.#options.folder, name);
@@ -187,7 +194,8 @@ class Run {
     if (prepare !== undefined) await this.close();
     mkdirSync(folder, { recursive: true });
     const programs = await prepare?.(folder);
-    const cluster = await Cluster.boot({ name, folder }, name === 'proxied', programs);
+    const argsOf = (own: readonly string[]) => ['serve', ...own, '--wal-dir', folder, ...flags];
+    const cluster = await Cluster.boot({ name, folder, argsOf }, name === 'proxied', programs);
     const load = new Load(cluster, this.#recorder, new Streams(this.#options.seed));
     const stage = { cluster, load, lockMs: this.#options.lockMs };
     this.#stages.set(name, stage);

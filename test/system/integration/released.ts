@@ -17,7 +17,14 @@ export interface Release {
 export const RELEASES: readonly Release[] = [
   { commit: 'ed10ee5', featureLevel: 2, hasRedisProtocol: false },
   { commit: '199d320', featureLevel: 3, hasRedisProtocol: true },
+  { commit: '9fba6f63', featureLevel: 4, hasRedisProtocol: true },
 ];
+
+export const releaseOf = (commit: string): Release => RELEASES.find((it) => it.commit === commit)!;
+
+/** A file that the release wrote, such as `groups.tar.xz`. */
+export const releasedFile = ({ commit }: Release, name: string): string =>
+  fileURLToPath(new URL(`testdata/${commit}-${name}`, import.meta.url));
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 /** The keys and values in the data of every release, in base64. */
@@ -38,8 +45,12 @@ export async function unpackRelease({ commit }: Release, folder: string): Promis
   return [process.execPath, join(sources, 'src', 'main.ts')];
 }
 
-export async function unpackReleasedData({ commit }: Release, folder: string): Promise<void> {
-  const data = fileURLToPath(new URL(`testdata/${commit}-data.tar.xz`, import.meta.url));
+export async function unpackReleasedData(
+  release: Release,
+  folder: string,
+  name = 'data',
+): Promise<void> {
+  const data = releasedFile(release, `${name}.tar.xz`);
   await succeed('tar', ['-xJf', data, '--no-same-owner', '--strip-components=1', '-C', folder]);
 }
 

@@ -18,6 +18,10 @@ export interface Scenario {
   readonly cluster: 'direct' | 'proxied' | `released-data-${string}` | `mixed-${string}`;
   /** Fills the cluster's folder before it boots. Returns each node's program, or throws `Skipped`. */
   readonly prepare?: (folder: string) => Promise<readonly Program[]>;
+  /** More flags of `kv serve` for that cluster. */
+  readonly flags?: readonly string[];
+  /** The load does not start by itself. */
+  readonly startsEmpty?: boolean;
   /** Returns its measurements, or throws `CheckFailed`. The load is already running. */
   readonly run: (stage: Stage) => Promise<readonly string[]>;
 }

@@ -62,17 +62,20 @@ export async function readAll(
   return found;
 }
 
-/** Waits until all nodes have applied the same index. Equal indices must have equal hashes. */
+/** Waits until each group's replicas have applied the same index. Equal indices must have equal hashes. */
 export async function untilAgreed(cluster: Cluster): Promise<void> {
-  const hashes = new Map<number, string>();
+  const hashes = new Map<string, string>();
   await until('all nodes have applied the same index', AGREE_WITHIN_MS, async () => {
-    const groups = (await cluster.healthOf(cluster.ids)).map((health) => health?.groups[0]);
-    for (const group of groups) {
-      if (group === undefined) return false;
-      const known = hashes.get(group.appliedIndex) ?? group.stateHash;
-      demand(known === group.stateHash, `state hashes differ at index ${group.appliedIndex}`);
-      hashes.set(group.appliedIndex, known);
+    const healths = await cluster.healthOf(cluster.ids);
+    if (healths.some((health) => health?.groups[0] === undefined)) return false;
+    const replicas = healths.flatMap((health) => health!.groups);
+    const places = new Set<string>();
+    for (const { group, appliedIndex, stateHash } of replicas) {
+      const place = `index ${appliedIndex} of group ${group}`;
+      demand((hashes.get(place) ?? stateHash) === stateHash, `state hashes differ at ${place}`);
+      hashes.set(place, stateHash);
+      places.add(place);
     }
-    return new Set(groups.map((group) => group?.appliedIndex)).size === 1;
+    return places.size === new Set(replicas.map(({ group }) => group)).size;
   });
 }

@@ -9,7 +9,7 @@ import type { TlsMode } from '../../../src/runtime/tls/node-tls.ts';
 import { Cluster, until } from '../harness/cluster.ts';
 import { CURRENT, readLog } from '../harness/node-process.ts';
 import { demand } from '../harness/verdict.ts';
-import { RELEASES, unpackRelease } from '../integration/released.ts';
+import { releaseOf, unpackRelease } from '../integration/released.ts';
 
 const WITHIN_MS = 120_000;
 const PACE_MS = 20;
@@ -17,7 +17,7 @@ const SUSPECTS = 'apex_gossip_members{state="suspect"}';
 const LOOK_EVERY_MS = 300;
 
 export async function switchOver(folder: string): Promise<string> {
-  const released = await unpackRelease(RELEASES.at(-1)!, folder);
+  const released = await unpackRelease(releaseOf('199d320'), folder);
   const plan = { name: 'switch', folder, tls: 'off' } as const;
   const cluster = await Cluster.boot(plan, false, [released, released, released]);
   const addresses = cluster.ids.map((id) => cluster.address(id));

@@ -5,11 +5,12 @@ import {
   TRANSCRIPT_COMMANDS,
 } from '../../../../src/cli/client/testing/transcript.ts';
 import { textOf } from '../../../../src/core/protocol/resp/client.ts';
-import { FEATURE_LEVEL_MAX } from '../../../../src/core/settings.ts';
+import { COMMANDS_LEVEL, FEATURE_LEVEL_MAX } from '../../../../src/core/settings.ts';
 import { type Cluster, until } from '../../harness/cluster.ts';
 import { CURRENT } from '../../harness/node-process.ts';
 import { connect } from '../../harness/redis-server.ts';
 import { demand } from '../../harness/verdict.ts';
+import { demandContents } from '../contents.ts';
 import { demandLevel, demandRaiseRefused, raiseLevel } from '../feature-levels.ts';
 import { demandLevel4Written, writeLevel4 } from '../level-4.ts';
 import { runScript } from '../prompt.ts';
@@ -33,11 +34,14 @@ export const releasedData = (release: Release): Scenario => ({
     const { cluster, load } = stage;
     await load.restAndVerify();
     const count = await demandReleasedKeys(cluster);
-    await demandLevel(cluster, NEW_NODE, release.featureLevel);
+    const hasCommands = release.featureLevel >= COMMANDS_LEVEL;
+    if (hasCommands) await demandContents(cluster, release, 'data');
+    else await demandLevel(cluster, NEW_NODE, release.featureLevel);
     await raiseLevel(cluster, release.featureLevel);
-    await writeLevel4(cluster);
+    if (!hasCommands) await writeLevel4(cluster);
     await restartEach(stage, cluster.ids);
-    await demandLevel4Written(cluster);
+    if (hasCommands) await demandContents(cluster, release, 'data');
+    else await demandLevel4Written(cluster);
     await demandReleasedKeys(cluster);
     await demandAllCommands(cluster);
     return [
@@ -138,7 +142,7 @@ async function writeAsRedisClient(cluster: Cluster, { hasRedisProtocol }: Releas
   }
 }
 
-async function depose(cluster: Cluster, leader: number): Promise<void> {
+export async function depose(cluster: Cluster, leader: number): Promise<void> {
   cluster.signal(leader, 'SIGSTOP');
   await cluster.untilLeader(cluster.others(leader));
   cluster.signal(leader, 'SIGCONT');
@@ -150,7 +154,7 @@ async function termOf(cluster: Cluster, id: number): Promise<number | undefined>
 }
 
 /** Restarts the nodes with this version, one at a time and under load. */
-async function restartEach({ cluster, load }: Stage, ids: readonly number[]): Promise<void> {
+export async function restartEach({ cluster, load }: Stage, ids: readonly number[]): Promise<void> {
   load.work();
   for (const id of ids) {
     await cluster.end(id, 'SIGTERM');

@@ -1,0 +1,107 @@
+/** All that a cluster of level 4 or higher holds, as digests that any version can give. */
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import type { Address } from '../../../src/client/address.ts';
+import type { RespConnection } from '../../../src/client/resp-connection.ts';
+import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
+import { DATABASES } from '../../../src/core/types.ts';
+import type { Cluster } from '../harness/cluster.ts';
+import { connect } from '../harness/redis-server.ts';
+import { demand } from '../harness/verdict.ts';
+import { type Release, releasedFile } from './released.ts';
+
+/** By name: the keys of one database and type, or the reply to one command. */
+export type Contents = Record<string, string>;
+
+const READS: Readonly<Record<string, (key: string) => string[]>> = {
+  string: (key) => ['GET', key],
+  list: (key) => ['LRANGE', key, '0', '-1'],
+  hash: (key) => ['HGETALL', key],
+  set: (key) => ['SMEMBERS', key],
+  zset: (key) => ['ZRANGE', key, '0', '-1', 'WITHSCORES'],
+  stream: (key) => ['XINFO', 'STREAM', key, 'FULL', 'COUNT', '0'],
+};
+
+const OTHERS = [
+  'ACL LIST',
+  'INDEX LIST',
+  'CONFIG GET notify-keyspace-events',
+  'SCRIPT EXISTS c0bab3ec43d95a966863227f62eaa57f717e9057',
+];
+const INDEXED = ['before:ordered/', 'after:ordered/'];
+
+const digestOf = (lines: readonly string[]): string =>
+  `${lines.length} ${createHash('sha1').update(JSON.stringify(lines)).digest('hex')}`;
+
+function leavesOf(reply: RespReply): string[] {
+  demand(reply.kind !== '-', `a read failed: ${textOf(reply)}`);
+  return reply.items.length > 0 ? reply.items.flatMap(leavesOf) : [`${textOf(reply)}`];
+}
+
+/** The order of a large hash or set depends on the cluster's seed. */
+function partsOf(type: string, reply: RespReply): string[] {
+  const leaves = leavesOf(reply);
+  if (type === 'set') return leaves.sort();
+  // A restore sets the times at which consumers were seen.
+  if (type === 'stream') return leaves.filter((leaf) => !/^\d{13}$/.test(leaf));
+  if (type !== 'hash') return leaves;
+  return leaves.flatMap((field, at) => (at % 2 === 0 ? [`${field}=${leaves[at + 1]}`] : [])).sort();
+}
+
+async function keysOf(redis: RespConnection, type: string): Promise<string[]> {
+  const keys = new Set<string>();
+  let cursor = '0';
+  do {
+    const page = await redis.call('SCAN', cursor, 'COUNT', '1000', 'TYPE', type);
+    cursor = leavesOf(page)[0]!;
+    for (const key of page.items[1]!.items) keys.add(textOf(key)!);
+  } while (cursor !== '0');
+  return [...keys].sort();
+}
+
+/** It leaves out the keys that contain `skipped`. */
+export async function contentsOf(address: Address, skipped: string): Promise<Contents> {
+  const redis = connect(address);
+  const contents: Contents = {};
+  try {
+    for (const line of OTHERS)
+      contents[line] = digestOf(leavesOf(await redis.call(...line.split(' '))));
+    for (const prefix of INDEXED) {
+      const leaves = leavesOf(await redis.call('RANGE', prefix));
+      contents[`RANGE ${prefix}`] = digestOf(leaves.filter((leaf) => leaf.startsWith(prefix)));
+    }
+    for (let database = 0; database < DATABASES; database++) {
+      await redis.call('SELECT', `${database}`);
+      for (const [type, read] of Object.entries(READS)) {
+        const keys = (await keysOf(redis, type)).filter((key) => !key.includes(skipped));
+        if (keys.length === 0) continue;
+        const values = await redis.pipeline(keys.map(read));
+        const expiries = await redis.pipeline(keys.map((key) => ['PEXPIRETIME', key]));
+        const lines = keys.map((key, at) =>
+          JSON.stringify([key, textOf(expiries[at]!), partsOf(type, values[at]!)]),
+        );
+        contents[`${type} in database ${database}`] = digestOf(lines);
+      }
+    }
+  } finally {
+    redis.close();
+  }
+  return contents;
+}
+
+/** Every node has what the release itself found in its data `name`, beside the keys of the load. */
+export async function demandContents(
+  cluster: Cluster,
+  release: Release,
+  name: string,
+): Promise<void> {
+  const wanted: Contents = JSON.parse(readFileSync(releasedFile(release, 'contents.json'), 'utf8'))[
+    name
+  ];
+  for (const id of cluster.ids) {
+    const found = await contentsOf(cluster.address(id), cluster.name);
+    for (const part of Object.keys({ ...wanted, ...found })) {
+      demand(found[part] === wanted[part], `at node ${id}, ${part} differs from the release's`);
+    }
+  }
+}

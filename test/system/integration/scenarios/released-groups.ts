@@ -1,0 +1,46 @@
+/** What releases write since feature level 4: the directories of several groups, and backups. */
+import { addressText } from '../../../../src/client/address.ts';
+import { CURRENT, LAUNCHER } from '../../harness/node-process.ts';
+import { run } from '../../harness/run.ts';
+import { demand } from '../../harness/verdict.ts';
+import { demandContents } from '../contents.ts';
+import { raiseLevel } from '../feature-levels.ts';
+import { type Release, releasedFile, unpackReleasedData } from '../released.ts';
+import type { Scenario } from '../scenario.ts';
+import { restartEach } from './upgrade.ts';
+
+export const releasedGroups = (release: Release): Scenario => ({
+  name: 'released-data',
+  about: `four groups of ${release.commit} open whole, also after the level is raised`,
+  cluster: `released-data-groups-${release.commit}`,
+  async prepare(folder) {
+    await unpackReleasedData(release, folder, 'groups');
+    return [CURRENT, CURRENT, CURRENT];
+  },
+  async run(stage) {
+    const { cluster, load } = stage;
+    await load.restAndVerify();
+    await demandContents(cluster, release, 'groups');
+    await raiseLevel(cluster, release.featureLevel);
+    await restartEach(stage, [1]);
+    await demandContents(cluster, release, 'groups');
+    return [];
+  },
+});
+
+export const releasedBackup = (release: Release): Scenario => ({
+  name: 'released-data',
+  about: `a backup of ${release.commit} restores whole into a new cluster`,
+  cluster: `released-data-backup-${release.commit}`,
+  startsEmpty: true,
+  prepare: async () => [CURRENT, CURRENT, CURRENT],
+  async run({ cluster, load }) {
+    const nodes = cluster.ids.map((id) => addressText(cluster.address(id))).join(',');
+    const file = releasedFile(release, 'full.apexkv');
+    const { status, out, complaints } = await run(LAUNCHER, ['restore', file, '--nodes', nodes]);
+    demand(status === 0, `kv restore failed: ${complaints}`);
+    load.work();
+    await demandContents(cluster, release, 'data');
+    return [out.trim()];
+  },
+});

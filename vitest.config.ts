@@ -17,7 +17,7 @@ const MACHINES = [
 const TOOLS = [
   'bench/{memory,path,latency/latency}.test.ts',
   'sim/cli/{canaries,kills,main,twice}.test.ts',
-  'test/{bootstrap,dev-run,engines,pure-types,release,scenarios,deploy/bench-graph}.test.ts',
+  'test/{bootstrap,dev-run,engines,pure-types,release,scenarios,static-launcher,deploy/bench-graph}.test.ts',
 ];
 
 /** For the processes that tests start. bin/kv uses the same folder. */

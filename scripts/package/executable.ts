@@ -3,9 +3,12 @@
  *
  * Node serves these files from a virtual file system and loads the native helper from memory. So
  * the executable unpacks nothing, and the code in it runs as it does in an installed package.
+ * A launcher adds the shared libraries, for systems that lack them.
  */
 import { globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { addLauncher } from './launcher.ts';
+import type { Libraries } from './libraries.ts';
 import { productionFolders } from './parts.ts';
 import { run, temporaryFolder } from './run.ts';
 
@@ -14,11 +17,13 @@ export interface ExecutableTarget {
   readonly platform: string;
   /** A Node for that platform, of this process's version. */
   readonly node: string;
+  /** Null: it needs those of the system. */
+  readonly libraries: Libraries | null;
   readonly output: string;
 }
 
 /** Call `buildContents` first. */
-export function buildExecutable({ platform, node, output }: ExecutableTarget): void {
+export function buildExecutable({ platform, node, libraries, output }: ExecutableTarget): void {
   using work = temporaryFolder();
   const main = join(work.path, 'kv.mjs');
   writeFileSync(main, "import './lib/kv.js';\n");
@@ -35,6 +40,7 @@ export function buildExecutable({ platform, node, output }: ExecutableTarget): v
   };
   writeFileSync(join(work.path, 'config.json'), JSON.stringify(config));
   run(process.execPath, ['--build-sea', join(work.path, 'config.json')]);
+  if (libraries !== null) addLauncher(output, platform, libraries);
 }
 
 function nodeFlags(): string[] {

@@ -1,6 +1,7 @@
 /** The third-party parts of a release, as a CycloneDX list and as one file of licence texts. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Libraries, Origin } from './libraries.ts';
 
 export interface Part {
   readonly name: string;
@@ -18,6 +19,18 @@ const LUA_NOTICE = `Copyright (C) 1994-2012 Lua.org, PUC-Rio. See https://www.lu
 It is compiled into wasmoon-lua5.1, whose MIT terms below apply to it too. So are parts of musl
 (Copyright Rich Felker and others) and of Emscripten (Copyright its authors), both under MIT.`;
 
+const CARRIED_NOTICE = `The single executable carries unchanged copies of these shared libraries, and links to them at
+run time. To use other versions, install them on the system and set APEX_LIBRARIES=system.
+Nothing in APEX-KV's licence limits changing them, or reverse engineering to debug such changes.
+
+A release has their complete source beside the executables, in apex-kv-vX.Y.Z-library-sources.tar.
+Any other build has the libraries of the system that built it, and their source is that system's
+source package of the name and version above. If you pass the executable on, pass on this file and
+that source too.`;
+
+/** Debian has the texts here. */
+const COMMON_LICENCES = '/usr/share/common-licenses';
+
 /** The folders of the packages that a node needs at run time. */
 export function productionFolders(): string[] {
   const packages: Record<string, { dev?: boolean }> = readJson('package-lock.json').packages;
@@ -25,10 +38,17 @@ export function productionFolders(): string[] {
 }
 
 /** `nodeFolder` is Node's unpacked npm package. Its LICENSE covers the libraries inside Node too. */
-export function partsOf(nodeFolder: string, compilerVersion: string): Part[] {
-  const node = npmPart(nodeFolder);
+export function partsOf(
+  nodeFolder: string | null,
+  compilerVersion: string,
+  libraries: Libraries | null,
+): Part[] {
+  const { node: version } = process.versions;
+  const link = `See https://github.com/nodejs/node/blob/v${version}/LICENSE`;
+  const text = nodeFolder === null ? link : npmPart(nodeFolder).text;
   return [
-    { ...node, name: 'node', purl: `pkg:generic/node@${node.version}` },
+    { name: 'node', version, licence: 'MIT', purl: `pkg:generic/node@${version}`, text },
+    ...(libraries === null ? [] : carriedParts(libraries)),
     {
       name: 'libstdc++',
       version: compilerVersion,
@@ -45,6 +65,41 @@ export function partsOf(nodeFolder: string, compilerVersion: string): Part[] {
     },
     ...[...productionFolders(), ...DASHBOARD_FOLDERS].map(npmPart),
   ];
+}
+
+/** The package that this process's Node came from. Null: npm has not kept it. */
+export function hostNodeFolder(): string | null {
+  const folders = globSync(`node_modules/{,node/node_modules/}node-linux-${process.arch}`);
+  const isRunning = (folder: string) => npmPart(folder).version === process.versions.node;
+  return folders.find(isRunning) ?? null;
+}
+
+export function carriedParts({ glibc, gcc }: Libraries): Part[] {
+  return [
+    carriedPart(glibc, {
+      files: 'The GNU C Library: its dynamic loader, libc, libm, libdl and libpthread.',
+      licence: 'LGPL-2.1-or-later',
+      text: 'LGPL-2.1',
+    }),
+    carriedPart(gcc, {
+      files: "GCC's run-time libraries: libstdc++, libgcc_s and libatomic.",
+      licence: 'GPL-3.0-or-later WITH GCC-exception-3.1',
+      text: 'GPL-3',
+    }),
+  ];
+}
+
+function carriedPart(
+  { name, version, copyright }: Origin,
+  { files, licence, text }: { files: string; licence: string; text: string },
+): Part {
+  const paths = [copyright, join(COMMON_LICENCES, text)];
+  const texts = paths.flatMap((it) =>
+    it !== null && existsSync(it) ? readFileSync(it, 'utf8') : [],
+  );
+  const notice = `${files}\nCopyright Free Software Foundation, Inc. and others. See https://www.gnu.org/licenses/`;
+  const purl = `pkg:generic/${name}@${encodeURIComponent(version)}`;
+  return { name, version, licence, purl, text: [notice, CARRIED_NOTICE, ...texts].join('\n\n') };
 }
 
 function npmPart(folder: string): Part {

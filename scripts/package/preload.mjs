@@ -1,6 +1,8 @@
 // Runs first in every thread of the single executable, and fills two gaps in Node's virtual file
-// system (docs/adr/0019-packages.md).
+// system (docs/adr/0019-packages.md), and one in an empty root.
 import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import os from 'node:os';
 import { dirname, join } from 'node:path';
 import { getAssetKeys, getRawAsset } from 'node:sea';
 import { isMainThread } from 'node:worker_threads';
@@ -25,3 +27,11 @@ fs.writev = new Proxy(fs.writev, {
     fs.write(fd, bytes, 0, bytes.length, at, (error, written) => callback(error, written, buffers));
   },
 });
+
+// Without HOME and /etc/passwd this throws, also inside AWS's SDK. Container engines use the root.
+try {
+  os.homedir();
+} catch {
+  os.homedir = () => '/';
+  syncBuiltinESMExports();
+}

@@ -12,8 +12,9 @@ import { archive, presentClients, setVersion } from './clients.ts';
 import { buildContents } from './contents.ts';
 import { buildExecutable } from './executable.ts';
 import { PLATFORMS, toolsFor } from './helpers.ts';
+import { DebianArchive, hostLibraries } from './libraries.ts';
 import { releaseNotes } from './notes.ts';
-import { billOfMaterials, licenceTexts, partsOf } from './parts.ts';
+import { billOfMaterials, hostNodeFolder, licenceTexts, partsOf } from './parts.ts';
 import { download, isInstalled, pack, run, say, temporaryFolder } from './run.ts';
 
 const USAGE = `usage: scripts/release.sh vX.Y.Z   every file of a release, in dist/
@@ -26,14 +27,20 @@ async function buildHost(): Promise<void> {
   requireTools(toolsFor(platformName()));
   await buildContents([platformName()], false);
   fs.mkdirSync(DIST, { recursive: true });
-  buildExecutable({ platform: platformName(), node: process.execPath, output: join(DIST, 'kv') });
+  const libraries = hostLibraries();
+  if (libraries === null) say('not static: that needs x86-64 or arm64, and glibc 2.34 or newer');
+  const output = join(DIST, 'kv');
+  buildExecutable({ platform: platformName(), node: process.execPath, libraries, output });
+  const parts = partsOf(hostNodeFolder(), compilerVersion(), libraries);
+  fs.writeFileSync(`${output}-licenses.txt`, licenceTexts(parts));
   console.log('dist/kv');
 }
 
 async function buildRelease(version: string): Promise<void> {
   const platforms = PLATFORMS.map(({ name }) => name);
   const clients = presentClients();
-  requireTools(['git', 'tar', ...platforms.flatMap(toolsFor), ...clients.map(({ tool }) => tool)]);
+  const tools = ['git', 'tar', 'apt-get', 'dpkg-deb'];
+  requireTools([...tools, ...platforms.flatMap(toolsFor), ...clients.map(({ tool }) => tool)]);
   const notes = releaseNotes(fs.readFileSync('CHANGELOG.md', 'utf8'), version);
   if (notes === null)
     throw new Error(`CHANGELOG.md has nothing under [${version}] or [Unreleased]`);
@@ -67,6 +74,8 @@ function requireTools(tools: readonly string[]): void {
   if (missing.length > 0) throw new Error(`install ${missing.join(', ')} (docs/releasing.md)`);
 }
 
+const compilerVersion = (): string => run('c++', ['-dumpfullversion', '-dumpversion']).trim();
+
 function enterCopy(folder: string): void {
   const tracked = run('git', ['ls-files', '-z']).split('\0').filter(fs.existsSync);
   for (const file of tracked) fs.cpSync(file, join(folder, file), { verbatimSymlinks: true });
@@ -78,11 +87,14 @@ async function buildBinaries(version: string, work: string, output: string): Pro
   const name = `apex-kv-v${version}`;
   const specs = PLATFORMS.map(({ node }) => `${node}@${process.versions.node}`);
   const nodes = await Promise.all(specs.map((spec) => download(spec, work)));
+  const debian = new DebianArchive(join(work, 'debian'));
+  const libraries = debian.libraries();
   for (const [at, { name: platform, label }] of PLATFORMS.entries()) {
     const node = join(nodes[at]!, 'bin/node');
-    buildExecutable({ platform, node, output: join(output, `${name}-${label}`) });
+    const file = join(output, `${name}-${label}`);
+    buildExecutable({ platform, node, libraries: libraries[at]!, output: file });
   }
-  const parts = partsOf(nodes[0]!, run('c++', ['-dumpfullversion', '-dumpversion']).trim());
+  const parts = partsOf(nodes[0]!, compilerVersion(), libraries[0]!);
   fs.writeFileSync(join(output, `${name}-licenses.txt`), licenceTexts(parts));
   fs.writeFileSync(join(output, `${name}.cdx.json`), billOfMaterials(version, parts));
 
@@ -95,6 +107,18 @@ async function buildBinaries(version: string, work: string, output: string): Pro
   }
   fs.cpSync('lib/kv.1', join(folder, 'kv.1'));
   archive(work, name, join(output, `${name}.tar.gz`));
+
+  const sources = `${name}-library-sources`;
+  debian.saveSources(libraries[0]!, join(work, sources));
+  run('tar', [
+    '--owner=0',
+    '--group=0',
+    '-cf',
+    join(output, `${sources}.tar`),
+    '-C',
+    work,
+    sources,
+  ]);
 }
 
 /** Adds the checksums and copies everything to dist/. */

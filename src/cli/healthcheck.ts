@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { EXIT, errorRow, type Failure, failure } from '../base/errors.ts';
 import { type Access, ANONYMOUS } from '../client/access.ts';
-import { type Address, addressText } from '../client/address.ts';
+import { type Address, addressText, parseAddresses } from '../client/address.ts';
 import { type AccessFlags, accessOf, hasAccessFlag, withAccess } from './access-flags.ts';
 import { addresses, duration, timeoutOption } from './arguments.ts';
 import { denialIn, httpGet, readinessIn } from './http-client.ts';
@@ -27,7 +27,11 @@ interface HealthFlags extends AccessFlags {
 export function register(program: Command): void {
   withAccess(program.command('healthcheck'))
     .description('exit with 0 if the node is ready, with 9 if not')
-    .argument('<address>', "the node's client address, HOST:PORT", addresses)
+    .argument(
+      '[address]',
+      "the node's client address, HOST:PORT (default: 127.0.0.1:$APEX_PORT)",
+      addresses,
+    )
     .option('--http', 'the address is the HTTP address (default: client port + 2000)')
     .option('--wait <duration>', 'keep asking for this long, until the node is ready', duration)
     .addOption(timeoutOption(TIMEOUT_MS))
@@ -35,13 +39,23 @@ export function register(program: Command): void {
       'after',
       '\nThe variables count only if one of the flags of TLS and login is given.',
     )
-    .action(async (nodes: readonly Address[], flags: HealthFlags, command: Command) => {
-      const endpoints = flags.http ? nodes : nodes.map((node) => httpAddressOrExit(node, command));
+    .action(async (given: readonly Address[] | undefined, flags: HealthFlags, command: Command) => {
+      const nodes = given ?? ownNode(command);
+      const endpoints =
+        flags.http && given ? nodes : nodes.map((node) => httpAddressOrExit(node, command));
       const access = hasAccessFlag(flags) ? await accessOf(flags) : ANONYMOUS;
       const failures = await problemsOf(endpoints, flags, access);
       for (const { code, detail } of failures) process.stderr.write(`${code} ${detail}\n`);
       process.exitCode = failures.length === 0 ? EXIT.OK : errorRow(failures[0]!.code).exit;
     });
+}
+
+/** For an image without a shell, which cannot put a variable into a command. */
+function ownNode(command: Command): readonly Address[] {
+  const { APEX_PORT } = process.env;
+  const parsed = APEX_PORT ? parseAddresses(`127.0.0.1:${APEX_PORT}`) : 'unset';
+  if (typeof parsed !== 'string') return parsed;
+  return command.error("error: missing required argument 'address', and APEX_PORT is no port");
 }
 
 /** Empty once all nodes are ready in the same round. Otherwise the problems of the last round. */

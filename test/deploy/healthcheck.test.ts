@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
-import { kv } from './node.ts';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { kv, startNode } from './node.ts';
 
 /** Checks a node that is not ready for its first `refusals` answers. */
 async function check(refusals: number, ...flags: string[]) {
@@ -29,4 +29,13 @@ test('healthcheck --wait gives the last reason once when time is up', async () =
   const { status, stderr } = await check(Number.POSITIVE_INFINITY, '--wait', '500ms');
   expect(stderr).toMatch(/^CLUSTER_UNHEALTHY \S+ leader: NO_LEADER\n$/);
   expect(status).toBe(9);
+});
+
+test('healthcheck without an address asks the node at APEX_PORT', async () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv('APEX_PORT', undefined);
+  expect((await kv('healthcheck').ended).status).toBe(2);
+  const { cluster } = await startNode();
+  vi.stubEnv('APEX_PORT', `${cluster.address(1).port}`);
+  expect((await kv('healthcheck', '--wait', '100s').ended).status).toBe(0);
 });

@@ -1,7 +1,7 @@
 /** A file that can be read twice, as text whose lines end in LF. */
-import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { type FileHandle, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { makeTemporaryFolder } from '../temporary-folder.ts';
 import { FileFault } from './records.ts';
 
 const CHUNK_BYTES = 256 * 1024;
@@ -98,7 +98,7 @@ function encodingOf(start: string): string | null {
 
 /** A pipe can be read only once. The copy has no name, so nothing is left of it. */
 async function copyOf(pipe: AsyncIterable<Uint8Array>): Promise<FileHandle> {
-  const folder = await mkdtemp(join(tmpdir(), 'apex-kv-import-'));
+  const folder = makeTemporaryFolder('apex-kv-import-');
   const handle = await open(join(folder, 'input'), 'w+', 0o600);
   await rm(folder, { recursive: true });
   try {

@@ -2,8 +2,7 @@
  * Tests the write-ahead log on the local disk, in a temporary folder. Recovery must return all
  * durable entries, truncate a torn tail and report damage in the middle.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { groupId, logIndex, millis, type StoreId, term, ticket } from '../../base/units.ts';
 import type { DiskCompletion } from '../../core/disk.ts';
@@ -19,6 +18,7 @@ import {
 } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
 import { PlainDisk } from '../../runtime/disk/plain-disk.ts';
+import { makeTemporaryFolder } from '../temporary-folder.ts';
 import { type Check, same } from './check.ts';
 
 const STORE = '00112233445566778899aabbccddeeff' as StoreId;
@@ -145,7 +145,7 @@ function tamper(directory: string, change: (bytes: Uint8Array, blocks: number) =
 }
 
 async function inTemporaryFolder(use: (directory: string) => Promise<void>): Promise<void> {
-  const directory = mkdtempSync(join(tmpdir(), 'apex-kv-test-'));
+  const directory = makeTemporaryFolder('apex-kv-test-');
   try {
     await use(directory);
   } finally {

@@ -6,7 +6,15 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Image } from './dockerfile.ts';
 import { Network } from './network.ts';
-import { type Defer, initOf, run, type Started, signalInit, start } from './processes.ts';
+import {
+  type Defer,
+  initOf,
+  run,
+  type Started,
+  SYSTEM_PATH,
+  signalInit,
+  start,
+} from './processes.ts';
 
 export interface Spec {
   /** The names under which the others reach it. */
@@ -25,7 +33,8 @@ export interface Container extends Started {
 }
 
 export class Engine {
-  readonly image: Image;
+  /** What the next containers run. */
+  image: Image;
   readonly #folder: string;
   readonly #defer: Defer;
   readonly #network = new Network();
@@ -55,10 +64,12 @@ export class Engine {
 
   #start({ environment, args, mounts, program }: Spec, address: string, hosts: string): Container {
     const { root, user, entrypoint, command, borrowed } = this.image;
-    const [uid, gid] = user.split(':');
-    const asUser = ['chroot', root, 'setpriv', `--reuid=${uid}`, `--regid=${gid}`];
-    asUser.push('--clear-groups', '--bounding-set=-all', '--no-new-privs');
-    const env = { ...this.image.environment, ...environment };
+    const env = { PATH: SYSTEM_PATH };
+    const settings = Object.entries({ ...this.image.environment, ...environment });
+    // These are this machine's programs, because an image may have none. The last needs no PATH.
+    const asUser = ['setpriv', '--bounding-set=-all,+sys_chroot,+setuid,+setgid', '--no-new-privs'];
+    asUser.push('env', ...settings.map(([name, value]) => `${name}=${value}`));
+    asUser.push('/usr/sbin/chroot', `--userspec=${user}`, '--groups=', root);
     const volume = mkdtempSync(join(this.#folder, 'volume-'));
     const folders = Object.entries({ ...borrowed, ...mounts });
     for (const [path] of folders) mkdirSync(join(root, path), { recursive: true });

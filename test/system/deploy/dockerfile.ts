@@ -1,6 +1,6 @@
 /** Builds the Dockerfile without a container engine: each stage is a folder, each RUN a chroot. */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPOSITORY, run, SYSTEM_PATH, step } from './processes.ts';
 
@@ -54,6 +54,21 @@ export async function borrowImage(executable: string, folder: string): Promise<I
   return image;
 }
 
+/** The target `scratch`, from a `kv` that is already built. It needs no base. */
+export async function scratchImage(executable: string, folder: string): Promise<Image> {
+  const build = emptyImage(join(folder, 'built'));
+  cpSync(executable, join(build.root, 'src/dist/kv'));
+  writeFileSync(join(build.root, 'src/dist/kv-licenses.txt'), '');
+  mkdirSync(join(build.root, 'empty'));
+  const image = await unpack('scratch', '', join(folder, 'from-scratch'));
+  const all = instructions();
+  for (const [, word, rest] of all.slice(all.findIndex(([it]) => / AS scratch$/.test(it)) + 1)) {
+    if (word === 'FROM') break;
+    await apply(image, word!, rest!, new Map([['build', build]]));
+  }
+  return image;
+}
+
 /** `base` is an unpacked Debian. Returns the last stage. */
 export async function buildImage(base: string, folder: string): Promise<Image> {
   const stages = new Map<string, Image>();
@@ -70,6 +85,13 @@ export async function buildImage(base: string, folder: string): Promise<Image> {
 }
 
 async function unpack(from: string, base: string, root: string): Promise<Image> {
+  if (from === 'scratch') {
+    // An engine supplies these.
+    const script = `mkdir "$0"; cd "$0"; mkdir dev etc proc; touch etc/hosts
+      cp -a /dev/null /dev/urandom dev`;
+    await run(['sh', '-ec', script, root]);
+    return emptyImage(root);
+  }
   const node = `node:${process.versions.node.split('.')[0]}-trixie-slim`;
   assert.ok(from === node || from === 'debian:trixie-slim', `no substitute for the image ${from}`);
   await run(['cp', '-a', base, root]);
@@ -135,9 +157,13 @@ async function apply(image: Image, word: string, rest: string, stages: Map<strin
 }
 
 async function copy({ root, workdir }: Image, rest: string, stages: Map<string, Image>) {
-  const [, stage, source, target] = /^--from=(\S+) (\S+) (\S+)$/.exec(rest) ?? [];
-  if (stage !== undefined)
-    return cpSync(join(stages.get(stage)!.root, source!), join(root, target!));
+  const [, stage, owner = '0:0', source, target] =
+    /^--from=(\S+) (?:--chown=(\S+) )?(\S+) (\S+)$/.exec(rest) ?? [];
+  if (stage !== undefined) {
+    cpSync(join(stages.get(stage)!.root, source!), join(root, target!), { recursive: true });
+    await run(['chown', '-R', owner, join(root, target!)]);
+    return;
+  }
   assert.equal(rest, '. .');
   // The files of a fresh clone, without .git.
   for (const path of (await run(['git', 'ls-files', '-z'])).split('\0')) {

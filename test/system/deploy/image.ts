@@ -13,7 +13,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parse } from 'yaml';
 import { type Container, Engine, type Spec } from './containers.ts';
-import { borrowImage, buildImage, type Image } from './dockerfile.ts';
+import { borrowImage, buildImage, type Image, scratchImage } from './dockerfile.ts';
 import { closedPodSpecs, guideLines, makeSecretFiles, PROBED_PATHS, podSpecs } from './pods.ts';
 import { eventually, initOf, REPOSITORY, run, runTest, signalInit, step } from './processes.ts';
 
@@ -35,13 +35,14 @@ async function startHealthy(engine: Engine, specs: Spec[], prefix?: string): Pro
   return containers;
 }
 
-async function awaitHealthy({ image }: Engine, containers: readonly Container[]): Promise<void> {
+async function awaitHealthy(engine: Engine, containers: readonly Container[]): Promise<void> {
   for (const container of containers) {
     await eventually(async () => assert.match(container.output(), /"node.starting"/));
-    await eventually(() => container.exec(image.healthcheck));
+    await eventually(() => container.exec(engine.image.healthcheck));
     assert.match(container.output(), /"net":"native".*"disk":"native"/);
-    const status = await container.exec(['cat', '/proc/1/cmdline', '/proc/1/status']);
-    assert.match(status, /^(\S*\/)?kv\0.*Uid:\t10001\t/s);
+    const init = `/proc/${initOf(container.child)}`;
+    const status = await run(['cat', `${init}/cmdline`, `${init}/status`]);
+    assert.match(status, /^(\S*\/)?kv\0.*Uid:\t10001\t.*CapEff:\t0+\n/s);
   }
 }
 
@@ -68,6 +69,14 @@ async function checkCluster(engine: Engine, specs: Spec[], prefix?: string): Pro
   const others = nodes.filter((node) => node !== leader);
   await awaitHealthy(engine, others);
   for (const node of others) assert.equal(await signalInit(node, 'SIGTERM'), 0);
+}
+
+/** The compose services find each other by name. */
+async function checkScratch(engine: Engine, folder: string): Promise<void> {
+  const usual = engine.image;
+  engine.image = await scratchImage(usual.executable, folder);
+  await checkCluster(engine, composeSpecs());
+  engine.image = usual;
 }
 
 async function checkDashboard(engine: Engine): Promise<void> {
@@ -128,6 +137,7 @@ const PARTS = new Map<string, (engine: Engine, folder: string) => Promise<void>>
   ['single', checkSingleNode],
   ['compose', (engine) => checkCluster(engine, composeSpecs())],
   ['compose-dashboard', checkDashboard],
+  ['scratch', checkScratch],
   ['pods', (engine) => checkCluster(engine, podSpecs())],
   ['pods-ipv6', (engine) => checkCluster(engine, podSpecs(), 'fd00::')],
   ['pods-closed', checkClosedPods],

@@ -25,7 +25,7 @@ export interface Installation {
 
 const COMMAND_MS_MAX = 600_000;
 
-async function kv({ command, cwd, env }: Installation, ...args: string[]): Promise<string> {
+export async function kv({ command, cwd, env }: Installation, ...args: string[]): Promise<string> {
   const [program, ...first] = command;
   return (await start(program, [...first, ...args], { cwd, env, timeout: COMMAND_MS_MAX })).trim();
 }

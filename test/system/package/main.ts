@@ -3,7 +3,8 @@
  *
  *   check.ts tarball [FILE]   the npm tarball; packs it if FILE is not given
  *   check.ts git              this repository's HEAD, by a git URL; also by install.md's own line
- *   check.ts run COMMAND…     an executable, perhaps behind chroot
+ *   check.ts static FILE      an executable in an empty root, and on this system; needs root
+ *   check.ts run COMMAND…     an executable, perhaps behind another program
  *   check.ts serve COMMAND…   the same without the simulator, which is too slow under qemu
  *
  * With --short, `kv sim` and `kv --test` run only on the oldest Node, and the latter with one seed.
@@ -24,6 +25,7 @@ import {
   type Installation,
   simulateInClone,
 } from './exercise.ts';
+import { checkStatic } from './static.ts';
 
 /** What the launcher and git need. */
 const SYSTEM_TOOLS = ['sh', 'dirname', 'readlink', 'git', 'basename', 'sed', 'uname'];
@@ -131,6 +133,8 @@ if (mode === 'tarball') {
   const spec = `git+${pathToFileURL('.')}#${run('git', ['rev-parse', 'HEAD']).trim()}`;
   await checkGlobalInstall(spec);
   await checkInstalls(Promise.resolve(spec), false);
+} else if (mode === 'static' && first !== undefined) {
+  await checkStatic(resolve(first), work.path);
 } else if ((mode === 'run' || mode === 'serve') && first !== undefined) {
   const absolute = (word: string): string => (fs.existsSync(word) ? resolve(word) : word);
   const command = [absolute(first), ...rest.map(absolute)] as const;
@@ -144,6 +148,7 @@ if (mode === 'tarball') {
   }
   say(`ok    ${command.join(' ')}`);
 } else {
-  say('usage: check.ts tarball [FILE] [--short] | git [--short] | run COMMAND… | serve COMMAND…');
+  say('usage: check.ts tarball [FILE] [--short] | git [--short] | static FILE');
+  say('       check.ts run COMMAND… | serve COMMAND…');
   process.exitCode = 2;
 }

@@ -85,6 +85,8 @@ describe('asking', () => {
 
 const UP: NodeStatus = {
   address: '127.0.0.1:9001',
+  node: 1,
+  isGiven: true,
   state: 'ready',
   role: 'leader',
   term: 2,
@@ -97,6 +99,8 @@ const UP: NodeStatus = {
 };
 const DOWN: NodeStatus = {
   address: '127.0.0.1:9002',
+  node: null,
+  isGiven: true,
   state: 'unreachable',
   role: null,
   term: null,

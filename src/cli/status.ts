@@ -1,8 +1,8 @@
 /**
- * `kv status`: prints one line per node. Exits with 9 unless all are ready and every group is served.
+ * `kv status`: prints one line per member. Exits with 9 unless the given nodes are ready and every
+ * group is served, and with 7 if one of them refuses the caller.
  *
- * All data comes from each node's /readyz?verbose, /metrics and /api/v1/config. If a node refuses
- * the caller, it exits with 7.
+ * Their data comes from their /readyz?verbose, /health, /metrics and /api/v1/config.
  */
 import type { Command } from 'commander';
 import { EXIT, type Failure } from '../base/errors.ts';
@@ -12,8 +12,16 @@ import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import { type AccessFlags, accessOf } from './access-flags.ts';
 import { type OutputForm, outputOption, timeoutOption } from './arguments.ts';
 import { escapeControls, printableJson } from './client/quoting.ts';
-import { denialIn, HTTP_HINT, httpGet, readinessOf, readMetric } from './http-client.ts';
+import {
+  denialIn,
+  HTTP_HINT,
+  type HttpResponse,
+  httpGet,
+  readinessOf,
+  readMetric,
+} from './http-client.ts';
 import { nodesOf, withNodes } from './http-nodes.ts';
+import { type GivenNode, otherMembers } from './other-members.ts';
 import { type Column, exitOnClosedStdout, printFailure, tableText } from './output.ts';
 
 const TIMEOUT_MS = 2000;
@@ -29,6 +37,10 @@ interface StatusFlags extends AccessFlags {
 /** A field is null if the node did not report it. */
 export interface NodeStatus {
   readonly address: string;
+  /** Its id. */
+  readonly node: number | null;
+  /** False: another node has reported on it. */
+  readonly isGiven: boolean;
   readonly state: 'ready' | 'not ready' | 'unreachable';
   readonly role: string | null;
   readonly term: number | null;
@@ -45,7 +57,7 @@ export interface NodeStatus {
 
 export function register(program: Command): void {
   withNodes(program.command('status'))
-    .description("show each node's readiness, role and progress")
+    .description("show each member's readiness, role and progress")
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('table on a terminal, else raw'))
     .action(async (_, flags: StatusFlags, command: Command) => {
@@ -59,7 +71,8 @@ export function register(program: Command): void {
       const nodes = found.map(({ status }) => status);
       const denial = found.find((each) => each.denial !== null)?.denial ?? null;
       const form = output ?? (process.stdout.isTTY ? 'table' : 'raw');
-      process.stdout.write(statusText(nodes, form, process.stdout));
+      const others = await otherMembers(found, timeout, access);
+      process.stdout.write(statusText([...nodes, ...others], form, process.stdout));
       if (denial === null && nodes.every(({ state }) => state === 'unreachable'))
         process.stderr.write(`${HTTP_HINT}\n`);
       const note = levelNote(nodes);
@@ -77,9 +90,10 @@ async function statusOf(
   address: Address,
   timeoutMs: number,
   access: Access,
-): Promise<{ status: NodeStatus; denial: Failure | null }> {
-  const [readiness, metrics, config] = await Promise.all([
+): Promise<GivenNode & { denial: Failure | null }> {
+  const [readiness, health, metrics, config] = await Promise.all([
     readinessOf(address, timeoutMs, access),
+    httpGet(address, '/health', timeoutMs, access),
     httpGet(address, '/metrics', timeoutMs, access),
     httpGet(address, '/api/v1/config', timeoutMs, access),
   ]);
@@ -88,6 +102,8 @@ async function statusOf(
   const groups = readMetric(text, 'apex_groups') > 1 ? reading(text, 'apex_groups_held') : null;
   const status: NodeStatus = {
     address: addressText(address),
+    node: numberIn(health, 'node'),
+    isGiven: true,
     state: isReached ? (readiness.isReady ? 'ready' : 'not ready') : 'unreachable',
     role: ROLES.find((role) => readMetric(text, 'apex_raft_role', `role="${role}"`) === 1) ?? null,
     term: reading(text, 'apex_raft_term'),
@@ -95,17 +111,23 @@ async function statusOf(
     appliedIndex: reading(text, 'apex_raft_applied_index'),
     keys: reading(text, 'apex_store_keys'),
     bytes: reading(text, 'apex_store_bytes'),
-    featureLevel: typeof config === 'string' ? null : levelIn(config.body),
+    featureLevel: numberIn(config, 'featureLevel'),
     ...(groups === null ? {} : { groups, leads: reading(text, 'apex_groups_led') ?? 0 }),
     notes: isReached ? readiness.notes : [readiness],
   };
   const denial = denialIn(metrics);
-  return { status, denial: denial && { ...denial, detail: `${status.address}: ${denial.detail}` } };
+  return {
+    http: address,
+    status,
+    denial: denial && { ...denial, detail: `${status.address}: ${denial.detail}` },
+  };
 }
 
-function levelIn(settings: string): number | null {
-  const level = /"featureLevel": ?(\d+)/.exec(settings)?.[1];
-  return level === undefined ? null : Number(level);
+/** The first field of that name in a page of JSON. */
+function numberIn(page: HttpResponse | string, name: string): number | null {
+  if (typeof page === 'string') return null;
+  const digits = new RegExp(`"${name}": ?(\\d+)`).exec(page.body)?.[1];
+  return digits === undefined ? null : Number(digits);
 }
 
 /** Advice for a cluster that stays below the level of this version. */

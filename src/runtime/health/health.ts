@@ -265,14 +265,22 @@ function quorum(node: NodeState, now: number): Check {
   const boundMs = QUIET_TIMEOUTS_MAX * node.config.electionTimeoutMs;
   const group = catalogOf(node);
   if (group === null) return { name, isGood: false, detail: 'no group yet' };
+  if (group.raft.leader === NOBODY) {
+    return { name, isGood: false, detail: leaderlessText(node, group, now) };
+  }
   const ms = quietMs(group, now);
-  const detail = Number.isFinite(ms) ? `heard ${Math.floor(ms)} ms ago` : 'never heard';
-  return { name, isGood: ms <= boundMs, detail };
+  return { name, isGood: ms <= boundMs, detail: `heard ${Math.floor(ms)} ms ago` };
+}
+
+/** Raft knows when it last heard another leader. The node also knows when it led itself. */
+function leaderlessText({ leaderContactAt }: NodeState, { raft }: Group, now: number): string {
+  const at = Math.max(leaderContactAt ?? 0, raft.lastLeaderContact);
+  if (at === 0) return 'no leader since this node started';
+  return `no leader for ${Math.floor(Math.max(0, now - at))} ms`;
 }
 
 /** The time since a leader heard from a quorum, or a follower from its leader. */
 function quietMs({ raft }: Group, now: number): number {
-  if (raft.leader === NOBODY) return Number.POSITIVE_INFINITY;
   const { leading } = raft;
   if (leading === null) return Math.max(0, now - raft.lastLeaderContact);
   const { voters } = currentConfiguration(raft);

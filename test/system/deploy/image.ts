@@ -96,7 +96,7 @@ async function checkClosedPods(engine: Engine, parent: string): Promise<void> {
   const { address, exec } = nodes[0]!;
   const passwords: string[] = [];
   for (const line of guideLines(/^kubectl exec apex-kv-1 -- /)) {
-    const said = await exec(line.split(/ -- | \| /)[1]!.split(' '));
+    const said = await exec(line.split(/ -- | \|/)[1]!.split(' '));
     passwords.push(/^\S+$/m.exec(said)![0]);
   }
   const [app, prometheus] = passwords;

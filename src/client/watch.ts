@@ -25,11 +25,15 @@ export type WatchStep = Exclude<WatchNews, { kind: 'end' }>;
 /** Whether another attempt with the same cursor may succeed. */
 export const isResumable = ({ code }: WatchEnd): boolean => RESUMED.includes(code);
 
-/** Returns why the watch has ended. The node holds further changes back until `take` resolves. */
+/**
+ * Returns why the watch has ended. The node holds further changes back until `take` resolves.
+ * `other` gets what is not of the watch, such as the replies to commands that the caller writes.
+ */
 export async function watchOn(
   connection: RespConnection,
   options: WatchOptions & { readonly database: number },
   take: (steps: readonly WatchStep[]) => void | Promise<void>,
+  other: (reply: RespReply) => void = () => {},
 ): Promise<WatchEnd> {
   const select = options.database === 0 ? [] : [['SELECT', `${options.database}`]];
   connection.write(encodeCommands([['HELLO', '3'], ...select, watchWords('w', options)]));
@@ -37,6 +41,7 @@ export async function watchOn(
   for (;;) {
     const replies = await connection.readSome(SILENCE_MS_MAX);
     if (replies.length === 0) return { code: 'UNAVAILABLE', detail: connection.lostBecause! };
+    for (const reply of replies) if (watchIdOf(reply) === null) other(reply);
     const refused = replies.find(({ kind }) => kind === '-');
     if (refused !== undefined) return refusalIn(refused);
     const news = replies.flatMap((reply) => (watchIdOf(reply) === null ? [] : reader.read(reply)));

@@ -1,7 +1,16 @@
-/** Who may read a backup from the nodes. */
-import { expect, test } from 'vitest';
-import type { Access } from '../../client/access.ts';
-import { HOST } from '../../runtime/testing/ports.ts';
+/** Who may read a backup from the nodes, and at which of them. */
+import { describe, expect, test } from 'vitest';
+import { type Access, ANONYMOUS } from '../../client/access.ts';
+import {
+  gossipPortOf,
+  httpPortOf,
+  type Listeners,
+  openListeners,
+} from '../../runtime/net/listeners.ts';
+import { bootOn, closeCluster, good, until } from '../../runtime/testing/cluster.ts';
+import { freePort, HOST } from '../../runtime/testing/ports.ts';
+import { stageOfTest } from '../../runtime/testing/stage.ts';
+import { isFailure, MEMBERS_PATH, MemberApi } from '../member/cluster.ts';
 import { closedStageOfAll } from '../testing/closed-stage.ts';
 import { Source } from './source.ts';
 
@@ -46,4 +55,34 @@ test("a log that is not the archive's is refused", async () => {
   await expect(diverged).rejects.toEqual(code('BACKUP_DIVERGED'));
   source.cluster = 'f'.repeat(32);
   await expect(source.position(0)).rejects.toEqual(code('WRONG_CLUSTER'));
+});
+
+describe('with one group', () => {
+  const three = stageOfTest();
+
+  test('it goes on at the other members when the given node is removed', async () => {
+    const taken = new Set<number>();
+    const listeners: Listeners[] = [];
+    while (listeners.length < 3) {
+      const port = await freePort(taken);
+      const others = { gossipPort: gossipPortOf(port), httpPort: httpPortOf(port) };
+      listeners.push(good(await openListeners(HOST, { port, peerPort: null, ...others })));
+    }
+    three.members = await bootOn(three.directory, listeners);
+    await three.settle();
+    const nodes = listeners.map(({ ports }) => ({ host: HOST, port: ports.httpPort }));
+    const openAtFirst = () => Source.open(nodes.slice(0, 1), ANONYMOUS);
+    const early = await openAtFirst();
+    const api = new MemberApi(nodes.slice(1), ANONYMOUS);
+    await until(async () => !isFailure(await api.post(MEMBERS_PATH, { remove: [1] })));
+    await until(() => three.members[0]!.daemon.node.state.roster.standing === 'removed');
+    const late = await openAtFirst();
+    await closeCluster(three.members.splice(0, 1));
+    for (const source of [early, late]) {
+      const stop = new AbortController();
+      const read = async () => source.log(await source.position(0), stop.signal);
+      await until(() => read().then(Boolean, () => false));
+      stop.abort();
+    }
+  });
 });

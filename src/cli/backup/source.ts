@@ -1,6 +1,8 @@
 /**
- * Reads a running cluster over HTTP, at whichever node can answer. With several groups it finds the
- * other members.
+ * Reads a running cluster over HTTP, at whichever node can answer.
+ *
+ * It learns the members from the nodes. With one group any node will do, so the others are only a
+ * reserve for the given ones: they may be out of reach, or refuse callers from this machine.
  */
 import http from 'node:http';
 import https from 'node:https';
@@ -17,6 +19,7 @@ import type { Mark } from './manifest.ts';
 
 const SILENCE_MS_MAX = 10_000;
 const ASK_AGAIN_MS = 100;
+const DESCRIBE_WITHIN_MS = 1000;
 
 /** If all nodes refuse, the first of these is reported. Any other code comes before them. */
 const LEAST_TELLING: readonly ErrorCode[] = ['BACKUP_GAP', 'WRONG_VERSION', 'UNAVAILABLE'];
@@ -31,13 +34,23 @@ interface Call {
   readonly signal: AbortSignal | undefined;
 }
 
+interface Refusal {
+  readonly code: string;
+  readonly detail: string;
+  readonly members?: unknown;
+}
+
 export class Source {
   cluster = '';
   groups = 0;
   readonly #addresses: readonly Address[];
   readonly #access: Access;
+  /** What the given addresses stood for at the last lookup. */
+  #given: readonly string[] = [];
   /** The members that nodes have named. They outlast a removal of all the given nodes. */
   #named: readonly Address[] = [];
+  /** Those that a node without service has named. It may be of another cluster, or out of date. */
+  #hinted: readonly Address[] = [];
   /** The node that gave the last position. */
   #last = '';
 
@@ -48,8 +61,12 @@ export class Source {
 
   static async open(addresses: readonly Address[], access: Access): Promise<Source> {
     const source = new Source(addresses, access);
-    const nodes = await allEndpointsOf(addresses);
-    const { cluster, leads } = await firstOf(nodes, (node) => source.#describe(node));
+    const ask = async () => firstOf(await source.#nodes(), (node) => source.#describe(node));
+    const { cluster, leads } = await ask().catch((error) => {
+      // A removed node has named the members.
+      if (source.#hinted.length === 0) throw error;
+      return ask();
+    });
     source.cluster = cluster;
     source.groups = leads.length;
     return source;
@@ -63,6 +80,8 @@ export class Source {
     return await firstOf(nodes, async (node) => {
       const position = await jsonOf<LogPosition>(await this.#request(node, call));
       this.#last = addressText(node);
+      // The stream of a log may outlast every member that was known when it began.
+      if (group === 0) await this.#describeSoon(node);
       return { group, ...position };
     });
   }
@@ -96,36 +115,57 @@ export class Source {
   async #describe(node: Address, signal?: AbortSignal): Promise<BackupSource> {
     const call = { path: BACKUP_PATH, method: 'GET', signal } as const;
     const source = await jsonOf<BackupSource>(await this.#request(node, call));
-    const named = httpAddressesIn(source);
-    const isOurs = this.cluster === '' || source.cluster === this.cluster;
-    if (isOurs && named.length > 0) this.#named = [node, ...named];
+    const named = httpAddressesIn({ addresses: source.members ?? source.addresses });
+    if (this.cluster !== '' && source.cluster !== this.cluster) return source;
+    [this.#named, this.#hinted] = [[node, ...named], []];
     return source;
+  }
+
+  /** Null: the node is silent, or does not serve. */
+  #describeSoon(node: Address): Promise<BackupSource | null> {
+    return this.#describe(node, AbortSignal.timeout(DESCRIBE_WITHIN_MS)).catch(() => null);
+  }
+
+  #isReserve(node: Address): boolean {
+    return this.groups <= 1 && !this.#given.includes(addressText(node));
   }
 
   /** The given ones first. */
   async #nodes(): Promise<Address[]> {
     const given = await allEndpointsOf(this.#addresses);
-    const names = given.map((node) => addressText(node));
-    return [...given, ...this.#named.filter((node) => !names.includes(addressText(node)))];
+    this.#given = given.map((node) => addressText(node));
+    const all = [...given, ...this.#named, ...this.#hinted];
+    const names = all.map((node) => addressText(node));
+    return all.filter((_, at) => names.indexOf(names[at]!) === at);
   }
 
   /**
-   * Clients wait for the leader, and for only one of two followers. Silent nodes come next, and last
-   * those without the group.
+   * Clients wait for the leader, and for only one of two followers. The reserve comes next, then
+   * silent nodes, and last those without the group.
    */
   async #followersFirst(group: number): Promise<Address[]> {
     const nodes = await this.#nodes();
-    const rankOf = (node: Address): Promise<number> =>
-      this.#describe(node, AbortSignal.timeout(1000)).then(
-        ({ leads, holds }) => (holds[group] ? Number(leads[group]) : 3),
-        () => 2,
-      );
+    const rankOf = async (node: Address): Promise<number> => {
+      const source = await this.#describeSoon(node);
+      if (source === null) return 4;
+      return source.holds[group]
+        ? Number(source.leads[group]) + (this.#isReserve(node) ? 2 : 0)
+        : 5;
+    };
     const ranks = await Promise.all(nodes.map(rankOf));
-    return [0, 1, 2, 3].flatMap((rank) => nodes.filter((_, at) => ranks[at] === rank));
+    return [0, 1, 2, 3, 4, 5].flatMap((rank) => nodes.filter((_, at) => ranks[at] === rank));
   }
 
-  /** Returns a response of status 200 or 202. */
-  async #request(node: Address, { path, method, signal }: Call): Promise<http.IncomingMessage> {
+  /** Returns a response of status 200 or 202. A refusal by the reserve must not end the command. */
+  async #request(node: Address, call: Call): Promise<http.IncomingMessage> {
+    return await this.#send(node, call).catch((error) => {
+      const isAboutLog = ['BACKUP_GAP', 'BACKUP_DIVERGED', 'UNAVAILABLE'].includes(error.code);
+      if (!(error instanceof BackupError) || isAboutLog || !this.#isReserve(node)) throw error;
+      throw new BackupError('UNAVAILABLE', error.message);
+    });
+  }
+
+  async #send(node: Address, { path, method, signal }: Call): Promise<http.IncomingMessage> {
     const { tls, login } = this.#access;
     // A node refuses an unknown Host without a login. The user chose this address.
     const headers = {
@@ -157,7 +197,9 @@ export class Source {
       response.resume();
       throw new BackupError('WRONG_VERSION', 'it is no node, or runs a version without backups');
     }
-    const { code, detail } = await jsonOf<{ code: string; detail: string }>(response);
+    const { code, detail, members } = await jsonOf<Refusal>(response);
+    const hinted = httpAddressesIn({ addresses: members });
+    if (hinted.length > 0) this.#hinted = hinted;
     throw new BackupError(
       isErrorCode(code) && !PASSING.includes(code) ? code : 'UNAVAILABLE',
       detail,

@@ -10,12 +10,12 @@ import { jsonLine, textLines } from './lines.ts';
 const stage = stageOfAll(3);
 const PATIENCE_MS = 60_000;
 
-function follow(after: string | null) {
+function follow(after: string | null, given = 3) {
   const nodes = stage.members.map(({ listeners }) => ({ host: HOST, port: listeners.ports.port }));
   const stop = new AbortController();
   const lines: string[] = [];
   const follower = new Follower(
-    { nodes, access: ANONYMOUS, timeoutMs: PATIENCE_MS },
+    { nodes: nodes.slice(0, given), access: ANONYMOUS, timeoutMs: PATIENCE_MS },
     { name: 'app/', isPrefix: true, database: 0, after, hasValues: true },
     {
       signal: stop.signal,
@@ -30,8 +30,8 @@ test('a cursor of another cluster ends it', async () => {
   expect(await follow('00000000:1').ended).toMatchObject({ code: 'BAD_CURSOR' });
 });
 
-test('it goes on at another node, without a gap or a repetition', async () => {
-  const { nodes, stop, lines, follower, ended } = follow(null);
+test('it goes on at a member that it was not given, without a gap or a repetition', async () => {
+  const { nodes, stop, lines, follower, ended } = follow(null, 1);
   const client = openClient(nodes.slice(1), PATIENCE_MS);
   // An election may hide the outcome of a write. The condition makes a retry safe.
   const create = (key: string) =>

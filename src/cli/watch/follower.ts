@@ -1,15 +1,23 @@
-/** Keeps a watch running: when its node fails, it goes on at the next one from its cursor. */
+/**
+ * Keeps a watch running: when its node fails, it goes on at the next one from its cursor.
+ *
+ * It learns the members from the nodes, so it outlives the given ones.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Access, AccessError } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
-import { allEndpointsOf, type Endpoint } from '../../client/endpoints.ts';
-import { ConnectionLost } from '../../client/resp-connection.ts';
+import { allEndpointsOf } from '../../client/endpoints.ts';
+import { ConnectionLost, type RespConnection } from '../../client/resp-connection.ts';
 import { openResp } from '../../client/resp-login.ts';
 import { isResumable, type WatchEnd, type WatchStep, watchOn } from '../../client/watch.ts';
+import { encodeCommands, type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import type { Change, WatchOptions } from '../../core/protocol/resp/watch-pushes.ts';
+import { readAddress } from '../../core/roster/record.ts';
 
 const CONNECT_MS_MAX = 3000;
 const PAUSE_MS = 200;
+const LIST_EVERY_MS = 1000;
+const LIST = ['MEMBER', 'LIST'];
 
 export interface Cluster {
   readonly nodes: readonly Address[];
@@ -35,6 +43,8 @@ export class Follower {
   /** When a node last served the watch, and whether the current one has. */
   #servedAt = performance.now();
   #hasStarted = false;
+  #members: readonly Address[] = [];
+  #listedAt = 0;
   readonly #cluster: Cluster;
   readonly #options: Options;
   readonly #audience: Audience;
@@ -51,12 +61,14 @@ export class Follower {
     const { signal, note } = this.#audience;
     const faults = new Map<string, WatchEnd>();
     for (let hasWarned = false; !signal.aborted; ) {
-      const endpoints = await allEndpointsOf(this.#cluster.nodes);
-      for (const endpoint of endpoints) {
+      const given: readonly Address[] = await allEndpointsOf(this.#cluster.nodes);
+      for (const endpoint of this.#candidates(given)) {
         const name = addressText(endpoint);
         const end = await this.#watchAt(endpoint);
         if (signal.aborted) return null;
-        if (!isResumable(end) && !isOwnFault(end)) return end;
+        // Behind NAT, a member's address may lead to a stranger.
+        const isTrusted = given.includes(endpoint) || this.#hasStarted;
+        if (isTrusted && !isResumable(end) && !isOwnFault(end)) return end;
         if (this.#hasStarted) {
           note(`${name}: ${end.detail}`);
           faults.clear();
@@ -64,6 +76,7 @@ export class Follower {
         }
         faults.set(name, end);
       }
+      const endpoints = [...this.#candidates(given)];
       if (endpoints.some((endpoint) => !faults.has(addressText(endpoint)))) continue;
       const ends = [...faults.values()];
       const verdict = ends.find(({ code }) => code === 'COMPACTED') ?? ends.find(isOwnFault);
@@ -79,7 +92,30 @@ export class Follower {
     return null;
   }
 
-  async #watchAt(endpoint: Endpoint): Promise<WatchEnd> {
+  /** The members come last, because the given nodes may just have named them. */
+  *#candidates(given: readonly Address[]): Generator<Address> {
+    yield* given;
+    const names = given.map((node) => addressText(node));
+    yield* this.#members.filter((member) => !names.includes(addressText(member)));
+  }
+
+  #learn({ items }: RespReply): void {
+    const addresses = items.flatMap(
+      ({ items: [, it] }) => (it && readAddress(`${textOf(it)}`)) ?? [],
+    );
+    if (addresses.length > 0) this.#members = addresses;
+  }
+
+  /** Returns whether the node has MEMBER LIST. The watch reports a lost connection. */
+  async #list(connection: RespConnection): Promise<boolean> {
+    const reply = await connection.call(...LIST).catch(() => null);
+    if (reply?.kind !== '*') return false;
+    this.#learn(reply);
+    this.#listedAt = performance.now();
+    return true;
+  }
+
+  async #watchAt(endpoint: Address): Promise<WatchEnd> {
     const { access, timeoutMs } = this.#cluster;
     const { signal } = this.#audience;
     this.#hasStarted = false;
@@ -95,14 +131,22 @@ export class Follower {
     signal.addEventListener('abort', close);
     if (signal.aborted) close();
     const options = { ...this.#options, after: this.cursor };
-    const end = await watchOn(connection, options, (steps) => this.#take(steps, endpoint));
+    const canList = await this.#list(connection);
+    const take = (steps: readonly WatchStep[]): Promise<void> => {
+      if (canList && performance.now() - this.#listedAt >= LIST_EVERY_MS) {
+        this.#listedAt = performance.now();
+        connection.write(encodeCommands([LIST]));
+      }
+      return this.#take(steps, endpoint);
+    };
+    const end = await watchOn(connection, options, take, (reply) => this.#learn(reply));
     if (this.#hasStarted) this.#servedAt = performance.now();
     signal.removeEventListener('abort', close);
     close();
     return end;
   }
 
-  async #take(steps: readonly WatchStep[], endpoint: Endpoint): Promise<void> {
+  async #take(steps: readonly WatchStep[], endpoint: Address): Promise<void> {
     const { signal, note, print } = this.#audience;
     if (signal.aborted) return;
     if (!this.#hasStarted) note(`watching at ${addressText(endpoint)} after ${steps[0]!.cursor}`);

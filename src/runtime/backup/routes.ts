@@ -19,7 +19,7 @@ import { stampOf } from '../../node/replication/log-clock.ts';
 import { leaderOf, servingReplica } from '../../node/route.ts';
 import type { NodeState } from '../../node/state.ts';
 import { mayBackUp } from '../api/access.ts';
-import { type Answer, json, refusal, STREAM_HEADERS } from '../api/answer.ts';
+import { type Answer, errorBody, json, refusal, STREAM_HEADERS } from '../api/answer.ts';
 import type { Exchange, Route } from '../api/api.ts';
 import { addressOf, type Caller } from '../api/callers.ts';
 import type { Members } from '../api/members.ts';
@@ -87,14 +87,18 @@ export class BackupRoutes {
   #describe(): Answer {
     const { node } = this.#sources;
     const settings = settingsOf(node);
-    if (!this.#isServing || settings === null) return unavailable('this node does not serve');
+    const members = this.#members.peers.map(({ address }) => address);
+    if (!this.#isServing || settings === null) {
+      return json(503, { ...errorBody('UNAVAILABLE', 'this node does not serve'), members });
+    }
     const replicas = Array.from({ length: settings.groupCount }, (_, id) => this.#replicaOf(id));
     return json(200, {
       cluster: settings.clusterId,
       node: node.config.id,
       leads: replicas.map((group) => group !== null && isLeading(group)),
       holds: replicas.map((group) => group !== null),
-      addresses: replicas.length === 1 ? [] : this.#members.peers.map(({ address }) => address),
+      members,
+      addresses: replicas.length === 1 ? [] : members,
     } satisfies BackupSource);
   }
 

@@ -11,7 +11,9 @@ export interface BackupSource {
   /** By group: whether this node leads it, and whether it can send its snapshot and log. */
   readonly leads: readonly boolean[];
   readonly holds: readonly boolean[];
-  /** With several groups: the client addresses of the other members. */
+  /** The client addresses of the other members. A node that does not serve names them too. */
+  readonly members: readonly string[];
+  /** For released tools: the same with several groups, and empty with one. */
   readonly addresses: readonly string[];
 }
 

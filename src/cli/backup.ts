@@ -10,8 +10,8 @@ import {
   outputOption,
   timeoutOption,
 } from './arguments.ts';
-import { findArchives } from './backup/archive.ts';
 import { BackupError, runAction } from './backup/failure.ts';
+import { findArchives } from './backup/finding.ts';
 import {
   chooseArchive,
   clusterOption,

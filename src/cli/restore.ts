@@ -7,8 +7,9 @@ import { type Address, addressText } from '../client/address.ts';
 import { endpointsOf, routesOf } from '../client/endpoints.ts';
 import { type AccessFlags, accessOf, nodesOption, withAccess } from './access-flags.ts';
 import { addresses, databaseNumber, integerWithin, timeoutOption } from './arguments.ts';
-import { type Archive, findArchives, isCold } from './backup/archive.ts';
+import { type Archive, isCold } from './backup/archive.ts';
 import { BackupError, expecting, runAction } from './backup/failure.ts';
+import { findArchives } from './backup/finding.ts';
 import {
   chooseArchive,
   clusterOption,

@@ -1,27 +1,19 @@
 /**
- * Stores an archive's log files in order, keeps its head current, and prunes it.
+ * Stores an archive's log files in order, and keeps its head current.
  *
- * The head is written after the files that it names, and before those that it drops are removed.
- * So a crash never leaves a head that promises a missing file.
+ * 1. The head is written after the files that it names. So a crash never leaves a head that promises
+ *    a missing file.
+ * 2. It is written once in an interval: when all groups have a new position, or one is late.
+ * 3. It is read before each write, and what a second archiver has put there is kept.
  */
 import { buffer } from 'node:stream/consumers';
-import { type Archive, type Full, inOrder, isCold, type LogFile } from './archive.ts';
-import { BackupFile, FileWriter } from './file.ts';
-import type { Written } from './full.ts';
+import { type Archive, type Full, readFulls, readHead } from './archive.ts';
+import { FileWriter } from './file.ts';
 import type { Piece } from './group-tail.ts';
-import {
-  type GroupHead,
-  type HeadManifest,
-  headName,
-  isBaseName,
-  logName,
-  type Mark,
-  timeInName,
-} from './manifest.ts';
+import { logBytes } from './log-file.ts';
+import { type GroupHead, type HeadManifest, headName, isBaseName, logName } from './manifest.ts';
+import type { Start } from './start.ts';
 import { stateIn } from './timeline.ts';
-
-/** Removals must not delay the next log file for long. */
-const REMOVALS_AT_A_TIME = 64;
 
 interface Queued extends Omit<Piece, 'file'> {
   readonly file: { readonly name: string; readonly packed: Promise<Buffer> } | null;
@@ -31,27 +23,30 @@ export class ArchiveWriter {
   readonly archive: Archive;
   /** Bytes of the log files that are not stored yet. */
   bufferedBytes = 0;
-  /** By group: when the position in the stored head was asked for. */
-  readonly storedAt: (number | null)[];
+  /** When the oldest position in the stored head was asked for. Null: a group has none yet. */
+  storedAt: number | null = null;
   readonly #cluster: string;
+  readonly #intervalMs: number;
   readonly #queue: Queued[] = [];
   readonly #groups: GroupHead[];
   readonly #askedAt: (number | null)[];
-  #logs: Pick<LogFile, 'name' | 'group' | 'index'>[];
+  /** Snapshots that the next head adds (true) or drops. */
+  readonly #bases = new Map<string, boolean>();
   #isChanged = true;
-  #unwanted: string[] = [];
+  /** When `hasWork` first saw the change. */
+  #changedAt: number | null = null;
 
-  constructor(archive: Archive, cluster: string, groups: readonly GroupHead[]) {
+  constructor({ archive, groups }: Start, cluster: string, intervalMs: number) {
     this.archive = archive;
     this.#cluster = cluster;
+    this.#intervalMs = intervalMs;
     this.#groups = [...groups];
-    this.#logs = archive.logs.splice(0);
-    this.storedAt = groups.map(() => null);
     this.#askedAt = groups.map(() => null);
   }
 
-  get hasWork(): boolean {
-    return this.#queue.length > 0 || this.#isChanged || this.#unwanted.length > 0;
+  /** `now` is by the clock of `askedAt`. */
+  hasWork(now: number): boolean {
+    return this.#isHeadDue(now) || this.#queue.length > 0;
   }
 
   /** The newest backup that the current log continues, or null. */
@@ -78,98 +73,105 @@ export class ArchiveWriter {
     this.#queue.push({ ...piece, file: file && { name, packed: this.#pack(file) } });
   }
 
-  async addBase(name: string, { bytes }: Written): Promise<void> {
-    this.archive.fulls.push(await BackupFile.open(this.archive.place, { name, bytes }, 'full'));
+  async addBase(name: string): Promise<void> {
+    this.#bases.set(name, true);
     this.#isChanged = true;
+    await readFulls(this.archive, 'base');
   }
 
-  /** Stores what is queued now. After a failure, call it again. */
-  async store(): Promise<void> {
-    const { place } = this.archive;
+  dropBases(names: readonly string[]): void {
+    for (const name of names) this.#bases.set(name, false);
+    this.#isChanged ||= names.length > 0;
+  }
+
+  /** The next head promises the log only after `first`. */
+  dropLog(group: number, first: number): void {
+    const own = this.#groups[group]!;
+    if (first > own.first) this.#change({ ...own, first });
+  }
+
+  /** Stores what is queued now, and the head if it is due. After a failure, call it again. */
+  async store(now: number): Promise<void> {
     if (this.archive.head === null) await this.#storeHead();
     for (let left = this.#queue.length; left > 0 && this.#queue.length > 0; left--) {
       const { mark, file, gap, askedAt } = this.#queue[0]!;
       if (file !== null) {
         const packed = await file.packed;
-        await place.write(file.name, [packed]);
-        this.bufferedBytes -= packed.length;
-        const { group, index } = mark;
-        this.#logs.push({ name: file.name, group, index });
+        await this.archive.place.write(file.name, [packed]);
       }
-      this.#queue.shift();
-      const old = this.#groups[mark.group]!;
-      this.#groups[mark.group] = { ...old, ...mark, gaps: gap ? [...old.gaps, gap] : old.gaps };
-      this.#askedAt[mark.group] = askedAt ?? this.#askedAt[mark.group]!;
-      this.#isChanged = true;
+      this.#change({ ...mark, first: 0, gaps: gap ? [gap] : [] });
       // Otherwise a crash would leave later files behind a hole that no head explains.
       if (gap !== null) await this.#storeHead();
+      this.bufferedBytes -= (await file?.packed)?.length ?? 0;
+      this.#queue.shift();
+      this.#askedAt[mark.group] = askedAt ?? this.#askedAt[mark.group]!;
     }
-    const unwanted = this.#unwanted.slice(0, REMOVALS_AT_A_TIME);
+    if (this.#isHeadDue(now)) await this.#storeHead();
+  }
+
+  /** Stores everything. */
+  async finish(): Promise<void> {
+    while (this.#queue.length > 0) await this.store(0);
     if (this.#isChanged) await this.#storeHead();
-    for await (const _ of inOrder(unwanted, (name) => place.remove(name)));
-    this.#unwanted = this.#unwanted.slice(unwanted.length);
   }
 
-  /** Drops what no restore to the last `keepMs` needs. Returns the number of files. */
-  prune(keepMs: number): number {
-    const { fulls, unreadable } = this.archive;
-    const isOwn = ({ manifest }: Full): boolean => manifest.origin === 'follow';
-    const oldest = fulls.findLast((it) => isOwn(it) && stateIn(it, 0).time <= this.time - keepMs);
-    if (oldest === undefined) return 0;
-    const bases = fulls.slice(0, fulls.indexOf(oldest)).filter(isOwn);
-    const isOld = ({ group, index }: Pick<Mark, 'group' | 'index'>): boolean =>
-      index < stateIn(oldest, group).index;
-    const cold = this.#coldBases.filter(({ time }) => time! < timeInName(oldest.name)!);
-    const names = [...bases, ...cold, ...this.#logs.filter(isOld)].map(({ name }) => name);
-    if (names.length === 0) return 0;
-    for (const base of bases) fulls.splice(fulls.indexOf(base), 1);
-    for (const base of cold) unreadable.splice(unreadable.indexOf(base), 1);
-    this.#logs = this.#logs.filter((log) => !isOld(log));
-    for (const head of this.#groups) {
-      const first = Math.max(head.first, stateIn(oldest, head.group).index);
-      const gaps = head.gaps.filter(({ until }) => until > first);
-      this.#groups[head.group] = { ...head, first, gaps };
-    }
-    this.#unwanted = this.#unwanted.concat(names);
+  #change(head: GroupHead): void {
+    this.#groups[head.group] = joined(this.#groups[head.group]!, head);
     this.#isChanged = true;
-    return names.length;
   }
 
-  /** Our snapshots that were in cold storage at the start. Only their names are known. */
-  get #coldBases() {
-    return this.archive.unreadable.filter((it) => isCold(it) && isBaseName(it.name));
+  get #oldestAskedAt(): number | null {
+    return this.#askedAt.includes(null) ? null : Math.min(...(this.#askedAt as number[]));
+  }
+
+  #isHeadDue(now: number): boolean {
+    if (!this.#isChanged) return false;
+    this.#changedAt ??= now;
+    if (now - this.#changedAt >= this.#intervalMs) return true;
+    const [asked, stored] = [this.#oldestAskedAt, this.storedAt];
+    // All groups are asked at about the same time, and again an interval later.
+    return asked !== null && (stored === null || asked - stored >= this.#intervalMs / 2);
   }
 
   async #pack({ log, entries }: NonNullable<Piece['file']>): Promise<Buffer> {
     const rawBytes = entries.reduce((sum, { length }) => sum + length, 0);
     this.bufferedBytes += rawBytes;
-    const writer = new FileWriter();
-    const cluster = this.#cluster;
-    async function* chunks() {
-      yield writer.header;
-      const section = yield* writer.section(entries);
-      yield writer.end({ kind: 'log', cluster, groups: [{ ...log, ...section }] });
-    }
-    const packed = await buffer(chunks());
+    const packed = await buffer(logBytes(this.#cluster, entries, () => log));
     this.bufferedBytes += packed.length - rawBytes;
     return packed;
   }
 
   async #storeHead(): Promise<void> {
     const { archive } = this;
-    const own = archive.fulls.filter(({ manifest }) => manifest.origin === 'follow');
-    const bases = [...this.#coldBases, ...own].map(({ name }) => name);
-    const groups = [...this.#groups];
-    const head: HeadManifest = { kind: 'head', cluster: this.#cluster, groups, bases };
+    const stored = await readHead(archive);
+    for (const group of stored?.groups ?? []) this.#change(group);
+    const known = [...archive.unreadable, ...archive.fulls].map(({ name }) => name);
+    const bases = new Set(stored?.bases ?? known.filter(isBaseName));
+    const changes = [...this.#bases];
+    for (const [name, isKept] of changes) isKept ? bases.add(name) : bases.delete(name);
+    const [cluster, groups, askedAt] = [this.#cluster, [...this.#groups], this.#oldestAskedAt];
+    const head: HeadManifest = { kind: 'head', cluster, groups, bases: [...bases] };
     const writer = new FileWriter();
     this.#isChanged = false;
     await archive.place
-      .write(headName(this.#cluster), [writer.header, writer.end(head)])
+      .write(headName(cluster), [writer.header, writer.end(head)])
       .catch((error) => {
         this.#isChanged = true;
         throw error;
       });
+    for (const [name, isKept] of changes)
+      if (this.#bases.get(name) === isKept) this.#bases.delete(name);
     archive.head = head;
-    this.storedAt.splice(0, groups.length, ...this.#askedAt);
+    this.storedAt = askedAt;
+    this.#changedAt = null;
   }
+}
+
+/** What two heads of a group say together. Both are true, so the later mark is. */
+function joined(left: GroupHead, right: GroupHead): GroupHead {
+  const later = (right.index - left.index || right.time - left.time) > 0 ? right : left;
+  const first = Math.max(left.first, right.first);
+  const all = [...left.gaps, ...right.gaps].filter(({ until }) => until > first);
+  const gaps = [...new Map(all.map((gap) => [`${gap.after}-${gap.until}`, gap])).values()];
+  return { ...later, first, gaps: gaps.sort((a, b) => a.until - b.until) };
 }

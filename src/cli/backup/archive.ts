@@ -1,5 +1,5 @@
 /** What a place holds of each cluster. It reads names and manifests, and no data. */
-import { BackupError, damaged, expecting } from './failure.ts';
+import { BackupError, expecting } from './failure.ts';
 import { BackupFile } from './file.ts';
 import {
   type FullManifest,
@@ -69,28 +69,36 @@ export const newArchive = (place: Place, id: string): Archive => ({
   head: null,
 });
 
-/** `prefix` leaves out the files whose names start otherwise. */
-export async function readArchives({ place, file }: Location, prefix = ''): Promise<Archive[]> {
+const UNREADABLE = ['BACKUP_DAMAGED', 'BACKUP_COLD'] as const;
+
+/** Null: the file has been removed since it was listed. */
+function unreadableOf({ name, storedAt }: PlaceFile, thrown: unknown): Unreadable | null {
+  const error = expecting(...UNREADABLE, 'BACKUP_NOT_FOUND')(thrown);
+  const time = timeInName(name) ?? (isCold({ error }) && !isHead(name) ? storedAt : null) ?? null;
+  return error.code === 'BACKUP_NOT_FOUND' ? null : { name, error, time };
+}
+
+const openFull = (place: Place, file: PlaceFile): Promise<Full | Unreadable | null> =>
+  BackupFile.open(place, file, 'full').catch((thrown) => unreadableOf(file, thrown));
+
+export async function readArchives({ place, file }: Location): Promise<Archive[]> {
   const archives = new Map<string, Archive>();
   const archiveOf = (id: string): Archive =>
     archives.get(id) ?? archives.set(id, newArchive(place, id)).get(id)!;
-  const noting =
-    ({ name, storedAt }: PlaceFile) =>
-    (thrown: unknown) => {
-      const error = expecting('BACKUP_DAMAGED', 'BACKUP_COLD')(thrown);
-      const time =
-        timeInName(name) ?? (isCold({ error }) && !isHead(name) ? storedAt : null) ?? null;
-      archiveOf(idInName(name)).unreadable.push({ name, error, time });
-      return null;
-    };
+  const note = (found: Unreadable | null): null => {
+    if (found !== null) archiveOf(idInName(found.name)).unreadable.push(found);
+    return null;
+  };
   const list = async () =>
-    (await place.list(file ?? prefix)).filter(({ name }) =>
+    (await place.list(file ?? '')).filter(({ name }) =>
       file === null ? name.endsWith(EXTENSION) : name === file,
     );
   let files = await list();
   const heads = file === null ? files.filter(({ name }) => isHead(name)) : [];
   for (const each of heads) {
-    const head = await BackupFile.readHead(place, each.name).catch(noting(each));
+    const head = await BackupFile.readHead(place, each.name).catch((thrown) =>
+      note(unreadableOf(each, thrown)),
+    );
     if (head !== null) archiveOf(idInName(each.name)).head = head;
   }
   // A head is written after the files that it names, so only a later listing has them all.
@@ -101,9 +109,9 @@ export async function readArchives({ place, file }: Location, prefix = ''): Prom
     if (range !== null) archiveOf(idInName(each.name)).logs.push({ ...each, ...range });
     else if (file !== null || !isHead(each.name)) fulls.push(each);
   }
-  const open = (each: PlaceFile) => BackupFile.open(place, each, 'full').catch(noting(each));
-  for await (const full of inOrder(fulls, open)) {
-    if (full !== null) archiveOf(shortId(full.manifest.cluster)).fulls.push(full);
+  for await (const full of inOrder(fulls, (each) => openFull(place, each))) {
+    if (full === null || 'error' in full) note(full);
+    else archiveOf(shortId(full.manifest.cluster)).fulls.push(full);
   }
   for (const archive of archives.values()) archive.fulls.sort(byAge);
   return [...archives.values()].sort((left, right) => endOf(left) - endOf(right));
@@ -119,26 +127,28 @@ export function endOf({ fulls, head, unreadable }: Archive): number {
   return Math.max(0, ...ends, ...fulls.slice(-1).map(({ manifest }) => timeOfFull(manifest)));
 }
 
-/** Like `readArchives`, but there is at least one. */
-export async function findArchives(location: Location, cluster = ''): Promise<Archive[]> {
-  const all = await readArchives(location);
-  const found = all.filter(({ id }) => id.startsWith(shortId(cluster.toLowerCase())));
-  if (found.length > 0) return found;
-  const path = location.place.pathOf(location.file ?? '');
-  const what = all.length === 0 ? 'backup' : `backup of cluster ${cluster}`;
-  throw new BackupError('BACKUP_NOT_FOUND', `there is no ${what} at ${path}`);
+/** Null: there is none that can be read. */
+export async function readHead({ place, id }: Archive): Promise<HeadManifest | null> {
+  const head = await BackupFile.readHead(place, headName(id)).catch(expecting(...UNREADABLE));
+  return head instanceof BackupError ? null : head;
 }
 
-/** Throws BACKUP_DAMAGED or BACKUP_COLD. The whole file is checked before any entry is returned. */
-export async function readLog({ place, id }: Archive, file: LogFile) {
-  const opened = await BackupFile.open(place, file, 'log');
-  const { cluster, groups } = opened.manifest;
-  const log = groups[0]!;
-  const fields = ['group', 'after', 'index', 'from', 'time', 'offset'] as const;
-  if (shortId(cluster) !== id || fields.some((field) => log[field] !== file[field])) {
-    throw damaged(opened.path, 'does not have the entries that its name says');
+/** Brings the backups with this word in their names up to date. It opens only new files. */
+export async function readFulls(archive: Archive, word: 'base' | 'full'): Promise<void> {
+  const { place, id, fulls, unreadable } = archive;
+  const prefix = `${id}-${word}-`;
+  const names = (): string[] => [...fulls, ...unreadable].map(({ name }) => name);
+  // Only these can be gone. Another call may add newer ones meanwhile.
+  const gone = new Set(names().filter((name) => name.startsWith(prefix)));
+  const files = (await place.list(prefix)).filter(({ name }) => name.endsWith(EXTENSION));
+  const added = files.filter(({ name }) => !gone.delete(name));
+  for await (const full of inOrder(added, (file) => openFull(place, file))) {
+    if (full === null || names().includes(full.name)) continue;
+    if ('error' in full) unreadable.push(full);
+    else if (shortId(full.manifest.cluster) === id) fulls.push(full);
+    fulls.sort(byAge);
   }
-  const chunks: Buffer[] = [];
-  for await (const chunk of opened.read(log)) chunks.push(chunk);
-  return { path: opened.path, log, chunks };
+  for (const list of [fulls, unreadable]) {
+    for (let at = list.length - 1; at >= 0; at--) if (gone.has(list[at]!.name)) list.splice(at, 1);
+  }
 }

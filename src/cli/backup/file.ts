@@ -86,7 +86,23 @@ async function* gathered(pieces: Chunks): AsyncGenerator<Buffer> {
 
 type Kinded<Kind> = Extract<Manifest, { kind: Kind }>;
 
-/** A file whose header, manifest and trailer are intact. Its methods throw BACKUP_DAMAGED. */
+const removed = (path: string): BackupError =>
+  new BackupError('BACKUP_NOT_FOUND', `${path} was removed while it was being read`);
+
+/** The manifest of a merged log may be longer than the usual tail. */
+async function withManifest(place: Place, file: PlaceFile, tail: Buffer): Promise<Buffer> {
+  if (tail.length < TRAILER_BYTES) return tail;
+  const bytes = TRAILER_BYTES + tail.readUInt32LE(tail.length - TRAILER_BYTES);
+  if (bytes <= tail.length || bytes > Math.min(file.bytes, CHUNK_BYTES_MAX)) return tail;
+  const longer = await place.read(file.name, file.bytes - bytes, file.bytes);
+  if (longer === null) throw removed(place.pathOf(file.name));
+  return longer;
+}
+
+/**
+ * A file whose header, manifest and trailer are intact. Its methods throw BACKUP_DAMAGED, and
+ * BACKUP_NOT_FOUND if it has been removed since it was listed.
+ */
 export class BackupFile<Known extends Manifest = Manifest> {
   readonly name: string;
   readonly path: string;
@@ -111,8 +127,9 @@ export class BackupFile<Known extends Manifest = Manifest> {
     if (file.bytes === 0) throw damaged(path, 'is empty');
     const tail = await place.read(file.name, isSmall ? 0 : file.bytes - TAIL_BYTES, file.bytes);
     const start = isSmall ? tail : await place.read(file.name, 0, HEADER_BYTES);
-    if (tail === null || start === null) throw damaged(path, 'is missing');
-    const manifest = manifestOf(path, start.subarray(0, HEADER_BYTES), tail);
+    if (tail === null || start === null) throw removed(path);
+    const end = isSmall ? tail : await withManifest(place, file, tail);
+    const manifest = manifestOf(path, start.subarray(0, HEADER_BYTES), end);
     if (manifest.kind !== kind) {
       throw new BackupError('BAD_PLACE', `${path} is a part of an archive; name its folder`);
     }
@@ -163,7 +180,7 @@ export class BackupFile<Known extends Manifest = Manifest> {
   async #more(held: Buffer, at: number, { end }: Section): Promise<Buffer> {
     const [from, to] = [at + held.length, Math.min(end, at + held.length + READ_BYTES)];
     const bytes = this.#whole?.subarray(from, to) ?? (await this.#place.read(this.name, from, to));
-    if (bytes === null) throw damaged(this.path, 'is missing');
+    if (bytes === null) throw removed(this.path);
     if (bytes.length === 0) throw damaged(this.path, `is cut off at byte ${from}`);
     return held.length === 0 ? bytes : Buffer.concat([held, bytes]);
   }

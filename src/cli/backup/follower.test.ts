@@ -82,6 +82,25 @@ test('pruning keeps what the last moments need, and the backups of `create`', as
   expect(await faultsIn(place)).toEqual([]);
 });
 
+test('two archivers that merge and prune show no fault to verify', async () => {
+  const [node, target, place] = [await LoneNode.boot(), await LoneNode.boot(), new MemoryPlace()];
+  const runs = [
+    await node.follow(place, { snapshotEveryMs: 150, keepMs: 300 }),
+    await node.follow(place, { snapshotEveryMs: 100, keepMs: 200, intervalMs: 30 }),
+  ];
+  await until(async () => {
+    await node.run('INCR count');
+    expect(await faultsIn(place)).toEqual([]);
+    return (
+      runs.flatMap(({ progress }) => progress.lines).filter((it) => /^pruning/.test(it)).length >= 6
+    );
+  });
+  await Promise.all(runs.map(({ stop }) => stop()));
+  expect(await faultsIn(place)).toEqual([]);
+  await target.restore(planLatest(await archiveIn(place)));
+  expect(await target.run('GET count')).toBe(await node.run('GET count'));
+});
+
 test('history tells when a key belonged to a lease', async () => {
   const [node, place] = [await LoneNode.boot(), new MemoryPlace()];
   await node.lease('lease', 'key');

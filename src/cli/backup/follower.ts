@@ -1,35 +1,32 @@
 /**
- * `kv backup follow`: archives the log of every group, takes snapshots and prunes.
+ * `kv backup follow`: archives the log of every group, takes snapshots, merges and prunes.
  *
- * Four kinds of loop run side by side, so that none delays another: reading each group's log, asking
- * for its position, storing files, and taking snapshots. A failure only repeats its own loop.
+ * Five kinds of loop run side by side, so that none delays another: reading each group's log, asking
+ * for its position, storing files, taking snapshots, and upkeep. A failure only repeats its own loop.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CHUNK_HEAD_BYTES } from '../../runtime/backup/types.ts';
-import { type Archive, newArchive, readArchives, readLog } from './archive.ts';
 import { ArchiveWriter } from './archive-writer.ts';
 import { BackupError, expecting, isFailure } from './failure.ts';
 import { takeFull } from './full.ts';
 import { GroupTail } from './group-tail.ts';
-import { clockOf, fullName, type GroupHead, type Mark, shortId } from './manifest.ts';
+import { clockOf, fullName } from './manifest.ts';
 import type { Place } from './place.ts';
-import { countText, type Progress, sizeText } from './progress.ts';
+import { type Progress, sizeText } from './progress.ts';
 import { entriesIn, plain, useHelper } from './replica.ts';
 import type { Source } from './source.ts';
+import { type Start, startOf } from './start.ts';
 import { timeText } from './time.ts';
-import { periodsOf, stateIn } from './timeline.ts';
+import { stateIn } from './timeline.ts';
+import { Upkeep, type UpkeepOptions } from './upkeep.ts';
 
 const LOOK_EVERY_MS = 20;
 const RETRY_MS = { least: 100, most: 5000 };
 /** After a request to stop. */
 const LAST_POSITION_WITHIN_MS = 3000;
-const PRUNE_EVERY_MS = 60_000;
 const SNAPSHOT_PATIENCE_MS = 10_000;
 
-export interface FollowOptions {
-  readonly intervalMs: number;
-  readonly snapshotEveryMs: number;
-  readonly keepMs: number;
+export interface FollowOptions extends UpkeepOptions {
   readonly bufferBytes: number;
 }
 
@@ -39,21 +36,21 @@ export class Follower {
   readonly #source: Source;
   readonly #options: FollowOptions;
   readonly #progress: Progress;
+  readonly #upkeep: Upkeep;
   readonly #tails: GroupTail[] = [];
   readonly #stopping = new AbortController();
   /** By `performance.now()`: the archive can restore everything from before then. */
   #safeAt: number;
-  #prunedAt = Number.NEGATIVE_INFINITY;
 
   private constructor(start: Start, source: Source, options: FollowOptions, progress: Progress) {
-    const { archive, groups } = start;
-    const restorable = periodsOf(archive).at(-1)?.to ?? Date.now();
+    const restorable = start.restorable ?? Date.now();
     this.#safeAt = performance.now() - Math.max(0, Date.now() - restorable);
-    this.writer = new ArchiveWriter(archive, source.cluster, groups);
+    this.writer = new ArchiveWriter(start, source.cluster, options.intervalMs);
+    this.#upkeep = new Upkeep(this.writer, options, progress);
     this.#source = source;
     this.#options = options;
     this.#progress = progress;
-    for (const { first: _, gaps: __, ...mark } of groups) {
+    for (const { first: _, gaps: __, ...mark } of start.groups) {
       const emit = this.writer.add.bind(this.writer);
       this.#tails.push(new GroupTail(mark, start.filedUntil[mark.group]!, emit));
     }
@@ -67,8 +64,7 @@ export class Follower {
   /** How much a restore from the archive would lose now. */
   get ageMs(): number {
     const { base, storedAt } = this.writer;
-    if (base !== null && !storedAt.includes(null))
-      this.#safeAt = Math.min(...(storedAt as number[]));
+    if (base !== null && storedAt !== null) this.#safeAt = storedAt;
     return performance.now() - this.#safeAt;
   }
 
@@ -79,6 +75,7 @@ export class Follower {
       ...this.#tails.map((tail) => this.#repeat('asking the leader', () => this.#tick(tail))),
       this.#repeat('storing the log', () => this.#store()),
       this.#repeat('taking a snapshot', () => this.#snapshot()),
+      this.#repeat('merging and pruning', () => this.#keepUp()),
     ];
     try {
       await Promise.race([...loops, this.#finish(stop)]);
@@ -87,7 +84,7 @@ export class Follower {
       await Promise.allSettled(loops);
       for (const tail of this.#tails) tail.flush();
     }
-    while (this.writer.hasWork) await this.writer.store();
+    await this.writer.finish();
   }
 
   async #finish(stop: AbortSignal): Promise<void> {
@@ -171,7 +168,11 @@ export class Follower {
       tail.flush();
       throw error;
     }
-    await this.#pause(this.#options.intervalMs);
+    // All groups are asked at the same moments, so that one head has all their positions.
+    const { intervalMs } = this.#options;
+    await this.#pause(
+      intervalMs * Math.ceil(performance.now() / intervalMs + 0.25) - performance.now(),
+    );
     if (tail.isBehind) tail.flush();
   }
 
@@ -184,14 +185,17 @@ export class Follower {
   }
 
   async #store(): Promise<void> {
-    while (!this.writer.hasWork && !this.#stopping.signal.aborted) await this.#pause(LOOK_EVERY_MS);
-    await this.writer.store();
+    const { writer } = this;
+    while (!writer.hasWork(performance.now()) && !this.#stopping.signal.aborted) {
+      await this.#pause(LOOK_EVERY_MS);
+    }
+    await writer.store(performance.now());
     void this.ageMs;
-    const { keepMs } = this.#options;
-    if (performance.now() - this.#prunedAt < Math.min(PRUNE_EVERY_MS, keepMs)) return;
-    this.#prunedAt = performance.now();
-    const count = this.writer.prune(keepMs);
-    if (count > 0) this.#progress.say(`pruning ${countText(count, 'file')}`);
+  }
+
+  async #keepUp(): Promise<void> {
+    await this.#upkeep.round(this.#stopping.signal);
+    await this.#pause(this.#upkeep.everyMs);
   }
 
   async #snapshot(): Promise<void> {
@@ -208,50 +212,13 @@ export class Follower {
     const name = fullName(source.cluster, 'follow', Date.now());
     const taking = { source, progress, patienceMs: SNAPSHOT_PATIENCE_MS, signal };
     const written = await takeFull({ place, name, origin: 'follow' }, taking);
-    await writer.addBase(name, written);
+    await writer.addBase(name);
     progress.say(`took the snapshot ${place.pathOf(name)}, ${sizeText(written.bytes)}`);
   }
 }
 
 /** A new cluster or new credentials need a new start. A cluster that lost entries needs a new place. */
 const FINAL: readonly string[] = ['WRONG_CLUSTER', 'BACKUP_DIVERGED', 'CREDENTIALS_EXPIRED'];
-
-interface Start {
-  readonly archive: Archive;
-  readonly groups: readonly GroupHead[];
-  readonly filedUntil: readonly number[];
-}
-
-/** Goes on where the archive ends. */
-async function startOf(place: Place, source: Source): Promise<Start> {
-  const id = shortId(source.cluster);
-  const archives = await readArchives({ place, file: null }, id);
-  const archive = archives.find((it) => it.id === id) ?? newArchive(place, id);
-  const groups: GroupHead[] = [];
-  const filedUntil: number[] = [];
-  for (let group = 0; group < source.groups; group++) {
-    const head = archive.head?.groups[group];
-    const logs = archive.logs.filter((log) => log.group === group);
-    logs.sort((left, right) => left.index - right.index || left.time - right.time);
-    const last = logs.at(-1);
-    const isAhead = last !== undefined && (head === undefined || last.time > head.time);
-    const mark = isAhead
-      ? (await readLog(archive, last)).log
-      : (head ?? (await source.position(group)));
-    const first = head?.first ?? logs[0]?.after ?? mark.index;
-    groups.push({ ...markOf(mark), first, gaps: head?.gaps ?? [] });
-    filedUntil.push(last?.index === mark.index ? last.time : mark.time);
-  }
-  return { archive, groups, filedUntil };
-}
-
-const markOf = ({ group, index, term, time, offset }: Mark): Mark => ({
-  group,
-  index,
-  term,
-  time,
-  offset,
-});
 
 /** The stream's chunks, without their lengths. */
 async function* chunksOf(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {

@@ -34,6 +34,8 @@ export interface GroupLog extends Mark {
   readonly from: number;
   /** None of its entries came before this log time, whatever their stamps say. */
   readonly quietUntil: number;
+  /** In a merged file: the same for the entries from an index on, in rising order. */
+  readonly quiet?: readonly (readonly [index: number, time: number])[];
 }
 
 export interface Gap {
@@ -97,7 +99,7 @@ export function timeInName(name: string): number | null {
 export const isBaseName = (name: string): boolean =>
   name.startsWith('-base-', 12) && timeInName(name) !== null;
 
-export type LogRange = Omit<GroupLog, 'term' | 'quietUntil'>;
+export type LogRange = Omit<GroupLog, 'term' | 'quietUntil' | 'quiet'>;
 
 /** The name says all that planning needs, so that a restore opens only the files that it replays. */
 export function logName(cluster: string, log: LogRange): string {

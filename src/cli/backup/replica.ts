@@ -1,7 +1,7 @@
 /** One group's store inside a tool. It loads a snapshot and applies entries as a node does. */
 import { accelerateCrc32c } from '../../base/crc32c.ts';
 import type { GroupId, Millis } from '../../base/units.ts';
-import { ENTRY_HEADER_BYTES, entryIndex, entryStamp, readEntryHeader } from '../../core/entry.ts';
+import { ENTRY_HEADER_BYTES, entryIndex, readEntryHeader } from '../../core/entry.ts';
 import { keyRing } from '../../core/router/ring.ts';
 import {
   BLOCK_HEADER_BYTES,
@@ -21,8 +21,9 @@ import { NODE_DEFAULTS } from '../../node/config.ts';
 import { isTooNew, TOO_NEW } from '../../node/replication/feature-level.ts';
 import { openMemory } from '../../runtime/memory/open.ts';
 import { bestImplementation } from '../../runtime/native/choice.ts';
-import { type Archive, type Full, inOrder, type LogFile, readLog } from './archive.ts';
+import { type Archive, type Full, inOrder, type LogFile } from './archive.ts';
 import { BackupError, damaged, expecting } from './failure.ts';
+import { listLogs, openLog, outermost, timesIn } from './log-file.ts';
 import type { Chunks } from './place.ts';
 import { type Progress, sizeText } from './progress.ts';
 import { type GroupPlan, stateIn } from './timeline.ts';
@@ -140,21 +141,43 @@ export interface Replay {
   readonly apply: (entry: Uint8Array, time: number) => boolean;
 }
 
-/** Goes through the entries that `replica` lacks. */
-export async function replay(replica: Replica, { archive, logs, progress, apply }: Replay) {
-  const needed = logs.filter(({ index }) => index > replica.state.appliedIndex);
-  const total = needed.reduce((sum, { bytes }) => sum + bytes, 0);
-  let [done, at] = [0, 0];
-  for await (const { path, log, chunks } of inOrder(needed, (file) => readLog(archive, file))) {
-    for (const chunk of chunks) {
+/** Goes through the entries that `replica` lacks. If files are merged meanwhile, it reads the new ones. */
+export async function replay(replica: Replica, job: Replay): Promise<void> {
+  const { state } = replica;
+  const end = job.logs.reduce((most, { index }) => Math.max(most, index), 0);
+  const neededOf = (logs: readonly LogFile[]): LogFile[] =>
+    outermost(logs).filter(({ after, index }) => index > state.appliedIndex && after < end);
+  for (let logs = neededOf(job.logs); ; ) {
+    const gone = await replayFiles(replica, { ...job, logs }, end).catch(
+      expecting('BACKUP_NOT_FOUND'),
+    );
+    if (gone === undefined) return;
+    const tried = new Set(logs.map(({ name }) => name));
+    logs = neededOf(await listLogs(job.archive, state.config.group));
+    const reach = logs.reduce(
+      (most, { after, index }) => (after <= most ? Math.max(most, index) : most),
+      state.appliedIndex as number,
+    );
+    if (reach < end || logs.every(({ name }) => tried.has(name))) throw gone;
+  }
+}
+
+async function replayFiles(replica: Replica, job: Replay, end: number): Promise<undefined> {
+  const { archive, logs, progress, apply } = job;
+  const total = logs.reduce((sum, { bytes }) => sum + bytes, 0);
+  let done = 0;
+  for await (const { file, path, log, chunks } of inOrder(logs, (it) => openLog(archive, it))) {
+    const timeOf = timesIn(log);
+    for await (const chunk of chunks) {
       for (const entry of entriesIn(plain(chunk))) {
         if (entry !== null && entryIndex(entry) <= replica.state.appliedIndex) continue;
         replica.check(entry, path);
-        if (!apply(entry, Math.max(entryStamp(entry), log.quietUntil))) return;
+        if (entryIndex(entry) > end || !apply(entry, timeOf(entry))) return;
       }
+      const share = (replica.state.appliedIndex - log.after) / (log.index - log.after);
+      progress.show('replaying the log', done + Math.round(share * file.bytes), total, sizeText);
     }
-    done += needed[at++]!.bytes;
-    progress.show('replaying the log', done, total, sizeText);
+    done += file.bytes;
   }
 }
 
@@ -164,7 +187,7 @@ export async function replicaAt(archive: Archive, plan: GroupPlan, progress: Pro
   for (const base of plan.bases) {
     if (replica !== null) progress.say(`note: ${replica.detail}; trying an older snapshot`);
     replica = await loadFull(base, plan.group, progress).catch(
-      expecting('BACKUP_DAMAGED', 'BACKUP_COLD'),
+      expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND'),
     );
     if (replica instanceof Replica) break;
   }

@@ -1,10 +1,13 @@
 /**
  * `kv backup verify`: reads every file, loads every snapshot and replays the log.
  *
- * Where the replay reaches a later snapshot, both must have the same state hash.
+ * Where the replay reaches a later snapshot, both must have the same state hash. `follow` may
+ * merge and prune meanwhile, so a listed file that is gone is no fault by itself.
  */
-import { type Archive, type Full, inOrder, isCold, type LogFile, readLog } from './archive.ts';
+import { type Archive, type Full, inOrder, isCold, type LogFile } from './archive.ts';
 import { BackupError, expecting } from './failure.ts';
+import { findArchives } from './finding.ts';
+import { isWithin, listLogs, openLog } from './log-file.ts';
 import type { Progress } from './progress.ts';
 import { hashText, loadFull, type Replica, replay } from './replica.ts';
 import { faultsOf, groupsOf, logsIn, type Run, runsOf, stateIn } from './timeline.ts';
@@ -17,20 +20,26 @@ export async function verifyArchive(
 ): Promise<string[]> {
   const faults = new Set(faultsOf(archive));
   for (const { name } of archive.unreadable.filter(isCold)) cold.add(name);
+  const [unread, gone] = [new Set<string>(), new Set<string>()];
   const noting =
     ({ name }: { name: string }) =>
     (thrown: unknown): null => {
-      const error = expecting('BACKUP_DAMAGED', 'BACKUP_COLD')(thrown);
+      const error = expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND')(thrown);
+      const isGone = error.code === 'BACKUP_NOT_FOUND';
+      if (isGone && archive.head === null) throw error;
+      (isGone ? gone : unread).add(name);
       if (isCold({ error })) cold.add(name);
-      else faults.add(error.detail);
+      else if (!isGone) faults.add(error.detail);
       return null;
     };
-  const intact = new Set<LogFile>();
-  const check = (file: LogFile) =>
-    readLog(archive, file).then(() => intact.add(file), noting(file));
-  let done = 0;
-  for await (const _ of inOrder(archive.logs, check)) {
-    progress.show('checking the log files', ++done, archive.logs.length);
+  const check = async (file: LogFile): Promise<void> => {
+    for await (const _ of (await openLog(archive, file)).chunks);
+  };
+  for (let logs = archive.logs; logs.length > 0; logs = await mergedFrom(archive, logs, gone)) {
+    let done = 0;
+    for await (const _ of inOrder(logs, (file) => check(file).catch(noting(file)))) {
+      progress.show('checking the log files', ++done, logs.length);
+    }
   }
   for (const group of groupsOf(archive)) {
     const runs = runsOf(archive, group);
@@ -38,27 +47,44 @@ export async function verifyArchive(
       const replica = await loadFull(full, group, progress).catch(noting(full));
       const run = runs.find(({ bases }) => bases.includes(full));
       if (replica === null || run === undefined) continue;
-      await replayToNext({ archive, run, intact, progress }, full, replica).catch(noting(full));
+      await replayToNext({ archive, run, unread, progress }, full, replica).catch(noting(full));
     }
   }
-  return [...faults];
+  if (gone.size === 0) return [...faults];
+  progress.say('note: files were merged or removed meanwhile');
+  // Only the head of now tells whether they were meant to go.
+  const now = await findArchives({ place: archive.place, file: null }, archive.id);
+  return [...new Set([...faults, ...now.flatMap(faultsOf)])];
+}
+
+/** The new files that have replaced those of `logs` that are gone. */
+async function mergedFrom(archive: Archive, logs: readonly LogFile[], gone: ReadonlySet<string>) {
+  const known = new Set(logs.map(({ name }) => name));
+  const missing = logs.filter(({ name }) => gone.has(name));
+  const merged: LogFile[] = [];
+  for (const [group, parts] of Map.groupBy(missing, (log) => log.group)) {
+    const added = (await listLogs(archive, group)).filter(({ name }) => !known.has(name));
+    for (const log of added) if (parts.some((part) => isWithin(part, log))) merged.push(log);
+  }
+  return merged;
 }
 
 interface Checking {
   readonly archive: Archive;
   readonly run: Run;
-  readonly intact: ReadonlySet<LogFile>;
+  /** The names of files that are damaged or cold. */
+  readonly unread: ReadonlySet<string>;
   readonly progress: Progress;
 }
 
-async function replayToNext({ run, intact, ...rest }: Checking, base: Full, replica: Replica) {
+async function replayToNext({ run, unread, ...rest }: Checking, base: Full, replica: Replica) {
   const { state } = replica;
   const next = run.bases.find(
     (it) => stateIn(it, run.group).index > stateIn(base, run.group).index,
   );
   const end = next === undefined ? run.index : stateIn(next, run.group).index;
   const logs = logsIn(run).filter(({ after, index }) => after < end && index > state.appliedIndex);
-  const bad = logs.findIndex((file) => !intact.has(file));
+  const bad = logs.findIndex(({ name }) => unread.has(name));
   const apply = (entry: Uint8Array): boolean => {
     replica.apply(entry);
     return state.appliedIndex < end;

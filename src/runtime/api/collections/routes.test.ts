@@ -33,7 +33,8 @@ async function walk(query: string): Promise<Element[]> {
   return all;
 }
 
-const numbers = Array.from({ length: 300 }, (_, at) => `${at}`);
+/** More than a small hash has, which comes in one page as from Redis' HSCAN. */
+const numbers = Array.from({ length: 600 }, (_, at) => `${at}`);
 const twice = numbers.flatMap((number) => [number, number]);
 const namesOf = (all: Element[]): string[] => all.map(({ words }) => atob(words[0]!.base64));
 
@@ -51,7 +52,7 @@ test.each([
   expect((await ask('elements?key=k&db=3', { op: 'remove', ...all[70] })).status).toBe(412);
   expect(namesOf(await walk('key=k&db=3'))).toEqual(namesOf(all.toSpliced(70, 1)));
   const { body } = await ask('describe?db=3', { keys: ['k', 'other'] });
-  expect(body).toMatchObject({ keys: [{ type, size: 299, ttlMs: null }, null] });
+  expect(body).toMatchObject({ keys: [{ type, size: 599, ttlMs: null }, null] });
   expect((await ask('kv/k?db=3')).status).toBe(409);
 });
 

@@ -45,6 +45,7 @@ export interface Group {
   sleep: Sleep | null;
   /** Null while the state is intact. */
   rebuild: Rebuild | null;
+  drain: Drain | null;
   readonly freshness: Freshness;
   readonly logClock: LogClock;
   readonly batch: TurnBatch;
@@ -253,6 +254,16 @@ interface Membership {
   handOverAt: Millis;
 }
 
+/** A transfer of leadership that waits for the accepted requests (replication/transfer.ts). */
+export interface Drain {
+  readonly target: Member;
+  readonly term: Term;
+  /** The end of the log and the next read round when it began. */
+  readonly lastIndex: LogIndex;
+  readonly nextRound: number;
+  readonly until: Millis;
+}
+
 export interface GroupParts {
   readonly route: Route;
   readonly raft: RaftState;
@@ -272,6 +283,7 @@ export function newGroup({ route, raft, store, files, hashes }: GroupParts): Gro
     applyThrough: raft.appliedIndex,
     sleep: null,
     rebuild: null,
+    drain: null,
     freshness: { currentAt: null, awaited: null, goal: { index: ZERO_INDEX, since: null } },
     logClock: { term: 0, offset: 0, reading: null, checkAt: millis(0) },
     batch: {
@@ -337,5 +349,8 @@ export const isReturning = ({ rebuild }: Group): boolean => rebuild?.code === 'U
 
 export const usesLeases = ({ store }: Group): boolean => store.settings?.readLeases === true;
 
-export const isTransferring = ({ raft }: Group): boolean =>
-  raft.leading !== null && raft.leading.transfer !== null;
+export const isDraining = ({ raft, drain }: Group): boolean =>
+  drain !== null && raft.leading !== null && drain.term === raft.currentTerm;
+
+export const isTransferring = (group: Group): boolean =>
+  group.raft.leading !== null && (group.raft.leading.transfer !== null || isDraining(group));

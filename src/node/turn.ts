@@ -21,6 +21,7 @@ import { updatePlacement } from './placement/step.ts';
 import { servePubSub } from './pubsub/step.ts';
 import { persistRecords } from './replication/persist.ts';
 import { applySettings } from './replication/settings.ts';
+import { continueTransfers } from './replication/transfer.ts';
 import { applyCommitted } from './requests/apply.ts';
 import { detectPause } from './requests/freshness.ts';
 import { proposeBatches } from './requests/propose.ts';
@@ -72,6 +73,7 @@ export function turn(node: NodeState, time: TurnTime): void {
   takeSnapshots(node); // save one slice of each running snapshot
   throttleWriters(node); // slow clients that write faster than snapshots are taken
   expireRequests(node); // time out requests, close slow readers
+  continueTransfers(node); // give up leadership once the accepted requests are answered
   updateMembership(node); // work towards the wanted members, replace lost stores
   updatePlacement(node); // with several groups: announce, move, heal and balance them
   continueStopping(node); // advance a requested stop

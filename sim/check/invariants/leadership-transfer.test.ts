@@ -15,7 +15,7 @@ function setup() {
     progress: [{ member: TARGET, matchIndex: 7 }],
   };
   const raft = { leading, durableIndex: 5, candidate: null as object | null };
-  const groups = [{ raft, unsynced: { tickets } }];
+  const groups = [{ raft, drain: null, unsynced: { tickets } }];
   const config = { id: 1, electionTimeoutMs: ELECTION_TIMEOUT_MS };
   const space = { level: 'ample', transferredAt: 0 };
   const runCheck = (now: number, isStalled: boolean, stopping: object | null = null): void => {

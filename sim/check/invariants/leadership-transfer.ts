@@ -28,6 +28,8 @@ export class LeadershipTransferCheck {
   /** The oldest pending write of each WAL, and when the WAL last made progress. */
   readonly #disks = new WeakMap<WalState, PendingWrite>();
   readonly #transfers = new WeakMap<Group, Transfer>();
+  /** Groups whose transfer was decided in an earlier turn, for another reason than the disk. */
+  readonly #draining = new WeakSet<Group>();
   /** Nodes whose next turn starts with an operator's transfer request. */
   readonly #requested = new Set<NodeId>();
 
@@ -92,7 +94,9 @@ export class LeadershipTransferCheck {
     const transfer = leading?.transfer ?? null;
     const isNew = transfer !== (this.#transfers.get(group) ?? null);
     if (isNew) this.#transfers.set(group, transfer);
-    if (!isNew || transfer === null || !isForItsDisk) return;
+    const wasDraining = this.#draining.delete(group);
+    if (group.drain !== null) this.#draining.add(group);
+    if (!isNew || transfer === null || !isForItsDisk || wasDraining) return;
     const target = leading!.progress.find(({ member }) => sameMember(member, transfer.target));
     if (target === undefined || target.matchIndex > durableIndex) return;
     violate('availability', `node ${node} transfers leadership to a node that is not ahead`);

@@ -8,6 +8,7 @@ function setup() {
   const raft = {
     config: { self: { id: 1, store: 's1' } },
 
+    leading: null,
     leaderMember: LEADER as object | null,
     currentTerm: 3,
     lastTicket: 5,

@@ -4,13 +4,16 @@
  * 1. Messages that waited for a sync are sent when it completes.
  * 2. Requests for a remote leader are forwarded in the same turn. When that leadership ends, they
  *    fail in the next turn, because no reply will come. Tracked ones wait only until an entry of a
- *    later term is applied, and kept ones until a later leader has answered.
+ *    later term is applied, and kept ones until a later leader has answered, or the former
+ *    leader's reply is overdue.
  * 3. A request gets its reply when its entry is applied.
  * 4. Records created after the turn's WAL append are written at once.
  * 5. Requests that wait for a leader continue in the turn after one is known, unless we are the leader
- *    and transfer leadership, or must first learn whether the users have changed.
+ *    and hold them (patience.ts), or must first learn whether the users have changed.
  * 6. Entries that are committed and locally durable are applied.
  */
+
+import { holdsPatientRequests } from '../../../src/node/forwarding/patience.ts';
 import { type ForwardStream, outlastsSilence } from '../../../src/node/forwarding/stream.ts';
 import { leaderOf, type Route, termOf } from '../../../src/node/route.ts';
 import type { NodeState } from '../../../src/node/state.ts';
@@ -52,9 +55,9 @@ export class StalledWorkCheck {
 
   #checkParked(node: NodeState, route: Route): void {
     const { parked, stream } = route.routing;
-    const isTransferring = (route.replica?.raft.leading?.transfer ?? null) !== null;
+    const isHeld = route.replica !== null && holdsPatientRequests(route.replica);
     const leader = leaderOf(node, route);
-    if (leader === null || isTransferring || !node.connections.logins.users.isKnown) {
+    if (leader === null || isHeld || !node.connections.logins.users.isKnown) {
       this.#led.delete(parked);
       return;
     }
@@ -77,6 +80,7 @@ export class StalledWorkCheck {
       return;
     }
     if (outlastsSilence(stream, term, node.config.forwardWindowBytes)) return;
+    if (node.now < stream.replyDueAt) return;
     if (outstanding.some((it) => it.isKept && !it.isTracked && !it.isSettled)) return;
     if (outstanding.some(({ isTracked }) => isTracked)) {
       if ((route.replica?.store.appliedTerm ?? 0) <= stream.term) return;

@@ -73,6 +73,7 @@ function newStream(route: Route, leader: Member, nonce: number): ForwardStream {
     term: termOf(route),
     isCurrent: true,
     askAt: 0,
+    replyDueAt: 0,
     seenIndex: route.replica?.store.appliedIndex ?? ZERO_INDEX,
     readsFromLog: true,
     nextSequence: 1,
@@ -156,7 +157,8 @@ export function forwardDeadline(node: NodeState): number {
   for (const route of node.routes) {
     const { stream } = route.routing;
     if (stream === null) continue;
-    if (areOutcomesKnown(route, stream)) return node.now;
+    if (stream.replyDueAt > node.now) deadline = Math.min(deadline, stream.replyDueAt);
+    else if (areOutcomesKnown(route, stream)) return node.now;
     deadline = Math.min(deadline, nextQueryAt(node, stream), heldDeadline(node, stream.held));
     if (stream.askAt > node.now) deadline = Math.min(deadline, stream.askAt);
   }

@@ -42,10 +42,11 @@ import type { BatchName } from '../../core/forward/origins.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { isRead, type Member, STATUS } from '../../core/types.ts';
-import { type Group, isLeading, isTransferring } from '../group.ts';
+import { type Group, isLeading } from '../group.ts';
 import { addToBatch } from '../requests/propose.ts';
 import type { Requester } from '../requests/requester.ts';
 import type { NodeState } from '../state.ts';
+import { holdsPatientRequests } from './patience.ts';
 
 /** Reserved for each row of a reply. Any error code or number fits. */
 export const ROW_RESERVED_BYTES = 48;
@@ -441,7 +442,7 @@ export function receiveRequest(
   if (known !== undefined && known.reply !== null) sendReply(node, known);
   if (request.sequence !== stream.lastSequence + 1) return;
   const flags = requestFlags(view.bytes, view.bodyAt);
-  if (isTransferring(group) && (flags & REQUEST_FLAG.RECORD_ORIGINS) !== 0) return;
+  if (holdsPatientRequests(group) && (flags & REQUEST_FLAG.RECORD_ORIGINS) !== 0) return;
   stream.lastSequence = request.sequence;
   execute(node, { stream, request, flags }, view.bytes, {
     at: view.bodyAt + REQUEST_HEAD_BYTES,

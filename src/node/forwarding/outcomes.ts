@@ -15,6 +15,8 @@
  * 5. Native clients do not wait. They have sessions and can try another node. With several groups
  *    they do, unless they know the ring: a retry would be out of order with other groups' writes.
  * 6. With several groups this node may lack the log, so it also asks the new leader (ask-outcomes.ts).
+ *    That answer has no reads, and after a transfer it may come before the former leader's reply. So
+ *    rule 3 refuses a request only an election timeout after it was sent.
  */
 
 import type { LogIndex } from '../../base/units.ts';
@@ -111,8 +113,7 @@ export function awaitOutcomes(node: NodeState, route: Route, stream: ForwardStre
   }
   if (!stream.outstanding.some(mayLearn)) return false;
   if (!areOutcomesKnown(route, stream)) return true;
-  routeAgain(node, route, stream);
-  return false;
+  return !tryRouteAgain(node, route, stream);
 }
 
 const mayLearn = ({ isTracked, isKept }: Outstanding): boolean => isTracked || isKept;
@@ -140,29 +141,35 @@ function endNativeRequests(node: NodeState, { count, requester, slot }: Rows): v
   }
 }
 
-/** Parks the open requests, none of which has had an effect (rules 2 and 3). */
-function routeAgain(node: NodeState, route: Route, stream: ForwardStream): void {
+/** Parks the open requests, none of which has had an effect (rules 2 and 3). False: rule 6. */
+function tryRouteAgain(node: NodeState, route: Route, stream: ForwardStream): boolean {
   const { connections, scriptCosts } = node;
   const expiredAt = connections.micros - scriptCosts.patienceMs() * 1000;
   const all = stream.outstanding.flatMap((batch) =>
-    Array.from(requestsOf([batch]), ({ request }) => ({ request, since: batch.since })),
+    Array.from(requestsOf([batch]), ({ request }) => ({ request, batch })),
   );
   const harmless = harmlessReads(
     node.ring!,
     stream,
     all.map(({ request }) => request),
   );
+  stream.replyDueAt = 0;
   const lastRun = new Map<number, number>();
   const again = [];
-  for (const { request, since } of all) {
+  const refused = [];
+  for (const { request, batch } of all) {
+    const { since, isTracked } = batch;
     const { requester, slot } = request;
     const slots = connections.find(requester.id)?.slots;
     if (slots === undefined || !requester.isOpen(slot)) continue;
     if (!lastRun.has(requester.id)) lastRun.set(requester.id, slots.lastThatMayHaveRun(route.id));
     const isOvertaken = slot < lastRun.get(requester.id)! && !harmless.has(request);
-    if (isOvertaken || slots.since[slots.at(slot)]! < expiredAt) {
-      refuseOne(node, requester, slot, 'UNAVAILABLE');
-    } else again.push({ request, since });
+    if (isOvertaken && !isTracked) stream.replyDueAt = since + node.config.electionTimeoutMs;
+    if (isOvertaken || slots.since[slots.at(slot)]! < expiredAt) refused.push(request);
+    else again.push({ request, since });
   }
+  if (node.now < stream.replyDueAt) return false;
+  for (const { requester, slot } of refused) refuseOne(node, requester, slot, 'UNAVAILABLE');
   parkFirst(node, route, again);
+  return true;
 }

@@ -1,4 +1,6 @@
 /** Which clients wait for the outcome of their writes when the leader changes (outcomes.ts, rule 5). */
+import { isFormed } from '../../core/raft/configurations.ts';
+import { type Group, isTransferring } from '../group.ts';
 import type { Rows } from '../requests/batch.ts';
 import type { Requester } from '../requests/requester.ts';
 import type { NodeState } from '../state.ts';
@@ -7,6 +9,19 @@ export function isPatient({ connections, routes }: NodeState, { id }: Requester)
   const protocol = connections.find(id)?.protocol;
   if (protocol === undefined) return false;
   return protocol.resp !== null || (routes.length > 1 && protocol.home === 0);
+}
+
+/**
+ * Whether the leader lets their requests wait, because it would refuse them only for a moment. It
+ * transfers leadership, or it has restarted and does not know yet what is committed.
+ */
+export function holdsPatientRequests(group: Group): boolean {
+  const { raft, store } = group;
+  if (raft.leading === null) return false;
+  if (isTransferring(group)) return true;
+  return (
+    store.appliedIndex < raft.leading.noopIndex && (!isFormed(raft) || store.settings === null)
+  );
 }
 
 export function hasPatientRequest(node: NodeState, { count, requester }: Rows): boolean {

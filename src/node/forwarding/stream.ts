@@ -44,6 +44,8 @@ export interface ForwardStream {
   isCurrent: boolean;
   /** When a later leader may be asked for outcomes again. */
   askAt: number;
+  /** Until then a read that cannot run again waits for the former leader's reply (outcomes.ts). */
+  replyDueAt: number;
   /** The last applied entry that was searched for our writes, or preceded the stream. */
   seenIndex: LogIndex;
   /** Whether reads may be answered from our own state (reads-from-log.ts). */

@@ -10,7 +10,7 @@
 import { type Millis, millis } from '../../base/units.ts';
 import type { Member } from '../../core/types.ts';
 import { stepGossip } from '../membership/gossip.ts';
-import { stepRaft } from '../replication/step-raft.ts';
+import { transferLeadership, transferTarget } from '../replication/transfer.ts';
 import { chooseTransferTarget } from '../replication/transfer-target.ts';
 import { refuseParked } from '../requests/park.ts';
 import { endThrottle } from '../requests/throttle.ts';
@@ -64,22 +64,21 @@ const isDrained = ({ connections, waiters }: NodeState): boolean =>
 
 function finishTransfers(node: NodeState, { transferUntil }: Stopping): boolean {
   const isOverdue = node.now >= transferUntil;
-  if (!isOverdue && !transferLeadership(node)) return false;
+  if (!isOverdue && !transferAll(node)) return false;
   advance(node, isOverdue ? 'overdue' : 'transferred');
   return true;
 }
 
 /** Starts transfers. Returns true once we lead no group that has another voter that stays. */
-function transferLeadership(node: NodeState): boolean {
+function transferAll(node: NodeState): boolean {
   const isStaying = ({ id }: Member): boolean => node.swim?.members.get(id)?.state !== 'left';
   let isDone = true;
   for (const group of node.groups) {
     const target = chooseTransferTarget(node, group, isStaying);
     if (target === null) continue;
     isDone = false;
-    const { transfer } = group.raft.leading!;
-    if (transfer !== null && isStaying(transfer.target)) continue;
-    stepRaft(node, group, { kind: 'transfer', target: target.member });
+    const running = transferTarget(group);
+    if (running === null || !isStaying(running)) transferLeadership(node, group, target.member);
   }
   return isDone;
 }

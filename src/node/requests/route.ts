@@ -16,8 +16,8 @@ import { dismiss } from '../clients/dismiss.ts';
 import { SEVERAL } from '../clients/slots.ts';
 import { endStaleStreams, forward } from '../forwarding/follower.ts';
 import { isAwaitingOutcomes } from '../forwarding/outcomes.ts';
-import { isPatient } from '../forwarding/patience.ts';
-import { type Group, isLeading, isTied, isTransferring } from '../group.ts';
+import { holdsPatientRequests, isPatient } from '../forwarding/patience.ts';
+import { type Group, isLeading, isTied } from '../group.ts';
 import { isClosing } from '../lifecycle/stopping.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { leaderOf, type Route, servingReplica } from '../route.ts';
@@ -219,7 +219,7 @@ export function execute(node: NodeState, route: Route, request: RoutedRequest): 
   const { replica, routing } = route;
   if (routing.parked.length > 0 || isAwaitingOutcomes(route)) park(node, route, request);
   else if (replica !== null && isLeading(replica)) {
-    const mustWait = isTransferring(replica) && isPatientWrite(node, request);
+    const mustWait = holdsPatientRequests(replica) && mayWait(node, request);
     if (mustWait) park(node, route, request);
     else addToBatch(node, replica, request);
   } else {
@@ -231,15 +231,15 @@ export function execute(node: NodeState, route: Route, request: RoutedRequest): 
   }
 }
 
-const isPatientWrite = (node: NodeState, { operation, requester }: RoutedRequest): boolean =>
-  !isRead(operation) && (requester instanceof Errand || isPatient(node, requester));
+const mayWait = (node: NodeState, { requester }: RoutedRequest): boolean =>
+  requester instanceof Errand || isPatient(node, requester);
 
 /** Whether a request that is not parked would go to a leader now. */
 export const hasLeader = (node: NodeState, route: Route): boolean =>
   !isAwaitingOutcomes(route) &&
   node.connections.logins.users.isKnown &&
   leaderOf(node, route) !== null &&
-  (route.replica === null || !isTransferring(route.replica));
+  (route.replica === null || !holdsPatientRequests(route.replica));
 
 /** Once there is a leader and the users are current, parked requests run before new ones. */
 function unpark(node: NodeState, route: Route): void {

@@ -12,7 +12,7 @@
 import { type Millis, millis } from '../../base/units.ts';
 import { LOG_START, type Position } from '../../core/wal/flush.ts';
 import type { Group } from '../group.ts';
-import { transferLeadership } from '../replication/transfer.ts';
+import { transferAtOnce } from '../replication/transfer.ts';
 import { chooseTransferTarget } from '../replication/transfer-target.ts';
 import type { NodeState } from '../state.ts';
 
@@ -69,6 +69,6 @@ export function transferIfDiskStalled(node: NodeState): void {
     const target = chooseTransferTarget(node, group);
     if (target === null || target.matchIndex <= group.raft.durableIndex) continue;
     if (group.raft.leading!.transfer !== null) continue;
-    transferLeadership(node, group, target.member);
+    transferAtOnce(node, group, target.member);
   }
 }

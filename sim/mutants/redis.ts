@@ -13,8 +13,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: `${RESP}/answer.ts`,
-        find: ': failureText(code));',
-        replace: ": failureText(code === 'UNCERTAIN' ? 'UNAVAILABLE' : code));",
+        find: ': failureText(code);',
+        replace: ": failureText(code === 'UNCERTAIN' ? 'UNAVAILABLE' : code);",
       },
     ],
   },

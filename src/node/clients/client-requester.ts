@@ -25,8 +25,8 @@ export class ClientRequester implements Requester {
     this.#connections.complete(this.id, slot, lane, row);
   }
 
-  refuse(slot: number, code: ErrorCode): void {
-    this.#connections.refuse(this.id, slot, { code, detail: null });
+  refuse(slot: number, code: ErrorCode, detail: string | null = null): void {
+    this.#connections.refuse(this.id, slot, { code, detail });
   }
 
   endUnknown(slot: number): void {

@@ -138,7 +138,7 @@ export class ReplyWriter {
       answers.result(reply, slots.command[at]!, slots.lane[at]!, slots.row[at]!);
       this.#note(slots, at);
     } else if (slots.state[at] === SLOT.LOCAL) answers.local(reply);
-    else answers.failure(slots.failure[at]!.code);
+    else answers.failure(slots.failure[at]!.code, slots.failure[at]!.detail);
     const from = arena.start + before;
     // Only the last page of KEYS has a reply.
     if (from === arena.used) return;

@@ -11,7 +11,7 @@ import { findGroup, type NodeState } from '../state.ts';
 import type { Neighbour } from './state.ts';
 
 /** A node without a leader has a turn in every two election timeouts at least. */
-const PRESENT_TIMEOUTS = 4;
+export const PRESENT_TIMEOUTS = 4;
 /** A node that has been without the catalog's leader for this long may itself be cut off. */
 const CUT_OFF_TIMEOUTS = 10;
 

@@ -3,6 +3,7 @@
  *
  *   announce    leaders and nodes tell all nodes about themselves
  *   hosts       what that says about each node, and which are dead
+ *   quorums     which groups have too few voters left
  *   coordinate  the catalog's leader writes the record: first homes, then one move at a time
  *   found       nodes write entry 1 of their groups
  *   steer       each leader takes its group to its homes, and copies the catalog's settings
@@ -23,6 +24,7 @@ import { coordinate } from './coordinate.ts';
 import { dropReplicas, sweepFiles } from './drop.ts';
 import { foundGroups } from './found.ts';
 import { watchDeaths } from './hosts.ts';
+import { watchQuorums } from './quorums.ts';
 import { steerPlacement } from './steer.ts';
 
 const UPDATES_PER_TIMEOUT = 5;
@@ -55,6 +57,7 @@ function update(node: NodeState, catalog: Group | null): void {
   notePinnedLogs(node);
   balanceLeaders(node);
   tellAll(node);
+  watchQuorums(node);
 }
 
 function followRecord({ placement, now }: NodeState, { store }: Group): void {

@@ -1,11 +1,18 @@
 /** A bounded queue of requests that wait to be routed (route.ts). */
 
+import type { ErrorCode } from '../../base/errors.ts';
 import type { Millis } from '../../base/units.ts';
 import type { Parked } from '../group.ts';
-import type { Route } from '../route.ts';
+import { leaderOf, type Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import type { RoutedRequest } from './batch.ts';
 import { refuseOne } from './requester.ts';
+
+/** Why it is no use to wait for the group's leader, or null. */
+export const lostQuorumOf = (node: NodeState, route: Route): string | null =>
+  route.routing.lostQuorum !== null && leaderOf(node, route) === null
+    ? route.routing.lostQuorum
+    : null;
 
 /** Only requests of this node's clients may wait. Forwarded ones are refused. */
 export function park(
@@ -20,6 +27,11 @@ export function park(
     route.routing.parked.length >= parkedMax || route.routing.parkedBytes + bytes > waitingBytesMax;
   if (requester.kind === 'peer' || isFull) {
     refuseOne(node, requester, slot, requester.kind === 'peer' ? 'UNAVAILABLE' : 'OVERLOADED');
+    return;
+  }
+  const lostQuorum = lostQuorumOf(node, route);
+  if (lostQuorum !== null) {
+    requester.refuse(slot, 'NO_LEADER', lostQuorum);
     return;
   }
   const command = source.slice(at, at + bytes);
@@ -52,8 +64,9 @@ export function requestOf({ requester, slot, operation, command }: Parked): Rout
 /** A closing node refuses its parked requests, so that clients try another node. */
 export function refuseParked(node: NodeState): void {
   node.heldPublishes.refuseAll(node);
-  for (const route of node.routes) {
-    for (const { requester, slot } of takeParked(route))
-      refuseOne(node, requester, slot, 'UNAVAILABLE');
-  }
+  for (const route of node.routes) refuseParkedOf(route, 'UNAVAILABLE', null);
+}
+
+export function refuseParkedOf(route: Route, code: ErrorCode, detail: string | null): void {
+  for (const { requester, slot } of takeParked(route)) requester.refuse(slot, code, detail);
 }

@@ -29,8 +29,8 @@ export interface Requester {
   isOpen(slot: number): boolean;
   /** Replies with the result in `row` of `lane`. */
   complete(slot: number, lane: ResultLane, row: number): void;
-  /** Replies that the request was not applied. */
-  refuse(slot: number, code: ErrorCode): void;
+  /** Replies that the request was not applied. `detail` reaches only this node's own clients. */
+  refuse(slot: number, code: ErrorCode, detail?: string | null): void;
   /** Replies that the request may or may not be applied. */
   endUnknown(slot: number): void;
   /** Records that one of its requests runs with the group's entry at `index`. */

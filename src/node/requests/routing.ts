@@ -1,5 +1,5 @@
 /** How requests reach a group's leader when this node does not lead. */
-import type { Term } from '../../base/units.ts';
+import type { Millis, Term } from '../../base/units.ts';
 import { Feed, Journal } from '../feeds/state.ts';
 import { KeptResults } from '../forwarding/kept-results.ts';
 import type { ForwardStream } from '../forwarding/stream.ts';
@@ -8,6 +8,9 @@ import type { Parked } from '../group.ts';
 export interface Routing {
   parked: Parked[];
   parkedBytes: number;
+  /** With several groups: since when no leader is known, and why none can come (placement/quorums.ts). */
+  leaderlessSince: Millis | null;
+  lostQuorum: string | null;
   /** Requests forwarded to the leader. */
   stream: ForwardStream | null;
   /** The client address that the leader of a term advertised. */
@@ -21,6 +24,8 @@ export interface Routing {
 export const newRouting = (): Routing => ({
   parked: [],
   parkedBytes: 0,
+  leaderlessSince: null,
+  lostQuorum: null,
   stream: null,
   advertised: null,
   kept: new KeptResults(),

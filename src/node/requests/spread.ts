@@ -77,6 +77,7 @@ class Outcome {
   readonly #results: (Result | null)[];
   #open: number;
   #code: ErrorCode | null = null;
+  #detail: string | null = null;
 
   constructor(node: NodeState, whole: RoutedRequest, spread: Spread) {
     this.node = node;
@@ -95,8 +96,9 @@ class Outcome {
     if (--this.#open === 0) this.#answer(slot);
   }
 
-  refuse(slot: number, code: ErrorCode): void {
+  refuse(slot: number, code: ErrorCode, detail: string | null): void {
     this.#code = code;
+    this.#detail = detail;
     if (--this.#open === 0) this.#answer(slot);
   }
 
@@ -109,9 +111,9 @@ class Outcome {
     if (hasEffects && applied > 0 && applied < this.#results.length) {
       // Otherwise the client would retry for ever. Now all groups tell it that the session is over.
       if (failure?.status === STATUS.SESSION_EXPIRED) this.node.planner.sessions.end(this.#session);
-      this.client.refuse(slot, 'UNCERTAIN');
+      this.client.refuse(slot, 'UNCERTAIN', this.#detail);
     } else if (failure !== undefined) this.#deliver(slot, failure);
-    else if (this.#code !== null) this.client.refuse(slot, this.#code);
+    else if (this.#code !== null) this.client.refuse(slot, this.#code, this.#detail);
     else if (error !== undefined) this.#deliver(slot, error);
     else if (results.reduce((sum, { value }) => sum + value.length, 0) > TX_RESULT_BYTES_MAX) {
       this.#deliver(slot, { status: STATUS.TRANSACTION_TOO_LARGE, revision: 0, value: NONE });
@@ -166,8 +168,8 @@ class PartRequester implements Requester {
     this.#outcome.complete(slot, this.#part, result);
   }
 
-  refuse(slot: number, code: ErrorCode): void {
-    if (this.#end(slot)) this.#outcome.refuse(slot, code);
+  refuse(slot: number, code: ErrorCode, detail: string | null = null): void {
+    if (this.#end(slot)) this.#outcome.refuse(slot, code, detail);
   }
 
   endUnknown(slot: number): void {

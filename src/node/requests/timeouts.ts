@@ -11,7 +11,7 @@ import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { refuseBlockedReads } from './blocked-reads.ts';
 import { refuseExpiring } from './expiring-reads.ts';
-import { endUnknown, refuse, refuseOne } from './requester.ts';
+import { endUnknown, refuse } from './requester.ts';
 
 const SWEEP_MS = 100;
 
@@ -52,11 +52,12 @@ function expireGroup(node: NodeState, group: Group, before: number): void {
   group.routing.kept.forgetSilent(node.now - node.config.forwardIdleMs);
 }
 
-function expireParked(node: NodeState, { routing }: Route, before: number): void {
+function expireParked(node: NodeState, { id, routing }: Route, before: number): void {
   while (routing.parked.length > 0 && routing.parked[0]!.since < before) {
     const { requester, slot, command } = routing.parked.shift()!;
     routing.parkedBytes -= command.length;
     const { isKnown } = node.connections.logins.users;
-    refuseOne(node, requester, slot, isKnown ? 'NO_LEADER' : 'UNAVAILABLE');
+    const detail = isKnown && node.routes.length > 1 ? `group ${id} has no leader` : null;
+    requester.refuse(slot, isKnown ? 'NO_LEADER' : 'UNAVAILABLE', detail);
   }
 }

@@ -4,6 +4,7 @@ import { TYPE } from '../../core/commands/collection.ts';
 import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { NEXT_REPLY } from '../../core/commands/replies.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
+import { lostQuorumOf } from '../requests/park.ts';
 import type { NodeState } from '../state.ts';
 import { later } from './later.ts';
 import type { Queue } from './queues.ts';
@@ -33,6 +34,13 @@ export function retry(node: NodeState, waiter: Waiter, code: ErrorCode): void {
   const isPatient = waiter.isBlocked || node.now - waiter.startedAt < node.config.requestTimeoutMs;
   if (hasClient(node, waiter) && !(isPatient && isRetriedByClients(code))) fail(node, waiter, code);
   else later(node, waiter);
+}
+
+/** The same if it cannot be sent. A new waiter does not wait for a group without a quorum. */
+export function awaitLeader(node: NodeState, waiter: Waiter, queues: readonly Queue[]): void {
+  const lost = queues.map(({ route }) => lostQuorumOf(node, route)).find((why) => why !== null);
+  if (lost === undefined || waiter.isBlocked) retry(node, waiter, 'NO_LEADER');
+  else fail(node, waiter, 'NO_LEADER', lost);
 }
 
 function markKeys({ waiters }: NodeState, { queues }: Waiter): void {

@@ -31,8 +31,13 @@ export function answer(node: NodeState, waiter: Waiter, reply: Reply): void {
   node.waiters.remove(waiter);
 }
 
-export function fail(node: NodeState, waiter: Waiter, code: ErrorCode): void {
-  waiter.connection.requester.refuse(waiter.slot, code);
+export function fail(
+  node: NodeState,
+  waiter: Waiter,
+  code: ErrorCode,
+  detail: string | null = null,
+): void {
+  waiter.connection.requester.refuse(waiter.slot, code, detail);
   node.waiters.remove(waiter);
 }
 

@@ -17,7 +17,7 @@ import { isClosing } from '../lifecycle/stopping.ts';
 import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { mayStart, start } from './arrival.ts';
-import { attempt, block, probe, read, retry } from './attempts.ts';
+import { attempt, awaitLeader, block, probe, read } from './attempts.ts';
 import { later, pauseEnd } from './later.ts';
 import { answer, hangUp, hasClient } from './replies.ts';
 import { maySend } from './requests.ts';
@@ -114,13 +114,13 @@ function proceed(node: NodeState, waiter: Waiter): void {
   const { changed } = node.waiters.queues;
   if (waiter.rights !== waiter.connection.protocol.login.rights) later(node, waiter);
   else if (wanted !== null) {
-    if (!maySend(node, wanted.route)) retry(node, waiter, 'NO_LEADER');
+    if (!maySend(node, wanted.route)) awaitLeader(node, waiter, [wanted]);
     else if (wait.kind !== 'read') attempt(node, waiter, wanted);
     else if (waiter.reads === 0) read(node, waiter, wanted);
   } else if (waiter.isBlocked || waiter.reads > 0) return;
   else if (!waiter.isProbed) {
     if (queues.every(({ route }) => maySend(node, route))) probe(node, waiter);
-    else retry(node, waiter, 'NO_LEADER');
+    else awaitLeader(node, waiter, queues);
   } else if (queues.some((queue) => changed.has(queue))) later(node, waiter);
   else {
     // There are elements, but older waiters take them all.

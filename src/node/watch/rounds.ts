@@ -12,6 +12,7 @@ import { isLeaderless, readIndex, reportedIndex } from '../feeds/progress.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { hasPubSub, LEVEL_HEARTBEATS } from '../pubsub/changes.ts';
 import { knownLevel } from '../replication/feature-level.ts';
+import { lostQuorumOf } from '../requests/park.ts';
 import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { isInHistory } from './entries.ts';
@@ -100,19 +101,24 @@ function advance(
     if (!indexes.every((index) => index !== null)) break;
     round.indexes = indexes;
   }
+  const lost = routes.map((route) => lostQuorumOf(node, route)).find((why) => why !== null);
   const isSound = routes.every((route) => faultOfRoute(node, route) === null);
   const mayStart = isCurrent && isSound && routes.every((route) => isInHistory(node, route));
   for (let round = waiting[0]; round !== undefined && !budget.isSpent; round = waiting[0]) {
     const hasApplied = round.indexes?.every((index, at) => reportedIndex(routes[at]!) >= index);
     const isReady = mayStart && hasApplied === true;
-    const refusal = isReady ? null : refusalOf(node, round, routes);
+    const refusal = isReady
+      ? null
+      : lost === undefined
+        ? refusalOf(node, round, routes)
+        : 'NO_LEADER';
     if (!isReady && refusal === null) break;
     for (const [watcher, syncs] of round.asked) {
       if (budget.isSpent) break;
       round.asked.delete(watcher);
       if (watcher.hasEnded) continue;
       budget.spent +=
-        refusal === null ? admit(node, watcher, syncs) : endWatcher(node, watcher, refusal);
+        refusal === null ? admit(node, watcher, syncs) : endWatcher(node, watcher, refusal, lost);
     }
     if (round.asked.size === 0) waiting.shift();
   }

@@ -60,9 +60,10 @@ export class RespAnswers {
     return this.out.arena.take();
   }
 
-  failure(code: ErrorCode): void {
+  failure(code: ErrorCode, detail: string | null = null): void {
     const isFollowed = (this.#flags & RESP_FLAG.WRITES_FOLLOW) !== 0;
-    this.out.error(isFollowed ? refusalText(code) : failureText(code));
+    const text = isFollowed ? refusalText(code) : failureText(code);
+    this.out.error(detail === null ? text : `${text} (${detail})`);
     if ((this.#flags & RESP_FLAG.BLOCKS) === 0) return;
     const state = this.#state!;
     // The watch may lack a revision or a check now. A pipelined EXEC must not run unguarded.

@@ -5,15 +5,14 @@ import { WHOLE_SCHEDULE } from './schedule.ts';
 
 const SLICE_MS = 100;
 
-function run(seed: string, safetyMs: number | null): RunResult {
-  const schedule = { ...WHOLE_SCHEDULE, safetyMs };
+function run(seed: string, safetyMs: number | null, clients: number | null = null): RunResult {
+  const schedule = { ...WHOLE_SCHEDULE, safetyMs, clients };
   const overrides = { ...NO_OVERRIDES, schedule };
   return runSeed(seed, { overrides, recorder: null, chronicle: null, raftTrace: null });
 }
 
 test('quiet runs end by time, busy ones by their events', () => {
-  const isBusy = ['338', '11'].map((seed) => {
-    const { config, safetyMs, events } = run(seed, null);
+  const isBusy = [run('338', null, 0), run('11', null)].map(({ config, safetyMs, events }) => {
     if (safetyMs === config.safetyMs) return false;
     expect(safetyMs % SLICE_MS).toBe(0);
     expect(safetyMs).toBeLessThan(config.safetyMs);

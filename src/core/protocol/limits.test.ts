@@ -181,7 +181,7 @@ describe('a partial frame that exceeds the buffer budget', () => {
   test('closes a peer connection, which has no error replies', () => {
     const { out } = refuseAfter(peerFrame(5_000).subarray(0, 4_000), 'peer');
     expect(out.requests.count).toBe(0);
-    expect(out.closes).toEqual([{ connection: 7, reason: 'OVERLOADED' }]);
+    expect(out.closes).toEqual([{ connection: 7, reason: 'OVERLOADED', isAsked: false }]);
   });
 });
 

@@ -367,6 +367,14 @@ export class Connections {
     this.#markDirty(connection);
   }
 
+  /**
+   * For a node that was removed. A Redis client looks for another node only when its connection
+   * ends. The libraries move when they are refused.
+   */
+  dismiss({ id, protocol }: Connection): void {
+    if (protocol.resp !== null) this.close(id, 'removed');
+  }
+
   /** Closes every connection once its replies are sent. */
   closeAll(): void {
     for (const id of this.#rows.keys()) this.close(id, 'stopping');

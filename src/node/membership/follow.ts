@@ -8,7 +8,6 @@ import type { Revised } from '../../core/roster/codec.ts';
 import { lineOf, MEMBERS_RECORD, readRecord } from '../../core/roster/record.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import { dismiss } from '../clients/dismiss.ts';
 import { newDurations } from '../metrics/stages.ts';
 import { refuseParked } from '../requests/park.ts';
 import { findGroup, type NodeState } from '../state.ts';
@@ -73,7 +72,7 @@ export function updateStanding(node: NodeState): void {
   if (roster.standing !== 'member') refuseParked(node);
   if (roster.standing !== 'removed') return;
   if (node.memberWatch.removedAt === null) {
-    for (const connection of node.connections.all()) dismiss(node, connection);
+    for (const connection of node.connections.all()) node.connections.dismiss(connection);
   }
   node.memberWatch.removedAt ??= node.now;
   stepGossip(node, { kind: 'leave' });

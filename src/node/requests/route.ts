@@ -12,7 +12,6 @@ import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
-import { dismiss } from '../clients/dismiss.ts';
 import { SEVERAL } from '../clients/slots.ts';
 import { endStaleStreams, forward } from '../forwarding/follower.ts';
 import { isAwaitingOutcomes } from '../forwarding/outcomes.ts';
@@ -98,7 +97,7 @@ function routeCommand(
   if (node.ring === null || !isServing || !isMember || isClosing(node.stopping)) {
     const detail = node.roster.standing === 'removed' ? REMOVED : null;
     node.connections.refuse(connection.id, slot, { code: 'UNAVAILABLE', detail });
-    if (detail !== null) dismiss(node, connection);
+    if (detail !== null) node.connections.dismiss(connection);
     return;
   }
   // A pop may wait for keys of several groups.

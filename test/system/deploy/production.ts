@@ -132,7 +132,7 @@ async function formOpenCluster(): Promise<void> {
 
 async function upgrade(): Promise<void> {
   copyRelease();
-  assert.match(await follow('Upgrade'), /featureLevel\t4\n/);
+  assert.match(await follow('Upgrade'), /featureLevel\t5\n/);
   await onNodes('cmp kv /proc/$(systemctl show -P MainPID apex-kv)/exe');
   for (const log of await onNodes('journalctl -u apex-kv -o cat')) {
     assert.match(log, /"event":"node.stopped"/);

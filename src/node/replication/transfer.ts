@@ -7,8 +7,11 @@
  *    down it cannot confirm their reads, and no other node can run a read that a write has overtaken.
  * 3. Raft's transfer starts after that, or after an election timeout.
  */
+
 import { millis } from '../../base/units.ts';
+import { isVoter } from '../../core/members.ts';
 import { lastIndex } from '../../core/raft/log.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
 import { type Drain, type Group, isDraining } from '../group.ts';
 import { proposeGroup } from '../requests/propose.ts';
@@ -46,7 +49,9 @@ export function continueTransfers(node: NodeState): void {
 }
 
 function continueTransfer(node: NodeState, group: Group, drain: Drain): void {
-  if (!isDraining(group)) group.drain = null;
+  // The target may have lost its vote meanwhile (seed 146).
+  const isPossible = isVoter(currentConfiguration(group.raft), drain.target);
+  if (!isDraining(group) || !isPossible) group.drain = null;
   else if (node.now >= drain.until || isDrained(group, drain)) {
     transferAtOnce(node, group, drain.target);
   }

@@ -242,7 +242,8 @@ async function restore(): Promise<void> {
 /** One member has only ever joined, and the others' files name a machine that is gone. */
 async function restoreAfterReplacement(): Promise<void> {
   await follow('Back up', 0);
-  await eventually(() => monitor('ls /var/lib/apex-kv-backup/*-head.apexkv'));
+  // The head comes before the first snapshot, and restores nothing alone.
+  await eventually(() => monitor('ls /var/lib/apex-kv-backup/*-base-*.apexkv'));
   await follow('Restore', 0);
   await restore();
   // The flag is still in their files.

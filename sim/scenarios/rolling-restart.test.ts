@@ -8,8 +8,8 @@ const NULL = '$-1\r\n';
 function start() {
   const cluster = new SpreadCluster({ balanceMs: 0 });
   const { scenario, leader, outsider, group } = cluster;
-  const heir = scenario.others(leader).find((id) => id !== outsider)!;
-  return { cluster, scenario, leader, outsider, group, heir };
+  const successor = scenario.others(leader).find((id) => id !== outsider)!;
+  return { cluster, scenario, leader, outsider, group, successor };
 }
 
 test('one node after the other restarts under all kinds of commands', () => {
@@ -31,12 +31,12 @@ test('a leader that stops first answers the reads that later writes have overtak
 });
 
 test('a node without the replica waits for a reply that is slower than the next leader', () => {
-  const { cluster, scenario, leader, outsider, group, heir } = start();
+  const { cluster, scenario, leader, outsider, group, successor } = start();
   const client = cluster.connect();
   const rule = scenario.hold(leader, outsider);
   client.send(['GET {a}', 'INCR {a}']);
   scenario.pass(5);
-  scenario.transfer(leader, heir, group);
+  scenario.transfer(leader, successor, group);
   const { routing } = scenario.state(outsider).routes[group]!;
   scenario.until(() => routing.stream?.outstanding[0]?.isSettled !== false);
   scenario.pass(5);
@@ -45,15 +45,15 @@ test('a node without the replica waits for a reply that is slower than the next 
 });
 
 test("a transfer refuses no read of the leader's own clients", () => {
-  const { cluster, scenario, leader, group, heir } = start();
+  const { cluster, scenario, leader, group, successor } = start();
   const client = cluster.connect(leader);
   for (let n = 0; n < 60; n++) {
-    if (n === 10) scenario.transfer(leader, heir, group);
+    if (n === 10) scenario.transfer(leader, successor, group);
     client.send(['GET {a}']);
     scenario.pass(0.05);
   }
   expect(client.texts(60)).toEqual(Array(60).fill(NULL));
-  expect(scenario.leader(group)).toBe(heir);
+  expect(scenario.leader(group)).toBe(successor);
 });
 
 test('a node that restarts and is elected refuses no write', () => {
@@ -70,12 +70,12 @@ test('a node that restarts and is elected refuses no write', () => {
 });
 
 test('a leader that cannot answer its requests still gives up leadership', () => {
-  const { cluster, scenario, leader, group, heir } = start();
+  const { cluster, scenario, leader, group, successor } = start();
   scenario.stallDisk(leader, scenario.timeouts(1.5));
   const client = cluster.connect(leader);
   client.send(['INCR {a}']);
   scenario.pass(5);
-  scenario.transfer(leader, heir, group);
-  scenario.until(() => scenario.leader(group) === heir, { ms: scenario.timeouts(1.4) });
+  scenario.transfer(leader, successor, group);
+  scenario.until(() => scenario.leader(group) === successor, { ms: scenario.timeouts(1.4) });
   expect(client.texts(1)).toEqual([':1\r\n']);
 });

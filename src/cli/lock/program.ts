@@ -27,7 +27,7 @@ export interface Patience {
   readonly pauseForMs: number;
 }
 
-/** Resolves when the lock is given up, with the cause. `send` pauses the program meanwhile. */
+/** Resolves when the lock is abandoned, with the cause. `send` pauses the program meanwhile. */
 export async function untilLost(
   lease: Lease,
   pauseForMs: number,

@@ -28,7 +28,7 @@ test('an outage changes no record, and costs the same work with any number of le
   expect(work[1]).toBe(work[0]);
 });
 
-test('lease time stands still until an entry after the no-op, also across a snapshot', () => {
+test('lease time does not advance until an entry after the no-op, also across a snapshot', () => {
   const before = Replica.formed({ featureLevel: 5 });
   reply(before, 'LEASE GRANT lease 1000');
   applyEmpty(before, 1, 400);

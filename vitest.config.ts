@@ -13,6 +13,25 @@ const MACHINES = [
   'sim/{budgets,check,mutants,run,scenarios,swim,world}/**/*.test.ts',
 ];
 
+/** The slowest of them, which `npm test` leaves to `npm run ci`. */
+const LONG = [
+  'src/core/protocol/fuzz.test.ts',
+  'src/core/wal/recovery/crash.test.ts',
+  'sim/budgets/{disk,log-bound}.test.ts',
+  'sim/run/safety.test.ts',
+  'sim/scenarios/{crash-points,discard-approval,full-disk,large-state,lease-time}.test.ts',
+  'sim/scenarios/{member-changes,permanent-node-loss,slow-snapshots}.test.ts',
+  'sim/scenarios/{state-divergence,store-replacement}.test.ts',
+];
+
+/** The slowest tests with real sockets and processes. Only `npm run ci` runs them. */
+const SLOW = [
+  'src/**/{whole,upkeep}.test.ts',
+  'src/runtime/native/daemon.test.ts',
+  'src/runtime/peers/diagnosis.test.ts',
+  'sim/conformance/net.test.ts',
+];
+
 /** Slow tests of the developers' own tools. Only `npm run ci` runs them. */
 const TOOLS = [
   'bench/{memory,path,latency/latency}.test.ts',
@@ -22,6 +41,17 @@ const TOOLS = [
 
 /** For the processes that tests start. bin/kv uses the same folder. */
 const env = { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/kv') };
+
+const SHARED_THREADS = {
+  // A thread loads and optimizes the sources once, for all of its files.
+  isolate: false,
+  restoreMocks: true,
+  // Node loads them itself, because Vite makes each use of an import a call. Mutants need Vite.
+  experimental: { viteModuleRunner: Boolean(MUTANT), nodeLoader: false },
+  // They run at a low priority beside other stages, so they may wait long for a core.
+  testTimeout: 1_200_000,
+  hookTimeout: 1_200_000,
+};
 
 export default defineConfig({
   // MUTANT=id injects a known bug into the tests (docs/simulator.md).
@@ -41,22 +71,21 @@ export default defineConfig({
         test: {
           name: 'machines',
           include: MACHINES,
-          // A thread loads and optimizes the sources once, for all of its files.
-          isolate: false,
-          restoreMocks: true,
-          // Node loads them itself, because Vite makes each use of an import a call. Mutants need Vite.
-          experimental: { viteModuleRunner: Boolean(MUTANT), nodeLoader: false },
+          exclude: [...defaultExclude, ...LONG],
+          ...SHARED_THREADS,
         },
       },
+      { extends: true, test: { name: 'long', include: LONG, ...SHARED_THREADS } },
       {
         extends: true,
         test: {
           name: 'isolated',
           include: ALL,
-          exclude: [...defaultExclude, ...MACHINES, ...TOOLS],
+          exclude: [...defaultExclude, ...MACHINES, ...SLOW, ...TOOLS],
           env,
         },
       },
+      { extends: true, test: { name: 'slow', include: SLOW, env } },
       { extends: true, test: { name: 'tools', include: TOOLS, env } },
     ],
   },

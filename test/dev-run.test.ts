@@ -1,5 +1,8 @@
-/** scripts/dev-run.sh and `npm start`, on ports and in a folder of their own. */
-import { type ExecFileException, execFile, spawn } from 'node:child_process';
+/**
+ * scripts/dev-run.sh and `npm start`, on ports and in a folder of their own. The first test also runs
+ * the command lines for a clone (docs/install.md) as they are written.
+ */
+import { type ExecFileException, execFile, execSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import net from 'node:net';
@@ -52,6 +55,10 @@ function runWith(changes: NodeJS.ProcessEnv, file: string, ...args: string[]): P
   });
 }
 
+/** Returns the output. Throws unless the line exits with 0. */
+const shell = (line: string): string =>
+  execSync(line, { env: environment(), encoding: 'utf8', stdio: 'pipe' });
+
 afterAll(async () => {
   await run(SCRIPT, 'clean');
   rmSync(scratch, { recursive: true });
@@ -59,11 +66,17 @@ afterAll(async () => {
 
 test('a cluster is started, completed, shown, measured, stopped and removed', async () => {
   port = await firstFreePort();
-  const started = await run(SCRIPT, 'start');
-  expect(started).toMatchObject({ exit: 0, text: expect.stringContaining('leader') });
-  expect(await run(LAUNCHER, 'client', `127.0.0.1:${port + 1}`, 'PUT', 'k', 'v')).toMatchObject({
-    exit: 0,
-  });
+  const started = shell('./dev-run.sh start');
+  expect(started).toContain('leader');
+  const session = 'PUT mykey hello world\\nGET mykey\\nDEL mykey\\n';
+  for (const at of [0, 1, 2]) {
+    expect(shell(`printf '${session}' | ./build/kv --client 127.0.0.1:${port + at}`)).toBe(
+      'OK\nhello world\nOK\n',
+    );
+  }
+  const bench = `./build/kv --bench 127.0.0.1:${port} --threads 8 --ops 1000`;
+  expect(shell(bench)).toMatch(/^all +1000 /m);
+  expect(shell(`${bench} | python3 scripts/bench-graph.py`)).toMatch(/[#█]/);
 
   process.kill(Number(readFileSync(join(folder, 'node-2.pid'), 'utf8')), 'SIGKILL');
   expect(await run(SCRIPT, 'status')).toMatchObject({ exit: 9 });
@@ -73,14 +86,14 @@ test('a cluster is started, completed, shown, measured, stopped and removed', as
   );
   expect(again.exit).toBe(0);
 
-  expect((await run(SCRIPT, 'logs')).text).toContain('the node is serving');
-  expect(await run(SCRIPT, 'bench', '--ops', '300', '--threads', '3')).toMatchObject({ exit: 0 });
+  expect(shell('./dev-run.sh logs')).toContain('the node is serving');
+  expect(shell('./dev-run.sh bench --ops 300 --threads 3')).toMatch(/^all +300 /m);
 
   // The folder identifies the cluster, however it is spelled and whatever port the caller names.
   const other = { APEX_DEV_PORT: `${await firstFreePort()}`, APEX_DEV_FOLDER: `${folder}/.` };
   expect(await runWith(other, SCRIPT, 'status')).toMatchObject({ exit: 0 });
   expect((await runWith(other, SCRIPT, 'start')).text).toContain(`runs at port ${port}`);
-  expect(started.text).toContain(`APEX_DEV_FOLDER='${folder}' scripts/dev-run.sh stop`);
+  expect(started).toContain(`APEX_DEV_FOLDER='${folder}' scripts/dev-run.sh stop`);
   expect((await runWith(other, SCRIPT, 'stop')).text).toBe('stopped\n');
   expect((await run(LAUNCHER, 'client', `127.0.0.1:${port}`, 'PING')).exit).toBe(5);
   await run(SCRIPT, 'clean');

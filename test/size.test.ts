@@ -10,7 +10,9 @@ import { stagesOf } from '../scripts/checks/stages.ts';
 test.each([
   [400, 'ok', /^$/],
   [401, 'warn', /long\.ts: 401 lines/],
-])('npm test marks a file of %i lines "%s" and does not fail', async (lines, status, output) => {
+  [600, 'warn', /long\.ts: 600 lines/],
+  [601, 'FAIL', /long\.ts: 601 lines \(the limit is 600\)/],
+])('npm test marks a file of %i lines "%s"', async (lines, status, output) => {
   const folder = mkdtempSync(join(tmpdir(), 'apex-kv-size-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'long.ts'), '\n'.repeat(lines));
@@ -18,6 +20,6 @@ test.each([
 
   const outcome = await runStage({ ...stage, command: [...stage.command, folder] });
 
-  expect([statusOf(outcome), outcome.failed]).toEqual([status, 0]);
+  expect([statusOf(outcome), outcome.failed]).toEqual([status, status === 'FAIL' ? 1 : 0]);
   expect(outcome.output).toMatch(output);
 });

@@ -1,5 +1,5 @@
 /**
- * Warns about long source files. It fails nothing, because a long file may still have one job.
+ * Warns about long source files, which may still have one job. Fails for those that are too long.
  *
  * Usage: node scripts/checks/file-sizes.ts [FOLDER …]
  */
@@ -7,7 +7,8 @@ import { readFileSync } from 'node:fs';
 
 import { sourceFiles } from '../../test/sources.ts';
 
-const LINES_MAX = 400;
+const LINES_ADVISED = 400;
+const LINES_MAX = 600;
 
 const args = process.argv.slice(2);
 const folders = args.length > 0 ? args : ['src', 'sim', 'scripts', 'test'];
@@ -15,6 +16,9 @@ const folders = args.length > 0 ? args : ['src', 'sim', 'scripts', 'test'];
 for (const file of folders.flatMap(sourceFiles)) {
   const lines = readFileSync(file, 'utf8').split('\n').length - 1;
   if (lines > LINES_MAX) {
-    console.log(`${file}: ${lines} lines (over ${LINES_MAX}); split it if it has several jobs`);
+    console.log(`FAIL ${file}: ${lines} lines (the limit is ${LINES_MAX}); split it by its jobs`);
+    process.exitCode = 1;
+  } else if (lines > LINES_ADVISED) {
+    console.log(`${file}: ${lines} lines (over ${LINES_ADVISED}); split it if it has several jobs`);
   }
 }

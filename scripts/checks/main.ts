@@ -1,7 +1,7 @@
 /**
  * Runs a list of stages and sums their tallies. The last line is `N passed, N failed`.
  *
- * Usage: node scripts/checks/main.ts [test|core|ci]
+ * Usage: node scripts/checks/main.ts [test|core|ci|full]
  */
 import { type Outcome, runStage, type Stage, statusOf, type Turn } from './stage.ts';
 import { listNames, stagesOf } from './stages.ts';
@@ -25,11 +25,14 @@ async function main(): Promise<void> {
 
   const stages = stagesOf(list);
   const outcomes: Outcome[] = [];
+  const ends = new Map(stages.map(({ name }) => [name, Promise.withResolvers<void>()]));
   const run = async (turn: Turn, atOnce = 1): Promise<void> => {
     const waiting = stages.filter((stage) => stage.turn === turn);
     const worker = async () => {
       for (let stage = waiting.shift(); stage !== undefined; stage = waiting.shift()) {
+        if (stage.after !== undefined) await ends.get(stage.after)!.promise;
         outcomes.push(await runAndReport(stage));
+        ends.get(stage.name)!.resolve();
       }
     };
     await Promise.all(Array.from({ length: atOnce }, worker));
@@ -41,7 +44,8 @@ async function main(): Promise<void> {
   for (const outcome of outcomes) if (outcome.failed > 0) recall(outcome);
   const passed = sum(outcomes.map((outcome) => outcome.passed));
   const failed = sum(outcomes.map((outcome) => outcome.failed));
-  process.stdout.write(`\n${passed} passed, ${failed} failed\n`);
+  process.stdout.write(`\n${(process.uptime() / 60).toFixed(1)} minutes in all\n`);
+  process.stdout.write(`${passed} passed, ${failed} failed\n`);
   process.exitCode = failed === 0 ? 0 : 1;
 }
 
@@ -51,7 +55,8 @@ async function runAndReport(stage: Stage): Promise<Outcome> {
   const mark = status.padEnd(4);
   const figures = stage.report === null ? '' : `${outcome.passed} passed, ${outcome.failed} failed`;
   const seconds = `${outcome.seconds.toFixed(1)} s`.padStart(7);
-  process.stdout.write(`${mark} ${stage.name.padEnd(26)} ${seconds}  ${figures}`.trimEnd());
+  const where = stage.turn === 'background' ? ' (in the background)' : '';
+  process.stdout.write(`${mark} ${stage.name.padEnd(26)} ${seconds}  ${figures}${where}`.trimEnd());
   process.stdout.write('\n');
   if (status !== 'ok') process.stdout.write(`${indented(outcome.output)}\n`);
   return outcome;

@@ -1,18 +1,22 @@
 /**
  * The native helper's own tests, in three builds: plain, ASan with UBSan, TSan; warnings are errors.
  *
- * Usage: node scripts/checks/native.ts [--build] [plain|address|thread …]
+ * Usage: node scripts/checks/native.ts [--build] [--short] [plain|address|thread …]
  *
  * Each has a folder of its own below native/build, so a second run builds only what has changed. The
  * addon is built by the plain one only: a sanitizer's code does not load into an ordinary Node.
  * `--build` runs no test, and also builds the addon that the sanitized storms use.
+ * With `--short` the plain build only compiles the addon, so the tests run only under the sanitizers.
  */
 import { spawnSync } from 'node:child_process';
 import { parseArgs } from 'node:util';
 import { buildSanitizedAddon } from '../../test/system/storms/sanitizer.ts';
 
 const { values, positionals: asked } = parseArgs({
-  options: { build: { type: 'boolean', default: false } },
+  options: {
+    build: { type: 'boolean', default: false },
+    short: { type: 'boolean', default: false },
+  },
   allowPositionals: true,
 });
 
@@ -32,10 +36,13 @@ function run(program: string, args: readonly string[]): boolean {
 function check(name: string, options: readonly string[]): boolean {
   process.stdout.write(`native, ${name}\n`);
   const folder = `${SOURCE}/build/check-${name}`;
+  const hasTests = !values.short || name !== 'plain';
+  const target = hasTests ? [] : ['--target', 'apex'];
+  const runsTests = hasTests && !values.build;
   return (
     run('cmake', ['-S', SOURCE, '-B', folder, '-DAPEX_WERROR=ON', ...options]) &&
-    run('cmake', ['--build', folder, '--parallel', '2']) &&
-    (values.build || run('ctest', ['--test-dir', folder, '-j', '2', '--output-on-failure']))
+    run('cmake', ['--build', folder, ...target, '--parallel', '2']) &&
+    (!runsTests || run('ctest', ['--test-dir', folder, '-j', '2', '--output-on-failure']))
   );
 }
 

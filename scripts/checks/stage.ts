@@ -18,6 +18,7 @@ export interface Tally {
  * - `shared`: first, two at a time.
  * - `alone`: then one at a time, because they need both cores or start real processes.
  * - `background`: beside those, on the CPU time that they leave. These must not depend on timing.
+ *   They run one at a time.
  * - `last`: one at a time, after all others.
  */
 export type Turn = 'shared' | 'alone' | 'background' | 'last';
@@ -30,6 +31,10 @@ export interface Stage {
   readonly report: Report | null;
   /** Any output of this stage is a warning, which is shown even if the stage passes. */
   readonly warns?: true;
+  /** In the background: a tool gives up if it waits too long, so it gets a tenth of a busy machine. */
+  readonly hasDeadlines?: true;
+  /** The name of a stage in the background that must have ended first. */
+  readonly after?: string;
 }
 
 export interface Report {
@@ -46,13 +51,13 @@ export interface Outcome extends Tally {
 }
 
 /** Linux may share the CPU among sessions first. So the stage gets its own, and lowers that too. */
-const LOWEST_PRIORITY = 'echo 19 2>/dev/null >/proc/self/autogroup; exec nice -n 19 "$@"';
+const LOW_PRIORITY = 'echo "$0" 2>/dev/null >/proc/self/autogroup; exec nice -n "$0" "$@"';
 
 export function runStage(stage: Stage): Promise<Outcome> {
   const began = performance.now();
   const detached = stage.turn === 'background';
   const [program, ...args] = detached
-    ? ['sh', '-c', LOWEST_PRIORITY, 'sh', ...stage.command]
+    ? ['sh', '-c', LOW_PRIORITY, stage.hasDeadlines ? '10' : '19', ...stage.command]
     : stage.command;
   const child = spawn(program, args, {
     detached,

@@ -1,7 +1,8 @@
 /**
- * The lists of stages behind `npm test`, `npm run test:core` and `npm run ci`.
+ * The lists of stages behind `npm test`, `npm run test:core`, `npm run ci` and `npm run ci:full`.
  *
  * A new kind of check is one more line in the right list, in the commit that brings what it checks.
+ * `ci` has every kind of check in a short form. `full` has the same stages with all repetitions.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -11,83 +12,76 @@ import { join } from 'node:path';
 import type { Report, Stage, Turn } from './stage.ts';
 import { ctestTally, mutantsTally, simulatorTally, vitestTally } from './tallies.ts';
 
-/** The seeds that every change has to pass; nightly runs and hunts take others. */
-const SIMULATOR_SEEDS = '1..12';
+/** The simulator's seeds for each list. Nightly runs and hunts take others. */
+const SEEDS = { test: '1..4', ci: '1..12', full: '1..300' } as const;
 
-/** The seeds that are compared across engines, in both worlds. They must run scripts. */
-const ENGINE_SEEDS = '5..5';
-const ENGINES = ['node', 'scripts/engines/main.ts', '--seeds', ENGINE_SEEDS] as const;
+const CLIENT_CHECKS =
+  'tests install snippets corpus counters locks kv-lock secure pubsub restore rollout';
 
-/** The full minutes of the mirrors, the counters, the locks and the rollout are on demand. */
-const CLIENT_CHECKS = [
-  ...['tests', 'install', 'snippets', 'corpus', 'counters', 'locks', 'kv-lock'],
-  ...['secure', 'pubsub', 'restore', 'rollout', '--seconds', '9'],
+/** A command line, and the arguments that its short and its full form add. */
+type Forms = readonly [name: string, line: string, short?: string, full?: string];
+
+/** These start real processes, and run one at a time. Those that compile clients are not here. */
+const SYSTEM_TESTS: readonly Forms[] = [
+  ['npm start', 'node test/system/npm-start/main.ts'],
+  ['integration', 'scripts/integration-test.sh', '--short', '--lock-seconds 60'],
+  ['storms', 'node test/system/storms/main.ts', '--scale 0.01', '--scale 1'],
+  ['handshakes', 'node test/system/handshakes/main.ts', '--nets node,native'],
+  ['logins', 'node test/system/handshakes/logins.ts', '--nets node,native --count 200'],
+  ['groups', 'node test/system/groups/main.ts', '--short'],
+  ['backup', 'node test/system/backup/main.ts', '--short'],
+  ['doctor', 'node test/system/doctor/main.ts'],
+  ['redis', 'node scripts/redis/main.ts', '--commands 20000', '--commands 400000'],
+  ['scripts', 'node test/system/scripts/main.ts', '--kills 2 --budget 200k --scripts 200'],
+  ['queues', 'node test/system/queues/main.ts', '--short'],
+  ['heavy clients', 'node test/system/heavy/main.ts commands', '--short --seed 1'],
+  ['npm package', 'node scripts/package/check.ts tarball', '--short'],
+  ['production guide', 'node scripts/deploy/production.ts'],
 ];
 
-/** Twenty kills and the default budget are on demand. */
-const SCRIPT_CHECKS = ['--kills', '3', '--budget', '200k'];
+/** These use the programs that the stage `clients (build)` has compiled. */
+const CLIENT_TESTS: readonly Forms[] = [
+  ['clients', `node test/system/clients/main.ts ${CLIENT_CHECKS}`, '--seconds 6', '--seconds 60'],
+  ['members', 'node test/system/members/main.ts', '--short'],
+];
 
-/** One in eight commands. All of them are on demand. */
-const HEAVY_CHECKS = ['commands', '--short', '--seed', '1'];
+/** The seeds must run scripts. Each runs in both worlds. */
+const ENGINES: Forms = ['engines', 'node scripts/engines/main.ts', '--seeds 5..5', '--seeds 1..20'];
+
+/** The simulator must detect each injected bug. */
+const MUTANTS: Forms = [
+  'mutants',
+  'node sim/cli/main.ts --recorded --seeds 1..60 --jobs 2 --json',
+  '--mutants short',
+  '--mutants gate',
+];
 
 /** Two versions of TypeScript are installed, and either may own the command `tsc`. */
 const TSC = ['node', 'node_modules/typescript-7/bin/tsc'] as const;
 /** Version 7 does not take a class from `require` as a type. */
 const TSC_6 = ['node', 'node_modules/typescript/bin/tsc'] as const;
 
-const BOTH_NETS = ['--nets', 'node,native'];
-const LOGIN_CHECKS = [...BOTH_NETS, '--count', '200'];
-
 /** `npm run ci`, `npm test` and `npm start` build this first, if they can. */
 const ADDON = 'native/build/apex.node';
 
-/** These tests stay green when src/runtime and native are deleted. */
-const CORE_TESTS = ['--project', 'machines'];
-const PRODUCT_TESTS = [...CORE_TESTS, '--project', 'isolated'];
+export type ListName = 'test' | 'core' | 'ci' | 'full';
 
-export type ListName = 'test' | 'core' | 'ci';
-
-export const listNames: readonly ListName[] = ['test', 'core', 'ci'];
+export const listNames: readonly ListName[] = ['test', 'core', 'ci', 'full'];
 
 export function stagesOf(list: ListName): readonly Stage[] {
   switch (list) {
     case 'core':
-      return [types('pure'), types('sim'), coreImportRules, vitest('core', CORE_TESTS)];
+      // These stay green when src/runtime and native are deleted.
+      return [types('pure'), types('sim'), coreImportRules, vitest('core', ['machines', 'long'])];
     case 'test':
-      return testStages('alone');
+      return [...testStages(['machines']), simulator(SEEDS.test)];
     case 'ci':
-      return [
-        ...testStages('background'),
-        vitest('tools', ['--project', 'tools']),
-        tool('deployment files', ['scripts/deploy/lint.sh']),
-        ...native(),
-        exclusive('native faults', ['scripts/native-faults.sh']),
-        inTurn('background', mutants),
-        exclusive(`engines (seeds ${ENGINE_SEEDS})`, ENGINES),
-        exclusive('npm start', ['node', 'test/system/npm-start/main.ts']),
-        exclusive('integration', ['scripts/integration-test.sh']),
-        exclusive('storms', ['node', 'test/system/storms/main.ts', '--scale', '0.01']),
-        sanitizedStorms(),
-        exclusive('handshakes', ['node', 'test/system/handshakes/main.ts', ...BOTH_NETS]),
-        exclusive('logins', ['node', 'test/system/handshakes/logins.ts', ...LOGIN_CHECKS]),
-        exclusive('clients', ['node', 'test/system/clients/main.ts', ...CLIENT_CHECKS]),
-        exclusive('members', ['node', 'test/system/members/main.ts', '--short']),
-        exclusive('groups', ['node', 'test/system/groups/main.ts', '--short']),
-        exclusive('backup', ['node', 'test/system/backup/main.ts', '--short']),
-        exclusive('doctor', ['node', 'test/system/doctor/main.ts']),
-        exclusive('redis', ['node', 'scripts/redis/main.ts']),
-        exclusive('scripts', ['node', 'test/system/scripts/main.ts', ...SCRIPT_CHECKS]),
-        exclusive('queues', ['node', 'test/system/queues/main.ts', '--short']),
-        exclusive('heavy clients', ['node', 'test/system/heavy/main.ts', ...HEAVY_CHECKS]),
-        exclusive('dashboard', ['node', '--test', 'ui/test/dashboard.test.ts']),
-        exclusive('npm package', ['node', 'scripts/package/check.ts', 'tarball', '--short']),
-        exclusive('production guide', ['node', 'scripts/deploy/production.ts']),
-      ];
+    case 'full':
+      return ciStages(list);
   }
 }
 
-/** The simulator does not depend on timing, so it can use the CPU time that long stages leave. */
-function testStages(simulatorTurn: Turn): readonly Stage[] {
+function testStages(machines: readonly string[]): readonly Stage[] {
   return [
     types('pure'),
     types('sim'),
@@ -97,8 +91,35 @@ function testStages(simulatorTurn: Turn): readonly Stage[] {
     lint,
     fileSizes,
     importRules,
-    vitest(existsSync(ADDON) ? 'all' : 'all, no native helper', PRODUCT_TESTS),
-    ...simulator().map((stage) => inTurn(simulatorTurn, stage)),
+    { ...vitest('machines', machines), turn: 'background', hasDeadlines: true },
+    vitest(existsSync(ADDON) ? 'isolated' : 'isolated, no native helper', ['isolated']),
+  ];
+}
+
+/** The stages of one turn run in this order. */
+function ciStages(list: 'ci' | 'full'): readonly Stage[] {
+  const isFull = list === 'full';
+  const inForm = ([name, line, short = '', full = '']: Forms): Stage => {
+    const [program, ...args] = `${line} ${isFull ? full : short}`.trim().split(' ');
+    return exclusive(name, [program!, ...args]);
+  };
+  const buildClients = inForm(['clients (build)', 'node test/system/clients/main.ts build']);
+  const uiKeys = `APEX_UI_KEYS=${isFull ? 1_000_000 : 100_000}`;
+  return [
+    // It mostly waits, and its lone nodes need no election.
+    tool('native faults', ['scripts/native-faults.sh']),
+    ...testStages(['machines', 'long']),
+    vitest('slow, tools', ['slow', 'tools']),
+    inTurn('background', buildClients),
+    { ...inForm(ENGINES), turn: 'background', hasDeadlines: true },
+    inTurn('background', tool('deployment files', ['scripts/deploy/lint.sh'])),
+    simulator(SEEDS[list]),
+    sanitizedStorms(),
+    ...native(isFull),
+    { ...inForm(MUTANTS), turn: 'background', report: { file: null, tally: mutantsTally } },
+    ...SYSTEM_TESTS.map(inForm),
+    exclusive('dashboard', ['env', uiKeys, 'node', '--test', 'ui/test/dashboard.test.ts']),
+    ...CLIENT_TESTS.map((forms) => ({ ...inForm(forms), after: buildClients.name })),
   ];
 }
 
@@ -126,26 +147,27 @@ function types(project: 'pure' | 'sim' | 'all'): Stage {
   return tool(`types (${project})`, [...TSC, '-p', file]);
 }
 
-function vitest(what: string, args: readonly string[]): Stage {
-  const file = join(tmpdir(), `apex-kv-vitest-${process.pid}.json`);
+function vitest(what: string, projects: readonly string[]): Stage {
+  const file = join(tmpdir(), `apex-kv-vitest-${process.pid}-${projects[0]}.json`);
   // The minimal reporter prints only failures, so they stand first in a log that is cut.
   const reporters = ['--reporter=minimal', '--reporter=json', `--outputFile.json=${file}`];
-  const command: Stage['command'] = ['vitest', 'run', ...reporters, ...args];
+  const chosen = projects.flatMap((project) => ['--project', project]);
+  const command: Stage['command'] = ['vitest', 'run', ...reporters, ...chosen];
   return runner(`vitest (${what})`, command, { file, tally: vitestTally });
 }
 
-function simulator(): readonly Stage[] {
-  const args = ['--seeds', SIMULATOR_SEEDS, '--jobs', '2', '--keep-going', '--json'];
+function simulator(seeds: string): Stage {
+  const args = ['--seeds', seeds, '--jobs', '2', '--keep-going', '--json'];
   const command: Stage['command'] = ['node', 'sim/cli/main.ts', ...args];
-  return present(['sim/cli/main.ts']).map(() =>
-    runner(`simulator (seeds ${SIMULATOR_SEEDS})`, command, { file: null, tally: simulatorTally }),
-  );
+  const report = { file: null, tally: simulatorTally };
+  return inTurn('background', runner(`simulator (seeds ${seeds})`, command, report));
 }
 
 /** The native helper's libraries, with sanitizers too. */
-function native(): readonly Stage[] {
+function native(isFull: boolean): readonly Stage[] {
   if (!hasCMake()) return [tool('native: skipped, no cmake', ['true'])];
-  const command: Stage['command'] = ['node', 'scripts/checks/native.ts'];
+  const form = isFull ? [] : ['--short'];
+  const command: Stage['command'] = ['node', 'scripts/checks/native.ts', ...form];
   return [
     inTurn('background', tool('native (build)', [...command, '--build'])),
     inTurn('last', runner('native (ctest)', command, { file: null, tally: ctestTally })),
@@ -160,14 +182,6 @@ function sanitizedStorms(): Stage {
 }
 
 const hasCMake = (): boolean => spawnSync('cmake', ['--version']).status === 0;
-
-/** The simulator must detect each injected bug. The whole gate is on demand. */
-const HUNT = ['--recorded', '--seeds', '1..60', '--jobs', '2', '--json'];
-const MUTANTS = ['--mutants', 'short', ...HUNT];
-const mutants = runner('mutants (short)', ['node', 'sim/cli/main.ts', ...MUTANTS], {
-  file: null,
-  tally: mutantsTally,
-});
 
 function tool(name: string, command: Stage['command']): Stage {
   return { name, command, turn: 'shared', report: null };

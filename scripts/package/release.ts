@@ -4,6 +4,7 @@
  * It works on a temporary copy of the files that git tracks and sets the version there. So the clone
  * stays unchanged, and a failed run leaves no part of a release.
  */
+import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -17,8 +18,9 @@ import { releaseNotes } from './notes.ts';
 import { billOfMaterials, hostNodeFolder, licenceTexts, partsOf } from './parts.ts';
 import { download, isInstalled, pack, run, say, temporaryFolder } from './run.ts';
 
-const USAGE = `usage: scripts/release.sh vX.Y.Z   every file of a release, in dist/
-       scripts/release.sh --host   only this machine's executable, as dist/kv`;
+const USAGE = `usage: scripts/release.sh vX.Y.Z           every file of a release, in dist/
+       scripts/release.sh vX.Y.Z --check   the same, but only if \`npm run ci:full\` passes first
+       scripts/release.sh --host           only this machine's executable, as dist/kv`;
 const TAG = /^v(0|[1-9]\d*)\.(0|[1-9]\d*)\.(0|[1-9]\d*)(-(alpha|beta|rc)\.\d+)?$/;
 const ARCHIVED = ['README.md', 'CHANGELOG.md', 'LICENSE', 'docs', 'deploy'];
 const DIST = resolve('dist');
@@ -36,7 +38,7 @@ async function buildHost(): Promise<void> {
   console.log('dist/kv');
 }
 
-async function buildRelease(version: string): Promise<void> {
+async function buildRelease(version: string, isChecked: boolean): Promise<void> {
   const platforms = PLATFORMS.map(({ name }) => name);
   const clients = presentClients();
   const tools = ['git', 'tar', 'apt-get', 'dpkg-deb'];
@@ -44,6 +46,8 @@ async function buildRelease(version: string): Promise<void> {
   const notes = releaseNotes(fs.readFileSync('CHANGELOG.md', 'utf8'), version);
   if (notes === null)
     throw new Error(`CHANGELOG.md has nothing under [${version}] or [Unreleased]`);
+  if (isChecked) runFullChecks();
+  else say('no checks run; before you publish, use --check');
 
   using work = temporaryFolder();
   const output = join(work.path, 'output');
@@ -67,6 +71,13 @@ async function buildRelease(version: string): Promise<void> {
   }
   fs.writeFileSync(join(output, `apex-kv-v${version}-notes.md`), notes);
   deliver(output);
+}
+
+function runFullChecks(): void {
+  const { status } = spawnSync('npm', ['run', 'ci:full'], { stdio: 'inherit' });
+  // The test of the production guide builds these, and they are no part of a release.
+  for (const file of ['kv', 'kv-licenses.txt']) fs.rmSync(join(DIST, file), { force: true });
+  if (status !== 0) throw new Error('`npm run ci:full` has failed, so no release was built');
 }
 
 function requireTools(tools: readonly string[]): void {
@@ -133,12 +144,13 @@ function deliver(output: string): void {
 }
 
 const [what = '', ...rest] = process.argv.slice(2);
-if (rest.length > 0 || (what !== '--host' && !TAG.test(what))) {
+const isChecked = TAG.test(what) && rest[0] === '--check';
+if (rest.length > Number(isChecked) || (what !== '--host' && !TAG.test(what))) {
   say(USAGE);
   process.exit(what === '--help' ? 0 : 2);
 }
 try {
-  await (what === '--host' ? buildHost() : buildRelease(what.slice(1)));
+  await (what === '--host' ? buildHost() : buildRelease(what.slice(1), isChecked));
 } catch (error) {
   say(`release.sh: ${error instanceof Error ? error.message : error}`);
   process.exitCode = 1;

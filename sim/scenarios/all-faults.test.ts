@@ -64,4 +64,4 @@ test('M61: fifteen clients, seven nodes, cuts, losses, crashes and snapshots: li
   // The nodes took snapshots, and the log that they keep is bounded.
   for (const id of world.nodes) expect(scenario.log(id).baseIndex).toBeGreaterThan(0);
   expect(largestBytes).toBeLessThanOrEqual(8 * THRESHOLD_BYTES);
-}, 60_000);
+});

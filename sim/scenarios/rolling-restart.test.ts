@@ -14,7 +14,7 @@ function start() {
 
 test('one node after the other restarts under all kinds of commands', () => {
   expect(restartInOrder(3, { nodes: 4, groups: 2, rounds: Object.values(ROUNDS) })).toEqual([]);
-}, 120_000);
+});
 
 test('a leader that stops first answers the reads that later writes have overtaken', () => {
   const { cluster, scenario, leader } = start();

@@ -14,6 +14,8 @@ export interface Language {
   /** Where to get them. */
   readonly toolchain: string;
   readonly test: string;
+  /** Downloads and compiles what `test` needs, and runs no test. */
+  readonly buildTests: string;
   readonly buildDrivers: string;
   /** By the name of their column in the manual. */
   readonly drivers: Readonly<Record<string, Command>>;
@@ -35,6 +37,7 @@ const JAVASCRIPT: Language = {
   toolchain: 'Node 20 or newer',
   // The project's own `npm test` checks the types.
   test: 'npm test --ignore-scripts',
+  buildTests: '',
   buildDrivers: '',
   drivers: { JavaScript: ['node', client('js/tools/driver.js')] },
   installs: {
@@ -66,6 +69,7 @@ const GO: Language = {
   programs: ['go'],
   toolchain: 'Go, from https://go.dev/dl',
   test: 'test -z "$(gofmt -l . | tee /dev/stderr)"; go vet ./...; go test -race ./...',
+  buildTests: 'go vet ./...; go test -race -run ^$ ./...',
   buildDrivers: 'go build -o "$BUILT/go-driver" ./internal/driver',
   drivers: { Go: [join(BUILT, 'go-driver')] },
   installs: {
@@ -114,6 +118,7 @@ const PYTHON: Language = {
   programs: ['python3', 'git'],
   toolchain: 'Python 3.10 or newer with venv and pip, and git',
   test: `${pythonWith('dev')}; pytest --quiet; mypy; ruff check; ruff format --check`,
+  buildTests: pythonWith('dev'),
   buildDrivers: '',
   drivers: withAsync(PYTHONS, ['python3', client('python/tools/driver.py')]),
   installs: {
@@ -148,6 +153,7 @@ const RUST: Language = {
     warnings=$(cargo test --quiet --all-features --no-run 2>&1)
     test -z "$warnings" || { echo "$warnings"; exit 1; }
     cargo fmt --all --check`,
+  buildTests: `${WITH_CLIPPY}; cargo test --quiet --all-features --no-run`,
   buildDrivers: `${WITH_CLIPPY}; cargo build --quiet -p tools --bin driver`,
   drivers: withAsync(['Rust', 'Rust, tokio'], [client('rust/target/debug/driver')]),
   installs: {

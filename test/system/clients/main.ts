@@ -8,7 +8,7 @@ import { corpus } from './corpus.ts';
 import { counters } from './counters.ts';
 import { lockCommand } from './lock-command.ts';
 import { locks } from './locks.ts';
-import { install, snippets, tests } from './packages.ts';
+import { build, install, snippets, tests } from './packages.ts';
 import { pubsub } from './pubsub.ts';
 import { released } from './released.ts';
 import { restore } from './restore.ts';
@@ -17,6 +17,7 @@ import { Run, secondsSince } from './run.ts';
 import { secure } from './secure.ts';
 
 const STAGES = {
+  build,
   tests,
   corpus,
   secure,
@@ -46,7 +47,7 @@ const USUAL: readonly StageName[] = [
  * the shared cluster. Stages of no track follow, one at a time.
  */
 const TRACKS: readonly (readonly StageName[])[] = [
-  ['tests', 'install', 'snippets'],
+  ['build', 'tests', 'install', 'snippets'],
   ['corpus', 'counters', 'locks', 'kv-lock'],
   ['secure', 'pubsub', 'restore', 'rollout'],
 ];

@@ -5,6 +5,16 @@ import { folderOf } from '../../../clients/conformance/runner/languages.ts';
 import { ROOT, sh } from '../../../clients/conformance/runner/shell.ts';
 import { inPairs, type Run } from './run.ts';
 
+/** Only fills the caches of the toolchains, so that later stages need not wait for a compiler. */
+export function build(run: Run): Promise<void> {
+  return inPairs(run.options.languages, (language) =>
+    run.check(`${language.name}: build the drivers and the tests`, async () => {
+      await sh(language.buildDrivers, folderOf(language));
+      await sh(language.buildTests, folderOf(language));
+    }),
+  );
+}
+
 export function tests(run: Run): Promise<void> {
   // Rust comes last, when the drivers' build has compiled its dependencies.
   return inPairs(run.options.languages, (language) =>

@@ -5,9 +5,11 @@
  *   --out DIR       keep history.jsonl, logs and data there. Default: a temporary folder that is
  *                   removed on success
  *   --seed N        seeds the clients' workload; timing is not deterministic
- *   --lock-seconds N  the least duration of each lock scenario. Default: 5
+ *   --lock-seconds N  the least duration of the scenario `lock`. Default: 5
  *   --read-leases on|off  for all scenarios without an older release. Default: on for some
  *   --keep          keep the temporary folder
+ *   --short         `upgrade` starts only from the oldest and the latest release, and `released-data`
+ *                   restarts one node instead of all
  *
  * After each scenario the clients pause, all written keys are read on every node, and the state
  * hashes are compared. At the end the whole history is checked for linearizability.
@@ -29,7 +31,7 @@ import { crash } from './scenarios/crash.ts';
 import { damage } from './scenarios/damage.ts';
 import { grow } from './scenarios/grow.ts';
 import { kill } from './scenarios/kill.ts';
-import { lock, lockWithPlainDelete } from './scenarios/lock.ts';
+import { lock } from './scenarios/lock.ts';
 import { majority } from './scenarios/majority.ts';
 import { originalCommands } from './scenarios/original-commands.ts';
 import { partition } from './scenarios/partition.ts';
@@ -43,13 +45,13 @@ import { wipe } from './scenarios/wipe.ts';
 import { wrongCluster } from './scenarios/wrong-cluster.ts';
 
 const LATEST = RELEASES.at(-1)!;
+const OLDER_UPGRADES = RELEASES.slice(0, -1).map(upgrade);
 const SCENARIOS: readonly Scenario[] = [
   stop,
   kill,
   pause,
   crash,
   lock,
-  lockWithPlainDelete,
   wipe,
   wrongCluster,
   damage,
@@ -61,12 +63,13 @@ const SCENARIOS: readonly Scenario[] = [
   ...RELEASES.map(releasedData),
   releasedGroups(LATEST),
   releasedBackup(LATEST),
-  ...RELEASES.slice(0, -1).map(upgrade),
+  ...OLDER_UPGRADES,
   rolling(LATEST, 1),
   rolling(LATEST, 4),
   grow(releaseOf('199d320')),
 ];
 const NAMES = [...new Set(SCENARIOS.map(({ name }) => name))];
+const NOT_IN_SHORT = OLDER_UPGRADES.slice(1);
 const LEASED_BY_DEFAULT: readonly Scenario[] = [pause, crash, partition];
 const CHECK_WITHIN_MS = 60_000;
 const EXIT_USAGE = 2;
@@ -77,6 +80,7 @@ interface Options {
   readonly isKept: boolean;
   readonly seed: string;
   readonly lockMs: number;
+  readonly isShort: boolean;
   /** The scenarios that run with read leases. */
   readonly leased: readonly Scenario[];
 }
@@ -100,9 +104,12 @@ function readOptions(argv: string[]): Options | string {
   if (unknown !== undefined) return `no scenario ${unknown}; there are ${NAMES.join(', ')}`;
   const folder = resolve(values.out ?? mkdtempSync(join(tmpdir(), 'apex-kv-integration-')));
   mkdirSync(folder, { recursive: true });
-  const scenarios = SCENARIOS.filter(({ name }) => names.includes(name));
+  const isShort = values.short;
+  const scenarios = SCENARIOS.filter(
+    (it) => names.includes(it.name) && !(isShort && NOT_IN_SHORT.includes(it)),
+  );
   const isKept = values.keep || values.out !== undefined;
-  return { scenarios, folder, isKept, seed, lockMs, leased };
+  return { scenarios, folder, isKept, seed, lockMs, isShort, leased };
 }
 
 function parse(args: string[]) {
@@ -114,6 +121,7 @@ function parse(args: string[]) {
       'lock-seconds': { type: 'string', default: '5' },
       'read-leases': { type: 'string' },
       keep: { type: 'boolean', default: false },
+      short: { type: 'boolean', default: false },
     } as const;
     return parseArgs({ args, options }).values;
   } catch (error) {
@@ -197,7 +205,8 @@ class Run {
     const argsOf = (own: readonly string[]) => ['serve', ...own, '--wal-dir', folder, ...flags];
     const cluster = await Cluster.boot({ name, folder, argsOf }, name === 'proxied', programs);
     const load = new Load(cluster, this.#recorder, new Streams(this.#options.seed));
-    const stage = { cluster, load, lockMs: this.#options.lockMs };
+    const { lockMs, isShort } = this.#options;
+    const stage = { cluster, load, lockMs, isShort };
     this.#stages.set(name, stage);
     return stage;
   }

@@ -6,8 +6,10 @@ import type { Load } from './load.ts';
 export interface Stage {
   readonly cluster: Cluster;
   readonly load: Load;
-  /** The least duration of a lock scenario. */
+  /** The least duration of the scenario `lock`. */
   readonly lockMs: number;
+  /** `--short`: do at one node what is otherwise repeated at each. */
+  readonly isShort: boolean;
 }
 
 export interface Scenario {

@@ -7,7 +7,7 @@
  *   check.ts run COMMAND…     an executable, perhaps behind another program
  *   check.ts serve COMMAND…   the same without the simulator, which is too slow under qemu
  *
- * With --short, `kv sim` and `kv --test` run only on the oldest Node, and the latter with one seed.
+ * With --short it installs only on the oldest Node, and `kv --test` has one seed.
  *
  * An install uses npm 12 without scripts, in an empty folder, with no compiler on the PATH.
  */
@@ -59,7 +59,8 @@ async function checkInstalls(packing: Promise<string>, isPacked: boolean): Promi
     await start(node, [join(npm, 'bin/npm-cli.js'), 'install', ...flags, spec], { cwd, env });
     return { node, command: [join(cwd, 'node_modules/.bin/kv')] as const, cwd, env, isPacked };
   };
-  const installs = await step('installs', Promise.all([oldest, process.execPath].map(install)));
+  const nodes = isShort ? [oldest] : [oldest, process.execPath];
+  const installs = await step('installs', Promise.all(nodes.map(install)));
   const checks: Promise<void>[] = [];
   for (const { node, ...installation } of installs) {
     const version = run(node, ['--version']).trim();
@@ -69,10 +70,8 @@ async function checkInstalls(packing: Promise<string>, isPacked: boolean): Promi
     assert.match(refusal.stderr, /^kv: needs Node 24 or newer, found v20\./);
   }
   for (const { node, ...installation } of installs) {
-    if (!isShort || node === oldest) {
-      checks.push(exerciseSelfTest(installation, isShort ? 1 : undefined));
-      checks.push(exerciseSimulator(installation, reference));
-    }
+    checks.push(exerciseSelfTest(installation, isShort ? 1 : undefined));
+    checks.push(exerciseSimulator(installation, reference));
     if (isPacked) checks.push(exerciseLibrary(node, installation.cwd, node === oldest));
   }
   await step('the self-test, the simulator and the library', Promise.all(checks));

@@ -93,8 +93,10 @@ async function main(): Promise<void> {
     const { pid } = cluster.member(leader).process!;
     const prober = await Prober.start(cluster.address(leader));
     const stormed = { cluster, leader, pid, prober };
-    for (const storm of await stormsOf(stormed, scale, new Bytes(seed))) {
-      figures.push(await runStorm(stormed, storm));
+    const storms = await stormsOf(stormed, scale, new Bytes(seed));
+    const first = await probeCalm(prober);
+    for (const storm of storms) {
+      figures.push(await runStorm(stormed, storm, figures.at(-1)?.after ?? first));
       print(figures.at(-1)!);
     }
     await prober.stop();
@@ -191,12 +193,15 @@ async function largeValue(port: number, bytes: number): Promise<Uint8Array> {
   return key;
 }
 
-/** Measures before, during and after a storm, then checks that the node recovered. */
-async function runStorm(stormed: Stormed, [storm, run]: Storm): Promise<Figures> {
-  const { cluster, leader, pid, prober } = stormed;
+async function probeCalm(prober: Prober): Promise<Probed> {
   prober.take();
   await sleep(CALM_MS);
-  const before = prober.take();
+  return prober.take();
+}
+
+/** Measures during and after a storm, then checks that the node recovered. */
+async function runStorm(stormed: Stormed, [storm, run]: Storm, before: Probed): Promise<Figures> {
+  const { cluster, leader, pid, prober } = stormed;
   const held = descriptors(pid);
   let resident = 0;
   const watch = setInterval(() => {
@@ -211,9 +216,7 @@ async function runStorm(stormed: Stormed, [storm, run]: Storm): Promise<Figures>
     return descriptors(pid) <= held + DESCRIPTORS_SLACK;
   });
   await cluster.untilReady();
-  prober.take();
-  await sleep(CALM_MS);
-  const after = prober.take();
+  const after = await probeCalm(prober);
   demand(after.answered > 0 && after.failed === 0, `${storm}: not served as before`);
   demand(resident <= RESIDENT_MAX_BYTES, `${storm}: ${resident} bytes of memory`);
   const residentMaxMib = Math.round(resident / MIB);

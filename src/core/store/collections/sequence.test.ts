@@ -148,41 +148,37 @@ const CASES = (['position', 'hash', 'bytes'] as const).flatMap((shape) =>
   Array.from({ length: SEEDS }, (_, seed) => [shape, seed] as const),
 );
 
-test.each(CASES)(
-  'a sequence by %s equals an array, seed %i',
-  { timeout: 60_000 },
-  (shape, seed) => {
-    const trial = new Trial(shape, seed);
-    const { state } = trial.replica;
-    // It grows to three levels, shrinks, and then stays near the size at which it leaves its record.
-    for (const [adding, entries, most] of [
-      [90, 14, 150],
-      [20, 14, 150],
-      [50, 40, 15],
-    ] as const) {
-      for (let entry = 0; entry < entries; entry++) {
-        for (let request = 0; request < 3; request++) {
-          const isKept = trial.below(5) > 0;
-          trial.request((cells) => {
-            for (let left = trial.below(most); left >= 0; left--) {
-              if (trial.below(100) < adding) trial.add(cells);
-              else trial.changeOne(cells, trial.below(3) > 0);
-            }
-            if (!isKept || (adding < 90 && trial.below(8) === 0)) trial.removeRange(cells);
-          }, isKept);
-        }
-        trial.endEntry();
-        if (entry % 3 > 0) continue;
-        trial.request((cells) => trial.compare(cells), false);
-        checkWholeStore(state);
+test.each(CASES)('a sequence by %s equals an array, seed %i', (shape, seed) => {
+  const trial = new Trial(shape, seed);
+  const { state } = trial.replica;
+  // It grows to three levels, shrinks, and then stays near the size at which it leaves its record.
+  for (const [adding, entries, most] of [
+    [90, 14, 150],
+    [20, 14, 150],
+    [50, 40, 15],
+  ] as const) {
+    for (let entry = 0; entry < entries; entry++) {
+      for (let request = 0; request < 3; request++) {
+        const isKept = trial.below(5) > 0;
+        trial.request((cells) => {
+          for (let left = trial.below(most); left >= 0; left--) {
+            if (trial.below(100) < adding) trial.add(cells);
+            else trial.changeOne(cells, trial.below(3) > 0);
+          }
+          if (!isKept || (adding < 90 && trial.below(8) === 0)) trial.removeRange(cells);
+        }, isKept);
       }
+      trial.endEntry();
+      if (entry % 3 > 0) continue;
+      trial.request((cells) => trial.compare(cells), false);
+      checkWholeStore(state);
     }
-    expect(recordsDigest(trial.replica.restored().state)).toEqual(recordsDigest(state));
-    const others = shape === 'bytes' ? 65 + 24 : trial.model.length > 0 ? 65 : 0;
-    expect(logicalBytes(state)).toBe(others + quotaOf(trial.model));
-    trial.request((cells) => cells.removeRange(0, cells.count));
-    do trial.endEntry();
-    while (hasGarbage(state));
-    expect(state.tables.at(-1)!.keys).toBe(1);
-  },
-);
+  }
+  expect(recordsDigest(trial.replica.restored().state)).toEqual(recordsDigest(state));
+  const others = shape === 'bytes' ? 65 + 24 : trial.model.length > 0 ? 65 : 0;
+  expect(logicalBytes(state)).toBe(others + quotaOf(trial.model));
+  trial.request((cells) => cells.removeRange(0, cells.count));
+  do trial.endEntry();
+  while (hasGarbage(state));
+  expect(state.tables.at(-1)!.keys).toBe(1);
+});

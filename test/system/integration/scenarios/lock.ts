@@ -2,8 +2,8 @@
  * Ten clients share one lock with a time to live, while leaders are killed.
  *
  * A holder writes under the lock's revision, then releases the lock. Some holders first pause until
- * the lock has expired. The same run with a plain DEL as the release must remove another's lock:
- * that shows that the checks can fail.
+ * the lock has expired. Ten more clients share a second lock through the same kills, and release it
+ * with a plain DEL. They must remove another's lock: that shows that the checks can fail.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ApexClient, ApexError } from '../../../../clients/js/apex_kv.mjs';
@@ -17,7 +17,7 @@ const PAUSE_EVERY = 5;
 const RETRY_MS = 20;
 const KILL_EVERY_MS = 1500;
 const CALL_WITHIN_MS = 60_000;
-/** A run goes on beyond its time until it has had this many kills and contested late releases. */
+/** The runs go on beyond their time until each has had this many kills and contested late releases. */
 const KILLS_MIN = 2;
 const CONTESTED_MIN = 3;
 const OVERTIME_MS_MAX = 120_000;
@@ -29,89 +29,94 @@ export const lock: Scenario = {
   about: 'ten clients share a lock that expires, while leaders are killed',
   cluster: 'direct',
   async run(stage) {
-    const run = await LockRun.complete(stage, 'conditional');
-    const [violation] = lockViolations(run.events);
+    const [sound, flawed] = [new LockRun('conditional'), new LockRun('plain')];
+    const [kills] = await Promise.all([
+      killLeaders(stage, [sound, flawed]),
+      sound.complete(stage),
+      flawed.complete(stage),
+    ]);
+    const [violation] = lockViolations(sound.events);
     demand(violation === undefined, `${violation?.detail}`);
-    return [run.figures];
-  },
-};
-
-export const lockWithPlainDelete: Scenario = {
-  name: 'lock-plain-del',
-  about: 'the same run fails if a plain DEL releases the lock',
-  cluster: 'direct',
-  async run(stage) {
-    const run = await LockRun.complete(stage, 'plain');
-    const violations = lockViolations(run.events);
+    const violations = lockViolations(flawed.events);
     const other = violations.find(({ kind }) => kind !== 'removed');
     demand(other === undefined, `${other?.detail}`);
     demand(violations.length > 0, "the check missed that late releases removed others' locks");
-    return [run.figures, `${violations.length} violations, such as: ${violations[0]?.detail}`];
+    return [
+      `${kills} leaders killed, ${sound.figures}`,
+      `with a plain DEL: ${violations.length} violations, such as: ${violations[0]?.detail}`,
+    ];
   },
 };
 
+/** Ends the runs, also when one of them fails. Returns the number of kills. */
+async function killLeaders({ cluster, load, lockMs }: Stage, runs: LockRun[]): Promise<number> {
+  const endsAt = performance.now() + lockMs;
+  let kills = 0;
+  const hasSeenEnough = () => kills >= KILLS_MIN && runs.every((run) => run.isContested);
+  try {
+    while (!runs.some((run) => run.isOver) && (performance.now() < endsAt || !hasSeenEnough())) {
+      demand(performance.now() < endsAt + OVERTIME_MS_MAX, "late releases meet no other's lock");
+      await sleep(KILL_EVERY_MS);
+      const leader = await cluster.untilLeader();
+      await cluster.end(leader, 'SIGKILL');
+      kills++;
+      await cluster.bringBack(leader);
+      load.work();
+    }
+  } finally {
+    for (const run of runs) run.isOver = true;
+  }
+  return kills;
+}
+
 class LockRun {
   readonly events: LockEvent[] = [];
+  isOver = false;
   readonly #release: Release;
   readonly #key: string;
   readonly #counter: string;
-  #kills = 0;
   #taken = 0;
   #written = 0;
   #lateWrites = 0;
   #contested = 0;
-  #isOver = false;
 
-  private constructor(release: Release) {
+  constructor(release: Release) {
     this.#release = release;
     this.#key = `lock.${release}`;
     this.#counter = `lock.${release}.writes`;
   }
 
-  static async complete(stage: Stage, release: Release): Promise<LockRun> {
-    const run = new LockRun(release);
-    const addresses = stage.cluster.ids.map((id) => stage.cluster.address(id));
+  /** The clients contend until `isOver` is set. */
+  async complete({ cluster }: Stage): Promise<void> {
+    const addresses = cluster.ids.map((id) => cluster.address(id));
     const clients = Array.from(
       { length: CLIENTS },
       () => new ApexClient(addresses, { timeoutMs: CALL_WITHIN_MS }),
     );
     try {
-      const contenders = clients.map((client, at) => run.#contend(client, `client ${at + 1}`));
-      await Promise.all([run.#killLeaders(stage), ...contenders]);
-      const counted = Number(await clients[0]!.get(run.#counter));
-      demand(counted === run.#written, `${run.#written} writes succeeded, but ${counted} count`);
+      await Promise.all(clients.map((client, at) => this.#contend(client, `client ${at + 1}`)));
+      const counted = Number(await clients[0]!.get(this.#counter));
+      demand(counted === this.#written, `${this.#written} writes succeeded, but ${counted} count`);
     } catch (error) {
       // With sessions and this deadline every call has a known outcome.
       throw error instanceof ApexError ? new CheckFailed(error.message) : error;
     } finally {
-      run.#isOver = true;
+      this.isOver = true;
       await Promise.all(clients.map((client) => client.close()));
     }
-    return run;
+  }
+
+  get isContested(): boolean {
+    return this.#contested >= CONTESTED_MIN;
   }
 
   get figures(): string {
     const late = `${this.#lateWrites} late writes refused, ${this.#contested} late releases met another's lock`;
-    return `${this.#kills} leaders killed, ${this.#taken} locks taken, ${late}`;
-  }
-
-  async #killLeaders({ cluster, load, lockMs }: Stage): Promise<void> {
-    const endsAt = performance.now() + lockMs;
-    const hasSeenEnough = () => this.#kills >= KILLS_MIN && this.#contested >= CONTESTED_MIN;
-    while (!this.#isOver && (performance.now() < endsAt || !hasSeenEnough())) {
-      demand(performance.now() < endsAt + OVERTIME_MS_MAX, "late releases meet no other's lock");
-      await sleep(KILL_EVERY_MS);
-      const leader = await cluster.untilLeader();
-      await cluster.end(leader, 'SIGKILL');
-      this.#kills++;
-      await cluster.bringBack(leader);
-      load.work();
-    }
-    this.#isOver = true;
+    return `${this.#taken} locks taken, ${late}`;
   }
 
   async #contend(client: ApexClient, name: string): Promise<void> {
-    for (let turn = 1; !this.#isOver; turn++) {
+    for (let turn = 1; !this.isOver; turn++) {
       const holder = `${name}, turn ${turn}`;
       const revision = await this.#take(client, holder);
       if (revision !== null) await this.#hold(client, holder, revision);

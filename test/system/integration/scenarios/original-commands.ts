@@ -1,10 +1,9 @@
 /**
- * Runs the original command lines on free ports: the development cluster, three nodes started by
- * hand, and an example session piped to the client at the leader and the followers.
+ * Runs the original command lines on free ports: three nodes started by hand, and an example session
+ * piped to the client at the leader and the followers. test/dev-run.test.ts has the other lines.
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { freePorts, HOST } from '../../../../src/runtime/testing/ports.ts';
 import { until } from '../../harness/cluster.ts';
 import { isReady, TIMEOUT_MS } from '../../harness/lone-node.ts';
@@ -13,7 +12,6 @@ import { run } from '../../harness/run.ts';
 import { demand } from '../../harness/verdict.ts';
 import type { Scenario } from '../scenario.ts';
 
-const DEV_RUN = fileURLToPath(new URL('../../../../scripts/dev-run.sh', import.meta.url));
 const EXAMPLE_SESSION = 'PUT mykey hello world\nGET mykey\nDEL mykey\nGET mykey\nPING\nMETRICS\n';
 const ANSWERS =
   /^OK\nhello world\nOK\n\(nil\)\nPONG\nops_get=\d+ ops_put=\d+ p99_get=\d+µs p99_put=\d+µs\n$/;
@@ -26,23 +24,10 @@ export const originalCommands: Scenario = {
     await load.restAndVerify();
     const folder = join(cluster.folder, 'seed');
     mkdirSync(folder);
-    await developmentCluster(join(folder, 'dev'));
     await threeTerminals(folder);
-    return ['dev-run.sh start, three terminals, and --client at leader and followers'];
+    return ['three terminals, and --client at leader and followers'];
   },
 };
-
-async function developmentCluster(folder: string): Promise<void> {
-  const first = await freePorts(3, new Set());
-  const env = { ...process.env, APEX_DEV_PORT: `${first}`, APEX_DEV_FOLDER: folder };
-  try {
-    const { status, out, complaints } = await run(DEV_RUN, ['start'], { env });
-    demand(status === 0, `dev-run.sh start ended with ${status}: ${out}${complaints}`);
-    for (const at of [0, 1, 2]) await runExampleSession(first + at);
-  } finally {
-    await run(DEV_RUN, ['clean'], { env });
-  }
-}
 
 async function threeTerminals(folder: string): Promise<void> {
   const first = await freePorts(3, new Set());

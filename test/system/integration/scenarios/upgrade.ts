@@ -22,6 +22,8 @@ const WITHIN_MS = 120_000;
 const WRITES_PER_LEADER = 30;
 const NEW_NODE = 1;
 
+const nodesOf = ({ cluster, isShort }: Stage): number[] => (isShort ? [NEW_NODE] : cluster.ids);
+
 export const releasedData = (release: Release): Scenario => ({
   name: 'released-data',
   about: `the data of ${release.commit} opens, and takes all commands at the newest level`,
@@ -39,11 +41,11 @@ export const releasedData = (release: Release): Scenario => ({
     else await demandLevel(cluster, NEW_NODE, release.featureLevel);
     await raiseLevel(cluster, release.featureLevel);
     if (!hasCommands) await writeLevel4(cluster);
-    await restartEach(stage, cluster.ids);
+    await restartEach(stage, nodesOf(stage));
     if (hasCommands) await demandContents(cluster, release, 'data');
     else await demandLevel4Written(cluster);
     await demandReleasedKeys(cluster);
-    await demandAllCommands(cluster);
+    await demandAllCommands(stage);
     return [
       `${count} keys found at every node, at level ${release.featureLevel} and after a restart at ${FEATURE_LEVEL_MAX}`,
     ];
@@ -72,7 +74,7 @@ export const upgrade = (release: Release): Scenario => ({
     await writeLevel4(cluster);
     await load.restAndVerify();
     await demandLevel4Written(cluster);
-    await demandAllCommands(cluster);
+    await demandAllCommands(stage);
     return refusal === null ? [] : [`with an old member the raise said: ${refusal}`];
   },
 });
@@ -165,8 +167,9 @@ export async function restartEach({ cluster, load }: Stage, ids: readonly number
 }
 
 /** The transcript removes all keys, so the load must have ended. */
-async function demandAllCommands(cluster: Cluster): Promise<void> {
-  for (const id of cluster.ids) {
+async function demandAllCommands(stage: Stage): Promise<void> {
+  const { cluster } = stage;
+  for (const id of nodesOf(stage)) {
     const difference = firstDifference(
       (await runScript(cluster.address(id), TRANSCRIPT_COMMANDS)).out,
     );

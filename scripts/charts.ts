@@ -55,8 +55,8 @@ new term, a follower may, and no other role does.`,
     chart: membershipChart,
     text: `The allowed sequences of configurations in a log (\`membership.ts\`). Replacing a lost store takes the
 path settled, learning, joint, settled. The log holds this state, and the next leader continues from
-it. The simulator checks every pair of consecutive configurations. A daemon changes its voters only to
-replace a store: no command adds or removes a member. The simulator also makes other changes.`,
+it. The simulator checks every pair of consecutive configurations. [Changes of members](members.md)
+and moves of groups take these paths too.`,
   },
   {
     title: 'Snapshot transfer',
@@ -125,8 +125,12 @@ function insideOf(
   const lines = [`${indent}[*] --> ${idOf(pathOfState(first))}`];
   for (const child of Object.values(state.states)) {
     const head = `${indent}state "${child.key}" as ${idOf(pathOfState(child))}`;
-    if (child.type !== 'compound') lines.push(head);
-    else lines.push(`${head} {`, ...insideOf(child, arrows, `${indent}  `), `${indent}}`);
+    if (child.type === 'compound') {
+      lines.push(`${head} {`, ...insideOf(child, arrows, `${indent}  `), `${indent}}`);
+    } else if (child.key !== idOf(pathOfState(child))) {
+      // Any other state is declared by its arrows.
+      lines.push(head);
+    }
   }
   for (const { source, target, events } of arrows) {
     if (commonParent(source, target) !== pathOfState(state)) continue;
@@ -153,9 +157,11 @@ function stateTable(chart: AnyStateMachine): string {
   return ['| state | what it is |', '|---|---|', ...rows, ''].join('\n');
 }
 
+/** Arrows that differ only in their source share a row. */
 function arrowTable(chart: AnyStateMachine): string {
-  const rows = arrowsOf(chart).map(
-    ({ source, event, target, reason }) => `| ${source} | ${event} | ${target} | ${reason} |`,
+  const shared = Map.groupBy(arrowsOf(chart), (it) => `${it.event} | ${it.target} | ${it.reason}`);
+  const rows = [...shared].map(
+    ([cells, arrows]) => `| ${arrows.map(({ source }) => source).join(', ')} | ${cells} |`,
   );
   return ['| from | event | to | because |', '|---|---|---|---|', ...rows].join('\n');
 }

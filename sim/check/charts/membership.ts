@@ -27,7 +27,7 @@ export interface MembershipEvent {
 }
 
 const toLearning = { guard: 'isLearning', target: 'learning' } as const;
-const enters = 'a replacement has caught up, or the simulator changes the voters';
+const enters = 'a learner has caught up, or the voters change';
 const silent = 'a voter has long been silent, and its replacement joins as a learner';
 const others = 'other learners change, or all initial members are confirmed to hold entry 1';
 

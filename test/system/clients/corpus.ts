@@ -10,8 +10,6 @@ import { LANGUAGES } from '../../../clients/conformance/runner/languages.ts';
 import { readTable, tableOf, writeTable } from '../../../clients/conformance/runner/manual.ts';
 import type { Run } from './run.ts';
 
-const ON = { fake: 'fake', real: 'real', both: 'fake, real' };
-
 export async function corpus(run: Run): Promise<void> {
   const { script: wanted, languages, writesDocs } = run.options;
   const scripts = SCRIPTS.filter(({ name }) => name.includes(wanted));
@@ -47,12 +45,11 @@ export async function corpus(run: Run): Promise<void> {
 
 function featureTable(verdicts: readonly Verdict[]): string {
   const drivers = LANGUAGES.flatMap((language) => Object.keys(language.drivers));
-  const cell = (script: string, driver: string) =>
-    verdicts.find((one) => one.script === script && one.driver === driver)?.state === 'passed'
-      ? 'yes'
-      : 'no';
-  return tableOf([
-    ['script', 'server', ...drivers],
-    ...SCRIPTS.map(({ name, on }) => [name, ON[on], ...drivers.map((one) => cell(name, one))]),
-  ]);
+  const rowOf = (driver: string) => {
+    const stateOf = (script: string) =>
+      verdicts.find((one) => one.script === script && one.driver === driver)?.state;
+    const lacked = SCRIPTS.map(({ name }) => name).filter((name) => stateOf(name) !== 'passed');
+    return [driver, `${SCRIPTS.length - lacked.length} scripts`, lacked.join(', ') || 'nothing'];
+  };
+  return tableOf([['client', 'passes', 'lacks'], ...drivers.map(rowOf)]);
 }

@@ -11,6 +11,8 @@ const CORE_SHARED = '^src/core/([^/]+\\.ts$|commands/|access/|roster/|placement/
 const PORTS = '^src/ports/';
 /** What puts the runtime together: the command line and the library. */
 const COMPOSITION_ROOT = '^src/(main\\.ts$|index\\.ts$|cli/|embedded/)';
+/** The engines of backup, restore, import and export. They run in the command line's process. */
+const ENGINES = '^src/(backup|transfer)/';
 /** What is built on the product, the simulator and the clients. */
 const ABOVE = '^(ui|scripts|test|bench|deploy)/';
 const NODE = '^src/node/';
@@ -19,25 +21,19 @@ const NODE_FOLDER = '^src/node/[^/]+/';
 /** @param {string[]} names */
 const nodeFolders = (...names) => `^src/node/(${names.join('|')})/`;
 
-/** The folders of src/node that handle requests. */
-const REQUEST_PATH = nodeFolders(
-  'clients',
-  'requests',
-  'forwarding',
-  'pubsub',
-  'waiters',
-  'watch',
-  'feeds',
-);
+/** The folders of src/node. Each imports values only from those before it. */
+export const NODE_ORDER = [
+  ...['charts', 'metrics', 'raft-trace', 'clients', 'requests', 'spreading'],
+  ...['replication', 'storage', 'reads', 'proposals', 'leadership', 'feeds', 'forwarding'],
+  ...['repair', 'snapshots', 'replicas', 'membership', 'placement'],
+  ...['pubsub', 'watch', 'waiters', 'routing', 'lifecycle'],
+];
+/** These still import later folders. */
+const OUT_OF_ORDER = ['feeds', 'waiters'];
 /** The folders that keep the node and its replicas running. */
 const UPKEEP = nodeFolders(
-  'replication',
-  'snapshots',
-  'storage',
-  'membership',
-  'placement',
-  'repair',
-  'lifecycle',
+  ...['replication', 'storage', 'leadership', 'repair', 'snapshots'],
+  ...['replicas', 'membership', 'placement', 'lifecycle'],
 );
 /** The folders that only track or record what the others do. */
 const PASSIVE = nodeFolders('charts', 'metrics', 'raft-trace');
@@ -108,9 +104,28 @@ export default {
     ),
     mustNotImport(
       'node-folders-are-known',
-      'Add a new folder of src/node to one of the lists at the top of this file.',
+      'Add a new folder of src/node to NODE_ORDER.',
       {},
-      { path: NODE_FOLDER, pathNot: [REQUEST_PATH, UPKEEP, PASSIVE] },
+      { path: NODE_FOLDER, pathNot: nodeFolders(...NODE_ORDER) },
+    ),
+    ...NODE_ORDER.slice(0, -1).flatMap((folder, place) =>
+      OUT_OF_ORDER.includes(folder)
+        ? []
+        : mustNotImport(
+            'node-folders-in-order',
+            'A folder of src/node imports values only from the folders before it in NODE_ORDER.',
+            { path: nodeFolders(folder), pathNot: TEST },
+            {
+              path: nodeFolders(...NODE_ORDER.slice(place + 1)),
+              dependencyTypesNot: ['type-only'],
+            },
+          ),
+    ),
+    mustNotImport(
+      'node-shared-files-are-leaves',
+      'All folders import group, route, config and contract, so these import only their types.',
+      { path: '^src/node/(group|route|config|contract)\\.ts$' },
+      { path: NODE_FOLDER, dependencyTypesNot: ['type-only'] },
     ),
     mustNotImport(
       'node-turn-is-the-top',
@@ -153,14 +168,14 @@ export default {
     ),
     mustNotImport(
       'runtime-behind-the-root',
-      'Only the composition root and the conformance suite know the runtime.',
-      { pathNot: ['^src/runtime/', COMPOSITION_ROOT, '^sim/conformance/', '^test/'] },
+      'Only the composition root, the engines and the conformance suite know the runtime.',
+      { pathNot: ['^src/runtime/', COMPOSITION_ROOT, ENGINES, '^sim/conformance/', '^test/'] },
       { path: '^src/runtime/' },
     ),
     mustNotImport(
       'root-is-the-top',
       'Only tests import the composition root.',
-      { pathNot: [COMPOSITION_ROOT, '^test/'] },
+      { pathNot: [COMPOSITION_ROOT, '^test/', `${ENGINES}(testing/|.*${TEST})`] },
       { path: COMPOSITION_ROOT },
     ),
     mustNotImport(

@@ -8,11 +8,11 @@
 import { parseArgs } from 'node:util';
 import { accelerateCrc32c } from '../src/base/crc32c.ts';
 import { newPrng, nextBelow } from '../src/base/prng.ts';
-import { encodeCommandList } from '../src/core/commands/list.ts';
+import { encodeCommandList } from '../src/core/commands/payload.ts';
 import { QUOTA_BYTES_MAX } from '../src/core/settings.ts';
-import { commandsEntry, Replica, readBatch } from '../src/core/store/fixture.ts';
-import { storeFootprint } from '../src/core/store/footprint.ts';
 import { timesAt } from '../src/core/store/state.ts';
+import { storeFootprint } from '../src/core/store/table/footprint.ts';
+import { commandsEntry, Replica, readBatch } from '../src/core/store/testing/fixture.ts';
 import { OPERATION, STATUS } from '../src/core/types.ts';
 import { ELEMENTS, type Elements } from './collection-loads.ts';
 import { nativeLoad } from './compare/contestant.ts';

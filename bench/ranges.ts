@@ -10,6 +10,7 @@ import { accelerateCrc32c } from '../src/base/crc32c.ts';
 import { newPrng, nextBelow } from '../src/base/prng.ts';
 import { QUOTA_BYTES_MAX } from '../src/core/settings.ts';
 import { PAGE_BYTES } from '../src/core/store/collections/page.ts';
+import { STORE_DEFAULTS, type StoreEvent, timesAt } from '../src/core/store/state.ts';
 import {
   type Command,
   commandsEntry,
@@ -17,9 +18,8 @@ import {
   put,
   Replica,
   readBatch,
-} from '../src/core/store/fixture.ts';
-import { call } from '../src/core/store/fixture-words.ts';
-import { STORE_DEFAULTS, type StoreEvent, timesAt } from '../src/core/store/state.ts';
+} from '../src/core/store/testing/fixture.ts';
+import { call } from '../src/core/store/testing/fixture-words.ts';
 import { isRead, OPERATION } from '../src/core/types.ts';
 import { nativeLoad } from './compare/contestant.ts';
 import { median, tableOf } from './table.ts';

@@ -7,7 +7,7 @@
 
 import { withCommand } from './cli/command-aliases.ts';
 import { type CommandFile, newProgram, runProgram } from './cli/program.ts';
-import { keepDebuggerClosed } from './cli/signals.ts';
+import { keepDebuggerClosed } from './cli/serve/signals.ts';
 
 keepDebuggerClosed();
 

@@ -5,14 +5,14 @@ import { type RedisCommand, ScriptedRedisClient } from '../sim/scenarios/redis-c
 import type { Scenario } from '../sim/scenarios/scenario.ts';
 import { STORE_SCRIPTS } from '../sim/world/scripts.ts';
 import { encodeCommand } from '../src/core/command.ts';
-import { encodeCommandList } from '../src/core/commands/list.ts';
+import { encodeCommandList } from '../src/core/commands/payload.ts';
 import { REQUEST } from '../src/core/protocol/wire.ts';
 import { DEFAULT_SETTINGS, encodeChanges, LEVEL_5 } from '../src/core/settings.ts';
-import { Replica } from '../src/core/store/fixture.ts';
+import { Replica } from '../src/core/store/testing/fixture.ts';
 import { OPERATION, STATUS } from '../src/core/types.ts';
 
-vi.mock('../src/core/commands/lcs.ts', async (original) => {
-  const { LCS_COMMANDS } = await original<typeof import('../src/core/commands/lcs.ts')>();
+vi.mock('../src/core/commands/strings/lcs.ts', async (original) => {
+  const { LCS_COMMANDS } = await original<typeof import('../src/core/commands/strings/lcs.ts')>();
   return { LCS_COMMANDS: LCS_COMMANDS.map((row) => ({ ...row, level: 5 })) };
 });
 

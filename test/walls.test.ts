@@ -43,7 +43,7 @@ const validTree: Readonly<Record<string, string>> = {
   'src/core/wal/step.ts': empty,
   'src/ports/disk.ts': "import type { Term } from '../core/types.ts';\nexport type Disk = Term;\n",
   'src/node/turn.ts': [
-    "import './requests/route.ts';",
+    "import './routing/route-requests.ts';",
     "import type { Disk } from '../ports/disk.ts';",
     "import '../core/raft/step.ts';",
     'export const it: Disk = 1;',
@@ -57,7 +57,7 @@ const validTree: Readonly<Record<string, string>> = {
   'src/node/misc/unused.ts': empty,
   'src/node/repair/rebuild.ts': "import '../requests/requester.ts';\n",
   'src/node/requests/requester.ts': empty,
-  'src/node/requests/route.ts': "import '../state.ts';\nimport '../clients/slots.ts';\n",
+  'src/node/routing/route-requests.ts': "import '../state.ts';\nimport '../clients/slots.ts';\n",
   'src/runtime/disk.ts': "import 'node:fs';\nimport 'pino';\nimport '../../native/addon.ts';\n",
   'src/cli/serve.ts': "import '../runtime/disk.ts';\nimport '../../sim/cli/main.ts';\n",
   'src/main.ts': "import './cli/serve.ts';\n",
@@ -88,6 +88,8 @@ const violations: readonly (readonly [string, string, string])[] = [
   ['node-is-portable', 'src/node/runtime.ts', "import 'pino';"],
   ['node-is-portable', 'src/node/builtin.ts', "import 'node:net';"],
   ['node-folders-are-known', 'src/node/stray.ts', "import './misc/unused.ts';"],
+  ['node-folders-in-order', 'src/node/storage/later.ts', "import '../repair/rebuild.ts';"],
+  ['node-shared-files-are-leaves', 'src/node/group.ts', "import './requests/requester.ts';"],
   ['node-turn-is-the-top', 'src/node/storage/upwards.ts', "import '../turn.ts';"],
   ['node-clients-stand-alone', 'src/node/clients/state.ts', "import '../state.ts';"],
   ['node-replies-through-requesters', 'src/node/repair/client.ts', "import '../clients/slots.ts';"],
@@ -174,7 +176,7 @@ describe('the import rules', () => {
 
   test('each have a violation in this test', () => {
     const proved = new Set(violations.map(([rule]) => rule));
-    expect([...proved].sort()).toEqual(rules.forbidden.map((rule) => rule.name).sort());
+    expect(proved).toEqual(new Set(rules.forbidden.map((rule) => rule.name)));
   });
 });
 

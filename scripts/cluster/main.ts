@@ -19,7 +19,7 @@ import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { type ErrorCode, errorRow } from '../../src/base/errors.ts';
-import { keepDebuggerClosed } from '../../src/cli/signals.ts';
+import { keepDebuggerClosed } from '../../src/cli/serve/signals.ts';
 import { isReady, type NodeAddress, nodes, peersOf, roleOf } from './nodes.ts';
 
 const { APEX_DEV_FOLDER, APEX_LOG_FORMAT } = process.env;

@@ -51,7 +51,7 @@ const rows: readonly MutantRow[] = [
     note: 'a confirmed read does not wait until its read index is applied',
     edits: [
       {
-        file: 'src/node/requests/reads.ts',
+        file: 'src/node/reads/leader-reads.ts',
         find: 'safe.length > 0 && safe[0]!.index <= store.appliedIndex;',
         replace: 'safe.length > 0;',
       },
@@ -144,7 +144,7 @@ const rows: readonly MutantRow[] = [
     note: 'a confirmed read waits forever for its read index',
     edits: [
       {
-        file: 'src/node/requests/timeouts.ts',
+        file: 'src/node/routing/timeouts.ts',
         find: 'group.readRounds.safe.length > 0 && group.readRounds.safe[0]!.since < before',
         replace: 'group.readRounds.safe.length > 1e9 && group.readRounds.safe[0]!.since < before',
       },
@@ -157,7 +157,7 @@ const rows: readonly MutantRow[] = [
     note: 'a re-elected leader queues new requests behind those for entries that it lost',
     edits: [
       {
-        file: 'src/node/requests/propose.ts',
+        file: 'src/node/proposals/propose.ts',
         find: '  if ((group.proposals.waiting.at(-1)?.index ?? 0) >= index) group.proposals.isUnordered = true;\n',
         replace: '',
       },
@@ -171,7 +171,7 @@ const rows: readonly MutantRow[] = [
     note: 'requests after one with an unknown outcome continue as usual',
     edits: [
       {
-        file: 'src/node/clients/connections.ts',
+        file: 'src/node/clients/connection-table.ts',
         find: 'for (let slot = from; slot < slots.tail; slot++) {',
         replace: 'for (let slot = from; slot <= from; slot++) {',
       },
@@ -197,7 +197,7 @@ const rows: readonly MutantRow[] = [
     note: 'a node answers stale reads from a lost or diverged state',
     edits: [
       {
-        file: 'src/node/requests/route.ts',
+        file: 'src/node/routing/route-requests.ts',
         find: `  const { rebuild, hashes } = group;
   if (rebuild !== null) return { code: rebuild.code, detail: rebuild.detail };`,
         replace: '  const { hashes } = group;',
@@ -211,13 +211,13 @@ const rows: readonly MutantRow[] = [
     note: 'a truncated write is reported as not applied, though other nodes may still hold it',
     edits: [
       {
-        file: 'src/node/requests/timeouts.ts',
+        file: 'src/node/routing/timeouts.ts',
         find: 'const SWEEP_MS =',
         replace: `import { termAt } from '../../core/raft/log.ts';
 const SWEEP_MS =`,
       },
       {
-        file: 'src/node/requests/timeouts.ts',
+        file: 'src/node/routing/timeouts.ts',
         find: `  while (group.proposals.waiting.length > 0 && group.proposals.waiting[0]!.since < before) {
     const { index, term, writes, reads } = group.proposals.waiting.shift()!;
     group.proposals.lastTimedOut = { index, term };
@@ -258,7 +258,7 @@ const SWEEP_MS =`,
     note: 'a refused entry keeps its part of the buffer that it shares with accepted ones',
     edits: [
       {
-        file: 'src/node/requests/propose.ts',
+        file: 'src/node/proposals/propose.ts',
         find: '    group.batch.writes.discard(bytes);\n',
         replace: '',
       },

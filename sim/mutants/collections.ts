@@ -9,7 +9,7 @@ const rows: readonly MutantRow[] = [
     note: 'a request that is refused keeps its changes to the pages that it found',
     edits: [
       {
-        file: 'src/core/store/collections/pages.ts',
+        file: 'src/core/store/collections/page-table.ts',
         find: 'this.#undo.undo();',
         replace: 'this.#undo.clear();',
       },
@@ -22,7 +22,7 @@ const rows: readonly MutantRow[] = [
     note: 'a page changes while a snapshot runs, and the snapshot gets no pre-image',
     edits: [
       {
-        file: 'src/core/store/collections/pages.ts',
+        file: 'src/core/store/collections/page-table.ts',
         find: 'if (this.#state.snapshot !== null && this.#locate(id)) saveLocated(',
         replace: 'if (false) saveLocated(',
       },

@@ -432,7 +432,7 @@ import { bytesBetween } from './log.ts';
     note: 'a leader with a stalled disk keeps leading',
     edits: [
       {
-        file: 'src/node/storage/stalled-disk.ts',
+        file: 'src/node/leadership/stalled-disk.ts',
         find: '  if (wal === null || ',
         replace: '  if (wal !== null || ',
       },
@@ -443,7 +443,7 @@ import { bytesBetween } from './log.ts';
     tier: 'directed',
     violates: ['AVAIL'],
     note: 'a disk counts as stalled while it finishes one flush of a long write after another',
-    edits: [{ file: 'src/node/storage/stalled-disk.ts', find: 'hasFlushed || ', replace: '' }],
+    edits: [{ file: 'src/node/leadership/stalled-disk.ts', find: 'hasFlushed || ', replace: '' }],
   },
   {
     id: 'Q602',

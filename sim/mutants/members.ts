@@ -24,7 +24,7 @@ const rows: readonly MutantRow[] = [
     note: 'a removed node still serves stale reads',
     edits: [
       {
-        file: 'src/node/requests/route.ts',
+        file: 'src/node/routing/route-requests.ts',
         find: "const isMember = node.roster.standing === 'member';",
         replace:
           "const isMember = node.roster.standing === 'member' || (node.roster.standing === 'removed' && isRead(operation));",

@@ -112,7 +112,7 @@ const rows: readonly MutantRow[] = [
     note: "a node starts without its snapshot's configuration",
     edits: [
       {
-        file: 'src/node/lifecycle/create-group.ts',
+        file: 'src/node/replicas/create-group.ts',
         find: 'configuration: storeState.configuration ?? NO_CONFIGURATION,',
         replace: 'configuration: NO_CONFIGURATION,',
       },

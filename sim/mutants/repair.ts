@@ -37,7 +37,7 @@ const rows: readonly MutantRow[] = [
     note: 'a group applies entries while its state is being rebuilt',
     edits: [
       {
-        file: 'src/node/requests/apply.ts',
+        file: 'src/node/apply.ts',
         find: '  if (group.rebuild !== null) return false;\n',
         replace: '',
       },

@@ -332,13 +332,13 @@ const rows: readonly MutantRow[] = [
     note: 'a leader removes an entry that its own log refused, and reuses the index',
     edits: [
       {
-        file: 'src/node/requests/propose.ts',
+        file: 'src/node/proposals/propose.ts',
         find: "import type { Refusal } from '../../core/raft/out.ts';",
         replace: `import { truncateLog } from '../../core/raft/log.ts';
 import type { Refusal } from '../../core/raft/out.ts';`,
       },
       {
-        file: 'src/node/requests/propose.ts',
+        file: 'src/node/proposals/propose.ts',
         find: '  const failure = limit ?? proposeEntry(node, group, bytes, rows.count);',
         replace: `  const lack = limit;
   let failure = proposeEntry(node, group, bytes, rows.count);

@@ -9,7 +9,7 @@ const rows: readonly MutantRow[] = [
     note: 'a scan skips a group',
     edits: [
       {
-        file: 'src/node/requests/scans.ts',
+        file: 'src/node/spreading/scans.ts',
         find: 'return group === last ? 0n : BigInt(group) << shift;',
         replace: 'return group + 1 >= last ? 0n : BigInt(group + 1) << shift;',
       },

@@ -136,7 +136,7 @@ const rows: readonly MutantRow[] = [
         replace: '',
       },
       {
-        file: 'src/node/requests/timeouts.ts',
+        file: 'src/node/routing/timeouts.ts',
         find: 'while (group.proposals.waiting.length > 0 && group.proposals.waiting[0]!.since < before) {',
         replace:
           'while (group.proposals.waiting.length > 0 && group.proposals.waiting[0]!.since < before && group.proposals.waiting[0]!.index > group.install.lastIndex) {',
@@ -176,12 +176,12 @@ const rows: readonly MutantRow[] = [
     note: 'a loaded state continues from the revision of its newest record',
     edits: [
       {
-        file: 'src/core/store/snapshot.ts',
+        file: 'src/core/store/snapshot/step.ts',
         find: '  state.revision = head.revision;\n',
         replace: '  state.revision = reader.newestRevision ?? 0;\n',
       },
       {
-        file: 'src/core/store/snapshot-reader.ts',
+        file: 'src/core/store/snapshot/reader.ts',
         find: '    target.revision = revision;\n',
         replace: `    target.revision = revision;
     this.newestRevision = Math.max(this.newestRevision ?? 0, revision);

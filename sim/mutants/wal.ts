@@ -255,7 +255,7 @@ const rows: readonly MutantRow[] = [
     note: 'the log keeps its start-up durability after the setting has changed',
     edits: [
       {
-        file: 'src/node/replication/settings.ts',
+        file: 'src/node/replicas/settings.ts',
         find: "  if (wal.durability !== wanted) stepWal(node, { kind: 'durability', durability: wanted });\n",
         replace: '',
       },
@@ -313,7 +313,7 @@ const rows: readonly MutantRow[] = [
     note: 'writers run at full speed until the log is full',
     edits: [
       {
-        file: 'src/node/requests/throttle.ts',
+        file: 'src/node/proposals/throttle.ts',
         find: 'isOwnLimit ? credit.bytes / credit.spanMs : NO_LIMIT;',
         replace: 'NO_LIMIT;',
       },
@@ -327,7 +327,7 @@ const rows: readonly MutantRow[] = [
     note: "a leader ignores the credit of its followers' logs",
     edits: [
       {
-        file: 'src/node/requests/throttle.ts',
+        file: 'src/node/proposals/throttle.ts',
         find: 'Math.min(ownRate, quorumRate(node, grownBytes));',
         replace: 'ownRate;',
       },

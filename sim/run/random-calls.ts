@@ -1,5 +1,5 @@
 /** Draws lists of commands as words, over a few keys in a few databases. */
-import { CONDITION_KIND, encodeCommandList } from '../../src/core/commands/list.ts';
+import { CONDITION_KIND, encodeCommandList } from '../../src/core/commands/payload.ts';
 import { mayWrite } from '../check/reference/command-list.ts';
 import { bytesOf } from '../check/reference/commands.ts';
 import type { Stream } from '../world/streams.ts';

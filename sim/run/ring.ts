@@ -1,5 +1,5 @@
 import { encodeCommand } from '../../src/core/command.ts';
-import { encodeCommandList } from '../../src/core/commands/list.ts';
+import { encodeCommandList } from '../../src/core/commands/payload.ts';
 import { CATALOG_GROUP, OPERATION } from '../../src/core/types.ts';
 import { placementStatus } from '../../src/node/placement/status.ts';
 import type { NodeState } from '../../src/node/state.ts';

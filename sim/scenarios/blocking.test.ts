@@ -1,6 +1,6 @@
 /** Blocking commands on a simulated cluster: who is served, when, and what survives. */
 import { expect, test } from 'vitest';
-import { encodeCommandList } from '../../src/core/commands/list.ts';
+import { encodeCommandList } from '../../src/core/commands/payload.ts';
 import { REQUEST } from '../../src/core/protocol/wire.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import type { NodeKnobs } from '../run/config.ts';

@@ -1,6 +1,6 @@
 /** Pub/sub on a simulated cluster: who gets what, who is counted, and who is closed. */
 import { expect, test } from 'vitest';
-import { encodeCommandList } from '../../src/core/commands/list.ts';
+import { encodeCommandList } from '../../src/core/commands/payload.ts';
 import { REQUEST } from '../../src/core/protocol/wire.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';

@@ -1,6 +1,6 @@
 /** What an operator uses to find a noisy client: CLIENT, INFO, SLOWLOG and MONITOR. */
 import { expect, test } from 'vitest';
-import { encodeCommandList } from '../../src/core/commands/list.ts';
+import { encodeCommandList } from '../../src/core/commands/payload.ts';
 import { textOf } from '../../src/core/protocol/resp/client.ts';
 import { REQUEST } from '../../src/core/protocol/wire.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';

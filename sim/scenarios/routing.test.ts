@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { latin1, latin1Bytes } from '../../src/core/commands/arguments.ts';
-import { encodeCommandList } from '../../src/core/commands/list.ts';
+import { encodeCommandList } from '../../src/core/commands/payload.ts';
 import { textOf } from '../../src/core/protocol/resp/client.ts';
 import { FLAG, REQUEST } from '../../src/core/protocol/wire.ts';
 import { TX } from '../../src/core/transaction.ts';

@@ -7,8 +7,8 @@ import { assert } from '../../src/base/assert.ts';
 import { crc32c } from '../../src/base/crc32c.ts';
 import { Wyhash } from '../../src/base/hash.ts';
 import type { KeyLookup } from '../../src/base/key-lookup.ts';
-import { shardOf } from '../../src/core/store/shard.ts';
-import { findInMap } from '../../src/core/store/table-map.ts';
+import { shardOf } from '../../src/core/store/table/shard.ts';
+import { findInMap } from '../../src/core/store/table/table-map.ts';
 
 const BYTES_APART = 2 ** 31;
 

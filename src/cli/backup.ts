@@ -1,17 +1,21 @@
 /** `kv backup`: takes backups of a running cluster, archives its log, and looks into both. */
 import { isUtf8 } from 'node:buffer';
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { BackupError, runAction } from '../backup/failure.ts';
+import { findArchives } from '../backup/finding.ts';
+import { Follower } from '../backup/follower.ts';
+import { takeFull } from '../backup/full.ts';
+import { historyOf, type KeyEvent } from '../backup/history.ts';
+import { fullName, shortId } from '../backup/manifest.ts';
+import { serveMetrics } from '../backup/metrics.ts';
+import { locate, type PlaceFlags } from '../backup/places/place.ts';
+import { Source } from '../backup/source.ts';
+import { type Moment, timeText } from '../backup/time.ts';
+import { holesOf, holeText } from '../backup/timeline.ts';
+import { verifyArchive } from '../backup/verify.ts';
 import { type Address, addressText } from '../client/address.ts';
-import { type AccessFlags, accessOf } from './access-flags.ts';
-import {
-  addresses,
-  databaseNumber,
-  type OutputForm,
-  outputOption,
-  timeoutOption,
-} from './arguments.ts';
-import { BackupError, runAction } from './backup/failure.ts';
-import { findArchives } from './backup/finding.ts';
+import { countText, type Progress } from '../terminal/progress.ts';
+import { escapeControls, printable, printableJson } from '../terminal/quoting.ts';
 import {
   chooseArchive,
   clusterOption,
@@ -24,21 +28,17 @@ import {
   withPlaceFlags,
   writtenText,
 } from './backup/flags.ts';
-import { Follower } from './backup/follower.ts';
-import { takeFull } from './backup/full.ts';
-import { historyOf, type KeyEvent } from './backup/history.ts';
 import { listingText, rowsOf } from './backup/listing.ts';
-import { fullName, shortId } from './backup/manifest.ts';
-import { serveMetrics } from './backup/metrics.ts';
-import { locate, type PlaceFlags } from './backup/place.ts';
-import { countText, type Progress } from './backup/progress.ts';
-import { Source } from './backup/source.ts';
-import { type Moment, timeText } from './backup/time.ts';
-import { holesOf, holeText } from './backup/timeline.ts';
-import { verifyArchive } from './backup/verify.ts';
-import { escapeControls, printable, printableJson } from './client/quoting.ts';
-import { nodesIn, withNodeFlags } from './http-nodes.ts';
-import { parseSize } from './quantities.ts';
+import { type AccessFlags, accessOf } from './options/access-flags.ts';
+import {
+  addresses,
+  databaseNumber,
+  type OutputForm,
+  outputOption,
+  timeoutOption,
+} from './options/arguments.ts';
+import { nodesIn, withNodeFlags } from './options/http-nodes.ts';
+import { parseSize } from './options/quantities.ts';
 
 const TIMEOUT_MS = 60_000;
 const SHOWN_BYTES_MAX = 200;

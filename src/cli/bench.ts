@@ -27,8 +27,7 @@ import {
   type Implementation,
 } from '../runtime/native/choice.ts';
 import { type LoadedAddon, loadAddon, loadAddonWithTls } from '../runtime/native/load.ts';
-import { type AccessFlags, accessOf, withAccess } from './access-flags.ts';
-import { addresses, integerWithin, timeoutOption } from './arguments.ts';
+import { exitOnClosedStdout, printFailure } from '../terminal/output.ts';
 import { DISTRIBUTIONS, type Distribution } from './bench/keys.ts';
 import { runNativeShares } from './bench/native-run.ts';
 import {
@@ -43,7 +42,8 @@ import {
 } from './bench/plan.ts';
 import { jsonLine, tableReport } from './bench/report.ts';
 import { type Finding, runShares } from './bench/run.ts';
-import { exitOnClosedStdout, printFailure } from './output.ts';
+import { type AccessFlags, accessOf, withAccess } from './options/access-flags.ts';
+import { addresses, integerWithin, timeoutOption } from './options/arguments.ts';
 
 const CONNECTIONS_MAX = 1024;
 const OPERATIONS_MAX = 1_000_000_000;

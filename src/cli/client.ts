@@ -10,15 +10,7 @@ import { EXIT, errorRow, isErrorCode } from '../base/errors.ts';
 import { AccessError } from '../client/access.ts';
 import { type Address, addressText, parseAddresses } from '../client/address.ts';
 import { routesOf } from '../client/endpoints.ts';
-import { type AccessFlags, accessOf, withAccess } from './access-flags.ts';
-import {
-  addresses,
-  databaseNumber,
-  OUTPUT_FORMS,
-  type OutputForm,
-  outputOption,
-  timeoutOption,
-} from './arguments.ts';
+import { exitOnClosedStdout } from '../terminal/output.ts';
 import { ClusterLink } from './client/connect.ts';
 import { malformed, parseShellWords } from './client/grammar.ts';
 import { historyFile } from './client/history.ts';
@@ -29,7 +21,15 @@ import { runRepl } from './client/repl.ts';
 import { runScript } from './client/script.ts';
 import type { Shell } from './client/shell.ts';
 import { valueSource } from './client/value-files.ts';
-import { exitOnClosedStdout } from './output.ts';
+import { type AccessFlags, accessOf, withAccess } from './options/access-flags.ts';
+import {
+  addresses,
+  databaseNumber,
+  OUTPUT_FORMS,
+  type OutputForm,
+  outputOption,
+  timeoutOption,
+} from './options/arguments.ts';
 
 /** Longer than a node's request timeout, so that the node's own error arrives first. */
 const TIMEOUT_MS = 15_000;

@@ -12,11 +12,6 @@ import { type ErrorCode, errorRow, type Failure, isErrorCode } from '../base/err
 import type { Access } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { endpointsOf } from '../client/endpoints.ts';
-import { REPLICAS_MAX } from '../core/placement/record.ts';
-import { DURABILITIES, FEATURE_LEVEL_MAX } from '../core/settings.ts';
-import type { Durability } from '../core/types.ts';
-import { type AccessFlags, accessOf } from './access-flags.ts';
-import { type OutputForm, outputOption, timeoutOption } from './arguments.ts';
 import {
   denialIn,
   HTTP_HINT,
@@ -25,11 +20,16 @@ import {
   httpGet,
   leaderIn,
   readMetric,
-} from './http-client.ts';
-import { nodesOf, withNodes } from './http-nodes.ts';
-import { printFailure, tableText } from './output.ts';
-import { parseCount, parseInteger, parseSize } from './quantities.ts';
-import { HEAL_AFTER_HELP, parseHealAfter } from './serve-groups.ts';
+} from '../client/http.ts';
+import { REPLICAS_MAX } from '../core/placement/record.ts';
+import { DURABILITIES, FEATURE_LEVEL_MAX } from '../core/settings.ts';
+import type { Durability } from '../core/types.ts';
+import { printFailure, tableText } from '../terminal/output.ts';
+import { type AccessFlags, accessOf } from './options/access-flags.ts';
+import { type OutputForm, outputOption, timeoutOption } from './options/arguments.ts';
+import { nodesOf, withNodes } from './options/http-nodes.ts';
+import { parseCount, parseInteger, parseSize } from './options/quantities.ts';
+import { HEAL_AFTER_HELP, parseHealAfter } from './serve/groups.ts';
 
 const TIMEOUT_MS = 10_000;
 const PATH = '/api/v1/config';

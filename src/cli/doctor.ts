@@ -2,15 +2,15 @@
 import { type Command, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import type { Address } from '../client/address.ts';
-import { type AccessFlags, accessOf, withAccess } from './access-flags.ts';
-import { addresses, timeoutOption } from './arguments.ts';
+import { exitOnClosedStdout, printFailure } from '../terminal/output.ts';
 import { examineCluster, judgeCluster } from './doctor/cluster.ts';
 import type { Diagnosis } from './doctor/findings.ts';
 import { judgeThisMachine } from './doctor/machine.ts';
 import { DOCTOR_FORMS, type DoctorForm, doctorText } from './doctor/text.ts';
-import { httpAddressOrExit, nodesOf, withNodes } from './http-nodes.ts';
-import { exitOnClosedStdout, printFailure } from './output.ts';
-import { addServeFlags, readServeFlags } from './serve-flags.ts';
+import { type AccessFlags, accessOf, withAccess } from './options/access-flags.ts';
+import { addresses, timeoutOption } from './options/arguments.ts';
+import { httpAddressOrExit, nodesOf, withNodes } from './options/http-nodes.ts';
+import { addServeFlags, readServeFlags } from './serve/flags.ts';
 
 /** A node waits 8 s for its peers, and may first check a password. */
 const TIMEOUT_MS = 20_000;

@@ -4,13 +4,13 @@ import { type Command, Option } from 'commander';
 import { EXIT, failure } from '../base/errors.ts';
 import { troublesOf } from '../runtime/groups/troubles.ts';
 import type { GroupsView } from '../runtime/groups/types.ts';
-import { duration, type OutputForm } from './arguments.ts';
-import { escapeControls, printableJson } from './client/quoting.ts';
+import { printFailure } from '../terminal/output.ts';
+import { escapeControls, printableJson } from '../terminal/quoting.ts';
 import { groupsText, nodesText, unsettledText } from './group/texts.ts';
 import { isFailure, type MemberApi } from './member/cluster.ts';
 import { openCluster, withClusterFlags } from './member/flags.ts';
 import { isPassing, newProgressLine, POLL_MS } from './member/waiting.ts';
-import { printFailure } from './output.ts';
+import { duration, type OutputForm } from './options/arguments.ts';
 
 const CONFIG_PATH = '/api/v1/config';
 

@@ -10,10 +10,10 @@ import type { Command } from 'commander';
 import { EXIT, errorRow, type Failure, failure } from '../base/errors.ts';
 import { type Access, ANONYMOUS } from '../client/access.ts';
 import { type Address, addressText, parseAddresses } from '../client/address.ts';
-import { type AccessFlags, accessOf, hasAccessFlag, withAccess } from './access-flags.ts';
-import { addresses, duration, timeoutOption } from './arguments.ts';
-import { denialIn, httpGet, readinessIn } from './http-client.ts';
-import { httpAddressOrExit } from './http-nodes.ts';
+import { denialIn, httpGet, readinessIn } from '../client/http.ts';
+import { type AccessFlags, accessOf, hasAccessFlag, withAccess } from './options/access-flags.ts';
+import { addresses, duration, timeoutOption } from './options/arguments.ts';
+import { httpAddressOrExit } from './options/http-nodes.ts';
 
 const TIMEOUT_MS = 2000;
 const RETRY_MS = 200;

@@ -7,24 +7,24 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import type { Address } from '../client/address.ts';
+import { countText, type Progress } from '../terminal/progress.ts';
+import { notesOn, runTransfer, TransferFailure, unsureText } from '../transfer/failure.ts';
+import { FileImport, formatOfName } from '../transfer/files/from-file.ts';
+import { FileFault } from '../transfer/files/records.ts';
+import { TextFile } from '../transfer/files/text-file.ts';
+import { RedisImport } from '../transfer/redis/from-redis.ts';
+import { Source } from '../transfer/redis/source.ts';
+import { Target } from '../transfer/redis/target.ts';
+import { parseRedisUrl, URL_FORM } from '../transfer/redis/url.ts';
+import { addTlsFlags, NEED_TLS, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
 import {
   ACCESS_HEADING,
   type AccessFlags,
   accessOf,
   nodesOption,
   withAccess,
-} from './access-flags.ts';
-import { addresses, databaseNumber, timeoutOption } from './arguments.ts';
-import { countText, type Progress } from './backup/progress.ts';
-import { FileImport, formatOfName } from './files/from-file.ts';
-import { FileFault } from './files/records.ts';
-import { TextFile } from './files/text-file.ts';
-import { RedisImport } from './import/from-redis.ts';
-import { Source } from './import/source.ts';
-import { Target } from './import/target.ts';
-import { addTlsFlags, NEED_TLS, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
-import { parseRedisUrl, URL_FORM } from './import/url.ts';
-import { notesOn, runTransfer, TransferFailure, unsureText } from './transfer/failure.ts';
+} from './options/access-flags.ts';
+import { addresses, databaseNumber, timeoutOption } from './options/arguments.ts';
 
 const TIMEOUT_MS = 30_000;
 

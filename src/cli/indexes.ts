@@ -3,11 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { AccessError } from '../client/access.ts';
 import { addIndex, findIndex, type IndexRow, listIndexes, removeIndex } from '../client/ranges.ts';
-import { databaseNumber, type OutputForm, outputOption } from './arguments.ts';
+import { exitOnClosedStdout, tableText } from '../terminal/output.ts';
+import { printable, printableJson } from '../terminal/quoting.ts';
 import { nestedJson } from './client/nested.ts';
-import { printable, printableJson } from './client/quoting.ts';
-import { exitOnClosedStdout, tableText } from './output.ts';
-import { type ClusterFlags, withClient, withCluster } from './ranges/cluster.ts';
+import { databaseNumber, type OutputForm, outputOption } from './options/arguments.ts';
+import { type ClusterFlags, withClient, withCluster } from './range/cluster.ts';
 
 const POLL_MS = 100;
 const LINE_EVERY_MS = 1000;

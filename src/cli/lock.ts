@@ -7,11 +7,11 @@ import { ApexClient, ApexError, type Lease } from '../../clients/js/apex_kv.mjs'
 import { EXIT, failure, isErrorCode } from '../base/errors.ts';
 import { clientOptionsOf } from '../client/access.ts';
 import type { Address } from '../client/address.ts';
-import { type AccessFlags, accessOf, nodesOption, withAccess } from './access-flags.ts';
-import { databaseNumber, duration, timeoutOption } from './arguments.ts';
-import { escapeControls } from './client/quoting.ts';
+import { printFailure } from '../terminal/output.ts';
+import { escapeControls } from '../terminal/quoting.ts';
 import { runGuarded, STOP_SIGNALS, statusAfter, untilLost } from './lock/program.ts';
-import { printFailure } from './output.ts';
+import { type AccessFlags, accessOf, nodesOption, withAccess } from './options/access-flags.ts';
+import { databaseNumber, duration, timeoutOption } from './options/arguments.ts';
 
 const TTL_MS = 15_000;
 const TIMEOUT_MS = 15_000;

@@ -2,14 +2,14 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import { readAddress, readId, writeAddress } from '../core/roster/record.ts';
-import type { MemberPlan, MemberRequest } from '../runtime/api/member-types.ts';
-import { duration } from './arguments.ts';
-import { printableJson } from './client/quoting.ts';
+import type { MemberPlan, MemberRequest } from '../runtime/api/membership/types.ts';
+import { printFailure } from '../terminal/output.ts';
+import { printableJson } from '../terminal/quoting.ts';
 import { isFailure, MEMBERS_PATH } from './member/cluster.ts';
 import { openCluster, withClusterFlags } from './member/flags.ts';
 import { planText, viewText } from './member/texts.ts';
 import { awaitChange } from './member/waiting.ts';
-import { printFailure } from './output.ts';
+import { duration } from './options/arguments.ts';
 
 interface Flags {
   readonly plan?: true;

@@ -5,9 +5,9 @@ import net from 'node:net';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { ANONYMOUS } from '../client/access.ts';
 import { stageOfAll } from '../runtime/testing/stage.ts';
+import { Target } from '../transfer/redis/target.ts';
 import * as client from './client.ts';
 import * as config from './config.ts';
-import { Target } from './import/target.ts';
 import { newProgram, runProgram } from './program.ts';
 
 const NAME = 'cluster.test';

@@ -2,8 +2,8 @@
 import { Command, CommanderError } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import { AccessError } from '../client/access.ts';
+import { printFailure } from '../terminal/output.ts';
 import { withCommand } from './command-aliases.ts';
-import { printFailure } from './output.ts';
 import { VERSION } from './version.ts';
 
 /** A command's module. It sets `process.exitCode` on failure. */

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { type Command, Option } from 'commander';
 import type { ApexClient } from '../../clients/js/apex_kv.mjs';
 import { BOUND_NAMES, type RangeRequest, type RangeRow, readRange } from '../client/ranges.ts';
-import { databaseNumber, integerWithin, outputOption } from './arguments.ts';
+import { exitOnClosedStdout } from '../terminal/output.ts';
+import { printable, printableJson } from '../terminal/quoting.ts';
 import { nestedJson } from './client/nested.ts';
-import { printable, printableJson } from './client/quoting.ts';
-import { exitOnClosedStdout } from './output.ts';
-import { type ClusterFlags, withClient, withCluster } from './ranges/cluster.ts';
+import { databaseNumber, integerWithin, outputOption } from './options/arguments.ts';
+import { type ClusterFlags, withClient, withCluster } from './range/cluster.ts';
 
 const PAGE_KEYS = 1000;
 const FORMS = ['text', 'json', 'jsonl', 'raw'] as const;

@@ -1,14 +1,14 @@
 /** `kv recover`: makes a backup from the data directories that survived a lost quorum. */
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import { directoriesIn } from './backup/directory.ts';
-import { BackupError, runAction } from './backup/failure.ts';
+import { directoriesIn } from '../backup/directory.ts';
+import { BackupError, runAction } from '../backup/failure.ts';
+import { fullName } from '../backup/manifest.ts';
+import { locate, type PlaceFlags } from '../backup/places/place.ts';
+import { recover } from '../backup/survivors.ts';
+import type { Progress } from '../terminal/progress.ts';
+import { escapeControls } from '../terminal/quoting.ts';
 import { freeName, PLACE, withPlaceFlags, writtenText } from './backup/flags.ts';
-import { fullName } from './backup/manifest.ts';
-import { locate, type PlaceFlags } from './backup/place.ts';
-import type { Progress } from './backup/progress.ts';
-import { recover } from './backup/survivors.ts';
-import { escapeControls } from './client/quoting.ts';
 
 interface Flags extends PlaceFlags {
   readonly to?: string;

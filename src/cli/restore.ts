@@ -2,14 +2,21 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { ApexClient } from '../../clients/js/apex_kv.mjs';
+import { type Archive, isCold } from '../backup/archive.ts';
+import { BackupError, expecting, runAction } from '../backup/failure.ts';
+import { findArchives } from '../backup/finding.ts';
+import { shortId } from '../backup/manifest.ts';
+import { locate, type PlaceFlags } from '../backup/places/place.ts';
+import { type MatchReport, restoreMatching } from '../backup/restore/match.ts';
+import { Target } from '../backup/restore/target.ts';
+import { restoreWhole, type SettingsChange, type WholeReport } from '../backup/restore/whole.ts';
+import { type Moment, timeText } from '../backup/time.ts';
+import { covers, type Plan, planAt, planLatest } from '../backup/timeline.ts';
 import { type Access, clientOptionsOf } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { endpointsOf, routesOf } from '../client/endpoints.ts';
-import { type AccessFlags, accessOf, nodesOption, withAccess } from './access-flags.ts';
-import { addresses, databaseNumber, integerWithin, timeoutOption } from './arguments.ts';
-import { type Archive, isCold } from './backup/archive.ts';
-import { BackupError, expecting, runAction } from './backup/failure.ts';
-import { findArchives } from './backup/finding.ts';
+import { denialIn, HTTP_HINT, httpAsk, leaderIn } from '../client/http.ts';
+import { countText, leasedText, type Progress, sizeText } from '../terminal/progress.ts';
 import {
   chooseArchive,
   clusterOption,
@@ -18,16 +25,9 @@ import {
   PLACE,
   withPlaceFlags,
 } from './backup/flags.ts';
-import { shortId } from './backup/manifest.ts';
-import { type MatchReport, restoreMatching } from './backup/match.ts';
-import { locate, type PlaceFlags } from './backup/place.ts';
-import { countText, leasedText, type Progress, sizeText } from './backup/progress.ts';
-import { Target } from './backup/target.ts';
-import { type Moment, timeText } from './backup/time.ts';
-import { covers, type Plan, planAt, planLatest } from './backup/timeline.ts';
-import { restoreWhole, type SettingsChange, type WholeReport } from './backup/whole.ts';
-import { denialIn, HTTP_HINT, httpAsk, leaderIn } from './http-client.ts';
-import { httpAddressOrExit } from './http-nodes.ts';
+import { type AccessFlags, accessOf, nodesOption, withAccess } from './options/access-flags.ts';
+import { addresses, databaseNumber, integerWithin, timeoutOption } from './options/arguments.ts';
+import { httpAddressOrExit } from './options/http-nodes.ts';
 
 const TIMEOUT_MS = 60_000;
 const RETRY_AFTER_MS = 250;

@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 import { Command } from 'commander';
 import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { freePort, HOST } from '../runtime/testing/ports.ts';
-import { addServeFlags, readServeFlags } from './serve-flags.ts';
+import { addServeFlags, readServeFlags } from './serve/flags.ts';
 
 const MAIN = fileURLToPath(new URL('../main.ts', import.meta.url));
 const PATIENCE = { timeout: 60_000 };

@@ -25,16 +25,16 @@ import {
   until,
 } from '../runtime/testing/cluster.ts';
 import { freePort } from '../runtime/testing/ports.ts';
+import { newProgram, runProgram } from './program.ts';
+import { addServeFlags, readServeFlags, type ServeFlags } from './serve/flags.ts';
 import {
   endpointsOf,
   exposureOf,
   listenerPortsOf,
   nodeConfigOf,
   warningsOf,
-} from './node-config.ts';
-import { newProgram, runProgram } from './program.ts';
+} from './serve/node-config.ts';
 import * as serve from './serve.ts';
-import { addServeFlags, readServeFlags, type ServeFlags } from './serve-flags.ts';
 import { VERSION } from './version.ts';
 
 function requestBytes(requests: readonly Partial<RequestView>[]): Uint8Array {

@@ -33,6 +33,8 @@ import { openListenersFor } from '../runtime/net/open-listeners.ts';
 import type { NodeTls } from '../runtime/tls/node-tls.ts';
 import { Console } from './client/console.ts';
 import { COMMANDS, complete } from './client/help.ts';
+import { firstUsersOf } from './serve/admin.ts';
+import { addServeFlags, readServeFlags, type ServeFlags } from './serve/flags.ts';
 import {
   askedOf,
   endpointsOf,
@@ -40,11 +42,9 @@ import {
   listenerPortsOf,
   nodeConfigOf,
   warningsOf,
-} from './node-config.ts';
-import { firstUsersOf } from './serve-admin.ts';
-import { addServeFlags, readServeFlags, type ServeFlags } from './serve-flags.ts';
-import { openTls } from './serve-tls.ts';
-import { ignoreSignals } from './signals.ts';
+} from './serve/node-config.ts';
+import { ignoreSignals } from './serve/signals.ts';
+import { openTls } from './serve/tls.ts';
 import { SERVICE, VERSION } from './version.ts';
 
 const STOP_WITHIN_MS = 4500;

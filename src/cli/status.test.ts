@@ -3,10 +3,10 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { EXIT } from '../base/errors.ts';
 import type { Address } from '../client/address.ts';
+import { httpGet, readinessOf, readMetric, readReadiness } from '../client/http.ts';
 import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
+import { coloured, tableText } from '../terminal/output.ts';
 import * as healthcheck from './healthcheck.ts';
-import { httpGet, readinessOf, readMetric, readReadiness } from './http-client.ts';
-import { coloured, tableText } from './output.ts';
 import { newProgram, runProgram } from './program.ts';
 import { levelNote, type NodeStatus, statusText } from './status.ts';
 

@@ -8,10 +8,6 @@ import type { Command } from 'commander';
 import { EXIT, type Failure } from '../base/errors.ts';
 import type { Access } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
-import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
-import { type AccessFlags, accessOf } from './access-flags.ts';
-import { type OutputForm, outputOption, timeoutOption } from './arguments.ts';
-import { escapeControls, printableJson } from './client/quoting.ts';
 import {
   denialIn,
   HTTP_HINT,
@@ -19,10 +15,14 @@ import {
   httpGet,
   readinessOf,
   readMetric,
-} from './http-client.ts';
-import { nodesOf, withNodes } from './http-nodes.ts';
-import { type GivenNode, otherMembers } from './other-members.ts';
-import { type Column, exitOnClosedStdout, printFailure, tableText } from './output.ts';
+} from '../client/http.ts';
+import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
+import { type Column, exitOnClosedStdout, printFailure, tableText } from '../terminal/output.ts';
+import { escapeControls, printableJson } from '../terminal/quoting.ts';
+import { type AccessFlags, accessOf } from './options/access-flags.ts';
+import { type OutputForm, outputOption, timeoutOption } from './options/arguments.ts';
+import { nodesOf, withNodes } from './options/http-nodes.ts';
+import { type GivenNode, otherMembers } from './status/other-members.ts';
 
 const TIMEOUT_MS = 2000;
 /** A node may take seconds for the first check of a password. */

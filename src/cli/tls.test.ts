@@ -6,7 +6,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { openTestTls } from '../runtime/testing/cluster.ts';
 import { testFolder } from '../runtime/testing/tls.ts';
 import { newProgram, runProgram } from './program.ts';
-import { addServeFlags, readServeFlags } from './serve-flags.ts';
+import { addServeFlags, readServeFlags } from './serve/flags.ts';
 import * as tls from './tls.ts';
 
 afterEach(() => {

@@ -2,9 +2,9 @@
 import { isIP } from 'node:net';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CLUSTER_NAME } from '../runtime/tls/identity.ts';
-import { integerWithin } from './arguments.ts';
-import { asciiHost, NODE_ID_MAX } from './peer-list.ts';
-import type { InitFlags, IssueFlags, ListedNode } from './tls-folder.ts';
+import { integerWithin } from './options/arguments.ts';
+import { asciiHost, NODE_ID_MAX } from './serve/peer-list.ts';
+import type { InitFlags, IssueFlags, ListedNode } from './tls/folder.ts';
 
 const DAYS_MAX = 36_500;
 const NODE = /^(\[[^\]]+\]|[^:]+)(?::\d+(?:\/\d+)?(?::(\d+))?)?$/;
@@ -13,7 +13,7 @@ const KEPT = '(default: those of the old certificate)';
 
 const nodeId = integerWithin(1, NODE_ID_MAX);
 /** The library for certificates is loaded only when one is made. */
-const folder = () => import('./tls-folder.ts');
+const folder = () => import('./tls/folder.ts');
 
 export function register(program: Command): void {
   const command = program.command('tls').description('make an authority and certificates');

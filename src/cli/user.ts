@@ -6,9 +6,9 @@ import type { Address } from '../client/address.ts';
 import { DEFAULT_USER, isUserName } from '../core/access/record.ts';
 import { RIGHT } from '../core/access/rights.ts';
 import { type Account, PASSWORDS_MAX } from '../core/access/rules.ts';
-import { type AccessFlags, accessOf, nodesOption, withAccess } from './access-flags.ts';
-import { type OutputForm, outputOption, timeoutOption } from './arguments.ts';
-import { exitOnClosedStdout } from './output.ts';
+import { exitOnClosedStdout } from '../terminal/output.ts';
+import { type AccessFlags, accessOf, nodesOption, withAccess } from './options/access-flags.ts';
+import { type OutputForm, outputOption, timeoutOption } from './options/arguments.ts';
 import { AdminLinks } from './user/cluster.ts';
 import {
   changedBy,

@@ -6,10 +6,10 @@ import { EXIT } from '../base/errors.ts';
 import type { Address } from '../client/address.ts';
 import type { Change } from '../core/protocol/resp/watch-pushes.ts';
 import { readCursor } from '../core/protocol/resp/watching.ts';
-import { type AccessFlags, accessOf, nodesOption, withAccess } from './access-flags.ts';
-import { databaseNumber, duration, integerWithin, outputOption } from './arguments.ts';
-import { escapeControls } from './client/quoting.ts';
-import { exitOnClosedStdout, printFailure } from './output.ts';
+import { exitOnClosedStdout, printFailure } from '../terminal/output.ts';
+import { escapeControls } from '../terminal/quoting.ts';
+import { type AccessFlags, accessOf, nodesOption, withAccess } from './options/access-flags.ts';
+import { databaseNumber, duration, integerWithin, outputOption } from './options/arguments.ts';
 import { Follower } from './watch/follower.ts';
 import { jsonLine, textLines } from './watch/lines.ts';
 

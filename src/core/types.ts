@@ -123,7 +123,7 @@ export const OPERATION = {
   INCREMENT: 4,
   APPEND: 5,
   TRANSACTION: 9,
-  /** Redis' commands as their words (commands/list.ts). */
+  /** Redis' commands as their words (commands/payload.ts). */
   COMMANDS: 10,
   OPEN_SESSION: 16,
   CLOSE_SESSION: 17,

@@ -5,31 +5,23 @@
  *                     ↘ reads requested (by id) → safe (by index) → answered
  */
 
-import {
-  type GroupId,
-  type LogIndex,
-  type Millis,
-  millis,
-  type Term,
-  ZERO_INDEX,
-} from '../base/units.ts';
-import type { ChainAt, HashesState } from '../core/hashes/state.ts';
-import { RaftOut, type SafeRead } from '../core/raft/out.ts';
+import type { GroupId, LogIndex, Millis, Term } from '../base/units.ts';
+import type { RaftOut, SafeRead } from '../core/raft/out.ts';
 import type { RaftState } from '../core/raft/state.ts';
 import type { SnapshotsState } from '../core/snapshots/state.ts';
+import { isSaving } from '../core/snapshots/state.ts';
+import type { ChainAt, HashesState } from '../core/state-hashes/state.ts';
 import type { StoreState } from '../core/store/state.ts';
 import type { Member, SnapshotMeta } from '../core/types.ts';
-
-import type { IndexQuestion, IndexRound } from './forwarding/read-indexes.ts';
+import type { Retry } from './reads/expiring-reads.ts';
+import type { IndexQuestion, IndexRound } from './reads/read-indexes.ts';
 import type { PendingDiscard } from './repair/discard-requests.ts';
-import { HeldMessages } from './replication/held-messages.ts';
+import type { Freshness } from './replication/freshness.ts';
+import type { HeldMessages } from './replication/held-messages.ts';
 import type { LogClock } from './replication/log-clock.ts';
-import { ReadBatchBuilder, type ReadRows, type Rows, WriteBatchBuilder } from './requests/batch.ts';
-import type { Retry } from './requests/expiring-reads.ts';
-import type { Freshness } from './requests/freshness.ts';
+import type { ReadBatchBuilder, ReadRows, Rows, WriteBatchBuilder } from './requests/batch.ts';
 import type { Requester } from './requests/requester.ts';
-import type { Routing } from './requests/routing.ts';
-import type { Route } from './route.ts';
+import type { Route, Routing } from './route.ts';
 
 export interface Group {
   readonly id: GroupId;
@@ -248,13 +240,13 @@ interface Membership {
   discardRequests: PendingDiscard[];
   /** The last log index of a while ago. A learner that has it has caught up. */
   caughtUp: { readonly index: LogIndex; readonly at: Millis };
-  /** The entry of its own last change of a record or of settings (replication/own-entries.ts). */
+  /** The entry of its own last change of a record or of settings (proposals/own-entries.ts). */
   changeIndex: LogIndex;
   /** A leader that is to lose its vote starts no transfer before then. */
   handOverAt: Millis;
 }
 
-/** A transfer of leadership that waits for the accepted requests (replication/transfer.ts). */
+/** A transfer of leadership that waits for the accepted requests (leadership/transfer.ts). */
 export interface Drain {
   readonly target: Member;
   readonly term: Term;
@@ -262,80 +254,6 @@ export interface Drain {
   readonly lastIndex: LogIndex;
   readonly nextRound: number;
   readonly until: Millis;
-}
-
-export interface GroupParts {
-  readonly route: Route;
-  readonly raft: RaftState;
-  readonly store: StoreState;
-  readonly files: SnapshotsState;
-  readonly hashes: HashesState;
-}
-
-export function newGroup({ route, raft, store, files, hashes }: GroupParts): Group {
-  return {
-    id: raft.config.group,
-    raft,
-    raftOut: new RaftOut(),
-    store,
-    files,
-    hashes,
-    applyThrough: raft.appliedIndex,
-    sleep: null,
-    rebuild: null,
-    drain: null,
-    freshness: { currentAt: null, awaited: null, goal: { index: ZERO_INDEX, since: null } },
-    logClock: { term: 0, offset: 0, reading: null, checkAt: millis(0) },
-    batch: {
-      writes: new WriteBatchBuilder(),
-      reads: new ReadBatchBuilder(),
-      staleReads: new ReadBatchBuilder(),
-    },
-    proposals: { waiting: [], isUnordered: false, lastTimedOut: null },
-    readRounds: {
-      nextId: 1,
-      requested: [],
-      questions: [],
-      asked: [],
-      confirmed: [],
-      refused: [],
-      safe: [],
-      expiring: [],
-      delayed: new Set(),
-      triedAt: 0,
-      retry: null,
-      stale: [],
-      blockedAt: null,
-    },
-    route,
-    routing: route.routing,
-    unsynced: { held: new HeldMessages(), turnTicket: 0, tickets: [], marks: [] },
-    saving: {
-      isWanted: false,
-      backupIndex: 0,
-      cuedAfter: -1,
-      cues: { term: 0, heartbeat: 0, share: 0 },
-      isDamaged: false,
-      isOutOfSpace: false,
-      retryAt: millis(0),
-      newBytes: 0,
-      coveredBytes: 0,
-      logBytesAtStart: 0,
-      pace: null,
-      sliceFactor: 1,
-      confirmation: null,
-      releasable: ZERO_INDEX,
-      pinned: null,
-    },
-    counters: { reads: 0, writes: 0 },
-    install: { targets: [], incoming: null, lastIndex: ZERO_INDEX },
-    membership: {
-      discardRequests: [],
-      caughtUp: { index: ZERO_INDEX, at: millis(0) },
-      changeIndex: ZERO_INDEX,
-      handOverAt: millis(0),
-    },
-  };
 }
 
 /** Whether requests of this group are executed here. */
@@ -354,3 +272,7 @@ export const isDraining = ({ raft, drain }: Group): boolean =>
 
 export const isTransferring = (group: Group): boolean =>
   group.raft.leading !== null && (group.raft.leading.transfer !== null || isDraining(group));
+
+/** Whether the snapshot is fully written and waits only for confirmation. */
+export const awaitsConfirmation = ({ files, saving }: Group): boolean =>
+  isSaving(files) && saving.confirmation?.isWritten === true;

@@ -8,8 +8,10 @@ import { isVoter } from '../core/members.ts';
 import type { Announcement } from '../core/placement/codec.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
 import { CATALOG_GROUP, type Member } from '../core/types.ts';
-import type { Group } from './group.ts';
-import { newRouting, type Routing } from './requests/routing.ts';
+import type { Feed, Journal } from './feeds/state.ts';
+import type { KeptResults } from './forwarding/kept-results.ts';
+import type { ForwardStream } from './forwarding/stream.ts';
+import type { Group, Parked } from './group.ts';
 import type { NodeState } from './state.ts';
 
 export interface Route {
@@ -22,22 +24,26 @@ export interface Route {
   readonly routing: Routing;
 }
 
+/** How requests reach a group's leader when this node does not lead. */
+export interface Routing {
+  parked: Parked[];
+  parkedBytes: number;
+  /** With several groups: since when no leader is known, and why none can come (placement/quorums.ts). */
+  leaderlessSince: Millis | null;
+  lostQuorum: string | null;
+  /** Requests forwarded to the leader. */
+  stream: ForwardStream | null;
+  /** The client address that the leader of a term advertised. */
+  advertised: { readonly term: Term; readonly address: string } | null;
+  /** What the replica remembers for other nodes. */
+  readonly kept: KeptResults;
+  readonly journal: Journal;
+  readonly feed: Feed;
+}
+
 export interface Heard extends Announcement {
   readonly leader: Member;
   readonly at: Millis;
-}
-
-/** Creates the routes up to `id` if they are new. */
-export function routeOf({ routes }: NodeState, id: GroupId): Route {
-  while (routes.length <= id) {
-    routes.push({
-      id: routes.length as GroupId,
-      replica: null,
-      heard: null,
-      routing: newRouting(),
-    });
-  }
-  return routes[id]!;
 }
 
 /**

@@ -16,30 +16,30 @@ import type { SwimState } from '../core/swim/state.ts';
 import type { Durability, Member, RecoveredGroup, WalRecord } from '../core/types.ts';
 import type { WalEvent, WalOut, WalRecovery, WalState } from '../core/wal/state.ts';
 import { type Lifecycle, type LifecycleEvent, phaseOf } from './charts/lifecycle.ts';
-import type { Connections } from './clients/connections.ts';
+import type { Connections } from './clients/connection-table.ts';
 import type { NodeConfig } from './config.ts';
 import type { NodeEvent, NodePorts, StepObserver } from './contract.ts';
 import type { Feeds } from './feeds/state.ts';
 import type { ServedStreams } from './forwarding/leader.ts';
 import type { Group } from './group.ts';
+import type { DiskProgress } from './leadership/stalled-disk.ts';
 import type { Stopping } from './lifecycle/stopping.ts';
 import type { Roster } from './membership/roster.ts';
 import type { MemberWatch } from './membership/state.ts';
 import type { Timings } from './metrics/stages.ts';
 import type { PlacementState } from './placement/state.ts';
+import type { Throttle } from './proposals/throttle.ts';
 import type { PubSubState } from './pubsub/state.ts';
 import type { PeerLevels } from './replication/peer-levels.ts';
 import type { Peers } from './replication/peers.ts';
-import type { HeldPublishes } from './requests/held-publishes.ts';
-import type { Planner } from './requests/planner.ts';
 import type { ScriptCosts } from './requests/script-costs.ts';
 import type { PausedJob } from './requests/store-jobs.ts';
-import type { Throttle } from './requests/throttle.ts';
-import type { UserWatch } from './requests/users.ts';
 import type { Route } from './route.ts';
+import type { UserWatch } from './routing/users.ts';
+import type { HeldPublishes } from './spreading/held-publishes.ts';
+import type { Planner } from './spreading/planner.ts';
 import type { DiskRouter } from './storage/disk-router.ts';
 import type { DiskSpace } from './storage/disk-space.ts';
-import type { DiskProgress } from './storage/stalled-disk.ts';
 import type { Waiters } from './waiters/state.ts';
 import type { WatchState } from './watch/state.ts';
 
@@ -151,7 +151,7 @@ export interface NodeState {
   peers: Peers | null;
   /** The replicas on this node, ordered by id. */
   groups: Group[];
-  /** Those of them that may have work in this turn (lifecycle/sleep.ts). */
+  /** Those of them that may have work in this turn (replicas/sleep.ts). */
   readonly awake: Group[];
   /** Of the others: no timer is earlier than `wakeAt`, and the sums of their `sleep`. */
   readonly sleepers: { wakeAt: number; contentBytes: number; entries: number };
@@ -215,3 +215,7 @@ export function failNode(node: NodeState, failure: Failure): void {
   node.failure = failure;
   advance(node, 'fail');
 }
+
+/** A closing node refuses new requests. */
+export const isClosing = (stopping: Stopping | null): boolean =>
+  stopping !== null && stopping.closeUntil !== null;

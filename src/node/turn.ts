@@ -8,33 +8,34 @@
  */
 
 import type { Millis } from '../base/units.ts';
+import { applyCommitted } from './apply.ts';
 import { askLeaders, serveFeeds } from './feeds/step.ts';
 import { sendForwards } from './forwarding/follower.ts';
 import { takeInputs } from './inputs.ts';
+import { transferIfDiskShort } from './leadership/short-disk.ts';
+import { transferIfDiskStalled } from './leadership/stalled-disk.ts';
+import { continueTransfers } from './leadership/transfer.ts';
 import { continueBoot } from './lifecycle/boot.ts';
-import { restIdleGroups, wakeDueGroups } from './lifecycle/sleep.ts';
 import { continueStopping } from './lifecycle/stopping.ts';
 import { continueBootstrap } from './membership/bootstrap.ts';
 import { followMembers } from './membership/follow.ts';
 import { updateMembership } from './membership/update.ts';
 import { updatePlacement } from './placement/step.ts';
+import { proposeBatches } from './proposals/propose.ts';
+import { throttleWriters } from './proposals/throttle.ts';
 import { servePubSub } from './pubsub/step.ts';
+import { applySettings } from './replicas/settings.ts';
+import { restIdleGroups, wakeDueGroups } from './replicas/sleep.ts';
+import { detectPause } from './replication/freshness.ts';
 import { persistRecords } from './replication/persist.ts';
-import { applySettings } from './replication/settings.ts';
-import { continueTransfers } from './replication/transfer.ts';
-import { applyCommitted } from './requests/apply.ts';
-import { detectPause } from './requests/freshness.ts';
-import { proposeBatches } from './requests/propose.ts';
 import { sendReplies } from './requests/requester.ts';
-import { routeRequests } from './requests/route.ts';
-import { throttleWriters } from './requests/throttle.ts';
-import { expireRequests } from './requests/timeouts.ts';
-import { doubtUsers, followUsers } from './requests/users.ts';
+import { routeRequests } from './routing/route-requests.ts';
+import { expireRequests } from './routing/timeouts.ts';
+import { doubtUsers, followUsers } from './routing/users.ts';
 import { takeSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState } from './state.ts';
 import { watchDiskSpace } from './storage/disk-space.ts';
 import { reclaimMemory } from './storage/reclaim.ts';
-import { transferIfDiskStalled } from './storage/stalled-disk.ts';
 import { tickMachines } from './tick.ts';
 import { followChanges, serveWaiters } from './waiters/step.ts';
 import { serveWatchers } from './watch/step.ts';
@@ -59,6 +60,7 @@ export function turn(node: NodeState, time: TurnTime): void {
   tickMachines(node); // run the timers that are due
   transferIfDiskStalled(node); // a leader with a stalled disk transfers leadership
   watchDiskSpace(node); // poll free disk space
+  transferIfDiskShort(node); // a leader without space transfers leadership
   doubtUsers(node); // admit nobody if the users may have changed unseen
   routeRequests(node); // batch, forward, park or refuse each request
   serveWaiters(node); // try blocking commands again, or end them

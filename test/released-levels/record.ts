@@ -4,7 +4,7 @@ import { drawTransaction } from '../../sim/run/random-transactions.ts';
 import { Streams } from '../../sim/world/streams.ts';
 import { COMMANDS } from '../../src/core/protocol/resp/table.ts';
 import { FEATURE_LEVEL_MAX } from '../../src/core/settings.ts';
-import { textOf } from '../../src/core/store/fixture.ts';
+import { textOf } from '../../src/core/store/testing/fixture.ts';
 import { encodeTransaction } from '../../src/core/transaction-objects.ts';
 import type { Settings } from '../../src/core/types.ts';
 import { RandomCommands } from '../system/redis/random-commands.ts';

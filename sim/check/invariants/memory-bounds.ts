@@ -9,10 +9,10 @@
  *    allocates and frees records of several sizes.
  */
 
-import { BLOCK_BYTES, BLOCK_UNITS } from '../../../src/core/store/blocks.ts';
 import { ChangeLane } from '../../../src/core/store/change-lane.ts';
-import { PAGE_UNITS } from '../../../src/core/store/slab.ts';
 import type { StoreState } from '../../../src/core/store/state.ts';
+import { BLOCK_BYTES, BLOCK_UNITS } from '../../../src/core/store/table/blocks.ts';
+import { PAGE_UNITS } from '../../../src/core/store/table/slab.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 

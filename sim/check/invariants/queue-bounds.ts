@@ -16,7 +16,7 @@ import { heldBytes } from '../../../src/core/protocol/resp/state.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
 import { type Connection, unsentLimit } from '../../../src/node/clients/connection.ts';
 import { type ForwardStream, windowOf } from '../../../src/node/forwarding/stream.ts';
-import { isThrottling } from '../../../src/node/requests/throttle.ts';
+import { isThrottling } from '../../../src/node/proposals/throttle.ts';
 import type { Route } from '../../../src/node/route.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';

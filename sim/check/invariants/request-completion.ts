@@ -3,7 +3,7 @@
  *
  * 1. Every open request is in a queue of its group or was forwarded.
  * 2. A request may wait for a leader, and then for an entry or a forwarded reply. The total wait is
- *    bounded (src/node/requests/timeouts.ts). Time in which the process was paused does not count.
+ *    bounded (src/node/routing/timeouts.ts). Time in which the process was paused does not count.
  * 3. Each single wait is bounded too. Pauses count here, because the first turn after a pause
  *    checks the timeouts.
  * 4. A leader remembers a forwarding stream while its sender uses it. Otherwise it waits forever

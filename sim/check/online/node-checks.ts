@@ -2,8 +2,8 @@
 
 import type { NodeId } from '../../../src/base/units.ts';
 import { formation } from '../../../src/core/formation/step.ts';
-import { hashes } from '../../../src/core/hashes/step.ts';
 import { snapshots } from '../../../src/core/snapshots/step.ts';
+import { hashes } from '../../../src/core/state-hashes/step.ts';
 import { swim } from '../../../src/core/swim/step.ts';
 import { wal } from '../../../src/core/wal/step.ts';
 import type { AdminRequest, NodeEvent } from '../../../src/node/contract.ts';

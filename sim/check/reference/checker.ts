@@ -17,16 +17,16 @@ import {
   readEntryHeader,
 } from '../../../src/core/entry.ts';
 import { decodeFormation } from '../../../src/core/settings.ts';
-import { TableIterator } from '../../../src/core/store/iterator.ts';
+import type { Session } from '../../../src/core/store/sessions/sessions.ts';
+import type { StoreState } from '../../../src/core/store/state.ts';
+import { TableIterator } from '../../../src/core/store/table/iterator.ts';
 import {
   isLease,
   NO_DEADLINE,
   newRecordView,
   type RecordView,
   readRecord,
-} from '../../../src/core/store/record.ts';
-import type { Session } from '../../../src/core/store/sessions.ts';
-import type { StoreState } from '../../../src/core/store/state.ts';
+} from '../../../src/core/store/table/record.ts';
 import { PAGES, STATUS } from '../../../src/core/types.ts';
 import { TransactionResults } from '../invariants/transaction-results.ts';
 import { violate } from '../online/violate.ts';

@@ -8,7 +8,7 @@ import {
   DEFAULT_SETTINGS,
   decodeChanges,
 } from '../../../src/core/settings.ts';
-import { SETTINGS } from '../../../src/core/store/fixture.ts';
+import { SETTINGS } from '../../../src/core/store/testing/fixture.ts';
 import { isWellFormed } from '../../../src/core/store/well-formed.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { drawSettings } from '../../run/random-settings.ts';

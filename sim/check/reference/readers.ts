@@ -6,7 +6,7 @@
  */
 
 import { encodeCommand } from '../../../src/core/command.ts';
-import { encodeCommandList } from '../../../src/core/commands/list.ts';
+import { encodeCommandList } from '../../../src/core/commands/payload.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
 import {
   clearStoreOut,

@@ -6,7 +6,7 @@
  * For each log entry, call `beginEntry`, then `apply` for each command, then `endEntry`.
  *
  * A new Redis command belongs in words/table.ts. A new operation needs a row in `RULES` of
- * operands.ts and a case in `#run`. src/core/store/plan.ts generates it for the property tests.
+ * operands.ts and a case in `#run`. src/core/store/testing/plan.ts generates it for the property tests.
  */
 import { COMMAND_FLAG } from '../../../src/core/command.ts';
 import { keyRing } from '../../../src/core/router/ring.ts';

@@ -7,7 +7,7 @@
  */
 import type { Millis } from '../../../src/base/units.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
-import { encodeCommandList } from '../../../src/core/commands/list.ts';
+import { encodeCommandList } from '../../../src/core/commands/payload.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
 import { keyRing } from '../../../src/core/router/ring.ts';
 import { Sum } from '../../../src/core/store/digest.ts';

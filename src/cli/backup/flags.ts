@@ -1,13 +1,13 @@
 /** The flags and choices that `kv backup`, `kv restore` and `kv recover` share. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { type Archive, endOf } from './archive.ts';
-import { CREDENTIAL_SOURCES } from './credential-source.ts';
-import { BackupError } from './failure.ts';
-import type { Written } from './full.ts';
-import { timeOfFull } from './manifest.ts';
-import type { Location } from './place.ts';
-import { countText, type Progress, sizeText } from './progress.ts';
-import { type Moment, parseMoment, parseSpan, timeText } from './time.ts';
+import { type Archive, endOf } from '../../backup/archive.ts';
+import { BackupError } from '../../backup/failure.ts';
+import type { Written } from '../../backup/full.ts';
+import { timeOfFull } from '../../backup/manifest.ts';
+import { CREDENTIAL_SOURCES } from '../../backup/places/credential-source.ts';
+import type { Location } from '../../backup/places/place.ts';
+import { type Moment, parseMoment, parseSpan, timeText } from '../../backup/time.ts';
+import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 
 export const PLACE = 'a file, a folder or s3://BUCKET/PREFIX';
 const S3_HEADING = 'S3:';

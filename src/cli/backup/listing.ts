@@ -1,12 +1,13 @@
 /** `kv backup list`: the backups of a place, the periods that it can restore, and its gaps. */
-import type { OutputForm } from '../arguments.ts';
-import { escapeControls, printableJson } from '../client/quoting.ts';
-import { tableText } from '../output.ts';
-import { type Archive, isCold } from './archive.ts';
-import { timeOfFull } from './manifest.ts';
-import { sizeText } from './progress.ts';
-import { timeText } from './time.ts';
-import { holesOf, periodsOf } from './timeline.ts';
+
+import { type Archive, isCold } from '../../backup/archive.ts';
+import { timeOfFull } from '../../backup/manifest.ts';
+import { timeText } from '../../backup/time.ts';
+import { holesOf, periodsOf } from '../../backup/timeline.ts';
+import { tableText } from '../../terminal/output.ts';
+import { sizeText } from '../../terminal/progress.ts';
+import { escapeControls, printableJson } from '../../terminal/quoting.ts';
+import type { OutputForm } from '../options/arguments.ts';
 
 interface Row {
   readonly cluster: string;

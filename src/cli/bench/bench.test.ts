@@ -1,14 +1,14 @@
 /** Plans, and connections under load against a server in this process. */
 import { describe, expect, test } from 'vitest';
+import { tinyServers } from '../../client/testing/open-servers.ts';
 import { TinyServer } from '../../client/testing/tiny-server.ts';
-import { tinyServers } from '../../client/testing/tiny-servers.ts';
 import { FLAG, REQUEST } from '../../core/protocol/wire.ts';
 import { Load } from './load.ts';
 import { fillSharesOf, type Plan, parseMix, type Share, sharesOf } from './plan.ts';
-import { PLAN } from './plan-fixture.ts';
 import { jsonLine, tableReport } from './report.ts';
 import type { Finding } from './run.ts';
 import { Tally } from './tally.ts';
+import { PLAN } from './testing/plan-fixture.ts';
 
 const serve = tinyServers();
 

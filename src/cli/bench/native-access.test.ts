@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import tls from 'node:tls';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { Access } from '../../client/access.ts';
-import { tinyServers } from '../../client/testing/tiny-servers.ts';
+import { tinyServers } from '../../client/testing/open-servers.ts';
 import { loadAddonWithTls } from '../../runtime/native/load.ts';
 import { TestAuthority } from '../../runtime/testing/certificates.ts';
 import { runNativeShares } from './native-run.ts';
 import { type Plan, sharesOf } from './plan.ts';
-import { PLAN } from './plan-fixture.ts';
+import { PLAN } from './testing/plan-fixture.ts';
 
 const { addon, reason } = loadAddonWithTls();
 const serve = tinyServers();

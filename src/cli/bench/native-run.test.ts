@@ -1,14 +1,14 @@
 /** The native load against the JavaScript one: the same requests, the same counts. */
 import dns from 'node:dns';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { tinyServers } from '../../client/testing/open-servers.ts';
 import { type Fate, type Seen, TinyServer } from '../../client/testing/tiny-server.ts';
-import { tinyServers } from '../../client/testing/tiny-servers.ts';
 import { bestImplementation } from '../../runtime/native/choice.ts';
 import { runNativeShares } from './native-run.ts';
 import { fillSharesOf, type Plan, sharesOf } from './plan.ts';
-import { PLAN as SMALL } from './plan-fixture.ts';
 import { tableReport } from './report.ts';
 import { type Finding, runShares } from './run.ts';
+import { PLAN as SMALL } from './testing/plan-fixture.ts';
 
 const { addon, reason } = bestImplementation();
 

@@ -1,5 +1,5 @@
 /** What a benchmark prints: a table for people, a line of JSON for programs. */
-import { type Column, tableText } from '../output.ts';
+import { type Column, tableText } from '../../terminal/output.ts';
 import type { Histogram } from './histogram.ts';
 import { OPERATIONS, type Plan } from './plan.ts';
 import type { Finding } from './run.ts';

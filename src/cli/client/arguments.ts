@@ -1,5 +1,5 @@
 /** Reads a command's arguments. Every reader throws `BadArguments`, which the grammar catches. */
-import { type ByteString, printable, toBytes } from './quoting.ts';
+import { type ByteString, printable, toBytes } from '../../terminal/quoting.ts';
 import { ABSENT_TEXT } from './reply.ts';
 import type { Word, Words } from './words.ts';
 

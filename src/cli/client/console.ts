@@ -1,9 +1,9 @@
 /** The prompt without a terminal, for the dashboard. It never reads files, and bounds its output. */
 import { EXIT } from '../../base/errors.ts';
 import type { Link } from '../../client/link.ts';
+import { toByteString } from '../../terminal/quoting.ts';
 import { parseLine } from './grammar.ts';
 import { Interpreter } from './interpreter.ts';
-import { toByteString } from './quoting.ts';
 import { exitOf, remedyOf, shownLines } from './render.ts';
 import { EMPTY_TEXT, type Reply } from './reply.ts';
 import type { Listener } from './subscription.ts';

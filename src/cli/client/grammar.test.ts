@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { decodeUtf8 } from '../../base/text.ts';
+import { toByteString } from '../../terminal/quoting.ts';
 import { type Parsed, parseLine, parseShellWords } from './grammar.ts';
-import { toByteString } from './quoting.ts';
 
 /** NAME key=… expected=… value=…, as far as there are any; else the kind and the message. */
 function summary({ name, action }: Parsed): string {

@@ -3,11 +3,12 @@
  *
  * A missing or extra argument is an error that shows the usage. A mistyped name gets a suggestion.
  */
+
+import { type ByteString, toByteString } from '../../terminal/quoting.ts';
 import { Arguments, BadArguments, TEXT_ONLY, type ValueSource } from './arguments.ts';
 import type { Action } from './commands/command.ts';
 import { commandNamed, subcommandsOf } from './commands/table.ts';
 import { unknownCommand, usageOf } from './help.ts';
-import { type ByteString, toByteString } from './quoting.ts';
 import { type Label, type Mistake, mistake } from './reply.ts';
 import { LineWords, ShellWords, type Words } from './words.ts';
 

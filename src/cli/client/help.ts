@@ -1,9 +1,10 @@
 /** Help, suggestions and completion. All come from the command table. */
-import { suggestion } from '../suggestion.ts';
+
+import { type ByteString, toByteString } from '../../terminal/quoting.ts';
+import { suggestion } from '../options/suggestion.ts';
 import { quoted } from './arguments.ts';
 import type { Command } from './commands/command.ts';
 import { COMMANDS, commandNamed, needsRedisConnection, subcommandsOf } from './commands/table.ts';
-import { type ByteString, toByteString } from './quoting.ts';
 import { type Mistake, mistake, type Reply } from './reply.ts';
 
 export { COMMANDS };

@@ -12,13 +12,13 @@
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import type { Login } from '../../client/access.ts';
 import type { Link } from '../../client/link.ts';
+import { printable } from '../../terminal/quoting.ts';
 import type { Call, Listing, Steps } from './commands/command.ts';
 import { conditional } from './commands/options.ts';
 import type { KeyCondition } from './connect.ts';
 import type { Parsed } from './grammar.ts';
 import { guardedKeysOf, runGuarded } from './guard.ts';
 import { helpOn } from './help.ts';
-import { printable } from './quoting.ts';
 import { conditionFailed, mistake, OK, type Reply, refusalOf, refused, replyOf } from './reply.ts';
 import { maySpread, runSpread } from './spread.ts';
 import { type Listener, subscribe } from './subscription.ts';

@@ -7,8 +7,9 @@
  * A CR inside a line is data. So a script whose lines end in CR alone would be one command with a long
  * value. It is refused and not split, because splitting would run a part of a real value as a command.
  */
+
+import { type ByteString, toByteString } from '../../terminal/quoting.ts';
 import { isBasicCommand } from './commands/table.ts';
-import { type ByteString, toByteString } from './quoting.ts';
 
 /** The rest of the script cannot be read. */
 export interface Unreadable {

@@ -6,9 +6,9 @@
  * several commands must remain several commands.
  */
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
+import type { ByteString } from '../../terminal/quoting.ts';
 import type { ValueSource } from './arguments.ts';
 import { malformed, type Parsed, parseLine } from './grammar.ts';
-import type { ByteString } from './quoting.ts';
 import { ScriptLines } from './script-lines.ts';
 
 /** With a shell's quote in front it is not JSON, but its first line alone is not meant either. */

@@ -1,8 +1,8 @@
 /** Formats a call's nested reply: arrays, sets and maps of any depth. */
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import { decodeUtf8, isUtf8 } from '../../base/text.ts';
+import { escapeControls, printable } from '../../terminal/quoting.ts';
 import type { RawReply } from './connect.ts';
-import { escapeControls, printable } from './quoting.ts';
 import {
   ABSENT_TEXT,
   EMPTY_TEXT,

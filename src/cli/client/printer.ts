@@ -9,8 +9,8 @@
  */
 import type { Writable } from 'node:stream';
 import { EXIT, type ExitStatus } from '../../base/errors.ts';
+import { printableJson } from '../../terminal/quoting.ts';
 import type { KeySink } from './interpreter.ts';
-import { printableJson } from './quoting.ts';
 import {
   errorLine,
   errorsOf,

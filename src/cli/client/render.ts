@@ -9,8 +9,8 @@ import { ApexError, type Metrics } from '../../../clients/js/apex_kv.mjs';
 import { EXIT, type ExitStatus, errorRow, isErrorCode } from '../../base/errors.ts';
 import { decodeUtf8, isUtf8 } from '../../base/text.ts';
 import { jsonField } from '../../client/json-field.ts';
+import { escapeControls, printable } from '../../terminal/quoting.ts';
 import { hanging, leavesOf, nestedJson, nestedLines } from './nested.ts';
-import { escapeControls, printable } from './quoting.ts';
 import {
   ABSENT_TEXT,
   EMPTY_TEXT,

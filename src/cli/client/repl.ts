@@ -3,13 +3,13 @@ import { on } from 'node:events';
 import { createInterface, type Interface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { secretCommandOf } from '../../client/command-text.ts';
+import { toByteString } from '../../terminal/quoting.ts';
 import { VERSION } from '../version.ts';
 import type { Parsed } from './grammar.ts';
 import { complete } from './help.ts';
 import { HISTORY_LINES_MAX, loadHistory, saveHistory } from './history.ts';
 import { isEndless, runAndPrint } from './listen.ts';
 import { Multiline } from './multiline.ts';
-import { toByteString } from './quoting.ts';
 import type { Shell } from './shell.ts';
 
 /** Reading from the terminal pauses when this many commands are queued. */

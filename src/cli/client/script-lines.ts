@@ -1,9 +1,9 @@
 /** Joins the lines of a Lua script whose quote is still open. */
 import { closingOf, openQuoteOf, scriptStartOf } from '../../client/command-text.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
+import { type ByteString, printable, toBytes } from '../../terminal/quoting.ts';
 import type { ValueSource } from './arguments.ts';
 import { malformed, type Parsed, parseLine } from './grammar.ts';
-import { type ByteString, printable, toBytes } from './quoting.ts';
 
 export class ScriptLines {
   /** The last command of several lines, written as one line. */

@@ -8,8 +8,8 @@ import type { Link } from '../../client/link.ts';
 import { ConnectionLost, type RespConnection } from '../../client/resp-connection.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
 import { encodeCommands, type RespReply, textOf } from '../../core/protocol/resp/client.ts';
+import { printable } from '../../terminal/quoting.ts';
 import type { Subscribe } from './commands/command.ts';
-import { printable } from './quoting.ts';
 import { type Message, type Refused, refused } from './reply.ts';
 
 /** The answers show that a quiet node is still there. */

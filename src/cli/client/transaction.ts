@@ -1,12 +1,12 @@
 /** The watches and queued commands of the next EXEC. They fit one request. */
 import type { TransactionResult } from '../../../clients/js/apex_kv.mjs';
 import { TX_BYTES_MAX, TX_COMMAND_BYTES, TX_HEAD_BYTES } from '../../core/transaction.ts';
+import { printable } from '../../terminal/quoting.ts';
 import { type Call, type Steps, steps } from './commands/command.ts';
 import { whyFailed } from './commands/options.ts';
 import type { KeyCondition, RawReply, Step } from './connect.ts';
 import type { Parsed } from './grammar.ts';
 import { guardedKeysOf } from './guard.ts';
-import { printable } from './quoting.ts';
 import {
   conditionFailed,
   type Label,

@@ -9,8 +9,8 @@
 import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
+import { type ByteString, toByteString } from '../../terminal/quoting.ts';
 import { BadArguments, quoted, TEXT_ONLY, type ValueSource } from './arguments.ts';
-import { type ByteString, toByteString } from './quoting.ts';
 
 export interface ValueFileOptions {
   readonly input: 'command' | 'prompt' | 'script';

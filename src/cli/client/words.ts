@@ -6,7 +6,7 @@
  * of several words is joined with spaces.
  */
 import { closingOf } from '../../client/command-text.ts';
-import { type ByteString, type Quoted, readQuoted } from './quoting.ts';
+import { type ByteString, type Quoted, readQuoted } from '../../terminal/quoting.ts';
 
 export interface Word {
   readonly text: ByteString;

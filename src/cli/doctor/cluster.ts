@@ -2,6 +2,7 @@
 import { type Failure, failure } from '../../base/errors.ts';
 import type { Access } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
+import { denialIn, httpGet } from '../../client/http.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { DOCTOR_PATH } from '../../runtime/doctor/routes.ts';
 import type {
@@ -9,7 +10,6 @@ import type {
   Examination,
   ExaminedMember,
 } from '../../runtime/doctor/types.ts';
-import { denialIn, httpGet } from '../http-client.ts';
 import { Diagnosis } from './findings.ts';
 import { judgeGroups } from './groups.ts';
 import { judgeClock, judgeMachine, judgeTls } from './rules.ts';

@@ -1,6 +1,7 @@
 /** What `kv doctor` prints. */
-import { escapeControls, printableJson } from '../client/quoting.ts';
-import { coloured } from '../output.ts';
+
+import { coloured } from '../../terminal/output.ts';
+import { escapeControls, printableJson } from '../../terminal/quoting.ts';
 import { CHECKS, type Check, type Diagnosis, type Finding } from './findings.ts';
 
 export const DOCTOR_FORMS = ['text', 'json', 'jsonl'] as const;

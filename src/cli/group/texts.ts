@@ -2,10 +2,10 @@
 import { healingText, listText } from '../../runtime/groups/texts.ts';
 import { troublesOf } from '../../runtime/groups/troubles.ts';
 import type { GroupPlace, GroupsView } from '../../runtime/groups/types.ts';
-import type { OutputForm } from '../arguments.ts';
-import { escapeControls, printableJson } from '../client/quoting.ts';
+import type { Column } from '../../terminal/output.ts';
+import { escapeControls, printableJson } from '../../terminal/quoting.ts';
 import { column, linesOf, movesText, rowsText, sizeText } from '../member/texts.ts';
-import type { Column } from '../output.ts';
+import type { OutputForm } from '../options/arguments.ts';
 
 const GROUP_COLUMNS: readonly Column[] = [
   column('GROUP', true),

@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 import { EXIT } from '../../base/errors.ts';
 import { reasonOf } from '../../client/socket-error.ts';
 import { STRICT_TLS } from '../../client/trust.ts';
-import { TransferFailure } from '../transfer/failure.ts';
+import { TransferFailure } from '../../transfer/failure.ts';
 
 export interface TlsFlags {
   readonly tls?: true;

@@ -4,9 +4,9 @@ import { type Failure, failure, isErrorCode } from '../../base/errors.ts';
 import type { Access } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { endpointsOf } from '../../client/endpoints.ts';
-import type { MembersView } from '../../runtime/api/member-types.ts';
+import { HTTP_HINT, httpAddressesIn, httpAsk } from '../../client/http.ts';
+import type { MembersView } from '../../runtime/api/membership/types.ts';
 import type { GroupsView } from '../../runtime/groups/types.ts';
-import { HTTP_HINT, httpAddressesIn, httpAsk } from '../http-client.ts';
 
 export const MEMBERS_PATH = '/api/v1/members';
 const GROUPS_PATH = '/api/v1/groups';

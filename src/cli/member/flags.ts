@@ -1,9 +1,9 @@
 /** What the commands of `kv member` and `kv group` share: naming the cluster, and the output. */
 import type { Command } from 'commander';
-import { type AccessFlags, accessOf } from '../access-flags.ts';
-import { type OutputForm, outputOption } from '../arguments.ts';
-import { nodesIn, withNodeFlags } from '../http-nodes.ts';
-import { exitOnClosedStdout } from '../output.ts';
+import { exitOnClosedStdout } from '../../terminal/output.ts';
+import { type AccessFlags, accessOf } from '../options/access-flags.ts';
+import { type OutputForm, outputOption } from '../options/arguments.ts';
+import { nodesIn, withNodeFlags } from '../options/http-nodes.ts';
 import { MemberApi } from './cluster.ts';
 
 export const withClusterFlags = (command: Command): Command =>

@@ -4,12 +4,12 @@ import type {
   MemberProgress,
   MembersView,
   MemberView,
-} from '../../runtime/api/member-types.ts';
+} from '../../runtime/api/membership/types.ts';
 import { movesLeftText, moveText } from '../../runtime/groups/texts.ts';
 import type { Moves } from '../../runtime/groups/types.ts';
-import type { OutputForm } from '../arguments.ts';
-import { escapeControls, printableJson } from '../client/quoting.ts';
-import { type Column, tableText } from '../output.ts';
+import { type Column, tableText } from '../../terminal/output.ts';
+import { escapeControls, printableJson } from '../../terminal/quoting.ts';
+import type { OutputForm } from '../options/arguments.ts';
 
 export const column = (title: string, isNumber = false): Column => ({
   title,

@@ -1,8 +1,8 @@
 /** Waits until the leaders have made a recorded change, and shows how far they are. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Failure, failure } from '../../base/errors.ts';
-import type { MemberRequest, MembersView, MemberView } from '../../runtime/api/member-types.ts';
-import { escapeControls } from '../client/quoting.ts';
+import type { MemberRequest, MembersView, MemberView } from '../../runtime/api/membership/types.ts';
+import { escapeControls } from '../../terminal/quoting.ts';
 import { isFailure, type MemberApi } from './cluster.ts';
 import { waitingText } from './texts.ts';
 

@@ -18,7 +18,7 @@ import {
 } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
 import { PlainDisk } from '../../runtime/disk/plain-disk.ts';
-import { makeTemporaryFolder } from '../temporary-folder.ts';
+import { makeTemporaryFolder } from '../../runtime/disk/temporary-folder.ts';
 import { type Check, same } from './check.ts';
 
 const STORE = '00112233445566778899aabbccddeeff' as StoreId;

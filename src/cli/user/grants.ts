@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { AccessError } from '../../client/access.ts';
 import { escapePattern, RIGHT } from '../../core/access/rights.ts';
 import { type Account, accountOf, applyRule } from '../../core/access/rules.ts';
-import { databaseNumber } from '../arguments.ts';
+import { databaseNumber } from '../options/arguments.ts';
 
 export interface GrantFlags {
   readonly read?: readonly string[];

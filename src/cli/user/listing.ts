@@ -9,9 +9,9 @@ import {
   rightsOf,
 } from '../../core/access/rules.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import type { OutputForm } from '../arguments.ts';
-import { escapeControls, printableJson } from '../client/quoting.ts';
-import { tableText } from '../output.ts';
+import { tableText } from '../../terminal/output.ts';
+import { escapeControls, printableJson } from '../../terminal/quoting.ts';
+import type { OutputForm } from '../options/arguments.ts';
 import type { AdminLinks } from './cluster.ts';
 
 export type Accounts = ReadonlyMap<string, Account>;

@@ -6,8 +6,8 @@ import { type Command, Option } from 'commander';
 import { AccessError, type Login } from '../../client/access.ts';
 import { LOCAL_ADMIN } from '../../core/access/users.ts';
 import { LOCAL_SECRET_FILE } from '../../runtime/access/local-secret.ts';
-import { notedPassword } from '../access-flags.ts';
-import { askSecret } from '../ask-secret.ts';
+import { notedPassword } from '../options/access-flags.ts';
+import { askSecret } from '../options/ask-secret.ts';
 
 export interface PasswordFlags {
   readonly newPasswordFile?: string;

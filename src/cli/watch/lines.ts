@@ -1,7 +1,7 @@
 /** What `kv watch` prints of a revision. */
 import { jsonField } from '../../client/json-field.ts';
 import type { Change, ChangeEvent } from '../../core/protocol/resp/watch-pushes.ts';
-import { printable, printableJson } from '../client/quoting.ts';
+import { printable, printableJson } from '../../terminal/quoting.ts';
 
 /** A line for each event, with tabs between revision, kind, key, type and value. */
 export const textLines = ({ revision, events }: Change): string =>

@@ -8,7 +8,7 @@ import { asciiBytes } from '../../base/text.ts';
 import { COMMANDS_LEVEL } from '../settings.ts';
 import type { Settings } from '../types.ts';
 import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
-import type { Job } from './collection.ts';
+import type { Job } from './collections/collection.ts';
 import type { KeySpace } from './key-space.ts';
 import { CHANGES, COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from './row.ts';
 import { mergeUsers } from './users.ts';

@@ -6,7 +6,7 @@
  */
 import type { Arguments } from './arguments.ts';
 import type { WholeGroup } from './backup.ts';
-import type { Collection, CollectionType, Span } from './collection.ts';
+import type { Collection, CollectionType, Span } from './collections/collection.ts';
 import type { OrderedKeys } from './ranges/ordered-keys.ts';
 import type { Scripts } from './scripts.ts';
 

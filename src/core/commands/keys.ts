@@ -6,8 +6,8 @@ import { COMMANDS_LEVEL, TRANSACTIONS_LEVEL } from '../settings.ts';
 import { ALL_DATABASES, TX, TX_FLAG } from '../transaction.ts';
 import { KEY_OVERHEAD_BYTES, STATUS } from '../types.ts';
 import { type Arguments, latin1 } from './arguments.ts';
+import { encodingOf } from './collections/encodings.ts';
 import { readDatabase } from './databases.ts';
-import { encodingOf } from './encodings.ts';
 import {
   COUNT,
   either,
@@ -37,7 +37,7 @@ import {
   TWO_KEYS,
   translated,
 } from './row.ts';
-import { forEachKey } from './strings.ts';
+import { forEachKey } from './strings/values.ts';
 
 const SECOND_WORD: KeyWords = [2, 2, 1];
 const NO_SUCH_KEY = error('ERR no such key');

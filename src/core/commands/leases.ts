@@ -21,8 +21,8 @@ import {
   spanOf,
   TYPE,
   viewOf,
-} from './collection.ts';
-import { LEASE } from './collection-types.ts';
+} from './collections/collection.ts';
+import { LEASE } from './collections/types.ts';
 import type { KeySpace, StringKey } from './key-space.ts';
 import { startsWith } from './ranges/declared.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from './replies.ts';

@@ -7,7 +7,7 @@
 import type { ErrorCode } from '../../base/errors.ts';
 import { STATUS } from '../types.ts';
 import { failureText, statusCode } from './failures.ts';
-import type { Rows } from './rows.ts';
+import type { Rows } from './result-reader.ts';
 import type { RespWriter } from './writer.ts';
 
 export type Reply = (out: RespWriter, rows: Rows) => void;

@@ -1,6 +1,6 @@
 /** A row of the table of commands, and the two ways in which a command on keys is written. */
 import type { Arguments } from './arguments.ts';
-import type { Collection, Job } from './collection.ts';
+import type { Collection, Job } from './collections/collection.ts';
 import type { KeySpace } from './key-space.ts';
 import type { Reply } from './replies.ts';
 import type { Payload } from './steps.ts';

@@ -6,7 +6,7 @@
  */
 import { copyBytes } from '../../base/copy.ts';
 import { Arena } from '../arena.ts';
-import type { Span } from './collection.ts';
+import type { Span } from './collections/collection.ts';
 
 const CR = 13;
 const LF = 10;

@@ -8,14 +8,14 @@ import { describe, expect, test } from 'vitest';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { encodeUtf8 } from '../../base/text.ts';
-import { encodeCommandList } from '../commands/list.ts';
+import { encodeCommandList } from '../commands/payload.ts';
 import { CONDITION, EXPIRY, TX } from '../transaction.ts';
 import { encodeTransaction } from '../transaction-objects.ts';
 import { STATUS } from '../types.ts';
 import { newRequestView, type RequestView, writeHello, writeRequest } from './client.ts';
-import { feed, splitEvery } from './fixture.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { NO_STATUS, ReplyReader, readMetrics, readRefusal, readWelcome } from './replies.ts';
+import { feed, splitEvery } from './testing/fixture.ts';
 import { COMMAND_ROWS, commandRow, FEATURE, FIELD, FLAG, REPLY, REQUEST, ROLE } from './wire.ts';
 import {
   newReplyView,

@@ -3,6 +3,10 @@ import { concatBytes, getU32BE } from '../../base/bytes.ts';
 import { millis } from '../../base/units.ts';
 import { encodeCommand } from '../command.ts';
 import { KEY_BYTES_MAX, OPERATION, VALUE_BYTES_MAX } from '../types.ts';
+import { newFrame } from './frame.ts';
+import { PeerFrameWriter } from './peer-frame.ts';
+import { ProtocolOut } from './requests.ts';
+import { protocol } from './step.ts';
 import {
   errorsOf,
   feed,
@@ -14,11 +18,7 @@ import {
   request,
   splitEvery,
   text,
-} from './fixture.ts';
-import { newFrame } from './frame.ts';
-import { PeerFrameWriter } from './peer-frame.ts';
-import { ProtocolOut } from './requests.ts';
-import { protocol } from './step.ts';
+} from './testing/fixture.ts';
 import { FLAG, REQUEST } from './wire.ts';
 
 function peerFrame(bodyBytes: number): Uint8Array {

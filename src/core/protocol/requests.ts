@@ -24,7 +24,7 @@ import {
   writePlainCommandHead,
 } from '../command.ts';
 import type { Arguments } from '../commands/arguments.ts';
-import { LoneWriter } from '../commands/list.ts';
+import { LoneWriter } from '../commands/payload.ts';
 import type { Reply } from '../commands/replies.ts';
 import { RespWriter } from '../commands/writer.ts';
 import { EXPECT_ABSENT, type Frame, newFrame } from './frame.ts';

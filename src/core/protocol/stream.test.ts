@@ -3,11 +3,15 @@ import { concatBytes, fromHex, toHex } from '../../base/bytes.ts';
 import { newPrng, nextBelow } from '../../base/prng.ts';
 import { millis } from '../../base/units.ts';
 import { encodeCommand, encodeSwap } from '../command.ts';
-import { encodeCommandList } from '../commands/list.ts';
+import { encodeCommandList } from '../commands/payload.ts';
 import { TX } from '../transaction.ts';
 import { encodeTransaction } from '../transaction-objects.ts';
 import { OPERATION } from '../types.ts';
 import { newRequestView, writeHello, writeRequest } from './client.ts';
+import { FrameWriter } from './frame-writer.ts';
+import { PeerFrameWriter } from './peer-frame.ts';
+import { ProtocolOut } from './requests.ts';
+import { protocol } from './step.ts';
 import {
   errorsOf,
   feed,
@@ -21,11 +25,7 @@ import {
   split,
   splitEvery,
   text,
-} from './fixture.ts';
-import { FrameWriter } from './frame-writer.ts';
-import { PeerFrameWriter } from './peer-frame.ts';
-import { ProtocolOut } from './requests.ts';
-import { protocol } from './step.ts';
+} from './testing/fixture.ts';
 import { COMMAND_ROWS, FEATURE, FIELD, FLAG, REQUEST, ROLE } from './wire.ts';
 
 function hello(role: number, features = 0): Uint8Array {

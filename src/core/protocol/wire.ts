@@ -94,7 +94,7 @@ export const FIELD = {
   RAW: 8,
   /** The rest of the payload is a transaction (core/transaction.ts). */
   TRANSACTION: 16,
-  /** The rest of the payload is a list of commands (core/commands/list.ts). */
+  /** The rest of the payload is a list of commands (core/commands/payload.ts). */
   COMMANDS: 32,
 } as const;
 

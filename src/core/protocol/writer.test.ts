@@ -4,9 +4,9 @@ import { crc32c } from '../../base/crc32c.ts';
 import { ERROR_CODES, errorRow } from '../../base/errors.ts';
 import { encodeUtf8 } from '../../base/text.ts';
 import { STATUS } from '../types.ts';
-import { splitEvery } from './fixture.ts';
 import { FrameWriter } from './frame-writer.ts';
 import { NO_STATUS, ReplyReader, readMetrics, readRefusal, readWelcome } from './replies.ts';
+import { splitEvery } from './testing/fixture.ts';
 import { FEATURE, FLAG, REPLY, REQUEST } from './wire.ts';
 import {
   newReplyView,

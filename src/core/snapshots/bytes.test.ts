@@ -26,7 +26,7 @@ import {
   VERDICTS,
 } from './message.ts';
 import { indexOf, snapshotFile } from './names.ts';
-import { bodyOf, member, metaAt } from './test-node.ts';
+import { bodyOf, member, metaAt } from './testing/node.ts';
 
 const PAGE = new URL('../../../docs/formats/snapshot-transfer.md', import.meta.url);
 

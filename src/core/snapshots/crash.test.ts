@@ -8,8 +8,8 @@ import { newPrng, nextChance, type Prng } from '../../base/prng.ts';
 import { logIndex, term } from '../../base/units.ts';
 import { encodeChunk, MESSAGE_TYPE } from './message.ts';
 import { wantsBytes } from './state.ts';
-import type { CrashMode } from './test-disk.ts';
-import { bodyOf, contentOf, fileOf, member, metaAt, SMALL, TestNode } from './test-node.ts';
+import type { CrashMode } from './testing/disk.ts';
+import { bodyOf, contentOf, fileOf, member, metaAt, SMALL, TestNode } from './testing/node.ts';
 
 const CONTENT_BYTES = 500;
 const FIRST = 5;

@@ -18,7 +18,7 @@ import { encodeAnswer, encodeChunk, MESSAGE_TYPE, VERDICTS } from './message.ts'
 import { newSnapshotsOut } from './out.ts';
 import { wantsBytes } from './state.ts';
 import { snapshots } from './step.ts';
-import { bodyOf, contentOf, fileOf, member, metaAt, SMALL, TestNode } from './test-node.ts';
+import { bodyOf, contentOf, fileOf, member, metaAt, SMALL, TestNode } from './testing/node.ts';
 
 const FILES = [8, 9, 10, 11].map((index) => fileOf(index, contentOf(index, 400)));
 

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { logIndex, millis, term } from '../../base/units.ts';
 import { type Chunk, decodeAnswer, encodeChunk, MESSAGE_TYPE } from './message.ts';
-import { bodyOf, contentOf, fileOf, member, SMALL, straysOf, TestNode } from './test-node.ts';
+import { bodyOf, contentOf, fileOf, member, SMALL, straysOf, TestNode } from './testing/node.ts';
 
 const INDEX = 7;
 

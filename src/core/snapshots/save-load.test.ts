@@ -5,7 +5,7 @@ import type { DiskCode, DiskOperation } from '../disk.ts';
 import { snapshotFile } from './names.ts';
 import type { SnapshotsOut } from './out.ts';
 import { isSaving, wantsBytes } from './state.ts';
-import { contentOf, member, metaAt, SMALL, straysOf, TestNode } from './test-node.ts';
+import { contentOf, member, metaAt, SMALL, straysOf, TestNode } from './testing/node.ts';
 
 const G = groupId(1);
 const nameOf = (index: number): string => snapshotFile(G, logIndex(index));

@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import { logIndex, term } from '../../base/units.ts';
 import { type Chunk, decodeChunk, encodeAnswer, MESSAGE_TYPE } from './message.ts';
-import { bodyOf, contentOf, member, metaAt, SMALL, TestNode } from './test-node.ts';
-import { LOSSY, RELIABLE, TestWorld } from './test-world.ts';
+import { bodyOf, contentOf, member, metaAt, SMALL, TestNode } from './testing/node.ts';
+import { LOSSY, RELIABLE, TestWorld } from './testing/world.ts';
 
 const INDEX = 7;
 const CONTENT = contentOf(INDEX, 6_000);

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { QUOTA_BYTES_MAX } from '../settings.ts';
 import { VALUE_BYTES_MAX } from '../types.ts';
-import { recordUnits } from './record.ts';
-import { Slab } from './slab.ts';
+import { recordUnits } from './table/record.ts';
+import { Slab } from './table/slab.ts';
 
 test('the address space fits the largest quota, plus a second state loaded beside it', () => {
   // This only reserves the regions and never writes to them.

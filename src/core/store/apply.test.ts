@@ -5,6 +5,7 @@ import type { GroupId, LogIndex, NodeId, StoreId, Term } from '../../base/units.
 import { encodeCommand } from '../command.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, encodeEntry } from '../entry.ts';
 import { type Configuration, STATUS } from '../types.ts';
+import { contentDigest } from './state.ts';
 import {
   CONFIGURATION,
   commandsEntry,
@@ -15,8 +16,7 @@ import {
   put,
   Replica,
   SETTINGS,
-} from './fixture.ts';
-import { contentDigest } from './state.ts';
+} from './testing/fixture.ts';
 
 const head = {
   kind: ENTRY_KIND.COMMANDS,

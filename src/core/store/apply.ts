@@ -18,7 +18,7 @@
 import { assert } from '../../base/assert.ts';
 import { WORK } from '../budget.ts';
 import { COMMAND_FLAG, type CommandView, readCommand } from '../command.ts';
-import type { Job } from '../commands/collection.ts';
+import type { Job } from '../commands/collections/collection.ts';
 import {
   ENTRY_HEADER_BYTES,
   ENTRY_KIND,
@@ -36,20 +36,25 @@ import { endSession, nextRevision, removeRecord, useSession } from './changes.ts
 import { endEntry } from './collections/garbage.ts';
 import { closeSession, execute, pushStatus } from './commands.ts';
 import { firstToExpire, hasLeaseClock, isAtCommandsLevel, newTable } from './databases.ts';
-import { addFirstKey } from './first-key.ts';
-import { dropExcessValues, dropSilentValues, mayKeep, mustAcknowledge } from './kept-results.ts';
-import { LOOK_AHEAD_KEYS } from './look-ahead.ts';
 import { Notifier } from './notifier.ts';
 import { ReadCursor } from './reads.ts';
-import { compactSome, freeSome } from './reclaim.ts';
-import { hasPassed } from './record.ts';
-import type { Session } from './sessions.ts';
+import {
+  dropExcessValues,
+  dropSilentValues,
+  mayKeep,
+  mustAcknowledge,
+} from './sessions/kept-results.ts';
+import type { Session } from './sessions/sessions.ts';
+import { NO_VALUE } from './sessions/window.ts';
 import type { ReadBatch, StoreOut, StoreState } from './state.ts';
+import { addFirstKey } from './table/first-key.ts';
+import { LOOK_AHEAD_KEYS } from './table/look-ahead.ts';
+import { compactSome, freeSome } from './table/reclaim.ts';
+import { hasPassed } from './table/record.ts';
 import { setEntryTime } from './transactions/context.ts';
 import { PHASE } from './transactions/progress.ts';
 import { resumeTransaction } from './transactions/words.ts';
 import { isWellFormed } from './well-formed.ts';
-import { NO_VALUE } from './window.ts';
 
 const COMMAND_BYTES_MIN = 16;
 /** Each entry frees this many records of retired tables, plus two per command. */

@@ -1,12 +1,12 @@
 /** The catalog: named records about the cluster, in a table that clients cannot name (ADR 0028). */
 import { newCommandView, readCommand } from '../command.ts';
-import { ListReader } from '../commands/list.ts';
+import { ListReader } from '../commands/payload.ts';
 
 import { storeCommand } from '../commands/table.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind } from '../entry.ts';
 import { CATALOG, OPERATION } from '../types.ts';
-import { newRecordView, readRecord } from './record.ts';
 import type { StoreState } from './state.ts';
+import { newRecordView, readRecord } from './table/record.ts';
 
 export interface CatalogRecord {
   /** Valid until the store's next step. */

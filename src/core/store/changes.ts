@@ -10,12 +10,15 @@ import { assert } from '../../base/assert.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { WORK } from '../budget.ts';
-import { TYPE } from '../commands/collection.ts';
+import { TYPE } from '../commands/collections/collection.ts';
 import { CHANGE, type ChangedKey } from './change-lane.ts';
 import { dropTree } from './collections/garbage.ts';
 import { rootsOfTyped } from './collections/typed-value.ts';
 import { newTable } from './databases.ts';
-import { allocateRecord, editRecord } from './large-records.ts';
+import { isReporting, reportRemoval, reportWrite } from './reports.ts';
+import type { Session } from './sessions/sessions.ts';
+import type { StoreState } from './state.ts';
+import { allocateRecord, editRecord } from './table/large-records.ts';
 import {
   hasDeadline,
   NO_DEADLINE,
@@ -26,11 +29,8 @@ import {
   recordUnits,
   unitsOfRecord,
   writeRecordHead,
-} from './record.ts';
-import { isReporting, reportRemoval, reportWrite } from './reports.ts';
-import type { Session } from './sessions.ts';
-import type { StoreState } from './state.ts';
-import type { Table } from './table.ts';
+} from './table/record.ts';
+import type { Table } from './table/table.ts';
 import type { ValueEdits } from './value-edits.ts';
 
 const NO_OFFSET = -1;

@@ -7,16 +7,16 @@
 import { assert } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { KEY_OVERHEAD_BYTES, PAGES } from '../types.ts';
-import { BLOCK_UNITS, UNIT_BYTES } from './blocks.ts';
 import { checkTrees } from './collections/check.ts';
 import { Sum } from './digest.ts';
 import { checkIndexes } from './indexes/check.ts';
-import { roomUnitsMax } from './large-records.ts';
-import { isLease, NO_DEADLINE, newRecordView, readRecord, unitsOfRecord } from './record.ts';
-import { SHARDS, type Shard, shardOf } from './shard.ts';
-import { EXACT_UNITS_MAX, PAGE_UNITS, PAGED_UNITS_MAX, type Slab } from './slab.ts';
 import { liveKeys, type StoreState } from './state.ts';
-import { logicalBytesOf, type Table } from './table.ts';
+import { BLOCK_UNITS, UNIT_BYTES } from './table/blocks.ts';
+import { roomUnitsMax } from './table/large-records.ts';
+import { isLease, NO_DEADLINE, newRecordView, readRecord, unitsOfRecord } from './table/record.ts';
+import { SHARDS, type Shard, shardOf } from './table/shard.ts';
+import { EXACT_UNITS_MAX, PAGE_UNITS, PAGED_UNITS_MAX, type Slab } from './table/slab.ts';
+import { logicalBytesOf, type Table } from './table/table.ts';
 
 export function checkStore(state: StoreState): void {
   checkCounters(state);

@@ -12,8 +12,8 @@ import {
   putUntil,
   Replica,
   SETTINGS,
-} from './fixture.ts';
-import { swap } from './plan.ts';
+} from './testing/fixture.ts';
+import { swap } from './testing/plan.ts';
 
 const { PUT, DELETE, COMPARE_AND_SWAP, INCREMENT, APPEND } = OPERATION;
 

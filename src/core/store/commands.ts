@@ -38,12 +38,12 @@ import {
 } from './changes.ts';
 import { isAtCommandsLevel, select } from './databases.ts';
 import { trySet } from './direct.ts';
-import { hasPassed, isLarge, NO_DEADLINE, readRecord } from './record.ts';
 import { isRestoring } from './restore.ts';
-import { newSessionId } from './session-ids.ts';
-import type { Session } from './sessions.ts';
+import { newSessionId } from './sessions/session-ids.ts';
+import type { Session } from './sessions/sessions.ts';
 import { logicalBytes, type StoreState } from './state.ts';
-import { logicalBytesOf } from './table.ts';
+import { hasPassed, isLarge, NO_DEADLINE, readRecord } from './table/record.ts';
+import { logicalBytesOf } from './table/table.ts';
 import { runTransaction } from './transactions/run.ts';
 import { runWords } from './transactions/words.ts';
 import { isWellFormed, usesDatabase } from './well-formed.ts';

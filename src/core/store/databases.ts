@@ -6,7 +6,7 @@
  */
 import { COMMANDS_LEVEL, LEVEL_5 } from '../settings.ts';
 import type { StoreState } from './state.ts';
-import { hashOfTable, Table } from './table.ts';
+import { hashOfTable, Table } from './table/table.ts';
 
 /** Whether apply follows the rules of feature level 4. */
 export const isAtCommandsLevel = ({ settings }: StoreState): boolean =>

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { newPrng, nextBelow } from '../../base/prng.ts';
-import { CONDITION_KIND, encodeCommandList } from '../commands/list.ts';
+import { CONDITION_KIND, encodeCommandList } from '../commands/payload.ts';
 import { OPERATION, STATUS } from '../types.ts';
-import { bytesOf, dump, Replica, readBatch, rowsOf } from './fixture.ts';
-import { call, reply } from './fixture-words.ts';
-import { LARGE_VALUE_BYTES } from './record.ts';
 import { store } from './step.ts';
+import { LARGE_VALUE_BYTES } from './table/record.ts';
+import { bytesOf, dump, Replica, readBatch, rowsOf } from './testing/fixture.ts';
+import { call, reply } from './testing/fixture-words.ts';
 
 /** It always holds, and keeps a command off the direct path. */
 const CONDITION = { database: 0, kind: CONDITION_KIND.REVISION, revision: 0, key: bytesOf('-') };

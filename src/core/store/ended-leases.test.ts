@@ -7,9 +7,9 @@ import type { Published } from '../commands/publish.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import { CHANGE, ChangeLane } from './change-lane.ts';
 import { checkWholeStore } from './check.ts';
-import { type Command, keyed, put, Replica, textOf } from './fixture.ts';
-import { call, reply, runInSlices } from './fixture-words.ts';
 import { contentDigest, logicalBytes } from './state.ts';
+import { type Command, keyed, put, Replica, textOf } from './testing/fixture.ts';
+import { call, reply, runInSlices } from './testing/fixture-words.ts';
 
 const OK = '+OK\r\n';
 const names = (count: number, from = 0): string[] =>

@@ -6,8 +6,8 @@
  */
 import { getU16, getU32 } from '../../base/bytes.ts';
 import { WORK } from '../budget.ts';
-import { copyOf, ORDER, TYPE } from '../commands/collection.ts';
-import { LEASE } from '../commands/collection-types.ts';
+import { copyOf, ORDER, TYPE } from '../commands/collections/collection.ts';
+import { LEASE } from '../commands/collections/types.ts';
 import { revisionIn } from '../commands/leases.ts';
 import { EXPIRY, TX } from '../transaction.ts';
 import { CHANGE } from './change-lane.ts';
@@ -16,9 +16,9 @@ import { Cursor } from './collections/cursor.ts';
 import { storedSpace } from './collections/stored-space.ts';
 import { SMALL_HEAD_BYTES, TYPED } from './collections/typed-value.ts';
 import { select } from './databases.ts';
-import { hasPassed, isLease, type RecordView, readRecord } from './record.ts';
 import { reportReleased } from './reports.ts';
 import type { StoreState } from './state.ts';
+import { hasPassed, isLease, type RecordView, readRecord } from './table/record.ts';
 import type { Draft } from './transactions/draft.ts';
 
 interface Attached {

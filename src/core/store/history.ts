@@ -16,7 +16,7 @@
  */
 import { concatBytes } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
-import { TYPE } from '../commands/collection.ts';
+import { TYPE } from '../commands/collections/collection.ts';
 import { GROUPS_MAX } from '../settings.ts';
 import { DATABASES } from '../types.ts';
 import { CHANGE, type ChangedKey } from './change-lane.ts';

@@ -4,8 +4,8 @@ import { crc32c } from '../../base/crc32c.ts';
 import { Wyhash } from '../../base/hash.ts';
 import type { KeyLookup } from '../../base/key-lookup.ts';
 import { OPERATION } from '../types.ts';
-import { keyed, put, Replica } from './fixture.ts';
-import { findInMap } from './table-map.ts';
+import { findInMap } from './table/table-map.ts';
+import { keyed, put, Replica } from './testing/fixture.ts';
 
 const KEYS = Array.from({ length: 700 }, (_, at) => `key ${at}`);
 

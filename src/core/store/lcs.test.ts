@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { ReferenceStore } from '../../../sim/check/reference/store.ts';
 import { Streams } from '../../../sim/world/streams.ts';
-import { encodeCommandList } from '../commands/list.ts';
+import { encodeCommandList } from '../commands/payload.ts';
 import { OPERATION } from '../types.ts';
-import { GROUP, Replica, SETTINGS, textOf } from './fixture.ts';
+import { GROUP, Replica, SETTINGS, textOf } from './testing/fixture.ts';
 
 const NO_SESSION = {
   flags: 0,

@@ -3,9 +3,9 @@ import { expect, test } from 'vitest';
 import type { GroupId, LogIndex, Term } from '../../base/units.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, sealEntry } from '../entry.ts';
 import { checkWholeStore } from './check.ts';
-import { GROUP, Replica } from './fixture.ts';
-import { reply } from './fixture-words.ts';
 import { contentDigest } from './state.ts';
+import { GROUP, Replica } from './testing/fixture.ts';
+import { reply } from './testing/fixture-words.ts';
 
 function applyEmpty(replica: Replica, term: number, stamp: number): void {
   const bytes = new Uint8Array(ENTRY_HEADER_BYTES);

@@ -5,11 +5,11 @@
  * 1. A new term stops this clock. It runs again after the first entry with a later stamp that is not
  *    the term's no-op, whose stamp may be old.
  * 2. One entry advances it by at most LEASE_STEP_MS_MAX. That covers a leader that was frozen and
- *    kept its term. So a leader with leases must write entries (src/node/replication/expiry.ts).
+ *    kept its term. So a leader with leases must write entries (src/node/proposals/expiry.ts).
  * 3. A lease's record holds its deadline in this time. So an outage changes one number and no record.
  *    Everything outside the table sees deadlines in log time.
  */
-import { isLease, NO_DEADLINE, type RecordView } from './record.ts';
+import { isLease, NO_DEADLINE, type RecordView } from './table/record.ts';
 
 export const LEASE_STEP_MS_MAX = 2000;
 

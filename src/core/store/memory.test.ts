@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { newPrng, nextBelow, type Prng } from '../../base/prng.ts';
 import { OPERATION } from '../types.ts';
 import { checkWholeStore } from './check.ts';
-import { type Command, FLUSH, Replica } from './fixture.ts';
 import type { StoreState } from './state.ts';
+import { type Command, FLUSH, Replica } from './testing/fixture.ts';
 
 const KEYS = 60_000;
 const BATCH = 500;

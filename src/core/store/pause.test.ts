@@ -4,6 +4,8 @@ import type { Millis } from '../../base/units.ts';
 import { TX } from '../transaction.ts';
 import { OPERATION } from '../types.ts';
 import { checkWholeStore } from './check.ts';
+import { type StoreEvent, timesAt } from './state.ts';
+import { store } from './step.ts';
 import {
   commandsEntry,
   dump,
@@ -14,10 +16,8 @@ import {
   readBatch,
   rowsOf,
   transaction,
-} from './fixture.ts';
-import { PLAN_LIMIT, planLog, plannedCommands } from './plan.ts';
-import { type StoreEvent, timesAt } from './state.ts';
-import { store } from './step.ts';
+} from './testing/fixture.ts';
+import { PLAN_LIMIT, planLog, plannedCommands } from './testing/plan.ts';
 
 const number = fc.nat(PLAN_LIMIT - 1);
 const plans = fc.array(fc.tuple(number, number, number, number, number, number), {

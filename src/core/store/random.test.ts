@@ -1,8 +1,8 @@
 /** The commands that choose at random are fair. The seeds are fixed, so the counts are too. */
 import { expect, test } from 'vitest';
 import { OPERATION } from '../types.ts';
-import { Replica } from './fixture.ts';
-import { call, reply } from './fixture-words.ts';
+import { Replica } from './testing/fixture.ts';
+import { call, reply } from './testing/fixture-words.ts';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, n) => `k${n}`);
 

@@ -5,9 +5,9 @@ import { newPrng, nextBelow } from '../../base/prng.ts';
 import { TX } from '../transaction.ts';
 import { encodeTransaction } from '../transaction-objects.ts';
 import { OPERATION, STATUS } from '../types.ts';
-import { bytesOf, keyed, onKey, put, putUntil, Replica, readBatch } from './fixture.ts';
-import { compareHashes, hashOf } from './fixture-hash.ts';
 import { timesAt } from './state.ts';
+import { bytesOf, keyed, onKey, put, putUntil, Replica, readBatch } from './testing/fixture.ts';
+import { compareHashes, hashOf } from './testing/fixture-hash.ts';
 
 const START = 0n;
 

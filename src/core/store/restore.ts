@@ -8,12 +8,12 @@
  */
 import { latin1 } from '../commands/arguments.ts';
 import { attemptIn, RESTORE_RECORD, type WholeGroup } from '../commands/backup.ts';
-import type { ListReader } from '../commands/list.ts';
+import type { ListReader } from '../commands/payload.ts';
 import { COMMAND } from '../commands/row.ts';
 import { DATABASES, type Settings, STATUS } from '../types.ts';
 import { readCatalog } from './catalog.ts';
-import { SHARDS } from './shard.ts';
 import type { StoreState } from './state.ts';
+import { SHARDS } from './table/shard.ts';
 import type { Draft } from './transactions/draft.ts';
 import { countUnexpired } from './transactions/key-walk.ts';
 

@@ -16,7 +16,6 @@ import type { Core } from '../core.ts';
 import { applyEntry, continueEntry } from './apply.ts';
 import { checkStore } from './check.ts';
 import { beginReads, continueReads, ReadCursor } from './reads.ts';
-import { doBackground, hasReclaimable } from './reclaim.ts';
 import {
   abortLoad,
   abortSnapshot,
@@ -25,7 +24,7 @@ import {
   continueLoad,
   endLoad,
   takeSlice,
-} from './snapshot.ts';
+} from './snapshot/step.ts';
 import {
   initStore,
   type StoreConfig,
@@ -33,6 +32,7 @@ import {
   type StoreOut,
   type StoreState,
 } from './state.ts';
+import { doBackground, hasReclaimable } from './table/reclaim.ts';
 
 export const store: Core<StoreConfig, StoreState, StoreEvent, StoreOut> = {
   init: initStore,

@@ -6,6 +6,7 @@ import { ReferenceStore } from '../../../sim/check/reference/store.ts';
 import { COMMAND_FLAG } from '../command.ts';
 import { OPERATION, type Settings, STATUS } from '../types.ts';
 import { checkWholeStore } from './check.ts';
+import { liveKeys, logicalBytes } from './state.ts';
 import {
   bytesOf,
   type Command,
@@ -16,9 +17,8 @@ import {
   readBatch,
   SETTINGS,
   textOf,
-} from './fixture.ts';
-import { PLAN_LIMIT, type PlannedEntry, planLog, plannedCommands } from './plan.ts';
-import { liveKeys, logicalBytes } from './state.ts';
+} from './testing/fixture.ts';
+import { PLAN_LIMIT, type PlannedEntry, planLog, plannedCommands } from './testing/plan.ts';
 
 const TIGHT: Settings = {
   ...SETTINGS,

@@ -9,9 +9,18 @@ import { expect, test } from 'vitest';
 import { toHex } from '../../base/bytes.ts';
 import { encodeChanges } from '../settings.ts';
 import { OPERATION, STATUS } from '../types.ts';
-import { bytesOf, type Command, digits, dump, keyed, put, putUntil, Replica } from './fixture.ts';
-import { swap } from './plan.ts';
 import { contentDigest } from './state.ts';
+import {
+  bytesOf,
+  type Command,
+  digits,
+  dump,
+  keyed,
+  put,
+  putUntil,
+  Replica,
+} from './testing/fixture.ts';
+import { swap } from './testing/plan.ts';
 
 const nameOf = (table: Readonly<Record<string, number>>, value: number): string =>
   Object.entries(table).find(([, known]) => known === value)![0];

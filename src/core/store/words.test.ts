@@ -1,12 +1,12 @@
 /** Feature level 4: commands as words, databases, changes, whole results and the state hash. */
 import { describe, expect, test } from 'vitest';
 import { concatBytes, putU64 } from '../../base/bytes.ts';
-import { CONDITION_KIND, encodeCommandList, type ListCondition } from '../commands/list.ts';
+import { CONDITION_KIND, encodeCommandList, type ListCondition } from '../commands/payload.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import { CHANGE, ChangeLane } from './change-lane.ts';
 import { checkWholeStore } from './check.ts';
-import { bytesOf, type Command, keyed, put, Replica, textOf } from './fixture.ts';
 import { contentDigest, liveKeys } from './state.ts';
+import { bytesOf, type Command, keyed, put, Replica, textOf } from './testing/fixture.ts';
 
 /** A line is a command's words. It may start with `N:` for database N. */
 function words(lines: readonly string[], conditions: readonly ListCondition[] = []): Command {

@@ -15,7 +15,7 @@ import {
   say,
   stateOf,
   untilPing,
-} from './test-member.ts';
+} from './testing/member.ts';
 
 const { probePeriodMs, probeTimeoutMs, suspicionMultiplier, suspicionStretch } = SWIM_DEFAULTS;
 

@@ -4,7 +4,7 @@ import { decimalDigits, transmissionsMax } from './gossip.ts';
 import { encodeMessage } from './message.ts';
 import { swim } from './step.ts';
 import { bitLength } from './suspicion.ts';
-import { claim, configOf, feed, type Lone, newLone, say, stateOf } from './test-member.ts';
+import { claim, configOf, feed, type Lone, newLone, say, stateOf } from './testing/member.ts';
 
 /** Each ack piggybacks updates. Member 2 pings as often as the test needs. */
 function ackOf(lone: Lone) {

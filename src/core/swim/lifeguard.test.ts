@@ -14,7 +14,7 @@ import {
   own,
   say,
   stateOf,
-} from './test-member.ts';
+} from './testing/member.ts';
 
 const { probePeriodMs, probeTimeoutMs, suspicionMultiplier, suspicionStretch } = SWIM_DEFAULTS;
 

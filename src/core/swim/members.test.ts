@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { MemberState, Update } from './state.ts';
-import { claim, configOf, feed, newLone, runAlone, say, stateOf } from './test-member.ts';
+import { claim, configOf, feed, newLone, runAlone, say, stateOf } from './testing/member.ts';
 
 const STATES: readonly MemberState[] = ['alive', 'suspect', 'dead', 'left'];
 

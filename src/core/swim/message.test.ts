@@ -5,7 +5,7 @@ import { crc32c } from '../../base/crc32c.ts';
 import { newPrng, nextBelow, nextWord, type Prng } from '../../base/prng.ts';
 import { type ClusterId, NOBODY, nodeId } from '../../base/units.ts';
 import { decodeMessage, encodeMessage, INCARNATION_MAX, type Message } from './message.ts';
-import { CLUSTER, claim } from './test-member.ts';
+import { CLUSTER, claim } from './testing/member.ts';
 
 const PING: Message = {
   kind: 'ping',

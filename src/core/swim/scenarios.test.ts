@@ -17,7 +17,7 @@ import {
   runAlone,
   say,
   stateOf,
-} from './test-member.ts';
+} from './testing/member.ts';
 
 const { probePeriodMs } = SWIM_DEFAULTS;
 

@@ -19,8 +19,8 @@ import {
   type Update,
 } from './state.ts';
 import { swim } from './step.ts';
-import { CLUSTER, claim, configOf } from './test-member.ts';
-import { crash, feedMember, newWorld, restart, runFor, type World } from './test-world.ts';
+import { CLUSTER, claim, configOf } from './testing/member.ts';
+import { crash, feedMember, newWorld, restart, runFor, type World } from './testing/world.ts';
 
 const recordText = ({ id, state, incarnation }: Update | Change): string =>
   `${id} ${state}@${incarnation}`;

@@ -2,7 +2,15 @@
 import { describe, expect, test } from 'vitest';
 import { SWIM_DEFAULTS } from './state.ts';
 import { bitLength } from './suspicion.ts';
-import { crash, deathsSince, newWorld, pause, runFor, viewsOf, type World } from './test-world.ts';
+import {
+  crash,
+  deathsSince,
+  newWorld,
+  pause,
+  runFor,
+  viewsOf,
+  type World,
+} from './testing/world.ts';
 
 const { probePeriodMs, suspicionMultiplier } = SWIM_DEFAULTS;
 const SETTLED_MS = 5_000;

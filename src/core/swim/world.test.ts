@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { nodeId } from '../../base/units.ts';
 import { SWIM_DEFAULTS } from './state.ts';
 import { bitLength } from './suspicion.ts';
-import { addressOf } from './test-member.ts';
+import { addressOf } from './testing/member.ts';
 import {
   crash,
   deathsSince,
@@ -15,7 +15,7 @@ import {
   viewOf,
   viewsOf,
   type World,
-} from './test-world.ts';
+} from './testing/world.ts';
 
 const { probePeriodMs, suspicionMultiplier } = SWIM_DEFAULTS;
 

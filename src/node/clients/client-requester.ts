@@ -4,7 +4,7 @@ import { type GroupId, type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import type { ResultLane } from '../../core/results.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import type { Requester } from '../requests/requester.ts';
-import type { Connections } from './connections.ts';
+import type { Connections } from './connection-table.ts';
 
 export class ClientRequester implements Requester {
   readonly kind = 'client';

@@ -6,7 +6,7 @@ import type { Gate } from '../../core/protocol/logins.ts';
 import type { AccessPort } from '../../ports/access.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import type { Connection } from './connection.ts';
-import type { Connections } from './connections.ts';
+import type { Connections } from './connection-table.ts';
 
 /** The port of a host that checks no passwords, for tests and benchmarks. */
 export const NO_ACCESS: AccessPort = {

@@ -2,7 +2,7 @@
 import { getU32BE } from '../../base/bytes.ts';
 import { errorRow } from '../../base/errors.ts';
 import { statusCode } from '../../core/commands/failures.ts';
-import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/rows.ts';
+import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
 import { type Activity, TAG } from '../../core/protocol/resp/activity/activity.ts';
 import { type Counts, errorWord } from '../../core/protocol/resp/activity/counts.ts';
 import type { Server } from '../../core/protocol/resp/server.ts';

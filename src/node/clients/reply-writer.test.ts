@@ -11,7 +11,7 @@ import { FLAG, REPLY, REQUEST } from '../../core/protocol/wire.ts';
 import { PLAIN_HEADROOM } from '../../core/protocol/writer.ts';
 import { ResultLane } from '../../core/results.ts';
 import { STATUS } from '../../core/types.ts';
-import { Connections } from './connections.ts';
+import { Connections } from './connection-table.ts';
 import { NO_ACCESS } from './logins.ts';
 
 const NONE = new Uint8Array(0);

@@ -7,7 +7,7 @@
  * 3. RESP replies have an arena of their own. A connection uses only one protocol.
  */
 import { NOBODY, type NodeId } from '../../base/units.ts';
-import { RESULT_HEAD_BYTES } from '../../core/commands/rows.ts';
+import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { TAG } from '../../core/protocol/resp/activity/activity.ts';
 import { errorWord } from '../../core/protocol/resp/activity/counts.ts';

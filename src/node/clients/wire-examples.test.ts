@@ -6,11 +6,11 @@ import { describe, expect, test } from 'vitest';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import { millis } from '../../base/units.ts';
-import { RESULT_HEAD_BYTES } from '../../core/commands/rows.ts';
-import { partsOf } from '../../core/protocol/fixture.ts';
+import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { ProtocolOut } from '../../core/protocol/requests.ts';
 import { protocol } from '../../core/protocol/step.ts';
+import { partsOf } from '../../core/protocol/testing/fixture.ts';
 import { FLAG, isCall, REQUEST } from '../../core/protocol/wire.ts';
 import {
   newReplyView,
@@ -21,7 +21,7 @@ import {
   writeResult,
   writeWelcome,
 } from '../../core/protocol/writer.ts';
-import { Replica } from '../../core/store/fixture.ts';
+import { Replica } from '../../core/store/testing/fixture.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';
 
 const PAGE = new URL('../../../docs/protocol/wire.md', import.meta.url);

@@ -2,7 +2,7 @@
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
-import { ageOf } from '../requests/freshness.ts';
+import { ageOf } from '../replication/freshness.ts';
 import { leaderOf, type Route, servingReplica } from '../route.ts';
 import type { NodeState } from '../state.ts';
 

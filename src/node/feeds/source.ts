@@ -3,7 +3,7 @@ import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
-import { ageOf } from '../requests/freshness.ts';
+import { ageOf } from '../replication/freshness.ts';
 import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { send } from './pull.ts';

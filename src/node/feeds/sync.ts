@@ -1,12 +1,12 @@
 /** SYNC: a node learns how far a group has committed. The leader answers after a linearizable read. */
 import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
-import { encodeCommandList } from '../../core/commands/list.ts';
+import { encodeCommandList } from '../../core/commands/payload.ts';
 import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
 import { type Member, OPERATION } from '../../core/types.ts';
 import { isLeading } from '../group.ts';
+import { addToBatch } from '../proposals/propose.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { addToBatch } from '../requests/propose.ts';
 import { ERRAND_ID, type Requester } from '../requests/requester.ts';
 import { leaderOf, type Route } from '../route.ts';
 import type { NodeState } from '../state.ts';

@@ -32,6 +32,8 @@ import { LEADER_ADDRESS_NONCE } from '../../core/forward/leader-address.ts';
 import { sameMember } from '../../core/members.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { Member } from '../../core/types.ts';
+import { receiveCredit, receivePause } from '../proposals/back-pressure.ts';
+import { receiveIndexQuestion } from '../reads/read-indexes.ts';
 import { isUnknownTo } from '../replication/feature-level.ts';
 import { ReadBatchBuilder, type RoutedRequest } from '../requests/batch.ts';
 import { receiveLeaderAddress } from '../requests/redirect-address.ts';
@@ -39,7 +41,6 @@ import { endUnknown, refuseOne } from '../requests/requester.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { answerAsk, takeAnswer } from './ask-outcomes.ts';
-import { receiveCredit, receivePause } from './back-pressure.ts';
 import {
   askForIndex,
   FollowerReads,
@@ -50,7 +51,6 @@ import {
 } from './follower-reads.ts';
 import { receiveRequest } from './leader.ts';
 import { areOutcomesKnown, awaitOutcomes } from './outcomes.ts';
-import { receiveIndexQuestion } from './read-indexes.ts';
 import { codeOf, deliverRow, newReplyRow } from './reply-rows.ts';
 import { retryReads } from './retry-reads.ts';
 import {

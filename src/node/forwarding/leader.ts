@@ -43,7 +43,7 @@ import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { isRead, type Member, STATUS } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
-import { addToBatch } from '../requests/propose.ts';
+import { addToBatch } from '../proposals/propose.ts';
 import type { Requester } from '../requests/requester.ts';
 import type { NodeState } from '../state.ts';
 import { holdsPatientRequests } from './patience.ts';

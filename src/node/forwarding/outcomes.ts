@@ -22,13 +22,13 @@
 import type { LogIndex } from '../../base/units.ts';
 import { entryCount, entryTerm } from '../../core/entry.ts';
 import { type Origin, readOrigins } from '../../core/forward/origins.ts';
-import { isClosing } from '../lifecycle/stopping.ts';
-import type { Answering } from '../requests/apply.ts';
 import type { Rows } from '../requests/batch.ts';
 import { parkFirst } from '../requests/park.ts';
+import type { Answering } from '../requests/requester.ts';
 import { endUnknown, refuseOne } from '../requests/requester.ts';
 import { type Route, termOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
+import { isClosing } from '../state.ts';
 import { askForOutcomes } from './ask-outcomes.ts';
 import { harmlessReads } from './overtaken.ts';
 import { isPatient } from './patience.ts';

@@ -24,12 +24,12 @@ import { checkOwnMembership } from '../membership/update.ts';
 import { awaitState } from '../placement/drop.ts';
 import { beginRepair } from '../repair/log-repair.ts';
 import { beginRebuild } from '../repair/rebuild.ts';
+import { addGroup, newStore, openFiles } from '../replicas/create-group.ts';
+import { routeOf } from '../replicas/create-route.ts';
+import { applySettings } from '../replicas/settings.ts';
 import { Peers } from '../replication/peers.ts';
 import { stepWal } from '../replication/persist.ts';
-import { applySettings } from '../replication/settings.ts';
-import { routeOf } from '../route.ts';
 import { advance, findGroup, type NodeState } from '../state.ts';
-import { addGroup, newStore, openFiles } from './create-group.ts';
 
 /** Advances the boot as far as the completed disk operations allow. */
 export function continueBoot(node: NodeState): void {

@@ -9,11 +9,11 @@
  */
 import { type Millis, millis } from '../../base/units.ts';
 import type { Member } from '../../core/types.ts';
+import { transferLeadership, transferTarget } from '../leadership/transfer.ts';
+import { chooseTransferTarget } from '../leadership/transfer-target.ts';
 import { stepGossip } from '../membership/gossip.ts';
-import { transferLeadership, transferTarget } from '../replication/transfer.ts';
-import { chooseTransferTarget } from '../replication/transfer-target.ts';
+import { endThrottle } from '../proposals/throttle.ts';
 import { refuseParked } from '../requests/park.ts';
-import { endThrottle } from '../requests/throttle.ts';
 import { advance, type NodeState } from '../state.ts';
 
 /** The time for transfers, in election timeouts. CLOSE_MS is the time for replies after that. */
@@ -27,10 +27,6 @@ export interface Stopping {
   readonly transferUntil: Millis;
   closeUntil: Millis | null;
 }
-
-/** A closing node refuses new requests. */
-export const isClosing = (stopping: Stopping | null): boolean =>
-  stopping !== null && stopping.closeUntil !== null;
 
 export function beginStopping(node: NodeState): void {
   if (node.stopping !== null) return;

@@ -26,12 +26,12 @@ import {
 import { CATALOG_GROUP, type Configuration, type Member } from '../../core/types.ts';
 import { hasFlush } from '../../core/wal/state.ts';
 import type { Group } from '../group.ts';
-import { ensureGroup } from '../lifecycle/create-group.ts';
-import { stepIdentity } from '../lifecycle/identity.ts';
+import { ensureGroup } from '../replicas/create-group.ts';
 import { levelKnownBy } from '../replication/feature-level.ts';
 import { ANY_STORE } from '../replication/peers.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import type { NodeState } from '../state.ts';
+import { stepIdentity } from '../storage/identity.ts';
 import { startGossip } from './gossip.ts';
 import { noteSeekers } from './messages.ts';
 import { addReplacements } from './replacement.ts';

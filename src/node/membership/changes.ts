@@ -19,10 +19,9 @@ import {
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
-import { hostsOf } from '../placement/hosts.ts';
-import { plannedMoves } from '../placement/status.ts';
-import { mayProposeOwn, proposeWords } from '../replication/own-entries.ts';
+import { mayProposeOwn, proposeWords } from '../proposals/own-entries.ts';
 import { findGroup, type NodeState } from '../state.ts';
+import { hostsOf, plannedMoves } from './hosts.ts';
 import { planChange } from './plan.ts';
 
 /** The address of the HTTP API's connections. Its routes have checked where the caller is. */

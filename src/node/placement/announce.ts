@@ -20,12 +20,11 @@ import { configurationIndex, currentConfiguration } from '../../core/raft/state.
 import { clientKeys, databaseCounts, logicalBytes } from '../../core/store/state.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
+import { isCutOff, presenceOf } from '../membership/hosts.ts';
 import { memberReport } from '../membership/report.ts';
 import { hasCaughtUp } from '../membership/steer.ts';
-
 import type { Route } from '../route.ts';
 import { findGroup, type NodeState } from '../state.ts';
-import { isCutOff, presenceOf } from './hosts.ts';
 
 /** With the delay until the next update, an announcement comes twice in an election timeout. */
 const TELLING_SHARE = 0.3;

@@ -6,11 +6,11 @@ import { millis, type NodeId } from '../../base/units.ts';
 import { type Led, nextHandOver } from '../../core/placement/leaders.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { isTransferring } from '../group.ts';
-import { transferLeadership } from '../replication/transfer.ts';
-import { chooseTransferTarget } from '../replication/transfer-target.ts';
+import { transferLeadership } from '../leadership/transfer.ts';
+import { chooseTransferTarget } from '../leadership/transfer-target.ts';
+import { presenceOf } from '../membership/hosts.ts';
 import { freshWord, type Route } from '../route.ts';
 import { findGroup, type NodeState } from '../state.ts';
-import { presenceOf } from './hosts.ts';
 
 /** A node gets groups to lead once it has been well for this long. */
 const STEADY_TIMEOUTS = 4;

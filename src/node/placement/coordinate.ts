@@ -19,10 +19,10 @@ import { type Move, type Placement, writePlacement } from '../../core/placement/
 import { isFormed } from '../../core/raft/configurations.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Group } from '../group.ts';
-import { mayProposeOwn, proposeWords } from '../replication/own-entries.ts';
+import { hostsOf, layoutOf, presenceOf } from '../membership/hosts.ts';
+import { mayProposeOwn, proposeWords } from '../proposals/own-entries.ts';
 import { freshWord } from '../route.ts';
 import type { NodeState } from '../state.ts';
-import { hostsOf, layoutOf, presenceOf } from './hosts.ts';
 
 /** A first leader waits this long for all nodes to name their zones. */
 const FOUNDING_TIMEOUTS = 10;

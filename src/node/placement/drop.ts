@@ -14,9 +14,9 @@ import { lastIndex, lastTerm } from '../../core/raft/log.ts';
 import type { Message } from '../../core/raft/message.ts';
 import { CATALOG_GROUP, type RecoveredGroup } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
-import { addGroup, ensureGroup, newStore, openFiles } from '../lifecycle/create-group.ts';
 import { beginRebuild } from '../repair/rebuild.ts';
-import { forgetReplica, isReplicaBusy } from '../requests/replica-changes.ts';
+import { addGroup, ensureGroup, newStore, openFiles } from '../replicas/create-group.ts';
+import { forgetReplica, isReplicaBusy } from '../replicas/replica-changes.ts';
 import type { Heard } from '../route.ts';
 import { findGroup, type NodeState, wake } from '../state.ts';
 

@@ -14,10 +14,10 @@ import { allMembers, isVoter, sameMember } from '../../core/members.ts';
 import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
+import { PRESENT_TIMEOUTS, presenceOf } from '../membership/hosts.ts';
 import { refuseParkedOf } from '../requests/park.ts';
 import { leaderOf, type Route, servingReplica } from '../route.ts';
 import type { NodeState } from '../state.ts';
-import { PRESENT_TIMEOUTS, presenceOf } from './hosts.ts';
 
 export function watchQuorums(node: NodeState): void {
   const { now, config } = node;

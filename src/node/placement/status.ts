@@ -1,19 +1,18 @@
 /** Groups, moves and healing as one node sees them, for operators. Any node can tell. */
+
 import { NOBODY } from '../../base/units.ts';
 import {
   allMoves,
-  type Homes,
   type Host,
   type Layout,
   withMove,
   zoneCount,
 } from '../../core/placement/planner.ts';
 import type { Move, Placement, Policy } from '../../core/placement/record.ts';
-import { lineOf, type MemberRecord } from '../../core/roster/record.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { deadHolders, expectedLayout, isOverdue } from '../membership/hosts.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
-import { deadHolders, isOverdue, layoutOf, presenceOf } from './hosts.ts';
 
 export interface GroupStatus {
   readonly id: number;
@@ -100,38 +99,6 @@ export function placementStatus(node: NodeState): PlacementStatus | null {
     blocked: whyBlocked({ ...layout, homes: goal }),
     healing: healingOf(node, record, { moves, led }),
   };
-}
-
-/** A node that joins or restarts is silent at first. Its moves are still to come, unless it is dead. */
-function expectedLayout(node: NodeState, record: Placement): Layout {
-  const layout = layoutOf(node, record);
-  const isDue = ({ id }: Host): boolean =>
-    presenceOf(node, id)?.isConnected !== true && !node.placement.deadSince.has(id);
-  const hosts = layout.hosts.map((host): Host => (isDue(host) ? { ...host, state: 'up' } : host));
-  return { ...layout, hosts };
-}
-
-/**
- * What would follow if `members` became the record of members. A new node counts as a zone of its
- * own. Null: there is one group.
- */
-export function plannedMoves(
-  node: NodeState,
-  members: MemberRecord,
-): { readonly moves: readonly Move[]; readonly homes: Homes } | null {
-  const { record } = node.placement;
-  if (record === null) return null;
-  const layout = expectedLayout(node, record);
-  const ids = new Set([...layout.hosts, ...members.members].map(({ id }) => id));
-  const hosts = [...ids]
-    .sort((left, right) => left - right)
-    .map((id): Host => {
-      const known = layout.hosts.find((host) => host.id === id);
-      const isLeaving = lineOf(members, id)?.role !== 'voter';
-      return { id, zone: '', state: 'up', capacityBytes: 0, ...known, isLeaving };
-    });
-  const moves = allMoves({ ...layout, hosts, busy: [] });
-  return { moves, homes: moves.reduce(withMove, record.homes) };
 }
 
 function nodeStatus(node: NodeState, host: Host, groups: readonly GroupStatus[]): NodeStatus {

@@ -23,13 +23,13 @@ import {
 } from '../../core/settings.ts';
 import { CATALOG_GROUP, type Member, OPERATION, type Settings } from '../../core/types.ts';
 import { type Group, isLeading, isTransferring } from '../group.ts';
+import { presenceOf } from '../membership/hosts.ts';
 import { addLearner, reconfigure } from '../membership/replacement.ts';
 import { handOver } from '../membership/steer.ts';
+import { mayProposeOwn, proposeOwn } from '../proposals/own-entries.ts';
 import { checkLevel } from '../replication/feature-level.ts';
-import { mayProposeOwn, proposeOwn } from '../replication/own-entries.ts';
 import type { NodeState } from '../state.ts';
 import { isReady } from './announce.ts';
-import { presenceOf } from './hosts.ts';
 
 const isFree = (group: Group): boolean =>
   isLeading(group) && !isChangePending(group.raft) && !isTransferring(group);

@@ -16,6 +16,7 @@ import { PLACEMENT_RECORD, readPlacement } from '../../core/placement/record.ts'
 import { readCatalog } from '../../core/store/catalog.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Group } from '../group.ts';
+import { watchDeaths } from '../membership/hosts.ts';
 import { findGroup, hasSeveralGroups, type NodeState } from '../state.ts';
 import { notePinnedLogs } from '../storage/shares.ts';
 import { announceNews, tellAll } from './announce.ts';
@@ -23,7 +24,6 @@ import { balanceLeaders } from './balance.ts';
 import { coordinate } from './coordinate.ts';
 import { dropReplicas, sweepFiles } from './drop.ts';
 import { foundGroups } from './found.ts';
-import { watchDeaths } from './hosts.ts';
 import { watchQuorums } from './quorums.ts';
 import { steerPlacement } from './steer.ts';
 

@@ -8,7 +8,7 @@ import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import { type Head, type Position, PUBSUB_TYPE } from './codec.ts';
-import { Link } from './link.ts';
+import { Link } from './peer-counts.ts';
 import type { Topic, Topics } from './topics.ts';
 
 /** A peer that has not answered for this many election timeouts is silent. */

@@ -4,7 +4,7 @@
  */
 import { Arena } from '../../core/arena.ts';
 import { type Budget, WORK } from '../../core/budget.ts';
-import type { Connections } from '../clients/connections.ts';
+import type { Connections } from '../clients/connection-table.ts';
 import type { Subscriber, Subscribers } from './subscribers.ts';
 
 /** A piece of this size is not copied to join others. */

@@ -16,10 +16,10 @@ import { newRepairOut, type RepairEvent } from '../../core/repair/state.ts';
 import { repair } from '../../core/repair/step.ts';
 import type { WalDamage } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
-import { stepIdentity } from '../lifecycle/identity.ts';
 import { ANY_STORE } from '../replication/peers.ts';
 import { stepWal } from '../replication/persist.ts';
 import { advance, failNode, type NodeState } from '../state.ts';
+import { stepIdentity } from '../storage/identity.ts';
 
 const FAILED_ROUNDS_MAX = 12;
 const TIMEOUT_MS = 60_000;

@@ -12,8 +12,8 @@ import { encodeIndex, REPAIR_TYPE } from '../../core/repair/codec.ts';
 import { newestInstalled } from '../../core/snapshots/state.ts';
 import type { Member } from '../../core/types.ts';
 import { type Group, isLeading, type Rebuild } from '../group.ts';
+import { refuseUnrunReads } from '../reads/leader-reads.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { refuseUnrunReads } from '../requests/reads.ts';
 import { refuse } from '../requests/requester.ts';
 import type { NodeState } from '../state.ts';
 

@@ -7,7 +7,7 @@
 import { WORK } from '../../core/budget.ts';
 import { DATABASE_AT, newCommandView, readCommand } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
-import { ListReader } from '../../core/commands/list.ts';
+import { ListReader } from '../../core/commands/payload.ts';
 import { limitIn, RANGE_BYTES_MAX } from '../../core/commands/ranges/range.ts';
 import {
   COMMAND,

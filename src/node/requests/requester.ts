@@ -4,6 +4,7 @@ import type { ErrorCode } from '../../base/errors.ts';
 import type { GroupId, LogIndex } from '../../base/units.ts';
 import type { BatchName } from '../../core/forward/origins.ts';
 import type { ResultLane } from '../../core/results.ts';
+import type { ReadBatch } from '../../core/store/state.ts';
 import { STATUS } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { notePart, readStopwatch } from '../metrics/stages.ts';
@@ -159,4 +160,10 @@ export function sendReplies(node: NodeState): void {
   const since = hasReplies ? readStopwatch(node) : 0;
   node.connections.flush(node.now);
   if (hasReplies) notePart(node, 'reply', since);
+}
+
+/** The reads that run with an entry, and how its requests are answered once it is applied. */
+export interface Answering {
+  readonly reads: ReadBatch | null;
+  readonly answer: () => void;
 }

@@ -8,7 +8,7 @@ import {
   readCommand,
 } from '../../core/command.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
-import { CommandList, ListReader } from '../../core/commands/list.ts';
+import { CommandList, ListReader } from '../../core/commands/payload.ts';
 import { COMMAND, hasFlag } from '../../core/commands/row.ts';
 import { isWriting, TX, TxReader } from '../../core/transaction.ts';
 import { OPERATION } from '../../core/types.ts';

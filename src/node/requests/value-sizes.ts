@@ -7,9 +7,9 @@
  * 3. A large write that another node has just accepted is not known.
  */
 import { Wyhash } from '../../base/hash.ts';
-import { TYPE } from '../../core/commands/collection.ts';
+import { TYPE } from '../../core/commands/collections/collection.ts';
 import { peekCollection } from '../../core/store/collections/peek.ts';
-import { newRecordView, readRecord } from '../../core/store/record.ts';
+import { newRecordView, readRecord } from '../../core/store/table/record.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import { findGroup, type NodeState } from '../state.ts';
 

@@ -8,9 +8,8 @@
  *    checks. It does not end while a member disagrees. The log limit then refuses writers.
  */
 import { type Millis, millis } from '../../base/units.ts';
-import { isConfirmed } from '../../core/hashes/state.ts';
-import { isSaving } from '../../core/snapshots/state.ts';
-import { type Group, isLeading } from '../group.ts';
+import { isConfirmed } from '../../core/state-hashes/state.ts';
+import type { Group } from '../group.ts';
 import { requestHashCheck } from '../repair/hash-checks.ts';
 import type { NodeState } from '../state.ts';
 
@@ -24,26 +23,10 @@ export function beginConfirmation(node: NodeState, group: Group): void {
   group.saving.confirmation = { chain, waitUntil, isWritten: false };
 }
 
-/** Whether the snapshot is fully written and waits only for confirmation. */
-export const awaitsConfirmation = ({ files, saving }: Group): boolean =>
-  isSaving(files) && saving.confirmation?.isWritten === true;
-
 export function mayFinishSave(node: NodeState, { hashes, saving }: Group): boolean {
   const { confirmation } = saving;
   if (confirmation === null || isConfirmed(hashes, confirmation.chain)) return true;
   return hashes.disputedIndex === 0 && node.now >= confirmation.waitUntil;
-}
-
-/**
- * Whether a follower must accept entries despite a full log. Hashes are compared at the leader's
- * index, so the follower must be able to reach it.
- */
-export function isConfirmationStalled(node: NodeState, group: Group): boolean {
-  if (!awaitsConfirmation(group) || isLeading(group)) return false;
-  const { hashes, store } = group;
-  const { confirmation } = group.saving;
-  const isBehind = hashes.awaited !== null && hashes.awaited.chain.index > store.appliedIndex;
-  return isBehind || node.now >= confirmation!.waitUntil;
 }
 
 /** Covers only the timeout. A hash response causes a turn by itself. */

@@ -21,22 +21,17 @@ import { storedBytes } from '../../core/store/state.ts';
 import { store } from '../../core/store/step.ts';
 import type { Member, SnapshotMeta } from '../../core/types.ts';
 import { noteSnapshot } from '../feeds/entries.ts';
-import { type Group, isLeading } from '../group.ts';
+import { awaitsConfirmation, type Group, isLeading } from '../group.ts';
+import { refuseUnrunReads } from '../reads/leader-reads.ts';
 import { noteInstalled } from '../repair/hash-checks.ts';
 import { neededIndex } from '../repair/rebuild.ts';
 import { TOO_NEW } from '../replication/feature-level.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { refuseUnrunReads } from '../requests/reads.ts';
 import { endUnknown, refuse } from '../requests/requester.ts';
 import { finishJob } from '../requests/store-jobs.ts';
 import { failNode, findGroup, type Loading, type NodeState, wake } from '../state.ts';
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
-import {
-  awaitsConfirmation,
-  beginConfirmation,
-  confirmationDeadline,
-  mayFinishSave,
-} from './confirmation.ts';
+import { beginConfirmation, confirmationDeadline, mayFinishSave } from './confirmation.ts';
 import { beginPace, nextSliceBytes } from './pace.ts';
 import { CUE_TYPE, cueFollowers, isCued, receiveCue } from './stagger.ts';
 

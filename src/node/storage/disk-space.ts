@@ -22,11 +22,9 @@
  */
 
 import { type Millis, millis } from '../../base/units.ts';
-import { sameMember } from '../../core/members.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
-import { findProgress } from '../../core/raft/progress.ts';
 import { hasQuorum } from '../../core/raft/quorum.ts';
-import { currentConfiguration, type LeaderState } from '../../core/raft/state.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
 import { encodeShort, REPAIR_TYPE } from '../../core/repair/codec.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import { logicalBytes, storedBytes } from '../../core/store/state.ts';
@@ -34,15 +32,13 @@ import { isRead, type Member, OPERATION } from '../../core/types.ts';
 import { writableBytes } from '../../core/wal/segments.ts';
 import type { Group } from '../group.ts';
 import { stepWal } from '../replication/persist.ts';
-import { transferLeadership } from '../replication/transfer.ts';
-import { chooseTransferTarget } from '../replication/transfer-target.ts';
 import type { NodeState } from '../state.ts';
 import { isSnapshotOutOfSpace, logLimitBytes, reservedBytes } from './log-limits.ts';
 
 const POLL_MS = 100;
 const REPORT_MS = 500;
 /** A member's report of low space is valid for this long. */
-const REPORT_VALID_MS = 2_000;
+export const REPORT_VALID_MS = 2_000;
 
 /** Limits the entries that may use the space reserved for votes. As much stays free for marks. */
 const VOTE_BYTES_MAX = 16 * 1024;
@@ -57,6 +53,7 @@ export interface DiskSpace {
   freeBytes: number;
   pollAt: Millis;
   reportAt: Millis;
+  reportedAt: Millis | null;
   /** Members that reported low space, and when each report expires. */
   readonly shortUntil: Map<string, Millis>;
   /** The same for members that are exhausted or nearly so. */
@@ -73,6 +70,7 @@ export const newDiskSpace = (): DiskSpace => ({
   freeBytes: 0,
   pollAt: millis(0),
   reportAt: millis(0),
+  reportedAt: null,
   shortUntil: new Map(),
   exhaustedUntil: new Map(),
   ampleAt: millis(0),
@@ -94,7 +92,7 @@ export function watchDiskSpace(node: NodeState): void {
   if (space.level === 'ample' || now < space.reportAt) return;
   space.reportAt = millis(now + REPORT_MS);
   reportToLeaders(node);
-  transferIfShort(node);
+  space.reportedAt = now;
 }
 
 function levelOf(node: NodeState): SpaceLevel {
@@ -166,40 +164,7 @@ function reportToLeaders(node: NodeState): void {
   }
 }
 
-/**
- * Only a leader receives reports. It waits for one report lifetime first, or leadership would
- * circle when all members are short. It waits as long between attempts, because a transfer blocks
- * writes.
- */
-function transferIfShort(node: NodeState): void {
-  const { space, now } = node;
-  const waitsSince = Math.max(space.ampleAt, space.transferredAt);
-  for (const group of node.groups) {
-    const { leading } = group.raft;
-    if (leading === null || leading.transfer !== null) continue;
-    if (now - Math.max(waitsSince, leading.since) < REPORT_VALID_MS) continue;
-    const isEligible = (member: Member): boolean => peerHasSpace(node, leading, member);
-    if (!hasQuorum(currentConfiguration(group.raft), isEligible)) continue;
-    const target = chooseTransferTarget(node, group, isEligible);
-    if (target === null) continue;
-    transferLeadership(node, group, target.member);
-    space.transferredAt = now;
-  }
-}
-
-/** Whether `member` is a reachable peer that has not reported low space. */
-function peerHasSpace(
-  { self, space, now, config }: NodeState,
-  leading: LeaderState,
-  member: Member,
-) {
-  const progress = findProgress(leading, member);
-  if (progress === null || sameMember(member, self!)) return false;
-  if (now - progress.lastContact > config.electionTimeoutMs) return false;
-  return (space.shortUntil.get(nameOf(member)) ?? 0) <= now;
-}
-
-const nameOf = ({ id, store }: Member): string => `${id}/${store}`;
+export const nameOf = ({ id, store }: Member): string => `${id}/${store}`;
 
 export function noteLowSpace(
   { space, now }: NodeState,

@@ -3,7 +3,7 @@ import { logIndex, type Term } from '../../base/units.ts';
 import { newLog } from '../../core/raft/log.ts';
 import { NODE_DEFAULTS } from '../config.ts';
 import type { Group } from '../group.ts';
-import { newThrottle } from '../requests/throttle.ts';
+import { newThrottle } from '../proposals/throttle.ts';
 import type { NodeState } from '../state.ts';
 import { isLogLong, replayBytesMax } from './log-limits.ts';
 

@@ -30,8 +30,7 @@ import { isSaving } from '../../core/snapshots/state.ts';
 import { logicalBytes } from '../../core/store/state.ts';
 import { isFreeingSegments } from '../../core/wal/segments.ts';
 import { queueFreeBytes, usedBytes } from '../../core/wal/state.ts';
-import { type Group, isTied } from '../group.ts';
-import { isConfirmationStalled } from '../snapshots/confirmation.ts';
+import { awaitsConfirmation, type Group, isLeading, isTied } from '../group.ts';
 import type { NodeState } from '../state.ts';
 
 const SEGMENTS_ON_TOP = 3;
@@ -190,3 +189,15 @@ export const reservedBytes = (node: NodeState): number => node.reservedBytes;
 
 export const hasQueueSpace = (node: NodeState, bytes: number): boolean =>
   queueFreeBytes(node.wal!) >= bytes + reservedBytes(node);
+
+/**
+ * Whether a follower must accept entries despite a full log. Hashes are compared at the leader's
+ * index, so the follower must be able to reach it.
+ */
+function isConfirmationStalled(node: NodeState, group: Group): boolean {
+  if (!awaitsConfirmation(group) || isLeading(group)) return false;
+  const { hashes, store } = group;
+  const { confirmation } = group.saving;
+  const isBehind = hashes.awaited !== null && hashes.awaited.chain.index > store.appliedIndex;
+  return isBehind || node.now >= confirmation!.waitUntil;
+}

@@ -8,8 +8,7 @@
  */
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
-import { type Group, isLeading } from '../group.ts';
-import { awaitsConfirmation } from '../snapshots/confirmation.ts';
+import { awaitsConfirmation, type Group, isLeading } from '../group.ts';
 import { hasSeveralGroups, type NodeState, wake } from '../state.ts';
 import { uncommittedBytes } from './log-credit.ts';
 import { maySnapshot } from './log-limits.ts';

@@ -1,6 +1,6 @@
 /** What a waiter asks of the leader: whether its keys are empty, and then its command. */
 import type { ErrorCode } from '../../base/errors.ts';
-import { TYPE } from '../../core/commands/collection.ts';
+import { TYPE } from '../../core/commands/collections/collection.ts';
 import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { NEXT_REPLY } from '../../core/commands/replies.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';

@@ -13,15 +13,15 @@ import { putU32, putU64 } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import { encodeCommand, LABEL_BYTES } from '../../core/command.ts';
-import { encodeCommandList } from '../../core/commands/list.ts';
+import { encodeCommandList } from '../../core/commands/payload.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import { isFollowed, wantReports } from '../feeds/progress.ts';
 import { forEachLabel, KIND } from '../feeds/report.ts';
 import type { Group } from '../group.ts';
 import type { Requester } from '../requests/requester.ts';
-import { execute, hasLeader } from '../requests/route.ts';
 import type { Route } from '../route.ts';
+import { execute, hasLeader } from '../routing/route-requests.ts';
 import { type NodeState, wake } from '../state.ts';
 
 /** It is valid only during the call that gets it. */

@@ -6,7 +6,7 @@
  * A node without the replica asks the leader instead, with one read for the key at a time.
  */
 import { Budget, WORK } from '../../core/budget.ts';
-import { spanOf, TYPE } from '../../core/commands/collection.ts';
+import { spanOf, TYPE } from '../../core/commands/collections/collection.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { peekCollection } from '../../core/store/collections/peek.ts';

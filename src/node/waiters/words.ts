@@ -1,7 +1,7 @@
 /** The commands that waiters send, and what their replies mean. */
-import { TYPE } from '../../core/commands/collection.ts';
-import { encodeCommandList } from '../../core/commands/list.ts';
-import { RESULT_HEAD_BYTES } from '../../core/commands/rows.ts';
+import { TYPE } from '../../core/commands/collections/collection.ts';
+import { encodeCommandList } from '../../core/commands/payload.ts';
+import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import { RespReader, type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import type { Wait } from '../../core/protocol/resp/waits.ts';
 import { STATUS } from '../../core/types.ts';

@@ -1,7 +1,7 @@
 /** What the watchers of the same keys share: where their changes are, and the encoded events. */
 import { WORK } from '../../core/budget.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
-import { COLLECTION_TYPES } from '../../core/commands/collection-types.ts';
+import { COLLECTION_TYPES } from '../../core/commands/collections/types.ts';
 import type { RespWriter } from '../../core/commands/writer.ts';
 import type { WatchRequest } from '../../core/protocol/resp/watching.ts';
 import { CHANGE } from '../../core/store/change-lane.ts';

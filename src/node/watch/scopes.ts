@@ -4,9 +4,9 @@ import type { Scope } from '../../core/protocol/resp/watching.ts';
 import { Ring } from '../../core/router/ring.ts';
 import { faultOf, isFollowed } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
-import { isClosing } from '../lifecycle/stopping.ts';
 import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
+import { isClosing } from '../state.ts';
 import type { EndCode } from './state.ts';
 import { ALL_GROUPS, covers } from './watcher.ts';
 

@@ -6,9 +6,9 @@ import type { NodeConfig } from '../config.ts';
 import { Backfills } from './backfill.ts';
 import type { Interest } from './interest.ts';
 import { Rounds } from './rounds.ts';
-import { Trackers } from './trackers.ts';
+import { Trackers } from './tracker-table.ts';
 import type { Watcher } from './watcher.ts';
-import { Watchers } from './watchers.ts';
+import { Watchers } from './watcher-table.ts';
 
 const END_CODES = [
   'COMPACTED',

@@ -10,9 +10,9 @@ import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { PasswordAnswer, PasswordJob, Secret } from '../../core/access/events.ts';
 import { LOCAL_ADMIN } from '../../core/access/users.ts';
 import type { Clock } from '../clock.ts';
+import { hostOf, isThisMachine } from './client-address.ts';
 import { FairQueue } from './fair-queue.ts';
 import { deriveHash, digestOf, newSalt, saltOf } from './hashes.ts';
-import { hostOf, isThisMachine } from './hosts.ts';
 
 /** Longer than scrypt takes, so the time does not show whether a user exists. */
 export const FAILURE_DELAY_MS = 500;

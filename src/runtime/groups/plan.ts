@@ -4,6 +4,7 @@ import { withMove } from '../../core/placement/planner.ts';
 import { applyChange, type MemberChange } from '../../core/roster/change.ts';
 import { lineOf, type MemberRecord } from '../../core/roster/record.ts';
 import { plannedVoters, replicaShortage } from '../../node/membership/changes.ts';
+import { plannedMoves } from '../../node/membership/hosts.ts';
 import {
   nodesText,
   type PlanStep,
@@ -11,7 +12,6 @@ import {
   type Situation,
   survivesOf,
 } from '../../node/membership/plan.ts';
-import { plannedMoves } from '../../node/placement/status.ts';
 import type { NodeState } from '../../node/state.ts';
 import { moveText } from './texts.ts';
 

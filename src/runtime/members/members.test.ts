@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { nodeId } from '../../base/units.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { NODE_DEFAULTS } from '../../node/config.ts';
-import type { MembersView } from '../api/member-types.ts';
+import type { MembersView } from '../api/membership/types.ts';
 import { SYSTEM_CLOCK } from '../clock.ts';
 import { Daemon } from '../daemon.ts';
 import { openDataDirectory } from '../disk/data-directory.ts';

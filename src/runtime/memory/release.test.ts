@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { keyed, put, Replica } from '../../core/store/fixture.ts';
+import { keyed, put, Replica } from '../../core/store/testing/fixture.ts';
 import { OPERATION } from '../../core/types.ts';
 import { loadAddon } from '../native/load.ts';
 import { openMemory } from './open.ts';

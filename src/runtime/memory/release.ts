@@ -12,7 +12,7 @@
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import type { Slab } from '../../core/store/slab.ts';
+import type { Slab } from '../../core/store/table/slab.ts';
 import type { Clock } from '../clock.ts';
 import type { Addon } from '../native/addon.ts';
 

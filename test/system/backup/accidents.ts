@@ -4,7 +4,7 @@ import { hash } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { rangeInName } from '../../../src/cli/backup/manifest.ts';
+import { rangeInName } from '../../../src/backup/manifest.ts';
 import { addressText } from '../../../src/client/address.ts';
 import { until } from '../harness/cluster.ts';
 import { PATIENCE_MS } from '../harness/redis-server.ts';

@@ -1,5 +1,5 @@
 /** The latest changes of the chosen prefix. */
-import { printable } from '../../../src/cli/client/quoting.ts';
+import { printable } from '../../../src/terminal/quoting.ts';
 import { clock, plural } from '../format.ts';
 import { Card, Failure, Head, Scroll } from '../parts/basics.tsx';
 import { linkWith } from '../route.ts';

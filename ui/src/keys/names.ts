@@ -1,7 +1,8 @@
 /** Keys as people see and type them, and the tree of their prefixes. */
-import { printable } from '../../../src/cli/client/quoting.ts';
+
 import { decodeKey, encodeKey } from '../../../src/runtime/api/key-text.ts';
 import type { Branches } from '../../../src/runtime/api/range-types.ts';
+import { printable } from '../../../src/terminal/quoting.ts';
 
 const SHOWN_LENGTH_MAX = 600;
 /** A prefix ends with one of these. */

@@ -4,7 +4,7 @@ import type {
   MemberState,
   MembersView,
   MemberView,
-} from '../../../src/runtime/api/member-types.ts';
+} from '../../../src/runtime/api/membership/types.ts';
 import type { ClusterView } from '../../../src/runtime/api/types.ts';
 import { callJson } from '../api.ts';
 import { capital, count, duration, NONE, plural, size } from '../format.ts';

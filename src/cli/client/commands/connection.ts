@@ -1,7 +1,7 @@
 /** The commands that need a connection of their own. */
 import { decodeUtf8, isUtf8 } from '../../../base/text.ts';
+import { toBytes } from '../../../terminal/quoting.ts';
 import { BadArguments } from '../arguments.ts';
-import { toBytes } from '../quoting.ts';
 import type { Command } from './command.ts';
 
 export const AUTH_COMMAND: Command = {

@@ -1,6 +1,7 @@
 /** The integer counters. They have a frame of their own, so they work at every feature level. */
+
+import { toBytes } from '../../../terminal/quoting.ts';
 import { I64_MAX } from '../arguments.ts';
-import { toBytes } from '../quoting.ts';
 import { type Command, type Steps, single } from './command.ts';
 
 export const COUNTER_COMMANDS: readonly Command[] = [

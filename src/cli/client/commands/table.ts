@@ -2,9 +2,9 @@
 import { COMMAND, hasFlag } from '../../../core/commands/row.ts';
 import { helpCommands } from '../../../core/protocol/resp/help.ts';
 import { COMMANDS as ROWS } from '../../../core/protocol/resp/table.ts';
+import { toBytes } from '../../../terminal/quoting.ts';
 import { BadArguments } from '../arguments.ts';
 import type { Condition } from '../connect.ts';
-import { toBytes } from '../quoting.ts';
 import { showing } from '../reply.ts';
 import { ANSWERS } from './answers.ts';
 import { type Action, type Command, call, step } from './command.ts';

@@ -2,8 +2,8 @@
 import { assert } from '../../../base/assert.ts';
 import type { Arguments } from '../../../core/commands/arguments.ts';
 import type { Reply } from '../../../core/commands/replies.ts';
+import { Rows } from '../../../core/commands/result-reader.ts';
 import type { Translate } from '../../../core/commands/row.ts';
-import { Rows } from '../../../core/commands/rows.ts';
 import { Payload } from '../../../core/commands/steps.ts';
 import { RespWriter } from '../../../core/commands/writer.ts';
 import { CONDITION, EXPIRY, TX, TX_FLAG, TxReader } from '../../../core/transaction.ts';

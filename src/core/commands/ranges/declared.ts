@@ -3,7 +3,7 @@ import { fromHex, toHex } from '../../../base/bytes.ts';
 import { equalRanges } from '../../../base/copy.ts';
 import { asciiBytes } from '../../../base/text.ts';
 import { latin1 } from '../arguments.ts';
-import type { Span } from '../collection.ts';
+import type { Span } from '../collections/collection.ts';
 
 export const INDEXES_RECORD = asciiBytes('indexes');
 export const INDEXES_MAX = 64;

@@ -1,7 +1,7 @@
 /** Makes one reply of those that several groups gave to RANGE or INDEX LIST. */
 import { compareBytes } from '../../../base/bytes.ts';
 import { type Arguments, latin1 } from '../arguments.ts';
-import { RESULT_HEAD_BYTES, Rows } from '../rows.ts';
+import { RESULT_HEAD_BYTES, Rows } from '../result-reader.ts';
 import { RespWriter } from '../writer.ts';
 import { RANGE_BYTES_MAX, type RangeQuery, readRange, writePageEnd } from './range.ts';
 import { type IndexState, writeIndex } from './table.ts';

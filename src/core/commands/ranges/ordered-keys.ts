@@ -1,6 +1,6 @@
 /** The keys of an index in the order of their bytes, as a running command sees them. */
 import { compareBytes } from '../../../base/bytes.ts';
-import type { Span } from '../collection.ts';
+import type { Span } from '../collections/collection.ts';
 import type { Declared } from './declared.ts';
 
 /** The keys from `low` on, and before `high`. All have the prefix of the index that is read. */

@@ -2,8 +2,8 @@
 import { compareBytes } from '../../../base/bytes.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
 import type { Arguments } from '../arguments.ts';
-import { type Job, TYPE } from '../collection.ts';
-import { COLLECTION_TYPES } from '../collection-types.ts';
+import { type Job, TYPE } from '../collections/collection.ts';
+import { COLLECTION_TYPES } from '../collections/types.ts';
 import type { KeySpace } from '../key-space.ts';
 import { SYNTAX_ERROR_TEXT } from '../replies.ts';
 import type { RespWriter } from '../writer.ts';

@@ -1,9 +1,14 @@
 /** The commands that add, list and remove the entries of a stream. */
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
-import { CELL_PART_BYTES_MAX, type Collection, type Job, spanOf } from '../collection.ts';
-import { STREAM } from '../collection-types.ts';
-import { countOption, onKey } from '../collection-words.ts';
+import {
+  CELL_PART_BYTES_MAX,
+  type Collection,
+  type Job,
+  spanOf,
+} from '../collections/collection.ts';
+import { STREAM } from '../collections/types.ts';
+import { countOption, onKey } from '../collections/words.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import {

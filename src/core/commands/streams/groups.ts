@@ -9,8 +9,14 @@
  */
 import { getU16BE, getU32BE, joinU64, putU16BE, putU32BE } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
-import { type Cells, type Collection, EMPTY, type Span, spanOf } from '../collection.ts';
-import { eachCell } from '../collection-words.ts';
+import {
+  type Cells,
+  type Collection,
+  EMPTY,
+  type Span,
+  spanOf,
+} from '../collections/collection.ts';
+import { eachCell } from '../collections/words.ts';
 import type { KeySpace } from '../key-space.ts';
 import { getId, ID_BYTES, ID_MAX, type Id, idIn, putId } from './ids.ts';
 import { META, topIdOf } from './stream.ts';

@@ -1,7 +1,7 @@
 /** An entry's id is one number of 128 bits: milliseconds, then a sequence number. Cells have it big-endian. */
 import { getU32BE, getU64BE, putU32BE } from '../../../base/bytes.ts';
 import { type Arguments, latin1 } from '../arguments.ts';
-import type { Span } from '../collection.ts';
+import type { Span } from '../collections/collection.ts';
 
 import type { RespWriter } from '../writer.ts';
 

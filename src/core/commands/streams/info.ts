@@ -1,9 +1,9 @@
 /** XINFO. */
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
-import type { Collection, Job } from '../collection.ts';
-import { STREAM } from '../collection-types.ts';
-import { eachCell } from '../collection-words.ts';
+import type { Collection, Job } from '../collections/collection.ts';
+import { STREAM } from '../collections/types.ts';
+import { eachCell } from '../collections/words.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { commands, portion, READS, type Run } from '../row.ts';

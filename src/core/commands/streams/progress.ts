@@ -4,7 +4,7 @@
  * The tree could count them exactly. But programs compare these two fields with the stream's other
  * counters and expect null in the same cases as in Redis, so they follow 7.2.11.
  */
-import type { Collection } from '../collection.ts';
+import type { Collection } from '../collections/collection.ts';
 import { type Group, UNKNOWN } from './groups.ts';
 import type { Id } from './ids.ts';
 import { addedOf, deletedIdOf, firstIdOf, lastIdOf } from './stream.ts';

@@ -8,8 +8,14 @@
 import { copyBytes } from '../../../base/copy.ts';
 import { WORK } from '../../budget.ts';
 import type { Arguments } from '../arguments.ts';
-import { type Cells, type Collection, type Job, type Span, spanOf } from '../collection.ts';
-import { eachCell } from '../collection-words.ts';
+import {
+  type Cells,
+  type Collection,
+  type Job,
+  type Span,
+  spanOf,
+} from '../collections/collection.ts';
+import { eachCell } from '../collections/words.ts';
 import type { KeySpace } from '../key-space.ts';
 import type { RespWriter } from '../writer.ts';
 import { ID_BYTES, ID_MAX, type Id, idIn, idInView, putId, writeIdIn } from './ids.ts';

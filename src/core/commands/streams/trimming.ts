@@ -1,6 +1,6 @@
 /** The options that XADD and XTRIM share, and what they remove. Its cost is logarithmic. */
 import type { Arguments } from '../arguments.ts';
-import { CELL_OVERHEAD_BYTES, type Cells } from '../collection.ts';
+import { CELL_OVERHEAD_BYTES, type Cells } from '../collections/collection.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from '../replies.ts';
 import { ID_BYTES, type Id, INVALID_ID, readId } from './ids.ts';
 import { rankOf } from './stream.ts';

@@ -2,13 +2,13 @@
 import { WORK } from '../../budget.ts';
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
-import { type Cells, type Job, type Span, TYPE } from '../collection.ts';
-import { SET, ZSET } from '../collection-types.ts';
-import { ALL_CELLS_COSTLY, readAtLeast } from '../collection-words.ts';
+import { type Cells, type Job, type Span, TYPE } from '../collections/collection.ts';
+import { Sorter } from '../collections/sorter.ts';
+import { SET, ZSET } from '../collections/types.ts';
+import { ALL_CELLS_COSTLY, readAtLeast } from '../collections/words.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { commands, EXPANDS, GROWS, type KeyWords, READS, type Run } from '../row.ts';
-import { Sorter } from '../sorter.ts';
 import { beginMembers, readingWork, readScore, scoreIn, writeMember } from './scores.ts';
 import { addMember } from './sorted-set.ts';
 

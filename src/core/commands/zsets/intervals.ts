@@ -1,10 +1,10 @@
 /** The two words that select a part of a sorted set: by rank, by score or by member. */
 import type { Arguments } from '../arguments.ts';
-import { type Cells, EMPTY, type Span } from '../collection.ts';
-import { rankRange } from '../collection-words.ts';
+import { type Cells, EMPTY, type Span } from '../collections/collection.ts';
+import { compareSpans } from '../collections/sorter.ts';
+import { rankRange } from '../collections/words.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT } from '../replies.ts';
-import { compareSpans } from '../sorter.ts';
 import { readingWork, readLoosely, scoreIn } from './scores.ts';
 import { keyAbove, memberOf, orderedKey } from './sorted-set.ts';
 

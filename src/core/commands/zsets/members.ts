@@ -2,11 +2,11 @@
 import { formatDouble } from '../../../base/double.ts';
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
-import type { Cells, Collection, Job, Span } from '../collection.ts';
-import { randomCells } from '../collection-random.ts';
-import { SCAN_SYNTAX, SCANNED_CELLS, scanCells } from '../collection-scan.ts';
-import { ZSET } from '../collection-types.ts';
-import { COUNTED_CELLS, onKey } from '../collection-words.ts';
+import type { Cells, Collection, Job, Span } from '../collections/collection.ts';
+import { randomCells } from '../collections/random.ts';
+import { SCAN_SYNTAX, SCANNED_CELLS, scanCells } from '../collections/scan.ts';
+import { ZSET } from '../collections/types.ts';
+import { COUNTED_CELLS, onKey } from '../collections/words.ts';
 import { failureText } from '../failures.ts';
 import type { KeySpace } from '../key-space.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';

@@ -1,16 +1,16 @@
 /** Takes the members with the lowest or highest scores. */
 import { COMMANDS_LEVEL } from '../../settings.ts';
-import type { Collection, Job } from '../collection.ts';
-import { ZSET } from '../collection-types.ts';
+import type { Collection, Job } from '../collections/collection.ts';
+import { readMultiPop } from '../collections/lists.ts';
+import { ZSET } from '../collections/types.ts';
 import {
   COUNTED_CELLS,
   costly,
   countOption,
   NOT_POSITIVE,
   readAtLeast,
-} from '../collection-words.ts';
+} from '../collections/words.ts';
 import type { KeySpace } from '../key-space.ts';
-import { readMultiPop } from '../lists.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { commands, FREES, ONE_KEY, type Run } from '../row.ts';
 import type { RespWriter } from '../writer.ts';

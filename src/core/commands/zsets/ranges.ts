@@ -1,15 +1,15 @@
 /** The commands that read, count, copy or remove an interval of a sorted set. */
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
-import type { Job } from '../collection.ts';
-import { ZSET } from '../collection-types.ts';
+import type { Job } from '../collections/collection.ts';
+import { ZSET } from '../collections/types.ts';
 import {
   ALL_CELLS_COSTLY,
   costly,
   eachCell,
   RANGE_OF_CELLS,
   rankRange,
-} from '../collection-words.ts';
+} from '../collections/words.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import {
   commands,

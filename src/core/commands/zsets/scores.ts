@@ -4,7 +4,7 @@ import { formatDouble, parseDouble } from '../../../base/double.ts';
 import { TEXT_BYTES_MAX } from '../../../base/long-double.ts';
 import { WORK } from '../../budget.ts';
 import type { Arguments } from '../arguments.ts';
-import type { Span } from '../collection.ts';
+import type { Span } from '../collections/collection.ts';
 import type { KeySpace } from '../key-space.ts';
 import type { RespWriter } from '../writer.ts';
 

@@ -4,7 +4,14 @@
  *   0  member → score          1  score, member → nothing
  */
 import { copyBytes } from '../../../base/copy.ts';
-import { type Cells, type Collection, EMPTY, type Job, type Span, spanOf } from '../collection.ts';
+import {
+  type Cells,
+  type Collection,
+  EMPTY,
+  type Job,
+  type Span,
+  spanOf,
+} from '../collections/collection.ts';
 import type { KeySpace } from '../key-space.ts';
 import { putScore, SCORE_BYTES } from './scores.ts';
 

@@ -5,7 +5,7 @@
 import type { ErrorCode } from '../../../base/errors.ts';
 import { failureText, refusalText, statusCode } from '../../commands/failures.ts';
 import type { Reply } from '../../commands/replies.ts';
-import { Rows } from '../../commands/rows.ts';
+import { Rows } from '../../commands/result-reader.ts';
 import { RespWriter } from '../../commands/writer.ts';
 import type { ResultLane } from '../../results.ts';
 import { STATUS } from '../../types.ts';

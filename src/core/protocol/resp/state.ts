@@ -4,7 +4,7 @@ import type { ErrorCode } from '../../../base/errors.ts';
 import { newPrng, nextWord, type Prng } from '../../../base/prng.ts';
 import type { Rights } from '../../access/rights.ts';
 import { Arguments } from '../../commands/arguments.ts';
-import { CommandList, ListReader } from '../../commands/list.ts';
+import { CommandList, ListReader } from '../../commands/payload.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { Command, Translation } from '../../commands/row.ts';
 import { Payload } from '../../commands/steps.ts';

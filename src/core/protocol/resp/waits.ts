@@ -1,9 +1,9 @@
 /** Reads what a blocking command waits for. The node does the waiting (node/waiters). */
 import type { Arguments } from '../../commands/arguments.ts';
-import { TYPE } from '../../commands/collection.ts';
-import { readMultiPop, SIDES } from '../../commands/lists.ts';
+import { TYPE } from '../../commands/collections/collection.ts';
+import { readMultiPop, SIDES } from '../../commands/collections/lists.ts';
+import { readTimeout } from '../../commands/collections/timeouts.ts';
 import { readRequest } from '../../commands/streams/reading.ts';
-import { readTimeout } from '../../commands/timeouts.ts';
 import { ENDS } from '../../commands/zsets/pops.ts';
 import type { AnyCommand } from './local.ts';
 

@@ -2,13 +2,13 @@
 import { assert } from '../../../base/assert.ts';
 import { getU16, getU32 } from '../../../base/bytes.ts';
 import { DATABASES, PAGES } from '../../types.ts';
-import { TableIterator } from '../iterator.ts';
-import { newRecordView, readRecord } from '../record.ts';
 import type { StoreState } from '../state.ts';
-import type { Table } from '../table.ts';
+import { TableIterator } from '../table/iterator.ts';
+import { newRecordView, readRecord } from '../table/record.ts';
+import type { Table } from '../table/table.ts';
 import { addOwned, namesRoot, ROOTS_AT, stackIn } from './garbage.ts';
 import { CHILD, cellHeadOf, childBytesOf, getU48, PAGE, PAGE_BYTES, quotaOfCell } from './page.ts';
-import { META_ID, type Pages } from './pages.ts';
+import { META_ID, type Pages } from './page-table.ts';
 import { rootsOfTyped } from './typed-value.ts';
 
 /** Every record of table PAGES belongs to exactly one key or to the indexes, or is garbage. */

@@ -7,8 +7,8 @@
 import { getU16, getU32 } from '../../../base/bytes.ts';
 import { equalRanges } from '../../../base/copy.ts';
 import { type Budget, WORK } from '../../budget.ts';
-import { EMPTY, ORDER, type Span } from '../../commands/collection.ts';
-import type { KeyHash } from '../table.ts';
+import { EMPTY, ORDER, type Span } from '../../commands/collections/collection.ts';
+import type { KeyHash } from '../table/table.ts';
 import {
   CELL_HEAD_BYTES,
   CHILD,
@@ -20,7 +20,7 @@ import {
   PREFIX_BYTES,
   VALUE_IS_BLOB,
 } from './page.ts';
-import type { Pages } from './pages.ts';
+import type { Pages } from './page-table.ts';
 
 /** What the sequences of a request share. */
 export interface Workspace {

@@ -1,9 +1,9 @@
 /** The collections of a draft, and the memory that their small cells use. Both are reused. */
 import { WORK } from '../../budget.ts';
-import { type CollectionType, TYPE } from '../../commands/collection.ts';
-import { COLLECTION_TYPES } from '../../commands/collection-types.ts';
+import { type CollectionType, TYPE } from '../../commands/collections/collection.ts';
+import { COLLECTION_TYPES } from '../../commands/collections/types.ts';
 import type { StoreState } from '../state.ts';
-import type { KeyHash } from '../table.ts';
+import type { KeyHash } from '../table/table.ts';
 import type { Draft, DraftKey } from '../transactions/draft.ts';
 import type { Workspace } from './cursor.ts';
 import { OpenCollection } from './open-collection.ts';

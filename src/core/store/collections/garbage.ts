@@ -14,7 +14,7 @@ import { copyBytes } from '../../../base/copy.ts';
 import { DATABASES } from '../../types.ts';
 import type { StoreState } from '../state.ts';
 import { addBlobs, cellHeadOf, childBytesOf, PAGE, PAGE_BYTES } from './page.ts';
-import type { Pages } from './pages.ts';
+import type { Pages } from './page-table.ts';
 
 /** Each entry frees this many records, plus two for each that it has added. */
 export const FREED_PER_ENTRY = 1024;

@@ -7,7 +7,7 @@ import {
   EMPTY,
   type Job,
   TYPE,
-} from '../../commands/collection.ts';
+} from '../../commands/collections/collection.ts';
 import { LEVEL_5 } from '../../settings.ts';
 import type { DraftKey } from '../transactions/draft.ts';
 import type { DraftCollections } from './draft-collections.ts';

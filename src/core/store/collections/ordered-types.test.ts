@@ -2,14 +2,14 @@
 import { describe, expect, test } from 'vitest';
 import type { Millis } from '../../../base/units.ts';
 import { Arguments } from '../../commands/arguments.ts';
-import { encodeCommandList } from '../../commands/list.ts';
+import { encodeCommandList } from '../../commands/payload.ts';
 import { someKey } from '../../commands/row.ts';
 import { storeCommand } from '../../commands/table.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
-import { bytesOf, type Command, commandsEntry, Replica, rowsOf } from '../fixture.ts';
 import { logicalBytes } from '../state.ts';
 import { store } from '../step.ts';
+import { bytesOf, type Command, commandsEntry, Replica, rowsOf } from '../testing/fixture.ts';
 
 const request = (lines: readonly string[]): Command => ({
   operation: OPERATION.COMMANDS,

@@ -10,7 +10,7 @@
  * its own, a *blob*. The cell then has its u32 id and u32 length.
  */
 import { getU16, getU32, joinU64, putU16, putU32 } from '../../../base/bytes.ts';
-import { CELL_OVERHEAD_BYTES, ORDER } from '../../commands/collection.ts';
+import { CELL_OVERHEAD_BYTES, ORDER } from '../../commands/collections/collection.ts';
 
 /** With its record's head and its id, a page takes 1 KiB. */
 export const PAGE_BYTES = 1004;

@@ -1,7 +1,7 @@
 /** Looks at a key of the local replica, outside any request. */
-import { type Span, TYPE } from '../../commands/collection.ts';
-import { hasPassed, newRecordView, readRecord } from '../record.ts';
+import { type Span, TYPE } from '../../commands/collections/collection.ts';
 import type { StoreState } from '../state.ts';
+import { hasPassed, newRecordView, readRecord } from '../table/record.ts';
 import { countOfTyped, quotaOfTyped } from './typed-value.ts';
 
 export interface Peeked {

@@ -11,8 +11,8 @@ import { STORE_SCRIPTS as scripts } from '../../../../sim/world/scripts.ts';
 import { Streams } from '../../../../sim/world/streams.ts';
 import { OPERATION } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
-import { GROUP, Replica, SETTINGS, textOf } from '../fixture.ts';
 import { logicalBytes } from '../state.ts';
+import { GROUP, Replica, SETTINGS, textOf } from '../testing/fixture.ts';
 
 const PLAIN = { flags: 0, key: '', database: 0, session: 0, sequence: 0, lowestUnacknowledged: 0 };
 const EXPIRED_PER_ENTRY = 1;

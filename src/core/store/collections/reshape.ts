@@ -8,7 +8,7 @@
  */
 import { getU16, getU32, putU16, putU32 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
-import { CELL_OVERHEAD_BYTES, ORDER, type Span } from '../../commands/collection.ts';
+import { CELL_OVERHEAD_BYTES, ORDER, type Span } from '../../commands/collections/collection.ts';
 import { type Cursor, Part } from './cursor.ts';
 import { dropSubtree } from './garbage.ts';
 import {

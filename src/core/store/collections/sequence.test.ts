@@ -2,13 +2,19 @@ import { expect, test } from 'vitest';
 import { newPrng, nextBelow } from '../../../base/prng.ts';
 import type { LogIndex } from '../../../base/units.ts';
 import { latin1 } from '../../commands/arguments.ts';
-import { type Cells, ORDER, type Span, spanOf, viewOf } from '../../commands/collection.ts';
-import { HASH, LIST, ZSET } from '../../commands/collection-types.ts';
+import {
+  type Cells,
+  ORDER,
+  type Span,
+  spanOf,
+  viewOf,
+} from '../../commands/collections/collection.ts';
+import { HASH, LIST, ZSET } from '../../commands/collections/types.ts';
 import { checkWholeStore } from '../check.ts';
-import { bytesOf, Replica } from '../fixture.ts';
 import { logicalBytes, recordsDigest } from '../state.ts';
+import { bytesOf, Replica } from '../testing/fixture.ts';
+import { find } from '../testing/fixture-transactions.ts';
 import { commit } from '../transactions/commit.ts';
-import { find } from '../transactions/fixture.ts';
 import { endEntry, hasGarbage } from './garbage.ts';
 
 type Cell = readonly [key: string, value: string];

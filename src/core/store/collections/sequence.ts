@@ -14,7 +14,7 @@ import {
   type Job,
   ORDER,
   type Span,
-} from '../../commands/collection.ts';
+} from '../../commands/collections/collection.ts';
 import { Cursor, type Workspace } from './cursor.ts';
 import { dropTree, linkRoot } from './garbage.ts';
 import { CELL_HEAD_BYTES, PAGE, VALUE_IS_BLOB } from './page.ts';

@@ -7,6 +7,8 @@ import { COMMAND_FLAG } from '../../command.ts';
 import { TX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
+import { contentDigest, logicalBytes } from '../state.ts';
+import { store } from '../step.ts';
 import {
   bytesOf,
   type Command,
@@ -17,10 +19,8 @@ import {
   Replica,
   rowsOf,
   transaction,
-} from '../fixture.ts';
-import { call, reply, type Words } from '../fixture-words.ts';
-import { contentDigest, logicalBytes } from '../state.ts';
-import { store } from '../step.ts';
+} from '../testing/fixture.ts';
+import { call, reply, type Words } from '../testing/fixture-words.ts';
 import { FREED_PER_ENTRY, hasGarbage } from './garbage.ts';
 
 const names = (count: number, bytes = 8): string[] =>

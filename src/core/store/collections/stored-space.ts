@@ -1,5 +1,5 @@
 import { WORK } from '../../budget.ts';
-import { EMPTY } from '../../commands/collection.ts';
+import { EMPTY } from '../../commands/collections/collection.ts';
 import type { StoreState } from '../state.ts';
 import type { Workspace } from './cursor.ts';
 

@@ -7,7 +7,7 @@
  *       tree    u32 root · u32 cells · u48 their quota bytes
  */
 import { getU16, getU32 } from '../../../base/bytes.ts';
-import { COLLECTION_TYPES } from '../../commands/collection-types.ts';
+import { COLLECTION_TYPES } from '../../commands/collections/types.ts';
 import { getU48 } from './page.ts';
 
 export const TYPED = { TYPE: 0, TREES: 1, QUOTA: 2, META: 8 } as const;

@@ -1,7 +1,7 @@
 /** What a request has changed in the pages, so that it can be taken back. */
 import { getU16 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
-import type { Slab } from '../slab.ts';
+import type { Slab } from '../table/slab.ts';
 import { addToChild, cutCells, openCell } from './page.ts';
 
 const BYTES_KEPT = 64 * 1024;

@@ -1,9 +1,9 @@
 import { assert } from '../../../base/assert.ts';
 import { startsWith } from '../../commands/ranges/declared.ts';
 import { storedSpace } from '../collections/stored-space.ts';
-import { TableIterator } from '../iterator.ts';
-import { newRecordView, readRecord } from '../record.ts';
 import type { StoreState } from '../state.ts';
+import { TableIterator } from '../table/iterator.ts';
+import { newRecordView, readRecord } from '../table/record.ts';
 import { NameTree } from './name-tree.ts';
 
 /** The tree has exactly the names that rule 1 of key-indexes.ts asks for. */

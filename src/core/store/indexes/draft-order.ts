@@ -3,7 +3,7 @@ import { assert } from '../../../base/assert.ts';
 import { compareBytes } from '../../../base/bytes.ts';
 import { Heap } from '../../../base/heap.ts';
 import { WORK } from '../../budget.ts';
-import { EMPTY, type Span, spanOf, TYPE, viewOf } from '../../commands/collection.ts';
+import { EMPTY, type Span, spanOf, TYPE, viewOf } from '../../commands/collections/collection.ts';
 import { type Declared, INDEXES_RECORD, readDeclared } from '../../commands/ranges/declared.ts';
 import {
   type Bounds,
@@ -13,8 +13,8 @@ import {
 } from '../../commands/ranges/ordered-keys.ts';
 import { CATALOG, KEY_OVERHEAD_BYTES } from '../../types.ts';
 import { tableOf } from '../databases.ts';
-import { hasPassed, newRecordView, readRecord } from '../record.ts';
 import type { StoreState } from '../state.ts';
+import { hasPassed, newRecordView, readRecord } from '../table/record.ts';
 import type { Draft, DraftKey } from '../transactions/draft.ts';
 import { lengthOf, readRange } from '../transactions/draft-values.ts';
 

@@ -4,10 +4,11 @@ import { ReferenceStore } from '../../../../sim/check/reference/store.ts';
 import { Streams } from '../../../../sim/world/streams.ts';
 import { concatBytes } from '../../../base/bytes.ts';
 import { INDEXES_MAX } from '../../commands/ranges/declared.ts';
-import { RESULT_HEAD_BYTES } from '../../commands/rows.ts';
+import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
 import { hasGarbage } from '../collections/garbage.ts';
+import { contentDigest } from '../state.ts';
 import {
   type Command,
   GROUP,
@@ -17,9 +18,8 @@ import {
   readBatch,
   SETTINGS,
   textOf,
-} from '../fixture.ts';
-import { call, reply, runInSlices, type Words } from '../fixture-words.ts';
-import { contentDigest } from '../state.ts';
+} from '../testing/fixture.ts';
+import { call, reply, runInSlices, type Words } from '../testing/fixture-words.ts';
 
 const PLAIN = { flags: 0, database: 0, session: 0, sequence: 0, lowestUnacknowledged: 0 };
 const NONE = new Uint8Array(0);

@@ -7,7 +7,7 @@
  * 3. `declared` and the tree's totals are copies of replicated state. `load` reads them again.
  */
 import { WORK } from '../../budget.ts';
-import type { Job, Span } from '../../commands/collection.ts';
+import type { Job, Span } from '../../commands/collections/collection.ts';
 import {
   COMPLETE,
   type Declared,
@@ -23,10 +23,10 @@ import { nextRevision, storeRecord } from '../changes.ts';
 import { Part } from '../collections/cursor.ts';
 import { storedSpace } from '../collections/stored-space.ts';
 import { select, tableOf } from '../databases.ts';
-import { TableIterator } from '../iterator.ts';
-import { NO_DEADLINE, recordKeyAt, recordKeyBytes } from '../record.ts';
 import type { StoreState } from '../state.ts';
-import type { Table } from '../table.ts';
+import { TableIterator } from '../table/iterator.ts';
+import { NO_DEADLINE, recordKeyAt, recordKeyBytes } from '../table/record.ts';
+import type { Table } from '../table/table.ts';
 import { NameTree } from './name-tree.ts';
 
 /**

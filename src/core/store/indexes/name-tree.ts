@@ -6,7 +6,7 @@
  */
 import { compareBytes, getU16, getU32 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
-import { EMPTY, ORDER, type Span, spanOf } from '../../commands/collection.ts';
+import { EMPTY, ORDER, type Span, spanOf } from '../../commands/collections/collection.ts';
 import {
   type Declared,
   INDEX_PREFIX_BYTES_MAX,

@@ -5,13 +5,13 @@
 import { compareBytes } from '../../../base/bytes.ts';
 import { Heap } from '../../../base/heap.ts';
 import { WORK } from '../../budget.ts';
-import { spanOf } from '../../commands/collection.ts';
+import { spanOf } from '../../commands/collections/collection.ts';
 import { COMPLETE, indexFor } from '../../commands/ranges/declared.ts';
 import { boundsOf } from '../../commands/ranges/ordered-keys.ts';
 import { SCAN_KEYS_MAX } from '../../transaction.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
-import { recordKeyAt, recordKeyBytes } from '../record.ts';
-import type { Slab } from '../slab.ts';
+import { recordKeyAt, recordKeyBytes } from '../table/record.ts';
+import type { Slab } from '../table/slab.ts';
 import type { Draft } from '../transactions/draft.ts';
 import { compareHashes, type Hashed, type Records } from '../transactions/key-walk.ts';
 

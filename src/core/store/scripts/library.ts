@@ -13,8 +13,8 @@ import { asciiBytes } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
 import { SHA_BYTES } from '../../commands/scripts.ts';
 import { SCRIPTS } from '../../types.ts';
-import { newRecordView, readRecord } from '../record.ts';
 import type { StoreState } from '../state.ts';
+import { newRecordView, readRecord } from '../table/record.ts';
 import type { Draft, DraftKey } from '../transactions/draft.ts';
 
 export const SCRIPTS_BYTES_MAX = 64 * 1024 * 1024;

@@ -9,22 +9,22 @@ import {
   type Job,
   type Span,
   TYPE,
-} from '../../commands/collection.ts';
+} from '../../commands/collections/collection.ts';
 import type { KeySpace, StringKey } from '../../commands/key-space.ts';
 import type { OrderedKeys } from '../../commands/ranges/ordered-keys.ts';
+import { Rows } from '../../commands/result-reader.ts';
 import type { Run } from '../../commands/row.ts';
-import { Rows } from '../../commands/rows.ts';
 import { Payload } from '../../commands/steps.ts';
 import { RespWriter } from '../../commands/writer.ts';
 import { LEVEL_5 } from '../../settings.ts';
 import { TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { CATALOG, DATABASES } from '../../types.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
-import { NO_DEADLINE } from '../record.ts';
 import type { ScriptCall } from '../scripts/callable.ts';
 import type { ReadKeys } from '../scripts/read-keys.ts';
 import type { ScriptRunner } from '../scripts/runner.ts';
 import type { StoreState } from '../state.ts';
+import { NO_DEADLINE } from '../table/record.ts';
 import type { Draft, DraftKey } from './draft.ts';
 import { DraftMessages } from './draft-messages.ts';
 import { beginEdit, copyValue, lengthOf, readRange, writeAt } from './draft-values.ts';

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { WORK } from '../../budget.ts';
-import { bytesOf, dump, put, Replica } from '../fixture.ts';
 import { contentDigest } from '../state.ts';
+import { bytesOf, dump, put, Replica } from '../testing/fixture.ts';
+import { commitInSlices, find } from '../testing/fixture-transactions.ts';
 import type { Draft } from './draft.ts';
-import { commitInSlices, find } from './fixture.ts';
 
 const KEYS = 3_000;
 

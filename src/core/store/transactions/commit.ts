@@ -1,7 +1,7 @@
 /** Moves a draft into the tables. That cannot fail. Every changed key gets the same revision. */
 
 import { WORK } from '../../budget.ts';
-import { TYPE } from '../../commands/collection.ts';
+import { TYPE } from '../../commands/collections/collection.ts';
 import type { ResultLane } from '../../results.ts';
 import { CATALOG, STATUS } from '../../types.ts';
 import { CHANGE } from '../change-lane.ts';
@@ -16,8 +16,8 @@ import {
   takeRecord,
 } from '../changes.ts';
 import { select } from '../databases.ts';
-import { hasPassed } from '../record.ts';
 import type { StoreState } from '../state.ts';
+import { hasPassed } from '../table/record.ts';
 import type { TxContext } from './context.ts';
 import type { Draft, DraftKey } from './draft.ts';
 import { copyValue } from './draft-values.ts';

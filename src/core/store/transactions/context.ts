@@ -1,7 +1,7 @@
 /** What the commands of a running transaction work with. One per store, reused. */
 
 import type { Budget } from '../../budget.ts';
-import { ListReader } from '../../commands/list.ts';
+import { ListReader } from '../../commands/payload.ts';
 import { TxReader } from '../../transaction.ts';
 import { StoreCall } from './call.ts';
 import { Draft } from './draft.ts';

@@ -4,13 +4,13 @@ import { expect, test } from 'vitest';
 import { concatBytes, equalBytes } from '../../../base/bytes.ts';
 import { ChangeLane } from '../change-lane.ts';
 import { checkWholeStore } from '../check.ts';
-import { put, Replica, textOf } from '../fixture.ts';
-import { LARGE_VALUE_BYTES } from '../record.ts';
 import { contentDigest } from '../state.ts';
+import { LARGE_VALUE_BYTES } from '../table/record.ts';
+import { put, Replica, textOf } from '../testing/fixture.ts';
+import { commitInSlices, find } from '../testing/fixture-transactions.ts';
 import { commit } from './commit.ts';
 import type { Draft, DraftKey } from './draft.ts';
 import { beginEdit, hasValue, lengthOf, readRange, writeAt } from './draft-values.ts';
-import { commitInSlices, find } from './fixture.ts';
 
 const NAMES = ['a', 'b'.repeat(21), 'c'.repeat(120), 'd'.repeat(700)];
 const LENGTHS = [5, LARGE_VALUE_BYTES - 1, LARGE_VALUE_BYTES, 20_000, 70_000];

@@ -1,7 +1,7 @@
 /** Reads and changes parts of a draft key's value. A small value is copied, a large one is edited. */
 import { equalRanges } from '../../../base/copy.ts';
-import { TYPE } from '../../commands/collection.ts';
-import { isLarge } from '../record.ts';
+import { TYPE } from '../../commands/collections/collection.ts';
+import { isLarge } from '../table/record.ts';
 import { ValueEdits } from '../value-edits.ts';
 import type { Draft, DraftKey } from './draft.ts';
 

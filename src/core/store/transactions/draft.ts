@@ -12,7 +12,7 @@
 
 import { KeyIndex, NO_ROW, ROWS_KEPT } from '../../../base/key-index.ts';
 import { type Budget, WORK } from '../../budget.ts';
-import { TYPE } from '../../commands/collection.ts';
+import { TYPE } from '../../commands/collections/collection.ts';
 import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { CATALOG, DATABASES, KEY_OVERHEAD_BYTES, TABLES } from '../../types.ts';
 import { DraftCollections } from '../collections/draft-collections.ts';
@@ -22,9 +22,9 @@ import { tableOf } from '../databases.ts';
 import { DraftOrder } from '../indexes/draft-order.ts';
 import type { KeyIndexes } from '../indexes/key-indexes.ts';
 import type { Notifier } from '../notifier.ts';
-import { hasPassed, isLarge, NO_DEADLINE, newRecordView, readRecord } from '../record.ts';
 import type { StoreState } from '../state.ts';
-import { logicalBytesOf, type Table } from '../table.ts';
+import { hasPassed, isLarge, NO_DEADLINE, newRecordView, readRecord } from '../table/record.ts';
+import { logicalBytesOf, type Table } from '../table/table.ts';
 import type { ValueEdits } from '../value-edits.ts';
 
 const NONE = new Uint8Array(0);

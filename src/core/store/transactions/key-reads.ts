@@ -1,10 +1,10 @@
 /** The commands of a transaction that read one key. Each pushes one row. */
 import { asciiBytes } from '../../../base/text.ts';
-import { TYPE } from '../../commands/collection.ts';
-import { COLLECTION_TYPES } from '../../commands/collection-types.ts';
+import { TYPE } from '../../commands/collections/collection.ts';
+import { COLLECTION_TYPES } from '../../commands/collections/types.ts';
 import { TX } from '../../transaction.ts';
 import { STATUS } from '../../types.ts';
-import { NO_DEADLINE } from '../record.ts';
+import { NO_DEADLINE } from '../table/record.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
 import type { TxRows } from './rows.ts';

@@ -3,9 +3,9 @@ import { compareBytes } from '../../../base/bytes.ts';
 import { Heap } from '../../../base/heap.ts';
 import { WORK } from '../../budget.ts';
 import { KEY_OVERHEAD_BYTES } from '../../types.ts';
-import { TableIterator } from '../iterator.ts';
-import { hasPassed, newRecordView, readRecord } from '../record.ts';
-import type { Table } from '../table.ts';
+import { TableIterator } from '../table/iterator.ts';
+import { hasPassed, newRecordView, readRecord } from '../table/record.ts';
+import type { Table } from '../table/table.ts';
 import type { Draft, DraftKey } from './draft.ts';
 
 export interface Hashed {

@@ -7,10 +7,10 @@ import {
 } from '../../../base/long-double.ts';
 import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
-import { type Job, TYPE } from '../../commands/collection.ts';
+import { type Job, TYPE } from '../../commands/collections/collection.ts';
 import { EXPIRY, TX, TX_FLAG } from '../../transaction.ts';
 import { STATUS, VALUE_BYTES_MAX } from '../../types.ts';
-import { NO_DEADLINE } from '../record.ts';
+import { NO_DEADLINE } from '../table/record.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
 import { beginEdit, lengthOf, writeAt } from './draft-values.ts';

@@ -3,7 +3,7 @@ import { WORK } from '../../budget.ts';
 import { EXPIRY, TX } from '../../transaction.ts';
 import { encodeTransaction, type TxCommand } from '../../transaction-objects.ts';
 import { KEY_BYTES_MAX, OPERATION, STATUS } from '../../types.ts';
-import { bytesOf, onKey, Replica, rowsIn, textOf, transaction } from '../fixture.ts';
+import { bytesOf, onKey, Replica, rowsIn, textOf, transaction } from '../testing/fixture.ts';
 import { count, randomKey, scan } from './listing.ts';
 
 const DEADLINE = 100;

@@ -16,7 +16,7 @@ import { LEVEL_5 } from '../../settings.ts';
 import { SCAN_BYTES_MAX, SCAN_KEYS_MAX, type TxReader } from '../../transaction.ts';
 import { KEY_BYTES_MAX, KEY_OVERHEAD_BYTES, STATUS } from '../../types.ts';
 import { recordsWith } from '../indexes/prefix-records.ts';
-import { SHARDS } from '../shard.ts';
+import { SHARDS } from '../table/shard.ts';
 import type { TxContext } from './context.ts';
 import { countUnexpired, type Hashed, KeyWalk } from './key-walk.ts';
 

@@ -1,5 +1,5 @@
 /** Where a transaction stands, so that it can stop at the budget and go on in a later turn. */
-import type { Job } from '../../commands/collection.ts';
+import type { Job } from '../../commands/collections/collection.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { DraftKey } from './draft.ts';
 

@@ -18,8 +18,8 @@ import { TX } from '../../transaction.ts';
 import { encodeTransaction } from '../../transaction-objects.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
-import { dump, GROUP, pageIn, Replica, rowsIn, SETTINGS, textOf } from '../fixture.ts';
 import { logicalBytes, recordsDigest } from '../state.ts';
+import { dump, GROUP, pageIn, Replica, rowsIn, SETTINGS, textOf } from '../testing/fixture.ts';
 
 const { NO_GROWTH } = COMMAND_FLAG;
 

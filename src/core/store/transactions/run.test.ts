@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { CONDITION, EXPIRY, TX, TX_FLAG } from '../../transaction.ts';
 import type { TxCommand } from '../../transaction-objects.ts';
 import { OPERATION, STATUS, VALUE_BYTES_MAX } from '../../types.ts';
-import { bytesOf, dump, onKey, pageIn, put, Replica, transaction } from '../fixture.ts';
+import { bytesOf, dump, onKey, pageIn, put, Replica, transaction } from '../testing/fixture.ts';
 
 const { OK, VALUE, NOT_FOUND, CONDITION_FAILED, SKIPPED } = STATUS;
 const set = (key: string, value: string, more: Partial<TxCommand> = {}) =>

@@ -3,8 +3,8 @@
  * it any command. Figures that we do not have are left out.
  */
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
+import type { Rows } from '../../../commands/result-reader.ts';
 import { READS, SPANS_KEYS } from '../../../commands/row.ts';
-import type { Rows } from '../../../commands/rows.ts';
 import { COMMANDS_LEVEL } from '../../../settings.ts';
 import { TX } from '../../../transaction.ts';
 import { DATABASES, STATUS } from '../../../types.ts';

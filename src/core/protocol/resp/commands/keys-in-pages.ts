@@ -6,7 +6,7 @@ import {
   readPage,
   TOO_MANY_KEYS,
   writeKeys,
-} from '../../../commands/listing.ts';
+} from '../../../commands/key-scans.ts';
 import type { Reply } from '../../../commands/replies.ts';
 import { RespWriter } from '../../../commands/writer.ts';
 import { PATTERN_BYTES_MAX } from '../../../transaction.ts';

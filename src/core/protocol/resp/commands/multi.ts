@@ -6,7 +6,7 @@
  * 2. A local command runs only when EXEC is answered, because a failed WATCH must undo it too.
  * 3. EXEC sends the words. Below feature level 4 it sends steps, if they can express the commands.
  */
-import { CommandList } from '../../../commands/list.ts';
+import { CommandList } from '../../../commands/payload.ts';
 import {
   error,
   literal,
@@ -16,8 +16,8 @@ import {
   type Reply,
   refusal,
 } from '../../../commands/replies.ts';
+import { Rows } from '../../../commands/result-reader.ts';
 import { ALL_KEYS, COMMAND, CONNECTION, CONTROL, hasFlag, NO_KEY } from '../../../commands/row.ts';
-import { Rows } from '../../../commands/rows.ts';
 import { hasLongKey } from '../../../commands/table.ts';
 import { COMMANDS_LEVEL } from '../../../settings.ts';
 import { STATUS } from '../../../types.ts';

@@ -9,6 +9,7 @@ import {
   refusal,
   SYNTAX_ERROR,
 } from '../../../commands/replies.ts';
+import type { Rows } from '../../../commands/result-reader.ts';
 import {
   COMMAND,
   CONNECTION,
@@ -17,7 +18,6 @@ import {
   NO_KEY,
   someKey,
 } from '../../../commands/row.ts';
-import type { Rows } from '../../../commands/rows.ts';
 import { COMMANDS_LEVEL, LEVEL_5 } from '../../../settings.ts';
 import { KEY_BYTES_MAX, STATUS } from '../../../types.ts';
 import { type Answer, type AnyCommand, localCommands } from '../local.ts';

@@ -8,7 +8,7 @@
  */
 
 import { type Arguments, latin1, latin1Bytes } from '../../../commands/arguments.ts';
-import { CONDITION_KIND } from '../../../commands/list.ts';
+import { CONDITION_KIND } from '../../../commands/payload.ts';
 import { error, OK, REPLIES, type Reply, refusal } from '../../../commands/replies.ts';
 import { COMMAND, hasFlag, someKey } from '../../../commands/row.ts';
 import { CONDITION, hasTarget, TX, TX_COMMAND_BYTES, usesKey } from '../../../transaction.ts';

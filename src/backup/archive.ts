@@ -1,0 +1,154 @@
+/** What a place holds of each cluster. It reads names and manifests, and no data. */
+import { BackupError, expecting } from './failure.ts';
+import { BackupFile } from './file.ts';
+import {
+  type FullManifest,
+  type HeadManifest,
+  headName,
+  type LogRange,
+  rangeInName,
+  shortId,
+  timeInName,
+  timeOfFull,
+} from './manifest.ts';
+import { EXTENSION, type Location, type Place, type PlaceFile } from './places/place.ts';
+
+const READS_AT_ONCE = 8;
+
+export type Full = BackupFile<FullManifest>;
+
+export interface LogFile extends PlaceFile, LogRange {}
+
+export interface Unreadable {
+  readonly name: string;
+  readonly error: BackupError;
+  /** When it was begun. Null: unknown. */
+  readonly time: number | null;
+}
+
+/** Such a file is whole as far as we know, so it is no fault. */
+export const isCold = ({ error }: Pick<Unreadable, 'error'>): boolean =>
+  error.code === 'BACKUP_COLD';
+
+export interface Archive {
+  readonly place: Place;
+  /** The cluster's short id. Empty: only unreadable files that the user has named. */
+  readonly id: string;
+  /** Oldest first. */
+  readonly fulls: Full[];
+  readonly logs: LogFile[];
+  readonly unreadable: Unreadable[];
+  head: HeadManifest | null;
+}
+
+/** The results in order, with a few being worked on ahead. */
+export async function* inOrder<Item, Result>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<Result>,
+): AsyncGenerator<Result> {
+  const running: Promise<Result>[] = [];
+  for (let next = 0; next < items.length || running.length > 0; ) {
+    while (next < items.length && running.length < READS_AT_ONCE) {
+      running.push(work(items[next++]!));
+      // It is awaited in its turn.
+      running.at(-1)!.catch(() => {});
+    }
+    yield await running.shift()!;
+  }
+}
+
+const idInName = (name: string): string => /^([0-9a-f]{12})-/.exec(name)?.[1] ?? '';
+const isHead = (name: string): boolean => name === headName(idInName(name));
+
+export const newArchive = (place: Place, id: string): Archive => ({
+  place,
+  id,
+  fulls: [],
+  logs: [],
+  unreadable: [],
+  head: null,
+});
+
+const UNREADABLE = ['BACKUP_DAMAGED', 'BACKUP_COLD'] as const;
+
+/** Null: the file has been removed since it was listed. */
+function unreadableOf({ name, storedAt }: PlaceFile, thrown: unknown): Unreadable | null {
+  const error = expecting(...UNREADABLE, 'BACKUP_NOT_FOUND')(thrown);
+  const time = timeInName(name) ?? (isCold({ error }) && !isHead(name) ? storedAt : null) ?? null;
+  return error.code === 'BACKUP_NOT_FOUND' ? null : { name, error, time };
+}
+
+const openFull = (place: Place, file: PlaceFile): Promise<Full | Unreadable | null> =>
+  BackupFile.open(place, file, 'full').catch((thrown) => unreadableOf(file, thrown));
+
+export async function readArchives({ place, file }: Location): Promise<Archive[]> {
+  const archives = new Map<string, Archive>();
+  const archiveOf = (id: string): Archive =>
+    archives.get(id) ?? archives.set(id, newArchive(place, id)).get(id)!;
+  const note = (found: Unreadable | null): null => {
+    if (found !== null) archiveOf(idInName(found.name)).unreadable.push(found);
+    return null;
+  };
+  const list = async () =>
+    (await place.list(file ?? '')).filter(({ name }) =>
+      file === null ? name.endsWith(EXTENSION) : name === file,
+    );
+  let files = await list();
+  const heads = file === null ? files.filter(({ name }) => isHead(name)) : [];
+  for (const each of heads) {
+    const head = await BackupFile.readHead(place, each.name).catch((thrown) =>
+      note(unreadableOf(each, thrown)),
+    );
+    if (head !== null) archiveOf(idInName(each.name)).head = head;
+  }
+  // A head is written after the files that it names, so only a later listing has them all.
+  if (heads.length > 0) files = await list();
+  const fulls: PlaceFile[] = [];
+  for (const each of files) {
+    const range = file === null ? rangeInName(each.name) : null;
+    if (range !== null) archiveOf(idInName(each.name)).logs.push({ ...each, ...range });
+    else if (file !== null || !isHead(each.name)) fulls.push(each);
+  }
+  for await (const full of inOrder(fulls, (each) => openFull(place, each))) {
+    if (full === null || 'error' in full) note(full);
+    else archiveOf(shortId(full.manifest.cluster)).fulls.push(full);
+  }
+  for (const archive of archives.values()) archive.fulls.sort(byAge);
+  return [...archives.values()].sort((left, right) => endOf(left) - endOf(right));
+}
+
+const byAge = ({ manifest: left }: Full, { manifest: right }: Full): number =>
+  left.groups[0]!.time - right.groups[0]!.time;
+
+/** The last time by the clocks that the archive knows of. 0: none. */
+export function endOf({ fulls, head, unreadable }: Archive): number {
+  const ends = (head?.groups ?? []).map(({ time, offset }) => time - offset);
+  for (const { time } of unreadable.filter(isCold)) ends.push(time ?? 0);
+  return Math.max(0, ...ends, ...fulls.slice(-1).map(({ manifest }) => timeOfFull(manifest)));
+}
+
+/** Null: there is none that can be read. */
+export async function readHead({ place, id }: Archive): Promise<HeadManifest | null> {
+  const head = await BackupFile.readHead(place, headName(id)).catch(expecting(...UNREADABLE));
+  return head instanceof BackupError ? null : head;
+}
+
+/** Brings the backups with this word in their names up to date. It opens only new files. */
+export async function readFulls(archive: Archive, word: 'base' | 'full'): Promise<void> {
+  const { place, id, fulls, unreadable } = archive;
+  const prefix = `${id}-${word}-`;
+  const names = (): string[] => [...fulls, ...unreadable].map(({ name }) => name);
+  // Only these can be gone. Another call may add newer ones meanwhile.
+  const gone = new Set(names().filter((name) => name.startsWith(prefix)));
+  const files = (await place.list(prefix)).filter(({ name }) => name.endsWith(EXTENSION));
+  const added = files.filter(({ name }) => !gone.delete(name));
+  for await (const full of inOrder(added, (file) => openFull(place, file))) {
+    if (full === null || names().includes(full.name)) continue;
+    if ('error' in full) unreadable.push(full);
+    else if (shortId(full.manifest.cluster) === id) fulls.push(full);
+    fulls.sort(byAge);
+  }
+  for (const list of [fulls, unreadable]) {
+    for (let at = list.length - 1; at >= 0; at--) if (gone.has(list[at]!.name)) list.splice(at, 1);
+  }
+}

@@ -1,0 +1,127 @@
+/** What a replica holds: its keys, its scripts and its catalog. All bytes are views of the store. */
+import { getU64BE } from '../base/bytes.ts';
+import { USERS_RECORD } from '../core/access/record.ts';
+import { latin1 } from '../core/commands/arguments.ts';
+import { type Collection, viewOf } from '../core/commands/collections/collection.ts';
+import { COLLECTION_TYPES } from '../core/commands/collections/types.ts';
+import { revisionIn } from '../core/commands/leases.ts';
+import { NOTIFICATIONS_RECORD } from '../core/commands/notifications.ts';
+import { SHA_BYTES } from '../core/commands/scripts.ts';
+import { readCatalog } from '../core/store/catalog.ts';
+import { DraftCollections } from '../core/store/collections/draft-collections.ts';
+import { OpenCollection } from '../core/store/collections/open-collection.ts';
+import type { StoreState } from '../core/store/state.ts';
+import { TableIterator } from '../core/store/table/iterator.ts';
+import {
+  hasPassed,
+  isLease,
+  NO_DEADLINE,
+  newRecordView,
+  type RecordView,
+  readRecord,
+} from '../core/store/table/record.ts';
+import { logicalBytesOf, type Table } from '../core/store/table/table.ts';
+import { DATABASES, SCRIPTS } from '../core/types.ts';
+
+export interface Item {
+  readonly database: number;
+  readonly key: Uint8Array;
+  readonly value: Uint8Array | Collection;
+  /** By the clocks. */
+  readonly expiresAt: number | null;
+  /** What it counts towards the quota. */
+  readonly bytes: number;
+  /** It is a lease, or attached to one. Its holder is gone or has lost it, so it is not restored. */
+  readonly isLeased: boolean;
+}
+
+export function* recordsOf(table: Table): Generator<RecordView> {
+  const [record, walk, { slab }] = [newRecordView(), new TableIterator(table), table];
+  for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
+    readRecord(slab.bytesAt(walk.address), slab.offsetAt(walk.address), record);
+    yield record;
+  }
+}
+
+export type KeyFilter = (database: number, bytes: Uint8Array, from: number, to: number) => boolean;
+
+function opener(state: StoreState): (record: RecordView) => Collection {
+  const space = new DraftCollections(state, state.scratch.transaction.draft);
+  return ({ bytes, valueAt }) => {
+    const collection = new OpenCollection(space, COLLECTION_TYPES[bytes[valueAt]!]!);
+    collection.open(bytes, valueAt);
+    return collection;
+  };
+}
+
+/** Tells leases and their keys from others. A lease that has expired still has its keys. */
+export function leasedAmong(state: StoreState, records: Iterable<RecordView>) {
+  const opened = opener(state);
+  const namesByRevision = new Map<number, Set<string>>();
+  for (const record of records) {
+    if (!isLease(record)) continue;
+    const { cells } = opened(record);
+    for (let has = cells.seek(0); has; has = cells.next()) {
+      const revision = revisionIn(cells.value);
+      const names = namesByRevision.get(revision) ?? new Set();
+      namesByRevision.set(revision, names.add(latin1(viewOf(cells.key))));
+    }
+  }
+  return (record: RecordView): boolean => {
+    const { bytes, keyAt, keyBytes, revision } = record;
+    const names = namesByRevision.get(revision);
+    return isLease(record) || names?.has(latin1(bytes.subarray(keyAt, keyAt + keyBytes))) === true;
+  };
+}
+
+/** The keys that exist at log time `time`, by database. */
+export function* itemsOf(state: StoreState, time: number, wants: KeyFilter): Generator<Item> {
+  const opened = opener(state);
+  for (const table of state.tables.filter(({ database }) => database < DATABASES)) {
+    const { database } = table;
+    const isLeased = leasedAmong(state, recordsOf(table));
+    for (const record of recordsOf(table)) {
+      const { bytes, keyAt, keyBytes, valueAt, valueBytes } = record;
+      const deadline = state.leaseClock.deadlineOf(record);
+      if (hasPassed(deadline, time) || !wants(database, bytes, keyAt, keyAt + keyBytes)) continue;
+      yield {
+        database,
+        key: bytes.subarray(keyAt, keyAt + keyBytes),
+        value: record.isTyped ? opened(record) : bytes.subarray(valueAt, valueAt + valueBytes),
+        expiresAt: deadline === NO_DEADLINE ? null : deadline - state.clockOffset,
+        bytes: logicalBytesOf(record),
+        isLeased: isLeased(record),
+      };
+    }
+  }
+}
+
+export interface LoadedScript {
+  readonly source: Uint8Array;
+  /** In the queue of scripts that may be evicted. 0: it is pinned. */
+  readonly place: number;
+}
+
+/** In the order of their places (store/scripts/library.ts). */
+export function scriptsOf({ tables }: StoreState): LoadedScript[] {
+  const table = tables.find(({ database }) => database === SCRIPTS);
+  const scripts: LoadedScript[] = [];
+  for (const { bytes, keyBytes, valueAt, valueBytes } of table ? recordsOf(table) : []) {
+    if (keyBytes !== SHA_BYTES) continue;
+    const source = bytes.subarray(valueAt + 8, valueAt + valueBytes);
+    scripts.push({ source, place: getU64BE(bytes, valueAt) });
+  }
+  return scripts.sort((left, right) => left.place - right.place);
+}
+
+/** The classes of keyspace notifications. */
+export function notificationsOf(state: StoreState): string {
+  const record = readCatalog(state, NOTIFICATIONS_RECORD);
+  return record === null ? '' : latin1(record.value);
+}
+
+/** The lines of the catalog's record. None: the cluster never had users. */
+export function usersOf(state: StoreState): string[] {
+  const record = readCatalog(state, USERS_RECORD);
+  return record === null ? [] : latin1(record.value).split('\n');
+}

@@ -1,0 +1,153 @@
+/**
+ * Reads a stopped node's data directory, and changes nothing in it.
+ *
+ * The log's recovery would clear a torn tail and remove dead files. It reads nothing after that, so
+ * those operations only have to seem to succeed.
+ */
+import fs from 'node:fs';
+import { join } from 'node:path';
+import { logIndex, type Millis } from '../base/units.ts';
+import type { DiskCompletion, DiskOperation } from '../core/disk.ts';
+import { entryTerm } from '../core/entry.ts';
+import { decodeIdentity } from '../core/identity/format.ts';
+import { IDENTITY_FILE, type Identity } from '../core/identity/state.ts';
+import { HEADER_BYTES_MAX, readHeader } from '../core/snapshots/file-format.ts';
+import { snapshotFile } from '../core/snapshots/names.ts';
+import type { GroupLedger } from '../core/wal/ledger.ts';
+import { defaultWalConfig, newWalOut } from '../core/wal/state.ts';
+import { wal } from '../core/wal/step.ts';
+import { type Progress, sizeText } from '../terminal/progress.ts';
+import { BackupError, damaged } from './failure.ts';
+import { plain, Replica } from './replica.ts';
+
+const READ_BYTES = 1024 * 1024;
+const NO_BYTES = new Uint8Array(0);
+
+/** One group's log in one directory, up to its first damage. */
+export interface Survivor extends Pick<GroupLedger, 'group' | 'snapshotIndex' | 'snapshotTerm'> {
+  readonly path: string;
+  readonly entries: readonly Uint8Array[];
+  readonly lastIndex: number;
+  readonly lastTerm: number;
+}
+
+export interface Directory {
+  readonly path: string;
+  readonly cluster: string | null;
+  readonly isDamaged: boolean;
+  readonly groups: readonly Survivor[];
+}
+
+/** `path` is a node's directory, or a `--wal-dir` that has some. */
+export function directoriesIn(path: string): string[] {
+  const isNode = (folder: string): boolean => fs.existsSync(join(folder, IDENTITY_FILE));
+  const names = reading(path, () => fs.readdirSync(path));
+  const inner = names.filter((name) => /^apex-\d+$/.test(name)).map((name) => join(path, name));
+  const found = isNode(path) ? [path] : inner.filter(isNode);
+  if (found.length > 0) return found;
+  throw new BackupError('BAD_PLACE', `${path} is not a node's data directory, and has none`);
+}
+
+export function readDirectory(path: string): Directory {
+  const { storeId, clusterId: cluster, hasLog } = identityIn(path);
+  const state = wal.init({ ...defaultWalConfig(storeId), hasBegun: hasLog });
+  const out = newWalOut();
+  wal.step(state, { kind: 'open' }, 0 as Millis, out);
+  while (out.recovered === null) {
+    if (out.failed !== null)
+      throw new BackupError(out.failed.code, `${path}: ${out.failed.detail}`);
+    const { ticket, operation } = out.submissions.shift()!;
+    const completion = {
+      ticket,
+      code: 'OK',
+      ...reading(path, () => run(path, operation)),
+    } as const;
+    wal.step(state, { kind: 'disk', completion }, 0 as Millis, out);
+  }
+  // Of a group that has moved away, only a position is left.
+  const rows = [...state.ledger.groups.values()].filter(({ isDropped }) => !isDropped);
+  const groups = rows.map((row) => survivorOf(path, row));
+  return { path, cluster, isDamaged: out.recovered.damage !== null, groups };
+}
+
+function identityIn(path: string): Identity {
+  const file = join(path, IDENTITY_FILE);
+  const found = decodeIdentity(reading(file, () => fs.readFileSync(file)));
+  if (found.kind === 'identity') return found.identity;
+  if (found.kind === 'damaged') throw damaged(file, 'is damaged');
+  throw new BackupError('DATA_DIR_TOO_NEW', `${file} has format ${found.version}`);
+}
+
+function run(path: string, operation: DiskOperation): Pick<DiskCompletion, 'bytes' | 'files'> {
+  if (operation.kind === 'read') {
+    const { file, offset, length } = operation;
+    return { bytes: readPart(join(path, file), offset, length), files: [] };
+  }
+  const names = operation.kind === 'list' ? fs.readdirSync(path) : [];
+  const files = names.map((name) => ({ name, bytes: fs.lstatSync(join(path, name)).size }));
+  return { bytes: NO_BYTES, files };
+}
+
+function readPart(file: string, offset: number, length: number): Uint8Array {
+  const descriptor = fs.openSync(file, 'r');
+  try {
+    const bytes = new Uint8Array(length);
+    return bytes.subarray(0, fs.readSync(descriptor, bytes, 0, length, offset));
+  } finally {
+    fs.closeSync(descriptor);
+  }
+}
+
+function survivorOf(path: string, row: GroupLedger): Survivor {
+  const { group, snapshotIndex, snapshotTerm } = row;
+  const entries: Uint8Array[] = [];
+  let lastTerm = snapshotTerm;
+  for (;;) {
+    const entry = row.entries.get(logIndex(snapshotIndex + entries.length + 1));
+    if (!entry?.intact || entryTerm(entry.bytes) < lastTerm) break;
+    entries.push(plain(entry.bytes));
+    lastTerm = entryTerm(entry.bytes);
+  }
+  const lastIndex = snapshotIndex + entries.length;
+  return { path, group, snapshotIndex, snapshotTerm, entries, lastIndex, lastTerm };
+}
+
+/** Applies every entry, because a node does not store which of them are committed. */
+export async function replicaOf(survivor: Survivor, progress: Progress): Promise<Replica> {
+  const { path, group, snapshotIndex, snapshotTerm, entries } = survivor;
+  const file = join(path, snapshotFile(group, snapshotIndex));
+  const replica: Replica =
+    snapshotIndex === 0
+      ? new Replica(group)
+      : await Replica.load(contentOf(file, progress), group, file);
+  const { appliedIndex, appliedTerm } = replica.state;
+  if (appliedIndex !== snapshotIndex || appliedTerm !== snapshotTerm) {
+    throw damaged(file, 'is not the snapshot that the log continues');
+  }
+  for (const [done, entry] of entries.entries()) {
+    replica.check(entry, path);
+    replica.apply(entry);
+    progress.show('replaying the log', done, entries.length);
+  }
+  return replica;
+}
+
+function* contentOf(file: string, progress: Progress): Generator<Uint8Array> {
+  if (!fs.existsSync(file)) throw damaged(file, 'is missing');
+  const header = readHeader(reading(file, () => readPart(file, 0, HEADER_BYTES_MAX)));
+  if (header === 'too-new') throw new BackupError('DATA_DIR_TOO_NEW', `${file} has a newer format`);
+  if (header === 'damaged') throw damaged(file, 'has a damaged header');
+  for (let at = header.bytes.length; at < header.fileBytes; at += READ_BYTES) {
+    yield reading(file, () => readPart(file, at, Math.min(READ_BYTES, header.fileBytes - at)));
+    progress.show('loading the snapshot', at, header.fileBytes, sizeText);
+  }
+}
+
+function reading<Result>(path: string, read: () => Result): Result {
+  try {
+    return read();
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    throw new BackupError('PLACE_FAILED', `cannot read ${path}: ${code}`);
+  }
+}

@@ -1,0 +1,203 @@
+/**
+ * The bytes of a backup file. See docs/formats/backup.md.
+ *
+ *   header · the chunks of each group · manifest · trailer
+ *
+ * The manifest comes last, so a file is written in one pass, and one that was cut has none.
+ */
+import { createHash } from 'node:crypto';
+import { promisify } from 'node:util';
+import { crc32, zstdCompress, zstdDecompress } from 'node:zlib';
+import { BackupError, damaged } from './failure.ts';
+import { FORMAT_VERSION, type Manifest, type Section } from './manifest.ts';
+import type { Chunks, Place, PlaceFile } from './places/place.ts';
+
+const MAGIC = Buffer.from('APEXKVBK');
+const END_MAGIC = Buffer.from('APEXKEND');
+const HEADER_BYTES = 12;
+const CHUNK_HEADER_BYTES = 8;
+const TRAILER_BYTES = 44;
+
+/** A chunk ends at this size. The piece that fills it may be an entry of 16 MiB. */
+const CHUNK_BYTES = 1024 * 1024;
+const CHUNK_BYTES_MAX = 32 * 1024 * 1024;
+const READ_BYTES = 8 * 1024 * 1024;
+const TAIL_BYTES = 256 * 1024;
+
+const compress = promisify(zstdCompress);
+const decompress = promisify(zstdDecompress);
+const sha256 = () => createHash('sha256');
+
+function headerOf(version: number): Buffer {
+  const header = Buffer.concat([MAGIC], HEADER_BYTES);
+  header.writeUInt32LE(version, MAGIC.length);
+  return header;
+}
+
+const crcOf = (chunk: Buffer): number =>
+  crc32(chunk.subarray(CHUNK_HEADER_BYTES), crc32(chunk.subarray(0, 4)));
+
+/** Yield `header`, each `section` and the `end`, in this order. */
+export class FileWriter {
+  readonly header = headerOf(FORMAT_VERSION);
+  #bytes = HEADER_BYTES;
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** No piece is split between chunks. */
+  async *section(pieces: Chunks): AsyncGenerator<Buffer, Section> {
+    const start = this.#bytes;
+    const hash = sha256();
+    for await (const raw of gathered(pieces)) {
+      const packed = await compress(raw, { chunkSize: CHUNK_BYTES / 4 });
+      const chunk = Buffer.concat([Buffer.alloc(CHUNK_HEADER_BYTES), packed]);
+      chunk.writeUInt32LE(packed.length);
+      chunk.writeUInt32LE(crcOf(chunk), 4);
+      hash.update(chunk);
+      this.#bytes += chunk.length;
+      yield chunk;
+    }
+    return { start, end: this.#bytes, sha256: hash.digest('hex') };
+  }
+
+  end(manifest: Manifest): Buffer {
+    const text = Buffer.from(`${JSON.stringify({ version: FORMAT_VERSION, ...manifest })}\n`);
+    const length = Buffer.alloc(4);
+    length.writeUInt32LE(text.length);
+    this.#bytes += text.length + TRAILER_BYTES;
+    return Buffer.concat([text, length, sha256().update(text).digest(), END_MAGIC]);
+  }
+}
+
+async function* gathered(pieces: Chunks): AsyncGenerator<Buffer> {
+  let held: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const piece of pieces) {
+    held.push(piece);
+    bytes += piece.length;
+    if (bytes < CHUNK_BYTES) continue;
+    yield Buffer.concat(held);
+    [held, bytes] = [[], 0];
+  }
+  if (bytes > 0) yield Buffer.concat(held);
+}
+
+type Kinded<Kind> = Extract<Manifest, { kind: Kind }>;
+
+const removed = (path: string): BackupError =>
+  new BackupError('BACKUP_NOT_FOUND', `${path} was removed while it was being read`);
+
+/** The manifest of a merged log may be longer than the usual tail. */
+async function withManifest(place: Place, file: PlaceFile, tail: Buffer): Promise<Buffer> {
+  if (tail.length < TRAILER_BYTES) return tail;
+  const bytes = TRAILER_BYTES + tail.readUInt32LE(tail.length - TRAILER_BYTES);
+  if (bytes <= tail.length || bytes > Math.min(file.bytes, CHUNK_BYTES_MAX)) return tail;
+  const longer = await place.read(file.name, file.bytes - bytes, file.bytes);
+  if (longer === null) throw removed(place.pathOf(file.name));
+  return longer;
+}
+
+/**
+ * A file whose header, manifest and trailer are intact. Its methods throw BACKUP_DAMAGED, and
+ * BACKUP_NOT_FOUND if it has been removed since it was listed.
+ */
+export class BackupFile<Known extends Manifest = Manifest> {
+  readonly name: string;
+  readonly path: string;
+  readonly bytes: number;
+  readonly manifest: Known;
+  readonly #place: Place;
+  /** A small log file is read in one request. */
+  readonly #whole: Buffer | null;
+
+  private constructor(place: Place, file: PlaceFile, manifest: Known, whole: Buffer | null) {
+    this.name = file.name;
+    this.path = place.pathOf(file.name);
+    this.bytes = file.bytes;
+    this.manifest = manifest;
+    this.#place = place;
+    this.#whole = whole;
+  }
+
+  static async open<Kind extends Manifest['kind']>(place: Place, file: PlaceFile, kind: Kind) {
+    const path = place.pathOf(file.name);
+    const isSmall = file.bytes <= (kind === 'log' ? READ_BYTES : TAIL_BYTES);
+    if (file.bytes === 0) throw damaged(path, 'is empty');
+    const tail = await place.read(file.name, isSmall ? 0 : file.bytes - TAIL_BYTES, file.bytes);
+    const start = isSmall ? tail : await place.read(file.name, 0, HEADER_BYTES);
+    if (tail === null || start === null) throw removed(path);
+    const end = isSmall ? tail : await withManifest(place, file, tail);
+    const manifest = manifestOf(path, start.subarray(0, HEADER_BYTES), end);
+    if (manifest.kind !== kind) {
+      throw new BackupError('BAD_PLACE', `${path} is a part of an archive; name its folder`);
+    }
+    const whole = isSmall && kind === 'log' ? tail : null;
+    return new BackupFile(place, file, manifest as Kinded<Kind>, whole);
+  }
+
+  /** It is overwritten all the time, so its size is not known. Null: there is none. */
+  static async readHead(place: Place, name: string): Promise<Kinded<'head'> | null> {
+    const bytes = await place.read(name, 0, READ_BYTES);
+    if (bytes === null) return null;
+    const manifest = manifestOf(place.pathOf(name), bytes.subarray(0, HEADER_BYTES), bytes);
+    if (manifest.kind !== 'head') throw damaged(place.pathOf(name), 'is not a head');
+    return manifest;
+  }
+
+  /** Each chunk is checked before it is yielded, and the SHA-256 after the last. */
+  async *read(
+    section: Section,
+    advance: (bytes: number) => void = () => {},
+  ): AsyncGenerator<Buffer> {
+    const hash = sha256();
+    let held: Buffer = Buffer.alloc(0);
+    for (let at = section.start; at < section.end; ) {
+      const wrong = () => damaged(this.path, `has a damaged chunk at byte ${at}`);
+      if (held.length < CHUNK_HEADER_BYTES) held = await this.#more(held, at, section);
+      const size = held.length < 4 ? 0 : CHUNK_HEADER_BYTES + held.readUInt32LE(0);
+      if (size === 0 || size > CHUNK_BYTES_MAX || at + size > section.end) throw wrong();
+      while (held.length < size) held = await this.#more(held, at, section);
+      const chunk = held.subarray(0, size);
+      if (chunk.readUInt32LE(4) !== crcOf(chunk)) throw wrong();
+      hash.update(chunk);
+      const options = {
+        maxOutputLength: CHUNK_BYTES_MAX,
+        chunkSize: Math.min(8 * size, 2 * CHUNK_BYTES),
+      };
+      yield await decompress(chunk.subarray(CHUNK_HEADER_BYTES), options).catch(() => {
+        throw wrong();
+      });
+      held = held.subarray(size);
+      at += size;
+      advance(size);
+    }
+    if (hash.digest('hex') !== section.sha256) throw damaged(this.path, 'has the wrong SHA-256');
+  }
+
+  /** `held` has the bytes from `at` on. */
+  async #more(held: Buffer, at: number, { end }: Section): Promise<Buffer> {
+    const [from, to] = [at + held.length, Math.min(end, at + held.length + READ_BYTES)];
+    const bytes = this.#whole?.subarray(from, to) ?? (await this.#place.read(this.name, from, to));
+    if (bytes === null) throw removed(this.path);
+    if (bytes.length === 0) throw damaged(this.path, `is cut off at byte ${from}`);
+    return held.length === 0 ? bytes : Buffer.concat([held, bytes]);
+  }
+}
+
+function manifestOf(path: string, header: Buffer, tail: Buffer): Manifest {
+  const hasMagic = MAGIC.subarray(0, header.length).equals(header.subarray(0, MAGIC.length));
+  if (tail.length < TRAILER_BYTES || !tail.subarray(-END_MAGIC.length).equals(END_MAGIC)) {
+    throw damaged(path, hasMagic ? 'is cut off, or its end is damaged' : 'is not a backup');
+  }
+  const end = tail.length - TRAILER_BYTES;
+  const text = tail.subarray(Math.max(0, end - tail.readUInt32LE(end)), end);
+  const sum = tail.subarray(end + 4, -END_MAGIC.length);
+  if (!sha256().update(text).digest().equals(sum)) throw damaged(path, 'has a damaged manifest');
+  const manifest = JSON.parse(`${text}`);
+  if (!header.equals(headerOf(manifest.version))) throw damaged(path, 'has a damaged header');
+  if (manifest.version <= FORMAT_VERSION) return manifest;
+  const versions = `has format ${manifest.version}, and this version reads up to ${FORMAT_VERSION}`;
+  throw new BackupError('DATA_DIR_TOO_NEW', `${path} ${versions}`);
+}

@@ -1,0 +1,139 @@
+import { expect, test } from 'vitest';
+import { until } from '../runtime/testing/cluster.ts';
+import { historyOf } from './history.ts';
+import { Target } from './restore/target.ts';
+import { archiveIn, LoneNode, MemoryPlace, Transcript } from './testing/backup-stage.ts';
+import { holesOf, periodsOf, planAt, planLatest } from './timeline.ts';
+import { verifyArchive } from './verify.ts';
+
+const faultsIn = async (place: MemoryPlace) =>
+  verifyArchive(await archiveIn(place), new Transcript());
+
+/** A time by the node's clock, after all earlier writes and before all later ones. */
+async function momentOf({ client }: LoneNode): Promise<number> {
+  const now = async () => (await new Target(client).status(0)).time;
+  const moment = await now();
+  await until(async () => (await now()) > moment);
+  return moment;
+}
+
+test('an archive that two runs have written restores to each moment', async () => {
+  const [node, target, place] = [await LoneNode.boot(), await LoneNode.boot(), new MemoryPlace()];
+  const moments: number[] = [];
+  const count = async () => {
+    await node.run(['EVAL', "return redis.call('INCR', KEYS[1])", 1, 'count']);
+    moments.push(await momentOf(node));
+  };
+  for (let run = 0; run < 2; run++) {
+    const { stop, untilStored } = await node.follow(place);
+    await count();
+    await untilStored();
+    await stop();
+    await count();
+  }
+  await (await node.follow(place)).stop();
+  await node.backUp(place);
+  expect(await faultsIn(place)).toEqual([]);
+  for (const [at, moment] of moments.entries()) {
+    await target.run('FLUSHALL');
+    await target.restore(planAt(await archiveIn(place), moment, null));
+    expect(await target.run('GET count')).toBe(`${at + 1}`);
+  }
+});
+
+test('a place that is down does not hold the log back, and the gap is named', async () => {
+  const node = await LoneNode.boot({}, { snapshotLogEntries: 10, trailingEntries: 1 });
+  const [target, place] = [await LoneNode.boot(), new MemoryPlace()];
+  const { follower, progress, stop, untilStored } = await node.follow(place, { bufferBytes: 100 });
+  place.isDown = true;
+  const writeUntil = (isReached: () => boolean) =>
+    until(async () => (await node.run('INCR count')) !== null && isReached());
+  await writeUntil(() => progress.lines.some((line) => /the buffer is full/.test(line)));
+  const lost = await momentOf(node);
+  const { raft } = node.members[0]!.daemon.node.state.groups[0]!;
+  const index = raft.commitIndex;
+  await writeUntil(() => raft.log.baseIndex > index);
+  place.isDown = false;
+  await progress.untilSaid(/took the snapshot/, 2);
+  await untilStored();
+  await stop();
+  const archive = await archiveIn(place);
+  expect(follower.counts.gaps).toBe(1);
+  expect(holesOf(archive)).toMatchObject([{ isGap: true }]);
+  expect(await faultsIn(place)).toEqual([]);
+  expect(() => planAt(archive, lost, null)).toThrow(/cannot be restored; gap: entries \d+ to \d+/);
+  await target.restore(planLatest(archive));
+  expect(await target.run('GET count')).toBe(await node.run('GET count'));
+});
+
+test('pruning keeps what the last moments need, and the backups of `create`', async () => {
+  const [node, place] = [await LoneNode.boot(), new MemoryPlace()];
+  await node.backUp(place);
+  const { progress, stop } = await node.follow(place, { snapshotEveryMs: 50, keepMs: 100 });
+  await until(async () => {
+    await node.run('INCR count');
+    return progress.lines.filter((line) => /^pruning/.test(line)).length >= 2;
+  });
+  await stop();
+  const archive = await archiveIn(place);
+  const { from, to } = periodsOf(archive).at(-1)!;
+  expect(to - from).toBeGreaterThanOrEqual(100);
+  expect(place.files.has('full.apexkv')).toBe(true);
+  expect(await faultsIn(place)).toEqual([]);
+});
+
+test('two archivers that merge and prune show no fault to verify', async () => {
+  const [node, target, place] = [await LoneNode.boot(), await LoneNode.boot(), new MemoryPlace()];
+  const runs = [
+    await node.follow(place, { snapshotEveryMs: 150, keepMs: 300 }),
+    await node.follow(place, { snapshotEveryMs: 100, keepMs: 200, intervalMs: 30 }),
+  ];
+  await until(async () => {
+    await node.run('INCR count');
+    expect(await faultsIn(place)).toEqual([]);
+    return (
+      runs.flatMap(({ progress }) => progress.lines).filter((it) => /^pruning/.test(it)).length >= 6
+    );
+  });
+  await Promise.all(runs.map(({ stop }) => stop()));
+  expect(await faultsIn(place)).toEqual([]);
+  await target.restore(planLatest(await archiveIn(place)));
+  expect(await target.run('GET count')).toBe(await node.run('GET count'));
+});
+
+test('history tells when a key belonged to a lease', async () => {
+  const [node, place] = [await LoneNode.boot(), new MemoryPlace()];
+  await node.lease('lease', 'key');
+  const { stop, untilStored } = await node.follow(place);
+  await node.run('SET key 2');
+  await node.lease('lease', 'key');
+  await node.run('DEL lease');
+  await untilStored();
+  await stop();
+  const events: string[] = [];
+  const question = { key: Buffer.from('key'), database: 0, since: 0, until: Infinity };
+  await historyOf(await archiveIn(place), {
+    ...question,
+    progress: new Transcript(),
+    report: ({ event, state }) => events.push(`${event}${state?.isLeased ? ' leased' : ''}`),
+  });
+  expect(events).toEqual(['snapshot leased', 'write', 'write leased', 'delete']);
+});
+
+test("history shows each of a key's values, also within one entry", async () => {
+  const [node, place] = [await LoneNode.boot(), new MemoryPlace()];
+  await node.run('SET key 1');
+  const { stop, untilStored } = await node.follow(place);
+  await Promise.all(['INCR key', 'SET other 1', 'INCR key', 'DEL key'].map((it) => node.run(it)));
+  await node.run('SADD key a b', 'FLUSHALL', 'FLUSHALL');
+  await untilStored();
+  await stop();
+  const events: string[] = [];
+  const question = { key: Buffer.from('key'), database: 0, since: 0, until: Infinity };
+  await historyOf(await archiveIn(place), {
+    ...question,
+    progress: new Transcript(),
+    report: ({ event, state }) => events.push(`${event} ${state?.value ?? ''}`.trim()),
+  });
+  expect(events).toEqual(['snapshot 1', 'write 2', 'write 3', 'delete', 'write 2', 'flush']);
+});

@@ -1,0 +1,240 @@
+/**
+ * `kv backup follow`: archives the log of every group, takes snapshots, merges and prunes.
+ *
+ * Five kinds of loop run side by side, so that none delays another: reading each group's log, asking
+ * for its position, storing files, taking snapshots, and upkeep. A failure only repeats its own loop.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { CHUNK_HEAD_BYTES } from '../runtime/backup/types.ts';
+import { type Progress, sizeText } from '../terminal/progress.ts';
+import { ArchiveWriter } from './archive-writer.ts';
+import { BackupError, expecting, isFailure } from './failure.ts';
+import { takeFull } from './full.ts';
+import { GroupTail } from './group-tail.ts';
+import { clockOf, fullName } from './manifest.ts';
+import type { Place } from './places/place.ts';
+import { entriesIn, plain, useHelper } from './replica.ts';
+import type { Source } from './source.ts';
+import { type Start, startOf } from './start.ts';
+import { timeText } from './time.ts';
+import { stateIn } from './timeline.ts';
+import { Upkeep, type UpkeepOptions } from './upkeep.ts';
+
+const LOOK_EVERY_MS = 20;
+const RETRY_MS = { least: 100, most: 5000 };
+/** After a request to stop. */
+const LAST_POSITION_WITHIN_MS = 3000;
+const SNAPSHOT_PATIENCE_MS = 10_000;
+
+export interface FollowOptions extends UpkeepOptions {
+  readonly bufferBytes: number;
+}
+
+export class Follower {
+  readonly counts = { gaps: 0, failures: 0 };
+  readonly writer: ArchiveWriter;
+  readonly #source: Source;
+  readonly #options: FollowOptions;
+  readonly #progress: Progress;
+  readonly #upkeep: Upkeep;
+  readonly #tails: GroupTail[] = [];
+  readonly #stopping = new AbortController();
+  /** By `performance.now()`: the archive can restore everything from before then. */
+  #safeAt: number;
+
+  private constructor(start: Start, source: Source, options: FollowOptions, progress: Progress) {
+    const restorable = start.restorable ?? Date.now();
+    this.#safeAt = performance.now() - Math.max(0, Date.now() - restorable);
+    this.writer = new ArchiveWriter(start, source.cluster, options.intervalMs);
+    this.#upkeep = new Upkeep(this.writer, options, progress);
+    this.#source = source;
+    this.#options = options;
+    this.#progress = progress;
+    for (const { first: _, gaps: __, ...mark } of start.groups) {
+      const emit = this.writer.add.bind(this.writer);
+      this.#tails.push(new GroupTail(mark, start.filedUntil[mark.group]!, emit));
+    }
+  }
+
+  static async open(place: Place, source: Source, options: FollowOptions, progress: Progress) {
+    useHelper();
+    return new Follower(await startOf(place, source), source, options, progress);
+  }
+
+  /** How much a restore from the archive would lose now. */
+  get ageMs(): number {
+    const { base, storedAt } = this.writer;
+    if (base !== null && storedAt !== null) this.#safeAt = storedAt;
+    return performance.now() - this.#safeAt;
+  }
+
+  /** Ends when `stop` fires and the rest is stored, or with a failure that no retry can remove. */
+  async run(stop: AbortSignal): Promise<void> {
+    const loops = [
+      ...this.#tails.map((tail) => this.#repeat('reading the log', () => this.#read(tail))),
+      ...this.#tails.map((tail) => this.#repeat('asking the leader', () => this.#tick(tail))),
+      this.#repeat('storing the log', () => this.#store()),
+      this.#repeat('taking a snapshot', () => this.#snapshot()),
+      this.#repeat('merging and pruning', () => this.#keepUp()),
+    ];
+    try {
+      await Promise.race([...loops, this.#finish(stop)]);
+    } finally {
+      this.#stopping.abort();
+      await Promise.allSettled(loops);
+      for (const tail of this.#tails) tail.flush();
+    }
+    await this.writer.finish();
+  }
+
+  async #finish(stop: AbortSignal): Promise<void> {
+    while (!stop.aborted && !this.#stopping.signal.aborted) await this.#pause(LOOK_EVERY_MS);
+    if (!stop.aborted) return;
+    const late = AbortSignal.timeout(LAST_POSITION_WITHIN_MS);
+    const catchUp = async (tail: GroupTail): Promise<void> => {
+      while (tail.isBehind && !late.aborted) await sleep(LOOK_EVERY_MS);
+      await this.#ask(tail, late);
+      while (tail.isBehind && !late.aborted) await sleep(LOOK_EVERY_MS);
+    };
+    await Promise.allSettled(this.#tails.map(catchUp));
+  }
+
+  /** Reports a failure when it begins, changes or ends. */
+  async #repeat(what: string, step: () => Promise<void>): Promise<void> {
+    const { signal } = this.#stopping;
+    for (let said = '', pauseMs = 0; !signal.aborted; ) {
+      try {
+        await step();
+        if (said !== '' && !signal.aborted) this.#progress.say(`${what} works again`);
+        [said, pauseMs] = ['', 0];
+      } catch (error) {
+        if (signal.aborted) return;
+        if (!isFailure(error) || FINAL.includes(error.code)) throw error;
+        this.counts.failures++;
+        if (said !== error.code)
+          this.#progress.say(`${what} fails, and is retried: ${error.message}`);
+        said = error.code;
+        pauseMs = Math.min(Math.max(RETRY_MS.least, 2 * pauseMs), RETRY_MS.most);
+        await this.#pause(pauseMs);
+      }
+    }
+  }
+
+  async #pause(ms: number): Promise<void> {
+    await sleep(ms, null, { signal: this.#stopping.signal }).catch(() => null);
+  }
+
+  get #isFull(): boolean {
+    return this.writer.bufferedBytes >= this.#options.bufferBytes;
+  }
+
+  /** With a full buffer it hangs up. The nodes keep their log for a while, but not for us. */
+  async #read(tail: GroupTail): Promise<void> {
+    const { signal } = this.#stopping;
+    await this.#pause(LOOK_EVERY_MS);
+    if (this.#isFull) return;
+    const stream = await this.#source.log(tail.received, signal).catch(expecting('BACKUP_GAP'));
+    if (stream instanceof BackupError) return await this.#skip(tail);
+    for await (const chunk of chunksOf(stream)) {
+      for (const entry of entriesIn(plain(chunk))) {
+        if (entry !== null && tail.add(entry)) continue;
+        throw new BackupError(
+          'UNAVAILABLE',
+          `a node sent no valid entry ${tail.received.index + 1}`,
+        );
+      }
+      tail.settle();
+      if (!this.#isFull) continue;
+      this.#progress.say(`the buffer is full with ${sizeText(this.writer.bufferedBytes)}`);
+      return;
+    }
+  }
+
+  async #skip(tail: GroupTail): Promise<void> {
+    const before = tail.received;
+    const mark = await this.#source.position(before.group, this.#stopping.signal);
+    tail.skipTo(mark);
+    this.counts.gaps++;
+    const entries = `entries ${before.index + 1} to ${mark.index} of group ${mark.group}`;
+    const times = [before, mark].map((it) => timeText(clockOf(it))).join(' to ');
+    this.#progress.say(`BACKUP_GAP the nodes no longer have ${entries} (${times})`);
+  }
+
+  async #tick(tail: GroupTail): Promise<void> {
+    try {
+      await this.#ask(tail, this.#stopping.signal);
+    } catch (error) {
+      // Without a leader, the last entries matter most.
+      tail.flush();
+      throw error;
+    }
+    // All groups are asked at the same moments, so that one head has all their positions.
+    const { intervalMs } = this.#options;
+    await this.#pause(
+      intervalMs * Math.ceil(performance.now() / intervalMs + 0.25) - performance.now(),
+    );
+    if (tail.isBehind) tail.flush();
+  }
+
+  async #ask(tail: GroupTail, signal: AbortSignal): Promise<void> {
+    const [askedAt, { group, index }] = [performance.now(), tail.received];
+    const mark = await this.#source.position(group, signal);
+    if (mark.index >= index) return tail.expect(mark, askedAt);
+    const ends = `the log of group ${group} ends at entry ${mark.index}`;
+    throw new BackupError('BACKUP_DIVERGED', `${ends}, and the archive at ${index}`);
+  }
+
+  async #store(): Promise<void> {
+    const { writer } = this;
+    while (!writer.hasWork(performance.now()) && !this.#stopping.signal.aborted) {
+      await this.#pause(LOOK_EVERY_MS);
+    }
+    await writer.store(performance.now());
+    void this.ageMs;
+  }
+
+  async #keepUp(): Promise<void> {
+    await this.#upkeep.round(this.#stopping.signal);
+    await this.#pause(this.#upkeep.everyMs);
+  }
+
+  async #snapshot(): Promise<void> {
+    const { writer } = this;
+    const { signal } = this.#stopping;
+    const isDue = (): boolean => {
+      const { base, time } = writer;
+      return base === null || time - stateIn(base, 0).time >= this.#options.snapshotEveryMs;
+    };
+    while (!isDue() && !signal.aborted) await this.#pause(5 * LOOK_EVERY_MS);
+    if (signal.aborted) return;
+    const { place } = writer.archive;
+    const [source, progress] = [this.#source, this.#progress];
+    const name = fullName(source.cluster, 'follow', Date.now());
+    const taking = { source, progress, patienceMs: SNAPSHOT_PATIENCE_MS, signal };
+    const written = await takeFull({ place, name, origin: 'follow' }, taking);
+    await writer.addBase(name);
+    progress.say(`took the snapshot ${place.pathOf(name)}, ${sizeText(written.bytes)}`);
+  }
+}
+
+/** A new cluster or new credentials need a new start. A cluster that lost entries needs a new place. */
+const FINAL: readonly string[] = ['WRONG_CLUSTER', 'BACKUP_DIVERGED', 'CREDENTIALS_EXPIRED'];
+
+/** The stream's chunks, without their lengths. */
+async function* chunksOf(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let held: Buffer[] = [];
+  let [bytes, wanted] = [0, CHUNK_HEAD_BYTES];
+  for await (const piece of stream) {
+    held.push(piece);
+    bytes += piece.length;
+    while (bytes >= wanted) {
+      const all = held.length === 1 ? held[0]! : Buffer.concat(held);
+      wanted = CHUNK_HEAD_BYTES + all.readUInt32LE(0);
+      held = [all];
+      if (bytes < wanted) break;
+      yield all.subarray(CHUNK_HEAD_BYTES, wanted);
+      held = [all.subarray(wanted)];
+      [bytes, wanted] = [bytes - wanted, CHUNK_HEAD_BYTES];
+    }
+  }
+}

@@ -1,0 +1,154 @@
+/** Writes a full backup: one snapshot for each group. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { crc32c } from '../base/crc32c.ts';
+import { type FileHeader, readHeader } from '../core/snapshots/file-format.ts';
+import type { SnapshotHead } from '../core/store/snapshot/format.ts';
+import { DATABASES } from '../core/types.ts';
+import { type Progress, sizeText } from '../terminal/progress.ts';
+import { BackupError, expecting } from './failure.ts';
+import { FileWriter } from './file.ts';
+import type { FullManifest, Mark } from './manifest.ts';
+import type { Chunks, Place } from './places/place.ts';
+import { hashText, headIn, useHelper } from './replica.ts';
+import type { Source } from './source.ts';
+
+/** Enough for the header of a snapshot file and its HEAD block, with the most members. */
+const START_BYTES = 16 * 1024;
+const RETRY_AFTER_MS = 250;
+
+export interface GroupSnapshot {
+  /** The store's snapshot. The first piece has the whole HEAD block. */
+  readonly pieces: Chunks;
+  /** No entry follows the snapshot before this log time. */
+  readonly time: number;
+}
+
+export interface Written {
+  readonly manifest: FullManifest;
+  readonly bytes: number;
+}
+
+export interface FullJob extends Pick<FullManifest, 'cluster' | 'origin'> {
+  readonly place: Place;
+  readonly name: string;
+  readonly groups: number;
+}
+
+export async function writeFull(
+  { place, name, cluster, origin, groups: count }: FullJob,
+  snapshotOf: (group: number) => Promise<GroupSnapshot>,
+): Promise<Written> {
+  const writer = new FileWriter();
+  const groups: FullManifest['groups'][number][] = [];
+  const manifest = { kind: 'full', cluster, origin, groups } as const;
+  async function* chunks() {
+    yield writer.header;
+    for (let group = 0; group < count; group++) {
+      const { pieces, time } = await snapshotOf(group);
+      const heads: (SnapshotHead | null)[] = [];
+      const section = yield* writer.section(
+        noteFirst(pieces, (it) => heads.push(headIn(it, group))),
+      );
+      groups.push({ ...stateOf(heads[0] ?? null, time), ...section });
+    }
+    yield writer.end(manifest);
+  }
+  await place.write(name, chunks());
+  return { manifest, bytes: writer.bytes };
+}
+
+async function* noteFirst(pieces: Chunks, note: (first: Uint8Array) => void) {
+  let isFirst = true;
+  for await (const piece of pieces) {
+    if (isFirst) note(piece);
+    isFirst = false;
+    yield piece;
+  }
+}
+
+function stateOf(head: SnapshotHead | null, time: number) {
+  if (head === null) {
+    throw new BackupError(
+      'WRONG_VERSION',
+      "the snapshot is in a format of the nodes' newer version",
+    );
+  }
+  const { group, index, term } = head.meta;
+  const keys = head.databaseKeys.slice(0, DATABASES).reduce((sum, count) => sum + count, 0);
+  const times = { time: Math.max(time, head.logTime), offset: head.clockOffset };
+  return { group, index, term, ...times, keys, revision: head.revision, hash: hashText(head) };
+}
+
+export interface Taking {
+  readonly source: Source;
+  readonly progress: Progress;
+  /** How long to go on trying while no node serves. */
+  readonly patienceMs: number;
+  readonly signal?: AbortSignal;
+}
+
+/** Starts again if a node fails. Another node's snapshot has other bytes, so none can be kept. */
+export async function takeFull(
+  job: Pick<FullJob, 'place' | 'name' | 'origin'>,
+  { source, progress, patienceMs, signal }: Taking,
+): Promise<Written> {
+  const { cluster, groups } = source;
+  let servedAt = performance.now();
+  const served = (label: string, done = 0, total = 0): void => {
+    servedAt = performance.now();
+    progress.show(label, done, total, sizeText);
+  };
+  const snapshotOf = async (group: number): Promise<GroupSnapshot> => {
+    const mark = await source.position(group, signal);
+    const of = groups > 1 ? ` of group ${group}` : '';
+    const bytes = await source.snapshot(
+      mark,
+      () => served(`a node writes a snapshot${of}`),
+      signal,
+    );
+    const pieces = contentOf(bytes, mark, (...figures) => served(`copying it`, ...figures));
+    return { pieces, time: mark.time };
+  };
+  useHelper();
+  for (let said = ''; ; await sleep(RETRY_AFTER_MS)) {
+    const result = await writeFull({ ...job, cluster, groups }, snapshotOf).catch(
+      expecting('UNAVAILABLE'),
+    );
+    if (!(result instanceof BackupError)) return result;
+    if (signal?.aborted || performance.now() - servedAt > patienceMs) throw result;
+    if (said !== result.detail) progress.say(`note: ${result.detail.split('. ')[0]}; trying again`);
+    said = result.detail;
+  }
+}
+
+/** The store's snapshot inside a node's file, checked against that file's header. */
+async function* contentOf(
+  chunks: AsyncIterable<Buffer>,
+  { group, index }: Mark,
+  advance: (done: number, total: number) => void,
+): AsyncGenerator<Buffer> {
+  let header: FileHeader | null = null;
+  let start: Buffer = Buffer.alloc(0);
+  let [bytes, crc] = [0, 0];
+  for await (let chunk of chunks) {
+    if (header === null) {
+      start = Buffer.concat([start, chunk]);
+      const found = readHeader(start);
+      if (start.length < (typeof found === 'string' ? START_BYTES : 0)) continue;
+      if (typeof found === 'string') break;
+      if (start.length < Math.min(START_BYTES, found.fileBytes)) continue;
+      header = found;
+      chunk = start.subarray(found.bytes.length);
+    }
+    bytes += chunk.length;
+    crc = crc32c(chunk, 0, chunk.length, crc);
+    advance(bytes, header.contentBytes);
+    yield chunk;
+  }
+  if (header === null || bytes < header.contentBytes) {
+    throw new BackupError('UNAVAILABLE', "the node's snapshot broke off");
+  }
+  if (crc !== header.contentCrc || header.meta.group !== group || header.meta.index < index) {
+    throw new BackupError('SNAPSHOT_DAMAGED', `the node's snapshot of group ${group} is damaged`);
+  }
+}

@@ -1,0 +1,146 @@
+/** `kv backup history`: replays an archive, and reports what happened to one key. */
+import { TYPE } from '../core/commands/collections/collection.ts';
+import { COLLECTION_TYPES } from '../core/commands/collections/types.ts';
+import { keyRing } from '../core/router/ring.ts';
+import { CHANGE, ChangeLane } from '../core/store/change-lane.ts';
+import { countOfTyped } from '../core/store/collections/typed-value.ts';
+import type { StoreState } from '../core/store/state.ts';
+import {
+  NO_DEADLINE,
+  newRecordView,
+  type RecordView,
+  readRecord,
+} from '../core/store/table/record.ts';
+import type { Progress } from '../terminal/progress.ts';
+import type { Archive, Full, LogFile } from './archive.ts';
+import { leasedAmong, recordsOf } from './contents.ts';
+import { loadFull, type Replica, replay } from './replica.ts';
+import { groupsOf, logsIn, runsOf, stateIn } from './timeline.ts';
+
+export interface KeyState {
+  readonly type: string;
+  readonly revision: number;
+  /** A string's value, or the number of a collection's elements. */
+  readonly value: Buffer | number;
+  readonly expiresAt: number | null;
+  /** It is a lease or belongs to one, so a restore leaves it out. */
+  readonly isLeased: boolean;
+}
+
+export interface KeyEvent {
+  /** By the clocks. */
+  readonly time: number;
+  /** `snapshot`: how the key stood in a backup, before any log that follows. */
+  readonly event: 'snapshot' | 'write' | 'delete' | 'expire' | 'flush';
+  /** Null: the key is missing afterwards. */
+  readonly state: KeyState | null;
+}
+
+export interface Question {
+  readonly key: Buffer;
+  readonly database: number;
+  readonly since: number;
+  readonly until: number;
+  readonly progress: Progress;
+  readonly report: (event: KeyEvent) => void;
+}
+
+const EVENTS: Readonly<Record<number, KeyEvent['event']>> = {
+  [CHANGE.SET]: 'write',
+  [CHANGE.DELETE]: 'delete',
+  [CHANGE.EXPIRE]: 'expire',
+  [CHANGE.FLUSH]: 'flush',
+};
+
+export async function historyOf(archive: Archive, question: Question): Promise<void> {
+  const { key, since, until } = question;
+  const group = keyRing(groupsOf(archive).length).ownerOf(key, 0, key.length);
+  const runs = runsOf(archive, group);
+  const clockOf = (full: Full): number => stateIn(full, group).time - stateIn(full, group).offset;
+  for (const full of archive.fulls.filter((it) => clockOf(it) <= until)) {
+    const run = runs.find(({ bases }) => bases.includes(full));
+    const first = run?.bases.findLast((base) => clockOf(base) <= since) ?? run?.bases[0] ?? full;
+    const last = run?.ranges.at(-1);
+    const end = last === undefined ? clockOf(full) : last.time - last.offset;
+    if (full !== first || end < since) continue;
+    const replica = await loadFull(full, group, question.progress);
+    const table = tableIn(replica.state, question.database);
+    const state = stateOf(replica.state, question, table ? recordsOf(table) : []);
+    if (clockOf(full) >= since) question.report({ time: clockOf(full), event: 'snapshot', state });
+    if (run !== undefined) await followKey(replica, archive, logsIn(run), question);
+  }
+}
+
+async function followKey(replica: Replica, archive: Archive, logs: LogFile[], question: Question) {
+  const { key, database, since, until, progress, report } = question;
+  const { state } = replica;
+  const changes = new ChangeLane();
+  replica.out.changes = changes;
+  let exists = recordOf(state, database, key) !== null;
+  /** The current entry's events, from its changes before `row`. */
+  const events: KeyEvent[] = [];
+  let row = 0;
+  const note = (logTime: number): void => {
+    for (; row < changes.count; row++) {
+      const kind = changes.kind[row]!;
+      if (changes.database[row] !== database) continue;
+      if (kind === CHANGE.FLUSH ? !exists : !key.equals(changes.key(row))) continue;
+      exists = kind === CHANGE.SET;
+      const time = logTime - state.clockOffset;
+      const after = exists ? stateOf(state, question, []) : null;
+      if (time >= since && time <= until) events.push({ time, event: EVENTS[kind]!, state: after });
+    }
+  };
+  /** A key joins a lease in a command that writes both. */
+  const written = (): RecordView[] =>
+    Array.from({ length: changes.count }, (_, at) =>
+      recordOf(state, database, changes.key(at)),
+    ).filter((record) => record !== null);
+  const apply = (entry: Uint8Array, time: number): boolean => {
+    // With the smallest budget the store pauses after each command, so each value can be seen.
+    const isNamed = Buffer.from(entry.buffer, entry.byteOffset, entry.length).includes(key);
+    state.budget.limit = isNamed ? 1 : Number.POSITIVE_INFINITY;
+    replica.apply(entry);
+    for (note(time); state.paused !== null; note(time)) replica.step({ kind: 'resume' });
+    const last = events.pop();
+    for (const event of events.splice(0)) report(event);
+    if (last !== undefined) report({ ...last, state: stateOf(state, question, written()) });
+    changes.clear();
+    row = 0;
+    return true;
+  };
+  const end = logs.findLastIndex(({ from, offset }) => from - offset <= until) + 1;
+  await replay(replica, { archive, logs: logs.slice(0, end), progress, apply });
+}
+
+const tableIn = ({ tables }: StoreState, database: number) =>
+  tables.find((each) => each.database === database);
+
+function recordOf(state: StoreState, database: number, key: Uint8Array): RecordView | null {
+  const [table, { slab }] = [tableIn(state, database), state];
+  if (table?.locate(key, 0, key.length) !== true) return null;
+  const record = newRecordView();
+  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+  return record;
+}
+
+/** The key's lease is among `others`, if it has one. Collections open only between entries. */
+function stateOf(
+  state: StoreState,
+  { key, database }: Question,
+  others: Iterable<RecordView>,
+): KeyState | null {
+  const record = recordOf(state, database, key);
+  if (record === null) return null;
+  const { bytes, valueAt, valueBytes, isTyped, revision } = record;
+  const deadline = state.leaseClock.deadlineOf(record);
+  return {
+    type: COLLECTION_TYPES[isTyped ? bytes[valueAt]! : TYPE.STRING]?.name ?? 'string',
+    revision,
+    value: isTyped
+      ? countOfTyped(bytes, valueAt)
+      : Buffer.from(bytes.subarray(valueAt, valueAt + valueBytes)),
+    expiresAt: deadline === NO_DEADLINE ? null : deadline - state.clockOffset,
+    isLeased: leasedAmong(state, others)(record),
+  };
+}

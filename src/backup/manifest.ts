@@ -1,0 +1,118 @@
+/** The manifests and names of an archive's files. docs/formats/backup.md has the rules. */
+import { EXTENSION } from './places/place.ts';
+
+export const FORMAT_VERSION = 1;
+
+/** A group's log through `index`, with every entry from before `time`. */
+export interface Mark {
+  readonly group: number;
+  readonly index: number;
+  readonly term: number;
+  /** Log time. By the clocks it was `offset` earlier. */
+  readonly time: number;
+  readonly offset: number;
+}
+
+/** The chunks in bytes [start, end) of the file. */
+export interface Section {
+  readonly start: number;
+  readonly end: number;
+  readonly sha256: string;
+}
+
+export interface GroupState extends Mark {
+  readonly keys: number;
+  readonly revision: number;
+  /** The state hash at `index`, in hexadecimal. */
+  readonly hash: string;
+}
+
+export interface GroupLog extends Mark {
+  /** It has the entries after this index. */
+  readonly after: number;
+  /** Where the file before it ends. */
+  readonly from: number;
+  /** None of its entries came before this log time, whatever their stamps say. */
+  readonly quietUntil: number;
+  /** In a merged file: the same for the entries from an index on, in rising order. */
+  readonly quiet?: readonly (readonly [index: number, time: number])[];
+}
+
+export interface Gap {
+  readonly after: number;
+  readonly until: number;
+}
+
+export interface GroupHead extends Mark {
+  /** The log should have the entries after this index, except in its gaps. */
+  readonly first: number;
+  readonly gaps: readonly Gap[];
+}
+
+interface Common {
+  readonly cluster: string;
+}
+
+export interface FullManifest extends Common {
+  readonly kind: 'full';
+  /** Entries that `recover` has applied may be uncommitted, so no log continues its backup. */
+  readonly origin: 'create' | 'follow' | 'recover';
+  readonly groups: readonly (GroupState & Section)[];
+}
+
+export interface LogManifest extends Common {
+  readonly kind: 'log';
+  readonly groups: readonly (GroupLog & Section)[];
+}
+
+export interface HeadManifest extends Common {
+  readonly kind: 'head';
+  readonly groups: readonly GroupHead[];
+  /** The names of the snapshots that `follow` keeps. */
+  readonly bases: readonly string[];
+}
+
+export type Manifest = FullManifest | LogManifest | HeadManifest;
+
+export const clockOf = ({ time, offset }: Pick<Mark, 'time' | 'offset'>): number => time - offset;
+
+/** By the clocks. With several groups it is that of the latest. */
+export const timeOfFull = ({ groups }: Pick<FullManifest, 'groups'>): number =>
+  Math.max(...groups.map(clockOf));
+
+export const shortId = (cluster: string): string => cluster.slice(0, 12);
+
+export const headName = (cluster: string): string => `${shortId(cluster)}-head${EXTENSION}`;
+
+export function fullName(cluster: string, origin: FullManifest['origin'], ms: number): string {
+  const word = { create: 'full', follow: 'base', recover: 'recovered' }[origin];
+  const time = new Date(ms).toISOString().replace(/[-:]/g, '');
+  return `${shortId(cluster)}-${word}-${time}${EXTENSION}`;
+}
+
+/** When a full backup was begun, by its name. Null: the user has named it. */
+export function timeInName(name: string): number | null {
+  const parts = /^[0-9a-f]{12}-[a-z]+-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)\./.exec(name);
+  return parts && Date.parse(`${parts[1]}-${parts[2]}-${parts[3]}:${parts[4]}:${parts[5]}`);
+}
+
+export const isBaseName = (name: string): boolean =>
+  name.startsWith('-base-', 12) && timeInName(name) !== null;
+
+export type LogRange = Omit<GroupLog, 'term' | 'quietUntil' | 'quiet'>;
+
+/** The name says all that planning needs, so that a restore opens only the files that it replays. */
+export function logName(cluster: string, log: LogRange): string {
+  const indexes = [log.after, log.index].map((index) => `${index}`.padStart(12, '0'));
+  const fields = [log.group, ...indexes, log.from, log.time, log.offset];
+  return `${shortId(cluster)}-log-${fields.join('-')}${EXTENSION}`;
+}
+
+export function rangeInName(name: string): LogRange | null {
+  const fields = /^[0-9a-f]{12}-log((?:-\d{1,16}){6})\.apexkv$/.exec(name)?.[1];
+  if (fields === undefined) return null;
+  const [, group = 0, after = 0, index = 0, from = 0, time = 0, offset = 0] = fields
+    .split('-')
+    .map(Number);
+  return { group, after, index, from, time, offset };
+}

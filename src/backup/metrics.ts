@@ -1,0 +1,50 @@
+/** The Prometheus series of `kv backup follow`. They hold no data, so they need no login. */
+import { once } from 'node:events';
+import http from 'node:http';
+import { Counter, Gauge, Registry } from 'prom-client';
+import { type Address, addressText } from '../client/address.ts';
+import { BackupError } from './failure.ts';
+import type { Follower } from './follower.ts';
+
+function registryOf(follower: Follower): Registry {
+  const registry = new Registry();
+  const registers = [registry];
+  const gauge = (name: string, help: string, value: () => number): void => {
+    const metric: Gauge = new Gauge({ name, help, registers, collect: () => metric.set(value()) });
+  };
+  const counter = (name: string, help: string, value: () => number): void => {
+    const collect = (): void => {
+      metric.reset();
+      metric.inc(value());
+    };
+    const metric: Counter = new Counter({ name, help, registers, collect });
+  };
+  const { counts, writer } = follower;
+  const age = 'A restore from the archive would lose the writes of this many seconds.';
+  gauge('apex_backup_age_seconds', age, () => Math.round(follower.ageMs) / 1000);
+  gauge('apex_backup_buffered_bytes', 'Log that is not stored yet.', () => writer.bufferedBytes);
+  counter('apex_backup_gaps_total', 'Gaps recorded since the start.', () => counts.gaps);
+  counter(
+    'apex_backup_failures_total',
+    'Steps that failed and were retried.',
+    () => counts.failures,
+  );
+  return registry;
+}
+
+export async function serveMetrics(follower: Follower, address: Address): Promise<http.Server> {
+  const registry = registryOf(follower);
+  const server = http.createServer(async (request, response) => {
+    if (request.url?.split('?')[0] !== '/metrics') response.writeHead(404).end('try /metrics\n');
+    else response.setHeader('content-type', registry.contentType).end(await registry.metrics());
+  });
+  // Without a host, Node takes `::` if the kernel has IPv6, and else 0.0.0.0.
+  const host = address.host === '::' ? undefined : address.host;
+  await once(server.listen(address.port, host), 'listening').catch(({ code }) => {
+    throw new BackupError(
+      'BAD_FLAG',
+      `--metrics cannot listen on ${addressText(address)}: ${code}`,
+    );
+  });
+  return server;
+}

@@ -1,0 +1,69 @@
+/** Where backups are kept: a folder or a bucket, and perhaps one file in it. */
+import { statSync } from 'node:fs';
+import { basename, dirname, extname } from 'node:path';
+import { BackupError } from '../failure.ts';
+import type { CredentialSource } from './credential-source.ts';
+import { Folder } from './folder.ts';
+
+export const EXTENSION = '.apexkv';
+
+export interface PlaceFile {
+  readonly name: string;
+  readonly bytes: number;
+  /** By the clock of a bucket. It dates a file that cannot be read. */
+  readonly storedAt?: number | undefined;
+}
+
+export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+/** Its methods throw PLACE_FAILED, BAD_PLACE or CREDENTIALS_EXPIRED, and `read` also BACKUP_COLD. */
+export interface Place {
+  /** How messages name a file, or with '' the place. */
+  pathOf(name: string): string;
+  /** The files whose names start with `prefix`, in no order. */
+  list(prefix: string): Promise<PlaceFile[]>;
+  /** Bytes [from, to), or fewer at the end of the file. Null: there is no such file. */
+  read(name: string, from: number, to: number): Promise<Buffer | null>;
+  /** The file appears whole and durable, or not at all. It replaces one of the same name. */
+  write(name: string, chunks: Chunks): Promise<void>;
+  /** It succeeds if there is no such file. */
+  remove(name: string): Promise<void>;
+}
+
+export interface Location {
+  readonly place: Place;
+  /** Null: the whole place. */
+  readonly file: string | null;
+}
+
+export interface PlaceFlags {
+  readonly s3Endpoint?: string;
+  readonly s3Region?: string;
+  readonly s3Credentials?: CredentialSource;
+  readonly s3Ca?: string;
+  readonly s3VirtualHosts?: true;
+}
+
+export async function locate(text: string, flags: PlaceFlags): Promise<Location> {
+  const [, bucket, path = ''] = /^s3:\/\/([^/]+)\/?(.*)$/is.exec(text) ?? [];
+  if (bucket !== undefined) {
+    const { openBucket } = await import('./bucket.ts');
+    const file = path.endsWith(EXTENSION) ? basename(path) : null;
+    const prefix = path.slice(0, path.length - (file?.length ?? 0)).replace(/([^/])$/, '$1/');
+    return { place: await openBucket({ bucket, prefix }, flags), file };
+  }
+  if (text === '' || /^[a-z][a-z0-9+.-]*:\/\//i.test(text)) {
+    throw new BackupError('BAD_PLACE', 'a place is a file, a folder or s3://BUCKET/PREFIX');
+  }
+  if (isFolder(text)) return { place: new Folder(text), file: null };
+  return { place: new Folder(dirname(text)), file: basename(text) };
+}
+
+/** A new name is a file's if it has an extension. */
+function isFolder(path: string): boolean {
+  try {
+    return statSync(path).isDirectory();
+  } catch {
+    return path.endsWith('/') || extname(path) === '';
+  }
+}

@@ -1,0 +1,202 @@
+/** One group's store inside a tool. It loads a snapshot and applies entries as a node does. */
+import { accelerateCrc32c } from '../base/crc32c.ts';
+import type { GroupId, Millis } from '../base/units.ts';
+import { ENTRY_HEADER_BYTES, entryIndex, readEntryHeader } from '../core/entry.ts';
+import { keyRing } from '../core/router/ring.ts';
+import {
+  BLOCK_HEADER_BYTES,
+  decodeHead,
+  readBlockHeader,
+  type SnapshotHead,
+} from '../core/store/snapshot/format.ts';
+import {
+  clearStoreOut,
+  newStoreOut,
+  type StoreEvent,
+  type StoreState,
+} from '../core/store/state.ts';
+import { store } from '../core/store/step.ts';
+import { luaEngine } from '../lua/index.ts';
+import { NODE_DEFAULTS } from '../node/config.ts';
+import { isTooNew, TOO_NEW } from '../node/replication/feature-level.ts';
+import { openMemory } from '../runtime/memory/open.ts';
+import { bestImplementation } from '../runtime/native/choice.ts';
+import { type Progress, sizeText } from '../terminal/progress.ts';
+import { type Archive, type Full, inOrder, type LogFile } from './archive.ts';
+import { BackupError, damaged, expecting } from './failure.ts';
+import { listLogs, openLog, outermost, timesIn } from './log-file.ts';
+import type { Chunks } from './places/place.ts';
+import { type GroupPlan, stateIn } from './timeline.ts';
+
+const SLICE_BYTES = 1024 * 1024;
+
+export const hashText = (state: Pick<SnapshotHead, 'chainHigh' | 'chainLow'>): string =>
+  [state.chainHigh, state.chainLow].map((word) => word.toString(16).padStart(8, '0')).join('');
+
+/** The HEAD block at the start of a snapshot. Null: it is incomplete or invalid. */
+export function headIn(bytes: Uint8Array, group: number): SnapshotHead | null {
+  const header = bytes.length < BLOCK_HEADER_BYTES ? 'TRUNCATED' : readBlockHeader(bytes, 0);
+  if (typeof header === 'string') return null;
+  const end = BLOCK_HEADER_BYTES + header.bodyBytes;
+  return end > bytes.length ? null : decodeHead(bytes, BLOCK_HEADER_BYTES, end, group as GroupId);
+}
+
+/** The entries that lie back to back in `chunk`. Null stands for the first invalid one. */
+export function* entriesIn(chunk: Uint8Array): Generator<Uint8Array | null> {
+  for (let at = 0; at < chunk.length; ) {
+    const header = readEntryHeader(chunk, at, chunk.length);
+    const end = at + ENTRY_HEADER_BYTES + (header?.bodyBytes ?? chunk.length);
+    yield end > chunk.length ? null : chunk.subarray(at, end);
+    at = end;
+  }
+}
+
+/** Uses the native helper, if there is one, for checksums. */
+export function useHelper() {
+  const { addon } = bestImplementation();
+  accelerateCrc32c(addon?.crc32c ?? null);
+  return addon;
+}
+
+export class Replica {
+  readonly state: StoreState;
+  readonly out = newStoreOut();
+
+  constructor(group: number, expiredPerEntryMax: number = NODE_DEFAULTS.expiredPerEntryMax) {
+    const { allocate, keyLookup } = openMemory(useHelper());
+    const { regionBytes, preimageBytesMax } = NODE_DEFAULTS;
+    const scripts = { engine: luaEngine(), ringOf: keyRing, ran() {}, log() {} };
+    const sizes = { regionBytes, expiredPerEntryMax, preimageBytesMax };
+    this.state = store.init({ group, allocate, keyLookup, scripts, ...sizes });
+  }
+
+  /** The first chunk has the whole HEAD block. `path` is for messages. */
+  static async load(chunks: Chunks, group: number, path: string): Promise<Replica> {
+    let replica: Replica | null = null;
+    for await (const bytes of chunks) {
+      if (replica === null) {
+        replica = new Replica(group, headIn(bytes, group)?.expiredPerEntryMax);
+        replica.step({ kind: 'load-begin', rebuild: false });
+      }
+      replica.step({ kind: 'load', bytes: plain(bytes) });
+    }
+    replica?.step({ kind: 'load-end' });
+    const fault = replica === null ? 'TRUNCATED' : replica.out.failed;
+    if (fault === null) return replica!;
+    if (fault === 'TOO_NEW') throw new BackupError(TOO_NEW.code, `${path}: ${TOO_NEW.detail}`);
+    throw damaged(path, `has an invalid snapshot of group ${group} (${fault})`);
+  }
+
+  step(event: StoreEvent): void {
+    clearStoreOut(this.out, event.kind === 'resume');
+    this.state.budget.spent = 0;
+    store.step(this.state, event, 0 as Millis, this.out);
+  }
+
+  /** Throws BACKUP_DAMAGED unless the entry is the next one of this log. */
+  check(entry: Uint8Array | null, path: string): asserts entry is Uint8Array {
+    const { appliedIndex, appliedTerm, logTime, config } = this.state;
+    const header = entry && readEntryHeader(entry, 0, entry.length);
+    const isNext = header?.group === config.group && header.index === appliedIndex + 1;
+    if (!isNext || header.term < appliedTerm || header.stamp < logTime) {
+      throw damaged(path, `does not continue the log after entry ${appliedIndex}`);
+    }
+    if (isTooNew(entry!)) throw new BackupError(TOO_NEW.code, `${path}: ${TOO_NEW.detail}`);
+  }
+
+  apply(entry: Uint8Array): void {
+    this.step({ kind: 'apply', entry, reads: null });
+  }
+
+  *snapshot(): Generator<Uint8Array> {
+    const { config, appliedIndex: index, appliedTerm: term, configuration } = this.state;
+    const meta = { group: config.group as GroupId, index, term, configuration: configuration! };
+    this.step({ kind: 'snapshot-begin', meta });
+    do {
+      this.step({ kind: 'snapshot-slice', bytesMax: SLICE_BYTES });
+      yield this.out.snapshot!;
+    } while (!this.out.snapshotDone);
+  }
+}
+
+/** A Buffer's `slice` does not copy, and the store relies on that. */
+export const plain = ({ buffer, byteOffset, length }: Uint8Array): Uint8Array =>
+  new Uint8Array(buffer, byteOffset, length);
+
+export function loadFull(full: Full, group: number, progress: Progress): Promise<Replica> {
+  const section = stateIn(full, group);
+  let done = 0;
+  const chunks = full.read(section, (bytes) => {
+    done += bytes;
+    progress.show('loading the snapshot', done, section.end - section.start, sizeText);
+  });
+  return Replica.load(chunks, group, full.path);
+}
+
+export interface Replay {
+  readonly archive: Archive;
+  readonly logs: readonly LogFile[];
+  readonly progress: Progress;
+  /** Applies a checked entry of this log time. False: it stops there. */
+  readonly apply: (entry: Uint8Array, time: number) => boolean;
+}
+
+/** Goes through the entries that `replica` lacks. If files are merged meanwhile, it reads the new ones. */
+export async function replay(replica: Replica, job: Replay): Promise<void> {
+  const { state } = replica;
+  const end = job.logs.reduce((most, { index }) => Math.max(most, index), 0);
+  const neededOf = (logs: readonly LogFile[]): LogFile[] =>
+    outermost(logs).filter(({ after, index }) => index > state.appliedIndex && after < end);
+  for (let logs = neededOf(job.logs); ; ) {
+    const gone = await replayFiles(replica, { ...job, logs }, end).catch(
+      expecting('BACKUP_NOT_FOUND'),
+    );
+    if (gone === undefined) return;
+    const tried = new Set(logs.map(({ name }) => name));
+    logs = neededOf(await listLogs(job.archive, state.config.group));
+    const reach = logs.reduce(
+      (most, { after, index }) => (after <= most ? Math.max(most, index) : most),
+      state.appliedIndex as number,
+    );
+    if (reach < end || logs.every(({ name }) => tried.has(name))) throw gone;
+  }
+}
+
+async function replayFiles(replica: Replica, job: Replay, end: number): Promise<undefined> {
+  const { archive, logs, progress, apply } = job;
+  const total = logs.reduce((sum, { bytes }) => sum + bytes, 0);
+  let done = 0;
+  for await (const { file, path, log, chunks } of inOrder(logs, (it) => openLog(archive, it))) {
+    const timeOf = timesIn(log);
+    for await (const chunk of chunks) {
+      for (const entry of entriesIn(plain(chunk))) {
+        if (entry !== null && entryIndex(entry) <= replica.state.appliedIndex) continue;
+        replica.check(entry, path);
+        if (entryIndex(entry) > end || !apply(entry, timeOf(entry))) return;
+      }
+      const share = (replica.state.appliedIndex - log.after) / (log.index - log.after);
+      progress.show('replaying the log', done + Math.round(share * file.bytes), total, sizeText);
+    }
+    done += file.bytes;
+  }
+}
+
+/** A group as it was at the plan's time. If a snapshot is damaged, it starts from an older one. */
+export async function replicaAt(archive: Archive, plan: GroupPlan, progress: Progress) {
+  let replica: Replica | BackupError | null = null;
+  for (const base of plan.bases) {
+    if (replica !== null) progress.say(`note: ${replica.detail}; trying an older snapshot`);
+    replica = await loadFull(base, plan.group, progress).catch(
+      expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND'),
+    );
+    if (replica instanceof Replica) break;
+  }
+  if (!(replica instanceof Replica)) throw replica;
+  const loaded = replica;
+  const apply = (entry: Uint8Array, time: number): boolean => {
+    if (time <= plan.time) loaded.apply(entry);
+    return time <= plan.time;
+  };
+  await replay(loaded, { archive, logs: plan.logs, progress, apply });
+  return loaded;
+}

@@ -1,0 +1,150 @@
+/** Writes a replica's keys and scripts to a closed cluster, by the ring of that cluster. */
+import { ApexError } from '../../../clients/js/apex_kv.mjs';
+import type { Declared } from '../../core/commands/ranges/declared.ts';
+import { keyRing, type Ring } from '../../core/router/ring.ts';
+import { CollectionCommands } from '../../transfer/commands.ts';
+import type { Item, LoadedScript } from '../contents.ts';
+import { BackupError } from '../failure.ts';
+import { partsOf } from './parts.ts';
+import { type GroupStatus, type Target, Window, type Words } from './target.ts';
+
+const BATCH_COMMANDS = 1000;
+const BATCH_BYTES = 256 * 1024;
+const BATCHES_AT_ONCE = 6;
+
+interface Batch {
+  readonly group: number;
+  readonly database: number;
+  commands: Words[];
+  bytes: number;
+}
+
+/** What a group of the target should hold. */
+interface Expected {
+  lasting: number;
+  readonly expiresAt: number[];
+}
+
+export class Filler {
+  readonly ring: Ring;
+  readonly #target: Target;
+  readonly #attempt: string;
+  readonly #window = new Window(BATCHES_AT_ONCE);
+  /** By group. */
+  readonly #batches: Batch[];
+  readonly #expected: Expected[];
+
+  constructor(target: Target, groups: number, attempt: string) {
+    this.ring = keyRing(groups);
+    this.#target = target;
+    this.#attempt = attempt;
+    this.#batches = Array.from({ length: groups }, (_, group) => newBatch(group, 0));
+    this.#expected = this.#batches.map(() => ({ lasting: 0, expiresAt: [] }));
+  }
+
+  /** Null if the item only joined a batch. Most do, and a promise for each would cost much. */
+  add(item: Item): Promise<void> | null {
+    const { key, database, expiresAt, value } = item;
+    const group = this.ring.ownerOf(key, 0, key.length);
+    const expected = this.#expected[group]!;
+    if (expiresAt === null) expected.lasting++;
+    else expected.expiresAt.push(expiresAt);
+    const batch = this.#batches[group]!;
+    if (value instanceof Uint8Array && batch.database === database && fits(batch, item.bytes)) {
+      batch.commands.push(...commandsOf(item));
+      batch.bytes += item.bytes;
+      return null;
+    }
+    return this.#addAll(group, database, commandsOf(item));
+  }
+
+  /** Every group gets every script, as with SCRIPT LOAD. */
+  async addScripts(scripts: readonly LoadedScript[]): Promise<void> {
+    for (const { group } of this.#batches) {
+      const commands = scripts.map(({ source, place }) =>
+        place === 0 ? ['SCRIPT', 'LOAD', source] : ['BACKUP', 'SCRIPT', group, source],
+      );
+      await this.#addAll(group, 0, commands);
+    }
+  }
+
+  /** Every group gets it. Returns why one has refused it, or null. */
+  async addIndex({ database, prefix }: Declared): Promise<string | null> {
+    for (const { group } of this.#batches) {
+      const add = ['INDEX', 'ADD', prefix];
+      const [, reply] = (await this.#target.ask(database, [this.#guard(group), add]))!;
+      if (reply instanceof ApexError) return reply.detail;
+    }
+    return null;
+  }
+
+  async flush(): Promise<void> {
+    for (const { group, database } of this.#batches) await this.#send(group, database);
+    await this.#window.drain();
+  }
+
+  /** The final check: a group has exactly the written keys that have not expired since. */
+  check(group: number, { keys, time }: GroupStatus): void {
+    const { lasting, expiresAt } = this.#expected[group]!;
+    let [least, most] = [lasting, lasting];
+    for (const ms of expiresAt) {
+      if (ms > time) least++;
+      if (ms >= time) most++;
+    }
+    if (keys >= least && keys <= most) return;
+    throw new BackupError('RESTORE_FAILED', `group ${group} holds ${keys} keys, not ${least}`);
+  }
+
+  /** A retry may overtake a later request. So commands that belong together wait for each other. */
+  async #addAll(group: number, database: number, commands: Iterable<Words>): Promise<void> {
+    let isBegun = false;
+    for (const words of commands) {
+      const size = sizeOf(words);
+      if (this.#batches[group]!.database !== database || !fits(this.#batches[group]!, size)) {
+        await this.#send(group, database);
+        if (isBegun) await this.#window.drain();
+      }
+      this.#batches[group]!.commands.push(words);
+      this.#batches[group]!.bytes += size;
+      isBegun = true;
+    }
+  }
+
+  async #send(group: number, nextDatabase: number): Promise<void> {
+    const { database, commands } = this.#batches[group]!;
+    this.#batches[group] = newBatch(group, nextDatabase);
+    if (commands.length === 0) return;
+    const guard = this.#guard(group);
+    await this.#window.add(1, () => this.#target.write(database, [guard, ...commands]));
+  }
+
+  #guard(group: number): Words {
+    return ['BACKUP', 'FILL', group, this.#attempt];
+  }
+}
+
+function* commandsOf({ key, value, expiresAt }: Item): Generator<Words> {
+  if (value instanceof Uint8Array) {
+    yield expiresAt === null ? ['SET', key, value] : ['SET', key, value, 'PXAT', expiresAt];
+    return;
+  }
+  const commands = new CollectionCommands();
+  for (const part of partsOf(value)) {
+    for (const words of commands.of(part)) yield words.map((word) => word ?? key);
+  }
+  for (const words of commands.last()) yield words.map((word) => word ?? key);
+  if (expiresAt !== null) yield ['PEXPIREAT', key, expiresAt];
+}
+
+const sizeOf = (words: Words): number =>
+  words.reduce<number>((sum, word) => sum + (word instanceof Uint8Array ? word.length : 20) + 4, 8);
+
+const newBatch = (group: number, database: number): Batch => ({
+  group,
+  database,
+  commands: [],
+  bytes: 0,
+});
+
+const fits = ({ commands, bytes }: Batch, size: number): boolean =>
+  commands.length < BATCH_COMMANDS && bytes + size <= BATCH_BYTES;

@@ -1,0 +1,75 @@
+import { expect, test } from 'vitest';
+import { dump, EVERY_TYPE } from '../../cli/testing/every-type.ts';
+import { LoneNode, Transcript } from '../testing/backup-stage.ts';
+import { type MatchJob, restoreMatching } from './match.ts';
+import { Target } from './target.ts';
+
+const NONE = { restored: 0, overwritten: 0, equal: 0, conflict: 0, expired: 0, leased: 0 };
+
+async function start(...lines: Parameters<LoneNode['run']>) {
+  const node = await LoneNode.boot();
+  await node.run(...lines);
+  const [plan, before, progress] = [await node.backUp(), await dump(node.client), new Transcript()];
+  const job = { plan, progress, target: new Target(node.client), pattern: Buffer.from('*') };
+  const restore = (given: Partial<MatchJob> = {}) =>
+    restoreMatching({ ...job, database: null, overwrites: false, isDryRun: false, ...given });
+  return { node, before, progress, restore };
+}
+
+test('missing keys of every type come back, and count as equal the next time', async () => {
+  const { node, before, restore } = await start(...EVERY_TYPE);
+  await node.run('FLUSHALL');
+  expect(await restore({ pattern: Buffer.from('*set') })).toEqual({ ...NONE, restored: 2 });
+  expect(await restore({ database: 15 })).toEqual({ ...NONE, restored: 1 });
+  expect(await restore()).toEqual({ ...NONE, restored: 9, equal: 3 });
+  expect(await restore()).toEqual({ ...NONE, equal: 12 });
+  expect(await dump(node.client)).toEqual(before);
+});
+
+test('a lease and its keys do not come back', async () => {
+  const node = await LoneNode.boot();
+  await node.lease('lease', 'attached');
+  await node.run('SET plain 1');
+  const job = { plan: await node.backUp(), progress: new Transcript(), pattern: Buffer.from('*') };
+  await node.run('FLUSHALL');
+  const choices = { database: null, overwrites: true, isDryRun: false };
+  const report = await restoreMatching({ ...job, ...choices, target: new Target(node.client) });
+  expect(report).toEqual({ ...NONE, restored: 1, leased: 2 });
+  expect(await node.run('KEYS *')).toEqual(['plain']);
+});
+
+test('a changed key is a conflict, until it is overwritten', async () => {
+  const { node, before, progress, restore } = await start(...EVERY_TYPE);
+  await node.run('PERSIST expiring', 'HSET hash a 9', 'LSET list 1 z', 'SET set text');
+  await node.run('ZINCRBY zset 1 b', 'XACK stream workers 3-0', 'SET new key');
+  const changed = await dump(node.client);
+  expect(await restore()).toEqual({ ...NONE, conflict: 6, equal: 6 });
+  expect(progress.lines).toContain('conflict\t0\thash');
+  expect(await restore({ overwrites: true, isDryRun: true })).toMatchObject({ overwritten: 6 });
+  expect(await dump(node.client)).toEqual(changed);
+  await restore({ overwrites: true });
+  expect(await dump(node.client)).toEqual({ ...before, '0 new': changed['0 new'] });
+});
+
+test.each([1, 2000])(
+  'a list of %d loses to a client that creates its key first',
+  async (length) => {
+    const { node, before, restore } = await start([
+      'RPUSH',
+      'list',
+      ...Array(length).fill('x'.repeat(300)),
+    ]);
+    class Raced extends Target {
+      override upload(...args: Parameters<Target['upload']>) {
+        // The client keeps the order of its calls.
+        void node.run('SET list first');
+        return super.upload(...args);
+      }
+    }
+    await node.run('DEL list');
+    expect(await restore({ target: new Raced(node.client) })).toEqual({ ...NONE, conflict: 1 });
+    expect(await dump(node.client)).toEqual({ '0 list': ['string', '-1', 'first'] });
+    await restore({ overwrites: true });
+    expect(await dump(node.client)).toEqual(before);
+  },
+);

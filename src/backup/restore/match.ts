@@ -1,0 +1,106 @@
+/** Restores the keys that match a pattern into a cluster that serves. It deletes nothing. */
+import { Glob } from '../../base/glob.ts';
+import { countText, type Progress } from '../../terminal/progress.ts';
+import { printable } from '../../terminal/quoting.ts';
+import { unsureText } from '../../transfer/failure.ts';
+import { type Item, itemsOf, type KeyFilter } from '../contents.ts';
+import { BackupError, expecting } from '../failure.ts';
+import { replicaAt } from '../replica.ts';
+import type { Plan } from '../timeline.ts';
+import { partsOf } from './parts.ts';
+import { isSameReply, probesOf } from './probes.ts';
+import { type Target, Window } from './target.ts';
+
+/** Each key counts at least KEY_WEIGHT of these, so that a running cluster is not flooded. */
+const BYTES_AT_ONCE = 4 * 1024 * 1024;
+const KEY_WEIGHT = 16 * 1024;
+
+export type Verdict = 'restored' | 'overwritten' | 'equal' | 'conflict' | 'expired' | 'leased';
+export type MatchReport = Record<Verdict, number>;
+
+export interface MatchJob {
+  readonly plan: Plan;
+  readonly target: Target;
+  readonly progress: Progress;
+  readonly pattern: Uint8Array;
+  /** Null: all. */
+  readonly database: number | null;
+  readonly overwrites: boolean;
+  readonly isDryRun: boolean;
+}
+
+export async function restoreMatching(job: MatchJob): Promise<MatchReport> {
+  const report = { restored: 0, overwritten: 0, equal: 0, conflict: 0, expired: 0, leased: 0 };
+  await restoreAll(job, report).catch((error) => {
+    const written = report.restored + report.overwritten;
+    if (written > 0 && !job.isDryRun) {
+      const count = `${countText(written, 'key')}${unsureText(error)}`;
+      job.progress.say(`wrote ${count}; it is safe to restore again`);
+    }
+    throw error;
+  });
+  return report;
+}
+
+async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
+  const { plan, progress, database, isDryRun } = job;
+  const glob = new Glob(job.pattern);
+  const wants: KeyFilter = (own, ...key) => (database ?? own) === own && glob.matches(...key);
+  const window = new Window(BYTES_AT_ONCE);
+  for (const group of plan.groups) {
+    const { state } = await replicaAt(plan.archive, group, progress);
+    let [done, total] = [0, 0];
+    for (const _ of itemsOf(state, group.time, wants)) total++;
+    for (const item of itemsOf(state, group.time, wants)) {
+      await window.add(Math.max(KEY_WEIGHT, item.bytes), async () => {
+        const verdict = await restoreItem(job, item);
+        const isChange = verdict === 'restored' || verdict === 'overwritten';
+        report[verdict]++;
+        if (verdict === 'conflict' || (isDryRun && isChange)) {
+          const word = { conflict: 'conflict', restored: 'restore', overwritten: 'overwrite' }[
+            verdict
+          ];
+          progress.print(`${word}\t${item.database}\t${printable(item.key)}`);
+        }
+        progress.show('restoring the keys', ++done, total);
+      });
+    }
+    await window.drain();
+  }
+}
+
+async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {
+  const { target, overwrites, isDryRun } = job;
+  if (item.isLeased) return 'leased';
+  if (item.expiresAt !== null && item.expiresAt <= Date.now()) return 'expired';
+  const found = await compare(target, item);
+  if (found === 'equal') return found;
+  if (found === 'other' && !overwrites) return 'conflict';
+  if (!isDryRun && !(await write(job, item))) return 'conflict';
+  return found === 'other' ? 'overwritten' : 'restored';
+}
+
+async function compare(target: Target, item: Item): Promise<'missing' | 'equal' | 'other'> {
+  const { database, key, value, expiresAt } = item;
+  const [type, at] = (await target.write(database, [
+    ['TYPE', key],
+    ['PEXPIRETIME', key],
+  ]))!;
+  if (type === 'none') return 'missing';
+  const ownType = value instanceof Uint8Array ? 'string' : value.type.name;
+  if (type !== ownType || at !== BigInt(expiresAt ?? -1)) return 'other';
+  for (const { words, reply, part = (it: unknown) => it } of probesOf(item)) {
+    const answer = await target.ask(database, [words]).catch(expecting('TRANSACTION_TOO_LARGE'));
+    if (answer instanceof BackupError || !isSameReply(part(answer![0]), reply)) return 'other';
+  }
+  return 'equal';
+}
+
+/** False: a client has created the key meanwhile. */
+async function write({ target, overwrites }: MatchJob, item: Item): Promise<boolean> {
+  const { database: db, key, value, expiresAt } = item;
+  const upload = target.upload({ db, key, onlyIfMissing: !overwrites });
+  if (value instanceof Uint8Array) await upload.add({ type: 'string', value });
+  else for (const part of partsOf(value)) await upload.add(part);
+  return await upload.finish(expiresAt === null ? {} : { expiresAtMs: expiresAt });
+}

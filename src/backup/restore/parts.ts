@@ -1,0 +1,111 @@
+/** A collection of a replica, as the parts that src/transfer writes to a cluster. */
+import { formatDouble } from '../../base/double.ts';
+import {
+  type Cells,
+  type Collection,
+  TYPE,
+  viewOf,
+} from '../../core/commands/collections/collection.ts';
+import { Group, groupsOf, UNKNOWN } from '../../core/commands/streams/groups.ts';
+import { formatId, type Id, idIn } from '../../core/commands/streams/ids.ts';
+import {
+  addedOf,
+  deletedIdOf,
+  lastIdOf,
+  wordsOfEntry,
+} from '../../core/commands/streams/stream.ts';
+import { scoreIn } from '../../core/commands/zsets/scores.ts';
+import type { Part, PendingEntry, StreamGroup, StreamPart } from '../../transfer/parts.ts';
+
+const PAGE_CELLS = 500;
+const PAGE_BYTES = 128 * 1024;
+
+/** `read` gives what is wanted of the current cell. A large cell has a page of its own. */
+export function* pagesOf<Cell>(cells: Cells, read: (cells: Cells) => Cell): Generator<Cell[]> {
+  let page: Cell[] = [];
+  let bytes = 0;
+  for (let has = cells.seek(0); has; has = cells.next()) {
+    const size = cells.key.bytes + cells.value.bytes;
+    if (page.length === PAGE_CELLS || (page.length > 0 && bytes + size > PAGE_BYTES)) {
+      yield page;
+      [page, bytes] = [[], 0];
+    }
+    page.push(read(cells));
+    bytes += size;
+  }
+  if (page.length > 0) yield page;
+}
+
+type Elements = readonly ['hash' | 'list' | 'set' | 'zset', (cells: Cells) => Uint8Array[]];
+
+const scoreOf = ({ value }: Cells): Buffer => Buffer.from(formatDouble(scoreIn(value)));
+
+const ELEMENTS: Readonly<Record<number, Elements>> = {
+  [TYPE.HASH]: ['hash', ({ key, value }) => [viewOf(key), viewOf(value)]],
+  [TYPE.LIST]: ['list', ({ value }) => [viewOf(value)]],
+  [TYPE.SET]: ['set', ({ key }) => [viewOf(key)]],
+  [TYPE.ZSET]: ['zset', (cells) => [viewOf(cells.key), scoreOf(cells)]],
+};
+
+export function* partsOf(collection: Collection): Generator<Exclude<Part, { type: 'string' }>> {
+  if (collection.type.code === TYPE.STREAM) return yield* streamParts(collection);
+  const [type, read] = ELEMENTS[collection.type.code]!;
+  for (const page of pagesOf(collection.cells, read)) yield { type, elements: page.flat() };
+}
+
+export function groupsIn(stream: Collection): Group[] {
+  const read = ({ key }: Cells) => Group.current(stream, { ...key });
+  return [...pagesOf(groupsOf(stream), read)].flat();
+}
+
+type Pending = PendingEntry & { readonly number: Id };
+
+function* streamParts(stream: Collection): Generator<StreamPart> {
+  const left: Pending[] = [];
+  const groups = groupsIn(stream).map((group) => readGroup(group, left));
+  left.sort((a, b) => Number(b.number - a.number));
+  const head = {
+    lastId: formatId(lastIdOf(stream)),
+    entriesAdded: `${addedOf(stream)}`,
+    maxDeletedId: formatId(deletedIdOf(stream)),
+    groups,
+  };
+  yield { type: 'stream', head, entries: [], pending: [] };
+  const read = ({ key, value }: Cells) => {
+    const number = idIn(key);
+    return { number, id: formatId(number), fields: wordsOfEntry(value) };
+  };
+  for (const entries of pagesOf(stream.cells, read)) {
+    const last = entries.at(-1)!.number;
+    const pending = left.splice(left.findLastIndex(({ number }) => number > last) + 1);
+    yield { type: 'stream', head: null, entries, pending };
+  }
+  yield { type: 'stream', head: null, entries: [], pending: left };
+}
+
+/** Adds the group's pending entries to `all`. */
+function readGroup(group: Group, all: Pending[]): StreamGroup {
+  const { consumers, pending, entriesRead } = group;
+  const name = viewOf(group.name);
+  const names = new Map<number, Uint8Array>();
+  for (let { from: rank, to } = group.ranksIn(consumers); rank < to; rank++) {
+    const consumer = group.consumerAt(rank);
+    names.set(consumer.number, viewOf(consumer.name));
+  }
+  for (let { from: rank, to } = group.ranksIn(pending); rank < to; rank++) {
+    pending.seek(rank);
+    const { consumer, timeMs, count } = group.currentDelivery();
+    const number = idIn(pending.key);
+    const delivery = { deliveredAt: timeMs, isByCluster: true, deliveries: `${count}` };
+    all.push({
+      number,
+      id: formatId(number),
+      group: name,
+      consumer: names.get(consumer)!,
+      ...delivery,
+    });
+  }
+  const read = entriesRead === UNKNOWN ? null : `${entriesRead}`;
+  const lastId = formatId(group.lastId);
+  return { name, lastId, entriesRead: read, consumers: [...names.values()] };
+}

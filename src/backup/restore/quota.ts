@@ -1,0 +1,67 @@
+/**
+ * The quota of a restored cluster. It is set for each group, but memory and disks are sized for the
+ * total. So another number of groups shares the backup's total, unless the keys would not fit then.
+ */
+import { dataGroupCount, keyRing } from '../../core/router/ring.ts';
+import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import { CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
+import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
+import { type Progress, sizeText } from '../../terminal/progress.ts';
+import { itemsOf } from '../contents.ts';
+import { replicaAt } from '../replica.ts';
+import type { Plan } from '../timeline.ts';
+import type { GroupStatus } from './target.ts';
+
+const MIB = 1024 * 1024;
+/** A group's own records, such as its indexes, count towards its quota too. */
+const RECORDS_BYTES = 16 * 1024;
+/** A raised quota leaves the fullest group below the 80 % of the alerts. */
+const ROOM = 1.3;
+
+interface Job {
+  readonly plan: Plan;
+  readonly progress: Progress;
+}
+
+/** `first`: the backup's group 0. It says what becomes of the total. */
+export async function chooseQuota(job: Job, first: StoreState, status: GroupStatus) {
+  const { quotaBytes, groupCount } = first.settings!;
+  const [before, groups] = [dataGroupCount(groupCount), dataGroupCount(status.groups)];
+  const total = quotaBytes * before;
+  const named = (quota: number, cause: string | null): number => {
+    const each = groups === 1 ? '' : `, ${sizeText(quota)} for each of ${groups} groups`;
+    const now = `${sizeText(quota * groups)} in all${each}`;
+    const change = `goes from ${sizeText(total)} to ${now}, because ${cause}`;
+    job.progress.say(`note: the quota ${cause === null ? `stays ${now}` : change}`);
+    return quota;
+  };
+  const share = Math.ceil(total / groups);
+  if (status.quota !== defaultQuotaBytes(groups)) {
+    return status.quota === share ? share : named(status.quota, 'the cluster keeps its own');
+  }
+  if (groups === before && share <= QUOTA_BYTES_MAX) return share;
+  if (share > QUOTA_BYTES_MAX) return named(QUOTA_BYTES_MAX, 'a group holds no more');
+  const needed = groups === 1 ? 0 : await fullestBytes(job, first, status);
+  if (needed <= share) return named(share, null);
+  const raised = Math.min(Math.ceil((needed * ROOM) / MIB) * MIB, QUOTA_BYTES_MAX);
+  return named(raised, `the fullest group needs ${sizeText(needed)}`);
+}
+
+/** Keys with one tag stay together, so only their sizes tell. It loads one group at a time. */
+async function fullestBytes({ plan, progress }: Job, first: StoreState, status: GroupStatus) {
+  const ring = keyRing(status.groups);
+  const bytes = Array.from({ length: status.groups }, () => 0);
+  let scriptBytes = 0;
+  for (const group of plan.groups) {
+    const isLoaded = group.group === CATALOG_GROUP;
+    const state = isLoaded ? first : (await replicaAt(plan.archive, group, progress)).state;
+    for (const item of itemsOf(state, group.time, () => true)) {
+      if (item.isLeased || (item.expiresAt !== null && item.expiresAt <= status.time)) continue;
+      bytes[ring.ownerOf(item.key, 0, item.key.length)]! += item.bytes;
+    }
+    const scripts = state.tables.find(({ database }) => database === SCRIPTS);
+    scriptBytes = Math.max(scriptBytes, scripts?.logicalBytes ?? 0);
+  }
+  return Math.max(...bytes) + scriptBytes + RECORDS_BYTES;
+}

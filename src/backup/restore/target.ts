@@ -1,0 +1,114 @@
+/** The cluster that a restore writes to. The client's session applies each request exactly once. */
+import {
+  type ApexClient,
+  ApexError,
+  type RevisionCondition,
+  type Word,
+} from '../../../clients/js/apex_kv.mjs';
+import { isErrorCode } from '../../base/errors.ts';
+import type { Durability } from '../../core/types.ts';
+import { type Destination, Upload } from '../../transfer/writer.ts';
+import { BackupError } from '../failure.ts';
+
+export type Words = readonly Word[];
+
+/** The reply of BACKUP STATUS. */
+export interface GroupStatus {
+  readonly cluster: string;
+  readonly groups: number;
+  readonly restore: string;
+  readonly keys: number;
+  /** By the cluster's clocks. */
+  readonly time: number;
+  readonly quota: number;
+  readonly durability: Durability;
+  readonly scriptBudget: number;
+}
+
+export class Target {
+  readonly #client: ApexClient;
+
+  constructor(client: ApexClient) {
+    this.#client = client;
+  }
+
+  async status(group: number): Promise<GroupStatus> {
+    const fields = await this.#client.call(['BACKUP', 'STATUS', group]).catch(asBackupError);
+    return Object.fromEntries(fields as Map<string, unknown>) as unknown as GroupStatus;
+  }
+
+  /** Its methods throw TransferFailure or AccessError. */
+  upload(to: Destination): Upload {
+    return new Upload(this.#client, to);
+  }
+
+  /** One transaction, with errors as replies. Null: a condition failed. */
+  async ask(db: number, commands: readonly Words[], conditions: RevisionCondition[] = []) {
+    return await this.#client.callAll(commands, { db, conditions, raw: true }).catch(asBackupError);
+  }
+
+  /** The same, but an error reply throws. */
+  async write(db: number, commands: readonly Words[], conditions: RevisionCondition[] = []) {
+    const replies = await this.ask(db, commands, conditions);
+    const at = replies?.findIndex((reply) => reply instanceof ApexError) ?? -1;
+    if (at < 0) return replies;
+    const { detail } = replies![at] as ApexError;
+    if (detail.includes('CLUSTER_NOT_EMPTY')) {
+      throw new BackupError('CLUSTER_NOT_EMPTY', 'a client has just written to the cluster');
+    }
+    throw new BackupError('RESTORE_FAILED', `the cluster refused ${commands[at]![0]}: ${detail}`);
+  }
+}
+
+function asBackupError(error: unknown): never {
+  if (!(error instanceof ApexError)) throw error;
+  if (/unknown command/.test(error.detail)) {
+    throw new BackupError('WRONG_VERSION', 'the nodes run a version that cannot restore');
+  }
+  throw new BackupError(isErrorCode(error.code) ? error.code : 'RESTORE_FAILED', error.detail);
+}
+
+/** Runs a bounded number of jobs side by side. The first failure ends it. */
+export class Window {
+  readonly #running = new Set<Promise<void>>();
+  readonly #weightMax: number;
+  #weight = 0;
+  #failure: { readonly error: unknown } | null = null;
+  #wake: () => void = () => {};
+
+  constructor(weightMax: number) {
+    this.#weightMax = weightMax;
+  }
+
+  async add(weight: number, job: () => Promise<unknown>): Promise<void> {
+    await this.#until(() => this.#weight === 0 || this.#weight + weight <= this.#weightMax);
+    this.#weight += weight;
+    const running: Promise<void> = job()
+      .then(
+        () => {},
+        (error) => {
+          this.#failure ??= { error };
+        },
+      )
+      .finally(() => {
+        this.#weight -= weight;
+        this.#running.delete(running);
+        this.#wake();
+      });
+    this.#running.add(running);
+  }
+
+  drain(): Promise<void> {
+    return this.#until(() => this.#running.size === 0);
+  }
+
+  async #until(isReached: () => boolean): Promise<void> {
+    // A failure is thrown only when the other jobs have ended, so that their counts are final.
+    while (this.#failure === null ? !isReached() : this.#running.size > 0) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+    if (this.#failure !== null) throw this.#failure.error;
+  }
+}

@@ -1,0 +1,89 @@
+/**
+ * Which users a restore sets. It names those that return or change, because it may undo the removal
+ * of a user or the change of a stolen password.
+ */
+import { DEFAULT_USER, linesOf, nameIn, readLine } from '../../core/access/record.ts';
+import type { Progress } from '../../terminal/progress.ts';
+import { usersOf } from '../contents.ts';
+import { BackupError } from '../failure.ts';
+import { shortId } from '../manifest.ts';
+import { replicaAt } from '../replica.ts';
+import { type Plan, planLatest } from '../timeline.ts';
+import type { Target } from './target.ts';
+
+interface Job {
+  readonly plan: Plan;
+  readonly target: Target;
+  readonly progress: Progress;
+}
+
+/**
+ * The users at the archive's end, if the restore goes to an earlier moment. Otherwise null, and also
+ * for a restore into the archived cluster itself, whose own users are more recent.
+ */
+export async function latestUsers({ plan, progress }: Job, cluster: string) {
+  if (shortId(cluster) === plan.archive.id) return null;
+  try {
+    const latest = planLatest(plan.archive).groups[0]!;
+    if (latest.time <= plan.groups[0]!.time) return null;
+    return linesOf(usersOf((await replicaAt(plan.archive, latest, progress)).state).join('\n'));
+  } catch (error) {
+    // Damage is a reason to go to an earlier moment, and must not prevent it.
+    if (!(error instanceof BackupError)) throw error;
+    progress.say(`note: later changes of users are unknown: ${error.detail}`);
+    return null;
+  }
+}
+
+/** Of the backup's lines, those to set. A restore never lets anonymous clients into a closed cluster. */
+export async function chooseUsers(
+  { target, progress }: Job,
+  lines: readonly string[],
+  latest: readonly string[] | null,
+): Promise<string[]> {
+  const [listed] = (await target.write(0, [['ACL', 'LIST']])) as Buffer[][];
+  const own = listed!.map((line) => line.toString('latin1').replace(/^user (\S+)/, '$1 0'));
+  const isOpen = (line: string): boolean => /^default \d+ on nopass /.test(line);
+  const staysClosed = !own.some(isOpen) && lines.some(isOpen);
+  if (staysClosed)
+    progress.say('note: the user default stays as it is, so a login is still needed');
+  const chosen = lines.filter((line) => !staysClosed || nameIn(line) !== DEFAULT_USER);
+  const name = (which: string, users: readonly string[]): void => {
+    if (users.length > 0) progress.say(`note: users ${which}: ${users.join(', ')}`);
+  };
+  name('that the cluster lacks, and gets from the backup', absentFrom(own, chosen));
+  name('of the cluster that the backup changes', changedFrom(own, chosen));
+  if (latest === null) return chosen;
+  name('that were removed after that time, and return', absentFrom(latest, chosen));
+  name('that were changed after that time, and go back', changedFrom(latest, chosen));
+  name('that were added after that time, and are left out', absentFrom([...own, ...lines], latest));
+  return chosen;
+}
+
+function absentFrom(others: readonly string[], lines: readonly string[]): string[] {
+  const names = new Set(others.map(nameIn));
+  return lines.map(nameIn).filter((name) => !names.has(name));
+}
+
+/** Such as `ann (enabled, password, rights)`. */
+function changedFrom(others: readonly string[], lines: readonly string[]): string[] {
+  const byName = new Map(others.map((line) => [nameIn(line), partsOf(line)]));
+  return lines.flatMap((line) => {
+    const before = byName.get(nameIn(line));
+    if (before === undefined) return [];
+    const after = partsOf(line);
+    const changes = [
+      ...(after.state === before.state ? [] : [after.state === 'on' ? 'enabled' : 'disabled']),
+      ...(after.password === before.password ? [] : ['password']),
+      ...(after.rights === before.rights ? [] : ['rights']),
+    ];
+    return changes.length === 0 ? [] : [`${nameIn(line)} (${changes.join(', ')})`];
+  });
+}
+
+function partsOf(line: string) {
+  const [state, ...rules] = readLine(line).rules;
+  const isPassword = (rule: string): boolean => rule === 'nopass' || rule.startsWith('#');
+  const rights = rules.filter((rule) => !isPassword(rule)).join(' ');
+  return { state, password: rules.filter(isPassword).join(' '), rights };
+}

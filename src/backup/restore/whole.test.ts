@@ -1,0 +1,296 @@
+import { expect, test, vi } from 'vitest';
+import { dump, EVERY_TYPE } from '../../cli/testing/every-type.ts';
+import { groupCountFor } from '../../core/router/ring.ts';
+import { restoreWarnings } from '../../runtime/backup/warnings.ts';
+import { openDataDirectory } from '../../runtime/disk/data-directory.ts';
+import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
+import { good, until } from '../../runtime/testing/cluster.ts';
+import { HOST } from '../../runtime/testing/ports.ts';
+import { recover } from '../survivors.ts';
+import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
+import { planAt, planLatest } from '../timeline.ts';
+import { Target } from './target.ts';
+
+const boot = () => Promise.all([LoneNode.boot(), LoneNode.boot()]);
+const code = (name: string): unknown => expect.objectContaining({ code: name });
+
+test('a restore brings back every type, the scripts and the users, but not the members', async () => {
+  const [source, target] = await boot();
+  await source.run(...EVERY_TYPE, 'ACL SETUSER ann on >secret ~a:* +@read', [
+    'EVAL',
+    'return 2',
+    0,
+  ]);
+  const sha = await source.run(['SCRIPT', 'LOAD', 'return 1']);
+  await target.run('ACL SETUSER bob on nopass', 'ACL SETUSER ann off');
+  const members = () => target.members[0]!.daemon.node.state.groups[0]!.store.configuration;
+  const before = structuredClone(members());
+  const report = await target.restore(await source.backUp());
+  expect(report).toMatchObject({ keys: 12, expired: 0, leased: 0, scripts: 2, users: 2 });
+  expect(report!.settings).toEqual({});
+  expect(await dump(target.client)).toEqual(await dump(source.client));
+  expect(await target.run(`EVALSHA ${sha} 0`)).toBe(1);
+  const users = [
+    ...((await source.run('ACL LIST')) as string[]),
+    expect.stringMatching(/^user bob/),
+  ];
+  expect(await target.run('ACL LIST')).toEqual(expect.arrayContaining(users));
+  expect(members()).toEqual(before);
+});
+
+test('collections that need many requests keep their order', async () => {
+  const [source, target] = await boot();
+  const items = Array.from({ length: 1500 }, (_, at) => `${at}`.padEnd(300, '.'));
+  const pairs = items.flatMap((item, at) => [at, item]);
+  await source.run(['RPUSH', 'list', ...items], ['SADD', 'set', ...items]);
+  await source.run(['HSET', 'hash', ...pairs], ['ZADD', 'zset', ...pairs]);
+  await source.client.callAll(items.map((item) => ['XADD', 'stream', '*', 'item', item]));
+  await source.run('XGROUP CREATE stream all 0', 'XREADGROUP GROUP all ann STREAMS stream >');
+  await target.restore(await source.backUp());
+  expect(await dump(target.client)).toEqual(await dump(source.client));
+});
+
+test.each([2, 1000])('a lease and its %d keys are left out', async (count) => {
+  const [source, target] = await boot();
+  const keys = Array.from({ length: count }, (_, at) => `service/${at}`);
+  await source.lease('lease', 'left', ...keys);
+  await source.run('SET left 2', 'SET plain 1');
+  expect(await target.restore(await source.backUp())).toMatchObject({ keys: 2, leased: count + 1 });
+  expect(((await target.run('KEYS *')) as string[]).sort()).toEqual(['left', 'plain']);
+});
+
+test.each([1, 4])('indexes and notifications come back in %d groups', async (groupCount) => {
+  const [source, target] = [await LoneNode.boot(), await LoneNode.boot({ groupCount })];
+  await source.run('MSET a/3 c a/1 a a/2 b', 'INDEX ADD a/', 'NOTIFICATIONS SET Ex');
+  await source.client.call(['INDEX', 'ADD', 'b/'], { db: 3 });
+  await target.run('INDEX ADD own/');
+  expect(await target.restore(await source.backUp())).toMatchObject({ indexes: 2 });
+  const list = async () => (await target.run('INDEX LIST')) as Map<string, unknown>[];
+  await until(async () => (await list()).every((index) => index.get('percent') === 100));
+  const rows = (await list()).map((it) => ['prefix', 'database', 'keys'].map((at) => it.get(at)));
+  expect(rows.map(String).sort()).toEqual(['a/,0,3', 'b/,3,0', 'own/,0,0']);
+  expect(await target.run('NOTIFICATIONS GET')).toBe('xE');
+});
+
+test('a backup goes from one group to four, and back', async () => {
+  const [[source, target], split] = [await boot(), await LoneNode.boot({ groupCount: 5 })];
+  await source.run(...EVERY_TYPE);
+  await split.restore(await source.backUp());
+  const plan = await split.backUp();
+  const keys = plan.archive.fulls[0]!.manifest.groups.map((group) => group.keys);
+  expect(keys.filter((count) => count > 0).length).toBeGreaterThan(1);
+  await target.restore(plan);
+  expect(await dump(target.client)).toEqual(await dump(source.client));
+});
+
+test('a setting comes from the backup only where the cluster has the default', async () => {
+  const source = await LoneNode.boot({ quotaBytes: 5000, scriptBudget: 200_000 });
+  const target = await LoneNode.boot({ quotaBytes: 9000 });
+  const changeSettings = vi.fn(async () => {});
+  await target.restore(await source.backUp(), { changeSettings });
+  expect(changeSettings.mock.calls).toEqual([[{ scriptBudget: 200_000 }]]);
+});
+
+const MIB = 1024 * 1024;
+
+/** Returns the quota that a restore into that many groups asks for, and its note on it. */
+async function quotaAfter(
+  source: LoneNode,
+  groups: number,
+  quotaBytes = defaultQuotaBytes(groups),
+) {
+  const target = await LoneNode.boot({ groupCount: groupCountFor(groups), quotaBytes });
+  const progress = new Transcript();
+  const report = await target.restore(await source.backUp(), { progress, isDryRun: true });
+  return [report!.settings.quota, ...progress.lines.filter((line) => line.includes('quota'))];
+}
+
+test('12 groups share the quota of one, and one gets that of four', async () => {
+  const one = await LoneNode.boot({ quotaBytes: 2048 * MIB });
+  await one.run(...EVERY_TYPE);
+  expect(await quotaAfter(one, 12)).toEqual([
+    Math.ceil((2048 * MIB) / 12),
+    'note: the quota stays 2.0 GiB in all, 170.7 MiB for each of 12 groups',
+  ]);
+  expect(await quotaAfter(one, 2, 100 * MIB)).toEqual([
+    undefined,
+    'note: the quota goes from 2.0 GiB to 200.0 MiB in all, 100.0 MiB for each of 2 groups, because the cluster keeps its own',
+  ]);
+  const four = await LoneNode.boot({ groupCount: groupCountFor(4), quotaBytes: 100 * MIB });
+  expect(await quotaAfter(four, 1)).toEqual([400 * MIB, 'note: the quota stays 400.0 MiB in all']);
+});
+
+test.each([1, 2])('keys of %d groups that exceed a share raise the quota', async (groups) => {
+  const quotaBytes = (4 * MIB) / groups;
+  const source = await LoneNode.boot({ groupCount: groupCountFor(groups), quotaBytes });
+  for (const at of [1, 2, 3]) await source.run(['SET', `{tag}${at}`, 'x'.repeat(MIB / 2)]);
+  expect(await quotaAfter(source, 4)).toEqual([
+    2 * MIB,
+    'note: the quota goes from 4.0 MiB to 8.0 MiB in all, 2.0 MiB for each of 4 groups, because the fullest group needs 1.5 MiB',
+  ]);
+});
+
+test('a restore to an earlier moment names the users that return or change', async () => {
+  const [[source, target], place] = [await boot(), new MemoryPlace()];
+  const names = ['ann', 'bob', 'cat', 'dan'];
+  await source.run(...names.map((name) => `ACL SETUSER ${name} on nopass ~* +@read`), 'SET a 1');
+  const { time } = await source.backUp(place, 'early.apexkv');
+  await until(async () => (await new Target(source.client).status(0)).time > time);
+  await source.run('ACL DELUSER ann', 'ACL SETUSER bob off >new', 'ACL SETUSER cat -@read');
+  await source.run('ACL SETUSER eve', 'FLUSHALL');
+  await source.backUp(place, 'late.apexkv');
+  const notesOf = async (node: LoneNode): Promise<string[]> => {
+    const progress = new Transcript();
+    await node.restore(planAt(await archiveIn(place), time, null), { progress });
+    return progress.lines.filter((line) => line.includes('users'));
+  };
+  expect(await notesOf(target)).toEqual([
+    'note: users that the cluster lacks, and gets from the backup: ann, bob, cat, dan',
+    'note: users that were removed after that time, and return: ann',
+    'note: users that were changed after that time, and go back: bob (enabled, password), cat (rights)',
+    'note: users that were added after that time, and are left out: eve',
+  ]);
+  expect(await notesOf(source)).toEqual([
+    'note: users that the cluster lacks, and gets from the backup: ann',
+    'note: users of the cluster that the backup changes: bob (enabled, password), cat (rights)',
+  ]);
+  await target.run('FLUSHALL');
+  place.files.get('late.apexkv')![100]! ^= 1;
+  expect(await notesOf(target)).toEqual([expect.stringMatching(/later changes .* are unknown/)]);
+});
+
+test('a dry run, a cluster with keys and a small quota leave the cluster as it was', async () => {
+  const [source, target] = [await LoneNode.boot(), await LoneNode.boot({ quotaBytes: 1000 })];
+  await source.run('SET a 1');
+  const plan = await source.backUp();
+  await expect(source.restore(plan)).rejects.toEqual(code('CLUSTER_NOT_EMPTY'));
+  expect(await target.restore(plan, { isDryRun: true })).toMatchObject({ keys: 1 });
+  await source.run(['SET', 'b', 'x'.repeat(2000)]);
+  await expect(target.restore(await source.backUp())).rejects.toEqual(code('QUOTA_EXCEEDED'));
+  expect(await target.run('DBSIZE')).toBe(0);
+});
+
+test('a key that has expired since the backup is left out', async () => {
+  const [source, target] = await boot();
+  await source.run('SET brief 1 PX 150', 'SET lasting 1');
+  const plan = await source.backUp();
+  await until(async () => (await source.run('EXISTS brief')) === 0);
+  expect(await target.restore(plan)).toMatchObject({ keys: 1 });
+  expect(await target.run('KEYS *')).toEqual(['lasting']);
+});
+
+test('an interrupted restore keeps clients out, and can be repeated', async () => {
+  const [source, target] = await boot();
+  await source.run(...EVERY_TYPE);
+  const plan = await source.backUp();
+  class Interrupted extends Target {
+    override write(...args: Parameters<Target['write']>) {
+      return args[0] === 15 ? Promise.reject(new Error('killed')) : super.write(...args);
+    }
+  }
+  const interrupted = target.restore(plan, { target: new Interrupted(target.client) });
+  await expect(interrupted).rejects.toThrow('killed');
+  await expect(target.client.get('text')).rejects.toEqual(code('RESTORING'));
+  await expect(target.run('SET text other')).rejects.toEqual(code('RESTORING'));
+  await target.restore(plan);
+  expect(await dump(target.client)).toEqual(await dump(source.client));
+});
+
+test.each([1, 4])('%d groups that await a restore refuse clients until it ends', async (groups) => {
+  const source = await LoneNode.boot();
+  const target = await LoneNode.boot({ groupCount: groupCountFor(groups), awaitsRestore: true });
+  await source.run(...EVERY_TYPE);
+  const token = await source.lease('lock');
+  const plan = await source.backUp();
+  const { client } = target;
+  const { daemon, listeners } = target.members[0]!;
+  const calls = [
+    () => client.get('text'),
+    () => client.get('text', { stale: true }),
+    () => client.put('text', 'early'),
+    () => client.count(),
+    () => client.tryLock('lock'),
+    () => client.publish('news', 'early'),
+    () => target.run(['EVAL', 'return 1', 1, 'text']),
+    () => target.run('BLPOP list 1'),
+  ];
+  for (const call of calls) await expect(call(), `${call}`).rejects.toEqual(code('RESTORING'));
+  for (const path of ['kv/text', 'keys']) {
+    const page = await fetch(`http://${HOST}:${listeners.ports.httpPort}/api/v1/${path}`);
+    expect(await page.json()).toMatchObject({ code: 'RESTORING' });
+  }
+  await target.restore(plan, { isDryRun: true });
+  expect(restoreWarnings(daemon.node.state)).toHaveLength(1);
+
+  await target.restore(plan);
+  expect(restoreWarnings(daemon.node.state)).toEqual([]);
+  expect(await target.lease('lock')).toBeGreaterThan(token);
+  const third = await LoneNode.boot();
+  await third.restore(await target.backUp());
+  await source.run('DEL lock');
+  expect(await dump(third.client)).toEqual(await dump(source.client));
+});
+
+test.each([
+  [4, 5],
+  [5, 4],
+])('an archive of feature level %d restores into level %d', async (from, to) => {
+  const [source, place] = [await LoneNode.boot({ featureLevel: from }), new MemoryPlace()];
+  const target = await LoneNode.boot({ featureLevel: to, awaitsRestore: to > from });
+  const { stop } = await source.follow(place);
+  await source.run(...EVERY_TYPE, 'ACL SETUSER ann on nopass ~a:* +@read +@write', 'INDEX ADD a');
+  await source.run(['HSET', 'wide', ...Array.from({ length: 400 }, (_, at) => 999 - at)]);
+  await source.lease('lock', 'leased');
+  await stop();
+  const report = await target.restore(planLatest(await archiveIn(place)));
+  expect(report).toMatchObject({ leased: 2, indexes: 1 });
+  await source.run('DEL lock');
+  expect(await dump(target.client)).toEqual(await dump(source.client));
+  expect(await target.run('ACL LIST')).toEqual(await source.run('ACL LIST'));
+  expect(target.members[0]!.daemon.node.state.groups[0]!.store.settings!.featureLevel).toBe(to);
+});
+
+test('fencing tokens rise over two restores of one backup into different clusters', async () => {
+  const [[source, first], second] = [await boot(), await LoneNode.boot()];
+  await source.lease('lock');
+  const plan = await source.backUp();
+  await source.run('DEL lock');
+  let token = await source.lease('lock');
+  for (const target of [first, second]) {
+    await target.restore(plan);
+    const next = await target.lease('lock');
+    expect(next).toBeGreaterThan(token);
+    token = next;
+  }
+});
+
+test('recover makes a backup from a snapshot and the log after it', async () => {
+  const [source, target] = await boot();
+  await source.run(...EVERY_TYPE);
+  await source.backUp();
+  await source.run(['EVAL', "return redis.call('SET', KEYS[1], 'by a script')", 1, 'late']);
+  const expected = await dump(source.client);
+  await source.client.close();
+  await source.stop();
+  const place = new MemoryPlace();
+  const destination = async () => ({ place, name: 'recovered.apexkv' });
+  await recover({ paths: [source.path], progress: new Transcript(), destination });
+  await target.restore(planLatest(await archiveIn(place)));
+  expect(await dump(target.client)).toEqual(expected);
+});
+
+test('recover warns of a directory that a node holds, and leaves a free one free', async () => {
+  const source = await LoneNode.boot();
+  await source.client.close();
+  await source.stop();
+  const warnings = async (): Promise<string[]> => {
+    const progress = new Transcript();
+    await recover({ paths: [source.path], progress, destination: async () => null });
+    return progress.lines.filter((line) => line.startsWith('warning'));
+  };
+  const held = good(openDataDirectory(source.directory, 1));
+  expect(await warnings()).toEqual([expect.stringContaining(`in use by process ${process.pid}`)]);
+  held.release();
+  expect(await warnings()).toEqual([]);
+  good(openDataDirectory(source.directory, 1)).release();
+});

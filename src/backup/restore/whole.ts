@@ -1,0 +1,257 @@
+/**
+ * Restores a whole backup into an empty cluster (ADR 0035).
+ *
+ *   replay → close the groups → settings, indexes → scripts, keys → count → users, and open the groups
+ *
+ * Only one group of the backup is in memory at a time. Nothing is written before the first is.
+ */
+import { randomBytes } from 'node:crypto';
+import { keyRing } from '../../core/router/ring.ts';
+import { DEFAULT_SETTINGS } from '../../core/settings.ts';
+import { isRestoring } from '../../core/store/restore.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import { CATALOG_GROUP, type Settings } from '../../core/types.ts';
+import { type Progress, sizeText } from '../../terminal/progress.ts';
+import { printable } from '../../terminal/quoting.ts';
+import { endOf } from '../archive.ts';
+import { itemsOf, notificationsOf, scriptsOf, usersOf } from '../contents.ts';
+import { BackupError } from '../failure.ts';
+import { replicaAt } from '../replica.ts';
+import { timeText } from '../time.ts';
+import type { GroupPlan, Plan } from '../timeline.ts';
+import { Filler } from './fill.ts';
+import { chooseQuota } from './quota.ts';
+import type { GroupStatus, Target } from './target.ts';
+import { chooseUsers, latestUsers } from './users.ts';
+
+const EPOCH_MS = Date.UTC(2025, 0, 1);
+/** More than a group can use. A record's 52 bits last until 2094. */
+const REVISIONS_PER_MS = 2048;
+/** The skew that a cluster tolerates among its own nodes. */
+const CLOCK_ERROR_MS = 5000;
+
+export type SettingsChange = Partial<Pick<GroupStatus, 'quota' | 'durability' | 'scriptBudget'>>;
+
+export interface WholeJob {
+  readonly plan: Plan;
+  readonly target: Target;
+  readonly progress: Progress;
+  readonly isDryRun: boolean;
+  readonly trustsClock: boolean;
+  readonly keepsUsers: boolean;
+  readonly changeSettings: (change: SettingsChange) => Promise<void>;
+}
+
+export interface WholeReport {
+  keys: number;
+  /** They existed at the restored time, and have expired since. */
+  expired: number;
+  /** Leases and their keys, which are left out. */
+  leased: number;
+  indexes: number;
+  scripts: number;
+  users: number;
+  settings: SettingsChange;
+  /** The classes of keyspace notifications that it sets. Empty: none. */
+  notifications: string;
+}
+
+/** Null: it has only ended an earlier restore, which had passed its check. */
+export async function restoreWhole(job: WholeJob): Promise<WholeReport | null> {
+  const { target, isDryRun } = job;
+  const first = await target.status(0);
+  const statuses = [first];
+  while (statuses.length < first.groups) statuses.push(await target.status(statuses.length));
+  const halfEnded = statuses.find(
+    ({ restore }) =>
+      restore.startsWith('done ') && first.restore === restore.replace('done', 'filling'),
+  );
+  if (halfEnded === undefined) checkTarget(statuses, job);
+  const attempt = halfEnded?.restore.slice(5) ?? randomBytes(8).toString('hex');
+  const restore = new WholeRestore(job, first, attempt);
+  try {
+    if (halfEnded === undefined) await restore.fill();
+    else await restore.readUsers();
+    if (!isDryRun) await restore.end();
+  } catch (error) {
+    const isOvertaken = error instanceof BackupError && error.code === 'RESTORING';
+    if (restore.isClosed) job.progress.say('the cluster refuses clients until a restore ends');
+    throw isOvertaken ? new BackupError('RESTORE_FAILED', 'another restore has taken over') : error;
+  }
+  return halfEnded === undefined ? restore.report : null;
+}
+
+function checkTarget(statuses: readonly GroupStatus[], { plan, trustsClock }: WholeJob): void {
+  const open = statuses.filter(({ restore }) => !restore.startsWith('filling '));
+  const keys = open.reduce((sum, status) => sum + status.keys, 0);
+  if (keys > 0) {
+    const cause = open.some(({ restore }) => restore !== '')
+      ? '; an earlier restore has ended'
+      : '';
+    throw new BackupError('CLUSTER_NOT_EMPTY', `the cluster holds ${keys} keys${cause}`);
+  }
+  const [now, end] = [statuses[0]!.time, endOf(plan.archive)];
+  if (trustsClock || now + CLOCK_ERROR_MS >= end) return;
+  const detail = `the cluster's clock shows ${timeText(now)}, and the backup ends at ${timeText(end)}`;
+  throw new BackupError('CLOCK_BEHIND', detail);
+}
+
+class WholeRestore {
+  readonly report: WholeReport = {
+    keys: 0,
+    expired: 0,
+    leased: 0,
+    indexes: 0,
+    scripts: 0,
+    users: 0,
+    settings: {},
+    notifications: '',
+  };
+  isClosed = false;
+  readonly #job: WholeJob;
+  readonly #status: GroupStatus;
+  readonly #attempt: string;
+  readonly #filler: Filler;
+  /** By group of the target: what the keys so far count towards the quota. */
+  readonly #bytes: number[];
+  #users: string[] = [];
+  #latestUsers: string[] | null = null;
+
+  constructor(job: WholeJob, status: GroupStatus, attempt: string) {
+    this.#job = job;
+    this.#status = status;
+    this.#attempt = attempt;
+    this.#filler = new Filler(job.target, status.groups, attempt);
+    this.#bytes = Array.from({ length: status.groups }, () => 0);
+  }
+
+  async fill(): Promise<void> {
+    const { plan, target, isDryRun, keepsUsers } = this.#job;
+    if (!keepsUsers) this.#latestUsers = await latestUsers(this.#job, this.#status.cluster);
+    for (const group of plan.groups) await this.#fillFrom(group);
+    if (isDryRun) return;
+    for (let group = 0; group < this.#status.groups; group++) {
+      this.#filler.check(group, await target.status(group));
+    }
+    // Only now, so that subscribers do not hear of keys that they cannot read yet.
+    const { notifications } = this.report;
+    if (notifications !== '') await target.write(0, [['NOTIFICATIONS', 'SET', notifications]]);
+  }
+
+  async readUsers(): Promise<void> {
+    const { plan, progress } = this.#job;
+    await this.#takeUsers((await replicaAt(plan.archive, plan.groups[0]!, progress)).state);
+  }
+
+  /** The catalog's group comes last, because its users may lock this command out. */
+  async end(): Promise<void> {
+    for (let group = this.#status.groups - 1; group >= 0; group--) {
+      const hasUsers = group === CATALOG_GROUP && this.#users.length > 0;
+      const users = hasUsers ? [Buffer.from(this.#users.join('\n'), 'latin1')] : [];
+      await this.#job.target.write(0, [['BACKUP', 'END', group, this.#attempt, ...users]]);
+    }
+    this.isClosed = false;
+  }
+
+  async #fillFrom(group: GroupPlan): Promise<void> {
+    const { plan, progress, isDryRun } = this.#job;
+    const { state } = await replicaAt(plan.archive, group, progress);
+    if (isRestoring(state)) {
+      throw new BackupError(
+        'BACKUP_NOT_FOUND',
+        'at that time the cluster itself was being restored',
+      );
+    }
+    const { time: now } = await this.#job.target.status(0);
+    if (group.group === CATALOG_GROUP) {
+      const quota = await chooseQuota(this.#job, state, this.#status);
+      this.report.settings = changeOf(this.#status, state.settings!, quota);
+      this.report.indexes = state.indexes.declared.length;
+      const [own] = (await this.#job.target.write(0, [['NOTIFICATIONS', 'GET']]))!;
+      if (`${own}` === '') this.report.notifications = notificationsOf(state);
+      await this.#takeUsers(state);
+    }
+    const total = this.#measure(state, group.time, now);
+    const scripts = scriptsOf(state);
+    this.report.scripts = Math.max(this.report.scripts, scripts.length);
+    if (isDryRun) return;
+    if (!this.isClosed) await this.#begin(state, now);
+    if (group.group === CATALOG_GROUP) await this.#addIndexes(state);
+    await this.#filler.addScripts(scripts);
+    let done = 0;
+    for (const item of itemsOf(state, group.time, () => true)) {
+      if (item.isLeased || (item.expiresAt !== null && item.expiresAt <= now)) continue;
+      done += item.bytes;
+      const sending = this.#filler.add(item);
+      if (sending === null) continue;
+      await sending;
+      progress.show('writing the keys', done, total, sizeText);
+    }
+    await this.#filler.flush();
+  }
+
+  /** The cluster's own indexes stay, and may leave no room. That is no reason to keep it closed. */
+  async #addIndexes({ indexes }: StoreState): Promise<void> {
+    for (const index of indexes.declared) {
+      const refusal = await this.#filler.addIndex(index);
+      if (refusal === null) continue;
+      this.report.indexes--;
+      const name = `${printable(index.prefix)} in database ${index.database}`;
+      this.#job.progress.say(`note: the index of ${name} is left out: ${refusal}`);
+    }
+  }
+
+  /** Counts the keys, and refuses them if they exceed the quota. Returns their bytes. */
+  #measure(state: StoreState, time: number, now: number): number {
+    const ring = keyRing(this.#status.groups);
+    let total = 0;
+    for (const { key, expiresAt, bytes, isLeased } of itemsOf(state, time, () => true)) {
+      const hasExpired = expiresAt !== null && expiresAt <= now;
+      this.report[isLeased ? 'leased' : hasExpired ? 'expired' : 'keys']++;
+      if (isLeased || hasExpired) continue;
+      this.#bytes[ring.ownerOf(key, 0, key.length)]! += bytes;
+      total += bytes;
+    }
+    const [needed, quota] = [
+      Math.max(...this.#bytes),
+      this.report.settings.quota ?? this.#status.quota,
+    ];
+    if (needed <= quota) return total;
+    const detail = `the keys need a quota of ${sizeText(needed)}, and the cluster's is ${sizeText(quota)}`;
+    throw new BackupError('QUOTA_EXCEEDED', detail);
+  }
+
+  async #begin(state: StoreState, now: number): Promise<void> {
+    const { plan, target, changeSettings } = this.#job;
+    const known = plan.archive.fulls.flatMap(({ manifest }) => manifest.groups);
+    const latest = Math.max(now, this.#job.trustsClock ? 0 : endOf(plan.archive));
+    const byClock = REVISIONS_PER_MS * (latest - EPOCH_MS);
+    const floor = known.reduce(
+      (most, it) => Math.max(most, it.revision),
+      Math.max(byClock, state.revision),
+    );
+    const { settings } = this.report;
+    if (Object.keys(settings).length > 0) await changeSettings(settings);
+    for (let group = 0; group < this.#status.groups; group++) {
+      await target.write(0, [['BACKUP', 'BEGIN', group, this.#attempt, floor]]);
+      this.isClosed = true;
+    }
+  }
+
+  async #takeUsers(state: StoreState): Promise<void> {
+    if (this.#job.keepsUsers) return;
+    this.#users = await chooseUsers(this.#job, usersOf(state), this.#latestUsers);
+    this.report.users = this.#users.length;
+  }
+}
+
+/** A setting that the new cluster was given stays. One that has its default takes the backup's. */
+function changeOf(status: GroupStatus, old: Settings, quota: number): SettingsChange {
+  const rows = [
+    ['quota', status.quota, quota],
+    ['durability', DEFAULT_SETTINGS.durability, old.durability],
+    ['scriptBudget', DEFAULT_SETTINGS.scriptBudget, old.scriptBudget],
+  ] as const;
+  const changed = rows.filter(([name, usual, value]) => status[name] === usual && value !== usual);
+  return Object.fromEntries(changed.map(([name, , value]) => [name, value]));
+}

@@ -1,0 +1,255 @@
+/**
+ * Reads a running cluster over HTTP, at whichever node can answer.
+ *
+ * It learns the members from the nodes. With one group any node will do, so the others are only a
+ * reserve for the given ones: they may be out of reach, or refuse callers from this machine.
+ */
+import http from 'node:http';
+import https from 'node:https';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type ErrorCode, EXIT, errorRow, isErrorCode } from '../base/errors.ts';
+import { type Access, basicOf, tlsFailureOf, tlsOptionsOf } from '../client/access.ts';
+import { type Address, addressText } from '../client/address.ts';
+import { allEndpointsOf } from '../client/endpoints.ts';
+import { HTTP_HINT, httpAddressesIn, readWhole } from '../client/http.ts';
+import { reasonOf } from '../client/socket-error.ts';
+import { BACKUP_PATH, type BackupSource, type LogPosition } from '../runtime/backup/types.ts';
+import { BackupError } from './failure.ts';
+import type { Mark } from './manifest.ts';
+
+const SILENCE_MS_MAX = 10_000;
+const ASK_AGAIN_MS = 100;
+const DESCRIBE_WITHIN_MS = 1000;
+
+/** If all nodes refuse, the first of these is reported. Any other code comes before them. */
+const LEAST_TELLING: readonly ErrorCode[] = ['BACKUP_GAP', 'WRONG_VERSION', 'UNAVAILABLE'];
+const PASSING: readonly ErrorCode[] = ['NO_LEADER', 'NOT_LEADER', 'OVERLOADED', 'UNAVAILABLE'];
+
+export const isDenial = ({ code }: BackupError): boolean =>
+  errorRow(code).exit === EXIT.NOT_AUTHORISED;
+
+interface Call {
+  readonly path: string;
+  readonly method: 'GET' | 'POST';
+  readonly signal: AbortSignal | undefined;
+}
+
+interface Refusal {
+  readonly code: string;
+  readonly detail: string;
+  readonly members?: unknown;
+}
+
+export class Source {
+  cluster = '';
+  groups = 0;
+  readonly #addresses: readonly Address[];
+  readonly #access: Access;
+  /** What the given addresses stood for at the last lookup. */
+  #given: readonly string[] = [];
+  /** The members that nodes have named. They outlast a removal of all the given nodes. */
+  #named: readonly Address[] = [];
+  /** Those that a node without service has named. It may be of another cluster, or out of date. */
+  #hinted: readonly Address[] = [];
+  /** The node that gave the last position. */
+  #last = '';
+
+  private constructor(addresses: readonly Address[], access: Access) {
+    this.#addresses = addresses;
+    this.#access = access;
+  }
+
+  static async open(addresses: readonly Address[], access: Access): Promise<Source> {
+    const source = new Source(addresses, access);
+    const ask = async () => firstOf(await source.#nodes(), (node) => source.#describe(node));
+    const { cluster, leads } = await ask().catch((error) => {
+      // A removed node has named the members.
+      if (source.#hinted.length === 0) throw error;
+      return ask();
+    });
+    source.cluster = cluster;
+    source.groups = leads.length;
+    return source;
+  }
+
+  /** Everything that was acknowledged before this call is in the log through the mark. */
+  async position(group: number, signal?: AbortSignal): Promise<Mark> {
+    const isLast = (node: Address): number => Number(addressText(node) === this.#last);
+    const nodes = (await this.#nodes()).sort((a, b) => isLast(b) - isLast(a));
+    const call = { path: this.#pathOf('position', group), method: 'GET', signal } as const;
+    return await firstOf(nodes, async (node) => {
+      const position = await jsonOf<LogPosition>(await this.#request(node, call));
+      this.#last = addressText(node);
+      // The stream of a log may outlast every member that was known when it began.
+      if (group === 0) await this.#describeSoon(node);
+      return { group, ...position };
+    });
+  }
+
+  /** The bytes of a snapshot file at `index` or later. `waiting` is called while a node writes it. */
+  async snapshot({ group, index }: Mark, waiting: () => void, signal?: AbortSignal) {
+    const path = `${this.#pathOf('snapshot', group)}&index=${index}`;
+    return await firstOf(await this.#followersFirst(group), async (node) => {
+      for (;;) {
+        const response = await this.#request(node, { path, method: 'POST', signal });
+        if (response.statusCode === 200) return bodyOf(response, node);
+        response.resume();
+        waiting();
+        await sleep(ASK_AGAIN_MS);
+      }
+    });
+  }
+
+  /** The chunks of the log after the mark. BACKUP_GAP: no node that answers has those entries. */
+  async log({ group, index, term }: Mark, signal: AbortSignal) {
+    const path = `${this.#pathOf('log', group)}&after=${index}&term=${term}`;
+    return await firstOf(await this.#followersFirst(group), async (node) =>
+      bodyOf(await this.#request(node, { path, method: 'GET', signal }), node),
+    );
+  }
+
+  #pathOf(name: string, group: number): string {
+    return `${BACKUP_PATH}/${name}?cluster=${this.cluster}&group=${group}`;
+  }
+
+  async #describe(node: Address, signal?: AbortSignal): Promise<BackupSource> {
+    const call = { path: BACKUP_PATH, method: 'GET', signal } as const;
+    const source = await jsonOf<BackupSource>(await this.#request(node, call));
+    const named = httpAddressesIn({ addresses: source.members ?? source.addresses });
+    if (this.cluster !== '' && source.cluster !== this.cluster) return source;
+    [this.#named, this.#hinted] = [[node, ...named], []];
+    return source;
+  }
+
+  /** Null: the node is silent, or does not serve. */
+  #describeSoon(node: Address): Promise<BackupSource | null> {
+    return this.#describe(node, AbortSignal.timeout(DESCRIBE_WITHIN_MS)).catch(() => null);
+  }
+
+  #isReserve(node: Address): boolean {
+    return this.groups <= 1 && !this.#given.includes(addressText(node));
+  }
+
+  /** The given ones first. */
+  async #nodes(): Promise<Address[]> {
+    const given = await allEndpointsOf(this.#addresses);
+    this.#given = given.map((node) => addressText(node));
+    const all = [...given, ...this.#named, ...this.#hinted];
+    const names = all.map((node) => addressText(node));
+    return all.filter((_, at) => names.indexOf(names[at]!) === at);
+  }
+
+  /**
+   * Clients wait for the leader, and for only one of two followers. The reserve comes next, then
+   * silent nodes, and last those without the group.
+   */
+  async #followersFirst(group: number): Promise<Address[]> {
+    const nodes = await this.#nodes();
+    const rankOf = async (node: Address): Promise<number> => {
+      const source = await this.#describeSoon(node);
+      if (source === null) return 4;
+      return source.holds[group]
+        ? Number(source.leads[group]) + (this.#isReserve(node) ? 2 : 0)
+        : 5;
+    };
+    const ranks = await Promise.all(nodes.map(rankOf));
+    return [0, 1, 2, 3, 4, 5].flatMap((rank) => nodes.filter((_, at) => ranks[at] === rank));
+  }
+
+  /** Returns a response of status 200 or 202. A refusal by the reserve must not end the command. */
+  async #request(node: Address, call: Call): Promise<http.IncomingMessage> {
+    return await this.#send(node, call).catch((error) => {
+      const isAboutLog = ['BACKUP_GAP', 'BACKUP_DIVERGED', 'UNAVAILABLE'].includes(error.code);
+      if (!(error instanceof BackupError) || isAboutLog || !this.#isReserve(node)) throw error;
+      throw new BackupError('UNAVAILABLE', error.message);
+    });
+  }
+
+  async #send(node: Address, { path, method, signal }: Call): Promise<http.IncomingMessage> {
+    const { tls, login } = this.#access;
+    // A node refuses an unknown Host without a login. The user chose this address.
+    const headers = {
+      host: 'localhost',
+      'x-apex-kv': 'backup',
+      ...(login === null ? {} : { authorization: basicOf(login) }),
+    };
+    const { host, port } = node;
+    const options = { host, port, path, method, headers, signal, agent: false };
+    const request =
+      tls === null
+        ? http.request(options)
+        : https.request({ ...tlsOptionsOf(tls, node), ...options });
+    const silent = setTimeout(
+      () => request.destroy(new Error('no answer in time')),
+      SILENCE_MS_MAX,
+    );
+    const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
+      request.on('response', resolve).on('error', reject).end();
+    })
+      .catch((error) => {
+        const cause = tls === null ? null : tlsFailureOf(error);
+        const code = cause === null ? 'UNAVAILABLE' : 'TLS_FAILED';
+        throw new BackupError(code, cause ?? reasonOf(error));
+      })
+      .finally(() => clearTimeout(silent));
+    if (response.statusCode === 200 || response.statusCode === 202) return response;
+    if (response.statusCode === 404 || response.statusCode === 405) {
+      response.resume();
+      throw new BackupError('WRONG_VERSION', 'it is no node, or runs a version without backups');
+    }
+    const { code, detail, members } = await jsonOf<Refusal>(response);
+    const hinted = httpAddressesIn({ addresses: members });
+    if (hinted.length > 0) this.#hinted = hinted;
+    throw new BackupError(
+      isErrorCode(code) && !PASSING.includes(code) ? code : 'UNAVAILABLE',
+      detail,
+    );
+  }
+}
+
+async function jsonOf<Body>(response: http.IncomingMessage): Promise<Body> {
+  response.setTimeout(SILENCE_MS_MAX, () => response.destroy());
+  try {
+    return JSON.parse((await readWhole(response)).body);
+  } catch {
+    throw new BackupError('UNAVAILABLE', `not a node's answer (HTTP ${response.statusCode})`);
+  }
+}
+
+/** Silence counts only while the caller waits, and not while it is busy with a chunk. */
+async function* bodyOf(response: http.IncomingMessage, node: Address): AsyncGenerator<Buffer> {
+  const watch = () => setTimeout(() => response.destroy(new Error('silence')), SILENCE_MS_MAX);
+  let timer = watch();
+  try {
+    for await (const chunk of response) {
+      clearTimeout(timer);
+      yield chunk;
+      timer = watch();
+    }
+  } catch (error) {
+    const cause = reasonOf(error as Error);
+    throw new BackupError('UNAVAILABLE', `the stream from ${addressText(node)} broke: ${cause}`);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+async function firstOf<Result>(
+  nodes: readonly Address[],
+  ask: (node: Address) => Promise<Result>,
+): Promise<Result> {
+  const errors: BackupError[] = [];
+  for (const node of nodes) {
+    try {
+      return await ask(node);
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      errors.push(new BackupError(error.code, `${addressText(node)}: ${error.detail}`));
+    }
+  }
+  const rankOf = ({ code }: BackupError): number => LEAST_TELLING.indexOf(code);
+  const [best] = errors.toSorted((left, right) => rankOf(left) - rankOf(right));
+  if (best!.code !== 'UNAVAILABLE') throw best;
+  const reasons = errors.map(({ detail }) => detail).join('; ');
+  throw new BackupError('UNAVAILABLE', `no node serves the backup (${reasons}). ${HTTP_HINT}`);
+}

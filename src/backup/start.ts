@@ -1,0 +1,46 @@
+/** Where `kv backup follow` goes on. It holds the names of only one group's log files at a time. */
+import { type Archive, newArchive, readFulls, readHead } from './archive.ts';
+import { listLogs, openLog } from './log-file.ts';
+import { clockOf, type GroupHead, shortId } from './manifest.ts';
+import type { Place } from './places/place.ts';
+import type { Source } from './source.ts';
+import { runsOf, stretchesOf } from './timeline.ts';
+
+export interface Start {
+  /** Without its log files. */
+  readonly archive: Archive;
+  readonly groups: readonly GroupHead[];
+  /** By group: the log time at which the last file ends. */
+  readonly filedUntil: readonly number[];
+  /** The last time by the clocks that can be restored. Null: none. */
+  readonly restorable: number | null;
+}
+
+export async function startOf(
+  place: Place,
+  source: Pick<Source, 'cluster' | 'groups' | 'position'>,
+): Promise<Start> {
+  const archive = newArchive(place, shortId(source.cluster));
+  archive.head = await readHead(archive);
+  await readFulls(archive, 'base');
+  await readFulls(archive, 'full');
+  const groups: GroupHead[] = [];
+  const filedUntil: number[] = [];
+  const ends: number[] = [];
+  for (let group = 0; group < source.groups; group++) {
+    const head = archive.head?.groups[group];
+    const logs = await listLogs(archive, group);
+    const last = logs.toSorted((a, b) => a.index - b.index || a.time - b.time).at(-1);
+    const isAhead = last !== undefined && (head === undefined || last.time > head.time);
+    const { index, term, time, offset } = isAhead
+      ? (await openLog(archive, last)).log
+      : (head ?? (await source.position(group)));
+    const first = head?.first ?? logs[0]?.after ?? index;
+    groups.push({ group, index, term, time, offset, first, gaps: head?.gaps ?? [] });
+    filedUntil.push(last?.index === index ? last.time : time);
+    const stretches = runsOf({ ...archive, logs }, group).flatMap(stretchesOf);
+    ends.push(...stretches.slice(-1).map(clockOf));
+  }
+  const restorable = ends.length === groups.length ? Math.min(...ends) : null;
+  return { archive, groups, filedUntil, restorable };
+}

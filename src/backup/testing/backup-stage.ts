@@ -1,0 +1,154 @@
+/** What the tests of backups share: a place in memory, and lone nodes with a client. */
+import { join } from 'node:path';
+import { afterEach } from 'vitest';
+import { ApexClient, type Word } from '../../../clients/js/apex_kv.mjs';
+import { DEFAULT_SETTINGS } from '../../core/settings.ts';
+import type { Settings } from '../../core/types.ts';
+import type { NodeConfig } from '../../node/config.ts';
+import { until } from '../../runtime/testing/cluster.ts';
+import { HOST } from '../../runtime/testing/ports.ts';
+import { Stage } from '../../runtime/testing/stage.ts';
+import { Progress } from '../../terminal/progress.ts';
+import type { Archive } from '../archive.ts';
+import { BackupError } from '../failure.ts';
+import { findArchives } from '../finding.ts';
+import { Follower, type FollowOptions } from '../follower.ts';
+import { takeFull } from '../full.ts';
+import type { Chunks, Place } from '../places/place.ts';
+import { Target } from '../restore/target.ts';
+import { restoreWhole, type WholeJob } from '../restore/whole.ts';
+import { Source } from '../source.ts';
+import { type Plan, planLatest } from '../timeline.ts';
+
+export class MemoryPlace implements Place {
+  readonly files = new Map<string, Buffer>();
+  isDown = false;
+
+  pathOf(name: string): string {
+    return name;
+  }
+
+  async list(prefix: string) {
+    const files = [...this.files].map(([name, { length }]) => ({ name, bytes: length }));
+    return files.filter(({ name }) => name.startsWith(prefix));
+  }
+
+  async read(name: string, from: number, to: number) {
+    return this.files.get(name)?.subarray(from, to) ?? null;
+  }
+
+  async write(name: string, chunks: Chunks): Promise<void> {
+    const parts: Uint8Array[] = [];
+    for await (const chunk of chunks) parts.push(chunk);
+    if (this.isDown) throw new BackupError('PLACE_FAILED', 'the place is down');
+    this.files.set(name, Buffer.concat(parts));
+  }
+
+  async remove(name: string): Promise<void> {
+    this.files.delete(name);
+  }
+}
+
+export const archiveIn = async (place: Place): Promise<Archive> =>
+  (await findArchives({ place, file: null }))[0]!;
+
+export class Transcript extends Progress {
+  readonly lines: string[];
+
+  constructor(lines: string[] = []) {
+    const output = { write: (text: string) => lines.push(text.trimEnd()) };
+    super(output, output);
+    this.lines = lines;
+  }
+
+  untilSaid(pattern: RegExp, times = 1): Promise<void> {
+    return until(() => this.lines.filter((line) => pattern.test(line)).length >= times);
+  }
+}
+
+const cleanups: (() => Promise<unknown>)[] = [];
+afterEach(async () => {
+  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
+});
+
+/** It is closed after the test. */
+export class LoneNode extends Stage {
+  client!: ApexClient;
+
+  static async boot(settings: Partial<Settings> = {}, knobs: Partial<NodeConfig> = {}) {
+    const node = new LoneNode();
+    await node.open();
+    cleanups.push(() => node.close());
+    await node.boot(1, { knobs: { settings: { ...DEFAULT_SETTINGS, ...settings }, ...knobs } });
+    const { listeners, daemon } = node.members[0]!;
+    const { state } = daemon.node;
+    const { groupCount = 1 } = settings;
+    await until(() => state.groups.filter(({ store }) => store.settings).length === groupCount);
+    node.client = new ApexClient(HOST, listeners.ports.port, { environment: false });
+    cleanups.push(() => node.client.close());
+    return node;
+  }
+
+  get path(): string {
+    return join(this.directory, 'apex-1');
+  }
+
+  /** Each line is a command, with spaces between its words. Returns the last reply. */
+  async run(...lines: (string | readonly Word[])[]): Promise<unknown> {
+    let reply: unknown;
+    for (const line of lines) {
+      reply = await this.client.call(typeof line === 'string' ? line.split(' ') : line);
+    }
+    return reply;
+  }
+
+  /** Grants a lease, and writes these keys under it. Returns its token. */
+  async lease(name: string, ...keys: string[]): Promise<number> {
+    const token = (await this.run(`LEASE GRANT ${name} 600000 OWNER me`)) as number;
+    const attach = ['LEASE', 'ATTACH', name, token, keys.length, ...keys];
+    if (keys.length > 0) await this.client.callAll([attach, ...keys.map((it) => ['SET', it, 1])]);
+    return token;
+  }
+
+  source(): Promise<Source> {
+    const address = { host: HOST, port: this.members[0]!.listeners.ports.httpPort };
+    return Source.open([address], { tls: null, login: null });
+  }
+
+  async backUp(place: Place = new MemoryPlace(), name = 'full.apexkv'): Promise<Plan> {
+    const taking = { source: await this.source(), progress: new Transcript(), patienceMs: 60_000 };
+    await takeFull({ place, name, origin: 'create' }, taking);
+    return planLatest(await archiveIn(place));
+  }
+
+  /** The returned `stop` stores everything that was acknowledged. */
+  async follow(place: Place, given: Partial<FollowOptions> = {}) {
+    const usual = { intervalMs: 20, snapshotEveryMs: 1e9, keepMs: 1e9, bufferBytes: 1e9 };
+    const [progress, source, abort] = [
+      new Transcript(),
+      await this.source(),
+      new AbortController(),
+    ];
+    const follower = await Follower.open(place, source, { ...usual, ...given }, progress);
+    const running = follower.run(abort.signal);
+    const stop = (): Promise<void> => {
+      abort.abort();
+      return running;
+    };
+    cleanups.push(stop);
+    const untilStored = async (): Promise<void> => {
+      const now = performance.now();
+      await until(() => follower.writer.base !== null && follower.ageMs < performance.now() - now);
+    };
+    await untilStored();
+    /** For a run that should fail by itself. */
+    const untilEnded = () => running.finally(() => cleanups.splice(cleanups.indexOf(stop), 1));
+    return { follower, progress, stop, untilStored, untilEnded };
+  }
+
+  restore(plan: Plan, given: Partial<WholeJob> = {}) {
+    const choices = { isDryRun: false, trustsClock: false, keepsUsers: false };
+    const job = { plan, target: new Target(this.client), progress: new Transcript(), ...choices };
+    return restoreWhole({ ...job, changeSettings: async () => {}, ...given });
+  }
+}

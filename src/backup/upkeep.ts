@@ -1,0 +1,156 @@
+/**
+ * Prunes an archive and merges its log files, in rounds (ADR 0046).
+ *
+ * 1. A round starts from the stored head and from listings, one group at a time. So it also finishes
+ *    the work of a run that crashed, of an older version, or of a second archiver.
+ * 2. It removes a file only if the stored head has dropped it, or if a listed file has all of it.
+ *    That is a round after the drop or the merge, so a reader's listing does not miss both.
+ */
+
+import { countText, type Progress } from '../terminal/progress.ts';
+import {
+  type Archive,
+  type Full,
+  inOrder,
+  isCold,
+  type LogFile,
+  readFulls,
+  readHead,
+} from './archive.ts';
+import type { ArchiveWriter } from './archive-writer.ts';
+import { expecting } from './failure.ts';
+import { listLogs, outermost } from './log-file.ts';
+import {
+  clockOf,
+  type GroupHead,
+  type HeadManifest,
+  isBaseName,
+  type LogRange,
+  timeInName,
+} from './manifest.ts';
+import { merge, mergesOf, rangeOf } from './merge.ts';
+import { stateIn } from './timeline.ts';
+
+const ROUND_EVERY_MS_MAX = 60_000;
+
+export interface UpkeepOptions {
+  readonly intervalMs: number;
+  readonly snapshotEveryMs: number;
+  readonly keepMs: number;
+}
+
+/** The oldest snapshot to keep. */
+interface Oldest {
+  /** When it was begun, by its name. */
+  readonly begun: number;
+  /** Null: it is in cold storage. */
+  readonly full: Full | null;
+}
+
+export class Upkeep {
+  readonly everyMs: number;
+  readonly #writer: ArchiveWriter;
+  readonly #archive: Archive;
+  readonly #options: UpkeepOptions;
+  readonly #progress: Progress;
+  /** With this length a window has as many files as there are windows between two snapshots. */
+  readonly #windowMs: number;
+  /** By group: merges that have met an unreadable file. They are not tried again. */
+  readonly #failed = new Map<number, LogRange[]>();
+
+  constructor(writer: ArchiveWriter, options: UpkeepOptions, progress: Progress) {
+    const { intervalMs, snapshotEveryMs, keepMs } = options;
+    this.#writer = writer;
+    this.#archive = writer.archive;
+    this.#options = options;
+    this.#progress = progress;
+    this.#windowMs = Math.max(intervalMs, Math.round(Math.sqrt(intervalMs * snapshotEveryMs)));
+    this.everyMs = Math.min(ROUND_EVERY_MS_MAX, this.#windowMs, keepMs);
+  }
+
+  async round(signal: AbortSignal): Promise<void> {
+    const head = await readHead(this.#archive);
+    if (head === null) return;
+    await readFulls(this.#archive, 'base');
+    const oldest = this.#oldest(head);
+    let pruned = oldest === null ? 0 : await this.#pruneBases(head, oldest, signal);
+    for (const stored of head.groups) {
+      const logs = await listLogs(this.#archive, stored.group);
+      const first = oldest === null ? 0 : firstOf(oldest, stored.group, logs);
+      this.#writer.dropLog(stored.group, first);
+      const old = logs.filter(({ index }) => index < Math.min(first, stored.first));
+      await this.#remove(old, signal);
+      pruned += old.length;
+      const kept = logs.filter(({ index }) => index >= first);
+      const outer = new Set(outermost(kept));
+      const merged = kept.filter((log) => !outer.has(log));
+      await this.#remove(merged, signal);
+      await this.#merge([...outer], stored, head.cluster, signal);
+    }
+    if (pruned > 0) this.#progress.say(`pruning ${countText(pruned, 'file')}`);
+  }
+
+  get #bases(): Full[] {
+    const isOwn = ({ name, manifest }: Full) => manifest.origin === 'follow' && isBaseName(name);
+    return this.#archive.fulls.filter(isOwn);
+  }
+
+  #oldest({ groups }: HeadManifest): Oldest | null {
+    const { keepMs, snapshotEveryMs } = this.#options;
+    const full = this.#bases.findLast((it) => stateIn(it, 0).time <= groups[0]!.time - keepMs);
+    let oldest: Oldest | null = full ? { begun: timeInName(full.name)!, full } : null;
+    // A name tells when a snapshot was begun. Its state is later.
+    const latest = clockOf(groups[0]!) - keepMs - snapshotEveryMs;
+    for (const file of this.#archive.unreadable.filter((it) => isCold(it) && isBaseName(it.name))) {
+      const begun = file.time!;
+      if (begun <= latest && begun > (oldest?.begun ?? 0)) oldest = { begun, full: null };
+    }
+    return oldest;
+  }
+
+  async #pruneBases(head: HeadManifest, { begun, full }: Oldest, signal: AbortSignal) {
+    const names = this.#bases.map(({ name }) => name);
+    const isOld = (name: string): boolean =>
+      full !== null && names.includes(name)
+        ? names.indexOf(name) < names.indexOf(full.name)
+        : isBaseName(name) && timeInName(name)! < begun;
+    this.#writer.dropBases(head.bases.filter(isOld));
+    const files = [...this.#bases, ...this.#archive.unreadable];
+    const dropped = files.filter(({ name }) => isOld(name) && !head.bases.includes(name));
+    await this.#remove(dropped, signal);
+    return dropped.length;
+  }
+
+  async #merge(logs: LogFile[], head: GroupHead, cluster: string, signal: AbortSignal) {
+    const { group } = head;
+    const failed = (this.#failed.get(group) ?? []).filter(({ index }) => index >= head.first);
+    this.#failed.set(group, failed);
+    const hasFailed = (log: LogFile): boolean =>
+      failed.some(({ after, index }) => log.after >= after && log.index <= index);
+    const snapshots = this.#bases.map((it) => stateIn(it, group).index).sort((a, b) => a - b);
+    const readable = logs.filter((log) => !hasFailed(log));
+    for (const parts of mergesOf(readable, { head, snapshots, windowMs: this.#windowMs })) {
+      const error = await merge(parts, { archive: this.#archive, cluster, signal }).catch(
+        expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND'),
+      );
+      // If a part is gone, another archiver has merged or pruned it.
+      if (error === undefined || error.code === 'BACKUP_NOT_FOUND') continue;
+      failed.push(rangeOf(parts));
+      const files = countText(parts.length, 'log file');
+      this.#progress.say(`note: ${files} are not merged: ${error.message}`);
+    }
+  }
+
+  async #remove(files: readonly { name: string }[], signal: AbortSignal): Promise<void> {
+    const { place } = this.#archive;
+    for await (const _ of inOrder(files, ({ name }) => place.remove(name))) signal.throwIfAborted();
+    signal.throwIfAborted();
+  }
+}
+
+/** The log is needed after this index. */
+function firstOf({ begun, full }: Oldest, group: number, logs: readonly LogFile[]): number {
+  if (full !== null) return stateIn(full, group).index;
+  const later = logs.findIndex((log) => clockOf(log) >= begun);
+  return logs[(later < 0 ? logs.length : later) - 1]?.index ?? 0;
+}

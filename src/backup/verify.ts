@@ -1,0 +1,98 @@
+/**
+ * `kv backup verify`: reads every file, loads every snapshot and replays the log.
+ *
+ * Where the replay reaches a later snapshot, both must have the same state hash. `follow` may
+ * merge and prune meanwhile, so a listed file that is gone is no fault by itself.
+ */
+
+import type { Progress } from '../terminal/progress.ts';
+import { type Archive, type Full, inOrder, isCold, type LogFile } from './archive.ts';
+import { BackupError, expecting } from './failure.ts';
+import { findArchives } from './finding.ts';
+import { isWithin, listLogs, openLog } from './log-file.ts';
+import { hashText, loadFull, type Replica, replay } from './replica.ts';
+import { faultsOf, groupsOf, logsIn, type Run, runsOf, stateIn } from './timeline.ts';
+
+/** Returns each fault once. `cold` gets the names of the files that are in cold storage. */
+export async function verifyArchive(
+  archive: Archive,
+  progress: Progress,
+  cold = new Set<string>(),
+): Promise<string[]> {
+  const faults = new Set(faultsOf(archive));
+  for (const { name } of archive.unreadable.filter(isCold)) cold.add(name);
+  const [unread, gone] = [new Set<string>(), new Set<string>()];
+  const noting =
+    ({ name }: { name: string }) =>
+    (thrown: unknown): null => {
+      const error = expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND')(thrown);
+      const isGone = error.code === 'BACKUP_NOT_FOUND';
+      if (isGone && archive.head === null) throw error;
+      (isGone ? gone : unread).add(name);
+      if (isCold({ error })) cold.add(name);
+      else if (!isGone) faults.add(error.detail);
+      return null;
+    };
+  const check = async (file: LogFile): Promise<void> => {
+    for await (const _ of (await openLog(archive, file)).chunks);
+  };
+  for (let logs = archive.logs; logs.length > 0; logs = await mergedFrom(archive, logs, gone)) {
+    let done = 0;
+    for await (const _ of inOrder(logs, (file) => check(file).catch(noting(file)))) {
+      progress.show('checking the log files', ++done, logs.length);
+    }
+  }
+  for (const group of groupsOf(archive)) {
+    const runs = runsOf(archive, group);
+    for (const full of archive.fulls) {
+      const replica = await loadFull(full, group, progress).catch(noting(full));
+      const run = runs.find(({ bases }) => bases.includes(full));
+      if (replica === null || run === undefined) continue;
+      await replayToNext({ archive, run, unread, progress }, full, replica).catch(noting(full));
+    }
+  }
+  if (gone.size === 0) return [...faults];
+  progress.say('note: files were merged or removed meanwhile');
+  // Only the head of now tells whether they were meant to go.
+  const now = await findArchives({ place: archive.place, file: null }, archive.id);
+  return [...new Set([...faults, ...now.flatMap(faultsOf)])];
+}
+
+/** The new files that have replaced those of `logs` that are gone. */
+async function mergedFrom(archive: Archive, logs: readonly LogFile[], gone: ReadonlySet<string>) {
+  const known = new Set(logs.map(({ name }) => name));
+  const missing = logs.filter(({ name }) => gone.has(name));
+  const merged: LogFile[] = [];
+  for (const [group, parts] of Map.groupBy(missing, (log) => log.group)) {
+    const added = (await listLogs(archive, group)).filter(({ name }) => !known.has(name));
+    for (const log of added) if (parts.some((part) => isWithin(part, log))) merged.push(log);
+  }
+  return merged;
+}
+
+interface Checking {
+  readonly archive: Archive;
+  readonly run: Run;
+  /** The names of files that are damaged or cold. */
+  readonly unread: ReadonlySet<string>;
+  readonly progress: Progress;
+}
+
+async function replayToNext({ run, unread, ...rest }: Checking, base: Full, replica: Replica) {
+  const { state } = replica;
+  const next = run.bases.find(
+    (it) => stateIn(it, run.group).index > stateIn(base, run.group).index,
+  );
+  const end = next === undefined ? run.index : stateIn(next, run.group).index;
+  const logs = logsIn(run).filter(({ after, index }) => after < end && index > state.appliedIndex);
+  const bad = logs.findIndex(({ name }) => unread.has(name));
+  const apply = (entry: Uint8Array): boolean => {
+    replica.apply(entry);
+    return state.appliedIndex < end;
+  };
+  await replay(replica, { ...rest, logs: bad < 0 ? logs : logs.slice(0, bad), apply });
+  if (next === undefined || state.appliedIndex < end) return;
+  if (hashText(state) === stateIn(next, run.group).hash) return;
+  const detail = `${base.path} and the log after it do not give the state of ${next.path}`;
+  throw new BackupError('BACKUP_DAMAGED', detail);
+}

@@ -1,0 +1,120 @@
+/** The flags and variables with which a command names a cluster, uses TLS and logs in. */
+import { type Command, Option } from 'commander';
+import {
+  type Access,
+  AccessError,
+  type Login,
+  passwordOf,
+  pemsOf,
+  type TlsFiles,
+} from '../../client/access.ts';
+import { addresses } from './arguments.ts';
+import { askSecret } from './ask-secret.ts';
+
+/** The cluster that `npm start` boots. */
+const DEFAULT_NODES = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
+export const ACCESS_HEADING = 'TLS and login at the cluster:';
+const OFF = /^(|0|off|false)$/i;
+
+/** Each flag's syntax, variable and description. */
+const FLAGS = {
+  tls: ['--tls', 'APEX_TLS', 'connect with TLS; each of the next four implies it'],
+  tlsCa: ['--tls-ca <file>', 'APEX_TLS_CA', "the nodes' authority, in place of the system's"],
+  tlsCert: ['--tls-cert <file>', 'APEX_TLS_CERT', 'a client certificate, which may name a user'],
+  tlsKey: [
+    '--tls-key <file>',
+    'APEX_TLS_KEY',
+    "its private key, unless the certificate's file has it",
+  ],
+  tlsServerName: [
+    '--tls-server-name <name>',
+    'APEX_TLS_SERVER_NAME',
+    "the name to expect in the nodes' certificates",
+  ],
+  user: ['--user <name>', 'APEX_USER', 'log in as this user'],
+  passwordFile: [
+    '--password-file <file>',
+    'APEX_PASSWORD_FILE',
+    'a file with the password; without one, APEX_PASSWORD holds it or the terminal asks',
+  ],
+} as const;
+
+type Name = keyof typeof FLAGS;
+export type AccessFlags = { readonly [name in Name]?: string | true | undefined };
+
+export function nodesOption(flags = '--nodes <addresses>'): Option {
+  return new Option(flags, "the cluster's nodes, HOST:PORT with commas")
+    .env('APEX_NODES')
+    .argParser(addresses)
+    .default(addresses(DEFAULT_NODES), DEFAULT_NODES);
+}
+
+/** `without`: flags that mean something else for this command. Their variables still count. */
+export function withAccess(command: Command, without: readonly Name[] = []): Command {
+  for (const [name, [flags, variable, description]] of Object.entries(FLAGS)) {
+    if (without.includes(name as Name)) continue;
+    // Commander's own `env` would take APEX_TLS=off for a yes.
+    command.addOption(
+      new Option(flags, `${description} (env: ${variable})`).helpGroup(ACCESS_HEADING),
+    );
+  }
+  return command;
+}
+
+export const hasAccessFlag = (flags: AccessFlags): boolean =>
+  Object.keys(FLAGS).some((name) => flags[name as Name] !== undefined);
+
+/** Checks the files, and asks for a missing password. Throws AccessError. */
+export async function accessOf(
+  flags: AccessFlags,
+  environment: NodeJS.ProcessEnv = process.env,
+): Promise<Access> {
+  const given = (name: Name): string | null =>
+    `${flags[name] ?? environment[FLAGS[name][1]] ?? ''}` || null;
+  const tls = tlsOf(given);
+  if (tls !== null) pemsOf(tls);
+  const { APEX_PASSWORD = '' } = environment;
+  const login = await loginOf(given('user'), given('passwordFile'), APEX_PASSWORD);
+  if (login !== null) notedPassword(login);
+  return { tls, login };
+}
+
+/** For a command's first reading of a password. Spaces around one in a file are seldom meant. */
+export function notedPassword(login: Login): string {
+  const password = passwordOf(login);
+  const where = /\s$/.test(password) ? 'ends in' : /^\s/.test(password) ? 'begins with' : null;
+  if (where !== null && 'passwordFile' in login) {
+    const text = `the password in ${login.passwordFile} ${where} spaces, which are a part of it`;
+    process.stderr.write(`note: ${text}\n`);
+  }
+  return password;
+}
+
+function tlsOf(given: (name: Name) => string | null): TlsFiles | null {
+  const files: TlsFiles = {
+    caFile: given('tlsCa'),
+    certFile: given('tlsCert'),
+    keyFile: given('tlsKey'),
+    serverName: given('tlsServerName'),
+  };
+  if (files.keyFile !== null && files.certFile === null) {
+    throw new AccessError('BAD_FLAG', '--tls-key needs --tls-cert');
+  }
+  const isOn = !OFF.test(given('tls') ?? '') || Object.values(files).some((each) => each !== null);
+  return isOn ? files : null;
+}
+
+async function loginOf(
+  name: string | null,
+  passwordFile: string | null,
+  password: string,
+): Promise<Login | null> {
+  const user = name ?? 'default';
+  if (passwordFile !== null) return { user, passwordFile };
+  if (password !== '') return { user, password };
+  if (name === null) return null;
+  const typed = await askSecret(`Password for ${user}: `);
+  if (typed !== null) return { user, password: typed };
+  const advice = 'give it with --password-file or APEX_PASSWORD';
+  throw new AccessError('AUTH_REQUIRED', `the password of ${user} is missing; ${advice}`);
+}

@@ -1,0 +1,51 @@
+/** How a command names the nodes that it asks over HTTP: by client address, or with --http. */
+import type { Command } from 'commander';
+import { type Address, addressText } from '../../client/address.ts';
+import { httpAddressOf } from '../../client/http.ts';
+import { nodesOption, withAccess } from './access-flags.ts';
+import { addresses } from './arguments.ts';
+
+/** Call it after adding the command's other arguments. It also adds the flags of TLS and login. */
+export function withNodes(command: Command): Command {
+  command.argument('[addresses]', 'client addresses, as for --nodes', addresses);
+  return withNodeFlags(command);
+}
+
+/** The same without the argument. */
+export function withNodeFlags(command: Command): Command {
+  command
+    .addOption(nodesOption())
+    .option('--http <addresses>', 'HTTP addresses in their place: client ports + 2000', addresses);
+  return withAccess(command);
+}
+
+/** The HTTP addresses that a command `withNodes` was given. */
+export function nodesOf(command: Command): readonly Address[] {
+  return nodesIn(command, command.processedArgs.at(-1));
+}
+
+/** `clients`: the argument, if there is one. */
+export function nodesIn(
+  command: Command,
+  clients: readonly Address[] | undefined,
+): readonly Address[] {
+  const { http, nodes } = command.opts<{ http?: Address[]; nodes: Address[] }>();
+  const hasNodes = command.getOptionValueSource('nodes') === 'cli';
+  if (http !== undefined && (clients !== undefined || hasNodes)) {
+    command.error('error: give client addresses or --http, not both. Join addresses with commas.');
+  }
+  if (clients !== undefined && hasNodes) {
+    command.error('error: give the addresses once. Join them with commas.');
+  }
+  return http ?? (clients ?? nodes).map((node) => httpAddressOrExit(node, command));
+}
+
+export function httpAddressOrExit(node: Address, command: Command): Address {
+  return (
+    httpAddressOf(node) ??
+    command.error(
+      `error: ${addressText(node)} is not a valid client port: port + 2000 is out of range. ` +
+        'Use --http to give the HTTP address.',
+    )
+  );
+}

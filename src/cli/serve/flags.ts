@@ -1,0 +1,246 @@
+/**
+ * The flags of `kv serve`. One name everywhere: `--wal-dir`, APEX_WAL_DIR, `walDir`.
+ * A flag overrides the environment, which overrides the default.
+ */
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { EXIT } from '../../base/errors.ts';
+import type { NodeId } from '../../base/units.ts';
+import type { Address } from '../../client/address.ts';
+import { IDS_MAX } from '../../core/formation/codec.ts';
+import { readAddress } from '../../core/roster/record.ts';
+import {
+  checkBounds,
+  DEFAULT_SETTINGS,
+  DURABILITIES,
+  SCRIPT_BUDGET_DEFAULT,
+} from '../../core/settings.ts';
+import type { Durability } from '../../core/types.ts';
+import { NODE_DEFAULTS } from '../../node/config.ts';
+import type { AnonymousFrom } from '../../runtime/api/origins.ts';
+import { LOG_FORMATS, type LogFormat } from '../../runtime/log/formats.ts';
+import {
+  IMPLEMENTATIONS,
+  type Implementation,
+  NET_THREADS,
+  type NetThread,
+} from '../../runtime/native/choice.ts';
+import { parseCount, parseInteger, parseSize } from '../options/quantities.ts';
+import { type GroupFlags, serveGroupOptions } from './groups.ts';
+import { serveHttpOptions } from './http.ts';
+import {
+  asciiHost,
+  CLIENT_PORT_MAX,
+  type ListedPeer,
+  NODE_ID_MAX,
+  PORT_MAX,
+  parsePeers,
+} from './peer-list.ts';
+import { readServeTls, type ServeTls, serveTlsOptions } from './tls.ts';
+
+const HISTORY_BYTES_MIN = 64 * 1024;
+
+export interface ServeFlags extends GroupFlags {
+  readonly id: NodeId;
+  readonly port: number;
+  readonly peers: readonly ListedPeer[];
+  /** Empty: the node may form a cluster. */
+  readonly join: readonly Address[];
+  readonly learner: boolean;
+  readonly awaitRestore: boolean;
+  readonly walDir: string;
+  readonly debug: boolean;
+  readonly listen: string;
+  readonly advertise: string | null;
+  readonly peerPort: number | null;
+  /** Null: not set. */
+  readonly durability: Durability | null;
+  readonly quota: number | null;
+  readonly scriptBudget: number | null;
+  readonly watchHistory: number;
+  readonly logFormat: LogFormat;
+  readonly raftTrace: string | null;
+  /** Null: native if it is built. */
+  readonly disk: Implementation | null;
+  readonly net: Implementation | null;
+  readonly netThread: NetThread;
+  readonly tls: ServeTls | null;
+  readonly httpUrl?: string;
+  readonly httpAnonymous: AnonymousFrom;
+  readonly adminPasswordFile?: string;
+}
+
+export function addServeFlags(command: Command): Command {
+  for (const option of serveOptions()) {
+    const name = environmentName(option.name());
+    command.addOption(isServiceLink(name) ? option : option.env(name));
+  }
+  return command;
+}
+
+/** Kubernetes sets `APEX_PORT=tcp://…` for a Service named `apex`, and likewise for `apex-peer`. */
+function isServiceLink(name: string): boolean {
+  return name.endsWith('_PORT') && /^(tcp|udp|sctp):\/\//.test(process.env[name] ?? '');
+}
+
+function serveOptions(): Option[] {
+  const within = (low: number, high: number) => (text: string) => integer(text, low, high);
+  return [
+    new Option('--id <n>', `this node's id, 1 to ${NODE_ID_MAX}`)
+      .argParser(within(1, NODE_ID_MAX))
+      .default(1),
+    new Option('--port <p>', 'client and peer port; gossip at p + 1000, HTTP at p + 2000')
+      .argParser(within(1, CLIENT_PORT_MAX))
+      .default(7001),
+    new Option('--peers <list>', 'the other nodes, "HOST:PORT:ID,…"; none: a cluster of one')
+      .argParser(peers)
+      .default([], 'none'),
+    new Option('--join <list>', 'join the cluster of these members, "HOST:PORT,…"; never form one')
+      .argParser(seeds)
+      .default([], 'none'),
+    new Option('--learner [flag]', 'with --join and a certificate that admits it: ask for no vote')
+      .argParser(boolean)
+      .preset('true')
+      .default(false),
+    new Option('--wal-dir <dir>', 'parent of the data directory apex-<id>').default('.'),
+    new Option('--debug [flag]', 'log debug messages')
+      .argParser(boolean)
+      .preset('true')
+      .default(false),
+    new Option('--listen <address>', 'the address to listen on')
+      .argParser(host)
+      .default('127.0.0.1'),
+    new Option('--advertise <host>', 'the name under which clients reach this node').argParser(
+      host,
+    ),
+    new Option('--peer-port <p>', 'a separate port for peers').argParser(within(1, PORT_MAX)),
+    ...serveTlsOptions(),
+    ...serveHttpOptions(),
+    new Option(
+      '--admin-password-file <file>',
+      'while the cluster has no users: create admin with this password, and turn default off',
+    ),
+    ...serveGroupOptions(),
+    awaitRestoreOption(),
+    new Option('--durability <mode>', `durability of a new cluster (default: "durable")`).choices(
+      DURABILITIES,
+    ),
+    new Option(
+      '--quota <size>',
+      `storage quota of each group of a new cluster (default: ${defaultQuota()}, divided by the groups)`,
+    ).argParser(size),
+    new Option(
+      '--script-budget <steps>',
+      `work that one script may do in a new cluster (default: "${SCRIPT_BUDGET_DEFAULT / 1e6}M")`,
+    ).argParser(scriptSteps),
+    new Option('--watch-history <size>', 'memory for the changes that watches resume from; 0: none')
+      .argParser(sizeOrZero)
+      .default(NODE_DEFAULTS.historyBytesMax, '"64MiB"'),
+    new Option('--log-format <format>', 'format of log lines').choices(LOG_FORMATS).default('json'),
+    new Option('--raft-trace <file>', 'append Raft events as JSON lines, for an external checker'),
+    new Option('--net <kind>', 'network implementation (default: native if it is built)').choices(
+      IMPLEMENTATIONS,
+    ),
+    new Option(
+      '--net-thread <when>',
+      'run native sockets on a separate thread (auto: with 4 or more cores)',
+    )
+      .choices(NET_THREADS)
+      .default('auto'),
+    new Option('--disk <kind>', 'disk implementation (default: native if it is built)').choices(
+      IMPLEMENTATIONS,
+    ),
+  ];
+}
+
+/** It takes a value, so that APEX_AWAIT_RESTORE=false is false. The help shows its usual form. */
+function awaitRestoreOption(): Option {
+  const text = 'a new cluster refuses clients until `kv restore` has filled it';
+  const option = new Option('--await-restore [flag]', text).argParser(boolean).preset('true');
+  option.flags = '--await-restore';
+  return option.default(false);
+}
+
+/** The parsed flags, with null for those that are not set. */
+export function readServeFlags(command: Command): ServeFlags {
+  const {
+    advertise = null,
+    peerPort = null,
+    durability = null,
+    quota = null,
+    scriptBudget = null,
+    raftTrace = null,
+    disk = null,
+    net = null,
+    ...rest
+  } = command.opts<Partial<ServeFlags>>();
+  const flags = { ...(rest as ServeFlags), advertise, peerPort, durability, quota, scriptBudget };
+  const others = flags.peers.filter(({ id }) => id !== flags.id);
+  if (others.length >= IDS_MAX) {
+    const message = `error: --peers names ${others.length} other nodes; a cluster has ${IDS_MAX} at most`;
+    command.error(message, { exitCode: EXIT.USAGE });
+  }
+  const tls = readServeTls(command, others.length + flags.join.length > 0);
+  if (flags.learner && (flags.join.length === 0 || (tls?.mode ?? 'allow') === 'allow')) {
+    const message =
+      'error: --learner needs --join and --tls require or require-peers. ' +
+      'Without them, use `kv member add --learner`';
+    command.error(message, { exitCode: EXIT.USAGE });
+  }
+  return { ...flags, raftTrace, disk, net, tls };
+}
+
+const environmentName = (name: string): string => `APEX_${name.replaceAll('-', '_').toUpperCase()}`;
+
+const defaultQuota = (): string => `"${DEFAULT_SETTINGS.quotaBytes / 2 ** 30}GiB"`;
+
+function integer(text: string, low: number, high: number): number {
+  const value = parseInteger(text, low, high);
+  if (value === null) throw new InvalidArgumentError(`Expected an integer from ${low} to ${high}.`);
+  return value;
+}
+
+function scriptSteps(text: string): number {
+  const steps = parseCount(text);
+  if (steps !== null && checkBounds('scriptBudget', steps) === null) return steps;
+  throw new InvalidArgumentError('Expected a multiple of 1,000 from 10k to 1000M, like 20M.');
+}
+
+function size(text: string): number {
+  const bytes = parseSize(text);
+  if (bytes === null || bytes < 1) throw new InvalidArgumentError('Expected a size such as 64MiB.');
+  return bytes;
+}
+
+function sizeOrZero(text: string): number {
+  const bytes = parseSize(text);
+  if (bytes === 0 || (bytes !== null && bytes >= HISTORY_BYTES_MIN)) return bytes;
+  throw new InvalidArgumentError('Expected 0, or a size of at least 64KiB.');
+}
+
+function boolean(text: string): boolean {
+  if (['1', 'true', 'yes', 'on'].includes(text)) return true;
+  if (['', '0', 'false', 'no', 'off'].includes(text)) return false;
+  throw new InvalidArgumentError('Expected true or false.');
+}
+
+function host(text: string): string {
+  const name = asciiHost(text);
+  if (name === null) throw new InvalidArgumentError('Expected a host name or an address.');
+  return name;
+}
+
+function seeds(text: string): readonly Address[] {
+  const parts = text.split(',').map((part) => part.trim());
+  return parts.flatMap((part) => {
+    if (part === '') return [];
+    const seed = readAddress(part);
+    if (seed === null) throw new InvalidArgumentError(`"${part}" is not HOST:PORT.`);
+    return { host: seed.host, port: seed.peerPort };
+  });
+}
+
+function peers(text: string): readonly ListedPeer[] {
+  const list = parsePeers(text);
+  if (typeof list === 'string') throw new InvalidArgumentError(`${list}.`);
+  return list;
+}

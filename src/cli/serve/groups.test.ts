@@ -1,0 +1,72 @@
+import { Command } from 'commander';
+import { expect, test, vi } from 'vitest';
+import { DEFAULT_POLICY } from '../../core/placement/record.ts';
+import { DEFAULT_SETTINGS } from '../../core/settings.ts';
+import type { Settings } from '../../core/types.ts';
+import { ignoredFlags } from '../../runtime/log/ignored-flags.ts';
+import { addServeFlags, readServeFlags } from './flags.ts';
+import { askedOf, nodeConfigOf } from './node-config.ts';
+
+function flagsOf(...words: string[]) {
+  const command = addServeFlags(new Command().exitOverride().configureOutput({ writeErr() {} }));
+  return readServeFlags(command.parse(words, { from: 'user' }));
+}
+
+const ignored = (groupCount: number, ...words: string[]): string[] =>
+  ignoredFlags(
+    askedOf(flagsOf(...words)),
+    { ...DEFAULT_SETTINGS, groupCount } as Settings,
+    groupCount > 1 ? DEFAULT_POLICY : null,
+  );
+
+test('the flags of groups reach the node, which has one more group for the catalog', () => {
+  const flags = flagsOf(...'--groups 12 --zone eu-1a --replicas 5 --heal-after 1h30m'.split(' '));
+  const config = nodeConfigOf(flags, '1');
+  expect(config).toMatchObject({ zone: 'eu-1a', replicas: 5, healAfterMs: 5_400_000 });
+  expect(config.settings.groupCount).toBe(13);
+  expect(nodeConfigOf(flagsOf('--groups', '1'), '1').settings).toEqual(DEFAULT_SETTINGS);
+});
+
+test('groups share the default quota, and each has one that is named', () => {
+  const mibOf = (...words: string[]): number =>
+    nodeConfigOf(flagsOf('--groups', '12', ...words), '1').settings.quotaBytes / 2 ** 20;
+  expect([mibOf(), mibOf('--quota', '1GiB')]).toEqual([85, 1024]);
+});
+
+test.each([
+  ['--groups', '33'],
+  ['--groups', '0'],
+  ['--replicas', '8'],
+  ['--heal-after', '500ms'],
+  ['--heal-after', '10'],
+  ['--zone', 'a b'],
+])('%s %s is refused', (...words) => {
+  expect(() => flagsOf(...words)).toThrow(/Expected/);
+});
+
+test('a node says which of its flags the cluster has overruled', () => {
+  expect(ignored(13, '--groups', '12', '--zone', 'a', '--replicas', '3')).toEqual([]);
+  expect(ignored(1, '--groups', '12')).toEqual([
+    expect.stringMatching(/groups is 1, not 12 .* restore/),
+  ]);
+  expect(ignored(13, '--replicas', '5', '--heal-after', '1m')).toEqual([
+    'SETTING_IGNORED: replicas is 3, not 5 as asked',
+    'SETTING_IGNORED: heal-after is 10m, not 1m as asked',
+  ]);
+  expect(ignored(1, '--zone', 'a')).toEqual([
+    'SETTING_IGNORED: --zone has no effect, because there is one group',
+  ]);
+  expect(ignored(1, '--zone', '')).toEqual([]);
+});
+
+test('--await-restore closes a new cluster, and is reported only where the cluster formed open', () => {
+  const asked = askedOf(flagsOf('--await-restore'));
+  const { settings } = nodeConfigOf(flagsOf('--await-restore'), '1');
+  expect(settings.awaitsRestore).toBe(true);
+  expect(ignoredFlags(asked, settings as Settings, null)).toEqual([]);
+  expect(ignored(1, '--await-restore')).toEqual([expect.stringContaining('has no effect')]);
+  vi.stubEnv('APEX_AWAIT_RESTORE', 'false');
+  const { awaitRestore } = flagsOf();
+  vi.unstubAllEnvs();
+  expect(awaitRestore).toBe(false);
+});

@@ -1,0 +1,107 @@
+/** Builds the configuration of a node, its listeners and its links from the flags. */
+import { isIP } from 'node:net';
+import { hostname } from 'node:os';
+import type { NodeId } from '../../base/units.ts';
+import { writeAddress } from '../../core/roster/record.ts';
+import { DEFAULT_SETTINGS } from '../../core/settings.ts';
+import { NODE_DEFAULTS, type NodeConfig } from '../../node/config.ts';
+import type { Asked } from '../../runtime/log/ignored-flags.ts';
+import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
+import type { PeerEndpoint } from '../../runtime/net/endpoints.ts';
+import {
+  CLIENTS_MAX,
+  gossipPortOf,
+  httpPortOf,
+  type ListenerPorts,
+} from '../../runtime/net/listeners.ts';
+import type { ServeFlags } from './flags.ts';
+import { groupsAskedBy } from './groups.ts';
+import { addressText, asciiHost } from './peer-list.ts';
+
+export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
+  const { limits } = NODE_DEFAULTS;
+  const { zone, replicas, healAfterMs, ...settings } = askedOf(flags);
+  const ids = new Set<NodeId>([flags.id, ...flags.peers.map(({ id }) => id)]);
+  return {
+    ...NODE_DEFAULTS,
+    id: flags.id,
+    ids: [...ids].sort((left, right) => left - right),
+    addresses: addressesOf(flags),
+    listed: listedOf(flags),
+    joinAs: flags.join.length === 0 ? null : flags.learner ? 'learner' : 'voter',
+    advertised: flags.advertise === null ? null : addressText(flags.advertise, flags.port),
+    server: `apex-kv/${version}`,
+    settings: { ...DEFAULT_SETTINGS, quotaBytes: defaultQuotaBytes(flags.groups), ...settings },
+    zone: zone ?? NODE_DEFAULTS.zone,
+    replicas: replicas ?? NODE_DEFAULTS.replicas,
+    healAfterMs: healAfterMs ?? NODE_DEFAULTS.healAfterMs,
+    historyBytesMax: flags.watchHistory,
+    limits: { ...limits, connectionsMax: Math.min(limits.connectionsMax, CLIENTS_MAX) },
+  };
+}
+
+/** What the flags ask of the cluster. */
+export function askedOf(flags: ServeFlags): Asked {
+  const { durability, quota, scriptBudget } = flags;
+  return {
+    ...groupsAskedBy(flags),
+    ...(durability === null ? {} : { durability }),
+    ...(quota === null ? {} : { quotaBytes: quota }),
+    ...(scriptBudget === null ? {} : { scriptBudget }),
+    ...(flags.awaitRestore ? { awaitsRestore: true } : {}),
+  };
+}
+
+export function listenerPortsOf({ port, peerPort }: ServeFlags): ListenerPorts {
+  return { port, peerPort, gossipPort: gossipPortOf(port), httpPort: httpPortOf(port) };
+}
+
+export function endpointsOf({ peers }: ServeFlags): PeerEndpoint[] {
+  return peers.map(({ id, host, port, peerPort }) => ({
+    id,
+    host,
+    port: peerPort,
+    gossipPort: gossipPortOf(port),
+  }));
+}
+
+/** Client addresses by id, our own included. */
+function addressesOf(flags: ServeFlags): ReadonlyMap<NodeId, string> {
+  const addresses = new Map<NodeId, string>();
+  for (const { id, host, port } of flags.peers) addresses.set(id, addressText(host, port));
+  addresses.set(flags.id, addressText(flags.advertise ?? reachableHost(flags.listen), flags.port));
+  return addresses;
+}
+
+/** Addresses as peers use them. A node that lists itself knows its own best. */
+function listedOf({ id, peers, advertise, listen, port, peerPort }: ServeFlags) {
+  const own = { id, host: advertise ?? reachableHost(listen), port, peerPort: peerPort ?? port };
+  const all = peers.some((peer) => peer.id === id) ? peers : [...peers, own];
+  return all.map((peer) => [peer.id, writeAddress(peer)] as const);
+}
+
+/** Clients cannot connect to a wildcard address, so the host name is the best guess. */
+function reachableHost(listen: string): string {
+  const isWildcard = listen === '0.0.0.0' || listen === '::';
+  return (isWildcard ? asciiHost(hostname()) : null) ?? listen;
+}
+
+/** Warnings about flags that are valid but risky. */
+export function warningsOf({ durability }: ServeFlags): string[] {
+  const warnings: string[] = [];
+  if (durability === 'unsafe') {
+    warnings.push('durability is unsafe: acknowledged writes may be lost when machines fail');
+  }
+  return warnings;
+}
+
+/** The warning for a cluster that is open. Null: only this machine reaches the node. */
+export const exposureOf = ({ listen }: ServeFlags): string | null =>
+  isLoopback(listen)
+    ? null
+    : `anyone who reaches ${listen} can read and write: there is no authentication`;
+
+function isLoopback(address: string): boolean {
+  if (isIP(address) === 4) return address.startsWith('127.');
+  return address === '::1' || address === 'localhost';
+}

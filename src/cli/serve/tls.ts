@@ -1,0 +1,83 @@
+/** The TLS flags of `kv serve`. */
+import { resolve } from 'node:path';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { EXIT, type Failure } from '../../base/errors.ts';
+import type { DaemonLog } from '../../runtime/log/log.ts';
+import { NodeTls, TLS_MODES, type TlsMode } from '../../runtime/tls/node-tls.ts';
+import type { TlsFiles } from '../../runtime/tls/set.ts';
+import type { ServeFlags } from './flags.ts';
+
+export interface ServeTls {
+  readonly mode: TlsMode;
+  readonly files: TlsFiles;
+}
+
+interface Given {
+  readonly tls?: TlsMode | 'off';
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  readonly tlsCa?: string;
+  readonly tlsPublicCert?: string;
+  readonly tlsPublicKey?: string;
+}
+
+const CHOICES = ['off', ...TLS_MODES];
+const FILES = ['tlsCert', 'tlsKey', 'tlsCa', 'tlsPublicCert', 'tlsPublicKey'] as const;
+
+export function serveTlsOptions(): Option[] {
+  return [
+    new Option('--tls <mode>', 'accept TLS, or also refuse plain peers, or all plain connections')
+      .choices(CHOICES)
+      .argParser(mode),
+    new Option('--tls-cert <file>', "this node's certificate, with its intermediates"),
+    new Option('--tls-key <file>', 'its private key (default: in the --tls-cert file)'),
+    new Option('--tls-ca <file>', "the authorities of peers' and clients' certificates"),
+    new Option('--tls-public-cert <file>', 'another certificate, shown to clients'),
+    new Option('--tls-public-key <file>', 'its private key (default: in that file)'),
+  ];
+}
+
+/** Null: TLS is off. An empty variable counts as not set. */
+export function readServeTls(command: Command, hasPeers: boolean): ServeTls | null {
+  const given = command.opts<Given>();
+  const { tls, tlsCert, tlsKey, tlsCa, tlsPublicCert, tlsPublicKey } = given;
+  const usage = (message: string): never =>
+    command.error(`error: ${message}`, { exitCode: EXIT.USAGE });
+  if (tls === 'off') return null;
+  if (tls === undefined) {
+    // A shell may have the variables for the clients' sake. A flag cannot be meant for them.
+    const isStray = FILES.some((name) => command.getOptionValueSource(name) === 'cli');
+    return isStray ? usage(`the TLS files need --tls ${TLS_MODES.join(', ')} or off`) : null;
+  }
+  if (!tlsCert) return usage('--tls needs --tls-cert; `kv tls init` makes certificates');
+  if (hasPeers && !tlsCa) return usage("--tls needs --tls-ca, to check the peers' certificates");
+  if (tlsPublicKey && !tlsPublicCert) return usage('--tls-public-key needs --tls-public-cert');
+  const pair = (cert: string, key?: string) => ({ cert: resolve(cert), key: resolve(key || cert) });
+  const files = {
+    node: pair(tlsCert, tlsKey),
+    public: tlsPublicCert ? pair(tlsPublicCert, tlsPublicKey) : null,
+    ca: tlsCa ? resolve(tlsCa) : null,
+  };
+  return { mode: tls, files };
+}
+
+export async function openTls(
+  flags: ServeFlags,
+  log: DaemonLog,
+): Promise<NodeTls | Failure | null> {
+  const { id, peers, advertise, tls } = flags;
+  if (tls === null) return null;
+  const holder = {
+    node: id,
+    hasPeers: peers.some((peer) => peer.id !== id) || flags.join.length > 0,
+    advertised: advertise,
+  };
+  return await NodeTls.open(tls.mode, { files: tls.files, holder, log });
+}
+
+/** The clients read APEX_TLS too, and take the same words for off. */
+function mode(text: string): string {
+  if (['', '0', 'false'].includes(text)) return 'off';
+  if (CHOICES.includes(text)) return text;
+  throw new InvalidArgumentError(`Allowed choices are ${CHOICES.join(', ')}.`);
+}

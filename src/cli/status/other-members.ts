@@ -1,0 +1,102 @@
+/**
+ * The members that `kv status` was not given, as a given node sees them.
+ *
+ * It connects only to given addresses. A member's own may be unreachable from here, and the user
+ * has not chosen to send the password there.
+ */
+import { lookup } from 'node:dns/promises';
+import type { Access } from '../../client/access.ts';
+import { type Address, addressText } from '../../client/address.ts';
+import { httpAddressesIn, httpGet } from '../../client/http.ts';
+import type { ClusterView, NodeView } from '../../runtime/api/types.ts';
+import type { NodeStatus } from '../status.ts';
+
+/** A node waits this long for the status of a silent peer. */
+const GATHER_MS = 1500;
+
+export interface GivenNode {
+  readonly http: Address;
+  readonly status: NodeStatus;
+}
+
+/** Empty if no given node tells its view. */
+export async function otherMembers(
+  given: readonly GivenNode[],
+  timeoutMs: number,
+  access: Access,
+): Promise<NodeStatus[]> {
+  const view = await firstView(given, timeoutMs + GATHER_MS, access);
+  if (view === null) return [];
+  // A node that has not told its id is known only by its address.
+  const nameless = given.filter(({ status }) => status.node === null);
+  const taken = new Set((await Promise.all(nameless.map(({ http }) => spellingsOf(http)))).flat());
+  const rest = view.nodes.filter(({ node }) => !given.some(({ status }) => status.node === node));
+  const rows = rest.map(async (member) => {
+    const [http] = httpAddressesIn({ addresses: [member.address] });
+    const spellings = http === undefined || taken.size === 0 ? [] : await spellingsOf(http);
+    if (spellings.some((it) => taken.has(it))) return [];
+    return [rowOf(member, http === undefined ? member.address : addressText(http), view)];
+  });
+  return (await Promise.all(rows)).flat();
+}
+
+/** A ready node is asked first: a removed or new one may not know the members. */
+async function firstView(
+  given: readonly GivenNode[],
+  timeoutMs: number,
+  access: Access,
+): Promise<ClusterView | null> {
+  const inState = (state: string) => given.filter(({ status }) => status.state === state);
+  for (const { http } of [...inState('ready'), ...inState('not ready')]) {
+    const page = await httpGet(http, '/api/v1/cluster', timeoutMs, access);
+    const view = typeof page === 'string' ? null : viewIn(page.body);
+    if (view !== null) return view;
+  }
+  return null;
+}
+
+function viewIn(body: string): ClusterView | null {
+  try {
+    const value = JSON.parse(body);
+    return [value.nodes, value.groups, value.problems].every(Array.isArray) ? value : null;
+  } catch {
+    return null;
+  }
+}
+
+/** With the host's name, and with each of its IP addresses. */
+async function spellingsOf({ host, port }: Address): Promise<string[]> {
+  const ips = await lookup(host, { all: true }).catch(() => []);
+  return [host, ...ips.map(({ address }) => address)].map((it) => addressText({ host: it, port }));
+}
+
+function rowOf(member: NodeView, address: string, view: ClusterView): NodeStatus {
+  const { node, role, term, figures } = member;
+  const withKeys = view.groups.filter(({ group }) => group > 0);
+  const placed = {
+    groups: withKeys.filter((it) => [...it.voters, ...it.learners].includes(node)).length,
+    leads: withKeys.filter(({ leader }) => leader === node).length,
+  };
+  return {
+    address,
+    node,
+    isGiven: false,
+    state: figures === null ? 'unreachable' : figures.ready ? 'ready' : 'not ready',
+    role,
+    term,
+    commitIndex: null,
+    appliedIndex: null,
+    keys: figures?.keys ?? null,
+    bytes: figures?.bytes ?? null,
+    featureLevel: null,
+    ...(figures !== null && withKeys.length > 0 ? placed : {}),
+    notes: [`node ${node}, as node ${view.self} sees it`, ...troublesOf(member, view)],
+  };
+}
+
+function troublesOf({ node, state, figures }: NodeView, { problems }: ClusterView): string[] {
+  if (state === 'down') return ['not connected'];
+  if (figures === null) return ['connected, but its HTTP port gives no status'];
+  const own = problems.filter(({ nodes }) => nodes.includes(node));
+  return own.map(({ code, detail }) => `${code}: ${detail}`);
+}

@@ -1,0 +1,175 @@
+/** Queries a node's HTTP endpoint (client port + 2000) and parses the responses. */
+import http from 'node:http';
+import https from 'node:https';
+import { EXIT, errorRow, type Failure, isErrorCode } from '../base/errors.ts';
+import { readAddress } from '../core/roster/record.ts';
+import { type Access, ANONYMOUS, basicOf, tlsFailureOf, tlsOptionsOf } from './access.ts';
+import type { Address } from './address.ts';
+import type { Endpoint } from './endpoints.ts';
+import { reasonOf as socketReasonOf } from './socket-error.ts';
+
+const HTTP_PORT_OFFSET = 2000;
+const PORT_MAX = 65_535;
+const BODY_BYTES_MAX = 4 * 1024 * 1024;
+
+/** What to do when no node answers. */
+export const HTTP_HINT = `Start the nodes, or name them with --http HOST:PORT (the client port + ${HTTP_PORT_OFFSET}).`;
+
+export interface HttpResponse {
+  readonly status: number;
+  readonly body: string;
+}
+
+/** Null if the HTTP port would be out of range. */
+export function httpAddressOf({ host, port }: Address): Address | null {
+  return port + HTTP_PORT_OFFSET > PORT_MAX ? null : { host, port: port + HTTP_PORT_OFFSET };
+}
+
+export interface HttpRequest {
+  readonly path: string;
+  readonly timeoutMs: number;
+  readonly access: Access;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** With a body it is a POST. */
+  readonly body?: string;
+}
+
+export interface Unanswered {
+  readonly reason: string;
+  /** The node may have got the request. */
+  readonly wasSent: boolean;
+}
+
+/** A failed handshake is returned like a node's refusal, with the code TLS_FAILED. */
+export function httpAsk(
+  address: Address | Endpoint,
+  { path, timeoutMs, access: { tls, login }, headers: own, body }: HttpRequest,
+): Promise<HttpResponse | Unanswered> {
+  const headers = {
+    ...('name' in address ? { host: address.name } : {}),
+    ...(login === null ? {} : { authorization: basicOf(login) }),
+    ...own,
+  };
+  const { host, port } = address;
+  const method = body === undefined ? 'GET' : 'POST';
+  const signal = AbortSignal.timeout(timeoutMs);
+  const options = { host, port, path, method, headers, signal, agent: false };
+  const request =
+    tls === null
+      ? http.request(options)
+      : https.request({ ...tlsOptionsOf(tls, address), ...options });
+  return new Promise((resolve) => {
+    let wasSent = false;
+    const failed = (error: Error): void => {
+      const detail = tls === null || wasSent ? null : tlsFailureOf(error);
+      if (detail === null) resolve({ reason: reasonOf(error, timeoutMs), wasSent });
+      else resolve({ status: 403, body: JSON.stringify({ code: 'TLS_FAILED', detail }) });
+    };
+    request.on('socket', (socket) => {
+      socket.once(tls === null ? 'connect' : 'secureConnect', () => {
+        wasSent = true;
+      });
+    });
+    request.on('response', (response) => readWhole(response).then(resolve, failed));
+    request.on('error', failed).end(body);
+  });
+}
+
+export async function readWhole(response: http.IncomingMessage): Promise<HttpResponse> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of response as AsyncIterable<Buffer>) {
+    chunks.push(chunk);
+    bytes += chunk.length;
+    if (bytes > BODY_BYTES_MAX) throw new Error('the response is too long');
+  }
+  return { status: response.statusCode ?? 0, body: Buffer.concat(chunks).toString() };
+}
+
+/** Returns the response or an error message. */
+export async function httpGet(
+  address: Address | Endpoint,
+  path: string,
+  timeoutMs: number,
+  access = ANONYMOUS,
+): Promise<HttpResponse | string> {
+  const answer = await httpAsk(address, { path, timeoutMs, access });
+  return 'reason' in answer ? answer.reason : answer;
+}
+
+/** The HTTP addresses of the members that an answer names in `addresses`. */
+export function httpAddressesIn({ addresses }: { readonly addresses?: unknown }): Address[] {
+  if (!Array.isArray(addresses)) return [];
+  const clients = addresses.flatMap((text) => readAddress(`${text}`) ?? []);
+  return clients.flatMap((client) => httpAddressOf(client) ?? []);
+}
+
+/** With several groups, a node that refuses a setting names the leader. Empty: it has not. */
+export function leaderIn({ status, body }: HttpResponse): Address[] {
+  try {
+    return status === 503 ? httpAddressesIn(JSON.parse(body)).slice(0, 1) : [];
+  } catch {
+    return [];
+  }
+}
+
+/** The refusal, if TLS failed, or if TLS, a login or a right is missing. */
+export function denialIn(page: HttpResponse | string): Failure | null {
+  if (typeof page === 'string' || page.status < 400 || page.status >= 500) return null;
+  try {
+    const { code, detail } = JSON.parse(page.body);
+    const isDenial = isErrorCode(code) && errorRow(code).exit === EXIT.NOT_AUTHORISED;
+    return isDenial ? { code, detail: `${detail}` } : null;
+  } catch {
+    return null;
+  }
+}
+
+function reasonOf(error: Error, timeoutMs: number): string {
+  if (error.name === 'AbortError' || error.name === 'TimeoutError') {
+    return `no answer within ${timeoutMs} ms`;
+  }
+  return socketReasonOf(error);
+}
+
+export interface Readiness {
+  readonly isReady: boolean;
+  /** Failed checks and warnings. */
+  readonly notes: readonly string[];
+}
+
+/** Parses `/readyz?verbose`: `[+]` passed, `[-]` failed, `[!]` is a warning. */
+export function readReadiness({ status, body }: HttpResponse): Readiness {
+  const notes = body.split('\n').flatMap((line) => /^\[[-!]\] (.*)$/.exec(line)?.[1] ?? []);
+  // A node reports these two checks under an alias too. Released nodes have only the alias.
+  const plain = notes.map((note) => note.replace(/^seat:/, 'vote:').replace(/^room:/, 'space:'));
+  const isFirst = (_: string, at: number): boolean => plain.indexOf(plain[at]!) === at;
+  return { isReady: status === 200, notes: notes.filter(isFirst) };
+}
+
+/** Reads one sample of Prometheus text; NaN if it is missing. `label`: `role="leader"`. */
+export function readMetric(text: string, name: string, label: string | null = null): number {
+  for (const line of text.split('\n')) {
+    const match = /^([a-zA-Z_:][\w:]*)(?:\{(.*)\})? (\S+)/.exec(line);
+    if (match === null || match[1] !== name) continue;
+    if (label === null || (match[2] ?? '').split(',').includes(label)) return Number(match[3]);
+  }
+  return Number.NaN;
+}
+
+/** Returns an error message if no node answered. */
+export async function readinessOf(
+  address: Address,
+  timeoutMs: number,
+  access = ANONYMOUS,
+): Promise<Readiness | string> {
+  return readinessIn(await httpGet(address, '/readyz?verbose', timeoutMs, access));
+}
+
+export function readinessIn(page: HttpResponse | string): Readiness | string {
+  if (typeof page === 'string') return page;
+  const denial = denialIn(page);
+  if (denial !== null) return `${denial.code} ${denial.detail}`;
+  const isOurs = page.status === 200 || page.status === 503;
+  return isOurs ? readReadiness(page) : `HTTP status ${page.status}`;
+}

@@ -1,0 +1,166 @@
+/** The commands of hashes. */
+import {
+  addLongDoubles,
+  formatLongDouble,
+  LONG_DOUBLE_ZERO,
+  parseLongDouble,
+} from '../../../base/long-double.ts';
+import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../../base/text.ts';
+import { WORK } from '../../budget.ts';
+import { COMMANDS_LEVEL } from '../../settings.ts';
+import type { Arguments } from '../arguments.ts';
+import { failureText } from '../failures.ts';
+import type { KeySpace } from '../key-space.ts';
+import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
+import { BLIND, commands, FREES, GROWS, ONE_KEY, READS, type Run, SHALLOW } from '../row.ts';
+import type { RespWriter } from '../writer.ts';
+import { type Cells, type Job, type Span, spanOf } from './collection.ts';
+import { randomCells } from './random.ts';
+import { SCAN_SYNTAX, SCANNED_CELLS, scanCells } from './scan.ts';
+import { HASH } from './types.ts';
+import { CELL_PER_WORD, COUNTED_CELLS, eachCell, ONE_CELL, onKey } from './words.ts';
+
+/** A float may have thousands of digits, and each goes through big integers. */
+const FLOAT_DIGIT_WORK = 8 * WORK.STEP;
+
+function* setMany(
+  cells: Cells,
+  args: Arguments,
+  keys: KeySpace,
+  out: RespWriter,
+  counts: boolean,
+): Job {
+  const before = cells.count;
+  for (let word = 2; word < args.count; word += 2) {
+    if (word > 2 && keys.isDue) yield;
+    cells.put(args.span(word), args.span(word + 1));
+  }
+  if (counts) out.integer(cells.count - before);
+  else out.raw('+OK\r\n');
+}
+
+const setFields =
+  (name: 'hset' | 'hmset'): Run =>
+  (args, keys, out) => {
+    if (args.count % 2 === 1) {
+      return out.error(`ERR wrong number of arguments for '${name}' command`);
+    }
+    const cells = keys.collection(args, 1, HASH)?.cells;
+    if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
+    if (args.count === 4 && name === 'hset') {
+      return out.integer(Number(cells.put(args.span(2), args.span(3))));
+    }
+    return setMany(cells, args, keys, out, name === 'hset');
+  };
+
+const hsetnx = onKey(HASH, (cells, args, _, out) =>
+  out.integer(Number(cells.add(args.span(2), args.span(3)))),
+);
+
+function writeField(cells: Cells, field: Span, out: RespWriter): void {
+  if (cells.find(field)) out.span(cells.value);
+  else out.null();
+}
+
+const hget = onKey(HASH, (cells, args, _, out) => writeField(cells, args.span(2), out));
+
+const hmget = onKey(HASH, function* (cells, args, keys, out): Job {
+  out.array(args.count - 2);
+  for (let word = 2; word < args.count; word++) {
+    writeField(cells, args.span(word), out);
+    if (keys.isDue) yield;
+  }
+});
+
+/** HDEL and SREM. */
+export function* removeKeys(cells: Cells, args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  const before = cells.count;
+  for (let word = 2; word < args.count; word++) {
+    if (cells.find(args.span(word))) cells.remove();
+    if (keys.isDue) yield;
+  }
+  out.integer(before - cells.count);
+}
+
+const hlen = onKey(HASH, (cells, _, __, out) => out.integer(cells.count));
+
+const hexists = onKey(HASH, (cells, args, _, out) => out.integer(Number(cells.find(args.span(2)))));
+
+const hstrlen = onKey(HASH, (cells, args, _, out) =>
+  out.integer(cells.find(args.span(2)) ? cells.value.bytes : 0),
+);
+
+const listParts = (hasFields: boolean, hasValues: boolean): Run =>
+  onKey(HASH, (cells, _, keys, out) => {
+    const { count } = cells;
+    if (hasFields && hasValues) out.map(count);
+    else out.array(count);
+    return eachCell(cells, keys, { rank: 0, count }, () => {
+      if (hasFields) out.span(cells.key);
+      if (hasValues) out.span(cells.value);
+    });
+  });
+
+const integerIn = ({ source, at, bytes }: Span) => parseI64(source, at, at + bytes);
+const floatIn = ({ source, at, bytes }: Span) => parseLongDouble(source, at, at + bytes);
+
+const hincrby: Run = (args, keys, out) => {
+  const amount = args.bigint(3);
+  if (amount === null) return out.error(NOT_AN_INTEGER_TEXT);
+  const cells = keys.collection(args, 1, HASH)?.cells;
+  if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
+  const exists = cells.find(args.span(2));
+  const current = exists ? integerIn(cells.value) : 0n;
+  if (current === null) return out.error('ERR hash value is not an integer');
+  const sum = current + amount;
+  if (sum < I64_MIN || sum > I64_MAX) return out.error(failureText('OUT_OF_RANGE'));
+  const text = formatI64(sum);
+  if (exists) cells.setValue(spanOf(text));
+  else cells.add(args.span(2), spanOf(text));
+  out.digits(text, 0, text.length);
+};
+
+const hincrbyfloat: Run = (args, keys, out) => {
+  const amount = floatIn(args.span(3));
+  if (amount === null) return out.error(failureText('NOT_A_FLOAT'));
+  const isInfinite = addLongDoubles(amount, LONG_DOUBLE_ZERO) === 'infinite';
+  if (isInfinite) return out.error('ERR value is NaN or Infinity');
+  const cells = keys.collection(args, 1, HASH)?.cells;
+  if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
+  const current = cells.find(args.span(2)) ? floatIn(cells.value) : LONG_DOUBLE_ZERO;
+  if (current === null) return out.error('ERR hash value is not a float');
+  const sum = addLongDoubles(current, amount);
+  if (sum === 'infinite') return out.error('ERR increment would produce NaN or Infinity');
+  const text = spanOf(asciiBytes(formatLongDouble(sum)));
+  keys.charge(FLOAT_DIGIT_WORK * (args.bytes[3]! + text.bytes));
+  cells.put(args.span(2), text);
+  out.span(text);
+};
+
+const writeValue = (out: RespWriter, cells: Cells): void => out.span(cells.value);
+const ADDS = GROWS | SHALLOW;
+
+// biome-ignore format: a table
+export const HASH_COMMANDS = commands('hash', COMMANDS_LEVEL, [
+  ['HSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hset'),
+    'Sets fields, and counts the new ones'],
+  ['HMSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hmset'), 'Sets fields'],
+  ['HSETNX key field value', 4, ADDS | BLIND, ONE_KEY, hsetnx, 'Sets a field if it is missing'],
+  ['HGET key field', 3, READS, ONE_KEY, hget, 'Returns the value of a field', ONE_CELL],
+  ['HMGET key field [field ...]', -3, READS, ONE_KEY, hmget, 'Returns the values of several fields',
+    CELL_PER_WORD],
+  ['HGETALL key', 2, READS, ONE_KEY, listParts(true, true), 'Returns all fields and their values'],
+  ['HKEYS key', 2, READS, ONE_KEY, listParts(true, false), 'Returns all fields'],
+  ['HVALS key', 2, READS, ONE_KEY, listParts(false, true), 'Returns the values of all fields'],
+  ['HDEL key field [field ...]', -3, FREES | SHALLOW | BLIND, ONE_KEY, onKey(HASH, removeKeys),
+    'Deletes fields'],
+  ['HLEN key', 2, READS | SHALLOW, ONE_KEY, hlen, 'Counts the fields'],
+  ['HEXISTS key field', 3, READS | SHALLOW, ONE_KEY, hexists, 'Tells whether a field exists'],
+  ['HSTRLEN key field', 3, READS | SHALLOW, ONE_KEY, hstrlen, 'Returns the length of the value of a field'],
+  ['HINCRBY key field increment', 4, ADDS, ONE_KEY, hincrby, 'Adds an integer to a field'],
+  ['HINCRBYFLOAT key field increment', 4, ADDS, ONE_KEY, hincrbyfloat, 'Adds a float to a field'],
+  ['HRANDFIELD key [count [WITHVALUES]]', -2, READS, ONE_KEY,
+    randomCells(HASH, { word: 'WITHVALUES', write: writeValue }), 'Returns random fields', COUNTED_CELLS],
+  [`HSCAN ${SCAN_SYNTAX}`, -3, READS, ONE_KEY, scanCells(HASH, writeValue),
+    'Returns a page of fields and values, and the next cursor', SCANNED_CELLS],
+]);

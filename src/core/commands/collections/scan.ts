@@ -1,0 +1,94 @@
+/**
+ * HSCAN, SSCAN and ZSCAN. A small collection has one page. In a large one the cursor is the next
+ * hash to visit, so it is valid on every node and after any change.
+ */
+import { Glob } from '../../../base/glob.ts';
+import { WORK } from '../../budget.ts';
+import { PATTERN_BYTES_MAX, SCAN_BYTES_MAX, SCAN_KEYS_MAX } from '../../transaction.ts';
+import type { Arguments } from '../arguments.ts';
+import { INVALID_CURSOR, LONG_PATTERN_TEXT, readCursor } from '../key-scans.ts';
+import type { KeySpace } from '../key-space.ts';
+import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
+import type { Run } from '../row.ts';
+import { isFull } from '../shorter-replies.ts';
+import type { RespWriter } from '../writer.ts';
+import type { Cells, Collection, CollectionType, Job, Span } from './collection.ts';
+import { countOption } from './words.ts';
+
+const CELLS_DEFAULT = 10;
+const HASHES = 2 ** 31;
+
+export const SCAN_SYNTAX = 'key cursor [MATCH pattern] [COUNT count]';
+export const SCANNED_CELLS = countOption(CELLS_DEFAULT);
+
+/** The options, or the text of an error. */
+function readOptions(args: Arguments): { count: number; glob: Glob | null } | string {
+  let count: number | null = CELLS_DEFAULT;
+  let pattern = 0;
+  for (let word = 3; word < args.count; word += 2) {
+    if (word + 1 === args.count) return SYNTAX_ERROR_TEXT;
+    if (args.is(word, 'COUNT')) count = args.integer(word + 1);
+    else if (args.is(word, 'MATCH')) pattern = word + 1;
+    else return SYNTAX_ERROR_TEXT;
+    if (count === null) return NOT_AN_INTEGER_TEXT;
+    if (count < 1) return SYNTAX_ERROR_TEXT;
+  }
+  if (pattern > 0 && args.bytes[pattern]! > PATTERN_BYTES_MAX) return LONG_PATTERN_TEXT;
+  const glob = pattern === 0 ? null : new Glob(args.view(pattern));
+  return { count: Math.min(count, SCAN_KEYS_MAX), glob };
+}
+
+/** Another order for the one page of a small collection. */
+export interface SmallOrder {
+  cellsOf(collection: Collection): Cells;
+  keyOf(cells: Cells): Span;
+  writeValue(out: RespWriter, cells: Cells, keys: KeySpace): void;
+}
+
+/** A scan of the type's first sequence. `writeValue` writes what follows each key, if anything. */
+export const scanCells = (
+  type: CollectionType,
+  writeValue: ((out: RespWriter, cells: Cells, keys: KeySpace) => void) | null,
+  smallOrder: SmallOrder | null = null,
+): Run =>
+  function* (args, keys, out): Job {
+    const cursor = readCursor(args.quoted(2));
+    if (cursor === null) return out.error(INVALID_CURSOR);
+    const collection = keys.collection(args, 1, type);
+    if (collection === null) return out.error(WRONG_TYPE_TEXT);
+    const options = collection.exists ? readOptions(args) : { count: 1, glob: null };
+    if (typeof options === 'string') return out.error(options);
+    const { isSmall } = collection.cells;
+    const order = isSmall ? smallOrder : null;
+    const cells = order?.cellsOf(collection) ?? collection.cells;
+    const { glob } = options;
+    out.array(2);
+    const { mark } = out;
+    let found = 0;
+    let bytes = 0;
+    let has = isSmall ? cells.seek(0) : cells.seekHash(cursor % HASHES);
+    for (let left = options.count, hash = -1; has; has = cells.next(), left--) {
+      const mayEnd = !isSmall && hash >= 0 && cells.hash !== hash;
+      if (mayEnd && (left <= 0 || bytes >= SCAN_BYTES_MAX)) break;
+      if (!isSmall) hash = cells.hash;
+      const before = out.mark;
+      const key = order?.keyOf(cells) ?? cells.key;
+      bytes += key.bytes + cells.value.bytes;
+      const isFound = glob?.matches(key.source, key.at, key.at + key.bytes) !== false;
+      if (isFound) {
+        out.span(key);
+        (order?.writeValue ?? writeValue)?.(out, cells, keys);
+      }
+      if (glob !== null) keys.charge(WORK.STEP * glob.takeSteps());
+      if (mayEnd && isFull(keys)) {
+        out.cut(before);
+        break;
+      }
+      if (isFound) found++;
+      if (keys.isDue) yield;
+    }
+    const end = out.mark;
+    out.string(`${has ? cells.hash : 0}`);
+    out.array(writeValue === null ? found : 2 * found);
+    out.moveBefore(mark, end);
+  };

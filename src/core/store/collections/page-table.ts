@@ -1,0 +1,340 @@
+/**
+ * The pages and blobs of all trees. They are the records of table PAGES, and their key is a u32 id.
+ *
+ * 1. A page changes in place. `rollBack` restores what has changed since the last `commit`.
+ * 2. Its first change in an entry *opens* it: a running snapshot gets its pre-image, it leaves the
+ *    digest, and its revision becomes the entry's index. `seal` computes its CRC and puts it back.
+ *    So a page that many commands of an entry change is hashed once.
+ * 3. While a page is open, the place of its CRC tells which request has saved all of it.
+ * 4. A freed record stays until `removeFreed`. Records do not move during a request.
+ * 5. The work that is counted before `seal` depends only on the request and on the replicated state.
+ */
+import { assert } from '../../../base/assert.ts';
+import { getU32, putU32 } from '../../../base/bytes.ts';
+import { copyBytes } from '../../../base/copy.ts';
+import { crc32c } from '../../../base/crc32c.ts';
+import { WORK } from '../../budget.ts';
+import type { Span } from '../../commands/collections/collection.ts';
+import { PAGES } from '../../types.ts';
+import { saveLocated } from '../changes.ts';
+import { tableOf } from '../databases.ts';
+import type { StoreState } from '../state.ts';
+import { allocateRecord } from '../table/large-records.ts';
+import {
+  CRC_AT,
+  isLarge,
+  NO_DEADLINE,
+  newRecordView,
+  recordRevision,
+  recordUnits,
+  setRevision,
+  writeRecordHead,
+} from '../table/record.ts';
+import { shardOf } from '../table/shard.ts';
+import type { Slab } from '../table/slab.ts';
+import { PageHash, type Table } from '../table/table.ts';
+import { addToChild, cutCells, openCell, PAGE_BYTES } from './page.ts';
+import { UndoLog } from './undo-log.ts';
+
+const ID_BYTES = 4;
+const ID_AT = 16;
+/** Where a page starts in its record, and where a large blob does. */
+const VALUE_AT = ID_AT + ID_BYTES;
+const LARGE_VALUE_AT = 32;
+
+/** The page with the next id, and with the lists of garbage.ts. */
+export const META_ID = 1;
+const NEXT_ID_AT = 4;
+/** A request that has saved this many ranges saves only whole pages. */
+const PARTS_MAX = 64;
+
+/** Ids in the order of their use. The first `committed` belong to earlier requests. */
+class IdList {
+  readonly ids: number[] = [];
+  committed = 0;
+}
+
+export class Pages {
+  readonly slab: Slab;
+  readonly #state: StoreState;
+  readonly #undo: UndoLog;
+  readonly #opened: number[] = [];
+  readonly #newPages = new IdList();
+  readonly #newBlobs = new IdList();
+  readonly #freedPages = new IdList();
+  readonly #freedBlobs = new IdList();
+  #isChanged = false;
+  #request = 1;
+  readonly #id = new Uint8Array(ID_BYTES);
+  readonly #record = newRecordView();
+
+  constructor(state: StoreState) {
+    this.#state = state;
+    this.slab = state.slab;
+    this.#undo = new UndoLog(state.slab);
+  }
+
+  /** No tree has ever left its record. */
+  get isUnused(): boolean {
+    return this.count === 0;
+  }
+
+  /** Pages and blobs. */
+  get count(): number {
+    const { tables } = this.#state;
+    const last = tables[tables.length - 1]!;
+    return last.database === PAGES ? last.keys : 0;
+  }
+
+  /** The records that this entry has added. */
+  get added(): number {
+    return this.#newPages.ids.length + this.#newBlobs.ids.length;
+  }
+
+  /** The list that `addBlobs` may append to, to free them. */
+  get freedBlobs(): number[] {
+    this.#isChanged = true;
+    return this.#freedBlobs.ids;
+  }
+
+  /** 0: there is no such record. */
+  addressOf(id: number): number {
+    const table = this.#table;
+    return table.pageAddresses!.get(id) || this.#search(table, id);
+  }
+
+  #search({ shards, pageAddresses }: Table, id: number): number {
+    const high = PageHash.highOf(id);
+    const shard = shards[shardOf(high)]!;
+    const { slots } = shard;
+    let at = 2 * shard.home(high);
+    while (at < slots.length && slots[at + 1] !== 0 && slots[at]! < high) at += 2;
+    const address = at < slots.length && slots[at] === high ? slots[at + 1]! : 0;
+    pageAddresses!.set(id, address);
+    return address;
+  }
+
+  idAt(address: number): number {
+    return getU32(this.slab.bytesAt(address), this.slab.offsetAt(address) + ID_AT);
+  }
+
+  /** The offset of the page in `slab.bytesAt(address)`. */
+  pageAt(address: number): number {
+    return this.slab.offsetAt(address) + VALUE_AT;
+  }
+
+  blobAt(address: number, length: number): number {
+    return this.slab.offsetAt(address) + (isLarge(length) ? LARGE_VALUE_AT : VALUE_AT);
+  }
+
+  /** Call it before a page changes. Returns its offset. */
+  change(address: number): number {
+    if (this.#open(address)) return this.pageAt(address);
+    const at = this.slab.offsetAt(address);
+    this.#undo.save(address, at + VALUE_AT, PAGE_BYTES);
+    putU32(this.slab.bytesAt(address), at + CRC_AT, this.#request);
+    this.#hold(PAGE_BYTES);
+    return at + VALUE_AT;
+  }
+
+  /** Like `change`, if only a few bytes at this offset of the region will change. */
+  changePart(address: number, at: number, length: number): void {
+    if (this.#needsRow(address)) this.#undo.save(address, at, length);
+  }
+
+  /** Adds to the totals in the inner cell at `at`. */
+  addTotals(address: number, at: number, count: number, quota: number): void {
+    if (this.#needsRow(address)) this.#undo.noteTotals(address, at, count, quota);
+    addToChild(this.slab.bytesAt(address), at, count, quota);
+  }
+
+  /** Makes room for a cell at `at`. The page has it. */
+  openCell(address: number, at: number, size: number): void {
+    const page = this.pageAt(address);
+    if (this.#needsRow(address)) this.#undo.noteInsert(address, page, at, size);
+    openCell(this.slab.bytesAt(address), page, at, size);
+  }
+
+  /** Takes `cells` cells out of a leaf. They are the bytes [from, to). */
+  cutCells(address: number, from: number, to: number, cells: number): void {
+    const page = this.pageAt(address);
+    if (cells !== 1) this.change(address);
+    else if (this.#needsRow(address)) this.#undo.noteCut(address, page, from);
+    cutCells(this.slab.bytesAt(address), page, from, to, cells);
+  }
+
+  /** Returns the address of a page of zeros, which needs no `change`. */
+  createPage(): number {
+    return this.#createPage(this.#nextId());
+  }
+
+  /** Returns its id. */
+  createBlob({ source, at, bytes }: Span): number {
+    const id = this.#nextId();
+    const address = this.#allocate(id, bytes, crc32c(source, at, at + bytes));
+    copyBytes(this.slab.bytesAt(address), this.blobAt(address, bytes), source, at, bytes);
+    this.#table.store(address);
+    this.#newBlobs.ids.push(id);
+    this.#state.budget.spent += bytes;
+    return id;
+  }
+
+  freePage(id: number): void {
+    this.#isChanged = true;
+    this.#freedPages.ids.push(id);
+  }
+
+  /** The address of page META_ID, which the first call creates. */
+  meta(): number {
+    return this.addressOf(META_ID) || this.#createPage(META_ID);
+  }
+
+  commit(): void {
+    if (!this.#isChanged) return;
+    this.#undo.clear();
+    this.#endRequest();
+  }
+
+  rollBack(): void {
+    if (!this.#isChanged) return;
+    this.#state.budget.spent += PAGE_BYTES * this.#undo.count;
+    this.#undo.undo();
+    for (const id of this.#newPages.ids.splice(this.#newPages.committed)) this.#remove(id, true);
+    for (const id of this.#newBlobs.ids.splice(this.#newBlobs.committed)) this.#remove(id, false);
+    this.#freedPages.ids.length = this.#freedPages.committed;
+    this.#freedBlobs.ids.length = this.#freedBlobs.committed;
+    this.#endRequest();
+  }
+
+  /** Removes one freed record. False: there is none. Only at the end of an entry. */
+  removeFreed(): boolean {
+    const isPage = this.#freedPages.ids.length > 0;
+    const list = isPage ? this.#freedPages : this.#freedBlobs;
+    if (list.ids.length === 0) return false;
+    this.#remove(list.ids.pop()!, isPage);
+    list.committed = list.ids.length;
+    return true;
+  }
+
+  /** Seals one open page. False: there is none, and the entry has ended. */
+  seal(): boolean {
+    const id = this.#opened.pop() ?? this.#newPages.ids.pop();
+    if (id === undefined) {
+      this.#newPages.committed = 0;
+      this.#newBlobs.committed = 0;
+      if (this.#newBlobs.ids.length > 0) this.#newBlobs.ids.length = 0;
+      return false;
+    }
+    const address = this.addressOf(id);
+    if (address === 0) return true;
+    const bytes = this.slab.bytesAt(address);
+    const at = this.slab.offsetAt(address);
+    putU32(bytes, at + CRC_AT, crc32c(bytes, at + VALUE_AT, at + VALUE_AT + PAGE_BYTES));
+    this.#table.joinDigest(address, PageHash.highOf(id));
+    this.#state.budget.spent += PAGE_BYTES;
+    return true;
+  }
+
+  get #table(): Table {
+    const { tables } = this.#state;
+    const last = tables[tables.length - 1]!;
+    return last.database === PAGES ? last : tableOf(this.#state, PAGES);
+  }
+
+  /** Opens the page for a small change. False: all of it is saved, so the undo log needs no more. */
+  #needsRow(address: number): boolean {
+    if (this.#undo.count >= PARTS_MAX) this.change(address);
+    if (this.#open(address)) return false;
+    this.#state.budget.spent += WORK.KEY / 2;
+    return true;
+  }
+
+  /** Returns whether this request has already saved the whole page. */
+  #open(address: number): boolean {
+    const bytes = this.slab.bytesAt(address);
+    const at = this.slab.offsetAt(address);
+    const index = this.#state.appliedIndex + 1;
+    this.#isChanged = true;
+    if (recordRevision(bytes, at) === index) return getU32(bytes, at + CRC_AT) === this.#request;
+    const id = getU32(bytes, at + ID_AT);
+    if (this.#state.snapshot !== null && this.#locate(id)) saveLocated(this.#state, this.#table);
+    this.#table.leaveDigest(address, PageHash.highOf(id));
+    setRevision(bytes, at, index);
+    putU32(bytes, at + CRC_AT, 0);
+    this.#opened.push(id);
+    return false;
+  }
+
+  #createPage(id: number): number {
+    const address = this.#allocate(id, PAGE_BYTES, this.#request);
+    const at = this.pageAt(address);
+    this.slab.bytesAt(address).fill(0, at, at + PAGE_BYTES);
+    this.#table.store(address);
+    this.#table.leaveDigest(address, PageHash.highOf(id));
+    this.#newPages.ids.push(id);
+    return address;
+  }
+
+  /** Ids count up. After 2^32 of them they start again, and skip those in use. */
+  #nextId(): number {
+    const meta = this.meta();
+    const bytes = this.slab.bytesAt(meta);
+    const at = this.pageAt(meta) + NEXT_ID_AT;
+    let id = Math.max(getU32(bytes, at), META_ID + 1);
+    while (this.addressOf(id) !== 0) id = Math.max((id + 1) >>> 0, META_ID + 1);
+    this.changePart(meta, at, 4);
+    putU32(bytes, at, (id + 1) >>> 0);
+    return id;
+  }
+
+  /** Writes a record's head and id, and locates its slot. */
+  #allocate(id: number, valueBytes: number, crc: number): number {
+    const { slab } = this;
+    const record = this.#record;
+    const units = recordUnits(ID_BYTES, valueBytes, NO_DEADLINE);
+    const address = allocateRecord(slab, units, valueBytes);
+    record.keyBytes = ID_BYTES;
+    record.valueBytes = valueBytes;
+    record.revision = this.#state.appliedIndex + 1;
+    record.valueCrc = crc;
+    writeRecordHead(slab.bytesAt(address), slab.offsetAt(address), record);
+    putU32(record.bytes, record.keyAt, id);
+    record.bytes = this.#id;
+    assert(!this.#locate(id), 'internal', 'a page id is in use');
+    this.#isChanged = true;
+    this.#state.budget.spent += WORK.KEY;
+    this.#hold(valueBytes);
+    return address;
+  }
+
+  #remove(id: number, isPage: boolean): void {
+    const table = this.#table;
+    const { slab } = this;
+    assert(this.#locate(id), 'internal', 'freed a page that does not exist');
+    const revision = recordRevision(slab.bytesAt(table.address), slab.offsetAt(table.address));
+    const isOpen = isPage && revision === this.#state.appliedIndex + 1;
+    if (isOpen) table.joinDigest(table.address, table.hashHigh);
+    this.#state.budget.spent += WORK.KEY + 2 * saveLocated(this.#state, table);
+    table.remove();
+  }
+
+  #locate(id: number): boolean {
+    putU32(this.#id, 0, id);
+    return this.#table.locate(this.#id, 0, ID_BYTES);
+  }
+
+  /** Counts bytes that were copied, and that the request holds until it ends. */
+  #hold(bytes: number): void {
+    this.#state.budget.spent += bytes;
+    this.#state.scratch.transaction.draft.workBytes += bytes;
+  }
+
+  #endRequest(): void {
+    this.#newPages.committed = this.#newPages.ids.length;
+    this.#newBlobs.committed = this.#newBlobs.ids.length;
+    this.#freedPages.committed = this.#freedPages.ids.length;
+    this.#freedBlobs.committed = this.#freedBlobs.ids.length;
+    this.#isChanged = false;
+    this.#request = (this.#request % 0x3fff_ffff) + 1;
+  }
+}

@@ -1,0 +1,311 @@
+/**
+ * Reads a snapshot, in chunks of any size, into new tables and new sessions.
+ *
+ * 1. The reader never touches the current state. The caller swaps at the end, if all checks pass:
+ *    CRCs, block numbers, counts, logical bytes and the recomputed digest.
+ * 2. After the first fault, the reader ignores further input.
+ * 3. It buffers only an incomplete block.
+ */
+import { assert } from '../../../base/assert.ts';
+import { getU32, getU64, isSafeU64 } from '../../../base/bytes.ts';
+import { crc32c } from '../../../base/crc32c.ts';
+import type { GroupId } from '../../../base/units.ts';
+import { COMMANDS_LEVEL } from '../../settings.ts';
+import { SESSION_WINDOW } from '../../types.ts';
+import type { LeaseClock } from '../lease-clock.ts';
+import { type Session, Sessions } from '../sessions/sessions.ts';
+import { contentDigest, liveKeys, logicalBytes } from '../state.ts';
+import { allocateRecord } from '../table/large-records.ts';
+import { copyKeyAndValue, newRecordView, recordUnits, writeRecordHead } from '../table/record.ts';
+import type { Slab } from '../table/slab.ts';
+import { hashOfTable, Table } from '../table/table.ts';
+import { BlockChecks } from './block-checks.ts';
+import {
+  BLOCK_HEADER_BYTES,
+  BLOCK_KIND,
+  type BlockHeader,
+  decodeHead,
+  isHeadTooNew,
+  readBlockHeader,
+  type SnapshotFault,
+  type SnapshotHead,
+} from './format.ts';
+import { itemDatabase, readItem, readResult, readSession, resultsAt } from './items.ts';
+
+const END_BYTES = 16;
+
+export interface ReaderOptions {
+  readonly slab: Slab;
+  readonly leaseClock: LeaseClock;
+  readonly group: number;
+  readonly expiredPerEntryMax: number;
+  readonly rebuild: boolean;
+}
+
+export class SnapshotReader {
+  /** Null until the head has been read. */
+  head: SnapshotHead | null = null;
+  /** That of database 0, and of each other that has keys. Empty until the head has been read. */
+  readonly tables: Table[] = [];
+  readonly sessions = new Sessions();
+  readonly rebuild: boolean;
+  fault: SnapshotFault | null = null;
+  readonly #options: ReaderOptions;
+  readonly #checks: BlockChecks;
+  readonly #source = newRecordView();
+  readonly #target = newRecordView();
+  /** The start of an incomplete block. */
+  #partial = new Uint8Array(BLOCK_HEADER_BYTES);
+  #partialBytes = 0;
+  #blocks = 0;
+  #hasEnded = false;
+
+  constructor(options: ReaderOptions) {
+    this.#options = options;
+    this.rebuild = options.rebuild;
+    this.#checks = new BlockChecks(options.slab.blocks.keyLookup);
+  }
+
+  /** Takes the next bytes of the snapshot. */
+  push(bytes: Uint8Array): void {
+    let at = 0;
+    while (at < bytes.length && this.fault === null) {
+      at = this.#partialBytes === 0 ? this.#startBlock(bytes, at) : this.#continueBlock(bytes, at);
+    }
+    this.#checks.reset();
+  }
+
+  /** Ends the input. Sets `fault` unless the snapshot is complete and valid. */
+  finish(): void {
+    if (this.fault !== null) return;
+    if (!this.#hasEnded || this.#partialBytes > 0) this.fault = 'TRUNCATED';
+    else if (!this.#matchesHead()) this.fault = 'WRONG_CONTENT';
+    else this.sessions.sortByUse();
+  }
+
+  /** Reads a block that is complete in `bytes`, or starts to buffer it. */
+  #startBlock(bytes: Uint8Array, at: number): number {
+    const left = bytes.length - at;
+    if (left >= BLOCK_HEADER_BYTES) {
+      const header = this.#readHeader(bytes, at);
+      if (header === null) return bytes.length;
+      const size = BLOCK_HEADER_BYTES + header.bodyBytes;
+      if (left >= size) {
+        this.#readBlock(bytes, at, header);
+        return at + size;
+      }
+    }
+    this.#partial = new Uint8Array(Math.max(left, BLOCK_HEADER_BYTES));
+    this.#partial.set(bytes.subarray(at));
+    this.#partialBytes = left;
+    return bytes.length;
+  }
+
+  /** Appends to the buffered block, and reads it once it is complete. */
+  #continueBlock(bytes: Uint8Array, at: number): number {
+    if (this.#partialBytes < BLOCK_HEADER_BYTES) {
+      return this.#collect(bytes, at, BLOCK_HEADER_BYTES);
+    }
+    const header = this.#readHeader(this.#partial, 0);
+    if (header === null) return bytes.length;
+    const size = BLOCK_HEADER_BYTES + header.bodyBytes;
+    const end = this.#collect(bytes, at, size);
+    if (this.#partialBytes === size) {
+      this.#readBlock(this.#partial, 0, header);
+      this.#partialBytes = 0;
+    }
+    return end;
+  }
+
+  #collect(bytes: Uint8Array, at: number, size: number): number {
+    if (this.#partial.length < size) {
+      const larger = new Uint8Array(size);
+      larger.set(this.#partial.subarray(0, this.#partialBytes));
+      this.#partial = larger;
+    }
+    const end = Math.min(bytes.length, at + size - this.#partialBytes);
+    this.#partial.set(bytes.subarray(at, end), this.#partialBytes);
+    this.#partialBytes += end - at;
+    return end;
+  }
+
+  #readHeader(bytes: Uint8Array, at: number): BlockHeader | null {
+    const header = readBlockHeader(bytes, at);
+    if (typeof header === 'string') this.fault = header;
+    else if (header.group !== this.#options.group) this.fault = 'WRONG_GROUP';
+    else if (header.number !== this.#blocks) this.fault = 'DAMAGED';
+    else if (this.#hasEnded) this.fault = 'TRUNCATED';
+    else return header;
+    return null;
+  }
+
+  #readBlock(bytes: Uint8Array, at: number, header: BlockHeader): void {
+    const bodyAt = at + BLOCK_HEADER_BYTES;
+    const end = bodyAt + header.bodyBytes;
+    this.#blocks++;
+    if (
+      this.#checks.crcOf(bytes, bodyAt, end) !== header.bodyCrc ||
+      !this.#isExpected(header.kind)
+    ) {
+      this.fault = 'DAMAGED';
+      return;
+    }
+    switch (header.kind) {
+      case BLOCK_KIND.HEAD:
+        this.#readHead(bytes, bodyAt, end);
+        return;
+      case BLOCK_KIND.RECORDS:
+        this.#readRecords(bytes, bodyAt, end);
+        return;
+      case BLOCK_KIND.SESSIONS:
+        this.#readSessions(bytes, bodyAt, end);
+        return;
+      case BLOCK_KIND.RESULT:
+        this.#readLargeResult(bytes, bodyAt, end);
+        return;
+      default:
+        this.#readEnd(bytes, bodyAt, end);
+    }
+  }
+
+  /** The first block must be HEAD, and no other may be. */
+  #isExpected(kind: number): boolean {
+    const isFirst = this.#blocks === 1;
+    if (kind === BLOCK_KIND.HEAD || isFirst) return kind === BLOCK_KIND.HEAD && isFirst;
+    if (kind === BLOCK_KIND.RESULT) return this.head!.settings.featureLevel >= COMMANDS_LEVEL;
+    return kind > 0 && kind <= BLOCK_KIND.END;
+  }
+
+  #readHead(bytes: Uint8Array, at: number, end: number): void {
+    if (isHeadTooNew(bytes, at, end)) {
+      this.fault = 'TOO_NEW';
+      return;
+    }
+    const head = decodeHead(bytes, at, end, this.#options.group as GroupId);
+    if (head === null) {
+      this.fault = 'DAMAGED';
+    } else if (head.expiredPerEntryMax !== this.#options.expiredPerEntryMax) {
+      this.fault = 'INCOMPATIBLE';
+    } else {
+      this.head = head;
+      const pages = head.databaseKeys.reduce((rest, keys) => rest - keys, head.keys);
+      for (const [database, keys] of [...head.databaseKeys, pages].entries()) {
+        if (database > 0 && keys <= 0) continue;
+        const hash = hashOfTable(database, head.settings.tableSeed);
+        const table = new Table(this.#options.slab, hash, this.#options.leaseClock, database);
+        table.reserve(keys);
+        this.tables.push(table);
+      }
+      this.sessions.useCount = head.useCount;
+      this.sessions.time = head.sessionTime;
+    }
+  }
+
+  #readRecords(bytes: Uint8Array, from: number, end: number): void {
+    for (let at = from; at < end && this.fault === null; ) {
+      const first = itemDatabase(bytes, at);
+      const table = this.tables.find(({ database }) => database === first);
+      const count = table === undefined ? 0 : this.#lookAhead(table, bytes, at, end);
+      for (let left = count; left > 0 && this.fault === null; left--) {
+        at = readItem(bytes, at, end, this.#source);
+        if (!this.#addRecord(table!)) this.fault = 'DAMAGED';
+      }
+      if (count === 0) this.fault = 'DAMAGED';
+      table?.ahead.reset();
+    }
+  }
+
+  /** Prefetches the next keys, up to a malformed record or another database. Returns how many. */
+  #lookAhead(table: Table, bytes: Uint8Array, from: number, end: number): number {
+    const source = this.#source;
+    table.ahead.begin(bytes);
+    for (let at = from; at < end && !table.ahead.isFull; ) {
+      if (itemDatabase(bytes, at) !== table.database) break;
+      at = readItem(bytes, at, end, source);
+      if (at < 0) break;
+      const { keyAt, valueAt } = source;
+      table.ahead.add(keyAt, valueAt, valueAt, valueAt + source.valueBytes);
+    }
+    table.lookAhead(bytes, true);
+    return table.ahead.count;
+  }
+
+  /** Returns false for a duplicate key. */
+  #addRecord(table: Table): boolean {
+    const source = this.#source;
+    const target = this.#target;
+    const { slab } = this.#options;
+    if (table.locate(source.bytes, source.keyAt, source.keyAt + source.keyBytes)) return false;
+    const { keyBytes, valueBytes, revision, deadline } = source;
+    const address = allocateRecord(slab, recordUnits(keyBytes, valueBytes, deadline), valueBytes);
+    target.keyBytes = keyBytes;
+    target.valueBytes = valueBytes;
+    target.revision = revision;
+    target.deadline = deadline;
+    target.isTyped = source.isTyped;
+    const valueEnd = source.valueAt + valueBytes;
+    const prefetchedCrc = table.ahead.crcOf(source.bytes, source.valueAt, valueEnd);
+    target.valueCrc =
+      prefetchedCrc < 0 ? crc32c(source.bytes, source.valueAt, valueEnd) : prefetchedCrc;
+    writeRecordHead(slab.bytesAt(address), slab.offsetAt(address), target);
+    copyKeyAndValue(target.bytes, target.keyAt, target.valueAt, source);
+    table.store(address);
+    return true;
+  }
+
+  #readSessions(bytes: Uint8Array, from: number, end: number): void {
+    let at = from;
+    while (at < end && this.fault === null) {
+      const fields = readSession(bytes, at, end);
+      if (fields === null || this.sessions.find(fields.id) !== null) {
+        this.fault = 'DAMAGED';
+        return;
+      }
+      const session = this.sessions.restore(fields);
+      at = resultsAt(at);
+      for (let left = fields.resultCount; left > 0; left--) {
+        const result = readResult(bytes, at, end);
+        if (result === null || !canCache(session, result.sequence)) {
+          this.fault = 'DAMAGED';
+          return;
+        }
+        this.sessions.cacheResult(session, result.sequence, result);
+        at = result.next;
+      }
+    }
+  }
+
+  #readLargeResult(bytes: Uint8Array, at: number, end: number): void {
+    const result = readResult(bytes, at + 8, end, end - at);
+    const isWhole = result?.next === end && isSafeU64(bytes, at);
+    const session = isWhole ? this.sessions.find(getU64(bytes, at)) : null;
+    if (session === null || !canCache(session, result!.sequence)) this.fault = 'DAMAGED';
+    else this.sessions.cacheResult(session, result!.sequence, result!);
+  }
+
+  #readEnd(bytes: Uint8Array, at: number, end: number): void {
+    const isValid = end - at === END_BYTES && isSafeU64(bytes, at);
+    const records = isValid ? getU64(bytes, at) : -1;
+    const sessions = isValid ? getU32(bytes, at + 8) : -1;
+    if (records !== liveKeys(this) || sessions !== this.sessions.count) this.fault = 'DAMAGED';
+    this.#hasEnded = true;
+  }
+
+  #matchesHead(): boolean {
+    const { head, sessions } = this;
+    assert(head !== null, 'internal', 'an end without a head');
+    const digest = contentDigest(this);
+    return (
+      liveKeys(this) === head.keys &&
+      logicalBytes(this) === head.logicalBytes &&
+      sessions.count === head.sessions &&
+      digest.low === head.digestLow &&
+      digest.high === head.digestHigh
+    );
+  }
+}
+
+function canCache(session: Session, sequence: number): boolean {
+  if (sequence < session.floor || sequence >= session.floor + SESSION_WINDOW) return false;
+  return !session.results.has(sequence);
+}

@@ -1,0 +1,588 @@
+/**
+ * The hash table: 64 shards that share one slab. Each has slots, an expiry heap and a digest.
+ *
+ * 1. A key's hash is wyhash64(key, table seed). Its top six bits select the shard. Each shard is
+ *    ordered by (hash, key bytes), so the table has the same order on every replica, regardless of
+ *    its history.
+ * 2. `locate` finds a key's slot. `store` and `remove` act on the slot located last. All changes
+ *    update logical bytes, digests and expiry through the same two functions.
+ * 3. `logicalBytes` = Σ(key + value + 64). The quota limits it. A collection counts its cells in
+ *    place of its value, and pages count nothing.
+ *
+ * A digest element covers the hash, revision, deadline, both lengths and the value's CRC.
+ */
+import { assert } from '../../../base/assert.ts';
+import { compareBytes, fromHex, getU32, getU32BE } from '../../../base/bytes.ts';
+import { Wyhash } from '../../../base/hash.ts';
+import { type KeyLookup, NO_SLOT } from '../../../base/key-lookup.ts';
+import { KEY_OVERHEAD_BYTES, PAGES } from '../../types.ts';
+import { quotaOfTyped } from '../collections/typed-value.ts';
+import { Element, Sum } from '../digest.ts';
+import type { LeaseClock } from '../lease-clock.ts';
+import { PageAddresses } from '../page-addresses.ts';
+import { ExpiryHeap } from './expiry.ts';
+import { LookAhead } from './look-ahead.ts';
+import {
+  hasPassed,
+  isLease,
+  NO_DEADLINE,
+  newRecordView,
+  type RecordView,
+  readRecord,
+  recordKeyAt,
+  recordKeyBytes,
+} from './record.ts';
+import { SHARDS, Shard, shardOf, WORDS_MIN } from './shard.ts';
+import type { Slab } from './slab.ts';
+import { TableMap } from './table-map.ts';
+
+/** The kind of a digest element is this, plus 256 times the database. */
+const RECORD_ELEMENT = 1;
+const TYPED_ELEMENT = 129;
+/** The limit for `reserve`. Reserved slots use no physical memory until they are touched. */
+const KEYS_RESERVED_MAX = 2 ** 27;
+
+/** For fewer keys, a batch costs more than it saves. */
+const KEYS_AHEAD_MIN = 3;
+
+/** What a key counts towards the quota. */
+export function logicalBytesOf(record: RecordView): number {
+  const value = record.isTyped ? quotaOfTyped(record.bytes, record.valueAt) : record.valueBytes;
+  return record.keyBytes + value + KEY_OVERHEAD_BYTES;
+}
+
+/** The table's hash function. Tests replace it to force collisions. */
+export interface KeyHash {
+  readonly high: number;
+  readonly low: number;
+  hash(bytes: Uint8Array, from: number, to: number): void;
+}
+
+export interface HashedKey {
+  readonly key: Uint8Array;
+  readonly keyAt: number;
+  readonly keyBytes: number;
+  readonly hashHigh: number;
+  readonly hashLow: number;
+}
+
+/** The hash function for a table seed of 16 hex digits, most significant first. */
+export function tableHash(seed: string): KeyHash {
+  const bytes = fromHex(seed);
+  assert(bytes.length === 8, 'internal', 'table seed is not 64 bits');
+  return new Wyhash(getU32BE(bytes, 0), getU32BE(bytes, 4));
+}
+
+/** Ids come from a counter, so one multiplication spreads them evenly. No two share a hash. */
+export class PageHash implements KeyHash {
+  readonly low = 0;
+  #high = 0;
+
+  static highOf(id: number): number {
+    return Math.imul(id, 0x9e37_79b1) >>> 0;
+  }
+
+  get high(): number {
+    return this.#high >>> 0;
+  }
+
+  hash(bytes: Uint8Array, from: number): void {
+    this.#high = PageHash.highOf(getU32(bytes, from)) | 0;
+  }
+}
+
+export const hashOfTable = (database: number, seed: string): KeyHash =>
+  database === PAGES ? new PageHash() : tableHash(seed);
+
+export class Table {
+  readonly slab: Slab;
+  readonly database: number;
+  readonly shards: readonly Shard[];
+  /** For each shard, the leases that have a deadline. They run on a clock of their own. */
+  readonly leases: readonly ExpiryHeap[];
+  readonly leaseClock: LeaseClock;
+  keys = 0;
+  logicalBytes = 0;
+  /** Σ(key + value + 64) of the records as they are stored, minus `logicalBytes`. */
+  surplusBytes = 0;
+  typedKeys = 0;
+  /** The number of records with a deadline. At 0, expiry skips its search. */
+  expiringKeys = 0;
+  /** The leases among them. */
+  expiringLeases = 0;
+  /** The result of the last `locate`: hash, slot, and record address (0: absent). */
+  hashHigh = 0;
+  hashLow = 0;
+  slot = 0;
+  address = 0;
+  /** Every turn asks for the earliest deadline, and finding it visits all shards. */
+  #earliest = Number.POSITIVE_INFINITY;
+  #earliestLease = Number.POSITIVE_INFINITY;
+  #isEarliestKnown = false;
+  /** The record between `beginRenewal` and `endRenewal` was a lease. */
+  #wasLease = false;
+  readonly #hash: KeyHash;
+  readonly #map: TableMap;
+  readonly #element = new Element();
+  readonly #record = newRecordView();
+  /** Keys that will be located soon: see `lookAhead`. */
+  readonly ahead = new LookAhead();
+  /** Only table PAGES has them. */
+  readonly pageAddresses: PageAddresses | null;
+
+  constructor(slab: Slab, hash: KeyHash, leaseClock: LeaseClock, database = 0) {
+    this.leaseClock = leaseClock;
+    this.database = database;
+    this.slab = slab;
+    this.pageAddresses = database === PAGES ? new PageAddresses() : null;
+    this.#hash = hash;
+    const order = (left: number, right: number): number => this.#compareRecords(left, right);
+    // One allocation for all shards: small tables are created often, and 64 arrays cost more.
+    const slots = new Uint32Array(SHARDS * WORDS_MIN);
+    this.shards = Array.from({ length: SHARDS }, (_, shard) => {
+      const own = slots.subarray(shard * WORDS_MIN, (shard + 1) * WORDS_MIN);
+      return new Shard(own, new ExpiryHeap(slab, order), new Sum());
+    });
+    this.leases = this.shards.map(() => new ExpiryHeap(slab, order));
+    this.#map = new TableMap(this.shards, slab.blocks);
+  }
+
+  /** Σ(key + value). */
+  get contentBytes(): number {
+    return this.database === PAGES ? 0 : this.logicalBytes - this.keys * KEY_OVERHEAD_BYTES;
+  }
+
+  get hash(): KeyHash {
+    return this.#hash;
+  }
+
+  /** Finds the key in bytes [from, to), or the slot to insert it at. True: the key exists. */
+  locate(bytes: Uint8Array, from: number, to: number): boolean {
+    const row = this.ahead.rowOf(bytes, from);
+    if (row < 0 || this.ahead.to[row] !== to) {
+      this.#hash.hash(bytes, from, to);
+      this.hashHigh = this.#hash.high;
+      this.hashLow = this.#hash.low;
+      return this.#find(bytes, from, to);
+    }
+    this.hashHigh = this.ahead.high[row]!;
+    this.hashLow = this.ahead.low[row]!;
+    return this.#hasValidLookup(row) ? this.#useLookup(row) : this.#find(bytes, from, to);
+  }
+
+  /** Like `locate`, for a key whose hash is known. */
+  locateHashed(key: HashedKey): boolean {
+    this.hashHigh = key.hashHigh;
+    this.hashLow = key.hashLow;
+    return this.#find(key.key, key.keyAt, key.keyAt + key.keyBytes);
+  }
+
+  /** Whether the native lookup result in this row of `ahead` is still valid. */
+  #hasValidLookup(row: number): boolean {
+    const { ahead } = this;
+    if (!ahead.hasNativeResults || ahead.slot[row] === NO_SLOT) return false;
+    return this.#map.isUnshifted(shardOf(ahead.high[row]!));
+  }
+
+  /** Uses the prefetched slot. Reads the address again, because the record may have moved. */
+  #useLookup(row: number): boolean {
+    this.slot = this.ahead.slot[row]!;
+    this.address = 0;
+    if (this.ahead.address[row] === 0) return false;
+    this.address = this.shards[shardOf(this.hashHigh)]!.slots[2 * this.slot + 1]!;
+    return true;
+  }
+
+  /** Finds a prefetched key for a read. Only `address` is valid afterwards. */
+  findRow(bytes: Uint8Array, row: number): boolean {
+    const { ahead } = this;
+    if (!this.#hasValidLookup(row)) return this.locate(bytes, ahead.from[row]!, ahead.to[row]!);
+    this.address = ahead.address[row]!;
+    return this.address !== 0;
+  }
+
+  /** Finds the key whose hash is in `hashHigh` and `hashLow`. */
+  #find(bytes: Uint8Array, from: number, to: number): boolean {
+    const high = this.hashHigh;
+    const shard = this.shards[shardOf(high)]!;
+    const slots = shard.slots;
+    let at = 2 * shard.home(high);
+    while (at < slots.length && slots[at + 1] !== 0 && slots[at]! < high) at += 2;
+    for (; at < slots.length && slots[at + 1] !== 0 && slots[at] === high; at += 2) {
+      if (this.#hasKey(slots[at + 1]!, bytes, from, to)) {
+        this.slot = at >>> 1;
+        this.address = slots[at + 1]!;
+        return true;
+      }
+      if (this.#sortsAfterKey(slots[at + 1]!, bytes, from, to)) break;
+    }
+    this.slot = at >>> 1;
+    this.address = 0;
+    return false;
+  }
+
+  /**
+   * Prefetches the keys in `ahead`, which point into `bytes`. With `isStoring`, native key lookup
+   * also checksums their values.
+   */
+  lookAhead(bytes: Uint8Array, isStoring: boolean): void {
+    this.ahead.isSkipped = this.ahead.count < KEYS_AHEAD_MIN;
+    if (this.ahead.isSkipped) return;
+    const { keyLookup } = this.slab.blocks;
+    if (keyLookup === null || !(this.#hash instanceof Wyhash)) this.#readAhead(bytes);
+    else this.#lookAheadNatively(bytes, isStoring, keyLookup, this.#hash);
+  }
+
+  #lookAheadNatively(
+    bytes: Uint8Array,
+    isStoring: boolean,
+    keyLookup: KeyLookup,
+    { seedHigh, seedLow }: Wyhash,
+  ): void {
+    const { ahead } = this;
+    const { count, from, to } = ahead;
+    if (isStoring) {
+      keyLookup.checksum(bytes, count, ahead.valueFrom, ahead.valueTo, ahead.valueCrc);
+      ahead.hasCrcs = true;
+    }
+    this.#map.refresh(keyLookup);
+    keyLookup.find(bytes, count, from, to, seedHigh, seedLow, this.#map, ahead);
+    ahead.hasNativeResults = true;
+  }
+
+  #readAhead(bytes: Uint8Array): void {
+    const { count, from, to, high, low, address } = this.ahead;
+    let touched = 0;
+    for (let row = 0; row < count; row++) {
+      this.#hash.hash(bytes, from[row]!, to[row]!);
+      high[row] = this.#hash.high;
+      low[row] = this.#hash.low;
+    }
+    // These loads do not depend on each other, so their cache misses overlap.
+    for (let row = 0; row < count; row++) {
+      const shard = this.shards[shardOf(high[row]!)]!;
+      touched ^= shard.slots[2 * shard.home(high[row]!)]!;
+    }
+    for (let row = 0; row < count; row++) address[row] = this.#addressNear(high[row]!);
+    for (let row = 0; row < count; row++) touched ^= this.slab.prefetch(address[row]!);
+    this.ahead.touched = touched;
+  }
+
+  /** The address in the first probed slot whose upper hash half is at least `high`; 0: none. */
+  #addressNear(high: number): number {
+    const shard = this.shards[shardOf(high)]!;
+    const { slots } = shard;
+    let at = 2 * shard.home(high);
+    while (at < slots.length && slots[at + 1] !== 0 && slots[at]! < high) at += 2;
+    return at < slots.length ? slots[at + 1]! : 0;
+  }
+
+  /** Locates the record at `address`, which must be in this table. */
+  locateRecord(address: number): boolean {
+    const bytes = this.slab.bytesAt(address);
+    const keyAt = recordKeyAt(bytes, this.slab.offsetAt(address));
+    return this.locate(bytes, keyAt, keyAt + recordKeyBytes(bytes, this.slab.offsetAt(address)));
+  }
+
+  /** Reserves capacity for keys that arrive in hash order, with a margin for uneven shards. */
+  reserve(keys: number): void {
+    const share = Math.ceil(Math.min(keys, KEYS_RESERVED_MAX) / SHARDS);
+    for (const shard of this.shards) shard.reserve(share + (share >>> 4));
+  }
+
+  /** Inserts or replaces the located key's record with the fully written one at `address`. */
+  store(address: number): void {
+    const before = this.address;
+    let shard = this.shards[shardOf(this.hashHigh)]!;
+    if (before !== 0) {
+      this.#untrackRecord(shard, before);
+      this.slab.free(before);
+      this.pageAddresses?.forget(this.hashHigh);
+      shard.slots[2 * this.slot + 1] = address;
+    } else {
+      if (shard.shouldGrow()) {
+        shard.grow();
+        this.locateRecord(address);
+        shard = this.shards[shardOf(this.hashHigh)]!;
+      }
+      shard.insert(this.slot, this.hashHigh, address);
+      this.keys++;
+    }
+    this.address = address;
+    this.#trackRecord(shard, address);
+  }
+
+  /** Call before changing the located record under the same key. */
+  beginRewrite(): void {
+    this.#untrackRecord(this.shards[shardOf(this.hashHigh)]!, this.address);
+  }
+
+  /** The same for a record that has a deadline before and after, and stays at its address. */
+  beginRenewal(): void {
+    this.shards[shardOf(this.hashHigh)]!.digest.subtract(this.elementOf(this.address));
+    this.#countRecord(-1);
+    this.#wasLease = isLease(this.#record);
+  }
+
+  endRenewal(): void {
+    const shard = this.shards[shardOf(this.hashHigh)]!;
+    shard.digest.add(this.elementOf(this.address));
+    this.#countRecord(1);
+    if (this.#wasLease === isLease(this.#record)) {
+      this.#heapOf(this.#wasLease).renew(this.address, this.#record.deadline);
+      this.#isEarliestKnown = false;
+    } else {
+      this.#removeDeadline(this.address, this.#wasLease);
+      this.#addDeadline(this.address);
+    }
+  }
+
+  /** `address`: where the record is now. */
+  endRewrite(address: number): void {
+    const shard = this.shards[shardOf(this.hashHigh)]!;
+    shard.slots[2 * this.slot + 1] = address;
+    this.address = address;
+    this.#trackRecord(shard, address);
+  }
+
+  /** Takes a page out of the digest while it changes. `high` is its hash. Ends the last `locate`. */
+  leaveDigest(address: number, high: number): void {
+    this.hashHigh = high;
+    this.shards[shardOf(high)]!.digest.subtract(this.elementOf(address));
+  }
+
+  joinDigest(address: number, high: number): void {
+    this.hashHigh = high;
+    this.shards[shardOf(high)]!.digest.add(this.elementOf(address));
+  }
+
+  /** Removes the located record. */
+  remove(): void {
+    this.slab.free(this.take());
+  }
+
+  /** Removes the located record without freeing it. Returns its address. */
+  take(): number {
+    const { address } = this;
+    assert(address !== 0, 'internal', 'removed a key that is absent');
+    const shard = this.shards[shardOf(this.hashHigh)]!;
+    this.#untrackRecord(shard, address);
+    shard.remove(this.slot);
+    this.pageAddresses?.forget(this.hashHigh);
+    this.keys--;
+    this.address = 0;
+    return address;
+  }
+
+  /** Updates the references to a record that the slab moved. False: it is not in this table. */
+  moved(from: number, to: number): boolean {
+    if (!this.locateRecord(to) || this.address !== from) return false;
+    const shard = this.shards[shardOf(this.hashHigh)]!;
+    shard.slots[2 * this.slot + 1] = to;
+    this.address = to;
+    this.pageAddresses?.forget(this.hashHigh);
+    readRecord(this.slab.bytesAt(to), this.slab.offsetAt(to), this.#record);
+    if (this.#record.deadline !== NO_DEADLINE) this.#heapOf(isLease(this.#record)).moved(from, to);
+    return true;
+  }
+
+  /** Puts the record's hash into `hashHigh` and `hashLow`. Invalidates the last `locate`. */
+  hashRecord(address: number): void {
+    this.#hashOf(address);
+    this.hashHigh = this.#hash.high;
+    this.hashLow = this.#hash.low;
+  }
+
+  /** The digest element of a record whose hash is in `hashHigh` and `hashLow`. */
+  elementOf(address: number): Element {
+    const record = this.#record;
+    readRecord(this.slab.bytesAt(address), this.slab.offsetAt(address), record);
+    const element = this.#element;
+    element.begin((record.isTyped ? TYPED_ELEMENT : RECORD_ELEMENT) | (this.database << 8));
+    element.word(this.hashHigh);
+    element.word(this.hashLow);
+    element.number(record.revision);
+    if (record.deadline !== NO_DEADLINE) element.number(record.deadline);
+    element.word(record.keyBytes);
+    element.word(record.valueBytes);
+    element.word(record.valueCrc);
+    element.end();
+    return element;
+  }
+
+  /** Whether one record sorts before another of its shard; for check(). */
+  comesBefore(left: number, right: number): boolean {
+    return this.#compareRecords(left, right) < 0;
+  }
+
+  /** The earliest deadline; Infinity when there is none. */
+  earliestDeadline(): number {
+    if (this.expiringKeys === 0) return Number.POSITIVE_INFINITY;
+    if (!this.#isEarliestKnown) this.#findEarliest();
+    return Math.min(this.#earliest, this.leaseClock.inLogTime(this.#earliestLease));
+  }
+
+  #findEarliest(): void {
+    let earliest = Number.POSITIVE_INFINITY;
+    for (const shard of this.shards) earliest = Math.min(earliest, shard.expiry.deadline);
+    this.#earliest = earliest;
+    earliest = Number.POSITIVE_INFINITY;
+    if (this.expiringLeases > 0) {
+      for (const heap of this.leases) earliest = Math.min(earliest, heap.deadline);
+    }
+    this.#earliestLease = earliest;
+    this.#isEarliestKnown = true;
+  }
+
+  /** The number of records whose deadline has passed at `time`, up to `most`. */
+  countExpired(time: number, most = this.expiringKeys): number {
+    let expired = 0;
+    if (!hasPassed(this.earliestDeadline(), time)) return expired;
+    for (let shard = 0; shard < SHARDS && expired < most; shard++) {
+      expired += this.countExpiredIn(shard, time, most - expired);
+    }
+    return expired;
+  }
+
+  countExpiredIn(shard: number, time: number, most = this.expiringKeys): number {
+    const keys = this.shards[shard]!.expiry.countExpired(time, most);
+    if (this.expiringLeases === 0) return keys;
+    return keys + this.leases[shard]!.countExpired(this.leaseClock.timeAt(time), most - keys);
+  }
+
+  /** The records whose deadline has passed at `time`, in an order that differs between replicas. */
+  *expired(time: number): Iterable<number> {
+    if (!hasPassed(this.earliestDeadline(), time)) return;
+    for (const { expiry } of this.shards) yield* expiry.expired(time);
+    for (const heap of this.leases) yield* heap.expired(this.leaseClock.timeAt(time));
+  }
+
+  /** Sum of the shards' digests. */
+  digest(): Sum {
+    const sum = new Sum();
+    this.addDigest(sum);
+    return sum;
+  }
+
+  addDigest(sum: Sum): void {
+    let { low, high } = sum;
+    // 65 terms below 2^32 add up exactly.
+    for (const { digest } of this.shards) {
+      low += digest.low;
+      high += digest.high;
+    }
+    sum.low = low >>> 0;
+    sum.high = high >>> 0;
+  }
+
+  /**
+   * The record that expires first, by (deadline, hash); 0 if none has a deadline. Shards are in
+   * hash order, so the first shard wins a tie.
+   */
+  firstToExpire(): number {
+    let first = 0;
+    if (this.expiringKeys === 0) return first;
+    let earliest = Number.POSITIVE_INFINITY;
+    for (const shard of this.shards) {
+      if (shard.expiry.deadline >= earliest) continue;
+      earliest = shard.expiry.deadline;
+      first = shard.expiry.first;
+    }
+    if (this.expiringLeases === 0) return first;
+    const lease = this.leases.reduce((best, heap) => (heap.deadline < best.deadline ? heap : best));
+    const gap = this.leaseClock.inLogTime(lease.deadline) - earliest;
+    return (gap || this.#compareRecords(lease.first, first)) < 0 ? lease.first : first;
+  }
+
+  #trackRecord(shard: Shard, address: number): void {
+    shard.digest.add(this.elementOf(address));
+    this.#countRecord(1);
+    if (this.#record.deadline !== NO_DEADLINE) this.#addDeadline(address);
+  }
+
+  #untrackRecord(shard: Shard, address: number): void {
+    shard.digest.subtract(this.elementOf(address));
+    this.#countRecord(-1);
+    if (this.#record.deadline !== NO_DEADLINE) this.#removeDeadline(address, isLease(this.#record));
+  }
+
+  /** A heap of the shard that was located last. */
+  #heapOf(isForLeases: boolean): ExpiryHeap {
+    const shard = shardOf(this.hashHigh);
+    return isForLeases ? this.leases[shard]! : this.shards[shard]!.expiry;
+  }
+
+  #addDeadline(address: number): void {
+    const isOfLease = isLease(this.#record);
+    this.#heapOf(isOfLease).add(address, this.#record.deadline, this.hashHigh);
+    this.expiringKeys++;
+    if (isOfLease) this.expiringLeases++;
+    this.#isEarliestKnown = false;
+  }
+
+  #removeDeadline(address: number, isOfLease: boolean): void {
+    this.#heapOf(isOfLease).remove(address);
+    this.expiringKeys--;
+    if (isOfLease) this.expiringLeases--;
+    this.#isEarliestKnown = false;
+  }
+
+  #countRecord(sign: number): void {
+    const record = this.#record;
+    const stored = record.keyBytes + record.valueBytes + KEY_OVERHEAD_BYTES;
+    const logical = this.database === PAGES ? 0 : logicalBytesOf(record);
+    this.logicalBytes += sign * logical;
+    if (logical !== stored) this.surplusBytes += sign * (stored - logical);
+    if (record.isTyped) this.typedKeys += sign;
+  }
+
+  #hasKey(address: number, bytes: Uint8Array, from: number, to: number): boolean {
+    const region = this.slab.bytesAt(address);
+    const at = this.slab.offsetAt(address);
+    if (recordKeyBytes(region, at) !== to - from) return false;
+    let keyAt = recordKeyAt(region, at);
+    let source = from;
+    // Compare four bytes per iteration. A key that gets this far almost always matches.
+    for (; source + 4 <= to; source += 4, keyAt += 4) {
+      const difference =
+        (region[keyAt]! ^ bytes[source]!) |
+        (region[keyAt + 1]! ^ bytes[source + 1]!) |
+        (region[keyAt + 2]! ^ bytes[source + 2]!) |
+        (region[keyAt + 3]! ^ bytes[source + 3]!);
+      if (difference !== 0) return false;
+    }
+    for (; source < to; source++) if (region[keyAt++] !== bytes[source]) return false;
+    return true;
+  }
+
+  /** Whether a record with the same upper hash half sorts after the key. Rarely called. */
+  #sortsAfterKey(address: number, bytes: Uint8Array, from: number, to: number): boolean {
+    this.#hashOf(address);
+    if (this.#hash.low !== this.hashLow) return this.#hash.low > this.hashLow;
+    return compareBytes(this.#keyOf(address), bytes.subarray(from, to)) > 0;
+  }
+
+  #compareRecords(left: number, right: number): number {
+    this.#hashOf(left);
+    const high = this.#hash.high;
+    const low = this.#hash.low;
+    this.#hashOf(right);
+    if (high !== this.#hash.high) return high - this.#hash.high;
+    if (low !== this.#hash.low) return low - this.#hash.low;
+    return compareBytes(this.#keyOf(left), this.#keyOf(right));
+  }
+
+  #hashOf(address: number): void {
+    const bytes = this.slab.bytesAt(address);
+    const at = this.slab.offsetAt(address);
+    const keyAt = recordKeyAt(bytes, at);
+    this.#hash.hash(bytes, keyAt, keyAt + recordKeyBytes(bytes, at));
+  }
+
+  #keyOf(address: number): Uint8Array {
+    const bytes = this.slab.bytesAt(address);
+    const at = this.slab.offsetAt(address);
+    const keyAt = recordKeyAt(bytes, at);
+    return bytes.subarray(keyAt, keyAt + recordKeyBytes(bytes, at));
+  }
+}

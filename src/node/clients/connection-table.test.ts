@@ -1,0 +1,175 @@
+/** When connections are closed, depending on their unsent bytes and open requests. */
+
+import { expect, test } from 'vitest';
+import { asciiBytes } from '../../base/text.ts';
+import { millis } from '../../base/units.ts';
+import { newRequestView, writeRequest } from '../../core/protocol/client.ts';
+import { FrameWriter } from '../../core/protocol/frame-writer.ts';
+import { NO_SERVER } from '../../core/protocol/resp/server.ts';
+import { REQUEST } from '../../core/protocol/wire.ts';
+import { Connections } from './connection-table.ts';
+import { NO_ACCESS } from './logins.ts';
+
+const limits = {
+  connectionsMax: 9,
+  pipelineMax: 64,
+  unsentBytesMax: 100,
+  unsentTotalBytesMax: 1_000,
+  partialTotalBytesMax: 400_000,
+  slowReaderMs: 1_000,
+  openWorkMax: 1_000,
+};
+const BUDGET = { turnWorkMax: 1_000, estimate: () => 1 };
+const REFUSED = { code: 'UNAVAILABLE', detail: null } as const;
+
+/** `unsent`: each client's unsent bytes, as the port reports them. */
+function bench(...ids: number[]) {
+  const unsent = new Map<number, number>();
+  const closed: number[] = [];
+  const net = {
+    keepsBytes: true,
+    sendPeer: () => {},
+    sendGossip: () => {},
+    send: () => {},
+    unsentBytes: (id: number) => unsent.get(id) ?? 0,
+    pause: () => {},
+    resume: () => {},
+    close: (id: number) => void closed.push(id),
+  };
+  const local = {
+    server: 'test',
+    metrics: () => ({ opsGet: 0, opsPut: 0, p99GetMicros: 0, p99PutMicros: 0 }),
+    addressOf: () => null,
+    groups: () => 0,
+    members: () => [],
+    status: NO_SERVER.status,
+    level: () => 0,
+    offeredLevel: () => 4,
+    pubsub: NO_SERVER.pubsub,
+    watching: NO_SERVER.watching,
+  };
+  const connections = new Connections({
+    nodeId: 1,
+    net,
+    limits,
+    local,
+    access: NO_ACCESS,
+    ...BUDGET,
+  });
+  for (const id of ids) connections.open(id, millis(0));
+  const ask = (id: number): number => connections.find(id)!.slots.push(1, REQUEST.GET, 0, 0);
+  const answer = (id: number, slot: number): void => {
+    connections.refuse(id, slot, REFUSED);
+    connections.flush(millis(0));
+  };
+  return { connections, unsent, closed, ask, answer };
+}
+
+test('a slow client stays open while it reads; a client that stops reading is closed', () => {
+  const { connections, unsent, closed } = bench(1, 2);
+  for (const id of [1, 2]) {
+    unsent.set(id, 900);
+    connections.drained(id, millis(100));
+  }
+  for (let now = 200; now <= 3_000; now += 100) {
+    unsent.set(1, unsent.get(1)! - 10);
+    connections.closeSlowReaders(millis(now));
+  }
+  expect(closed).toEqual([2]);
+});
+
+test('a monitor that does not read is closed, and the client that it watches is not', () => {
+  const { connections, unsent, closed } = bench(1, 2);
+  const send = (id: number, line: string): void => {
+    connections.receive(id, asciiBytes(`${line}\r\n`), millis(0));
+    const connection = connections.find(id)!;
+    connections.answerLocally(connection, connections.openSlot(connection, 0));
+    connections.out.clear();
+    connections.flush(millis(0));
+  };
+  send(1, 'MONITOR');
+  unsent.set(1, 249);
+  send(2, 'PING');
+  expect(closed).toEqual([]);
+  unsent.set(1, 250);
+  send(2, 'PING');
+  expect(closed).toEqual([1]);
+});
+
+test('above the total limit, the clients with the most unsent bytes are closed', () => {
+  const { unsent, closed, ask, answer } = bench(1, 2, 3);
+  unsent.set(1, 600);
+  answer(1, ask(1));
+  // The client reads nearly everything before the node measures again.
+  unsent.set(1, 50);
+  unsent.set(2, 500);
+  answer(2, ask(2));
+  expect(closed).toEqual([]);
+  unsent.set(3, 700);
+  answer(3, ask(3));
+  expect(closed).toEqual([3]);
+});
+
+test('the partial requests that have stalled longest are refused', () => {
+  const { connections } = bench(1, 2, 3);
+  const writer = new FrameWriter(0);
+  const value = new Uint8Array(200_000);
+  writeRequest(writer, { ...newRequestView(), command: REQUEST.PUT, value });
+  const frame = writer.take();
+  const receive = (id: number, from: number, to: number, now: number): void =>
+    connections.receive(id, frame.subarray(from, to), millis(now));
+  receive(1, 0, 120_000, 1);
+  receive(2, 0, 120_000, 2);
+  receive(1, 120_000, 130_000, 3);
+  const { requests } = connections.out;
+  expect(requests.count).toBe(0);
+  receive(3, 0, 120_000, 4);
+  expect([requests.count, requests.connection[0], requests.error[0]]).toEqual([1, 2, 'OVERLOADED']);
+  expect(connections.partialBytes).toBeLessThanOrEqual(limits.partialTotalBytesMax);
+  connections.closed(3);
+  receive(1, 130_000, frame.length, 5);
+  expect([requests.count, requests.connection[1], requests.error[1]]).toEqual([2, 1, null]);
+  expect(connections.partialBytes).toBe(0);
+});
+
+test('a closing connection closes when its last request is answered', () => {
+  const { connections, closed, ask, answer } = bench(1);
+  const slots = [ask(1), ask(1)];
+  connections.close(1);
+  answer(1, slots[0]!);
+  expect(closed).toEqual([]);
+  answer(1, slots[1]!);
+  expect(closed).toEqual([1]);
+});
+
+test('a half-closed client stays until it has read its replies, or stops reading', () => {
+  const [idle, stalled, steady] = [1, 2, 3];
+  const { connections, unsent, closed, ask, answer } = bench(idle, stalled, steady);
+  connections.halfClosed(idle);
+  for (const id of [stalled, steady]) {
+    const slot = ask(id);
+    connections.halfClosed(id);
+    connections.flush(millis(0));
+    unsent.set(id, 30);
+    answer(id, slot);
+  }
+  expect(closed).toEqual([idle]);
+  for (let now = 100; now <= 3_000; now += 100) {
+    expect(closed).not.toContain(steady);
+    unsent.set(steady, unsent.get(steady)! - 1);
+    connections.closeSlowReaders(millis(now));
+    connections.flush(millis(now));
+  }
+  expect([closed, connections.count]).toEqual([[idle, stalled, steady], 0]);
+});
+
+test('after large replies a half-closed client stays until the port has counted them', () => {
+  const { connections, closed, ask } = bench(1);
+  for (let n = 0; n < 5_000; n++) connections.refuse(1, ask(1), REFUSED);
+  connections.halfClosed(1);
+  connections.flush(millis(0));
+  expect(closed).toEqual([]);
+  connections.closeSlowReaders(millis(100));
+  connections.flush(millis(100));
+  expect(closed).toEqual([1]);
+});

@@ -1,0 +1,177 @@
+/**
+ * Proposes empty entries that remove expired keys. Only an entry advances log time, and each removes
+ * a bounded number of keys.
+ *
+ * 1. An idle leader proposes as many as the expired keys need, a few at a time.
+ * 2. Expired keys count towards the quota until they are removed. So near the quota, writes are
+ *    preceded by enough entries to free what they may add.
+ * 3. Only an entry frees the pages of deleted collections, or builds an index. An idle leader
+ *    proposes one at a time until that is done, or a few for an index.
+ * 4. The time after a leader's last entry does not count against leases (lease-clock.ts). So a leader
+ *    with leases writes an entry each second. A new one does so sooner, whenever the age of its term
+ *    has doubled. Then about half of even a short term counts, and a lease without a holder ends.
+ */
+import { type CommandView, newCommandView, readCommand } from '../../core/command.ts';
+import { ListReader } from '../../core/commands/payload.ts';
+import { COMMAND, hasFlag } from '../../core/commands/row.ts';
+import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../core/entry.ts';
+import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
+import { hasGarbage } from '../../core/store/collections/garbage.ts';
+import { countExpired, expiringKeys, hasLeaseClock } from '../../core/store/databases.ts';
+import { LEASE_STEP_MS_MAX } from '../../core/store/lease-clock.ts';
+import { earliestDeadline, logicalBytes } from '../../core/store/state.ts';
+import type { Table } from '../../core/store/table/table.ts';
+import { TX, TxReader } from '../../core/transaction.ts';
+import { KEY_OVERHEAD_BYTES, OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
+import type { Group } from '../group.ts';
+import { pauseOf, stampOf } from '../replication/log-clock.ts';
+import { stepRaft } from '../replication/step-raft.ts';
+import type { NodeState } from '../state.ts';
+import { hasDiskSpace } from '../storage/disk-space.ts';
+import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
+
+const IDLE_ENTRIES_MAX = 32;
+const BUILD_ENTRIES = 4;
+/** Enough for the largest entry of writes, at the default of 256 keys for each. */
+const ROOM_ENTRIES_MAX = 4096;
+/** The smallest command has 16 bytes, and its key counts 64 more. */
+const GROWTH_PER_BYTE_MAX = 5;
+const LEASE_TICK_MS_MIN = 20;
+const LEASE_TICK_MS_MAX = LEASE_STEP_MS_MAX / 2;
+
+export function tickExpiry(node: NodeState, group: Group): void {
+  if (isPageWorkDue(node, group)) {
+    proposeEmpty(node, group, group.store.indexes.isBuilding ? BUILD_ENTRIES : 1);
+  }
+  if (!isExpiryDue(node, group)) return;
+  const { config } = group.store;
+  const most = IDLE_ENTRIES_MAX * config.expiredPerEntryMax;
+  const entries = Math.ceil(
+    countExpired(group.store, stampOf(node, group), most) / config.expiredPerEntryMax,
+  );
+  proposeEmpty(node, group, 1);
+  if (hasSpaceFor(node, entries * ENTRY_HEADER_BYTES)) proposeEmpty(node, group, entries - 1);
+}
+
+/** Rule 2. Call it just before `entry` is proposed. */
+export function makeRoom(node: NodeState, group: Group, entry: Uint8Array): void {
+  const { store, raft } = group;
+  const { settings } = store;
+  const perEntry = store.config.expiredPerEntryMax;
+  if (expiringKeys(store) <= perEntry || settings === null) return;
+  const stamp = stampOf(node, group);
+  if (countExpired(store, stamp, perEntry + 1) <= perEntry) return;
+  const growth = growthOf(entry);
+  const inFlight =
+    GROWTH_PER_BYTE_MAX * bytesBetween(raft.log, store.appliedIndex, lastIndex(raft.log));
+  if (logicalBytes(store) + inFlight + growth <= settings.quotaBytes) return;
+  // Entries in flight take the first of the expired keys, and `entry` takes the last.
+  const taken = perEntry * (lastIndex(raft.log) - store.appliedIndex + 1);
+  const excess = Math.max(0, logicalBytes(store) - settings.quotaBytes);
+  const wanted = Math.min(
+    (growth + excess) / KEY_OVERHEAD_BYTES - perEntry,
+    ROOM_ENTRIES_MAX * perEntry,
+  );
+  if (wanted <= 0) return;
+  const entries = Math.ceil((countExpired(store, stamp, taken + wanted) - taken) / perEntry);
+  if (hasSpaceFor(node, entries * ENTRY_HEADER_BYTES + entry.length))
+    proposeEmpty(node, group, entries);
+}
+
+/** The most that the entry's commands may add to the quota. */
+function growthOf(entry: Uint8Array): number {
+  const command = newCommandView();
+  const reader = new TxReader();
+  let growth = 0;
+  for (
+    let at = ENTRY_HEADER_BYTES;
+    readCommand(entry, at, entry.length, command);
+    at += command.size
+  ) {
+    growth += command.size + KEY_OVERHEAD_BYTES;
+    if (command.operation === OPERATION.COMMANDS) growth += growthOfWords(entry, command);
+    if (command.operation !== OPERATION.TRANSACTION) continue;
+    reader.begin(entry, command.valueAt, command.valueAt + command.valueBytes);
+    while (reader.next()) {
+      growth += KEY_OVERHEAD_BYTES;
+      if (reader.operation === TX.SET_RANGE) growth += Math.min(reader.number, VALUE_BYTES_MAX);
+      if (reader.operation === TX.COPY) growth += VALUE_BYTES_MAX;
+    }
+  }
+  return growth;
+}
+
+function growthOfWords(entry: Uint8Array, { valueAt, valueBytes }: CommandView): number {
+  const list = new ListReader();
+  if (list.validate(entry, valueAt, valueAt + valueBytes) !== null) return 0;
+  list.begin(entry, valueAt, valueAt + valueBytes);
+  list.skipConditions();
+  let growth = 0;
+  for (let left = list.commands; left > 0; left--) {
+    if (hasFlag(list.next(), COMMAND.EXPANDS)) growth += VALUE_BYTES_MAX;
+    growth += KEY_OVERHEAD_BYTES * (list.args.count >>> 1);
+  }
+  return growth;
+}
+
+const hasSpaceFor = (node: NodeState, bytes: number): boolean =>
+  hasQueueSpace(node, bytes) && hasLogSpace(node, bytes) && hasDiskSpace(node, bytes);
+
+/** Rule 3. It waits for a snapshot that lags, which needs the pages' pre-images. */
+function isPageWorkDue(node: NodeState, group: Group): boolean {
+  const { store } = group;
+  if (!mayExpire(group) || !(store.indexes.isBuilding || hasGarbage(store))) return false;
+  const isLagging = 8 * (store.snapshot?.pendingBytes ?? 0) > store.config.preimageBytesMax;
+  return !isLagging && hasSpaceFor(node, BUILD_ENTRIES * ENTRY_HEADER_BYTES);
+}
+
+/** The log time after which the next entry is due, for a key or by rule 4. Infinity: never. */
+function entryDueAt(node: NodeState, group: Group): number {
+  const { store, raft } = group;
+  const deadline = earliestDeadline(store);
+  if (!Number.isFinite(deadline) || !hasLeaseClock(store)) return deadline;
+  if (!store.tables.some(hasLeases) || !hasSpaceFor(node, ENTRY_HEADER_BYTES)) return deadline;
+  const ageAtLastEntry = node.now - raft.leading!.since - (stampOf(node, group) - store.logTime);
+  const tickMs = Math.min(Math.max(ageAtLastEntry, LEASE_TICK_MS_MIN), LEASE_TICK_MS_MAX);
+  return Math.min(deadline, store.logTime + tickMs);
+}
+
+const hasLeases = ({ expiringLeases }: Table): boolean => expiringLeases > 0;
+
+/** Whether an entry is due, and none is in flight. */
+function isExpiryDue(node: NodeState, group: Group): boolean {
+  if (!mayExpire(group)) return false;
+  const due = entryDueAt(node, group);
+  return Number.isFinite(due) && due < stampOf(node, group);
+}
+
+/**
+ * An entry in flight expires keys too, and a leader that cannot commit one must not add another.
+ * During a leadership transfer Raft refuses proposals, so trying in each turn is pointless.
+ */
+function mayExpire({ raft: { leading, log }, store }: Group): boolean {
+  return leading !== null && leading.transfer === null && store.appliedIndex === lastIndex(log);
+}
+
+function proposeEmpty(node: NodeState, group: Group, entries: number): void {
+  for (let entry = 0; entry < entries; entry++) {
+    stepRaft(node, group, {
+      kind: 'propose',
+      entryKind: ENTRY_KIND.COMMANDS,
+      count: 0,
+      bytes: new Uint8Array(ENTRY_HEADER_BYTES),
+      wall: node.wall,
+    });
+  }
+}
+
+/** Log time advances with the clock, so a span of log time converts directly to a delay. */
+export function expiryDeadline(node: NodeState, group: Group): number {
+  if (!mayExpire(group)) return Number.POSITIVE_INFINITY;
+  if (isPageWorkDue(node, group)) return node.now + 1;
+  const due = entryDueAt(node, group);
+  if (!Number.isFinite(due)) return Number.POSITIVE_INFINITY;
+  const left = due - stampOf(node, group);
+  const wait = left === 0 ? Math.min(pauseOf(node, group), node.config.heartbeatMs) : left;
+  return node.now + Math.max(0, wait) + 1;
+}

@@ -1,0 +1,31 @@
+/** Entries that a leader proposes by itself, from what it has applied: one at a time. */
+import { encodeCommand } from '../../core/command.ts';
+import { encodeCommandList } from '../../core/commands/payload.ts';
+import { ENTRY_KIND } from '../../core/entry.ts';
+import { OPERATION } from '../../core/types.ts';
+import type { Group } from '../group.ts';
+import { stepRaft } from '../replication/step-raft.ts';
+import { entryOf } from '../requests/batch.ts';
+import type { NodeState } from '../state.ts';
+import { hasDiskSpace } from '../storage/disk-space.ts';
+import { hasLogSpace } from '../storage/log-limits.ts';
+
+/** Whether this node leads, and has applied what earlier leaders wrote and its own last entry. */
+export const mayProposeOwn = ({ raft: { leading }, store, membership }: Group): boolean =>
+  leading !== null && store.appliedIndex >= Math.max(membership.changeIndex, leading.noopIndex);
+
+/** Returns whether it was accepted. */
+export function proposeOwn(node: NodeState, group: Group, command: Uint8Array): boolean {
+  const bytes = entryOf(command);
+  if (!hasLogSpace(node, bytes.length) || !hasDiskSpace(node, bytes.length)) return false;
+  const entryKind = ENTRY_KIND.COMMANDS;
+  const event = { kind: 'propose', entryKind, count: 1, bytes, wall: node.wall } as const;
+  const outcome = stepRaft(node, group, event);
+  if (outcome.kind === 'accepted') group.membership.changeIndex = outcome.index;
+  return outcome.kind === 'accepted';
+}
+
+export function proposeWords(node: NodeState, group: Group, words: readonly string[]): boolean {
+  const value = encodeCommandList([{ words }]);
+  return proposeOwn(node, group, encodeCommand({ operation: OPERATION.COMMANDS, value }));
+}

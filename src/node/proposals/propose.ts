@@ -1,0 +1,207 @@
+/**
+ * Batches a turn's requests on the leader. Each group's batch becomes one entry or one read round.
+ *
+ * A turn with writes needs no read round. Its reads are evaluated between the entry's commands, and
+ * the entry's commit in this term proves that this node led when they arrived.
+ */
+
+import type { ErrorCode } from '../../base/errors.ts';
+import { ENTRY_KIND } from '../../core/entry.ts';
+import { addOrigin } from '../../core/forward/origins.ts';
+import { lastIndex } from '../../core/raft/log.ts';
+import type { Refusal } from '../../core/raft/out.ts';
+import { ENTRY_BODY_BYTES_MAX, isRead, OPERATION } from '../../core/types.ts';
+import { type Group, isTied } from '../group.ts';
+import { noteStage } from '../metrics/stages.ts';
+import { areReadsBlocked, takeUnblockedReads } from '../reads/blocked-reads.ts';
+import { confirmIndexQuestions } from '../reads/read-indexes.ts';
+import { startReadRound } from '../reads/read-round.ts';
+import { levelRefusal } from '../replication/feature-level.ts';
+import { stampOf } from '../replication/log-clock.ts';
+import { stepRaft } from '../replication/step-raft.ts';
+import type { ReadRows, RoutedRequest, Rows, WriteBatch } from '../requests/batch.ts';
+import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from '../requests/requester.ts';
+import { hasScripts, spaceOperation, withoutGrowth } from '../requests/transactions.ts';
+import { type NodeState, wake } from '../state.ts';
+import { exceedsQuotaMax, hasDiskSpace, isRefusedForSpace } from '../storage/disk-space.ts';
+import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
+import { exceedsShare } from '../storage/shares.ts';
+import { makeRoom } from './expiry.ts';
+
+/** Adds a request to the turn's batch, or refuses it. A read keeps its place among the writes. */
+export function addToBatch(node: NodeState, group: Group, request: RoutedRequest): void {
+  const code = refusalOf(node, group, request);
+  if (code === null) appendToBatch(node, group, request);
+  else if (code === 'DISK_FULL' && mayTryScripts(node, group, request)) {
+    appendToBatch(node, group, withoutGrowth(request));
+  } else refuseOne(node, request.requester, request.slot, code);
+}
+
+/** Only apply can tell whether a script frees space or needs more. */
+const mayTryScripts = (node: NodeState, group: Group, request: RoutedRequest): boolean =>
+  hasScripts(request) &&
+  spaceRefusal(node, group, OPERATION.DELETE) === null &&
+  levelRefusal(group, request) === null;
+
+export function appendToBatch(node: NodeState, group: Group, request: RoutedRequest): void {
+  const { source, at, bytes, requester, slot } = request;
+  wake(node, group);
+  if (isRead(request.operation)) {
+    group.batch.reads.append(source, at, bytes, group.batch.writes.rows.count);
+    group.batch.reads.rows.push(requester, slot);
+    return;
+  }
+  const { writes } = group.batch;
+  if (writes.bodyBytes + bytes > ENTRY_BODY_BYTES_MAX) proposeGroup(node, group);
+  if (requester.origin !== null)
+    addOrigin(writes.origins, requester.origin, slot, writes.rows.count);
+  writes.append(source, at, bytes);
+  writes.rows.push(requester, slot);
+  if (group.raft.durability === 'strict') proposeGroup(node, group);
+}
+
+/** Why the leader must refuse the command now, or null. */
+function refusalOf(node: NodeState, group: Group, request: RoutedRequest): ErrorCode | null {
+  if (isTied(group)) return 'STATE_DIVERGED';
+  const { operation } = request;
+  if (spaceRefusal(node, group, operation) === null) return levelRefusal(group, request);
+  return spaceRefusal(node, group, spaceOperation(request)) ?? levelRefusal(group, request);
+}
+
+export function spaceRefusal(node: NodeState, group: Group, operation: number): ErrorCode | null {
+  if (exceedsQuotaMax(group, operation)) return 'QUOTA_EXCEEDED';
+  return isRefusedForSpace(node, group, operation) ? 'DISK_FULL' : null;
+}
+
+export function proposeBatches(node: NodeState): void {
+  for (const group of node.awake) {
+    const { batch, readRounds, applyThrough: index } = group;
+    if (batch.staleReads.rows.count > 0) {
+      readRounds.stale.push({ index, reads: batch.staleReads.take() });
+    }
+    const { nextId, questions } = readRounds;
+    proposeGroup(node, group);
+    if (questions.length > 0) confirmIndexQuestions(node, group, readRounds.nextId > nextId);
+  }
+}
+
+/** Submits the batch so far. It is called early when an entry is full. */
+export function proposeGroup(node: NodeState, group: Group): void {
+  if (areReadsBlocked(group)) {
+    const unblocked = takeUnblockedReads(group);
+    if (unblocked.rows.count > 0) requestReadIndex(node, group, unblocked.take());
+  }
+  if (group.batch.writes.rows.count > 0) proposeWrites(node, group, group.batch.writes.take());
+  else if (group.batch.reads.rows.count > 0)
+    requestReadIndex(node, group, group.batch.reads.take());
+}
+
+function proposeWrites(node: NodeState, group: Group, { bytes, rows }: WriteBatch): void {
+  const reads = group.batch.reads.rows.count > 0 ? group.batch.reads.take() : null;
+  const limit = exceededLimit(node, group, bytes.length);
+  if (limit === null) makeRoom(node, group, bytes);
+  const failure = limit ?? proposeEntry(node, group, bytes, rows.count);
+  if (failure !== null) {
+    const code = refusalCode(failure);
+    node.counters.proposalsFailed[failure]++;
+    group.batch.writes.discard(bytes);
+    refuse(node, rows, code);
+    if (reads !== null) requestReadIndex(node, group, reads);
+    return;
+  }
+  const outcome = group.raftOut.proposal;
+  if (outcome.kind !== 'accepted') return;
+  node.counters.proposals++;
+  group.counters.writes += rows.count;
+  group.counters.reads += reads?.rows.count ?? 0;
+  const { index, term } = outcome;
+  if ((group.proposals.waiting.at(-1)?.index ?? 0) >= index) group.proposals.isUnordered = true;
+  const proposedAt = node.connections.micros;
+  group.proposals.waiting.push({ index, term, since: node.now, proposedAt, writes: rows, reads });
+  noteQueue(node, rows);
+  markProposed(node, rows, group, index);
+  if (reads !== null) noteEntry(reads.rows, group, index);
+}
+
+/** Measures the entry's first request, which usually waited longest. */
+function noteQueue(node: NodeState, rows: Rows): void {
+  const requester = rows.requester[0]!;
+  const arrivedAt =
+    requester.kind === 'peer' ? null : node.connections.arrivedAt(requester.id, rows.slot[0]!);
+  if (arrivedAt !== null) noteStage(node, 'queue', arrivedAt);
+}
+
+type Limit = 'overloaded' | 'no-room' | 'disk-full';
+
+/** The limit that an entry of this size would exceed, or null. */
+function exceededLimit(node: NodeState, group: Group, bytes: number): Limit | null {
+  if (isBacklogged(node, group) || exceedsShare(node, group, bytes)) return 'overloaded';
+  if (!hasQueueSpace(node, bytes) || !hasLogSpace(node, bytes)) return 'no-room';
+  return hasDiskSpace(node, bytes) ? null : 'disk-full';
+}
+
+/**
+ * Whether a new entry would queue behind one that has timed out or used half of its timeout. Its
+ * requests would end as UNCERTAIN and be retried, so the leader would do more and more abandoned
+ * work.
+ */
+function isBacklogged({ now, scriptCosts }: NodeState, { raft, proposals }: Group): boolean {
+  const { waiting, lastTimedOut } = proposals;
+  const isBehindTimedOut = lastTimedOut !== null && lastTimedOut.index > raft.commitIndex;
+  if (isBehindTimedOut && lastTimedOut.term === raft.currentTerm) return true;
+  return waiting.length > 0 && now - waiting[0]!.since >= scriptCosts.patienceMs(0.5);
+}
+
+/** Null: accepted. */
+function proposeEntry(
+  node: NodeState,
+  group: Group,
+  bytes: Uint8Array,
+  count: number,
+): Refusal | null {
+  const entryKind = ENTRY_KIND.COMMANDS;
+  const outcome = stepRaft(node, group, {
+    kind: 'propose',
+    entryKind,
+    count,
+    bytes,
+    wall: node.wall,
+  });
+  return outcome.kind === 'refused' ? outcome.reason : null;
+}
+
+export function refusalCode(reason: Refusal | Limit): ErrorCode {
+  switch (reason) {
+    case 'disk-full':
+      return 'DISK_FULL';
+    case 'no-room':
+    case 'overloaded':
+      return 'OVERLOADED';
+    case 'not-formed':
+      return 'STORES_MISSING';
+    case 'not-leader':
+    case 'transferring':
+    case 'no-such-member':
+    case 'change-pending':
+    case 'not-empty':
+      return 'UNAVAILABLE';
+  }
+}
+
+function requestReadIndex(node: NodeState, group: Group, reads: ReadRows): void {
+  const { leading, config } = group.raft;
+  if (leading !== null && leading.reads.length >= config.readsMax) {
+    refuse(node, reads.rows, 'OVERLOADED');
+    return;
+  }
+  group.counters.reads += reads.rows.count;
+  const minIndex = lastEntry(reads.rows, group);
+  // The whole batch will see `minIndex`, so its requesters' later reads must see it too.
+  if (minIndex > group.raft.commitIndex) noteEntry(reads.rows, group, minIndex);
+  const { currentTerm: term, log } = group.raft;
+  const arrival = { stamp: stampOf(node, group), term, lastIndex: lastIndex(log) };
+  const id = startReadRound(node, group, minIndex);
+  group.readRounds.requested.push({ id, since: node.now, arrival, reads });
+  const isLeased = leading !== null && leading.leasedRound === leading.round;
+  if (isLeased) node.counters.leaseReads += reads.rows.count;
+}

@@ -1,0 +1,104 @@
+/**
+ * Delays linearizable reads of keys whose time is up by the voters' clocks, but not yet by log time.
+ *
+ * Such a read must not return the key. It cannot report it as missing either: an entry in flight may
+ * still renew it, and the next leader's clock may be behind. So it waits until the log decides. An
+ * idle leader proposes an entry for that (proposals/expiry.ts).
+ *
+ * 1. Only these reads wait, with the later reads of their connections. All peers count as one.
+ * 2. They are evaluated again before each entry, at its time, and after the last one.
+ * 3. They wait for no entry that was proposed after they arrived, because it may hold a later write
+ *    of their connection. They run just before it.
+ * 4. If another leader wrote that entry and a key is still due, the read is refused.
+ */
+import { newCommandView, readCommand } from '../../core/command.ts';
+import { entryIndex, entryStamp, entryTerm } from '../../core/entry.ts';
+import { STATUS } from '../../core/types.ts';
+import type { Group, SafeReads } from '../group.ts';
+import { stampOf } from '../replication/log-clock.ts';
+import { ReadBatchBuilder } from '../requests/batch.ts';
+import { answerRow, type Requester, refuse, wholeOf } from '../requests/requester.ts';
+import { runJob } from '../requests/store-jobs.ts';
+import type { NodeState } from '../state.ts';
+
+const keyOf = (requester: Requester): Requester | 'peer' =>
+  requester.kind === 'peer' ? 'peer' : wholeOf(requester);
+
+/** Answers the evaluated reads that need not wait, and keeps the others. */
+export function answerOrDelay(
+  node: NodeState,
+  group: Group,
+  round: SafeReads,
+  first: number,
+): void {
+  const { expiring, delayed } = group.readRounds;
+  const { batch, rows } = round.reads;
+  const lane = node.storeOut.reads;
+  const waiting = new ReadBatchBuilder();
+  const command = newCommandView();
+  for (let row = 0, at = 0; row < rows.count; row++, at += command.size) {
+    readCommand(batch.bytes, at, batch.used, command);
+    const requester = rows.requester[row]!;
+    if (lane.status[first + row] === STATUS.EXPIRY_PENDING) delayed.add(keyOf(requester));
+    if (delayed.has(keyOf(requester))) {
+      waiting.append(batch.bytes, at, command.size, 0);
+      waiting.rows.push(requester, rows.slot[row]!);
+    } else answerRow(node, rows, row, { lane, first });
+  }
+  if (waiting.rows.count === 0) return;
+  // Earlier reads may not have seen this state yet.
+  const place = placeOf(group, false);
+  const { triedAt } = group.readRounds;
+  group.readRounds.triedAt = expiring.length === 0 ? place : Math.min(triedAt, place);
+  expiring.push({ ...round, reads: waiting.take() });
+}
+
+/** Waiting reads that are being evaluated again. */
+export interface Retry {
+  readonly rounds: SafeReads[];
+  /** The entry that is about to be applied, or null. */
+  readonly next: Uint8Array | null;
+}
+
+/** Numbers the places of rule 2: after an entry, and before the next. */
+const placeOf = ({ store }: Group, isBeforeEntry: boolean): number =>
+  2 * store.appliedIndex + Number(isBeforeEntry);
+
+export const isRetryDue = (group: Group, isBeforeEntry: boolean): boolean =>
+  group.readRounds.expiring.length > 0 && group.readRounds.triedAt < placeOf(group, isBeforeEntry);
+
+export function beginRetry({ readRounds }: Group, next: Uint8Array | null): void {
+  readRounds.retry = { rounds: readRounds.expiring, next };
+  readRounds.expiring = [];
+  readRounds.delayed.clear();
+}
+
+export function retryNext(node: NodeState, group: Group, { rounds, next }: Retry): void {
+  const round = rounds.shift()!;
+  const isLast = next !== null && entryIndex(next) > round.arrival.lastIndex;
+  const first = node.storeOut.reads.count;
+  const stampNow = stampOf(node, group);
+  // If the clocks were set back meanwhile, no entry will reach the stamp of the arrival.
+  const isClockKnown = group.raft.leading !== null;
+  const sentAt = isClockKnown ? Math.min(round.arrival.stamp, stampNow) : round.arrival.stamp;
+  const isOurs = isLast && entryTerm(next) === round.arrival.term;
+  const logTime = next === null ? 0 : entryStamp(next);
+  const term = next === null ? 0 : entryTerm(next);
+  const times = { stampNow, logTime, term, sentAt: isOurs ? 0 : sentAt };
+  runJob(node, group, { kind: 'read', batch: round.reads.batch, times }, () => {
+    answerOrDelay(node, group, round, first);
+    if (isLast) refuseExpiring(node, group, Number.POSITIVE_INFINITY);
+    if (rounds.length > 0) return;
+    group.readRounds.retry = null;
+    group.readRounds.triedAt = placeOf(group, next !== null);
+  });
+}
+
+/** Refuses the waiting reads that arrived before `before`. */
+export function refuseExpiring(node: NodeState, { readRounds }: Group, before: number): void {
+  const { expiring } = readRounds;
+  while (expiring.length > 0 && expiring[0]!.since < before) {
+    refuse(node, expiring.shift()!.reads.rows, 'UNAVAILABLE');
+  }
+  if (expiring.length === 0) readRounds.delayed.clear();
+}

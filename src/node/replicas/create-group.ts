@@ -1,0 +1,199 @@
+/** Creates a group: its Raft machine from the recovered log, and its store, empty or loaded. */
+import { type GroupId, type LogIndex, millis, ZERO_INDEX } from '../../base/units.ts';
+import { RaftOut } from '../../core/raft/out.ts';
+import { raft } from '../../core/raft/step.ts';
+import { keyRing } from '../../core/router/ring.ts';
+import { newSnapshotsOut } from '../../core/snapshots/out.ts';
+import { defaultSnapshotsConfig, type SnapshotsState } from '../../core/snapshots/state.ts';
+import { snapshots } from '../../core/snapshots/step.ts';
+import { hashes } from '../../core/state-hashes/step.ts';
+import { initStore, type ScriptServices, type StoreState } from '../../core/store/state.ts';
+import type { Configuration, RecoveredGroup } from '../../core/types.ts';
+import { guaranteedDurability } from '../../core/wal/queue.ts';
+import { usedBytes } from '../../core/wal/state.ts';
+import { type Group, isLeading } from '../group.ts';
+import { HeldMessages } from '../replication/held-messages.ts';
+import { ReadBatchBuilder, WriteBatchBuilder } from '../requests/batch.ts';
+import { findGroup, type NodeState } from '../state.ts';
+import { loggedBytes } from '../storage/log-limits.ts';
+import { routeOf } from './create-route.ts';
+
+/** About as many groups have their leader on one node and a follower on another. */
+const WINDOWS_MAX = 4;
+const NO_CONFIGURATION: Configuration = { voters: [], outgoing: [], learners: [] };
+
+export function newStore(node: NodeState, group: GroupId): StoreState {
+  const { regionBytes, expiredPerEntryMax, preimageBytesMax } = node.config;
+  const { memory } = node.ports;
+  const allocate = (bytes: number): Uint8Array => memory.allocate(bytes);
+  const { keyLookup } = memory;
+  const config = { group, allocate, keyLookup, regionBytes, expiredPerEntryMax, preimageBytesMax };
+  return initStore({ ...config, scripts: scriptServices(node, group) }, node.storeBudget);
+}
+
+/** Every replica runs the scripts of an entry, and only the leader logs their lines. */
+function scriptServices(node: NodeState, id: GroupId): ScriptServices {
+  const { scripts } = node.ports;
+  return {
+    engine: scripts.engine,
+    ringOf: keyRing,
+    ran: (args, work, isLogged) => node.scriptCosts.ran(args, work, isLogged),
+    log(level, line, isLogged) {
+      const group = findGroup(node, id);
+      if (!isLogged || (group !== null && isLeading(group))) scripts.log(level, line);
+    },
+  };
+}
+
+/** Starts to open a group's snapshot files. `mark`: the index of the WAL's newest snapshot mark. */
+export function openFiles(node: NodeState, group: GroupId, mark: LogIndex): SnapshotsState {
+  const files = snapshots.init({
+    ...defaultSnapshotsConfig(group),
+    ...node.config.snapshotSizes,
+  });
+  const out = newSnapshotsOut();
+  snapshots.step(files, { kind: 'open', mark }, node.now, out);
+  node.diskRouter.submit('snapshots', group, out.submissions);
+  return files;
+}
+
+/** Returns the group, and creates an empty one if it does not exist yet. */
+export function ensureGroup(node: NodeState, id: GroupId): Group {
+  const known = findGroup(node, id);
+  if (known !== null) return known;
+  return addGroup(node, {
+    recovered: {
+      group: id,
+      hardState: { term: 0 as never, votedFor: null },
+      snapshotIndex: 0 as never,
+      snapshotTerm: 0 as never,
+      entries: [],
+    },
+    storeState: newStore(node, id),
+    files: openFiles(node, id, ZERO_INDEX),
+  });
+}
+
+/** Adds a recovered group. Its store holds the state at the snapshot's index. */
+export function addGroup(
+  node: NodeState,
+  parts: {
+    readonly recovered: RecoveredGroup;
+    readonly storeState: StoreState;
+    readonly files: SnapshotsState;
+  },
+): Group {
+  const { recovered, storeState, files } = parts;
+  const { config } = node;
+  const word = (): number => node.ports.entropy.word();
+  // The groups with keys divide these limits among them.
+  const shares = Math.max(1, node.routes.length - 1);
+  const state = raft.init({
+    group: recovered.group,
+    self: node.self!,
+    electionTimeoutMs: config.electionTimeoutMs,
+    heartbeatMs: config.heartbeatMs,
+    appendBytesMax: config.appendBytesMax,
+    appendEntriesMax: config.appendEntriesMax,
+    inflightBytesMax: Math.ceil(config.inflightBytesMax / Math.min(shares, WINDOWS_MAX)),
+    inflightEntriesMax: config.inflightEntriesMax,
+    uncommittedBytesMax: config.uncommittedBytesMax,
+    readsMax: config.readsMax,
+    trailingEntries: config.trailingEntries,
+    trailingBytesMax: Math.floor(config.trailingBytesMax / shares),
+    clockSkewMsMax: config.clockSkewMsMax,
+    readLeaseMs: config.readLeaseMs,
+    startedAt: node.now,
+    seed: [word(), word(), word(), word()],
+    hardState: recovered.hardState,
+    snapshotIndex: recovered.snapshotIndex,
+    snapshotTerm: recovered.snapshotTerm,
+    snapshotStamp: storeState.logTime,
+    configuration: storeState.configuration ?? NO_CONFIGURATION,
+    entries: recovered.entries,
+    durability: guaranteedDurability(node.wal!),
+  });
+  node.observer?.began(state);
+  const route = routeOf(node, recovered.group);
+  const group = newGroup({
+    route,
+    raft: state,
+    store: storeState,
+    files,
+    hashes: hashes.init({ self: node.self!, askMs: config.hashMs }),
+  });
+  // The existing log counts as written since the last snapshot.
+  group.saving.logBytesAtStart = loggedBytes(node) - usedBytes(node.wal!);
+  route.replica = group;
+  node.awake.push(group);
+  node.groups.push(group);
+  node.groups.sort((left, right) => left.id - right.id);
+  return group;
+}
+
+function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'hashes'>): Group {
+  const { route, raft, store, files, hashes } = parts;
+  return {
+    id: raft.config.group,
+    raft,
+    raftOut: new RaftOut(),
+    store,
+    files,
+    hashes,
+    applyThrough: raft.appliedIndex,
+    sleep: null,
+    rebuild: null,
+    drain: null,
+    freshness: { currentAt: null, awaited: null, goal: { index: ZERO_INDEX, since: null } },
+    logClock: { term: 0, offset: 0, reading: null, checkAt: millis(0) },
+    batch: {
+      writes: new WriteBatchBuilder(),
+      reads: new ReadBatchBuilder(),
+      staleReads: new ReadBatchBuilder(),
+    },
+    proposals: { waiting: [], isUnordered: false, lastTimedOut: null },
+    readRounds: {
+      nextId: 1,
+      requested: [],
+      questions: [],
+      asked: [],
+      confirmed: [],
+      refused: [],
+      safe: [],
+      expiring: [],
+      delayed: new Set(),
+      triedAt: 0,
+      retry: null,
+      stale: [],
+      blockedAt: null,
+    },
+    route,
+    routing: route.routing,
+    unsynced: { held: new HeldMessages(), turnTicket: 0, tickets: [], marks: [] },
+    saving: {
+      isWanted: false,
+      backupIndex: 0,
+      cuedAfter: -1,
+      cues: { term: 0, heartbeat: 0, share: 0 },
+      isDamaged: false,
+      isOutOfSpace: false,
+      retryAt: millis(0),
+      newBytes: 0,
+      coveredBytes: 0,
+      logBytesAtStart: 0,
+      pace: null,
+      sliceFactor: 1,
+      confirmation: null,
+      releasable: ZERO_INDEX,
+      pinned: null,
+    },
+    counters: { reads: 0, writes: 0 },
+    install: { targets: [], incoming: null, lastIndex: ZERO_INDEX },
+    membership: {
+      discardRequests: [],
+      caughtUp: { index: ZERO_INDEX, at: millis(0) },
+      changeIndex: ZERO_INDEX,
+      handOverAt: millis(0),
+    },
+  };
+}

@@ -1,0 +1,31 @@
+/** Creates what a node knows of a group, with or without a replica (../route.ts). */
+import type { GroupId } from '../../base/units.ts';
+import { Feed, Journal } from '../feeds/state.ts';
+import { KeptResults } from '../forwarding/kept-results.ts';
+import type { Route, Routing } from '../route.ts';
+import type { NodeState } from '../state.ts';
+
+const newRouting = (): Routing => ({
+  parked: [],
+  parkedBytes: 0,
+  leaderlessSince: null,
+  lostQuorum: null,
+  stream: null,
+  advertised: null,
+  kept: new KeptResults(),
+  journal: new Journal(),
+  feed: new Feed(),
+});
+
+/** Creates the routes up to `id` if they are new. */
+export function routeOf({ routes }: NodeState, id: GroupId): Route {
+  while (routes.length <= id) {
+    routes.push({
+      id: routes.length as GroupId,
+      replica: null,
+      heard: null,
+      routing: newRouting(),
+    });
+  }
+  return routes[id]!;
+}

@@ -1,0 +1,72 @@
+/**
+ * Applies the replicated settings once a turn, whether an entry, a snapshot or the boot changed
+ * them.
+ *
+ * 1. All groups share one log. Group 0's settings decide its durability.
+ * 2. A leader that demands stronger durability gets it. Settings travel in the log, and the leader
+ *    may have applied less of it than this node.
+ * 3. The log reaches a stronger durability only once all earlier writes are synced.
+ */
+import { groupId, NOBODY } from '../../base/units.ts';
+import { keyRing } from '../../core/router/ring.ts';
+import { DURABILITIES } from '../../core/settings.ts';
+import type { Durability } from '../../core/types.ts';
+import { guaranteedDurability } from '../../core/wal/queue.ts';
+import type { WalState } from '../../core/wal/state.ts';
+import type { Group } from '../group.ts';
+import { stepWal } from '../replication/persist.ts';
+import { stepRaft } from '../replication/step-raft.ts';
+import { findGroup, type NodeState } from '../state.ts';
+import { routeOf } from './create-route.ts';
+
+const GROUP_ZERO = groupId(0);
+
+export function applySettings(node: NodeState): void {
+  const zero = findGroup(node, GROUP_ZERO);
+  if (node.wal === null) return;
+  if (node.ring === null) learnGroupCount(node);
+  applyDurability(node, node.wal, requiredDurability(node, zero));
+}
+
+/** The catalog may have no quorum. No request is parsed before this and routed after it. */
+function learnGroupCount(node: NodeState): void {
+  const known = node.groups.find(({ store }) => store.settings !== null);
+  const groupCount = known?.store.settings?.groupCount ?? node.placement.groups;
+  if (groupCount === 0) return;
+  node.ring = keyRing(groupCount);
+  routeOf(node, groupId(groupCount - 1));
+}
+
+/**
+ * Uses at least 'durable' while the settings are unknown, lost or possibly outdated. They may be
+ * outdated on a node without a leader, and on a leader until its first entry is committed.
+ */
+function requiredDurability({ config, now }: NodeState, zero: Group | null): Durability {
+  const settings = zero?.store.settings ?? null;
+  if (zero === null || settings === null) return strongerOf(config.settings.durability, 'durable');
+  const { leading, leader, lastLeaderContact, demanded } = zero.raft;
+  const { appliedIndex } = zero.store;
+  const hasLeader = leader !== NOBODY && now - lastLeaderContact < 2 * config.electionTimeoutMs;
+  const isCurrent = leading === null ? hasLeader : appliedIndex >= leading.noopIndex;
+  return strongerOf(settings.durability, isCurrent ? demanded : 'durable');
+}
+
+function applyDurability(node: NodeState, wal: WalState, durability: Durability): void {
+  let wanted = durability;
+  // A sleeping group may have made the log as strong as it is.
+  const asking = wal.durability === durability ? node.awake : node.groups;
+  for (const { raft } of asking) wanted = strongerOf(wanted, raft.demanded);
+  if (wal.durability !== wanted) stepWal(node, { kind: 'durability', durability: wanted });
+  const kept = guaranteedDurability(wal);
+  const { toldDurability: told } = node;
+  const isOld = told?.durability === durability && told.kept === kept;
+  if (!isOld) node.toldDurability = { durability, kept };
+  for (const group of isOld ? node.awake : node.groups) {
+    if (group.raft.durability === durability && group.raft.kept === kept) continue;
+    stepRaft(node, group, { kind: 'durability', durability, kept });
+  }
+}
+
+function strongerOf(left: Durability, right: Durability): Durability {
+  return DURABILITIES.indexOf(left) < DURABILITIES.indexOf(right) ? right : left;
+}

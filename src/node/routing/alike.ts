@@ -1,0 +1,83 @@
+/**
+ * The fast path for pipelines: a plain GET or PUT, or a Redis client's words, go where the same kind
+ * of request of the connection has just gone, without the checks of route.ts and propose.ts.
+ *
+ * That is safe because those checks read only the request's kind, its database, and state that
+ * routing does not change. Only a leader that is short of space looks at the words.
+ */
+import { DATABASE_AT } from '../../core/command.ts';
+import type { RequestLane } from '../../core/protocol/requests.ts';
+import { FLAG } from '../../core/protocol/wire.ts';
+import { isCommandList, isRead, OPERATION } from '../../core/types.ts';
+import type { Connection } from '../clients/connection.ts';
+import type { Group } from '../group.ts';
+import { appendToBatch, spaceRefusal } from '../proposals/propose.ts';
+import { noteWrite } from '../proposals/throttle.ts';
+import type { RoutedRequest, Rows } from '../requests/batch.ts';
+import type { NodeState } from '../state.ts';
+
+/** Batches the rows that are like `request`, which came from `row`. Returns the last one. */
+export function batchAlike(
+  node: NodeState,
+  group: Group,
+  connection: Connection,
+  { row, request }: { readonly row: number; readonly request: RoutedRequest },
+): number {
+  const { connections, counters } = node;
+  const { requests } = connections.out;
+  const { reads, writes, staleReads } = group.batch;
+  const isGet = isRead(request.operation);
+  if (isCommandList(request.operation)) {
+    const isShort = spaceRefusal(node, group, request.operation) !== null;
+    if (isShort || connection.protocol.resp === null) return row;
+  }
+  const isStale = isGet && (requests.flags[row]! & FLAG.STALE) !== 0;
+  if (!isLast((isStale ? staleReads : isGet ? reads : writes).rows, request)) return row;
+  const { slots } = connection;
+  const staleMs = slots.staleMs[slots.at(request.slot)]!;
+  let last = row;
+  let bytes = 0;
+  while (isAlike(requests, last + 1, row)) {
+    last++;
+    request.slot = connections.openAlike(connection, last);
+    request.at = requests.at[last]!;
+    request.bytes = requests.bytes[last]!;
+    bytes += request.bytes;
+    if (isStale) {
+      slots.staleMs[slots.at(request.slot)] = staleMs;
+      staleReads.append(request.source, request.at, request.bytes, 0);
+      staleReads.rows.push(request.requester, request.slot);
+    } else appendToBatch(node, group, request);
+  }
+  if (isGet) counters.gets += last - row;
+  else {
+    counters.puts += last - row;
+    noteWrite(node.throttle.turn, connection, bytes);
+  }
+  return last;
+}
+
+/** Whether a row of such a kind is followed by another like it. */
+export function startsAlike(node: NodeState, row: number): boolean {
+  const { requests, call } = node.connections.out;
+  const operation = requests.operation[row]!;
+  if (operation !== OPERATION.GET && operation !== OPERATION.PUT && !isCommandList(operation)) {
+    return false;
+  }
+  return isAlike(requests, row + 1, row) && !call.activity.wantsAll && node.ring?.isSplit === false;
+}
+
+const isLast = ({ count, requester, slot }: Rows, request: RoutedRequest): boolean =>
+  count > 0 && requester[count - 1] === request.requester && slot[count - 1] === request.slot;
+
+function isAlike(requests: RequestLane, row: number, first: number): boolean {
+  const { connection, operation, flags, commands, at } = requests;
+  return (
+    row < requests.count &&
+    connection[row] === connection[first] &&
+    operation[row] === operation[first] &&
+    flags[row] === flags[first] &&
+    requests.error[row] === null &&
+    commands[at[row]! + DATABASE_AT] === commands[at[first]! + DATABASE_AT]
+  );
+}

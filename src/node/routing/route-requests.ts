@@ -1,0 +1,249 @@
+/**
+ * Routes each request of the turn to where it runs.
+ *
+ * A connection's requests to one group take the same route in arrival order. If one waits for a
+ * leader, the later ones wait too.
+ */
+
+import type { Failure } from '../../base/errors.ts';
+import { type GroupId, NOBODY } from '../../base/units.ts';
+import { COMMAND } from '../../core/commands/row.ts';
+import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
+import { FLAG } from '../../core/protocol/wire.ts';
+import { CATALOG_GROUP, isRead, OPERATION } from '../../core/types.ts';
+import type { Connection } from '../clients/connection.ts';
+import { SEVERAL } from '../clients/slots.ts';
+import { endStaleStreams, forward } from '../forwarding/follower.ts';
+import { isAwaitingOutcomes } from '../forwarding/outcomes.ts';
+import { holdsPatientRequests, isPatient } from '../forwarding/patience.ts';
+import { type Group, isLeading, isTied } from '../group.ts';
+import { addToBatch } from '../proposals/propose.ts';
+import { noteWrite } from '../proposals/throttle.ts';
+import { levelRefusal } from '../replication/feature-level.ts';
+import { ageOf } from '../replication/freshness.ts';
+import type { RoutedRequest } from '../requests/batch.ts';
+import { park, requestOf, takeParked } from '../requests/park.ts';
+import { refuseOne } from '../requests/requester.ts';
+import { leaderOf, type Route, servingReplica } from '../route.ts';
+import { withDrawnId } from '../spreading/group-sessions.ts';
+import { Errand, type Spread, sendErrands, sendParts } from '../spreading/spread.ts';
+import { findGroup, isClosing, type NodeState, wake } from '../state.ts';
+import { addWaiter, takeWait } from '../waiters/arrival.ts';
+import { batchAlike, startsAlike } from './alike.ts';
+import { mayHoldRequests } from './users.ts';
+
+const REMOVED = 'this node was removed from the cluster';
+
+export function routeRequests(node: NodeState): void {
+  endStaleStreams(node);
+  for (const route of node.routes) unpark(node, route);
+  if (node.heldPublishes.byConnection.size > 0) node.heldPublishes.release(node, send);
+  const { out } = node.connections;
+  const { requests } = out;
+  let request: RoutedRequest | null = null;
+  for (let row = 0; row < requests.count; row++) {
+    const connection = node.connections.find(requests.connection[row]!);
+    if (connection === null) continue;
+    const { requester } = connection;
+    request ??= { requester, slot: 0, operation: 0, source: requests.commands, at: 0, bytes: 0 };
+    routeRow(node, connection, row, request);
+    if (!startsAlike(node, row)) continue;
+    const group = findGroup(node, CATALOG_GROUP);
+    if (group !== null) row = batchAlike(node, group, connection, { row, request });
+  }
+  for (const { connection, reason, isAsked } of out.closes) {
+    const cause = reason === 'OVERLOADED' ? 'too-much-input' : 'protocol-error';
+    node.connections.close(connection, isAsked ? null : cause);
+  }
+  out.clear();
+}
+
+function routeRow(
+  node: NodeState,
+  connection: Connection,
+  row: number,
+  request: RoutedRequest,
+): void {
+  const { requests } = node.connections.out;
+  const slot = node.connections.openSlot(connection, row);
+  const error = requests.error[row] ?? null;
+  if (error !== null) {
+    refuseOne(node, connection.requester, slot, error);
+  } else if (requests.operation[row] === 0) {
+    node.connections.answerLocally(connection, slot);
+  } else {
+    request.requester = connection.requester;
+    request.slot = slot;
+    request.operation = requests.operation[row]!;
+    request.at = requests.at[row]!;
+    request.bytes = requests.bytes[row]!;
+    routeCommand(node, connection, row, request);
+  }
+}
+
+function routeCommand(
+  node: NodeState,
+  connection: Connection,
+  row: number,
+  request: RoutedRequest,
+): void {
+  const { slot, operation } = request;
+  const flags = node.connections.out.requests.flags[row]!;
+  const wait = takeWait(connection, flags);
+  const { isKnown } = node.connections.logins.users;
+  const isServing = node.phase === 'serving' && (isKnown || mayHold(node, flags));
+  const isMember = node.roster.standing === 'member';
+  if (node.ring === null || !isServing || !isMember || isClosing(node.stopping)) {
+    const detail = node.roster.standing === 'removed' ? REMOVED : null;
+    node.connections.refuse(connection.id, slot, { code: 'UNAVAILABLE', detail });
+    if (detail !== null) node.connections.dismiss(connection);
+    return;
+  }
+  // A pop may wait for keys of several groups.
+  const isPlanned = node.ring.isSplit && wait?.kind !== 'pop';
+  const isExec = (flags & RESP_FLAG.EXEC) !== 0;
+  const plan = isPlanned ? node.planner.plan(node, request, isExec) : CATALOG_GROUP;
+  if (plan === 'CROSSSLOT') {
+    refuseOne(node, request.requester, slot, plan);
+    return;
+  }
+  count(node, operation);
+  if (wait !== null) {
+    connection.slots.group[connection.slots.at(slot)] = SEVERAL;
+    addWaiter(node, connection, wait, request);
+    return;
+  }
+  if (isPlanned) routePlanned(node, connection, request, plan);
+  else {
+    const whole = operation === OPERATION.OPEN_SESSION ? withDrawnId(node, request) : request;
+    routeTo(node, node.routes[CATALOG_GROUP]!, connection, whole);
+  }
+  if (!isRead(operation)) noteWrite(node.throttle.turn, connection, request.bytes);
+}
+
+function routePlanned(
+  node: NodeState,
+  connection: Connection,
+  request: RoutedRequest,
+  plan: GroupId | Spread,
+): void {
+  const { planner, heldPublishes } = node;
+  const { slots, requester } = connection;
+  const at = slots.at(request.slot);
+  const { flags } = planner;
+  if (!isRead(request.operation)) {
+    sendErrands(node, requester, planner.sessions.errandsFor(node, request), send);
+  }
+  if (typeof plan !== 'number') {
+    slots.group[at] = plan.parts.length > 1 ? SEVERAL : plan.parts[0]!.group;
+    sendParts(node, request, plan, isStale(connection, request) ? sendStale : send);
+    sendErrands(node, requester, plan.errands, send);
+    return;
+  }
+  slots.group[at] = plan;
+  const isMessage = plan === CATALOG_GROUP && (flags & COMMAND.PUBLISHES) !== 0;
+  if (isMessage && heldPublishes.hold(connection, request)) return;
+  routeTo(node, node.routes[plan]!, connection, request);
+  if (planner.mayLoadScripts && slots.isOpen(request.slot)) {
+    sendErrands(node, requester, planner.scripts.errandsFor(node, request, plan), send);
+  }
+}
+
+const isStale = ({ slots }: Connection, { slot, operation }: RoutedRequest): boolean =>
+  isRead(operation) && (slots.flags[slots.at(slot)]! & FLAG.STALE) !== 0;
+
+function routeTo(node: NodeState, route: Route, connection: Connection, request: RoutedRequest) {
+  if (isStale(connection, request)) sendStale(node, route.id, request);
+  else if (wantsRedirect(node, route, connection, request.slot) && !isLeadingHere(route)) {
+    node.connections.redirect(connection, request.slot, leaderOf(node, route)?.id ?? NOBODY);
+  } else send(node, route.id, request);
+}
+
+/** With several groups no node leads them all. So a connection is redirected only for its home group. */
+function wantsRedirect({ ring }: NodeState, { id }: Route, connection: Connection, slot: number) {
+  const { slots, protocol } = connection;
+  if ((slots.flags[slots.at(slot)]! & FLAG.REDIRECT) === 0) return false;
+  return !ring!.isSplit || (id !== CATALOG_GROUP && id === protocol.home);
+}
+
+const isLeadingHere = ({ replica }: Route): boolean => replica !== null && isLeading(replica);
+
+function send(node: NodeState, group: GroupId, request: RoutedRequest): void {
+  if (node.connections.logins.users.isKnown) execute(node, node.routes[group]!, request);
+  else park(node, node.routes[group]!, request);
+}
+
+/** A node without a replica reads through the leader. A reply is as old as its oldest part. */
+function sendStale(node: NodeState, id: GroupId, request: RoutedRequest): void {
+  const group = servingReplica(node.routes[id]!);
+  if (group === null || (node.ring!.isSplit && group.store.settings === null)) {
+    send(node, id, request);
+    return;
+  }
+  const { slots, id: connection } = node.connections.find(request.requester.id)!;
+  const code = levelRefusal(group, request);
+  const fault = faultOf(group) ?? (code === null ? null : { code, detail: null });
+  if (fault !== null) {
+    node.connections.refuse(connection, request.slot, fault);
+    return;
+  }
+  const at = slots.at(request.slot);
+  slots.staleMs[at] = Math.max(slots.staleMs[at]!, ageOf(node, group));
+  wake(node, group);
+  group.batch.staleReads.append(request.source, request.at, request.bytes, 0);
+  group.batch.staleReads.rows.push(request.requester, request.slot);
+}
+
+/** A client that takes a stale read or a redirect is better served by another node. */
+const mayHold = (node: NodeState, flags: number): boolean =>
+  (flags & (FLAG.STALE | FLAG.REDIRECT)) === 0 && mayHoldRequests(node);
+
+function count(node: NodeState, operation: number): void {
+  if (isRead(operation)) node.counters.gets++;
+  else node.counters.puts++;
+}
+
+/** Why this node cannot serve reads from the group's state, or null. */
+function faultOf(group: Group): Failure | null {
+  const { rebuild, hashes } = group;
+  if (rebuild !== null) return { code: rebuild.code, detail: rebuild.detail };
+  if (!isTied(group)) return null;
+  const detail = `at index ${hashes.tiedIndex} no state has a majority of the voters`;
+  return { code: 'STATE_DIVERGED', detail };
+}
+
+/** Batches the request if we lead, forwards it if we know the leader, and parks it otherwise. */
+export function execute(node: NodeState, route: Route, request: RoutedRequest): void {
+  const { replica, routing } = route;
+  if (routing.parked.length > 0 || isAwaitingOutcomes(route)) park(node, route, request);
+  else if (replica !== null && isLeading(replica)) {
+    const mustWait = holdsPatientRequests(replica) && mayWait(node, request);
+    if (mustWait) park(node, route, request);
+    else addToBatch(node, replica, request);
+  } else {
+    const { stream } = routing;
+    const leader = stream?.isCurrent === true ? stream.leader : leaderOf(node, route);
+    if (leader !== null && request.requester.kind === 'client') {
+      forward(node, route, leader, request);
+    } else park(node, route, request);
+  }
+}
+
+const mayWait = (node: NodeState, { requester }: RoutedRequest): boolean =>
+  requester instanceof Errand || isPatient(node, requester);
+
+/** Whether a request that is not parked would go to a leader now. */
+export const hasLeader = (node: NodeState, route: Route): boolean =>
+  !isAwaitingOutcomes(route) &&
+  node.connections.logins.users.isKnown &&
+  leaderOf(node, route) !== null &&
+  (route.replica === null || !holdsPatientRequests(route.replica));
+
+/** Once there is a leader and the users are current, parked requests run before new ones. */
+function unpark(node: NodeState, route: Route): void {
+  if (route.routing.parked.length === 0 || !hasLeader(node, route)) return;
+  for (const parked of takeParked(route)) {
+    // A request that was refused meanwhile must not be applied.
+    if (parked.requester.isOpen(parked.slot)) execute(node, route, requestOf(parked));
+  }
+}

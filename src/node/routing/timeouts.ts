@@ -1,0 +1,63 @@
+/**
+ * Times out requests and closes slow readers.
+ *
+ * A read, or a request that was never proposed or forwarded, was certainly not applied. A proposed
+ * write may still be applied. Its outcome is unknown, and the node does not retry it.
+ */
+import { millis } from '../../base/units.ts';
+import { expireForwards } from '../forwarding/follower.ts';
+import type { Group } from '../group.ts';
+import { refuseBlockedReads } from '../reads/blocked-reads.ts';
+import { refuseExpiring } from '../reads/expiring-reads.ts';
+import { endUnknown, refuse } from '../requests/requester.ts';
+import type { Route } from '../route.ts';
+import type { NodeState } from '../state.ts';
+
+const SWEEP_MS = 100;
+
+export function expireRequests(node: NodeState): void {
+  if (node.phase !== 'serving' || node.now < node.nextSweep) return;
+  node.nextSweep = millis(node.now + SWEEP_MS);
+  const before = node.now - node.scriptCosts.patienceMs();
+  for (const group of node.groups) expireGroup(node, group, before);
+  for (const route of node.routes) expireParked(node, route, before);
+  expireForwards(node, before);
+  node.served.forgetSilent(node.now - node.config.forwardIdleMs);
+  node.connections.closeSlowReaders(node.now);
+}
+
+/** Only a node with clients wakes up for the sweep. */
+export const sweepDeadline = ({ connections, nextSweep }: NodeState): number =>
+  connections.count > 0 ? nextSweep : Number.POSITIVE_INFINITY;
+
+function expireGroup(node: NodeState, group: Group, before: number): void {
+  const hasReadExpired =
+    group.proposals.waiting.some(({ since, reads }) => since < before && reads !== null) ||
+    (group.readRounds.requested[0]?.since ?? before) < before;
+  while (group.proposals.waiting.length > 0 && group.proposals.waiting[0]!.since < before) {
+    const { index, term, writes, reads } = group.proposals.waiting.shift()!;
+    group.proposals.lastTimedOut = { index, term };
+    endUnknown(writes);
+    if (reads !== null) refuse(node, reads.rows, 'UNAVAILABLE');
+  }
+  while (group.readRounds.requested.length > 0 && group.readRounds.requested[0]!.since < before) {
+    refuse(node, group.readRounds.requested.shift()!.reads.rows, 'UNAVAILABLE');
+  }
+  if (hasReadExpired) refuseBlockedReads(node, group);
+  // Followers may commit entries that our slow disk has not stored, so we cannot apply them.
+  while (group.readRounds.safe.length > 0 && group.readRounds.safe[0]!.since < before) {
+    refuse(node, group.readRounds.safe.shift()!.reads.rows, 'UNAVAILABLE');
+  }
+  refuseExpiring(node, group, before);
+  group.routing.kept.forgetSilent(node.now - node.config.forwardIdleMs);
+}
+
+function expireParked(node: NodeState, { id, routing }: Route, before: number): void {
+  while (routing.parked.length > 0 && routing.parked[0]!.since < before) {
+    const { requester, slot, command } = routing.parked.shift()!;
+    routing.parkedBytes -= command.length;
+    const { isKnown } = node.connections.logins.users;
+    const detail = isKnown && node.routes.length > 1 ? `group ${id} has no leader` : null;
+    requester.refuse(slot, isKnown ? 'NO_LEADER' : 'UNAVAILABLE', detail);
+  }
+}

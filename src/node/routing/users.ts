@@ -1,0 +1,157 @@
+/**
+ * Follows the users in group 0's catalog, and decides whether this node knows them (ADR 0028).
+ *
+ * A node checks requests against its own replica, and the leader trusts it. So a replica that may
+ * have missed a change admits nobody. That is so
+ *
+ * 1. until the boot has loaded the snapshot,
+ * 2. until it has caught up, if at the boot its log held a change of users, or it lacked the
+ *    catalog: it is joining or empty, or its snapshot is damaged, and
+ * 3. while it knows a leader but is far behind it, or has not caught up since it found one.
+ *
+ * Rule 3 holds only if this node or a peer has users, so a cluster without them is not affected.
+ * Under rule 3, a request that the known users allow is parked until the node has caught up. It is
+ * refused if the users change before that.
+ */
+import { type Millis, NOBODY } from '../../base/units.ts';
+import { linesOf, readLine, USERS_RECORD } from '../../core/access/record.ts';
+import { encodeCommand } from '../../core/command.ts';
+import { latin1 } from '../../core/commands/arguments.ts';
+import { encodeCommandList } from '../../core/commands/payload.ts';
+import { ENTRY_KIND } from '../../core/entry.ts';
+import { lastIndex } from '../../core/raft/log.ts';
+import { COMMANDS_LEVEL } from '../../core/settings.ts';
+import { readCatalog } from '../../core/store/catalog.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
+import { type Group, isLeading } from '../group.ts';
+import { stepRaft } from '../replication/step-raft.ts';
+import { entryOf } from '../requests/batch.ts';
+import { refuseParked } from '../requests/park.ts';
+import { findGroup, type NodeState } from '../state.ts';
+
+/** A replica may be this far behind, and this long without a leader. */
+const LAG_MS_MAX = 5000;
+
+export interface UserWatch {
+  /** The store whose catalog was read, and its count of changes then. */
+  store: StoreState | null;
+  changes: number;
+  /** This node or a peer has had a record of users. */
+  exist: boolean;
+  /** Rule 2. */
+  hasPendingChange: boolean;
+  /** Rule 2 as well, but nothing shows that there are users: the cluster may be a new one. */
+  lacksCatalog: boolean;
+  isCaughtUp: boolean;
+  /** When a leader was last known, and when one was found after a long time without. */
+  leaderAt: Millis;
+  foundAt: Millis | null;
+}
+
+export const newUserWatch = (): UserWatch => ({
+  store: null,
+  changes: 0,
+  exist: false,
+  hasPendingChange: false,
+  lacksCatalog: false,
+  isCaughtUp: false,
+  leaderAt: 0 as Millis,
+  foundAt: null,
+});
+
+/** Before routing: this turn's frames may have shown that the node is behind. */
+export function doubtUsers(node: NodeState): void {
+  const { logins } = node.connections;
+  logins.flush();
+  if (!node.userWatch.exist || !logins.users.isKnown || knowsUsers(node)) return;
+  logins.users.isKnown = false;
+  if (!mayHoldRequests(node)) refuseParked(node);
+}
+
+/** Whether a node that doubts its users has had a record of them, and only needs to catch up. */
+export const mayHoldRequests = ({ userWatch, connections }: NodeState): boolean =>
+  !userWatch.hasPendingChange && !userWatch.lacksCatalog && connections.logins.users.revision > 0;
+
+/** After apply. */
+export function followUsers(node: NodeState): void {
+  if (node.phase !== 'serving') return;
+  const { userWatch: watch, config } = node;
+  const { logins } = node.connections;
+  const group = findGroup(node, CATALOG_GROUP);
+  if (group !== null) {
+    const { store } = group;
+    if (store !== watch.store || store.catalogChanges !== watch.changes) loadUsers(node, group);
+    noteProgress(node, group);
+  }
+  const awaitsSeed = config.firstUsers !== '' && logins.users.revision === 0;
+  const level = group?.store.settings?.featureLevel ?? COMMANDS_LEVEL;
+  logins.gate.isSeeding = awaitsSeed && level >= COMMANDS_LEVEL;
+  if (logins.gate.isSeeding && group !== null) proposeFirstUsers(node, group);
+  logins.users.isKnown ||= knowsUsers(node);
+}
+
+function loadUsers(node: NodeState, { store, raft }: Group): void {
+  const { userWatch: watch } = node;
+  watch.store = store;
+  watch.changes = store.catalogChanges;
+  const record = readCatalog(store, USERS_RECORD);
+  // The record is never removed, but a store that is being rebuilt is empty.
+  if (record === null) return;
+  watch.exist = true;
+  node.peers!.hasUsers = true;
+  const { logins } = node.connections;
+  const wasCurrent = logins.users.isKnown && raft.leader !== NOBODY;
+  if (!wasCurrent && record.revision !== logins.users.revision) refuseParked(node);
+  logins.load(latin1(record.value), record.revision);
+}
+
+/** Whether the node has gone without a leader for long, or has been suspended. */
+const wasAway = ({ userWatch: { leaderAt, foundAt }, now, awakeSince }: NodeState): boolean =>
+  now - leaderAt > LAG_MS_MAX || awakeSince > (foundAt ?? now);
+
+function noteProgress(node: NodeState, group: Group): void {
+  const { userWatch: watch, now } = node;
+  const { raft, store, freshness, rebuild } = group;
+  if (rebuild !== null || wasAway(node)) {
+    watch.isCaughtUp = false;
+    watch.foundAt = null;
+  }
+  if (raft.leader === NOBODY || rebuild !== null) return;
+  watch.leaderAt = now;
+  watch.foundAt ??= now;
+  if (watch.isCaughtUp || store.appliedTerm !== raft.currentTerm) return;
+  // A goal is replaced only once it is reached.
+  const { index, since } = freshness.goal;
+  watch.isCaughtUp = store.appliedIndex >= index || (since ?? 0) > watch.foundAt;
+  if (!watch.isCaughtUp) return;
+  watch.hasPendingChange = false;
+  watch.lacksCatalog = false;
+}
+
+function knowsUsers(node: NodeState): boolean {
+  const { userWatch: watch, now } = node;
+  if (watch.hasPendingChange || watch.lacksCatalog) return false;
+  const group = watch.exist ? findGroup(node, CATALOG_GROUP) : null;
+  // Other groups can have a leader before group 0 has reached this node.
+  if (group === null) return !watch.exist;
+  if (group.raft.leader === NOBODY) return node.connections.logins.users.revision > 0;
+  const { index, since } = group.freshness.goal;
+  const lags = group.store.appliedIndex < index && now - (since ?? now) > LAG_MS_MAX;
+  return watch.isCaughtUp && !wasAway(node) && !lags;
+}
+
+/** Only a leader that has applied its whole log knows that no earlier leader has done this. */
+function proposeFirstUsers(node: NodeState, group: Group): void {
+  const { raft, store } = group;
+  const isIdle = store.appliedIndex === lastIndex(raft.log);
+  if (!isLeading(group) || !isIdle) return;
+  const commands = linesOf(node.config.firstUsers).map((line) => {
+    const { name, rules } = readLine(line);
+    return { words: ['ACL', 'SETUSER', name, 'reset', ...rules] };
+  });
+  const value = encodeCommandList(commands);
+  const bytes = entryOf(encodeCommand({ operation: OPERATION.COMMANDS, value }));
+  const entryKind = ENTRY_KIND.COMMANDS;
+  stepRaft(node, group, { kind: 'propose', entryKind, count: 1, bytes, wall: node.wall });
+}

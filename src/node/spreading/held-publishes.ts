@@ -1,0 +1,71 @@
+/**
+ * Groups run a connection's requests side by side. But a message often says that an earlier write
+ * is done. So a PUBLISH that goes to the catalog's group waits here for the connection's earlier
+ * requests in other groups.
+ */
+import { CATALOG_GROUP } from '../../core/types.ts';
+import type { Connection } from '../clients/connection.ts';
+import { SEVERAL } from '../clients/slots.ts';
+import type { RoutedRequest } from '../requests/batch.ts';
+import { refuseOne } from '../requests/requester.ts';
+import { commandOf, withCommand } from '../requests/transactions.ts';
+import type { NodeState } from '../state.ts';
+import type { Send } from './spread.ts';
+
+/** The intake bounds each connection's. */
+export class HeldPublishes {
+  readonly byConnection = new Map<Connection, RoutedRequest[]>();
+
+  /** False: it need not wait. */
+  hold(connection: Connection, request: RoutedRequest): boolean {
+    const held = this.byConnection.get(connection) ?? [];
+    const { slots } = connection;
+    if (held.length === 0 && firstElsewhere(connection, request.slot) === request.slot)
+      return false;
+    // Then it is refused if one of those requests is lost.
+    slots.group[slots.at(request.slot)] = SEVERAL;
+    held.push(withCommand(request, commandOf(request)));
+    this.byConnection.set(connection, held);
+    return true;
+  }
+
+  get isDue(): boolean {
+    if (this.byConnection.size === 0) return false;
+    for (const [connection, [first]] of this.byConnection) {
+      if (firstElsewhere(connection, first!.slot) === first!.slot) return true;
+    }
+    return false;
+  }
+
+  release(node: NodeState, send: Send): void {
+    for (const [connection, held] of this.byConnection) {
+      const { slots, id } = connection;
+      let count = node.connections.find(id) === connection ? 0 : held.length;
+      for (let from = slots.head; count < held.length; count++) {
+        const request = held[count]!;
+        if (firstElsewhere(connection, request.slot, from) < request.slot) break;
+        from = request.slot;
+        if (!slots.isOpen(from)) continue;
+        slots.group[slots.at(from)] = CATALOG_GROUP;
+        send(node, CATALOG_GROUP, request);
+      }
+      held.splice(0, count);
+      if (held.length === 0) this.byConnection.delete(connection);
+    }
+  }
+
+  refuseAll(node: NodeState): void {
+    for (const { requester, slot } of [...this.byConnection.values()].flat()) {
+      refuseOne(node, requester, slot, 'UNAVAILABLE');
+    }
+    this.byConnection.clear();
+  }
+}
+
+/** The first open request of another group before `end`, or else `end`. */
+function firstElsewhere({ slots }: Connection, end: number, from = slots.head): number {
+  for (let slot = Math.max(from, slots.head); slot < end; slot++) {
+    if (slots.isOpen(slot) && slots.group[slots.at(slot)] !== CATALOG_GROUP) return slot;
+  }
+  return end;
+}

@@ -1,0 +1,108 @@
+/**
+ * A scan of several groups goes through one after the other, so a page costs what it does with one.
+ *
+ * 1. The upper 5 bits of a cursor are the group's id less 1, and the rest is the upper part of the
+ *    group's own cursor. Rounding down skips no key.
+ * 2. If all wanted keys start with the same tag, only their group is read.
+ */
+import { getU32BE, putU32BE } from '../../base/bytes.ts';
+import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
+import type { GroupId } from '../../base/units.ts';
+import { splitPattern } from '../../core/access/rights.ts';
+import { type Arguments, latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { readCursor } from '../../core/commands/key-scans.ts';
+import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
+import { RespWriter } from '../../core/commands/writer.ts';
+import { Ring } from '../../core/router/ring.ts';
+import { TX_ROW_BYTES, type TxReader } from '../../core/transaction.ts';
+import type { RoutedRequest } from '../requests/batch.ts';
+import { commandOf, withWords } from '../requests/transactions.ts';
+import type { Result, Spread } from './spread.ts';
+
+const GROUP_BITS = 5n;
+/** The width of a native cursor, and of a Redis client's. */
+const STEP_BITS = 64n;
+const WORD_BITS = 53n;
+/** A page gets past two keys whose hashes differ only in the bits that a cursor has lost. */
+const KEYS_MIN = 2;
+const COUNT_LOW_AT = 12;
+
+interface Page {
+  readonly group: GroupId;
+  /** The group's own cursor. */
+  readonly from: bigint;
+  /** Turns the group's next cursor into the client's. */
+  next(own: bigint): bigint;
+}
+
+function pageAt(ring: Ring, cursor: bigint, bits: bigint, prefix: Uint8Array): Page {
+  const shift = bits - GROUP_BITS;
+  const only = Ring.hasTag(prefix) ? ring.ownerOf(prefix, 0, prefix.length) : null;
+  const named = Number(cursor >> shift) + 1;
+  const last = only ?? ring.groups - 1;
+  const group = (only ?? Math.min(named, last)) as GroupId;
+  return {
+    group,
+    from: group === named ? BigInt.asUintN(Number(bits), cursor << GROUP_BITS) : 0n,
+    next(own) {
+      if (own === 0n) return group === last ? 0n : BigInt(group) << shift;
+      return (BigInt(group - 1) << shift) | (own >> GROUP_BITS || 1n);
+    },
+  };
+}
+
+const fixedStart = (pattern: Uint8Array): Uint8Array =>
+  latin1Bytes(splitPattern(latin1(pattern)).start);
+
+const getCursor = (bytes: Uint8Array, at: number): bigint =>
+  (BigInt(getU32BE(bytes, at)) << 32n) | BigInt(getU32BE(bytes, at + 4));
+
+function putCursor(bytes: Uint8Array, at: number, cursor: bigint): void {
+  putU32BE(bytes, at, Number(cursor >> 32n));
+  putU32BE(bytes, at + 4, Number(BigInt.asUintN(32, cursor)));
+}
+
+export function scanStep(ring: Ring, request: RoutedRequest, step: TxReader): Spread {
+  const { bytes, numberAt, expectedAt, expectedBytes, valueAt, valueBytes } = step;
+  const prefix =
+    expectedBytes > 0
+      ? bytes.subarray(expectedAt, expectedAt + expectedBytes)
+      : fixedStart(bytes.subarray(valueAt, valueAt + valueBytes));
+  const page = pageAt(ring, getCursor(bytes, numberAt), STEP_BITS, prefix);
+  const command = commandOf(request);
+  putCursor(command, numberAt - request.at, page.from);
+  if (step.second < KEYS_MIN) putU32BE(command, numberAt - request.at + COUNT_LOW_AT, KEYS_MIN);
+  const merge = ([result]: readonly Result[]): Result => {
+    putCursor(result!.value, TX_ROW_BYTES, page.next(getCursor(result!.value, TX_ROW_BYTES)));
+    return result!;
+  };
+  return { parts: [{ group: page.group, command }], errands: [], merge };
+}
+
+/** The group finds any fault in the words. */
+export function scanWords(ring: Ring, request: RoutedRequest, args: Arguments): Spread {
+  const words = Array.from({ length: args.count }, (_, word) => args.view(word));
+  const cursor = readCursor(args.quoted(1));
+  let prefix: Uint8Array = new Uint8Array(0);
+  for (let word = 2; word + 1 < args.count; word += 2) {
+    if (args.is(word, 'MATCH')) prefix = fixedStart(args.view(word + 1));
+  }
+  const page = pageAt(ring, BigInt(cursor ?? 0), WORD_BITS, prefix);
+  if (cursor !== null) words[1] = asciiBytes(`${page.from}`);
+  const parts = [{ group: page.group, command: withWords(request, words) }];
+  return { parts, errands: [], merge: ([result]) => withNextCursor(result!, page) };
+}
+
+function withNextCursor({ status, revision, value }: Result, page: Page): Result {
+  const reader = new Rows();
+  reader.beginRows(value, value.length);
+  reader.at = RESULT_HEAD_BYTES;
+  reader.nextInteger();
+  const out = new RespWriter();
+  out.copy(value, 0, reader.at);
+  const digits = reader.nextInteger();
+  out.string(`${page.next(BigInt(decodeUtf8(value, reader.at, reader.at + digits)))}`);
+  const keysAt = reader.at + digits + 2;
+  out.copy(value, keysAt, value.length - keysAt);
+  return { status, revision, value: out.arena.take() };
+}

@@ -1,0 +1,69 @@
+/**
+ * Each group has its own loaded scripts, and clients expect one cache.
+ *
+ * 1. SCRIPT LOAD and SCRIPT FLUSH run in all groups. SCRIPT EXISTS asks the catalog's.
+ * 2. An EVAL whose script this node's catalog group lacks also loads it in the other groups, ahead
+ *    of the connection's next request. If that fails, clients answer NOSCRIPT with another EVAL.
+ */
+import { sha1Hex } from '../../base/sha1.ts';
+import type { GroupId } from '../../base/units.ts';
+import { encodeCommand } from '../../core/command.ts';
+import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { encodeCommandList } from '../../core/commands/payload.ts';
+import { loadedSource } from '../../core/store/scripts/library.ts';
+import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
+import type { RoutedRequest } from '../requests/batch.ts';
+import { commandOf, listOf } from '../requests/transactions.ts';
+import { findGroup, type NodeState } from '../state.ts';
+import type { Part, Spread } from './spread.ts';
+
+/** The bytes of the sources that are remembered, and what each counts beyond them. */
+const SEEN_BYTES_MAX = 4 * 1024 * 1024;
+const SEEN_BYTES = 128;
+const LOADED_PER_REQUEST_MAX = 16;
+
+export class ScriptSpread {
+  /** The sources that need no check until `#seenUntil`: they are loaded, or on their way. */
+  readonly #seen = new Set<string>();
+  #seenBytes = 0;
+  #seenUntil = 0;
+
+  toAll({ routes }: NodeState, request: RoutedRequest): Spread {
+    const command = commandOf(request);
+    this.#seenUntil = 0;
+    const parts = routes.map(({ id }) => ({ group: id, command }));
+    return { parts, errands: [], merge: (results) => results[0]! };
+  }
+
+  /** Rule 2, and the same for a SCRIPT LOAD among other commands. The request runs in `home`. */
+  errandsFor(node: NodeState, request: RoutedRequest, home: GroupId): Part[] {
+    const list = listOf(request)!;
+    const loads = [];
+    list.skipConditions();
+    for (let left = list.commands; left > 0 && loads.length < LOADED_PER_REQUEST_MAX; left--) {
+      const { name } = list.next();
+      if (name === 'script|load') loads.push({ words: ['SCRIPT', 'LOAD', list.args.view(2)] });
+      else if (name === 'eval' && this.#isNew(node, list.args.view(1))) {
+        loads.push({ words: ['SCRIPT', 'KEEP', list.args.view(1)] });
+      }
+    }
+    if (loads.length === 0) return [];
+    const value = encodeCommandList(loads);
+    const command = encodeCommand({ operation: OPERATION.COMMANDS, value });
+    return node.routes.filter(({ id }) => id !== home).map(({ id }) => ({ group: id, command }));
+  }
+
+  #isNew(node: NodeState, source: Uint8Array): boolean {
+    if (node.now >= this.#seenUntil || this.#seenBytes > SEEN_BYTES_MAX) {
+      this.#seen.clear();
+      this.#seenBytes = 0;
+      this.#seenUntil = node.now + node.config.electionTimeoutMs;
+    }
+    const text = latin1(source);
+    if (this.#seen.has(text)) return false;
+    this.#seen.add(text);
+    this.#seenBytes += SEEN_BYTES + text.length;
+    const store = findGroup(node, CATALOG_GROUP)?.store;
+    return store === undefined || loadedSource(store, latin1Bytes(sha1Hex(source))) === null;
+  }
+}

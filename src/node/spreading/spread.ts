@@ -1,0 +1,233 @@
+/**
+ * A request that runs as parts in several groups, and is answered when all have ended.
+ *
+ * 1. Each part takes the connection's place in its group's order.
+ * 2. A read fails if a part fails. A write that has run in only some groups is UNCERTAIN.
+ * 3. Parts keep the session and the sequence, so each group applies a retry once.
+ */
+import type { ErrorCode } from '../../base/errors.ts';
+import { type GroupId, type LogIndex, ZERO_INDEX } from '../../base/units.ts';
+import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
+import type { ResultLane } from '../../core/results.ts';
+import { TX_RESULT_BYTES_MAX } from '../../core/transaction.ts';
+import { isCommandList, isRead, OPERATION, STATUS } from '../../core/types.ts';
+import type { RoutedRequest } from '../requests/batch.ts';
+import { ERRAND_ID, type Requester } from '../requests/requester.ts';
+import { viewOf } from '../requests/transactions.ts';
+import type { NodeState } from '../state.ts';
+
+const MINUS = 0x2d;
+const OPERATION_AT = 4;
+const NONE = new Uint8Array(0);
+
+export interface Result {
+  readonly status: number;
+  readonly revision: number;
+  readonly value: Uint8Array;
+}
+
+export interface Part {
+  readonly group: GroupId;
+  readonly command: Uint8Array;
+}
+
+export interface Spread {
+  readonly parts: readonly Part[];
+  /** Nobody waits for these. */
+  readonly errands: readonly Part[];
+  /** Takes a successful result for each part. */
+  merge(results: readonly Result[]): Result;
+}
+
+export type Send = (node: NodeState, group: GroupId, request: RoutedRequest) => void;
+
+const requestOf = (requester: Requester, slot: number, source: Uint8Array): RoutedRequest => ({
+  requester,
+  slot,
+  operation: source[OPERATION_AT]!,
+  source,
+  at: 0,
+  bytes: source.length,
+});
+
+export function sendParts(node: NodeState, whole: RoutedRequest, spread: Spread, send: Send): void {
+  const outcome = new Outcome(node, whole, spread);
+  for (const [at, { group, command }] of spread.parts.entries()) {
+    if (!whole.requester.isOpen(whole.slot)) return;
+    send(node, group, requestOf(new PartRequester(outcome, at), whole.slot, command));
+  }
+}
+
+export function sendErrands(
+  node: NodeState,
+  whole: Requester | null,
+  parts: readonly Part[],
+  send: Send,
+) {
+  for (const { group, command } of parts)
+    send(node, group, requestOf(new Errand(whole), 0, command));
+}
+
+class Outcome {
+  readonly node: NodeState;
+  readonly client: Requester;
+  readonly spread: Spread;
+  readonly #operation: number;
+  readonly #session: number;
+  readonly #results: (Result | null)[];
+  #open: number;
+  #code: ErrorCode | null = null;
+  #detail: string | null = null;
+
+  constructor(node: NodeState, whole: RoutedRequest, spread: Spread) {
+    this.node = node;
+    this.client = whole.requester;
+    this.spread = spread;
+    this.#operation = whole.operation;
+    this.#session = viewOf(whole).session;
+    this.#results = spread.parts.map(() => null);
+    this.#open = spread.parts.length;
+  }
+
+  complete(slot: number, part: number, result: Result): void {
+    const { group } = this.spread.parts[part]!;
+    this.#results[part] = result;
+    this.node.connections.notePart(this.client.id, slot, group, result.value.length);
+    if (--this.#open === 0) this.#answer(slot);
+  }
+
+  refuse(slot: number, code: ErrorCode, detail: string | null): void {
+    this.#code = code;
+    this.#detail = detail;
+    if (--this.#open === 0) this.#answer(slot);
+  }
+
+  #answer(slot: number): void {
+    const results = this.#results.filter((result) => result !== null);
+    const failure = results.find(({ status }) => status > STATUS.VALUE);
+    const error = isCommandList(this.#operation) ? results.find(isErrorReply) : undefined;
+    const hasEffects = !isRead(this.#operation) && this.#operation !== OPERATION.OPEN_SESSION;
+    const applied = results.filter(hasRun).length;
+    if (hasEffects && applied > 0 && applied < this.#results.length) {
+      // Otherwise the client would retry for ever. Now all groups tell it that the session is over.
+      if (failure?.status === STATUS.SESSION_EXPIRED) this.node.planner.sessions.end(this.#session);
+      this.client.refuse(slot, 'UNCERTAIN', this.#detail);
+    } else if (failure !== undefined) this.#deliver(slot, failure);
+    else if (this.#code !== null) this.client.refuse(slot, this.#code, this.#detail);
+    else if (error !== undefined) this.#deliver(slot, error);
+    else if (results.reduce((sum, { value }) => sum + value.length, 0) > TX_RESULT_BYTES_MAX) {
+      this.#deliver(slot, { status: STATUS.TRANSACTION_TOO_LARGE, revision: 0, value: NONE });
+    } else this.#deliver(slot, this.spread.merge(results));
+  }
+
+  #deliver(slot: number, { status, revision, value }: Result): void {
+    const { forwarded: lane, connections } = this.node;
+    connections.find(this.client.id)!.slots.dropParts(slot);
+    lane.push(status, revision, value, 0, value.length);
+    this.client.complete(slot, lane, lane.count - 1);
+  }
+}
+
+const hasRun = ({ status }: Result): boolean =>
+  status <= STATUS.VALUE || status === STATUS.APPLIED_RESULT_DROPPED;
+
+const isErrorReply = ({ value }: Result): boolean => value[RESULT_HEAD_BYTES] === MINUS;
+
+/** It stands for the client in one group. A result may come twice: from the leader and from a log. */
+class PartRequester implements Requester {
+  readonly kind = 'client';
+  readonly origin = null;
+  readonly id: number;
+  readonly whole: Requester;
+  readonly #outcome: Outcome;
+  readonly #part: number;
+  #hasEnded = false;
+
+  constructor(outcome: Outcome, part: number) {
+    this.id = outcome.client.id;
+    this.whole = outcome.client;
+    this.#outcome = outcome;
+    this.#part = part;
+  }
+
+  isOpen(slot: number): boolean {
+    return !this.#hasEnded && this.whole.isOpen(slot);
+  }
+
+  /** False: it had ended before. */
+  #end(slot: number): boolean {
+    const wasOpen = this.isOpen(slot);
+    this.#hasEnded = true;
+    return wasOpen;
+  }
+
+  complete(slot: number, lane: ResultLane, row: number): void {
+    if (!this.#end(slot)) return;
+    const value = new Uint8Array(lane.value(row));
+    const result = { status: lane.status[row]!, revision: lane.revision[row]!, value };
+    this.#outcome.complete(slot, this.#part, result);
+  }
+
+  refuse(slot: number, code: ErrorCode, detail: string | null = null): void {
+    if (this.#end(slot)) this.#outcome.refuse(slot, code, detail);
+  }
+
+  endUnknown(slot: number): void {
+    const { node, spread } = this.#outcome;
+    if (this.#end(slot))
+      node.connections.endUnknown(this.id, slot, spread.parts[this.#part]!.group);
+  }
+
+  noteEntry(group: GroupId, index: LogIndex): void {
+    this.whole.noteEntry(group, index);
+  }
+
+  noteWrite(group: GroupId, index: LogIndex): void {
+    this.whole.noteWrite(group, index);
+  }
+
+  lastEntry(group: GroupId): LogIndex {
+    return this.whole.lastEntry(group);
+  }
+}
+
+/** A write that the connection's later reads see, but whose outcome nobody is told. */
+export class Errand implements Requester {
+  readonly kind = 'client';
+  readonly origin = null;
+  readonly id = ERRAND_ID;
+  readonly #client: Requester | null;
+  #isOpen = true;
+
+  constructor(client: Requester | null) {
+    this.#client = client;
+  }
+
+  isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  complete(): void {
+    this.#isOpen = false;
+  }
+
+  refuse(): void {
+    this.#isOpen = false;
+  }
+
+  endUnknown(): void {
+    this.#isOpen = false;
+  }
+
+  noteEntry(group: GroupId, index: LogIndex): void {
+    this.#client?.noteEntry(group, index);
+  }
+
+  noteWrite(group: GroupId, index: LogIndex): void {
+    this.#client?.noteWrite(group, index);
+  }
+
+  lastEntry(): LogIndex {
+    return ZERO_INDEX;
+  }
+}

@@ -1,0 +1,85 @@
+/** The commands that build a collection from its parts. */
+import type { Word } from '../../clients/js/apex_kv.mjs';
+import { idNumber, type Part, type StreamHead, type StreamPart } from './parts.ts';
+
+/** Stands for the key, which is chosen only when the command is sent. */
+export const KEY = null;
+
+export type Template = readonly (Word | typeof KEY)[];
+
+const COMMAND_BYTES = 256 * 1024;
+const COMMAND_WORDS = 1000;
+const ADDING = { list: 'RPUSH', set: 'SADD', hash: 'HSET', zset: 'ZADD' } as const;
+
+export class CollectionCommands {
+  #head: StreamHead | null = null;
+  #hasEntries = false;
+
+  *of(part: Exclude<Part, { type: 'string' }>): Generator<Template> {
+    if (part.type === 'stream') return yield* this.#ofStream(part);
+    const { type, elements } = part;
+    const width = type === 'hash' || type === 'zset' ? 2 : 1;
+    let words: Uint8Array[] = [];
+    let bytes = 0;
+    for (let at = 0; at < elements.length; at += width) {
+      const element = elements.slice(at, at + width);
+      const size = element[0]!.length + (element[1]?.length ?? 0);
+      if (words.length >= COMMAND_WORDS || (words.length > 0 && bytes + size > COMMAND_BYTES)) {
+        yield [ADDING[type], KEY, ...words];
+        [words, bytes] = [[], 0];
+      }
+      words.push(...(type === 'zset' ? element.reverse() : element));
+      bytes += size;
+    }
+    if (words.length > 0) yield [ADDING[type], KEY, ...words];
+  }
+
+  /** What follows the last part. */
+  *last(): Generator<Template> {
+    if (this.#head === null) return;
+    const { lastId, entriesAdded, maxDeletedId } = this.#head;
+    yield [
+      ...['XSETID', KEY, lastId],
+      ...(entriesAdded === null ? [] : ['ENTRIESADDED', entriesAdded]),
+      ...(maxDeletedId === null ? [] : ['MAXDELETEDID', maxDeletedId]),
+    ];
+  }
+
+  /** Only an entry that exists can be claimed. So a deleted one is added, and deleted again. */
+  *#ofStream({ head, entries, pending }: StreamPart): Generator<Template> {
+    if (head !== null) yield* this.#create(head);
+    const existing = new Set(entries.map(({ id }) => id));
+    const deleted = new Set(pending.map(({ id }) => id).filter((id) => !existing.has(id)));
+    const all = [...entries, ...[...deleted].map((id) => ({ id, fields: ['', ''] }))];
+    if (deleted.size > 0) all.sort((left, right) => Number(idNumber(left.id) - idNumber(right.id)));
+    for (const { id, fields } of all) yield ['XADD', KEY, id, ...fields];
+    for (const { id, group, consumer, deliveredAt, isByCluster, deliveries } of pending) {
+      const time = isByCluster
+        ? ['TIME', deliveredAt]
+        : ['IDLE', Math.max(0, Date.now() - deliveredAt)];
+      const state = [...time, 'RETRYCOUNT', deliveries];
+      yield ['XCLAIM', KEY, group, consumer, 0, id, ...state, 'FORCE', 'JUSTID'];
+    }
+    let trimmed = 0;
+    for (const { id } of all) {
+      if (!deleted.has(id)) this.#hasEntries = true;
+      else if (this.#hasEntries) yield ['XDEL', KEY, id];
+      else trimmed++;
+    }
+    // Unlike XDEL, trimming leaves the highest deleted id alone, on which a group's lag depends.
+    if (trimmed > 0) yield ['XTRIM', KEY, 'MAXLEN', entries.length];
+  }
+
+  *#create(head: StreamHead): Generator<Template> {
+    this.#head = head;
+    if (head.groups.length === 0) {
+      // No other command makes a stream without entries.
+      yield ['XGROUP', 'CREATE', KEY, '', '0', 'MKSTREAM'];
+      yield ['XGROUP', 'DESTROY', KEY, ''];
+    }
+    for (const { name, lastId, entriesRead, consumers } of head.groups) {
+      yield ['XGROUP', 'CREATE', KEY, name, lastId, 'MKSTREAM', 'ENTRIESREAD', entriesRead ?? -1];
+      for (const consumer of consumers) yield ['XGROUP', 'CREATECONSUMER', KEY, name, consumer];
+    }
+  }
+}

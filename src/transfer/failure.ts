@@ -1,0 +1,45 @@
+import { EXIT, type ExitStatus } from '../base/errors.ts';
+import { exitOnClosedStdout } from '../terminal/output.ts';
+import { Progress } from '../terminal/progress.ts';
+
+/** Ends a transfer of keys. The message names the cause and what to do. */
+export class TransferFailure extends Error {
+  readonly exit: ExitStatus;
+
+  constructor(exit: ExitStatus, message: string) {
+    super(message);
+    this.exit = exit;
+  }
+}
+
+/** Runs a command that returns its exit status, and prints its failure. */
+export async function runTransfer(run: (progress: Progress) => Promise<number>): Promise<void> {
+  exitOnClosedStdout(EXIT.ERROR);
+  const progress = new Progress();
+  try {
+    process.exitCode = await run(progress);
+  } catch (error) {
+    progress.erase();
+    if (!(error instanceof TransferFailure)) throw error;
+    progress.say(`error: ${error.message}`);
+    process.exitCode = error.exit;
+  }
+}
+
+const TOPICS_MAX = 20;
+
+/** Prints the first note of each topic. */
+export function notesOn(progress: Progress): (topic: string, text: string) => void {
+  const topics = new Set<string>();
+  return (topic, text) => {
+    if (topics.has(topic) || topics.size >= TOPICS_MAX) return;
+    topics.add(topic);
+    progress.say(`note: ${text}`);
+  };
+}
+
+/** What to add to a count of written keys. Writes that got no answer may have been applied. */
+export function unsureText(error: unknown): string {
+  const isUnsure = error instanceof TransferFailure && error.exit === EXIT.UNAVAILABLE;
+  return isUnsure ? ' for certain' : '';
+}

@@ -1,0 +1,123 @@
+/** Imports a file in two passes. The first only checks it, so a faulty file changes nothing. */
+import { Glob } from '../../base/glob.ts';
+import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
+import { whyTooLarge } from '../parts.ts';
+import { allEnded, type KeyWriter, type Upload } from '../writer.ts';
+import { readCsv } from './csv.ts';
+import { readJsonLines } from './json-reader.ts';
+import { bufferOf, FileFault, type Note, type ReadRecord } from './records.ts';
+import type { TextFile } from './text-file.ts';
+
+const BATCH = { keys: 1000, fileBytes: 2 * 1024 * 1024 };
+
+export type Format = 'jsonl' | 'csv';
+
+export function formatOfName(path: string): Format | null {
+  if (/\.[ct]sv$/i.test(path)) return 'csv';
+  return /\.(jsonl?|ndjson)$/i.test(path) ? 'jsonl' : null;
+}
+
+export interface FileWish {
+  /** Null: by the content. */
+  readonly format: Format | null;
+  /** Null: that of each record. */
+  readonly db: number | null;
+  readonly pattern: string;
+}
+
+export class FileImport {
+  /** What the check has found. */
+  keys = 0;
+  imported = 0;
+  expired = 0;
+  readonly #file: TextFile;
+  readonly #wish: FileWish;
+  readonly #progress: Progress;
+  /** By database and key. The writes of one batch may be applied in any order. */
+  readonly #batch = new Map<string, () => Promise<unknown>>();
+  #flushedAt = 0;
+
+  constructor(file: TextFile, wish: FileWish, progress: Progress) {
+    this.#file = file;
+    this.#wish = wish;
+    this.#progress = progress;
+  }
+
+  /** Throws FileFault. `hasLevel` tells whether the cluster has databases and collections. */
+  async check(note: Note, hasLevel: boolean): Promise<void> {
+    let first: ReadRecord | null = null;
+    for await (const record of this.#records('checking', note)) {
+      const { line, key, part, end } = record;
+      first ??= record;
+      const tooLarge = whyTooLarge(key, part);
+      if (tooLarge !== null) throw new FileFault(`${tooLarge}, which is the limit`, line);
+      if (this.#wish.db !== null && record.db !== first.db) {
+        const cause = `it is for database ${record.db}, and line ${first.line} for ${first.db}`;
+        throw new FileFault(`${cause}. --db needs a file with one database`, line);
+      }
+      const db = this.#wish.db ?? record.db;
+      if (!hasLevel && (db !== 0 || part.type !== 'string')) {
+        const what = db === 0 ? `a ${part.type}` : `database ${db}`;
+        throw new FileFault(`${what} needs feature level 4 (kv config set feature-level 4)`, line);
+      }
+      if (end === 'last') this.keys++;
+    }
+  }
+
+  async write(writer: KeyWriter): Promise<void> {
+    let upload: Upload | null = null;
+    for await (const { key, part, expiresAt, end, db } of this.#records('importing', () => {})) {
+      const to = { db: this.#wish.db ?? db, key };
+      const expiry = expiresAt === null ? {} : { expiresAtMs: expiresAt };
+      const isExpired = expiresAt !== null && expiresAt <= Date.now();
+      if (isExpired) this.expired++;
+      if (isExpired || end === 'gone') {
+        await upload?.abandon();
+        upload = null;
+      } else if (end === 'last' && upload === null) {
+        await this.#add(`${to.db} ${bufferOf(key).toString('latin1')}`, () =>
+          writer.write(to, [part], expiry),
+        );
+      } else {
+        await this.#flush();
+        upload ??= writer.begin(to);
+        await upload.add(part);
+        if (end === 'more') continue;
+        await upload.finish(expiry);
+        this.imported++;
+        upload = null;
+      }
+    }
+    await this.#flush();
+  }
+
+  get summary(): string {
+    const expired = this.expired === 0 ? '' : `, and left out ${this.expired} that had expired`;
+    return `imported ${countText(this.imported, 'key')}${expired}`;
+  }
+
+  async #add(name: string, write: () => Promise<unknown>): Promise<void> {
+    if (this.#batch.has(name)) await this.#flush();
+    this.#batch.set(name, write);
+    const bytes = this.#file.position - this.#flushedAt;
+    if (this.#batch.size >= BATCH.keys || bytes >= BATCH.fileBytes) await this.#flush();
+  }
+
+  async #flush(): Promise<void> {
+    await allEnded([...this.#batch.values()].map((write) => write().then(() => this.imported++)));
+    this.#batch.clear();
+    this.#flushedAt = this.#file.position;
+  }
+
+  async *#records(label: string, note: Note): AsyncGenerator<ReadRecord> {
+    const file = this.#file;
+    const start: string = (await file.chunks().next()).value;
+    const format = this.#wish.format ?? (/^\s*([{[]|$)/.test(start) ? 'jsonl' : 'csv');
+    const glob = new Glob(Buffer.from(this.#wish.pattern));
+    const takesAll = this.#wish.pattern === '*';
+    for await (const record of (format === 'csv' ? readCsv : readJsonLines)(file, note)) {
+      if (takesAll || glob.matches(record.key, 0, record.key.length)) yield record;
+      this.#progress.show(label, file.position, file.size, sizeText);
+    }
+  }
+}

@@ -1,0 +1,164 @@
+/** Reads keys of any type from lines of JSON. docs/export.md has the format. */
+import type { KeyType, Part } from '../parts.ts';
+import { StreamLines } from './json-stream.ts';
+import {
+  bytesOf,
+  Fields,
+  fieldsAndValuesOf,
+  isObject,
+  type Json,
+  listOf,
+  pairsOf,
+} from './json-values.ts';
+import {
+  atLine,
+  bufferOf,
+  databaseIn,
+  expiryIn,
+  FileFault,
+  type Note,
+  type ReadRecord,
+  shown,
+} from './records.ts';
+import type { TextFile } from './text-file.ts';
+
+/** An exported line has at most 15 MiB of data, each byte in up to six characters. */
+const LINE_LENGTH_MAX = 128 * 1024 * 1024;
+const TYPES: readonly KeyType[] = ['string', 'hash', 'list', 'set', 'zset', 'stream'];
+const SCORE = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
+
+export async function* readJsonLines(file: TextFile, note: Note): AsyncGenerator<ReadRecord> {
+  const parser = new LineParser(note);
+  let line = 1;
+  let rest = '';
+  for await (const chunk of file.chunks()) {
+    const lines = chunk.split('\n');
+    lines[0] = rest + lines[0];
+    rest = lines.pop()!;
+    for (const text of lines) yield* parser.parse(text, line++);
+    if (rest.length > LINE_LENGTH_MAX) throw new FileFault('it has over 128 MiB', line);
+  }
+  yield* parser.parse(rest, line);
+  parser.end();
+}
+
+class LineParser {
+  readonly #note: Note;
+  /** The record before, if its key goes on. */
+  #open: ReadRecord | null = null;
+  #stream: StreamLines;
+
+  constructor(note: Note) {
+    this.#note = note;
+    this.#stream = new StreamLines(note);
+  }
+
+  parse(given: string, line: number): ReadRecord[] {
+    // This also drops the byte-order mark of a file that was appended.
+    const text = given.trim();
+    if (text === '') return [];
+    const record = atLine(line, () => this.#recordOf(new Fields(jsonOf(text), 'the line'), line));
+    this.#open = record.end === 'more' ? record : null;
+    return [record];
+  }
+
+  end(): void {
+    if (this.#open === null) return;
+    throw new FileFault('"more" promises a further line, so the file is cut off', this.#open.line);
+  }
+
+  #recordOf(fields: Fields, line: number): ReadRecord {
+    const db = databaseIn(fields.text('db'));
+    const key = bytesOf(fields.required('key'), 'the key');
+    const type = typeOf(fields.text('type'));
+    const open = this.#open;
+    if (
+      open !== null &&
+      (open.db !== db || open.part.type !== type || !bufferOf(key).equals(open.key))
+    ) {
+      throw new FileFault(`line ${open.line} has "more", but this one does not continue its key`);
+    }
+    const end = fields.flag('gone') ? 'gone' : fields.flag('more') ? 'more' : 'last';
+    const part = end === 'gone' ? NOTHING : this.#partOf(type, fields);
+    const expiresAt = expiryIn(
+      { at: fields.text('expiresAt'), ttl: fields.text('ttl') },
+      this.#note,
+    );
+    if (end === 'more' && (type === 'string' || expiresAt !== null)) {
+      throw new FileFault('"more" is only for a collection, and its last line has the expiry');
+    }
+    if (end !== 'gone' && open === null && 'elements' in part && part.elements.length === 0) {
+      throw new FileFault(`a ${type} cannot be empty. Remove the line`);
+    }
+    fields.noteUnread(this.#note);
+    return { line, db, key, part, expiresAt, end };
+  }
+
+  #partOf(type: KeyType, fields: Fields): Part {
+    if (type === 'stream') {
+      if (this.#open === null) this.#stream = new StreamLines(this.#note);
+      return this.#stream.read(fields);
+    }
+    const value = fields.required('value');
+    const what = `the value of a ${type}`;
+    switch (type) {
+      case 'string':
+        return { type, value: stringOf(value) };
+      case 'hash':
+        return { type, elements: fieldsAndValuesOf(value, what) };
+      case 'zset': {
+        const pairs = pairsOf(value, what);
+        const elements = pairs.flatMap(([name, score]) => [
+          bytesOf(name, 'a member'),
+          scoreOf(score),
+        ]);
+        return { type, elements };
+      }
+      default:
+        return { type, elements: listOf(value, what).map((each) => bytesOf(each, 'an element')) };
+    }
+  }
+}
+
+const NOTHING: Part = { type: 'list', elements: [] };
+
+function jsonOf(text: string): Json {
+  // A number must not lose a digit.
+  const keep = (_: string, value: unknown, context?: { source: string }) =>
+    typeof value === 'number' ? context!.source : value;
+  try {
+    if (text.startsWith('{')) return JSON.parse(text, keep);
+  } catch (error) {
+    const at = /position (\d+)/.exec((error as Error).message)?.[1];
+    const place = at === undefined ? '' : ` at character ${Number(at) + 1}`;
+    throw new FileFault(`it is not valid JSON${place}. Each line must be one whole object`);
+  }
+  const remedy = text.startsWith('[')
+    ? "Turn an array into lines with: jq -c '.[]'"
+    : 'Remove it, or end the name of a CSV file with .csv';
+  throw new FileFault(`it is not a JSON object. ${remedy}`);
+}
+
+function typeOf(text: string): KeyType {
+  const type = TYPES.find((each) => each === (text.trim().toLowerCase() || 'string'));
+  if (type !== undefined) return type;
+  throw new FileFault(`the type ${shown(text)} is not one of ${TYPES.join(', ')}`);
+}
+
+function stringOf(value: Json): Uint8Array {
+  const isBase64 = isObject(value) && Object.keys(value)[0]?.toLowerCase() === 'base64';
+  if (typeof value !== 'object' || isBase64) return bytesOf(value, 'the value');
+  throw new FileFault(
+    'the value is no text. Name a "type" such as hash or list, or quote the JSON',
+  );
+}
+
+function scoreOf(json: Json): Uint8Array {
+  const text = typeof json === 'string' ? json.trim() : '';
+  const infinite = /^([+-]?)inf(inity)?$/i.exec(text);
+  if (infinite !== null) return Buffer.from(`${infinite[1]}inf`);
+  if (SCORE.test(text) && Number.isFinite(Number(text))) return Buffer.from(`${Number(text)}`);
+  throw new FileFault(
+    `the score ${shown(`${json}`)} is not a number such as 12.5, "inf" or "-inf"`,
+  );
+}

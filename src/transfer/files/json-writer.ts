@@ -1,0 +1,71 @@
+/** Writes a key of any type as lines of JSON. docs/export.md has the format. */
+import { isUtf8 } from 'node:buffer';
+import { printableJson } from '../../terminal/quoting.ts';
+import type { Part, StreamPart } from '../parts.ts';
+import { bufferOf, type KeyRecord, timeText } from './records.ts';
+
+export function jsonLine({ db, key, part, expiresAt, end }: KeyRecord): string {
+  const object = {
+    db,
+    key: textOf(key),
+    type: part.type,
+    ...(end === 'gone' ? {} : contentOf(part)),
+    ...(expiresAt === null ? {} : { expiresAt: timeText(expiresAt) }),
+    ...(end === 'last' ? {} : { [end]: true }),
+  };
+  return `${printableJson(object)}\n`;
+}
+
+function textOf(bytes: Uint8Array): string | { base64: string } {
+  return isUtf8(bytes)
+    ? bufferOf(bytes).toString()
+    : { base64: bufferOf(bytes).toString('base64') };
+}
+
+function pairsOf(words: readonly Uint8Array[], second: (word: Uint8Array) => unknown = textOf) {
+  return Array.from({ length: words.length / 2 }, (_, at) => [
+    textOf(words[2 * at]!),
+    second(words[2 * at + 1]!),
+  ]);
+}
+
+function scoreOf(word: Uint8Array): number | string {
+  const text = bufferOf(word).toString();
+  return text.endsWith('inf') ? text : Number(text);
+}
+
+function contentOf(part: Part): object {
+  if (part.type === 'string') return { value: textOf(part.value) };
+  if (part.type === 'stream') return streamOf(part);
+  const { type, elements } = part;
+  if (type === 'list' || type === 'set') return { value: elements.map(textOf) };
+  return { value: pairsOf(elements, type === 'zset' ? scoreOf : textOf) };
+}
+
+/** A counter beyond 2^53 is text. */
+const countOf = (text: string | null): number | string | null =>
+  text !== null && Number.isSafeInteger(Number(text)) ? Number(text) : text;
+
+function streamOf({ head, entries, pending }: StreamPart): object {
+  return {
+    value: entries.map(({ id, fields }) => ({ id, fields: pairsOf(fields) })),
+    ...(head && {
+      lastId: head.lastId,
+      entriesAdded: countOf(head.entriesAdded),
+      maxDeletedId: head.maxDeletedId,
+      groups: head.groups.map(({ name, lastId, entriesRead, consumers }) => ({
+        name: textOf(name),
+        lastId,
+        entriesRead: countOf(entriesRead),
+        consumers: consumers.map(textOf),
+      })),
+    }),
+    pending: pending.map(({ id, group, consumer, deliveredAt, deliveries }) => ({
+      id,
+      group: textOf(group),
+      consumer: textOf(consumer),
+      deliveredAt: timeText(deliveredAt),
+      deliveries: countOf(deliveries),
+    })),
+  };
+}

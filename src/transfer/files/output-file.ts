@@ -1,0 +1,48 @@
+/** Where an export goes. A file gets its name only when it is complete. */
+import { once } from 'node:events';
+import { rmSync } from 'node:fs';
+import { type FileHandle, open, realpath, rename, stat } from 'node:fs/promises';
+import { constants } from 'node:os';
+import { EXIT } from '../../base/errors.ts';
+import { TransferFailure } from '../failure.ts';
+
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+export type Write = (text: string) => Promise<void>;
+
+/** `-` is standard output. */
+export async function withOutput(path: string, fill: (write: Write) => Promise<void>) {
+  if (path === '-') {
+    return await fill(async (text) => {
+      if (!process.stdout.write(text)) await once(process.stdout, 'drain');
+    });
+  }
+  const fail = (error: NodeJS.ErrnoException): never => {
+    const cause = error.message.replace(/, \w+( '.*)?$/, '');
+    throw new TransferFailure(EXIT.ERROR, `cannot write ${path}: ${cause}.`);
+  };
+  const writing = (handle: FileHandle) => fill((text) => handle.appendFile(text).catch(fail));
+  // A pipe or a device cannot be replaced.
+  if ((await stat(path).catch(() => null))?.isFile() === false) {
+    const handle = await open(path, 'w').catch(fail);
+    return await writing(handle).finally(() => handle.close());
+  }
+  const target = await realpath(path).catch(() => path);
+  const partial = `${target}.partial-${process.pid}`;
+  const handle = await open(partial, 'wx', 0o600).catch(fail);
+  const remove = (): void => rmSync(partial, { force: true });
+  const stop = (name: NodeJS.Signals): void => {
+    remove();
+    process.exit(128 + constants.signals[name]);
+  };
+  for (const name of SIGNALS) process.once(name, stop);
+  try {
+    await writing(handle);
+    await handle.sync().catch(fail);
+    await rename(partial, target).catch(fail);
+  } finally {
+    for (const name of SIGNALS) process.off(name, stop);
+    await handle.close();
+    remove();
+  }
+}

@@ -1,0 +1,205 @@
+/** `kv export` and `kv import FILE` against a real node that has TLS and users. */
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { ApexClient, type Word } from '../../../clients/js/apex_kv.mjs';
+import * as exporting from '../../cli/export.ts';
+import * as importing from '../../cli/import.ts';
+import { newProgram, runProgram } from '../../cli/program.ts';
+import { closedStageOfAll } from '../../cli/testing/closed-stage.ts';
+import { clientOptionsOf } from '../../client/access.ts';
+import { addressText } from '../../client/address.ts';
+import { tlsFileFlags } from '../../runtime/testing/certificates.ts';
+
+const stage = closedStageOfAll(1);
+let client: ApexClient;
+
+beforeAll(async () => {
+  const access = clientOptionsOf(await stage.access('admin'));
+  client = new ApexClient([stage.address(1)], { ...access, timeoutMs: 60_000 });
+});
+afterAll(() => client.close());
+beforeEach(async () => {
+  await client.call(['FLUSHALL']);
+});
+
+const pathOf = (name: string): string => join(stage.directory, name);
+const linesOf = (name: string): string[] =>
+  readFileSync(pathOf(name), 'utf8').trimEnd().split('\n');
+
+async function kv(line: string, user = 'admin'): Promise<{ exit: unknown; text: string }> {
+  const [command, name, ...flags] = line.split(' ');
+  const access = tlsFileFlags(await stage.authority.user(user));
+  const cluster = ['--nodes', addressText(stage.address(1)), '--timeout', '1m', ...access];
+  const listeners = process.stdout.listeners('error');
+  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  const args = [command!, pathOf(name!), ...flags, ...cluster];
+  const exit = (await runProgram(newProgram([exporting, importing]), args)) ?? process.exitCode;
+  const text = write.mock.calls.map(([chunk]) => chunk).join('');
+  write.mockRestore();
+  for (const added of process.stdout.listeners('error').slice(listeners.length)) {
+    process.stdout.off('error', added as () => void);
+  }
+  process.exitCode = undefined;
+  return { exit, text };
+}
+
+const BINARY = Buffer.of(0xff, 0, 13, 10);
+const numbers = Array.from({ length: 2500 }, (_, at) => at);
+
+/** Exports, empties the cluster, imports, and expects the same replies as before. */
+async function roundTrip(name: string, reads: Word[][], db: number): Promise<void> {
+  const before = await client.callAll(reads, { db, raw: true });
+  expect(await kv(`export ${name}`)).toMatchObject({ exit: 0 });
+  await client.call(['FLUSHALL']);
+  expect(await kv(`import ${name}`)).toMatchObject({ exit: 0 });
+  expect(await client.callAll(reads, { db, raw: true })).toEqual(before);
+}
+
+test.each(['all.jsonl', 'all.csv', 'all.tsv'])('%s keeps every byte of a string', async (name) => {
+  const texts = [
+    '',
+    '=1+1',
+    "'007",
+    ' a ',
+    'a\r\nb',
+    'a\nb',
+    '";,',
+    'a\tb',
+    '\ufeff',
+    '\u2028',
+    'key',
+    BINARY,
+  ];
+  const expiry = (at: number) => ['PXAT', at === 0 ? 2 ** 52 : 4e12 + at];
+  await client.callAll(
+    texts.map((text, at) => ['SET', text, text, ...expiry(at)]),
+    { db: 7 },
+  );
+  const reads = texts.flatMap((text) => [
+    ['GET', text],
+    ['PEXPIRETIME', text],
+  ]);
+  await roundTrip(name, [...reads, ['DBSIZE']], 7);
+  expect(statSync(pathOf(name)).mode & 0o777).toBe(0o600);
+});
+
+test('JSON lines keep every type, and a stream its groups', async () => {
+  const stream = [
+    ...[1, 2, 3, 4].map((ms) => `XADD x ${ms}-1 a 1 a 2`),
+    ...['XGROUP CREATE x g 0', 'XREADGROUP GROUP g c COUNT 3 STREAMS x >', 'XDEL x 2-1'],
+  ];
+  await client.callAll([
+    ['HSET', 'h', '2', BINARY, BINARY, '', '1', 'v'],
+    ['RPUSH', 'l', 'a', BINARY, 'a'],
+    ['SADD', 's', BINARY, ''],
+    ['ZADD', 'z', '-inf', 'a', '0.1', BINARY, '1e300', 'c'],
+    ...stream.map((line) => line.split(' ')),
+    ['PEXPIREAT', 'x', 4e12],
+  ]);
+  const reads = ['HKEYS h', 'HVALS h', 'LRANGE l 0 -1', 'SMEMBERS s', 'ZRANGE z 0 -1 WITHSCORES'];
+  reads.push('XINFO STREAM x', 'XINFO GROUPS x', 'XPENDING x g', 'PEXPIRETIME x');
+  await roundTrip(
+    'types.jsonl',
+    reads.map((line) => line.split(' ')),
+    0,
+  );
+});
+
+test('a large collection has several lines, and a file that is cut off changes nothing', async () => {
+  await client.callAll([
+    ['RPUSH', 'l', ...numbers],
+    ['PEXPIREAT', 'l', 4e12],
+  ]);
+  await roundTrip(
+    'large.jsonl',
+    [
+      ['LRANGE', 'l', 0, -1],
+      ['PEXPIRETIME', 'l'],
+    ],
+    0,
+  );
+  const lines = linesOf('large.jsonl');
+  expect(lines).toHaveLength(3);
+  writeFileSync(pathOf('cut.jsonl'), ['{"key":"new","value":""}', ...lines.slice(0, 2)].join('\n'));
+  expect(await kv('import cut.jsonl')).toEqual({
+    exit: 1,
+    text: expect.stringMatching(/line 3: .*cut off\. Nothing was imported/),
+  });
+  expect(await client.count()).toBe(1);
+});
+
+test('CSV names the collections that it leaves out', async () => {
+  await client.callAll([
+    ['SET', 'a', '007'],
+    ['SADD', 'tags', 'x'],
+  ]);
+  expect(await kv('export some.csv --delimiter semicolon')).toEqual({
+    exit: 1,
+    text: expect.stringMatching(/skipped the set tags.*jsonl.*exported 1 key, skipped 1/s),
+  });
+  expect(linesOf('some.csv')[1]).toBe("0;a;'007;;");
+});
+
+test('an export has only the keys that match, and that its user may read', async () => {
+  await stage.run(
+    'ACL',
+    'SETUSER',
+    'narrow',
+    'on',
+    '~a*',
+    '~ab*',
+    '%R~one',
+    '%W~w*',
+    '+@all',
+    '-@admin',
+  );
+  await client.call([
+    'MSET',
+    ...['a1', 'ab2', 'one', 'one2', 'w1', 'x*'].flatMap((key) => [key, '']),
+  ]);
+  const keysOf = async (flags: string, user: string) => {
+    expect(await kv(`export some.jsonl ${flags}`.trim(), user)).toMatchObject({ exit: 0 });
+    return linesOf('some.jsonl')
+      .map((line) => JSON.parse(line).key)
+      .sort();
+  };
+  expect(await keysOf('', 'narrow')).toEqual(['a1', 'ab2', 'one']);
+  expect(await keysOf('--match *2', 'narrow')).toEqual(['ab2']);
+  expect(await keysOf('--prefix x*', 'admin')).toEqual(['x*']);
+  expect(await kv('export none.jsonl --prefix w', 'narrow')).toMatchObject({ exit: 7 });
+  expect(readdirSync(stage.directory).filter((name) => name.startsWith('none'))).toEqual([]);
+  expect(await kv('import some.jsonl', 'narrow')).toMatchObject({ exit: 7 });
+});
+
+test('an export leaves out leases and their keys, and says so', async () => {
+  const token = (await client.call(['LEASE', 'GRANT', 'web/lease', 600_000])) as number;
+  await client.callAll([
+    ['LEASE', 'ATTACH', 'web/lease', token, 3, 'web/up', 'web/left', 'secret'],
+    ['MSET', 'web/up', '', 'web/left', '', 'secret', ''],
+  ]);
+  await client.put('web/left', 'without the lease');
+  await stage.run('ACL', 'SETUSER', 'web', 'on', '~web/*', '+@read');
+  for (const [flags, user, count] of [
+    ['', 'admin', 'are 3'],
+    ['', 'web', 'are 2'],
+    [' --match web/???t', 'admin', null],
+    [' --match web/*[pt]', 'admin', 'is 1'],
+  ] as const) {
+    const { exit, text } = await kv(`export web.jsonl${flags}`, user);
+    expect([exit, /left out; there (.*)/.exec(text)?.[1] ?? null]).toEqual([0, count]);
+    expect(linesOf('web.jsonl').map((line) => JSON.parse(line).key)).toEqual(['web/left']);
+  }
+  const web = new ApexClient([stage.address(1)], clientOptionsOf(await stage.access('web')));
+  const all = web.call(['LEASE', 'KEYS', 'web/lease', '']).finally(() => web.close());
+  await expect(all).rejects.toMatchObject({ code: 'FORBIDDEN' });
+});
+
+test('an import takes a database and a pattern, the last of equal keys, and no expired one', async () => {
+  const rows = ['key,value,expires_at', 'a,1', 'a,2', 'ab,old,2001-01-01T00:00Z', 'b,3'];
+  writeFileSync(pathOf('rows.csv'), rows.join('\n'));
+  expect(await kv('import rows.csv --dry-run')).toMatchObject({ exit: 0 });
+  expect(await client.count()).toBe(0);
+  expect((await kv('import rows.csv --db 2 --match a*')).text).toContain('1 that had expired');
+  expect(await client.getMany(['a', 'ab', 'b'], { db: 2 })).toEqual(['2', null, null]);
+});

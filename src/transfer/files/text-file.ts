@@ -1,0 +1,111 @@
+/** A file that can be read twice, as text whose lines end in LF. */
+import { type FileHandle, open, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { makeTemporaryFolder } from '../../runtime/disk/temporary-folder.ts';
+import { FileFault } from './records.ts';
+
+const CHUNK_BYTES = 256 * 1024;
+
+const OTHER_KINDS: readonly (readonly [start: RegExp, message: string])[] = [
+  [/^(504b0304|d0cf11e0)/, 'it is a workbook or a ZIP archive. Save the sheet as CSV UTF-8'],
+  [/^1f8b/, 'it is compressed. Use: gunzip < FILE | kv import -'],
+  [/^52454449533/, "it is Redis' own dump. Load it into a Redis, and import from that"],
+  [/^(fffe0000|0000feff|..000000|000000)/, 'it is UTF-32. Save it as UTF-8'],
+];
+
+export class TextFile {
+  readonly size: number;
+  /** How far the latest pass has come. */
+  position = 0;
+  readonly #handle: FileHandle;
+  readonly #encoding: string;
+
+  private constructor(handle: FileHandle, size: number, encoding: string) {
+    this.#handle = handle;
+    this.size = size;
+    this.#encoding = encoding;
+  }
+
+  /** `-` is standard input. `encoding` is for a file that does not show its own. */
+  static async open(path: string, encoding: string): Promise<TextFile> {
+    let handle = path === '-' ? await copyOf(process.stdin) : await open(path);
+    try {
+      if (!(await handle.stat()).isFile()) handle = await copyOf(handle.createReadStream());
+      const { buffer, bytesRead } = await handle.read(Buffer.alloc(6), 0, 6, 0);
+      const own = encodingOf(buffer.toString('hex', 0, bytesRead));
+      return new TextFile(handle, (await handle.stat()).size, own ?? encoding);
+    } catch (error) {
+      await handle.close();
+      throw error;
+    }
+  }
+
+  /** From the start, without a byte-order mark. CRLF and CR become LF. */
+  async *chunks(): AsyncGenerator<string> {
+    const decoder = new TextDecoder(this.#encoding, { fatal: true });
+    const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
+    let line = 1;
+    let isAfterCr = false;
+    for (let at = 0, isEnd = false; !isEnd; ) {
+      const length = Math.min(CHUNK_BYTES, this.size - at);
+      const { bytesRead } = await this.#handle.read(buffer, 0, length, at);
+      const bytes = buffer.subarray(0, bytesRead);
+      at += bytesRead;
+      this.position = at;
+      isEnd = bytesRead === 0;
+      let text: string;
+      try {
+        text = decoder.decode(bytes, { stream: !isEnd });
+      } catch {
+        throw this.#undecodable(bytes, line);
+      }
+      const whole: string = isAfterCr && text.startsWith('\n') ? text.slice(1) : text;
+      isAfterCr = text.endsWith('\r');
+      const plain = whole.replace(/\r\n?/g, '\n');
+      line += countLineEnds(plain);
+      yield plain;
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#handle.close();
+  }
+
+  #undecodable(bytes: Uint8Array, line: number): FileFault {
+    // The chunk may start inside a character.
+    const text = new TextDecoder(this.#encoding).decode(bytes).replace(/^\ufffd{1,3}/, '');
+    const before = text.slice(0, Math.max(0, text.indexOf('\ufffd'))).replace(/\r\n?/g, '\n');
+    const remedy = 'Save it as UTF-8, or name its encoding, as in --encoding windows-1252';
+    const message = `it is not valid ${this.#encoding.toUpperCase()}. ${remedy}`;
+    return new FileFault(message, line + countLineEnds(before));
+  }
+}
+
+export function countLineEnds(text: string): number {
+  let count = 0;
+  for (let at = text.indexOf('\n'); at >= 0; at = text.indexOf('\n', at + 1)) count++;
+  return count;
+}
+
+/** `start` is in hexadecimal. No text in another encoding has a zero byte there. */
+function encodingOf(start: string): string | null {
+  for (const [pattern, message] of OTHER_KINDS)
+    if (pattern.test(start)) throw new FileFault(message);
+  if (/^(fffe|..00)/.test(start)) return 'utf-16le';
+  if (/^(feff|00)/.test(start)) return 'utf-16be';
+  return start.startsWith('efbbbf') ? 'utf-8' : null;
+}
+
+/** A pipe can be read only once. The copy has no name, so nothing is left of it. */
+async function copyOf(pipe: AsyncIterable<Uint8Array>): Promise<FileHandle> {
+  const folder = makeTemporaryFolder('apex-kv-import-');
+  const handle = await open(join(folder, 'input'), 'w+', 0o600);
+  await rm(folder, { recursive: true });
+  try {
+    for await (const chunk of pipe) await handle.appendFile(chunk);
+    return handle;
+  } catch (error) {
+    await handle.close();
+    throw error;
+  }
+}

@@ -1,0 +1,174 @@
+/** Writes the keys of a cluster as JSON lines or as CSV. */
+import { EXIT } from '../../base/errors.ts';
+import { AccessError } from '../../client/access.ts';
+import { accessErrorOf } from '../../client/resp-login.ts';
+import { latin1 } from '../../core/commands/arguments.ts';
+import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
+import { DATABASES } from '../../core/types.ts';
+import { countText, type Progress } from '../../terminal/progress.ts';
+import { printable } from '../../terminal/quoting.ts';
+import type { ClusterConnection } from '../connection.ts';
+import { TransferFailure } from '../failure.ts';
+import { KeyChanged } from '../pages.ts';
+import type { Part } from '../parts.ts';
+import {
+  CHANGED,
+  type Expiry,
+  type Item,
+  KeyReader,
+  type LargeKey,
+  type Skipped,
+} from '../reader.ts';
+import type { CsvWriter } from './csv.ts';
+import { jsonLine } from './json-writer.ts';
+import { attachedKeys } from './leases.ts';
+import type { Write } from './output-file.ts';
+import type { KeyRecord } from './records.ts';
+import { type Readable, readableOf, Scope } from './scopes.ts';
+
+const SKIPPED_SHOWN_MAX = 20;
+const NAME_BYTES_SHOWN = 100;
+
+export interface Selection {
+  /** Null: all. */
+  readonly db: number | null;
+  readonly pattern: Uint8Array;
+}
+
+export class FileExport {
+  exported = 0;
+  skipped = 0;
+  /** Leases and their keys. An import would make them last for ever. */
+  leased = 0;
+  readonly #connection: ClusterConnection;
+  readonly #progress: Progress;
+  /** Null: JSON lines. */
+  readonly #csv: CsvWriter | null;
+  readonly #reader: KeyReader;
+  /** 0: unknown. */
+  #total = 0;
+
+  constructor(connection: ClusterConnection, csv: CsvWriter | null, progress: Progress) {
+    this.#connection = connection;
+    this.#csv = csv;
+    this.#progress = progress;
+    const reason = csv && 'CSV holds only strings; use --format jsonl';
+    this.#reader = new KeyReader(
+      { send: (commands) => connection.send(commands), refusalOf },
+      { tells: { remaining: false, exact: true }, whyNoCollections: async () => reason },
+    );
+  }
+
+  async run(selection: Selection, write: Write): Promise<void> {
+    const connection = this.#connection;
+    const isAtLevel = await connection.isAtLevel();
+    const readable = await readableOf(connection);
+    for (const [db, scope] of await this.#scopes(selection, readable, isAtLevel)) {
+      connection.database = db;
+      const search = { connection, readable, scope, refusalOf };
+      const attached = isAtLevel ? await attachedKeys(search) : new Set<string>();
+      const isWanted = (key: Uint8Array): boolean => {
+        const isAttached = attached.size > 0 && attached.has(latin1(key));
+        if (isAttached) this.leased++;
+        return !isAttached;
+      };
+      for await (const { items, large, skipped } of scope.batches(this.#reader, isWanted)) {
+        const records = items.flatMap((item) => recordsOf(db, item));
+        await write(this.#csv?.rows(records) ?? records.map(jsonLine).join(''));
+        this.exported += items.length;
+        for (const each of skipped) this.#skip(each);
+        for (const each of large) await this.#writeLarge(each, write);
+        this.#show('');
+      }
+    }
+  }
+
+  async #scopes({ db, pattern }: Selection, readable: readonly Readable[], isAtLevel: boolean) {
+    const connection = this.#connection;
+    const count = isAtLevel ? DATABASES : 1;
+    if (db !== null && db >= count) {
+      throw new TransferFailure(
+        EXIT.ERROR,
+        `the cluster has no database ${db} below feature level 4.`,
+      );
+    }
+    const wanted = db === null ? Array.from({ length: count }, (_, at) => at) : [db];
+    const all = wanted.map((each) => [each, new Scope(readable, each, pattern)] as const);
+    const scopes = new Map(all.filter(([, scope]) => !scope.isEmpty));
+    if (scopes.size === 0)
+      throw new AccessError('FORBIDDEN', 'the user may read none of these keys');
+    if (all.some(([, scope]) => !scope.isWhole)) {
+      this.#progress.say('note: only the keys that this user may read are exported');
+    } else if (Buffer.from(pattern).toString() === '*') {
+      for (const each of wanted) {
+        connection.database = each;
+        this.#total += Number(textOf((await connection.send([['DBSIZE']]))[0]!)) || 0;
+      }
+    }
+    return scopes;
+  }
+
+  /** The last line has the expiry, so each part waits for the next. */
+  async #writeLarge({ key, type, length, parts }: LargeKey, write: Write): Promise<void> {
+    const about = { db: this.#connection.database, key, expiresAt: null };
+    let last: Part | null = null;
+    let isOpen = false;
+    let isChanged = false;
+    let elements = 0;
+    try {
+      for await (const part of parts) {
+        if (last !== null) await write(jsonLine({ ...about, part: last, end: 'more' }));
+        isOpen = last !== null;
+        last = part;
+        if (part.type === 'list') elements += part.elements.length;
+        this.#show(` (at the large ${type} ${nameOf(key)})`);
+      }
+    } catch (error) {
+      if (!(error instanceof KeyChanged)) throw error;
+      isChanged = true;
+    }
+    const expiry = await this.#reader.expiryOf(key);
+    if (last === null || isChanged || expiry === 'gone') {
+      if (isOpen) await write(jsonLine({ ...about, part: last!, end: 'gone' }));
+      if (expiry !== 'gone') this.#skip({ key, type, reason: CHANGED });
+      return;
+    }
+    await write(jsonLine({ ...about, part: last, expiresAt: timeOf(expiry), end: 'last' }));
+    this.exported++;
+    if (type === 'list' && elements !== length) {
+      this.#progress.say(
+        `note: the list ${nameOf(key)} ${CHANGED}; elements may be missing or repeated`,
+      );
+    }
+  }
+
+  #show(detail: string): void {
+    const label =
+      this.#total === 0 ? `exported ${countText(this.exported, 'key')}` : 'exporting keys';
+    this.#progress.show(label + detail, this.exported + this.skipped + this.leased, this.#total);
+  }
+
+  #skip({ key, type, reason }: Skipped): void {
+    if (type === 'lease') this.leased++;
+    if (type === 'lease' || ++this.skipped > SKIPPED_SHOWN_MAX) return;
+    const { database } = this.#connection;
+    this.#progress.say(`skipped the ${type} ${nameOf(key)} in database ${database}: ${reason}`);
+  }
+}
+
+const nameOf = (key: Uint8Array): string => printable(key.subarray(0, NAME_BYTES_SHOWN));
+
+const timeOf = (expiry: Expiry | null): number | null => expiry && Number(expiry.at);
+
+function recordsOf(db: number, { key, parts, expiry }: Item): KeyRecord[] {
+  return parts.map((part, at) =>
+    at < parts.length - 1
+      ? { db, key, part, expiresAt: null, end: 'more' }
+      : { db, key, part, expiresAt: timeOf(expiry), end: 'last' },
+  );
+}
+
+function refusalOf(command: string, reply: RespReply): Error {
+  const message = `the cluster refused ${command}: ${textOf(reply)}`;
+  return accessErrorOf(reply) ?? new TransferFailure(EXIT.ERROR, message);
+}

@@ -1,0 +1,188 @@
+/** Reads one collection from a server in Redis' protocol, page by page. */
+import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
+import type { Commands } from './connection.ts';
+import {
+  idNumber,
+  idText,
+  type Part,
+  type PendingEntry,
+  type StreamEntry,
+  type StreamGroup,
+  type StreamHead,
+} from './parts.ts';
+
+export const PAGE_ELEMENTS = 1000;
+export const PAGE_BYTES = 1024 * 1024;
+
+export interface Server {
+  /** Errors are replies. */
+  send(commands: Commands): Promise<RespReply[]>;
+  /** What to throw for an error in reply to this command. */
+  refusalOf(command: string, reply: RespReply): Error;
+}
+
+/** The key has lost its type, or a stream its group, while it was read. */
+export class KeyChanged extends Error {}
+
+export const hasChanged = (reply: RespReply): boolean =>
+  reply.kind === '-' && /^(WRONGTYPE|NOGROUP|ERR no such key)/.test(textOf(reply)!);
+
+export const valuesOf = ({ items }: RespReply): Uint8Array[] => items.map(({ value }) => value!);
+
+const SCANS = { hash: 'HSCAN', set: 'SSCAN', zset: 'ZSCAN' } as const;
+
+/** What is left of a stream's entries, or of one group's pending entries. */
+interface Lane<Item> {
+  /** Null: all are read. */
+  from: bigint | null;
+  items: Item[];
+  readonly read: (from: string) => Promise<Item[]>;
+}
+
+export class Pages {
+  readonly #server: Server;
+  readonly #key: Uint8Array;
+  /** Elements in a page. */
+  #count: number;
+
+  /** `elementBytes` is an estimate. */
+  constructor(server: Server, key: Uint8Array, elementBytes: number) {
+    this.#server = server;
+    this.#key = key;
+    this.#count = Math.max(1, Math.min(PAGE_ELEMENTS, Math.floor(PAGE_BYTES / elementBytes)));
+  }
+
+  /** Throws KeyChanged. A scan may return an element twice. */
+  of(type: Exclude<Part['type'], 'string'>): AsyncGenerator<Part> {
+    if (type === 'stream') return this.#stream();
+    return type === 'list' ? this.#list() : this.#scan(type);
+  }
+
+  async *#list(): AsyncGenerator<Part> {
+    for (let at = 0; ; ) {
+      const page = await this.#ask(() => ['LRANGE', this.#key, `${at}`, `${at + this.#count - 1}`]);
+      const isLast = page.items.length < this.#count;
+      if (page.items.length > 0) yield { type: 'list', elements: valuesOf(page) };
+      if (isLast) return;
+      at += page.items.length;
+    }
+  }
+
+  async *#scan(type: keyof typeof SCANS): AsyncGenerator<Part> {
+    let cursor = '0';
+    do {
+      const page = await this.#ask(() => [
+        SCANS[type],
+        this.#key,
+        cursor,
+        'COUNT',
+        `${this.#count}`,
+      ]);
+      cursor = textOf(page.items[0]!)!;
+      const elements = valuesOf(page.items[1]!);
+      if (elements.length > 0) yield { type, elements };
+    } while (cursor !== '0');
+  }
+
+  /** Entries that are added meanwhile are left out, so that the head's counters fit. */
+  async *#stream(): AsyncGenerator<Part> {
+    const { head: first, waiting } = await this.#head();
+    const laneOf = <Item>(read: Lane<Item>['read']): Lane<Item> => ({ from: 0n, items: [], read });
+    const entries = laneOf((from) => this.#entries(from, first.lastId));
+    const groups = waiting.map((name) => laneOf((from) => this.#pending(name, from, first.lastId)));
+    const lanes: Lane<{ readonly id: string }>[] = [entries, ...groups];
+    const last = idNumber(first.lastId);
+    let head: StreamHead | null = first;
+    for (let bound = -1n; bound < last; head = null) {
+      // Each lane is complete up to the bound.
+      bound = last;
+      for (const lane of lanes) {
+        if (lane.items.length === 0) await this.#refill(lane, last);
+        if (lane.from !== null && lane.from <= bound) bound = lane.from - 1n;
+      }
+      const pending = groups.flatMap((lane) => takeUpTo(lane, bound));
+      yield { type: 'stream', head, entries: takeUpTo(entries, bound), pending };
+    }
+  }
+
+  async #refill(lane: Lane<{ readonly id: string }>, last: bigint): Promise<void> {
+    if (lane.from === null) return;
+    lane.items = await lane.read(idText(lane.from));
+    const end = lane.items.length < this.#count ? last : idNumber(lane.items.at(-1)!.id);
+    lane.from = end < last ? end + 1n : null;
+  }
+
+  /** `waiting`: the groups that have pending entries. */
+  async #head(): Promise<{ head: StreamHead; waiting: Uint8Array[] }> {
+    const groups: StreamGroup[] = [];
+    const waiting: Uint8Array[] = [];
+    // The groups come first, so that none is ahead of the last id.
+    for (const group of (await this.#ask(() => ['XINFO', 'GROUPS', this.#key])).items) {
+      const name = fieldOf(group, 'name')!.value!;
+      const consumers = await this.#ask(() => ['XINFO', 'CONSUMERS', this.#key, name]);
+      groups.push({
+        name,
+        lastId: textIn(group, 'last-delivered-id')!,
+        entriesRead: textIn(group, 'entries-read'),
+        consumers: consumers.items.map((consumer) => fieldOf(consumer, 'name')!.value!),
+      });
+      if (textIn(group, 'pending') !== '0') waiting.push(name);
+    }
+    const info = await this.#ask(() => ['XINFO', 'STREAM', this.#key]);
+    const head = {
+      lastId: textIn(info, 'last-generated-id')!,
+      entriesAdded: textIn(info, 'entries-added'),
+      maxDeletedId: textIn(info, 'max-deleted-entry-id'),
+      groups,
+    };
+    return { head, waiting };
+  }
+
+  async #entries(from: string, to: string): Promise<StreamEntry[]> {
+    const page = await this.#ask(() => ['XRANGE', this.#key, from, to, 'COUNT', `${this.#count}`]);
+    return page.items.map(({ items: [id, fields] }) => ({
+      id: textOf(id!)!,
+      fields: valuesOf(fields!),
+    }));
+  }
+
+  async #pending(group: Uint8Array, from: string, to: string): Promise<PendingEntry[]> {
+    const page = await this.#ask(() => ['XPENDING', this.#key, group, from, to, `${this.#count}`]);
+    const now = Date.now();
+    return page.items.map(({ items: [id, consumer, idleMs, deliveries] }) => ({
+      id: textOf(id!)!,
+      group,
+      consumer: consumer!.value!,
+      deliveredAt: now - Number(textOf(idleMs!)),
+      deliveries: textOf(deliveries!)!,
+    }));
+  }
+
+  /** A node bounds its replies, so a page with large elements is asked for again with fewer. */
+  async #ask(command: () => readonly Word[]): Promise<RespReply> {
+    for (;;) {
+      const [reply] = await this.#server.send([command()]);
+      if (reply!.kind !== '-') return reply!;
+      if (hasChanged(reply!)) throw new KeyChanged();
+      if (this.#count === 1 || !textOf(reply!)!.includes('TRANSACTION_TOO_LARGE')) {
+        throw this.#server.refusalOf(`${command()[0]}`, reply!);
+      }
+      this.#count = Math.ceil(this.#count / 4);
+    }
+  }
+}
+
+function takeUpTo<Item extends { readonly id: string }>(lane: Lane<Item>, bound: bigint): Item[] {
+  const count = lane.items.findIndex(({ id }) => idNumber(id) > bound);
+  return lane.items.splice(0, count < 0 ? lane.items.length : count);
+}
+
+/** In a list of names and values. */
+function fieldOf({ items }: RespReply, name: string): RespReply | undefined {
+  return items.find((_, at) => at % 2 === 1 && textOf(items[at - 1]!) === name);
+}
+
+function textIn(reply: RespReply, name: string): string | null {
+  const field = fieldOf(reply, name);
+  return field === undefined ? null : textOf(field);
+}

@@ -1,0 +1,251 @@
+/**
+ * Reads the keys of one database from Redis or from a cluster. It sends only commands that read.
+ *
+ * It is no snapshot. A string or a small collection is read at one moment, but a large one in pages.
+ */
+import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../core/types.ts';
+import type { Commands } from './connection.ts';
+import {
+  hasChanged,
+  KeyChanged,
+  PAGE_BYTES,
+  PAGE_ELEMENTS,
+  Pages,
+  type Server,
+  valuesOf,
+} from './pages.ts';
+import { type KeyType, type Part, whyTooLarge } from './parts.ts';
+
+const PAGE_KEYS = 1000;
+/** Bounds the values in memory, and in flight to the cluster. */
+const BATCH_BYTES_MAX = 4 * 1024 * 1024;
+/** The guess for an element, if the server does not tell a key's memory. */
+const ELEMENT_BYTES = 16 * 1024;
+
+export const CHANGED = 'changed while it was read';
+
+export interface Expiry {
+  /** The remaining time at `readAt`, which is a value of `performance.now()`. */
+  readonly leftMs: bigint;
+  readonly readAt: number;
+  /** Unix milliseconds by the server's clock. Null before Redis 7. */
+  readonly at: bigint | null;
+}
+
+export interface Item {
+  readonly key: Uint8Array;
+  readonly parts: readonly Part[];
+  readonly expiry: Expiry | null;
+}
+
+export interface LargeKey {
+  readonly key: Uint8Array;
+  readonly type: KeyType;
+  /** Its elements when it was found. */
+  readonly length: number;
+  /** Throws KeyChanged. */
+  readonly parts: AsyncIterable<Part>;
+}
+
+export interface Skipped {
+  readonly key: Uint8Array;
+  readonly type: string;
+  readonly reason: string;
+}
+
+export interface Batch {
+  readonly items: Item[];
+  readonly large: LargeKey[];
+  readonly skipped: Skipped[];
+}
+
+export interface ReaderOptions {
+  /** Whether the user may call PTTL and PEXPIRETIME. One is enough. */
+  readonly tells: { readonly remaining: boolean; readonly exact: boolean };
+  /** Why collections are left out, or null. It is asked only if there is one. */
+  readonly whyNoCollections: () => Promise<string | null>;
+}
+
+type CollectionType = Exclude<KeyType, 'string'>;
+
+interface Found {
+  readonly key: Uint8Array;
+  readonly type: KeyType;
+  readonly length: number;
+  readonly bytes: number;
+}
+
+const LENGTHS: ReadonlyMap<string, string> = new Map([
+  ['hash', 'HLEN'],
+  ['list', 'LLEN'],
+  ['set', 'SCARD'],
+  ['zset', 'ZCARD'],
+  ['stream', 'XLEN'],
+]);
+
+const READS: Record<Exclude<KeyType, 'stream'>, (key: Uint8Array) => Word[]> = {
+  string: (key) => ['GET', key],
+  hash: (key) => ['HGETALL', key],
+  list: (key) => ['LRANGE', key, '0', '-1'],
+  set: (key) => ['SMEMBERS', key],
+  zset: (key) => ['ZRANGE', key, '0', '-1', 'WITHSCORES'],
+};
+
+export class KeyReader {
+  readonly #server: Server;
+  readonly #options: ReaderOptions;
+
+  constructor(server: Server, options: ReaderOptions) {
+    this.#server = server;
+    this.#options = options;
+  }
+
+  /** Read a batch's large keys before you ask for the next batch. */
+  async *batches(
+    pattern: Uint8Array,
+    isWanted: (key: Uint8Array) => boolean = () => true,
+  ): AsyncGenerator<Batch> {
+    let cursor = '0';
+    do {
+      const [page] = await this.#ask([['SCAN', cursor, 'MATCH', pattern, 'COUNT', `${PAGE_KEYS}`]]);
+      cursor = textOf(page!.items[0]!)!;
+      yield* this.batchesOf(valuesOf(page!.items[1]!).filter(isWanted));
+    } while (cursor !== '0');
+  }
+
+  /** Keys that are missing are left out. */
+  async *batchesOf(keys: readonly Uint8Array[]): AsyncGenerator<Batch> {
+    let batch: Batch = { items: [], large: [], skipped: [] };
+    let small: Found[] = [];
+    let bytes = 0;
+    for (const found of await this.#measure(keys, batch.skipped)) {
+      const { key, type, length } = found;
+      if (type !== 'string' && (length > PAGE_ELEMENTS || found.bytes > PAGE_BYTES)) {
+        batch.large.push({ key, type, length, parts: this.#pagesOf(found) });
+        continue;
+      }
+      small.push(found);
+      bytes += found.bytes;
+      if (bytes < BATCH_BYTES_MAX) continue;
+      yield await this.#fill(batch, small);
+      [batch, small, bytes] = [{ items: [], large: [], skipped: [] }, [], 0];
+    }
+    yield await this.#fill(batch, small);
+  }
+
+  /** For a large key, after its last part. */
+  async expiryOf(key: Uint8Array): Promise<Expiry | null | 'gone'> {
+    return this.#expiryIn(await this.#ask(this.#askingExpiry(key)));
+  }
+
+  async #measure(keys: readonly Uint8Array[], skipped: Skipped[]): Promise<Found[]> {
+    const lengths = await this.#ask(keys.map((key) => ['STRLEN', key]));
+    const strings: Found[] = [];
+    const others: number[] = [];
+    for (const [at, key] of keys.entries()) {
+      const bytes = Number(textOf(lengths[at]!));
+      const fits = bytes <= VALUE_BYTES_MAX && key.length <= KEY_BYTES_MAX;
+      if (fits) strings.push({ key, type: 'string', length: 1, bytes });
+      else others.push(at);
+    }
+    const types = (await this.#ask(others.map((at) => ['TYPE', keys[at]!]))).map(textOf);
+    const collections: { key: Uint8Array; type: CollectionType }[] = [];
+    for (const [row, at] of others.entries()) {
+      const [key, type] = [keys[at]!, types[row]!];
+      if (type === 'none') continue;
+      const reason = await this.#whySkipped(key, type, lengths[at]!);
+      if (reason === null) collections.push({ key, type: type as CollectionType });
+      else skipped.push({ key, type, reason });
+    }
+    return [...strings, ...(await this.#measureCollections(collections))];
+  }
+
+  async #whySkipped(key: Uint8Array, type: string, length: RespReply): Promise<string | null> {
+    if (key.length > KEY_BYTES_MAX) return 'key over 64 KiB';
+    if (type === 'string') return length.kind === '-' ? CHANGED : 'value over 8 MiB';
+    if (type === 'lease') return 'a lease ends with its holder';
+    return LENGTHS.has(type) ? await this.#options.whyNoCollections() : 'type of a module';
+  }
+
+  /** Some hosted servers refuse MEMORY. */
+  async #measureCollections(keys: readonly Pick<Found, 'key' | 'type'>[]): Promise<Found[]> {
+    if (keys.length === 0) return [];
+    const lengths = await this.#ask(keys.map(({ key, type }) => [LENGTHS.get(type)!, key]));
+    const memory = await this.#server.send(keys.map(({ key }) => ['MEMORY', 'USAGE', key]));
+    return keys.map(({ key, type }, at) => {
+      const length = Number(textOf(lengths[at]!)) || 0;
+      const isTold = memory[at]!.kind === ':';
+      const bytes = isTold ? Number(textOf(memory[at]!)) : length * ELEMENT_BYTES;
+      return { key, type, length, bytes };
+    });
+  }
+
+  #pagesOf({ key, type, length, bytes }: Found): AsyncGenerator<Part> {
+    return new Pages(this.#server, key, bytes / Math.max(1, length)).of(type as CollectionType);
+  }
+
+  async #fill(batch: Batch, keys: readonly Found[]): Promise<Batch> {
+    const simple = keys.filter(({ type }) => type !== 'stream');
+    const commands = simple.flatMap(({ key, type }) => [
+      READS[type as keyof typeof READS](key),
+      ...this.#askingExpiry(key),
+    ]);
+    const replies = await this.#ask(commands);
+    const width = commands.length / simple.length;
+    for (const [row, found] of simple.entries()) {
+      const [got, ...times] = replies.slice(row * width, (row + 1) * width);
+      const { key, type } = found;
+      if (got!.kind === '-') batch.skipped.push({ key, type, reason: CHANGED });
+      else if (got!.value !== null || got!.items.length > 0) {
+        const part = type === 'string' ? { value: got!.value! } : { elements: valuesOf(got!) };
+        addTo(batch, found, [{ type, ...part } as Part], this.#expiryIn(times));
+      }
+    }
+    for (const found of keys) if (found.type === 'stream') await this.#addStream(batch, found);
+    return batch;
+  }
+
+  async #addStream(batch: Batch, found: Found): Promise<void> {
+    const { key, type } = found;
+    const parts: Part[] = [];
+    try {
+      for await (const part of this.#pagesOf(found)) parts.push(part);
+      addTo(batch, found, parts, await this.expiryOf(key));
+    } catch (error) {
+      if (!(error instanceof KeyChanged)) throw error;
+      if ((await this.expiryOf(key)) !== 'gone') batch.skipped.push({ key, type, reason: CHANGED });
+    }
+  }
+
+  #askingExpiry(key: Uint8Array): Commands {
+    const { exact, remaining } = this.#options.tells;
+    return [...(remaining ? [['PTTL', key]] : []), ...(exact ? [['PEXPIRETIME', key]] : [])];
+  }
+
+  #expiryIn(replies: readonly RespReply[]): Expiry | null | 'gone' {
+    const { exact, remaining } = this.#options.tells;
+    const times = replies.map((reply) => BigInt(textOf(reply)!));
+    if (times.includes(-2n)) return 'gone';
+    if (times.includes(-1n)) return null;
+    const leftMs = remaining ? times[0]! : times[0]! - BigInt(Date.now());
+    return { leftMs, readAt: performance.now(), at: exact ? times.at(-1)! : null };
+  }
+
+  /** Any error but a change of type ends the transfer. */
+  async #ask(commands: Commands): Promise<RespReply[]> {
+    if (commands.length === 0) return [];
+    const replies = await this.#server.send(commands);
+    const at = replies.findIndex((reply) => reply.kind === '-' && !hasChanged(reply));
+    if (at >= 0) throw this.#server.refusalOf(`${commands[at]![0]}`, replies[at]!);
+    return replies;
+  }
+}
+
+function addTo(batch: Batch, found: Found, parts: Part[], expiry: Expiry | null | 'gone'): void {
+  if (expiry === 'gone') return;
+  const { key, type } = found;
+  const reason = parts.map((part) => whyTooLarge(key, part)).find((each) => each !== null);
+  if (reason === undefined) batch.items.push({ key, parts, expiry });
+  else batch.skipped.push({ key, type, reason });
+}

@@ -1,0 +1,60 @@
+/** Decides which of Redis' databases an import copies, and names what it leaves. */
+import { EXIT } from '../../base/errors.ts';
+import { DATABASES } from '../../core/types.ts';
+import { TransferFailure } from '../failure.ts';
+
+export const NEEDS_LEVEL = 'needs feature level 4 (kv config set feature-level 4)';
+
+export interface Database {
+  readonly index: number;
+  readonly keys: number;
+}
+
+export interface Survey {
+  /** The URL's database, or 0. */
+  readonly first: Database;
+  /** The others that have keys, as far as Redis tells. */
+  readonly others: readonly Database[];
+  readonly maySelect: boolean;
+  /** What could not be checked. */
+  readonly notes: readonly string[];
+}
+
+export interface Wish {
+  /** The URL's database and that of `--db`. Null: not given. */
+  readonly source: number | null;
+  readonly target: number | null;
+}
+
+export interface Plan {
+  readonly copies: readonly (Database & { readonly target: number })[];
+  readonly notes: readonly string[];
+}
+
+/** `hasDatabases` asks the cluster, so it is called only if the answer matters. */
+export async function planOf(
+  { first, others, maySelect }: Survey,
+  wish: Wish,
+  hasDatabases: () => Promise<boolean>,
+): Promise<Plan> {
+  const target = wish.target ?? 0;
+  const wantsAll = wish.source === null && wish.target === null;
+  const isAtLevel = (target > 0 || (wantsAll && others.length > 0)) && (await hasDatabases());
+  if (target > 0 && !isAtLevel) {
+    throw new TransferFailure(EXIT.ERROR, `--db ${target} ${NEEDS_LEVEL}.`);
+  }
+  const whyLeft = ({ index }: Database): string | null => {
+    const alone = `end the URL with /${index} to import them`;
+    if (!wantsAll) return alone;
+    if (!maySelect) return 'they are left, because Redis refused SELECT. The user needs +select';
+    if (!isAtLevel) return `${alone} into database 0. Keeping them apart ${NEEDS_LEVEL}`;
+    return index < DATABASES ? null : `the last one here is 15, so ${alone}, with --db`;
+  };
+  const taken = others.filter((each) => whyLeft(each) === null);
+  return {
+    copies: [{ ...first, target }, ...taken.map((each) => ({ ...each, target: each.index }))],
+    notes: others
+      .filter((each) => !taken.includes(each))
+      .map((each) => `database ${each.index} has ${each.keys} keys; ${whyLeft(each)}`),
+  };
+}

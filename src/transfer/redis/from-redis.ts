@@ -1,0 +1,145 @@
+/** Copies the keys of a running Redis into a cluster. */
+import { encodeUtf8 } from '../../base/text.ts';
+import { countText, type Progress } from '../../terminal/progress.ts';
+import { printable } from '../../terminal/quoting.ts';
+import { KeyChanged } from '../pages.ts';
+import { whyTooLarge } from '../parts.ts';
+import {
+  CHANGED,
+  type Expiry,
+  type Item,
+  type KeyReader,
+  type LargeKey,
+  type Skipped,
+} from '../reader.ts';
+import { aheadMs, differenceText } from './clocks.ts';
+import { NEEDS_LEVEL, planOf, type Survey, type Wish } from './databases.ts';
+import type { Source } from './source.ts';
+import type { Target } from './target.ts';
+
+const NAME_BYTES_SHOWN = 40;
+
+export class RedisImport {
+  copied = 0;
+  skipped = 0;
+  readonly #source: Source;
+  readonly #target: Target;
+  readonly #progress: Progress;
+  readonly #reader: KeyReader;
+  #total = 0;
+  /** Redis' database that is being copied. Null: the first one. */
+  #database: number | null = null;
+  #knowsClocks = false;
+  #whyNoCollections: Promise<string | null> | null = null;
+
+  /** Both sides are open. */
+  constructor(source: Source, target: Target, progress: Progress) {
+    this.#source = source;
+    this.#target = target;
+    this.#progress = progress;
+    this.#reader = source.reader(() => (this.#whyNoCollections ??= this.#checkLevel()));
+  }
+
+  async run(survey: Survey, wish: Wish, pattern: string): Promise<void> {
+    const { connection } = this.#target;
+    const { copies, notes } = await planOf(survey, wish, () => connection.isAtLevel());
+    for (const note of [...notes, ...survey.notes]) this.#progress.say(`note: ${note}`);
+    this.#total = copies.reduce((total, { keys }) => total + keys, 0);
+    this.#progress.say(`Redis has ${countText(this.#total, 'key')}`);
+    for (const [at, { index, keys, target }] of copies.entries()) {
+      if (copies.length > 1) this.#progress.say(`database ${index}: ${countText(keys, 'key')}`);
+      await this.#source.select(index);
+      connection.database = target;
+      this.#database = at === 0 ? null : index;
+      for await (const { items, large, skipped } of this.#reader.batches(encodeUtf8(pattern))) {
+        await this.#copySmall(items);
+        for (const each of skipped) this.#skip(each);
+        for (const each of large) await this.#copyLarge(each);
+        this.#progress.show(this.#counts, 0, 0);
+      }
+    }
+  }
+
+  get #counts(): string {
+    return `copied ${this.copied} of about ${countText(this.#total, 'key')}, skipped ${this.skipped}`;
+  }
+
+  async #checkLevel(): Promise<string | null> {
+    if (await this.#target.connection.isAtLevel()) return null;
+    this.#progress.say(
+      `note: only strings are copied. Any other type ${NEEDS_LEVEL}; then import again`,
+    );
+    return 'needs feature level 4';
+  }
+
+  async #copySmall(items: readonly Item[]): Promise<void> {
+    const leftMs = ({ expiry }: Item): bigint => expiry?.leftMs ?? 0n;
+    const expiring = this.#knowsClocks ? [] : items.filter(({ expiry }) => expiry !== null);
+    let longest: Item | null = null;
+    if (expiring.length > 0) {
+      longest = expiring.reduce((best, item) => (leftMs(item) > leftMs(best) ? item : best));
+      await this.#target.write([longest], () => this.copied++);
+      await this.#compareClocks(longest.key);
+    }
+    await this.#target.write(items, (item) => {
+      if (item !== longest) this.copied++;
+    });
+  }
+
+  async #copyLarge({ key, type, length, parts }: LargeKey): Promise<void> {
+    const upload = this.#target.begin(key);
+    const name = printable(key.subarray(0, NAME_BYTES_SHOWN));
+    let reason: string | null = null;
+    let count = 0;
+    try {
+      for await (const part of parts) {
+        reason = whyTooLarge(key, part);
+        if (reason !== null || part.type === 'string') break;
+        await upload.add(part);
+        if (part.type === 'stream') count += part.entries.length;
+        else count += part.elements.length / (type === 'hash' || type === 'zset' ? 2 : 1);
+        this.#progress.show(`${this.#counts}; ${name}: ${count} of ${length}`, 0, 0);
+      }
+    } catch (error) {
+      if (!(error instanceof KeyChanged)) throw error;
+      reason = CHANGED;
+    }
+    const expiry = await this.#reader.expiryOf(key);
+    if (expiry === 'gone' || reason !== null) {
+      if (expiry !== 'gone') this.#skip({ key, type, reason: reason! });
+      return await upload.abandon();
+    }
+    await upload.finish(this.#target.expiryOf(expiry));
+    this.copied++;
+    await this.#correctExpiry(key, expiry);
+    if (type === 'list' && count !== length) {
+      this.#progress.say(`note: the list ${name} ${CHANGED}; elements may be missing or repeated`);
+    }
+  }
+
+  /** If this is the first key with an expiry, it was written before the clocks were known. */
+  async #correctExpiry(key: Uint8Array, expiry: Expiry | null): Promise<void> {
+    if (this.#knowsClocks || expiry === null) return;
+    await this.#compareClocks(key);
+    if (!this.#target.clocksAgree || expiry.at === null) return;
+    await this.#target.connection.send([['PEXPIREAT', key, `${expiry.at}`]]);
+  }
+
+  /** `key` has an expiry on both sides. */
+  async #compareClocks(key: Uint8Array): Promise<void> {
+    const redis = await this.#source.readClock(key);
+    const cluster = redis && (await this.#target.readClock(key));
+    if (redis === null || cluster === null) return;
+    const ahead = aheadMs({ cluster, redis });
+    this.#knowsClocks = true;
+    this.#target.clocksAgree = ahead === 0;
+    if (ahead !== 0) this.#progress.say(`note: ${differenceText(ahead)}`);
+  }
+
+  #skip({ key, type, reason }: Skipped): void {
+    this.skipped++;
+    const cells = [printable(key), printable(Buffer.from(type)), reason];
+    if (this.#database !== null) cells.push(`database ${this.#database}`);
+    this.#progress.print(cells.join('\t'));
+  }
+}

@@ -21,9 +21,9 @@ import {
   isWriting,
   PATTERN_BYTES_MAX,
   TX,
-  type TxReader,
   usesKey,
 } from '../transaction.ts';
+import type { TxReader } from '../transaction-reader.ts';
 import { allowsChannelWords } from './channels.ts';
 import { ACCESS, EVERY_DATABASE, RIGHT, type Rights, splitPattern } from './rights.ts';
 

@@ -9,7 +9,8 @@
 import { getU32BE } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { ABSENT } from '../command.ts';
-import { TX_BYTES_MAX, TxReader } from '../transaction.ts';
+import { TX_BYTES_MAX } from '../transaction.ts';
+import { TxReader } from '../transaction-reader.ts';
 import { ENTRY_BODY_BYTES_MAX, isRead, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../types.ts';
 import {
   type CommandRow,

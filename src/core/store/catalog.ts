@@ -1,6 +1,6 @@
 /** The catalog: named records about the cluster, in a table that clients cannot name (ADR 0028). */
 import { newCommandView, readCommand } from '../command.ts';
-import { ListReader } from '../commands/payload.ts';
+import { ListReader } from '../commands/payload-reader.ts';
 
 import { storeCommand } from '../commands/table.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind } from '../entry.ts';

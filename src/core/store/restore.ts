@@ -8,7 +8,7 @@
  */
 import { latin1 } from '../commands/arguments.ts';
 import { attemptIn, RESTORE_RECORD, type WholeGroup } from '../commands/backup.ts';
-import type { ListReader } from '../commands/payload.ts';
+import type { ListReader } from '../commands/payload-reader.ts';
 import { COMMAND } from '../commands/row.ts';
 import { DATABASES, type Settings, STATUS } from '../types.ts';
 import { readCatalog } from './catalog.ts';

@@ -1,7 +1,7 @@
 /** Describes a native client's request as a command, for INFO, SLOWLOG, MONITOR and CLIENT LIST. */
 import { newCommandView, readCommand } from '../../core/command.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
-import { ListReader } from '../../core/commands/payload.ts';
+import { ListReader } from '../../core/commands/payload-reader.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import { type Activity, type Shown, TAG } from '../../core/protocol/resp/activity/activity.ts';
 import { COUNTED } from '../../core/protocol/resp/activity/counts.ts';

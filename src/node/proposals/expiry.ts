@@ -12,7 +12,7 @@
  *    has doubled. Then about half of even a short term counts, and a lease without a holder ends.
  */
 import { type CommandView, newCommandView, readCommand } from '../../core/command.ts';
-import { ListReader } from '../../core/commands/payload.ts';
+import { ListReader } from '../../core/commands/payload-reader.ts';
 import { COMMAND, hasFlag } from '../../core/commands/row.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../core/entry.ts';
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
@@ -21,7 +21,8 @@ import { countExpired, expiringKeys, hasLeaseClock } from '../../core/store/data
 import { LEASE_STEP_MS_MAX } from '../../core/store/lease-clock.ts';
 import { earliestDeadline, logicalBytes } from '../../core/store/state.ts';
 import type { Table } from '../../core/store/table/table.ts';
-import { TX, TxReader } from '../../core/transaction.ts';
+import { TX } from '../../core/transaction.ts';
+import { TxReader } from '../../core/transaction-reader.ts';
 import { KEY_OVERHEAD_BYTES, OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { pauseOf, stampOf } from '../replication/log-clock.ts';

@@ -7,7 +7,7 @@
 import { WORK } from '../../core/budget.ts';
 import { DATABASE_AT, newCommandView, readCommand } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
-import { ListReader } from '../../core/commands/payload.ts';
+import { ListReader } from '../../core/commands/payload-reader.ts';
 import { limitIn, RANGE_BYTES_MAX } from '../../core/commands/ranges/range.ts';
 import {
   COMMAND,
@@ -21,7 +21,8 @@ import type { RequestLane } from '../../core/protocol/requests.ts';
 import type { Call } from '../../core/protocol/resp/state.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { isCall } from '../../core/protocol/wire.ts';
-import { hasTarget, SCAN_KEYS_MAX, TX, TxReader, usesKey } from '../../core/transaction.ts';
+import { hasTarget, SCAN_KEYS_MAX, TX, usesKey } from '../../core/transaction.ts';
+import { TxReader } from '../../core/transaction-reader.ts';
 import { isCommandList, isTransaction, OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
 import type { NodeState } from '../state.ts';
 import { type KeyName, LARGE_BYTES, ValueSizes } from './value-sizes.ts';

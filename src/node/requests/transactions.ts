@@ -8,9 +8,11 @@ import {
   readCommand,
 } from '../../core/command.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
-import { CommandList, ListReader } from '../../core/commands/payload.ts';
+import { CommandList } from '../../core/commands/payload.ts';
+import { ListReader } from '../../core/commands/payload-reader.ts';
 import { COMMAND, hasFlag } from '../../core/commands/row.ts';
-import { isWriting, TX, TxReader } from '../../core/transaction.ts';
+import { isWriting, TX } from '../../core/transaction.ts';
+import { TxReader } from '../../core/transaction-reader.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { RoutedRequest } from './batch.ts';
 

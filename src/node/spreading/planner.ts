@@ -8,10 +8,12 @@
 import type { GroupId } from '../../base/units.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
-import { CONDITION_KIND, ListReader } from '../../core/commands/payload.ts';
+import { CONDITION_KIND } from '../../core/commands/payload.ts';
+import { ListReader } from '../../core/commands/payload-reader.ts';
 import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
 import { Ring } from '../../core/router/ring.ts';
-import { hasTarget, TxReader, usesKey } from '../../core/transaction.ts';
+import { hasTarget, usesKey } from '../../core/transaction.ts';
+import { TxReader } from '../../core/transaction-reader.ts';
 import { CATALOG_GROUP, isCommandList, isTransaction, OPERATION } from '../../core/types.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import type { NodeState } from '../state.ts';

@@ -6,7 +6,8 @@ import { Rows } from '../../../core/commands/result-reader.ts';
 import type { Translate } from '../../../core/commands/row.ts';
 import { Payload } from '../../../core/commands/steps.ts';
 import { RespWriter } from '../../../core/commands/writer.ts';
-import { CONDITION, EXPIRY, TX, TX_FLAG, TxReader } from '../../../core/transaction.ts';
+import { CONDITION, EXPIRY, TX, TX_FLAG } from '../../../core/transaction.ts';
+import { TxReader } from '../../../core/transaction-reader.ts';
 import { BadArguments } from '../arguments.ts';
 import type { Condition, PutExpiry, Step } from '../connect.ts';
 

@@ -5,7 +5,7 @@ import { millis } from '../../../base/units.ts';
 import { newCommandView, readCommand } from '../../command.ts';
 import { latin1, latin1Bytes } from '../../commands/arguments.ts';
 import { failureText } from '../../commands/failures.ts';
-import { TxReader } from '../../transaction.ts';
+import { TxReader } from '../../transaction-reader.ts';
 import { isRead, isTransaction, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../types.ts';
 import { ProtocolOut } from '../requests.ts';
 import type { ProtocolEvent } from '../state.ts';

@@ -1,8 +1,8 @@
 /** What the commands of a running transaction work with. One per store, reused. */
 
 import type { Budget } from '../../budget.ts';
-import { ListReader } from '../../commands/payload.ts';
-import { TxReader } from '../../transaction.ts';
+import { ListReader } from '../../commands/payload-reader.ts';
+import { TxReader } from '../../transaction-reader.ts';
 import { StoreCall } from './call.ts';
 import { Draft } from './draft.ts';
 import type { Listing } from './listing.ts';

@@ -16,9 +16,9 @@ import {
   isWriting,
   TX,
   TX_WORK_BYTES_MAX,
-  type TxReader,
   usesKey,
 } from '../../transaction.ts';
+import type { TxReader } from '../../transaction-reader.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { isAtCommandsLevel } from '../databases.ts';
 import type { StoreState } from '../state.ts';

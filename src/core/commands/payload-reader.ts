@@ -1,0 +1,186 @@
+/** Reads and validates the payload of COMMANDS and READ_COMMANDS (payload.ts). */
+import { getU32BE, getU64BE } from '../../base/bytes.ts';
+import { RIGHTS_BYTES_MAX, RightsDecoder } from '../access/encoding.ts';
+import { ALL_RIGHTS } from '../access/rights.ts';
+import { FEATURE_LEVEL_MAX, LEVEL_5 } from '../settings.ts';
+import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../types.ts';
+import { Arguments, COMMAND_WORDS_MAX } from './arguments.ts';
+import {
+  ASKS_AT,
+  COMMAND_BYTES,
+  CONDITION_BYTES,
+  CONDITION_KIND,
+  LIST_HEAD_BYTES,
+} from './payload.ts';
+import { COMMAND, type Command } from './row.ts';
+import { hasLongKey, storeCommand } from './table.ts';
+
+const NONE = new Uint8Array(0);
+
+export type ListFault = 'MALFORMED' | 'KEY_TOO_LARGE' | 'VALUE_TOO_LARGE' | 'UNKNOWN_COMMAND';
+
+/** Goes through a payload's conditions, then its commands. Reused; holds no copy. */
+export class ListReader {
+  bytes: Uint8Array = new Uint8Array(0);
+  conditions = 0;
+  commands = 0;
+  rightsBytes = 0;
+  /** After `validate`: what the caller's scripts may do. */
+  rights = ALL_RIGHTS;
+  /** Of the current condition or command. */
+  database = 0;
+  /** The current condition. */
+  kind = 0;
+  revision = 0;
+  keyAt = 0;
+  keyBytes = 0;
+  /** The current command. */
+  readonly args = new Arguments();
+  isResp3 = false;
+  /** After `validate`: the COMMAND bits of all commands. */
+  flags = 0;
+  /** After `validate`: the highest feature level that a command needs. */
+  level = 0;
+  /** After `validate`: the keys that its scripts read are wanted. */
+  asksForReadKeys = false;
+  #at = 0;
+  #end = 0;
+  /** The last command that was validated, and the one that `args` holds after `restart`. */
+  #validated: Command | null = null;
+  #only: Command | null = null;
+  readonly #decoder = new RightsDecoder();
+
+  /** The payload has at least LIST_HEAD_BYTES. */
+  begin(bytes: Uint8Array, at: number, end: number): void {
+    this.bytes = bytes;
+    this.conditions = Math.min(getU32BE(bytes, at), end - at);
+    this.commands = Math.min(getU32BE(bytes, at + 4), end - at);
+    this.rightsBytes = Math.min(getU32BE(bytes, at + 8), end - at);
+    this.#at = at + LIST_HEAD_BYTES + this.rightsBytes;
+    this.#end = end;
+    this.#only = null;
+  }
+
+  /** Drops the references to the payload. */
+  end(): void {
+    this.bytes = NONE;
+    this.args.begin(NONE);
+  }
+
+  /** False: the payload holds no valid one. */
+  nextCondition(): boolean {
+    const { bytes } = this;
+    const at = this.#at;
+    const spare = this.#end - at - CONDITION_BYTES;
+    if (spare < 0 || !this.#readHead(at, 0) || getU32BE(bytes, at + 4) >= 0x20_0000) return false;
+    this.kind = bytes[at + 1]!;
+    this.revision = getU64BE(bytes, at + 4);
+    this.keyAt = at + CONDITION_BYTES;
+    this.keyBytes = Math.min(getU32BE(bytes, at + 12), spare + 1);
+    this.#at = this.keyAt + this.keyBytes;
+    const isObserved = this.kind === CONDITION_KIND.OBSERVED && this.revision === 0;
+    return this.keyBytes <= spare && (isObserved || this.kind === CONDITION_KIND.REVISION);
+  }
+
+  get isAtEnd(): boolean {
+    return this.#at === this.#end;
+  }
+
+  /** The number of words of the next command. */
+  get nextWords(): number {
+    return Math.min(getU32BE(this.bytes, this.#at + 4), this.#end - this.#at);
+  }
+
+  /**
+   * Reads the next command into `args`. False: the payload holds no valid one. By default that goes
+   * for one that asks for the keys of scripts too, so that only `validate` judges it.
+   */
+  nextCommand(asksMax = 0): boolean {
+    const { bytes, args } = this;
+    const end = this.#end;
+    let at = this.#at;
+    if (end - at < COMMAND_BYTES || !this.#readHead(at, asksMax)) return false;
+    this.asksForReadKeys ||= bytes[at + ASKS_AT] === 1;
+    const protocol = bytes[at + 1]!;
+    this.isResp3 = protocol === 3;
+    const words = this.nextWords;
+    if (words > COMMAND_WORDS_MAX) return false;
+    args.begin(bytes, words);
+    for (at += COMMAND_BYTES; args.count < words; ) {
+      const length = end - at < 4 ? -1 : getU32BE(bytes, at) | 0;
+      if (length < 0 || length > end - at - 4) return false;
+      args.push(at + 4, length);
+      at += 4 + length;
+    }
+    this.#at = at;
+    return words > 0 && (protocol === 2 || protocol === 3);
+  }
+
+  /** Moves past the conditions of a valid payload, to the first command. */
+  skipConditions(): void {
+    for (let left = this.conditions; left > 0; left--) this.nextCondition();
+  }
+
+  /** Starts again after `validate`. A lone command is not parsed twice. */
+  restart(at: number, end: number): void {
+    const only = this.conditions === 0 && this.commands === 1 ? this.#validated : null;
+    this.begin(this.bytes, at, end);
+    this.#only = only;
+  }
+
+  /** The row of the next command of a valid payload. */
+  next(): Command {
+    if (this.#only !== null) return this.#only;
+    this.nextCommand(1);
+    return storeCommand(this.args)!;
+  }
+
+  /**
+   * Returns the first fault, or null. A command above `levelMax` is unknown. After UNKNOWN_COMMAND,
+   * `args` has the words.
+   */
+  validate(
+    bytes: Uint8Array,
+    at: number,
+    end: number,
+    levelMax = FEATURE_LEVEL_MAX,
+  ): ListFault | null {
+    if (end - at <= LIST_HEAD_BYTES) return 'MALFORMED';
+    this.begin(bytes, at, end);
+    if (this.#at >= end || this.rightsBytes > RIGHTS_BYTES_MAX) return 'MALFORMED';
+    const rights = this.#decoder.decode(bytes, at + LIST_HEAD_BYTES, this.rightsBytes);
+    if (rights === null) return 'MALFORMED';
+    this.rights = rights;
+    this.flags = 0;
+    this.level = 0;
+    this.asksForReadKeys = false;
+    for (let left = this.conditions; left > 0; left--) {
+      if (!this.nextCondition()) return 'MALFORMED';
+      if (this.keyBytes > KEY_BYTES_MAX) return 'KEY_TOO_LARGE';
+    }
+    const { args } = this;
+    for (let left = this.commands; left > 0; left--) {
+      if (!this.nextCommand(1)) return 'MALFORMED';
+      const command = storeCommand(args);
+      if (command === null || command.level > levelMax) return 'UNKNOWN_COMMAND';
+      if (hasLongKey(command, args)) return 'KEY_TOO_LARGE';
+      for (let word = 1; end - at > VALUE_BYTES_MAX && word < args.count; word++) {
+        if (args.bytes[word]! > VALUE_BYTES_MAX) return 'VALUE_TOO_LARGE';
+      }
+      this.flags |= command.flags;
+      this.level = Math.max(this.level, command.level);
+      this.#validated = command;
+    }
+    if (this.asksForReadKeys) {
+      if (levelMax < LEVEL_5 || (this.flags & COMMAND.SCRIPT) === 0) return 'MALFORMED';
+      this.level = Math.max(this.level, LEVEL_5);
+    }
+    return this.#at === end ? null : 'MALFORMED';
+  }
+
+  #readHead(at: number, asksMax: number): boolean {
+    this.database = this.bytes[at]!;
+    const isPadded = this.bytes[at + ASKS_AT]! <= asksMax && this.bytes[at + 3] === 0;
+    return this.database < DATABASES && isPadded;
+  }
+}

@@ -80,9 +80,11 @@ test('readiness falls when the quorum is lost', async () => {
 
 const INTRODUCTION = `# Metrics
 
-Each node serves \`http://HOST:P+2000/metrics\` in Prometheus' text format. Every series exists from boot,
-at 0 until something happens. Durations are in seconds, sizes in bytes. The node that replies to the client
-counts the request, and the node that proposes an entry counts the entry. The stages and their resolution
+Each node serves \`http://HOST:P+2000/metrics\` in Prometheus' text format. Durations are in seconds, sizes in bytes.
+A series exists from boot, with three exceptions: \`apex_peer_\` exists for each current peer, \`apex_tls_\` only with
+[\`--tls\`](security.md#tls), and \`apex_group_\` and \`apex_groups\` once the cluster has formed.
+
+The node that replies counts the request, and the node that proposes an entry counts the entry. The stages and their resolution
 are defined in \`src/node/metrics/stages.ts\`. The [archive of backups](backup.md#archive-every-write) has series of its own.
 
 The label \`op\` of \`apex_ops_total\` is \`get\` for every read and \`put\` for every write. That of
@@ -95,11 +97,9 @@ The label \`op\` of \`apex_ops_total\` is \`get\` for every read and \`put\` for
 | \`read\`, \`transaction\` | [transactions](protocol/transactions.md) that only read, and those that write. Below feature level 4, most Redis commands |
 | \`read_call\`, \`call\` | from feature level 4: most Redis commands and the libraries' [generic call](protocol/commands.md), also split into reads and writes |
 
-With [several groups](scaling.md), the \`apex_store_\` series are sums over the groups that the node holds, and so is its quota.
+The \`apex_store_\` series, also the quota, are sums over all databases and all [groups](scaling.md) that the node holds.
 Roles, terms, indexes and elections in \`apex_raft_\` are those of group 0. Each node reports all groups in \`apex_group_\`, as their
-leaders announce them. Those series and \`apex_groups_\` exist once the cluster has formed.
-
-The \`apex_store_\` series cover all 16 databases. The \`apex_tls_\` series exist only with [\`--tls\`](security.md#tls).
+leaders announce them.
 
 A test generates this page from a running node, and fails when it is out of date. To update it:
 \`vitest run src/runtime/metrics/node-metrics.test.ts -u\`.

@@ -231,6 +231,26 @@ test.each([1, 4])('%d groups that await a restore refuse clients until it ends',
   expect(await dump(third.client)).toEqual(await dump(source.client));
 });
 
+test.each([1, 4])(
+  '%d groups await their restore over restarts, whatever the flag',
+  async (groups) => {
+    const [source, groupCount] = [await LoneNode.boot(), groupCountFor(groups)];
+    const target = await LoneNode.boot({ groupCount, awaitsRestore: true });
+    await source.run('SET text restored');
+    for (const awaitsRestore of [true, false]) {
+      await target.start({ groupCount, awaitsRestore });
+      for (const stale of [true, false]) {
+        await expect(target.client.get('text', { stale })).rejects.toEqual(code('RESTORING'));
+      }
+      await expect(target.run('SET text early')).rejects.toEqual(code('RESTORING'));
+      expect(restoreWarnings(target.members[0]!.daemon.node.state)).toHaveLength(1);
+    }
+    await target.restore(await source.backUp());
+    await target.start({ groupCount, awaitsRestore: true });
+    expect(await target.run('GET text')).toBe('restored');
+  },
+);
+
 test.each([
   [4, 5],
   [5, 4],

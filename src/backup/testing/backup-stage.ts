@@ -79,14 +79,21 @@ export class LoneNode extends Stage {
     const node = new LoneNode();
     await node.open();
     cleanups.push(() => node.close());
-    await node.boot(1, { knobs: { settings: { ...DEFAULT_SETTINGS, ...settings }, ...knobs } });
-    const { listeners, daemon } = node.members[0]!;
+    cleanups.push(async () => node.client?.close());
+    await node.start(settings, knobs);
+    return node;
+  }
+
+  /** Starts it, or restarts it on its directory. `settings` are those that its flags ask for. */
+  async start(settings: Partial<Settings> = {}, knobs: Partial<NodeConfig> = {}): Promise<void> {
+    await this.client?.close();
+    await this.stop();
+    await this.boot(1, { knobs: { settings: { ...DEFAULT_SETTINGS, ...settings }, ...knobs } });
+    const { listeners, daemon } = this.members[0]!;
     const { state } = daemon.node;
     const { groupCount = 1 } = settings;
     await until(() => state.groups.filter(({ store }) => store.settings).length === groupCount);
-    node.client = new ApexClient(HOST, listeners.ports.port, { environment: false });
-    cleanups.push(() => node.client.close());
-    return node;
+    this.client = new ApexClient(HOST, listeners.ports.port, { environment: false });
   }
 
   get path(): string {

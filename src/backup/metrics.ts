@@ -1,24 +1,15 @@
 /** The Prometheus series of `kv backup follow`. They hold no data, so they need no login. */
+
 import { once } from 'node:events';
 import http from 'node:http';
-import { Counter, Gauge, Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
 import { type Address, addressText } from '../client/address.ts';
+import { newSeries } from '../runtime/metrics/series.ts';
 import { BackupError } from './failure.ts';
 import type { Follower } from './follower.ts';
 
 function registryOf(follower: Follower): Registry {
-  const registry = new Registry();
-  const registers = [registry];
-  const gauge = (name: string, help: string, value: () => number): void => {
-    const metric: Gauge = new Gauge({ name, help, registers, collect: () => metric.set(value()) });
-  };
-  const counter = (name: string, help: string, value: () => number): void => {
-    const collect = (): void => {
-      metric.reset();
-      metric.inc(value());
-    };
-    const metric: Counter = new Counter({ name, help, registers, collect });
-  };
+  const { registry, counter, gauge } = newSeries();
   const { counts, writer } = follower;
   const age = 'A restore from the archive would lose the writes of this many seconds.';
   gauge('apex_backup_age_seconds', age, () => Math.round(follower.ageMs) / 1000);

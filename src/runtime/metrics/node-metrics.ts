@@ -1,89 +1,115 @@
-/** Metrics from the node's tables: durations, batches, failures by reason, members. */
-import { Counter, Gauge, type Registry } from 'prom-client';
+/** Metrics from the node's tables: durations, batches, failures, members, subscribers, watches. */
+
 import { Distribution } from '../../base/distribution.ts';
+import { publishedMessages } from '../../core/store/state.ts';
 import type { MemberState } from '../../core/swim/state.ts';
 import { FLUSH_ENTRIES_EDGES } from '../../core/wal/state.ts';
 import { STAGES } from '../../node/metrics/stages.ts';
 import type { NodeState } from '../../node/state.ts';
-import { registerDistribution } from './distribution-metric.ts';
-import { registerPubSubMetrics } from './pubsub-metrics.ts';
-import { registerWatchMetrics } from './watch-metrics.ts';
+import { each, fieldsOf, type Series } from './series.ts';
 
 const MICROS = 1e6;
 const MEMBER_STATES: readonly MemberState[] = ['alive', 'suspect', 'dead', 'left'];
 /** Used until the node has opened its log. */
 const NO_FLUSHES = new Distribution(FLUSH_ENTRIES_EDGES);
 
-export function registerNodeMetrics(registry: Registry, node: NodeState): void {
-  registerDurations(registry, node);
-  registerDistribution(registry, {
-    name: 'apex_wal_batch_entries',
-    help: 'Entries per log flush.',
-    scale: 1,
-    read: () => [{ labels: {}, distribution: node.wal?.stats.flushEntries ?? NO_FLUSHES }],
+export function registerNodeMetrics(series: Series, node: NodeState): void {
+  const { counter, gauge, histogram } = series;
+  registerDurations(series, node);
+  histogram(
+    'apex_wal_batch_entries',
+    'Entries per log flush.',
+    1,
+    () => node.wal?.stats.flushEntries ?? NO_FLUSHES,
+  );
+  counter(
+    'apex_raft_proposals_failed_total',
+    'Entries that were refused here, or lost to another leader.',
+    () => fieldsOf('reason', node.counters.proposalsFailed),
+  );
+  gauge('apex_gossip_members', 'Other nodes, by gossip state.', () => {
+    const members = [...(node.swim?.members.values() ?? [])];
+    return each(
+      'state',
+      MEMBER_STATES,
+      (state) => members.filter((it) => it.state === state).length,
+    );
   });
-  registerFailures(registry, node);
-  registerMembers(registry, node);
-  registerPubSubMetrics(registry, node);
-  registerWatchMetrics(registry, node);
+  registerPubSub(series, node);
+  registerWatches(series, node);
 }
 
-function registerDurations(registry: Registry, node: NodeState): void {
-  registerDistribution(registry, {
-    name: 'apex_request_duration_seconds',
-    help: 'Time from reading a request to writing its result on this node, without refusals.',
-    scale: MICROS,
-    read: () =>
+function registerDurations({ histogram }: Series, node: NodeState): void {
+  histogram(
+    'apex_request_duration_seconds',
+    'Time from reading a request to writing its result on this node, without refusals.',
+    MICROS,
+    () =>
       node.connections.latencies.requests.map(({ op, isStale, durations }) => ({
         labels: { op, consistency: isStale ? 'stale' : 'linearizable' },
-        distribution: durations,
+        value: durations,
       })),
-  });
-  registerDistribution(registry, {
-    name: 'apex_stage_duration_seconds',
-    help: 'Time spent in each request stage, observed once per batch.',
-    scale: MICROS,
-    read: () =>
-      STAGES.map((stage) => ({ labels: { stage }, distribution: node.timings.stages[stage] })),
-  });
-  registerDistribution(registry, {
-    name: 'apex_peer_rtt_seconds',
-    help: 'Gossip round-trip time to the peer.',
-    scale: MICROS,
-    read: () =>
-      [...node.timings.roundTrips].map(([peer, distribution]) => ({
-        labels: { peer: `${peer}` },
-        distribution,
-      })),
-  });
+  );
+  histogram(
+    'apex_stage_duration_seconds',
+    'Time spent in each request stage, observed once per batch.',
+    MICROS,
+    () => STAGES.map((stage) => ({ labels: { stage }, value: node.timings.stages[stage] })),
+  );
+  histogram('apex_peer_rtt_seconds', 'Gossip round-trip time to the peer.', MICROS, () =>
+    [...node.timings.roundTrips].map(([peer, value]) => ({ labels: { peer }, value })),
+  );
 }
 
-function registerFailures(registry: Registry, node: NodeState): void {
-  new Counter({
-    name: 'apex_raft_proposals_failed_total',
-    help: 'Entries that were refused here, or lost to another leader.',
-    labelNames: ['reason'],
-    registers: [registry],
-    collect() {
-      this.reset();
-      for (const [reason, count] of Object.entries(node.counters.proposalsFailed)) {
-        this.inc({ reason }, count);
-      }
-    },
-  });
+function registerPubSub({ counter, gauge }: Series, node: NodeState): void {
+  const { subscribers, fanOut, outgoing } = node.pubsub;
+  gauge(
+    'apex_pubsub_subscribers',
+    'Connections that subscribe.',
+    () => subscribers.byConnection.size,
+  );
+  gauge(
+    'apex_pubsub_subscriptions',
+    'Their channels and patterns.',
+    () => subscribers.subscriptions,
+  );
+  gauge(
+    'apex_pubsub_queued_bytes',
+    'Messages that wait for their turn to be sent.',
+    () => fanOut.queuedBytes + outgoing.bytes,
+  );
+  counter('apex_pubsub_messages_total', 'Published messages that this node has applied.', () =>
+    node.groups.reduce((sum, { store }) => sum + publishedMessages(store), 0),
+  );
+  counter(
+    'apex_pubsub_deliveries_total',
+    'Messages for subscribers, one per subscription.',
+    () => fanOut.deliveries,
+  );
+  counter(
+    'apex_pubsub_subscribers_closed_total',
+    'Subscribers closed because they would have missed a message, or lost a right.',
+    () => fieldsOf('reason', subscribers.closed),
+  );
 }
 
-function registerMembers(registry: Registry, node: NodeState): void {
-  new Gauge({
-    name: 'apex_gossip_members',
-    help: 'Other nodes, by gossip state.',
-    labelNames: ['state'],
-    registers: [registry],
-    collect() {
-      const members = [...(node.swim?.members.values() ?? [])];
-      for (const state of MEMBER_STATES) {
-        this.set({ state }, members.filter((member) => member.state === state).length);
-      }
-    },
-  });
+function registerWatches({ counter, gauge }: Series, { watch }: NodeState): void {
+  const { watchers, trackers, history } = watch;
+  gauge('apex_watchers', 'Watches of keys and prefixes.', () => watchers.all.size);
+  gauge('apex_watch_history_bytes', 'Memory of the history of changes.', () => history.bytes);
+  gauge(
+    'apex_tracking_clients',
+    'Connections with CLIENT TRACKING.',
+    () => trackers.byConnection.size,
+  );
+  gauge('apex_tracking_keys', 'Keys that they may have cached.', () => trackers.names.size);
+  counter('apex_watch_events_total', 'Events sent, one per watch.', () => watch.events);
+  counter(
+    'apex_watch_history_written_bytes_total',
+    'Bytes added to the history.',
+    () => history.end,
+  );
+  counter('apex_watches_ended_total', 'Watches that the node has ended or refused.', () =>
+    fieldsOf('code', watch.ended),
+  );
 }

@@ -1,6 +1,7 @@
 /** `kv backup`: takes backups of a running cluster, archives its log, and looks into both. */
+
 import { isUtf8 } from 'node:buffer';
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, Option } from 'commander';
 import { BackupError, runAction } from '../backup/failure.ts';
 import { findArchives } from '../backup/finding.ts';
 import { Follower } from '../backup/follower.ts';
@@ -14,6 +15,7 @@ import { type Moment, timeText } from '../backup/time.ts';
 import { holesOf, holeText } from '../backup/timeline.ts';
 import { verifyArchive } from '../backup/verify.ts';
 import { type Address, addressText } from '../client/address.ts';
+import { formOf, type OutputForm } from '../terminal/output.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { escapeControls, printable, printableJson } from '../terminal/quoting.ts';
 import {
@@ -33,12 +35,11 @@ import { type AccessFlags, accessOf } from './options/access-flags.ts';
 import {
   addresses,
   databaseNumber,
-  type OutputForm,
   outputOption,
+  size,
   timeoutOption,
 } from './options/arguments.ts';
 import { nodesIn, withNodeFlags } from './options/http-nodes.ts';
-import { parseSize } from './options/quantities.ts';
 
 const TIMEOUT_MS = 60_000;
 const SHOWN_BYTES_MAX = 200;
@@ -99,13 +100,6 @@ export function register(program: Command): void {
   for (const command of commands) withPlaceFlags(command);
 }
 
-function size(text: string): number {
-  const bytes = parseSize(text);
-  if (bytes === null || bytes === 0)
-    throw new InvalidArgumentError('Expected a size such as 64MiB.');
-  return bytes;
-}
-
 const sourceOf = async (command: Command, flags: Flags): Promise<Source> =>
   await Source.open(nodesIn(command, undefined), await accessOf(flags));
 
@@ -147,7 +141,7 @@ const follow: Action = async (command, flags, progress) => {
 
 const list: Action = async (command, flags, progress) => {
   const rows = (await archivesOf(command, flags)).flatMap(rowsOf);
-  progress.print(listingText(rows, flags.output ?? (process.stdout.isTTY ? 'table' : 'raw')));
+  progress.print(listingText(rows, formOf(flags.output)));
 };
 
 const verify: Action = async (command, flags, progress) => {

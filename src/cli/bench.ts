@@ -5,7 +5,7 @@
  * counted as misses; --fill writes every key first.
  */
 import { availableParallelism } from 'node:os';
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, Option } from 'commander';
 import {
   EXIT,
   type ExitStatus,
@@ -43,7 +43,7 @@ import {
 import { jsonLine, tableReport } from './bench/report.ts';
 import { type Finding, runShares } from './bench/run.ts';
 import { type AccessFlags, accessOf, withAccess } from './options/access-flags.ts';
-import { addresses, integerWithin, timeoutOption } from './options/arguments.ts';
+import { addresses, integerWithin, parserOf, timeoutOption } from './options/arguments.ts';
 
 const CONNECTIONS_MAX = 1024;
 const OPERATIONS_MAX = 1_000_000_000;
@@ -153,11 +153,7 @@ async function tryAccess(node: Address, access: Access, timeoutMs: number): Prom
   }
 }
 
-function mix(text: string): Mix {
-  const parsed = parseMix(text);
-  if (typeof parsed === 'string') throw new InvalidArgumentError(`${parsed}.`);
-  return parsed;
-}
+const mix = parserOf(parseMix);
 
 /** Chooses the load generator. Fails if the flags or this machine rule it out. */
 function choiceOf({ load, wire, read }: BenchFlags, find: () => LoadedAddon): Choice | Failure {

@@ -10,7 +10,7 @@ import { EXIT, errorRow, isErrorCode } from '../base/errors.ts';
 import { AccessError } from '../client/access.ts';
 import { type Address, addressText, parseAddresses } from '../client/address.ts';
 import { routesOf } from '../client/endpoints.ts';
-import { exitOnClosedStdout } from '../terminal/output.ts';
+import { exitOnClosedStdout, type OutputForm } from '../terminal/output.ts';
 import { ClusterLink } from './client/connect.ts';
 import { malformed, parseShellWords } from './client/grammar.ts';
 import { historyFile } from './client/history.ts';
@@ -26,7 +26,6 @@ import {
   addresses,
   databaseNumber,
   OUTPUT_FORMS,
-  type OutputForm,
   outputOption,
   timeoutOption,
 } from './options/arguments.ts';

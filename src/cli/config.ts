@@ -23,10 +23,9 @@ import {
 } from '../client/http.ts';
 import { REPLICAS_MAX } from '../core/placement/record.ts';
 import { DURABILITIES, FEATURE_LEVEL_MAX } from '../core/settings.ts';
-import type { Durability } from '../core/types.ts';
-import { printFailure, tableText } from '../terminal/output.ts';
+import { column, formOf, type OutputForm, printFailure, textIn } from '../terminal/output.ts';
 import { type AccessFlags, accessOf } from './options/access-flags.ts';
-import { type OutputForm, outputOption, timeoutOption } from './options/arguments.ts';
+import { outputOption, timeoutOption } from './options/arguments.ts';
 import { nodesOf, withNodes } from './options/http-nodes.ts';
 import { parseCount, parseInteger, parseSize } from './options/quantities.ts';
 import { HEAL_AFTER_HELP, parseHealAfter } from './serve/groups.ts';
@@ -36,12 +35,33 @@ const PATH = '/api/v1/config';
 /** A node refuses changes with an unknown Host. The user chose this address, so send localhost. */
 const HEADERS = { 'x-apex-kv': 'config', 'content-type': 'application/json', host: 'localhost' };
 
-const JSON_NAMES: Readonly<Record<string, string>> = {
-  'feature-level': 'featureLevel',
-  'script-budget': 'scriptBudget',
-  'read-leases': 'readLeases',
-  'heal-after': 'healAfterMs',
-};
+/** Its name in JSON, how to read a value (null: it is none), and what a value looks like. */
+type Setting = readonly [
+  json: string,
+  read: (text: string) => number | string | null,
+  help: string,
+];
+
+const oneOf =
+  (...words: string[]) =>
+  (text: string) =>
+    words.includes(text) ? text : null;
+
+// biome-ignore format: a table
+const SETTINGS = new Map<string, Setting>([
+  ['quota', ['quota', parseSize, 'a quota is a size, like 1.5GiB, or a whole number of bytes']],
+  ['durability', ['durability', oneOf(...DURABILITIES), `durability is one of ${DURABILITIES.join(', ')}`]],
+  ['feature-level', ['featureLevel', (text) => (/^\d{1,5}$/.test(text) ? Number(text) : null), `a feature level is a whole number; this version knows up to ${FEATURE_LEVEL_MAX}`]],
+  ['script-budget', ['scriptBudget', parseCount, 'a script budget is a number of steps, like 500k or 20M']],
+  ['read-leases', ['readLeases', oneOf('on', 'off'), 'read leases are on or off']],
+  ['replicas', ['replicas', (text) => parseInteger(text, 1, REPLICAS_MAX), `a group has 1 to ${REPLICAS_MAX} replicas`]],
+  ['heal-after', ['healAfterMs', parseHealAfter, `heal-after is ${HEAL_AFTER_HELP}`]],
+  ['healing', ['healing', oneOf('on', 'paused'), 'healing is on or paused']],
+  ['groups', ['groups', () => null, 'the number of groups is fixed; restore a backup into a new cluster with --groups']],
+]);
+
+const KNOWN =
+  'the settings are quota, durability, script-budget, read-leases, feature-level, replicas, heal-after and healing';
 
 interface ConfigFlags extends AccessFlags {
   readonly timeout: number;
@@ -80,13 +100,14 @@ export function register(program: Command): void {
     .option('--force', 'allow a quota below the stored size');
   withFlags(set).action(async (name: string, text: string, _, given: SetFlags) => {
     const flags = { ...given, http: nodesOf(set), access: await accessOf(given) };
-    const value = settingOf(name, text);
-    if (value === null) return printError('BAD_SETTING', `${name} ${text}: ${helpFor(name)}`);
+    const [json = name, read, help = KNOWN] = SETTINGS.get(name) ?? [];
+    const value = read?.(text) ?? null;
+    if (value === null) return printError('BAD_SETTING', `${name} ${text}: ${help}`);
     if (name === 'quota' && flags.force !== true) {
       const stored = await storedBytes(flags);
       if (stored > Number(value)) return printError('BAD_SETTING', tooSmall(text, stored));
     }
-    const body = JSON.stringify({ [JSON_NAMES[name] ?? name]: value });
+    const body = JSON.stringify({ [json]: value });
     await requestAndPrint(flags, (address) => post(address, body, flags));
   });
 }
@@ -95,43 +116,6 @@ function withFlags(command: Command): Command {
   return withNodes(command)
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('table on a terminal, else raw'));
-}
-
-/** Null: no such setting, or no such value. */
-function settingOf(name: string, text: string): number | string | null {
-  if (name === 'quota') return parseSize(text);
-  if (name === 'script-budget') return parseCount(text);
-  if (name === 'read-leases') return text === 'on' || text === 'off' ? text : null;
-  if (name === 'replicas') return parseInteger(text, 1, REPLICAS_MAX);
-  if (name === 'heal-after') return parseHealAfter(text);
-  if (name === 'healing') return text === 'on' || text === 'paused' ? text : null;
-  if (name === 'feature-level') return /^\d{1,5}$/.test(text) ? Number(text) : null;
-  return name === 'durability' && DURABILITIES.includes(text as Durability) ? text : null;
-}
-
-function helpFor(name: string): string {
-  switch (name) {
-    case 'quota':
-      return 'a quota is a size, like 1.5GiB, or a whole number of bytes';
-    case 'durability':
-      return `durability is one of ${DURABILITIES.join(', ')}`;
-    case 'feature-level':
-      return `a feature level is a whole number; this version knows up to ${FEATURE_LEVEL_MAX}`;
-    case 'script-budget':
-      return 'a script budget is a number of steps, like 500k or 20M';
-    case 'read-leases':
-      return 'read leases are on or off';
-    case 'replicas':
-      return `a group has 1 to ${REPLICAS_MAX} replicas`;
-    case 'heal-after':
-      return `heal-after is ${HEAL_AFTER_HELP}`;
-    case 'healing':
-      return 'healing is on or paused';
-    case 'groups':
-      return 'the number of groups is fixed; restore a backup into a new cluster with --groups';
-    default:
-      return 'the settings are quota, durability, script-budget, read-leases, feature-level, replicas, heal-after and healing';
-  }
 }
 
 const tooSmall = (text: string, stored: number): string =>
@@ -169,7 +153,7 @@ async function requestAndPrint(
       reasons.push(`${addressText(address)}: ${reason}`);
       continue;
     }
-    if (page.status === 200) return print(body, output);
+    if (page.status === 200) return void process.stdout.write(settingsText(body, formOf(output)));
     const denied = denialIn(page);
     if (denied !== null) {
       denial = { ...denied, detail: `${addressText(address)}: ${denied.detail}` };
@@ -200,18 +184,10 @@ function bodyOf({ status, body }: HttpResponse): Record<string, unknown> | null 
   }
 }
 
-function print(settings: Record<string, unknown>, output: OutputForm | undefined): void {
-  const form = output ?? (process.stdout.isTTY ? 'table' : 'raw');
-  process.stdout.write(settingsText(settings, form));
-}
-
 export function settingsText(settings: Record<string, unknown>, form: OutputForm): string {
   if (form === 'json' || form === 'jsonl') return `${JSON.stringify(settings)}\n`;
   const rows = Object.entries(settings).map(([name, value]) => [name, `${value}`]);
-  if (form === 'raw') return rows.map((row) => `${row.join('\t')}\n`).join('');
-  const column = { isNumber: false, isGood: null };
-  const columns = ['SETTING', 'VALUE'].map((title) => ({ ...column, title }));
-  return tableText(columns, rows, process.stdout);
+  return textIn(form, { columns: [column('SETTING'), column('VALUE')], rows, items: [] });
 }
 
 function printError(code: ErrorCode, detail: string): void {

@@ -1,16 +1,16 @@
 /** `kv group`: shows where the groups live, waits for their moves, and pauses healing. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import { EXIT, failure } from '../base/errors.ts';
 import { troublesOf } from '../runtime/groups/troubles.ts';
 import type { GroupsView } from '../runtime/groups/types.ts';
-import { printFailure } from '../terminal/output.ts';
+import { type OutputForm, printFailure } from '../terminal/output.ts';
 import { escapeControls, printableJson } from '../terminal/quoting.ts';
 import { groupsText, nodesText, unsettledText } from './group/texts.ts';
 import { isFailure, type MemberApi } from './member/cluster.ts';
 import { openCluster, withClusterFlags } from './member/flags.ts';
 import { isPassing, newProgressLine, POLL_MS } from './member/waiting.ts';
-import { duration, type OutputForm } from './options/arguments.ts';
+import { duration } from './options/arguments.ts';
 
 const CONFIG_PATH = '/api/v1/config';
 
@@ -24,11 +24,7 @@ export function register(program: Command): void {
     .action((_, command: Command) => show(command, nodesText));
   withClusterFlags(group.command('wait'))
     .description('wait until every group has a leader and all its replicas, and none moves')
-    .addOption(
-      new Option('--timeout <duration>', 'how long to wait (default: until it is so)').argParser(
-        duration,
-      ),
-    )
+    .option('--timeout <duration>', 'how long to wait (default: until it is so)', duration)
     .action(({ timeout = Number.POSITIVE_INFINITY }, command: Command) => wait(command, timeout));
   withClusterFlags(group.command('pause-healing'))
     .description('let dead nodes keep their replicas, as during long maintenance')

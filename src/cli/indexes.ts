@@ -3,10 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { AccessError } from '../client/access.ts';
 import { addIndex, findIndex, type IndexRow, listIndexes, removeIndex } from '../client/ranges.ts';
-import { exitOnClosedStdout, tableText } from '../terminal/output.ts';
-import { printable, printableJson } from '../terminal/quoting.ts';
+import { column, exitOnClosedStdout, formOf, type OutputForm, textIn } from '../terminal/output.ts';
+import { printable } from '../terminal/quoting.ts';
 import { nestedJson } from './client/nested.ts';
-import { databaseNumber, type OutputForm, outputOption } from './options/arguments.ts';
+import { databaseNumber, outputOption } from './options/arguments.ts';
 import { type ClusterFlags, withClient, withCluster } from './range/cluster.ts';
 
 const POLL_MS = 100;
@@ -70,16 +70,14 @@ const remove = (prefix: string, flags: Flags): Promise<void> =>
 
 const list = (flags: Flags): Promise<void> =>
   withClient(flags, async (client) => {
-    const form = flags.output ?? (process.stdout.isTTY ? 'table' : 'raw');
     exitOnClosedStdout();
-    process.stdout.write(indexesText(await listIndexes(client), form));
+    const indexes = await listIndexes(client);
+    const items = indexes.map((index) => ({ ...index, prefix: nestedJson(index.prefix) }));
+    const listing = { columns: COLUMNS, rows: indexes.map(cellsOf), items };
+    process.stdout.write(textIn(formOf(flags.output), listing));
   });
 
-const COLUMNS = ['PREFIX', 'DB', 'STATE', 'KEYS'].map((title) => ({
-  title,
-  isNumber: title === 'DB' || title === 'KEYS',
-  isGood: null,
-}));
+const COLUMNS = [column('PREFIX'), column('DB', true), column('STATE'), column('KEYS', true)];
 
 const cellsOf = ({ prefix, database, percent, keys }: IndexRow): string[] => [
   shown(prefix),
@@ -87,17 +85,3 @@ const cellsOf = ({ prefix, database, percent, keys }: IndexRow): string[] => [
   keys === null ? `building, ${percent} %` : 'complete',
   `${keys ?? '-'}`,
 ];
-
-function indexesText(indexes: readonly IndexRow[], form: OutputForm): string {
-  const objects = indexes.map((index) => ({ ...index, prefix: nestedJson(index.prefix) }));
-  switch (form) {
-    case 'table':
-      return tableText(COLUMNS, indexes.map(cellsOf), process.stdout);
-    case 'raw':
-      return indexes.map((index) => `${cellsOf(index).join('\t')}\n`).join('');
-    case 'json':
-      return `${printableJson(objects, 2)}\n`;
-    case 'jsonl':
-      return objects.map((object) => `${printableJson(object)}\n`).join('');
-  }
-}

@@ -7,8 +7,7 @@ import { ApexClient, ApexError, type Lease } from '../../clients/js/apex_kv.mjs'
 import { EXIT, failure, isErrorCode } from '../base/errors.ts';
 import { clientOptionsOf } from '../client/access.ts';
 import type { Address } from '../client/address.ts';
-import { printFailure } from '../terminal/output.ts';
-import { escapeControls } from '../terminal/quoting.ts';
+import { note, printFailure } from '../terminal/output.ts';
 import { runGuarded, STOP_SIGNALS, statusAfter, untilLost } from './lock/program.ts';
 import { type AccessFlags, accessOf, nodesOption, withAccess } from './options/access-flags.ts';
 import { databaseNumber, duration, timeoutOption } from './options/arguments.ts';
@@ -149,8 +148,4 @@ async function hold(
 async function holderText(client: ApexClient, name: string): Promise<string> {
   const holder = await client.holder(name).catch(() => null);
   return `${name} is held${holder === null ? '' : ` by "${holder.value}", with the token ${holder.token}`}`;
-}
-
-function note(text: string): void {
-  process.stderr.write(`${escapeControls(text)}\n`);
 }

@@ -17,10 +17,17 @@ import {
   readMetric,
 } from '../client/http.ts';
 import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
-import { type Column, exitOnClosedStdout, printFailure, tableText } from '../terminal/output.ts';
-import { escapeControls, printableJson } from '../terminal/quoting.ts';
+import {
+  type Column,
+  column,
+  exitOnClosedStdout,
+  formOf,
+  type OutputForm,
+  printFailure,
+  textIn,
+} from '../terminal/output.ts';
 import { type AccessFlags, accessOf } from './options/access-flags.ts';
-import { type OutputForm, outputOption, timeoutOption } from './options/arguments.ts';
+import { outputOption, timeoutOption } from './options/arguments.ts';
 import { nodesOf, withNodes } from './options/http-nodes.ts';
 import { type GivenNode, otherMembers } from './status/other-members.ts';
 
@@ -70,7 +77,7 @@ export function register(program: Command): void {
       const found = await Promise.all(http.map((address) => statusOf(address, timeout, access)));
       const nodes = found.map(({ status }) => status);
       const denial = found.find((each) => each.denial !== null)?.denial ?? null;
-      const form = output ?? (process.stdout.isTTY ? 'table' : 'raw');
+      const form = formOf(output);
       const others = await otherMembers(found, timeout, access);
       process.stdout.write(statusText([...nodes, ...others], form, process.stdout));
       if (denial === null && nodes.every(({ state }) => state === 'unreachable'))
@@ -143,14 +150,12 @@ function reading(text: string, name: string): number | null {
   return Number.isNaN(value) ? null : value;
 }
 
-const column = (title: string, isNumber: boolean): Column => ({ title, isNumber, isGood: null });
-
 const COLUMNS: readonly Column[] = [
-  column('HTTP', false),
+  column('HTTP'),
   { title: 'STATE', isNumber: false, isGood: (state) => state === 'ready' },
-  column('ROLE', false),
+  column('ROLE'),
   ...['TERM', 'COMMIT', 'APPLIED', 'KEYS', 'BYTES'].map((title) => column(title, true)),
-  column('NOTES', false),
+  column('NOTES'),
 ];
 
 /** With several groups, the figures of group 0 would say little. */
@@ -159,28 +164,19 @@ const GROUP_COLUMNS = COLUMNS.toSpliced(2, 4, column('GROUPS', true), column('LE
 const groupCellsOf = (node: NodeStatus): string[] =>
   cellsOf(node).toSpliced(2, 4, `${node.groups ?? '-'}`, `${node.leads ?? '-'}`);
 
-/** The raw format is tab-separated, without a header. A dash marks a missing value. */
+/** A dash marks a missing value. */
 export function statusText(
   nodes: readonly NodeStatus[],
   form: OutputForm,
   stream: { readonly isTTY?: boolean },
 ): string {
-  switch (form) {
-    case 'table':
-      return nodes.some((node) => 'groups' in node)
-        ? tableText(GROUP_COLUMNS, nodes.map(groupCellsOf), stream)
-        : tableText(COLUMNS, nodes.map(cellsOf), stream);
-    case 'raw':
-      return nodes.map((node) => `${cellsOf(node).join('\t')}\n`).join('');
-    case 'json':
-      return `${printableJson(nodes, 2)}\n`;
-    case 'jsonl':
-      return nodes.map((node) => `${printableJson(node)}\n`).join('');
-  }
+  const isSplit = form === 'table' && nodes.some((node) => 'groups' in node);
+  const rows = nodes.map(isSplit ? groupCellsOf : cellsOf);
+  return textIn(form, { columns: isSplit ? GROUP_COLUMNS : COLUMNS, rows, items: nodes }, stream);
 }
 
 function cellsOf(node: NodeStatus): string[] {
   const { address, state, role, term, commitIndex, appliedIndex, keys, bytes, notes } = node;
   const fields = [role, term, commitIndex, appliedIndex, keys, bytes].map((it) => `${it ?? '-'}`);
-  return [address, state, ...fields, escapeControls(notes.join('; ')) || '-'];
+  return [address, state, ...fields, notes.join('; ') || '-'];
 }

@@ -6,9 +6,9 @@ import type { Address } from '../client/address.ts';
 import { DEFAULT_USER, isUserName } from '../core/access/record.ts';
 import { RIGHT } from '../core/access/rights.ts';
 import { type Account, PASSWORDS_MAX } from '../core/access/rules.ts';
-import { exitOnClosedStdout } from '../terminal/output.ts';
+import { exitOnClosedStdout, formOf, type OutputForm } from '../terminal/output.ts';
 import { type AccessFlags, accessOf, nodesOption, withAccess } from './options/access-flags.ts';
-import { type OutputForm, outputOption, timeoutOption } from './options/arguments.ts';
+import { outputOption, timeoutOption } from './options/arguments.ts';
 import { AdminLinks } from './user/cluster.ts';
 import {
   changedBy,
@@ -155,7 +155,7 @@ async function withLinks(flags: Flags, use: (links: AdminLinks) => Promise<void>
 
 const list = (flags: Flags): Promise<void> =>
   withLinks(flags, async (links) => {
-    const form = flags.output ?? (process.stdout.isTTY ? 'table' : 'raw');
+    const form = formOf(flags.output);
     exitOnClosedStdout();
     process.stdout.write(accountsText(await readAccounts(links), form));
   });

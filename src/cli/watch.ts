@@ -1,15 +1,14 @@
 /** `kv watch KEY` and `kv watch --prefix PREFIX`: prints changes as they happen. */
 import { once } from 'node:events';
 import { constants } from 'node:os';
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import type { Address } from '../client/address.ts';
 import type { Change } from '../core/protocol/resp/watch-pushes.ts';
 import { readCursor } from '../core/protocol/resp/watching.ts';
-import { exitOnClosedStdout, printFailure } from '../terminal/output.ts';
-import { escapeControls } from '../terminal/quoting.ts';
+import { exitOnClosedStdout, note, printFailure } from '../terminal/output.ts';
 import { type AccessFlags, accessOf, nodesOption, withAccess } from './options/access-flags.ts';
-import { databaseNumber, duration, integerWithin, outputOption } from './options/arguments.ts';
+import { databaseNumber, integerWithin, outputOption, timeoutOption } from './options/arguments.ts';
 import { Follower } from './watch/follower.ts';
 import { jsonLine, textLines } from './watch/lines.ts';
 
@@ -43,11 +42,7 @@ export function register(program: Command): void {
     .option('--no-values', 'leave out the values')
     .option('--count <n>', 'exit after this many revisions', integerWithin(1, 1e15))
     .addOption(nodesOption())
-    .addOption(
-      new Option('--timeout <duration>', 'how long to try while no node serves the watch')
-        .argParser(duration)
-        .default(TIMEOUT_MS, `${TIMEOUT_MS / 1000}s`),
-    )
+    .addOption(timeoutOption(TIMEOUT_MS, 'how long to try while no node serves the watch'))
     .addOption(outputOption('text').choices(['text', 'jsonl']));
   withAccess(command).action(async (key: string | undefined, flags: WatchFlags) => {
     if ((key === undefined) === (flags.prefix === undefined)) {
@@ -57,8 +52,6 @@ export function register(program: Command): void {
     process.exitCode = await watch(key, flags);
   });
 }
-
-const note = (text: string): void => void process.stderr.write(`${escapeControls(text)}\n`);
 
 async function watch(key: string | undefined, flags: WatchFlags): Promise<number> {
   const { stdout } = process;

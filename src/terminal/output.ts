@@ -1,12 +1,47 @@
 /** Output helpers: tables, colours, errors and closed pipes. */
 import { type ExitStatus, errorRow, type Failure } from '../base/errors.ts';
-import { escapeControls } from './quoting.ts';
+import { escapeControls, printableJson } from './quoting.ts';
+
+export type OutputForm = 'table' | 'json' | 'jsonl' | 'raw';
 
 export interface Column {
   readonly title: string;
   readonly isNumber: boolean;
   /** Good cells are green, others red. Null: no colours. */
   readonly isGood: ((cell: string) => boolean) | null;
+}
+
+export const column = (title: string, isNumber = false): Column => ({
+  title,
+  isNumber,
+  isGood: null,
+});
+
+/** The same things as rows for a table or the raw form, and as objects for JSON. */
+export interface Listing {
+  readonly columns: readonly Column[];
+  readonly rows: readonly (readonly string[])[];
+  readonly items: readonly object[];
+  /** What the form `json` prints in place of the items. */
+  readonly whole?: object;
+}
+
+/** A person gets a table, and a program the raw form. */
+export const formOf = (asked: OutputForm | undefined): OutputForm =>
+  asked ?? (process.stdout.isTTY ? 'table' : 'raw');
+
+/** The raw form is tab-separated, without a header. */
+export function textIn(
+  form: OutputForm,
+  listing: Listing,
+  stream: Stream = process.stdout,
+): string {
+  const { columns, rows, items, whole = items } = listing;
+  if (form === 'json') return `${printableJson(whole, 2)}\n`;
+  if (form === 'jsonl') return items.map((item) => `${printableJson(item)}\n`).join('');
+  const safe = rows.map((row) => row.map((cell) => escapeControls(cell)));
+  if (form === 'table') return tableText(columns, safe, stream);
+  return safe.map((row) => `${row.join('\t')}\n`).join('');
 }
 
 interface Stream {
@@ -70,3 +105,6 @@ export function exitOnClosedStdout(status = 0): void {
     throw error;
   });
 }
+
+/** A line on stderr. */
+export const note = (text: string): void => void process.stderr.write(`${escapeControls(text)}\n`);

@@ -1,4 +1,5 @@
 /** The flags and choices that `kv backup`, `kv restore` and `kv recover` share. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { type Archive, endOf } from '../../backup/archive.ts';
 import { BackupError } from '../../backup/failure.ts';
@@ -8,6 +9,7 @@ import { CREDENTIAL_SOURCES } from '../../backup/places/credential-source.ts';
 import type { Location } from '../../backup/places/place.ts';
 import { type Moment, parseMoment, parseSpan, timeText } from '../../backup/time.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
+import { parserOf } from '../options/arguments.ts';
 
 export const PLACE = 'a file, a folder or s3://BUCKET/PREFIX';
 const S3_HEADING = 'S3:';
@@ -38,11 +40,7 @@ export const clusterOption = (): Option =>
     },
   );
 
-export function moment(text: string): Moment {
-  const parsed = parseMoment(text);
-  if (typeof parsed === 'string') throw new InvalidArgumentError(`${parsed}.`);
-  return parsed;
-}
+export const moment = parserOf(parseMoment);
 
 /** Says how a time without a zone was read. */
 export function msOf(flag: string, { ms, assumedZone }: Moment, progress: Progress): number {

@@ -4,10 +4,8 @@ import { type Archive, isCold } from '../../backup/archive.ts';
 import { timeOfFull } from '../../backup/manifest.ts';
 import { timeText } from '../../backup/time.ts';
 import { holesOf, periodsOf } from '../../backup/timeline.ts';
-import { tableText } from '../../terminal/output.ts';
+import { column, type OutputForm, textIn } from '../../terminal/output.ts';
 import { sizeText } from '../../terminal/progress.ts';
-import { escapeControls, printableJson } from '../../terminal/quoting.ts';
-import type { OutputForm } from '../options/arguments.ts';
 
 interface Row {
   readonly cluster: string;
@@ -48,17 +46,11 @@ export function rowsOf(archive: Archive): Row[] {
 }
 
 export function listingText(rows: readonly Row[], form: OutputForm): string {
-  if (form === 'json') return printableJson(rows, 2);
-  if (form === 'jsonl') return rows.map((row) => printableJson(row)).join('\n');
   const cells = rows.map(({ cluster, kind, from, to, keys, bytes, file }) => {
     const size = bytes !== null && form === 'table' ? sizeText(bytes) : bytes;
-    return [cluster, kind, from, to, keys, size, file].map((it) => escapeControls(`${it ?? ''}`));
+    return [cluster, kind, from, to, keys, size, file].map((it) => `${it ?? ''}`);
   });
-  if (form === 'raw') return cells.map((row) => row.join('\t')).join('\n');
-  const columns = ['CLUSTER', 'KIND', 'FROM', 'TO', 'KEYS', 'SIZE', 'FILE'].map((title) => ({
-    title,
-    isNumber: title === 'KEYS' || title === 'SIZE',
-    isGood: null,
-  }));
-  return tableText(columns, cells, process.stdout).trimEnd();
+  const titles = ['CLUSTER', 'KIND', 'FROM', 'TO', 'KEYS', 'SIZE', 'FILE'];
+  const columns = titles.map((title) => column(title, title === 'KEYS' || title === 'SIZE'));
+  return textIn(form, { columns, rows: cells, items: rows }).replace(/\n$/, '');
 }

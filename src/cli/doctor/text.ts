@@ -1,6 +1,8 @@
 /** What `kv doctor` prints. */
 
+import { listText } from '../../runtime/groups/texts.ts';
 import { coloured } from '../../terminal/output.ts';
+import { countText } from '../../terminal/progress.ts';
 import { escapeControls, printableJson } from '../../terminal/quoting.ts';
 import { CHECKS, type Check, type Diagnosis, type Finding } from './findings.ts';
 
@@ -18,19 +20,13 @@ interface Outcome {
 
 function outcomeOf({ findings, seen }: Diagnosis, check: Check, namesNodes: boolean): Outcome {
   const notes = [...(seen.get(check) ?? [])].map(([text, nodes]) =>
-    namesNodes && nodes[0] !== null ? `${nodesText(nodes)}: ${text}` : text,
+    namesNodes && nodes[0] !== null ? `${listText('node', nodes as number[])}: ${text}` : text,
   );
   const own = findings.filter((finding) => finding.check === check);
   if (own.length === 0) return { check, status: notes.length === 0 ? 'skipped' : 'ok', notes };
   const isError = own.some(({ severity }) => severity === 'error');
   return { check, status: isError ? 'error' : 'warning', notes };
 }
-
-const nodesText = (nodes: readonly (number | null)[]): string =>
-  `node${nodes.length === 1 ? '' : 's'} ${nodes.join(', ')}`;
-
-const counted = (count: number, noun: string): string =>
-  `${count} ${noun}${count === 1 ? '' : 's'}`;
 
 /** `facts`: what the members have reported. Null: it is about this machine. */
 export function doctorText(diagnosis: Diagnosis, facts: object | null, form: DoctorForm): string {
@@ -46,7 +42,7 @@ export function doctorText(diagnosis: Diagnosis, facts: object | null, form: Doc
     return `${printableJson({ errors, warnings, findings, checks, members: facts }, 2)}\n`;
   }
   const lines = checks.flatMap((outcome) => linesOf(outcome, findings, facts !== null));
-  return `${lines.join('\n')}\n\n${counted(errors, 'error')}, ${counted(warnings, 'warning')}\n`;
+  return `${lines.join('\n')}\n\n${countText(errors, 'error')}, ${countText(warnings, 'warning')}\n`;
 }
 
 function linesOf(outcome: Outcome, findings: readonly Finding[], namesNodes: boolean): string[] {

@@ -1,11 +1,12 @@
 /** What `kv group` prints. */
+
 import { healingText, listText } from '../../runtime/groups/texts.ts';
 import { troublesOf } from '../../runtime/groups/troubles.ts';
 import type { GroupPlace, GroupsView } from '../../runtime/groups/types.ts';
-import type { Column } from '../../terminal/output.ts';
-import { escapeControls, printableJson } from '../../terminal/quoting.ts';
-import { column, linesOf, movesText, rowsText, sizeText } from '../member/texts.ts';
-import type { OutputForm } from '../options/arguments.ts';
+import { type Column, column, type OutputForm, textIn } from '../../terminal/output.ts';
+import { sizeText } from '../../terminal/progress.ts';
+import { escapeControls } from '../../terminal/quoting.ts';
+import { movesText } from '../member/texts.ts';
 
 const GROUP_COLUMNS: readonly Column[] = [
   column('GROUP', true),
@@ -42,27 +43,25 @@ const unitsOf = (form: OutputForm) => ({
 });
 
 export function groupsText(view: GroupsView, form: OutputForm): string {
-  if (form === 'json') return `${printableJson(view, 2)}\n`;
-  if (form === 'jsonl') return linesOf(view.groups);
   const { size, share } = unitsOf(form);
   const rows = view.groups.map((group) => {
     const { id, leader, voters, keys, bytes } = group;
     const place = [`${id}`, stateOf(group, view), `${leader ?? '-'}`, voters.join(',') || '-'];
     return [...place, `${keys}`, size(bytes), share(bytes, view.quota)];
   });
-  return rowsText(GROUP_COLUMNS, rows, form) + (form === 'table' ? footOf(view) : '');
+  const listing = { columns: GROUP_COLUMNS, rows, items: view.groups, whole: view };
+  return textIn(form, listing) + (form === 'table' ? footOf(view) : '');
 }
 
 export function nodesText(view: GroupsView, form: OutputForm): string {
-  if (form === 'json') return `${printableJson(view.nodes, 2)}\n`;
-  if (form === 'jsonl') return linesOf(view.nodes);
   const { size, share } = unitsOf(form);
   const total = view.groups.reduce((sum, { bytes }) => sum + bytes, 0);
   const rows = view.nodes.map(({ id, zone, deadMs, groups, leads, bytes }) => {
     const node = [`${id}`, deadMs === null ? 'alive' : 'dead', zone ?? '-'];
     return [...node, `${groups.length}`, `${leads.length}`, size(bytes), share(bytes, total)];
   });
-  return rowsText(NODE_COLUMNS, rows, form) + (form === 'table' ? footOf(view) : '');
+  const listing = { columns: NODE_COLUMNS, rows, items: view.nodes };
+  return textIn(form, listing) + (form === 'table' ? footOf(view) : '');
 }
 
 function footOf(view: GroupsView): string {

@@ -1,8 +1,8 @@
 /** What the commands of `kv member` and `kv group` share: naming the cluster, and the output. */
 import type { Command } from 'commander';
-import { exitOnClosedStdout } from '../../terminal/output.ts';
+import { exitOnClosedStdout, formOf, type OutputForm } from '../../terminal/output.ts';
 import { type AccessFlags, accessOf } from '../options/access-flags.ts';
-import { type OutputForm, outputOption } from '../options/arguments.ts';
+import { outputOption } from '../options/arguments.ts';
 import { nodesIn, withNodeFlags } from '../options/http-nodes.ts';
 import { MemberApi } from './cluster.ts';
 
@@ -13,5 +13,5 @@ export async function openCluster(command: Command): Promise<{ api: MemberApi; f
   const flags = command.opts<AccessFlags & { readonly output?: OutputForm }>();
   const api = new MemberApi(nodesIn(command, undefined), await accessOf(flags));
   exitOnClosedStdout();
-  return { api, form: flags.output ?? (process.stdout.isTTY ? 'table' : 'raw') };
+  return { api, form: formOf(flags.output) };
 }

@@ -1,4 +1,5 @@
 /** What `kv member` prints. */
+
 import type {
   MemberPlan,
   MemberProgress,
@@ -7,15 +8,9 @@ import type {
 } from '../../runtime/api/membership/types.ts';
 import { movesLeftText, moveText } from '../../runtime/groups/texts.ts';
 import type { Moves } from '../../runtime/groups/types.ts';
-import { type Column, tableText } from '../../terminal/output.ts';
-import { escapeControls, printableJson } from '../../terminal/quoting.ts';
-import type { OutputForm } from '../options/arguments.ts';
-
-export const column = (title: string, isNumber = false): Column => ({
-  title,
-  isNumber,
-  isGood: null,
-});
+import { type Column, column, type OutputForm, textIn } from '../../terminal/output.ts';
+import { sizeText } from '../../terminal/progress.ts';
+import { escapeControls } from '../../terminal/quoting.ts';
 
 const MEMBER_COLUMNS: readonly Column[] = [
   column('ID', true),
@@ -28,12 +23,6 @@ const MEMBER_COLUMNS: readonly Column[] = [
 ];
 
 const STEP_COLUMNS = [column('STEP'), column('VOTERS'), column('SURVIVES')];
-
-export function sizeText(bytes: number): string {
-  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
-  const unit = ['B', 'KiB', 'MiB', 'GiB', 'TiB'][power];
-  return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${unit}`;
-}
 
 function progressText({ bytesSent, bytesTotal, secondsLeft }: MemberProgress): string {
   const sent = `${sizeText(bytesSent)} of ${sizeText(bytesTotal)} sent`;
@@ -62,20 +51,11 @@ function cellsOf(member: MemberView): string[] {
   return [`${id}`, address, isLeader ? 'leader' : role, state, reachable, `${lag ?? '-'}`, sent];
 }
 
-export function rowsText(columns: readonly Column[], rows: string[][], form: OutputForm): string {
-  const safe = rows.map((row) => row.map((cell) => escapeControls(cell)));
-  if (form === 'table') return tableText(columns, safe, process.stdout);
-  return safe.map((row) => `${row.join('\t')}\n`).join('');
-}
-
-export const linesOf = (items: readonly object[]): string =>
-  items.map((item) => `${printableJson(item)}\n`).join('');
-
 export function viewText(view: MembersView, form: OutputForm): string {
-  if (form === 'json') return `${printableJson(view, 2)}\n`;
-  if (form === 'jsonl') return linesOf(view.members);
-  const rows = rowsText(MEMBER_COLUMNS, view.members.map(cellsOf), form);
-  if (form === 'raw') return rows;
+  const { members } = view;
+  const listing = { columns: MEMBER_COLUMNS, rows: members.map(cellsOf), items: members };
+  const rows = textIn(form, { ...listing, whole: view });
+  if (form !== 'table') return rows;
   const waits = view.blocked === null ? '' : `Waiting: ${escapeControls(view.blocked)}.\n`;
   const survives =
     view.survives < 0 ? '' : `The cluster survives ${survivesText(view.survives)}.\n`;
@@ -84,15 +64,13 @@ export function viewText(view: MembersView, form: OutputForm): string {
 }
 
 export function planText(plan: MemberPlan, form: OutputForm): string {
-  if (form === 'json') return `${printableJson(plan, 2)}\n`;
-  if (form === 'jsonl') return linesOf(plan.steps);
-  if (plan.steps.length === 0) return form === 'table' ? 'No vote changes.\n' : '';
+  if (plan.steps.length === 0 && form === 'table') return 'No vote changes.\n';
   const rows = plan.steps.map(({ text, voters, survives }) => [
     text,
     voters.join(','),
     form === 'raw' ? `${survives}` : survivesText(survives),
   ]);
-  return rowsText(STEP_COLUMNS, rows, form);
+  return textIn(form, { columns: STEP_COLUMNS, rows, items: plan.steps, whole: plan });
 }
 
 /** One line about the members that a command waits for. */

@@ -1,10 +1,11 @@
 /** Argument parsers that commands share. Each throws commander's `InvalidArgumentError`. */
-import { InvalidArgumentError, Option } from 'commander';
-import { type Address, parseAddresses } from '../../client/address.ts';
-import { DATABASES } from '../../core/types.ts';
-import { parseInteger } from './quantities.ts';
 
-export type OutputForm = 'table' | 'json' | 'jsonl' | 'raw';
+import { InvalidArgumentError, Option } from 'commander';
+import { parseAddresses } from '../../client/address.ts';
+import { DATABASES } from '../../core/types.ts';
+import type { OutputForm } from '../../terminal/output.ts';
+import { parseInteger, parseSize } from './quantities.ts';
+
 export const OUTPUT_FORMS: readonly OutputForm[] = ['table', 'json', 'jsonl', 'raw'];
 
 const DURATION = /^(\d+(?:\.\d+)?) ?(ms|s|m)$/;
@@ -15,10 +16,21 @@ const UNIT_MS: ReadonlyMap<string, number> = new Map([
 ]);
 const DURATION_MS_MAX = 3_600_000;
 
-export function addresses(text: string): readonly Address[] {
-  const parsed = parseAddresses(text);
-  if (typeof parsed === 'string') throw new InvalidArgumentError(`${parsed}.`);
-  return parsed;
+/** Makes an argument parser of a function that returns a string for what is wrong. */
+export const parserOf =
+  <Value extends object>(parse: (text: string) => Value | string) =>
+  (text: string): Value => {
+    const parsed = parse(text);
+    if (typeof parsed === 'string') throw new InvalidArgumentError(`${parsed}.`);
+    return parsed;
+  };
+
+export const addresses = parserOf(parseAddresses);
+
+export function size(text: string): number {
+  const bytes = parseSize(text);
+  if (bytes === null || bytes < 1) throw new InvalidArgumentError('Expected a size such as 64MiB.');
+  return bytes;
 }
 
 /** `150ms`, `2s`, `1.5m`: whole milliseconds. */
@@ -45,7 +57,7 @@ export function outputOption(otherwise: string): Option {
   return option.choices(OUTPUT_FORMS);
 }
 
-export function timeoutOption(defaultMs: number): Option {
-  const option = new Option('--timeout <duration>', 'how long to wait for an answer');
+export function timeoutOption(defaultMs: number, help = 'how long to wait for an answer'): Option {
+  const option = new Option('--timeout <duration>', help);
   return option.argParser(duration).default(defaultMs, `${defaultMs / 1000}s`);
 }

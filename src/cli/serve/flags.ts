@@ -2,6 +2,7 @@
  * The flags of `kv serve`. One name everywhere: `--wal-dir`, APEX_WAL_DIR, `walDir`.
  * A flag overrides the environment, which overrides the default.
  */
+
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../../base/errors.ts';
 import type { NodeId } from '../../base/units.ts';
@@ -24,7 +25,8 @@ import {
   NET_THREADS,
   type NetThread,
 } from '../../runtime/native/choice.ts';
-import { parseCount, parseInteger, parseSize } from '../options/quantities.ts';
+import { integerWithin, parserOf, size } from '../options/arguments.ts';
+import { parseCount, parseSize } from '../options/quantities.ts';
 import { type GroupFlags, serveGroupOptions } from './groups.ts';
 import { serveHttpOptions } from './http.ts';
 import {
@@ -83,36 +85,34 @@ function isServiceLink(name: string): boolean {
 }
 
 function serveOptions(): Option[] {
-  const within = (low: number, high: number) => (text: string) => integer(text, low, high);
   return [
     new Option('--id <n>', `this node's id, 1 to ${NODE_ID_MAX}`)
-      .argParser(within(1, NODE_ID_MAX))
+      .argParser(integerWithin(1, NODE_ID_MAX))
       .default(1),
     new Option('--port <p>', 'client and peer port; gossip at p + 1000, HTTP at p + 2000')
-      .argParser(within(1, CLIENT_PORT_MAX))
+      .argParser(integerWithin(1, CLIENT_PORT_MAX))
       .default(7001),
     new Option('--peers <list>', 'the other nodes, "HOST:PORT:ID,…"; none: a cluster of one')
-      .argParser(peers)
+      .argParser(parserOf(parsePeers))
       .default([], 'none'),
     new Option('--join <list>', 'join the cluster of these members, "HOST:PORT,…"; never form one')
       .argParser(seeds)
       .default([], 'none'),
-    new Option('--learner [flag]', 'with --join and a certificate that admits it: ask for no vote')
-      .argParser(boolean)
-      .preset('true')
-      .default(false),
+    switchOption(
+      '--learner [flag]',
+      'with --join and a certificate that admits it: ask for no vote',
+    ),
     new Option('--wal-dir <dir>', 'parent of the data directory apex-<id>').default('.'),
-    new Option('--debug [flag]', 'log debug messages')
-      .argParser(boolean)
-      .preset('true')
-      .default(false),
+    switchOption('--debug [flag]', 'log debug messages'),
     new Option('--listen <address>', 'the address to listen on')
       .argParser(host)
       .default('127.0.0.1'),
     new Option('--advertise <host>', 'the name under which clients reach this node').argParser(
       host,
     ),
-    new Option('--peer-port <p>', 'a separate port for peers').argParser(within(1, PORT_MAX)),
+    new Option('--peer-port <p>', 'a separate port for peers').argParser(
+      integerWithin(1, PORT_MAX),
+    ),
     ...serveTlsOptions(),
     ...serveHttpOptions(),
     new Option(
@@ -152,12 +152,14 @@ function serveOptions(): Option[] {
   ];
 }
 
-/** It takes a value, so that APEX_AWAIT_RESTORE=false is false. The help shows its usual form. */
+/** It takes a value, so that a variable such as APEX_DEBUG=false is false. */
+const switchOption = (flags: string, description: string): Option =>
+  new Option(flags, description).argParser(boolean).preset('true').default(false);
+
+/** The help shows its usual form, without a value. */
 function awaitRestoreOption(): Option {
   const text = 'a new cluster refuses clients until `kv restore` has filled it';
-  const option = new Option('--await-restore [flag]', text).argParser(boolean).preset('true');
-  option.flags = '--await-restore';
-  return option.default(false);
+  return Object.assign(switchOption('--await-restore [flag]', text), { flags: '--await-restore' });
 }
 
 /** The parsed flags, with null for those that are not set. */
@@ -193,22 +195,10 @@ const environmentName = (name: string): string => `APEX_${name.replaceAll('-', '
 
 const defaultQuota = (): string => `"${DEFAULT_SETTINGS.quotaBytes / 2 ** 30}GiB"`;
 
-function integer(text: string, low: number, high: number): number {
-  const value = parseInteger(text, low, high);
-  if (value === null) throw new InvalidArgumentError(`Expected an integer from ${low} to ${high}.`);
-  return value;
-}
-
 function scriptSteps(text: string): number {
   const steps = parseCount(text);
   if (steps !== null && checkBounds('scriptBudget', steps) === null) return steps;
   throw new InvalidArgumentError('Expected a multiple of 1,000 from 10k to 1000M, like 20M.');
-}
-
-function size(text: string): number {
-  const bytes = parseSize(text);
-  if (bytes === null || bytes < 1) throw new InvalidArgumentError('Expected a size such as 64MiB.');
-  return bytes;
 }
 
 function sizeOrZero(text: string): number {
@@ -237,10 +227,4 @@ function seeds(text: string): readonly Address[] {
     if (seed === null) throw new InvalidArgumentError(`"${part}" is not HOST:PORT.`);
     return { host: seed.host, port: seed.peerPort };
   });
-}
-
-function peers(text: string): readonly ListedPeer[] {
-  const list = parsePeers(text);
-  if (typeof list === 'string') throw new InvalidArgumentError(`${list}.`);
-  return list;
 }

@@ -9,9 +9,8 @@ import {
   rightsOf,
 } from '../../core/access/rules.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import { tableText } from '../../terminal/output.ts';
-import { escapeControls, printableJson } from '../../terminal/quoting.ts';
-import type { OutputForm } from '../options/arguments.ts';
+import { column, type OutputForm, textIn } from '../../terminal/output.ts';
+import { escapeControls } from '../../terminal/quoting.ts';
 import type { AdminLinks } from './cluster.ts';
 
 export type Accounts = ReadonlyMap<string, Account>;
@@ -50,25 +49,16 @@ function cellsOf(row: ReturnType<typeof rowOf>): string[] {
     row.enabled ? 'on' : 'off',
     row.needsPassword ? `${row.passwords}` : 'not needed',
     row.admin ? 'yes' : 'no',
-    ...lists.map((rules) => escapeControls(rules.join(' ')) || '-'),
+    ...lists.map((rules) => rules.join(' ') || '-'),
   ];
 }
 
 const TITLES = ['USER', 'STATE', 'PASSWORDS', 'ADMIN', 'KEYS', 'CHANNELS', 'COMMANDS'];
-const COLUMNS = TITLES.map((title) => ({ title, isNumber: false, isGood: null }));
+const COLUMNS = TITLES.map((title) => column(title));
 
 export function accountsText(accounts: Accounts, form: OutputForm): string {
-  const rows = [...accounts].map(rowOf);
-  switch (form) {
-    case 'table':
-      return tableText(COLUMNS, rows.map(cellsOf), process.stdout);
-    case 'raw':
-      return rows.map((row) => `${cellsOf(row).join('\t')}\n`).join('');
-    case 'json':
-      return `${printableJson(rows, 2)}\n`;
-    case 'jsonl':
-      return rows.map((row) => `${printableJson(row)}\n`).join('');
-  }
+  const items = [...accounts].map(rowOf);
+  return textIn(form, { columns: COLUMNS, rows: items.map(cellsOf), items });
 }
 
 /** What a user may still do after a revoke. */

@@ -1,26 +1,14 @@
-import { type ErrorCode, EXIT, type Failure } from '../base/errors.ts';
-import { AccessError } from '../client/access.ts';
+import { type ErrorCode, EXIT } from '../base/errors.ts';
+import { CommandError } from '../client/access.ts';
 import { printFailure } from '../terminal/output.ts';
 import type { Progress } from '../terminal/progress.ts';
 import { runTransfer } from '../transfer/failure.ts';
 
 /** Ends a command of backup or restore. */
-export class BackupError extends Error implements Failure {
-  readonly code: ErrorCode;
-  readonly detail: string;
-
-  constructor(code: ErrorCode, detail: string) {
-    super(`${code} ${detail}`);
-    this.code = code;
-    this.detail = detail;
-  }
-}
+export class BackupError extends CommandError {}
 
 export const damaged = (file: string, cause: string): BackupError =>
   new BackupError('BACKUP_DAMAGED', `${file} ${cause}`);
-
-export const isFailure = (error: unknown): error is BackupError | AccessError =>
-  error instanceof BackupError || error instanceof AccessError;
 
 /** For `catch`: returns a failure with one of these codes, and throws anything else again. */
 export const expecting =
@@ -37,7 +25,7 @@ export const runAction = (action: (progress: Progress) => Promise<void>): Promis
       await action(progress).finally(() => progress.erase());
       return Number(process.exitCode ?? EXIT.OK);
     } catch (error) {
-      if (!isFailure(error)) throw error;
+      if (!(error instanceof CommandError)) throw error;
       return printFailure(error);
     }
   });

@@ -4,11 +4,13 @@
  * Five kinds of loop run side by side, so that none delays another: reading each group's log, asking
  * for its position, storing files, taking snapshots, and upkeep. A failure only repeats its own loop.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import { CommandError } from '../client/access.ts';
 import { CHUNK_HEAD_BYTES } from '../runtime/backup/types.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
 import { ArchiveWriter } from './archive-writer.ts';
-import { BackupError, expecting, isFailure } from './failure.ts';
+import { BackupError, expecting } from './failure.ts';
 import { takeFull } from './full.ts';
 import { GroupTail } from './group-tail.ts';
 import { clockOf, fullName } from './manifest.ts';
@@ -109,7 +111,7 @@ export class Follower {
         [said, pauseMs] = ['', 0];
       } catch (error) {
         if (signal.aborted) return;
-        if (!isFailure(error) || FINAL.includes(error.code)) throw error;
+        if (!(error instanceof CommandError) || FINAL.includes(error.code)) throw error;
         this.counts.failures++;
         if (said !== error.code)
           this.#progress.say(`${what} fails, and is retried: ${error.message}`);

@@ -4,14 +4,13 @@
  * It learns the members from the nodes. With one group any node will do, so the others are only a
  * reserve for the given ones: they may be out of reach, or refuse callers from this machine.
  */
-import http from 'node:http';
-import https from 'node:https';
+import type http from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ErrorCode, EXIT, errorRow, isErrorCode } from '../base/errors.ts';
-import { type Access, basicOf, tlsFailureOf, tlsOptionsOf } from '../client/access.ts';
+import { type ErrorCode, isErrorCode } from '../base/errors.ts';
+import { type Access, tlsFailureOf } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { allEndpointsOf } from '../client/endpoints.ts';
-import { HTTP_HINT, httpAddressesIn, readWhole } from '../client/http.ts';
+import { HTTP_HINT, headersOf, httpAddressesIn, httpRequest, readWhole } from '../client/http.ts';
 import { reasonOf } from '../client/socket-error.ts';
 import { BACKUP_PATH, type BackupSource, type LogPosition } from '../runtime/backup/types.ts';
 import { BackupError } from './failure.ts';
@@ -24,9 +23,6 @@ const DESCRIBE_WITHIN_MS = 1000;
 /** If all nodes refuse, the first of these is reported. Any other code comes before them. */
 const LEAST_TELLING: readonly ErrorCode[] = ['BACKUP_GAP', 'WRONG_VERSION', 'UNAVAILABLE'];
 const PASSING: readonly ErrorCode[] = ['NO_LEADER', 'NOT_LEADER', 'OVERLOADED', 'UNAVAILABLE'];
-
-export const isDenial = ({ code }: BackupError): boolean =>
-  errorRow(code).exit === EXIT.NOT_AUTHORISED;
 
 interface Call {
   readonly path: string;
@@ -165,20 +161,9 @@ export class Source {
     });
   }
 
-  async #send(node: Address, { path, method, signal }: Call): Promise<http.IncomingMessage> {
-    const { tls, login } = this.#access;
-    // A node refuses an unknown Host without a login. The user chose this address.
-    const headers = {
-      host: 'localhost',
-      'x-apex-kv': 'backup',
-      ...(login === null ? {} : { authorization: basicOf(login) }),
-    };
-    const { host, port } = node;
-    const options = { host, port, path, method, headers, signal, agent: false };
-    const request =
-      tls === null
-        ? http.request(options)
-        : https.request({ ...tlsOptionsOf(tls, node), ...options });
+  async #send(node: Address, call: Call): Promise<http.IncomingMessage> {
+    const { tls } = this.#access;
+    const request = httpRequest(node, this.#access, { ...call, headers: headersOf('backup') });
     const silent = setTimeout(
       () => request.destroy(new Error('no answer in time')),
       SILENCE_MS_MAX,

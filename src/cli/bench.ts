@@ -6,15 +6,8 @@
  */
 import { availableParallelism } from 'node:os';
 import { type Command, Option } from 'commander';
-import {
-  EXIT,
-  type ExitStatus,
-  errorRow,
-  type Failure,
-  failure,
-  isErrorCode,
-} from '../base/errors.ts';
-import type { Access } from '../client/access.ts';
+import { EXIT, type ExitStatus, errorRow, type Failure, failure } from '../base/errors.ts';
+import { type Access, isDenial } from '../client/access.ts';
 import type { Address } from '../client/address.ts';
 import { ConnectionLost } from '../client/resp-connection.ts';
 import { openResp } from '../client/resp-login.ts';
@@ -231,9 +224,7 @@ const CODE_OF_REDIS: Readonly<Record<string, string>> = {
 function denialOf(finding: Finding | string): Failure | null {
   if (typeof finding === 'string') return null;
   const codes = [...finding.tally.reasons.keys()].map((reason) => CODE_OF_REDIS[reason] ?? reason);
-  const code = codes
-    .filter(isErrorCode)
-    .find((each) => errorRow(each).exit === EXIT.NOT_AUTHORISED);
+  const code = codes.find(isDenial);
   return code === undefined ? null : failure(code, errorRow(code).meaning);
 }
 

@@ -6,8 +6,8 @@
 import { isatty } from 'node:tty';
 import { type Command, Option } from 'commander';
 import type { ApexError } from '../../clients/js/apex_kv.mjs';
-import { EXIT, errorRow, isErrorCode } from '../base/errors.ts';
-import { AccessError } from '../client/access.ts';
+import { EXIT } from '../base/errors.ts';
+import { AccessError, isDenial } from '../client/access.ts';
 import { type Address, addressText, parseAddresses } from '../client/address.ts';
 import { routesOf } from '../client/endpoints.ts';
 import { exitOnClosedStdout, type OutputForm } from '../terminal/output.ts';
@@ -122,9 +122,7 @@ async function talk(
 
 /** A wrong password or certificate ends the prompt before it opens. A node that is down does not. */
 function throwDenial({ code, detail }: ApexError): void {
-  if (isErrorCode(code) && errorRow(code).exit === EXIT.NOT_AUTHORISED) {
-    throw new AccessError(code, detail);
-  }
+  if (isDenial(code)) throw new AccessError(code, detail);
 }
 
 /** Returns the exit status, if a signal has ended a subscription or a wait. */

@@ -9,6 +9,7 @@
 
 import type { Command } from 'commander';
 import { type ErrorCode, errorRow, type Failure, isErrorCode } from '../base/errors.ts';
+import { type Fields, fieldsIn } from '../base/json.ts';
 import type { Access } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { endpointsOf } from '../client/endpoints.ts';
@@ -16,6 +17,7 @@ import {
   denialIn,
   HTTP_HINT,
   type HttpResponse,
+  headersOf,
   httpAsk,
   httpGet,
   leaderIn,
@@ -32,8 +34,7 @@ import { HEAL_AFTER_HELP, parseHealAfter } from './serve/groups.ts';
 
 const TIMEOUT_MS = 10_000;
 const PATH = '/api/v1/config';
-/** A node refuses changes with an unknown Host. The user chose this address, so send localhost. */
-const HEADERS = { 'x-apex-kv': 'config', 'content-type': 'application/json', host: 'localhost' };
+const HEADERS = headersOf('config');
 
 /** Its name in JSON, how to read a value (null: it is none), and what a value looks like. */
 type Setting = readonly [
@@ -175,13 +176,10 @@ async function requestAndPrint(
 }
 
 /** Settings or an error; null: some other server has answered. */
-function bodyOf({ status, body }: HttpResponse): Record<string, unknown> | null {
-  try {
-    const parsed = JSON.parse(body);
-    return status === 200 || isErrorCode(parsed.code) ? parsed : null;
-  } catch {
-    return null;
-  }
+function bodyOf({ status, body }: HttpResponse): Fields | null {
+  const fields = fieldsIn(body);
+  const { code } = fields ?? {};
+  return status === 200 || isErrorCode(`${code}`) ? fields : null;
 }
 
 export function settingsText(settings: Record<string, unknown>, form: OutputForm): string {

@@ -15,7 +15,7 @@ import { covers, type Plan, planAt, planLatest } from '../backup/timeline.ts';
 import { type Access, clientOptionsOf } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { endpointsOf, routesOf } from '../client/endpoints.ts';
-import { denialIn, HTTP_HINT, httpAsk, leaderIn } from '../client/http.ts';
+import { denialIn, HTTP_HINT, headersOf, httpAsk, leaderIn } from '../client/http.ts';
 import { countText, leasedText, type Progress, sizeText } from '../terminal/progress.ts';
 import {
   chooseArchive,
@@ -195,11 +195,11 @@ async function configure(
   change: SettingsChange,
   timeoutMs: number,
 ) {
-  const headers = { 'x-apex-kv': 'restore', 'content-type': 'application/json', host: 'localhost' };
+  const body = JSON.stringify(change);
   const request = {
     path: '/api/v1/config',
-    headers,
-    body: JSON.stringify(change),
+    headers: headersOf('restore'),
+    body,
     timeoutMs,
     access,
   };

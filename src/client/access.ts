@@ -7,7 +7,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
 import type { AccessOptions } from '../../clients/js/apex_kv.mjs';
-import type { ErrorCode, Failure } from '../base/errors.ts';
+import { type ErrorCode, EXIT, errorRow, type Failure, isErrorCode } from '../base/errors.ts';
 import type { Address } from './address.ts';
 import type { Endpoint } from './endpoints.ts';
 import { reasonOf } from './socket-error.ts';
@@ -35,7 +35,7 @@ export interface Access {
 export const ANONYMOUS: Access = { tls: null, login: null };
 
 /** Ends a command. The program prints it with its remedy, and exits with the code's status. */
-export class AccessError extends Error implements Failure {
+export class CommandError extends Error implements Failure {
   readonly code: ErrorCode;
   readonly detail: string;
 
@@ -45,6 +45,12 @@ export class AccessError extends Error implements Failure {
     this.detail = detail;
   }
 }
+
+export class AccessError extends CommandError {}
+
+/** Whether TLS has failed, or TLS, a login or a right is missing. */
+export const isDenial = (code: unknown): code is ErrorCode =>
+  typeof code === 'string' && isErrorCode(code) && errorRow(code).exit === EXIT.NOT_AUTHORISED;
 
 /** Throws AccessError. A byte-order mark and final line ends are not a part of the password. */
 export function passwordOf(login: Login): string {

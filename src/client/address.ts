@@ -1,4 +1,5 @@
 /** Where nodes listen for clients: `HOST:PORT`, several with commas, IPv6 in brackets. */
+import { isIP } from 'node:net';
 
 export interface Address {
   readonly host: string;
@@ -33,3 +34,6 @@ function isSame(left: Address, right: Address): boolean {
 export function addressText({ host, port }: Address): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
+
+export const isLoopback = (host: string): boolean =>
+  isIP(host) === 4 ? host.startsWith('127.') : host === '::1' || host === 'localhost';

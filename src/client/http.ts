@@ -1,9 +1,11 @@
 /** Queries a node's HTTP endpoint (client port + 2000) and parses the responses. */
+
 import http from 'node:http';
 import https from 'node:https';
-import { EXIT, errorRow, type Failure, isErrorCode } from '../base/errors.ts';
+import type { Failure } from '../base/errors.ts';
+import { fieldsIn } from '../base/json.ts';
 import { readAddress } from '../core/roster/record.ts';
-import { type Access, ANONYMOUS, basicOf, tlsFailureOf, tlsOptionsOf } from './access.ts';
+import { type Access, ANONYMOUS, basicOf, isDenial, tlsFailureOf, tlsOptionsOf } from './access.ts';
 import type { Address } from './address.ts';
 import type { Endpoint } from './endpoints.ts';
 import { reasonOf as socketReasonOf } from './socket-error.ts';
@@ -40,24 +42,38 @@ export interface Unanswered {
   readonly wasSent: boolean;
 }
 
-/** A failed handshake is returned like a node's refusal, with the code TLS_FAILED. */
-export function httpAsk(
+/** A node refuses an unknown Host without a login. The user chose this address, so send localhost. */
+export const headersOf = (tool: string) => ({
+  'x-apex-kv': tool,
+  'content-type': 'application/json',
+  host: 'localhost',
+});
+
+/** Begins a request on a connection of its own, with TLS and a login as `access` has them. */
+export function httpRequest(
   address: Address | Endpoint,
-  { path, timeoutMs, access: { tls, login }, headers: own, body }: HttpRequest,
-): Promise<HttpResponse | Unanswered> {
+  { tls, login }: Access,
+  given: http.RequestOptions & { headers: http.OutgoingHttpHeaders | undefined },
+): http.ClientRequest {
   const headers = {
     ...('name' in address ? { host: address.name } : {}),
     ...(login === null ? {} : { authorization: basicOf(login) }),
-    ...own,
+    ...given.headers,
   };
-  const { host, port } = address;
+  const options = { ...given, host: address.host, port: address.port, headers, agent: false };
+  if (tls === null) return http.request(options);
+  return https.request({ ...tlsOptionsOf(tls, address), ...options });
+}
+
+/** A failed handshake is returned like a node's refusal, with the code TLS_FAILED. */
+export function httpAsk(
+  address: Address | Endpoint,
+  { path, timeoutMs, access, headers, body }: HttpRequest,
+): Promise<HttpResponse | Unanswered> {
+  const { tls } = access;
   const method = body === undefined ? 'GET' : 'POST';
   const signal = AbortSignal.timeout(timeoutMs);
-  const options = { host, port, path, method, headers, signal, agent: false };
-  const request =
-    tls === null
-      ? http.request(options)
-      : https.request({ ...tlsOptionsOf(tls, address), ...options });
+  const request = httpRequest(address, access, { path, method, headers, signal });
   return new Promise((resolve) => {
     let wasSent = false;
     const failed = (error: Error): void => {
@@ -106,23 +122,14 @@ export function httpAddressesIn({ addresses }: { readonly addresses?: unknown })
 
 /** With several groups, a node that refuses a setting names the leader. Empty: it has not. */
 export function leaderIn({ status, body }: HttpResponse): Address[] {
-  try {
-    return status === 503 ? httpAddressesIn(JSON.parse(body)).slice(0, 1) : [];
-  } catch {
-    return [];
-  }
+  return status === 503 ? httpAddressesIn(fieldsIn(body) ?? {}).slice(0, 1) : [];
 }
 
 /** The refusal, if TLS failed, or if TLS, a login or a right is missing. */
 export function denialIn(page: HttpResponse | string): Failure | null {
   if (typeof page === 'string' || page.status < 400 || page.status >= 500) return null;
-  try {
-    const { code, detail } = JSON.parse(page.body);
-    const isDenial = isErrorCode(code) && errorRow(code).exit === EXIT.NOT_AUTHORISED;
-    return isDenial ? { code, detail: `${detail}` } : null;
-  } catch {
-    return null;
-  }
+  const { code, detail } = fieldsIn(page.body) ?? {};
+  return isDenial(code) ? { code, detail: `${detail}` } : null;
 }
 
 function reasonOf(error: Error, timeoutMs: number): string {

@@ -12,10 +12,12 @@
  *    that loses its listeners stops gracefully and ends as failed.
  * 4. Nothing here is global, so one process may run many daemons.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { accelerateCrc32c } from '../base/crc32c.ts';
 import { type Failure, failure } from '../base/errors.ts';
 import type { NodeId } from '../base/units.ts';
+import type { Address } from '../client/address.ts';
 import type { DiskOperation } from '../core/disk.ts';
 import { luaEngine } from '../lua/index.ts';
 import type { NodeConfig } from '../node/config.ts';
@@ -60,7 +62,6 @@ import type { PeerEndpoint } from './net/endpoints.ts';
 import type { Listeners } from './net/listeners.ts';
 import { LocalConnections } from './net/local-connections.ts';
 import { openNet } from './net/open.ts';
-import type { HostPort } from './peers/diagnosis.ts';
 import type { Helper } from './supervision/contract.ts';
 import { helpersOf } from './supervision/disk-and-sockets.ts';
 import { type HelperStatus, Supervisor } from './supervision/supervisor.ts';
@@ -85,7 +86,7 @@ export interface DaemonOptions {
   readonly disk: Choice;
   readonly peers: readonly PeerEndpoint[];
   /** Where a joining node finds members. */
-  readonly seeds?: readonly HostPort[];
+  readonly seeds?: readonly Address[];
   readonly log: DaemonLog;
   /** The clock of the supervisor and of HTTP. The node has its own time. */
   readonly clock: Clock;

@@ -1,5 +1,7 @@
 /** `kv doctor`: asks one node for the examinations of all members, and compares them. */
+
 import { type Failure, failure } from '../../base/errors.ts';
+import { fieldsIn } from '../../base/json.ts';
 import type { Access } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { denialIn, httpGet } from '../../client/http.ts';
@@ -39,12 +41,8 @@ export async function examineCluster(
 }
 
 function examinationIn(body: string): ClusterExamination | null {
-  try {
-    const value = JSON.parse(body);
-    return Array.isArray(value.members) ? value : null;
-  } catch {
-    return null;
-  }
+  const found = fieldsIn(body) as ClusterExamination | null;
+  return Array.isArray(found?.members) ? found : null;
 }
 
 export function judgeCluster({ self, members, groups = null }: ClusterExamination): Diagnosis {

@@ -1,14 +1,15 @@
 /** `kv doctor machine`: checks whether a node with the given flags could run here. */
+
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { isLoopback } from '../../client/address.ts';
 import { DEFAULT_POLICY } from '../../core/placement/record.ts';
 import { machineFacts, RecentSyncs } from '../../runtime/doctor/machine.ts';
 import { tlsFacts } from '../../runtime/doctor/probes.ts';
 import { DaemonLog } from '../../runtime/log/log.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { closeListeners, openListeners } from '../../runtime/net/listeners.ts';
-import { isLoopback } from '../../runtime/peers/diagnosis.ts';
 import type { NodeTls } from '../../runtime/tls/node-tls.ts';
 import type { ServeFlags } from '../serve/flags.ts';
 import { listenerPortsOf } from '../serve/node-config.ts';

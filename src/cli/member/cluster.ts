@@ -1,10 +1,12 @@
 /** Asks a cluster about its members and groups over HTTP, at whichever node can answer. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Failure, failure, isErrorCode } from '../../base/errors.ts';
+import { fieldsIn } from '../../base/json.ts';
 import type { Access } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { endpointsOf } from '../../client/endpoints.ts';
-import { HTTP_HINT, httpAddressesIn, httpAsk } from '../../client/http.ts';
+import { HTTP_HINT, headersOf, httpAddressesIn, httpAsk } from '../../client/http.ts';
 import type { MembersView } from '../../runtime/api/membership/types.ts';
 import type { GroupsView } from '../../runtime/groups/types.ts';
 
@@ -14,8 +16,7 @@ const ANSWER_WITHIN_MS = 20_000;
 /** An election, or a node that is catching up, ends within this time. */
 const RETRY_FOR_MS = 10_000;
 const RETRY_AFTER_MS = 250;
-/** A node refuses changes with an unknown Host. The user chose this address, so send localhost. */
-const HEADERS = { 'x-apex-kv': 'member', 'content-type': 'application/json', host: 'localhost' };
+const HEADERS = headersOf('member');
 
 const OLDER =
   'runs a version that cannot change members. First upgrade every node, ' +
@@ -111,14 +112,11 @@ export class MemberApi {
       const why = path === GROUPS_PATH ? 'runs a version with only one group' : OLDER;
       return failure('WRONG_VERSION', `the node at ${addressText(address)} ${why}`);
     }
-    try {
-      const parsed = JSON.parse(response.body);
-      if (response.status === 200) return parsed;
-      if (Array.isArray(parsed.addresses)) this.#learn(parsed.addresses);
-      if (isErrorCode(parsed.code)) return failure(parsed.code, `${parsed.detail}`);
-    } catch {
-      // It is no answer of a node.
-    }
+    const fields = fieldsIn(response.body);
+    if (fields !== null && response.status === 200) return fields as Body;
+    const { addresses, code, detail } = fields ?? {};
+    if (Array.isArray(addresses)) this.#learn(addresses);
+    if (typeof code === 'string' && isErrorCode(code)) return failure(code, `${detail}`);
     return `HTTP status ${response.status}`;
   }
 }

@@ -4,7 +4,7 @@ import { ApexClient, ApexError } from '../../../clients/js/apex_kv.mjs';
 import { isErrorCode } from '../../base/errors.ts';
 import { AccessError, clientOptionsOf } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
-import { allEndpointsOf } from '../../client/endpoints.ts';
+import { routesOf } from '../../client/endpoints.ts';
 import { type AccessFlags, accessOf, nodesOption, withAccess } from '../options/access-flags.ts';
 import { timeoutOption } from '../options/arguments.ts';
 
@@ -21,12 +21,9 @@ export const withCluster = (command: Command): Command =>
 /** Each call is retried at other nodes until the timeout. Throws AccessError. */
 export async function withClient(flags: ClusterFlags, use: (client: ApexClient) => Promise<void>) {
   const { nodes, timeout: timeoutMs } = flags;
-  const { tls, login } = await accessOf(flags);
-  // A lone name may stand for the cluster.
-  const isLone = nodes.length === 1;
-  const named = tls && isLone ? { ...tls, serverName: tls.serverName ?? nodes[0]!.host } : tls;
-  const client = new ApexClient(isLone ? await allEndpointsOf(nodes) : nodes, {
-    ...clientOptionsOf({ tls: named, login }),
+  const { addresses, access } = await routesOf(nodes, await accessOf(flags));
+  const client = new ApexClient(addresses, {
+    ...clientOptionsOf(access),
     timeoutMs,
     redirects: false,
   });

@@ -1,7 +1,8 @@
 /** Builds the configuration of a node, its listeners and its links from the flags. */
-import { isIP } from 'node:net';
+
 import { hostname } from 'node:os';
 import type { NodeId } from '../../base/units.ts';
+import { addressText, isLoopback } from '../../client/address.ts';
 import { writeAddress } from '../../core/roster/record.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../node/config.ts';
@@ -16,7 +17,7 @@ import {
 } from '../../runtime/net/listeners.ts';
 import type { ServeFlags } from './flags.ts';
 import { groupsAskedBy } from './groups.ts';
-import { addressText, asciiHost } from './peer-list.ts';
+import { asciiHost } from './peer-list.ts';
 
 export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
   const { limits } = NODE_DEFAULTS;
@@ -29,7 +30,8 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
     addresses: addressesOf(flags),
     listed: listedOf(flags),
     joinAs: flags.join.length === 0 ? null : flags.learner ? 'learner' : 'voter',
-    advertised: flags.advertise === null ? null : addressText(flags.advertise, flags.port),
+    advertised:
+      flags.advertise === null ? null : addressText({ host: flags.advertise, port: flags.port }),
     server: `apex-kv/${version}`,
     settings: { ...DEFAULT_SETTINGS, quotaBytes: defaultQuotaBytes(flags.groups), ...settings },
     zone: zone ?? NODE_DEFAULTS.zone,
@@ -68,9 +70,9 @@ export function endpointsOf({ peers }: ServeFlags): PeerEndpoint[] {
 /** Client addresses by id, our own included. */
 function addressesOf(flags: ServeFlags): ReadonlyMap<NodeId, string> {
   const addresses = new Map<NodeId, string>();
-  for (const { id, host, port } of flags.peers) addresses.set(id, addressText(host, port));
-  addresses.set(flags.id, addressText(flags.advertise ?? reachableHost(flags.listen), flags.port));
-  return addresses;
+  for (const peer of flags.peers) addresses.set(peer.id, addressText(peer));
+  const host = flags.advertise ?? reachableHost(flags.listen);
+  return addresses.set(flags.id, addressText({ host, port: flags.port }));
 }
 
 /** Addresses as peers use them. A node that lists itself knows its own best. */
@@ -87,21 +89,13 @@ function reachableHost(listen: string): string {
 }
 
 /** Warnings about flags that are valid but risky. */
-export function warningsOf({ durability }: ServeFlags): string[] {
-  const warnings: string[] = [];
-  if (durability === 'unsafe') {
-    warnings.push('durability is unsafe: acknowledged writes may be lost when machines fail');
-  }
-  return warnings;
-}
+export const warningsOf = ({ durability }: ServeFlags): string[] =>
+  durability === 'unsafe'
+    ? ['durability is unsafe: acknowledged writes may be lost when machines fail']
+    : [];
 
 /** The warning for a cluster that is open. Null: only this machine reaches the node. */
 export const exposureOf = ({ listen }: ServeFlags): string | null =>
   isLoopback(listen)
     ? null
     : `anyone who reaches ${listen} can read and write: there is no authentication`;
-
-function isLoopback(address: string): boolean {
-  if (isIP(address) === 4) return address.startsWith('127.');
-  return address === '::1' || address === 'localhost';
-}

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+import { addressText } from '../../client/address.ts';
 import { parseInteger, parseSize } from '../options/quantities.ts';
-import { addressText, asciiHost, parsePeers } from './peer-list.ts';
+import { asciiHost, parsePeers } from './peer-list.ts';
 
 test('parses host names, IPv4, IPv6, spaces and separate peer ports', () => {
   expect(parsePeers('127.0.0.1:7002:2, node-3.example:7003:3,[::1]:7004/7104:4,')).toEqual([
@@ -33,7 +34,7 @@ test('international names become ASCII; names that gossip cannot carry are refus
   }
   const longest = parsePeers(`${'a'.repeat(256)}:63535:1`);
   if (typeof longest === 'string') throw new RangeError(longest);
-  expect(addressText(longest[0]!.host, longest[0]!.port).length).toBeLessThanOrEqual(264);
+  expect(addressText(longest[0]!).length).toBeLessThanOrEqual(264);
   expect(['', 'a_b', 'fe80::1%eth0', 'a b', 'ü b'].map(asciiHost)).toEqual([
     '',
     'a_b',
@@ -44,8 +45,8 @@ test('international names become ASCII; names that gossip cannot carry are refus
 });
 
 test('addresses are written as they are read', () => {
-  expect(addressText('::1', 7001)).toBe('[::1]:7001');
-  expect(addressText('127.0.0.1', 7001)).toBe('127.0.0.1:7001');
+  expect(addressText({ host: '::1', port: 7001 })).toBe('[::1]:7001');
+  expect(addressText({ host: '127.0.0.1', port: 7001 })).toBe('127.0.0.1:7001');
 });
 
 test('parses sizes with units', () => {

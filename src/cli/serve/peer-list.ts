@@ -61,8 +61,3 @@ export function asciiHost(name: string): string | null {
   const isValid = (host !== '' || name === '') && host.length <= HOST_BYTES_MAX;
   return isValid ? host : null;
 }
-
-/** `host:port`, an IPv6 address in brackets. */
-export function addressText(host: string, port: number): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
-}

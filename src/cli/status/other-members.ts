@@ -4,7 +4,9 @@
  * It connects only to given addresses. A member's own may be unreachable from here, and the user
  * has not chosen to send the password there.
  */
+
 import { lookup } from 'node:dns/promises';
+import { fieldsIn } from '../../base/json.ts';
 import type { Access } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { httpAddressesIn, httpGet } from '../../client/http.ts';
@@ -56,12 +58,8 @@ async function firstView(
 }
 
 function viewIn(body: string): ClusterView | null {
-  try {
-    const value = JSON.parse(body);
-    return [value.nodes, value.groups, value.problems].every(Array.isArray) ? value : null;
-  } catch {
-    return null;
-  }
+  const view = fieldsIn(body) as ClusterView | null;
+  return [view?.nodes, view?.groups, view?.problems].every(Array.isArray) ? view : null;
 }
 
 /** With the host's name, and with each of its IP addresses. */

@@ -1,5 +1,6 @@
 /** /api/v1/login for the dashboard, and /api/v1/peer/, where nodes share logins. */
 
+import { type Fields, fieldsIn } from '../../base/json.ts';
 import { EVERY_DATABASE, RIGHT } from '../../core/access/rights.ts';
 import type { User } from '../../core/access/users.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
@@ -69,7 +70,7 @@ async function whoIs({ callers }: Parts, { request }: Exchange): Promise<Answer>
 
 async function logIn({ callers, logins, log }: Parts, exchange: Exchange): Promise<Answer> {
   const { request, transfer } = exchange;
-  const { user, password } = (await objectIn(transfer)) as { user?: unknown; password?: unknown };
+  const { user, password } = await objectIn(transfer);
   if (typeof user !== 'string' || typeof password !== 'string') {
     return refusal(400, 'MALFORMED', 'send a JSON object of at most 4 KiB with user and password');
   }
@@ -88,14 +89,10 @@ async function logOut({ callers, logins }: Parts, { request }: Exchange): Promis
   return json(200, {});
 }
 
-/** Empty if the body is anything else. The parser's message would quote a password. */
-async function objectIn(transfer: Transfer): Promise<object> {
+/** Empty if the body is anything else. */
+async function objectIn(transfer: Transfer): Promise<Fields> {
   const body = await transfer.readBody(BODY_LIMIT);
-  try {
-    return 'status' in body ? {} : Object(JSON.parse(body.toString()));
-  } catch {
-    return {};
-  }
+  return ('status' in body ? null : fieldsIn(`${body}`)) ?? {};
 }
 
 function describe({ name, rights }: User): Pick<Me, 'user' | 'isAdmin' | 'readable'> {

@@ -4,9 +4,11 @@
  * A request names this node with a random secret. The receiver checks a secret once, by asking the
  * node at its listed address whether it is its own. So this works with and without TLS.
  */
+
 import { randomBytes } from 'node:crypto';
 import http from 'node:http';
 import https from 'node:https';
+import { fieldsIn } from '../../base/json.ts';
 
 import { httpPortOf } from '../net/listeners.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
@@ -149,6 +151,5 @@ async function objectOf(response: http.IncomingMessage): Promise<object | null> 
     if (bytes > ANSWER_BYTES_MAX) return null;
     chunks.push(chunk);
   }
-  const value: unknown = JSON.parse(Buffer.concat(chunks).toString());
-  return typeof value === 'object' ? value : null;
+  return fieldsIn(Buffer.concat(chunks).toString());
 }

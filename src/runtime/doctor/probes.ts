@@ -1,6 +1,7 @@
 /** What a node and `kv doctor machine` both find out: ports, certificates and clocks. */
+
 import net from 'node:net';
-import { type HostPort, hostPortText } from '../peers/diagnosis.ts';
+import { type Address, addressText } from '../../client/address.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { isValidFor } from '../tls/set.ts';
 import type { ClockOffset, ClosedPort, TlsFacts } from './types.ts';
@@ -8,8 +9,8 @@ import type { ClockOffset, ClosedPort, TlsFacts } from './types.ts';
 const CONNECT_WITHIN_MS = 2000;
 
 /** Opens a connection to each, sends nothing, and closes it. */
-export async function closedPorts(targets: readonly HostPort[]): Promise<ClosedPort[]> {
-  const distinct = new Map(targets.map((target) => [hostPortText(target), target]));
+export async function closedPorts(targets: readonly Address[]): Promise<ClosedPort[]> {
+  const distinct = new Map(targets.map((target) => [addressText(target), target]));
   const found = await Promise.all(
     [...distinct].map(async ([address, target]) => {
       const reason = await whyClosed(target);
@@ -19,7 +20,7 @@ export async function closedPorts(targets: readonly HostPort[]): Promise<ClosedP
   return found.flat();
 }
 
-function whyClosed({ host, port }: HostPort): Promise<string | null> {
+function whyClosed({ host, port }: Address): Promise<string | null> {
   return new Promise((resolve) => {
     const socket = net.connect({ host, port, timeout: CONNECT_WITHIN_MS });
     const end = (reason: string | null): void => {

@@ -4,6 +4,7 @@
  * A request names no address. A node connects only to the ports of its members, and concurrent
  * requests share one round of such probes.
  */
+import { addressText } from '../../client/address.ts';
 import { FEATURE_LEVEL_MAX } from '../../core/settings.ts';
 import { json } from '../api/answer.ts';
 import type { Route } from '../api/api.ts';
@@ -11,7 +12,6 @@ import type { Member, Members } from '../api/members.ts';
 import { type StatusSources, statusOf } from '../api/status.ts';
 import { heldGroups, settingsOf } from '../groups/catalog.ts';
 import { groupsView } from '../groups/view.ts';
-import { hostPortText } from '../peers/diagnosis.ts';
 import type { PeerLink } from '../peers/link.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { machineFacts, type RecentSyncs } from './machine.ts';
@@ -136,7 +136,7 @@ export class DoctorRoutes {
       node: id,
       closed,
       refusal: link.refusal && `${link.refusal.code}: ${link.refusal.detail}`,
-      silentGossip: isSilent ? hostPortText({ host, port: gossipPort }) : null,
+      silentGossip: isSilent ? addressText({ host, port: gossipPort }) : null,
     };
   }
 }

@@ -14,10 +14,12 @@
  * 5. With several groups it is the leader of group 0, and it replies once the other leaders have
  *    copied the change. There are three more settings: "replicas", "healAfterMs" and "healing".
  */
+
 import type { IncomingMessage } from 'node:http';
 import net from 'node:net';
 import { setImmediate as afterTurn, setTimeout as sleep } from 'node:timers/promises';
 import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
+import { fieldsIn } from '../../base/json.ts';
 import { NOBODY, type Term } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
 import { changePolicy, DEFAULT_POLICY, type Policy } from '../../core/placement/record.ts';
@@ -93,7 +95,7 @@ export async function answerConfig(
   if ('code' in changes) return refusal(400, changes.code, changes.detail);
   if (!caller.isValid()) return LOGIN_ENDED;
   return change(endpoint, changes, caller, () => {
-    const [user, address, settings] = [caller.user.name, addressOf(request), parsed(`${body}`)];
+    const [user, address, settings] = [caller.user.name, addressOf(request), fieldsIn(`${body}`)];
     const line = {
       component: 'http',
       event: 'settings.requested',
@@ -143,7 +145,7 @@ function isAllowed({ roster }: NodeState, { headers }: IncomingMessage, caller: 
 }
 
 function readChanges(body: string): Changes | Failure {
-  const wanted = parsed(body);
+  const wanted = fieldsIn(body);
   if (wanted === null) return failure('BAD_SETTING', 'the body is not an object of settings');
   const settings: SettingChange[] = [];
   const policy: PolicyChange[] = [];
@@ -156,15 +158,6 @@ function readChanges(body: string): Changes | Failure {
   }
   const isEmpty = settings.length + policy.length === 0;
   return isEmpty ? failure('BAD_SETTING', 'no setting is named') : { settings, policy };
-}
-
-function parsed(body: string): object | null {
-  try {
-    const value: unknown = JSON.parse(body);
-    return typeof value === 'object' ? value : null;
-  } catch {
-    return null;
-  }
 }
 
 function changeOf(name: string, value: unknown): SettingChange | null {

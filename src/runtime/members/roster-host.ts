@@ -1,5 +1,7 @@
 /** Follows the node's roster after each turn: dials its links, saves it, and logs its changes. */
+
 import type { NodeId } from '../../base/units.ts';
+import type { Address } from '../../client/address.ts';
 import { readAddress } from '../../core/roster/record.ts';
 import type { NodeConfig } from '../../node/config.ts';
 import { isCallingSeeds } from '../../node/membership/messages.ts';
@@ -10,7 +12,6 @@ import type { DaemonLog } from '../log/log.ts';
 import type { DaemonNet } from '../net/contract.ts';
 import type { PeerEndpoint } from '../net/endpoints.ts';
 import { gossipPortOf } from '../net/listeners.ts';
-import type { HostPort } from '../peers/diagnosis.ts';
 import { ROSTER_FILE, saveRoster } from './saved-roster.ts';
 
 const RETRY_MS = 5000;
@@ -20,7 +21,7 @@ export interface RosterSources {
   readonly directory: string;
   /** Those of the flags. */
   readonly peers: readonly PeerEndpoint[];
-  readonly seeds?: readonly HostPort[];
+  readonly seeds?: readonly Address[];
   readonly log: DaemonLog;
 }
 

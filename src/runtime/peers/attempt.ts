@@ -4,11 +4,12 @@
  * A TLS connection is ready only at its first answer, because the peer may still refuse our
  * certificate after the handshake. A plain one is ready at once: the first release never answers.
  */
+
 import type { ErrorCode, Failure } from '../../base/errors.ts';
 import { NOBODY } from '../../base/units.ts';
+import { addressText } from '../../client/address.ts';
 import type { PeerEndpoint } from '../net/endpoints.ts';
 import type { Admitted, Handshake, NodeTls } from '../tls/node-tls.ts';
-import { hostPortText } from './diagnosis.ts';
 import { AnswerReader, type GreetingAnswer } from './greeting-answer.ts';
 import type { DialLink, LinkSocket } from './link.ts';
 
@@ -74,7 +75,7 @@ export class Attempt {
   #connected(address: string | null, handshake: Handshake | null): void {
     if (this.#isAbandoned) return;
     const { endpoint, greeting, tls } = this.#options;
-    const remote = { address: hostPortText(endpoint), handshake, destroy: () => this.abandon() };
+    const remote = { address: addressText(endpoint), handshake, destroy: () => this.abandon() };
     const admitted = tls?.admitPeer(remote, endpoint.id === NOBODY ? null : endpoint.id) ?? null;
     if (admitted !== null && 'code' in admitted) {
       this.#refuse(admitted.code, admitted.detail);
@@ -111,7 +112,7 @@ export class Attempt {
   #handshakeFailed(reason: string): void {
     if (this.#isAbandoned) return;
     const { endpoint, tls } = this.#options;
-    tls?.handshakeFailed(hostPortText(endpoint), reason);
+    tls?.handshakeFailed(addressText(endpoint), reason);
     const detail = `the handshake failed (${reason}); check that it runs with --tls`;
     this.refusal = { code: 'TLS_FAILED', detail };
   }

@@ -1,13 +1,15 @@
 /** A node's connections with its peers, on either net: a link to each, and the streams from them. */
+
 import { randomBytes, randomInt } from 'node:crypto';
 import { NOBODY, type NodeId } from '../../base/units.ts';
+import { type Address, addressText } from '../../client/address.ts';
 import type { NetEvent } from '../../ports/net.ts';
 import type { DaemonNetOptions } from '../net/contract.ts';
 import type { HttpListener } from '../net/listeners.ts';
 import { GOSSIP_KEY_BYTES } from '../tls/gossip-keys.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { refusalFrame } from '../tls/refusal.ts';
-import { diagnosePeers, type HostPort, hostPortText, type PeerDiagnosis } from './diagnosis.ts';
+import { diagnosePeers, type PeerDiagnosis } from './diagnosis.ts';
 import { FirstContact } from './first-contact.ts';
 import { peerGreeting } from './greeting.ts';
 import { encodeAnswer, type Instance } from './greeting-answer.ts';
@@ -26,8 +28,8 @@ export class PeerLinks {
   readonly #firstContact: FirstContact;
   readonly #self: Instance;
   readonly #tls: NodeTls | null;
-  readonly #listening: HostPort;
-  readonly #listed: HostPort | null;
+  readonly #listening: Address;
+  readonly #listed: Address | null;
   /** When this node started; null once a peer has connected. */
   #uncalledSince: number | null = performance.now();
   #sweep: NodeJS.Timeout | undefined;
@@ -160,7 +162,7 @@ export class PeerLinks {
     const offer = this.#tls?.isRequiredOfPeers ? 'require' : 'allow';
     return encodeAnswer({
       from: this.#self,
-      address: link === undefined ? null : hostPortText(link.endpoint),
+      address: link === undefined ? null : addressText(link.endpoint),
       isUnreachable: link?.isUnreachable ?? false,
       reached: link?.answer?.from ?? null,
       tls: this.#tls === null ? 'off' : offer,

@@ -1,20 +1,16 @@
 /** Names mistakes in `--id`, `--port`, `--listen` and `--peers` from what the links have learned. */
-import { isIP } from 'node:net';
+
 import type { NodeId } from '../../base/units.ts';
+import { type Address, addressText, isLoopback } from '../../client/address.ts';
 import type { GreetingAnswer, Instance } from './greeting-answer.ts';
 import type { PeerLink } from './link.ts';
-
-export interface HostPort {
-  readonly host: string;
-  readonly port: number;
-}
 
 export interface PeerView {
   readonly self: Instance;
   /** Where this node accepts peers. */
-  readonly listening: HostPort;
+  readonly listening: Address;
   /** This node's entry in its own `--peers`; null: it has none. */
-  readonly listed: HostPort | null;
+  readonly listed: Address | null;
   /** No peer has connected since the start, though they have had the time. */
   readonly isNeverCalled: boolean;
   readonly awaited: readonly NodeId[];
@@ -40,9 +36,6 @@ export const NO_PROBLEMS: PeerDiagnosis = { problems: [], unknownTo: [], awaited
 
 const LISTEN_REMEDY = 'start it with --listen and an address that its peers reach, or 0.0.0.0';
 
-export const hostPortText = ({ host, port }: HostPort): string =>
-  host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
-
 export function diagnosePeers(view: PeerView): PeerDiagnosis {
   const answers = view.links.flatMap(({ answer, endpoint }) =>
     answer?.from.node === endpoint.id ? [answer] : [],
@@ -63,7 +56,7 @@ export function diagnosePeers(view: PeerView): PeerDiagnosis {
 }
 
 function seedProblem(view: PeerView, { endpoint, refusal, answer, remoteAddress }: Link) {
-  const seed = `--join ${hostPortText(endpoint)}`;
+  const seed = `--join ${addressText(endpoint)}`;
   if (refusal !== null) return `${refusal.code}: ${seed}: ${refusal.detail}`;
   if (answer !== null) return answer.address === null ? null : incomingProblem(view, answer);
   const isAbsent = remoteAddress === null && view.isNeverCalled;
@@ -73,7 +66,7 @@ function seedProblem(view: PeerView, { endpoint, refusal, answer, remoteAddress 
 /** What is wrong with the address that this node has for a peer. */
 function outgoingProblem({ self, links }: PeerView, link: Link): string | null {
   const { id } = link.endpoint;
-  const address = hostPortText(link.endpoint);
+  const address = addressText(link.endpoint);
   if (link.refusal !== null) {
     return `${link.refusal.code}: the link to node ${id} at ${address}: ${link.refusal.detail}`;
   }
@@ -106,26 +99,23 @@ function incomingProblem({ self, listening }: PeerView, answer: GreetingAnswer):
     return `two nodes have id ${self.node}: this one and the one at ${address}; correct --id on one`;
   }
   if (!isAnother && !isUnreachable) return null;
-  const here = `it listens on ${hostPortText(listening)}`;
+  const here = `it listens on ${addressText(listening)}`;
   return `peers cannot reach this node at ${address}: ${here}; ${remedyFor(listening, address)}`;
 }
 
-function remedyFor({ host, port }: HostPort, address: string): string {
+function remedyFor({ host, port }: Address, address: string): string {
   if (!address.endsWith(`:${port}`)) return 'correct --port (or --peer-port), or their --peers';
-  const isHidden = isLoopback(host) && address !== hostPortText({ host, port });
+  const isHidden = isLoopback(host) && address !== addressText({ host, port });
   return isHidden ? LISTEN_REMEDY : 'check --listen, their --peers, and firewalls';
 }
 
 /** What this node's own flags suggest when no peer answers: all are cut off, or are older. */
 function localProblem({ listening, listed, links }: PeerView): string | null {
   if (links.length === 0 || links.some(({ refusal }) => refusal !== null)) return null;
-  const alone = `no peer has connected to this node, which listens on ${hostPortText(listening)}`;
+  const alone = `no peer has connected to this node, which listens on ${addressText(listening)}`;
   if (listed !== null && listed.port !== listening.port) {
-    return `${alone} while --peers has it at ${hostPortText(listed)}; correct --port or --peers`;
+    return `${alone} while --peers has it at ${addressText(listed)}; correct --port or --peers`;
   }
   const isRemote = (link: Link): boolean => !isLoopback(link.remoteAddress ?? link.endpoint.host);
   return isLoopback(listening.host) && links.some(isRemote) ? `${alone}; ${LISTEN_REMEDY}` : null;
 }
-
-export const isLoopback = (host: string): boolean =>
-  isIP(host) === 4 ? host.startsWith('127.') : host === '::1' || host === 'localhost';

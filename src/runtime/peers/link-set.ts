@@ -6,16 +6,17 @@
  * 2. A seed's link has the id NOBODY. It never counts as answered, so it reconnects every few
  *    seconds, and a name of several nodes leads to each in turn.
  */
+
 import { NOBODY, type NodeId } from '../../base/units.ts';
+import type { Address } from '../../client/address.ts';
 import type { PeerEndpoint } from '../net/endpoints.ts';
-import type { HostPort } from './diagnosis.ts';
 import type { PeerLink } from './link.ts';
 
 export interface PeerSet {
   readonly members: readonly PeerEndpoint[];
   /** Removed nodes that still get frames. They appear in no report. */
   readonly parting: readonly PeerEndpoint[];
-  readonly seeds: readonly HostPort[];
+  readonly seeds: readonly Address[];
 }
 
 interface Peer {

@@ -2,8 +2,10 @@
  * /api/v1/members: shows and changes the members at any node. It asks the leaders how far they are,
  * and makes a change with the caller's own MEMBER command.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Failure } from '../../../base/errors.ts';
+import { type Fields, fieldsIn } from '../../../base/json.ts';
 import type { NodeId } from '../../../base/units.ts';
 import { textOf } from '../../../core/protocol/resp/client.ts';
 import { currentConfiguration } from '../../../core/raft/state.ts';
@@ -53,8 +55,6 @@ export interface MemberSources {
   readonly moving: () => readonly number[];
 }
 
-type Body = Readonly<Record<string, unknown>>;
-
 const refused = ({ code, detail }: Failure): Answer =>
   refusal(code === 'BAD_MEMBER_CHANGE' ? 400 : 409, code, detail);
 
@@ -77,7 +77,7 @@ export class MemberRoutes {
   routes(): Route[] {
     const { node, moving } = this.#sources;
     const reading = { methods: ['GET', 'HEAD'], needs: 'user', isShared: true } as const;
-    const changing = (act: (body: Body, who: Who) => Promise<Answer>) =>
+    const changing = (act: (body: Fields, who: Who) => Promise<Answer>) =>
       ({
         methods: ['POST'],
         needs: 'members',
@@ -127,13 +127,13 @@ export class MemberRoutes {
   async #post(
     { request, transfer }: Exchange,
     caller: Caller,
-    act: (body: Body, who: Who) => Promise<Answer>,
+    act: (body: Fields, who: Who) => Promise<Answer>,
   ): Promise<Answer> {
     const { node, log } = this.#sources;
     const bytes = await transfer.readBody(BODY_LIMIT);
     if ('status' in bytes) return bytes;
-    const body = objectIn(`${bytes}` || '{}');
-    if (body === null) return bad('the body is not a JSON object');
+    const body = fieldsIn(`${bytes}` || '{}');
+    if (body === null || Array.isArray(body)) return bad('the body is not a JSON object');
     if (!caller.isValid()) return LOGIN_ENDED;
     if (node.roster.standing !== 'member' || catalogOf(node) === null) return this.#notHere();
     const [user, address] = [caller.user.name, addressOf(request)];
@@ -144,7 +144,7 @@ export class MemberRoutes {
     return await act(body, { caller, note });
   }
 
-  async #change(body: Body, { caller, note }: Who): Promise<Answer> {
+  async #change(body: Fields, { caller, note }: Who): Promise<Answer> {
     const { node } = this.#sources;
     const change = changeIn(body);
     if (typeof change === 'string') return bad(change);
@@ -185,7 +185,7 @@ export class MemberRoutes {
     }
   }
 
-  async #lead({ to }: Body, { note }: Who): Promise<Answer> {
+  async #lead({ to }: Fields, { note }: Who): Promise<Answer> {
     const view = this.#view(await this.#reports());
     if (view.leader === null) return unavailable('no leader answers');
     const id = to ?? this.#successorIn(view);
@@ -248,22 +248,13 @@ interface Who {
   readonly note: (what: string) => void;
 }
 
-function objectIn(text: string): Body | null {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === 'object' && !Array.isArray(value) ? (value as Body | null) : null;
-  } catch {
-    return null;
-  }
-}
-
 /** It goes through the words of the command, so that both have the same checks. */
-function changeIn({ plan = false, ...body }: Body): MemberChange | string {
+function changeIn({ plan = false, ...body }: Fields): MemberChange | string {
   const [[kind, value] = [], ...others] = Object.entries(body);
   if (others.length > 0 || typeof plan !== 'boolean') return BAD_BODY;
   const idWord = (id: unknown): string => (typeof id === 'number' ? `${id}` : '');
   const pairOf = (item: unknown): string[] => {
-    const { id, address, role = 'voter' } = (item ?? {}) as Body;
+    const { id, address, role = 'voter' } = (item ?? {}) as Fields;
     const words = [idWord(id), typeof address === 'string' ? address : ''];
     return role === 'voter' ? words : [...words, role === 'learner' ? 'LEARNER' : ''];
   };

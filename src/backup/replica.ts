@@ -1,5 +1,7 @@
 /** One group's store inside a tool. It loads a snapshot and applies entries as a node does. */
+
 import { accelerateCrc32c } from '../base/crc32c.ts';
+import { hashToHex } from '../base/hash.ts';
 import type { GroupId, Millis } from '../base/units.ts';
 import { ENTRY_HEADER_BYTES, entryIndex, readEntryHeader } from '../core/entry.ts';
 import { keyRing } from '../core/router/ring.ts';
@@ -31,7 +33,7 @@ import { type GroupPlan, stateIn } from './timeline.ts';
 const SLICE_BYTES = 1024 * 1024;
 
 export const hashText = (state: Pick<SnapshotHead, 'chainHigh' | 'chainLow'>): string =>
-  [state.chainHigh, state.chainLow].map((word) => word.toString(16).padStart(8, '0')).join('');
+  hashToHex(state.chainHigh, state.chainLow);
 
 /** The HEAD block at the start of a snapshot. Null: it is incomplete or invalid. */
 export function headIn(bytes: Uint8Array, group: number): SnapshotHead | null {

@@ -192,7 +192,7 @@ export class Daemon {
       node: node.state,
       log,
       asked: options.asked,
-      diagnosePeers: () => this.net.diagnosePeers(node.state.roster.record !== null),
+      diagnosePeers: () => this.net.peers.diagnose(node.state.roster.record !== null),
       linksDown: () => this.#linksDown(),
       elected: (election) => this.#history.elected(election),
     });
@@ -218,7 +218,7 @@ export class Daemon {
   /** Whether this node, and each peer by its last answer, refuses peers without a certificate. */
   peersRequireTls(): boolean {
     const isRequiredHere = this.tls?.isRequiredOfPeers ?? false;
-    return isRequiredHere && this.net.links.every((link) => link.isTlsRequiredThere);
+    return isRequiredHere && this.net.peers.links.every((link) => link.isTlsRequiredThere);
   }
 
   /** Asks the node to stop and refuses new connections. `ended` resolves when it has stopped. */
@@ -307,14 +307,14 @@ export class Daemon {
       history: this.#history,
       directory: this.#options.directory,
       syncs,
-      links: () => this.net.links,
+      links: () => this.net.peers.links,
       browsers: this.#options.browsers,
       log,
       access: this.access,
       openLocal: (user) => this.#local.open(user),
       freeBytes: () => this.#disk.freeBytes(),
       ask: (request) => this.#loop.accept({ kind: 'admin', request }),
-      moving: () => this.net.moving,
+      moving: () => this.net.peers.moving,
       surroundings: () => this.#surroundings(),
       warnings: () => [
         ...this.#exposure(),
@@ -344,9 +344,8 @@ export class Daemon {
       lastSyncedAt: this.#disk.lastSyncedAt,
       lastAppliedAt: this.#watch.lastAppliedAt,
       linksDown: this.#linksDown(),
-      diagnosis: this.net.diagnosePeers(this.node.state.roster.record !== null),
+      diagnosis: this.net.peers.diagnose(this.node.state.roster.record !== null),
       helpers: this.helpers(),
-      peersRequireTls: this.peersRequireTls(),
     };
   }
 
@@ -364,7 +363,9 @@ export class Daemon {
   }
 
   #linksDown(): NodeId[] {
-    return this.net.links.filter((link) => !link.reachesPeer).map(({ endpoint }) => endpoint.id);
+    return this.net.peers.links
+      .filter((link) => !link.reachesPeer)
+      .map(({ endpoint }) => endpoint.id);
   }
 
   #afterTurn(now: number): void {

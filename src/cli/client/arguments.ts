@@ -116,11 +116,6 @@ export class Arguments {
     }
   }
 
-  /** Reads the optional last word STALE. */
-  stale(): boolean {
-    return [...this.options(['STALE'])].length > 0;
-  }
-
   end(): void {
     if (this.#words.next() !== null) throw new BadArguments('too many arguments');
   }

@@ -1,6 +1,8 @@
 /** The prompt without a terminal, for the dashboard. It never reads files, and bounds its output. */
+
 import { EXIT } from '../../base/errors.ts';
 import type { Link } from '../../client/link.ts';
+import type { ConsoleOutput } from '../../runtime/api/types.ts';
 import { toByteString } from '../../terminal/quoting.ts';
 import { parseLine } from './grammar.ts';
 import { Interpreter } from './interpreter.ts';
@@ -12,19 +14,11 @@ const LINES_MAX = 1000;
 const CHARACTERS_MAX = 256 * 1024;
 const CUT = '… cut here; `kv client` prints everything';
 
-export interface ConsoleAnswer {
-  /** What a terminal would show, without the last line end. */
-  readonly text: string;
-  readonly isError: boolean;
-  readonly remedy: string | null;
-  readonly prompt: string;
-}
-
 /** Takes the output of a subscription or of a command that waits. */
 export interface ConsoleStream {
   /** Ends it. */
   readonly signal: AbortSignal;
-  write(answer: ConsoleAnswer): void | Promise<void>;
+  write(answer: ConsoleOutput): void | Promise<void>;
 }
 
 export class Console {
@@ -35,7 +29,7 @@ export class Console {
   }
 
   /** Wait for one line before you run the next. */
-  async run(line: string, stream: ConsoleStream | null = null): Promise<ConsoleAnswer> {
+  async run(line: string, stream: ConsoleStream | null = null): Promise<ConsoleOutput> {
     const keys: Uint8Array[] = [];
     const sink = (page: readonly Uint8Array[]): boolean =>
       keys.push(...page.slice(0, LINES_MAX + 1)) <= LINES_MAX;
@@ -46,7 +40,7 @@ export class Console {
   }
 
   /** The error for a MULTI that is still open. */
-  end(): ConsoleAnswer | null {
+  end(): ConsoleOutput | null {
     const reply = this.#interpreter.end();
     return reply === null ? null : this.#answer(reply);
   }
@@ -62,7 +56,7 @@ export class Console {
     };
   }
 
-  #answer(reply: Reply | null): ConsoleAnswer {
+  #answer(reply: Reply | null): ConsoleOutput {
     const { prompt } = this.#interpreter;
     if (reply === null) return { text: '', isError: false, remedy: null, prompt };
     const isError = exitOf(reply, false) !== EXIT.OK;

@@ -38,6 +38,8 @@ export function refusal(status: number, code: ErrorCode, detail: string): Answer
   return json(status, errorBody(code, detail));
 }
 
+export const unavailable = (detail: string): Answer => refusal(503, 'UNAVAILABLE', detail);
+
 export const MISSING = refusal(404, 'NOT_FOUND', 'the key does not exist');
 export const LOGIN_ENDED = refusal(401, 'AUTH_REQUIRED', 'the login has ended');
 

@@ -1,4 +1,5 @@
 /** The routes of the dashboard and its API. docs/api.md describes them. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { BackupRoutes } from '../backup/routes.ts';
 import type { Clock } from '../clock.ts';
@@ -14,10 +15,11 @@ import { CHANGE_HEADER, Gate, type Rule } from './access.ts';
 import { type Answer, type Headers, json, refusal, text, withHeaders } from './answer.ts';
 import { type Caller, Callers, type UserSources } from './callers.ts';
 import { clusterView } from './cluster.ts';
+import { describeKeys, elements } from './collections/routes.ts';
 import { Consoles, type Grammar } from './consoles.ts';
 import { Events, STREAMS_MAX } from './events.ts';
 import { clusterHistory, type History } from './history.ts';
-import { Keys } from './keys.ts';
+import { type InDatabase, type KeyExchange, Keys, listKeys, oneKey } from './keys.ts';
 import { Links, type OpenLocal } from './links.ts';
 import { loginRoutes } from './login-routes.ts';
 import { Logins } from './logins.ts';
@@ -26,6 +28,7 @@ import { Members } from './members.ts';
 import { MemberRoutes, type MemberSources } from './membership/routes.ts';
 import { type AnonymousFrom, isMemberOrigin } from './origins.ts';
 import { Page } from './page.ts';
+import { branches, indexes, range } from './ranges.ts';
 import { type StatusSources, statusOf } from './status.ts';
 import type { Transfer } from './transfer.ts';
 import {
@@ -239,19 +242,24 @@ const preflight = (methods: string): Answer =>
 
 function keyRoutes(keys: Keys, links: Links): Route[] {
   const methods = [...READING, 'PUT', 'DELETE'];
+  const opened = (exchange: Exchange, caller: Caller | null): KeyExchange => ({
+    ...exchange,
+    link: links.of(caller!),
+    isAllowed: caller!.isValid,
+  });
   const by =
-    (name: keyof Keys): Route['answer'] =>
-    (exchange, caller) =>
-      keys[name]({ ...exchange, link: links.of(caller!), isAllowed: caller!.isValid });
+    (work: InDatabase): Route['answer'] =>
+    (...args) =>
+      keys.inDatabase(opened(...args), work);
   return [
-    { ...DATA, path: '/api/v1/databases', answer: by('count') },
-    { ...DATA, path: '/api/v1/keys', answer: by('list') },
-    { ...DATA, path: '/api/v1/describe', methods: ['POST'], answer: by('describe') },
-    { ...DATA, path: '/api/v1/elements', methods: [...READING, 'POST'], answer: by('elements') },
-    { ...DATA, path: '/api/v1/range', answer: by('range') },
-    { ...DATA, path: '/api/v1/branches', answer: by('branches') },
-    { ...DATA, path: '/api/v1/indexes', methods, answer: by('indexes') },
-    { ...DATA, path: '/api/v1/kv/*', methods, answer: by('one') },
+    { ...DATA, path: '/api/v1/databases', answer: (...args) => keys.count(opened(...args)) },
+    { ...DATA, path: '/api/v1/keys', answer: by(listKeys) },
+    { ...DATA, path: '/api/v1/describe', methods: ['POST'], answer: by(describeKeys) },
+    { ...DATA, path: '/api/v1/elements', methods: [...READING, 'POST'], answer: by(elements) },
+    { ...DATA, path: '/api/v1/range', answer: by(range) },
+    { ...DATA, path: '/api/v1/branches', answer: by(branches) },
+    { ...DATA, path: '/api/v1/indexes', methods, answer: by(indexes) },
+    { ...DATA, path: '/api/v1/kv/*', methods, answer: by(oneKey) },
   ];
 }
 

@@ -21,9 +21,7 @@ import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { type Answer, json, LOGIN_ENDED, MISSING, refusal, withHeaders } from './answer.ts';
 import type { Exchange } from './api.ts';
-import { describeKeys, elements } from './collections/routes.ts';
 import { bytesParameter, decodeKey, encodeKey } from './key-text.ts';
-import { branches, indexes, range } from './ranges.ts';
 import type { BodyLimit } from './transfer.ts';
 import type { DatabaseCounts, KeyPage } from './types.ts';
 
@@ -51,57 +49,14 @@ export interface KeyExchange extends Exchange {
   readonly isAllowed: () => boolean;
 }
 
+export type InDatabase = (exchange: KeyExchange, db: number) => Promise<Answer>;
+
 export class Keys {
   readonly #featureLevel: () => number;
   #requests = 0;
 
   constructor(featureLevel: () => number) {
     this.#featureLevel = featureLevel;
-  }
-
-  one(exchange: KeyExchange): Promise<Answer> {
-    const { request, rest, search, link } = exchange;
-    // Browsers and curl remove `.` and `..` from a path, so a key may also be a parameter.
-    const key = rest === '' ? bytesParameter(search, 'key') : decodeKey(rest);
-    return this.#inDatabase(exchange, async (db) => {
-      if (key === null)
-        return refusal(400, 'MALFORMED', 'name a key, or list keys at /api/v1/keys');
-      const isReading = request.method === 'GET' || request.method === 'HEAD';
-      return isReading ? this.#read(db, key, link) : this.#change(db, key, exchange);
-    });
-  }
-
-  list(exchange: KeyExchange): Promise<Answer> {
-    const { query, search, link } = exchange;
-    return this.#inDatabase(exchange, async (db) => {
-      const cursor = query.get('cursor') ?? '0';
-      if (!/^\d{1,20}$/.test(cursor)) return refusal(400, 'MALFORMED', 'this is not a cursor');
-      const prefix = bytesParameter(search, 'prefix') ?? '';
-      const count = Number(query.get('count') ?? VISITS_DEFAULT);
-      const page = await link.client.scanPage(BigInt(cursor), { prefix, count, db });
-      const next = page.cursor === 0n ? null : `${page.cursor}`;
-      return json(200, { keys: page.keys.map(encodeKey), cursor: next } satisfies KeyPage);
-    });
-  }
-
-  describe(exchange: KeyExchange): Promise<Answer> {
-    return this.#inDatabase(exchange, (db) => describeKeys(exchange, db));
-  }
-
-  elements(exchange: KeyExchange): Promise<Answer> {
-    return this.#inDatabase(exchange, (db) => elements(exchange, db));
-  }
-
-  range(exchange: KeyExchange): Promise<Answer> {
-    return this.#inDatabase(exchange, (db) => range(exchange, db));
-  }
-
-  branches(exchange: KeyExchange): Promise<Answer> {
-    return this.#inDatabase(exchange, (db) => branches(exchange, db));
-  }
-
-  indexes(exchange: KeyExchange): Promise<Answer> {
-    return this.#inDatabase(exchange, (db) => indexes(exchange, db));
   }
 
   count({ link }: KeyExchange): Promise<Answer> {
@@ -111,56 +66,9 @@ export class Keys {
     });
   }
 
-  async #read(db: number, key: Uint8Array, link: Link): Promise<Answer> {
-    const { results } = await link.client.transaction(
-      [],
-      [
-        { op: 'get', key },
-        { op: 'ttl', key },
-      ],
-      { db },
-    );
-    const [entry, ttl] = results;
-    if (entry?.type) return refusal(409, 'WRONG_TYPE', `the key holds a ${entry.type}`);
-    if (!entry?.value) return MISSING;
-    const ttlMs = Number(ttl?.value);
-    const headers = {
-      etag: `"${entry.revision}"`,
-      'content-disposition': 'attachment',
-      ...(ttlMs > 0 ? { 'x-apex-ttl-ms': `${ttlMs}` } : {}),
-    };
-    return { status: 200, type: 'application/octet-stream', body: entry.value, headers };
-  }
-
-  async #change(
-    db: number,
-    key: Uint8Array,
-    { request, transfer, query, link, isAllowed }: KeyExchange,
-  ): Promise<Answer> {
-    const value = await transfer.readBody(VALUE_LIMIT);
-    if ('status' in value) return value;
-    if (!isAllowed()) return LOGIN_ENDED;
-    const condition = conditionOf(request.headers);
-    const expiry = expiryOf(query.get('ttlMs'));
-    if (typeof condition === 'string') return refusal(400, 'MALFORMED', condition);
-    if (expiry === null) return refusal(400, 'MALFORMED', 'ttlMs is a positive integer or "keep"');
-    const command: Command =
-      request.method === 'PUT' ? { op: 'put', key, value, ...expiry } : { op: 'delete', key };
-    const conditions = condition === null ? [] : [{ key, ...condition }];
-    const { succeeded, revision, results } = await link.client.transaction(conditions, [command], {
-      db,
-    });
-    if (!succeeded) {
-      const found = revision === 0 ? 'does not exist' : `has revision ${revision}`;
-      return refusal(412, 'CONDITION_FAILED', `the key ${found}`);
-    }
-    if (results[0]?.status === 'NOT_FOUND') return MISSING;
-    return withHeaders(json(200, { revision }), { etag: `"${revision}"` });
-  }
-
-  async #inDatabase({ query }: Exchange, work: (db: number) => Promise<Answer>): Promise<Answer> {
-    const db = databaseIn(query);
-    return typeof db === 'number' ? await this.#guarded(() => work(db)) : db;
+  async inDatabase(exchange: KeyExchange, work: InDatabase): Promise<Answer> {
+    const db = databaseIn(exchange.query);
+    return typeof db === 'number' ? await this.#guarded(() => work(exchange, db)) : db;
   }
 
   async #guarded(work: () => Promise<Answer>): Promise<Answer> {
@@ -177,6 +85,72 @@ export class Keys {
       this.#requests--;
     }
   }
+}
+
+export async function oneKey(exchange: KeyExchange, db: number): Promise<Answer> {
+  const { request, rest, search, link } = exchange;
+  // Browsers and curl remove `.` and `..` from a path, so a key may also be a parameter.
+  const key = rest === '' ? bytesParameter(search, 'key') : decodeKey(rest);
+  if (key === null) return refusal(400, 'MALFORMED', 'name a key, or list keys at /api/v1/keys');
+  const isReading = request.method === 'GET' || request.method === 'HEAD';
+  return await (isReading ? read(db, key, link) : change(db, key, exchange));
+}
+
+export async function listKeys({ query, search, link }: KeyExchange, db: number): Promise<Answer> {
+  const cursor = query.get('cursor') ?? '0';
+  if (!/^\d{1,20}$/.test(cursor)) return refusal(400, 'MALFORMED', 'this is not a cursor');
+  const prefix = bytesParameter(search, 'prefix') ?? '';
+  const count = Number(query.get('count') ?? VISITS_DEFAULT);
+  const page = await link.client.scanPage(BigInt(cursor), { prefix, count, db });
+  const next = page.cursor === 0n ? null : `${page.cursor}`;
+  return json(200, { keys: page.keys.map(encodeKey), cursor: next } satisfies KeyPage);
+}
+
+async function read(db: number, key: Uint8Array, link: Link): Promise<Answer> {
+  const { results } = await link.client.transaction(
+    [],
+    [
+      { op: 'get', key },
+      { op: 'ttl', key },
+    ],
+    { db },
+  );
+  const [entry, ttl] = results;
+  if (entry?.type) return refusal(409, 'WRONG_TYPE', `the key holds a ${entry.type}`);
+  if (!entry?.value) return MISSING;
+  const ttlMs = Number(ttl?.value);
+  const headers = {
+    etag: `"${entry.revision}"`,
+    'content-disposition': 'attachment',
+    ...(ttlMs > 0 ? { 'x-apex-ttl-ms': `${ttlMs}` } : {}),
+  };
+  return { status: 200, type: 'application/octet-stream', body: entry.value, headers };
+}
+
+async function change(
+  db: number,
+  key: Uint8Array,
+  { request, transfer, query, link, isAllowed }: KeyExchange,
+): Promise<Answer> {
+  const value = await transfer.readBody(VALUE_LIMIT);
+  if ('status' in value) return value;
+  if (!isAllowed()) return LOGIN_ENDED;
+  const condition = conditionOf(request.headers);
+  const expiry = expiryOf(query.get('ttlMs'));
+  if (typeof condition === 'string') return refusal(400, 'MALFORMED', condition);
+  if (expiry === null) return refusal(400, 'MALFORMED', 'ttlMs is a positive integer or "keep"');
+  const command: Command =
+    request.method === 'PUT' ? { op: 'put', key, value, ...expiry } : { op: 'delete', key };
+  const conditions = condition === null ? [] : [{ key, ...condition }];
+  const { succeeded, revision, results } = await link.client.transaction(conditions, [command], {
+    db,
+  });
+  if (!succeeded) {
+    const found = revision === 0 ? 'does not exist' : `has revision ${revision}`;
+    return refusal(412, 'CONDITION_FAILED', `the key ${found}`);
+  }
+  if (results[0]?.status === 'NOT_FOUND') return MISSING;
+  return withHeaders(json(200, { revision }), { etag: `"${revision}"` });
 }
 
 export function databaseIn(query: URLSearchParams): number | Answer {

@@ -228,6 +228,7 @@ export interface ConsoleHelp {
 }
 
 export interface ConsoleOutput {
+  /** What a terminal would show, without the last line end. */
   readonly text: string;
   readonly isError: boolean;
   readonly remedy: string | null;

@@ -19,7 +19,14 @@ import { stampOf } from '../../node/replication/log-clock.ts';
 import { leaderOf, servingReplica } from '../../node/route.ts';
 import type { NodeState } from '../../node/state.ts';
 import { mayBackUp } from '../api/access.ts';
-import { type Answer, errorBody, json, refusal, STREAM_HEADERS } from '../api/answer.ts';
+import {
+  type Answer,
+  errorBody,
+  json,
+  refusal,
+  STREAM_HEADERS,
+  unavailable,
+} from '../api/answer.ts';
 import type { Exchange, Route } from '../api/api.ts';
 import { addressOf, type Caller } from '../api/callers.ts';
 import type { Members } from '../api/members.ts';
@@ -43,8 +50,6 @@ export interface BackupSources {
 }
 
 type Serve = (group: Group, exchange: Exchange, caller: Caller) => Promise<Answer | null>;
-
-const unavailable = (detail: string): Answer => refusal(503, 'UNAVAILABLE', detail);
 
 function numberIn({ query }: Exchange, name: string): number | null {
   const text = query.get(name) ?? '';

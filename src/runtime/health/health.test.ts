@@ -19,7 +19,6 @@ const around = {
   lastSyncedAt: null,
   lastAppliedAt: null,
   linksDown: [],
-  peersRequireTls: false,
   helpers: [],
   diagnosis,
 };

@@ -49,8 +49,6 @@ export interface Surroundings {
   readonly linksDown: readonly NodeId[];
   readonly diagnosis: PeerDiagnosis;
   readonly helpers: readonly HelperStatus[];
-  /** No node of the cluster accepts a peer without a certificate. */
-  readonly peersRequireTls: boolean;
 }
 
 /** `seat` and `room` are aliases of `vote` and `space`. They stay because programs rely on them. */

@@ -30,7 +30,7 @@ test('a lost leader and a lost link are warnings, except at the node that was to
   await leader.daemon.ended;
   await until(() => isSettled(others));
   for (const other of others) {
-    await until(() => other.daemon.net.links.some((link) => !link.isUp));
+    await until(() => other.daemon.net.peers.links.some((link) => !link.isUp));
     expect(await added(other)).toContain(`the link to node ${leader.id} is down`);
     expect((await added(other)).join()).toContain(`node ${leader.id} no longer leads`);
   }

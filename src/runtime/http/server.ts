@@ -10,7 +10,9 @@
  * api/ has the dashboard and the rest of /api/v1. Under `--tls require` only the first three
  * answer without TLS, and only they answer without a user.
  */
+
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import { hashToHex } from '../../base/hash.ts';
 import { NOBODY } from '../../base/units.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Group } from '../../node/group.ts';
@@ -155,9 +157,7 @@ function groupHealth({ id, raft, store }: Group): object {
     term: raft.currentTerm,
     commitIndex: raft.commitIndex,
     appliedIndex: store.appliedIndex,
-    stateHash: hex(store.chainHigh) + hex(store.chainLow),
+    stateHash: hashToHex(store.chainHigh, store.chainLow),
     configuration: { voters, outgoing, learners },
   };
 }
-
-const hex = (word: number): string => word.toString(16).padStart(8, '0');

@@ -147,7 +147,7 @@ test.each(NETS)('on the %s net a learner is added, moved and removed', async (ne
   await post(one, { remove: [2] });
   await untilListed(one, '1 voter active true');
   await until(async () => (await readiness(moved)).includes('node 2 was removed'));
-  expect(one.daemon.net.links).toEqual([]);
+  expect(one.daemon.net.peers.links).toEqual([]);
   expect(one.daemon.node.state.swim!.members.size).toBe(0);
 });
 

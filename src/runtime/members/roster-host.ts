@@ -80,7 +80,7 @@ export class RosterHost {
     const { log, seeds = [] } = this.#sources;
     this.#version = roster.version;
     const all = endpointsIn(roster, this.#sources);
-    this.#net.setPeers({
+    this.#net.peers.setPeers({
       members: all.filter(({ id }) => roster.ids.includes(id)),
       parting: all.filter(({ id }) => !roster.ids.includes(id)),
       seeds: isCallingSeeds(node) ? seeds : [],

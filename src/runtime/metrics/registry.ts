@@ -274,7 +274,7 @@ function registerLabelled({ counter, gauge }: Series, sources: MetricSources): v
 
 function registerPeers({ counter, gauge }: Series, { node, net }: MetricSources): void {
   const byPeer = (read: (link: PeerLink) => number | boolean) => (): Reading =>
-    net.links.map((link) => ({ labels: { peer: link.endpoint.id }, value: read(link) }));
+    net.peers.links.map((link) => ({ labels: { peer: link.endpoint.id }, value: read(link) }));
   gauge(
     'apex_peer_link_up',
     'Whether our link to the peer is up.',

@@ -16,9 +16,6 @@ import { NO_RESTART, RESTARTS } from '../../node/lifecycle/supervision.ts';
 import type { ConnectionId, NetEvent } from '../../ports/net.ts';
 import type { DaemonNet, DaemonNetOptions } from '../net/contract.ts';
 import { PeerLinks } from '../peers/connections.ts';
-import type { PeerDiagnosis } from '../peers/diagnosis.ts';
-import type { PeerLink } from '../peers/link.ts';
-import type { PeerSet } from '../peers/link-set.ts';
 import { NameLookup } from '../peers/name-lookup.ts';
 import type { PeerStream } from '../peers/streams.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
@@ -53,7 +50,7 @@ const LISTENER_NAMES: Record<Listener, HelperName> = {
 export class NativeNet implements DaemonNet {
   readonly implementation = 'native';
   readonly keepsBytes = false;
-  readonly #links: PeerLinks;
+  readonly peers: PeerLinks;
   readonly gossip: NativeGossip;
   readonly #options: NativeNetOptions;
   readonly #poller: NativePoller;
@@ -61,7 +58,7 @@ export class NativeNet implements DaemonNet {
   /** Null: TLS is off. */
   readonly #gate: NativeGate | null;
   readonly #clients = new Map<ConnectionId, Client>();
-  readonly #peers = new Map<ConnectionId, PeerStream>();
+  readonly #streams = new Map<ConnectionId, PeerStream>();
   #failed: Failed = () => {};
   /** Resolves when the last client has gone after shutdown. */
   readonly #clientsGone = Promise.withResolvers<void>();
@@ -76,9 +73,9 @@ export class NativeNet implements DaemonNet {
     this.gossip = new NativeGossip(poller, { ip, port: ports.gossipPort }, tls?.gossip ?? null);
     this.#gate = tls && new NativeGate(poller, tls);
     this.#dialled = new NativeLinks(poller, new NameLookup());
-    this.#links = new PeerLinks(options, this.#dialled.dial, deliver);
+    this.peers = new PeerLinks(options, this.#dialled.dial, deliver);
     poller.start((kind, id, a, b) => this.#take(kind, id, a, b));
-    this.#links.start();
+    this.peers.start();
   }
 
   get isThreaded(): boolean {
@@ -89,28 +86,12 @@ export class NativeNet implements DaemonNet {
     return this.#poller.stat(STAT.REFUSED);
   }
 
-  get links(): readonly PeerLink[] {
-    return this.#links.all;
-  }
-
-  get moving(): readonly NodeId[] {
-    return this.#links.moving;
-  }
-
-  setPeers(set: PeerSet): void {
-    this.#links.setPeers(set);
-  }
-
-  diagnosePeers(isRecorded = false): PeerDiagnosis {
-    return this.#links.diagnose(isRecorded);
-  }
-
   sendPeer(target: NodeId, frame: Uint8Array): void {
-    this.#links.send(target, frame);
+    this.peers.send(target, frame);
   }
 
   sendGossip(target: NodeId, datagram: Uint8Array): void {
-    const link = this.#links.find(target);
+    const link = this.peers.find(target);
     if (link !== undefined) this.gossip.send(link, datagram);
   }
 
@@ -162,7 +143,7 @@ export class NativeNet implements DaemonNet {
   shutDown(flush: boolean): Promise<void> {
     if (this.#isClosed) return this.#clientsGone.promise;
     this.#isClosed = true;
-    this.#links.close(!flush);
+    this.peers.close(!flush);
     if (flush) for (const id of this.#clients.keys()) this.close(id, false);
     // Links to hung nodes close late, so this waits only for clients.
     const ended = this.#poller.end(flush, (kind, id) => {
@@ -217,7 +198,7 @@ export class NativeNet implements DaemonNet {
         this.#received(id, a, b);
         break;
       case RECORD.PEER_RECEIVED:
-        this.#peers.get(id)?.push(this.#poller.copy(a, b));
+        this.#streams.get(id)?.push(this.#poller.copy(a, b));
         break;
       case RECORD.CONNECTED:
         this.#announce(id, this.#poller.text(a, b));
@@ -312,7 +293,7 @@ export class NativeNet implements DaemonNet {
       write: (bytes: Uint8Array) => this.#poller.send(id, bytes),
       destroy: () => this.#poller.order(ORDER.RESET, id),
     };
-    this.#peers.set(id, this.#links.adopt(incoming, node));
+    this.#streams.set(id, this.peers.adopt(incoming, node));
   }
 
   #closed(id: ConnectionId): void {
@@ -321,8 +302,8 @@ export class NativeNet implements DaemonNet {
       this.#deliver({ kind: 'closed', connection: id });
       return;
     }
-    const stream = this.#peers.get(id);
-    this.#peers.delete(id);
+    const stream = this.#streams.get(id);
+    this.#streams.delete(id);
     stream?.closed();
     if (stream === undefined) this.#dialled.closed(id);
   }

@@ -2,12 +2,11 @@
  * What a daemon needs from its network beyond the net port. There are two implementations: plain
  * Node (plain-net.ts) and the native helper (native/net.ts).
  */
+
 import type { NodeId } from '../../base/units.ts';
 import type { NetEvent, NetPort } from '../../ports/net.ts';
 import type { Implementation } from '../native/choice.ts';
-import type { PeerDiagnosis } from '../peers/diagnosis.ts';
-import type { PeerLink } from '../peers/link.ts';
-import type { PeerSet } from '../peers/link-set.ts';
+import type { PeerLinks } from '../peers/connections.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import type { PeerEndpoint } from './endpoints.ts';
@@ -23,16 +22,11 @@ export interface DaemonNet extends NetPort {
   readonly implementation: Implementation;
   /** Its sockets are served by a thread of their own. */
   readonly isThreaded: boolean;
-  /** Sorted by id. */
-  readonly links: readonly PeerLink[];
-  /** The members that have not answered at their new addresses. */
-  readonly moving: readonly NodeId[];
+  readonly peers: Pick<PeerLinks, 'links' | 'moving' | 'setPeers' | 'diagnose'>;
   readonly gossip: GossipStatus;
   /** Connections closed as soon as they came: too many sockets, or no descriptor left. */
   readonly socketsRefused: number;
-  setPeers(set: PeerSet): void;
-  /** What the links show to be wrong with ids and addresses. `isRecorded`: the flags do not decide. */
-  diagnosePeers(isRecorded?: boolean): PeerDiagnosis;
+
   /** The listeners and the gossip socket, to supervise. Later failures go to `failed`. */
   helpers(failed: (name: HelperName, error: unknown) => void): Helper[];
   /** Stops accepting connections. */

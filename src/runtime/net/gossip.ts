@@ -25,7 +25,6 @@ export class Gossip {
   #isIPv6 = false;
   /** Called when the socket stops working. */
   failed: (error: unknown) => void = () => {};
-  datagramsSent = 0;
   datagramsDropped = 0;
 
   constructor(socket: Socket, deliver: (event: NetEvent) => void, keys: GossipKeys | null = null) {
@@ -69,7 +68,6 @@ export class Gossip {
     }
     // Node's IPv6 sockets take an IPv4 address only in its mapped form.
     const target = this.#isIPv6 && isIPv4(address) ? `::ffff:${address}` : address;
-    this.datagramsSent++;
     try {
       this.#socket.send(bytes, gossipPort, target, (error) => {
         if (error !== null) this.datagramsDropped++;

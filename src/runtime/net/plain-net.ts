@@ -15,11 +15,8 @@ import { concatBytes } from '../../base/bytes.ts';
 import type { NodeId } from '../../base/units.ts';
 import type { ConnectionId, NetEvent } from '../../ports/net.ts';
 import { PeerLinks } from '../peers/connections.ts';
-import type { PeerDiagnosis } from '../peers/diagnosis.ts';
 import { plainDial } from '../peers/dial.ts';
 import { readGreeting } from '../peers/greeting.ts';
-import type { PeerLink } from '../peers/link.ts';
-import type { PeerSet } from '../peers/link-set.ts';
 import { NameLookup } from '../peers/name-lookup.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
 import { plainNetHelpers } from '../supervision/disk-and-sockets.ts';
@@ -55,7 +52,7 @@ export class PlainNet implements DaemonNet {
   readonly isThreaded = false;
   readonly keepsBytes = true;
   readonly clients: ClientSockets;
-  readonly #links: PeerLinks;
+  readonly peers: PeerLinks;
   readonly gossip: Gossip;
   readonly #servers: readonly Server[];
   readonly #accepted = new Set<Accepted>();
@@ -80,38 +77,22 @@ export class PlainNet implements DaemonNet {
     this.#tlsSockets = tls === null ? null : new TlsSockets(tls);
     this.gossip = new Gossip(listeners.gossip, deliver, tls?.gossip);
     const dial = plainDial(new NameLookup().lookup, this.#tlsSockets);
-    this.#links = new PeerLinks(options, dial, deliver);
+    this.peers = new PeerLinks(options, dial, deliver);
     this.#servers =
       listeners.peers === null ? [listeners.clients] : [listeners.clients, listeners.peers];
     const isShared = listeners.peers === null;
     listeners.clients.on('connection', (socket) => this.#accept(socket, isShared));
     listeners.peers?.on('connection', (socket) => this.#accept(socket, true));
     for (const server of this.#servers) server.on('drop', () => this.socketsRefused++);
-    this.#links.start();
-  }
-
-  get links(): readonly PeerLink[] {
-    return this.#links.all;
-  }
-
-  get moving(): readonly NodeId[] {
-    return this.#links.moving;
-  }
-
-  setPeers(set: PeerSet): void {
-    this.#links.setPeers(set);
-  }
-
-  diagnosePeers(isRecorded = false): PeerDiagnosis {
-    return this.#links.diagnose(isRecorded);
+    this.peers.start();
   }
 
   sendPeer(target: NodeId, frame: Uint8Array): void {
-    this.#links.send(target, frame);
+    this.peers.send(target, frame);
   }
 
   sendGossip(target: NodeId, datagram: Uint8Array): void {
-    const link = this.#links.find(target);
+    const link = this.peers.find(target);
     if (link !== undefined) this.gossip.send(link, datagram);
   }
 
@@ -147,7 +128,7 @@ export class PlainNet implements DaemonNet {
     if (this.#isClosed) return this.#clientsGone.promise;
     this.#isClosed = true;
     this.stopListening();
-    this.#links.close(!flush);
+    this.peers.close(!flush);
     for (const { socket, connection } of this.#accepted) {
       // Only client connections are flushed.
       if (flush && connection !== null) this.close(connection, false);
@@ -253,7 +234,7 @@ export class PlainNet implements DaemonNet {
       write: (bytes: Uint8Array) => void socket.write(bytes),
       end: () => end(socket),
     };
-    const stream = this.#links.adopt(incoming, node);
+    const stream = this.peers.adopt(incoming, node);
     socket.once('close', stream.closed);
     stream.push(unread.subarray(greetingBytes));
     socket.on('data', (chunk: Buffer) => stream.push(plainBytes(chunk)));

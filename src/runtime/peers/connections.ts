@@ -71,14 +71,15 @@ export class PeerLinks {
       reportNoise,
     });
     const isCalledBy = (node: NodeId): boolean => this.#streams.isCalledBy(node);
-    this.#firstContact = new FirstContact(this.all, isCalledBy, performance.now());
+    this.#firstContact = new FirstContact(this.links, isCalledBy, performance.now());
   }
 
   /** The members' links, sorted by id. */
-  get all(): readonly PeerLink[] {
+  get links(): readonly PeerLink[] {
     return this.#links.members;
   }
 
+  /** The members that have not answered at their new addresses. */
   get moving(): readonly NodeId[] {
     return this.#links.moving;
   }
@@ -93,7 +94,7 @@ export class PeerLinks {
 
   start(): void {
     this.#sweep = setInterval(() => this.#look(), LOOK_MS).unref();
-    for (const link of this.all) link.dial();
+    for (const link of this.links) link.dial();
   }
 
   find(peer: NodeId): PeerLink | undefined {
@@ -124,7 +125,8 @@ export class PeerLinks {
     return { push: stream.push, closed };
   }
 
-  diagnose(isRecorded: boolean): PeerDiagnosis {
+  /** What the links show to be wrong with ids and addresses. `isRecorded`: the flags do not decide. */
+  diagnose(isRecorded = false): PeerDiagnosis {
     const since = this.#uncalledSince;
     const now = performance.now();
     return diagnosePeers({
@@ -133,7 +135,7 @@ export class PeerLinks {
       listed: this.#listed,
       isNeverCalled: since !== null && now - since >= CALLED_WITHIN_MS,
       awaited: this.#firstContact.awaited(now),
-      links: this.all,
+      links: this.links,
       isRecorded,
       seeds: this.#links.seeds,
     });

@@ -137,7 +137,7 @@ describe.concurrent.each(NETS)('on the $net net', { timeout: 120_000 }, ({ open 
     const four = await boot(context, 4, b, [entry(1, a), entry(4, b)]);
     await four.says('NOT_A_MEMBER: node 4 is not in --peers of node 1.');
     // Node 1 sends it no frames: repeated answers show that the link works.
-    const link = four.net.links[0]!;
+    const link = four.net.peers.links[0]!;
     const first = link.answer;
     await until(() => link.answer !== first);
     expect(link.answer).toEqual(first);
@@ -161,8 +161,8 @@ describe.concurrent.each(NETS)('on the $net net', { timeout: 120_000 }, ({ open 
     const [a, b] = [await open(), await open()];
     const peers = [entry(1, a), entry(2, b)];
     for (const { net } of [await boot(context, 1, a, peers), await boot(context, 2, b, peers)]) {
-      await until(() => (net.links[0]!.answer?.reached ?? null) !== null);
-      expect(net.diagnosePeers()).toEqual({ problems: [], unknownTo: [], awaited: [] });
+      await until(() => (net.peers.links[0]!.answer?.reached ?? null) !== null);
+      expect(net.peers.diagnose()).toEqual({ problems: [], unknownTo: [], awaited: [] });
     }
   });
 });

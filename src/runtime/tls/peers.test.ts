@@ -36,7 +36,7 @@ const count = ({ events }: Station, wanted: string): number =>
 const isEncrypted = ({ tls }: Station): boolean =>
   tls.connections('peer', true) === 2 && tls.connections('peer', false) === 0;
 
-const problems = ({ net }: Station): string => net.diagnosePeers().problems.join('\n');
+const problems = ({ net }: Station): string => net.peers.diagnose().problems.join('\n');
 
 /** Sends frames and datagrams in both directions until one more of each has arrived. */
 async function talk(one: Station, two: Station): Promise<void> {
@@ -76,13 +76,15 @@ describe.each(TLS_NETS)('peers on the $name net', ({ open }) => {
     await until(() => isEncrypted(one) && isEncrypted(two));
     await talk(one, two);
     expect([problems(one), problems(two)]).toEqual(['', '']);
-    expect(one.net.links[0]!.isTlsRequiredThere).toBe(second !== 'allow');
+    expect(one.net.peers.links[0]!.isTlsRequiredThere).toBe(second !== 'allow');
     expect(one.tls.gossip.seal(2, datagramOf(1))).toHaveLength(96);
   });
 
   test('the last datagram of a node that stops still arrives', async () => {
     const { one, two } = await pair('require', 'require');
-    await until(() => isEncrypted(one) && one.net.links[0]!.isUp && two.net.links[0]!.isUp);
+    await until(
+      () => isEncrypted(one) && one.net.peers.links[0]!.isUp && two.net.peers.links[0]!.isUp,
+    );
     two.net.sendGossip(ONE, datagramOf(2));
     await two.net.shutDown(true);
     await until(() => count(one, 'gossip') === 1);
@@ -156,7 +158,9 @@ describe.each(TLS_NETS)('peers on the $name net', ({ open }) => {
 
   test('unsigned, altered and replayed datagrams are refused', async () => {
     const { one, two } = await pair('require-peers', 'require-peers');
-    await until(() => isEncrypted(one) && one.net.links[0]!.isUp && two.net.links[0]!.isUp);
+    await until(
+      () => isEncrypted(one) && one.net.peers.links[0]!.isUp && two.net.peers.links[0]!.isUp,
+    );
     const socket = dgram.createSocket('udp4');
     onTestFinished(() => void socket.close());
     const signed = two.tls.gossip.seal(1, datagramOf(2))!;

@@ -19,7 +19,7 @@ import { catalogOf } from '../../groups/catalog.ts';
 import { planWithMoves } from '../../groups/plan.ts';
 import { standingText } from '../../health/membership.ts';
 import type { DaemonLog } from '../../log/log.ts';
-import { type Answer, errorBody, json, LOGIN_ENDED, refusal } from '../answer.ts';
+import { type Answer, errorBody, json, LOGIN_ENDED, refusal, unavailable } from '../answer.ts';
 import type { Exchange, Route } from '../api.ts';
 import { addressOf, type Caller } from '../callers.ts';
 import type { Links } from '../links.ts';
@@ -59,8 +59,6 @@ const refused = ({ code, detail }: Failure): Answer =>
   refusal(code === 'BAD_MEMBER_CHANGE' ? 400 : 409, code, detail);
 
 const bad = (detail: string): Answer => refused({ code: 'BAD_MEMBER_CHANGE', detail });
-
-const unavailable = (detail: string): Answer => refusal(503, 'UNAVAILABLE', detail);
 
 export class MemberRoutes {
   readonly #sources: MemberSources;

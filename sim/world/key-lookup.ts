@@ -3,12 +3,19 @@
  *
  * Only every other node has one, so each cluster mixes replicas with and without it.
  */
+
 import { assert } from '../../src/base/assert.ts';
 import { crc32c } from '../../src/base/crc32c.ts';
 import { Wyhash } from '../../src/base/hash.ts';
-import type { KeyLookup } from '../../src/base/key-lookup.ts';
+import {
+  type FoundKeys,
+  type KeyLookup,
+  type LookupTable,
+  NO_SLOT,
+} from '../../src/base/key-lookup.ts';
+import { UNIT_BYTES } from '../../src/core/store/table/blocks.ts';
+import { recordKeyAt, recordKeyBytes } from '../../src/core/store/table/record.ts';
 import { shardOf } from '../../src/core/store/table/shard.ts';
-import { findInMap } from '../../src/core/store/table/table-map.ts';
 
 const BYTES_APART = 2 ** 31;
 
@@ -38,4 +45,39 @@ export class SimulatedKeyLookup implements KeyLookup {
     const isKnown = place >= BYTES_APART && place < (this.#places + 1) * BYTES_APART;
     assert(isKnown, 'internal', 'the key lookup never issued this address');
   }
+}
+
+/** Same as Shard.home. */
+function homeIn({ capacities }: LookupTable, high: number): number {
+  return Math.floor((((high << 6) >>> 0) * capacities[shardOf(high)]!) / 2 ** 32);
+}
+
+/** Looks up a key and fills in row `row` of `found`, which already holds its hash. */
+export function findInMap(
+  table: LookupTable,
+  key: Uint8Array,
+  found: FoundKeys,
+  row: number,
+): void {
+  const high = found.high[row]!;
+  const slots = table.slots[shardOf(high)]!;
+  let at = 2 * homeIn(table, high);
+  while (at < slots.length && slots[at + 1] !== 0 && slots[at]! < high) at += 2;
+  const isAtHash = (): boolean => at < slots.length && slots[at + 1] !== 0 && slots[at] === high;
+  found.slot[row] = isAtHash() ? NO_SLOT : at >>> 1;
+  found.address[row] = 0;
+  for (; isAtHash(); at += 2) {
+    if (!isKeyOf(table, slots[at + 1]!, key)) continue;
+    found.slot[row] = at >>> 1;
+    found.address[row] = slots[at + 1]!;
+    return;
+  }
+}
+
+function isKeyOf(table: LookupTable, address: number, key: Uint8Array): boolean {
+  const region = table.regions[address >>> table.unitShift]!;
+  const at = (address & (2 ** table.unitShift - 1)) * UNIT_BYTES;
+  if (recordKeyBytes(region, at) !== key.length) return false;
+  const keyAt = recordKeyAt(region, at);
+  return key.every((byte, offset) => region[keyAt + offset] === byte);
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { compareHash, hashToHex, Wyhash, wyhashFromHex } from './hash.ts';
+import { compareHash, hashToHex, Wyhash } from './hash.ts';
 import { asciiBytes } from './text.ts';
 
 const MASK = (1n << 64n) - 1n;
@@ -83,7 +83,7 @@ function reference(variant: Variant, bytes: Uint8Array, seed: bigint): bigint {
 const hex16 = (value: bigint): string => value.toString(16).padStart(16, '0');
 
 function hashHex(bytes: Uint8Array, seed: bigint, from = 0, to = bytes.length): string {
-  const hash = wyhashFromHex(hex16(seed));
+  const hash = new Wyhash(Number(seed >> 32n), Number(seed & 0xffff_ffffn));
   hash.hash(bytes, from, to);
   return hashToHex(hash.high, hash.low);
 }
@@ -204,9 +204,7 @@ describe('wyhash', () => {
     expect(hashToHex(0x1, 0xffffffff)).toBe('00000001ffffffff');
   });
 
-  test('a range outside the array or an invalid seed fails an assertion', () => {
+  test('a range outside the array fails an assertion', () => {
     expect(() => new Wyhash(0, 0).hash(new Uint8Array(4), 0, 5)).toThrow('out of bounds');
-    expect(() => wyhashFromHex('123')).toThrow('seed');
-    expect(() => wyhashFromHex('ABCDEF0123456789')).toThrow('seed');
   });
 });

@@ -230,9 +230,3 @@ export function compareHash(
 export function hashToHex(high: number, low: number): string {
   return high.toString(16).padStart(8, '0') + low.toString(16).padStart(8, '0');
 }
-
-/** Asserts that `seed` is sixteen lower-case hex digits. */
-export function wyhashFromHex(seed: string): Wyhash {
-  assert(/^[0-9a-f]{16}$/.test(seed), 'internal', 'not a 64-bit seed');
-  return new Wyhash(Number.parseInt(seed.slice(0, 8), 16), Number.parseInt(seed.slice(8), 16));
-}

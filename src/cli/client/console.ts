@@ -39,12 +39,6 @@ export class Console {
     return this.#answer(isListing ? { ...reply, keys } : reply);
   }
 
-  /** The error for a MULTI that is still open. */
-  end(): ConsoleOutput | null {
-    const reply = this.#interpreter.end();
-    return reply === null ? null : this.#answer(reply);
-  }
-
   #listenerOf(stream: ConsoleStream): Listener {
     return {
       signal: stream.signal,

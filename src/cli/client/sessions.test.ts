@@ -352,7 +352,6 @@ describe('the console', () => {
     const answer = await console.run('EXEC');
     expect(answer).toMatchObject({ isError: true, prompt: 'apex> ', remedy: expect.any(String) });
     expect(answer.text).toContain(`1) OK\n2) ${text}\n3) NOT_AN_INTEGER`);
-    expect(console.end()).toBeNull();
   });
 
   test('cuts a long answer, and says so', async () => {

@@ -1,10 +1,11 @@
 /** Results are the same with and without native key lookup, even if the table changes after it. */
+
 import { expect, test } from 'vitest';
+import { findInMap } from '../../../sim/world/key-lookup.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { Wyhash } from '../../base/hash.ts';
 import type { KeyLookup } from '../../base/key-lookup.ts';
 import { OPERATION } from '../types.ts';
-import { findInMap } from './table/table-map.ts';
 import { keyed, put, Replica } from './testing/fixture.ts';
 
 const KEYS = Array.from({ length: 700 }, (_, at) => `key ${at}`);

@@ -91,7 +91,7 @@ export type WalEvent =
   /** Starts recovery; once. */
   | { readonly kind: 'open' }
   | { readonly kind: 'disk'; readonly completion: DiskCompletion }
-  /** Tickets strictly increase. Requires `isWalReady`. Entry bytes must not change afterwards. */
+  /** Tickets strictly increase. Only in phase `ready`. Entry bytes must not change afterwards. */
   | {
       readonly kind: 'append';
       readonly ticket: Ticket;
@@ -409,8 +409,6 @@ export function sequenceOf(file: string): number {
 
 export const tailOf = (state: WalState): Segment | null => state.segments.at(-1) ?? null;
 
-export const isWalReady = (state: WalState): boolean => state.phase === 'ready';
-
 /** Whether the log has a durable flush: each names a live segment. */
 export const hasFlush = (state: WalState): boolean => state.claimedFirstLive > 0;
 
@@ -420,13 +418,6 @@ export const hasFlush = (state: WalState): boolean => state.claimedFirstLive > 0
  */
 export function queueFreeBytes(state: WalState): number {
   return Math.max(0, state.config.queueBytesMax - state.queuedBytes);
-}
-
-/** Bytes of live records: what a snapshot could free at most. */
-export function liveBytes(state: WalState): number {
-  let bytes = 0;
-  for (const segment of state.segments) bytes += segment.liveBytes;
-  return bytes;
 }
 
 /**

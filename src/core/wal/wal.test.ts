@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { groupId, millis, NEVER, ticket } from '../../base/units.ts';
 import { guaranteedDurability } from './queue.ts';
-import { footprintBytes, isWalReady, liveBytes, newWalOut, queueFreeBytes } from './state.ts';
+import { footprintBytes, newWalOut, queueFreeBytes } from './state.ts';
 import { wal } from './step.ts';
 import {
   Bench,
@@ -284,7 +284,7 @@ describe('segments', () => {
     }
     expect(footprintMax).toBeLessThanOrEqual(10 * 16384);
     bench.runUntilIdle();
-    expect(liveBytes(bench.state)).toBeLessThan(16384);
+    expect(bench.state.segments.reduce((sum, it) => sum + it.liveBytes, 0)).toBeLessThan(16384);
     bench.reopen(DROP_ALL);
   });
 
@@ -353,7 +353,7 @@ describe('the caller', () => {
   test('may not append before recovery is over', () => {
     const state = wal.init(tinyConfig());
     const event = { kind: 'append', ticket: ticket(1), records: [entry(0, 1, 1)] } as const;
-    expect(isWalReady(state)).toBe(false);
+    expect(state.phase).not.toBe('ready');
     expect(() => wal.step(state, event, millis(0), newWalOut())).toThrow(/effect-order/);
   });
 

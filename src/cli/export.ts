@@ -5,7 +5,7 @@ import type { Address } from '../client/address.ts';
 import { escapePattern } from '../core/access/rights.ts';
 import { countText, leasedText, type Progress } from '../terminal/progress.ts';
 import { ClusterConnection } from '../transfer/connection.ts';
-import { notesOn, runTransfer, TransferFailure } from '../transfer/failure.ts';
+import { notesOn, runTransfer, usage } from '../transfer/failure.ts';
 import { CsvWriter } from '../transfer/files/csv.ts';
 import { type Format, formatOfName } from '../transfer/files/from-file.ts';
 import { withOutput } from '../transfer/files/output-file.ts';
@@ -72,7 +72,6 @@ async function exportTo(path: string, flags: ExportFlags, progress: Progress): P
 
 /** Null: JSON lines. */
 function csvWriterOf(path: string, flags: ExportFlags, progress: Progress): CsvWriter | null {
-  const usage = (message: string) => new TransferFailure(EXIT.USAGE, message);
   if (/^[^/]+:\d+$/.test(path)) {
     throw usage(
       `${path} looks like an address. Name the cluster with --nodes, or the file as ./${path}.`,

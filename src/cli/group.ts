@@ -4,11 +4,11 @@ import type { Command } from 'commander';
 import { EXIT, failure } from '../base/errors.ts';
 import { troublesOf } from '../runtime/groups/troubles.ts';
 import type { GroupsView } from '../runtime/groups/types.ts';
-import { type OutputForm, printFailure } from '../terminal/output.ts';
+import type { OutputForm } from '../terminal/output.ts';
 import { escapeControls, printableJson } from '../terminal/quoting.ts';
 import { groupsText, nodesText, unsettledText } from './group/texts.ts';
 import { isFailure, type MemberApi } from './member/cluster.ts';
-import { openCluster, withClusterFlags } from './member/flags.ts';
+import { openCluster, printAnswer, withClusterFlags } from './member/flags.ts';
 import { isPassing, newProgressLine, POLL_MS } from './member/waiting.ts';
 import { duration } from './options/arguments.ts';
 
@@ -38,19 +38,15 @@ type Render = (view: GroupsView, form: OutputForm) => string;
 
 async function show(command: Command, render: Render): Promise<void> {
   const { api, form } = await openCluster(command);
-  const view = await api.groups();
-  if (isFailure(view)) process.exitCode = printFailure(view);
-  else {
-    process.stdout.write(render(view, form));
+  printAnswer(await api.groups(), (view) => {
     if (view.groups.some((it) => !it.isAvailable)) process.exitCode = EXIT.CLUSTER_UNHEALTHY;
-  }
+    return render(view, form);
+  });
 }
 
 async function wait(command: Command, timeoutMs: number): Promise<void> {
   const { api, form } = await openCluster(command);
-  const view = await untilSettled(api, timeoutMs);
-  if (isFailure(view)) process.exitCode = printFailure(view);
-  else process.stdout.write(groupsText(view, form));
+  printAnswer(await untilSettled(api, timeoutMs), (view) => groupsText(view, form));
 }
 
 async function untilSettled(api: MemberApi, timeoutMs: number) {
@@ -72,9 +68,6 @@ async function untilSettled(api: MemberApi, timeoutMs: number) {
 async function setHealing(command: Command, healing: 'on' | 'paused'): Promise<void> {
   const { api, form } = await openCluster(command);
   const answer = await api.post(CONFIG_PATH, { healing });
-  if (isFailure(answer)) process.exitCode = printFailure(answer);
-  else {
-    const text = form === 'table' ? `healing is ${healing}` : healing;
-    process.stdout.write(`${form.startsWith('json') ? printableJson({ healing }) : text}\n`);
-  }
+  const text = form === 'table' ? `healing is ${healing}` : healing;
+  printAnswer(answer, () => `${form.startsWith('json') ? printableJson({ healing }) : text}\n`);
 }

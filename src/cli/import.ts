@@ -8,7 +8,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import type { Address } from '../client/address.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
-import { notesOn, runTransfer, TransferFailure, unsureText } from '../transfer/failure.ts';
+import { notesOn, runTransfer, TransferFailure, unsureText, usage } from '../transfer/failure.ts';
 import { FileImport, formatOfName } from '../transfer/files/from-file.ts';
 import { FileFault } from '../transfer/files/records.ts';
 import { TextFile } from '../transfer/files/text-file.ts';
@@ -68,8 +68,6 @@ function encoding(name: string): string {
     throw new InvalidArgumentError('Expected a name such as windows-1252 or shift_jis.');
   }
 }
-
-const usage = (message: string): TransferFailure => new TransferFailure(EXIT.USAGE, message);
 
 async function fromRedis(text: string, flags: ImportFlags, progress: Progress): Promise<number> {
   const url = parseRedisUrl(text);

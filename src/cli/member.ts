@@ -3,10 +3,9 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import { readAddress, readId, writeAddress } from '../core/roster/record.ts';
 import type { MemberPlan, MemberRequest } from '../runtime/api/membership/types.ts';
-import { printFailure } from '../terminal/output.ts';
 import { printableJson } from '../terminal/quoting.ts';
 import { isFailure, MEMBERS_PATH } from './member/cluster.ts';
-import { openCluster, withClusterFlags } from './member/flags.ts';
+import { openCluster, printAnswer, withClusterFlags } from './member/flags.ts';
 import { planText, viewText } from './member/texts.ts';
 import { awaitChange } from './member/waiting.ts';
 import { duration } from './options/arguments.ts';
@@ -86,12 +85,10 @@ function pairsIn(words: readonly string[], command: Command): { id: number; addr
 
 async function list(command: Command): Promise<void> {
   const { api, form } = await openCluster(command);
-  const view = await api.view();
-  if (isFailure(view)) process.exitCode = printFailure(view);
-  else {
-    process.stdout.write(viewText(view, form));
+  printAnswer(await api.view(), (view) => {
     if (view.survives < 0) process.exitCode = EXIT.CLUSTER_UNHEALTHY;
-  }
+    return viewText(view, form);
+  });
 }
 
 async function change(command: Command, request: MemberRequest): Promise<void> {
@@ -100,21 +97,15 @@ async function change(command: Command, request: MemberRequest): Promise<void> {
   // The given nodes may be the ones that leave.
   if (!plan && wait) await api.view();
   const answer = await api.post<MemberPlan>(MEMBERS_PATH, { ...request, plan });
-  if (isFailure(answer)) process.exitCode = printFailure(answer);
-  else if (plan || !wait) process.stdout.write(planText(answer, form));
-  else {
-    const view = await awaitChange(api, request, timeout);
-    if (isFailure(view)) process.exitCode = printFailure(view);
-    else process.stdout.write(viewText(view, form));
-  }
+  if (isFailure(answer) || plan || !wait) printAnswer(answer, (it) => planText(it, form));
+  else printAnswer(await awaitChange(api, request, timeout), (view) => viewText(view, form));
 }
 
 async function transfer(command: Command, to: number | undefined): Promise<void> {
   const { api, form } = await openCluster(command);
   const answer = await api.post<{ leader: number }>(`${MEMBERS_PATH}/leader`, { to });
-  if (isFailure(answer)) process.exitCode = printFailure(answer);
-  else {
-    const text = form === 'table' ? `node ${answer.leader} leads` : `${answer.leader}`;
-    process.stdout.write(`${form.startsWith('json') ? printableJson(answer) : text}\n`);
-  }
+  printAnswer(answer, ({ leader }) => {
+    const text = form === 'table' ? `node ${leader} leads` : `${leader}`;
+    return `${form.startsWith('json') ? printableJson(answer) : text}\n`;
+  });
 }

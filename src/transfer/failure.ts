@@ -12,6 +12,8 @@ export class TransferFailure extends Error {
   }
 }
 
+export const usage = (message: string): TransferFailure => new TransferFailure(EXIT.USAGE, message);
+
 /** Runs a command that returns its exit status, and prints its failure. */
 export async function runTransfer(run: (progress: Progress) => Promise<number>): Promise<void> {
   exitOnClosedStdout(EXIT.ERROR);

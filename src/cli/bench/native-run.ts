@@ -20,7 +20,6 @@ import { Tally } from './tally.ts';
 
 const HEAD_NUMBERS = 4;
 const OPERATION_NUMBERS = 4 + BUCKETS;
-const SHARE_NUMBERS = 5;
 const NANOS_PER_MILLI = 1e6;
 const PROGRESS_EVERY_MS = 1000;
 
@@ -123,13 +122,11 @@ function planNumbers(plan: Plan): Float64Array {
 }
 
 function shareNumbers(shares: readonly Share[]): Float64Array {
-  const numbers = new Float64Array(shares.length * SHARE_NUMBERS);
-  for (const [at, { number, address, operations, intervalMs, fillFrom }] of shares.entries()) {
+  const rows = shares.flatMap(({ number, address, operations, intervalMs, fillFrom }) => {
     const intervalNanos = (intervalMs ?? 0) * NANOS_PER_MILLI;
-    const row = [number, address.port, operations, intervalNanos, fillFrom ?? -1];
-    numbers.set(row, at * SHARE_NUMBERS);
-  }
-  return numbers;
+    return [number, address.port, operations, intervalNanos, fillFrom ?? -1];
+  });
+  return Float64Array.from(rows);
 }
 
 function read(addon: Addon, handle: LoadHandle): Finding | string {

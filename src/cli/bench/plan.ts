@@ -63,32 +63,18 @@ export function parseMix(text: string): Mix | string {
 
 /** Each connection's part. Addresses are assigned round-robin. */
 export function sharesOf(plan: Plan): Share[] {
-  return share(plan, plan.operations).map(({ number, from, to }) => ({
-    ...headOf(plan, number),
-    operations: to - from,
-    intervalMs: plan.rate === null ? null : (1000 * plan.connections) / plan.rate,
-    fillFrom: null,
-  }));
+  const intervalMs = plan.rate === null ? null : (1000 * plan.connections) / plan.rate;
+  return fillSharesOf(plan, plan.operations).map((it) => ({ ...it, intervalMs, fillFrom: null }));
 }
 
-/** The same for writing every key once. */
-export function fillSharesOf(plan: Plan): Share[] {
-  return share(plan, plan.keys).map(({ number, from, to }) => ({
-    ...headOf(plan, number),
-    operations: to - from,
-    intervalMs: null,
-    fillFrom: from,
-  }));
-}
-
-function headOf({ addresses }: Plan, number: number): Pick<Share, 'number' | 'address'> {
-  return { number, address: addresses[number % addresses.length]! };
-}
-
-function share({ connections }: Plan, total: number) {
+/** The same for writing `total` keys once. */
+export function fillSharesOf({ addresses, connections, keys }: Plan, total = keys): Share[] {
+  const startOf = (number: number): number => Math.floor((total * number) / connections);
   return Array.from({ length: connections }, (_, number) => ({
     number,
-    from: Math.floor((total * number) / connections),
-    to: Math.floor((total * (number + 1)) / connections),
+    address: addresses[number % addresses.length]!,
+    operations: startOf(number + 1) - startOf(number),
+    intervalMs: null,
+    fillFrom: startOf(number),
   }));
 }

@@ -1,5 +1,5 @@
 /** What a benchmark prints: a table for people, a line of JSON for programs. */
-import { type Column, tableText } from '../../terminal/output.ts';
+import { column, tableText } from '../../terminal/output.ts';
 import type { Histogram } from './histogram.ts';
 import { OPERATIONS, type Plan } from './plan.ts';
 import type { Finding } from './run.ts';
@@ -17,11 +17,7 @@ export function jsonLine({ tally, seconds }: Finding): string {
 }
 
 const TITLES = ['OP', 'OPS', 'OPS/S', 'P50 µs', 'P90 µs', 'P99 µs', 'P99.9 µs', 'MAX µs'];
-const COLUMNS: readonly Column[] = [...TITLES, 'MISSES', 'ERRORS'].map((title, at) => ({
-  title,
-  isNumber: at > 0,
-  isGood: null,
-}));
+const COLUMNS = [...TITLES, 'MISSES', 'ERRORS'].map((title, at) => column(title, at > 0));
 
 export function tableReport(plan: Plan, finding: Finding): string {
   const { tally, seconds } = finding;

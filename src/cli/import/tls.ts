@@ -3,10 +3,9 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import type { Command } from 'commander';
-import { EXIT } from '../../base/errors.ts';
 import { reasonOf } from '../../client/socket-error.ts';
 import { STRICT_TLS } from '../../client/trust.ts';
-import { TransferFailure } from '../../transfer/failure.ts';
+import { usage } from '../../transfer/failure.ts';
 
 export interface TlsFlags {
   readonly tls?: true;
@@ -80,5 +79,3 @@ function filesIn(folder: string): string[] {
   const paths = readdirSync(folder).map((name) => join(folder, name));
   return paths.filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
 }
-
-const usage = (message: string): TransferFailure => new TransferFailure(EXIT.USAGE, message);

@@ -20,19 +20,13 @@ const ZEROS = new Uint8Array(1024 * 1024);
 /** Up to `length` bytes from `offset`; fewer only at the end of the file. */
 export async function readBytes(fd: number, offset: number, length: number): Promise<Uint8Array> {
   const bytes = new Uint8Array(length);
-  const found = await readInto(fd, bytes, offset);
-  return found === length ? bytes : bytes.subarray(0, found);
-}
-
-/** Fills `target` from `offset`. Returns the number of bytes read. */
-async function readInto(fd: number, target: Uint8Array, offset: number): Promise<number> {
   let found = 0;
-  while (found < target.length) {
-    const { bytesRead } = await readOnce(fd, target, found, target.length - found, offset + found);
+  while (found < length) {
+    const { bytesRead } = await readOnce(fd, bytes, found, length - found, offset + found);
     if (bytesRead === 0) break;
     found += bytesRead;
   }
-  return found;
+  return found === length ? bytes : bytes.subarray(0, found);
 }
 
 /** Writes the parts back to back from `offset` on. */

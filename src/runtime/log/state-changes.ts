@@ -36,11 +36,8 @@ export interface WatchOptions {
 export class Watch {
   readonly #node: NodeState;
   readonly #log: DaemonLog;
-  readonly #asked: Asked;
+  readonly #options: WatchOptions;
   readonly #groups: GroupWatch;
-  readonly #linksDown: () => readonly NodeId[];
-  readonly #diagnosePeers: () => PeerDiagnosis;
-  readonly #elected: WatchOptions['elected'];
   #peerProblems: readonly string[] = [];
   #settings: Settings | null = null;
   #policy: Policy | null = null;
@@ -66,13 +63,11 @@ export class Watch {
   /** Flags that the cluster's settings override. */
   ignored: readonly string[] = [];
 
-  constructor({ node, log, asked, linksDown, diagnosePeers, elected }: WatchOptions) {
+  constructor(options: WatchOptions) {
+    const { node, log } = options;
     this.#node = node;
     this.#log = log;
-    this.#asked = asked;
-    this.#linksDown = linksDown;
-    this.#diagnosePeers = diagnosePeers;
-    this.#elected = elected;
+    this.#options = options;
     this.#groups = new GroupWatch(node, log);
   }
 
@@ -108,7 +103,7 @@ export class Watch {
   }
 
   #lookAtPeers(): void {
-    const { problems } = this.#diagnosePeers();
+    const { problems } = this.#options.diagnosePeers();
     for (const problem of problems) {
       if (this.#peerProblems.includes(problem)) continue;
       this.#log.warn({ component: 'net', event: 'peer.problem' }, problem);
@@ -161,7 +156,7 @@ export class Watch {
   #noteLeader(leader: NodeId, term: number): void {
     const isNew = this.#ledTerm === null ? leader === this.#node.config.id : term > this.#ledTerm;
     this.#ledTerm = term;
-    if (isNew) this.#elected({ term, leader });
+    if (isNew) this.#options.elected({ term, leader });
   }
 
   #lookAtSettings(): void {
@@ -171,7 +166,7 @@ export class Watch {
     this.#settings = settings;
     this.#policy = record;
     const known = this.ignored;
-    this.ignored = ignoredFlags(this.#asked, settings, record);
+    this.ignored = ignoredFlags(this.#options.asked, settings, record);
     for (const difference of this.ignored.filter((it) => !known.includes(it))) {
       this.#log.warn({ component: 'node', event: 'setting.ignored' }, difference);
     }
@@ -221,7 +216,11 @@ export class Watch {
     if (isLed || this.#explainAt === null) this.#explainAt = isLed ? null : now + EXPLAIN_EVERY_MS;
     if (this.#explainAt === null || now < this.#explainAt) return;
     this.#explainAt = now + EXPLAIN_EVERY_MS;
-    const why = explainNoLeader(this.#node, this.#linksDown(), this.#diagnosePeers());
+    const why = explainNoLeader(
+      this.#node,
+      this.#options.linksDown(),
+      this.#options.diagnosePeers(),
+    );
     this.#log.warn({ component: 'node', event: 'node.waiting' }, why);
   }
 }

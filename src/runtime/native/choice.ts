@@ -55,9 +55,5 @@ export function chooseNet(
   return failure('BAD_FLAG', `--net-thread on: there is no native helper for sockets: ${why}`);
 }
 
-/** Native if available, else plain Node. */
-export function bestImplementation(): Choice {
-  const { addon, reason } = loadAddon();
-  if (addon !== null) return { implementation: 'native', addon, reason: null };
-  return { implementation: 'node', addon: null, reason };
-}
+/** Native if available, else plain Node. Without a flag the choice cannot fail. */
+export const bestImplementation = (): Choice => chooseImplementation('', null) as Choice;

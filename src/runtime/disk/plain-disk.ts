@@ -10,9 +10,8 @@
  *
  * It does not know what the files mean.
  */
-
 import fs from 'node:fs';
-import { readdir, stat, statfs } from 'node:fs/promises';
+import { promisify } from 'node:util';
 import { unreachable } from '../../base/assert.ts';
 import type { DiskCode, DiskFile, DiskOperation } from '../../core/disk.ts';
 import { diskCodeOf } from './codes.ts';
@@ -30,6 +29,10 @@ import {
   writeParts,
 } from './file-io.ts';
 import { FileHandles } from './handles.ts';
+
+const readdir = promisify(fs.readdir);
+const stat = promisify(fs.stat);
+const statfs = promisify(fs.statfs);
 
 const HANDLES_MAX = 64;
 const FREE_REFRESH_MS = 1000;

@@ -108,10 +108,10 @@ export const BACKUP_COMMANDS = commands('server', COMMANDS_LEVEL, [
     'Describes a group as the target of a restore'],
   ['BACKUP|BEGIN group attempt revision', 5, FLAGS | FREES, NO_KEY, inGroup(begin),
     'Closes an empty group to clients, and raises its revision'],
-  ['BACKUP|FILL group attempt', 4, FLAGS | FREES, NO_KEY, inGroup(fill),
+  ['BACKUP|FILL group attempt', 4, FLAGS | FREES | COMMAND.FILLS, NO_KEY, inGroup(fill),
     'Lets the rest of its transaction write to a closed group'],
   ['BACKUP|SCRIPT group script', 4, FLAGS | CHANGES | SLOW, NO_KEY, inGroup(script),
     'Loads a script as EVAL does, without running it'],
   ['BACKUP|END group attempt [users]', -4, FLAGS | FREES | SLOW | COMMAND.SECRET, NO_KEY, inGroup(end),
-    'Sets the restored users, and opens the group again'],
+    'Sets the restored users, and opens the group again', { record: 'users' }],
 ]);

@@ -48,7 +48,7 @@ const FLAGS = COMMAND.ADMIN | COMMAND.CATALOG | SLOW | FREES;
 // biome-ignore format: a table
 export const GROUP_COMMANDS = commands('server', COMMANDS_LEVEL, [
   ['GROUPS|SET name value', 4, FLAGS, NO_KEY, set,
-    'Sets replicas, heal-after (in milliseconds), or healing (on or paused)'],
+    'Sets replicas, heal-after (in milliseconds), or healing (on or paused)', { record: 'group-settings' }],
   ['GROUPS|PLACE before after', 4, FLAGS, NO_KEY, place,
-    'Replaces the record of placement; only a leader may send it'],
+    'Replaces the record of placement; only a leader may send it', { record: 'placement' }],
 ]);

@@ -22,8 +22,15 @@ import {
   VALUE,
 } from './replies.ts';
 import type { Rows } from './result-reader.ts';
-import type { Translation } from './row.ts';
-import { NO_KEY, READS, SPANS_KEYS, type Translate, translated } from './row.ts';
+import {
+  COMMAND,
+  NO_KEY,
+  READS,
+  SPANS_KEYS,
+  type Translate,
+  type Translation,
+  translated,
+} from './row.ts';
 import type { RespWriter } from './writer.ts';
 
 const TYPE_WORDS = COLLECTION_TYPES.map((type) => (type?.name ?? 'string').toUpperCase());
@@ -141,8 +148,11 @@ const dbsize: Translate = ({ payload }) => {
 // biome-ignore format: a table
 export const LISTING_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
   ['SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]', -2, READS | SPANS_KEYS, NO_KEY, scan,
-    'Returns a page of keys and the next cursor'],
-  ['KEYS pattern', 2, READS | SPANS_KEYS, NO_KEY, keys, 'Returns all keys that match a pattern'],
-  ['RANDOMKEY', 1, READS | SPANS_KEYS, NO_KEY, randomkey, 'Returns a random key'],
-  ['DBSIZE', 1, READS | SPANS_KEYS, NO_KEY, dbsize, 'Counts the keys'],
+    'Returns a page of keys and the next cursor', { split: 'by-cursor', scope: 'match' }],
+  ['KEYS pattern', 2, READS | SPANS_KEYS | COMMAND.PAGED, NO_KEY, keys,
+    'Returns all keys that match a pattern', { split: 'to-all', merge: 'join', scope: 'pattern' }],
+  ['RANDOMKEY', 1, READS | SPANS_KEYS, NO_KEY, randomkey,
+    'Returns a random key', { split: 'to-all', merge: 'random-key' }],
+  ['DBSIZE', 1, READS | SPANS_KEYS, NO_KEY, dbsize,
+    'Counts the keys', { split: 'to-all', merge: 'sum', scope: 'count' }],
 ]);

@@ -23,6 +23,7 @@ import {
   viewOf,
 } from './collections/collection.ts';
 import { LEASE } from './collections/types.ts';
+import { emits, NO_EVENTS } from './events.ts';
 import type { KeySpace, StringKey } from './key-space.ts';
 import { startsWith } from './ranges/declared.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from './replies.ts';
@@ -244,16 +245,17 @@ const KEY: KeyWords = [2, 2, 1];
 // biome-ignore format: a table
 export const LEASE_COMMANDS = commands('lease', COMMANDS_LEVEL, [
   ['LEASE|GRANT key milliseconds [OWNER id] [VALUE value]', -4, GROWS | SHALLOW, KEY, grant,
-    'Takes a lease or lock, unless another owner has it, and returns its token'],
+    'Takes a lease or lock, unless another owner has it, and returns its token', { events: emits('g', 'expire') }],
   ['LEASE|RENEW key token milliseconds', 5, FREES | SHALLOW, KEY, renew,
-    'Gives a lease a new time to live'],
-  ['LEASE|REVOKE key token', 4, FREES | SHALLOW, KEY, revoke, 'Ends a lease, and deletes its keys'],
+    'Gives a lease a new time to live', { events: emits('g', 'expire') }],
+  ['LEASE|REVOKE key token', 4, FREES | SHALLOW, KEY, revoke,
+    'Ends a lease, and deletes its keys', { events: NO_EVENTS }],
   ['LEASE|GUARD key token', 4, READS | SHALLOW, KEY, guarding(() => null),
     'Lets the rest of the transaction run only while the lease has this token'],
   ['LEASE|ATTACH key token numkeys key [key ...]', -6, GROWS | SHALLOW, [2, 2, 1, 4],
-    guarding(attach), 'Makes keys end with a lease, and guards the rest of the transaction'],
+    guarding(attach), 'Makes keys end with a lease, and guards the rest of the transaction', { events: NO_EVENTS }],
   ['LEASE|INFO key', 3, READS | SHALLOW, KEY, info,
     "Returns a lease's token, time to live, owner and value"],
   ['LEASE|KEYS key prefix', 4, READS | SHALLOW, KEY, names,
-    "Returns the names of a lease's keys that have a prefix"],
+    "Returns the names of a lease's keys that have a prefix", { scope: 'prefix' }],
 ]);

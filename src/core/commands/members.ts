@@ -37,9 +37,9 @@ const FLAGS = COMMAND.ADMIN | COMMAND.CATALOG | SLOW | FREES;
 // biome-ignore format: a table
 export const MEMBER_COMMANDS = commands('server', COMMANDS_LEVEL, [
   ['MEMBER|ADD id address [LEARNER] [id address [LEARNER] ...]', -4, FLAGS, NO_KEY, change,
-    'Adds members, or changes whether they vote'],
-  ['MEMBER|REMOVE id [id ...]', -3, FLAGS, NO_KEY, change, 'Removes members'],
-  ['MEMBER|MOVE id address', -4, FLAGS, NO_KEY, change, 'Gives a member another address'],
+    'Adds members, or changes whether they vote', { record: 'members' }],
+  ['MEMBER|REMOVE id [id ...]', -3, FLAGS, NO_KEY, change, 'Removes members', { record: 'members' }],
+  ['MEMBER|MOVE id address', -4, FLAGS, NO_KEY, change, 'Gives a member another address', { record: 'members' }],
   ['MEMBER|FORGET id [store ...]', -3, FLAGS, NO_KEY, change,
-    'Ends a removal; only a leader may send it'],
+    'Ends a removal; only a leader may send it', { record: 'members' }],
 ]);

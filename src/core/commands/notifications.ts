@@ -1,33 +1,30 @@
 /** Redis' setting notify-keyspace-events. It is a record of the catalog, so it holds on all nodes. */
 import { COMMANDS_LEVEL } from '../settings.ts';
 import { latin1, latin1Bytes } from './arguments.ts';
+import { CLASS_LETTERS, classOfLetter } from './events.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run } from './row.ts';
 
 export const NOTIFICATIONS_RECORD = latin1Bytes('notify');
 
-/** In the order in which Redis prints them. A letter's place is its bit. */
-const LETTERS = 'g$lshzxetdnKE';
 const ALL_LETTERS = 'g$lshzxetd';
 const TEXT_BYTES_MAX = 64;
 
 export const BAD_CLASSES = "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
 const NO_MISSES = "The event class 'm' is not supported, because reads do not reach every node.";
 
-export const classOfLetter = (letter: string): number => 1 << LETTERS.indexOf(letter);
-
 /** The bits of a text such as `KEA`. A string is an error. */
 export function readClasses(bytes: Uint8Array): number | string {
   if (bytes.length > TEXT_BYTES_MAX) return BAD_CLASSES;
   let classes = 0;
   for (const letter of latin1(bytes).replaceAll('A', ALL_LETTERS)) {
-    if (!LETTERS.includes(letter)) return letter === 'm' ? NO_MISSES : BAD_CLASSES;
+    if (!CLASS_LETTERS.includes(letter)) return letter === 'm' ? NO_MISSES : BAD_CLASSES;
     classes |= classOfLetter(letter);
   }
   return classes;
 }
 
 export const classesText = (classes: number): string =>
-  [...LETTERS]
+  [...CLASS_LETTERS]
     .filter((letter) => (classes & classOfLetter(letter)) !== 0)
     .join('')
     .replace(ALL_LETTERS, 'A');

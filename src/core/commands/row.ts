@@ -1,62 +1,102 @@
-/** A row of the table of commands, and the two ways in which a command on keys is written. */
+/**
+ * A row of the table of commands: all that the rest of the program knows about one command.
+ *
+ * Routing, rights, limits, notifications, COMMAND, the prompt and docs/commands.md read the row, and
+ * never the name. So a new command needs only its function and its row (docs/hacking.md).
+ *
+ * Every replica reads a row when it applies the log. So the row of a released feature level keeps
+ * its arity, its keys and the flags marked "replicated". test/released-levels holds that.
+ */
 import type { Arguments } from './arguments.ts';
 import type { Collection, Job } from './collections/collection.ts';
+import type { Events } from './events.ts';
 import type { KeySpace } from './key-space.ts';
 import type { Reply } from './replies.ts';
 import type { Payload } from './steps.ts';
 import type { RespWriter } from './writer.ts';
 
+/** The bits of a row's `flags`. */
 export const COMMAND = {
-  /** It reads keys and changes none. */
+  // What it does to the store. A command that reaches the store has either READS or WRITES.
+
+  /** It changes nothing, so it needs no log entry, and the right to read its keys. Replicated. */
   READS: 1,
+  /** It goes through the log, and needs the rights to read and to write its keys. Replicated. */
   WRITES: 2,
-  /** It may add data, so a full disk refuses it. */
+  /** With WRITES: it may add data, so a full disk refuses it. */
   GROWS: 4,
-  /** It only removes or moves data. It runs on a full disk too, and may exceed the quota a little. */
+  /**
+   * With WRITES: it only removes or moves data. It runs on a full disk and may exceed the quota a
+   * little, so that users can make room. Replicated.
+   */
   FREES: 8,
-  /** It may wait for a key. */
+  /** It may wait for a key. The store never waits: the client's node sends the command again. */
   BLOCKS: 16,
-  /** It may add much more data than its words hold. */
-  EXPANDS: 32,
-  /** It acts on all keys, which one group can do only if there is no other. */
+  /** It reaches keys that its words do not name. `scope` says which. Replicated. */
   SPANS_KEYS: 64,
-  /** With one key and no options it is a native operation, which is faster and needs no level. */
-  NATIVE: 128,
-  /** The node answers it. */
-  LOCAL: 256,
-  /** It uses the state of a Redis connection, so a native client cannot send it. */
-  CONNECTION: 512,
-  /** MULTI does not queue it. */
-  CONTROL: 1024,
-  /** Its work does not grow with the stored values. Without this flag, they count in full. */
-  SHALLOW: 2048,
-  /** Words 2 and 3, if it has them, are the first and the last byte that it reads. */
-  RANGE: 4096,
-  /** Its work may be much more than its values' size. */
-  SLOW: 8192,
-  /** It is for operators: it needs the right `admin`, and MONITOR omits it. */
+  /** A number after its keys may name the database of the last key. Replicated. */
+  MOVES: 1 << 19,
+  /** It acts on the catalog, the cluster's own records. It runs alone, in group 0. Replicated. */
+  CATALOG: 1 << 20,
+  /** It runs other commands, so its log entry carries the caller's rights. Replicated. */
+  SCRIPT: 1 << 21,
+  /** It is a step of a restore, and runs in the group that word 2 names. Replicated. */
+  RESTORES: 1 << 27,
+  /** With RESTORES: other commands may follow it, and write to the group that is being restored. */
+  FILLS: 1 << 29,
+  /** With WRITES: it changes no key, but sends a message to the channel in word 1. Replicated. */
+  PUBLISHES: 1 << 28,
+  /** With PUBLISHES: the channel is a shard channel, which belongs to a group as a key does. */
+  SHARDED: 1 << 25,
+
+  // Who may run it, and who may see it.
+
+  /**
+   * With WRITES: the right to write its keys is enough. Its reply must then show nothing that is
+   * stored: counts are allowed, values and names are not. table.test.ts holds that. Replicated.
+   */
+  BLIND: 1 << 18,
+  /** It needs the right `admin`. MONITOR omits it, and scripts cannot call it. Replicated. */
   ADMIN: 1 << 14,
-  /** Its arguments may hold a password. */
+  /** Its words may hold a password, so MONITOR and the slow log hide them. */
   SECRET: 1 << 15,
   /** A connection may send it without a login. */
   BEFORE_LOGIN: 1 << 16,
   /** It shows what other clients send, so it needs the right to read every key and channel. */
   REVEALS: 1 << 17,
-  /** Its reply shows no value, so the right to write its keys is enough. */
-  BLIND: 1 << 18,
-  /** A number after its keys may be the database of the last key. */
-  MOVES: 1 << 19,
-  /** It acts on the catalog. It runs in group 0, and only alone. */
-  CATALOG: 1 << 20,
-  /** It runs other commands, so its entry carries the caller's rights. */
-  SCRIPT: 1 << 21,
-  /** It is a step of a restore. Word 2 is its group. */
-  RESTORES: 1 << 27,
-  /** It changes no key, but goes through the log like a write. Word 1 is its channel. */
-  PUBLISHES: 1 << 28,
+
+  // What it costs. A node estimates that to decide how much input one turn takes (ADR 0026). Without
+  // these flags, a command costs as much as the stored values of its keys.
+
+  /** Its work does not grow with the stored values. */
+  SHALLOW: 2048,
+  /** It reads only a part of a value: words 2 and 3, if it has them, are the first and last byte. */
+  RANGE: 4096,
+  /** It may store much more data than its words hold. */
+  EXPANDS: 32,
+  /** Its work may be much more than its values' size. Its connection waits until it has run. */
+  SLOW: 8192,
+
+  // How the client's node treats it.
+
+  /** With one key and no options it is sent as a native operation, which is faster. */
+  NATIVE: 128,
+  /** It lists all keys at once. That needs the right `keys`. Outside MULTI the node reads pages. */
+  PAGED: 1 << 24,
+  /** The node answers it, and the store never sees it. */
+  LOCAL: 256,
+  /** With LOCAL: it uses the state of a Redis connection, so a native client cannot send it. */
+  CONNECTION: 512,
+  /** With CONNECTION: MULTI does not queue it. */
+  CONTROL: 1024,
+  /** With CONNECTION: it changes the database or protocol of the commands after it in a MULTI. */
+  SWITCHES: 1 << 23,
+  /** With LOCAL: a connection that has subscribed in RESP2 may still send it. */
+  WHILE_SUBSCRIBED: 1 << 22,
 } as const;
 
 export const { READS, EXPANDS, SPANS_KEYS, NATIVE, LOCAL, SHALLOW, RANGE, SLOW, BLIND } = COMMAND;
+// These include the flags that they depend on. A row that writes has one of the first three.
 export const CHANGES = COMMAND.WRITES;
 export const GROWS = COMMAND.WRITES | COMMAND.GROWS;
 export const FREES = COMMAND.WRITES | COMMAND.FREES;
@@ -122,13 +162,16 @@ export const holdsCollection = (call: Translation): boolean =>
  */
 export type Translate = (call: Translation) => Reply;
 
-/** Any later command: it acts on the keys, and writes exactly one reply. */
+/**
+ * Any later command: it acts on the keys, and writes exactly one reply. It runs on every replica,
+ * and must do the same on each. A long one is a generator, and yields whenever `keys.isDue`.
+ */
 // biome-ignore lint/suspicious/noConfusingVoidType: most commands return nothing.
 export type Run = (args: Arguments, keys: KeySpace, out: RespWriter) => void | Job;
 
 export type Reach = (args: Arguments) => number;
 
-/** How many cells of a collection with `count` cells these words touch, for the intake's estimate. */
+/** How many cells (fields, elements or members) of a collection with `count` these words visit. */
 export interface Portion {
   cells(args: Arguments, count: number): number;
   /** What each costs beyond a visit, such as sorting it or changing another sequence. */
@@ -137,31 +180,100 @@ export interface Portion {
 
 export const portion = (cells: Portion['cells'], cellWork = 0): Portion => ({ cells, cellWork });
 
-export interface Command<Translator = Translate> {
-  /** In lower case. A subcommand is `client|id`. */
+/** The columns that most rows leave out. `USUAL` has their defaults. */
+export interface Traits {
+  /** Its keyspace notifications. Every `run` that writes keys has them; steps have their own. */
+  readonly events: Events | null;
+  /**
+   * How a lone command runs if it concerns several groups. The parts are not atomic together.
+   *
+   * - null: it is refused with CROSSSLOT.
+   * - `by-key`: all words after the name are keys, and each group gets its own.
+   * - `to-all`: each group gets the whole command.
+   * - `by-prefix`: the same, unless the prefix in word 1 has a tag, and so lies in one group.
+   * - `by-cursor`: the cursor in word 1 goes through one group after the other.
+   */
+  readonly split: 'by-key' | 'to-all' | 'by-prefix' | 'by-cursor' | null;
+  /**
+   * How the replies of those parts become one. `latest` takes any. `sum` adds integers, `join` puts
+   * arrays end to end, and `in-key-order` orders their items as the keys were given. The others
+   * each fit one form of reply: that of RANDOMKEY, RANGE and INDEX LIST.
+   */
+  readonly merge: 'latest' | 'sum' | 'join' | 'in-key-order' | 'random-key' | 'pages' | 'indexes';
+  /**
+   * What its work grows with: the `values` of its keys, the `cells` of their collections, a `copy`
+   * of either, a `page` of an index, or a `script`. The default follows from the row's group.
+   */
+  readonly cost: 'values' | 'cells' | 'copy' | 'page' | 'script';
+  /** With `cells`: how many of them it visits. Null: all, or with SHALLOW none. */
+  readonly portion: Portion | null;
+  /** For a command that pads its key's value: about the length to which these words pad it. */
+  readonly reach: Reach | null;
+  /**
+   * What it needs rights to, beside the keys that it names. Null: with SPANS_KEYS all keys, and
+   * otherwise nothing. So leaving it out never opens a command that spans keys.
+   *
+   * - `count`: nothing, because it only counts keys.
+   * - `database`: it writes only the keys of the selected database.
+   * - `prefix`: the keys that start with the word after its own keys.
+   * - `pattern`, `match`: the keys that word 1, or the option MATCH, can match.
+   * - `channels`, `patterns`: the channels that its words name, or can match.
+   */
+  readonly scope: Scope | null;
+  /** With BLIND: the options after word 2 that reveal the value, and so need the right to read. */
+  readonly readingOptions: readonly string[] | null;
+  /** With BLOCKS: the end of a list that it pops from, unless a word names it. */
+  readonly side: 'LEFT' | 'RIGHT' | null;
+  /**
+   * Its change to the loaded scripts, which every group needs. It `pins` the source in word 2,
+   * `keeps` that in word 1 while there is room, or `clears` all.
+   */
+  readonly scriptCache: 'pins' | 'keeps' | 'clears' | null;
+  /** The record of the catalog that it may change, for those that a node guards. */
+  readonly record: 'users' | 'members' | 'group-settings' | 'placement' | null;
+}
+
+type Scope = 'count' | 'database' | 'prefix' | 'pattern' | 'match' | 'channels' | 'patterns';
+
+const USUAL: Traits = {
+  events: null,
+  split: null,
+  merge: 'latest',
+  cost: 'values',
+  portion: null,
+  reach: null,
+  scope: null,
+  readingOptions: null,
+  side: null,
+  scriptCache: null,
+  record: null,
+};
+
+const COLLECTION_GROUPS = ['hash', 'list', 'set', 'sorted-set', 'stream'];
+
+export interface Command<Translator = Translate> extends Traits {
+  /** In lower case, and unique. A subcommand is `client|id`. */
   readonly name: string;
-  /** What follows the name: values in lower case, and options in upper case. */
+  /** What follows the name: values in lower case, options in upper case. COMMAND DOCS parses it. */
   readonly syntax: string;
-  /** The number of words, including the name. Negative: at least that many. */
+  /** The number of words, including the name. Negative: at least that many. Callers check it. */
   readonly arity: number;
   /** COMMAND bits. */
   readonly flags: number;
+  /** Which words are keys. Routing and rights see no others, so it must name all that it uses. */
   readonly keys: KeyWords;
-  /** The feature level that it needs in general. */
+  /** The first feature level that has it. 0: the node answers it, at any level. */
   readonly level: number;
-  /** Exactly one of the two is set. */
+  /** Exactly one of the two is set. New commands on keys have `run`. */
   readonly translate: Translator | null;
   readonly run: Run | null;
+  /** One line for COMMAND DOCS, HELP and docs/commands.md. */
   readonly summary: string;
-  /** For a command that pads its key's value: about the length to which these words pad it. */
-  readonly reach: Reach | null;
-  /** Null: all of a collection, or with SHALLOW nothing. */
-  readonly portion: Portion | null;
-  /** Redis' name for its part of the manual. */
+  /** Redis' name for its part of the manual. `pubsub` and `scripting` are also rights. */
   readonly group: string;
 }
 
-/** `usage` is the name and the syntax: `OBJECT|ENCODING key`. */
+/** A row as the tables write it. `usage` is the name and the syntax: `OBJECT|ENCODING key`. */
 type Row<Action> = readonly [
   usage: string,
   arity: number,
@@ -169,30 +281,32 @@ type Row<Action> = readonly [
   keys: KeyWords,
   action: Action,
   summary: string,
-  extent?: Reach | Portion,
+  traits?: Partial<Traits>,
 ];
 
-function fieldsOf([usage, arity, flags, keys, , summary, extent]: Row<unknown>) {
+function fieldsOf(group: string, [usage, arity, flags, keys, , summary, traits]: Row<unknown>) {
   const [name, ...syntax] = usage.split(' ');
-  const reach = typeof extent === 'function' ? extent : null;
-  const part = typeof extent === 'object' ? extent : null;
-  const fields = { arity, flags, keys, summary, reach, portion: part };
+  const other = group === 'scripting' ? 'script' : 'values';
+  const cost: Traits['cost'] = COLLECTION_GROUPS.includes(group) ? 'cells' : other;
+  const fields = { arity, flags, keys, summary, group, ...USUAL, cost, ...traits };
   return { name: name!.toLowerCase(), syntax: syntax.join(' '), ...fields };
 }
 
+/** Rows whose action is a `Translate`, or the answer of a node. */
 export const translated = <Translator = Translate>(
   group: string,
   level: number,
   rows: readonly Row<NoInfer<Translator>>[],
 ): readonly Command<Translator>[] =>
-  rows.map((row) => ({ ...fieldsOf(row), level, group, translate: row[4], run: null }));
+  rows.map((row) => ({ ...fieldsOf(group, row), level, translate: row[4], run: null }));
 
+/** Rows whose action is a `Run`. */
 export const commands = (
   group: string,
   level: number,
   rows: readonly Row<Run>[],
 ): readonly Command[] =>
-  rows.map((row) => ({ ...fieldsOf(row), level, group, translate: null, run: row[4] }));
+  rows.map((row) => ({ ...fieldsOf(group, row), level, translate: null, run: row[4] }));
 
 export const hasFlag = ({ flags }: Command<unknown>, flag: number): boolean => (flags & flag) !== 0;
 

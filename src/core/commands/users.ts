@@ -152,8 +152,8 @@ const ADMIN = COMMAND.ADMIN | COMMAND.CATALOG | SLOW;
 // biome-ignore format: a table
 export const USER_COMMANDS = commands('server', COMMANDS_LEVEL, [
   ['ACL|SETUSER username [rule ...]', -3, ADMIN | FREES | COMMAND.SECRET, NO_KEY, setuser,
-    'Creates or changes a user'],
-  ['ACL|DELUSER username [username ...]', -3, ADMIN | FREES, NO_KEY, deluser, 'Removes users'],
+    'Creates or changes a user', { record: 'users' }],
+  ['ACL|DELUSER username [username ...]', -3, ADMIN | FREES, NO_KEY, deluser, 'Removes users', { record: 'users' }],
   ['ACL|GETUSER username', 3, ADMIN | READS, NO_KEY, getuser, "Returns a user's rules"],
   ['ACL|LIST', 2, ADMIN | READS, NO_KEY, listing(asRules), 'Returns the rules of all users'],
   ['ACL|USERS', 2, ADMIN | READS, NO_KEY, listing(nameIn), 'Returns the names of all users'],

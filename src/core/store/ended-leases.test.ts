@@ -1,8 +1,8 @@
 /** Leases and the rest of the store. collections/reference.test.ts compares the commands' replies. */
 import { expect, test } from 'vitest';
 import { STORE_SCRIPTS } from '../../../sim/world/scripts.ts';
+import { classOfLetter } from '../commands/events.ts';
 import { LEASE_KEYS_MAX } from '../commands/leases.ts';
-import { classOfLetter } from '../commands/notifications.ts';
 import type { Published } from '../commands/publish.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import { CHANGE, ChangeLane } from './change-lane.ts';

@@ -1,10 +1,7 @@
 import { expect, test } from 'vitest';
 import { latin1, latin1Bytes } from '../commands/arguments.ts';
-import { COMMAND, hasFlag, hasKeys } from '../commands/row.ts';
-import { STORE_COMMANDS } from '../commands/table.ts';
 import { CHANGE } from './change-lane.ts';
 import { History, HistoryReader } from './history.ts';
-import { COMMAND_EVENTS } from './key-events.ts';
 
 /** An entry that deletes these keys in one revision. */
 function remove(history: History, group: number, revision: number, ...names: string[]): void {
@@ -59,11 +56,4 @@ test.each([20, 1])('a store that jumps to revision %i makes it start over', (rev
   remove(history, 0, revision + 1, 'new');
   expect([history.gaps, history.floors]).toEqual([1, [revision]]);
   expect(keysAfter(history, [revision])).toEqual(['new']);
-});
-
-test('every command that changes keys without steps has its keyspace notifications', () => {
-  const writers = STORE_COMMANDS.filter(
-    (row) => row.run !== null && hasKeys(row) && hasFlag(row, COMMAND.WRITES),
-  ).filter((row) => !hasFlag(row, COMMAND.SCRIPT));
-  expect(writers.map(({ name }) => name).sort()).toEqual([...COMMAND_EVENTS.keys()].sort());
 });

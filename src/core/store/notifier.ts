@@ -5,26 +5,15 @@
  *    and leave the store only if the request commits.
  * 2. Only some replicas do this, so it counts no work and changes no result.
  */
-import { concatBytes } from '../../base/bytes.ts';
+import { concatBytes, equalBytes } from '../../base/bytes.ts';
 import { clearList } from '../../base/lists.ts';
 import { type Arguments, latin1Bytes } from '../commands/arguments.ts';
-import { classOfLetter } from '../commands/notifications.ts';
+import { classOfLetter, type Events, type KeyEvent, keyEvent } from '../commands/events.ts';
 import { CHANNEL_BYTES_MAX, type Published } from '../commands/publish.ts';
 import { EXPIRY, TX } from '../transaction.ts';
 import { DATABASES } from '../types.ts';
 import type { ChangedKey } from './change-lane.ts';
-import {
-  COMMAND_EVENTS,
-  DEL,
-  EXPIRE,
-  type KeyEvent,
-  keyEvent,
-  MOVE,
-  NEW,
-  RENAME,
-  replacesKey,
-  STEP_EVENTS,
-} from './key-events.ts';
+import { DEL, EXPIRE, MOVE, NEW, RENAME, STEP_EVENTS } from './key-events.ts';
 
 const KEYSPACE = classOfLetter('K');
 const KEYEVENT = classOfLetter('E');
@@ -58,7 +47,7 @@ interface Messages {
 export class Notifier {
   readonly #classes: number;
   readonly #messages: Messages;
-  #command: { readonly name: string; readonly args: Arguments } | null = null;
+  #command: { readonly events: Events | null; readonly args: Arguments } | null = null;
   /** The keys that the running step or command has changed, and whether each existed before. */
   readonly #changed = new Map<Key, boolean>();
   readonly #further: (readonly [KeyEvent, Key])[] = [];
@@ -74,8 +63,8 @@ export class Notifier {
     this.#messages.target!.push(...this.#messagesOf(event, database, key));
   }
 
-  beginCommand(name: string, args: Arguments): void {
-    this.#command = { name, args };
+  beginCommand(events: Events | null, args: Arguments): void {
+    this.#command = { events, args };
   }
 
   /** Call it before `key.exists` changes. */
@@ -106,17 +95,17 @@ export class Notifier {
 
   endCommand(): void {
     if (this.#changed.size === 0) return;
-    const { name, args } = this.#command!;
-    const events = COMMAND_EVENTS.get(name)?.(args) ?? [];
+    const { events: eventsOf, args } = this.#command!;
+    const events = eventsOf?.(args) ?? [];
     const changed = [...this.#changed];
-    // LMOVE within one list has two events for it. SMOVE may leave its target as it is.
-    if (changed.length === 1 && events.length === 2 && name !== 'smove') {
+    // A move within one key has both events for it.
+    if (events.length === 2 && equalBytes(args.view(1), args.view(2))) {
       changed.push([changed[0]![0], true]);
     }
     for (const [at, [key, existed]] of changed.entries()) {
       if (key.exists && !existed) this.#keep(NEW, key);
       const event = events[at];
-      if (event !== undefined && (key.exists || !replacesKey(name))) this.#keep(event, key);
+      if (event !== undefined && (key.exists || !event.isStoring)) this.#keep(event, key);
       if (!key.exists && existed) this.#keep(DEL, key);
     }
     for (const [event, key] of this.#further) this.#keep(event, key);

@@ -4,6 +4,7 @@
  */
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
+import { emits } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { COMMAND, commands, FREES, type KeyWords, type Run, TWO_KEYS } from '../row.ts';
@@ -13,9 +14,19 @@ import {
   type End,
   popFirstOf as popFirstMembers,
   popOne as popMember,
+  popEvents as popMemberEvents,
 } from '../zsets/pops.ts';
 import type { Collection, CollectionType, Job } from './collection.ts';
-import { moveOne, popFirstOf, popOne, readMultiPop, SIDES, type Side } from './lists.ts';
+import {
+  moveEvents,
+  moveOne,
+  popEvents,
+  popFirstOf,
+  popOne,
+  readMultiPop,
+  SIDES,
+  type Side,
+} from './lists.ts';
 import { readTimeout } from './timeouts.ts';
 import { LIST, ZSET } from './types.ts';
 import { countOption, ONE_CELL } from './words.ts';
@@ -80,22 +91,28 @@ const KEYS = 'key [key ...]';
 export const BLOCKING_COMMANDS = [
   ...commands('list', COMMANDS_LEVEL, [
     [`BLPOP ${KEYS} timeout`, -3, WAITS, BEFORE_TIMEOUT, popList('LEFT'),
-      'Pops the first element of the first list that has any, or waits for one', ONE_CELL],
+      'Pops the first element of the first list that has any, or waits for one',
+      { events: emits('l', 'lpop'), side: 'LEFT', portion: ONE_CELL }],
     [`BRPOP ${KEYS} timeout`, -3, WAITS, BEFORE_TIMEOUT, popList('RIGHT'),
-      'Pops the last element of the first list that has any, or waits for one', ONE_CELL],
+      'Pops the last element of the first list that has any, or waits for one',
+      { events: emits('l', 'rpop'), side: 'RIGHT', portion: ONE_CELL }],
     [`BLMPOP timeout numkeys ${KEYS} <LEFT | RIGHT> [COUNT count]`, -5, WAITS, AFTER_NUMKEYS,
-      popManyFromFirst(SIDES, popFirstOf(2)), 'Like LMPOP, but waits for an element', countOption(1)],
+      popManyFromFirst(SIDES, popFirstOf(2)),
+      'Like LMPOP, but waits for an element', { events: popEvents(2), portion: countOption(1) }],
     ['BLMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout', 6, WAITS, TWO_KEYS, blmove,
-      'Like LMOVE, but waits for an element', ONE_CELL],
+      'Like LMOVE, but waits for an element', { events: moveEvents, portion: ONE_CELL }],
     ['BRPOPLPUSH source destination timeout', 4, WAITS, TWO_KEYS, brpoplpush,
-      'The same as BLMOVE with RIGHT and LEFT', ONE_CELL],
+      'The same as BLMOVE with RIGHT and LEFT', { events: emits('l', 'lpush', 'rpop'), portion: ONE_CELL }],
   ]),
   ...commands('sorted-set', COMMANDS_LEVEL, [
     [`BZPOPMIN ${KEYS} timeout`, -3, WAITS, BEFORE_TIMEOUT, popSorted('MIN'),
-      'Pops the lowest member of the first sorted set that has any, or waits for one', ONE_CELL],
+      'Pops the lowest member of the first sorted set that has any, or waits for one',
+      { events: emits('z', 'zpopmin'), portion: ONE_CELL }],
     [`BZPOPMAX ${KEYS} timeout`, -3, WAITS, BEFORE_TIMEOUT, popSorted('MAX'),
-      'Pops the highest member of the first sorted set that has any, or waits for one', ONE_CELL],
+      'Pops the highest member of the first sorted set that has any, or waits for one',
+      { events: emits('z', 'zpopmax'), portion: ONE_CELL }],
     [`BZMPOP timeout numkeys ${KEYS} <MIN | MAX> [COUNT count]`, -5, WAITS, AFTER_NUMKEYS,
-      popManyFromFirst(ENDS, popFirstMembers(2)), 'Like ZMPOP, but waits for a member', countOption(1)],
+      popManyFromFirst(ENDS, popFirstMembers(2)),
+      'Like ZMPOP, but waits for a member', { events: popMemberEvents(2), portion: countOption(1) }],
   ]),
 ];

@@ -9,6 +9,7 @@ import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../../base
 import { WORK } from '../../budget.ts';
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
+import { emits } from '../events.ts';
 import { failureText } from '../failures.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
@@ -143,24 +144,28 @@ const ADDS = GROWS | SHALLOW;
 // biome-ignore format: a table
 export const HASH_COMMANDS = commands('hash', COMMANDS_LEVEL, [
   ['HSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hset'),
-    'Sets fields, and counts the new ones'],
-  ['HMSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hmset'), 'Sets fields'],
-  ['HSETNX key field value', 4, ADDS | BLIND, ONE_KEY, hsetnx, 'Sets a field if it is missing'],
-  ['HGET key field', 3, READS, ONE_KEY, hget, 'Returns the value of a field', ONE_CELL],
-  ['HMGET key field [field ...]', -3, READS, ONE_KEY, hmget, 'Returns the values of several fields',
-    CELL_PER_WORD],
+    'Sets fields, and counts the new ones', { events: emits('h', 'hset') }],
+  ['HMSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hmset'),
+    'Sets fields', { events: emits('h', 'hset') }],
+  ['HSETNX key field value', 4, ADDS | BLIND, ONE_KEY, hsetnx,
+    'Sets a field if it is missing', { events: emits('h', 'hset') }],
+  ['HGET key field', 3, READS, ONE_KEY, hget, 'Returns the value of a field', { portion: ONE_CELL }],
+  ['HMGET key field [field ...]', -3, READS, ONE_KEY, hmget,
+    'Returns the values of several fields', { portion: CELL_PER_WORD }],
   ['HGETALL key', 2, READS, ONE_KEY, listParts(true, true), 'Returns all fields and their values'],
   ['HKEYS key', 2, READS, ONE_KEY, listParts(true, false), 'Returns all fields'],
   ['HVALS key', 2, READS, ONE_KEY, listParts(false, true), 'Returns the values of all fields'],
   ['HDEL key field [field ...]', -3, FREES | SHALLOW | BLIND, ONE_KEY, onKey(HASH, removeKeys),
-    'Deletes fields'],
+    'Deletes fields', { events: emits('h', 'hdel') }],
   ['HLEN key', 2, READS | SHALLOW, ONE_KEY, hlen, 'Counts the fields'],
   ['HEXISTS key field', 3, READS | SHALLOW, ONE_KEY, hexists, 'Tells whether a field exists'],
   ['HSTRLEN key field', 3, READS | SHALLOW, ONE_KEY, hstrlen, 'Returns the length of the value of a field'],
-  ['HINCRBY key field increment', 4, ADDS, ONE_KEY, hincrby, 'Adds an integer to a field'],
-  ['HINCRBYFLOAT key field increment', 4, ADDS, ONE_KEY, hincrbyfloat, 'Adds a float to a field'],
+  ['HINCRBY key field increment', 4, ADDS, ONE_KEY, hincrby,
+    'Adds an integer to a field', { events: emits('h', 'hincrby') }],
+  ['HINCRBYFLOAT key field increment', 4, ADDS, ONE_KEY, hincrbyfloat,
+    'Adds a float to a field', { events: emits('h', 'hincrbyfloat') }],
   ['HRANDFIELD key [count [WITHVALUES]]', -2, READS, ONE_KEY,
-    randomCells(HASH, { word: 'WITHVALUES', write: writeValue }), 'Returns random fields', COUNTED_CELLS],
+    randomCells(HASH, { word: 'WITHVALUES', write: writeValue }), 'Returns random fields', { portion: COUNTED_CELLS }],
   [`HSCAN ${SCAN_SYNTAX}`, -3, READS, ONE_KEY, scanCells(HASH, writeValue),
-    'Returns a page of fields and values, and the next cursor', SCANNED_CELLS],
+    'Returns a page of fields and values, and the next cursor', { portion: SCANNED_CELLS }],
 ]);

@@ -2,6 +2,7 @@
 import { equalRanges } from '../../../base/copy.ts';
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
+import { type Events, emits, type KeyEvent, keyEvent } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import {
@@ -298,31 +299,47 @@ const AFTER_NUMKEYS: KeyWords = [0, 0, 0, 1];
 const ADDS = GROWS | SHALLOW | BLIND;
 const ELEMENTS = 'key element [element ...]';
 
+const sideEvent = (args: Arguments, word: number, action: string): KeyEvent =>
+  keyEvent('l', `${args.is(word, 'LEFT') ? 'l' : 'r'}${action}`);
+
+export const moveEvents: Events = (args) => [sideEvent(args, 4, 'push'), sideEvent(args, 3, 'pop')];
+
+export const popEvents =
+  (numkeys: number): Events =>
+  (args) => [sideEvent(args, numkeys + args.integer(numkeys)! + 1, 'pop')];
+
 // biome-ignore format: a table
 export const LIST_COMMANDS = commands('list', COMMANDS_LEVEL, [
-  [`LPUSH ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('LEFT', false), 'Adds elements at the head'],
-  [`RPUSH ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('RIGHT', false), 'Adds elements at the tail'],
-  [`LPUSHX ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('LEFT', true), 'Adds elements at the head of a list that exists'],
-  [`RPUSHX ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('RIGHT', true), 'Adds elements at the tail of a list that exists'],
-  ['LPOP key [count]', -2, FREES, ONE_KEY, pop('LEFT', 'lpop'), 'Removes and returns the first elements',
-    COUNTED_CELLS],
-  ['RPOP key [count]', -2, FREES, ONE_KEY, pop('RIGHT', 'rpop'), 'Removes and returns the last elements',
-    COUNTED_CELLS],
+  [`LPUSH ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('LEFT', false),
+    'Adds elements at the head', { events: emits('l', 'lpush') }],
+  [`RPUSH ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('RIGHT', false),
+    'Adds elements at the tail', { events: emits('l', 'rpush') }],
+  [`LPUSHX ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('LEFT', true),
+    'Adds elements at the head of a list that exists', { events: emits('l', 'lpush') }],
+  [`RPUSHX ${ELEMENTS}`, -3, ADDS, ONE_KEY, push('RIGHT', true),
+    'Adds elements at the tail of a list that exists', { events: emits('l', 'rpush') }],
+  ['LPOP key [count]', -2, FREES, ONE_KEY, pop('LEFT', 'lpop'),
+    'Removes and returns the first elements', { events: emits('l', 'lpop'), portion: COUNTED_CELLS }],
+  ['RPOP key [count]', -2, FREES, ONE_KEY, pop('RIGHT', 'rpop'),
+    'Removes and returns the last elements', { events: emits('l', 'rpop'), portion: COUNTED_CELLS }],
   ['LMPOP numkeys key [key ...] <LEFT | RIGHT> [COUNT count]', -4, FREES, AFTER_NUMKEYS, popFirstOf(1),
-    'Pops elements from the first list that has any', countOption(1)],
+    'Pops elements from the first list that has any', { events: popEvents(1), portion: countOption(1) }],
   ['LMOVE source destination <LEFT | RIGHT> <LEFT | RIGHT>', 5, FREES, TWO_KEYS, lmove,
-    'Moves an element from one list to another, and returns it', ONE_CELL],
-  ['RPOPLPUSH source destination', 3, FREES, TWO_KEYS, rpoplpush, 'The same as LMOVE with RIGHT and LEFT',
-    ONE_CELL],
+    'Moves an element from one list to another, and returns it', { events: moveEvents, portion: ONE_CELL }],
+  ['RPOPLPUSH source destination', 3, FREES, TWO_KEYS, rpoplpush,
+    'The same as LMOVE with RIGHT and LEFT', { events: emits('l', 'lpush', 'rpop'), portion: ONE_CELL }],
   ['LLEN key', 2, READS | SHALLOW, ONE_KEY, llen, 'Counts the elements'],
-  ['LINDEX key index', 3, READS, ONE_KEY, lindex, 'Returns the element at an index', ONE_CELL],
-  ['LSET key index element', 4, ADDS, ONE_KEY, lset, 'Replaces the element at an index'],
-  ['LRANGE key start stop', 4, READS, ONE_KEY, withRange(false), 'Returns a range of elements', RANGE_OF_CELLS],
+  ['LINDEX key index', 3, READS, ONE_KEY, lindex, 'Returns the element at an index', { portion: ONE_CELL }],
+  ['LSET key index element', 4, ADDS, ONE_KEY, lset,
+    'Replaces the element at an index', { events: emits('l', 'lset') }],
+  ['LRANGE key start stop', 4, READS, ONE_KEY, withRange(false),
+    'Returns a range of elements', { portion: RANGE_OF_CELLS }],
   ['LTRIM key start stop', 4, FREES | SHALLOW | BLIND, ONE_KEY, withRange(true),
-    'Keeps only a range of elements'],
+    'Keeps only a range of elements', { events: emits('l', 'ltrim') }],
   ['LINSERT key <BEFORE | AFTER> pivot element', 5, GROWS, ONE_KEY, linsert,
-    'Adds an element next to another'],
-  ['LREM key count element', 4, FREES, ONE_KEY, lrem, 'Removes elements that equal the given one'],
+    'Adds an element next to another', { events: emits('l', 'linsert') }],
+  ['LREM key count element', 4, FREES, ONE_KEY, lrem,
+    'Removes elements that equal the given one', { events: emits('l', 'lrem') }],
   ['LPOS key element [RANK rank] [COUNT count] [MAXLEN length]', -3, READS, ONE_KEY, lpos,
     'Returns the indexes of elements that equal the given one'],
 ]);

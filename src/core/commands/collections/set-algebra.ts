@@ -3,6 +3,7 @@ import { equalRanges } from '../../../base/copy.ts';
 import { KeyIndex, NO_ROW } from '../../../base/key-index.ts';
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
+import { emitsStored } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { ALL_KEYS, commands, EXPANDS, GROWS, type KeyWords, READS, type Run } from '../row.ts';
@@ -129,9 +130,12 @@ export const SET_ALGEBRA_COMMANDS = commands('set', COMMANDS_LEVEL, [
   ['SINTER key [key ...]', -2, READS, ALL_KEYS, reply(intersect), 'Returns the members that all sets have'],
   ['SUNION key [key ...]', -2, READS, ALL_KEYS, reply(unite), 'Returns the members that any set has'],
   ['SDIFF key [key ...]', -2, READS, ALL_KEYS, reply(subtract), 'Returns the members that only the first set has'],
-  ['SINTERSTORE destination key [key ...]', -3, STORES, ALL_KEYS, store(intersect), 'Stores what SINTER returns'],
-  ['SUNIONSTORE destination key [key ...]', -3, STORES, ALL_KEYS, store(unite), 'Stores what SUNION returns'],
-  ['SDIFFSTORE destination key [key ...]', -3, STORES, ALL_KEYS, store(subtract), 'Stores what SDIFF returns'],
+  ['SINTERSTORE destination key [key ...]', -3, STORES, ALL_KEYS, store(intersect),
+    'Stores what SINTER returns', { events: emitsStored('s', 'sinterstore') }],
+  ['SUNIONSTORE destination key [key ...]', -3, STORES, ALL_KEYS, store(unite),
+    'Stores what SUNION returns', { events: emitsStored('s', 'sunionstore') }],
+  ['SDIFFSTORE destination key [key ...]', -3, STORES, ALL_KEYS, store(subtract),
+    'Stores what SDIFF returns', { events: emitsStored('s', 'sdiffstore') }],
   ['SINTERCARD numkeys key [key ...] [LIMIT limit]', -3, READS, AFTER_NUMKEYS, sintercard,
     'Counts the members that all sets have'],
 ]);

@@ -1,6 +1,7 @@
 /** The commands of sets. set-algebra.ts has those that combine several. */
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
+import { emits } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import {
@@ -104,17 +105,20 @@ const MEMBERS = 'key member [member ...]';
 
 // biome-ignore format: a table
 export const SET_TYPE_COMMANDS = commands('set', COMMANDS_LEVEL, [
-  [`SADD ${MEMBERS}`, -3, GROWS | SHALLOW | BLIND, ONE_KEY, sadd, 'Adds members, and counts the new ones'],
-  [`SREM ${MEMBERS}`, -3, FREES | SHALLOW | BLIND, ONE_KEY, onKey(SET, removeKeys), 'Removes members'],
+  [`SADD ${MEMBERS}`, -3, GROWS | SHALLOW | BLIND, ONE_KEY, sadd,
+    'Adds members, and counts the new ones', { events: emits('s', 'sadd') }],
+  [`SREM ${MEMBERS}`, -3, FREES | SHALLOW | BLIND, ONE_KEY, onKey(SET, removeKeys),
+    'Removes members', { events: emits('s', 'srem') }],
   ['SCARD key', 2, READS | SHALLOW, ONE_KEY, scard, 'Counts the members'],
   ['SISMEMBER key member', 3, READS | SHALLOW, ONE_KEY, sismember, 'Tells whether a set has a member'],
   [`SMISMEMBER ${MEMBERS}`, -3, READS | SHALLOW, ONE_KEY, smismember, 'Tells which members a set has'],
   ['SMEMBERS key', 2, READS, ONE_KEY, smembers, 'Returns all members'],
-  ['SPOP key [count]', -2, FREES, ONE_KEY, spop, 'Removes and returns random members', COUNTED_CELLS],
-  ['SRANDMEMBER key [count]', -2, READS, ONE_KEY, randomCells(SET, null), 'Returns random members',
-    COUNTED_CELLS],
+  ['SPOP key [count]', -2, FREES, ONE_KEY, spop,
+    'Removes and returns random members', { events: emits('s', 'spop'), portion: COUNTED_CELLS }],
+  ['SRANDMEMBER key [count]', -2, READS, ONE_KEY, randomCells(SET, null),
+    'Returns random members', { portion: COUNTED_CELLS }],
   ['SMOVE source destination member', 4, FREES | SHALLOW, TWO_KEYS, smove,
-    'Moves a member from one set to another'],
+    'Moves a member from one set to another', { events: emits('s', 'srem', 'sadd') }],
   [`SSCAN ${SCAN_SYNTAX}`, -3, READS, ONE_KEY, scanCells(SET, null),
-    'Returns a page of members and the next cursor', SCANNED_CELLS],
+    'Returns a page of members and the next cursor', { portion: SCANNED_CELLS }],
 ]);

@@ -4,6 +4,7 @@
  */
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
+import { emitsStored } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { commands, EXPANDS, GROWS, type Keyword, ONE_KEY, READS, type Run } from '../row.ts';
@@ -146,7 +147,8 @@ const OPTIONS = 'key [BY nosort] [LIMIT offset count] [ASC | DESC] [ALPHA]';
 // biome-ignore format: a table
 export const SORT_COMMANDS = commands('generic', COMMANDS_LEVEL, [
   [`SORT ${OPTIONS} [STORE destination]`, -2, GROWS | EXPANDS, [1, 1, 1, STORE], sort(true),
-    'Returns or stores the elements of a list, set or sorted set in order', ALL_CELLS_COSTLY],
-  [`SORT_RO ${OPTIONS}`, -2, READS, ONE_KEY, sort(false), 'The same as SORT without STORE, as a read',
-    ALL_CELLS_COSTLY],
+    'Returns or stores the elements of a list, set or sorted set in order',
+    { events: emitsStored('l', 'sortstore'), cost: 'cells', portion: ALL_CELLS_COSTLY }],
+  [`SORT_RO ${OPTIONS}`, -2, READS, ONE_KEY, sort(false),
+    'The same as SORT without STORE, as a read', { cost: 'cells', portion: ALL_CELLS_COSTLY }],
 ]);

@@ -90,8 +90,10 @@ const ADMIN = COMMAND.ADMIN | SLOW;
 export const RANGE_COMMANDS = commands('index', COMMANDS_LEVEL, [
   ['RANGE prefix [FROM key] [AFTER key] [TO key] [BEFORE key] [REV] [LIMIT count] [KEYSONLY] ' +
     '[WITHCOUNT]', -2, READS | SPANS_KEYS, NO_KEY, range,
-    'Returns a page of the keys with an indexed prefix, in order'],
-  ['INDEX|ADD prefix', 3, ADMIN | FREES, NO_KEY, add, 'Keeps the keys with a prefix in order'],
-  ['INDEX|REMOVE prefix', 3, ADMIN | FREES, NO_KEY, remove, 'Removes an index. Its keys stay'],
-  ['INDEX|LIST', 2, ADMIN | READS, NO_KEY, list, 'Returns the indexes and their progress'],
+    'Returns a page of the keys with an indexed prefix, in order',
+    { split: 'by-prefix', merge: 'pages', cost: 'page', scope: 'prefix' }],
+  ['INDEX|ADD prefix', 3, ADMIN | FREES, NO_KEY, add, 'Keeps the keys with a prefix in order', { split: 'to-all' }],
+  ['INDEX|REMOVE prefix', 3, ADMIN | FREES, NO_KEY, remove, 'Removes an index. Its keys stay', { split: 'to-all' }],
+  ['INDEX|LIST', 2, ADMIN | READS, NO_KEY, list,
+    'Returns the indexes and their progress', { split: 'to-all', merge: 'indexes' }],
 ]);

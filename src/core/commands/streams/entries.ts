@@ -9,6 +9,7 @@ import {
 } from '../collections/collection.ts';
 import { STREAM } from '../collections/types.ts';
 import { countOption, onKey } from '../collections/words.ts';
+import { emits } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import {
@@ -246,14 +247,16 @@ const ALL_OR_COUNT = countOption(Number.MAX_SAFE_INTEGER);
 // biome-ignore format: a table
 export const ENTRY_COMMANDS = commands('stream', COMMANDS_LEVEL, [
   [`XADD key [NOMKSTREAM] [${TRIMMING}] <* | id> field value [field value ...]`, -5, GROWS | SHALLOW | BLIND,
-    ONE_KEY, xadd, 'Adds an entry, and returns its id'],
-  [`XTRIM key ${TRIMMING}`, -4, FREES | SHALLOW | BLIND, ONE_KEY, xtrim, 'Removes the oldest entries'],
-  ['XDEL key id [id ...]', -3, FREES | SHALLOW | BLIND, ONE_KEY, xdel, 'Removes entries'],
+    ONE_KEY, xadd, 'Adds an entry, and returns its id', { events: emits('t', 'xadd') }],
+  [`XTRIM key ${TRIMMING}`, -4, FREES | SHALLOW | BLIND, ONE_KEY, xtrim,
+    'Removes the oldest entries', { events: emits('t', 'xtrim') }],
+  ['XDEL key id [id ...]', -3, FREES | SHALLOW | BLIND, ONE_KEY, xdel,
+    'Removes entries', { events: emits('t', 'xdel') }],
   ['XLEN key', 2, READS | SHALLOW, ONE_KEY, xlen, 'Counts the entries'],
   ['XRANGE key start end [COUNT count]', -4, READS, ONE_KEY, range(false),
-    'Returns the entries between two ids', ALL_OR_COUNT],
+    'Returns the entries between two ids', { portion: ALL_OR_COUNT }],
   ['XREVRANGE key end start [COUNT count]', -4, READS, ONE_KEY, range(true),
-    'Returns the entries between two ids, the newest first', ALL_OR_COUNT],
+    'Returns the entries between two ids, the newest first', { portion: ALL_OR_COUNT }],
   ['XSETID key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]', -3, CHANGES | SHALLOW | BLIND,
-    ONE_KEY, xsetid, 'Sets the last id and the counters'],
+    ONE_KEY, xsetid, 'Sets the last id and the counters', { events: emits('t', 'xsetid') }],
 ]);

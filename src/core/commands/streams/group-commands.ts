@@ -4,6 +4,7 @@ import type { Arguments } from '../arguments.ts';
 import type { Collection, Job } from '../collections/collection.ts';
 import { STREAM } from '../collections/types.ts';
 import { ALL_CELLS_COSTLY } from '../collections/words.ts';
+import { emits, NO_EVENTS } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import {
@@ -129,13 +130,14 @@ const READ = '[ENTRIESREAD entries-read]';
 // biome-ignore format: a table
 export const GROUP_COMMANDS = commands('stream', COMMANDS_LEVEL, [
   [`XGROUP|CREATE ${POSITION} [MKSTREAM] ${READ}`, -5, GROWS | SHALLOW | BLIND, AFTER_SUBCOMMAND, create,
-    'Creates a consumer group that reads after an id'],
+    'Creates a consumer group that reads after an id', { events: emits('t', 'xgroup-create') }],
   [`XGROUP|SETID ${POSITION} ${READ}`, -5, CHANGES | SHALLOW | BLIND, AFTER_SUBCOMMAND, setId,
-    'Sets the id after which a group reads'],
+    'Sets the id after which a group reads', { events: emits('t', 'xgroup-setid') }],
   ['XGROUP|DESTROY key group', 4, FREES | SHALLOW | BLIND, AFTER_SUBCOMMAND, destroy,
-    'Removes a group with its consumers and pending entries'],
+    'Removes a group with its consumers and pending entries', { events: emits('t', 'xgroup-destroy') }],
   ['XGROUP|CREATECONSUMER key group consumer', 5, GROWS | SHALLOW | BLIND, AFTER_SUBCOMMAND, createConsumer,
-    'Adds a consumer to a group'],
+    'Adds a consumer to a group', { events: NO_EVENTS }],
   ['XGROUP|DELCONSUMER key group consumer', 5, FREES | BLIND, AFTER_SUBCOMMAND, removeConsumer,
-    'Removes a consumer and its pending entries, and counts those', ALL_CELLS_COSTLY],
+    'Removes a consumer and its pending entries, and counts those',
+    { events: emits('t', 'xgroup-delconsumer'), portion: ALL_CELLS_COSTLY }],
 ]);

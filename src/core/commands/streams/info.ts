@@ -201,7 +201,10 @@ const SOME = portion((_, count) => Math.min(count, 100));
 
 // biome-ignore format: a table
 export const INFO_COMMANDS = commands('stream', COMMANDS_LEVEL, [
-  ['XINFO|STREAM key [FULL [COUNT count]]', -3, READS, AFTER_SUBCOMMAND, whole, 'Describes a stream', SHOWN],
-  ['XINFO|GROUPS key', 3, READS, AFTER_SUBCOMMAND, groups, 'Describes the consumer groups and their lag', SOME],
-  ['XINFO|CONSUMERS key group', 4, READS, AFTER_SUBCOMMAND, consumers, 'Describes the consumers of a group', SOME],
+  ['XINFO|STREAM key [FULL [COUNT count]]', -3, READS, AFTER_SUBCOMMAND, whole,
+    'Describes a stream', { portion: SHOWN }],
+  ['XINFO|GROUPS key', 3, READS, AFTER_SUBCOMMAND, groups,
+    'Describes the consumer groups and their lag', { portion: SOME }],
+  ['XINFO|CONSUMERS key group', 4, READS, AFTER_SUBCOMMAND, consumers,
+    'Describes the consumers of a group', { portion: SOME }],
 ]);

@@ -6,6 +6,7 @@ import type { Arguments } from '../arguments.ts';
 import type { Job } from '../collections/collection.ts';
 import { STREAM } from '../collections/types.ts';
 import { CELL_PER_WORD, costly, countOption } from '../collections/words.ts';
+import { NO_EVENTS } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { BLIND, commands, FREES, ONE_KEY, portion, READS, SHALLOW } from '../row.ts';
@@ -303,11 +304,13 @@ const CLAIMER = 'key group consumer min-idle-time';
 // biome-ignore format: a table
 export const PENDING_COMMANDS = commands('stream', COMMANDS_LEVEL, [
   ['XACK key group id [id ...]', -4, FREES | SHALLOW | BLIND, ONE_KEY, xack,
-    'Acknowledges entries, so that they are no longer pending'],
+    'Acknowledges entries, so that they are no longer pending', { events: NO_EVENTS }],
   ['XPENDING key group [[IDLE min-idle-time] start end count [consumer]]', -3, READS, ONE_KEY, xpending,
-    'Counts or lists the entries that are delivered and not acknowledged', costly(LISTED)],
+    'Counts or lists the entries that are delivered and not acknowledged', { portion: costly(LISTED) }],
   [`XCLAIM ${CLAIMER} id [id ...] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] ` +
-    '[LASTID lastid]', -6, FREES, ONE_KEY, xclaim, 'Gives pending entries to another consumer', CELL_PER_WORD],
+    '[LASTID lastid]', -6, FREES, ONE_KEY, xclaim,
+    'Gives pending entries to another consumer', { events: NO_EVENTS, portion: CELL_PER_WORD }],
   [`XAUTOCLAIM ${CLAIMER} start [COUNT count] [JUSTID]`, -6, FREES, ONE_KEY, xautoclaim,
-    'Finds and claims entries that have been pending for too long', costly(countOption(CLAIMS_DEFAULT))],
+    'Finds and claims entries that have been pending for too long',
+    { events: NO_EVENTS, portion: costly(countOption(CLAIMS_DEFAULT)) }],
 ]);

@@ -6,6 +6,7 @@ import type { Arguments } from '../arguments.ts';
 import type { Cells, Collection, Job } from '../collections/collection.ts';
 import { STREAM } from '../collections/types.ts';
 import { costly } from '../collections/words.ts';
+import { NO_EVENTS } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { COMMAND, commands, FREES, type KeyWords, portion, READS, type Run } from '../row.ts';
@@ -297,7 +298,8 @@ const STREAMS = 'STREAMS key [key ...] id [id ...]';
 // biome-ignore format: a table
 export const READING_COMMANDS = commands('stream', COMMANDS_LEVEL, [
   [`XREAD ${LIMITS} ${STREAMS}`, -4, READS | COMMAND.BLOCKS, afterStreams(1), read(false),
-    'Returns the entries after an id, from several streams', portionOf(false)],
+    'Returns the entries after an id, from several streams', { portion: portionOf(false) }],
   [`XREADGROUP GROUP group consumer ${LIMITS} [NOACK] ${STREAMS}`, -7, FREES | COMMAND.BLOCKS, afterStreams(4), read(true),
-    'Delivers new entries to a consumer, or its pending ones again', costly(portionOf(true))],
+    'Delivers new entries to a consumer, or its pending ones again',
+    { events: NO_EVENTS, portion: costly(portionOf(true)) }],
 ]);

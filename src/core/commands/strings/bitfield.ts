@@ -3,6 +3,7 @@ import { parseI64 } from '../../../base/text.ts';
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import type { Arguments } from '../arguments.ts';
+import { emits } from '../events.ts';
 import type { KeySpace, StringKey } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { commands, EXPANDS, GROWS, ONE_KEY, READS, type Run, SHALLOW } from '../row.ts';
@@ -154,7 +155,7 @@ const FIELDS =
 // biome-ignore format: a table
 export const BITFIELD_COMMANDS = commands('bitmap', COMMANDS_LEVEL, [
   [`BITFIELD key ${FIELDS}`, -2, GROWS | EXPANDS | SHALLOW, ONE_KEY, bitfield(true),
-    'Reads, sets and increments integers of any width', reach],
+    'Reads, sets and increments integers of any width', { events: emits('$', 'setbit'), reach }],
   ['BITFIELD_RO key [GET type offset ...]', -2, READS | SHALLOW, ONE_KEY, bitfield(false),
     'Reads integers of any width'],
 ]);

@@ -2,6 +2,7 @@
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import type { Arguments } from '../arguments.ts';
+import { emits, emitsStored } from '../events.ts';
 import { failureText } from '../failures.ts';
 import type { KeySpace, StringKey } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
@@ -150,12 +151,13 @@ const bitop: Run = (args, keys, out) => {
 // biome-ignore format: a table
 export const BITMAP_COMMANDS = commands('bitmap', COMMANDS_LEVEL, [
   ['SETBIT key offset value', 4, GROWS | EXPANDS | SHALLOW, ONE_KEY, setbit,
-    'Sets a bit and returns the previous one', (args) => (args.integer(2) ?? 0) >>> 3],
+    'Sets a bit and returns the previous one',
+    { events: emits('$', 'setbit'), reach: (args) => (args.integer(2) ?? 0) >>> 3 }],
   ['GETBIT key offset', 3, READS | SHALLOW, ONE_KEY, getbit, 'Returns a bit'],
   ['BITCOUNT key [start end [BYTE | BIT]]', -2, READS | RANGE, ONE_KEY, bitcount,
     'Counts the bits that are set'],
   ['BITPOS key bit [start [end [BYTE | BIT]]]', -3, READS, ONE_KEY, bitpos,
     'Finds the first bit that is set, or clear'],
   ['BITOP <AND | OR | XOR | NOT> destkey key [key ...]', -4, GROWS | EXPANDS, AFTER_OPERATION, bitop,
-    'Combines values bit by bit, and stores the result'],
+    'Combines values bit by bit, and stores the result', { events: emitsStored('$', 'set') }],
 ]);

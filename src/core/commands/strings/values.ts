@@ -146,13 +146,14 @@ const delex: Translate = (call) => {
 // biome-ignore format: a table
 export const STRING_COMMANDS = translated('string', TRANSACTIONS_LEVEL, [
   ['GET key', 2, READS | NATIVE, ONE_KEY, forEachKey(TX.GET, VALUE), 'Returns a value'],
-  ['MGET key [key ...]', -2, READS, ALL_KEYS, mget, 'Returns several values at once'],
+  ['MGET key [key ...]', -2, READS, ALL_KEYS, mget,
+    'Returns several values at once', { split: 'by-key', merge: 'in-key-order' }],
   ['GETDEL key', 2, FREES, ONE_KEY, getdel, 'Returns a value and deletes its key'],
   ['STRLEN key', 2, READS | SHALLOW, ONE_KEY, forEachKey(TX.LENGTH, NUMBER), 'Returns the length of a value'],
   ['GETRANGE key start end', 4, READS | RANGE, ONE_KEY, getrange, 'Returns a part of a value'],
   ['SUBSTR key start end', 4, READS | RANGE, ONE_KEY, getrange, 'The same as GETRANGE'],
   ['SETRANGE key offset value', 4, GROWS | EXPANDS | SHALLOW, ONE_KEY, setrange,
-    'Overwrites a part of a value', (args) => (args.integer(2) ?? 0) + args.bytes[3]!],
+    'Overwrites a part of a value', { reach: (args) => (args.integer(2) ?? 0) + args.bytes[3]! }],
   ['APPEND key value', 3, GROWS | NATIVE | SHALLOW, ONE_KEY, withValue(TX.APPEND, NUMBER),
     'Appends to a value'],
   ['INCR key', 2, GROWS | NATIVE, ONE_KEY, step('1'), 'Adds 1'],

@@ -168,7 +168,7 @@ const msetnx: Translate = (call) => {
 // biome-ignore format: a table
 export const SET_COMMANDS = translated('string', TRANSACTIONS_LEVEL, [
   ['SET key value [NX | XX | IFEQ expected | IFNE expected] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]', -3, GROWS | NATIVE | BLIND, ONE_KEY, set,
-    'Sets a value, with an optional condition and expiry'],
+    'Sets a value, with an optional condition and expiry', { readingOptions: ['GET', 'IFEQ', 'IFNE'] }],
   ['SETNX key value', 3, GROWS, ONE_KEY, setnx, 'Sets a value if the key is missing'],
   ['SETEX key seconds value', 4, GROWS | BLIND, ONE_KEY, setex(UNITS.EX),
     'Sets a value that lives for some seconds'],

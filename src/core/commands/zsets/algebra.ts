@@ -6,6 +6,7 @@ import { type Cells, type Job, type Span, TYPE } from '../collections/collection
 import { Sorter } from '../collections/sorter.ts';
 import { SET, ZSET } from '../collections/types.ts';
 import { ALL_CELLS_COSTLY, readAtLeast } from '../collections/words.ts';
+import { emitsStored } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { commands, EXPANDS, GROWS, type KeyWords, READS, type Run } from '../row.ts';
@@ -182,17 +183,17 @@ const WEIGHTED = `${KEYS} [WEIGHTS weight ...] [AGGREGATE <SUM | MIN | MAX>]`;
 // biome-ignore format: a table
 export const ALGEBRA_COMMANDS = commands('sorted-set', COMMANDS_LEVEL, [
   [`ZUNION ${WEIGHTED} [WITHSCORES]`, -3, READS, INPUTS, combine('union', ''),
-    'Returns the members that any sorted set has', ALL_CELLS_COSTLY],
+    'Returns the members that any sorted set has', { portion: ALL_CELLS_COSTLY }],
   [`ZINTER ${WEIGHTED} [WITHSCORES]`, -3, READS, INPUTS, combine('inter', ''),
-    'Returns the members that all sorted sets have', ALL_CELLS_COSTLY],
+    'Returns the members that all sorted sets have', { portion: ALL_CELLS_COSTLY }],
   [`ZDIFF ${KEYS} [WITHSCORES]`, -3, READS, INPUTS, combine('diff', ''),
-    'Returns the members that only the first sorted set has', ALL_CELLS_COSTLY],
+    'Returns the members that only the first sorted set has', { portion: ALL_CELLS_COSTLY }],
   [`ZUNIONSTORE destination ${WEIGHTED}`, -4, STORES, TARGET_AND_INPUTS, combine('union', 'store'),
-    'Stores what ZUNION returns', ALL_CELLS_COSTLY],
+    'Stores what ZUNION returns', { events: emitsStored('z', 'zunionstore'), portion: ALL_CELLS_COSTLY }],
   [`ZINTERSTORE destination ${WEIGHTED}`, -4, STORES, TARGET_AND_INPUTS, combine('inter', 'store'),
-    'Stores what ZINTER returns', ALL_CELLS_COSTLY],
+    'Stores what ZINTER returns', { events: emitsStored('z', 'zinterstore'), portion: ALL_CELLS_COSTLY }],
   [`ZDIFFSTORE destination ${KEYS}`, -4, STORES, TARGET_AND_INPUTS, combine('diff', 'store'),
-    'Stores what ZDIFF returns', ALL_CELLS_COSTLY],
+    'Stores what ZDIFF returns', { events: emitsStored('z', 'zdiffstore'), portion: ALL_CELLS_COSTLY }],
   [`ZINTERCARD ${KEYS} [LIMIT limit]`, -3, READS, INPUTS, zintercard,
-    'Counts the members that all sorted sets have', ALL_CELLS_COSTLY],
+    'Counts the members that all sorted sets have', { portion: ALL_CELLS_COSTLY }],
 ]);

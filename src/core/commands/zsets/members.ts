@@ -7,6 +7,7 @@ import { randomCells } from '../collections/random.ts';
 import { SCAN_SYNTAX, SCANNED_CELLS, scanCells } from '../collections/scan.ts';
 import { ZSET } from '../collections/types.ts';
 import { COUNTED_CELLS, onKey } from '../collections/words.ts';
+import { type Events, emits, keyEvent } from '../events.ts';
 import { failureText } from '../failures.ts';
 import type { KeySpace } from '../key-space.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
@@ -186,12 +187,20 @@ const zscan = scanCells(ZSET, (out, cells, keys) => writeScanned(out, scoreIn(ce
   writeValue: (out, cells, keys) => writeScanned(out, scoreIn(cells.key), keys),
 });
 
+const addEvents: Events = (args) => {
+  let word = 2;
+  while (args.oneOf(word, ['NX', 'XX', 'GT', 'LT', 'CH']) !== null) word++;
+  return [keyEvent('z', args.is(word, 'INCR') ? 'zincr' : 'zadd')];
+};
+
 // biome-ignore format: a table
 export const MEMBER_COMMANDS = commands('sorted-set', COMMANDS_LEVEL, [
   ['ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]', -4, GROWS | SHALLOW, ONE_KEY,
-    add(0), 'Adds members, or changes their scores'],
-  ['ZINCRBY key increment member', 4, GROWS | SHALLOW, ONE_KEY, add(INCR), 'Adds to the score of a member'],
-  ['ZREM key member [member ...]', -3, FREES | SHALLOW | BLIND, ONE_KEY, zrem, 'Removes members'],
+    add(0), 'Adds members, or changes their scores', { events: addEvents }],
+  ['ZINCRBY key increment member', 4, GROWS | SHALLOW, ONE_KEY, add(INCR),
+    'Adds to the score of a member', { events: emits('z', 'zincr') }],
+  ['ZREM key member [member ...]', -3, FREES | SHALLOW | BLIND, ONE_KEY, zrem,
+    'Removes members', { events: emits('z', 'zrem') }],
   ['ZCARD key', 2, READS | SHALLOW, ONE_KEY, zcard, 'Counts the members'],
   ['ZSCORE key member', 3, READS | SHALLOW, ONE_KEY, zscore, 'Returns the score of a member'],
   ['ZMSCORE key member [member ...]', -3, READS | SHALLOW, ONE_KEY, zmscore,
@@ -200,8 +209,8 @@ export const MEMBER_COMMANDS = commands('sorted-set', COMMANDS_LEVEL, [
     'Counts the members before a member'],
   ['ZREVRANK key member [WITHSCORE]', -3, READS | SHALLOW, ONE_KEY, rank('zrevrank'),
     'Counts the members after a member'],
-  ['ZRANDMEMBER key [count [WITHSCORES]]', -2, READS, ONE_KEY, zrandmember, 'Returns random members',
-    COUNTED_CELLS],
+  ['ZRANDMEMBER key [count [WITHSCORES]]', -2, READS, ONE_KEY, zrandmember,
+    'Returns random members', { portion: COUNTED_CELLS }],
   [`ZSCAN ${SCAN_SYNTAX}`, -3, READS, ONE_KEY, zscan,
-    'Returns a page of members and scores, and the next cursor', SCANNED_CELLS],
+    'Returns a page of members and scores, and the next cursor', { portion: SCANNED_CELLS }],
 ]);

@@ -10,6 +10,7 @@ import {
   NOT_POSITIVE,
   readAtLeast,
 } from '../collections/words.ts';
+import { type Events, emits, keyEvent } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { commands, FREES, ONE_KEY, type Run } from '../row.ts';
@@ -74,12 +75,20 @@ export const popFirstOf = (numkeys: number): Run =>
     out.nullArray();
   };
 
+export const popEvents =
+  (numkeys: number): Events =>
+  (args) => [
+    keyEvent('z', args.is(numkeys + args.integer(numkeys)! + 1, 'MIN') ? 'zpopmin' : 'zpopmax'),
+  ];
+
 // biome-ignore format: a table
 export const POP_COMMANDS = commands('sorted-set', COMMANDS_LEVEL, [
   ['ZPOPMIN key [count]', -2, FREES, ONE_KEY, pop('MIN'),
-    'Removes and returns the members with the lowest scores', costly(COUNTED_CELLS)],
+    'Removes and returns the members with the lowest scores',
+    { events: emits('z', 'zpopmin'), portion: costly(COUNTED_CELLS) }],
   ['ZPOPMAX key [count]', -2, FREES, ONE_KEY, pop('MAX'),
-    'Removes and returns the members with the highest scores', costly(COUNTED_CELLS)],
+    'Removes and returns the members with the highest scores',
+    { events: emits('z', 'zpopmax'), portion: costly(COUNTED_CELLS) }],
   ['ZMPOP numkeys key [key ...] <MIN | MAX> [COUNT count]', -4, FREES, [0, 0, 0, 1], popFirstOf(1),
-    'Pops members from the first sorted set that has any', costly(countOption(1))],
+    'Pops members from the first sorted set that has any', { events: popEvents(1), portion: costly(countOption(1)) }],
 ]);

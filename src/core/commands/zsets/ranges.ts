@@ -10,6 +10,7 @@ import {
   RANGE_OF_CELLS,
   rankRange,
 } from '../collections/words.ts';
+import { type Events, emits, emitsStored } from '../events.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import {
   commands,
@@ -130,7 +131,8 @@ const counting = (by: By, isRemoving: boolean): Run =>
   };
 
 /** The last three columns of a row. */
-const reading = (form: Form, summary: string) => [range(form), summary, portionOf(form)] as const;
+const reading = (form: Form, summary: string, events: Events | null = null) =>
+  [range(form), summary, { events, portion: portionOf(form) }] as const;
 const alias = (by: By, isReversed: boolean, options: string) =>
   reading({ source: 1, fixed: { by, isReversed } }, `The same as ZRANGE with ${options}`);
 
@@ -142,7 +144,7 @@ export const RANGE_COMMANDS = commands('sorted-set', COMMANDS_LEVEL, [
   [`ZRANGE key ${CHOICES} [WITHSCORES]`, -4, READS, ONE_KEY,
     ...reading({ source: 1, fixed: null }, 'Returns an interval of members')],
   [`ZRANGESTORE destination source ${CHOICES}`, -5, GROWS | EXPANDS, TWO_KEYS,
-    ...reading({ source: 2, fixed: null }, 'Stores what ZRANGE returns')],
+    ...reading({ source: 2, fixed: null }, 'Stores what ZRANGE returns', emitsStored('z', 'zrangestore'))],
   ['ZREVRANGE key start stop [WITHSCORES]', -4, READS, ONE_KEY, ...alias('RANK', true, 'REV')],
   [`ZRANGEBYSCORE key min max [WITHSCORES] ${LIMIT}`, -4, READS, ONE_KEY, ...alias('BYSCORE', false, 'BYSCORE')],
   [`ZREVRANGEBYSCORE key max min [WITHSCORES] ${LIMIT}`, -4, READS, ONE_KEY,
@@ -154,9 +156,10 @@ export const RANGE_COMMANDS = commands('sorted-set', COMMANDS_LEVEL, [
   ['ZLEXCOUNT key min max', 4, READS | SHALLOW, ONE_KEY, counting('BYLEX', false),
     'Counts the members between two strings'],
   ['ZREMRANGEBYRANK key start stop', 4, FREES, ONE_KEY, counting('RANK', true),
-    'Removes the members between two ranks', costly(RANGE_OF_CELLS)],
+    'Removes the members between two ranks',
+    { events: emits('z', 'zremrangebyrank'), portion: costly(RANGE_OF_CELLS) }],
   ['ZREMRANGEBYSCORE key min max', 4, FREES, ONE_KEY, counting('BYSCORE', true),
-    'Removes the members between two scores', ALL_CELLS_COSTLY],
+    'Removes the members between two scores', { events: emits('z', 'zremrangebyscore'), portion: ALL_CELLS_COSTLY }],
   ['ZREMRANGEBYLEX key min max', 4, FREES, ONE_KEY, counting('BYLEX', true),
-    'Removes the members between two strings', ALL_CELLS_COSTLY],
+    'Removes the members between two strings', { events: emits('z', 'zremrangebylex'), portion: ALL_CELLS_COSTLY }],
 ]);

@@ -3,6 +3,7 @@ import type { Arguments } from '../../commands/arguments.ts';
 import { TYPE } from '../../commands/collections/collection.ts';
 import { readMultiPop, SIDES } from '../../commands/collections/lists.ts';
 import { readTimeout } from '../../commands/collections/timeouts.ts';
+import { COMMAND, hasFlag } from '../../commands/row.ts';
 import { readRequest } from '../../commands/streams/reading.ts';
 import { ENDS } from '../../commands/zsets/pops.ts';
 import type { AnyCommand } from './local.ts';
@@ -19,6 +20,9 @@ export interface Wait {
   readonly to: number;
   /** The most that it takes. */
   readonly count: number;
+  /** A pop that replies with an array of elements, and whether it takes them from a list's head. */
+  readonly isMany: boolean;
+  readonly isLeft: boolean;
   /** The consumer group, or empty. */
   readonly group: string;
   /** 0: for ever. */
@@ -37,35 +41,37 @@ export interface Waiting {
 
 type Target = Omit<Wait, 'command' | 'args' | 'timeoutMs'> & { readonly timeout: number | string };
 
-const ONE = { from: 1, count: 1, group: '' };
+const ONE = { from: 1, count: 1, group: '', isMany: false, isLeft: false };
 
 /** Null: the command does not wait, or the store will refuse its words. */
 export function waitOf(command: AnyCommand, args: Arguments): Wait | null {
-  const target = command.group === 'stream' ? readTarget(args) : popTarget(command, args);
+  const target = command.group === 'stream' ? readTarget(command, args) : popTarget(command, args);
   if (target === null || typeof target.timeout === 'string') return null;
   return { ...target, command, args: args.copy(), timeoutMs: target.timeout };
 }
 
-function popTarget({ name, group, arity }: AnyCommand, args: Arguments): Target | null {
+function popTarget({ keys, group, arity, side }: AnyCommand, args: Arguments): Target | null {
   const type = group === 'list' ? TYPE.LIST : TYPE.ZSET;
-  if (name.endsWith('mpop')) {
+  if (keys.length > 3) {
     const options = readMultiPop(args, 2, type === TYPE.LIST ? SIDES : ENDS);
     if (typeof options === 'string') return null;
-    return { ...ONE, ...options, kind: 'pop', type, timeout: readTimeout(args, 1) };
+    const form = { isMany: true, isLeft: args.is(options.to, 'LEFT') };
+    return { ...ONE, ...options, ...form, kind: 'pop', type, timeout: readTimeout(args, 1) };
   }
   const last = args.count - 1;
   const timeout = readTimeout(args, last);
-  if (arity < 0) return { ...ONE, kind: 'pop', type, to: last, timeout };
+  if (arity < 0) return { ...ONE, kind: 'pop', type, to: last, timeout, isLeft: side === 'LEFT' };
   for (let word = 3; word < last; word++) if (args.oneOf(word, SIDES) === null) return null;
   return { ...ONE, kind: 'move', type, to: 2, timeout };
 }
 
 /** The first attempt finds the faults in its ids. */
-function readTarget(args: Arguments): Target | null {
-  const isGroup = args.is(0, 'XREADGROUP');
+function readTarget(command: AnyCommand, args: Arguments): Target | null {
+  const isGroup = hasFlag(command, COMMAND.WRITES);
   const request = readRequest(args, isGroup);
   if (typeof request === 'string' || request.blockMs < 0) return null;
   return {
+    ...ONE,
     kind: isGroup ? 'group' : 'read',
     type: TYPE.STREAM,
     from: request.streams,

@@ -133,7 +133,7 @@ export class Host implements ScriptHost {
     const { pendingBytes } = out.arena;
     call.args = this.#args;
     call.readKeys?.add(command, this.#args);
-    draft.notifier?.beginCommand(command.name, this.#args);
+    draft.notifier?.beginCommand(command.events, this.#args);
     if (command.run !== null) {
       const job = call.start(command.run, out);
       if (job !== null && job.next().done !== true) {

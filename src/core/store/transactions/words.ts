@@ -174,7 +174,7 @@ function beginCommand(context: TxContext): void {
   const { out } = call;
   const command = list.next();
   draft.database = list.database;
-  draft.notifier?.beginCommand(command.name, list.args);
+  draft.notifier?.beginCommand(command.events, list.args);
   out.isResp3 = list.isResp3;
   budget.spent += WORK.KEY;
   if (hasFlag(command, COMMAND.WRITES)) progress.onlyFrees &&= hasFlag(command, COMMAND.FREES);

@@ -12,6 +12,7 @@ import {
   NO_KEY,
   SLOW,
   someKey,
+  type Traits,
 } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { ADMIN, type Answer, type AnyCommand, inOrder, localCommands } from '../local.ts';
@@ -20,7 +21,7 @@ import { type Argument, argumentsOf } from '../syntax.ts';
 
 type Index = CommandIndex<Answer>;
 type IndexOf = (call: Call) => Index;
-type Described = Omit<AnyCommand, 'level' | 'translate' | 'run' | 'reach' | 'portion'>;
+type Described = Omit<AnyCommand, 'level' | 'translate' | 'run' | keyof Traits>;
 
 /** Bounds the reply. Later names are ignored. */
 const NAMED_MAX = 1024;

@@ -13,7 +13,7 @@ import {
   SYNTAX_ERROR,
   wrongArity,
 } from '../../../commands/replies.ts';
-import { CONNECTION, CONTROL, LOCAL, NO_KEY } from '../../../commands/row.ts';
+import { COMMAND, CONNECTION, CONTROL, LOCAL, NO_KEY } from '../../../commands/row.ts';
 import { type Answer, BEFORE_LOGIN, inOrder, localCommands, SECRET, WAIT } from '../local.ts';
 import type { Call, RespState } from '../state.ts';
 import { isInSubscribedMode } from './subscribe.ts';
@@ -191,14 +191,14 @@ const noEvict: Answer = ({ args }, state) => {
 
 // biome-ignore format: a table
 export const CONNECTION_COMMANDS = localCommands('connection', [
-  ['PING [message]', -1, LOCAL, NO_KEY, ping, 'Returns PONG or its argument'],
+  ['PING [message]', -1, LOCAL | COMMAND.WHILE_SUBSCRIBED, NO_KEY, ping, 'Returns PONG or its argument'],
   ['ECHO message', 2, LOCAL, NO_KEY, echo, 'Returns its argument'],
   ['HELLO [protover [AUTH username password] [SETNAME name]]', -1,
-    CONNECTION | SECRET | BEFORE_LOGIN, NO_KEY, hello, 'Chooses the protocol version'],
+    CONNECTION | SECRET | BEFORE_LOGIN | COMMAND.SWITCHES, NO_KEY, hello, 'Chooses the protocol version'],
   ['AUTH [username] password', -2, CONNECTION | SECRET | BEFORE_LOGIN, NO_KEY, auth, 'Logs in'],
-  ['SELECT database', 2, CONNECTION, NO_KEY, select, 'Selects a database, 0 to 15'],
-  ['QUIT', -1, CONTROL | BEFORE_LOGIN, NO_KEY, quit, 'Closes the connection'],
-  ['RESET', 1, CONTROL | BEFORE_LOGIN, NO_KEY, reset, 'Makes the connection like a new one'],
+  ['SELECT database', 2, CONNECTION | COMMAND.SWITCHES, NO_KEY, select, 'Selects a database, 0 to 15'],
+  ['QUIT', -1, CONTROL | BEFORE_LOGIN | COMMAND.WHILE_SUBSCRIBED, NO_KEY, quit, 'Closes the connection'],
+  ['RESET', 1, CONTROL | BEFORE_LOGIN | COMMAND.WHILE_SUBSCRIBED, NO_KEY, reset, 'Makes the connection like a new one'],
   ['CLIENT|ID', 2, CONNECTION, NO_KEY, id, "Returns the connection's number"],
   ['CLIENT|GETNAME', 2, CONNECTION, NO_KEY, getname, "Returns the connection's name"],
   ['CLIENT|SETNAME name', 3, CONNECTION, NO_KEY, setname, 'Names the connection'],

@@ -6,7 +6,7 @@ import { WORK } from '../../../budget.ts';
 import { latin1Bytes } from '../../../commands/arguments.ts';
 import { CHANNEL_BYTES_MAX, LONG_CHANNEL, PATTERN_BYTES_MAX } from '../../../commands/publish.ts';
 import { error, type Reply, refusal } from '../../../commands/replies.ts';
-import { CONNECTION, LOCAL, NO_KEY, SLOW } from '../../../commands/row.ts';
+import { COMMAND, CONNECTION, LOCAL, NO_KEY, SLOW } from '../../../commands/row.ts';
 import { type Answer, type AnyCommand, inOrder, localCommands, wrongSubcommand } from '../local.ts';
 import { type Change, TOPIC, type TopicKind, writeConfirmation } from '../pubsub.ts';
 import type { RespState } from '../state.ts';
@@ -133,19 +133,21 @@ const numpat: Answer = (call) => {
 
 const { CHANNEL, PATTERN, SHARD } = TOPIC;
 
+const CHANGING = CONNECTION | COMMAND.WHILE_SUBSCRIBED;
+
 // biome-ignore format: a table
 export const SUBSCRIBE_COMMANDS = localCommands('pubsub', [
-  ['SUBSCRIBE channel [channel ...]', -2, CONNECTION, NO_KEY, changing(CHANNEL, true),
-    'Receives the messages of channels'],
-  ['PSUBSCRIBE pattern [pattern ...]', -2, CONNECTION, NO_KEY, changing(PATTERN, true),
-    'Receives the messages of the channels that match'],
-  ['SSUBSCRIBE shardchannel [shardchannel ...]', -2, CONNECTION, NO_KEY, changing(SHARD, true),
-    'Receives the messages of shard channels'],
-  ['UNSUBSCRIBE [channel ...]', -1, CONNECTION, NO_KEY, changing(CHANNEL, false),
+  ['SUBSCRIBE channel [channel ...]', -2, CHANGING, NO_KEY, changing(CHANNEL, true),
+    'Receives the messages of channels', { scope: 'channels' }],
+  ['PSUBSCRIBE pattern [pattern ...]', -2, CHANGING, NO_KEY, changing(PATTERN, true),
+    'Receives the messages of the channels that match', { scope: 'patterns' }],
+  ['SSUBSCRIBE shardchannel [shardchannel ...]', -2, CHANGING, NO_KEY, changing(SHARD, true),
+    'Receives the messages of shard channels', { scope: 'channels' }],
+  ['UNSUBSCRIBE [channel ...]', -1, CHANGING, NO_KEY, changing(CHANNEL, false),
     'Ends subscriptions to channels, by default all'],
-  ['PUNSUBSCRIBE [pattern ...]', -1, CONNECTION, NO_KEY, changing(PATTERN, false),
+  ['PUNSUBSCRIBE [pattern ...]', -1, CHANGING, NO_KEY, changing(PATTERN, false),
     'Ends subscriptions to patterns, by default all'],
-  ['SUNSUBSCRIBE [shardchannel ...]', -1, CONNECTION, NO_KEY, changing(SHARD, false),
+  ['SUNSUBSCRIBE [shardchannel ...]', -1, CHANGING, NO_KEY, changing(SHARD, false),
     'Ends subscriptions to shard channels, by default all'],
   ['PUBSUB|CHANNELS [pattern]', -2, LOCAL | SLOW, NO_KEY, channels(CHANNEL),
     'Lists the channels that have subscribers on any node'],

@@ -1,0 +1,34 @@
+/** Keyspace notifications: Redis' names for what commands do to keys, and their classes. */
+import type { Arguments } from './arguments.ts';
+
+/** The letters of the classes, in the order in which Redis prints them. A letter's place is its bit. */
+export const CLASS_LETTERS = 'g$lshzxetdnKE';
+
+export const classOfLetter = (letter: string): number => 1 << CLASS_LETTERS.indexOf(letter);
+
+export interface KeyEvent {
+  readonly name: string;
+  readonly class: number;
+  /** The command replaces its key with a result. An empty one only deletes the key. */
+  readonly isStoring: boolean;
+}
+
+export const keyEvent = (letter: string, name: string, isStoring = false): KeyEvent => ({
+  name,
+  class: classOfLetter(letter),
+  isStoring,
+});
+
+/** An event for each key that a command changes, in that order. The store adds `new` and `del`. */
+export type Events = (args: Arguments) => readonly KeyEvent[];
+
+export function emits(letter: string, ...names: string[]): Events {
+  const events = names.map((name) => keyEvent(letter, name));
+  return () => events;
+}
+
+export const emitsStored =
+  (letter: string, name: string): Events =>
+  () => [keyEvent(letter, name, true)];
+
+export const NO_EVENTS: Events = () => [];

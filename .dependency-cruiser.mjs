@@ -24,12 +24,10 @@ const nodeFolders = (...names) => `^src/node/(${names.join('|')})/`;
 /** The folders of src/node. Each imports values only from those before it. */
 export const NODE_ORDER = [
   ...['charts', 'metrics', 'raft-trace', 'clients', 'requests', 'spreading'],
-  ...['replication', 'storage', 'reads', 'proposals', 'leadership', 'feeds', 'forwarding'],
+  ...['replication', 'storage', 'feeds', 'reads', 'proposals', 'leadership', 'forwarding'],
   ...['repair', 'snapshots', 'replicas', 'membership', 'placement'],
   ...['pubsub', 'watch', 'waiters', 'routing', 'lifecycle'],
 ];
-/** These still import later folders. */
-const OUT_OF_ORDER = ['feeds', 'waiters'];
 /** The folders that keep the node and its replicas running. */
 const UPKEEP = nodeFolders(
   ...['replication', 'storage', 'leadership', 'repair', 'snapshots'],
@@ -108,18 +106,16 @@ export default {
       {},
       { path: NODE_FOLDER, pathNot: nodeFolders(...NODE_ORDER) },
     ),
-    ...NODE_ORDER.slice(0, -1).flatMap((folder, place) =>
-      OUT_OF_ORDER.includes(folder)
-        ? []
-        : mustNotImport(
-            'node-folders-in-order',
-            'A folder of src/node imports values only from the folders before it in NODE_ORDER.',
-            { path: nodeFolders(folder), pathNot: TEST },
-            {
-              path: nodeFolders(...NODE_ORDER.slice(place + 1)),
-              dependencyTypesNot: ['type-only'],
-            },
-          ),
+    ...NODE_ORDER.slice(0, -1).map((folder, place) =>
+      mustNotImport(
+        'node-folders-in-order',
+        'A folder of src/node imports values only from the folders before it in NODE_ORDER.',
+        { path: nodeFolders(folder), pathNot: TEST },
+        {
+          path: nodeFolders(...NODE_ORDER.slice(place + 1)),
+          dependencyTypesNot: ['type-only'],
+        },
+      ),
     ),
     mustNotImport(
       'node-shared-files-are-leaves',

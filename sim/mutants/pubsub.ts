@@ -11,7 +11,7 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/feeds/entries.ts',
-        find: "closeSubscribers(node, 'gap');",
+        find: "subscribers.closeAll('gap');",
         replace: '',
       },
     ],
@@ -25,8 +25,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/pubsub/changes.ts',
-        find: 'readIndexes(node, batch) && hasApplied(node, indexes);',
-        replace: 'readIndexes(node, batch);',
+        find: ' && barrier.isPassed(route);',
+        replace: ';',
       },
     ],
   },

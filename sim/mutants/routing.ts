@@ -37,7 +37,7 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/feeds/deliver.ts',
-        find: "if ((broken & KIND.MESSAGES) !== 0) closeSubscribers(node, 'gap');",
+        find: "if ((broken & KIND.MESSAGES) !== 0) subscribers.closeAll('gap');",
         replace: '',
       },
     ],

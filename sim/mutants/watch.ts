@@ -23,7 +23,7 @@ const rows: readonly MutantRow[] = [
     also: ['watch'],
     note: 'the history goes on after a snapshot has replaced entries',
     edits: [
-      { file: 'src/node/feeds/entries.ts', find: 'node.watch.history.clear();', replace: ';' },
+      { file: 'src/node/feeds/entries.ts', find: 'history.clear();', replace: ';' },
       {
         file: 'src/core/store/history.ts',
         find: 'const latest = this.latest[group]!;',

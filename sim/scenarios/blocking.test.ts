@@ -60,7 +60,7 @@ test('waiters write nothing, and a follower serves them at once and in arrival o
   producer.send(['RPUSH p e']);
   expect(clients[3]!.texts(1)).toEqual([array('p', 'e')]);
   scenario.until(() => waiters(one).bytes === 0 && scenario.state(one).storeOut.changes === null);
-  scenario.until(() => !waiters(leader).commits.hasListeners);
+  scenario.until(() => scenario.state(leader).feeds.listeners.isEmpty);
 });
 
 test('timeouts, errors and pipelines are as in Redis, and nothing waits in MULTI or a call', () => {
@@ -190,7 +190,7 @@ test.each([
 ])('an attempt that %s outlasts its timeout and a long outage', (_, hasRun) => {
   const { scenario, leader, one, connect, block, awaitAttempt } = start();
   const client = block(one, 'BLPOP q 1');
-  if (!hasRun) scenario.until(() => scenario.state(leader).waiters.commits.hasListeners);
+  if (!hasRun) scenario.until(() => !scenario.state(leader).feeds.listeners.isEmpty);
   connect(leader).send(['RPUSH q a']);
   awaitAttempt(one);
   if (hasRun)

@@ -13,8 +13,8 @@ import { isSaving } from '../core/snapshots/state.ts';
 import type { ChainAt, HashesState } from '../core/state-hashes/state.ts';
 import type { StoreState } from '../core/store/state.ts';
 import type { Member, SnapshotMeta } from '../core/types.ts';
+import type { IndexQuestion, IndexRound } from './feeds/read-indexes.ts';
 import type { Retry } from './reads/expiring-reads.ts';
-import type { IndexQuestion, IndexRound } from './reads/read-indexes.ts';
 import type { PendingDiscard } from './repair/discard-requests.ts';
 import type { Freshness } from './replication/freshness.ts';
 import type { HeldMessages } from './replication/held-messages.ts';
@@ -145,7 +145,7 @@ interface ReadRounds {
   nextId: number;
   /** Waiting for Raft's confirmation, oldest first. */
   requested: WaitingRead[];
-  /** Followers' questions for a read index: those of this turn, and those that wait for Raft. */
+  /** The barrier's questions: those of this turn, and those that wait for Raft. */
   readonly questions: IndexQuestion[];
   readonly asked: IndexRound[];
   /** The rounds that Raft confirmed in this turn. */

@@ -36,6 +36,7 @@ import type { Member } from '../core/types.ts';
 import { queueFreeBytes } from '../core/wal/state.ts';
 import { runAdminRequest } from './admin.ts';
 import type { NodeEvent } from './contract.ts';
+import { receiveAskForCommits } from './feeds/released-peers.ts';
 import { receiveFeed } from './feeds/step.ts';
 import { receiveForward } from './forwarding/follower.ts';
 import { joinCluster, stepFormation } from './membership/bootstrap.ts';
@@ -54,6 +55,7 @@ import { findGroup, type NodeState } from './state.ts';
 import { hasDiskSpace, hasVoteSpace } from './storage/disk-space.ts';
 import { stepIdentity } from './storage/identity.ts';
 import { hasLogSpace, reservedBytes } from './storage/log-limits.ts';
+import { receiveBackfill } from './watch/backfill.ts';
 
 const NO_ID = '0'.repeat(32);
 
@@ -224,13 +226,13 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
         if (group !== null) receiveHash(node, group, view, from);
         break;
       case CHANNEL.WAITERS:
-        if (group !== null) node.waiters.commits.receive(node, group, from);
+        if (group !== null) receiveAskForCommits(node, group, from);
         break;
       case CHANNEL.PLACEMENT:
         receivePlacement(node, view, from);
         break;
       case CHANNEL.FEED:
-        receiveFeed(node, view, from);
+        if (!receiveBackfill(node, view, from)) receiveFeed(node, view, from);
         break;
       case CHANNEL.PUBSUB:
         receivePubSub(node, view, from);

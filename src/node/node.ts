@@ -62,6 +62,9 @@ export class Node implements NodeDriver {
     const estimator = new Estimator();
     const roster = new Roster(config);
     const nonce = 1 + Math.floor(ports.entropy.word() / 2);
+    const pubsub = newPubSub(config);
+    const waiters = new Waiters();
+    const feeds = new Feeds(config.historyBytesMax, pubsub, waiters);
     const state: NodeState = {
       config,
       ports,
@@ -117,10 +120,10 @@ export class Node implements NodeDriver {
       userWatch: newUserWatch(),
       roster,
       memberWatch: newMemberWatch(),
-      pubsub: newPubSub(config),
-      waiters: new Waiters(),
-      watch: new WatchState(config, nonce),
-      feeds: new Feeds(),
+      pubsub,
+      waiters,
+      watch: new WatchState(feeds.history, config, nonce),
+      feeds,
       planner: new Planner(),
       heldPublishes: new HeldPublishes(),
       served: new ServedStreams(config.forwardReplyBytesMax, config.forwardKeptBytesMax),

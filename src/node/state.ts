@@ -191,7 +191,10 @@ export function findGroup(node: NodeState, id: GroupId): Group | null {
 }
 
 /** Call it before the group gets work. */
-export function wake({ awake, sleepers }: NodeState, group: Group): void {
+export function wake(
+  { awake, sleepers }: Pick<NodeState, 'awake' | 'sleepers'>,
+  group: Group,
+): void {
   const { sleep } = group;
   if (sleep === null) return;
   group.sleep = null;

@@ -9,7 +9,7 @@
 
 import type { Millis } from '../base/units.ts';
 import { applyCommitted } from './apply.ts';
-import { askLeaders, serveFeeds } from './feeds/step.ts';
+import { serveFeeds } from './feeds/step.ts';
 import { sendForwards } from './forwarding/follower.ts';
 import { takeInputs } from './inputs.ts';
 import { transferIfDiskShort } from './leadership/short-disk.ts';
@@ -64,7 +64,6 @@ export function turn(node: NodeState, time: TurnTime): void {
   doubtUsers(node); // admit nobody if the users may have changed unseen
   routeRequests(node); // batch, forward, park or refuse each request
   serveWaiters(node); // try blocking commands again, or end them
-  askLeaders(node); // learn how far other groups are, for new subscribers and watchers
   proposeBatches(node); // one entry or one read round per group
   sendForwards(node); // one batch per group that another node leads
   persistRecords(node); // one WAL append for all groups

@@ -5,15 +5,15 @@
  * 2. While another node wants reports, they are recorded first, and handed on at the entry's end.
  * 3. An entry that the feed has brought already, or will bring, is not reported here again.
  */
+import { NOTIFICATIONS_RECORD, readClasses } from '../../core/commands/notifications.ts';
 import type { Published } from '../../core/commands/publish.ts';
 import { entryIndex } from '../../core/entry.ts';
+import { readCatalog } from '../../core/store/catalog.ts';
+import { isAtCommandsLevel } from '../../core/store/databases.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { type Group, isReturning } from '../group.ts';
-import { closeSubscribers } from '../pubsub/gaps.ts';
-import type { NodeState } from '../state.ts';
-import { noteGap } from '../waiters/step.ts';
-import { followGroup, notificationClasses } from '../watch/entries.ts';
+import { findGroup, type NodeState } from '../state.ts';
 import { noteKinds } from './deliver.ts';
 import { ALL_KINDS, encodeMessages, encodeResults, KIND, NOTHING } from './report.ts';
 
@@ -24,7 +24,8 @@ const KEPT_TIMEOUTS = 2;
 export type EndReports = (node: NodeState, group: Group, entry: Uint8Array, first: number) => void;
 
 export function beginReports(node: NodeState, group: Group): EndReports {
-  const { storeOut, watch, pubsub } = node;
+  const { storeOut } = node;
+  const { history, subscribers } = node.feeds;
   if (group.id !== CATALOG_GROUP) {
     const { feed, journal } = group.routing;
     const index = group.store.appliedIndex + 1;
@@ -36,37 +37,37 @@ export function beginReports(node: NodeState, group: Group): EndReports {
     if (wanted === 0) journal.clear();
     if (wanted !== 0 || !isNext) return record(node, group, wanted, isNext);
   }
-  storeOut.history = followGroup(node, group) ? watch.history : null;
-  storeOut.messages = pubsub.isListening ? pubsub.published : null;
-  storeOut.notifications = pubsub.keyspace.size > 0 ? notificationClasses(node) : 0;
+  storeOut.history = followGroup(node, group) ? history : null;
+  storeOut.messages = subscribers.isListening ? subscribers.published : null;
+  storeOut.notifications = subscribers.keyspace.size > 0 ? notificationClasses(node) : 0;
   return endReported;
 }
 
 const endReported: EndReports = (node, group, entry, first) => {
-  const { requests } = node.waiters;
   if (group.id !== CATALOG_GROUP) group.routing.feed.index = entryIndex(entry);
-  if (requests.hasWrites) requests.noteApplied(node, group.route, entry, first);
+  node.feeds.waiters.noteApplied(node, group.route, entry, first);
 };
 
 function record(node: NodeState, group: Group, wanted: number, isNext: boolean): EndReports {
-  const { storeOut, watch, pubsub, feeds } = node;
+  const { storeOut, feeds } = node;
+  const { history, subscribers } = feeds;
   const { revision: previousRevision, appliedIndex: previous } = group.store;
   const hasHistory = isNext && followGroup(node, group);
-  const isListening = isNext && pubsub.isListening;
+  const isListening = isNext && subscribers.isListening;
   const wantsMessages = (wanted & KIND.MESSAGES) !== 0;
   const wantsChanges = (wanted & KIND.CHANGES) !== 0;
   const published: Published[] = [];
   const isDirect = hasHistory && !wantsChanges;
   if (wantsChanges) feeds.recorder.follow(group.id, previousRevision);
-  storeOut.history = wantsChanges ? feeds.recorder : isDirect ? watch.history : null;
+  storeOut.history = wantsChanges ? feeds.recorder : isDirect ? history : null;
   storeOut.messages = wantsMessages || isListening ? published : null;
-  const isNotifying = wantsMessages || (isListening && pubsub.keyspace.size > 0);
+  const isNotifying = wantsMessages || (isListening && subscribers.keyspace.size > 0);
   storeOut.notifications = isNotifying ? notificationClasses(node) : 0;
   return (_node, _group, entry, first) => {
     const { revision } = group.store;
     const changes = wantsChanges ? feeds.recorder.take() : NOTHING;
-    if (hasHistory && !isDirect) watch.history.append(changes, revision);
-    if (isListening) for (const message of published) pubsub.published.push(message);
+    if (hasHistory && !isDirect) history.append(changes, revision);
+    if (isListening) for (const message of published) subscribers.published.push(message);
     if (isNext) endReported(node, group, entry, first);
     if (wanted === 0) return;
     const messages = wantsMessages ? encodeMessages(published) : NOTHING;
@@ -76,6 +77,30 @@ function record(node: NodeState, group: Group, wanted: number, isNext: boolean):
     group.routing.journal.add(report, node.now, KEPT_TIMEOUTS * node.config.requestTimeoutMs);
     limitJournals(node);
   };
+}
+
+/**
+ * False: the group has no history. Below feature level 4, expiry has no revision. A restore does not
+ * know which keys the old cluster had, so no cursor may lead through it.
+ */
+export function followGroup(
+  { feeds: { history } }: Pick<NodeState, 'feeds'>,
+  { id, store }: Group,
+): boolean {
+  const isKept = history.bytesMax > 0 && isAtCommandsLevel(store) && !isRestoring(store);
+  if (isKept) history.follow(id, store.revision);
+  return isKept;
+}
+
+export function notificationClasses(node: NodeState): number {
+  const { feeds, pausedJob } = node;
+  const store = findGroup(node, CATALOG_GROUP)?.store;
+  const isRead = feeds.catalog?.store === store && feeds.catalog?.changes === store?.catalogChanges;
+  if (store === undefined || isRead || pausedJob !== null) return feeds.notifications;
+  const record = readCatalog(store, NOTIFICATIONS_RECORD);
+  feeds.catalog = { store, changes: store.catalogChanges };
+  feeds.notifications = record === null ? 0 : (readClasses(record.value) as number);
+  return feeds.notifications;
 }
 
 /** The largest journal gives up its oldest reports. */
@@ -93,6 +118,7 @@ function limitJournals({ routes, config }: NodeState): void {
 
 /** A snapshot has replaced the replica's state. Before a rebuild, its reports may have been wrong. */
 export function noteSnapshot(node: NodeState, group: Group): void {
+  const { history, subscribers, waiters } = node.feeds;
   const isRebuild = group.rebuild !== null && !isReturning(group);
   const { feed, journal, kept } = group.routing;
   const { appliedIndex } = group.store;
@@ -100,10 +126,10 @@ export function noteSnapshot(node: NodeState, group: Group): void {
   kept.restart(appliedIndex);
   if (!isRebuild && (feed.isRemote || feed.index >= appliedIndex)) return;
   if (group.id !== CATALOG_GROUP) feed.index = appliedIndex;
-  closeSubscribers(node, 'gap');
+  subscribers.closeAll('gap');
   // With several groups, the history finds by itself where this one has jumped ahead.
-  if (isRebuild || node.routes.length === 1) node.watch.history.clear();
-  noteGap(node, group.route);
+  if (isRebuild || node.routes.length === 1) history.clear();
+  waiters.noteGap(group.route);
 }
 
 /** The replica is about to go, and the feed goes on from where it was. */

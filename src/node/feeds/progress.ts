@@ -75,14 +75,12 @@ export function reportedAge(node: NodeState, { replica, routing: { feed } }: Rou
     : Math.max(1, node.now - feed.currentAt);
 }
 
-/** An index that covers all that the group had committed when the round began. Null: not yet known. */
-export function readIndex(node: NodeState, route: Route, round: number): number | null {
-  const { feed } = route.routing;
-  if (route.id === CATALOG_GROUP) {
-    return route.replica && node.pubsub.links.readIndex(node, route.replica, round);
-  }
-  if (feed.synced.round >= round) return feed.synced.index;
-  node.feeds.hasWork ||= round > feed.wantedRound;
-  feed.wantedRound = Math.max(feed.wantedRound, round);
-  return null;
+/** While a job is paused, the history cannot learn of a group that was just loaded or installed. */
+export function isInHistory(
+  { pausedJob, feeds }: Pick<NodeState, 'pausedJob' | 'feeds'>,
+  route: Route,
+): boolean {
+  const latest = feeds.history.latest[route.id] ?? -1;
+  if (route.routing.feed.isRemote || pausedJob?.group.id === route.id) return latest >= 0;
+  return latest === reportingReplica(route)?.store.revision;
 }

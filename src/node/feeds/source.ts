@@ -74,7 +74,7 @@ function hasNews({ routing: { journal }, store }: Group, pull: Pull): boolean {
     if (report === null || contentBytes(withKinds(report, pull.kinds)) > 0) return true;
   }
   // Somebody at that node may wait for this index.
-  return journal.syncedIndex > pull.afterIndex;
+  return Math.min(journal.awaitedIndex, store.appliedIndex) > pull.afterIndex;
 }
 
 function answerTo(node: NodeState, group: Group, pull: Pull) {

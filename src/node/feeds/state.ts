@@ -1,10 +1,92 @@
-/** A node's state for feeds. step.ts is the place to begin reading. */
+/**
+ * Feeds: what the entries of a group did, and how far this node has followed that (ADR 0040, 0054).
+ *
+ * Subscribers, watchers and waiters live on their client's node. They need two things of a group,
+ * whether or not the node holds its replica.
+ *
+ * The first is a *report* of each entry, once and in order: its messages and its changes. A replica
+ * reports as it applies. A node without one pulls the reports from the leader's *journal*. Changes
+ * go into the node's *history*. A report that does not follow the last one is a *break*: all who rely
+ * on that group are told, and nobody goes on as if nothing were missing.
+ *
+ *   the replica → entries.ts ──────────────────────────→ subscribers, history, waiters
+ *                     ↓ journal → source.ts ⇢ pull.ts → deliver.ts ↗
+ *
+ * The second is a place to start: the *barrier*. The node asks the leader for the commit index, the
+ * leader confirms that it still leads, and the node waits for the reports through that index. It
+ * then has all that was acknowledged to anybody before it asked. Follower reads wait in the same way.
+ *
+ *   barrier.ts ⇄ read-indexes.ts      listeners.ts: the leader tells later commits at once
+ *
+ * This folder imports none of its users. They call barrier.ts and progress.ts and read the history,
+ * and it calls the two interfaces below.
+ */
+import type { Published } from '../../core/commands/publish.ts';
 import { History } from '../../core/store/history.ts';
+import type { StoreState } from '../../core/store/state.ts';
 import type { Member } from '../../core/types.ts';
+import type { Route } from '../route.ts';
+import type { NodeState } from '../state.ts';
+import { Listeners } from './listeners.ts';
 import { contentBytes, KINDS, type Report } from './report.ts';
 
 /** The memory of a report without its content. */
 const REPORT_BYTES = 256;
+
+/** The subscribers of this node. */
+export interface MessageReaders {
+  readonly isListening: boolean;
+  /** Messages are added to it while they listen. */
+  readonly published: Published[];
+  /** The topics that keyspace notifications can reach. Without one, the stores make none. */
+  readonly keyspace: { readonly size: number };
+  /** They may have missed a message. */
+  closeAll(reason: 'gap' | 'no-leader'): void;
+}
+
+/** The waiters of this node. */
+export interface ChangeReaders {
+  /** The replica has applied the entry. Its results start at row `first` of the store's writes. */
+  noteApplied(node: NodeState, route: Route, entry: Uint8Array, first: number): void;
+  /** Another node has reported the entry, with its changes. */
+  takeReport(node: NodeState, route: Route, report: Report): void;
+  /** Some entries of the group will never be reported. */
+  noteGap(route: Route): void;
+}
+
+/** What a leader has said about a round of the barrier. */
+export interface Answer {
+  readonly round: number;
+  /** It covers all that the group had committed when the round began. 0: the leader refuses. */
+  readonly index: number;
+  /** The stamp that an entry would have got when the question arrived. */
+  readonly stamp: number;
+  /** The leader's history has the group's changes after this revision. 0: it has not said. */
+  readonly floor: number;
+}
+
+/** One series of questions to a group's leader (barrier.ts). */
+export class Asker {
+  /** The forwarding stream whose follower reads it serves. Null: it serves the group's feed. */
+  readonly streamNonce: number | null;
+  /** The round of the last question, when it was sent, and to the leader of which term. */
+  asked = 0;
+  askedAt = 0;
+  term = 0;
+  /** The newest answer with an index, and the newest round that was refused. Neither exceeds `asked`. */
+  answer: Answer = { round: 0, index: 0, stamp: 0, floor: 0 };
+  refused = 0;
+
+  constructor(streamNonce: number | null) {
+    this.streamNonce = streamNonce;
+  }
+
+  take(answer: Answer): void {
+    if (answer.round > this.asked) return;
+    if (answer.index === 0) this.refused = Math.max(this.refused, answer.round);
+    else if (answer.round > this.answer.round) this.answer = answer;
+  }
+}
 
 /** Until when each kind of report is wanted. */
 export class Wants {
@@ -41,12 +123,7 @@ export class Feed {
   currentAt: number | null = null;
   /** The kinds that the other nodes were last asked to record. */
   toldKinds = 0;
-  /** The newest round that waits for a read index, the last one asked for, and when. */
-  wantedRound = 0;
-  askedRound = 0;
-  askedAt = 0;
-  /** The newest answer. The leader's history has the group's changes after `floor`. */
-  synced = { round: 0, index: 0, floor: 0 };
+  readonly asker = new Asker(null);
 }
 
 interface OpenPull {
@@ -76,8 +153,8 @@ export class Journal {
   readonly wants = new Wants();
   /** The waiting PULL of each node. */
   readonly pulls = new Map<number, Pull>();
-  /** The index of the last SYNCED. */
-  syncedIndex = 0;
+  /** The last index that a barrier was given. Its node may need a report to get there. */
+  awaitedIndex = 0;
   bytes = 0;
   /** One for each entry, oldest first, from `#first` on. */
   #reports: { readonly report: Report; readonly at: number }[] = [];
@@ -114,6 +191,16 @@ export class Journal {
 
 /** What the feeds of all groups share. */
 export class Feeds {
+  readonly subscribers: MessageReaders;
+  readonly waiters: ChangeReaders;
+  /** The latest changes of all followed groups. Watchers and tracked caches read it. */
+  readonly history: History;
+  readonly listeners = new Listeners();
+  /** The newest round of the barrier. */
+  round = 0;
+  /** The classes of keyspace notifications, and the catalog that they were read from. */
+  notifications = 0;
+  catalog: { readonly store: StoreState; readonly changes: number } | null = null;
   /** It takes the changes of an entry that is recorded. */
   readonly recorder = new History(Number.POSITIVE_INFINITY);
   /** Some feed or journal may have work until then. */
@@ -125,4 +212,10 @@ export class Feeds {
   toldAt = 0;
   /** The group whose reports are taken first in the next turn. */
   first = 0;
+
+  constructor(historyBytesMax: number, subscribers: MessageReaders, waiters: ChangeReaders) {
+    this.history = new History(historyBytesMax);
+    this.subscribers = subscribers;
+    this.waiters = waiters;
+  }
 }

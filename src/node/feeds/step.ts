@@ -1,36 +1,25 @@
-/**
- * Feeds (ADR 0040). Subscribers, watchers and waiters need to know what a group's entries do. A node
- * that lacks the replica gets that from the group's leader, and only while it has one of them.
- *
- *   a replica:  store → entries.ts → journal → source.ts
- *   this node:  pull.ts → deliver.ts → subscribers, history, waiters      progress.ts: what they ask
- */
+/** The feeds' part of a turn. state.ts says how they work. */
+
 import { Budget } from '../../core/budget.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
 import type { NodeState } from '../state.ts';
-import { answerForEvents } from '../watch/backfill.ts';
 import { askToRecord, chooseSource, pull, receiveReports, takeAnswer } from './pull.ts';
+import { receiveSync } from './released-peers.ts';
 import { FEED_TYPE } from './report.ts';
 import { answerPulls, receivePull, receiveWant } from './source.ts';
-import { askForReadIndex, receiveSynced, startSync } from './sync.ts';
 
 const isIdle = ({ feeds, phase }: NodeState): boolean =>
   feeds.busyUntil === 0 || phase !== 'serving';
 
-/** Before the turn's batches are proposed. */
-export function askLeaders(node: NodeState): void {
-  if (isIdle(node)) return;
-  node.feeds.hasWork = false;
-  for (const route of node.routes) askForReadIndex(node, route);
-}
-
 /** After the stores. */
 export function serveFeeds(node: NodeState): void {
-  if (isIdle(node)) return;
-  for (const route of node.routes) if (route.id !== CATALOG_GROUP) chooseSource(node, route);
-  if (node.pausedJob !== null) return;
   const { feeds, routes } = node;
+  feeds.hasWork = false;
+  if (!feeds.listeners.isEmpty && node.phase === 'serving') feeds.listeners.tell(node);
+  if (isIdle(node)) return;
+  for (const route of routes) if (route.id !== CATALOG_GROUP) chooseSource(node, route);
+  if (node.pausedJob !== null) return;
   const budget = new Budget(node.config.turnWorkMax);
   for (let left = routes.length - 1; left > 0 && !budget.isSpent; left--) {
     feeds.first = (feeds.first % (routes.length - 1)) + 1;
@@ -46,8 +35,8 @@ export function serveFeeds(node: NodeState): void {
 }
 
 export function feedsDeadline(node: NodeState): number {
-  if (isIdle(node)) return Number.POSITIVE_INFINITY;
-  return node.feeds.hasWork ? node.now : node.now + node.config.heartbeatMs;
+  if (node.feeds.hasWork) return node.now;
+  return isIdle(node) ? Number.POSITIVE_INFINITY : node.now + node.config.heartbeatMs;
 }
 
 export function receiveFeed(node: NodeState, view: PeerFrameView, from: Member): void {
@@ -57,9 +46,6 @@ export function receiveFeed(node: NodeState, view: PeerFrameView, from: Member):
   if (view.type === FEED_TYPE.WANT) receiveWant(node, body);
   else if (view.type === FEED_TYPE.PULL) receivePull(node, route, from, body);
   else if (view.type === FEED_TYPE.REPORTS) receiveReports(node, route, body);
-  else if (view.type === FEED_TYPE.SYNC) startSync(node, route, from, body);
-  else if (view.type === FEED_TYPE.SYNCED) receiveSynced(node, route, body);
-  else if (view.type === FEED_TYPE.ASK_EVENTS) answerForEvents(node, route, from, body);
-  else if (view.type === FEED_TYPE.EVENTS) node.watch.backfills.receive(node, body);
+  else if (view.type === FEED_TYPE.SYNC) receiveSync(node, route, from, body);
   else node.counters.badFrames++;
 }

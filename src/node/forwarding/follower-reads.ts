@@ -1,8 +1,8 @@
 /**
  * A follower answers linearizable reads from its own state (thesis §6.4, ADR 0041).
  *
- * 1. It asks the leader for a read index after the reads have arrived, and runs them once it has
- *    applied that index. An answer also serves all earlier batches.
+ * 1. The reads of a turn begin a round of the barrier (feeds/barrier.ts), and run once this replica
+ *    has applied its index.
  * 2. A connection never has open requests both here and in the stream, so its order is kept. A read
  *    behind a forwarded request is forwarded too. Before any other request is, the reads that wait
  *    here are *recalled*: they go into the stream, in their order.
@@ -11,16 +11,15 @@
  * 4. A recall moves the reads of all connections, so it moves no read twice. A connection whose write
  *    has caused one forwards its reads for a while.
  */
+
 import { assert } from '../../base/assert.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
-import { FORWARD_TYPE } from '../../core/forward/codec.ts';
-import { encodeReadIndex, readReadIndex } from '../../core/forward/read-index.ts';
-import { sameMember } from '../../core/members.ts';
-import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { isAtCommandsLevel } from '../../core/store/databases.ts';
-import { isRead, type Member, STATUS } from '../../core/types.ts';
+import { isRead, STATUS } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
+import { askLeader, newRound } from '../feeds/barrier.ts';
+import { Asker } from '../feeds/state.ts';
 import { type Group, isTied } from '../group.ts';
 import { ReadBatchBuilder, type ReadRows, type RoutedRequest } from '../requests/batch.ts';
 import { runJob } from '../requests/store-jobs.ts';
@@ -34,7 +33,7 @@ const WAIT_HEARTBEATS = 2;
 const REST_TIMEOUTS = 4;
 
 interface HeldBatch {
-  readonly sequence: number;
+  readonly round: number;
   readonly since: number;
   readonly reads: ReadRows;
   /** From the leader's answer. 0: there is none yet. */
@@ -47,14 +46,16 @@ export class FollowerReads {
   /** Oldest first. A batch stays here while it runs. */
   batches: HeldBatch[] = [];
   bytes = 0;
-  lastSequence = 0;
-  /** The sequence of the unanswered question, or 0. Later batches share the next one. */
-  asked = 0;
+  readonly asker: Asker;
   /** No read is held before this time, or before this index is applied. */
   restUntil = 0;
   missedIndex = 0;
   /** The stream's last batch with a request that may be ordered with those of any connection. */
-  barrier = 0;
+  unorderedSequence = 0;
+
+  constructor(streamNonce: number) {
+    this.asker = new Asker(streamNonce);
+  }
 
   get isEmpty(): boolean {
     return this.batches.length + this.batched.rows.count === 0;
@@ -97,7 +98,7 @@ function mayHold(node: NodeState, route: Route, connection: Connection, bytes: n
   const { held, isCurrent, outstanding, nextSequence, waitingBytes } = route.routing.stream!;
   if (!isCurrent || now < held.restUntil || now < connection.forwardsUntil) return false;
   if ((connection.forwardedBefore[route.id] ?? 0) > connection.slots.head) return false;
-  if ((outstanding[0]?.sequence ?? nextSequence) <= held.barrier) return false;
+  if ((outstanding[0]?.sequence ?? nextSequence) <= held.unorderedSequence) return false;
   if (held.batches.length >= config.followerReadsMax) return false;
   if (held.bytes + waitingBytes + bytes > config.waitingBytesMax) return false;
   // The turn's first read has checked the replica.
@@ -119,58 +120,38 @@ export function askForIndex(node: NodeState, route: Route, stream: ForwardStream
   const { held } = stream;
   if (held.batched.rows.count > 0) {
     const reads = held.batched.take();
-    held.batches.push({
-      sequence: ++held.lastSequence,
-      since: node.now,
-      reads,
-      index: 0,
-      stamp: 0,
-    });
+    held.batches.push({ round: newRound(node), since: node.now, reads, index: 0, stamp: 0 });
   }
   if (node.now >= heldDeadline(node, held)) rest(node, route, held.batches[0]!.index);
   else if (!isFit(route, held)) recallReads(node, route);
-  else if (held.asked === 0) ask(node, route.replica!, stream);
+  else followBarrier(node, route.replica!, stream);
 }
 
-function ask(node: NodeState, { id, raft }: Group, stream: ForwardStream): void {
-  const { held, nonce, term } = stream;
-  let count = 0;
-  for (const { index, reads } of held.batches) if (index === 0) count += reads.rows.count;
-  if (count === 0) return;
-  assert(term === raft.currentTerm, 'linearizable', 'a question names a term that is over');
-  const sequence = held.lastSequence;
-  held.asked = sequence;
-  const body = encodeReadIndex({ nonce, term, sequence, index: raft.commitIndex, value: count });
-  const head = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.INDEX_QUESTION, group: id };
-  node.peers!.send(stream.leader, head, [body]);
+/** Gives the leader's answer to the batches that it serves, and asks for the others. */
+function followBarrier(node: NodeState, group: Group, { held, term }: ForwardStream): void {
+  const { answer, refused } = held.asker;
+  assert(term === group.raft.currentTerm, 'linearizable', 'reads are held in a term that is over');
+  let unanswered = 0;
+  for (const batch of held.batches) {
+    if (batch.index !== 0) continue;
+    const isAnswered = batch.round <= answer.round;
+    // Entries travel ahead of the answer, unless this replica lags.
+    if (isAnswered ? answer.index > lastIndex(group.raft.log) : batch.round <= refused) {
+      rest(node, group.route, isAnswered ? answer.index : 0);
+      return;
+    }
+    if (isAnswered) {
+      batch.index = answer.index;
+      batch.stamp = answer.stamp;
+      wake(node, group);
+    } else unanswered += batch.reads.rows.count;
+  }
+  if (unanswered > 0) askLeader(node, group.route, held.asker, unanswered);
 }
 
 export function heldDeadline({ config }: NodeState, { batches }: FollowerReads): number {
   if (batches.length === 0) return Number.POSITIVE_INFINITY;
   return batches[0]!.since + WAIT_HEARTBEATS * config.heartbeatMs;
-}
-
-export function receiveIndex(node: NodeState, route: Route, view: PeerFrameView, from: Member) {
-  const answer = readReadIndex(view.bytes, view.bodyAt, view.bodyAt + view.bodyBytes);
-  const { replica, routing } = route;
-  const { stream } = routing;
-  if (answer === null) node.counters.badFrames++;
-  if (answer === null || stream === null || replica === null) return;
-  const { held } = stream;
-  const isOurs = answer.nonce === stream.nonce && answer.term === stream.term;
-  if (!isOurs || answer.sequence !== held.asked || !sameMember(from, stream.leader)) return;
-  // Entries travel ahead of the answer, unless this replica lags.
-  if (answer.index === 0 || answer.index > lastIndex(replica.raft.log)) {
-    rest(node, route, answer.index);
-    return;
-  }
-  held.asked = 0;
-  for (const batch of held.batches) {
-    if (batch.index !== 0 || batch.sequence > answer.sequence) continue;
-    batch.index = answer.index;
-    batch.stamp = answer.value;
-  }
-  wake(node, replica);
 }
 
 function rest(node: NodeState, route: Route, missedIndex: number): void {
@@ -188,7 +169,6 @@ export function recallReads(node: NodeState, route: Route): void {
   const all = held.batches.map(({ reads }) => reads);
   if (held.batched.rows.count > 0) all.push(held.batched.take());
   held.batches = [];
-  held.asked = 0;
   held.bytes = 0;
   const command = newCommandView();
   for (const { batch, rows } of all) {

@@ -32,8 +32,9 @@ import { LEADER_ADDRESS_NONCE } from '../../core/forward/leader-address.ts';
 import { sameMember } from '../../core/members.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { Member } from '../../core/types.ts';
+import { receiveAnswer } from '../feeds/barrier.ts';
+import { receiveQuestion } from '../feeds/read-indexes.ts';
 import { receiveCredit, receivePause } from '../proposals/back-pressure.ts';
-import { receiveIndexQuestion } from '../reads/read-indexes.ts';
 import { isUnknownTo } from '../replication/feature-level.ts';
 import { ReadBatchBuilder, type RoutedRequest } from '../requests/batch.ts';
 import { receiveLeaderAddress } from '../requests/redirect-address.ts';
@@ -47,7 +48,6 @@ import {
   heldDeadline,
   holdRead,
   recallReads,
-  receiveIndex,
 } from './follower-reads.ts';
 import { receiveRequest } from './leader.ts';
 import { areOutcomesKnown, awaitOutcomes } from './outcomes.ts';
@@ -86,7 +86,7 @@ function newStream(route: Route, leader: Member, nonce: number): ForwardStream {
     waitingBytes: 0,
     sentBytes: 0,
     pausedUntil: 0 as Millis,
-    held: new FollowerReads(),
+    held: new FollowerReads(nonce),
   };
 }
 
@@ -181,10 +181,10 @@ export function receiveForward(node: NodeState, view: PeerFrameView, from: Membe
       takeAnswer(node, route, bodyOf(view));
       break;
     case FORWARD_TYPE.INDEX_QUESTION:
-      if (replica !== null) receiveIndexQuestion(node, replica, view, from);
+      if (replica !== null) receiveQuestion(node, replica, from, bodyOf(view));
       break;
     case FORWARD_TYPE.INDEX_ANSWER:
-      receiveIndex(node, route, view, from);
+      receiveAnswer(node, route, bodyOf(view), route.routing.stream?.held.asker ?? null);
       break;
     case FORWARD_TYPE.REPLY:
       receiveReply(node, route, view, from);

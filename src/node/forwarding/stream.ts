@@ -112,7 +112,7 @@ export function addToStream(
 function noteForwarded(node: NodeState, route: Route, request: RoutedRequest): void {
   const stream = route.routing.stream!;
   const connection = node.connections.find(request.requester.id);
-  if (connection === null) stream.held.barrier = stream.nextSequence;
+  if (connection === null) stream.held.unorderedSequence = stream.nextSequence;
   else noteSlot(connection.forwardedBefore, route, request.slot);
 }
 

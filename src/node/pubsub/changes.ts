@@ -1,26 +1,21 @@
 /**
  * Takes SUBSCRIBE and UNSUBSCRIBE from their arrival to their confirmation.
  *
- *   learn the commit index → apply through it → change the subscriptions → tell the peers → confirm
+ *   pass the barrier → change the subscriptions → tell the peers → confirm
  *
- * 1. The first two steps put the change behind every message that was published before it.
+ * 1. The barrier puts the change behind every message that was published before it.
  * 2. The peers learn of a subscription only once it is in effect. So anyone who counts it reaches it.
  * 3. The confirmation waits for the peers, so that they count it from then on. Messages wait behind
  *    the confirmation.
  */
-import { clearList } from '../../base/lists.ts';
+
 import { failureText } from '../../core/commands/failures.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import { type Change, commandOf } from '../../core/protocol/resp/pubsub.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import {
-  isFollowed,
-  isLeaderless,
-  readIndex,
-  reportedIndex,
-  wantReports,
-} from '../feeds/progress.ts';
+import { Barrier } from '../feeds/barrier.ts';
+import { isFollowed, isLeaderless, wantReports } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
 import type { Feed } from '../feeds/state.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
@@ -31,23 +26,24 @@ import type { Job } from './fan-out.ts';
 import type { Subscriber } from './subscribers.ts';
 
 const NO_ROOM = 'OOM too many subscriptions on this connection or node. End some first.';
-/** A follower hears of a raised level within this many heartbeats. */
-export const LEVEL_HEARTBEATS = 3;
 
-/** The changes of one turn share a round. */
-interface Batch {
+/** The changes of one turn share a barrier, and later a round of the links. */
+interface Reading {
+  readonly barrier: Barrier;
+  readonly subscribers: readonly Subscriber[];
+}
+
+interface Telling {
   readonly round: number;
   readonly since: number;
   readonly subscribers: readonly Subscriber[];
-  /** By group. Null: not yet known. */
-  readonly indexes: (number | null)[];
 }
 
 export class Changes {
   readonly #arrived: Subscriber[] = [];
-  readonly #reading: Batch[] = [];
+  readonly #reading: Reading[] = [];
   readonly #made: Subscriber[] = [];
-  readonly #telling: Batch[] = [];
+  readonly #telling: Telling[] = [];
   /** Their EXEC has made a change, and its reply may wait until this slot is the oldest. */
   readonly #inExec = new Map<Subscriber, number>();
 
@@ -78,20 +74,21 @@ export class Changes {
   /** Queues the changes that have passed rule 1. */
   beforeFanOut(node: NodeState): void {
     const reading = this.#reading;
-    if (this.#arrived.length > 0) reading.push(newBatch(node, this.#arrived));
-    for (const batch of reading) if (!readIndexes(node, batch)) break;
-    while (reading.length > 0 && this.#tryQueue(node, reading[0]!)) reading.shift();
+    if (this.#arrived.length > 0) {
+      reading.push({ barrier: new Barrier(node), subscribers: this.#arrived.splice(0) });
+    }
+    if (reading.length === 0) return;
+    const routes = node.routes.filter((route) => !isLeftOut(node, route));
+    for (const { barrier } of reading) if (!barrier.ask(node, routes)) break;
+    while (reading.length > 0 && this.#tryQueue(node, reading[0]!, routes)) reading.shift();
   }
 
   /** False: the batch must wait. */
-  #tryQueue(node: NodeState, batch: Batch): boolean {
-    const { indexes, since, subscribers } = batch;
-    const { config, now, pubsub } = node;
-    const level = knownLevel(node);
-    const isTooLow = level > 0 && level < COMMANDS_LEVEL;
-    const isReady = knowsUsers(node) && readIndexes(node, batch) && hasApplied(node, indexes);
-    const patienceMs = isTooLow ? LEVEL_HEARTBEATS * config.heartbeatMs : config.requestTimeoutMs;
-    if (!isReady && now - since < patienceMs) return false;
+  #tryQueue(node: NodeState, { barrier, subscribers }: Reading, routes: readonly Route[]): boolean {
+    const { pubsub } = node;
+    const isReady = mayChange(node) && routes.every((route) => hasApplied(barrier, route));
+    const refusal = barrier.refusal(node);
+    if (!isReady && refusal === null) return false;
     const leftOut = node.routes.filter((it) => isLeftOut(node, it)).map((it) => it.routing.feed);
     for (const subscriber of subscribers) {
       if (subscriber.hasLeft) continue;
@@ -102,7 +99,8 @@ export class Changes {
       } else if (isReady) {
         for (const feed of leftOut) feed.isLeftOut = true;
         pubsub.fanOut.addJob(this.#make(node, subscriber, leftOut));
-      } else if (isTooLow) refuse(node, subscriber, failureText('FEATURE_LEVEL_TOO_LOW'));
+      } else if (refusal === 'FEATURE_LEVEL_TOO_LOW')
+        refuse(node, subscriber, failureText(refusal));
       else turnAway(node, subscriber);
     }
     return true;
@@ -135,7 +133,9 @@ export class Changes {
   afterFanOut(node: NodeState): void {
     const { links, outgoing } = node.pubsub;
     const telling = this.#telling;
-    if (this.#made.length > 0) telling.push(newBatch(node, this.#made));
+    if (this.#made.length > 0) {
+      telling.push({ round: links.newRound(), since: node.now, subscribers: this.#made.splice(0) });
+    }
     const overdueAt = node.now - node.config.requestTimeoutMs;
     for (let batch = telling[0]; batch !== undefined; batch = telling[0]) {
       if (!links.isSynced(batch.round) && batch.since > overdueAt) break;
@@ -153,13 +153,6 @@ export class Changes {
 const slotsOf = ({ connections }: NodeState, { listener }: Subscriber) =>
   connections.find(listener.connection)?.slots;
 
-/** Empties `waiting`. */
-function newBatch({ pubsub, now }: NodeState, waiting: Subscriber[]): Batch {
-  const subscribers = [...waiting];
-  clearList(waiting);
-  return { round: pubsub.links.newRound(), since: now, subscribers, indexes: [] };
-}
-
 /** Below this level, a peer may be of a release that knows no pub/sub. */
 export const hasPubSub = (node: NodeState): boolean =>
   node.phase === 'serving' && knownLevel(node) >= COMMANDS_LEVEL;
@@ -170,22 +163,12 @@ const knowsUsers = ({ connections }: NodeState): boolean => connections.logins.u
 const isLeftOut = (node: NodeState, route: Route): boolean =>
   route.id !== CATALOG_GROUP && isLeaderless(node, route);
 
-/** Returns whether the batch has all that it needs. */
-function readIndexes(node: NodeState, { round, indexes }: Batch): boolean {
-  // A node that joins learns of its groups one by one.
-  if (!hasPubSub(node) || node.ring === null) return false;
-  for (const route of node.routes) indexes[route.id] ??= readIndex(node, route, round);
-  return node.routes.every((route) => indexes[route.id] !== null || isLeftOut(node, route));
-}
-
 /** A paused entry has published only some of its messages. */
-const hasApplied = (node: NodeState, indexes: Batch['indexes']): boolean =>
-  node.pausedJob === null &&
-  node.routes.every(
-    (route) =>
-      isLeftOut(node, route) ||
-      (isFollowed(route, KIND.MESSAGES) && reportedIndex(route) >= indexes[route.id]!),
-  );
+const mayChange = (node: NodeState): boolean =>
+  hasPubSub(node) && knowsUsers(node) && node.ring !== null && node.pausedJob === null;
+
+const hasApplied = (barrier: Barrier, route: Route): boolean =>
+  isFollowed(route, KIND.MESSAGES) && barrier.isPassed(route);
 
 function isUpToDate(node: NodeState, route: Route): boolean {
   const { replica, routing } = route;

@@ -8,7 +8,6 @@ export const PUBSUB_TYPE = { COUNTS: 1, RECEIPT: 2, RESTART: 3 } as const;
 
 const HEAD_BYTES = 24;
 const COUNT_BYTES = 8;
-const POSITION_BYTES = 24;
 
 /** Names one message of counts. Its answer repeats it. */
 export interface Head {
@@ -24,14 +23,6 @@ export interface Count {
   readonly count: number;
 }
 
-/** What a node knows of a group. */
-export interface Position {
-  readonly group: number;
-  readonly term: number;
-  /** 0 unless it leads, and has committed an entry of its term. */
-  readonly commitIndex: number;
-}
-
 function withHead({ nonce, stream, sequence }: Head, rows: number, rowBytes: number): Uint8Array {
   const bytes = new Uint8Array(HEAD_BYTES + rowBytes);
   putU32(bytes, 0, nonce);
@@ -41,12 +32,9 @@ function withHead({ nonce, stream, sequence }: Head, rows: number, rowBytes: num
   return bytes;
 }
 
-const arePairSafe = (body: Uint8Array, at: number): boolean =>
-  isSafeU64(body, at) && isSafeU64(body, at + 8);
-
-/** Each of the three readers returns null for a malformed body. */
+/** Both readers return null for a malformed body. */
 export function readHead(body: Uint8Array): Head | null {
-  if (body.length < HEAD_BYTES || !arePairSafe(body, 8)) return null;
+  if (body.length < HEAD_BYTES || !isSafeU64(body, 8) || !isSafeU64(body, 16)) return null;
   return { nonce: getU32(body, 0), stream: getU64(body, 8), sequence: getU64(body, 16) };
 }
 
@@ -83,23 +71,6 @@ export function readCounts(body: Uint8Array): Count[] | null {
   return counts;
 }
 
-export function encodeAnswer(head: Head, positions: readonly Position[]): Uint8Array {
-  const bytes = withHead(head, positions.length, POSITION_BYTES * positions.length);
-  for (const [row, { group, term, commitIndex }] of positions.entries()) {
-    const at = HEAD_BYTES + POSITION_BYTES * row;
-    putU32(bytes, at, group);
-    putU64(bytes, at + 8, term);
-    putU64(bytes, at + 16, commitIndex);
-  }
-  return bytes;
-}
-
-export function readPositions(body: Uint8Array): Position[] | null {
-  const positions: Position[] = [];
-  for (let at = HEAD_BYTES, left = getU32(body, 4); left > 0; left--, at += POSITION_BYTES) {
-    if (at + POSITION_BYTES > body.length || !arePairSafe(body, at + 8)) return null;
-    const [term, commitIndex] = [getU64(body, at + 8), getU64(body, at + 16)];
-    positions.push({ group: getU32(body, at), term, commitIndex });
-  }
-  return positions;
+export function encodeAnswer(head: Head, rows: readonly Uint8Array[]): Uint8Array[] {
+  return [withHead(head, rows.length, 0), ...rows];
 }

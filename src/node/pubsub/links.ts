@@ -1,25 +1,17 @@
-/** Sends this node's counts to all peers, and learns from their receipts how far the log is. */
+/** Sends this node's counts to all peers. */
 import type { NodeId } from '../../base/units.ts';
 import { allMembers, sameMember } from '../../core/members.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
-import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
-import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
-import { type Head, type Position, PUBSUB_TYPE } from './codec.ts';
+import { type Head, PUBSUB_TYPE } from './codec.ts';
 import { Link } from './peer-counts.ts';
 import type { Topic, Topics } from './topics.ts';
 
 /** A peer that has not answered for this many election timeouts is silent. */
 const SILENT_TIMEOUTS = 2;
 const COUNTS = { channel: CHANNEL.PUBSUB, type: PUBSUB_TYPE.COUNTS, group: 0 };
-
-export function positionOf({ id, raft }: Group): Position {
-  const { leading, commitIndex, currentTerm } = raft;
-  const isKnown = leading !== null && commitIndex >= leading.noopIndex;
-  return { group: id, term: currentTerm, commitIndex: isKnown ? commitIndex : 0 };
-}
 
 export class Links {
   /** When `send` is due next. Infinity: there is nothing to tell. */
@@ -55,34 +47,13 @@ export class Links {
     }
   }
 
-  receive(from: Member, head: Head, positions: readonly Position[] | null): void {
-    this.#links.find(({ member }) => sameMember(member, from))?.receive(head, positions);
+  receive(from: Member, head: Head, isReceipt: boolean): void {
+    this.#links.find(({ member }) => sameMember(member, from))?.receive(head, isReceipt);
   }
 
   /** Whether every peer that answers has the counts of that round. */
   isSynced(round: number): boolean {
     return this.#links.every(({ isSilent, syncedRound }) => isSilent || syncedRound >= round);
-  }
-
-  /**
-   * An index that covers all that the group had committed when the round began. Null: unknown.
-   * As in Raft's reads, a leader must name it, and a quorum must know of no later term.
-   */
-  readIndex(node: NodeState, group: Group, round: number): number | null {
-    const answers = [{ member: node.self!, position: positionOf(group) }];
-    for (const { member, answeredRound, positions } of this.#links) {
-      const position = positions.find((one) => one.group === group.id);
-      if (answeredRound >= round && position !== undefined) answers.push({ member, position });
-    }
-    for (const { position: leader } of answers) {
-      if (leader.commitIndex === 0) continue;
-      const agrees = (voter: Member): boolean =>
-        answers.some(
-          ({ member, position }) => sameMember(member, voter) && position.term <= leader.term,
-        );
-      if (hasQuorum(currentConfiguration(group.raft), agrees)) return leader.commitIndex;
-    }
-    return null;
   }
 
   /** `intervalMs`: how often a peer is asked without a change. Null: this node has no subscriber. */

@@ -7,7 +7,7 @@
  * 3. A peer that does not answer is silent, and nothing waits for it until it answers again.
  */
 import type { Member } from '../../core/types.ts';
-import { type Count, encodeCounts, type Head, type Position } from './codec.ts';
+import { type Count, encodeCounts, type Head } from './codec.ts';
 import { bytesOf, type Topic, type Topics } from './topics.ts';
 
 /** Both by `bytesOf`. The first bounds the work of a message. */
@@ -24,10 +24,8 @@ interface InFlight {
 
 export class Link {
   readonly member: Member;
-  /** The newest round that the peer has answered, and the newest whose counts it has. */
-  answeredRound = 0;
+  /** The newest round whose counts the peer has. */
   syncedRound = 0;
-  positions: readonly Position[] = [];
   isSilent = false;
   inFlight: InFlight | null = null;
   sentAt = Number.NEGATIVE_INFINITY;
@@ -96,20 +94,18 @@ export class Link {
     return topic;
   }
 
-  /** `positions` is null if the peer does not know the stream. */
-  receive({ nonce, stream, sequence }: Head, positions: readonly Position[] | null): void {
+  /** `isReceipt` is false if the peer does not know the stream. */
+  receive({ nonce, stream, sequence }: Head, isReceipt: boolean): void {
     const { inFlight } = this;
     const head = this.#head;
     if (inFlight === null || head?.nonce !== nonce) return;
     if (head.stream !== stream || head.sequence !== sequence) return;
     this.isSilent = false;
-    if (positions === null) {
+    if (!isReceipt) {
       this.restart();
       return;
     }
     this.inFlight = null;
-    this.positions = positions;
-    this.answeredRound = inFlight.round;
     if (inFlight.isComplete) this.syncedRound = inFlight.round;
   }
 }

@@ -2,17 +2,18 @@
  * The counts that peers have sent (link.ts). They never enter the replicated state.
  *
  * A follower learns of a commit with the next append, up to a heartbeat later. So a leader tells
- * these peers at once, after a message and when they ask.
+ * these peers at once, after a message.
  */
+
 import type { NodeId } from '../../base/units.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { publishedMessages } from '../../core/store/state.ts';
 import type { Member } from '../../core/types.ts';
+import { receiptRows } from '../feeds/released-peers.ts';
 import { isLeading } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import type { NodeState } from '../state.ts';
 import { type Count, encodeAnswer, type Head, PUBSUB_TYPE } from './codec.ts';
-import { positionOf } from './links.ts';
 import { Topics } from './topics.ts';
 
 /** A peer repeats itself every election timeout. After this many, its subscribers are forgotten. */
@@ -23,7 +24,6 @@ interface Remote {
   readonly topics: Topics;
   head: Head;
   heardAt: number;
-  hasAsked: boolean;
 }
 
 export class Remotes {
@@ -34,11 +34,10 @@ export class Remotes {
   receive(node: NodeState, from: Member, head: Head, counts: readonly Count[]): void {
     const remote = this.#remoteFor(from, head);
     const type = remote === null ? PUBSUB_TYPE.RESTART : PUBSUB_TYPE.RECEIPT;
-    const answer = encodeAnswer(head, remote === null ? [] : node.groups.map(positionOf));
-    node.peers!.send(from, { channel: CHANNEL.PUBSUB, type, group: 0 }, [answer]);
+    const answer = encodeAnswer(head, remote === null ? [] : receiptRows(node, from));
+    node.peers!.send(from, { channel: CHANNEL.PUBSUB, type, group: 0 }, answer);
     if (remote === null) return;
     remote.heardAt = node.now;
-    remote.hasAsked = true;
     if (head.sequence <= remote.head.sequence) return;
     remote.head = head;
     // Additions may arrive before the removals that made room for them.
@@ -57,7 +56,7 @@ export class Remotes {
     }
     if (head.sequence !== 1) return null;
     const before = { ...head, sequence: 0 };
-    const remote = { member, topics: new Topics(), head: before, heardAt: 0, hasAsked: false };
+    const remote = { member, topics: new Topics(), head: before, heardAt: 0 };
     this.byNode.set(member.id, remote);
     return remote;
   }
@@ -70,14 +69,11 @@ export class Remotes {
     for (const group of node.groups) {
       if (!isLeading(group)) continue;
       const published = publishedMessages(group.store);
-      const hasNews = published !== this.#published[group.id];
+      if (published === this.#published[group.id]) continue;
       this.#published[group.id] = published;
-      for (const { member, topics, hasAsked } of this.byNode.values()) {
-        if (hasAsked || (hasNews && topics.bytes > 0)) {
-          stepRaft(node, group, { kind: 'tell-commit', member });
-        }
+      for (const { member, topics } of this.byNode.values()) {
+        if (topics.bytes > 0) stepRaft(node, group, { kind: 'tell-commit', member });
       }
     }
-    for (const remote of this.byNode.values()) remote.hasAsked = false;
   }
 }

@@ -1,27 +1,27 @@
 /** A node's state for pub/sub. step.ts is the place to begin reading. */
+import { clearList } from '../../base/lists.ts';
 import type { Published } from '../../core/commands/publish.ts';
 import type { NodeConfig } from '../config.ts';
+import type { MessageReaders } from '../feeds/state.ts';
 import { Changes } from './changes.ts';
 import { FanOut } from './fan-out.ts';
 import { mayGetNotifications } from './keyspace.ts';
 import { Links } from './links.ts';
 import { Outgoing } from './outgoing.ts';
 import { Remotes } from './remotes.ts';
-import { Subscribers } from './subscribers.ts';
+import { type CloseReason, Subscribers } from './subscribers.ts';
 import type { Topic } from './topics.ts';
 
-export interface PubSubState {
+export interface PubSubState extends MessageReaders {
   readonly subscribers: Subscribers;
   readonly changes: Changes;
-  /** The stores add their committed messages to it, while there are subscribers. */
-  readonly published: Published[];
   isListening: boolean;
-  /** The topics that keyspace notifications can reach. */
   readonly keyspace: ReadonlySet<Topic>;
   readonly fanOut: FanOut;
   readonly outgoing: Outgoing;
   readonly links: Links;
   readonly remotes: Remotes;
+  closeAll(reason: CloseReason): void;
 }
 
 export function newPubSub({ subscriptionBytesMax, messageBytesMax }: NodeConfig): PubSubState {
@@ -36,15 +36,23 @@ export function newPubSub({ subscriptionBytesMax, messageBytesMax }: NodeConfig)
     left: (subscriber) => outgoing.drop(subscriber),
   });
   const links = new Links(subscribers.topics);
+  const fanOut = new FanOut(subscribers, outgoing, messageBytesMax);
+  const published: Published[] = [];
   return {
     subscribers,
     changes: new Changes(),
-    published: [],
+    published,
     isListening: false,
     keyspace,
-    fanOut: new FanOut(subscribers, outgoing, messageBytesMax),
+    fanOut,
     outgoing,
     links,
     remotes: new Remotes(),
+    // The queued messages go too, so that a subscription which is queued among them starts later.
+    closeAll(reason) {
+      subscribers.closeAll(reason);
+      fanOut.dropMessages();
+      clearList(published);
+    },
   };
 }

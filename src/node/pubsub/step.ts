@@ -7,30 +7,27 @@
  * Every node applies every entry once, and so has each message once and in order. Where that fails
  * or may take long, its subscribers are closed.
  */
+
 import { clearList } from '../../base/lists.ts';
 import { Budget } from '../../core/budget.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { NOTIFICATIONS_LOST } from '../../core/store/notifier.ts';
-import type { Member } from '../../core/types.ts';
-import { wantReports } from '../feeds/progress.ts';
+import { CATALOG_GROUP, type Member } from '../../core/types.ts';
+import { askForCommits } from '../feeds/barrier.ts';
+import { notificationClasses } from '../feeds/entries.ts';
+import { faultOf, wantReports } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
 import type { NodeState } from '../state.ts';
 import { hasPubSub } from './changes.ts';
-import { PUBSUB_TYPE, readCounts, readHead, readPositions } from './codec.ts';
-import { closeSubscribers, faultOf } from './gaps.ts';
+import { PUBSUB_TYPE, readCounts, readHead } from './codec.ts';
 import type { PubSubState } from './state.ts';
-import type { Subscriber } from './subscribers.ts';
+import type { CloseReason, Subscriber } from './subscribers.ts';
 
-/** Watches learn the commit index from the same receipts as subscriptions. */
-const hasRounds = ({ pubsub, watch }: NodeState): boolean =>
-  pubsub.changes.isWaiting || watch.rounds.isWaiting;
-
-const isQuiet = ({ subscribers, fanOut, links }: PubSubState): boolean =>
+const isIdle = ({ subscribers, changes, fanOut, links }: PubSubState): boolean =>
+  !changes.isWaiting &&
   subscribers.byConnection.size + subscribers.leaving.size === 0 &&
   fanOut.isEmpty &&
   links.deadline === Number.POSITIVE_INFINITY;
-
-const isIdle = (node: NodeState): boolean => isQuiet(node.pubsub) && !hasRounds(node);
 
 const hasEnded = ({ phase }: NodeState): boolean => phase === 'failed' || phase === 'stopped';
 
@@ -38,7 +35,7 @@ const hasEnded = ({ phase }: NodeState): boolean => phase === 'failed' || phase 
 export function servePubSub(node: NodeState): void {
   const { pubsub, connections } = node;
   if (pubsub.remotes.byNode.size > 0 && !hasEnded(node)) pubsub.remotes.step(node);
-  if (isIdle(node) || hasEnded(node)) {
+  if (isIdle(pubsub) || hasEnded(node)) {
     clearList(pubsub.published);
     return;
   }
@@ -47,6 +44,7 @@ export function servePubSub(node: NodeState): void {
   if (subscribers.byConnection.size > 0) {
     for (const route of node.routes) wantReports(node, route, KIND.MESSAGES);
   }
+  if (pubsub.keyspace.size > 0 && notificationClasses(node) > 0) askForCommits(node);
   takeMessages(node);
   subscribers.removeLeavers(new Budget(turnWorkMax), (it) => disconnect(node, it));
   changes.beforeFanOut(node);
@@ -57,7 +55,7 @@ export function servePubSub(node: NodeState): void {
   const isListening = subscribers.byConnection.size > 0;
   pubsub.isListening = isListening;
   const idleMs = isListening ? electionTimeoutMs : null;
-  if (hasPubSub(node)) links.send(node, hasRounds(node) ? heartbeatMs : idleMs);
+  if (hasPubSub(node)) links.send(node, changes.isWaiting ? heartbeatMs : idleMs);
   else links.deadline = Number.POSITIVE_INFINITY;
 }
 
@@ -73,8 +71,8 @@ function disconnect({ connections }: NodeState, { listener, closedFor }: Subscri
 
 function takeMessages(node: NodeState): void {
   const { published, fanOut, keyspace, subscribers } = node.pubsub;
-  const fault = faultOf(node);
-  if (fault !== null) closeSubscribers(node, fault);
+  const fault = faultOfNode(node);
+  if (fault !== null) node.pubsub.closeAll(fault);
   for (const message of published) {
     if (message !== NOTIFICATIONS_LOST) fanOut.addMessage(message);
     else for (const topic of keyspace) subscribers.closeTopic(topic, 'lagging');
@@ -82,9 +80,18 @@ function takeMessages(node: NodeState): void {
   clearList(published);
 }
 
+/** Why this node cannot serve subscribers now, or null. A group without a leader publishes nothing. */
+function faultOfNode(node: NodeState): CloseReason | null {
+  for (const route of node.routes) {
+    const fault = faultOf(node, route);
+    if (fault !== null && (fault !== 'no-leader' || route.id === CATALOG_GROUP)) return fault;
+  }
+  return node.routes.length === 0 ? 'no-leader' : null;
+}
+
 export function pubSubDeadline(node: NodeState): number {
   const { pubsub, now, config } = node;
-  if (isIdle(node) || hasEnded(node)) return Number.POSITIVE_INFINITY;
+  if (isIdle(pubsub) || hasEnded(node)) return Number.POSITIVE_INFINITY;
   const { subscribers, changes, fanOut, outgoing, links } = pubsub;
   const hasWork = fanOut.hasWork || outgoing.hasReady || changes.hasArrivals;
   if (hasWork || subscribers.leaving.size > 0) return now;
@@ -96,9 +103,9 @@ export function receivePubSub(node: NodeState, view: PeerFrameView, from: Member
   const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
   const head = readHead(body);
   const counts = head !== null && view.type === PUBSUB_TYPE.COUNTS ? readCounts(body) : null;
-  const positions = head !== null && view.type === PUBSUB_TYPE.RECEIPT ? readPositions(body) : null;
+  const isReceipt = view.type === PUBSUB_TYPE.RECEIPT;
+  const isAnswer = isReceipt || view.type === PUBSUB_TYPE.RESTART;
   if (counts !== null) remotes.receive(node, from, head!, counts);
-  else if (positions !== null) links.receive(from, head!, positions);
-  else if (head !== null && view.type === PUBSUB_TYPE.RESTART) links.receive(from, head, null);
+  else if (head !== null && isAnswer) links.receive(from, head, isReceipt);
   else node.counters.badFrames++;
 }

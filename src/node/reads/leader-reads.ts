@@ -4,6 +4,7 @@ import { ZERO_INDEX } from '../../base/units.ts';
 import { expiringKeys } from '../../core/store/databases.ts';
 import type { StoreEvent } from '../../core/store/state.ts';
 import { STATUS } from '../../core/types.ts';
+import { answerIndexQuestions } from '../feeds/read-indexes.ts';
 import type { Group, WaitingRead } from '../group.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import type { ReadRows } from '../requests/batch.ts';
@@ -11,7 +12,6 @@ import { answerAll, refuse } from '../requests/requester.ts';
 import { runJob } from '../requests/store-jobs.ts';
 import type { NodeState } from '../state.ts';
 import { answerOrDelay, refuseExpiring } from './expiring-reads.ts';
-import { answerIndexQuestions } from './read-indexes.ts';
 
 /** Processes the read rounds that Raft has confirmed or refused. */
 export function resolveReadRounds(node: NodeState, group: Group): void {

@@ -23,5 +23,4 @@ export function forgetReplica(node: NodeState, group: Group): void {
   kept.restart(0);
   noteDrop(group);
   node.served.forgetGroup(group);
-  node.waiters.commits.forget(group);
 }

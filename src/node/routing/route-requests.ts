@@ -13,11 +13,9 @@ import { FLAG } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { SEVERAL } from '../clients/slots.ts';
-import { endStaleStreams, forward } from '../forwarding/follower.ts';
-import { isAwaitingOutcomes } from '../forwarding/outcomes.ts';
-import { holdsPatientRequests, isPatient } from '../forwarding/patience.ts';
+import { endStaleStreams } from '../forwarding/follower.ts';
+import { execute, hasLeader } from '../forwarding/to-leader.ts';
 import { type Group, isLeading, isTied } from '../group.ts';
-import { addToBatch } from '../proposals/propose.ts';
 import { noteWrite } from '../proposals/throttle.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { ageOf } from '../replication/freshness.ts';
@@ -26,7 +24,7 @@ import { park, requestOf, takeParked } from '../requests/park.ts';
 import { refuseOne } from '../requests/requester.ts';
 import { leaderOf, type Route, servingReplica } from '../route.ts';
 import { withDrawnId } from '../spreading/group-sessions.ts';
-import { Errand, type Spread, sendErrands, sendParts } from '../spreading/spread.ts';
+import { type Spread, sendErrands, sendParts } from '../spreading/spread.ts';
 import { findGroup, isClosing, type NodeState, wake } from '../state.ts';
 import { addWaiter, takeWait } from '../waiters/arrival.ts';
 import { batchAlike, startsAlike } from './alike.ts';
@@ -211,33 +209,6 @@ function faultOf(group: Group): Failure | null {
   const detail = `at index ${hashes.tiedIndex} no state has a majority of the voters`;
   return { code: 'STATE_DIVERGED', detail };
 }
-
-/** Batches the request if we lead, forwards it if we know the leader, and parks it otherwise. */
-export function execute(node: NodeState, route: Route, request: RoutedRequest): void {
-  const { replica, routing } = route;
-  if (routing.parked.length > 0 || isAwaitingOutcomes(route)) park(node, route, request);
-  else if (replica !== null && isLeading(replica)) {
-    const mustWait = holdsPatientRequests(replica) && mayWait(node, request);
-    if (mustWait) park(node, route, request);
-    else addToBatch(node, replica, request);
-  } else {
-    const { stream } = routing;
-    const leader = stream?.isCurrent === true ? stream.leader : leaderOf(node, route);
-    if (leader !== null && request.requester.kind === 'client') {
-      forward(node, route, leader, request);
-    } else park(node, route, request);
-  }
-}
-
-const mayWait = (node: NodeState, { requester }: RoutedRequest): boolean =>
-  requester instanceof Errand || isPatient(node, requester);
-
-/** Whether a request that is not parked would go to a leader now. */
-export const hasLeader = (node: NodeState, route: Route): boolean =>
-  !isAwaitingOutcomes(route) &&
-  node.connections.logins.users.isKnown &&
-  leaderOf(node, route) !== null &&
-  (route.replica === null || !holdsPatientRequests(route.replica));
 
 /** Once there is a leader and the users are current, parked requests run before new ones. */
 function unpark(node: NodeState, route: Route): void {

@@ -17,11 +17,11 @@ import { encodeCommandList } from '../../core/commands/payload.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import { isFollowed, wantReports } from '../feeds/progress.ts';
-import { forEachLabel, KIND } from '../feeds/report.ts';
+import { forEachLabel, KIND, readResults } from '../feeds/report.ts';
+import { execute, hasLeader } from '../forwarding/to-leader.ts';
 import type { Group } from '../group.ts';
 import type { Requester } from '../requests/requester.ts';
 import type { Route } from '../route.ts';
-import { execute, hasLeader } from '../routing/route-requests.ts';
 import { type NodeState, wake } from '../state.ts';
 
 /** It is valid only during the call that gets it. */
@@ -147,12 +147,25 @@ export class Requests implements Requester {
     const lane = node.storeOut.writes;
     forEachLabel(entry, first, (label, row) => {
       if (label.node !== node.config.id || label.nonce !== node.nonce) return;
-      this.noteResult(route, label.number, lane.isShort(row) ? null : { lane, row });
+      this.#noteResult(route, label.number, lane.isShort(row) ? null : { lane, row });
     });
   }
 
+  /** The same for the results in another node's report. */
+  noteReported(
+    { config, nonce, forwarded: lane }: NodeState,
+    route: Route,
+    results: Uint8Array,
+  ): void {
+    for (const { status, revision, value, isShort, ...label } of readResults(results)) {
+      if (label.node !== config.id || label.nonce !== nonce) continue;
+      lane.push(status, revision, value, 0, value.length);
+      this.#noteResult(route, label.number, isShort ? null : { lane, row: lane.count - 1 });
+    }
+  }
+
   /** Null: the result was too large to keep. */
-  noteResult(route: Route, number: number, result: Result | null): void {
+  #noteResult(route: Route, number: number, result: Result | null): void {
     const write = this.#writes.get(number);
     if (write?.answeredAt === null && result === null) write.isHidden = true;
     else if (write !== undefined) this.#end(write, result ?? undefined);

@@ -1,13 +1,18 @@
 /** A node's state for blocking commands. step.ts is the place to begin reading. */
+
 import { Heap } from '../../base/heap.ts';
 import { ChangeLane } from '../../core/store/change-lane.ts';
-import { Commits } from './commits.ts';
+import { forEachChange } from '../../core/store/history.ts';
+import type { Report } from '../feeds/report.ts';
+import type { ChangeReaders } from '../feeds/state.ts';
+import type { Route } from '../route.ts';
+import type { NodeState } from '../state.ts';
 import { type Queue, Queues } from './queues.ts';
 import { Requests } from './requests.ts';
 import { Returns } from './returns.ts';
 import type { Waiter } from './waiter.ts';
 
-export class Waiters {
+export class Waiters implements ChangeReaders {
   readonly all = new Set<Waiter>();
   /** Their memory, and how many of them are blocked. */
   bytes = 0;
@@ -25,7 +30,6 @@ export class Waiters {
   readonly lane = new ChangeLane();
   readonly requests = new Requests();
   readonly returns = new Returns();
-  readonly commits = new Commits();
   readonly #timeouts = new Heap<Waiter>(
     (left, right) => left.timeoutAt - right.timeoutAt || left.connection.id - right.connection.id,
   );
@@ -38,6 +42,20 @@ export class Waiters {
 
   get nextTimeoutAt(): number {
     return this.#timeouts.peek()?.timeoutAt ?? Number.POSITIVE_INFINITY;
+  }
+
+  noteApplied(node: NodeState, route: Route, entry: Uint8Array, first: number): void {
+    if (this.requests.hasWrites) this.requests.noteApplied(node, route, entry, first);
+  }
+
+  takeReport(node: NodeState, route: Route, { changes, results }: Report): void {
+    if (this.queues.countIn(route.id) > 0) forEachChange(changes, this.queues.takeChange);
+    if (this.requests.hasWrites) this.requests.noteReported(node, route, results);
+  }
+
+  noteGap(route: Route): void {
+    this.requests.noteGap(route);
+    this.queues.markAll();
   }
 
   setTimeout(waiter: Waiter, at: number): void {

@@ -8,12 +8,13 @@
  * Waiters are not replicated. Nothing ends a wait while its attempt may still take an element,
  * except the end of the connection.
  */
+
 import { Budget, WORK } from '../../core/budget.ts';
 import { failureText } from '../../core/commands/failures.ts';
 import { error, type Reply } from '../../core/commands/replies.ts';
+import { askForCommits } from '../feeds/barrier.ts';
 import { wantReports } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
-import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { isClosing } from '../state.ts';
 import { mayStart, start } from './arrival.ts';
@@ -61,7 +62,7 @@ export function serveWaiters(node: NodeState): void {
   for (const route of node.routes) {
     if (waiters.queues.countIn(route.id) > 0) wantReports(node, route, KIND.CHANGES);
   }
-  waiters.commits.ask(node);
+  askForCommits(node);
 }
 
 function startArrived(node: NodeState, budget: Budget): void {
@@ -132,17 +133,10 @@ function proceed(node: NodeState, waiter: Waiter): void {
 /** Runs after the stores. */
 export function followChanges(node: NodeState): void {
   const { waiters, storeOut } = node;
-  if (waiters.commits.hasListeners && node.phase === 'serving') waiters.commits.tell(node);
   if (storeOut.changes === null || node.pausedJob !== null) return;
   waiters.queues.takeChanges(waiters.lane);
   waiters.lane.clear();
   if (waiters.queues.size === 0) storeOut.changes = null;
-}
-
-/** Some entries of the group will never be reported. */
-export function noteGap({ waiters }: NodeState, route: Route): void {
-  waiters.requests.noteGap(route);
-  waiters.queues.markAll();
 }
 
 export function waitersDeadline(node: NodeState): number {

@@ -3,10 +3,12 @@
  * a group that it does not hold only while it has a watcher. The leader then supplies the events
  * between the two, a batch at a time. Afterwards the watcher starts like any other.
  */
+
 import { WORK } from '../../core/budget.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
+import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { Member } from '../../core/types.ts';
 import { send } from '../feeds/pull.ts';
 import { FEED_TYPE, NOTHING } from '../feeds/report.ts';
@@ -134,8 +136,18 @@ function takeAnswer(node: NodeState, fetch: Fetch, answer: Uint8Array): boolean 
   return outcome === OUTCOME.DONE;
 }
 
+/** Takes a message of the FEED channel. False: it is not about a backfill. */
+export function receiveBackfill(node: NodeState, view: PeerFrameView, from: Member): boolean {
+  const route = node.routes[view.group];
+  const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
+  if (view.type === FEED_TYPE.EVENTS) node.watch.backfills.receive(node, body);
+  else if (view.type !== FEED_TYPE.ASK_EVENTS) return false;
+  else if (route !== undefined) answerForEvents(node, route, from, body);
+  return true;
+}
+
 /** The leader's side. The asking node has checked the watcher's rights. */
-export function answerForEvents(node: NodeState, route: Route, from: Member, body: Uint8Array) {
+function answerForEvents(node: NodeState, route: Route, from: Member, body: Uint8Array) {
   const { history, record } = node.watch;
   const reader = new FieldReader(body);
   const next = (): number => reader.number();

@@ -1,21 +1,20 @@
 /**
- * Takes WATCH and SYNC from their arrival to a place in the log, as pubsub/changes.ts does.
+ * Takes WATCH and SYNC from their arrival to a place in the log.
  *
- *   learn each group's commit index → apply through it → start, or note the `synced` that is due
+ *   pass the barrier in the watcher's groups → start, or note the `synced` that is due
  *
  * So a cursor that is still ahead of this node then is ahead of the cluster.
  */
+
 import { type Budget, WORK } from '../../core/budget.ts';
 import { allowsScope, type Cursor } from '../../core/protocol/resp/watching.ts';
-import { COMMANDS_LEVEL } from '../../core/settings.ts';
-import { isLeaderless, readIndex, reportedIndex } from '../feeds/progress.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
+import { Barrier } from '../feeds/barrier.ts';
+import { isInHistory, isLeaderless } from '../feeds/progress.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
-import { hasPubSub, LEVEL_HEARTBEATS } from '../pubsub/changes.ts';
-import { knownLevel } from '../replication/feature-level.ts';
 import { lostQuorumOf } from '../requests/park.ts';
 import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
-import { isInHistory } from './entries.ts';
 import { endCompacted, endWatcher, pushCursor } from './pushes.ts';
 import { faultOfRoute, routesOf } from './scopes.ts';
 import type { EndCode } from './state.ts';
@@ -28,11 +27,8 @@ const CONNECTIONS_AT_LIMIT = 4;
 
 /** The requests of one turn for one group, or for all: each watcher with its number of SYNCs. */
 interface Round {
-  readonly number: number;
-  readonly since: number;
+  readonly barrier: Barrier;
   readonly asked: Map<Watcher, number>;
-  /** In the order of its routes. */
-  indexes: readonly number[] | null;
 }
 
 export class Rounds {
@@ -74,13 +70,11 @@ export class Rounds {
         endWatcher(node, watcher, 'OVERLOADED', 'too many watches on this connection or node');
       }
     }
-    const number = node.pubsub.links.newRound();
+    const barrier = new Barrier(node);
     for (const [watcher, syncs] of arrived) {
       const waiting = this.#waiting.get(watcher.group) ?? [];
       this.#waiting.set(watcher.group, waiting);
-      if (waiting.at(-1)?.number !== number) {
-        waiting.push({ number, since: node.now, asked: new Map(), indexes: null });
-      }
+      if (waiting.at(-1)?.barrier !== barrier) waiting.push({ barrier, asked: new Map() });
       waiting.at(-1)!.asked.set(watcher, syncs);
     }
   }
@@ -95,22 +89,17 @@ function advance(
   isCurrent: boolean,
   budget: Budget,
 ): void {
-  for (const round of hasPubSub(node) && node.ring !== null ? waiting : []) {
-    if (round.indexes !== null) continue;
-    const indexes = routes.map((route) => readIndex(node, route, round.number));
-    if (!indexes.every((index) => index !== null)) break;
-    round.indexes = indexes;
-  }
+  for (const { barrier } of waiting) if (!barrier.ask(node, routes)) break;
   const lost = routes.map((route) => lostQuorumOf(node, route)).find((why) => why !== null);
   const isSound = routes.every((route) => faultOfRoute(node, route) === null);
   const mayStart = isCurrent && isSound && routes.every((route) => isInHistory(node, route));
   for (let round = waiting[0]; round !== undefined && !budget.isSpent; round = waiting[0]) {
-    const hasApplied = round.indexes?.every((index, at) => reportedIndex(routes[at]!) >= index);
-    const isReady = mayStart && hasApplied === true;
+    const { barrier } = round;
+    const isReady = mayStart && routes.every((route) => barrier.isPassed(route));
     const refusal = isReady
       ? null
       : lost === undefined
-        ? refusalOf(node, round, routes)
+        ? refusalOf(node, barrier, routes)
         : 'NO_LEADER';
     if (!isReady && refusal === null) break;
     for (const [watcher, syncs] of round.asked) {
@@ -130,13 +119,9 @@ function hasRoom({ watch, config: { watcherBytesMax } }: NodeState, { outlet }: 
 }
 
 /** Null: the round may wait on. */
-function refusalOf(node: NodeState, { since }: Round, routes: readonly Route[]): EndCode | null {
-  const { config, now } = node;
-  const level = knownLevel(node);
-  if (level > 0 && level < COMMANDS_LEVEL) {
-    return now - since < LEVEL_HEARTBEATS * config.heartbeatMs ? null : 'FEATURE_LEVEL_TOO_LOW';
-  }
-  if (now - since < config.requestTimeoutMs) return null;
+function refusalOf(node: NodeState, barrier: Barrier, routes: readonly Route[]): EndCode | null {
+  const refusal = barrier.refusal(node);
+  if (refusal !== 'UNAVAILABLE') return refusal;
   return isCutOff(node) || routes.some((route) => isLeaderless(node, route))
     ? 'NO_LEADER'
     : 'UNAVAILABLE';
@@ -176,13 +161,11 @@ function revisionsOf({ request, group: scope }: Watcher, latest: readonly number
   return given.length === 1 ? latest.with(scope, given[0]!) : given;
 }
 
-/** The lower of this node's floor and the leader's. */
+/** The lower of this node's floor and the leader's. The only group gets no backfill. */
 function lowestFloor({ watch, routes }: NodeState, group: number): number {
-  const { synced } = routes[group]!.routing.feed;
-  return Math.min(
-    watch.history.floors[group]!,
-    synced.round > 0 ? synced.floor : Number.POSITIVE_INFINITY,
-  );
+  const { round, floor } = routes[group]!.routing.feed.asker.answer;
+  const own = watch.history.floors[group]!;
+  return round === 0 || group === CATALOG_GROUP ? own : Math.min(own, floor);
 }
 
 /** The history has every change after the watcher's revisions. */

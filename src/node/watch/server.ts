@@ -1,7 +1,7 @@
 /** What the commands of watches and client tracking ask of the node. */
 import type { Watching } from '../../core/protocol/resp/watching.ts';
+import { notificationClasses } from '../feeds/entries.ts';
 import type { NodeState } from '../state.ts';
-import { notificationClasses } from './entries.ts';
 import { groupOf } from './scopes.ts';
 
 /** `getNode` is asked only when a command runs, because the node holds the result. */

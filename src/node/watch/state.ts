@@ -1,7 +1,6 @@
 /** A node's state for watches and client tracking. step.ts is the place to begin reading. */
 import { RespWriter } from '../../core/commands/writer.ts';
-import { History, HistoryReader } from '../../core/store/history.ts';
-import type { StoreState } from '../../core/store/state.ts';
+import { type History, HistoryReader } from '../../core/store/history.ts';
 import type { NodeConfig } from '../config.ts';
 import { Backfills } from './backfill.ts';
 import type { Interest } from './interest.ts';
@@ -23,6 +22,7 @@ const END_CODES = [
 export type EndCode = (typeof END_CODES)[number];
 
 export class WatchState {
+  /** The feeds fill it. */
   readonly history: History;
   readonly watchers: Watchers;
   readonly trackers: Trackers;
@@ -45,9 +45,6 @@ export class WatchState {
   unticked: Iterator<Watcher> | null = null;
   /** The next turn has work at once. */
   hasWork = false;
-  /** The classes of keyspace notifications, and the catalog that they were read from. */
-  notifications = 0;
-  catalog: { readonly store: StoreState; readonly changes: number } | null = null;
   /** Since the start: events sent, and watchers that the node has ended. */
   events = 0;
   readonly ended = Object.fromEntries(END_CODES.map((code) => [code, 0])) as Record<
@@ -55,11 +52,11 @@ export class WatchState {
     number
   >;
 
-  constructor({ historyBytesMax, trackingBytesMax }: NodeConfig, seed: number) {
-    this.history = new History(historyBytesMax);
-    this.record = new HistoryReader(this.history);
-    this.watchers = new Watchers(this.history, seed);
-    this.trackers = new Trackers(this.history, trackingBytesMax, seed);
+  constructor(history: History, { trackingBytesMax }: NodeConfig, seed: number) {
+    this.history = history;
+    this.record = new HistoryReader(history);
+    this.watchers = new Watchers(history, seed);
+    this.trackers = new Trackers(history, trackingBytesMax, seed);
     this.out.isResp3 = true;
   }
 }

@@ -7,16 +7,18 @@
  * Every node applies every entry once, and so has each change once and in order. Where that fails or
  * may take long, its watchers are ended, and go on from their cursors at another node.
  */
+
 import { clearList } from '../../base/lists.ts';
 import { Budget, WORK } from '../../core/budget.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { askForCommits } from '../feeds/barrier.ts';
+import { followGroup } from '../feeds/entries.ts';
 import { reportingReplica, wantReports } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
 import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { checkRights, deliver } from './delivery.ts';
-import { followGroup, notificationClasses } from './entries.ts';
 import { serveTrackers } from './invalidations.ts';
 import { endCompacted, endWatcher } from './pushes.ts';
 import { start } from './rounds.ts';
@@ -37,10 +39,9 @@ const isIdle = (node: NodeState): boolean =>
 
 /** It runs after the replies. */
 export function serveWatchers(node: NodeState): void {
-  const { watch, pubsub, waiters, connections } = node;
-  const wantsCommits = !isIdle(node) || (pubsub.keyspace.size > 0 && notificationClasses(node) > 0);
-  if (wantsCommits && node.phase === 'serving') waiters.commits.ask(node);
+  const { watch, connections } = node;
   if (isIdle(node)) return;
+  askForCommits(node);
   const isTracking = watch.trackers.byConnection.size > 0;
   let isBlind = false;
   watch.history.expect(node.routes.length);

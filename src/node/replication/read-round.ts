@@ -1,8 +1,8 @@
-/** The start of a read round, for the leader's own reads and for followers' questions. */
+/** The start of a read round, for the leader's own reads and for the barrier's questions. */
 import type { LogIndex } from '../../base/units.ts';
 import { type Group, usesLeases } from '../group.ts';
-import { stepRaft } from '../replication/step-raft.ts';
 import type { NodeState } from '../state.ts';
+import { stepRaft } from './step-raft.ts';
 
 /** Asks Raft to confirm reads that arrived before this turn began. Returns the round's id. */
 export function startReadRound(node: NodeState, group: Group, minIndex: LogIndex): number {

@@ -1,0 +1,147 @@
+/**
+ * The barrier: "this node has all that the group had committed" (ADR 0054).
+ *
+ *   a round begins → question → the leader confirms an index → answer → the entries through it arrive
+ *
+ * 1. A round is a moment at this node, and rounds are numbered. A question begins a round too, so
+ *    its answer serves all lower rounds.
+ * 2. An asker has one question open. It is repeated after a heartbeat, or to a new leader, but only
+ *    while somebody calls for the answer.
+ * 3. Whoever waits keeps the first answer that serves it. A busy group's newest index is always ahead.
+ *
+ * Subscribers, watchers and waiters share one asker for each group. Follower reads have that of their
+ * forwarding stream, because their index must also cover the writes in it.
+ */
+import { FORWARD_TYPE, STREAMS_PER_BOOT } from '../../core/forward/codec.ts';
+import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
+import { CHANNEL } from '../../core/protocol/peer-frame.ts';
+import { COMMANDS_LEVEL } from '../../core/settings.ts';
+import { isLeading } from '../group.ts';
+import { knownLevel } from '../replication/feature-level.ts';
+import { leaderOf, type Route, termOf } from '../route.ts';
+import type { NodeState } from '../state.ts';
+import { reportedIndex } from './progress.ts';
+import { addQuestion, type Reply } from './read-indexes.ts';
+import { askReleasedForCommits, isReleased, mayAskReleased } from './released-peers.ts';
+import type { Asker } from './state.ts';
+
+/** A follower hears of a raised level within this many heartbeats. */
+const LEVEL_HEARTBEATS = 3;
+/** No process has a higher nonce. */
+const BOOT_NONCE_MAX = 2 ** 31;
+
+export const newRound = ({ feeds }: Pick<NodeState, 'feeds'>): number => ++feeds.round;
+
+/** A round of subscribers or watchers, over any number of groups. */
+export class Barrier {
+  readonly #round: number;
+  readonly #since: number;
+  /** By group, once its leader has answered. */
+  readonly #indexes: number[] = [];
+
+  constructor(node: Pick<NodeState, 'feeds' | 'now'>) {
+    this.#round = newRound(node);
+    this.#since = node.now;
+  }
+
+  /** Call it at least once a heartbeat. Returns whether all leaders have answered. */
+  ask(node: NodeState, routes: readonly Route[]): boolean {
+    // A node that joins learns of its groups one by one.
+    if (node.phase !== 'serving' || node.ring === null) return false;
+    let isKnown = true;
+    for (const route of routes) {
+      if (this.#indexes[route.id] !== undefined) continue;
+      const { asker } = route.routing.feed;
+      if (asker.answer.round >= this.#round) this.#indexes[route.id] = asker.answer.index;
+      else {
+        askLeader(node, route, asker, 0);
+        isKnown = false;
+      }
+    }
+    return isKnown;
+  }
+
+  /** Whether all that the group had committed when the round began has been reported here. */
+  isPassed(route: Route): boolean {
+    return reportedIndex(route) >= (this.#indexes[route.id] ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Why it is no use to wait longer, or null. */
+  refusal(node: NodeState): 'FEATURE_LEVEL_TOO_LOW' | 'UNAVAILABLE' | null {
+    const { heartbeatMs, requestTimeoutMs } = node.config;
+    const waitedMs = node.now - this.#since;
+    const level = knownLevel(node);
+    if (level > 0 && level < COMMANDS_LEVEL) {
+      return waitedMs < LEVEL_HEARTBEATS * heartbeatMs ? null : 'FEATURE_LEVEL_TOO_LOW';
+    }
+    return waitedMs < requestTimeoutMs ? null : 'UNAVAILABLE';
+  }
+}
+
+/** Call it in every turn while somebody should see each commit at once (listeners.ts). */
+export function askForCommits(node: NodeState): void {
+  if (node.phase !== 'serving') return;
+  for (const group of node.groups) {
+    const { route, routing } = group;
+    const { asker } = routing.feed;
+    const isFresh = node.now - asker.askedAt < node.config.electionTimeoutMs;
+    if (isLeading(group) || (isFresh && asker.term === termOf(route))) continue;
+    askLeader(node, route, asker, 0);
+  }
+}
+
+/** A released leader files each question under a forwarding stream, so a feed's must name none. */
+const feedNonce = (nonce: number): number => (BOOT_NONCE_MAX + nonce) * STREAMS_PER_BOOT;
+
+/** Rule 2. `reads` is the number of follower reads that wait, and 0 for a feed's asker. */
+export function askLeader(node: NodeState, route: Route, asker: Asker, reads: number): void {
+  const { now, config } = node;
+  const term = termOf(route);
+  const isOpen = asker.asked > asker.answer.round && asker.term === term;
+  if (isOpen && now - asker.askedAt < config.heartbeatMs) return;
+  const leader = leaderOf(node, route);
+  // Below this level, the leader may be of a release that knows no question.
+  if (leader === null || knownLevel(node) < COMMANDS_LEVEL) return;
+  if (reads === 0 && isReleased(node, leader)) {
+    if (!mayAskReleased(node, route)) return;
+    askReleasedForCommits(node, route, leader);
+  }
+  const round = newRound(node);
+  const known = route.replica?.raft.commitIndex ?? 0;
+  const nonce = asker.streamNonce ?? feedNonce(node.nonce);
+  asker.asked = round;
+  asker.askedAt = now;
+  asker.term = term;
+  if (leader.id !== config.id) {
+    const head = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.INDEX_QUESTION, group: route.id };
+    node.peers!.send(leader, head, [encodeFields([nonce, term, round, known, reads])]);
+  } else if (route.replica !== null) {
+    const question = { from: leader, nonce, term, round, known, reads, stream: null };
+    addQuestion(node, route.replica, { ...question, reply: replyToSelf });
+    node.feeds.hasWork = true;
+  }
+}
+
+const replyToSelf: Reply = (_node, group, _question, answer) =>
+  group.routing.feed.asker.take(answer);
+
+/** `reader` is the asker of the group's follower reads, if there is one. */
+export function receiveAnswer(
+  { nonce: own, counters }: Pick<NodeState, 'nonce' | 'counters'>,
+  route: Route,
+  body: Uint8Array,
+  reader: Asker | null,
+): void {
+  const fields = new FieldReader(body);
+  const nonce = fields.number();
+  fields.number(); // the term, which the round implies
+  const answer = {
+    round: fields.number(),
+    index: fields.number(),
+    stamp: fields.number(),
+    floor: fields.hasMore ? fields.number() : 0,
+  };
+  if (!fields.isValid) counters.badFrames++;
+  else if (nonce === reader?.streamNonce) reader.take(answer);
+  else if (nonce === feedNonce(own)) route.routing.feed.asker.take(answer);
+}

@@ -186,7 +186,7 @@ export interface NodeState {
 }
 
 /** This node's replica of the group. */
-export function findGroup(node: NodeState, id: GroupId): Group | null {
+export function findGroup(node: Pick<NodeState, 'routes'>, id: GroupId): Group | null {
   return node.routes[id]?.replica ?? null;
 }
 

@@ -23,7 +23,7 @@ import type { NodeState } from '../state.ts';
 import { reportedIndex } from './progress.ts';
 import { addQuestion, type Reply } from './read-indexes.ts';
 import { askReleasedForCommits, isReleased, mayAskReleased } from './released-peers.ts';
-import type { Asker } from './state.ts';
+import type { Asker, FeedNode } from './state.ts';
 
 /** A follower hears of a raised level within this many heartbeats. */
 const LEVEL_HEARTBEATS = 3;
@@ -45,7 +45,7 @@ export class Barrier {
   }
 
   /** Call it at least once a heartbeat. Returns whether all leaders have answered. */
-  ask(node: NodeState, routes: readonly Route[]): boolean {
+  ask(node: FeedNode, routes: readonly Route[]): boolean {
     // A node that joins learns of its groups one by one.
     if (node.phase !== 'serving' || node.ring === null) return false;
     let isKnown = true;
@@ -67,7 +67,7 @@ export class Barrier {
   }
 
   /** Why it is no use to wait longer, or null. */
-  refusal(node: NodeState): 'FEATURE_LEVEL_TOO_LOW' | 'UNAVAILABLE' | null {
+  refusal(node: FeedNode): 'FEATURE_LEVEL_TOO_LOW' | 'UNAVAILABLE' | null {
     const { heartbeatMs, requestTimeoutMs } = node.config;
     const waitedMs = node.now - this.#since;
     const level = knownLevel(node);
@@ -79,7 +79,7 @@ export class Barrier {
 }
 
 /** Call it in every turn while somebody should see each commit at once (listeners.ts). */
-export function askForCommits(node: NodeState): void {
+export function askForCommits(node: FeedNode): void {
   if (node.phase !== 'serving') return;
   for (const group of node.groups) {
     const { route, routing } = group;
@@ -94,7 +94,7 @@ export function askForCommits(node: NodeState): void {
 const feedNonce = (nonce: number): number => (BOOT_NONCE_MAX + nonce) * STREAMS_PER_BOOT;
 
 /** Rule 2. `reads` is the number of follower reads that wait, and 0 for a feed's asker. */
-export function askLeader(node: NodeState, route: Route, asker: Asker, reads: number): void {
+export function askLeader(node: FeedNode, route: Route, asker: Asker, reads: number): void {
   const { now, config } = node;
   const term = termOf(route);
   const isOpen = asker.asked > asker.answer.round && asker.term === term;

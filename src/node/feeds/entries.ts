@@ -92,7 +92,9 @@ export function followGroup(
   return isKept;
 }
 
-export function notificationClasses(node: NodeState): number {
+export function notificationClasses(
+  node: Pick<NodeState, 'feeds' | 'pausedJob' | 'routes'>,
+): number {
   const { feeds, pausedJob } = node;
   const store = findGroup(node, CATALOG_GROUP)?.store;
   const isRead = feeds.catalog?.store === store && feeds.catalog?.changes === store?.catalogChanges;

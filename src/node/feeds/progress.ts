@@ -1,10 +1,12 @@
 /** What subscribers, watchers and waiters ask about a group, whether its replica is here or not. */
+
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { ageOf } from '../replication/freshness.ts';
 import { leaderOf, type Route, servingReplica } from '../route.ts';
 import type { NodeState } from '../state.ts';
+import type { FeedNode } from './state.ts';
 
 /** A feed goes on for this many request timeouts after its last use. */
 const LINGER_TIMEOUTS = 2;
@@ -16,11 +18,7 @@ const LEADERLESS_TIMEOUTS = 10;
 export type Fault = 'gap' | 'no-leader' | 'lagging';
 
 /** Call it every turn while somebody needs these kinds of reports. */
-export function wantReports(
-  node: NodeState,
-  { id, routing: { feed } }: Route,
-  kinds: number,
-): void {
+export function wantReports(node: FeedNode, { id, routing: { feed } }: Route, kinds: number): void {
   if (id === CATALOG_GROUP) return;
   const { feeds, now, config } = node;
   const until = now + LINGER_TIMEOUTS * config.requestTimeoutMs;
@@ -46,7 +44,7 @@ export const reportedIndex = ({ replica, routing: { feed } }: Route): number =>
   Math.max(feed.index, feed.isRemote ? 0 : (replica?.store.appliedIndex ?? 0));
 
 /** No leader has been heard for longer than an election takes. */
-export function isLeaderless(node: NodeState, route: Route): boolean {
+export function isLeaderless(node: FeedNode, route: Route): boolean {
   if (route.id === CATALOG_GROUP) return isCutOff(node);
   const { record, recordSince } = node.placement;
   const silentMs = node.now - (route.heard?.at ?? (record === null ? node.now : recordSince));
@@ -55,7 +53,7 @@ export function isLeaderless(node: NodeState, route: Route): boolean {
 }
 
 /** Why this node cannot follow the group now, or null. */
-export function faultOf(node: NodeState, route: Route): Fault | null {
+export function faultOf(node: FeedNode, route: Route): Fault | null {
   const { feed } = route.routing;
   const replica = feed.isRemote ? null : servingReplica(route);
   if (replica !== null && replica.rebuild !== null) return 'gap';
@@ -68,7 +66,7 @@ export function faultOf(node: NodeState, route: Route): Fault | null {
 }
 
 /** Everything that was committed this many milliseconds ago has been reported. */
-export function reportedAge(node: NodeState, { replica, routing: { feed } }: Route): number {
+export function reportedAge(node: FeedNode, { replica, routing: { feed } }: Route): number {
   if (replica !== null && !feed.isRemote) return ageOf(node, replica);
   return feed.currentAt === null
     ? Number.POSITIVE_INFINITY

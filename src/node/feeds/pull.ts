@@ -23,7 +23,12 @@ const REPEAT_HEARTBEATS = 4;
 
 type Head = Omit<MessageHead, 'channel'>;
 
-export function send(node: NodeState, to: Member, head: Head, parts: readonly Uint8Array[]): void {
+export function send(
+  node: Pick<NodeState, 'peers'>,
+  to: Member,
+  head: Head,
+  parts: readonly Uint8Array[],
+): void {
   node.peers!.send(to, { channel: CHANNEL.FEED, ...head }, parts);
 }
 

@@ -21,7 +21,13 @@ export function noteLeaderContact(node: NodeState): void {
 }
 
 /** The node is no member, or has had no leader since its start or for longer than an election takes. */
-export function isCutOff({ phase, now, leaderContactAt, config, roster }: NodeState): boolean {
+export function isCutOff({
+  phase,
+  now,
+  leaderContactAt,
+  config,
+  roster,
+}: Pick<NodeState, 'phase' | 'now' | 'leaderContactAt' | 'config' | 'roster'>): boolean {
   if (phase !== 'serving' || leaderContactAt === null || roster.standing !== 'member') return true;
   return now - leaderContactAt > LEADERLESS_TIMEOUTS_MAX * config.electionTimeoutMs;
 }

@@ -21,8 +21,8 @@ import type { Feed } from '../feeds/state.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { knownLevel } from '../replication/feature-level.ts';
 import type { Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import type { Job } from './fan-out.ts';
+import type { PubSubNode } from './state.ts';
 import type { Subscriber } from './subscribers.ts';
 
 const NO_ROOM = 'OOM too many subscriptions on this connection or node. End some first.';
@@ -61,7 +61,7 @@ export class Changes {
   }
 
   /** EXEC cannot wait, so this skips the three rules. */
-  makeNow(node: NodeState, subscriber: Subscriber, change: Change, out: RespWriter): void {
+  makeNow(node: PubSubNode, subscriber: Subscriber, change: Change, out: RespWriter): void {
     const { subscribers, outgoing } = node.pubsub;
     outgoing.hold(subscriber);
     this.#inExec.set(subscriber, slotsOf(node, subscriber)!.tail);
@@ -72,7 +72,7 @@ export class Changes {
   }
 
   /** Queues the changes that have passed rule 1. */
-  beforeFanOut(node: NodeState): void {
+  beforeFanOut(node: PubSubNode): void {
     const reading = this.#reading;
     if (this.#arrived.length > 0) {
       reading.push({ barrier: new Barrier(node), subscribers: this.#arrived.splice(0) });
@@ -84,7 +84,11 @@ export class Changes {
   }
 
   /** False: the batch must wait. */
-  #tryQueue(node: NodeState, { barrier, subscribers }: Reading, routes: readonly Route[]): boolean {
+  #tryQueue(
+    node: PubSubNode,
+    { barrier, subscribers }: Reading,
+    routes: readonly Route[],
+  ): boolean {
     const { pubsub } = node;
     const isReady = mayChange(node) && routes.every((route) => hasApplied(barrier, route));
     const refusal = barrier.refusal(node);
@@ -106,7 +110,7 @@ export class Changes {
     return true;
   }
 
-  *#make(node: NodeState, subscriber: Subscriber, leftOut: readonly Feed[]): Job {
+  *#make(node: PubSubNode, subscriber: Subscriber, leftOut: readonly Feed[]): Job {
     const { subscribers, outgoing } = node.pubsub;
     if (subscriber.hasLeft) return;
     const change = subscriber.change!;
@@ -130,7 +134,7 @@ export class Changes {
   }
 
   /** Lets the confirmations go that have passed rule 3. */
-  afterFanOut(node: NodeState): void {
+  afterFanOut(node: PubSubNode): void {
     const { links, outgoing } = node.pubsub;
     const telling = this.#telling;
     if (this.#made.length > 0) {
@@ -150,27 +154,27 @@ export class Changes {
   }
 }
 
-const slotsOf = ({ connections }: NodeState, { listener }: Subscriber) =>
+const slotsOf = ({ connections }: PubSubNode, { listener }: Subscriber) =>
   connections.find(listener.connection)?.slots;
 
 /** Below this level, a peer may be of a release that knows no pub/sub. */
-export const hasPubSub = (node: NodeState): boolean =>
+export const hasPubSub = (node: PubSubNode): boolean =>
   node.phase === 'serving' && knownLevel(node) >= COMMANDS_LEVEL;
 
-const knowsUsers = ({ connections }: NodeState): boolean => connections.logins.users.isKnown;
+const knowsUsers = ({ connections }: PubSubNode): boolean => connections.logins.users.isKnown;
 
 /** If such a group comes back, its feed begins with a break. */
-const isLeftOut = (node: NodeState, route: Route): boolean =>
+const isLeftOut = (node: PubSubNode, route: Route): boolean =>
   route.id !== CATALOG_GROUP && isLeaderless(node, route);
 
 /** A paused entry has published only some of its messages. */
-const mayChange = (node: NodeState): boolean =>
+const mayChange = (node: PubSubNode): boolean =>
   hasPubSub(node) && knowsUsers(node) && node.ring !== null && node.pausedJob === null;
 
 const hasApplied = (barrier: Barrier, route: Route): boolean =>
   isFollowed(route, KIND.MESSAGES) && barrier.isPassed(route);
 
-function isUpToDate(node: NodeState, route: Route): boolean {
+function isUpToDate(node: PubSubNode, route: Route): boolean {
   const { replica, routing } = route;
   if (!isFollowed(route, KIND.MESSAGES)) return isLeftOut(node, route);
   if (routing.feed.isRemote) return routing.feed.currentAt !== null;
@@ -178,7 +182,7 @@ function isUpToDate(node: NodeState, route: Route): boolean {
 }
 
 /** A node that replays old entries must not get a subscriber. */
-function immediateFault(node: NodeState): string | null {
+function immediateFault(node: PubSubNode): string | null {
   for (const route of node.routes) wantReports(node, route, KIND.MESSAGES);
   const isCurrent = node.routes.every((route) => isUpToDate(node, route));
   if (!isCurrent || isCutOff(node) || !knowsUsers(node)) return failureText('UNAVAILABLE');
@@ -186,12 +190,12 @@ function immediateFault(node: NodeState): string | null {
 }
 
 /** Client libraries subscribe again after a lost connection, but not after an error. */
-function turnAway(node: NodeState, subscriber: Subscriber): void {
+function turnAway(node: PubSubNode, subscriber: Subscriber): void {
   subscriber.isLastReply = true;
   refuse(node, subscriber, failureText(isCutOff(node) ? 'NO_LEADER' : 'UNAVAILABLE'));
 }
 
-function refuse(node: NodeState, subscriber: Subscriber, text: string): void {
+function refuse(node: PubSubNode, subscriber: Subscriber, text: string): void {
   const out = new RespWriter();
   out.error(text);
   countCall(node, subscriber.change!, text.slice(0, text.indexOf(' ')));
@@ -200,7 +204,7 @@ function refuse(node: NodeState, subscriber: Subscriber, text: string): void {
   subscriber.isAnswered = true;
 }
 
-function countCall({ connections }: NodeState, change: Change, error: string | null): void {
+function countCall({ connections }: PubSubNode, change: Change, error: string | null): void {
   const { counts } = connections.out.call.activity;
   const number = counts.numberOf(commandOf(change));
   if (error === null) counts.commands[number]!.calls++;

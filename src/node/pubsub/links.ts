@@ -1,12 +1,13 @@
 /** Sends this node's counts to all peers. */
+
 import type { NodeId } from '../../base/units.ts';
 import { allMembers, sameMember } from '../../core/members.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Member } from '../../core/types.ts';
-import type { NodeState } from '../state.ts';
 import { type Head, PUBSUB_TYPE } from './codec.ts';
 import { Link } from './peer-counts.ts';
+import type { PubSubNode } from './state.ts';
 import type { Topic, Topics } from './topics.ts';
 
 /** A peer that has not answered for this many election timeouts is silent. */
@@ -57,7 +58,7 @@ export class Links {
   }
 
   /** `intervalMs`: how often a peer is asked without a change. Null: this node has no subscriber. */
-  send(node: NodeState, intervalMs: number | null): void {
+  send(node: PubSubNode, intervalMs: number | null): void {
     const { now, config } = node;
     if (now - this.#membersAt >= config.heartbeatMs) this.#followMembers(node);
     this.deadline = Number.POSITIVE_INFINITY;
@@ -70,7 +71,7 @@ export class Links {
     }
   }
 
-  #sendTo(node: NodeState, link: Link, intervalMs: number | null): void {
+  #sendTo(node: PubSubNode, link: Link, intervalMs: number | null): void {
     const { now, config, nonce } = node;
     const repeatMs = link.isSilent ? (intervalMs ?? 0) : config.heartbeatMs;
     const hasNews = link.hasChanges || (intervalMs !== null && link.syncedRound < this.#round);
@@ -88,7 +89,7 @@ export class Links {
     this.deadline = Math.min(this.deadline, now + config.heartbeatMs);
   }
 
-  #followMembers(node: NodeState): void {
+  #followMembers(node: PubSubNode): void {
     this.#membersAt = node.now;
     const links: Link[] = [];
     for (const { raft } of node.groups) {

@@ -1,8 +1,10 @@
 /** A node's state for pub/sub. step.ts is the place to begin reading. */
+
 import { clearList } from '../../base/lists.ts';
 import type { Published } from '../../core/commands/publish.ts';
 import type { NodeConfig } from '../config.ts';
-import type { MessageReaders } from '../feeds/state.ts';
+import type { FeedNode, MessageReaders } from '../feeds/state.ts';
+import type { NodeState } from '../state.ts';
 import { Changes } from './changes.ts';
 import { FanOut } from './fan-out.ts';
 import { mayGetNotifications } from './keyspace.ts';
@@ -11,6 +13,9 @@ import { Outgoing } from './outgoing.ts';
 import { Remotes } from './remotes.ts';
 import { type CloseReason, Subscribers } from './subscribers.ts';
 import type { Topic } from './topics.ts';
+
+/** What pub/sub takes of a node. Only remotes.ts needs more, to step Raft. */
+export type PubSubNode = FeedNode & Pick<NodeState, 'pubsub' | 'connections'>;
 
 export interface PubSubState extends MessageReaders {
   readonly subscribers: Subscribers;

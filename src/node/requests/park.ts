@@ -9,7 +9,10 @@ import type { RoutedRequest } from './batch.ts';
 import { refuseOne } from './requester.ts';
 
 /** Why it is no use to wait for the group's leader, or null. */
-export const lostQuorumOf = (node: NodeState, route: Route): string | null =>
+export const lostQuorumOf = (
+  node: Pick<NodeState, 'now' | 'config'>,
+  route: Route,
+): string | null =>
   route.routing.lostQuorum !== null && leaderOf(node, route) === null
     ? route.routing.lostQuorum
     : null;

@@ -13,10 +13,10 @@ import type { Member } from '../../core/types.ts';
 import { send } from '../feeds/pull.ts';
 import { FEED_TYPE, NOTHING } from '../feeds/report.ts';
 import { leaderOf, type Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import { checkRights } from './delivery.ts';
 import { Interest } from './interest.ts';
 import { endCompacted, endWatcher, pushEvents } from './pushes.ts';
+import type { WatchNode } from './state.ts';
 import { ownRevisions, type Watcher } from './watcher.ts';
 
 /** Each costs the leader up to an eighth of a turn. */
@@ -55,14 +55,14 @@ export class Backfills {
     this.#queued.add(watcher);
   }
 
-  receive({ nonce }: NodeState, body: Uint8Array): void {
+  receive({ nonce }: WatchNode, body: Uint8Array): void {
     const reader = new FieldReader(body);
     const fetch = reader.number() === nonce ? this.#open.get(reader.number()) : undefined;
     if (fetch?.page === reader.number()) fetch.answer = new Uint8Array(body.subarray(reader.at));
   }
 
   /** `start` takes a watcher that needs nothing more. */
-  step(node: NodeState, start: (watcher: Watcher) => void): void {
+  step(node: WatchNode, start: (watcher: Watcher) => void): void {
     for (const fetch of this.#open.values()) {
       checkRights(node, fetch.watcher.outlet);
       if (!fetch.watcher.hasEnded && !advance(node, fetch)) continue;
@@ -81,7 +81,7 @@ export class Backfills {
     }
   }
 
-  #begin(node: NodeState, watcher: Watcher, group: number): void {
+  #begin(node: WatchNode, watcher: Watcher, group: number): void {
     const through = node.watch.history.floors[group]!;
     const place = { source: 0, position: 0, isInsideRevision: false, page: 0 };
     const times = { askAt: 0, heardAt: node.now };
@@ -92,7 +92,7 @@ export class Backfills {
 }
 
 /** True: the fetch is over. */
-function advance(node: NodeState, fetch: Fetch): boolean {
+function advance(node: WatchNode, fetch: Fetch): boolean {
   const { now, config } = node;
   const { watcher, group } = fetch;
   if (fetch.answer !== null && takeAnswer(node, fetch, fetch.answer)) return true;
@@ -116,7 +116,7 @@ function advance(node: NodeState, fetch: Fetch): boolean {
   return false;
 }
 
-function takeAnswer(node: NodeState, fetch: Fetch, answer: Uint8Array): boolean {
+function takeAnswer(node: WatchNode, fetch: Fetch, answer: Uint8Array): boolean {
   const { watcher, group } = fetch;
   const reader = new FieldReader(answer);
   const [outcome, source, position] = [reader.number(), reader.number(), reader.number()];
@@ -137,7 +137,7 @@ function takeAnswer(node: NodeState, fetch: Fetch, answer: Uint8Array): boolean 
 }
 
 /** Takes a message of the FEED channel. False: it is not about a backfill. */
-export function receiveBackfill(node: NodeState, view: PeerFrameView, from: Member): boolean {
+export function receiveBackfill(node: WatchNode, view: PeerFrameView, from: Member): boolean {
   const route = node.routes[view.group];
   const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
   if (view.type === FEED_TYPE.EVENTS) node.watch.backfills.receive(node, body);
@@ -147,7 +147,7 @@ export function receiveBackfill(node: NodeState, view: PeerFrameView, from: Memb
 }
 
 /** The leader's side. The asking node has checked the watcher's rights. */
-function answerForEvents(node: NodeState, route: Route, from: Member, body: Uint8Array) {
+function answerForEvents(node: WatchNode, route: Route, from: Member, body: Uint8Array) {
   const { history, record } = node.watch;
   const reader = new FieldReader(body);
   const next = (): number => reader.number();

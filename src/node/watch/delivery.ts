@@ -5,19 +5,20 @@
  * 2. Watchers at the same position share the batch's bytes.
  * 3. Only a watcher that has had every change gets `progress` and `synced`.
  */
+
 import { type Budget, WORK } from '../../core/budget.ts';
 import { allowsScope } from '../../core/protocol/resp/watching.ts';
 import { reportedAge } from '../feeds/progress.ts';
-import type { NodeState } from '../state.ts';
 import type { Outlet } from './outlets.ts';
 import { endCompacted, endWatcher, pushCursor, pushEvents, pushProgress } from './pushes.ts';
 import { routesOf } from './scopes.ts';
+import type { WatchNode } from './state.ts';
 import { ownRevisions, type Watcher } from './watcher.ts';
 
 /** A state that is older than this many election timeouts gives no progress. */
 const FRESH_TIMEOUTS = 4;
 
-export function deliver(node: NodeState, queue: Set<Watcher>, budget: Budget): void {
+export function deliver(node: WatchNode, queue: Set<Watcher>, budget: Budget): void {
   for (const watcher of queue) {
     if (budget.isSpent) return;
     queue.delete(watcher);
@@ -29,7 +30,7 @@ export function deliver(node: NodeState, queue: Set<Watcher>, budget: Budget): v
 }
 
 /** Ends the connection's watchers that it may no longer have. Returns the work. */
-export function checkRights(node: NodeState, outlet: Outlet): number {
+export function checkRights(node: WatchNode, outlet: Outlet): number {
   const { login, isResp3 } = outlet.observer;
   if (login.rights === outlet.rights && isResp3) return 0;
   outlet.rights = login.rights;
@@ -41,7 +42,7 @@ export function checkRights(node: NodeState, outlet: Outlet): number {
   return work;
 }
 
-function serve(node: NodeState, watcher: Watcher): number {
+function serve(node: WatchNode, watcher: Watcher): number {
   const { history, watchers } = node.watch;
   const interest = watcher.interest!;
   watcher.position = interest.skip(watcher.position, history.end);
@@ -57,7 +58,7 @@ function serve(node: NodeState, watcher: Watcher): number {
   return work + settle(node, watcher);
 }
 
-function sendBatch(node: NodeState, watcher: Watcher): number {
+function sendBatch(node: WatchNode, watcher: Watcher): number {
   const { history, record, out, shared } = node.watch;
   const { position, revisions } = watcher;
   const interest = watcher.interest!;
@@ -84,7 +85,7 @@ function sendBatch(node: NodeState, watcher: Watcher): number {
 }
 
 /** The watcher has caught up. */
-function settle(node: NodeState, watcher: Watcher): number {
+function settle(node: WatchNode, watcher: Watcher): number {
   const { history, watchers } = node.watch;
   for (let group = 0; group < history.latest.length; group++) {
     watcher.revisions[group] = Math.max(watcher.revisions[group]!, history.latest[group]!);

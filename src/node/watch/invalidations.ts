@@ -4,19 +4,20 @@
  * Whenever a connection may miss one, it is told to drop its whole cache: after a gap in the history
  * or a change of its rights, and again and again while this node cannot follow the log.
  */
+
 import { Budget, WORK } from '../../core/budget.ts';
 import type { RespState } from '../../core/protocol/resp/state.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import type { Connection } from '../clients/connection.ts';
 import { knownLevel } from '../replication/feature-level.ts';
-import type { NodeState } from '../state.ts';
 import { SEND_WORK, unsentBytesMax } from './outlets.ts';
+import type { WatchNode } from './state.ts';
 import type { Tracker } from './tracker.ts';
 
 const CHANNEL = '__redis__:invalidate';
 const VISIT_WORK = 16 * WORK.STEP;
 
-export function serveTrackers(node: NodeState, isBlind: boolean): void {
+export function serveTrackers(node: WatchNode, isBlind: boolean): void {
   const { watch, config, connections, now } = node;
   const { trackers } = watch;
   for (const tracker of trackers.asking) {
@@ -40,7 +41,7 @@ export function serveTrackers(node: NodeState, isBlind: boolean): void {
   watch.hasWork ||= !isFollowed || budget.isSpent;
 }
 
-function checkTrackers(node: NodeState): void {
+function checkTrackers(node: WatchNode): void {
   const { trackers } = node.watch;
   trackers.checkAt = node.now + node.config.heartbeatMs;
   const level = knownLevel(node);
@@ -62,7 +63,7 @@ function checkRights(tracker: Tracker): boolean {
 }
 
 /** Returns the work. */
-function send(node: NodeState, tracker: Tracker): number {
+function send(node: WatchNode, tracker: Tracker): number {
   const { connections, ports } = node;
   const own = connections.find(tracker.observer.connection)!;
   const { tracking } = tracker.observer;
@@ -85,7 +86,7 @@ function send(node: NodeState, tracker: Tracker): number {
 const answeredSlots = ({ slots, protocol }: Connection): number =>
   slots.pending === 1 && protocol.resp!.waiting !== null ? slots.tail : slots.head;
 
-function pushKeys(node: NodeState, to: RespState, keys: Set<string> | null, isRedirected: boolean) {
+function pushKeys(node: WatchNode, to: RespState, keys: Set<string> | null, isRedirected: boolean) {
   const { out } = node.watch;
   if (to.isResp3) out.raw('>2\r\n$10\r\ninvalidate\r\n');
   else if (isRedirected && to.subscriptions !== null) {
@@ -99,7 +100,7 @@ function pushKeys(node: NodeState, to: RespState, keys: Set<string> | null, isRe
   return push(node, to.connection) + 32 * WORK.STEP * (keys?.size ?? 0);
 }
 
-function push({ watch, connections }: NodeState, id: number): number {
+function push({ watch, connections }: WatchNode, id: number): number {
   const bytes = watch.out.arena.take();
   if (!connections.push(id, [bytes])) connections.kill(id, 'slow-reader');
   return SEND_WORK + WORK.STEP * bytes.length;

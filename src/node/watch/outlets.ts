@@ -1,15 +1,16 @@
 /** The connections that have watches, and what each gets at the end of this turn. */
+
 import type { Rights } from '../../core/access/rights.ts';
 import { Arena } from '../../core/arena.ts';
 import { WORK } from '../../core/budget.ts';
 import type { Observer } from '../../core/protocol/resp/watching.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import { joinPieces } from '../pubsub/outgoing.ts';
-import type { NodeState } from '../state.ts';
+import type { WatchNode } from './state.ts';
 import type { Watcher } from './watcher.ts';
 
 /** With this much unsent, a connection gets no further events. It is far from being closed. */
-export const unsentBytesMax = ({ config }: NodeState): number => config.limits.unsentBytesMax / 16;
+export const unsentBytesMax = ({ config }: WatchNode): number => config.limits.unsentBytesMax / 16;
 /** A system call. */
 export const SEND_WORK = 16 * WORK.KEY;
 
@@ -31,7 +32,7 @@ export class Outlet {
     this.rights = observer.login.rights;
   }
 
-  hasRoom(node: NodeState): boolean {
+  hasRoom(node: WatchNode): boolean {
     const unsent = node.ports.net.unsentBytes(this.observer.connection);
     return this.pieceBytes + unsent < unsentBytesMax(node);
   }
@@ -53,7 +54,7 @@ export class Outlets {
     return work;
   }
 
-  send({ connections, ports }: NodeState): void {
+  send({ connections, ports }: WatchNode): void {
     for (const outlet of this.#filled) {
       const { pieces, observer } = outlet;
       outlet.pieces = [];

@@ -5,29 +5,28 @@ import { Ring } from '../../core/router/ring.ts';
 import { faultOf, isFollowed } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
 import type { Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import { isClosing } from '../state.ts';
-import type { EndCode } from './state.ts';
+import type { EndCode, WatchNode } from './state.ts';
 import { ALL_GROUPS, covers } from './watcher.ts';
 
-export function groupOf({ ring }: NodeState, { name, isPrefix }: Scope): number {
+export function groupOf({ ring }: WatchNode, { name, isPrefix }: Scope): number {
   const bytes = latin1Bytes(name);
   const isOne = ring !== null && (!isPrefix || Ring.hasTag(bytes));
   return isOne ? ring.ownerOf(bytes, 0, bytes.length) : ALL_GROUPS;
 }
 
-export const routesOf = ({ routes }: NodeState, scope: number): Route[] =>
+export const routesOf = ({ routes }: WatchNode, scope: number): Route[] =>
   routes.filter(({ id }) => covers(scope, id, routes.length));
 
 /** Why this node cannot follow the group's changes now, or null. */
-export function faultOfRoute(node: NodeState, route: Route): EndCode | null {
+export function faultOfRoute(node: WatchNode, route: Route): EndCode | null {
   const fault = faultOf(node, route);
   if (fault === 'no-leader') return 'NO_LEADER';
   return fault === null && isFollowed(route, KIND.CHANGES) ? null : 'UNAVAILABLE';
 }
 
 /** The same for the node as a whole. Its catalog says who may see what. */
-export function faultOfNode(node: NodeState): EndCode | null {
+export function faultOfNode(node: WatchNode): EndCode | null {
   if (node.watch.isRestoring) return 'UNAVAILABLE';
   const [catalog] = node.routes;
   const fault = catalog === undefined ? 'NO_LEADER' : faultOfRoute(node, catalog);

@@ -1,11 +1,12 @@
 /** What the commands of watches and client tracking ask of the node. */
+
 import type { Watching } from '../../core/protocol/resp/watching.ts';
 import { notificationClasses } from '../feeds/entries.ts';
-import type { NodeState } from '../state.ts';
 import { groupOf } from './scopes.ts';
+import type { WatchNode } from './state.ts';
 
 /** `getNode` is asked only when a command runs, because the node holds the result. */
-export const watchingServer = (getNode: () => NodeState): Watching => ({
+export const watchingServer = (getNode: () => WatchNode): Watching => ({
   get isEnabled() {
     return getNode().config.historyBytesMax > 0;
   },

@@ -1,13 +1,20 @@
 /** A node's state for watches and client tracking. step.ts is the place to begin reading. */
+
 import { RespWriter } from '../../core/commands/writer.ts';
 import { type History, HistoryReader } from '../../core/store/history.ts';
 import type { NodeConfig } from '../config.ts';
+import type { FeedNode } from '../feeds/state.ts';
+import type { NodeState } from '../state.ts';
 import { Backfills } from './backfill.ts';
 import type { Interest } from './interest.ts';
 import { Rounds } from './rounds.ts';
 import { Trackers } from './tracker-table.ts';
 import type { Watcher } from './watcher.ts';
 import { Watchers } from './watcher-table.ts';
+
+/** What watches take of a node. */
+export type WatchNode = FeedNode &
+  Pick<NodeState, 'watch' | 'connections' | 'ports' | 'cluster' | 'stopping'>;
 
 const END_CODES = [
   'COMPACTED',

@@ -17,28 +17,27 @@ import { followGroup } from '../feeds/entries.ts';
 import { reportingReplica, wantReports } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
 import type { Route } from '../route.ts';
-import type { NodeState } from '../state.ts';
 import { checkRights, deliver } from './delivery.ts';
 import { serveTrackers } from './invalidations.ts';
 import { endCompacted, endWatcher } from './pushes.ts';
 import { start } from './rounds.ts';
 import { faultOfNode, faultOfRoute } from './scopes.ts';
-import type { EndCode } from './state.ts';
+import type { EndCode, WatchNode } from './state.ts';
 import { ALL_GROUPS } from './watcher.ts';
 
 /** Progress is due after this many election timeouts. */
 const PROGRESS_TIMEOUTS = 2;
 
-const hasWatchers = ({ watch: { watchers, rounds } }: NodeState): boolean =>
+const hasWatchers = ({ watch: { watchers, rounds } }: WatchNode): boolean =>
   watchers.all.size > 0 || rounds.isWaiting || rounds.hasArrivals;
 
-const isIdle = (node: NodeState): boolean =>
+const isIdle = (node: WatchNode): boolean =>
   (!hasWatchers(node) && node.watch.trackers.byConnection.size === 0) ||
   node.phase === 'failed' ||
   node.phase === 'stopped';
 
 /** It runs after the replies. */
-export function serveWatchers(node: NodeState): void {
+export function serveWatchers(node: WatchNode): void {
   const { watch, connections } = node;
   if (isIdle(node)) return;
   askForCommits(node);
@@ -60,7 +59,7 @@ export function serveWatchers(node: NodeState): void {
   connections.flush(node.now);
 }
 
-function followReplicas(node: NodeState): void {
+function followReplicas(node: WatchNode): void {
   node.watch.isRestoring = false;
   for (const { route } of node.groups) {
     const replica = reportingReplica(route);
@@ -71,7 +70,7 @@ function followReplicas(node: NodeState): void {
 }
 
 /** Notes if the watchers of one of several groups must end. Returns whether it has a fault. */
-function checkGroup(node: NodeState, route: Route): boolean {
+function checkGroup(node: WatchNode, route: Route): boolean {
   const { watchers, history, restartsOf, broken } = node.watch;
   const { id } = route;
   const fault = faultOfRoute(node, route);
@@ -82,7 +81,7 @@ function checkGroup(node: NodeState, route: Route): boolean {
   return fault !== null;
 }
 
-function stepWatchers(node: NodeState, fault: EndCode | null): void {
+function stepWatchers(node: WatchNode, fault: EndCode | null): void {
   const { watch, config } = node;
   const { watchers, history, rounds, shared } = watch;
   const newBudget = (): Budget => new Budget(config.turnWorkMax);
@@ -112,10 +111,10 @@ function stepWatchers(node: NodeState, fault: EndCode | null): void {
   watch.hasWork ||= mayServe && !isFollowed;
 }
 
-const isEnding = ({ watch }: NodeState): boolean => watch.ending !== null || watch.broken.size > 0;
+const isEnding = ({ watch }: WatchNode): boolean => watch.ending !== null || watch.broken.size > 0;
 
 /** Those that still wait for their start have missed nothing. */
-function endBroken(node: NodeState, budget: Budget): void {
+function endBroken(node: WatchNode, budget: Budget): void {
   const { watch } = node;
   const [any] = watch.broken.values();
   for (const watcher of watch.watchers.all) {
@@ -133,7 +132,7 @@ function endBroken(node: NodeState, budget: Budget): void {
 }
 
 /** Asks each watcher for progress, and ends those that have lost their rights. */
-function tick(node: NodeState, budget: Budget): void {
+function tick(node: WatchNode, budget: Budget): void {
   const { watch, now, config } = node;
   if (watch.unticked === null && now >= watch.progressAt) {
     watch.progressAt = now + PROGRESS_TIMEOUTS * config.electionTimeoutMs;
@@ -150,7 +149,7 @@ function tick(node: NodeState, budget: Budget): void {
   }
 }
 
-function resumeStalled(node: NodeState): void {
+function resumeStalled(node: WatchNode): void {
   const { watchers } = node.watch;
   for (const outlet of watchers.outlets.full) {
     if (!outlet.hasRoom(node)) continue;
@@ -160,7 +159,7 @@ function resumeStalled(node: NodeState): void {
   }
 }
 
-export function watchDeadline(node: NodeState): number {
+export function watchDeadline(node: WatchNode): number {
   if (isIdle(node)) return Number.POSITIVE_INFINITY;
   const { watch, now, config } = node;
   return watch.hasWork || watch.rounds.hasArrivals ? now : now + config.heartbeatMs;

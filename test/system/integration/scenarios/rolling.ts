@@ -6,6 +6,7 @@ import { type Cluster, until } from '../../harness/cluster.ts';
 import { connect } from '../../harness/redis-server.ts';
 import { demand } from '../../harness/verdict.ts';
 import { RandomCommands } from '../../redis/random-commands.ts';
+import { demandBarriers } from '../barriers.ts';
 import { demandRaiseRefused, levelOf, raiseLevel } from '../feature-levels.ts';
 import { type Release, unpackRelease } from '../released.ts';
 import type { Scenario, Stage } from '../scenario.ts';
@@ -31,9 +32,11 @@ export const rolling = (release: Release, groups: number): Scenario => ({
     for (const id of cluster.others(last)) {
       await restartEach(stage, [id]);
       await runCommands(stage, random);
+      await demandBarriers(cluster);
     }
     if ((await cluster.untilLeader()) === last) await depose(cluster, last);
     await runCommands(stage, random);
+    await demandBarriers(cluster);
     const refusal = await demandRaiseRefused(cluster, release.featureLevel);
     await restartEach(stage, [last]);
     await untilLevel(cluster, release.featureLevel);

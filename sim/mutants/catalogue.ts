@@ -8,6 +8,7 @@ import { ELECTION_MUTANTS } from './election.ts';
 import { MEMBER_MUTANTS } from './members.ts';
 import { MEMBERSHIP_MUTANTS } from './membership.ts';
 import type { Mutant } from './mutant.ts';
+import { PROTOCOL_MUTANTS } from './protocols.ts';
 import { PUBSUB_MUTANTS } from './pubsub.ts';
 import { RANGE_MUTANTS } from './ranges.ts';
 import { READ_MUTANTS } from './reads.ts';
@@ -43,6 +44,7 @@ const BUGS: readonly Mutant[] = [
   ...WAL_MUTANTS,
   ...SWIM_MUTANTS,
   ...REPAIR_MUTANTS,
+  ...PROTOCOL_MUTANTS,
 ];
 
 /** The mutants that seeded runs must kill. */

@@ -33,11 +33,12 @@ import {
 import { checkSnapshots } from '../check/invariants/snapshot-durability.ts';
 import { checkWhole } from '../check/invariants/state-hash.ts';
 import type { TransactionResults } from '../check/invariants/transaction-results.ts';
-import { checkWaiters } from '../check/invariants/waiters.ts';
+import { checkWaitersServed } from '../check/invariants/waiters.ts';
 import { OnlineCheck } from '../check/online/check.ts';
 import {
   checkGroups,
   checkMachines,
+  checkProtocols,
   NodeChecks,
   ServingChecks,
 } from '../check/online/node-checks.ts';
@@ -302,12 +303,13 @@ export class Cluster {
     for (const group of state.groups) if (steppedMachines.has(group.raft)) raft.check(group.raft);
     steppedMachines.clear();
     checkGroups(state, this.#turns);
+    checkProtocols(state, this.#turns);
     if (this.#turns % ANSWERS_CHECK_TURNS === 0) {
       const process = this.world.process(state.config.id);
       checkAnswered(state, (spanMs) => process.pausedUs(spanMs * 1_000) / 1_000);
       checkRequestTimeouts(state);
       checkRequestsTracked(state);
-      checkWaiters(state);
+      checkWaitersServed(state);
       checkQueueBounds(state);
       checkForwards(state, this.#stateOf);
     }

@@ -18,7 +18,7 @@ function isIgnored({ route, database, key, waiters, unapplied }: Queue, type: nu
   return peekCollection(group.store, database, spanOf(key))?.type === type;
 }
 
-export function checkWaiters({ waiters, config, now, phase, pausedJob }: NodeState): void {
+export function checkWaitersServed({ waiters, config, now, phase, pausedJob }: NodeState): void {
   if (phase !== 'serving' || pausedJob !== null) return;
   const isPlanned = (waiter: Waiter): boolean =>
     [waiters.arrived, waiters.due, waiters.laterWaiters].some((set) => set.has(waiter));

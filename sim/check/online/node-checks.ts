@@ -7,8 +7,13 @@ import { hashes } from '../../../src/core/state-hashes/step.ts';
 import { swim } from '../../../src/core/swim/step.ts';
 import { wal } from '../../../src/core/wal/step.ts';
 import type { AdminRequest, NodeEvent } from '../../../src/node/contract.ts';
+import { checkFeeds } from '../../../src/node/feeds/check.ts';
 import type { Node } from '../../../src/node/node.ts';
+import { checkPlacement } from '../../../src/node/placement/check.ts';
+import { checkPubSub } from '../../../src/node/pubsub/check.ts';
 import type { NodeState } from '../../../src/node/state.ts';
+import { checkWaiters } from '../../../src/node/waiters/check.ts';
+import { checkWatch } from '../../../src/node/watch/check.ts';
 import type { SimulatedDisk } from '../../world/disk.ts';
 import type { SimulatedProcess } from '../../world/process.ts';
 import { BackpressureCheck } from '../invariants/backpressure-release.ts';
@@ -167,4 +172,17 @@ export function checkGroups(node: NodeState, turns: number): void {
     snapshots.check(files);
     hashes.check(verdicts);
   }
+}
+
+/** These checks visit every watcher, subscriber and waiter. */
+const PROTOCOL_CHECK_TURNS = 8;
+
+/** Runs the self-checks of the protocols in src/node. */
+export function checkProtocols(node: NodeState, turns: number): void {
+  if (turns % PROTOCOL_CHECK_TURNS !== 0 || node.phase !== 'serving') return;
+  checkPlacement(node);
+  checkFeeds(node);
+  checkPubSub(node);
+  checkWaiters(node);
+  checkWatch(node);
 }

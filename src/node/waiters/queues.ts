@@ -39,7 +39,8 @@ function bucketOf(key: Uint8Array): number {
 export class Queues {
   /** Their keys may have something for a waiter. */
   readonly changed = new Set<Queue>();
-  readonly #byName = new Map<string, Queue>();
+  /** A queue is here while it has waiters or unapplied attempts. */
+  readonly byName = new Map<string, Queue>();
   /** Counts the queues by a cheap hash, so that a change of another key rarely costs a lookup. */
   readonly #buckets = new Uint32Array(BUCKETS);
   readonly #countOf = new Uint32Array(GROUPS_MAX);
@@ -49,12 +50,12 @@ export class Queues {
   }
 
   get size(): number {
-    return this.#byName.size;
+    return this.byName.size;
   }
 
   join(waiter: Waiter, route: Route, key: Uint8Array): Queue {
     const name = nameOf(waiter.database, key);
-    const queue = this.#byName.get(name) ?? this.#add(name, route, key.slice());
+    const queue = this.byName.get(name) ?? this.#add(name, route, key.slice());
     if (queue.waiters.has(waiter)) return queue;
     queue.waiters.add(waiter);
     if (waiter.wait.type === TYPE.STREAM) queue.readers++;
@@ -74,7 +75,7 @@ export class Queues {
   }
 
   markAll(): void {
-    for (const queue of this.#byName.values()) this.mark(queue);
+    for (const queue of this.byName.values()) this.mark(queue);
   }
 
   /** A positive count is only for a queue that has waiters. */
@@ -97,7 +98,7 @@ export class Queues {
   readonly takeChange = (kind: number, database: number, key: Uint8Array): void => {
     if (kind === CHANGE.FLUSH) this.markAll();
     if (this.#buckets[bucketOf(key)] === 0) return;
-    const queue = this.#byName.get(nameOf(database, key));
+    const queue = this.byName.get(nameOf(database, key));
     if (queue !== undefined) this.mark(queue);
   };
 
@@ -113,7 +114,7 @@ export class Queues {
       reportedType: TYPE.LIST,
       look: 'none',
     };
-    this.#byName.set(name, queue);
+    this.byName.set(name, queue);
     this.#buckets[bucketOf(key)]!++;
     this.#countOf[route.id]!++;
     return queue;
@@ -121,7 +122,7 @@ export class Queues {
 
   #dropIfUnused(queue: Queue): void {
     if (queue.waiters.size + queue.unapplied.size > 0) return;
-    this.#byName.delete(nameOf(queue.database, queue.key));
+    this.byName.delete(nameOf(queue.database, queue.key));
     this.#buckets[bucketOf(queue.key)]!--;
     this.#countOf[queue.route.id]!--;
     this.changed.delete(queue);

@@ -28,6 +28,19 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
+  {
+    id: 'LEASE2',
+    tier: 'directed',
+    violates: ['SMS', 'LIN'],
+    note: 'time without a leader counts against a lease',
+    edits: [
+      {
+        file: 'src/core/store/lease-clock.ts',
+        find: 'return isNewTerm || this.isStopped ? 0 : LEASE_STEP_MS_MAX;',
+        replace: 'return isNewTerm || this.isStopped ? Infinity : LEASE_STEP_MS_MAX;',
+      },
+    ],
+  },
 ];
 
 export const RANGE_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

@@ -1,4 +1,17 @@
-/** What a node tracks about the placement of several groups. */
+/**
+ * Where the groups live, as one node knows it. step.ts lists the files, and check.ts the invariants.
+ *
+ * The catalog is the group that every node has. One record in it names each group's *homes*: the
+ * nodes that should be its voters. Nobody sends orders. Each role compares the record with what is,
+ * and takes one step:
+ *
+ *   the catalog's leader   changes the homes of one group at a time
+ *   a group's leader       changes its configuration towards the homes, and announces it to all
+ *   any node               drops a replica that a committed configuration has left out
+ *
+ * So a crash or a new leader loses no plan. Only the record and the marks of drops are durable. The
+ * rest is learnt again from announcements, which may be late or lost.
+ */
 import { type GroupId, type Millis, millis, type NodeId } from '../../base/units.ts';
 import type { Presence } from '../../core/placement/codec.ts';
 import type { Placement } from '../../core/placement/record.ts';
@@ -19,12 +32,12 @@ export interface Vacancy {
   readonly tombstone: RecoveredGroup | null;
   /** The WAL's append that makes the drop durable. 0: it is. */
   ticket: number;
-  /** The machine that removes the group's snapshot files. Null: it has not started. */
+  /** It removes the group's snapshot files. Null at least until `ticket` is durable. */
   files: SnapshotsState | null;
 }
 
 export interface PlacementState {
-  /** As this node has applied it. Null: there is one group, or the cluster is still forming. */
+  /** As applied here, with homes for every group. Null: there is one group, or none has formed. */
   record: Placement | null;
   /** The number of groups, if a leader has announced it before this node knew it. */
   groups: number;
@@ -35,8 +48,9 @@ export interface PlacementState {
   changes: number;
   /** The last presence of each node, this one included. */
   readonly nodes: Map<NodeId, Neighbour>;
-  /** Since when SWIM has called a node dead, as far as this process has seen. */
+  /** Since when SWIM has called a node dead, as far as this process has seen. Never this node. */
   readonly deadSince: Map<NodeId, Millis>;
+  /** A group has a replica or a vacancy, never both. The catalog has no vacancy. */
   readonly vacancies: Map<GroupId, Vacancy>;
   /** When this node's catalog was last known to be current. */
   currentAt: Millis;

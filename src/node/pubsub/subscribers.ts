@@ -25,7 +25,7 @@ export type CloseReason = (typeof CLOSE_REASONS)[number];
 export class Subscriber {
   readonly listener: Listener;
   readonly names: readonly Set<string>[] = TOPIC_KINDS.map(() => new Set());
-  /** What its subscriptions count towards the limit. */
+  /** The sum of `bytesOf` over `names`. So 0 means that it has no subscription. */
   bytes = 0;
   /** They cover its subscriptions. */
   rights: Rights;
@@ -38,7 +38,7 @@ export class Subscriber {
   pieces: Uint8Array[] = [];
   pieceBytes = 0;
   isHeld = false;
-  /** It gets nothing more. Its subscriptions are removed in later turns. */
+  /** It has no pieces and gets none. It is among `leaving` until its subscriptions are gone. */
   hasLeft = false;
   /** Not null: its connection is still to be closed. */
   closedFor: CloseReason | null = null;
@@ -66,6 +66,7 @@ export class Subscribers {
     CloseReason,
     number
   >;
+  /** The inverse of the subscribers' `names`. A set has `topic.count` members, at least one. */
   readonly #byTopic = new Map<Topic, Set<Subscriber>>();
   readonly #bytesMax: number;
   readonly #events: SubscriberEvents;

@@ -13,10 +13,14 @@ export interface Queue {
   readonly route: Route;
   readonly database: number;
   readonly key: Uint8Array;
+  /** Oldest first. Each has this queue among its `queues`. */
   readonly waiters: Set<Waiter>;
   /** Those of them that wait for a stream. */
   readers: number;
-  /** By consumer group, or under '' for pops: what answered attempts took that this replica still shows. */
+  /**
+   * What answered attempts took and this replica still shows: by consumer group, or under '' for
+   * pops. It is empty once they are applied.
+   */
   readonly unapplied: Map<string, number>;
   /** The elements that the leader has just reported. This replica may not show them yet. */
   reported: number;

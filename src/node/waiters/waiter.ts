@@ -38,7 +38,7 @@ export class Waiter implements Waiting {
   /** The leader has said what its keys hold. */
   isProbed = false;
   isBlocked = false;
-  /** The queue that has something for it. It keeps that until its attempt ends. */
+  /** The one of `queues` that has something for it. Never null during an attempt. */
   wanted: Queue | null = null;
   /** Its unanswered reads. */
   reads = 0;

@@ -34,7 +34,7 @@ export class Trackers {
   readonly byConnection = new Map<ConnectionId, Tracker>();
   /** They have sent a tracked request in this turn. */
   readonly asking = new Set<Tracker>();
-  /** They have invalidations. */
+  /** Every tracker with invalidations is here. */
   readonly due = new Set<Tracker>();
   /** Oldest first. */
   names = new Map<string, Set<Tracker>>();

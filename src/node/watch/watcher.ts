@@ -25,16 +25,16 @@ export class Watcher {
   isBackfilled = false;
   /** The start of its pushes of events, once it has had one. */
   eventsHead: Uint8Array | null = null;
-  /** Null until it has started. */
+  /** Null until it has started. From then on it is exactly one of idle, due, searching, stalled. */
   interest: Interest | null = null;
   hasEnded = false;
   /** Its next change is here or later. It is not kept current while the watcher is idle. */
   position = 0;
-  /** By group: it has had all changes through this revision. */
+  /** By group: it has had all changes through this revision. Never ahead of the history. */
   revisions: number[] = [];
   /** Before this position lie changes that its first cursor may cover. */
   startedAt = 0;
-  /** The pushes that it gets once it has caught up. */
+  /** The pushes that it gets once it has caught up. An idle watcher is owed none. */
   syncs = 0;
   wantsProgress = false;
 

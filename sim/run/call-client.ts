@@ -171,6 +171,7 @@ export class CallClient {
       isOneGroup,
       favourite: this.#favourite,
       isGrowing: this.#isGrowing,
+      level: Math.max(COMMANDS_LEVEL, cluster.config.node.settings.featureLevel),
       scripts: scriptMixOf(cluster.config.node.settings),
     };
     const drawn = drawCall(stream, setting, isWrite);

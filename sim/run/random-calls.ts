@@ -8,6 +8,7 @@ import { withToken } from './calls/leases.ts';
 import { drawDatabase } from './checked-keys.ts';
 import { drawScriptCommand, type ScriptMix } from './random-scripts.ts';
 import type { TransactionSetting } from './random-transactions.ts';
+import { ROWS } from '../check/reference/words/table.ts';
 
 /** One line for each command. A word in lower case stands for one of its CHOICES. */
 const GENERAL_TEMPLATES = [
@@ -175,6 +176,8 @@ export interface CallSetting extends Pick<TransactionSetting, 'prefix' | 'wall'>
   /** The command is on the large collections. */
   readonly isLarge?: boolean;
   readonly isInScript?: boolean;
+  /** Only scripts call commands above this feature level, since a node would refuse the request. */
+  readonly level?: number;
   /** The type of most commands. Consumer groups, for one, need many commands on the same key. */
   readonly favourite?: Favourite | null;
   /** Most commands are on the large collections, and many add to them. */
@@ -256,6 +259,8 @@ function insideScript(stream: Stream, setting: CallSetting): CallSetting {
 }
 
 function isAllowed(stream: Stream, setting: CallSetting, template: string, database: number) {
+  const level = ROWS.get(template.split(' ')[0]!)?.level ?? 0;
+  if (!setting.isInScript && level > (setting.level ?? level)) return false;
   if (/[ -]key/.test(template)) return true;
   if (setting.isInScript && template.startsWith('INDEX')) return false;
   if (!setting.isOneGroup || !template.startsWith('FLUSH')) return setting.isOneGroup;
@@ -283,6 +288,10 @@ function expand(stream: Stream, setting: CallSetting, template: string): string[
       const counts = setting.isGrowing ? GROWING.counts : MANY;
       const length = setting.isLarge ? stream.pick(counts) : 1 + stream.below(3);
       return Array.from({ length }, () => expand(stream, setting, word.slice(5))).flat();
+    }
+    if (word.startsWith('counted*')) {
+      const words = expand(stream, setting, word.replace('counted', 'many'));
+      return [`${words.length}`, ...words];
     }
     if (word === 'unix-ms') return [`${setting.wall + stream.pick(TIMES_MS)}`];
     if (word === 'unix-seconds') return [`${Math.floor(setting.wall / 1_000) + stream.below(4)}`];

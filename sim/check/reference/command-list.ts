@@ -66,8 +66,8 @@ class Reader {
   }
 }
 
-/** Null: the payload is malformed. */
-export function commandListOf(payload: string): TextCommandList | null {
+/** Null: the payload is malformed at the feature level. */
+export function commandListOf(payload: string, level: number): TextCommandList | null {
   const reader = new Reader(payload);
   const counts = [reader.number(4), reader.number(4)] as const;
   const rights = reader.text();
@@ -93,7 +93,7 @@ export function commandListOf(payload: string): TextCommandList | null {
     padding === 0 &&
     conditions.length + commands.length > 0 &&
     conditions.every(isValidCondition) &&
-    commands.every(isValidCommand);
+    commands.every((command) => isValidCommand(command, level));
   return isValid ? { rights, conditions, commands } : null;
 }
 
@@ -103,12 +103,12 @@ const isValidCondition = ({ database, kind, revision, key }: Condition): boolean
   (kind === OBSERVED ? revision === 0n : kind === 0 && revision < 2n ** 53n);
 
 /** It does not know which words are keys. No workload sends one that is too long. */
-const isValidCommand = ({ database, protocol, asks, words }: Command): boolean =>
+const isValidCommand = ({ database, protocol, asks, words }: Command, level: number): boolean =>
   asks <= 1 &&
   database < DATABASES &&
   (protocol === 2 || protocol === 3) &&
   words.every(({ length }) => length <= VALUE_BYTES_MAX) &&
-  rowOf(words) !== null;
+  rowOf(words, level) !== null;
 
 export const mayWrite = (words: readonly string[]): boolean =>
   (rowOf(words)?.access ?? 'read') !== 'read';

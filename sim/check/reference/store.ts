@@ -166,7 +166,7 @@ export class ReferenceStore {
 
   /** The result of READ_COMMANDS, with 0 for its hits and misses. */
   readCommands(payload: string): Answer {
-    const list = commandListOf(payload);
+    const list = commandListOf(payload, this.settings.featureLevel);
     if (list === null || list.commands.some(({ words }) => mayWrite(words))) return MALFORMED;
     if (this.isRestoring) return RESTORING;
     const draft = new Draft(this);
@@ -199,7 +199,7 @@ export class ReferenceStore {
         return this.#write(command, (draft) => runTransaction(draft, transaction));
       }
       case OPERATION.COMMANDS: {
-        const list = commandListOf(value);
+        const list = commandListOf(value, this.settings.featureLevel);
         if (list === null) return MALFORMED;
         const lines = list.commands.map(({ words }) => words);
         const refusal = refusalOf(this.keys, lines);

@@ -1,9 +1,10 @@
 /**
- * The templates of random-calls.ts for collections, one file for each type. They have three more
+ * The templates of random-calls.ts for collections, one file for each type. They have four more
  * kinds of words:
  *
  * - `key:h` is mostly one of the keys with the letter h, and now and then any key.
  * - `many*word` is one to three choices, or on the large keys often over a hundred.
+ * - `counted*word` is the same after the number of its words.
  * - `serial` is one of a few numbers, or on the large keys one of hundreds.
  *
  * No script names a large key, because the reference counts no fuel.

@@ -25,7 +25,7 @@ export interface Found {
   run(draft: Draft): Reply;
 }
 
-type Find = (words: readonly string[]) => Found;
+type Find = (words: readonly string[], level: number) => Found;
 
 const BY_SOURCE = new Map<string, Known>(Object.values(FAMILY).map((it) => [it.source, it]));
 const ON_ALL_KEYS = ['DBSIZE', 'KEYS', 'SCAN', 'RANGE', 'FLUSHDB', 'FLUSHALL'];
@@ -99,7 +99,7 @@ function caller(draft: Draft, find: Find, isReadOnly: boolean) {
       if (isDenied) fail(`ACL failure in script: No permissions to run the '${name}' command`);
       return about;
     }
-    const found = find(words);
+    const found = find(words, draft.level);
     checkAllowed(draft, found, words);
     if (isReadOnly && found.isWrite) fail('Write commands are not allowed from read-only scripts.');
     const isForeign = keysIn(words).some((key) => !draft.owns(key));

@@ -22,8 +22,13 @@ export type Reply =
 /** `words` are those after the command's name. */
 export type Run = (draft: Draft, ...words: string[]) => Reply;
 
-/** Arity as in Redis: it counts the name, and a negative one is a minimum. */
-export type Rows = Readonly<Record<string, readonly [number, Access, Run]>>;
+/**
+ * Arity as in Redis: it counts the name, and a negative one is a minimum. A command that came after
+ * feature level 4 names its level, and is unknown below it.
+ */
+export type Rows = Readonly<
+  Record<string, readonly [arity: number, access: Access, run: Run, level?: number]>
+>;
 
 /** A command that frees is a write that only removes or moves data. */
 export type Access = 'read' | 'write' | 'free';

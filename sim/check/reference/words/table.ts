@@ -19,24 +19,27 @@ import { MEMBER_ROWS } from './members.ts';
 import { NOTIFICATION_ROWS } from './notifications.ts';
 import { PUBLISH_ROWS } from './publish.ts';
 import { RANGE_ROWS } from './ranges.ts';
-import { type Access, ErrorReply, type Reply, type Run, upper } from './row.ts';
+import { type Access, ErrorReply, type Reply, type Run, upper, fail } from './row.ts';
 import { SET_ROWS } from './sets.ts';
 import { SORT_ROWS } from './sort.ts';
 import { STREAM_ROWS } from './streams.ts';
 import { STRING_ROWS } from './strings.ts';
 import { USER_ROWS } from './users.ts';
 import { ZSET_ROWS } from './zsets.ts';
+import { LEVEL } from '../operands.ts';
 
 interface Row {
   readonly arity: number;
   readonly access: Access;
   readonly run: Run;
+  readonly level: number;
   /** 2 for a subcommand. */
   readonly nameWords: number;
 }
 
-const SCRIPT_ROWS = scriptRows((words) => {
-  const { access, run, nameWords } = rowOf(words)!;
+const SCRIPT_ROWS = scriptRows((words, level) => {
+  const { access, run, nameWords } =
+    rowOf(words, level) ?? fail('Unknown Redis command called from script');
   const name = words.slice(0, nameWords).map(upper).join('|');
   const rest = words.slice(nameWords);
   return {
@@ -68,17 +71,17 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...GROUP_ROWS,
     ...BACKUP_ROWS,
     ...NOTIFICATION_ROWS,
-  }).map(([name, [arity, access, run]]) => [
+  }).map(([name, [arity, access, run, level = LEVEL.COMMANDS]]) => [
     name,
-    { arity, access, run, nameWords: name.split(' ').length },
+    { arity, access, run, level, nameWords: name.split(' ').length },
   ]),
 );
 
-/** Null for an unknown command or a wrong number of words. */
-export function rowOf(words: readonly string[]): Row | null {
+/** Null for a command that is unknown at the feature level, or a wrong number of words. */
+export function rowOf(words: readonly string[], level = Number.POSITIVE_INFINITY): Row | null {
   const name = upper(words[0]);
   const row = ROWS.get(name) ?? ROWS.get(`${name} ${upper(words[1])}`);
-  if (row === undefined) return null;
+  if (row === undefined || row.level > level) return null;
   return (row.arity < 0 ? words.length >= -row.arity : words.length === row.arity) ? row : null;
 }
 

@@ -2,13 +2,13 @@
 import { CONDITION_KIND, encodeCommandList } from '../../src/core/commands/payload.ts';
 import { mayWrite } from '../check/reference/command-list.ts';
 import { bytesOf } from '../check/reference/commands.ts';
+import { ROWS } from '../check/reference/words/table.ts';
 import type { Stream } from '../world/streams.ts';
 import { TYPE_CALLS, type TypeCalls } from './calls/index.ts';
 import { withToken } from './calls/leases.ts';
 import { drawDatabase } from './checked-keys.ts';
 import { drawScriptCommand, type ScriptMix } from './random-scripts.ts';
 import type { TransactionSetting } from './random-transactions.ts';
-import { ROWS } from '../check/reference/words/table.ts';
 
 /** One line for each command. A word in lower case stands for one of its CHOICES. */
 const GENERAL_TEMPLATES = [

@@ -1,6 +1,7 @@
 /** Checks channels and patterns against rights. */
 import { type Arguments, latin1Bytes } from '../commands/arguments.ts';
 import { PATTERN_BYTES_MAX } from '../commands/publish.ts';
+import { COMMAND, type Command, hasFlag } from '../commands/row.ts';
 import { RIGHT, type Rights, splitPattern } from './rights.ts';
 
 /** A pattern needs the right to every channel that it can match. */
@@ -13,14 +14,18 @@ export function allowsName(rights: Rights, name: string, isPattern: boolean): bo
 }
 
 /** For a command of the group `pubsub`. Ending a subscription needs no channel. */
-export function allowsChannelWords(rights: Rights, command: string, args: Arguments): boolean {
-  const isPublishing = command === 'publish' || command === 'spublish';
-  if (!isPublishing && !/^[ps]?subscribe$/.test(command)) return true;
+export function allowsChannelWords(
+  rights: Rights,
+  command: Command<unknown>,
+  args: Arguments,
+): boolean {
+  const isPublishing = hasFlag(command, COMMAND.PUBLISHES);
+  if (!isPublishing && command.scope === null) return true;
   const { source, at, bytes } = args;
   for (let word = 1; word < (isPublishing ? 2 : args.count); word++) {
     // The command itself refuses a pattern that is too long.
     const isAllowed =
-      command === 'psubscribe'
+      command.scope === 'patterns'
         ? bytes[word]! > PATTERN_BYTES_MAX || allowsName(rights, args.text(word), true)
         : rights.allowsChannel(source, at[word]!, bytes[word]!);
     if (!isAllowed) return false;

@@ -32,14 +32,14 @@ export type Denial = 'command' | 'key' | 'listing' | 'channel';
 type Row = Command<unknown>;
 
 /** The RIGHT bit that the command needs. 0: every user may run it. */
-export function classOf({ flags, group, name }: Pick<Row, 'flags' | 'group' | 'name'>): number {
+export function classOf({ flags, group }: Pick<Row, 'flags' | 'group'>): number {
   if ((flags & COMMAND.ADMIN) !== 0) return RIGHT.ADMIN;
   if (group === 'pubsub') return RIGHT.PUBSUB;
   if (group === 'scripting') return RIGHT.SCRIPTING;
   const spansKeys = (flags & COMMAND.SPANS_KEYS) !== 0;
   if ((flags & COMMAND.WRITES) !== 0) return spansKeys ? RIGHT.FLUSH : RIGHT.WRITE;
   if ((flags & COMMAND.READS) === 0) return 0;
-  return name === 'keys' ? RIGHT.KEYS : RIGHT.READ;
+  return (flags & COMMAND.PAGED) !== 0 ? RIGHT.KEYS : RIGHT.READ;
 }
 
 /** `args` has the right number of words. Null: it is allowed. */
@@ -51,17 +51,11 @@ export function denialOf(
 ): Denial | null {
   if (rights.isAll) return null;
   if (!rights.has(classOf(command))) return 'command';
-  if (command.group === 'pubsub') {
-    return allowsChannelWords(rights, command.name, args) ? null : 'channel';
-  }
+  if (command.group === 'pubsub')
+    return allowsChannelWords(rights, command, args) ? null : 'channel';
   if (hasFlag(command, COMMAND.REVEALS)) return rights.seesEverything ? null : 'listing';
-  if (hasFlag(command, COMMAND.SPANS_KEYS)) {
-    return allowsSpan(rights, command, args, database) ? null : 'listing';
-  }
   if (!allowsKeys(rights, command, args, database)) return 'key';
-  if (command.name === 'lease|keys' && !allowsPrefix(rights, database, args.view(3))) {
-    return 'listing';
-  }
+  if (!allowsScope(rights, command, args, database)) return 'listing';
   return allowsOtherDatabases(rights, command, args) ? null : 'key';
 }
 
@@ -80,13 +74,12 @@ function allowsKeys(rights: Rights, command: Row, args: Arguments, database: num
   return true;
 }
 
-const READING_OPTIONS = ['GET', 'IFEQ', 'IFNE'] as const;
-
 function accessOf(command: Row, args: Arguments): number {
   if (!hasFlag(command, COMMAND.WRITES)) return ACCESS.READ;
   if (!hasFlag(command, COMMAND.BLIND)) return ACCESS.BOTH;
-  for (let word = 3; command.name === 'set' && word < args.count; word++) {
-    if (args.oneOf(word, READING_OPTIONS) !== null) return ACCESS.BOTH;
+  const { readingOptions } = command;
+  for (let word = 3; readingOptions !== null && word < args.count; word++) {
+    if (args.oneOf(word, readingOptions) !== null) return ACCESS.BOTH;
   }
   return ACCESS.WRITE;
 }
@@ -104,16 +97,18 @@ function allowsOtherDatabases(rights: Rights, command: Row, args: Arguments): bo
   return true;
 }
 
-function allowsSpan(rights: Rights, { name, flags }: Row, args: Arguments, database: number) {
-  if ((flags & COMMAND.WRITES) !== 0) {
-    return rights.allowsKeys(ACCESS.WRITE, name === 'flushdb' ? database : EVERY_DATABASE, '');
-  }
-  if (name === 'range') return allowsPrefix(rights, database, args.view(1));
+function allowsScope(rights: Rights, command: Row, args: Arguments, database: number): boolean {
+  const { scope } = command;
+  if (scope === 'prefix') return allowsPrefix(rights, database, args.view(command.keys[1] + 1));
   // INFO has the same count.
-  if (name === 'dbsize') return true;
-  let pattern = name === 'keys' ? 1 : 0;
-  for (let word = 2; word + 1 < args.count; word += 2)
+  if (scope === 'count' || !hasFlag(command, COMMAND.SPANS_KEYS)) return true;
+  if (hasFlag(command, COMMAND.WRITES)) {
+    return rights.allowsKeys(ACCESS.WRITE, scope === 'database' ? database : EVERY_DATABASE, '');
+  }
+  let pattern = scope === 'pattern' ? 1 : 0;
+  for (let word = 2; scope === 'match' && word + 1 < args.count; word += 2) {
     if (args.is(word, 'MATCH')) pattern = word + 1;
+  }
   return allowsListing(rights, database, pattern === 0 ? NO_PATTERN : args.view(pattern));
 }
 

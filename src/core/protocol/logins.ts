@@ -13,7 +13,7 @@ import { DEFAULT_USER, isUserName } from '../access/record.ts';
 import { applyRule, newAccount, PASSWORDS_MAX } from '../access/rules.ts';
 import { type Identity, LOCAL_ADMIN, newIdentity, Users } from '../access/users.ts';
 import { Arguments, latin1, latin1Bytes } from '../commands/arguments.ts';
-import { COMMAND, type Command, hasFlag } from '../commands/row.ts';
+import { COMMAND, type Command, hasFlag, type Traits } from '../commands/row.ts';
 import { BAD_USER_NAME, ruleError, USER_WORDS_MAX } from '../commands/users.ts';
 
 export const PASSWORD_BYTES_MAX = 1024;
@@ -40,6 +40,11 @@ export const newLogin = (connection: number): Login => ({
   ...newIdentity(),
 });
 
+/** A command's words, and the record of the catalog that its row names. */
+export interface CatalogChange extends Pick<Traits, 'record'> {
+  readonly words: readonly string[];
+}
+
 export interface Refusal {
   readonly code: ErrorCode;
   /** For Redis clients. Null: the code's own text. */
@@ -65,7 +70,7 @@ export class Gate {
   /** The first users are still to be proposed, and must come before any other change. */
   isSeeding = false;
   /** The node's check of a MEMBER or GROUPS command. It returns the words for the log. */
-  checkMembers: (login: Login, words: readonly string[]) => readonly string[] | Refusal = () =>
+  checkMembers: (login: Login, change: CatalogChange) => readonly string[] | Refusal = () =>
     UNKNOWN;
   /** The job of the request that has just returned 'wait'. */
   #asked: PasswordJob | null = null;
@@ -143,11 +148,11 @@ export class Gate {
     const words = Array.from({ length: args.count }, (_, word) =>
       latin1(args.view(word).subarray(0, PASSWORD_BYTES_MAX + 2)),
     );
-    const refusal = command.name === 'acl|setuser' ? this.#hashPasswords(login, words) : null;
+    const refusal = hasFlag(command, COMMAND.SECRET) ? this.#hashPasswords(login, words) : null;
     if (refusal !== null) return refusal;
-    const logged = /^(member|groups)\|/.test(command.name)
-      ? this.checkMembers(login, words)
-      : words;
+    const { record } = command;
+    const logged =
+      record === null || record === 'users' ? words : this.checkMembers(login, { words, record });
     if ('code' in logged) return logged;
     const shown = words.map((word) => (/^[#!]/.test(word) ? `${word[0]}(redacted)` : word));
     this.report(login, 'change-requested', shown.join(' '));

@@ -35,7 +35,7 @@ export function mayChangeUsers(entries: readonly Uint8Array[]): boolean {
       if (view.operation !== OPERATION.COMMANDS) continue;
       list.begin(entry, view.valueAt, view.valueAt + view.valueBytes);
       const command = list.conditions === 0 && list.nextCommand() ? storeCommand(list.args) : null;
-      if (command?.name.startsWith('acl|') || command?.name === 'backup|end') return true;
+      if (command?.record === 'users') return true;
     }
   }
   return false;

@@ -5,11 +5,12 @@
  * Each takes only the plain case: a lone command on database 0, with small strings. Otherwise it
  * changes nothing, and the command runs as any other. Both ways give the same result and state.
  */
-import { getU32BE, putU32BE } from '../../base/bytes.ts';
+import { putU32BE } from '../../base/bytes.ts';
 import { asciiBytes } from '../../base/text.ts';
 import { WORK } from '../budget.ts';
 import { COMMAND_FLAG, type CommandView } from '../command.ts';
 import type { Arguments } from '../commands/arguments.ts';
+import { mayBeMget, mayBeTimedSet, nameStartAt, timeToLive } from '../commands/frequent.ts';
 import { LIST_HEAD_BYTES } from '../commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../commands/result-reader.ts';
 import type { ResultLane } from '../results.ts';
@@ -26,18 +27,11 @@ const NONE = new Uint8Array(0);
 const OK_RESULT = asciiBytes(`${'\0'.repeat(RESULT_HEAD_BYTES)}+OK\r\n`);
 /** The offset of a lone command's name in its payload. The name's length stands before it. */
 const NAME_AT = LIST_HEAD_BYTES + 12;
-const LOWER_CASE = 0x2020_2020;
-/** The first four letters of the names, and the three of SET. */
-const MGET = 0x6d67_6574;
-const SETE = 0x7365_7465;
-const PSET = 0x7073_6574;
-const SET = 0x73_6574;
-const TIME_MAX = 2 ** 40;
 
 /** The first four bytes of the first command's name, in lower case. 0: the payload is not plain. */
 function nameOf(bytes: Uint8Array, { valueAt, valueBytes }: CommandView): number {
   if (valueBytes < NAME_AT + 4 || isLarge(valueBytes)) return 0;
-  return getU32BE(bytes, valueAt + NAME_AT) | LOWER_CASE;
+  return nameStartAt(bytes, valueAt + NAME_AT);
 }
 
 /** The words of a payload that has one command on database 0 and nothing else. */
@@ -52,7 +46,7 @@ function loneWords(state: StoreState, bytes: Uint8Array, view: CommandView): Arg
 /** Runs SET … EX, SET … PX, SETEX or PSETEX. False: it has done nothing. */
 export function trySet(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane) {
   const name = nameOf(bytes, view);
-  if (name >>> 8 !== SET && name !== PSET) return false;
+  if (!mayBeTimedSet(name)) return false;
   if (state.notifier !== null || (view.flags & COMMAND_FLAG.NO_GROWTH) !== 0) return false;
   const args = loneWords(state, bytes, view);
   const ms = args === null ? 0 : timeToLive(args, name);
@@ -60,18 +54,6 @@ export function trySet(state: StoreState, bytes: Uint8Array, view: CommandView, 
   state.scratch.transaction.list.end();
   if (isDone) lane.push(STATUS.VALUE, state.revision, OK_RESULT, 0, OK_RESULT.length);
   return isDone;
-}
-
-/** In milliseconds. 0: the words have another form. */
-function timeToLive(args: Arguments, name: number): number {
-  let unitMs = 0;
-  if (args.count === 5 && args.bytes[0] === 3 && name !== PSET) {
-    unitMs = args.is(3, 'EX') ? 1000 : args.is(3, 'PX') ? 1 : 0;
-  } else if (args.count === 4) {
-    unitMs = name === SETE && args.is(0, 'SETEX') ? 1000 : args.is(0, 'PSETEX') ? 1 : 0;
-  }
-  const time = unitMs === 0 ? 0 : (args.integer(args.count === 5 ? 4 : 2) ?? 0);
-  return time > 0 && time < TIME_MAX ? time * unitMs : 0;
 }
 
 function set(state: StoreState, { source, at, bytes, count }: Arguments, ms: number): boolean {
@@ -102,7 +84,7 @@ function set(state: StoreState, { source, at, bytes, count }: Arguments, ms: num
 
 /** The words of a plain MGET whose keys fit one look-ahead. The caller ends the list afterwards. */
 export function mgetWords(state: StoreState, bytes: Uint8Array, view: CommandView) {
-  if (view.operation !== OPERATION.READ_COMMANDS || nameOf(bytes, view) !== MGET) return null;
+  if (view.operation !== OPERATION.READ_COMMANDS || !mayBeMget(nameOf(bytes, view))) return null;
   const args = view.flags === 0 && view.keyBytes === 0 ? loneWords(state, bytes, view) : null;
   const isFitting = args !== null && args.count > 1 && args.count <= LOOK_AHEAD_KEYS + 1;
   return isFitting && args.bytes[0] === 4 ? args : null;

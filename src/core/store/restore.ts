@@ -9,7 +9,7 @@
 import { latin1 } from '../commands/arguments.ts';
 import { attemptIn, RESTORE_RECORD, type WholeGroup } from '../commands/backup.ts';
 import type { ListReader } from '../commands/payload-reader.ts';
-import { COMMAND } from '../commands/row.ts';
+import { COMMAND, hasFlag } from '../commands/row.ts';
 import { DATABASES, type Settings, STATUS } from '../types.ts';
 import { readCatalog } from './catalog.ts';
 import type { StoreState } from './state.ts';
@@ -52,7 +52,7 @@ export function admitWords(state: StoreState, list: ListReader, at: number, end:
   }
   list.begin(list.bytes, at, end);
   list.skipConditions();
-  if (list.next().name !== 'backup|fill') return list.commands > 1 ? STATUS.MALFORMED : STATUS.OK;
+  if (!hasFlag(list.next(), COMMAND.FILLS)) return list.commands > 1 ? STATUS.MALFORMED : STATUS.OK;
   const isCurrent = isRestoring(state) && state.restore.attempt === attemptIn(list.args);
   return isCurrent ? STATUS.OK : STATUS.RESTORING;
 }

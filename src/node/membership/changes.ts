@@ -2,7 +2,7 @@
 import { type Failure, failure } from '../../base/errors.ts';
 import { allMembers } from '../../core/members.ts';
 import { type Host, zoneCount } from '../../core/placement/planner.ts';
-import type { Login, Refusal } from '../../core/protocol/logins.ts';
+import type { CatalogChange, Login, Refusal } from '../../core/protocol/logins.ts';
 import type { ListedMember } from '../../core/protocol/resp/server.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { applyChange, type MemberChange, readChange, wordsOf } from '../../core/roster/change.ts';
@@ -53,7 +53,7 @@ function loggedWords(node: NodeState, change: MemberChange, record: MemberRecord
 export function prepareMemberChange(
   node: NodeState,
   login: Login,
-  words: readonly string[],
+  { words, record: changed }: CatalogChange,
 ): readonly string[] | Refusal {
   const { proof, user, connection } = login;
   const isProven = proof === 'certificate' || (proof === 'password' && user?.isOpen === false);
@@ -62,8 +62,8 @@ export function prepareMemberChange(
     node.connections.logins.gate.report(login, 'forbidden', 'member');
     return { code: 'FORBIDDEN', text: 'NOPERM Without a login, members change only on loopback' };
   }
-  if (words[0]!.toUpperCase() === 'GROUPS') {
-    if (words[1]!.toUpperCase() === 'SET') return words;
+  if (changed === 'group-settings') return words;
+  if (changed === 'placement') {
     return { code: 'BAD_MEMBER_CHANGE', text: 'ERR only a leader places groups' };
   }
   const change = readChange(words);

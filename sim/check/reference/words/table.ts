@@ -6,6 +6,7 @@
  * in sim/run/calls.
  */
 import type { Draft } from '../draft.ts';
+import { LEVEL } from '../operands.ts';
 import { scriptRows } from '../scripts/rows.ts';
 import { BACKUP_ROWS } from './backup.ts';
 import { BITMAP_ROWS } from './bitmaps.ts';
@@ -19,14 +20,13 @@ import { MEMBER_ROWS } from './members.ts';
 import { NOTIFICATION_ROWS } from './notifications.ts';
 import { PUBLISH_ROWS } from './publish.ts';
 import { RANGE_ROWS } from './ranges.ts';
-import { type Access, ErrorReply, type Reply, type Run, upper, fail } from './row.ts';
+import { type Access, ErrorReply, fail, type Reply, type Run, upper } from './row.ts';
 import { SET_ROWS } from './sets.ts';
 import { SORT_ROWS } from './sort.ts';
 import { STREAM_ROWS } from './streams.ts';
 import { STRING_ROWS } from './strings.ts';
 import { USER_ROWS } from './users.ts';
 import { ZSET_ROWS } from './zsets.ts';
-import { LEVEL } from '../operands.ts';
 
 interface Row {
   readonly arity: number;

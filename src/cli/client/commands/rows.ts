@@ -17,7 +17,9 @@ export const nameOf = ({ name }: AnyCommand): string => name.toUpperCase().repla
 const takesStale = (row: AnyCommand): boolean =>
   row.arity > 0 && hasFlag(row, READS) && !hasFlag(row, LOCAL);
 
-const TAKES_SCRIPT: ReadonlySet<string> = new Set(['eval', 'eval_ro', 'script|load']);
+/** Its first argument is a script's source. */
+const takesScript = ({ syntax, flags, scriptCache }: AnyCommand): boolean =>
+  scriptCache === 'pins' || ((flags & COMMAND.SCRIPT) !== 0 && syntax.startsWith('script'));
 
 export function commandOfRow(row: AnyCommand): Command {
   return {
@@ -30,7 +32,7 @@ export function commandOfRow(row: AnyCommand): Command {
 
 function parse(row: AnyCommand, args: Arguments): Action {
   const texts = nameOf(row).split(' ');
-  if (TAKES_SCRIPT.has(row.name)) texts.push(args.script());
+  if (takesScript(row)) texts.push(args.script());
   for (let text = args.optional(); text !== null; text = args.optional()) texts.push(text);
   const isStale =
     takesStale(row) && texts.length === row.arity + 1 && texts.at(-1)!.toUpperCase() === 'STALE';

@@ -11,6 +11,7 @@
 
 import { ACCESS, RIGHT } from '../../access/rights.ts';
 import { Arguments } from '../../commands/arguments.ts';
+import { isPlainGetOrSet } from '../../commands/frequent.ts';
 import { error, OK, REPLIES, type Reply, refusal, VALUE } from '../../commands/replies.ts';
 import { COMMAND, hasFlag, lastKey } from '../../commands/row.ts';
 import { hasLongKey, storeCommand } from '../../commands/table.ts';
@@ -22,7 +23,7 @@ import { REQUEST } from '../wire.ts';
 import { type Shown, TAG } from './activity/activity.ts';
 import { COUNTED } from './activity/counts.ts';
 import { startListing } from './commands/keys-in-pages.ts';
-import { abortQueue, endTransaction, enqueue } from './commands/multi.ts';
+import { abortQueue, endTransaction, enqueue, isExec } from './commands/multi.ts';
 import { isInSubscribedMode, subscribedModeFault } from './commands/subscribe.ts';
 import { trackKeys } from './commands/tracking.ts';
 import { guardSteps, guardWords } from './commands/watch.ts';
@@ -40,10 +41,8 @@ const STEPS_MAX = Math.floor(TX_BYTES_MAX / TX_COMMAND_BYTES);
 
 /** Such words hold neither too long a key nor too many. */
 const PLAIN_BYTES_MAX = KEY_BYTES_MAX;
-const NOT_PLAIN = COMMAND.BLOCKS | COMMAND.CATALOG | COMMAND.PUBLISHES | COMMAND.LOCAL;
-
-const GET = 0x67_65_74;
-const SET = 0x73_65_74;
+const NOT_PLAIN =
+  COMMAND.BLOCKS | COMMAND.CATALOG | COMMAND.PUBLISHES | COMMAND.LOCAL | COMMAND.PAGED;
 
 const PLAIN_GET: Shown = { name: 'get', flags: 0 };
 const PLAIN_SET: Shown = { name: 'set', flags: 0 };
@@ -98,14 +97,14 @@ function observe({ activity, args }: Call, state: RespState, number: number, com
 function replyTo(call: Call, state: RespState, command: AnyCommand | Reply): Reply {
   const { args, activity } = call;
   if (typeof command === 'function') {
-    return reject(call, state, args.is(0, 'EXEC') ? EXEC_WITH_WORDS : command);
+    return reject(call, state, isExec(args) ? EXEC_WITH_WORDS : command);
   }
   if (call.gate.restricts(state.login)) {
     const { database } = state.queue?.after ?? state;
     const refused = call.gate.check(state.login, command, args, database);
     if (refused !== null) return reject(call, state, refuse(call, refused));
   }
-  const fault = isInSubscribedMode(state) ? subscribedModeFault(command) : null;
+  const fault = isInSubscribedMode(state) ? subscribedModeFault(command, args) : null;
   if (fault !== null) return reject(call, state, fault);
   const isOnCatalog = hasFlag(command, COMMAND.CATALOG);
   if (isOnCatalog && state.queue !== null) return reject(call, state, NOT_IN_MULTI);
@@ -132,7 +131,7 @@ function reject({ args, activity, server }: Call, state: RespState, reply: Reply
   state.lastCommand = activity.counts.numberOf(nameOf(args, server.offeredLevel()));
   state.tag = state.lastCommand | TAG.REJECTED;
   abortQueue(state);
-  if (args.is(0, 'EXEC')) endTransaction(state);
+  if (isExec(args)) endTransaction(state);
   return reply;
 }
 
@@ -146,7 +145,7 @@ function onCatalog(call: Call, state: RespState, command: AnyCommand): Reply {
 
 /** Rules 2 and 3. */
 function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
-  if (command.name === 'keys') return startListing(call, state);
+  if (hasFlag(command, COMMAND.PAGED)) return startListing(call, state);
   const { args, payload } = call;
   if (args.count > STEPS_MAX && hasTooManyKeys(command, args))
     return refusal('TRANSACTION_TOO_LARGE');
@@ -177,11 +176,8 @@ function hasTooManyKeys(command: AnyCommand, args: Arguments): boolean {
 function tryGetOrSet(state: RespState, out: ProtocolOut): boolean {
   const { frame } = out;
   const { source, at, bytes, count } = out.call.args;
-  if (bytes[0] !== 3 || count < 2 || bytes[1]! > KEY_BYTES_MAX) return false;
-  const from = at[0]!;
-  const name = (source[from]! << 16) | (source[from + 1]! << 8) | source[from + 2]! | 0x20_2020;
-  const isGet = name === GET && count === 2;
-  if (!isGet && (name !== SET || count !== 3)) return false;
+  if (!isPlainGetOrSet(out.call.args) || bytes[1]! > KEY_BYTES_MAX) return false;
+  const isGet = count === 2;
   const { rights } = state.login;
   if (!rights.isAll) {
     const access = isGet ? ACCESS.READ : ACCESS.WRITE;
@@ -206,7 +202,7 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   const { call, frame, requests } = out;
   const { args } = call;
   const command = storeCommand(args);
-  if (command === null || hasFlag(command, NOT_PLAIN) || command.name === 'keys') return false;
+  if (command === null || hasFlag(command, NOT_PLAIN)) return false;
   if (hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX) return false;
   if (args.spanBytes > PLAIN_BYTES_MAX || call.gate.restricts(state.login)) return false;
   if (hasFlag(command, COMMAND.SCRIPT) && state.login.user!.encodedRights.length > 0) return false;

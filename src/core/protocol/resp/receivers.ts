@@ -29,8 +29,9 @@ export function withReceivers(out: ProtocolOut, reply: Reply): Reply {
   list.skipConditions();
   for (let left = list.commands; left > 0; left--) {
     tally.receivers = 0;
-    if (hasFlag(list.next(), COMMAND.PUBLISHES)) {
-      pubsub.countReceivers(args.is(0, 'SPUBLISH'), args.view(1), tally);
+    const command = list.next();
+    if (hasFlag(command, COMMAND.PUBLISHES)) {
+      pubsub.countReceivers(hasFlag(command, COMMAND.SHARDED), args.view(1), tally);
       out.credit -= tally.receivers * (DELIVERY_WORK + args.bytes[2]!);
     }
     counts.push(tally.receivers);

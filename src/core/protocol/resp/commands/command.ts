@@ -76,7 +76,7 @@ function flagsOf(command: Described): string[] {
     denyoom: flags & COMMAND.GROWS,
     admin: flags & ADMIN,
     noscript: flags & (ADMIN | COMMAND.CONNECTION) || command.group === 'scripting',
-    pubsub: command.group === 'pubsub' && !command.name.startsWith('pubsub'),
+    pubsub: command.group === 'pubsub' && flags & (COMMAND.CONNECTION | COMMAND.PUBLISHES),
     blocking: flags & COMMAND.BLOCKS,
     loading: flags & LOCAL,
     stale: flags & LOCAL,

@@ -6,6 +6,8 @@
  * 2. A local command runs only when EXEC is answered, because a failed WATCH must undo it too.
  * 3. EXEC sends the words. Below feature level 4 it sends steps, if they can express the commands.
  */
+
+import type { Arguments } from '../../../commands/arguments.ts';
 import { CommandList } from '../../../commands/payload.ts';
 import {
   error,
@@ -33,8 +35,6 @@ const QUEUED_BYTES = 96;
 const QUEUED_LOCAL_BYTES = 1024;
 /** The same for a long report. All reports of a queue are written in one turn. */
 const QUEUED_REPORT_BYTES = 128 * 1024;
-/** These change how later commands of the queue are sent. */
-const FORESEEN: ReadonlySet<string> = new Set(['select', 'hello']);
 
 const QUEUED = literal('+QUEUED\r\n');
 const WATCH_FAILED: Reply = (out) => out.nullArray();
@@ -50,6 +50,9 @@ const newQueue = (state: RespState, isAborted: boolean): Queue => ({
   isAborted,
 });
 
+/** An EXEC that is refused, even for its number of words, ends its transaction. */
+export const isExec = (args: Arguments): boolean => args.is(0, 'EXEC');
+
 /** Makes the next EXEC fail, if there is a queue. Frees the queued commands. */
 export function abortQueue(state: RespState): void {
   if (state.queue?.isAborted === false) state.queue = newQueue(state, true);
@@ -64,7 +67,8 @@ export function enqueue(call: Call, state: RespState, command: AnyCommand): Repl
   if (isLocal) replies.push(later(call, state, command));
   else replies.push(null);
   if (!isLocal) list.add(args, command.flags, after.database, after.isResp3);
-  else if (FORESEEN.has(command.name)) command.translate!(call.answering(args, after), after);
+  else if (hasFlag(command, COMMAND.SWITCHES))
+    command.translate!(call.answering(args, after), after);
   queue.numbers.push(state.lastCommand);
   queue.hasLocal ||= isLocal;
   const localBytes = hasFlag(command, COMMAND.SLOW) ? QUEUED_REPORT_BYTES : QUEUED_LOCAL_BYTES;

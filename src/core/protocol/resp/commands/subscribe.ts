@@ -3,13 +3,14 @@ import { Glob } from '../../../../base/glob.ts';
 import { allowsName } from '../../../access/channels.ts';
 import type { Rights } from '../../../access/rights.ts';
 import { WORK } from '../../../budget.ts';
-import { latin1Bytes } from '../../../commands/arguments.ts';
+import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { CHANNEL_BYTES_MAX, LONG_CHANNEL, PATTERN_BYTES_MAX } from '../../../commands/publish.ts';
 import { error, type Reply, refusal } from '../../../commands/replies.ts';
 import { COMMAND, CONNECTION, LOCAL, NO_KEY, SLOW } from '../../../commands/row.ts';
 import { type Answer, type AnyCommand, inOrder, localCommands, wrongSubcommand } from '../local.ts';
 import { type Change, TOPIC, type TopicKind, writeConfirmation } from '../pubsub.ts';
 import type { RespState } from '../state.ts';
+import { isExec } from './multi.ts';
 
 /** A list of channels is made in one slice of at most this much work. */
 const LIST_WORK_MAX = 32 * 1024 * 1024;
@@ -19,17 +20,15 @@ const LONG_PATTERN = error(`ERR a pattern cannot be longer than ${PATTERN_BYTES_
 const USERS_UNKNOWN = refusal('UNAVAILABLE');
 const TOO_MANY = error('ERR there are too many channels to list. Use PUBSUB NUMSUB instead.');
 
-const WHILE_SUBSCRIBED = /^([ps]?(un)?subscribe|ping|quit|reset)$/;
-
 /** In RESP2 a subscriber could not tell the replies of other commands from messages. */
 export const isInSubscribedMode = (state: RespState): boolean =>
   state.subscriptions !== null && !state.isResp3;
 
 /** The error for a command that this mode does not allow, or null. */
-export function subscribedModeFault({ name }: AnyCommand): Reply | null {
-  if (WHILE_SUBSCRIBED.test(name)) return null;
+export function subscribedModeFault({ name, flags }: AnyCommand, args: Arguments): Reply | null {
+  if ((flags & COMMAND.WHILE_SUBSCRIBED) !== 0) return null;
   const allowed = '(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET';
-  const word = name === 'exec' ? 'EXECABORT Transaction discarded because of:' : 'ERR';
+  const word = isExec(args) ? 'EXECABORT Transaction discarded because of:' : 'ERR';
   return error(`${word} Can't execute '${name}': only ${allowed} are allowed in this context`);
 }
 

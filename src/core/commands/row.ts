@@ -53,7 +53,7 @@ export const COMMAND = {
 
   /**
    * With WRITES: the right to write its keys is enough. Its reply must then show nothing that is
-   * stored: counts are allowed, values and names are not. table.test.ts holds that. Replicated.
+   * stored: counts are allowed, values and names are not (test/command-table.test.ts). Replicated.
    */
   BLIND: 1 << 18,
   /** It needs the right `admin`. MONITOR omits it, and scripts cannot call it. Replicated. */

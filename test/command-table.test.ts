@@ -1,10 +1,10 @@
 /** What every row of the table must keep to. */
 import { describe, expect, test } from 'vitest';
-import { Replica } from '../store/testing/fixture.ts';
-import { OPERATION, STATUS } from '../types.ts';
-import { encodeCommandList } from './payload.ts';
-import { ALL_KEYS, COMMAND, type Command, hasFlag, hasKeys } from './row.ts';
-import { STORE_COMMANDS } from './table.ts';
+import { encodeCommandList } from '../src/core/commands/payload.ts';
+import { ALL_KEYS, COMMAND, type Command, hasFlag, hasKeys } from '../src/core/commands/row.ts';
+import { STORE_COMMANDS } from '../src/core/commands/table.ts';
+import { Replica } from '../src/core/store/testing/fixture.ts';
+import { OPERATION, STATUS } from '../src/core/types.ts';
 
 const namesOf = (fits: (row: Command) => boolean): string[] =>
   STORE_COMMANDS.filter(fits)

@@ -1,7 +1,7 @@
 /**
  * A turn processes all input since the previous turn, from bytes to reply.
  *
- *   bytes → protocol → router → raft → wal → store → reply
+ *   take in → keep up → propose → apply → follow → send → rest
  *
  * This file has only the order of the steps. It never branches on a role or a command: the machines
  * decide.
@@ -47,6 +47,7 @@ export interface TurnTime {
 }
 
 export function turn(node: NodeState, time: TurnTime): void {
+  // Take in: the time, and all input.
   detectPause(node, time.now, time.wall);
   node.previousTurnAt = node.now;
   node.now = time.now;
@@ -55,6 +56,8 @@ export function turn(node: NodeState, time: TurnTime): void {
   wakeDueGroups(node); // the steps below visit only groups that are awake
   node.connections.beginTurn(node.now); // parse what has waited for its turn
   takeInputs(node); // parse requests, deliver peer messages and disk completions
+
+  // Keep up: what must be current before a request is routed.
   continueBoot(node); // advance the boot until the node serves
   continueBootstrap(node); // bootstrap or join a cluster once its id is durable
   tickMachines(node); // run the timers that are due
@@ -62,15 +65,21 @@ export function turn(node: NodeState, time: TurnTime): void {
   watchDiskSpace(node); // poll free disk space
   transferIfDiskShort(node); // a leader without space transfers leadership
   doubtUsers(node); // admit nobody if the users may have changed unseen
+
+  // Propose: requests become entries and read rounds, here or at their leader.
   routeRequests(node); // batch, forward, park or refuse each request
   serveWaiters(node); // try blocking commands again, or end them
   proposeBatches(node); // one entry or one read round per group
   sendForwards(node); // one batch per group that another node leads
   persistRecords(node); // one WAL append for all groups
+
+  // Apply what is committed.
   applyCommitted(node); // run entries and reads on the stores up to the budget, answer them
   applySettings(node); // put changed settings into effect
   followUsers(node); // put changed users into effect
   followMembers(node); // and changed members
+
+  // Follow: work that depends on the new state.
   takeSnapshots(node); // save one slice of each running snapshot
   throttleWriters(node); // slow clients that write faster than snapshots are taken
   expireRequests(node); // time out requests, close slow readers
@@ -78,6 +87,8 @@ export function turn(node: NodeState, time: TurnTime): void {
   updateMembership(node); // work towards the wanted members, replace lost stores
   updatePlacement(node); // with several groups: announce, move, heal and balance them
   continueStopping(node); // advance a requested stop
+
+  // Send.
   serveFeeds(node); // exchange what entries did with nodes that lack their group
   followChanges(node); // note the changed keys that clients wait for
   node.served.flush(node); // reply to peers that forwarded requests
@@ -85,6 +96,8 @@ export function turn(node: NodeState, time: TurnTime): void {
   serveWatchers(node); // send changes to watchers, and invalidations to caches
   servePubSub(node); // send messages to subscribers, and their counts to peers
   node.peers?.flush(node.now); // send one frame per peer
+
+  // Rest.
   reclaimMemory(node); // compact memory, now that no result points into it
   restIdleGroups(node); // groups without work sleep until their next timer
 }

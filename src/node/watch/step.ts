@@ -1,8 +1,8 @@
 /**
  * The part of a turn that serves watches and client tracking (ADR 0037).
  *
- *   stores → history → watchers.ts → delivery.ts → outlets.ts      rounds.ts: WATCH and SYNC
- *                    → trackers.ts → invalidations.ts              server.ts: what commands ask
+ *   stores → history → watcher-table.ts → delivery.ts → outlets.ts   rounds.ts: WATCH and SYNC
+ *                    → tracker-table.ts → invalidations.ts           server.ts: what commands ask
  *
  * Every node applies every entry once, and so has each change once and in order. Where that fails or
  * may take long, its watchers are ended, and go on from their cursors at another node.

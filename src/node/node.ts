@@ -33,9 +33,9 @@ import { pubSubServer } from './pubsub/server.ts';
 import { newPubSub } from './pubsub/state.ts';
 import { knownLevel, offeredLevel } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
-import { Estimator } from './requests/estimate.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
 import { ScriptCosts } from './requests/script-costs.ts';
+import { Summary } from './requests/summary.ts';
 import { newUserWatch } from './routing/users.ts';
 import { HeldPublishes } from './spreading/held-publishes.ts';
 import { Planner } from './spreading/planner.ts';
@@ -59,7 +59,7 @@ export class Node implements NodeDriver {
     stopwatch: (() => number) | null = null,
     observer: StepObserver | null = null,
   ) {
-    const estimator = new Estimator();
+    const summary = new Summary();
     const roster = new Roster(config);
     const nonce = 1 + Math.floor(ports.entropy.word() / 2);
     const pubsub = newPubSub(config);
@@ -103,7 +103,7 @@ export class Node implements NodeDriver {
         access: ports.access,
         limits: config.limits,
         turnWorkMax: config.turnWorkMax,
-        estimate: (requests, row, call) => estimator.estimate(state, requests, row, call),
+        estimate: (requests, row, call) => summary.accept(state, requests, row, call),
         local: {
           server: config.server,
           metrics: () => wireMetrics(state),
@@ -124,6 +124,7 @@ export class Node implements NodeDriver {
       waiters,
       watch: new WatchState(feeds.history, config, nonce),
       feeds,
+      summary,
       planner: new Planner(),
       heldPublishes: new HeldPublishes(),
       served: new ServedStreams(config.forwardReplyBytesMax, config.forwardKeptBytesMax),

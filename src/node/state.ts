@@ -1,4 +1,5 @@
 /** The whole state of one node. */
+
 import type { Failure } from '../base/errors.ts';
 import type { ClusterId, GroupId, Millis, NodeId, Ticket } from '../base/units.ts';
 import type { Budget } from '../core/budget.ts';
@@ -34,6 +35,7 @@ import type { PeerLevels } from './replication/peer-levels.ts';
 import type { Peers } from './replication/peers.ts';
 import type { ScriptCosts } from './requests/script-costs.ts';
 import type { PausedJob } from './requests/store-jobs.ts';
+import type { Summary } from './requests/summary.ts';
 import type { Route } from './route.ts';
 import type { UserWatch } from './routing/users.ts';
 import type { HeldPublishes } from './spreading/held-publishes.ts';
@@ -143,6 +145,8 @@ export interface NodeState {
   readonly waiters: Waiters;
   readonly watch: WatchState;
   readonly feeds: Feeds;
+  /** Of the request that was read last. */
+  readonly summary: Summary;
   readonly planner: Planner;
   readonly heldPublishes: HeldPublishes;
   readonly served: ServedStreams;

@@ -59,9 +59,8 @@ export class RequestLane {
   /** The offset and length of the row's command or payload in `commands`. */
   at = new Uint32Array(ROWS_FIRST);
   bytes = new Uint32Array(ROWS_FIRST);
-  /** The key within `commands`, for routing; 0 bytes where there is none. */
-  keyAt = new Uint32Array(ROWS_FIRST);
-  keyBytes = new Uint32Array(ROWS_FIRST);
+  /** With several groups: the one that owns the request's keys, if the node has noted it, or 0. */
+  group = new Uint8Array(ROWS_FIRST);
   commands = new Uint8Array(COMMAND_BYTES_FIRST);
   commandBytes = 0;
   readonly lone = new LoneWriter();
@@ -106,7 +105,6 @@ export class RequestLane {
     this.lone.write(this.commands, this.#commandsView, to, args);
     this.operation[index] = operation;
     this.bytes[index] = size;
-    this.keyAt[index] = to;
   }
 
   /** Adds an error row. Uses only the frame's header. */
@@ -151,8 +149,7 @@ export class RequestLane {
     this.reply[index] = null;
     this.at[index] = this.commandBytes;
     this.bytes[index] = 0;
-    this.keyAt[index] = 0;
-    this.keyBytes[index] = 0;
+    this.group[index] = 0;
     return index;
   }
 
@@ -173,8 +170,6 @@ export class RequestLane {
     this.#copier.copy(commands, to, source, keyAt, keyBytes);
     if (valueBytes > 0) this.#copier.copy(commands, to + keyBytes, source, valueAt, valueBytes);
     this.bytes[index] = size;
-    this.keyAt[index] = to;
-    this.keyBytes[index] = keyBytes;
   }
 
   #appendCommand(index: number, frame: Frame): void {
@@ -198,8 +193,6 @@ export class RequestLane {
     const valueAt = swap ? this.#appendExpected(view.valueAt, frame) : view.valueAt;
     copyBytes(this.commands, valueAt, frame.source, frame.valueAt, frame.valueBytes);
     this.bytes[index] = size;
-    this.keyAt[index] = view.keyAt;
-    this.keyBytes[index] = frame.keyBytes;
   }
 
   /** Writes a swap's expected value (core/command.ts). Returns the offset for the new value. */
@@ -232,8 +225,7 @@ export class RequestLane {
     while (this.trace.length < size) this.trace.push(null);
     this.at = grown(this.at, new Uint32Array(size));
     this.bytes = grown(this.bytes, new Uint32Array(size));
-    this.keyAt = grown(this.keyAt, new Uint32Array(size));
-    this.keyBytes = grown(this.keyBytes, new Uint32Array(size));
+    this.group = grown(this.group, new Uint8Array(size));
   }
 }
 

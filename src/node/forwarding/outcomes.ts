@@ -149,7 +149,7 @@ function tryRouteAgain(node: NodeState, route: Route, stream: ForwardStream): bo
     Array.from(requestsOf([batch]), ({ request }) => ({ request, batch })),
   );
   const harmless = harmlessReads(
-    node.ring!,
+    node,
     stream,
     all.map(({ request }) => request),
   );

@@ -11,9 +11,6 @@
  *    with leases writes an entry each second. A new one does so sooner, whenever the age of its term
  *    has doubled. Then about half of even a short term counts, and a lease without a holder ends.
  */
-import { type CommandView, newCommandView, readCommand } from '../../core/command.ts';
-import { ListReader } from '../../core/commands/payload-reader.ts';
-import { COMMAND, hasFlag } from '../../core/commands/row.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../core/entry.ts';
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
 import { hasGarbage } from '../../core/store/collections/garbage.ts';
@@ -21,9 +18,7 @@ import { countExpired, expiringKeys, hasLeaseClock } from '../../core/store/data
 import { LEASE_STEP_MS_MAX } from '../../core/store/lease-clock.ts';
 import { earliestDeadline, logicalBytes } from '../../core/store/state.ts';
 import type { Table } from '../../core/store/table/table.ts';
-import { TX } from '../../core/transaction.ts';
-import { TxReader } from '../../core/transaction-reader.ts';
-import { KEY_OVERHEAD_BYTES, OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
+import { KEY_OVERHEAD_BYTES } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { pauseOf, stampOf } from '../replication/log-clock.ts';
 import { stepRaft } from '../replication/step-raft.ts';
@@ -62,7 +57,7 @@ export function makeRoom(node: NodeState, group: Group, entry: Uint8Array): void
   if (expiringKeys(store) <= perEntry || settings === null) return;
   const stamp = stampOf(node, group);
   if (countExpired(store, stamp, perEntry + 1) <= perEntry) return;
-  const growth = growthOf(entry);
+  const growth = node.summary.growthOf(entry);
   const inFlight =
     GROWTH_PER_BYTE_MAX * bytesBetween(raft.log, store.appliedIndex, lastIndex(raft.log));
   if (logicalBytes(store) + inFlight + growth <= settings.quotaBytes) return;
@@ -77,42 +72,6 @@ export function makeRoom(node: NodeState, group: Group, entry: Uint8Array): void
   const entries = Math.ceil((countExpired(store, stamp, taken + wanted) - taken) / perEntry);
   if (hasSpaceFor(node, entries * ENTRY_HEADER_BYTES + entry.length))
     proposeEmpty(node, group, entries);
-}
-
-/** The most that the entry's commands may add to the quota. */
-function growthOf(entry: Uint8Array): number {
-  const command = newCommandView();
-  const reader = new TxReader();
-  let growth = 0;
-  for (
-    let at = ENTRY_HEADER_BYTES;
-    readCommand(entry, at, entry.length, command);
-    at += command.size
-  ) {
-    growth += command.size + KEY_OVERHEAD_BYTES;
-    if (command.operation === OPERATION.COMMANDS) growth += growthOfWords(entry, command);
-    if (command.operation !== OPERATION.TRANSACTION) continue;
-    reader.begin(entry, command.valueAt, command.valueAt + command.valueBytes);
-    while (reader.next()) {
-      growth += KEY_OVERHEAD_BYTES;
-      if (reader.operation === TX.SET_RANGE) growth += Math.min(reader.number, VALUE_BYTES_MAX);
-      if (reader.operation === TX.COPY) growth += VALUE_BYTES_MAX;
-    }
-  }
-  return growth;
-}
-
-function growthOfWords(entry: Uint8Array, { valueAt, valueBytes }: CommandView): number {
-  const list = new ListReader();
-  if (list.validate(entry, valueAt, valueAt + valueBytes) !== null) return 0;
-  list.begin(entry, valueAt, valueAt + valueBytes);
-  list.skipConditions();
-  let growth = 0;
-  for (let left = list.commands; left > 0; left--) {
-    if (hasFlag(list.next(), COMMAND.EXPANDS)) growth += VALUE_BYTES_MAX;
-    growth += KEY_OVERHEAD_BYTES * (list.args.count >>> 1);
-  }
-  return growth;
 }
 
 const hasSpaceFor = (node: NodeState, bytes: number): boolean =>

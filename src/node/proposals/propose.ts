@@ -6,6 +6,7 @@
  */
 
 import type { ErrorCode } from '../../base/errors.ts';
+import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
 import { addOrigin } from '../../core/forward/origins.ts';
 import { lastIndex } from '../../core/raft/log.ts';
@@ -19,9 +20,14 @@ import { levelRefusal } from '../replication/feature-level.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import { startReadRound } from '../replication/read-round.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import type { ReadRows, RoutedRequest, Rows, WriteBatch } from '../requests/batch.ts';
+import {
+  copyOf,
+  type ReadRows,
+  type RoutedRequest,
+  type Rows,
+  type WriteBatch,
+} from '../requests/batch.ts';
 import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from '../requests/requester.ts';
-import { hasScripts, spaceOperation, withoutGrowth } from '../requests/transactions.ts';
 import { type NodeState, wake } from '../state.ts';
 import { exceedsQuotaMax, hasDiskSpace, isRefusedForSpace } from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
@@ -33,15 +39,17 @@ export function addToBatch(node: NodeState, group: Group, request: RoutedRequest
   const code = refusalOf(node, group, request);
   if (code === null) appendToBatch(node, group, request);
   else if (code === 'DISK_FULL' && mayTryScripts(node, group, request)) {
-    appendToBatch(node, group, withoutGrowth(request));
+    const copy = copyOf(request);
+    copy.source[FLAGS_AT]! |= COMMAND_FLAG.NO_GROWTH;
+    appendToBatch(node, group, copy);
   } else refuseOne(node, request.requester, request.slot, code);
 }
 
 /** Only apply can tell whether a script frees space or needs more. */
 const mayTryScripts = (node: NodeState, group: Group, request: RoutedRequest): boolean =>
-  hasScripts(request) &&
+  node.summary.read(request).hasScripts &&
   spaceRefusal(node, group, OPERATION.DELETE) === null &&
-  levelRefusal(group, request) === null;
+  levelRefusal(node, group, request) === null;
 
 export function appendToBatch(node: NodeState, group: Group, request: RoutedRequest): void {
   const { source, at, bytes, requester, slot } = request;
@@ -64,8 +72,10 @@ export function appendToBatch(node: NodeState, group: Group, request: RoutedRequ
 function refusalOf(node: NodeState, group: Group, request: RoutedRequest): ErrorCode | null {
   if (isTied(group)) return 'STATE_DIVERGED';
   const { operation } = request;
-  if (spaceRefusal(node, group, operation) === null) return levelRefusal(group, request);
-  return spaceRefusal(node, group, spaceOperation(request)) ?? levelRefusal(group, request);
+  if (spaceRefusal(node, group, operation) === null) return levelRefusal(node, group, request);
+  // What only removes keys counts as a DELETE, so that a lock can be released on a full disk.
+  const judged = node.summary.read(request).isFreeing ? OPERATION.DELETE : operation;
+  return spaceRefusal(node, group, judged) ?? levelRefusal(node, group, request);
 }
 
 export function spaceRefusal(node: NodeState, group: Group, operation: number): ErrorCode | null {

@@ -10,7 +10,7 @@
  */
 import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { NOBODY } from '../../base/units.ts';
-import { DATABASE_AT, newCommandView, readCommand } from '../../core/command.ts';
+import { newCommandView, readCommand } from '../../core/command.ts';
 import { ALL_COMMANDS_LEVEL } from '../../core/commands/table.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind } from '../../core/entry.ts';
 import { allMembers, sameMember } from '../../core/members.ts';
@@ -20,12 +20,10 @@ import {
   decodeChanges,
   decodeFormation,
   FEATURE_LEVEL_MAX,
-  TRANSACTIONS_LEVEL,
 } from '../../core/settings.ts';
-import { isCommandList, isTransaction, type Member, OPERATION } from '../../core/types.ts';
+import { isCommandList, type Member, OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
-import { listOf } from '../requests/transactions.ts';
 import type { NodeState } from '../state.ts';
 
 const OPERATION_AT = ENTRY_HEADER_BYTES + 4;
@@ -72,14 +70,10 @@ export function checkLevel(node: NodeState, group: Group, level: number): Failur
 }
 
 /** Whether a store at `level` can run the request. It reads the commands only if it must. */
-function isWithin(level: number, request: RoutedRequest): boolean {
-  const { operation, source, at } = request;
+function isWithin(node: NodeState, level: number, request: RoutedRequest): boolean {
   if (level >= ALL_COMMANDS_LEVEL) return true;
-  if (level >= COMMANDS_LEVEL) {
-    return !isCommandList(operation) || (listOf(request)?.level ?? 0) <= level;
-  }
-  if (source[at + DATABASE_AT] !== 0 || isCommandList(operation)) return false;
-  return level >= TRANSACTIONS_LEVEL || !isTransaction(operation);
+  if (level >= COMMANDS_LEVEL && !isCommandList(request.operation)) return true;
+  return node.summary.read(request).level <= level;
 }
 
 /** False: an entry that the replica has yet to apply may have raised its level. */
@@ -107,8 +101,12 @@ export function offeredLevel({ routes }: NodeState): number {
 }
 
 /** Why this node may not run or propose the request at the level that it has applied, or null. */
-export function levelRefusal({ store, raft }: Group, request: RoutedRequest): ErrorCode | null {
-  if (isWithin(store.settings?.featureLevel ?? 0, request)) return null;
+export function levelRefusal(
+  node: NodeState,
+  { store, raft }: Group,
+  request: RoutedRequest,
+): ErrorCode | null {
+  if (isWithin(node, store.settings?.featureLevel ?? 0, request)) return null;
   // The entry that raised the level may be among those that a new leader has yet to apply.
   const isBehind = raft.leading !== null && store.appliedIndex < raft.leading.noopIndex;
   return isBehind ? 'UNAVAILABLE' : 'FEATURE_LEVEL_TOO_LOW';
@@ -116,5 +114,5 @@ export function levelRefusal({ store, raft }: Group, request: RoutedRequest): Er
 
 /** A leader of an older version would propose the operation without a check. */
 export function isUnknownTo(node: NodeState, leader: Member, request: RoutedRequest): boolean {
-  return !isWithin(node.levels.of(leader) ?? FEATURE_LEVEL_MAX, request);
+  return !isWithin(node, node.levels.of(leader) ?? FEATURE_LEVEL_MAX, request);
 }

@@ -37,6 +37,17 @@ export interface RoutedRequest {
   bytes: number;
 }
 
+/** A copy of the request's command. */
+export const commandOf = ({ source, at, bytes }: RoutedRequest): Uint8Array =>
+  new Uint8Array(source.subarray(at, at + bytes));
+
+/** A copy of the request that may be kept. */
+export const copyOf = (request: RoutedRequest): RoutedRequest => ({
+  ...request,
+  source: commandOf(request),
+  at: 0,
+});
+
 /** Uses plain arrays, because V8 does not treat a number from a Float64Array as a small integer. */
 export class Rows {
   count = 0;

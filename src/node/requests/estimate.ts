@@ -3,11 +3,12 @@
  *
  * It counts the request's bytes, its keys and their values. A command's row says what differs from
  * that. An estimate decides only when the connection's next request is parsed (clients/intake.ts).
+ * summary.ts reads the request, and asks here for each of its steps or commands.
  */
+
 import { WORK } from '../../core/budget.ts';
-import { DATABASE_AT, newCommandView, readCommand } from '../../core/command.ts';
+import type { CommandView } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
-import { ListReader } from '../../core/commands/payload-reader.ts';
 import { limitIn, RANGE_BYTES_MAX } from '../../core/commands/ranges/range.ts';
 import {
   COMMAND,
@@ -18,12 +19,11 @@ import {
   someKey,
 } from '../../core/commands/row.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
-import type { Call } from '../../core/protocol/resp/state.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { isCall } from '../../core/protocol/wire.ts';
 import { hasTarget, SCAN_KEYS_MAX, TX, usesKey } from '../../core/transaction.ts';
-import { TxReader } from '../../core/transaction-reader.ts';
-import { isCommandList, isTransaction, OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
+import type { TxReader } from '../../core/transaction-reader.ts';
+import { OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
 import type { NodeState } from '../state.ts';
 import { type KeyName, LARGE_BYTES, ValueSizes } from './value-sizes.ts';
 
@@ -31,73 +31,64 @@ import { type KeyName, LARGE_BYTES, ValueSizes } from './value-sizes.ts';
 const REPORT_WORK = 512 * WORK.KEY;
 const LINE_WORK = 4 * WORK.KEY;
 /** What a request costs more than GET and PUT, which have a fast path. */
-const SLOW_PATH_WORK = 3 * WORK.KEY;
+export const SLOW_PATH_WORK = 3 * WORK.KEY;
 const SHORT_PATTERN_BYTES = 64;
 const WORD_WORK = 16 * WORK.STEP;
 /** For each byte of a script. */
 const COMPILE_WORK = 16 * WORK.STEP;
 
-const ON_COLLECTIONS: ReadonlySet<string> = new Set([
-  'hash',
-  'list',
-  'set',
-  'sorted-set',
-  'stream',
-]);
 const ADDED_CELL_WORK = WORK.KEY;
 /** So many cells without large values cost about as much as their key. */
 const FEW_CELLS = 16;
 const CELLS_MAX = 2 ** 30;
 const WORK_MAX = 2 ** 28;
 
+const NO_BYTES = new Uint8Array(0);
+
+/** For a row that the node answers itself. */
+export function localWork(node: NodeState, requests: RequestLane, row: number): number {
+  const isBlocking = (requests.flags[row]! & RESP_FLAG.BLOCKS) !== 0;
+  const isReport = isBlocking || isCall(requests.command[row]!);
+  return isReport ? REPORT_WORK + LINE_WORK * node.connections.count : 0;
+}
+
+/** Each estimate also notes how large the request may leave its values. So ask only once. */
 export class Estimator {
-  readonly #sizes = new ValueSizes();
-  readonly #key: KeyName = { source: new Uint8Array(0), at: 0, bytes: 0, database: 0 };
-  readonly #view = newCommandView();
-  readonly #steps = new TxReader();
-  readonly #list = new ListReader();
+  readonly sizes = new ValueSizes();
+  readonly #key: KeyName = { source: NO_BYTES, at: 0, bytes: 0, database: 0 };
 
-  estimate(node: NodeState, requests: RequestLane, row: number, call: Call): number {
-    const operation = requests.operation[row]!;
-    const bytes = requests.bytes[row]!;
-    if (call.lone !== null) {
-      const key = this.#key;
-      key.source = call.args.source;
-      key.database = call.database;
-      const work = this.#wordsWork(node, call.lone, call.args);
-      key.source = requests.commands;
-      return WORK.KEY + bytes + SLOW_PATH_WORK + work;
-    }
-    const isPlain =
-      operation === OPERATION.GET
-        ? !this.#sizes.hasLarge(node)
-        : operation === OPERATION.PUT && bytes < LARGE_BYTES;
-    return WORK.KEY + bytes + (isPlain ? 0 : this.#furtherWork(node, requests, row));
-  }
-
-  #furtherWork(node: NodeState, requests: RequestLane, row: number): number {
-    const operation = requests.operation[row]!;
-    if (operation === 0) {
-      const isBlocking = (requests.flags[row]! & RESP_FLAG.BLOCKS) !== 0;
-      const isReport = isBlocking || isCall(requests.command[row]!);
-      return isReport ? REPORT_WORK + LINE_WORK * node.connections.count : 0;
-    }
-    const { commands } = requests;
-    const at = requests.at[row]!;
-    const view = this.#view;
-    readCommand(commands, at, at + requests.bytes[row]!, view);
-    const end = view.valueAt + view.valueBytes;
-    this.#key.source = commands;
-    this.#key.database = commands[at + DATABASE_AT]!;
-    if (isCommandList(operation)) return SLOW_PATH_WORK + this.#listWork(node, view.valueAt, end);
-    if (isTransaction(operation)) return SLOW_PATH_WORK + this.#stepsWork(node, view.valueAt, end);
-    const key = this.#keyAt(view.keyAt, view.keyBytes);
+  plainWork(node: NodeState, source: Uint8Array, head: CommandView): number {
+    const { operation, valueBytes } = head;
+    this.#key.source = source;
+    this.#key.database = head.database;
+    const key = this.#keyAt(head.keyAt, head.keyBytes);
     const isSwap = operation === OPERATION.COMPARE_AND_SWAP;
-    const work = isSwap || operation === OPERATION.GET ? this.#sizes.sizeOf(node, key) : 0;
-    if (operation === OPERATION.APPEND) this.#sizes.noteAppend(node, key, view.valueBytes);
-    else this.#sizes.noteValue(node, key, view.valueBytes);
+    const work = isSwap || operation === OPERATION.GET ? this.sizes.sizeOf(node, key) : 0;
+    if (operation === OPERATION.APPEND) this.sizes.noteAppend(node, key, valueBytes);
+    else this.sizes.noteValue(node, key, valueBytes);
     const isDirect = operation === OPERATION.GET || operation === OPERATION.PUT;
     return isDirect ? work : SLOW_PATH_WORK + work;
+  }
+
+  stepWork(node: NodeState, step: TxReader, database: number): number {
+    this.#key.source = step.bytes;
+    this.#key.database = database;
+    if (usesKey(step.operation)) return WORK.KEY + this.#keyStepWork(node, step);
+    return this.#isShortScan(node, step) ? WORK.KEY * step.second : node.config.limits.openWorkMax;
+  }
+
+  wordsWork(node: NodeState, command: Command, args: Arguments, database: number): number {
+    this.#key.source = args.source;
+    this.#key.database = database;
+    if (command.cost === 'script') return scriptWork(node, command, args);
+    if (command.cost === 'page') return this.#pageWork(node, args);
+    if (hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW)) return node.config.limits.openWorkMax;
+    if (command.cost === 'cells') return WORK.KEY + this.#cellsWork(node, command, args);
+    return WORK.KEY + this.#valuesWork(node, command, args);
+  }
+
+  release(): void {
+    this.#key.source = NO_BYTES;
   }
 
   #keyAt(at: number, bytes: number): KeyName {
@@ -106,27 +97,14 @@ export class Estimator {
     return this.#key;
   }
 
-  /** Once a request fills the connection's limit alone, the rest of it makes no difference. */
-  #stepsWork(node: NodeState, at: number, end: number): number {
-    const { openWorkMax } = node.config.limits;
-    const step = this.#steps;
-    step.begin(this.#key.source, at, end);
-    let work = 0;
-    while (work < openWorkMax && step.next()) {
-      if (usesKey(step.operation)) work += WORK.KEY + this.#stepWork(node, step);
-      else work += this.#isShortScan(node, step) ? WORK.KEY * step.second : openWorkMax;
-    }
-    return work + restWork(work, openWorkMax, step.conditions + step.commands);
-  }
-
   /** With short keys and a short pattern, a SCAN costs about as much as finding its keys. */
   #isShortScan(node: NodeState, { operation, second, valueBytes }: TxReader): boolean {
-    if (operation !== TX.SCAN || this.#sizes.hasLarge(node)) return false;
+    if (operation !== TX.SCAN || this.sizes.hasLarge(node)) return false;
     return second <= SCAN_KEYS_MAX && valueBytes <= SHORT_PATTERN_BYTES;
   }
 
-  #stepWork(node: NodeState, step: TxReader): number {
-    const sizes = this.#sizes;
+  #keyStepWork(node: NodeState, step: TxReader): number {
+    const { sizes } = this;
     const { operation, valueBytes } = step;
     const key = this.#keyAt(step.keyAt, step.keyBytes);
     if (operation === TX.GET) return sizes.sizeOf(node, key);
@@ -146,52 +124,26 @@ export class Estimator {
   #grow(node: NodeState, key: KeyName, bytes: number): number {
     if (bytes < LARGE_BYTES) return 0;
     const size = Math.min(bytes, VALUE_BYTES_MAX);
-    const gained = Math.max(0, size - this.#sizes.sizeOf(node, key));
-    this.#sizes.noteValue(node, key, size);
+    const gained = Math.max(0, size - this.sizes.sizeOf(node, key));
+    this.sizes.noteValue(node, key, size);
     return gained;
   }
 
-  #listWork(node: NodeState, at: number, end: number): number {
-    const { openWorkMax } = node.config.limits;
-    const list = this.#list;
-    list.begin(this.#key.source, at, end);
-    list.skipConditions();
-    let work = WORK.KEY * list.conditions;
-    for (let left = list.commands; left > 0 && work < openWorkMax; left--) {
-      if (WORK.KEY * list.nextWords > 2 * openWorkMax) {
-        work += (WORK.KEY / 2) * list.nextWords;
-        break;
-      }
-      const command = list.next();
-      this.#key.database = list.database;
-      work += this.#wordsWork(node, command, list.args);
-    }
-    list.end();
-    return work + restWork(work, openWorkMax, list.commands);
-  }
-
-  #wordsWork(node: NodeState, command: Command, args: Arguments): number {
-    if (command.group === 'scripting') return scriptWork(node, command, args);
-    if (command.name === 'range') return this.#rangeWork(node, args);
-    if (hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW)) return node.config.limits.openWorkMax;
-    return WORK.KEY + this.#commandWork(node, command, args);
-  }
-
-  #rangeWork(node: NodeState, args: Arguments): number {
+  #pageWork(node: NodeState, args: Arguments): number {
     const keys = limitIn(args) + 1;
-    const bytes = this.#sizes.hasLarge(node) ? RANGE_BYTES_MAX : keys * LARGE_BYTES;
+    const bytes = this.sizes.hasLarge(node) ? RANGE_BYTES_MAX : keys * LARGE_BYTES;
     return WORK.KEY * keys + Math.min(bytes, RANGE_BYTES_MAX);
   }
 
   #copyWork(node: NodeState, key: KeyName): number {
-    if (!this.#sizes.hasTrees(node)) return 0;
-    const { count, bytes } = this.#sizes.cellsOf(node, key);
+    if (!this.sizes.hasTrees(node)) return 0;
+    const { count, bytes } = this.sizes.cellsOf(node, key);
     return Math.min(ADDED_CELL_WORK * count + bytes, WORK_MAX);
   }
 
   /** Each word may add or find a cell. The row says how much of the stored ones it visits. */
   #cellsWork(node: NodeState, command: Command, args: Arguments): number {
-    const sizes = this.#sizes;
+    const { sizes } = this;
     const { portion } = command;
     const work = ADDED_CELL_WORK * (args.count - 1);
     if (args.spanBytes >= LARGE_BYTES && hasFlag(command, COMMAND.GROWS)) {
@@ -204,7 +156,7 @@ export class Estimator {
   }
 
   #visitsWork(node: NodeState, command: Command, args: Arguments): number {
-    const sizes = this.#sizes;
+    const { sizes } = this;
     const { portion } = command;
     let work = 0;
     const visit = hasFlag(command, COMMAND.EXPANDS) ? ADDED_CELL_WORK : 2 * WORK.CELL;
@@ -218,16 +170,13 @@ export class Estimator {
     return work;
   }
 
-  #commandWork(node: NodeState, command: Command, args: Arguments): number {
-    if (ON_COLLECTIONS.has(command.group) || command.name.startsWith('sort')) {
-      return this.#cellsWork(node, command, args);
-    }
+  #valuesWork(node: NodeState, command: Command, args: Arguments): number {
     const [first, , step] = command.keys;
     const counted = countedKeys(command, args) ?? 0;
     if (first === 0) return WORK.KEY * counted;
     const last = lastKey(command, args);
     const keys = Math.floor((last - first) / step) + 1;
-    const sizes = this.#sizes;
+    const { sizes } = this;
     let total = 0;
     let largest = 0;
     for (let word = first; word <= last && sizes.hasLarge(node); word += step) {
@@ -238,7 +187,7 @@ export class Estimator {
     if (hasFlag(command, COMMAND.RANGE) && args.count > 3) {
       total = part(total, args.integer(2) ?? 0, args.integer(3) ?? 0);
     } else if (hasFlag(command, COMMAND.SHALLOW)) total = 0;
-    if (command.name === 'copy')
+    if (command.cost === 'copy')
       total += this.#copyWork(node, this.#keyAt(args.at[1]!, args.bytes[1]!));
     const grown = this.#growKeys(node, command, args, keys > 1 ? largest : 0);
     return WORK.KEY * (keys + counted - 1) + total + grown;
@@ -256,10 +205,11 @@ export class Estimator {
     for (let word = first; word <= last; word += step) {
       const key = this.#keyAt(args.at[word]!, args.bytes[word]!);
       if (command.reach !== null) return this.#grow(node, key, command.reach(args));
-      const given = first === last ? args.spanBytes : (args.bytes[word + 1] ?? 0);
-      if (isMoving) this.#sizes.noteValue(node, key, moved);
-      else if (hasFlag(command, COMMAND.SHALLOW)) this.#sizes.noteAppend(node, key, given);
-      else this.#sizes.noteValue(node, key, given);
+      const next = word + 1 < args.count ? args.bytes[word + 1]! : 0;
+      const given = first === last ? args.spanBytes : next;
+      if (isMoving) this.sizes.noteValue(node, key, moved);
+      else if (hasFlag(command, COMMAND.SHALLOW)) this.sizes.noteAppend(node, key, given);
+      else this.sizes.noteValue(node, key, given);
     }
     return 0;
   }
@@ -270,10 +220,6 @@ function scriptWork({ scriptCosts }: NodeState, command: Command, args: Argument
   if (hasFlag(command, COMMAND.SCRIPT)) return scriptCosts.estimate(args) + WORD_WORK * args.count;
   return WORK.KEY * args.count + COMPILE_WORK * args.spanBytes;
 }
-
-/** The keys of a request whose estimate was cut short. */
-const restWork = (work: number, limit: number, count: number): number =>
-  work < limit ? 0 : WORK.KEY * count;
 
 /** The bytes of a value from `first` through `last`. A negative position counts from the end. */
 function part(size: number, first: number, last: number): number {

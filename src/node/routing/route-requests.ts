@@ -7,8 +7,6 @@
 
 import type { Failure } from '../../base/errors.ts';
 import { type GroupId, NOBODY } from '../../base/units.ts';
-import { COMMAND } from '../../core/commands/row.ts';
-import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
@@ -54,6 +52,7 @@ export function routeRequests(node: NodeState): void {
     node.connections.close(connection, isAsked ? null : cause);
   }
   out.clear();
+  node.summary.release();
 }
 
 function routeRow(
@@ -99,8 +98,7 @@ function routeCommand(
   }
   // A pop may wait for keys of several groups.
   const isPlanned = node.ring.isSplit && wait?.kind !== 'pop';
-  const isExec = (flags & RESP_FLAG.EXEC) !== 0;
-  const plan = isPlanned ? node.planner.plan(node, request, isExec) : CATALOG_GROUP;
+  const plan = isPlanned ? node.planner.plan(node, request, row) : CATALOG_GROUP;
   if (plan === 'CROSSSLOT') {
     refuseOne(node, request.requester, slot, plan);
     return;
@@ -128,7 +126,6 @@ function routePlanned(
   const { planner, heldPublishes } = node;
   const { slots, requester } = connection;
   const at = slots.at(request.slot);
-  const { flags } = planner;
   if (!isRead(request.operation)) {
     sendErrands(node, requester, planner.sessions.errandsFor(node, request), send);
   }
@@ -139,7 +136,7 @@ function routePlanned(
     return;
   }
   slots.group[at] = plan;
-  const isMessage = plan === CATALOG_GROUP && (flags & COMMAND.PUBLISHES) !== 0;
+  const isMessage = plan === CATALOG_GROUP && planner.publishes;
   if (isMessage && heldPublishes.hold(connection, request)) return;
   routeTo(node, node.routes[plan]!, connection, request);
   if (planner.mayLoadScripts && slots.isOpen(request.slot)) {
@@ -179,7 +176,7 @@ function sendStale(node: NodeState, id: GroupId, request: RoutedRequest): void {
     return;
   }
   const { slots, id: connection } = node.connections.find(request.requester.id)!;
-  const code = levelRefusal(group, request);
+  const code = levelRefusal(node, group, request);
   const fault = faultOf(group) ?? (code === null ? null : { code, detail: null });
   if (fault !== null) {
     node.connections.refuse(connection, request.slot, fault);

@@ -11,8 +11,7 @@ import { getU64, putU64 } from '../../base/bytes.ts';
 import { COMMAND_FLAG, encodeCommand, FLAGS_AT } from '../../core/command.ts';
 import { LEVEL_5 } from '../../core/settings.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
-import { commandOf } from '../requests/transactions.ts';
+import { commandOf, type RoutedRequest } from '../requests/batch.ts';
 import { leaderOf } from '../route.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import type { Part, Spread } from './spread.ts';
@@ -24,6 +23,10 @@ const ID_HIGH_BITS = 0x1f_ffff;
 const SESSION_AT = 8;
 const FLOOR_AT = 24;
 const NO_PARTS: readonly Part[] = [];
+
+/** 0: it has none. */
+export const sessionOf = ({ source, at }: RoutedRequest): number =>
+  (source[at + FLAGS_AT]! & COMMAND_FLAG.SESSION) === 0 ? 0 : getU64(source, at + SESSION_AT);
 
 const toAll = ({ routes }: NodeState, command: Uint8Array): Part[] =>
   routes.map(({ id }) => ({ group: id, command }));

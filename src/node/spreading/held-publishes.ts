@@ -6,9 +6,8 @@
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { SEVERAL } from '../clients/slots.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
+import { copyOf, type RoutedRequest } from '../requests/batch.ts';
 import { refuseOne } from '../requests/requester.ts';
-import { commandOf, withCommand } from '../requests/transactions.ts';
 import type { NodeState } from '../state.ts';
 import type { Send } from './spread.ts';
 
@@ -24,7 +23,7 @@ export class HeldPublishes {
       return false;
     // Then it is refused if one of those requests is lost.
     slots.group[slots.at(request.slot)] = SEVERAL;
-    held.push(withCommand(request, commandOf(request)));
+    held.push(copyOf(request));
     this.byConnection.set(connection, held);
     return true;
   }

@@ -5,19 +5,19 @@
  *    group's own cursor. Rounding down skips no key.
  * 2. If all wanted keys start with the same tag, only their group is read.
  */
+
 import { getU32BE, putU32BE } from '../../base/bytes.ts';
 import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
 import type { GroupId } from '../../base/units.ts';
 import { splitPattern } from '../../core/access/rights.ts';
-import { type Arguments, latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { readCursor } from '../../core/commands/key-scans.ts';
 import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import { Ring } from '../../core/router/ring.ts';
 import { TX_ROW_BYTES } from '../../core/transaction.ts';
-import type { TxReader } from '../../core/transaction-reader.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
-import { commandOf, withWords } from '../requests/transactions.ts';
+import { commandOf, type RoutedRequest } from '../requests/batch.ts';
+import type { Summary } from '../requests/summary.ts';
 import type { Result, Spread } from './spread.ts';
 
 const GROUP_BITS = 5n;
@@ -63,7 +63,7 @@ function putCursor(bytes: Uint8Array, at: number, cursor: bigint): void {
   putU32BE(bytes, at + 4, Number(BigInt.asUintN(32, cursor)));
 }
 
-export function scanStep(ring: Ring, request: RoutedRequest, step: TxReader): Spread {
+export function scanStep(ring: Ring, request: RoutedRequest, { step }: Summary): Spread {
   const { bytes, numberAt, expectedAt, expectedBytes, valueAt, valueBytes } = step;
   const prefix =
     expectedBytes > 0
@@ -81,7 +81,8 @@ export function scanStep(ring: Ring, request: RoutedRequest, step: TxReader): Sp
 }
 
 /** The group finds any fault in the words. */
-export function scanWords(ring: Ring, request: RoutedRequest, args: Arguments): Spread {
+export function scanWords(ring: Ring, summary: Summary): Spread {
+  const { args } = summary;
   const words = Array.from({ length: args.count }, (_, word) => args.view(word));
   const cursor = readCursor(args.quoted(1));
   let prefix: Uint8Array = new Uint8Array(0);
@@ -90,7 +91,7 @@ export function scanWords(ring: Ring, request: RoutedRequest, args: Arguments): 
   }
   const page = pageAt(ring, BigInt(cursor ?? 0), WORD_BITS, prefix);
   if (cursor !== null) words[1] = asciiBytes(`${page.from}`);
-  const parts = [{ group: page.group, command: withWords(request, words) }];
+  const parts = [{ group: page.group, command: summary.withWords(words) }];
   return { parts, errands: [], merge: ([result]) => withNextCursor(result!, page) };
 }
 

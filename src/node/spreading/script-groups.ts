@@ -12,8 +12,7 @@ import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import { loadedSource } from '../../core/store/scripts/library.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
-import { commandOf, listOf } from '../requests/transactions.ts';
+import { commandOf, type RoutedRequest } from '../requests/batch.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import type { Part, Spread } from './spread.ts';
 
@@ -37,15 +36,12 @@ export class ScriptSpread {
 
   /** Rule 2, and the same for a SCRIPT LOAD among other commands. The request runs in `home`. */
   errandsFor(node: NodeState, request: RoutedRequest, home: GroupId): Part[] {
-    const list = listOf(request)!;
+    const { scripts, isPinned } = node.summary.read(request, node.ring);
     const loads = [];
-    list.skipConditions();
-    for (let left = list.commands; left > 0 && loads.length < LOADED_PER_REQUEST_MAX; left--) {
-      const { name } = list.next();
-      if (name === 'script|load') loads.push({ words: ['SCRIPT', 'LOAD', list.args.view(2)] });
-      else if (name === 'eval' && this.#isNew(node, list.args.view(1))) {
-        loads.push({ words: ['SCRIPT', 'KEEP', list.args.view(1)] });
-      }
+    for (let n = 0; n < scripts.count && loads.length < LOADED_PER_REQUEST_MAX; n++) {
+      const source = request.source.subarray(scripts.at[n]!, scripts.at[n]! + scripts.bytes[n]!);
+      if (isPinned[n]) loads.push({ words: ['SCRIPT', 'LOAD', source] });
+      else if (this.#isNew(node, source)) loads.push({ words: ['SCRIPT', 'KEEP', source] });
     }
     if (loads.length === 0) return [];
     const value = encodeCommandList(loads);

@@ -1,23 +1,21 @@
 /** The commands that cover several groups: their parts, and how the parts' results become one. */
-import { equalBytes, getU32BE, putU32BE } from '../../base/bytes.ts';
+
+import { getU32BE, putU32BE } from '../../base/bytes.ts';
 import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
 import type { GroupId } from '../../base/units.ts';
-import type { Arguments } from '../../core/commands/arguments.ts';
 import { mergeOf } from '../../core/commands/ranges/merge.ts';
 import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
-import { ALL_DATABASES, TX, TX_ROW_BYTES } from '../../core/transaction.ts';
-import type { TxReader } from '../../core/transaction-reader.ts';
+import { TX, TX_ROW_BYTES } from '../../core/transaction.ts';
 import { STATUS } from '../../core/types.ts';
-import type { RoutedRequest } from '../requests/batch.ts';
-import { commandOf, loneCommand, withWords } from '../requests/transactions.ts';
+import { commandOf, type RoutedRequest } from '../requests/batch.ts';
+import type { Summary } from '../requests/summary.ts';
 import type { NodeState } from '../state.ts';
 import { scanStep, scanWords } from './scans.ts';
 import type { Part, Result, Spread } from './spread.ts';
 
 type Merge = Spread['merge'];
 
-const BY_KEY: ReadonlySet<string> = new Set(['mget', 'del', 'unlink', 'exists', 'touch']);
 const DBSIZE = asciiBytes('DBSIZE');
 const ROW_LENGTH_AT = 12;
 
@@ -27,37 +25,43 @@ export function toAllGroups({ routes }: NodeState, request: RoutedRequest, merge
   return { parts: routes.slice(1).map(({ id }) => ({ group: id, command })), errands: [], merge };
 }
 
-/** Whether a step that uses no key acts on every group. */
-export const isForAllGroups = ({ bytes, keyAt, keyBytes }: TxReader): boolean =>
-  keyBytes === 0 || equalBytes(bytes.subarray(keyAt, keyAt + keyBytes), ALL_DATABASES);
-
-/** `step` is the request's only one. */
-export function splitStep(node: NodeState, request: RoutedRequest, step: TxReader): Spread {
-  if (step.operation === TX.SCAN) return scanStep(node.ring!, request, step);
-  if (step.operation === TX.COUNT) return toAllGroups(node, request, sumOfRows);
-  if (step.operation === TX.FLUSH) return toAllGroups(node, request, latest);
+/** The request has one step, which acts on every group. */
+export function splitStep(node: NodeState, request: RoutedRequest, summary: Summary): Spread {
+  const { operation } = summary.step;
+  if (operation === TX.SCAN) return scanStep(node.ring!, request, summary);
+  if (operation === TX.COUNT) return toAllGroups(node, request, sumOfRows);
+  if (operation === TX.FLUSH) return toAllGroups(node, request, latest);
   return toAllGroups(node, request, (results) =>
     anyOf(node, results, ({ value }) => value[0] === STATUS.VALUE),
   );
 }
 
-/** The request has one command. */
-export function splitWords(node: NodeState, request: RoutedRequest): Spread | 'CROSSSLOT' {
-  const { command, args, isResp3 } = loneCommand(request);
-  const { name } = command;
-  if (BY_KEY.has(name)) return splitKeys(node, request, args, name === 'mget');
-  if (name === 'scan') return scanWords(node.ring!, request, args);
-  if (name === 'keys') return toAllGroups(node, request, joinedArrays);
-  if (name === 'flushall' || name === 'flushdb') return toAllGroups(node, request, latest);
-  if (name === 'randomkey') return randomKey(node, request, args.view(0));
-  if (command.group !== 'index') return 'CROSSSLOT';
-  const merge = mergeOf(name, args.copy(), isResp3);
-  return toAllGroups(node, request, (results) =>
-    merge === null ? latest(results) : resultOf(0, merge(results.map(({ value }) => value))),
-  );
+/** The request has one command. Its row says how it splits and merges. */
+export function splitWords(
+  node: NodeState,
+  request: RoutedRequest,
+  summary: Summary,
+): Spread | 'CROSSSLOT' {
+  const { split, merge } = summary.command!;
+  if (split === null) return 'CROSSSLOT';
+  if (split === 'by-key') return splitKeys(node, summary);
+  if (split === 'by-cursor') return scanWords(node.ring!, summary);
+  if (merge === 'random-key') return randomKey(node, summary);
+  return toAllGroups(node, request, mergeFor(summary));
 }
 
-function splitKeys({ ring }: NodeState, request: RoutedRequest, args: Arguments, isGet: boolean) {
+/** For the merges that need not know which part had which key. */
+function mergeFor({ command, args, isResp3 }: Summary): Merge {
+  if (command!.merge === 'sum') return sums;
+  if (command!.merge === 'join') return joinedArrays;
+  const merge = mergeOf(command!.merge, args.copy(), isResp3);
+  return merge === null
+    ? latest
+    : (results) => resultOf(0, merge(results.map(({ value }) => value)));
+}
+
+function splitKeys({ ring }: NodeState, summary: Summary): Spread {
+  const { args } = summary;
   const groups: GroupId[] = [];
   const words: Uint8Array[][] = [];
   /** By key. */
@@ -71,9 +75,10 @@ function splitKeys({ ring }: NodeState, request: RoutedRequest, args: Arguments,
     partOf.push(part);
   }
   const parts = groups.map(
-    (group, at): Part => ({ group, command: withWords(request, words[at]!) }),
+    (group, at): Part => ({ group, command: summary.withWords(words[at]!) }),
   );
-  const merge: Merge = isGet ? (results) => inKeyOrder(results, partOf) : sums;
+  const isOrdered = summary.command!.merge === 'in-key-order';
+  const merge: Merge = isOrdered ? (results) => inKeyOrder(results, partOf) : mergeFor(summary);
   return { parts, errands: [], merge };
 }
 
@@ -93,8 +98,8 @@ function anyOf(node: NodeState, results: readonly Result[], test: (it: Result) =
 }
 
 /** Each group tells its number of keys and one of them. Its key is chosen in proportion. */
-function randomKey(node: NodeState, request: RoutedRequest, name: Uint8Array): Spread {
-  const command = withWords(request, [DBSIZE], [name]);
+function randomKey(node: NodeState, summary: Summary): Spread {
+  const command = summary.withWords([DBSIZE], [summary.args.view(0)]);
   const merge: Merge = (results) =>
     replies(results, (readers, out) => {
       const counts = readers.map((reader) => reader.nextInteger());

@@ -5,6 +5,7 @@
  * 2. A read fails if a part fails. A write that has run in only some groups is UNCERTAIN.
  * 3. Parts keep the session and the sequence, so each group applies a retry once.
  */
+
 import type { ErrorCode } from '../../base/errors.ts';
 import { type GroupId, type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
@@ -13,8 +14,8 @@ import { TX_RESULT_BYTES_MAX } from '../../core/transaction.ts';
 import { isCommandList, isRead, OPERATION, STATUS } from '../../core/types.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import { ERRAND_ID, type Requester } from '../requests/requester.ts';
-import { viewOf } from '../requests/transactions.ts';
 import type { NodeState } from '../state.ts';
+import { sessionOf } from './group-sessions.ts';
 
 const MINUS = 0x2d;
 const OPERATION_AT = 4;
@@ -84,7 +85,7 @@ class Outcome {
     this.client = whole.requester;
     this.spread = spread;
     this.#operation = whole.operation;
-    this.#session = viewOf(whole).session;
+    this.#session = sessionOf(whole);
     this.#results = spread.parts.map(() => null);
     this.#open = spread.parts.length;
   }

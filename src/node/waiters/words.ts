@@ -72,12 +72,10 @@ const PIECE_ELEMENTS = 4096;
 const PIECE_BYTES = 1024 * 1024;
 
 /** The commands that undo a pop with this reply, in order. */
-export function undoing({ command, type, args, to }: Wait, { items }: RespReply): Word[][] {
+export function undoing({ type, isMany, isLeft }: Wait, { items }: RespReply): Word[][] {
   const [key, ...rest] = items;
   if (key === undefined) return [];
   const isList = type === TYPE.LIST;
-  const isMany = command.name.endsWith('mpop');
-  const isLeft = isMany ? args.is(to, 'LEFT') : command.name === 'blpop';
   const head = isList ? [isLeft ? 'LPUSH' : 'RPUSH', key.value!] : ['ZADD', key.value!, 'NX'];
   const popped = isMany ? rest[0]!.items.map((it) => (isList ? [it] : it.items)) : [rest];
   const pieces: Word[][] = [];

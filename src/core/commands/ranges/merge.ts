@@ -1,7 +1,9 @@
 /** Makes one reply of those that several groups gave to RANGE or INDEX LIST. */
+
 import { compareBytes } from '../../../base/bytes.ts';
 import { type Arguments, latin1 } from '../arguments.ts';
 import { RESULT_HEAD_BYTES, Rows } from '../result-reader.ts';
+import type { Command } from '../row.ts';
 import { RespWriter } from '../writer.ts';
 import { RANGE_BYTES_MAX, type RangeQuery, readRange, writePageEnd } from './range.ts';
 import { type IndexState, writeIndex } from './table.ts';
@@ -10,9 +12,9 @@ import { type IndexState, writeIndex } from './table.ts';
 export type Merge = (results: readonly Uint8Array[]) => Uint8Array;
 
 /** Null: any group's reply will do. */
-export function mergeOf(name: string, args: Arguments, isResp3: boolean): Merge | null {
-  const query = name === 'range' ? readRange(args) : null;
-  if (query === null ? name !== 'index|list' : typeof query === 'string') return null;
+export function mergeOf(merge: Command['merge'], args: Arguments, isResp3: boolean): Merge | null {
+  const query = merge === 'pages' ? readRange(args) : null;
+  if (query === null ? merge !== 'indexes' : typeof query === 'string') return null;
   return (results) => {
     const out = new RespWriter();
     out.isResp3 = isResp3;

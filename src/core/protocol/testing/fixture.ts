@@ -42,7 +42,7 @@ export function record(out: ProtocolOut, transcript: Transcript): void {
   const { requests } = out;
   for (let row = 0; row < requests.count; row++) {
     const at = requests.at[row]!;
-    const keyAt = requests.keyAt[row]!;
+    const bytes = requests.commands.subarray(at, at + requests.bytes[row]!);
     transcript.rows.push({
       connection: requests.connection[row]!,
       seq: requests.seq[row]!,
@@ -50,8 +50,8 @@ export function record(out: ProtocolOut, transcript: Transcript): void {
       flags: requests.flags[row]!,
       operation: requests.operation[row]!,
       error: requests.error[row]!,
-      bytes: formatBytes(requests.commands.subarray(at, at + requests.bytes[row]!)),
-      key: formatBytes(requests.commands.subarray(keyAt, keyAt + requests.keyBytes[row]!)),
+      bytes: formatBytes(bytes),
+      key: requests.operation[row] === 0 ? '' : formatBytes(partsOf(bytes)!.key),
     });
   }
   for (const frame of out.peerFrames) transcript.peerFrames.push(formatBytes(frame.bytes));

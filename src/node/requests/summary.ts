@@ -1,0 +1,346 @@
+/**
+ * Reads a request, so that the rest of the node need not know how it is encoded.
+ *
+ * A request is a command of core/command.ts, whose body has one of three encodings:
+ *
+ *   plain   one key and one value, as in GET and PUT
+ *   steps   a native transaction (core/transaction.ts)
+ *   words   Redis' commands (core/commands/payload.ts), each described by its row
+ *
+ * One pass over any of them fills the same fields. A node has one summary, so its fields are valid
+ * only until the next request is read. Sending a request may read it, or others.
+ *
+ * 1. The intake calls `accept` once for each request, to learn its cost. A plain GET or PUT is not
+ *    read, and nor are words that the RESP parser still holds.
+ * 2. With several groups, the same pass notes the group of an ordinary request in the request's row.
+ *    So most requests reach the log without another pass.
+ * 3. The others need `read`: a request that has no single group or loads scripts, and any request
+ *    while the leader is short of space or the feature level lacks some command.
+ */
+import { equalBytes } from '../../base/bytes.ts';
+import { clearList } from '../../base/lists.ts';
+import type { GroupId } from '../../base/units.ts';
+import { WORK } from '../../core/budget.ts';
+import { encodeCommand, newCommandView, readCommand } from '../../core/command.ts';
+import { Arguments } from '../../core/commands/arguments.ts';
+import { CONDITION_KIND, CommandList } from '../../core/commands/payload.ts';
+import { ListReader } from '../../core/commands/payload-reader.ts';
+import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
+import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
+import type { RequestLane } from '../../core/protocol/requests.ts';
+import type { Call } from '../../core/protocol/resp/state.ts';
+import { Ring } from '../../core/router/ring.ts';
+import { COMMANDS_LEVEL, TRANSACTIONS_LEVEL } from '../../core/settings.ts';
+import { ALL_DATABASES, hasTarget, isWriting, TX, usesKey } from '../../core/transaction.ts';
+import { TxReader } from '../../core/transaction-reader.ts';
+import {
+  CATALOG_GROUP,
+  isCommandList,
+  isTransaction,
+  KEY_OVERHEAD_BYTES,
+  OPERATION,
+  VALUE_BYTES_MAX,
+} from '../../core/types.ts';
+import type { NodeState } from '../state.ts';
+import type { RoutedRequest } from './batch.ts';
+import { Estimator, localWork, SLOW_PATH_WORK } from './estimate.ts';
+import { LARGE_BYTES } from './value-sizes.ts';
+
+export const NO_OWNER = -1;
+export const SEVERAL_OWNERS = -2;
+
+const NO_BYTES = new Uint8Array(0);
+
+export class Summary {
+  /** The COMMAND bits of its commands. A step on a whole group counts as SPANS_KEYS. */
+  flags = 0;
+  /** Only after `read`: the lowest feature level that can run it. */
+  level = 0;
+  /** The most that it may add to the quota, in bytes. */
+  growth = 0;
+  /** Only in `accept`: the estimated work of its steps or commands (estimate.ts). */
+  cost = 0;
+  /** It has steps or words, and those that write only remove data. */
+  isFreeing = false;
+  /** It runs, loads or asks about a script. */
+  hasScripts = false;
+  /** The number of its steps or commands, and the last one. */
+  commands = 0;
+  readonly step = new TxReader();
+  command: Command | null = null;
+
+  // The fields below are filled only for a ring of several groups.
+
+  /** Offsets into the request's source. The first `watched` are those of conditions on words. */
+  readonly keys = new Arguments();
+  watched = 0;
+  /** The group of all its keys, NO_OWNER or SEVERAL_OWNERS. */
+  owner = NO_OWNER;
+  /** The group in which it runs if it has no owner. */
+  fallback = CATALOG_GROUP;
+  /** How many commands act on every group, only count keys, and pin or clear scripts. */
+  spanning = 0;
+  counting = 0;
+  caching = 0;
+  /** The sources of the scripts that it loads, as offsets too, and whether each stays for good. */
+  readonly scripts = new Arguments();
+  readonly isPinned: boolean[] = [];
+
+  readonly #head = newCommandView();
+  readonly #list = new ListReader();
+  readonly #estimator = new Estimator();
+  #source: Uint8Array = NO_BYTES;
+  #ring: Ring | null = null;
+
+  /** The words of `command`, and the protocol of its reply. */
+  get args(): Arguments {
+    return this.#list.args;
+  }
+
+  get isResp3(): boolean {
+    return this.#list.isResp3;
+  }
+
+  /** Rules 1 and 2, for the row that the protocol has just validated. Returns its whole cost. */
+  accept(node: NodeState, requests: RequestLane, row: number, call: Call): number {
+    const operation = requests.operation[row]!;
+    const bytes = requests.bytes[row]!;
+    const base = WORK.KEY + bytes;
+    const isSmall =
+      operation === OPERATION.GET
+        ? !this.#estimator.sizes.hasLarge(node)
+        : operation === OPERATION.PUT && bytes < LARGE_BYTES;
+    if (isSmall) return base;
+    if (operation === 0) return base + localWork(node, requests, row);
+    const ring = node.ring?.isSplit === true ? node.ring : null;
+    this.#source = requests.commands;
+    if (call.lone === null) {
+      const at = requests.at[row]!;
+      this.#begin(ring);
+      readCommand(requests.commands, at, at + bytes, this.#head);
+      if (isCommandList(operation)) this.#readWords(node);
+      else if (isTransaction(operation)) this.#readSteps(node);
+      else return base + this.#estimator.plainWork(node, requests.commands, this.#head);
+    } else {
+      if (ring !== null) {
+        this.#begin(ring);
+        this.#noteCommand(call.lone, call.args);
+      }
+      this.cost = this.#estimator.wordsWork(node, call.lone, call.args, call.database);
+    }
+    if (ring !== null && this.#isOrdinary(node)) requests.group[row] = this.owner;
+    return base + SLOW_PATH_WORK + this.cost;
+  }
+
+  /** A request that fills a connection's limit alone may not have been read to its end. */
+  #isOrdinary({ config }: NodeState): boolean {
+    const isSpecial = this.spanning + this.scripts.count > 0 || (this.flags & COMMAND.CATALOG) > 0;
+    return this.owner > CATALOG_GROUP && !isSpecial && this.cost < config.limits.openWorkMax;
+  }
+
+  /** Rule 3. A peer may have forwarded invalid words, which count as no commands. */
+  read({ source, at, bytes }: RoutedRequest, ring: Ring | null = null): this {
+    readCommand(source, at, at + bytes, this.#head);
+    this.#readBody(source, ring);
+    return this;
+  }
+
+  /** The growth of all requests in an entry. */
+  growthOf(entry: Uint8Array): number {
+    const head = this.#head;
+    let growth = 0;
+    for (let at = ENTRY_HEADER_BYTES; readCommand(entry, at, entry.length, head); at += head.size) {
+      this.#readBody(entry, null);
+      growth += this.growth;
+    }
+    return growth;
+  }
+
+  /** After `read`: the request with other commands in place of its only one, which is no script. */
+  withWords(...commands: (readonly Uint8Array[])[]): Uint8Array {
+    const head = this.#head;
+    const list = this.#list;
+    const copy = new CommandList();
+    list.begin(this.#source, head.valueAt, head.valueAt + head.valueBytes);
+    for (let left = list.conditions; left > 0; left--) {
+      list.nextCondition();
+      const { database, kind, revision, bytes, keyAt, keyBytes } = list;
+      copy.addCondition({ database, kind, revision, key: bytes.subarray(keyAt, keyAt + keyBytes) });
+    }
+    const { flags } = list.next();
+    for (const words of commands) copy.add(Arguments.of(words), flags, list.database, list.isResp3);
+    copy.finish();
+    const fields = head.flags === 0 ? { operation: head.operation } : head;
+    return encodeCommand({ ...fields, value: copy.bytes.subarray(0, copy.used) });
+  }
+
+  /** Drops the references to requests, whose buffers may be large. */
+  release(): void {
+    if (this.#source === NO_BYTES) return;
+    this.#source = NO_BYTES;
+    this.step.bytes = NO_BYTES;
+    this.#list.end();
+    this.#estimator.release();
+  }
+
+  #begin(ring: Ring | null): void {
+    this.flags = 0;
+    this.growth = 0;
+    this.cost = 0;
+    this.isFreeing = false;
+    this.hasScripts = false;
+    this.commands = 0;
+    this.#ring = ring;
+    if (ring === null) return;
+    this.keys.begin(NO_BYTES);
+    this.watched = 0;
+    this.owner = NO_OWNER;
+    this.fallback = CATALOG_GROUP;
+    this.spanning = 0;
+    this.counting = 0;
+    this.caching = 0;
+    this.scripts.begin(NO_BYTES);
+    clearList(this.isPinned);
+  }
+
+  #readBody(source: Uint8Array, ring: Ring | null): void {
+    const { size, operation, database, keyAt, keyBytes, valueAt, valueBytes } = this.#head;
+    this.#source = source;
+    this.#begin(ring);
+    this.growth = size + KEY_OVERHEAD_BYTES;
+    this.level = database !== 0 || isCommandList(operation) ? COMMANDS_LEVEL : 0;
+    if (isTransaction(operation)) {
+      this.level = Math.max(this.level, TRANSACTIONS_LEVEL);
+      this.#readSteps(null);
+    } else if (!isCommandList(operation)) this.#noteKey(source, keyAt, keyBytes);
+    else if (this.#list.validate(source, valueAt, valueAt + valueBytes) === null) {
+      this.level = Math.max(this.level, this.#list.level);
+      this.#readWords(null);
+    }
+  }
+
+  /** With a node, it also estimates, and stops once the rest makes no difference to the intake. */
+  #readSteps(node: NodeState | null): void {
+    const { step } = this;
+    const { database, valueAt, valueBytes } = this.#head;
+    step.begin(this.#source, valueAt, valueAt + valueBytes);
+    this.commands = step.conditions + step.commands;
+    this.isFreeing = true;
+    while (!this.#endsEarly(node) && step.next()) {
+      this.#noteStep(step);
+      if (node !== null) this.cost += this.#estimator.stepWork(node, step, database);
+    }
+  }
+
+  /** The same for valid words. */
+  #readWords(node: NodeState | null): void {
+    const list = this.#list;
+    const { valueAt, valueBytes } = this.#head;
+    list.begin(this.#source, valueAt, valueAt + valueBytes);
+    for (let left = list.conditions; left > 0; left--) {
+      list.nextCondition();
+      // A key that is only observed may be of any group: the others do not touch it.
+      if (list.kind !== CONDITION_KIND.REVISION) continue;
+      this.#noteKey(list.bytes, list.keyAt, list.keyBytes);
+    }
+    this.watched = this.keys.count;
+    this.commands = list.commands;
+    this.isFreeing = true;
+    if (node !== null) this.cost = WORK.KEY * list.conditions;
+    for (let left = list.commands; !this.#endsEarly(node) && left > 0; left--) {
+      if (node !== null && WORK.KEY * list.nextWords > 2 * node.config.limits.openWorkMax) {
+        this.cost += (WORK.KEY / 2) * list.nextWords;
+        continue;
+      }
+      const command = list.next();
+      this.#noteCommand(command, list.args);
+      if (node !== null) {
+        this.cost += this.#estimator.wordsWork(node, command, list.args, list.database);
+      }
+    }
+  }
+
+  /** Once the cost fills a connection's limit, each command only adds a key to it. */
+  #endsEarly(node: NodeState | null): boolean {
+    if (node === null || this.cost < node.config.limits.openWorkMax) return false;
+    this.cost += WORK.KEY * this.commands;
+    return true;
+  }
+
+  #noteStep(step: TxReader): void {
+    const { bytes, operation, keyAt, keyBytes } = step;
+    const removes = operation === TX.DELETE || operation === TX.EXPIRE || operation === TX.FLUSH;
+    if (isWriting(operation) && !removes) this.isFreeing = false;
+    this.growth += KEY_OVERHEAD_BYTES;
+    if (operation === TX.SET_RANGE) this.growth += Math.min(step.number, VALUE_BYTES_MAX);
+    if (operation === TX.COPY) this.growth += VALUE_BYTES_MAX;
+    if (!usesKey(operation)) this.flags |= COMMAND.SPANS_KEYS;
+    if (this.#ring === null) return;
+    if (!usesKey(operation) && !namesGroup(step)) this.spanning++;
+    else this.#noteKey(bytes, keyAt, keyBytes);
+    if (hasTarget(operation)) this.#noteKey(bytes, step.valueAt, step.valueBytes);
+  }
+
+  #noteCommand(command: Command, args: Arguments): void {
+    const { flags } = command;
+    this.command = command;
+    this.flags |= flags;
+    if ((flags & (COMMAND.WRITES | COMMAND.FREES)) === COMMAND.WRITES) this.isFreeing = false;
+    this.hasScripts ||= command.cost === 'script';
+    this.growth += KEY_OVERHEAD_BYTES * (args.count >>> 1);
+    if ((flags & COMMAND.EXPANDS) !== 0) this.growth += VALUE_BYTES_MAX;
+    if (this.#ring === null) return;
+    if (command.scriptCache !== null) this.#noteScript(command, args);
+    if (command.split === 'to-all' && command.merge === 'sum') this.counting++;
+    if (this.#spansGroups(command, args)) this.spanning++;
+    else this.#noteGroups(this.#ring, command, args);
+  }
+
+  #noteScript({ scriptCache }: Command, { at, bytes }: Arguments): void {
+    if (scriptCache !== 'keeps') this.caching++;
+    if (scriptCache === 'clears') return;
+    const word = scriptCache === 'pins' ? 2 : 1;
+    this.scripts.push(at[word]!, bytes[word]!);
+    this.isPinned.push(scriptCache === 'pins');
+  }
+
+  #spansGroups(command: Command, args: Arguments): boolean {
+    if (command.split === 'by-prefix') return !Ring.hasTag(args.view(1));
+    if (command.scriptCache === 'clears' || hasFlag(command, COMMAND.SPANS_KEYS)) return true;
+    // A restore declares the indexes of one group at a time.
+    return command.split === 'to-all' && (this.flags & COMMAND.RESTORES) === 0;
+  }
+
+  #noteGroups(ring: Ring, command: Command, args: Arguments): void {
+    someKey(command, args, this.#noteWord);
+    if (command.split === 'by-prefix') this.#noteWord(args, 1);
+    else if (hasFlag(command, COMMAND.SCRIPT)) this.fallback = ring.ownerOf(NO_BYTES, 0, 0);
+    else if (hasFlag(command, COMMAND.PUBLISHES)) {
+      // Other messages go through the catalog's group, which every node has. So they keep one order.
+      if (!hasFlag(command, COMMAND.SHARDED) && !Ring.hasTag(args.view(1))) return;
+      this.fallback = ring.ownerOf(args.source, args.at[1]!, args.at[1]! + args.bytes[1]!);
+    } else if (hasFlag(command, COMMAND.RESTORES)) {
+      const named = args.integer(2) ?? NO_OWNER;
+      if (named >= 0 && named < ring.groups) this.#noteOwner(named as GroupId);
+    }
+  }
+
+  readonly #noteWord = ({ source, at, bytes }: Arguments, word: number): boolean => {
+    this.#noteKey(source, at[word]!, bytes[word]!);
+    return false;
+  };
+
+  #noteKey(source: Uint8Array, at: number, bytes: number): void {
+    if (this.#ring === null) return;
+    this.keys.push(at, bytes);
+    if (this.owner !== SEVERAL_OWNERS) this.#noteOwner(this.#ring.ownerOf(source, at, at + bytes));
+  }
+
+  #noteOwner(group: GroupId): void {
+    this.owner = this.owner === NO_OWNER || this.owner === group ? group : SEVERAL_OWNERS;
+  }
+}
+
+/** A step on all keys may name a key, and then acts only on that key's group. */
+const namesGroup = ({ bytes, keyAt, keyBytes }: TxReader): boolean =>
+  keyBytes > 0 && !equalBytes(bytes.subarray(keyAt, keyAt + keyBytes), ALL_DATABASES);

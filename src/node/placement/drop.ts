@@ -8,6 +8,7 @@
  * 3. Only a message from a log beyond that position brings it back. It then is a replica whose state
  *    is lost (repair/rebuild.ts): it votes by the position, does not campaign, and asks for a snapshot.
  */
+import { assert } from '../../base/assert.ts';
 import { type GroupId, logIndex, ZERO_INDEX } from '../../base/units.ts';
 import { allMembers, includesMember } from '../../core/members.ts';
 import { lastIndex, lastTerm } from '../../core/raft/log.ts';
@@ -47,6 +48,7 @@ function isIdle(node: NodeState, group: Group): boolean {
 
 function drop(node: NodeState, group: Group, { term, commitIndex: index }: Heard): void {
   const { id, raft } = group;
+  assert(!node.placement.vacancies.has(id), 'membership', 'a replica is dropped twice');
   const kept = { term: raft.currentTerm, votedFor: raft.votedFor };
   // No log has an entry of a later term than its own.
   const hardState = kept.term >= term ? kept : { term, votedFor: null };

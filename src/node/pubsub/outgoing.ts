@@ -2,6 +2,7 @@
  * The pushes that wait for their connections. Subscribers share a message's bytes, and each gets
  * all that has gathered for it in one piece.
  */
+import { assert } from '../../base/assert.ts';
 import { Arena } from '../../core/arena.ts';
 import { type Budget, WORK } from '../../core/budget.ts';
 import type { Connections } from '../clients/connection-table.ts';
@@ -25,6 +26,7 @@ export class Outgoing {
 
   add(subscriber: Subscriber, piece: Uint8Array): void {
     if (subscriber.pieces.length === 0 && !subscriber.isHeld) this.#ready.add(subscriber);
+    assert(!subscriber.hasLeft, 'delivery', 'a push for a subscriber that has left');
     subscriber.pieces.push(piece);
     subscriber.pieceBytes += piece.length;
     this.bytes += piece.length;

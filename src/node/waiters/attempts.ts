@@ -1,4 +1,5 @@
 /** What a waiter asks of the leader: whether its keys are empty, and then its command. */
+import { assert } from '../../base/assert.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { TYPE } from '../../core/commands/collections/collection.ts';
 import { isRetriedByClients } from '../../core/commands/failures.ts';
@@ -91,6 +92,7 @@ export function attempt(node: NodeState, waiter: Waiter, queue: Queue): void {
   // A count beyond 2^53 in total could not be subtracted again.
   const taken = isStream ? 1 : Math.min(count, 2 ** 32);
   let emptied: readonly Queue[] = [];
+  assert(!waiter.isAttempting, 'delivery', 'two attempts of one waiter');
   waiter.isAttempting = true;
   waiter.sentAt = node.connections.micros;
   requests.write(node, queue.route, waiter.spansGroups ? popOnly(waiter, queue) : waiter.payload, {

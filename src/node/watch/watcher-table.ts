@@ -7,6 +7,7 @@
  *    nothing while other keys change.
  * 2. A watcher that must search the history waits in a queue of its own, and delays no other.
  */
+import { assert } from '../../base/assert.ts';
 import { type Budget, WORK } from '../../core/budget.ts';
 import type { Observer, WatchRequest } from '../../core/protocol/resp/watching.ts';
 import { GROUPS_MAX } from '../../core/settings.ts';
@@ -65,6 +66,7 @@ export class Watchers {
 
   /** Its position is set, and rule 1 has reached the end of the history. */
   start(watcher: Watcher): void {
+    assert(watcher.interest === null, 'watch', 'a watcher starts twice');
     const name = interestName(watcher);
     const interest = this.#interests.get(name) ?? new Interest(watcher.request, watcher.group);
     this.startedOf[watcher.group]!++;

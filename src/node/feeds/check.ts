@@ -15,7 +15,10 @@ export function checkFeeds(node: NodeState): void {
 }
 
 function checkFeed({ feeds }: NodeState, { id, routing: { feed } }: Route): void {
-  const { isRemote, pull, answer, pieces } = feed;
+  const { isRemote, pull, answer, pieces, asker } = feed;
+  assert(asker.asked <= feeds.round, 'monotonic', 'a question for a round that has not begun');
+  const isAsked = Math.max(asker.answer.round, asker.refused) <= asker.asked;
+  assert(isAsked, 'linearizable', 'an answer to a round that was not asked for');
   assert(!isRemote || id !== CATALOG_GROUP, 'delivery', 'the catalog is pulled from elsewhere');
   assert(!isRemote || feeds.busyUntil > 0, 'liveness', 'a feed that no turn pulls');
   const isPulling = pull !== null || pieces.length > 0;

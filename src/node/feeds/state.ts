@@ -59,7 +59,7 @@ export type FeedNode = Pick<
 /** The subscribers of this node. */
 export interface MessageReaders {
   readonly isListening: boolean;
-  /** Messages are added to it while they listen. */
+  /** Messages are added to it while they listen. It is empty between turns. */
   readonly published: Published[];
   /** The topics that keyspace notifications can reach. Without one, the stores make none. */
   readonly keyspace: { readonly size: number };
@@ -134,7 +134,7 @@ export class Feed {
   isRemote = false;
   /** A subscription has started without this group, and must not get its older messages. */
   isLeftOut = false;
-  /** The open PULL. Null: the next is due. */
+  /** The open PULL, only while `isRemote`. Null: the next is due. */
   pull: OpenPull | null = null;
   /** Its answer, until the stores are between two entries. */
   answer: Uint8Array | null = null;
@@ -179,7 +179,7 @@ export class Journal {
   /** The last index that a barrier was given. Its node may need a report to get there. */
   awaitedIndex = 0;
   bytes = 0;
-  /** One for each entry, oldest first, from `#first` on. */
+  /** One for each entry, oldest first, from `#first` on. The last is of the applied index. */
   #reports: { readonly report: Report; readonly at: number }[] = [];
   #first = 0;
 

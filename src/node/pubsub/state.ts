@@ -1,4 +1,13 @@
-/** A node's state for pub/sub. step.ts is the place to begin reading. */
+/**
+ * Pub/sub. step.ts has its part of a turn, and check.ts the invariants.
+ *
+ * PUBLISH is a write. So the log orders a group's messages, and every node gets each of them once.
+ * A node hands them to its own subscribers, who are not replicated. Peers learn only how many there
+ * are of each *topic* (a channel or a pattern), for the replies to PUBLISH and PUBSUB.
+ *
+ * A subscriber gets every message from its confirmation on. Redis' protocol cannot report a gap, so
+ * a subscriber that would miss a message loses its connection instead.
+ */
 
 import { clearList } from '../../base/lists.ts';
 import type { Published } from '../../core/commands/publish.ts';
@@ -20,6 +29,7 @@ export type PubSubNode = FeedNode & Pick<NodeState, 'pubsub' | 'connections'>;
 export interface PubSubState extends MessageReaders {
   readonly subscribers: Subscribers;
   readonly changes: Changes;
+  /** True whenever a connection has a subscription. */
   isListening: boolean;
   readonly keyspace: ReadonlySet<Topic>;
   readonly fanOut: FanOut;

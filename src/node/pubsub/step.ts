@@ -3,9 +3,6 @@
  *
  *   stores → fan-out.ts → outgoing.ts → connections      changes.ts: SUBSCRIBE and UNSUBSCRIBE
  *   subscribers.ts → links.ts → a peer's remotes.ts      server.ts: what commands ask
- *
- * Every node applies every entry once, and so has each message once and in order. Where that fails
- * or may take long, its subscribers are closed.
  */
 
 import { clearList } from '../../base/lists.ts';

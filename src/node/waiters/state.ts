@@ -1,4 +1,15 @@
-/** A node's state for blocking commands. step.ts is the place to begin reading. */
+/**
+ * Blocking commands, such as BLPOP. step.ts has their part of a turn, and check.ts the invariants.
+ *
+ * A store never waits. The client's own node keeps the command as a *waiter*, in a queue for each of
+ * its keys. When a key changes, its oldest waiters make an *attempt*: an ordinary request to the
+ * leader. An attempt that finds nothing leaves its waiter in its place.
+ *
+ *   arrived → probed: the leader has counted its keys → blocked ⇄ attempting → answered
+ *
+ * A change is only a hint, and the attempt alone decides. So a needless attempt is harmless, but a
+ * missed change leaves a client waiting beside an element.
+ */
 
 import { Heap } from '../../base/heap.ts';
 import { ChangeLane } from '../../core/store/change-lane.ts';
@@ -13,15 +24,16 @@ import { Returns } from './returns.ts';
 import type { Waiter } from './waiter.ts';
 
 export class Waiters implements ChangeReaders {
+  /** Those that have not ended. The sets below and the queues hold no others. */
   readonly all = new Set<Waiter>();
-  /** Their memory, and how many of them are blocked. */
+  /** The sum of their `bytes`, and how many of them are blocked. */
   bytes = 0;
   blocked = 0;
-  /** They start once the earlier requests of their connections are answered. */
+  /** In no queue yet. They start once the earlier requests of their connections are answered. */
   readonly arrived = new Set<Waiter>();
   /** The next turn looks at these. */
   readonly due = new Set<Waiter>();
-  /** These become due, or count as changed, at `laterAt`. */
+  /** These become due, or count as changed, at `laterAt`. It is finite while there are any. */
   readonly laterWaiters = new Set<Waiter>();
   readonly laterQueues = new Set<Queue>();
   laterAt = Number.POSITIVE_INFINITY;

@@ -1,4 +1,14 @@
-/** A node's state for watches and client tracking. step.ts is the place to begin reading. */
+/**
+ * Watches and client tracking. step.ts has their part of a turn, and check.ts the invariants.
+ *
+ * A node keeps the latest changes of keys in one *history*, in the order of apply. A *watcher* is
+ * only a position in it, so a slow client costs no memory. Its *cursor* names the same place by
+ * revisions, which are equal on all nodes. A watcher gets each change once and in order, or it is
+ * ended with a code, and its client may go on from the cursor at any node.
+ *
+ * A *tracker* reads the same history for a client's cache, and sends only the names of changed keys.
+ * It has no cursor. Where it may have missed a change, it tells the client to drop the whole cache.
+ */
 
 import { RespWriter } from '../../core/commands/writer.ts';
 import { type History, HistoryReader } from '../../core/store/history.ts';
@@ -37,7 +47,7 @@ export class WatchState {
   readonly backfills = new Backfills();
   readonly record: HistoryReader;
   readonly out = new RespWriter();
-  /** The interests that have a batch of this turn. */
+  /** The interests that have a batch of this turn. Empty between turns. */
   readonly shared: Interest[] = [];
   /** The history's count of gaps when the watchers were last checked. */
   gaps = 0;

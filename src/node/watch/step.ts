@@ -3,9 +3,6 @@
  *
  *   stores → history → watcher-table.ts → delivery.ts → outlets.ts   rounds.ts: WATCH and SYNC
  *                    → tracker-table.ts → invalidations.ts           server.ts: what commands ask
- *
- * Every node applies every entry once, and so has each change once and in order. Where that fails or
- * may take long, its watchers are ended, and go on from their cursors at another node.
  */
 
 import { clearList } from '../../base/lists.ts';

@@ -1,10 +1,12 @@
 /**
  * The fast path for pipelines: a plain GET or PUT, or a Redis client's words, go where the same kind
- * of request of the connection has just gone, without the checks of route.ts and propose.ts.
+ * of request of the connection has just gone, without the checks of route-requests.ts and propose.ts.
  *
  * That is safe because those checks read only the request's kind, its database, and state that
- * routing does not change. Only a leader that is short of space looks at the words.
+ * routing does not change. The words matter only to a leader that is short of space, or that has
+ * offered more commands than its feature level has.
  */
+
 import { DATABASE_AT } from '../../core/command.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
@@ -13,6 +15,7 @@ import type { Connection } from '../clients/connection.ts';
 import type { Group } from '../group.ts';
 import { appendToBatch, spaceRefusal } from '../proposals/propose.ts';
 import { noteWrite } from '../proposals/throttle.ts';
+import { offeredLevel } from '../replication/feature-level.ts';
 import type { RoutedRequest, Rows } from '../requests/batch.ts';
 import type { NodeState } from '../state.ts';
 
@@ -29,7 +32,8 @@ export function batchAlike(
   const isGet = isRead(request.operation);
   if (isCommandList(request.operation)) {
     const isShort = spaceRefusal(node, group, request.operation) !== null;
-    if (isShort || connection.protocol.resp === null) return row;
+    const isUnsure = offeredLevel(node) > (group.store.settings?.featureLevel ?? 0);
+    if (isShort || isUnsure || connection.protocol.resp === null) return row;
   }
   const isStale = isGet && (requests.flags[row]! & FLAG.STALE) !== 0;
   if (!isLast((isStale ? staleReads : isGet ? reads : writes).rows, request)) return row;

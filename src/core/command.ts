@@ -125,6 +125,10 @@ export function writePlainCommandHead(
   return keyAt;
 }
 
+/** Of a command that is known to be valid, such as one in a node's own batch. */
+export const sizeAt = (bytes: Uint8Array, at: number): number => getU32(bytes, at);
+export const operationAt = (bytes: Uint8Array, at: number): number => bytes[at + 4]!;
+
 /** Decodes the command at `at` into `view`. False: malformed, or not within `end`. */
 export function readCommand(
   bytes: Uint8Array,

@@ -13,7 +13,7 @@
  */
 
 import { assert } from '../../base/assert.ts';
-import { newCommandView, readCommand } from '../../core/command.ts';
+import { operationAt, sizeAt } from '../../core/command.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { isAtCommandsLevel } from '../../core/store/databases.ts';
 import { isRead, STATUS } from '../../core/types.ts';
@@ -170,12 +170,11 @@ export function recallReads(node: NodeState, route: Route): void {
   if (held.batched.rows.count > 0) all.push(held.batched.take());
   held.batches = [];
   held.bytes = 0;
-  const command = newCommandView();
   for (const { batch, rows } of all) {
     const source = batch.bytes;
-    for (let row = 0, at = 0; row < rows.count; row++, at += command.size) {
-      readCommand(source, at, batch.used, command);
-      const { operation, size: bytes } = command;
+    for (let row = 0, at = 0; row < rows.count; row++, at += sizeAt(source, at)) {
+      const operation = operationAt(source, at);
+      const bytes = sizeAt(source, at);
       const requester = rows.requester[row]!;
       const slot = rows.slot[row]!;
       if (!requester.isOpen(slot)) continue;

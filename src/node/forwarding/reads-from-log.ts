@@ -10,7 +10,7 @@
  * 3. If a value exceeds the turn's budget, all further reads of the stream are left to the leader.
  *    They may be retried (retry-reads.ts), and must not overtake each other.
  */
-import { newCommandView, readCommand } from '../../core/command.ts';
+import { operationAt, sizeAt } from '../../core/command.ts';
 import type { Origin } from '../../core/forward/origins.ts';
 import { isRead } from '../../core/types.ts';
 import { ReadBatchBuilder, type ReadRows, type Rows } from '../requests/batch.ts';
@@ -34,20 +34,19 @@ export function readsBefore(
   if (writes.length === 0 || !stream.readsFromLog) return null;
   const reads = new ReadBatchBuilder();
   const mayRun = readFilter(node, stream);
-  const command = newCommandView();
   for (const { batch: last, origin } of writes) {
     for (const batch of stream.outstanding) {
       if (batch.sequence > last.sequence) break;
       const { rows, batch: sent } = batch.requests;
       for (const end = batch === last ? origin.row : rows.count; batch.passedRows < end; ) {
         const row = batch.passedRows++;
-        readCommand(sent.bytes, batch.passedBytes, sent.used, command);
-        const isOpenRead = batch.isTracked && isRead(command.operation);
+        const size = sizeAt(sent.bytes, batch.passedBytes);
+        const isOpenRead = batch.isTracked && isRead(operationAt(sent.bytes, batch.passedBytes));
         if (isOpenRead && mayRun(rows.requester[row]!, rows.slot[row]!)) {
-          reads.append(sent.bytes, batch.passedBytes, command.size, origin.ordinal);
+          reads.append(sent.bytes, batch.passedBytes, size, origin.ordinal);
           reads.rows.push(rows.requester[row]!, rows.slot[row]!);
         }
-        batch.passedBytes += command.size;
+        batch.passedBytes += size;
       }
     }
   }

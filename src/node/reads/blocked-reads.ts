@@ -9,7 +9,7 @@
  * 3. Until the commit index advances, a read waits only for the writes of its own connection.
  */
 
-import { newCommandView, readCommand } from '../../core/command.ts';
+import { sizeAt } from '../../core/command.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
@@ -43,14 +43,13 @@ export function takeUnblockedReads(group: Group): ReadBatchBuilder {
   if (group.batch.reads.rows.count === 0) return unblocked;
   const { batch, rows } = group.batch.reads.take();
   const blocked = blockedRequesters(group, rows);
-  const command = newCommandView();
   let at = 0;
   for (let row = 0; row < rows.count; row++) {
-    readCommand(batch.bytes, at, batch.used, command);
+    const size = sizeAt(batch.bytes, at);
     const builder = blocked.has(rows.requester[row]!) ? group.batch.reads : unblocked;
-    builder.append(batch.bytes, at, command.size, batch.ordinals[row]!);
+    builder.append(batch.bytes, at, size, batch.ordinals[row]!);
     builder.rows.push(rows.requester[row]!, rows.slot[row]!);
-    at += command.size;
+    at += size;
   }
   return unblocked;
 }

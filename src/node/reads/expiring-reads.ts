@@ -11,7 +11,7 @@
  *    of their connection. They run just before it.
  * 4. If another leader wrote that entry and a key is still due, the read is refused.
  */
-import { newCommandView, readCommand } from '../../core/command.ts';
+import { sizeAt } from '../../core/command.ts';
 import { entryIndex, entryStamp, entryTerm } from '../../core/entry.ts';
 import { STATUS } from '../../core/types.ts';
 import type { Group, SafeReads } from '../group.ts';
@@ -35,13 +35,11 @@ export function answerOrDelay(
   const { batch, rows } = round.reads;
   const lane = node.storeOut.reads;
   const waiting = new ReadBatchBuilder();
-  const command = newCommandView();
-  for (let row = 0, at = 0; row < rows.count; row++, at += command.size) {
-    readCommand(batch.bytes, at, batch.used, command);
+  for (let row = 0, at = 0; row < rows.count; row++, at += sizeAt(batch.bytes, at)) {
     const requester = rows.requester[row]!;
     if (lane.status[first + row] === STATUS.EXPIRY_PENDING) delayed.add(keyOf(requester));
     if (delayed.has(keyOf(requester))) {
-      waiting.append(batch.bytes, at, command.size, 0);
+      waiting.append(batch.bytes, at, sizeAt(batch.bytes, at), 0);
       waiting.rows.push(requester, rows.slot[row]!);
     } else answerRow(node, rows, row, { lane, first });
   }

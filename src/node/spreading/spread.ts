@@ -8,6 +8,7 @@
 
 import type { ErrorCode } from '../../base/errors.ts';
 import { type GroupId, type LogIndex, ZERO_INDEX } from '../../base/units.ts';
+import { operationAt } from '../../core/command.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { TX_RESULT_BYTES_MAX } from '../../core/transaction.ts';
@@ -18,7 +19,6 @@ import type { NodeState } from '../state.ts';
 import { sessionOf } from './group-sessions.ts';
 
 const MINUS = 0x2d;
-const OPERATION_AT = 4;
 const NONE = new Uint8Array(0);
 
 export interface Result {
@@ -45,7 +45,7 @@ export type Send = (node: NodeState, group: GroupId, request: RoutedRequest) => 
 const requestOf = (requester: Requester, slot: number, source: Uint8Array): RoutedRequest => ({
   requester,
   slot,
-  operation: source[OPERATION_AT]!,
+  operation: operationAt(source, 0),
   source,
   at: 0,
   bytes: source.length,

@@ -173,8 +173,8 @@ const REQUESTS = {
   ),
   FEATURE_LEVEL_TOO_LOW: notApplied(
     EXIT.ERROR,
-    'The cluster runs at a feature level that lacks this. Expiry and transactions need 3; databases, bitmaps and generic calls need 4.',
-    'Upgrade every node, then run `kv config set feature-level 4`.',
+    'The cluster runs at a feature level that lacks this. Expiry and transactions need 3; databases, bitmaps and generic calls need 4; HGETDEL needs 5.',
+    'Upgrade every node, then run `kv config set feature-level 5`.',
   ),
   CROSSSLOT: notApplied(
     EXIT.ERROR,

@@ -9,6 +9,7 @@ export const HASH_CALLS: TypeCalls = {
     'HMSET key:h member value pair-rest',
     'HSETNX key:h member value',
     'HDEL key:h many*member',
+    'HGETDEL key:h counted-fields',
     'HINCRBY key:h member number',
     'HINCRBYFLOAT key:h member number',
     'HGET key:h member',
@@ -26,6 +27,10 @@ export const HASH_CALLS: TypeCalls = {
     member: [...Array<string>(30).fill('serial'), 'empty', 'M\r\n\xff', 'm'.repeat(300)],
     element: [...Array<string>(30).fill('serial'), 'value', 'e'.repeat(70), 'f'.repeat(250)],
     'hash-pair': ['member element'],
+    'counted-fields': [
+      ...Array<string>(5).fill('FIELDS counted*member'),
+      ...['Fields number member', '? 1 member'],
+    ],
     'pair-rest': ['', '', '', 'member'],
     'all-or-none': ['0', '100000', '100000', '9223372036854775807', '-9223372036854775808', '?'],
     'with-values': ['', '', 'WITHVALUES', 'WithValues', '?'],

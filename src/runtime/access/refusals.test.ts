@@ -164,6 +164,12 @@ describe.each(TLS_NETS.slice(0, 2))('on the $name net', ({ open }) => {
     for (const line of ['SET w 1 GET', 'SET w 1 IFEQ 2', 'INCR w', 'GETDEL w', 'RENAME w x']) {
       expect(await ask(line), line).toBe(NO_KEY);
     }
+    expect([await ask('HSET h f v g v'), await ask('HDEL h g')]).toEqual([':2', ':1']);
+    const take = 'HGETDEL h FIELDS 1 f';
+    const replies = [await ask(take), await ask('MULTI'), await ask(take), await ask('DISCARD')];
+    expect(replies).toEqual([NO_KEY, '+OK', NO_KEY, '+OK']);
+    expect(await ask(`EVAL return(redis.call(unpack(ARGV))) 0 ${take}`)).toMatch(/^-ERR ACL /);
+    expect(await admin(take)).toBe('*1\r\n$1\r\nv');
   });
 
   test('a forbidden key or channel inside a script, whatever keys it declares', async () => {

@@ -137,7 +137,7 @@ export function withRepeats(
 ): string[] {
   const group = form.filter(({ repeats }) => repeats);
   const from = form.indexOf(group[0]!);
-  const words = wordsOf(form.slice(0, from));
+  const words = form.slice(0, from).map((it) => (it.name === 'numfields' ? `${times}` : it.word));
   for (let time = 0; time < times; time++) for (const slot of group) words.push(wordOf(slot, time));
   return words.concat(wordsOf(form.slice(from + group.length)));
 }

@@ -56,6 +56,16 @@ const hdel: Run = (draft, key, ...names) => {
   return before.size - after.size;
 };
 
+const hgetdel: Run = (draft, key, keyword, count, ...names) => {
+  if (upper(keyword) !== 'FIELDS') fail(SYNTAX);
+  if (integer(count) !== BigInt(names.length)) {
+    fail('numfields should be greater than 0 and match the provided number of fields');
+  }
+  const before = fieldsAt(draft, key);
+  hdel(draft, key, ...names);
+  return names.map((name, at) => (names.indexOf(name) === at ? before.get(name) : null));
+};
+
 const hincrby: Run = (draft, key, field, by) => {
   integer(by);
   const value = fieldsAt(draft, key).get(field) ?? '0';
@@ -98,6 +108,7 @@ export const HASH_ROWS: Rows = {
   HMSET: [-4, 'write', hmset],
   HSETNX: [4, 'write', hsetnx],
   HDEL: [-3, 'free', hdel],
+  HGETDEL: [-5, 'free', hgetdel, LEVEL.FIVE],
   HINCRBY: [4, 'write', hincrby],
   HINCRBYFLOAT: [4, 'write', hincrbyfloat],
   HGET: [3, 'read', reading((fields, name) => fields.get(name))],

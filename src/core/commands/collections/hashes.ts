@@ -7,12 +7,12 @@ import {
 } from '../../../base/long-double.ts';
 import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { COMMANDS_LEVEL, LEVEL_5 } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
 import { emits } from '../events.ts';
 import { failureText } from '../failures.ts';
 import type { KeySpace } from '../key-space.ts';
-import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
+import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { BLIND, commands, FREES, GROWS, ONE_KEY, READS, type Run, SHALLOW } from '../row.ts';
 import type { RespWriter } from '../writer.ts';
 import { type Cells, type Job, type Span, spanOf } from './collection.ts';
@@ -83,6 +83,26 @@ export function* removeKeys(cells: Cells, args: Arguments, keys: KeySpace, out: 
   out.integer(before - cells.count);
 }
 
+const WRONG_NUMFIELDS =
+  'ERR numfields should be greater than 0 and match the provided number of fields';
+
+function* hgetdel(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  if (!args.is(2, 'FIELDS')) return out.error(SYNTAX_ERROR_TEXT);
+  const count = args.integer(3);
+  if (count === null) return out.error(NOT_AN_INTEGER_TEXT);
+  if (count !== args.count - 4) return out.error(WRONG_NUMFIELDS);
+  const cells = keys.collection(args, 1, HASH)?.cells;
+  if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
+  out.array(count);
+  for (let word = 4; word < args.count; word++) {
+    if (cells.find(args.span(word))) {
+      out.span(cells.value);
+      cells.remove();
+    } else out.null();
+    if (keys.isDue) yield;
+  }
+}
+
 const hlen = onKey(HASH, (cells, _, __, out) => out.integer(cells.count));
 
 const hexists = onKey(HASH, (cells, args, _, out) => out.integer(Number(cells.find(args.span(2)))));
@@ -142,7 +162,7 @@ const writeValue = (out: RespWriter, cells: Cells): void => out.span(cells.value
 const ADDS = GROWS | SHALLOW;
 
 // biome-ignore format: a table
-export const HASH_COMMANDS = commands('hash', COMMANDS_LEVEL, [
+const LEVEL_4_ROWS = commands('hash', COMMANDS_LEVEL, [
   ['HSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hset'),
     'Sets fields, and counts the new ones', { events: emits('h', 'hset') }],
   ['HMSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hmset'),
@@ -169,3 +189,11 @@ export const HASH_COMMANDS = commands('hash', COMMANDS_LEVEL, [
   [`HSCAN ${SCAN_SYNTAX}`, -3, READS, ONE_KEY, scanCells(HASH, writeValue),
     'Returns a page of fields and values, and the next cursor', { portion: SCANNED_CELLS }],
 ]);
+
+// biome-ignore format: a table
+const LEVEL_5_ROWS = commands('hash', LEVEL_5, [
+  ['HGETDEL key FIELDS numfields field [field ...]', -5, FREES, ONE_KEY, hgetdel,
+    'Returns the values of fields, and deletes them', { events: emits('h', 'hdel'), portion: CELL_PER_WORD }],
+]);
+
+export const HASH_COMMANDS = [...LEVEL_4_ROWS, ...LEVEL_5_ROWS];

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { REPLIES_AT } from '../../../../sim/check/reference/command-list.ts';
 import { RIGHTS } from '../../../../sim/check/reference/scripts/family.ts';
 import { ReferenceStore } from '../../../../sim/check/reference/store.ts';
+import { HASH_CALLS } from '../../../../sim/run/calls/hashes.ts';
 import { LEASE_CALLS, noteTokens } from '../../../../sim/run/calls/leases.ts';
 import { STREAM_CALLS } from '../../../../sim/run/calls/streams.ts';
 import { ZSET_CALLS } from '../../../../sim/run/calls/zsets.ts';
@@ -16,14 +17,20 @@ import { GROUP, Replica, SETTINGS, textOf } from '../testing/fixture.ts';
 
 const PLAIN = { flags: 0, key: '', database: 0, session: 0, sequence: 0, lowestUnacknowledged: 0 };
 const EXPIRED_PER_ENTRY = 1;
+const TAKING_FIELDS = {
+  ...HASH_CALLS,
+  templates: HASH_CALLS.templates.filter((it) => /^H(SET|GETDEL) /.test(it)),
+};
 
 test.each([
+  { favourite: TAKING_FIELDS, level: 4, wanted: [/^-ERR Unknown Redis command called/m] },
+  { favourite: TAKING_FIELDS, wanted: [/^-ERR numfields should/m] },
   { favourite: ZSET_CALLS, wanted: [/^\*\d{3}/m, /^,-inf/m] },
   { favourite: STREAM_CALLS, wanted: [/^-BUSYGROUP/m, /pel-count\r\n:[1-9]/] },
   { favourite: LEASE_CALLS, wanted: [/^-NOLEASE Not run/m, /keys\r\n:[1-9]/] },
-])('commands on keys with the letter $favourite.letter', ({ favourite, wanted }) => {
+])('commands on keys with the letter $favourite.letter', ({ favourite, level = 5, wanted }) => {
   const stream = new Streams('1').stream(favourite.letter);
-  const settings = { ...SETTINGS, groupCount: 1, scriptBudget: 100_000 };
+  const settings = { ...SETTINGS, featureLevel: level, groupCount: 1, scriptBudget: 100_000 };
   const replica = Replica.formed(settings, { expiredPerEntryMax: EXPIRED_PER_ENTRY, scripts });
   const reference = new ReferenceStore(settings, GROUP, EXPIRED_PER_ENTRY);
   const setting = {

@@ -1,0 +1,60 @@
+/** Outside src/core/commands, code asks a command's row what to do, and not its name. */
+import { readFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import { expect, test } from 'vitest';
+import { COMMANDS } from '../src/core/protocol/resp/table.ts';
+import { productFiles } from './sources.ts';
+
+/** The file of each check that remains, and why. Give the row a flag or a trait instead of adding one. */
+const ALLOWED = [
+  // Scripts get another error for Redis' commands about a connection, also for those that have no row.
+  'callable.ts',
+  // POST and Host: are no commands. They show that a browser has sent HTTP.
+  'dispatch.ts',
+  // An EXEC with the wrong number of words has no row, but ends its transaction.
+  'multi.ts',
+  // Only QUIT closes a connection because the client has asked for it.
+  'stream.ts',
+  // CLIENT CACHING lasts through every subcommand of CLIENT.
+  'tracking.ts',
+];
+
+const NAMES = new Set(COMMANDS.flatMap(({ name }) => [name, name.split('|')[0]!]));
+const NAME = `'(?:${[...NAMES].map((name) => name.replace('|', '\\|')).join('|')})'`;
+
+const FORMS = [
+  /\.(is|oneOf)\(0,/,
+  new RegExp(`\\bname [!=]== ${NAME}`),
+  new RegExp(`words\\[0\\].* [!=]== ${NAME}`, 'i'),
+  new RegExp(`new Set(<string>)?\\(\\[${NAME}[,\\]]`),
+  /(command|row)[?!]?\.name\.(startsWith|endsWith|includes)\('[a-z]/,
+  /(switch |\.has|\.get|\.includes|\.test)\((command|row)[?!]?\.name\)/,
+];
+
+const isCheck = (line: string): boolean => FORMS.some((form) => form.test(line));
+
+/** Other files have names of settings, files or users. The prompt's own commands have no rows. */
+const SEES_COMMANDS = /commands\/(row|table|arguments|payload[a-z-]*)\.ts'|\/(local|summary)\.ts'/;
+
+test('at most five checks of a name remain, and each has a reason', () => {
+  const found = productFiles('src')
+    .filter((file) => !file.startsWith('src/core/commands/') && !file.includes('/testing/'))
+    .flatMap((file) => {
+      const text = readFileSync(file, 'utf8');
+      const lines = text.split('\n');
+      const seesCommands = file.startsWith('src/node/') || SEES_COMMANDS.test(text);
+      const checks = lines.filter(seesCommands ? isCheck : (it) => FORMS[0]!.test(it));
+      return checks.map((line) => [basename(file), line.trim()] as const);
+    });
+  expect(found.map(([file]) => file).sort(), found.join('\n')).toEqual(ALLOWED);
+  expect(ALLOWED.length).toBeLessThanOrEqual(5);
+});
+
+test.each([
+  "if (command.name === 'script|load') loads++;",
+  "const isGroup = args.is(0, 'XREADGROUP');",
+  "if (words[0]!.toUpperCase() === 'GROUPS') {",
+  "const BY_KEY = new Set(['mget', 'del']);",
+  "const isMany = command.name.endsWith('mpop');",
+  'if (FORESEEN.has(command.name)) return;',
+])('it finds %s', (line) => expect(isCheck(line)).toBe(true));

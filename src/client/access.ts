@@ -3,10 +3,12 @@
  *
  * It is plain data, so it can be sent to a worker. Files are read for each new connection.
  */
+
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { ConnectionOptions } from 'node:tls';
 import type { AccessOptions } from '../../clients/js/apex_kv.mjs';
+import { attempt } from '../base/attempt.ts';
 import { type ErrorCode, EXIT, errorRow, type Failure, isErrorCode } from '../base/errors.ts';
 import type { Address } from './address.ts';
 import type { Endpoint } from './endpoints.ts';
@@ -108,14 +110,6 @@ function certificatesIn(file: string): { text: string; first: X509Certificate } 
   const first = attempt(() => new X509Certificate(text));
   if (first === null) throw bad(file, 'has no certificate in PEM format');
   return { text, first };
-}
-
-function attempt<T>(parse: () => T): T | null {
-  try {
-    return parse();
-  } catch {
-    return null;
-  }
 }
 
 function read(file: string, code: ErrorCode): string {

@@ -1,7 +1,9 @@
 /** Asks for a secret at the terminal, without echo. Standard input may be a pipe meanwhile. */
+
 import { openSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { isatty, ReadStream } from 'node:tty';
+import { attempt } from '../../base/attempt.ts';
 
 const ENDED_BY_SIGINT = 128 + 2;
 
@@ -27,11 +29,5 @@ export async function askSecret(question: string): Promise<string | null> {
   return answer;
 }
 
-function openTerminal(): ReadStream | null {
-  if (isatty(0)) return process.stdin;
-  try {
-    return new ReadStream(openSync('/dev/tty', 'r'));
-  } catch {
-    return null;
-  }
-}
+const openTerminal = (): ReadStream | null =>
+  isatty(0) ? process.stdin : attempt(() => new ReadStream(openSync('/dev/tty', 'r')));

@@ -8,12 +8,11 @@ import {
   hostsOf,
   type Issued,
   issue,
-  keyPem,
   newAuthority,
   type Subject,
 } from '../../runtime/tls/authority.ts';
 import { CLUSTER_NAME } from '../../runtime/tls/identity.ts';
-import { BadFile, certificatesIn, keyIn, readTlsFile } from '../../runtime/tls/pem.ts';
+import { BadFile, certificatesIn, keyIn, keyPem, readTlsFile } from '../../runtime/tls/pem.ts';
 
 /** Tools on the node's own machine connect to these. */
 const LOOPBACK = ['localhost', '127.0.0.1', '::1'];

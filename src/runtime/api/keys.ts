@@ -15,7 +15,6 @@ import {
 } from '../../../clients/js/apex_kv.mjs';
 import { EXIT, type ExitStatus, errorRow, isErrorCode } from '../../base/errors.ts';
 import { AccessError } from '../../client/access.ts';
-import { countKeys } from '../../client/databases.ts';
 import type { Link } from '../../client/link.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
@@ -61,8 +60,10 @@ export class Keys {
 
   count({ link }: KeyExchange): Promise<Answer> {
     return this.#guarded(async () => {
-      const databases = this.#featureLevel() < COMMANDS_LEVEL ? 1 : DATABASES;
-      return json(200, { keys: await countKeys(link.client, databases) } satisfies DatabaseCounts);
+      const length = this.#featureLevel() < COMMANDS_LEVEL ? 1 : DATABASES;
+      // The counts are not of one moment.
+      const keys = await Promise.all(Array.from({ length }, (_, db) => link.client.count({ db })));
+      return json(200, { keys } satisfies DatabaseCounts);
     });
   }
 

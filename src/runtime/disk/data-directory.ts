@@ -12,10 +12,12 @@
  * Rejected: a file that its owner refreshes (after a long pause the old owner writes beside the new
  * one, and clocks jump), and an abstract socket (each network namespace has its own).
  */
+
 import fs from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import { attempt } from '../../base/attempt.ts';
 import { type Failure, failure } from '../../base/errors.ts';
 
 export const LOCK_FILE = 'lock.sqlite';
@@ -126,10 +128,6 @@ function nameOwner(path: string): void {
 }
 
 function describeOwner(path: string): string {
-  try {
-    const { pid, host } = JSON.parse(fs.readFileSync(join(path, OWNER_FILE), 'utf8'));
-    return ` by process ${pid} on ${host}`;
-  } catch {
-    return '';
-  }
+  const owner = attempt(() => JSON.parse(fs.readFileSync(join(path, OWNER_FILE), 'utf8')));
+  return owner === null ? '' : ` by process ${owner.pid} on ${owner.host}`;
 }

@@ -1,7 +1,9 @@
 /** What crosses the binding for TLS in the native helper (native/tls). */
+
 import { X509Certificate } from 'node:crypto';
 import { getU16BE, getU32BE } from '../../base/bytes.ts';
 import { type Handshake, PEER_SERVER_NAME } from '../tls/node-tls.ts';
+import { pemOf } from '../tls/pem.ts';
 import { CIPHERS, type TlsSet } from '../tls/set.ts';
 
 /** PEM texts and names; '' is none. native/tls/context.h describes them. */
@@ -70,8 +72,7 @@ export function handshakeOf(record: Uint8Array): Handshake {
  * So it gets PEM that holds nothing else.
  */
 function certificateOf(der: Uint8Array): X509Certificate {
-  const lines = Buffer.from(der)
-    .toString('base64')
-    .replace(/.{1,64}/g, '$&\n');
-  return new X509Certificate(`-----BEGIN CERTIFICATE-----\n${lines}-----END CERTIFICATE-----\n`);
+  return new X509Certificate(
+    pemOf({ label: 'CERTIFICATE', body: Buffer.from(der).toString('base64') }),
+  );
 }

@@ -5,10 +5,12 @@
  * A server closes new connections until it has a handler. A closed server can listen again, but a
  * closed UDP socket must be replaced.
  */
+
 import dgram from 'node:dgram';
 import fs from 'node:fs';
 import http from 'node:http';
 import net from 'node:net';
+import { attempt } from '../../base/attempt.ts';
 import { type Failure, failure } from '../../base/errors.ts';
 
 const GOSSIP_PORT_OFFSET = 1000;
@@ -151,11 +153,7 @@ export function failureOf(error: NodeJS.ErrnoException & { port?: number }, host
 
 /** The disk and HTTP need descriptors too: a file that cannot be opened fails the node. */
 function descriptorsLeft(): number {
-  try {
-    const limits = fs.readFileSync('/proc/self/limits', 'utf8');
-    const limit = Number(/^Max open files +([0-9]+)/m.exec(limits)?.[1] ?? Number.NaN);
-    return Number.isNaN(limit) ? 16_384 : limit - Math.min(512, Math.floor(limit / 2));
-  } catch {
-    return 16_384;
-  }
+  const limits = attempt(() => fs.readFileSync('/proc/self/limits', 'utf8')) ?? '';
+  const limit = Number(/^Max open files +([0-9]+)/m.exec(limits)?.[1] ?? Number.NaN);
+  return Number.isNaN(limit) ? 16_384 : limit - Math.min(512, Math.floor(limit / 2));
 }

@@ -3,6 +3,7 @@
  *
  * The library needs a global polyfill, so a node never loads this module. Import it lazily.
  */
+import { keyPem } from './pem.ts';
 import 'reflect-metadata';
 import { KeyObject, randomBytes, type webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -85,9 +86,6 @@ export function hostsOf(cert: string): string[] {
   const names = extension?.names.items ?? [];
   return names.filter(({ type }) => type === 'dns' || type === 'ip').map(({ value }) => value);
 }
-
-export const keyPem = (key: KeyObject): string =>
-  key.export({ type: 'pkcs8', format: 'pem' }).toString();
 
 const pemOf = (certificate: x509.X509Certificate): string => `${certificate.toString('pem')}\n`;
 

@@ -5,7 +5,9 @@
  *   apex-kv://CLUSTER/node/*       any node, for a secret that all of them share
  *   apex-kv://CLUSTER/user/NAME    a user; NAME is percent-encoded
  */
+
 import type { X509Certificate } from 'node:crypto';
+import { attempt } from '../../base/attempt.ts';
 
 export type Identity =
   | { readonly kind: 'node'; readonly cluster: string; readonly node: number | '*' }
@@ -42,9 +44,6 @@ function parseUri(uri: string): Identity | null {
     if (name === '*') return { kind, cluster, node: name };
     return /^[1-9]\d{0,4}$/.test(name) ? { kind, cluster, node: Number(name) } : null;
   }
-  try {
-    return kind === 'user' ? { kind, cluster, user: decodeURIComponent(name) } : null;
-  } catch {
-    return null;
-  }
+  if (kind !== 'user') return null;
+  return attempt(() => ({ kind, cluster, user: decodeURIComponent(name) }));
 }

@@ -1,6 +1,8 @@
 /** Reads certificates and keys in the forms that other tools and editors write. */
+
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
+import { attempt } from '../../base/attempt.ts';
 
 const FILE_BYTES_MAX = 4 * 1024 * 1024;
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----(.*?)(-----END \1-----|(?=-----BEGIN )|$)/gs;
@@ -110,15 +112,10 @@ function textOf(bytes: Buffer): string {
 }
 
 /** A block that was pasted from YAML or JSON has indentation, or `\n` for its line ends. */
-function pemOf({ label, body }: Block): string {
+export function pemOf({ label, body }: Block): string {
   const lines = body.replace(/\s|\\[rn]/g, '').replace(/.{1,64}/g, '$&\n');
   return `-----BEGIN ${label}-----\n${lines}-----END ${label}-----\n`;
 }
 
-function attempt<Value>(read: () => Value): Value | null {
-  try {
-    return read();
-  } catch {
-    return null;
-  }
-}
+export const keyPem = (key: KeyObject): string =>
+  key.export({ type: 'pkcs8', format: 'pem' }).toString();

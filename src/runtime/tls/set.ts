@@ -4,7 +4,7 @@ import { createSecureContext } from 'node:tls';
 import { namesHost } from '../../client/trust.ts';
 import { authorityOf, chainFrom, isInDate, linksTo, nameText } from './chain.ts';
 import { identitiesOf, identitiesText, namesNode } from './identity.ts';
-import { BadFile, certificatesIn, keyIn, readTlsFile, type TlsFile } from './pem.ts';
+import { BadFile, certificatesIn, keyIn, keyPem, readTlsFile, type TlsFile } from './pem.ts';
 
 const USAGES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const;
 
@@ -142,7 +142,7 @@ function credentialOf(files: Pair<TlsFile>, now: Date): Credential {
   const stale = whole.find((link) => !isInDate(link, now));
   const chain = stale === undefined ? whole : whole.slice(0, whole.indexOf(stale));
   const leftOut = stale === undefined ? null : dateFault(stale, 'issuer', now);
-  const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
+  const key = keyPem(privateKey);
   const credential = { cert: chain.join(''), key, path, chain, leftOut };
   checkUsage(credential, 'serverAuth');
   try {

@@ -4,11 +4,13 @@
  * A handshake completes whatever the other side's certificate is. `NodeTls` then decides, so a
  * refusal can give its cause. Sessions are not resumed: each connection shows its whole chain.
  */
+
 import { constants, type X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import tls, { type SecureContext, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { HandshakeQueue } from './handshake-queue.ts';
 import { HANDSHAKE_WITHIN_MS, type Handshake, type NodeTls, PEER_SERVER_NAME } from './node-tls.ts';
+import { pemOf } from './pem.ts';
 import { CIPHERS, type Credential } from './set.ts';
 
 const CHAIN_LENGTH_MAX = 10;
@@ -18,7 +20,6 @@ const HELLO_BYTES_MAX = 16 * 1024;
 const TRUSTED_FOR_ANY_USAGE = Buffer.from('300830060604551d2500', 'hex');
 
 interface Pending {
-  readonly address: string;
   readonly secured: (socket: TLSSocket) => void;
   problem: string | null;
 }
@@ -105,7 +106,7 @@ export class TlsSockets {
       socket.on('error', () => socket.destroy());
       next(socket);
     };
-    const pending: Pending = { address, secured, problem: null };
+    const pending: Pending = { secured, problem: null };
     this.#pending.set(tcp, pending);
     tcp.once('close', failed);
     this.#server.emit('connection', tcp);
@@ -129,9 +130,8 @@ export class TlsSockets {
  * `tls.Server` ignores the option `allowPartialTrustChain`.
  */
 function anchorOf({ raw }: X509Certificate): string {
-  const base64 = Buffer.concat([raw, TRUSTED_FOR_ANY_USAGE]).toString('base64');
-  const lines = base64.replace(/.{1,64}/g, '$&\n');
-  return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----\n`;
+  const body = Buffer.concat([raw, TRUSTED_FOR_ANY_USAGE]).toString('base64');
+  return pemOf({ label: 'TRUSTED CERTIFICATE', body });
 }
 
 function optionsOf({ cert, key }: Credential, ca: string[]): SecureContextOptions {

@@ -1,9 +1,11 @@
 /** Strings as rows of CSV. docs/export.md has the format. */
+
 import { isUtf8 } from 'node:buffer';
 import { Readable } from 'node:stream';
 import { CsvError, parse } from 'csv-parse';
 import { parse as parseAll } from 'csv-parse/sync';
 import { stringify } from 'csv-stringify/sync';
+import { attempt } from '../../base/attempt.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import { guarded, UNSAFE_CHARACTER, unguarded } from './cells.ts';
 import {
@@ -153,12 +155,8 @@ async function findHeader(file: TextFile, note: Note): Promise<Header> {
 }
 
 function cellsOf(line: string, delimiter: string): string[] {
-  try {
-    const cells = parseAll(line, { delimiter, relax_quotes: true })[0] ?? [];
-    return cells.map((cell) => cell.replace(/^(\s*)"(.*)"(\s*)$/, '$1$2$3'));
-  } catch {
-    return [];
-  }
+  const cells = attempt(() => parseAll(line, { delimiter, relax_quotes: true })[0]) ?? [];
+  return cells.map((cell) => cell.replace(/^(\s*)"(.*)"(\s*)$/, '$1$2$3'));
 }
 
 function checkHeader({ cells, names, line }: Header, note: Note): void {

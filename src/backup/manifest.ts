@@ -1,16 +1,13 @@
 /** The manifests and names of an archive's files. docs/formats/backup.md has the rules. */
+
+import type { LogPosition } from '../runtime/backup/types.ts';
 import { EXTENSION } from './places/place.ts';
 
 export const FORMAT_VERSION = 1;
 
 /** A group's log through `index`, with every entry from before `time`. */
-export interface Mark {
+export interface Mark extends LogPosition {
   readonly group: number;
-  readonly index: number;
-  readonly term: number;
-  /** Log time. By the clocks it was `offset` earlier. */
-  readonly time: number;
-  readonly offset: number;
 }
 
 /** The chunks in bytes [start, end) of the file. */

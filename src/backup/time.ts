@@ -1,5 +1,7 @@
 /** Times and spans as people write them. `Date.parse` would guess, so it reads nothing here. */
 
+import { attempt } from '../base/attempt.ts';
+
 const UNIT_MS: readonly (readonly [RegExp, number])[] = [
   [/^(ms|milliseconds?)$/, 1],
   [/^(s|secs?|seconds?)$/, 1000],
@@ -82,12 +84,9 @@ function zoneOf(name: string): ((ms: number) => number) | null {
   const fixed = offsetIn(name);
   if (fixed !== null) return () => fixed;
   if (/^[a-z]{3,4}$/i.test(name)) return null;
-  try {
-    const format = new Intl.DateTimeFormat('en', { timeZone: name, timeZoneName: 'longOffset' });
-    return (ms) => offsetIn(format.format(ms).split(' ').at(-1)!) ?? 0;
-  } catch {
-    return null;
-  }
+  const options = { timeZone: name, timeZoneName: 'longOffset' } as const;
+  const format = attempt(() => new Intl.DateTimeFormat('en', options));
+  return format && ((ms) => offsetIn(format.format(ms).split(' ').at(-1)!) ?? 0);
 }
 
 function offsetIn(text: string): number | null {

@@ -1,6 +1,7 @@
 /** Where backups are kept: a folder or a bucket, and perhaps one file in it. */
 import { statSync } from 'node:fs';
 import { basename, dirname, extname } from 'node:path';
+import { attempt } from '../../base/attempt.ts';
 import { BackupError } from '../failure.ts';
 import type { CredentialSource } from './credential-source.ts';
 import { Folder } from './folder.ts';
@@ -61,9 +62,7 @@ export async function locate(text: string, flags: PlaceFlags): Promise<Location>
 
 /** A new name is a file's if it has an extension. */
 function isFolder(path: string): boolean {
-  try {
-    return statSync(path).isDirectory();
-  } catch {
-    return path.endsWith('/') || extname(path) === '';
-  }
+  return (
+    attempt(() => statSync(path).isDirectory()) ?? (path.endsWith('/') || extname(path) === '')
+  );
 }

@@ -1,15 +1,14 @@
 /** Restores the keys that match a pattern into a cluster that serves. It deletes nothing. */
 import { Glob } from '../../base/glob.ts';
-import { countText, type Progress } from '../../terminal/progress.ts';
+import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { unsureText } from '../../transfer/failure.ts';
 import { type Item, itemsOf, type KeyFilter } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { replicaAt } from '../replica.ts';
-import type { Plan } from '../timeline.ts';
 import { partsOf } from './parts.ts';
 import { isSameReply, probesOf } from './probes.ts';
-import { type Target, Window } from './target.ts';
+import { type Job, type Target, Window } from './target.ts';
 
 /** Each key counts at least KEY_WEIGHT of these, so that a running cluster is not flooded. */
 const BYTES_AT_ONCE = 4 * 1024 * 1024;
@@ -18,15 +17,11 @@ const KEY_WEIGHT = 16 * 1024;
 export type Verdict = 'restored' | 'overwritten' | 'equal' | 'conflict' | 'expired' | 'leased';
 export type MatchReport = Record<Verdict, number>;
 
-export interface MatchJob {
-  readonly plan: Plan;
-  readonly target: Target;
-  readonly progress: Progress;
+export interface MatchJob extends Job {
   readonly pattern: Uint8Array;
   /** Null: all. */
   readonly database: number | null;
   readonly overwrites: boolean;
-  readonly isDryRun: boolean;
 }
 
 export async function restoreMatching(job: MatchJob): Promise<MatchReport> {

@@ -7,22 +7,16 @@ import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
-import { type Progress, sizeText } from '../../terminal/progress.ts';
+import { sizeText } from '../../terminal/progress.ts';
 import { itemsOf } from '../contents.ts';
 import { replicaAt } from '../replica.ts';
-import type { Plan } from '../timeline.ts';
-import type { GroupStatus } from './target.ts';
+import type { GroupStatus, Job } from './target.ts';
 
 const MIB = 1024 * 1024;
 /** A group's own records, such as its indexes, count towards its quota too. */
 const RECORDS_BYTES = 16 * 1024;
 /** A raised quota leaves the fullest group below the 80 % of the alerts. */
 const ROOM = 1.3;
-
-interface Job {
-  readonly plan: Plan;
-  readonly progress: Progress;
-}
 
 /** `first`: the backup's group 0. It says what becomes of the total. */
 export async function chooseQuota(job: Job, first: StoreState, status: GroupStatus) {

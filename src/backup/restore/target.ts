@@ -7,10 +7,20 @@ import {
 } from '../../../clients/js/apex_kv.mjs';
 import { isErrorCode } from '../../base/errors.ts';
 import type { Durability } from '../../core/types.ts';
+import type { Progress } from '../../terminal/progress.ts';
 import { type Destination, Upload } from '../../transfer/writer.ts';
 import { BackupError } from '../failure.ts';
+import type { Plan } from '../timeline.ts';
 
 export type Words = readonly Word[];
+
+/** What every restore needs. */
+export interface Job {
+  readonly plan: Plan;
+  readonly target: Target;
+  readonly progress: Progress;
+  readonly isDryRun: boolean;
+}
 
 /** The reply of BACKUP STATUS. */
 export interface GroupStatus {

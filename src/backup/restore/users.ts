@@ -3,19 +3,12 @@
  * of a user or the change of a stolen password.
  */
 import { DEFAULT_USER, linesOf, nameIn, readLine } from '../../core/access/record.ts';
-import type { Progress } from '../../terminal/progress.ts';
 import { usersOf } from '../contents.ts';
 import { BackupError } from '../failure.ts';
 import { shortId } from '../manifest.ts';
 import { replicaAt } from '../replica.ts';
-import { type Plan, planLatest } from '../timeline.ts';
-import type { Target } from './target.ts';
-
-interface Job {
-  readonly plan: Plan;
-  readonly target: Target;
-  readonly progress: Progress;
-}
+import { planLatest } from '../timeline.ts';
+import type { Job } from './target.ts';
 
 /**
  * The users at the archive's end, if the restore goes to an earlier moment. Otherwise null, and also

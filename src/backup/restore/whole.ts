@@ -11,17 +11,17 @@ import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP, type Settings } from '../../core/types.ts';
-import { type Progress, sizeText } from '../../terminal/progress.ts';
+import { sizeText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { endOf } from '../archive.ts';
 import { itemsOf, notificationsOf, scriptsOf, usersOf } from '../contents.ts';
 import { BackupError } from '../failure.ts';
 import { replicaAt } from '../replica.ts';
 import { timeText } from '../time.ts';
-import type { GroupPlan, Plan } from '../timeline.ts';
+import type { GroupPlan } from '../timeline.ts';
 import { Filler } from './fill.ts';
 import { chooseQuota } from './quota.ts';
-import type { GroupStatus, Target } from './target.ts';
+import type { GroupStatus, Job } from './target.ts';
 import { chooseUsers, latestUsers } from './users.ts';
 
 const EPOCH_MS = Date.UTC(2025, 0, 1);
@@ -32,11 +32,7 @@ const CLOCK_ERROR_MS = 5000;
 
 export type SettingsChange = Partial<Pick<GroupStatus, 'quota' | 'durability' | 'scriptBudget'>>;
 
-export interface WholeJob {
-  readonly plan: Plan;
-  readonly target: Target;
-  readonly progress: Progress;
-  readonly isDryRun: boolean;
+export interface WholeJob extends Job {
   readonly trustsClock: boolean;
   readonly keepsUsers: boolean;
   readonly changeSettings: (change: SettingsChange) => Promise<void>;

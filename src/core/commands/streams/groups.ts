@@ -19,7 +19,7 @@ import {
 import { eachCell } from '../collections/words.ts';
 import type { KeySpace } from '../key-space.ts';
 import { getId, ID_BYTES, ID_MAX, type Id, idIn, putId } from './ids.ts';
-import { META, topIdOf } from './stream.ts';
+import { META } from './stream.ts';
 
 const U48 = 6;
 const I64 = 8;
@@ -262,10 +262,4 @@ function between(cells: Cells, numbers: readonly number[], first: Id, last: Id):
   const above = packed(numbers, ID_BYTES + 1);
   putId(above.source, U48 * numbers.length, last);
   return { from: cells.seekFrom(keyOf(numbers, first)), to: cells.seekFrom(above) };
-}
-
-/** Whether XREADGROUP would deliver an entry for `>`. Null: there is no such group. */
-export function hasNewEntries(stream: Collection, name: Span): boolean | null {
-  const group = Group.find(stream, name);
-  return group === null ? null : topIdOf(stream) > group.lastId;
 }

@@ -13,7 +13,7 @@ test.each([
   const listings = [['wal-next.tmp'], [temporary], [first], [first], [second], [second]];
   for (const [at, files] of listings.entries()) {
     soFar.record([10, 200, 210, 20, 220, 30][at]!);
-    seconds.end(files, soFar.copy().counts);
+    seconds.end(files, soFar.counts.slice());
   }
   expect([seconds.snapshots, seconds.savingSeconds]).toEqual([2, 3]);
   expect([0, 0.5, 1].map((rank) => seconds.saving.quantile(rank))).toEqual([200, 210, 220]);

@@ -26,7 +26,7 @@ const figure = (value: number): number | null =>
 function figuresOf(series: readonly Run[]) {
   const ms = (pick: (run: Run) => Histogram, quantile: number): number | null => {
     const all = new Histogram();
-    for (const run of series) all.add(pick(run).copy());
+    for (const run of series) all.add(pick(run));
     return figure(all.quantile(quantile) / 1000);
   };
   const sum = (pick: (run: Run) => number) => series.reduce((total, run) => total + pick(run), 0);

@@ -101,7 +101,7 @@ export function register(program: Command): void {
 }
 
 const sourceOf = async (command: Command, flags: Flags): Promise<Source> =>
-  await Source.open(nodesIn(command, undefined), await accessOf(flags));
+  await Source.open(nodesIn(command), await accessOf(flags));
 
 const archivesOf = async ({ args }: Command, flags: Flags) =>
   await findArchives(await locate(args[0]!, flags), flags.cluster);

@@ -21,18 +21,9 @@ import {
 } from '../runtime/native/choice.ts';
 import { type LoadedAddon, loadAddon, loadAddonWithTls } from '../runtime/native/load.ts';
 import { exitOnClosedStdout, printFailure } from '../terminal/output.ts';
-import { DISTRIBUTIONS, type Distribution } from './bench/keys.ts';
+import { DISTRIBUTIONS } from './bench/keys.ts';
 import { runNativeShares } from './bench/native-run.ts';
-import {
-  fillSharesOf,
-  type Mix,
-  type Plan,
-  parseMix,
-  type Share,
-  sharesOf,
-  WIRES,
-  type Wire,
-} from './bench/plan.ts';
+import { fillSharesOf, type Plan, parseMix, type Share, sharesOf, WIRES } from './bench/plan.ts';
 import { jsonLine, tableReport } from './bench/report.ts';
 import { type Finding, runShares } from './bench/run.ts';
 import { type AccessFlags, accessOf, withAccess } from './options/access-flags.ts';
@@ -46,21 +37,17 @@ const PIPELINE_MAX = 4096;
 const TIMEOUT_MS = 30_000;
 const LOAD_THREADS_MAX = 64;
 
-interface BenchFlags extends AccessFlags {
+type PlanFlags = Pick<Plan, 'pipeline' | 'valueBytes' | 'mix' | 'keys' | 'distribution' | 'wire'>;
+
+interface BenchFlags extends AccessFlags, PlanFlags {
   readonly threads: number;
   readonly ops: number;
-  readonly pipeline: number;
-  readonly valueBytes: number;
-  readonly mix: Mix;
-  readonly keys: number;
-  readonly distribution: Distribution;
   readonly read: 'linearizable' | 'stale';
   readonly rate?: number;
   readonly fill?: true;
   readonly timeout: number;
   readonly load?: Implementation;
   readonly loadThreads?: number;
-  readonly wire: Wire;
   readonly json?: true;
 }
 

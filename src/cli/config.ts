@@ -67,15 +67,12 @@ const KNOWN =
 interface ConfigFlags extends AccessFlags {
   readonly timeout: number;
   readonly output?: OutputForm;
+  readonly force?: true;
 }
 
 interface Target extends ConfigFlags {
   readonly http: readonly Address[];
   readonly access: Access;
-}
-
-interface SetFlags extends ConfigFlags {
-  readonly force?: true;
 }
 
 export function register(program: Command): void {
@@ -99,7 +96,7 @@ export function register(program: Command): void {
     )
     .argument('<value>', 'the new value')
     .option('--force', 'allow a quota below the stored size');
-  withFlags(set).action(async (name: string, text: string, _, given: SetFlags) => {
+  withFlags(set).action(async (name: string, text: string, _, given: ConfigFlags) => {
     const flags = { ...given, http: nodesOf(set), access: await accessOf(given) };
     const [json = name, read, help = KNOWN] = SETTINGS.get(name) ?? [];
     const value = read?.(text) ?? null;

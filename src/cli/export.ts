@@ -1,7 +1,6 @@
 /** `kv export`: writes the keys of a running cluster as JSON lines or as CSV. */
 import { type Command, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
-import type { Address } from '../client/address.ts';
 import { escapePattern } from '../core/access/rights.ts';
 import { countText, leasedText, type Progress } from '../terminal/progress.ts';
 import { ClusterConnection } from '../transfer/connection.ts';
@@ -10,20 +9,18 @@ import { CsvWriter } from '../transfer/files/csv.ts';
 import { type Format, formatOfName } from '../transfer/files/from-file.ts';
 import { withOutput } from '../transfer/files/output-file.ts';
 import { FileExport } from '../transfer/files/to-file.ts';
-import { type AccessFlags, accessOf, nodesOption, withAccess } from './options/access-flags.ts';
+import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
 import { databaseNumber, timeoutOption } from './options/arguments.ts';
 
 const TIMEOUT_MS = 30_000;
 const DELIMITERS = { comma: ',', semicolon: ';', tab: '\t' };
 
-interface ExportFlags extends AccessFlags {
-  readonly nodes: readonly Address[];
+interface ExportFlags extends ClusterFlags {
   readonly format?: Format;
   readonly delimiter?: keyof typeof DELIMITERS;
   readonly db?: number;
   readonly match?: string;
   readonly prefix?: string;
-  readonly timeout: number;
 }
 
 export function register(program: Command): void {

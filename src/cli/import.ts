@@ -4,7 +4,8 @@
  * It replaces keys and deletes none, so it can be repeated. The keys of Redis that it cannot take
  * go to stdout, one a line. Progress and errors go to stderr.
  */
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, Option } from 'commander';
+import { attempt } from '../base/attempt.ts';
 import { EXIT } from '../base/errors.ts';
 import type { Address } from '../client/address.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
@@ -24,7 +25,7 @@ import {
   nodesOption,
   withAccess,
 } from './options/access-flags.ts';
-import { addresses, databaseNumber, timeoutOption } from './options/arguments.ts';
+import { addresses, databaseNumber, timeoutOption, valueParser } from './options/arguments.ts';
 
 const TIMEOUT_MS = 30_000;
 
@@ -61,13 +62,9 @@ export function register(program: Command): void {
   });
 }
 
-function encoding(name: string): string {
-  try {
-    return new TextDecoder(name).encoding;
-  } catch {
-    throw new InvalidArgumentError('Expected a name such as windows-1252 or shift_jis.');
-  }
-}
+const encoding = valueParser('a name such as windows-1252 or shift_jis', (name) =>
+  attempt(() => new TextDecoder(name).encoding),
+);
 
 async function fromRedis(text: string, flags: ImportFlags, progress: Progress): Promise<number> {
   const url = parseRedisUrl(text);

@@ -6,8 +6,9 @@ import { addIndex, findIndex, type IndexRow, listIndexes, removeIndex } from '..
 import { column, exitOnClosedStdout, formOf, type OutputForm, textIn } from '../terminal/output.ts';
 import { printable } from '../terminal/quoting.ts';
 import { nestedJson } from './client/nested.ts';
+import type { ClusterFlags } from './options/access-flags.ts';
 import { databaseNumber, outputOption } from './options/arguments.ts';
-import { type ClusterFlags, withClient, withCluster } from './range/cluster.ts';
+import { withClient, withCluster } from './range/cluster.ts';
 
 const POLL_MS = 100;
 const LINE_EVERY_MS = 1000;

@@ -6,10 +6,9 @@ import { type Command, Option } from 'commander';
 import { ApexClient, ApexError, type Lease } from '../../clients/js/apex_kv.mjs';
 import { EXIT, failure, isErrorCode } from '../base/errors.ts';
 import { clientOptionsOf } from '../client/access.ts';
-import type { Address } from '../client/address.ts';
 import { note, printFailure } from '../terminal/output.ts';
 import { runGuarded, STOP_SIGNALS, statusAfter, untilLost } from './lock/program.ts';
-import { type AccessFlags, accessOf, nodesOption, withAccess } from './options/access-flags.ts';
+import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
 import { databaseNumber, duration, timeoutOption } from './options/arguments.ts';
 
 const TTL_MS = 15_000;
@@ -18,8 +17,7 @@ const CLOSE_WITHIN_MS = 1000;
 /** The library reports a loss a fifth of the time to live before the lock can expire. */
 const KILL_AFTER_SHARE = 1 / 10;
 
-interface Flags extends AccessFlags {
-  readonly nodes: readonly Address[];
+interface Flags extends ClusterFlags {
   readonly db: number;
   readonly ttl: number;
   readonly value?: string;
@@ -27,7 +25,6 @@ interface Flags extends AccessFlags {
   readonly wait?: number | boolean;
   readonly killAfter?: number;
   readonly pauseFor?: number;
-  readonly timeout: number;
 }
 
 export function register(program: Command): void {

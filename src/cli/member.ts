@@ -8,7 +8,7 @@ import { isFailure, MEMBERS_PATH } from './member/cluster.ts';
 import { openCluster, printAnswer, withClusterFlags } from './member/flags.ts';
 import { planText, viewText } from './member/texts.ts';
 import { awaitChange } from './member/waiting.ts';
-import { duration } from './options/arguments.ts';
+import { duration, valueParser } from './options/arguments.ts';
 
 interface Flags {
   readonly plan?: true;
@@ -60,11 +60,7 @@ const withChangeFlags = (command: Command): Command =>
         .conflicts('plan'),
     );
 
-function id(text: string): number {
-  const value = readId(text);
-  if (value === null) throw new InvalidArgumentError('Expected an id from 1 to 65535.');
-  return value;
-}
+const id = valueParser<number>('an id from 1 to 65535', readId);
 
 function address(text: string): string {
   const value = readAddress(text);

@@ -1,13 +1,13 @@
 /** `kv range PREFIX`: prints the keys of an index in order, page after page. */
-import { once } from 'node:events';
 import { type Command, Option } from 'commander';
 import type { ApexClient } from '../../clients/js/apex_kv.mjs';
 import { BOUND_NAMES, type RangeRequest, type RangeRow, readRange } from '../client/ranges.ts';
-import { exitOnClosedStdout } from '../terminal/output.ts';
+import { exitOnClosedStdout, writeStdout } from '../terminal/output.ts';
 import { printable, printableJson } from '../terminal/quoting.ts';
 import { nestedJson } from './client/nested.ts';
+import type { ClusterFlags } from './options/access-flags.ts';
 import { databaseNumber, integerWithin, outputOption } from './options/arguments.ts';
-import { type ClusterFlags, withClient, withCluster } from './range/cluster.ts';
+import { withClient, withCluster } from './range/cluster.ts';
 
 const PAGE_KEYS = 1000;
 const FORMS = ['text', 'json', 'jsonl', 'raw'] as const;
@@ -52,10 +52,6 @@ async function* pagesOf(client: ApexClient, first: RangeRequest, most: number) {
   }
 }
 
-async function write(output: string | Uint8Array): Promise<void> {
-  if (!process.stdout.write(output)) await once(process.stdout, 'drain');
-}
-
 async function print(client: ApexClient, prefix: string, flags: Flags): Promise<void> {
   const { db = 0, output: form = 'text', limit = Number.POSITIVE_INFINITY } = flags;
   const request: RangeRequest = {
@@ -68,16 +64,16 @@ async function print(client: ApexClient, prefix: string, flags: Flags): Promise<
     hasCount: flags.count === true,
   };
   exitOnClosedStdout();
-  if (request.hasCount) return write(`${(await readRange(client, request)).count}\n`);
+  if (request.hasCount) return writeStdout(`${(await readRange(client, request)).count}\n`);
   let printed = 0;
   for await (const rows of pagesOf(client, request, limit)) {
     const parts = rows.map((row) => {
       if (form !== 'json') return LINES[form](row, request.hasValues);
       return `${printed++ === 0 ? '[' : ','}\n  ${jsonOf(row, request.hasValues)}`;
     });
-    await write(Buffer.concat(parts.map((part) => Buffer.from(part))));
+    await writeStdout(Buffer.concat(parts.map((part) => Buffer.from(part))));
   }
-  if (form === 'json') await write(printed === 0 ? '[]\n' : '\n]\n');
+  if (form === 'json') await writeStdout(printed === 0 ? '[]\n' : '\n]\n');
 }
 
 const jsonOf = ({ key, value, revision, type }: RangeRow, hasValues: boolean): string =>

@@ -25,15 +25,14 @@ import {
   PLACE,
   withPlaceFlags,
 } from './backup/flags.ts';
-import { type AccessFlags, accessOf, nodesOption, withAccess } from './options/access-flags.ts';
+import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
 import { addresses, databaseNumber, integerWithin, timeoutOption } from './options/arguments.ts';
 import { httpAddressOrExit } from './options/http-nodes.ts';
 
 const TIMEOUT_MS = 60_000;
 const RETRY_AFTER_MS = 250;
 
-interface Flags extends AccessFlags, PlaceFlags {
-  readonly nodes: readonly Address[];
+interface Flags extends ClusterFlags, PlaceFlags {
   readonly http?: readonly Address[];
   readonly at?: Moment;
   readonly occurrence?: number;
@@ -44,7 +43,6 @@ interface Flags extends AccessFlags, PlaceFlags {
   readonly dryRun?: true;
   readonly keepUsers?: true;
   readonly trustClock?: true;
-  readonly timeout: number;
 }
 
 export function register(program: Command): void {

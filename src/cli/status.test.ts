@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { EXIT } from '../base/errors.ts';
 import type { Address } from '../client/address.ts';
-import { httpGet, readinessOf, readMetric, readReadiness } from '../client/http.ts';
+import { httpGet, readinessIn, readMetric, readReadiness } from '../client/http.ts';
 import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import { coloured, tableText } from '../terminal/output.ts';
 import * as healthcheck from './healthcheck.ts';
@@ -79,7 +79,7 @@ describe('asking', () => {
       response.statusCode = 404;
       response.end();
     });
-    expect(await readinessOf(address, 5000)).toBe('HTTP status 404');
+    expect(readinessIn(await httpGet(address, '/readyz?verbose', 5000))).toBe('HTTP status 404');
   });
 });
 

@@ -13,7 +13,7 @@ import {
   HTTP_HINT,
   type HttpResponse,
   httpGet,
-  readinessOf,
+  readinessIn,
   readMetric,
 } from '../client/http.ts';
 import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
@@ -99,7 +99,7 @@ async function statusOf(
   access: Access,
 ): Promise<GivenNode & { denial: Failure | null }> {
   const [readiness, health, metrics, config] = await Promise.all([
-    readinessOf(address, timeoutMs, access),
+    httpGet(address, '/readyz?verbose', timeoutMs, access).then(readinessIn),
     httpGet(address, '/health', timeoutMs, access),
     httpGet(address, '/metrics', timeoutMs, access),
     httpGet(address, '/api/v1/config', timeoutMs, access),

@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CLUSTER_NAME } from '../runtime/tls/identity.ts';
-import { integerWithin } from './options/arguments.ts';
+import { integerWithin, textParser } from './options/arguments.ts';
 import { asciiHost, NODE_ID_MAX } from './serve/peer-list.ts';
 import type { InitFlags, IssueFlags, ListedNode } from './tls/folder.ts';
 
@@ -66,15 +66,11 @@ const withOutput = (command: Command): Command =>
 
 const idOrAny = (text: string): number | '*' => (text === '*' ? text : nodeId(text));
 
-function clusterName(text: string): string {
-  if (CLUSTER_NAME.test(text)) return text;
-  throw new InvalidArgumentError('Expected up to 48 lower-case letters, digits, dots and hyphens.');
-}
+const clusterName = textParser('up to 48 lower-case letters, digits, dots and hyphens', (text) =>
+  CLUSTER_NAME.test(text),
+);
 
-function userName(text: string): string {
-  if (/^[^\s\p{Cc}]+$/u.test(text)) return text;
-  throw new InvalidArgumentError('Expected a name without blanks.');
-}
+const userName = textParser('a name without blanks', (text) => /^[^\s\p{Cc}]+$/u.test(text));
 
 function hosts(text: string, earlier: readonly string[] = []): string[] {
   return [...earlier, ...text.split(',').map((name) => host(name.trim()))];

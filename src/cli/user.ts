@@ -2,12 +2,11 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import { AccessError } from '../client/access.ts';
-import type { Address } from '../client/address.ts';
 import { DEFAULT_USER, isUserName } from '../core/access/record.ts';
 import { RIGHT } from '../core/access/rights.ts';
 import { type Account, PASSWORDS_MAX } from '../core/access/rules.ts';
 import { exitOnClosedStdout, formOf, type OutputForm } from '../terminal/output.ts';
-import { type AccessFlags, accessOf, nodesOption, withAccess } from './options/access-flags.ts';
+import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
 import { outputOption, timeoutOption } from './options/arguments.ts';
 import { AdminLinks } from './user/cluster.ts';
 import {
@@ -24,9 +23,7 @@ import { localLogin, newPassword, type PasswordFlags, withNewPassword } from './
 
 const TIMEOUT_MS = 10_000;
 
-interface Flags extends AccessFlags, GrantFlags, PasswordFlags {
-  readonly nodes: readonly Address[];
-  readonly timeout: number;
+interface Flags extends ClusterFlags, GrantFlags, PasswordFlags {
   readonly local?: string | true;
   readonly force?: true;
   readonly keepOld?: true;

@@ -3,11 +3,10 @@ import { once } from 'node:events';
 import { constants } from 'node:os';
 import { type Command, InvalidArgumentError } from 'commander';
 import { EXIT } from '../base/errors.ts';
-import type { Address } from '../client/address.ts';
 import type { Change } from '../core/protocol/resp/watch-pushes.ts';
 import { readCursor } from '../core/protocol/resp/watching.ts';
 import { exitOnClosedStdout, note, printFailure } from '../terminal/output.ts';
-import { type AccessFlags, accessOf, nodesOption, withAccess } from './options/access-flags.ts';
+import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
 import { databaseNumber, integerWithin, outputOption, timeoutOption } from './options/arguments.ts';
 import { Follower } from './watch/follower.ts';
 import { jsonLine, textLines } from './watch/lines.ts';
@@ -15,14 +14,12 @@ import { jsonLine, textLines } from './watch/lines.ts';
 const TIMEOUT_MS = 30_000;
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
-interface WatchFlags extends AccessFlags {
-  readonly nodes: readonly Address[];
+interface WatchFlags extends ClusterFlags {
   readonly prefix?: string;
   readonly after?: string;
   readonly db?: number;
   readonly values: boolean;
   readonly count?: number;
-  readonly timeout: number;
   readonly output?: 'text' | 'jsonl';
 }
 

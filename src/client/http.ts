@@ -91,13 +91,16 @@ export function httpAsk(
   });
 }
 
-export async function readWhole(response: http.IncomingMessage): Promise<HttpResponse> {
+export async function readWhole(
+  response: http.IncomingMessage,
+  bytesMax = BODY_BYTES_MAX,
+): Promise<HttpResponse> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
     chunks.push(chunk);
     bytes += chunk.length;
-    if (bytes > BODY_BYTES_MAX) throw new Error('the response is too long');
+    if (bytes > bytesMax) throw new Error('the response is too long');
   }
   return { status: response.statusCode ?? 0, body: Buffer.concat(chunks).toString() };
 }
@@ -165,14 +168,6 @@ export function readMetric(text: string, name: string, label: string | null = nu
 }
 
 /** Returns an error message if no node answered. */
-export async function readinessOf(
-  address: Address,
-  timeoutMs: number,
-  access = ANONYMOUS,
-): Promise<Readiness | string> {
-  return readinessIn(await httpGet(address, '/readyz?verbose', timeoutMs, access));
-}
-
 export function readinessIn(page: HttpResponse | string): Readiness | string {
   if (typeof page === 'string') return page;
   const denial = denialIn(page);

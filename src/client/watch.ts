@@ -1,5 +1,5 @@
 /** One watch on a connection of its own, for `kv watch` and the HTTP API. */
-import { type ErrorCode, isErrorCode } from '../base/errors.ts';
+import { type Failure, isErrorCode } from '../base/errors.ts';
 import { encodeCommands, type RespReply, textOf } from '../core/protocol/resp/client.ts';
 import {
   type WatchNews,
@@ -15,15 +15,10 @@ import { accessErrorOf } from './resp-login.ts';
 const SILENCE_MS_MAX = 7000;
 const RESUMED: readonly string[] = ['UNAVAILABLE', 'NO_LEADER', 'OVERLOADED'];
 
-export interface WatchEnd {
-  readonly code: ErrorCode;
-  readonly detail: string;
-}
-
 export type WatchStep = Exclude<WatchNews, { kind: 'end' }>;
 
 /** Whether another attempt with the same cursor may succeed. */
-export const isResumable = ({ code }: WatchEnd): boolean => RESUMED.includes(code);
+export const isResumable = ({ code }: Failure): boolean => RESUMED.includes(code);
 
 /**
  * Returns why the watch has ended. The node holds further changes back until `take` resolves.
@@ -34,7 +29,7 @@ export async function watchOn(
   options: WatchOptions & { readonly database: number },
   take: (steps: readonly WatchStep[]) => void | Promise<void>,
   other: (reply: RespReply) => void = () => {},
-): Promise<WatchEnd> {
+): Promise<Failure> {
   const select = options.database === 0 ? [] : [['SELECT', `${options.database}`]];
   connection.write(encodeCommands([['HELLO', '3'], ...select, watchWords('w', options)]));
   const reader = new WatchReader();
@@ -53,7 +48,7 @@ export async function watchOn(
   }
 }
 
-function refusalIn(reply: RespReply): WatchEnd {
+function refusalIn(reply: RespReply): Failure {
   const denial = accessErrorOf(reply);
   if (denial !== null) return denial;
   const [, code = '', ...words] = textOf(reply)!.split(' ');

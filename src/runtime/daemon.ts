@@ -17,7 +17,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { accelerateCrc32c } from '../base/crc32c.ts';
 import { type Failure, failure } from '../base/errors.ts';
 import type { NodeId } from '../base/units.ts';
-import type { Address } from '../client/address.ts';
 import type { DiskOperation } from '../core/disk.ts';
 import { luaEngine } from '../lua/index.ts';
 import type { NodeConfig } from '../node/config.ts';
@@ -44,11 +43,10 @@ import { groupWarnings } from './health/groups.ts';
 import { type Surroundings, shortageWarnings } from './health/health.ts';
 import { serveHttp } from './http/server.ts';
 import type { Asked } from './log/ignored-flags.ts';
-import type { DaemonLog } from './log/log.ts';
 import type { RaftTraceFile } from './log/raft-trace-file.ts';
 import { scriptLog } from './log/script-log.ts';
 import { Watch } from './log/state-changes.ts';
-import { endpointsIn, RosterHost } from './members/roster-host.ts';
+import { endpointsIn, RosterHost, type RosterSources } from './members/roster-host.ts';
 import { loadRoster } from './members/saved-roster.ts';
 import { capacityBytes, MemoryCheck, memoryLimitBytes } from './memory/limit.ts';
 import { openMemory } from './memory/open.ts';
@@ -58,7 +56,6 @@ import type { Choice } from './native/choice.ts';
 import type { NativeListeners } from './native/listeners.ts';
 import { LINGER_MS } from './net/client-sockets.ts';
 import type { DaemonNet } from './net/contract.ts';
-import type { PeerEndpoint } from './net/endpoints.ts';
 import type { Listeners } from './net/listeners.ts';
 import { LocalConnections } from './net/local-connections.ts';
 import { openNet } from './net/open.ts';
@@ -77,17 +74,11 @@ export interface Recorder {
   ): { readonly node: Node; readonly driver: NodeDriver };
 }
 
-export interface DaemonOptions {
+export interface DaemonOptions extends RosterSources {
   readonly version: string;
-  readonly config: NodeConfig;
   readonly listeners: Listeners | NativeListeners;
-  readonly directory: string;
   /** The disk implementation. */
   readonly disk: Choice;
-  readonly peers: readonly PeerEndpoint[];
-  /** Where a joining node finds members. */
-  readonly seeds?: readonly Address[];
-  readonly log: DaemonLog;
   /** The clock of the supervisor and of HTTP. The node has its own time. */
   readonly clock: Clock;
   /** Warnings for the operator that do not affect readiness. */
@@ -127,8 +118,9 @@ export class Daemon {
   readonly net: DaemonNet;
   readonly access: AccessHost;
   readonly tls: NodeTls | null;
+  readonly #ending = Promise.withResolvers<DaemonEnd>();
   /** Resolves when the node has ended and its clients are gone. Only HTTP is still open then. */
-  readonly ended: Promise<DaemonEnd>;
+  readonly ended = this.#ending.promise;
   readonly #options: DaemonOptions;
   readonly #local = new LocalConnections((event) => this.#loop.accept(event));
   readonly #disk: DaemonDisk;
@@ -145,14 +137,10 @@ export class Daemon {
   #loss: Failure | null = null;
   #isOver = false;
   #closeApi: () => void = () => {};
-  #resolveEnded: (end: DaemonEnd) => void = () => {};
 
   constructor(options: DaemonOptions) {
     this.#options = options;
     this.tls = options.tls ?? null;
-    this.ended = new Promise((resolve) => {
-      this.#resolveEnded = resolve;
-    });
     const { listeners, directory, log } = options;
     const config = {
       ...options.config,
@@ -405,7 +393,7 @@ export class Daemon {
     this.#stopReleasing();
     this.#supervisor.stop(['clients', 'peers', 'gossip']);
     const isClean = this.node.failure === null && end.kind !== 'violated';
-    void this.#drainClients(isClean).then(() => this.#resolveEnded(end));
+    void this.#drainClients(isClean).then(() => this.#ending.resolve(end));
   }
 
   /** Resolves when clients have read their last replies and disconnected, or time is up. */

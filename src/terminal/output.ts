@@ -1,4 +1,5 @@
 /** Output helpers: tables, colours, errors and closed pipes. */
+import { once } from 'node:events';
 import { type ExitStatus, errorRow, type Failure } from '../base/errors.ts';
 import { escapeControls, printableJson } from './quoting.ts';
 
@@ -61,17 +62,13 @@ export function tableText(
   const lineOf = (row: readonly string[], isHeader: boolean): string => {
     const cells = columns.map((column, at) => {
       const cell = row[at] ?? '';
-      const text = padded(cell, widths[at]!, column);
+      const text = column.isNumber ? cell.padStart(widths[at]!) : cell.padEnd(widths[at]!);
       if (column.isGood === null || isHeader) return text;
       return coloured(text, column.isGood(cell), stream);
     });
     return `${cells.join('  ').trimEnd()}\n`;
   };
   return lineOf(header, true) + rows.map((row) => lineOf(row, false)).join('');
-}
-
-function padded(text: string, width: number, { isNumber }: Column): string {
-  return isNumber ? text.padStart(width) : text.padEnd(width);
 }
 
 const GREEN = 32;
@@ -96,6 +93,11 @@ export function printFailure({ code, detail }: Failure): ExitStatus {
   const advice = code === 'BAD_FLAG' ? '' : `  ${remedy}\n`;
   process.stderr.write(`${code} ${escapeControls(detail)}\n${advice}`);
   return exit;
+}
+
+/** Resolves when stdout takes more. */
+export async function writeStdout(output: string | Uint8Array): Promise<void> {
+  if (!process.stdout.write(output)) await once(process.stdout, 'drain');
 }
 
 /** Exits quietly when a reader such as `head` closes stdout. Pass a status if work is left. */

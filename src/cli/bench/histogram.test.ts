@@ -48,6 +48,6 @@ test('sums of histograms are histograms of the sums', () => {
     [3, 1e9],
   ];
   const sum = filled(left!);
-  sum.add(filled(right!).copy());
-  expect(sum.copy()).toEqual(filled([...left!, ...right!]).copy());
+  sum.add(filled(right!));
+  expect(sum).toEqual(filled([...left!, ...right!]));
 });

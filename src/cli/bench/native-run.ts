@@ -9,6 +9,7 @@ import { getSystemErrorMessage } from 'node:util';
 import { ANONYMOUS, type Login, passwordOf, pemsOf } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { reasonOf } from '../../client/socket-error.ts';
+import { encodeCommands } from '../../core/protocol/resp/client.ts';
 import type { Addon, LoadAccess, LoadHandle } from '../../runtime/native/addon.ts';
 import { clientSettings } from '../../runtime/native/tls.ts';
 import { authFrame } from './dial.ts';
@@ -75,8 +76,7 @@ function loadAccess({ access = ANONYMOUS, wire }: Plan, shares: readonly Share[]
 
 function authCommand(login: Login): Uint8Array {
   const words = ['AUTH', login.user, passwordOf(login)];
-  const bulks = words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`);
-  return Buffer.from(`*${words.length}\r\n${bulks.join('')}`);
+  return encodeCommands([words.map((word) => Buffer.from(word))]);
 }
 
 /** An IP address for each share, or why one cannot be reached. */

@@ -29,16 +29,16 @@ export async function runShares(plan: Plan, shares: readonly Share[]): Promise<F
   const count = Math.min(shares.length, plan.threads.node);
   const workers = Array.from({ length: count }, (_, at) => {
     const own = shares.filter(({ number }) => number % count === at);
-    return new LoadWorker({ plan, shares: own });
+    return startWorker({ plan, shares: own });
   });
   try {
     const complaints = await Promise.all(workers.map((worker) => worker.connected));
     const problem = complaints.find((one) => one !== null) ?? null;
     if (problem !== null) return problem;
-    for (const worker of workers) worker.go();
+    for (const { thread } of workers) thread.postMessage('go');
     return sum(await Promise.all(workers.map((worker) => worker.done)));
   } finally {
-    await Promise.all(workers.map((worker) => worker.end()));
+    await Promise.all(workers.map(({ thread }) => thread.terminate()));
   }
 }
 
@@ -57,38 +57,17 @@ function sum(reports: readonly Done[]): Finding {
   };
 }
 
-/** A worker thread and its two messages. */
-class LoadWorker {
-  /** The connection error, or null. */
-  readonly connected: Promise<string | null>;
-  readonly done: Promise<Done>;
-  readonly #worker: Worker;
-
-  constructor(input: WorkerInput) {
-    const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData: input });
-    this.#worker = worker;
-    this.connected = new Promise((resolve, reject) => {
-      worker.once('error', reject);
-      worker.on('message', (message: WorkerMessage) => {
-        if (message.kind === 'connected') resolve(null);
-        if (message.kind === 'failed') resolve(message.problem);
-      });
-    });
-    this.done = new Promise((resolve, reject) => {
-      worker.once('error', reject);
-      worker.on('message', (message: WorkerMessage) => {
-        if (message.kind === 'done') resolve(message);
-      });
-    });
-    // Avoids an unhandled rejection. A caller that awaits `done` still gets the error.
-    this.done.catch(() => {});
-  }
-
-  go(): void {
-    this.#worker.postMessage('go');
-  }
-
-  async end(): Promise<void> {
-    await this.#worker.terminate();
-  }
+/** A worker thread and its two messages. `connected` gives the connection error, or null. */
+function startWorker(input: WorkerInput) {
+  const thread = new Worker(new URL('./worker.ts', import.meta.url), { workerData: input });
+  const connected = Promise.withResolvers<string | null>();
+  const done = Promise.withResolvers<Done>();
+  thread.once('error', connected.reject).once('error', done.reject);
+  thread.on('message', (message: WorkerMessage) => {
+    if (message.kind === 'done') done.resolve(message);
+    else connected.resolve(message.problem);
+  });
+  // Avoids an unhandled rejection. A caller that awaits `done` still gets the error.
+  done.promise.catch(() => {});
+  return { thread, connected: connected.promise, done: done.promise };
 }

@@ -2,6 +2,7 @@
 import { Histogram, type HistogramCopy } from './histogram.ts';
 import { OPERATIONS } from './plan.ts';
 
+/** A tally's fields, which is what another thread receives. */
 export interface TallyCopy {
   readonly latencies: readonly HistogramCopy[];
   readonly misses: readonly number[];
@@ -32,11 +33,6 @@ export class Tally {
     this.reasons.set(reason, (this.reasons.get(reason) ?? 0) + times);
   }
 
-  copy(): TallyCopy {
-    const { misses, errors, reasons } = this;
-    return { latencies: this.latencies.map((each) => each.copy()), misses, errors, reasons };
-  }
-
   add({ latencies, misses, errors, reasons }: TallyCopy): void {
     for (const [at, latency] of latencies.entries()) {
       this.latencies[at]!.add(latency);
@@ -49,7 +45,7 @@ export class Tally {
   /** All operations together. */
   total(): { readonly latency: Histogram; readonly errors: number } {
     const latency = new Histogram();
-    for (const each of this.latencies) latency.add(each.copy());
+    for (const each of this.latencies) latency.add(each);
     return { latency, errors: this.errors.reduce((sum, each) => sum + each, 0) };
   }
 }

@@ -10,8 +10,7 @@ export interface WorkerInput {
 }
 
 export type WorkerMessage =
-  | { readonly kind: 'connected' }
-  | { readonly kind: 'failed'; readonly problem: string }
+  | { readonly kind: 'ready'; readonly problem: string | null }
   | {
       readonly kind: 'done';
       readonly tally: TallyCopy;
@@ -27,20 +26,17 @@ async function work({ plan, shares }: WorkerInput, port: NonNullable<typeof pare
   const loads = shares.map((share) => new Load(plan, share));
   const complaints = await Promise.all(loads.map((load) => load.connect()));
   const problem = complaints.find((one) => one !== null) ?? null;
-  if (problem !== null) {
-    say({ kind: 'failed', problem });
-    return;
-  }
-  say({ kind: 'connected' });
+  say({ kind: 'ready', problem });
+  if (problem !== null) return;
   await new Promise((resolve) => port.once('message', resolve));
   const before = process.threadCpuUsage();
   const ends = await Promise.all(loads.map((load) => load.run()));
   const { user, system } = process.threadCpuUsage(before);
   const tally = new Tally();
-  for (const load of loads) tally.add(load.tally.copy());
+  for (const load of loads) tally.add(load.tally);
   say({
     kind: 'done',
-    tally: tally.copy(),
+    tally,
     startedAt: performance.timeOrigin + Math.min(...loads.map((load) => load.startedAt)),
     endedAt: performance.timeOrigin + Math.max(...loads.map((load) => load.endedAt)),
     cpuSeconds: (user + system) / 1e6,

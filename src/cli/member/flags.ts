@@ -18,7 +18,7 @@ export const withClusterFlags = (command: Command): Command =>
 
 export async function openCluster(command: Command): Promise<{ api: MemberApi; form: OutputForm }> {
   const flags = command.opts<AccessFlags & { readonly output?: OutputForm }>();
-  const api = new MemberApi(nodesIn(command, undefined), await accessOf(flags));
+  const api = new MemberApi(nodesIn(command), await accessOf(flags));
   exitOnClosedStdout();
   return { api, form: formOf(flags.output) };
 }

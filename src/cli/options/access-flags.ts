@@ -8,6 +8,7 @@ import {
   pemsOf,
   type TlsFiles,
 } from '../../client/access.ts';
+import type { Address } from '../../client/address.ts';
 import { addresses } from './arguments.ts';
 import { askSecret } from './ask-secret.ts';
 
@@ -41,6 +42,12 @@ const FLAGS = {
 
 type Name = keyof typeof FLAGS;
 export type AccessFlags = { readonly [name in Name]?: string | true | undefined };
+
+/** The flags of a command that connects to the cluster's client ports. */
+export interface ClusterFlags extends AccessFlags {
+  readonly nodes: readonly Address[];
+  readonly timeout: number;
+}
 
 export function nodesOption(flags = '--nodes <addresses>'): Option {
   return new Option(flags, "the cluster's nodes, HOST:PORT with commas")

@@ -25,13 +25,22 @@ export const parserOf =
     return parsed;
   };
 
+/** Makes an argument parser of a function that returns null for a text that is not `expected`. */
+export const valueParser =
+  <Value>(expected: string, read: (text: string) => Value | null) =>
+  (text: string): Value => {
+    const value = read(text);
+    if (value === null) throw new InvalidArgumentError(`Expected ${expected}.`);
+    return value;
+  };
+
+/** The same for an argument that stays a text. */
+export const textParser = (expected: string, isValid: (text: string) => boolean) =>
+  valueParser(expected, (text) => (isValid(text) ? text : null));
+
 export const addresses = parserOf(parseAddresses);
 
-export function size(text: string): number {
-  const bytes = parseSize(text);
-  if (bytes === null || bytes < 1) throw new InvalidArgumentError('Expected a size such as 64MiB.');
-  return bytes;
-}
+export const size = valueParser('a size such as 64MiB', (text) => parseSize(text) || null);
 
 /** `150ms`, `2s`, `1.5m`: whole milliseconds. */
 export function duration(text: string): number {
@@ -41,14 +50,8 @@ export function duration(text: string): number {
   throw new InvalidArgumentError('Expected a duration such as 150ms, 2s or 5m, at most an hour.');
 }
 
-export const integerWithin =
-  (low: number, high: number) =>
-  (text: string): number => {
-    const value = parseInteger(text, low, high);
-    if (value === null)
-      throw new InvalidArgumentError(`Expected an integer from ${low} to ${high}.`);
-    return value;
-  };
+export const integerWithin = (low: number, high: number) =>
+  valueParser(`an integer from ${low} to ${high}`, (text) => parseInteger(text, low, high));
 
 export const databaseNumber = integerWithin(0, DATABASES - 1);
 

@@ -25,10 +25,7 @@ export function nodesOf(command: Command): readonly Address[] {
 }
 
 /** `clients`: the argument, if there is one. */
-export function nodesIn(
-  command: Command,
-  clients: readonly Address[] | undefined,
-): readonly Address[] {
+export function nodesIn(command: Command, clients?: readonly Address[]): readonly Address[] {
   const { http, nodes } = command.opts<{ http?: Address[]; nodes: Address[] }>();
   const hasNodes = command.getOptionValueSource('nodes') === 'cli';
   if (http !== undefined && (clients !== undefined || hasNodes)) {

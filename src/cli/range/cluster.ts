@@ -3,17 +3,11 @@ import type { Command } from 'commander';
 import { ApexClient, ApexError } from '../../../clients/js/apex_kv.mjs';
 import { isErrorCode } from '../../base/errors.ts';
 import { AccessError, clientOptionsOf } from '../../client/access.ts';
-import type { Address } from '../../client/address.ts';
 import { routesOf } from '../../client/endpoints.ts';
-import { type AccessFlags, accessOf, nodesOption, withAccess } from '../options/access-flags.ts';
+import { accessOf, type ClusterFlags, nodesOption, withAccess } from '../options/access-flags.ts';
 import { timeoutOption } from '../options/arguments.ts';
 
 const TIMEOUT_MS = 15_000;
-
-export interface ClusterFlags extends AccessFlags {
-  readonly nodes: readonly Address[];
-  readonly timeout: number;
-}
 
 export const withCluster = (command: Command): Command =>
   withAccess(command.addOption(nodesOption()).addOption(timeoutOption(TIMEOUT_MS)));

@@ -144,23 +144,26 @@ function tamper(directory: string, change: (bytes: Uint8Array, blocks: number) =
   writeFileSync(file, bytes);
 }
 
-async function inTemporaryFolder(use: (directory: string) => Promise<void>): Promise<void> {
-  const directory = makeTemporaryFolder('apex-kv-test-');
-  try {
-    await use(directory);
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
-  }
+/** A check that gets a new log in a temporary folder. */
+function onNewLog(claim: string, use: (directory: string) => Promise<void>): Check {
+  const run = async (): Promise<void> => {
+    const directory = makeTemporaryFolder('apex-kv-test-');
+    try {
+      await fill(directory);
+      await use(directory);
+    } finally {
+      rmSync(directory, { recursive: true, force: true });
+    }
+  };
+  return { claim, run };
 }
 
 async function comesBack(directory: string): Promise<void> {
-  await fill(directory);
   const recovery = await recover(directory);
   same([recovery.verdict, indicesOf(recovery)], ['clean', ALL], 'the log');
 }
 
 async function tornTailIsCut(directory: string): Promise<void> {
-  await fill(directory);
   tamper(directory, (bytes, blocks) => bytes.fill(0xa5, blocks * BLOCK_BYTES + 100));
   const recovery = await recover(directory);
   same([recovery.verdict, indicesOf(recovery)], ['torn', ALL], 'the log with garbage behind it');
@@ -168,7 +171,6 @@ async function tornTailIsCut(directory: string): Promise<void> {
 }
 
 async function damageIsNamed(directory: string): Promise<void> {
-  await fill(directory);
   // The last byte of the second flush's last body.
   tamper(directory, (bytes) => {
     let at = 2 * BLOCK_BYTES - 1;
@@ -181,16 +183,7 @@ async function damageIsNamed(directory: string): Promise<void> {
 }
 
 export const logChecks: readonly Check[] = [
-  {
-    claim: 'the log recovers all durable entries after a crash',
-    run: () => inTemporaryFolder(comesBack),
-  },
-  {
-    claim: 'a torn log tail is truncated without losing durable entries',
-    run: () => inTemporaryFolder(tornTailIsCut),
-  },
-  {
-    claim: 'damage in the middle of the log is not mistaken for its end',
-    run: () => inTemporaryFolder(damageIsNamed),
-  },
+  onNewLog('the log recovers all durable entries after a crash', comesBack),
+  onNewLog('a torn log tail is truncated without losing durable entries', tornTailIsCut),
+  onNewLog('damage in the middle of the log is not mistaken for its end', damageIsNamed),
 ];

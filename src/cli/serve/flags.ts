@@ -25,7 +25,7 @@ import {
   NET_THREADS,
   type NetThread,
 } from '../../runtime/native/choice.ts';
-import { integerWithin, parserOf, size } from '../options/arguments.ts';
+import { integerWithin, parserOf, size, valueParser } from '../options/arguments.ts';
 import { parseCount, parseSize } from '../options/quantities.ts';
 import { type GroupFlags, serveGroupOptions } from './groups.ts';
 import { serveHttpOptions } from './http.ts';
@@ -213,11 +213,7 @@ function boolean(text: string): boolean {
   throw new InvalidArgumentError('Expected true or false.');
 }
 
-function host(text: string): string {
-  const name = asciiHost(text);
-  if (name === null) throw new InvalidArgumentError('Expected a host name or an address.');
-  return name;
-}
+const host = valueParser('a host name or an address', asciiHost);
 
 function seeds(text: string): readonly Address[] {
   const parts = text.split(',').map((part) => part.trim());

@@ -1,5 +1,5 @@
 /** The flags of `kv serve` for several groups. */
-import { InvalidArgumentError, Option } from 'commander';
+import { Option } from 'commander';
 import { parseSpan } from '../../backup/time.ts';
 import {
   DATA_GROUPS_MAX,
@@ -11,7 +11,7 @@ import {
 import { groupCountFor } from '../../core/router/ring.ts';
 import { durationText } from '../../runtime/groups/texts.ts';
 import type { Asked } from '../../runtime/log/ignored-flags.ts';
-import { integerWithin } from '../options/arguments.ts';
+import { integerWithin, textParser, valueParser } from '../options/arguments.ts';
 
 export interface GroupFlags {
   readonly groups?: number;
@@ -63,15 +63,9 @@ export function parseHealAfter(text: string): number | null {
   return ms >= HEAL_AFTER_MS_MIN && ms <= HEAL_AFTER_MS_MAX ? ms : null;
 }
 
-function healAfter(text: string): number {
-  const ms = parseHealAfter(text);
-  if (ms === null) throw new InvalidArgumentError(`Expected ${HEAL_AFTER_HELP}.`);
-  return ms;
-}
+const healAfter = valueParser(HEAL_AFTER_HELP, parseHealAfter);
 
-function zone(text: string): string {
-  if (text === '' || isZone(text)) return text;
-  throw new InvalidArgumentError(
-    'Expected up to 63 letters, digits, dots, dashes and underscores, with a letter or digit first.',
-  );
-}
+const zone = textParser(
+  'up to 63 letters, digits, dots, dashes and underscores, with a letter or digit first',
+  (text) => text === '' || isZone(text),
+);

@@ -7,6 +7,7 @@
  */
 import { domainToASCII } from 'node:url';
 import type { NodeId } from '../../base/units.ts';
+import type { MemberAddress } from '../../core/roster/record.ts';
 import { ADDRESS_BYTES_MAX } from '../../core/swim/message.ts';
 import { parseInteger } from '../options/quantities.ts';
 
@@ -15,11 +16,8 @@ export const NODE_ID_MAX = 65_535;
 export const CLIENT_PORT_MAX = 63_535;
 export const PORT_MAX = 65_535;
 
-export interface ListedPeer {
+export interface ListedPeer extends MemberAddress {
   readonly id: NodeId;
-  readonly host: string;
-  readonly port: number;
-  readonly peerPort: number;
 }
 
 const PEER = /^(?:\[([0-9a-fA-F:.%]+)\]|([^\s:/[\]]+)):(\d+)(?:\/(\d+))?:(\d+)$/;

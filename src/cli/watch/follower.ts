@@ -4,12 +4,13 @@
  * It learns the members from the nodes, so it outlives the given ones.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Failure } from '../../base/errors.ts';
 import { type Access, AccessError } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { allEndpointsOf } from '../../client/endpoints.ts';
 import { ConnectionLost, type RespConnection } from '../../client/resp-connection.ts';
 import { openResp } from '../../client/resp-login.ts';
-import { isResumable, type WatchEnd, type WatchStep, watchOn } from '../../client/watch.ts';
+import { isResumable, type WatchStep, watchOn } from '../../client/watch.ts';
 import { encodeCommands, type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import type { Change, WatchOptions } from '../../core/protocol/resp/watch-pushes.ts';
 import { readAddress } from '../../core/roster/record.ts';
@@ -34,7 +35,7 @@ export interface Audience {
 type Options = WatchOptions & { readonly database: number };
 
 /** These depend on the node, so the others are asked too. */
-const isOwnFault = ({ code }: WatchEnd): boolean =>
+const isOwnFault = ({ code }: Failure): boolean =>
   ['COMPACTED', 'WATCH_DISABLED', 'UNKNOWN_COMMAND', 'TLS_FAILED'].includes(code);
 
 export class Follower {
@@ -57,9 +58,9 @@ export class Follower {
   }
 
   /** Returns why it cannot go on. Null: the signal has ended it. */
-  async run(): Promise<WatchEnd | null> {
+  async run(): Promise<Failure | null> {
     const { signal, note } = this.#audience;
-    const faults = new Map<string, WatchEnd>();
+    const faults = new Map<string, Failure>();
     for (let hasWarned = false; !signal.aborted; ) {
       const given: readonly Address[] = await allEndpointsOf(this.#cluster.nodes);
       for (const endpoint of this.#candidates(given)) {
@@ -115,12 +116,12 @@ export class Follower {
     return true;
   }
 
-  async #watchAt(endpoint: Address): Promise<WatchEnd> {
+  async #watchAt(endpoint: Address): Promise<Failure> {
     const { access, timeoutMs } = this.#cluster;
     const { signal } = this.#audience;
     this.#hasStarted = false;
     const connection = await openResp(endpoint, access, Math.min(timeoutMs, CONNECT_MS_MAX)).catch(
-      (error: unknown): WatchEnd => {
+      (error: unknown): Failure => {
         if (error instanceof ConnectionLost) return { code: 'UNAVAILABLE', detail: error.message };
         if (error instanceof AccessError) return error;
         throw error;

@@ -2,7 +2,7 @@
 import type { AccessEvent, PasswordJob } from '../../core/access/events.ts';
 import { LOCAL_ADMIN, type User } from '../../core/access/users.ts';
 import { type Gate, PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';
-import type { AccessPort, ClosedClient, PasswordEvent } from '../../ports/access.ts';
+import type { AccessPort, PasswordEvent } from '../../ports/access.ts';
 import type { Clock } from '../clock.ts';
 import type { DaemonLog } from '../log/log.ts';
 import { Audit } from './audit.ts';
@@ -20,15 +20,14 @@ export interface AccessOptions {
 
 export type LoginFailure = 'AUTH_FAILED' | 'OVERLOADED' | 'UNAVAILABLE';
 
-export class AccessHost implements AccessPort {
+export class AccessHost extends Audit implements AccessPort {
   readonly passwords: Passwords;
-  readonly #audit: Audit;
   readonly #options: AccessOptions;
 
   constructor(options: AccessOptions) {
     const { clock, log } = options;
+    super(log, clock);
     this.#options = options;
-    this.#audit = new Audit(log, clock);
     this.passwords = new Passwords({ clock, localSecret: tryLocalSecret(options) });
   }
 
@@ -38,18 +37,6 @@ export class AccessHost implements AccessPort {
     });
   }
 
-  report(event: AccessEvent, address: string): void {
-    this.#audit.report(event, address);
-  }
-
-  closed(client: ClosedClient): void {
-    this.#audit.closed(client);
-  }
-
-  usersChanged(names: readonly string[]): void {
-    this.#audit.usersChanged(names);
-  }
-
   arePeersProtected(): boolean {
     return this.#options.arePeersProtected();
   }
@@ -57,7 +44,7 @@ export class AccessHost implements AccessPort {
   /** Counts and logs a refusal that did not pass through the node. */
   refused(kind: AccessEvent['kind'], user: string, what: string, address: string): void {
     this.#options.gate().counts[kind]++;
-    this.#audit.report({ kind, user, what }, address);
+    this.report({ kind, user, what }, address);
   }
 
   /** A login outside the node's protocols. It is slowed and logged in the same way. */

@@ -7,10 +7,8 @@ import { DoctorRoutes, type DoctorSources } from '../doctor/routes.ts';
 import { settingsOf } from '../groups/catalog.ts';
 import { GroupRoutes } from '../groups/routes.ts';
 import { groupsView } from '../groups/view.ts';
-import type { DaemonLog } from '../log/log.ts';
 import type { HttpListener } from '../net/listeners.ts';
 import { securityOf } from '../tls/http.ts';
-import type { NodeTls } from '../tls/node-tls.ts';
 import { CHANGE_HEADER, Gate, type Rule } from './access.ts';
 import { type Answer, type Headers, json, refusal, text, withHeaders } from './answer.ts';
 import { type Caller, Callers, type UserSources } from './callers.ts';
@@ -50,9 +48,7 @@ export interface BrowserOptions {
 export interface ApiSources extends StatusSources, UserSources, MemberSources, DoctorSources {
   readonly clock: Clock;
   readonly history: History;
-  readonly log: DaemonLog;
   readonly listeners: HttpListener;
-  readonly tls: NodeTls | null;
   readonly openLocal: OpenLocal;
   /** Undefined: there is no console. */
   readonly grammar: Grammar | undefined;

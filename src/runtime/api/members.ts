@@ -9,7 +9,7 @@ import { randomBytes } from 'node:crypto';
 import http from 'node:http';
 import https from 'node:https';
 import { fieldsIn } from '../../base/json.ts';
-
+import { readWhole } from '../../client/http.ts';
 import { httpPortOf } from '../net/listeners.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { digestOf } from './logins.ts';
@@ -48,17 +48,15 @@ export const urlFrom = (pattern: string, { node, host, port }: Omit<Member, 'add
 export class Members {
   readonly #options: MemberOptions;
   #known: { readonly from: object; readonly all: readonly Member[] } | null = null;
-  readonly #urlPattern: string | null;
   readonly #secret: string;
   /** The digest of each peer's secret, once it has confirmed it. */
   readonly #confirmed = new Map<number, string>();
   readonly #agents: PeerAgents;
 
   constructor(options: MemberOptions) {
-    const { self, urlPattern, tls } = options;
+    const { self, tls } = options;
     this.#options = options;
     this.#agents = new PeerAgents(tls);
-    this.#urlPattern = urlPattern;
     this.#secret = `${self}.${randomBytes(32).toString('base64url')}`;
   }
 
@@ -84,7 +82,7 @@ export class Members {
 
   /** As a browser reaches them, if it has reached this node with or without TLS. */
   addresses(isEncrypted: boolean): NodeAddress[] {
-    const pattern = this.#urlPattern ?? `${isEncrypted ? 'https' : 'http'}://{host}:{port}`;
+    const pattern = this.#options.urlPattern ?? `${isEncrypted ? 'https' : 'http'}://{host}:{port}`;
     return this.all.map((member) => {
       return { node: member.node, address: member.address, url: urlFrom(pattern, member) };
     });
@@ -133,7 +131,9 @@ export class Members {
         const request = http.request(url, { ...options, agent }, resolve);
         request.on('error', reject).end(body === null ? '' : JSON.stringify(body));
       }).catch(() => null);
-      if (response !== null) return await objectOf(response).catch(() => null);
+      if (response === null) continue;
+      const page = await readWhole(response, ANSWER_BYTES_MAX).catch(() => null);
+      return page && fieldsIn(page.body);
     }
     return null;
   }
@@ -141,15 +141,4 @@ export class Members {
   close(): void {
     this.#agents.close();
   }
-}
-
-async function objectOf(response: http.IncomingMessage): Promise<object | null> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes > ANSWER_BYTES_MAX) return null;
-    chunks.push(chunk);
-  }
-  return fieldsIn(Buffer.concat(chunks).toString());
 }

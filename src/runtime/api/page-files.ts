@@ -5,9 +5,5 @@ const FOLDER = new URL('../../../ui/dist/', import.meta.url);
 
 /** `name` has no slash. Null: there is no such file. */
 export async function readPageFile(name: string): Promise<Uint8Array | null> {
-  try {
-    return await readFile(new URL(name, FOLDER));
-  } catch {
-    return null;
-  }
+  return await readFile(new URL(name, FOLDER)).catch(() => null);
 }

@@ -4,11 +4,11 @@ import { NOBODY } from '../../base/units.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import { clientKeys, logicalBytes } from '../../core/store/state.ts';
-import type { Member } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
 import { STAGES } from '../../node/metrics/stages.ts';
 import type { NodeState } from '../../node/state.ts';
 import { settingsOf } from '../groups/catalog.ts';
+import { idsOf } from '../groups/view.ts';
 import { checksOf, isReady, type Surroundings } from '../health/health.ts';
 import { phaseNames } from '../health/phase-names.ts';
 import { withoutTrailingZeros } from './histograms.ts';
@@ -78,8 +78,6 @@ function groupStatus({ id, raft, store }: Group): GroupStatus {
     lags: Object.fromEntries(lags),
   };
 }
-
-const idsOf = (members: readonly Member[]): number[] => members.map(({ id }) => id);
 
 export function latencyOf({ connections, timings }: NodeState): Latency {
   const { requests } = connections.latencies;

@@ -12,10 +12,10 @@ import type { ServerResponse } from 'node:http';
 import { Duplex, Readable } from 'node:stream';
 import type { ReadableWritablePair } from 'node:stream/web';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ErrorCode } from '../../base/errors.ts';
+import type { ErrorCode, Failure } from '../../base/errors.ts';
 import { jsonField } from '../../client/json-field.ts';
 import { RespConnection } from '../../client/resp-connection.ts';
-import { isResumable, type WatchEnd, type WatchStep, watchOn } from '../../client/watch.ts';
+import { isResumable, type WatchStep, watchOn } from '../../client/watch.ts';
 import type { Change } from '../../core/protocol/resp/watch-pushes.ts';
 import { readCursor } from '../../core/protocol/resp/watching.ts';
 import { errorBody, refusal, STREAM_HEADERS } from './answer.ts';
@@ -29,7 +29,7 @@ const BYTES_PER_MS = 1024;
 const SLICE_BYTES = 16 * 1024;
 const RETRY_MS = 500;
 const EVENT_STREAM = 'text/event-stream';
-const LOGIN_ENDED: WatchEnd = { code: 'AUTH_REQUIRED', detail: 'the login has ended' };
+const LOGIN_ENDED: Failure = { code: 'AUTH_REQUIRED', detail: 'the login has ended' };
 
 const STATUS_OF_CODE: Partial<Record<ErrorCode, number>> = {
   COMPACTED: 410,
@@ -68,7 +68,7 @@ export class Watches {
     const paced = Duplex.from({ readable, writable: local } as unknown as ReadableWritablePair);
     const connection = new RespConnection(paced, { timeoutMs: 0 });
     const gone = new AbortController();
-    let end: WatchEnd = {
+    let end: Failure = {
       code: 'OVERLOADED',
       detail: `this node has ${WATCHES_MAX} watch streams`,
     };

@@ -2,13 +2,6 @@
 import type { DiskCode } from '../../core/disk.ts';
 
 export function diskCodeOf(name: string | undefined): DiskCode {
-  switch (name) {
-    case 'ENOENT':
-      return 'ENOENT';
-    case 'ENOSPC':
-    case 'EDQUOT':
-      return 'ENOSPC';
-    default:
-      return 'EIO';
-  }
+  if (name === 'ENOENT') return 'ENOENT';
+  return name === 'ENOSPC' || name === 'EDQUOT' ? 'ENOSPC' : 'EIO';
 }

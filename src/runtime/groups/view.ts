@@ -34,7 +34,7 @@ export function groupsView(node: NodeState): GroupsView | null {
   return { ...common, ...rest, healing: isPaused ? 'paused' : rest.healing, groups: places };
 }
 
-const idsOf = (members: readonly Member[]): number[] => members.map(({ id }) => id);
+export const idsOf = (members: readonly Member[]): number[] => members.map(({ id }) => id);
 
 /** Nobody announces the only group. So its load is unknown here, and gossip says who is able. */
 function onlyGroup({ swim }: NodeState, { id, raft, store }: Group) {

@@ -25,17 +25,12 @@ type Fields = Record<string, unknown>;
 
 const ECS_VERSION = '8.11.0';
 
-export function formatOptions(format: LogFormat, source: LogSource): LoggerOptions {
-  switch (format) {
-    case 'json':
-    case 'pretty':
-      return jsonOptions(source);
-    case 'ecs':
-      return ecsOptions(source);
-    case 'datadog':
-      return datadogOptions(source);
-  }
-}
+export const FORMAT_OPTIONS: Readonly<Record<LogFormat, (source: LogSource) => LoggerOptions>> = {
+  json: jsonOptions,
+  pretty: jsonOptions,
+  ecs: ecsOptions,
+  datadog: datadogOptions,
+};
 
 function jsonOptions({ service, version, node }: LogSource): LoggerOptions {
   return {

@@ -12,7 +12,7 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pino, { type Logger } from 'pino';
 import pretty from 'pino-pretty';
-import { formatOptions, type LogFormat, type LogSource } from './formats.ts';
+import { FORMAT_OPTIONS, type LogFormat, type LogSource } from './formats.ts';
 import { type LogLevel, RecentLines } from './recent-lines.ts';
 
 /** Characters that may wait for stdout. */
@@ -32,25 +32,28 @@ export interface LogLine {
   readonly [field: string]: unknown;
 }
 
-export interface LogOptions {
+export interface LogOptions extends Omit<LogSource, 'cluster'> {
   readonly format: LogFormat;
   readonly debug: boolean;
-  readonly service: string;
-  readonly version: string;
-  readonly node: number;
 }
 
 export class DaemonLog {
   readonly #logger: Logger;
   readonly #source: LogSource;
-  readonly #close: () => Promise<void>;
+  /** Resolves when all lines are written (rule 4). Later lines are dropped. */
+  readonly close: () => Promise<void>;
+  readonly debug = this.#writerOf('debug');
+  readonly info = this.#writerOf('info');
+  readonly warn = this.#writerOf('warn');
+  readonly error = this.#writerOf('error');
+  readonly fatal = this.#writerOf('fatal');
   readonly recent = new RecentLines();
   linesDropped = 0;
 
   private constructor(logger: Logger, source: LogSource, close: () => Promise<void>) {
     this.#logger = logger;
     this.#source = source;
-    this.#close = close;
+    this.close = close;
   }
 
   static open(options: LogOptions): DaemonLog {
@@ -93,7 +96,7 @@ export class DaemonLog {
   ): DaemonLog {
     const source: LogSource = { service, version, node, cluster: null };
     const options = {
-      ...formatOptions(format, source),
+      ...FORMAT_OPTIONS[format](source),
       level: debug ? 'debug' : 'info',
       mixin: () => (source.cluster === null ? {} : { cluster: source.cluster }),
     };
@@ -113,34 +116,11 @@ export class DaemonLog {
     this.#source.cluster = cluster;
   }
 
-  debug(line: LogLine, message: string): void {
-    this.#write('debug', line, message);
-  }
-
-  info(line: LogLine, message: string): void {
-    this.#write('info', line, message);
-  }
-
-  warn(line: LogLine, message: string): void {
-    this.#write('warn', line, message);
-  }
-
-  error(line: LogLine, message: string): void {
-    this.#write('error', line, message);
-  }
-
-  fatal(line: LogLine, message: string): void {
-    this.#write('fatal', line, message);
-  }
-
-  #write(level: LogLevel, line: LogLine, message: string): void {
-    if (!this.#logger.isLevelEnabled(level)) return;
-    this.recent.add(level, line, message);
-    this.#logger[level](line, message);
-  }
-
-  /** Resolves when all lines are written (rule 4). Later lines are dropped. */
-  async close(): Promise<void> {
-    await this.#close();
+  #writerOf(level: LogLevel) {
+    return (line: LogLine, message: string): void => {
+      if (!this.#logger.isLevelEnabled(level)) return;
+      this.recent.add(level, line, message);
+      this.#logger[level](line, message);
+    };
   }
 }

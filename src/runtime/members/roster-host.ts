@@ -21,6 +21,7 @@ export interface RosterSources {
   readonly directory: string;
   /** Those of the flags. */
   readonly peers: readonly PeerEndpoint[];
+  /** Where a joining node finds members. */
   readonly seeds?: readonly Address[];
   readonly log: DaemonLog;
 }

@@ -18,9 +18,10 @@ import { clientKeys, logicalBytes } from '../../core/store/state.ts';
 import { reservedBytes } from '../../core/wal/state.ts';
 import { type Group, usesLeases } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
+import type { StatusSources } from '../api/status.ts';
 import { catalogOf, heldGroups, settingsOf } from '../groups/catalog.ts';
 import { checkClock } from '../health/clock-check.ts';
-import { checksOf, isReady, type Surroundings } from '../health/health.ts';
+import { checksOf, isReady } from '../health/health.ts';
 import type { DaemonLog } from '../log/log.ts';
 import type { Watch } from '../log/state-changes.ts';
 import { memoryLimitBytes } from '../memory/limit.ts';
@@ -39,17 +40,13 @@ const LAG_EVERY_MS = 100;
 const ROLES: readonly Role[] = ['follower', 'pre-candidate', 'candidate', 'leader'];
 const REFUSALS = ['login-failed', 'login-missing', 'forbidden', 'revoked'] as const;
 
-export interface MetricSources {
-  readonly version: string;
-  readonly node: NodeState;
+export interface MetricSources extends Omit<StatusSources, 'warnings'> {
   readonly net: DaemonNet;
   readonly tls: NodeTls | null;
   readonly log: DaemonLog;
   readonly watch: Watch;
   readonly helpers: () => readonly HelperStatus[];
-  readonly surroundings: () => Surroundings;
   readonly turns: () => number;
-  readonly freeBytes: () => number;
   /** What serves each port that has a native implementation: `native` or `node`. */
   readonly implementations: Readonly<Record<string, string>>;
 }

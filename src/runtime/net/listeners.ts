@@ -7,6 +7,7 @@
  */
 
 import dgram from 'node:dgram';
+import { once } from 'node:events';
 import fs from 'node:fs';
 import http from 'node:http';
 import net from 'node:net';
@@ -103,20 +104,9 @@ function newServer(): net.Server {
 }
 
 /** Returns the bound port. Leaves no event handler on the server. */
-export function listen(server: net.Server, host: string, port: number): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const begun = (): void => {
-      server.removeListener('error', failed);
-      resolve((server.address() as net.AddressInfo).port);
-    };
-    const failed = (error: Error): void => {
-      server.removeListener('listening', begun);
-      reject(error);
-    };
-    server.once('listening', begun);
-    server.once('error', failed);
-    server.listen(port, host);
-  });
+export async function listen(server: net.Server, host: string, port: number): Promise<number> {
+  await once(server.listen(port, host), 'listening');
+  return (server.address() as net.AddressInfo).port;
 }
 
 /** Another gossip socket on the address of the first. */

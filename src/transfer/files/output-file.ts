@@ -1,9 +1,9 @@
 /** Where an export goes. A file gets its name only when it is complete. */
-import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { type FileHandle, open, realpath, rename, stat } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { EXIT } from '../../base/errors.ts';
+import { writeStdout } from '../../terminal/output.ts';
 import { TransferFailure } from '../failure.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -12,11 +12,7 @@ export type Write = (text: string) => Promise<void>;
 
 /** `-` is standard output. */
 export async function withOutput(path: string, fill: (write: Write) => Promise<void>) {
-  if (path === '-') {
-    return await fill(async (text) => {
-      if (!process.stdout.write(text)) await once(process.stdout, 'drain');
-    });
-  }
+  if (path === '-') return await fill(writeStdout);
   const fail = (error: NodeJS.ErrnoException): never => {
     const cause = error.message.replace(/, \w+( '.*)?$/, '');
     throw new TransferFailure(EXIT.ERROR, `cannot write ${path}: ${cause}.`);

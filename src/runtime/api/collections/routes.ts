@@ -1,4 +1,6 @@
 /** /api/v1/describe and /api/v1/elements. keys.ts has the rules that all routes for keys share. */
+
+import { attempt } from '../../../base/attempt.ts';
 import { type Answer, json, LOGIN_ENDED, MISSING, refusal } from '../answer.ts';
 import { bytesParameter, decodeKey } from '../key-text.ts';
 import type { KeyExchange } from '../keys.ts';
@@ -79,9 +81,6 @@ async function readJson(
   const body = await transfer.readBody(limit);
   if ('status' in body) return body;
   if (!isAllowed()) return LOGIN_ENDED;
-  try {
-    return { sent: Object(JSON.parse(body.toString())) };
-  } catch {
-    return refusal(400, 'MALFORMED', 'the body is not JSON');
-  }
+  const read = attempt(() => ({ sent: Object(JSON.parse(body.toString())) }));
+  return read ?? refusal(400, 'MALFORMED', 'the body is not JSON');
 }

@@ -24,6 +24,7 @@ const NAME = `'(?:${[...NAMES].map((name) => name.replace('|', '\\|')).join('|')
 
 const FORMS = [
   /\.(is|oneOf)\(0,/,
+  /\bname [!=]== '[A-Z]+'|'[A-Z]+'\]\.includes\(name\)/,
   new RegExp(`\\bname [!=]== ${NAME}`),
   new RegExp(`words\\[0\\].* [!=]== ${NAME}`, 'i'),
   new RegExp(`new Set(<string>)?\\(\\[${NAME}[,\\]]`),
@@ -33,7 +34,7 @@ const FORMS = [
 
 const isCheck = (line: string): boolean => FORMS.some((form) => form.test(line));
 
-/** Other files have names of settings, files or users. The prompt's own commands have no rows. */
+/** Other files have names of settings, files or users. */
 const SEES_COMMANDS = /commands\/(row|table|arguments|payload[a-z-]*)\.ts'|\/(local|summary)\.ts'/;
 
 test('at most five checks of a name remain, and each has a reason', () => {
@@ -42,7 +43,7 @@ test('at most five checks of a name remain, and each has a reason', () => {
     .flatMap((file) => {
       const text = readFileSync(file, 'utf8');
       const lines = text.split('\n');
-      const seesCommands = file.startsWith('src/node/') || SEES_COMMANDS.test(text);
+      const seesCommands = /^src\/(node|cli\/client)\//.test(file) || SEES_COMMANDS.test(text);
       const checks = lines.filter(seesCommands ? isCheck : (it) => FORMS[0]!.test(it));
       return checks.map((line) => [basename(file), line.trim()] as const);
     });

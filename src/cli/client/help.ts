@@ -87,7 +87,7 @@ function candidatesAfter([name, ...given]: readonly string[]): readonly string[]
   }
   const command = commandNamed(name);
   if (command === null) return [];
-  if (command.name === 'HELP') return given.length === 0 ? FIRST_WORDS : [];
+  if (command.trait === 'topic') return given.length === 0 ? FIRST_WORDS : [];
   const words = command.words.replace(/ \[[a-z -]+\.\.\.\]/g, '').split(' ');
   const required = words.findIndex((word) => /[A-Z]/.test(word));
   return given.length < required ? [] : [...new Set(command.words.match(/[A-Z][A-Z\d_-]*/g))];

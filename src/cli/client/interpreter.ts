@@ -9,12 +9,14 @@
  * 3. Commands go as steps if they can, because only steps return statuses and revisions, and work
  *    at feature level 3. A transaction goes as words if one of its commands must.
  */
+
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import type { Login } from '../../client/access.ts';
 import type { Link } from '../../client/link.ts';
 import { printable } from '../../terminal/quoting.ts';
 import type { Call, Listing, Steps } from './commands/command.ts';
 import { conditional } from './commands/options.ts';
+import { commandNamed } from './commands/table.ts';
 import type { KeyCondition } from './connect.ts';
 import type { Parsed } from './grammar.ts';
 import { guardedKeysOf, runGuarded } from './guard.ts';
@@ -56,8 +58,8 @@ export class Interpreter {
   /** Whether the commands before and after this one must wait: it takes several requests. */
   runsAlone({ name, action }: Parsed): boolean {
     if (action.kind === 'steps') return guardedKeysOf([action]).length > 0 || maySpread(action);
-    if (name === 'EXEC') return this.#transaction.takesRounds;
-    return name === 'KEYS' || name === 'WATCH' || name === 'AUTH';
+    if (action.kind === 'exec') return this.#transaction.takesRounds;
+    return action.kind === 'keys' || action.kind === 'auth' || isGuard(name);
   }
 
   /** Null: the command has no answer. Subscribing and waiting need `listener`. */
@@ -78,7 +80,7 @@ export class Interpreter {
     }
     const running = transaction.isOpen ? this.#runInMulti(parsed) : this.#runNow(parsed, sink);
     const reply = await running.catch(refusalOfError);
-    if (parsed.name === 'WATCH' && reply !== OK) transaction.abort('a WATCH failed');
+    if (reply !== OK && isGuard(parsed.name)) transaction.abort('a WATCH failed');
     return reply;
   }
 
@@ -273,3 +275,5 @@ function refusalOfError(error: unknown): Reply {
   if (!(error instanceof ApexError)) throw error;
   return refusalOf(error);
 }
+
+const isGuard = (name: string): boolean => commandNamed(name)?.trait === 'guard';

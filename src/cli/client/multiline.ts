@@ -5,9 +5,11 @@
  * The text decides, not the terminal's paste marks. Not every terminal sends them, and a paste of
  * several commands must remain several commands.
  */
+
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import type { ByteString } from '../../terminal/quoting.ts';
 import type { ValueSource } from './arguments.ts';
+import { commandNamed } from './commands/table.ts';
 import { malformed, type Parsed, parseLine } from './grammar.ts';
 import { ScriptLines } from './script-lines.ts';
 
@@ -60,7 +62,7 @@ export class Multiline {
     const parsed = this.script.add(line);
     if (parsed === null) return null;
     const { name, action } = parsed;
-    if (action.kind !== 'steps' || !['PUT', 'CAS', 'APPEND'].includes(name)) return parsed;
+    if (action.kind !== 'steps' || commandNamed(name)?.trait !== 'json') return parsed;
     const value = Buffer.from((action.request as { value: Uint8Array }).value).toString('latin1');
     const isQuoted = !line.endsWith(value);
     if (isQuoted || !JSON_START.test(value)) return parsed;

@@ -62,6 +62,8 @@ export interface Command {
   /** Upper-case words are options, which the prompt completes. */
   readonly words: string;
   readonly does: string;
+  /** json: its value may go on over lines. guard: if it fails, so does EXEC. topic: it takes a command. */
+  readonly trait?: 'json' | 'guard' | 'topic';
   readonly parse: (args: Arguments) => Action;
 }
 

@@ -28,6 +28,7 @@ const TRANSACTION_COMMANDS: readonly Command[] = [
   bare('DISCARD', 'drops the queued commands and the watches', { kind: 'discard' }),
   {
     name: 'WATCH',
+    trait: 'guard',
     words: 'key …',
     does: 'the next EXEC runs only if these keys stay unchanged',
     parse: (args) => ({ kind: 'watch', keys: args.keys() }),
@@ -73,6 +74,7 @@ const OTHER_COMMANDS: readonly Command[] = [
   bare('METRICS', "prints this node's request counts and latencies", { kind: 'metrics' }),
   {
     name: 'HELP',
+    trait: 'topic',
     words: '[command]',
     does: 'lists the commands, or explains one',
     parse: (args) => {

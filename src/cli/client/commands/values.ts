@@ -31,6 +31,7 @@ export const VALUE_COMMANDS: readonly Command[] = [
   },
   {
     name: 'PUT',
+    trait: 'json',
     words: 'key value',
     does: 'sets the key to the rest of the line, a "…" with \\n \\" \\xHH \\u{…}, or an @file',
     parse: (args) => put(args.key(), args.value('rest')),
@@ -43,6 +44,7 @@ export const VALUE_COMMANDS: readonly Command[] = [
   },
   {
     name: 'CAS',
+    trait: 'json',
     words: `key expected|${ABSENT_TEXT} value`,
     does: `sets the key if it holds what is expected; ${ABSENT_TEXT}: if it does not exist`,
     parse: (args) => {
@@ -57,6 +59,7 @@ export const VALUE_COMMANDS: readonly Command[] = [
   },
   {
     name: 'APPEND',
+    trait: 'json',
     words: 'key tail',
     does: 'appends the rest of the line, or a "…", and prints the length',
     parse: (args) => {

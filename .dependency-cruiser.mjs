@@ -151,6 +151,15 @@ export default {
       { path: NODE, pathNot: '^src/node/$1/', dependencyTypesNot: ['type-only'] },
     ),
     mustNotImport(
+      'node-reads-summaries',
+      'Only two files decode a request. The rest of the node asks requests/summary.ts.',
+      { path: NODE, pathNot: ['^src/node/(requests/summary|clients/native-commands)\\.ts$', TEST] },
+      {
+        path: '^src/core/(transaction|commands/payload)-reader\\.ts$',
+        dependencyTypesNot: ['type-only'],
+      },
+    ),
+    mustNotImport(
       'node-xstate-in-charts',
       'Only the charts use XState, which is too slow for the request path.',
       { path: NODE, pathNot: [nodeFolders('charts'), TEST] },

@@ -41,6 +41,8 @@ const validTree: Readonly<Record<string, string>> = {
   'src/core/raft/step.ts': "import './vote.ts';\nexport const it = 1;\n",
   'src/core/raft/step.test.ts': "import 'node:fs';\nimport 'pino';\nimport './step.ts';\n",
   'src/core/wal/step.ts': empty,
+  'src/core/transaction-reader.ts': empty,
+  'src/core/commands/payload-reader.ts': empty,
   'src/ports/disk.ts': "import type { Term } from '../core/types.ts';\nexport type Disk = Term;\n",
   'src/node/turn.ts': [
     "import './routing/route-requests.ts';",
@@ -57,6 +59,7 @@ const validTree: Readonly<Record<string, string>> = {
   'src/node/misc/unused.ts': empty,
   'src/node/repair/rebuild.ts': "import '../requests/requester.ts';\n",
   'src/node/requests/requester.ts': empty,
+  'src/node/requests/summary.ts': "import '../../core/transaction-reader.ts';\n",
   'src/node/routing/route-requests.ts': "import '../state.ts';\nimport '../clients/slots.ts';\n",
   'src/runtime/disk.ts': "import 'node:fs';\nimport 'pino';\nimport '../../native/addon.ts';\n",
   'src/cli/serve.ts': "import '../runtime/disk.ts';\nimport '../../sim/cli/main.ts';\n",
@@ -99,6 +102,16 @@ const violations: readonly (readonly [string, string, string])[] = [
     "import '../forwarding/leader.ts';",
   ],
   ['node-observers-are-passive', 'src/node/metrics/active.ts', "import '../state.ts';"],
+  [
+    'node-reads-summaries',
+    'src/node/routing/steps.ts',
+    "import '../../core/transaction-reader.ts';",
+  ],
+  [
+    'node-reads-summaries',
+    'src/node/routing/words.ts',
+    "import '../../core/commands/payload-reader.ts';",
+  ],
   ['node-xstate-in-charts', 'src/node/requests/chart.ts', "import 'xstate';"],
   ['machines-are-tested-alone', 'src/core/wal/step.test.ts', "import '../raft/step.ts';"],
   ['runtime-behind-the-root', 'sim/world/real.ts', "import '../../src/runtime/disk.ts';"],

@@ -1,3 +1,4 @@
+/** The keyspace events that no row of the command table has: those of the store itself, and of steps. */
 import { type KeyEvent, keyEvent } from '../commands/events.ts';
 import { TX } from '../transaction.ts';
 import { OPERATION } from '../types.ts';

@@ -71,3 +71,15 @@ test('a position without new entries moves the mark, and makes no file', () => {
   expect(pieces).toEqual([{ mark: { ...mark, time: 200 }, file: null, gap: null, askedAt: 7 }]);
   expect(tail.isBehind).toBe(true);
 });
+
+test('a listed snapshot may be gone once the log starts at a later one', () => {
+  const [gone, kept] = [1, 2].map((day) => `3891dec3288d-base-2026010${day}T000000.000Z.apexkv`);
+  const faultsWith = (logs: readonly Log[]): string[] => {
+    const archive = archiveOf([[10, 200]], logs);
+    Object.assign(archive.fulls[0]!, { name: kept });
+    archive.head = { ...archive.head!, bases: [gone!, kept!] };
+    return faultsOf(archive);
+  };
+  expect(faultsWith([BETWEEN, AFTER])).toEqual([]);
+  expect(faultsWith([BEFORE, BETWEEN, AFTER])).toEqual([`${gone} is missing`]);
+});

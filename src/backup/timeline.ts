@@ -4,6 +4,7 @@
  * A group's log files form *runs* without holes. A run can be restored from its first snapshot on.
  * Log time never goes back, but the clocks may have: then two log times had one time by the clocks.
  */
+
 import {
   type Archive,
   endOf,
@@ -13,7 +14,14 @@ import {
   type Unreadable,
 } from './archive.ts';
 import { BackupError } from './failure.ts';
-import { clockOf, headName, type LogRange, timeOfFull } from './manifest.ts';
+import {
+  clockOf,
+  type HeadManifest,
+  headName,
+  isBaseName,
+  type LogRange,
+  timeOfFull,
+} from './manifest.ts';
 import { timeText } from './time.ts';
 
 export interface Run {
@@ -148,11 +156,22 @@ export function holeText({ group, after, until, from, to }: Hole): string {
   return `entries ${after + 1} to ${until} of group ${group} (${times})`;
 }
 
+/** Whether a later snapshot is at or before the start of the log that `head` promises. */
+export const isSuperseded = ({ fulls }: Archive, head: HeadManifest, name: string): boolean =>
+  fulls.some(
+    (full) =>
+      isBaseName(full.name) &&
+      full.name > name &&
+      head.groups.every(({ group, first }) => stateIn(full, group).index <= first),
+  );
+
 /** What is wrong without reading any data. */
 export function faultsOf(archive: Archive): string[] {
   const { place, id, head, logs, fulls, unreadable } = archive;
   const present = new Set([...fulls, ...unreadable].map(({ name }) => name));
-  const expected = head?.bases ?? (logs.length > 0 ? [headName(id)] : []);
+  // A slow second archiver may list a snapshot that the first has pruned already.
+  const bases = head?.bases.filter((name) => !isSuperseded(archive, head, name));
+  const expected = bases ?? (logs.length > 0 ? [headName(id)] : []);
   // Only the head tells gaps from missing files.
   const isHeadCold = unreadable.some((it) => isCold(it) && it.name === headName(id));
   const missingLogs = holesOf(archive).filter(({ isGap }) => !isGap && !isHeadCold);

@@ -29,7 +29,7 @@ import {
   timeInName,
 } from './manifest.ts';
 import { merge, mergesOf, rangeOf } from './merge.ts';
-import { stateIn } from './timeline.ts';
+import { isSuperseded, stateIn } from './timeline.ts';
 
 const ROUND_EVERY_MS_MAX = 60_000;
 
@@ -116,7 +116,10 @@ export class Upkeep {
         : isBaseName(name) && timeInName(name)! < begun;
     this.#writer.dropBases(head.bases.filter(isOld));
     const files = [...this.#bases, ...this.#archive.unreadable];
-    const dropped = files.filter(({ name }) => isOld(name) && !head.bases.includes(name));
+    // A second archiver may be about to list a file, so the stored head must show that it is not needed.
+    const mayGo = (name: string): boolean =>
+      !head.bases.includes(name) && (full === null || isSuperseded(this.#archive, head, name));
+    const dropped = files.filter(({ name }) => isOld(name) && mayGo(name));
     await this.#remove(dropped, signal);
     return dropped.length;
   }

@@ -7,7 +7,7 @@
  *    its answer serves all lower rounds.
  * 2. An asker has one question open. It is repeated after a heartbeat, or to a new leader, but only
  *    while somebody calls for the answer.
- * 3. Whoever waits keeps the first answer that serves it. A busy group's newest index is always ahead.
+ * 3. A caller keeps the first answer that serves it. A busy group's newest index is always ahead.
  *
  * Subscribers, watchers and waiters share one asker for each group. Follower reads have that of their
  * forwarding stream, because their index must also cover the writes in it.

@@ -1,4 +1,6 @@
 /** `npm run bench -- …`: the project's benchmarks. Results are in docs/performance.md. */
+
+import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command, InvalidArgumentError, Option } from 'commander';
@@ -12,6 +14,7 @@ import { type GroupsCase, runGroups } from './groups.ts';
 import { groupsFigures, groupsJson, groupsTable } from './groups-report.ts';
 import { latencyJson, latencyTable } from './latency/report.ts';
 import { type LatencyPlan, runLatency } from './latency/run.ts';
+import { machineAt, machineLine } from './machine.ts';
 import { isPassed, runMemory } from './memory.ts';
 import { memoryJson, memoryTable } from './memory-report.ts';
 import { runNet } from './net.ts';
@@ -23,7 +26,10 @@ import { runSecure } from './secure.ts';
 import { isWithinLimits, secureJson, secureTable } from './secure-report.ts';
 import { runThroughput } from './throughput.ts';
 import { hasErrors, throughputJson, throughputTable } from './throughput-report.ts';
-import { isMissed, LOAD_NAMES, runValkey, SETUPS, valkeyTable } from './valkey.ts';
+import { SETUPS } from './valkey/contestants.ts';
+import { LOAD_NAMES } from './valkey/loads.ts';
+import { cellsOf, isMissed, valkeyTable } from './valkey/report.ts';
+import { runValkey } from './valkey/run.ts';
 
 const MIB = 1024 * 1024;
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
@@ -216,19 +222,36 @@ function namesFrom<Name extends string>(known: readonly Name[]): (text: string) 
   };
 }
 
+function runSeconds(text: string): number {
+  if (Number(text) >= 0.05 && Number(text) <= 400) return Number(text);
+  throw new InvalidArgumentError('Expected a number from 0.05 to 400.');
+}
+
 program
   .command('valkey')
   .description('the requests that programs send, against Valkey: one node and three')
-  .option('--setups <list>', SETUPS.join(', '), namesFrom(SETUPS), ['one', 'three'])
-  .option('--only <list>', LOAD_NAMES.join(', '), namesFrom(LOAD_NAMES))
+  .option('--setups <list>', SETUPS.join(', '), namesFrom(SETUPS), [...SETUPS])
+  .option('--only <list>', LOAD_NAMES.join(', '), namesFrom(LOAD_NAMES), ['reads'])
   .option('--rounds <n>', 'rounds', integer(1, 1000), 5)
-  .option('--ms <n>', 'the length of a run', integer(100, 400_000), 1000)
+  .option('--seconds <n>', 'the length of a run, such as 0.5', runSeconds, 1)
+  .option('--ms <n>', 'the same in milliseconds', integer(50, 400_000))
+  .option('--against <folders...>', 'other source trees, as further contestants', [])
+  .option('--noise', 'also compare a second Valkey with the first', false)
+  .option('--serve-flags <text>', 'more flags for the nodes of this tree', '')
   .option('--server <program>', 'with its benchmark program beside it', 'valkey-server')
   .option('--json', 'print one JSON object as the last line', false)
-  .action(async ({ json, only = null, ms, ...plan }) => {
-    const rows = await runValkey({ ...plan, only, seconds: ms / 1000 }, say);
+  .action(async ({ json, ms, ...flags }) => {
+    const machine = machineAt(tmpdir());
+    const plan = {
+      ...flags,
+      seconds: ms === undefined ? flags.seconds : ms / 1000,
+      against: flags.against.map((tree: string) => resolve(tree)),
+      serveFlags: flags.serveFlags.match(/\S+/g) ?? [],
+    };
+    const rows = await runValkey(plan, (row) => say(`measured ${cellsOf(row).join('  ')}`));
     if (typeof rows === 'string') return program.error(rows);
-    print(json, valkeyTable(rows), JSON.stringify({ bench: 'valkey', rows }));
+    const table = `${machineLine(machine)}\n${valkeyTable(rows)}`;
+    print(json, table, JSON.stringify({ bench: 'valkey', machine, rows }));
     process.exitCode = rows.some(isMissed) ? 1 : 0;
   });
 

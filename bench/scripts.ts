@@ -10,31 +10,23 @@ import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { sha1Hex } from '../src/base/sha1.ts';
 import { encodeCommands } from '../src/core/protocol/resp/client.ts';
 import { type LocalContestant, NO_NATIVE_LOAD, nativeLoad } from './compare/contestant.ts';
 import { startNodes } from './compare/nodes.ts';
 import { TICKS_PER_SECOND } from './compare/processes.ts';
 import { redisMissing, startRedis } from './compare/redis.ts';
+import { LOCK_TOKEN, UNLOCK, UNLOCK_SHA } from './lock-script.ts';
 import { HOST } from './ports.ts';
 import { median, tableOf } from './table.ts';
 
-/** The script of Redis' manual for releasing a lock. */
-const UNLOCK = `if redis.call("get",KEYS[1]) == ARGV[1] then
-    return redis.call("del",KEYS[1])
-else
-    return 0
-end`;
-const SHA = sha1Hex(Buffer.from(UNLOCK), 0, UNLOCK.length);
-const TOKEN = '0123456789abcdef0123456789abcdef';
 const RATIO_MAX = 2;
 const WARM_UP_ROUNDS = 2;
 
 /** `share` of `--ops` go into a round, because requests without a pipeline take longer. */
 const LOADS = [
-  { words: ['EVALSHA', SHA], connections: 8, pipeline: 64, share: 1 },
+  { words: ['EVALSHA', UNLOCK_SHA], connections: 8, pipeline: 64, share: 1 },
   { words: ['EVAL', UNLOCK], connections: 8, pipeline: 64, share: 1 },
-  { words: ['EVALSHA', SHA], connections: 50, pipeline: 1, share: 0.25 },
+  { words: ['EVALSHA', UNLOCK_SHA], connections: 50, pipeline: 1, share: 0.25 },
 ] as const;
 
 type Load = (typeof LOADS)[number];
@@ -88,9 +80,9 @@ async function measure(server: LocalContestant, load: Load): Promise<number> {
         return send(port, batches, reply);
       }),
     );
-  await sendAll(64, (key) => ['SET', key, TOKEN, 'NX', 'PX', '600000'], '+OK\r\n');
+  await sendAll(64, (key) => ['SET', key, LOCK_TOKEN, 'NX', 'PX', '600000'], '+OK\r\n');
   const ticks = server.cpuTicks();
-  await sendAll(pipeline, (key) => [...load.words, '1', key, TOKEN], ':1\r\n');
+  await sendAll(pipeline, (key) => [...load.words, '1', key, LOCK_TOKEN], ':1\r\n');
   return ((server.cpuTicks() - ticks) * 1e6) / TICKS_PER_SECOND / (each * connections);
 }
 
@@ -118,7 +110,7 @@ try {
   servers.push(await startRedis(addon!, folder, values.server));
   for (const server of servers) {
     const { port } = await server.target();
-    await send(port, [[['SCRIPT', 'LOAD', UNLOCK]]], `$40\r\n${SHA}\r\n`);
+    await send(port, [[['SCRIPT', 'LOAD', UNLOCK]]], `$40\r\n${UNLOCK_SHA}\r\n`);
   }
   const rows = [['', 'CPU µs, one node', 'CPU µs, the other server', `ratio (limit ${RATIO_MAX})`]];
   rows[0]!.push('the other ÷ its last round, least', 'most');

@@ -15,6 +15,8 @@ export interface ServeOptions {
   readonly serveFlags?: readonly string[];
   /** Default: this checkout. */
   readonly program?: Program;
+  /** The nodes require TLS, with certificates of a new authority. */
+  readonly hasTls?: boolean;
 }
 
 export class Servers {
@@ -36,7 +38,8 @@ export class Servers {
       folder,
       ...serveFlags,
     ];
-    const plan = { name: 'bench', folder, size, env, argsOf };
+    const tls = options.hasTls ? ({ tls: 'require' } as const) : {};
+    const plan = { name: 'bench', folder, size, env, argsOf, ...tls };
     return new Servers(await Cluster.boot(plan, false, Array(size).fill(program)));
   }
 
@@ -51,6 +54,18 @@ export class Servers {
 
   get pids(): number[] {
     return this.#cluster.members.map(({ process }) => process!.pid);
+  }
+
+  /** The certificate of the authority. Only with `hasTls`. */
+  get caFile(): string {
+    return this.#cluster.authority.ca;
+  }
+
+  /** The Prometheus text of the node with that client port. */
+  async metrics(port: number): Promise<string> {
+    const text = await this.#cluster.get(1 + this.ports.indexOf(port), '/metrics');
+    if (text === null) throw new Error(`the node at port ${port} does not serve its metrics`);
+    return text;
   }
 
   /** The client addresses, the leader's first. */

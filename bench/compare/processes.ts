@@ -1,6 +1,6 @@
 /** Starts the processes of a comparison, reads their CPU time and stops them by id. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HOST } from '../ports.ts';
@@ -62,10 +62,27 @@ export class Daemon {
 }
 
 /** User and system: fields 14 and 15 of proc(5), and 16 and 17 of children that have ended. */
-export function cpuTicksOf(pid: number | 'self', withChildren = false): number {
+function ticksOf(pid: number | 'self'): { own: number; children: number } {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ').map(Number);
-  const own = fields[11]! + fields[12]!;
-  return withChildren ? own + fields[13]! + fields[14]! : own;
+  return { own: fields[11]! + fields[12]!, children: fields[13]! + fields[14]! };
+}
+
+export function cpuTicksOf(pid: number | 'self', withChildren = false): number {
+  const { own, children } = ticksOf(pid);
+  return withChildren ? own + children : own;
+}
+
+/**
+ * The CPU time of a process's threads, and of its children that have ended. Ticks are too coarse
+ * for a run of a second, so threads count in nanoseconds. A thread that has ended is left out.
+ */
+export function cpuMicrosOf(pid: number): number {
+  let micros = (ticksOf(pid).children * 1e6) / TICKS_PER_SECOND;
+  for (const thread of readdirSync(`/proc/${pid}/task`)) {
+    micros +=
+      Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10) / 1000;
+  }
+  return micros;
 }
 
 /** Bytes that a process and its ended children have sent to the disk. */

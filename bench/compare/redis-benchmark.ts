@@ -9,17 +9,24 @@ export interface Burst {
   readonly connections: number;
   readonly pipeline: number;
   readonly requests: number;
+  /** `__rand_int__` takes each number below `requests` once. Only valkey-benchmark can do that. */
+  readonly inOrder?: boolean;
 }
 
 /** `__rand_int__` in a word is one of so many numbers. */
 export const RANDOM_MAX = 100_000;
 
+export const benchmarkOf = (server: string): string => server.replace(/-server$/, '-benchmark');
+
 /** Returns the requests per second. The program fails on an error reply. */
 export async function sendBurst(server: string, port: number, burst: Burst): Promise<number> {
-  const { words, connections, pipeline, requests } = burst;
-  const flags = `-h ${HOST} -p ${port} -c ${connections} -P ${pipeline} -n ${requests} -r ${RANDOM_MAX} --csv`;
-  const program = server.replace(/-server$/, '-benchmark');
-  const { stdout } = await promisify(execFile)(program, [...flags.split(' '), ...words]);
+  const { words, connections, pipeline, requests, inOrder = false } = burst;
+  const numbers = inOrder ? `-r ${requests} --sequential` : `-r ${RANDOM_MAX}`;
+  const flags = `-h ${HOST} -p ${port} -c ${connections} -P ${pipeline} -n ${requests} ${numbers} --csv`;
+  const { stdout } = await promisify(execFile)(benchmarkOf(server), [
+    ...flags.split(' '),
+    ...words,
+  ]);
   return Number(stdout.trim().split('\n').at(-1)!.split('","')[1]);
 }
 

@@ -18,13 +18,12 @@ export async function untilReplicating(port: number, replicas: number): Promise<
   await untilReady('replication', [], () => answers(port, wait, `:${replicas}\r\n`));
 }
 
-export async function startRedis(
-  addon: Addon,
-  folder: string,
-  program = PROGRAM,
-  primaryPort: number | null = null,
-): Promise<LocalContestant> {
-  const directory = join(folder, 'redis');
+/** Resolves when it answers. */
+export async function spawnRedis(
+  program: string,
+  directory: string,
+  moreFlags: readonly string[] = [],
+): Promise<{ daemon: Daemon; port: number }> {
   await mkdir(directory, { recursive: true });
   const [port] = (await freePorts(1, PEER_PORTS)) as [number];
   const settings = {
@@ -37,9 +36,18 @@ export async function startRedis(
     'repl-diskless-sync-delay': '0',
   };
   const flags = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
-  if (primaryPort !== null) flags.push('--replicaof', HOST, `${primaryPort}`);
-  const daemon = new Daemon(program, flags);
+  const daemon = new Daemon(program, [...flags, ...moreFlags]);
   await untilReady(program, [daemon], () => answers(port, 'PING\r\n', '+PONG'));
+  return { daemon, port };
+}
+
+export async function startRedis(
+  addon: Addon,
+  folder: string,
+  program = PROGRAM,
+): Promise<LocalContestant> {
+  const directory = join(folder, 'redis');
+  const { daemon, port } = await spawnRedis(program, directory);
   const target = { port, wire: 'resp' } as const;
   return {
     name: 'redis',

@@ -1,0 +1,129 @@
+/** The loads of `npm run bench -- valkey`, and the ratios that they should reach. */
+import { RANDOM_MAX, sendBurst } from '../compare/redis-benchmark.ts';
+import { LOCK_TOKEN, UNLOCK, UNLOCK_SHA } from '../lock-script.ts';
+import { callAt, type Entrance, type Setup } from './contestants.ts';
+import { MIXED_CONNECTIONS, openMixed } from './mixed.ts';
+
+/** A load that is ready to run against one server. */
+export interface Sender extends Disposable {
+  /** Runs before each `send`, and is not measured. */
+  prepare(requests: number): Promise<unknown>;
+  /** Returns the requests per second. */
+  send(requests: number): Promise<number>;
+}
+
+/** Rate and CPU are ratios to Valkey's. */
+export interface Target {
+  readonly rateMin?: number;
+  readonly cpuMax?: number;
+  /** The share of reads that need no turn. */
+  readonly directMin?: number;
+}
+
+export interface Load {
+  readonly name: string;
+  readonly connections: number;
+  readonly pipeline: number;
+  /** It runs only on one node, with TLS. */
+  readonly isSecure: boolean;
+  readonly targets: Partial<Record<Setup, Target>>;
+  /** Writes what the load reads. `server` is Valkey's program. */
+  open(server: string, entrance: Entrance): Promise<Sender>;
+}
+
+/** valkey-benchmark replaces it by a number of twelve digits. */
+const NUMBER = '__rand_int__';
+const KEY = `key:${NUMBER}`;
+const GET = ['GET', KEY];
+const SET = ['SET', KEY, 'xxx'];
+const HSET = ['HSET', 'hash', `element:${NUMBER}`, 'xxx'];
+
+/** Sends `words` once with each number below `count`. */
+const sendEach = (server: string, port: number, words: readonly string[], count: number) =>
+  sendBurst(server, port, { words, connections: 50, pipeline: 16, requests: count, inOrder: true });
+
+export async function writeKeys(server: string, entrance: Entrance): Promise<void> {
+  await sendEach(server, entrance.port, SET, RANDOM_MAX);
+  const count = await callAt(entrance, ['DBSIZE']);
+  if (count !== `${RANDOM_MAX}`) throw new Error(`${count} of ${RANDOM_MAX} keys were written`);
+}
+
+/** The name ends with connections × pipeline. */
+function loadOf(name: string, words: readonly string[], targets: Load['targets'] = {}): Load {
+  const [connections, pipeline] = name.split('-')[1]!.split('x').map(Number) as [number, number];
+  const open: Load['open'] = async (server, { port }) => ({
+    prepare: async () => {},
+    send: (requests) => sendBurst(server, port, { words, connections, pipeline, requests }),
+    [Symbol.dispose]() {},
+  });
+  return { name, connections, pipeline, isSecure: false, targets, open };
+}
+
+function hashReads(): Load {
+  const load = loadOf('hget-50x16', ['HGET', 'hash', `element:${NUMBER}`]);
+  const open: Load['open'] = async (server, entrance) => {
+    await sendEach(server, entrance.port, HSET, RANDOM_MAX);
+    return load.open(server, entrance);
+  };
+  return { ...load, open };
+}
+
+/** Each request releases a lock that is held. */
+function unlocks(): Load {
+  const lock = ['SET', `lock:${NUMBER}`, LOCK_TOKEN, 'NX', 'PX', '600000'];
+  const unlock = ['EVALSHA', UNLOCK_SHA, '1', `lock:${NUMBER}`, LOCK_TOKEN];
+  const open: Load['open'] = async (server, entrance) => {
+    await callAt(entrance, ['SCRIPT', 'LOAD', UNLOCK]);
+    return {
+      prepare: (requests) => sendEach(server, entrance.port, lock, requests),
+      send: (requests) => sendEach(server, entrance.port, unlock, requests),
+      [Symbol.dispose]() {},
+    };
+  };
+  return { ...loadOf('unlock-50x16', unlock), open };
+}
+
+function readTargets(rateMin: number, cpuMax: number, leased: number, unleased: number | null) {
+  const without = unleased === null ? {} : { rateMin: unleased };
+  const one = { rateMin, cpuMax };
+  return { one, three: { rateMin: leased }, 'no-lease': without, follower: without };
+}
+
+const READS: readonly Load[] = [
+  loadOf('get-1x1', GET, readTargets(0.9, 1.1, 0.85, null)),
+  loadOf('get-50x1', GET, readTargets(0.95, 0.9, 0.95, 0.8)),
+  loadOf('get-50x16', GET, readTargets(0.95, 0.85, 0.95, 0.85)),
+  loadOf('mget-50x16', ['MGET', ...Array(10).fill(KEY)], readTargets(1.4, 0.55, 1.3, 1.1)),
+  {
+    name: 'mixed',
+    connections: MIXED_CONNECTIONS,
+    pipeline: 1,
+    isSecure: true,
+    targets: { one: { directMin: 0.95 } },
+    open: (_, entrance) => openMixed(entrance),
+  },
+];
+
+/** Each collection is one key, as in valkey-benchmark's own tests. */
+const WRITES: readonly Load[] = [
+  loadOf('set-1x1', SET),
+  loadOf('set-50x1', SET),
+  loadOf('set-50x16', SET),
+  loadOf('setex-50x16', [...SET, 'EX', '3600']),
+  loadOf('hset-50x16', ['HSET', 'hash', `element:${NUMBER}`, NUMBER]),
+  hashReads(),
+  loadOf('lpush-50x16', ['LPUSH', 'list', 'xxx']),
+  loadOf('zadd-50x16', ['ZADD', 'zset', NUMBER, `element:${NUMBER}`]),
+  unlocks(),
+];
+
+const LOADS = [...READS, ...WRITES];
+
+export const LOAD_NAMES = ['reads', 'writes', ...LOADS.map(({ name }) => name)];
+
+/** Always in the same order, so that no write changes the keys of a later read. */
+export const loadsNamed = (names: readonly string[]): Load[] =>
+  LOADS.filter(
+    (load) =>
+      names.includes(load.name) || names.includes(READS.includes(load) ? 'reads' : 'writes'),
+  );

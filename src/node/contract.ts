@@ -18,11 +18,13 @@ import type { DiskPort } from '../ports/disk.ts';
 import type { EntropyPort } from '../ports/entropy.ts';
 import type { MemoryPort } from '../ports/memory.ts';
 import type { NetEvent, NetPort } from '../ports/net.ts';
+import type { ReaderEvent, ReaderPort } from '../ports/reader.ts';
 import type { ScriptsPort } from '../ports/scripts.ts';
 
 export type NodeEvent =
   | NetEvent
   | PasswordEvent
+  | ReaderEvent
   | { readonly kind: 'disk'; readonly completion: DiskCompletion }
   /** An operator's request. It has no reply; the result shows in the node's state. */
   | { readonly kind: 'admin'; readonly request: AdminRequest };
@@ -63,6 +65,8 @@ export interface NodePorts {
   readonly entropy: EntropyPort;
   readonly access: AccessPort;
   readonly scripts: ScriptsPort;
+  /** Without it, every read takes a turn. */
+  readonly reader?: ReaderPort | null;
 }
 
 export interface NodeDriver {

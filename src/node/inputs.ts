@@ -96,6 +96,9 @@ function takeInput(node: NodeState, event: NodeEvent): void {
     case 'drained':
       node.connections.drained(event.connection, node.now);
       break;
+    case 'reads-waiting':
+    case 'reads-returned':
+      break;
     case 'peer-frame':
       receiveFrame(node, event.bytes);
       break;

@@ -18,6 +18,8 @@ const KINDS = [
   'half-closed',
   'identified',
   'passwords',
+  'reads-waiting',
+  'reads-returned',
 ] as const satisfies NodeEvent['kind'][];
 
 const CODES = ['OK', 'EIO', 'ENOSPC', 'ENOENT'] as const satisfies DiskCode[];
@@ -52,6 +54,10 @@ export function writeEvent(writer: JournalWriter, event: NodeEvent): void {
     case 'passwords':
       writer.number(event.connection).text(JSON.stringify(event.answer));
       break;
+    case 'reads-waiting':
+    case 'reads-returned':
+      writer.text(JSON.stringify(event));
+      break;
     case 'admin':
       writer.text(JSON.stringify(event.request));
       break;
@@ -83,6 +89,9 @@ export function readEvent(reader: JournalReader): NodeEvent {
       return { kind, completion: readCompletion(reader) };
     case 'passwords':
       return { kind, connection: reader.number(), answer: JSON.parse(reader.text()) };
+    case 'reads-waiting':
+    case 'reads-returned':
+      return JSON.parse(reader.text());
     case 'admin':
       return { kind, request: JSON.parse(reader.text()) as AdminRequest };
     default:

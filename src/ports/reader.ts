@@ -1,0 +1,139 @@
+/**
+ * The reader port. The reader answers GET and MGET straight from the table, without a turn. It decides
+ * nothing: the core says in advance for whom, and when, the table is the answer (ADR 0056).
+ *
+ * 1. A *loan* hands a connection to the reader. It answers reads until it meets anything else. From
+ *    that byte on the input is the core's again, as `received` events, and the loan is over. A `send`
+ *    or a `close` on the net port ends it too.
+ * 2. The reader touches the tables only while the *gate* is open.
+ * 3. A read runs under the *permit*, if that stands at a moment after the read has arrived.
+ * 4. Otherwise it waits, with a number. If the gate is open, the reader asks for a *ticket*. The read
+ *    runs once the ticket has reached its number, or under a later permit.
+ * 5. Waiting reads return to the core when their loan ends, before any later byte of their connection.
+ *    A loan ends when a read has waited for `Terms.waitMs`.
+ *
+ * The reader may run on another thread, so also in the middle of a turn. Types only.
+ */
+import type { LookupTable } from '../base/key-lookup.ts';
+import type { ConnectionId } from './net.ts';
+
+/** One key, or all keys that start with it. */
+export interface ReadGrant {
+  /** One character for each byte. */
+  readonly name: string;
+  readonly isPrefix: boolean;
+  /** -1: every database. */
+  readonly database: number;
+}
+
+/** They never change. Other terms are another object. */
+export interface Terms {
+  readonly protocol: 'resp2' | 'resp3' | 'frames';
+  /** For RESP. A frame names its own. */
+  readonly database: number;
+  /** For frames: the FLAG bits that HELLO adds to each request, and the sender of replies. */
+  readonly flags: number;
+  readonly nodeId: number;
+  /** All that the user may read. */
+  readonly grants: readonly ReadGrant[];
+  readonly waitMs: number;
+}
+
+/** A database's table. Its hash is wyhash64 with this seed. */
+export interface ReadTable {
+  readonly layout: LookupTable;
+  readonly seedHigh: number;
+  readonly seedLow: number;
+}
+
+/** What the core publishes. It reuses the object, so the port keeps no reference to it. */
+export interface Permit {
+  /** The permit stands while the turns' monotonic clock shows less. 0: there is none. */
+  end: number;
+  /** It also needs the wall clock minus the monotonic clock to be within 5 ms of this. */
+  wallOffset: number;
+  /** Reads up to this number may run, with or without a permit. */
+  ticket: number;
+  /** A log time. A key with an earlier deadline goes to the core. */
+  horizon: number;
+  /** False: a frame with FLAG.REDIRECT goes to the core. */
+  isLeader: boolean;
+  /** By database. Null: it is empty. An item is another object once its table was replaced. */
+  readonly tables: (ReadTable | null)[];
+}
+
+export interface ReaderPort {
+  /**
+   * Lends the connection, after all that was sent to it so far. `consumedBytes` is the sum of its
+   * `received` events. The loan is void if the port has delivered more, or after the next `revoke`.
+   * Lending a lent connection on the same terms changes nothing.
+   */
+  lend(connection: ConnectionId, consumedBytes: number, terms: Terms): void;
+  /** Closes the gate and ends all loans. */
+  revoke(): void;
+  /** Returns once no read is under way. It also withdraws the permit. */
+  closeGate(): void;
+  /** Replaces the permit and opens the gate. The tables stay as they are until it closes. */
+  publish(permit: Permit): void;
+  /** No read that arrives from now on runs under the permit. The gate and the ticket stay. */
+  withdraw(): void;
+  /** Covers every reply since the last call. Null: there was none. */
+  takeCounts(): ReadCounts | null;
+}
+
+/** Why the reader has left a read to the core. */
+export type ReturnReason =
+  /** The user may not read a key, a key is no string, or a frame has a flag for the core. */
+  | 'unusual'
+  /** A key's deadline is before the horizon. */
+  | 'expiring'
+  /** The request, a value or the replies are too large. */
+  | 'large'
+  /** The client has not taken earlier replies. */
+  | 'unread'
+  /** It has waited for too long. */
+  | 'late'
+  | 'revoked';
+
+export type ReaderEvent =
+  /** At most one for each wake-up. `reads` have begun to wait since the last, up to `number`. */
+  | { readonly kind: 'reads-waiting'; readonly number: number; readonly reads: number }
+  /** It precedes the `received` event with the reads. A loan that ends for no such reason has none. */
+  | {
+      readonly kind: 'reads-returned';
+      readonly connection: ConnectionId;
+      readonly reason: ReturnReason;
+      readonly waitedMs: number;
+    };
+
+export type ReadCommand = 'get' | 'mget';
+
+export interface ReadCounts {
+  /** Every answered read is in one row. `micros` is the row's mean, from arrival to reply. */
+  readonly durations: readonly {
+    readonly command: ReadCommand;
+    readonly micros: number;
+    readonly reads: number;
+  }[];
+  /** Those of them that ran under a ticket. */
+  readonly ticketed: number;
+  /** Keys. */
+  readonly hits: number;
+  readonly misses: number;
+  readonly bytesIn: number;
+  readonly bytesOut: number;
+  /** Closed connections may be missing. */
+  readonly connections: readonly LoanCounts[];
+}
+
+export interface LoanCounts {
+  readonly connection: ConnectionId;
+  readonly reads: number;
+  readonly bytesIn: number;
+  readonly bytesOut: number;
+  /** These describe its last read: the loan's `consumedBytes`, and when it ran on the turns' clock. */
+  readonly consumedBytes: number;
+  readonly at: number;
+  readonly command: ReadCommand;
+  readonly database: number;
+}

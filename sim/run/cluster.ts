@@ -16,6 +16,7 @@ import type { TraceEvent } from '../../src/node/raft-trace/event.ts';
 import { RaftTracer } from '../../src/node/raft-trace/tracer.ts';
 import { finishJob } from '../../src/node/requests/store-jobs.ts';
 import type { NodeState } from '../../src/node/state.ts';
+import { DirectReadCheck } from '../check/invariants/direct-reads.ts';
 import { checkNoFalseDivergence } from '../check/invariants/divergence-detection.ts';
 import { SessionCheck } from '../check/invariants/exactly-once.ts';
 import { checkTruncatedTail } from '../check/invariants/log-matching.ts';
@@ -85,6 +86,7 @@ export class Cluster {
   readonly #online: OnlineCheck;
   readonly #promotions = new PromotionCheck();
   readonly #leases = new LeaseCheck();
+  readonly #directReads: DirectReadCheck;
   readonly #storms = new StormCheck();
   readonly #logTime = new LogTimeCheck();
   readonly #stateOf = (id: NodeId): NodeState | null => this.node(id)?.state ?? null;
@@ -146,10 +148,12 @@ export class Cluster {
       },
       config.node.settings.groupCount,
     );
+    this.#directReads = new DirectReadCheck(this.probes);
     for (const id of nodes) {
       const process = this.world.process(id);
       const guard = new NodeChecks(process, this.world.disk(id));
       this.#guards.set(id, guard);
+      this.#directReads.watch(process, () => this.#nodes.get(id)!.state);
       process.onInput = (event) => guard.heard(event);
       process.onTurn = (_nowMs, wallMs) => {
         this.#logTime.recordClock(id, wallMs, Math.floor(this.world.scheduler.nowUs() / 1_000));
@@ -195,6 +199,7 @@ export class Cluster {
   allowDataLoss(): void {
     this.#allowsDataLoss = true;
     this.#online.discards.isOff = true;
+    this.#directReads.isOff = true;
     for (const stepChecker of this.#stepCheckers.values()) stepChecker.isOff = true;
   }
 
@@ -298,6 +303,7 @@ export class Cluster {
       }
     }
     this.#leases.afterTurn(state);
+    this.#directReads.afterTurn(state);
     this.#checkDrops(state, steppedMachines);
 
     for (const group of state.groups) if (steppedMachines.has(group.raft)) raft.check(group.raft);
@@ -411,6 +417,7 @@ export class Cluster {
   /** Node `id` sends a frame in the middle of its turn. Its promises must already hold. */
   #sent(id: NodeId, frame: Uint8Array): void {
     this.#storms.sent(id, peerFrameCount(frame), this.world.scheduler.nowUs());
+    this.#directReads.sent(id, frame);
     const { self, groups } = this.#nodes.get(id)!.state;
     const held = this.#held.get(id)!;
     // A replica may have been dropped in this turn.

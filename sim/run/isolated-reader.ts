@@ -65,6 +65,8 @@ export class IsolatedReader implements ClientSink {
 
   connected(): void {
     this.#isConnected = true;
+    // After these reads the node lends the connection to its reader.
+    this.#ask();
   }
 
   received(bytes: Uint8Array): void {

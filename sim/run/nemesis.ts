@@ -61,6 +61,8 @@ const OUTAGE_MS = [6_000, 12_000, 25_000];
 
 /** The share of pauses that suspend the whole machine. */
 const SUSPENDED_PERMILLE = 300;
+/** The share of the others that stop only the core, and not the reader. */
+const STALLED_PERMILLE = 500;
 
 export class Nemesis {
   readonly #options: NemesisOptions;
@@ -258,6 +260,7 @@ export class Nemesis {
     const process = world.process(this.#victim(stream));
     const spanUs = stream.pick([20, 200, 800, 2_000]) * 1_000;
     if (stream.permille(SUSPENDED_PERMILLE)) process.suspend(spanUs);
+    else if (stream.permille(STALLED_PERMILLE)) process.stall(spanUs);
     else process.pause(spanUs);
   }
 

@@ -37,6 +37,8 @@ export interface RedisClientOptions {
   readonly nodes: readonly NodeId[];
   readonly history: History;
   readonly nextOrder: () => number;
+  /** It sends little but GET and MGET, so that a node's reader answers it. */
+  readonly isReading: boolean;
 }
 
 interface Link {
@@ -137,20 +139,26 @@ export class RedisClient {
 
   #ask(link: Link): void {
     const stream = this.#stream;
+    const { isReading } = this.#options;
     const requests: RedisRequest[] = [];
     if (stream.permille(50)) {
       const words = ['HELLO', stream.pick(['2', '3'])];
       requests.push({ words, pending: [], served: () => {} });
     }
-    for (let n = stream.between(1, 3); n > 0; n--) requests.push(...this.#requests.draw());
+    for (let n = stream.between(1, 3); n > 0; n--) {
+      requests.push(...(isReading ? this.#requests.drawRead() : this.#requests.draw()));
+    }
     let text = '';
     for (const request of requests) {
       const { words } = request;
-      text += stream.permille(100) ? `${words.join(' ')}\r\n` : latin1(encodeCommands([words]));
+      const isInline = stream.permille(isReading ? 20 : 100);
+      text += isInline ? `${words.join(' ')}\r\n` : latin1(encodeCommands([words]));
       link.asked.push(request);
     }
     this.#requestsLeft -= requests.length;
-    const cut = stream.permille(300) ? stream.between(1, text.length) : text.length;
+    const cut = stream.permille(isReading ? 150 : 300)
+      ? stream.between(1, text.length)
+      : text.length;
     link.ends.set(requests.at(-1)!, cut === text.length);
     link.unsent = text.slice(0, cut);
     this.#send(link, text.slice(cut));

@@ -9,6 +9,7 @@ import { NOT_FOUND, OK, refused, type StoreCall } from '../check/linearizable/st
 import { violate } from '../check/online/violate.ts';
 import type { Stream } from '../world/streams.ts';
 import { put } from './actions.ts';
+import { expiringKey } from './expiring-keys.ts';
 import type { History, Pending } from './history.ts';
 
 export interface RedisRequest {
@@ -70,6 +71,8 @@ const remove = (key: string): Operation => ({
   resultOf: (reply) => (textOf(reply) === '1' ? OK : NOT_FOUND),
 });
 
+const OTHER_PERMILLE = 80;
+
 export class RedisRequests {
   readonly #options: RedisRequestOptions;
   readonly #lastSeen = new Map<string, string | null>();
@@ -100,6 +103,26 @@ export class RedisRequests {
       default:
         return [{ words: ['KEYS', key], pending: [], served: (reply) => checkKeys(reply, key) }];
     }
+  }
+
+  /** The same for a client that nearly always reads. */
+  drawRead(): RedisRequest[] {
+    const { stream } = this.#options;
+    if (stream.permille(OTHER_PERMILLE)) return this.draw();
+    if (stream.permille(700)) return [this.#single(get(this.#anyKey()))];
+    const reads = Array.from({ length: stream.between(1, 4) }, () => get(this.#anyKey()));
+    const pending = reads.map((read) => this.#call(read));
+    const served = ({ items }: RespReply): void => {
+      if (items.length !== reads.length) wrong(`MGET got ${items.length} values`);
+      for (const [at, read] of reads.entries()) this.#answer(read, pending[at]!, items[at]!);
+    };
+    return [{ words: ['mget', ...reads.map(({ key }) => key)], pending, served }];
+  }
+
+  #anyKey(): string {
+    const { stream, keys } = this.#options;
+    if (stream.permille(300)) return expiringKey(stream);
+    return `${stream.pick(['', '', '', 'n', 'a'])}k${stream.below(keys)}`;
   }
 
   #value(): string {

@@ -103,6 +103,11 @@ const TRANSACTION_INTERVALS_MS = [0, 40, 150, 400];
 const CALL_INTERVALS_MS = [0, 60, 200, 500];
 const REDIS_INTERVALS_MS = [0, 15, 60, 200];
 
+const READING_INTERVALS_MS = [20, 60, 150];
+
+/** A native client that nearly always reads, so that a node's reader answers it. */
+const READING = { weights: [30, 0, 1, 1, 0, 0, 0], pipeline: 3, thinkMs: 50 };
+
 const SLICE_US = 100_000;
 /** Three voters can lose one, regardless of learners. */
 const WIPE_VOTERS = 3;
@@ -142,6 +147,7 @@ class Run {
   readonly #transactions: readonly TransactionClient[];
   readonly #calls: CallClient;
   readonly #redis: readonly RedisClient[];
+  readonly #redisReader: RedisClient;
   #verdict: Verdict | null = null;
   #isUndecided = false;
   #safetyMs: number | null = null;
@@ -186,11 +192,20 @@ class Run {
     const checked = { cluster: this.#cluster, nodes: this.#scenario.reachable, mayFlush: false };
     this.#transactions = ['x0', 'x1'].map((name) => new TransactionClient({ name, ...checked }));
     this.#calls = new CallClient({ name: 'y0', ...checked });
-    this.#redis = ['r0', 'r1'].map((name) => {
+    const redisClient = (name: string, isReading: boolean): RedisClient => {
       const { reachable: nodes, history } = this.#scenario;
       const nextOrder = (): number => this.#scenario.nextOrder();
-      return new RedisClient({ name, cluster: this.#cluster, nodes, history, nextOrder });
-    });
+      return new RedisClient({
+        name,
+        cluster: this.#cluster,
+        nodes,
+        history,
+        nextOrder,
+        isReading,
+      });
+    };
+    this.#redis = ['r0', 'r1'].map((name) => redisClient(name, false));
+    this.#redisReader = redisClient('r2', true);
     world.scheduler.recorder = options.recorder;
     const decay = new DiskDamage(this.#cluster, () => this.#nemesis.isOver);
     this.#nemesis = new Nemesis({
@@ -211,6 +226,14 @@ class Run {
     this.#cluster.onPromise = (node) => this.#nemesis.promised(node);
     for (let n = 0; n < config.workload.clients; n++)
       this.#scenario.workload.push(this.#scenario.randomClient(`c${n}`));
+    if (this.#hasReadingClients()) {
+      this.#scenario.workload.push(this.#scenario.randomClient('g0', READING));
+    }
+  }
+
+  /** With several groups, readers get no loans. */
+  #hasReadingClients(): boolean {
+    return this.#config.node.settings.groupCount === 1 && this.#config.workload.clients > 1;
   }
 
   #wipe(node: NodeId): boolean {
@@ -291,6 +314,8 @@ class Run {
     startLevelRaises(this.#cluster, () => this.#nemesis.isOver);
     const redisMs = world.streams.stream('redis').pick(REDIS_INTERVALS_MS);
     for (const client of this.#redis) client.start(redisMs);
+    const readingMs = world.streams.stream('reading').pick(READING_INTERVALS_MS);
+    if (this.#hasReadingClients()) this.#redisReader.start(readingMs);
     this.#nemesis.start();
     this.#runSafety();
     this.#safetyMs = world.elapsedMs();
@@ -342,6 +367,7 @@ class Run {
     this.#users.end();
     this.#malformed.end();
     for (const client of [...this.#transactions, this.#calls, ...this.#redis]) client.end();
+    this.#redisReader.end();
     world.calm();
     world.net.heal();
     for (const node of lost) this.#cluster.lost.add(node);

@@ -1,9 +1,9 @@
 /**
  * An admin changes a user under faults, and clients use it at every node.
  *
- * Version n of the user has the password `pn` and the one key `user:n`. Versions only rise, and an
- * admin's change may be lost or refused. So a node that had applied version n when a request was
- * sent must refuse everything older, and must accept n if nothing newer has been sent.
+ * Version n of the user has the password `pn` and the key `user:n:k`, by name or by prefix. Versions
+ * only rise, and an admin's change may be lost or refused. So a node that had applied version n when a
+ * request was sent must refuse everything older, and must accept n if nothing newer has been sent.
  */
 import type { NodeId } from '../../src/base/units.ts';
 import { USERS_RECORD } from '../../src/core/access/record.ts';
@@ -84,7 +84,8 @@ export class UserClients {
   #change(link: Link): void {
     const version = ++this.#version;
     const removes = this.#stream.permille(100);
-    const rules = ['reset', 'on', `>p${version}`, `~user:${version}`, '+@all', '-@admin'];
+    const keys = `~user:${version}:${this.#stream.pick(['k', '*'])}`;
+    const rules = ['reset', 'on', `>p${version}`, keys, '+@all', '-@admin'];
     const words = removes ? ['ACL', 'DELUSER', 'u'] : ['ACL', 'SETUSER', 'u', ...rules];
     const wasCertain = this.#isCertain;
     this.#isCertain = false;
@@ -99,10 +100,12 @@ export class UserClients {
     const { node } = link;
     const applied = this.#appliedAt(node);
     const version = Math.max(1, (applied || this.#version) - this.#stream.below(2));
-    const key = `user:${version}`;
+    const key = `user:${version}:k`;
     const isLogin = !link.isLoggedIn || this.#stream.permille(100);
     const command = this.#stream.pick([
       ['GET', key],
+      ['GET', key],
+      ['MGET', key, key],
       ['EXISTS', key],
       ['DEL', key],
     ]);

@@ -24,7 +24,7 @@ import { storeModel } from '../check/linearizable/store.ts';
 import { isQuorum } from '../check/online/quorum.ts';
 import { SimulatedClient } from '../run/client.ts';
 import { Cluster } from '../run/cluster.ts';
-import { GROUP_ZERO, type NodeKnobs, type RunConfig } from '../run/config.ts';
+import { GROUP_ZERO, type NodeKnobs, type RunConfig, type WorkloadConfig } from '../run/config.ts';
 import { History } from '../run/history.ts';
 import { hasConverged } from '../run/liveness.ts';
 import { newestLeader } from '../run/membership.ts';
@@ -182,6 +182,11 @@ export class Scenario {
     this.world.process(id as NodeId).suspend(null);
   }
 
+  /** Pauses only the core. The reader goes on. */
+  stall(id: number): void {
+    this.world.process(id as NodeId).stall(null);
+  }
+
   resume(id: number): void {
     this.world.process(id as NodeId).resume();
   }
@@ -299,7 +304,7 @@ export class Scenario {
   }
 
   /** A client that sends random requests to any reachable node and records them in `history`. */
-  randomClient(name: string): SimulatedClient {
+  randomClient(name: string, changes: Partial<WorkloadConfig> = {}): SimulatedClient {
     const { world, config, probes } = this.cluster;
     return new SimulatedClient({
       name,
@@ -307,7 +312,7 @@ export class Scenario {
       scheduler: world.scheduler,
       stream: world.streams.stream(`client:${name}`),
       readPauses: world.streams.stream(`dawdling:${name}`),
-      workload: config.workload,
+      workload: { ...config.workload, ...changes },
       isOld: config.isOld,
       nodes: this.reachable,
       history: this.history,
@@ -384,6 +389,11 @@ export class Scenario {
 
   store(id: number): string {
     return this.state(id).self!.store;
+  }
+
+  /** The reads that the running node has answered without a turn. */
+  directReads(id: number): number {
+    return this.world.process(id as NodeId).reader?.reads ?? 0;
   }
 
   /** Null while the node is down or has not loaded the group. */

@@ -94,6 +94,8 @@ export interface ProcessKnobs {
   processCrashPermille: number;
   /** Peer frames and datagrams that wait for a paused node; more are lost. */
   backlogMax: number;
+  /** Starts of a process that give it a reader (reader.ts). */
+  readerPermille: number;
 }
 
 export interface ClockKnobs {
@@ -249,6 +251,8 @@ function drawDisk(stream: Stream, when: Switch): DiskKnobs {
   };
 }
 
+const READER_PERMILLE = 800;
+
 function drawProcess(stream: Stream, when: Switch): ProcessKnobs {
   const cost = stream.pick([50, 200, 1_000]);
   return {
@@ -259,6 +263,7 @@ function drawProcess(stream: Stream, when: Switch): ProcessKnobs {
     memoryBytesMax: 4 * 1024 * 1024 * 1024,
     processCrashPermille: when('process-crash', stream.between(100, 500)),
     backlogMax: stream.pick([256, 4_096]),
+    readerPermille: READER_PERMILLE,
   };
 }
 
@@ -316,6 +321,7 @@ export function calmWorldConfig(): WorldConfig {
       memoryBytesMax: 4 * 1024 * 1024 * 1024,
       processCrashPermille: 0,
       backlogMax: 10_000,
+      readerPermille: 1_000,
     },
     clock: { driftPpmMax: 0, wallOffsetMsMax: 0, wallStartMs: 1_700_000_000_000 },
   };

@@ -10,6 +10,7 @@
  * 6. Bytes from a client are valid until the end of the turn that took them. Then they are
  *    poisoned.
  * 7. An exception from the driver stops the process and is always reported as a failure.
+ * 8. Most processes have a reader (reader.ts). It goes on while only the core is stalled.
  */
 
 import { InvariantViolation } from '../../src/base/assert.ts';
@@ -23,6 +24,7 @@ import type { Failure, FaultLedger } from './faults.ts';
 import { SimulatedKeyLookup } from './key-lookup.ts';
 import type { SimulatedNet } from './net.ts';
 import { answerTo } from './passwords.ts';
+import { netBehind, type ReaderObserver, SimulatedReader } from './reader.ts';
 import type { Scheduler } from './scheduler.ts';
 import { SIMULATED_SCRIPTS } from './scripts.ts';
 import type { Stream } from './streams.ts';
@@ -44,10 +46,11 @@ export interface ProcessOptions {
   readonly net: SimulatedNet;
   readonly knobs: ProcessKnobs;
   readonly faults: FaultLedger;
-  /** Turn timing, the entropy port and crashes use separate streams. */
+  /** Turn timing, the entropy port, crashes and the reader use separate streams. */
   readonly timingStream: Stream;
   readonly entropyStream: Stream;
   readonly crashStream: Stream;
+  readonly readerStream: Stream;
   readonly newDriver: (node: NodeId, ports: NodePorts, incarnation: number) => NodeDriver;
   readonly fail: (failure: Failure) => void;
 }
@@ -71,6 +74,10 @@ export class SimulatedProcess {
   private pauses = 0;
   private pausedAtUs = 0;
   private isSuspended = false;
+  private isStalled = false;
+  /** Null while the process is down, or has none. */
+  reader: SimulatedReader | null = null;
+  newReaderObserver: (() => ReaderObserver) | null = null;
   private readonly pastPauses: { readonly fromUs: number; readonly untilUs: number }[] = [];
   /** Called for every input, in order. This is enough to replay the node. */
   onInput: ((event: NodeEvent) => void) | null = null;
@@ -107,12 +114,14 @@ export class SimulatedProcess {
     this.incarnations++;
     this.busyUntilUs = 0;
     disk.deliver = (completion) => this.accept({ kind: 'disk', completion });
+    const reader = this.newReader(epoch);
+    this.reader = reader;
     const isMade = this.guarded(() => {
       const driver = newDriver(node, this.ports(epoch), this.incarnations);
       if (epoch === this.epoch) this.driver = driver;
     });
     if (!isMade || epoch !== this.epoch) return;
-    net.up(node, (event) => this.accept(event));
+    net.up(node, (event) => (reader === null ? this.accept(event) : reader.accept(event)));
     this.planTurn();
   }
 
@@ -162,6 +171,13 @@ export class SimulatedProcess {
     this.pause(forUs);
   }
 
+  /** Pauses only the core's thread, as a long turn would. The reader goes on. */
+  stall(forUs: number | null): void {
+    if (this.state !== 'running') return;
+    this.isStalled = true;
+    this.pause(forUs);
+  }
+
   resume(): void {
     if (this.state !== 'paused') return;
     this.endSuspension();
@@ -169,11 +185,13 @@ export class SimulatedProcess {
     this.pauses++;
     this.pastPauses.push({ fromUs: this.pausedAtUs, untilUs: this.options.scheduler.nowUs() });
     this.planTurn();
+    this.reader?.wakeSoon();
   }
 
   private endSuspension(): void {
     if (this.isSuspended) this.options.clock.thaw('monotonic');
     this.isSuspended = false;
+    this.isStalled = false;
   }
 
   /** How long the process was paused in the last `spanUs`. It must be running now. */
@@ -215,6 +233,7 @@ export class SimulatedProcess {
     this.pauses++;
     this.state = state;
     this.driver = null;
+    this.reader = null;
     this.mailbox = [];
     this.isTurnPlanned = false;
     this.wakeAtUs = NEVER;
@@ -325,15 +344,39 @@ export class SimulatedProcess {
     }
   }
 
+  private newReader(epoch: number): SimulatedReader | null {
+    const { node, scheduler, clock, net, knobs, readerStream } = this.options;
+    if (!readerStream.permille(knobs.readerPermille)) return null;
+    const isAlive = (): boolean => epoch === this.epoch;
+    return new SimulatedReader({
+      node,
+      scheduler,
+      clock,
+      stream: readerStream.fork(),
+      net: net.port(node, isAlive),
+      wakeDelay: knobs.gather,
+      observer: this.newReaderObserver?.() ?? null,
+      isRunning: () => isAlive() && (this.state === 'running' || this.isStalled),
+      deliver: (event) => {
+        if (isAlive()) this.accept(event);
+      },
+      guarded: (run) => this.guarded(run),
+    });
+  }
+
   private ports(epoch: number): NodePorts {
     const { net, disk, node, knobs, entropyStream } = this.options;
     const isAlive = (): boolean => epoch === this.epoch;
+    const { reader } = this;
+    const port = net.port(node, isAlive);
     let allocated = 0;
     return {
-      net: net.port(node, isAlive),
+      net: reader === null ? port : netBehind(reader, port),
+      reader,
       disk: {
         submit(ticket, operation) {
           if (isAlive()) disk.submit(ticket, operation);
+          reader?.interleave();
         },
         freeBytes: () => (isAlive() ? disk.freeBytes() : 0),
       },
@@ -354,6 +397,7 @@ export class SimulatedProcess {
       },
       memory: {
         allocate(bytes) {
+          reader?.interleave();
           allocated += bytes;
           if (allocated > knobs.memoryBytesMax) throw new RangeError('out of memory');
           return new Uint8Array(bytes);

@@ -119,6 +119,7 @@ export class World {
       timingStream: streams.stream(`timing:${node}`),
       entropyStream: streams.stream(`entropy:${node}`),
       crashStream: streams.stream(`crash:${node}`),
+      readerStream: streams.stream(`reader:${node}`),
       newDriver: this.options.newDriver,
       fail: (failure) => {
         this.failures.push(failure);

@@ -1,0 +1,249 @@
+/**
+ * The rules for reads without a turn. A wrong reply would break them too, but needs a client at the
+ * right moment.
+ *
+ * 1. linearizable: while the gate is open, the published tables are the store's and do not change,
+ *    and no entry is paused.
+ * 2. linearizable: while a permit stands, no node has applied more than this store. Its node neither
+ *    announces a later commit index nor tells another to campaign. A permit lasts at most 500 ms.
+ * 3. linearizable: a read sees all that any node had applied when it arrived, and no key that had
+ *    expired by then.
+ * 4. program-order: a lent connection has no unread input, no open request and no unapplied entry.
+ * 5. access: a loan is used only under the users that it was made under.
+ */
+import type { NodeId } from '../../../src/base/units.ts';
+import { newPeerFrameView } from '../../../src/core/protocol/peer-frame.ts';
+import { currentConfiguration } from '../../../src/core/raft/state.ts';
+import { nextStamp } from '../../../src/core/raft/time.ts';
+import { ReadCursor } from '../../../src/core/store/reads.ts';
+import type { StoreState } from '../../../src/core/store/state.ts';
+import { DATABASES } from '../../../src/core/types.ts';
+import type { Group } from '../../../src/node/group.ts';
+import type { NodeState } from '../../../src/node/state.ts';
+import type { ConnectionId } from '../../../src/ports/net.ts';
+import type { Permit, ReturnReason } from '../../../src/ports/reader.ts';
+import type { SimulatedProcess } from '../../world/process.ts';
+import type { DirectRead, ReaderObserver } from '../../world/reader.ts';
+import { messagesIn } from '../online/frames.ts';
+import { violate } from '../online/violate.ts';
+import type { ClusterProbe } from '../probes/catalogue.ts';
+
+const PERMIT_MS_MAX = 500;
+
+/** The furthest that any node has applied. */
+interface Applied {
+  readonly index: number;
+  readonly logTime: number;
+}
+
+interface Probes {
+  sometimes(name: ClusterProbe, condition: boolean): void;
+}
+
+export class DirectReadCheck {
+  /** For a cluster that may lose acknowledged data. */
+  isOff = false;
+  applied: Applied = { index: 0, logTime: 0 };
+  readonly probes: Probes;
+  readonly #readers = new Map<NodeId, ReaderCheck>();
+
+  constructor(probes: Probes) {
+    this.probes = probes;
+  }
+
+  /** Checks the readers of all runs of this process. */
+  watch(process: SimulatedProcess, stateOf: () => NodeState): void {
+    process.newReaderObserver = () => {
+      const check = new ReaderCheck(this, process, stateOf);
+      this.#readers.set(process.options.node, check);
+      return check;
+    };
+  }
+
+  afterTurn({ config, groups }: NodeState): void {
+    const own = this.#readers.get(config.id);
+    own?.checkTables();
+    const store = groups[0]?.id === 0 ? groups[0].store : null;
+    if (store === null || store.appliedIndex <= this.applied.index) own?.checkPermit();
+    else {
+      this.applied = { index: store.appliedIndex, logTime: store.logTime };
+      for (const check of this.#readers.values()) check.checkPermit();
+    }
+  }
+
+  sent(id: NodeId, frame: Uint8Array): void {
+    this.#readers.get(id)?.checkFrame(frame);
+  }
+}
+
+const view = newPeerFrameView();
+
+class ReaderCheck implements ReaderObserver {
+  readonly #cluster: DirectReadCheck;
+  readonly #process: SimulatedProcess;
+  readonly #stateOf: () => NodeState;
+  /** The store and its fingerprint when the gate opened. Null: it is closed. */
+  #open: { readonly store: StoreState; readonly fingerprint: number } | null = null;
+  /** By connection: the revision of the users at its last loan. */
+  readonly #revisions = new Map<ConnectionId, number>();
+
+  constructor(cluster: DirectReadCheck, process: SimulatedProcess, stateOf: () => NodeState) {
+    this.#cluster = cluster;
+    this.#process = process;
+    this.#stateOf = stateOf;
+  }
+
+  get #group(): Group {
+    return this.#stateOf().groups[0]!;
+  }
+
+  get #name(): string {
+    return `node ${this.#process.options.node}`;
+  }
+
+  opened({ tables, end }: Permit): void {
+    const { store } = this.#group;
+    this.#open = { store, fingerprint: fingerprintOf(store) };
+    if (end > this.#stateOf().now + PERMIT_MS_MAX) this.#violate('gives too long a permit');
+    for (const { database, keys, shards } of store.tables) {
+      const layout = tables[database]?.layout;
+      if (database >= DATABASES || (layout === undefined && keys === 0)) continue;
+      if (shards.every(({ slots }, at) => layout?.slots[at] === slots)) continue;
+      this.#violate(`publishes an old table of database ${database}`);
+    }
+    for (const [database, table] of tables.entries()) {
+      if (table === null || store.tables.some((it) => it.database === database)) continue;
+      this.#violate(`publishes database ${database}, which is empty`);
+    }
+    this.checkTables();
+    this.checkPermit();
+  }
+
+  closing(): void {
+    this.checkTables();
+    this.#open = null;
+  }
+
+  checkTables(): void {
+    if (this.#open === null) return;
+    const { store, fingerprint } = this.#open;
+    if (store.paused !== null && !(store.paused instanceof ReadCursor)) {
+      this.#violate('has its gate open inside a paused entry');
+    }
+    if (store !== this.#stateOf().groups[0]?.store || fingerprint !== fingerprintOf(store)) {
+      this.#violate('changes its tables while the gate is open');
+    }
+  }
+
+  /** A suspended host's clocks may agree with the permit by chance, but it reads nothing then. */
+  #hasPermit(): boolean {
+    const { reader } = this.#process;
+    return !this.#cluster.isOff && reader?.isRunning() === true && reader.hasPermit();
+  }
+
+  checkPermit(): void {
+    if (!this.#hasPermit()) return;
+    const { appliedIndex } = this.#group.store;
+    const { index } = this.#cluster.applied;
+    if (appliedIndex >= index) return;
+    this.#violate(`has a permit at index ${appliedIndex}, and another node has applied ${index}`);
+  }
+
+  checkFrame(frame: Uint8Array): void {
+    if (!this.#hasPermit()) return;
+    const { appliedIndex } = this.#group.store;
+    for (const { message } of messagesIn(view, frame)) {
+      if (message.type === 'timeout-now') this.#violate('hands over while its permit stands');
+      if (message.type !== 'append' || message.commitIndex <= appliedIndex) continue;
+      this.#violate(`has a permit at index ${appliedIndex}, and announces ${message.commitIndex}`);
+    }
+  }
+
+  lent(id: ConnectionId, isVoid: boolean): void {
+    this.#cluster.probes.sometimes('loan-void', isVoid);
+    if (isVoid) return;
+    this.#revisions.set(id, this.#stateOf().connections.logins.users.revision);
+    this.#checkIdle(id);
+  }
+
+  #checkIdle(id: ConnectionId): void {
+    const connection = this.#stateOf().connections.find(id);
+    if (connection === null) violate('program-order', `${this.#name} lends a closed connection`);
+    const { protocol, slots, lastEntries } = connection;
+    const lends = `${this.#name} lends a connection with`;
+    if (protocol.tail.used + protocol.backlog.length + protocol.skipBytes > 0) {
+      violate('program-order', `${lends} unread input`);
+    }
+    if (slots.pending > 0) violate('program-order', `${lends} an open request`);
+    if ((lastEntries[0] ?? 0) > this.#group.store.appliedIndex) {
+      violate('program-order', `${lends} an unapplied entry`);
+    }
+  }
+
+  arrived(): (read: DirectRead) => void {
+    const floor = this.#cluster.applied;
+    return (read) => {
+      this.checkTables();
+      this.#checkIdle(read.connection);
+      const { revision } = this.#stateOf().connections.logins.users;
+      if (revision !== this.#revisions.get(read.connection)) {
+        violate('access', `${this.#name} keeps a loan although the users have changed`);
+      }
+      if (!this.#cluster.isOff) this.#checkRead(read, floor);
+      this.#probe(read);
+    };
+  }
+
+  #checkRead({ records, isTicketed, isMidTurn }: DirectRead, floor: Applied): void {
+    const { store, raft } = this.#group;
+    if (store.appliedIndex < floor.index) {
+      this.#violate(`reads at index ${store.appliedIndex}, and ${floor.index} was applied before`);
+    }
+    const { clock } = this.#process.options;
+    // In a turn, the leader may just have learned that the clocks have jumped.
+    const leading = isTicketed || isMidTurn ? null : raft.leading;
+    const time =
+      leading === null
+        ? store.logTime
+        : nextStamp(raft, leading, clock.wallMs(), clock.monotonicMs());
+    for (const record of records) {
+      if (record === null || record.deadline >= time) continue;
+      this.#violate(`reads a key that expired ${time - record.deadline} ms ago`);
+    }
+  }
+
+  #probe({ isTicketed, isMidTurn, records }: DirectRead): void {
+    const { probes } = this.#cluster;
+    const { raft } = this.#group;
+    const isSole = currentConfiguration(raft).voters.length === 1;
+    probes.sometimes('direct-read-sole-voter', !isTicketed && isSole);
+    probes.sometimes('direct-read-lease', !isTicketed && !isSole);
+    probes.sometimes('direct-read-leader-ticket', isTicketed && raft.leading !== null);
+    probes.sometimes('direct-read-follower-ticket', isTicketed && raft.leading === null);
+    probes.sometimes('direct-read-mid-turn', isMidTurn);
+    probes.sometimes('direct-read-stalled', this.#process.status() === 'paused');
+    const hasDeadline = records.some((record) => Number.isFinite(record?.deadline));
+    probes.sometimes('direct-read-deadline', hasDeadline);
+  }
+
+  returned(reason: ReturnReason): void {
+    const { probes } = this.#cluster;
+    probes.sometimes('reads-returned-late', reason === 'late');
+    probes.sometimes('reads-returned-expiring', reason === 'expiring');
+    probes.sometimes('reads-returned-revoked', reason === 'revoked');
+  }
+
+  #violate(what: string): never {
+    violate('linearizable', `${this.#name} ${what}`);
+  }
+}
+
+/** It changes when an entry is applied, a record moves, a shard is resized or a region is added. */
+function fingerprintOf({ appliedIndex, revision, slab, tables }: StoreState): number {
+  let sum = (appliedIndex + revision + slab.movedFrom + slab.blocks.regions.length) | 0;
+  for (const { shards, database } of tables) {
+    if (database < DATABASES)
+      for (const { shifts } of shards) sum = (Math.imul(sum, 31) + shifts) | 0;
+  }
+  return sum;
+}

@@ -1,0 +1,374 @@
+/**
+ * The twin of the native reader, for one run of a process. src/ports/reader.ts has its rules.
+ *
+ * 1. It stands between the net and the node, and knows only what the node has published.
+ * 2. It acts like another thread: when bytes arrive, a little later, while the core is stalled, and
+ *    at the node's port calls in the middle of a turn. In a paused process it does nothing.
+ * 3. Where the port leaves a choice, it draws one.
+ */
+import { concatBytes } from '../../src/base/bytes.ts';
+import { Wyhash } from '../../src/base/hash.ts';
+import { millis, NEVER, type NodeId } from '../../src/base/units.ts';
+import { latin1 } from '../../src/core/commands/arguments.ts';
+import { FLAG } from '../../src/core/protocol/wire.ts';
+import { UNIT_BYTES } from '../../src/core/store/table/blocks.ts';
+import { newRecordView, type RecordView, readRecord } from '../../src/core/store/table/record.ts';
+import type { ConnectionId, NetEvent, NetPort } from '../../src/ports/net.ts';
+import type {
+  Permit,
+  ReadCounts,
+  ReaderEvent,
+  ReaderPort,
+  ReadTable,
+  ReturnReason,
+  Terms,
+} from '../../src/ports/reader.ts';
+import type { Clock } from './clock.ts';
+import { findInMap } from './key-lookup.ts';
+import { countsOf } from './reader-counts.ts';
+import { parseRead, type ReadRequest, replyTo } from './reader-requests.ts';
+import type { Scheduler } from './scheduler.ts';
+import type { Delay, Stream } from './streams.ts';
+import { eventKind } from './trace.ts';
+
+const READER_EVENT = eventKind('reader');
+const CLOCKS_APART_MS_MAX = 5;
+/** Small, so that runs reach it. */
+const REPLY_BYTES_MAX = 4_096;
+const AT_ONCE_PERMILLE = 400;
+/** The chance that waiting reads return with the other input behind them, and do not wait on. */
+const IMPATIENT_PERMILLE = 300;
+const NO_BYTES = new Uint8Array(0);
+
+export interface DirectRead {
+  readonly connection: ConnectionId;
+  readonly consumedBytes: number;
+  readonly request: ReadRequest;
+  readonly records: readonly (RecordView | null)[];
+  readonly bytesOut: number;
+  readonly isTicketed: boolean;
+  readonly isMidTurn: boolean;
+  readonly at: number;
+  readonly micros: number;
+}
+
+/** For checkers. Its methods may throw. */
+export interface ReaderObserver {
+  opened(permit: Permit): void;
+  /** The gate has been open until now. */
+  closing(): void;
+  lent(connection: ConnectionId, isVoid: boolean): void;
+  /** A read has arrived. The result is called if the reader answers it. */
+  arrived(): (read: DirectRead) => void;
+  returned(reason: ReturnReason): void;
+}
+
+export interface ReaderOptions {
+  readonly node: NodeId;
+  readonly scheduler: Scheduler;
+  readonly clock: Clock;
+  readonly stream: Stream;
+  readonly net: NetPort;
+  readonly wakeDelay: Delay;
+  readonly observer: ReaderObserver | null;
+  /** False while the process is paused, and after it has ended. */
+  readonly isRunning: () => boolean;
+  readonly deliver: (event: NetEvent | ReaderEvent) => void;
+  /** Reports an exception as a failure of the process. */
+  readonly guarded: (run: () => void) => void;
+}
+
+interface WaitingRead {
+  readonly request: ReadRequest;
+  readonly sinceUs: number;
+  readonly answered: ((read: DirectRead) => void) | null;
+  /** 0: no ticket was asked for it. */
+  number: number;
+}
+
+interface Loan {
+  readonly connection: ConnectionId;
+  readonly consumedBytes: number;
+  readonly terms: Terms;
+  /** The bytes of `reads`, and all that came after them. */
+  input: Uint8Array;
+  readonly reads: WaitingRead[];
+}
+
+export class SimulatedReader implements ReaderPort {
+  readonly #options: ReaderOptions;
+  /** By open connection: the bytes that were delivered to the core. */
+  readonly #delivered = new Map<ConnectionId, number>();
+  readonly #loans = new Map<ConnectionId, Loan>();
+  /** The loans that have input. */
+  readonly #busy = new Set<Loan>();
+  /** Null: the gate is closed. */
+  #permit: Permit | null = null;
+  #lastNumber = 0;
+  #wakeAtUs = NEVER as number;
+  #uncounted: DirectRead[] = [];
+  /** The reads that it has answered. */
+  reads = 0;
+
+  constructor(options: ReaderOptions) {
+    this.#options = options;
+  }
+
+  lend(connection: ConnectionId, consumedBytes: number, terms: Terms): void {
+    this.interleave();
+    if (this.#loans.get(connection)?.terms === terms) return;
+    this.endLoan(connection);
+    const isVoid = this.#delivered.get(connection) !== consumedBytes;
+    this.#options.observer?.lent(connection, isVoid);
+    if (isVoid) return;
+    this.#loans.set(connection, { connection, consumedBytes, terms, input: NO_BYTES, reads: [] });
+  }
+
+  revoke(): void {
+    this.closeGate();
+    for (const loan of [...this.#loans.values()]) this.#end(loan, 'revoked');
+  }
+
+  closeGate(): void {
+    if (this.#permit === null) return;
+    this.interleave();
+    this.#options.observer?.closing();
+    this.#permit = null;
+  }
+
+  publish(permit: Permit): void {
+    this.closeGate();
+    this.#permit = { ...permit, tables: [...permit.tables] };
+    this.#options.observer?.opened(this.#permit);
+    this.interleave();
+    this.wakeSoon();
+  }
+
+  withdraw(): void {
+    this.interleave();
+    if (this.#permit !== null) this.#permit.end = 0;
+  }
+
+  takeCounts(): ReadCounts | null {
+    this.interleave();
+    return this.#uncounted.length === 0 ? null : countsOf(this.#uncounted.splice(0));
+  }
+
+  isRunning(): boolean {
+    return this.#options.isRunning();
+  }
+
+  isLent(connection: ConnectionId): boolean {
+    return this.#loans.has(connection);
+  }
+
+  /** Whether a read that arrives now would run under the permit. */
+  hasPermit(): boolean {
+    const { clock } = this.#options;
+    const now = clock.monotonicMs();
+    if (this.#permit === null || now >= this.#permit.end) return false;
+    return Math.abs(clock.wallMs() - now - this.#permit.wallOffset) <= CLOCKS_APART_MS_MAX;
+  }
+
+  /** Takes every event of the net, and passes on what is not for the reader. */
+  accept(event: NetEvent): void {
+    const { deliver, stream, guarded } = this.#options;
+    if (event.kind === 'connected') this.#delivered.set(event.connection, 0);
+    if (event.kind === 'half-closed' || event.kind === 'closed') {
+      this.endLoan(event.connection);
+      this.#delivered.delete(event.connection);
+    }
+    if (event.kind !== 'received') {
+      deliver(event);
+      return;
+    }
+    const loan = this.#loans.get(event.connection);
+    if (loan === undefined) {
+      this.#deliverBytes(event.connection, event.bytes);
+      return;
+    }
+    loan.input = concatBytes([loan.input, event.bytes]);
+    this.#busy.add(loan);
+    if (stream.permille(AT_ONCE_PERMILLE)) guarded(() => this.#serve(false));
+    else this.wakeSoon();
+  }
+
+  endLoan(connection: ConnectionId): void {
+    const loan = this.#loans.get(connection);
+    if (loan !== undefined) this.#end(loan, null);
+  }
+
+  /** The core is in the middle of a turn. The reader may run now. */
+  interleave(): void {
+    if (this.#busy.size > 0 && this.#options.stream.permille(AT_ONCE_PERMILLE)) this.#serve(true);
+  }
+
+  wakeSoon(): void {
+    const { scheduler, stream, wakeDelay } = this.#options;
+    if (this.#busy.size > 0) this.#wakeAt(scheduler.nowUs() + stream.delay(wakeDelay));
+  }
+
+  #wakeAt(timeUs: number): void {
+    const { scheduler, node, guarded } = this.#options;
+    if (timeUs >= this.#wakeAtUs) return;
+    this.#wakeAtUs = timeUs;
+    scheduler.at(timeUs, READER_EVENT, node, () => {
+      if (this.#wakeAtUs !== timeUs) return;
+      this.#wakeAtUs = NEVER;
+      guarded(() => this.#serve(false));
+    });
+  }
+
+  #serve(isMidTurn: boolean): void {
+    const { isRunning, clock } = this.#options;
+    if (!isRunning()) return;
+    for (const loan of [...this.#busy]) this.#serveLoan(loan, isMidTurn);
+    if (this.#permit !== null) this.#askForTicket();
+    for (const loan of this.#busy) this.#wakeAt(clock.virtualTimeOf(millis(lateAt(loan))));
+  }
+
+  #serveLoan(loan: Loan, isMidTurn: boolean): void {
+    const { net, clock, stream } = this.#options;
+    const { connection, reads } = loan;
+    const hasOtherInput = this.#parse(loan);
+    while (reads.length > 0 && this.#mayRun(reads[0]!)) {
+      const reason = net.unsentBytes(connection) > 0 ? 'unread' : this.#answer(loan, isMidTurn);
+      if (reason === null) continue;
+      this.#end(loan, reason);
+      return;
+    }
+    if (reads.length > 0 && clock.monotonicMs() >= lateAt(loan)) this.#end(loan, 'late');
+    else if (loan.input.length === 0) this.#busy.delete(loan);
+    else if (reads.length === 0) this.#end(loan, null);
+    else if (hasOtherInput && stream.permille(IMPATIENT_PERMILLE)) this.#end(loan, null);
+  }
+
+  /** Finds the new reads in the input. Returns whether anything else follows them. */
+  #parse({ input, reads, terms }: Loan): boolean {
+    const { clock, observer } = this.#options;
+    let at = reads.reduce((sum, { request }) => sum + request.bytes, 0);
+    while (at < input.length) {
+      const request = parseRead(input.subarray(at), terms);
+      if (request === null) return true;
+      const answered = observer?.arrived() ?? null;
+      reads.push({ request, sinceUs: clock.monotonicUs(), answered, number: 0 });
+      at += request.bytes;
+    }
+    return false;
+  }
+
+  #mayRun({ number }: WaitingRead): boolean {
+    return this.hasPermit() || (number > 0 && number <= (this.#permit?.ticket ?? 0));
+  }
+
+  #askForTicket(): void {
+    const before = this.#lastNumber;
+    for (const { reads } of this.#busy) {
+      for (const read of reads) read.number ||= ++this.#lastNumber;
+    }
+    const number = this.#lastNumber;
+    const reads = number - before;
+    if (reads > 0) this.#options.deliver({ kind: 'reads-waiting', number, reads });
+  }
+
+  /** Answers the loan's first read, or says why the core must. */
+  #answer(loan: Loan, isMidTurn: boolean): ReturnReason | null {
+    const { net, clock } = this.#options;
+    const { connection, consumedBytes, terms, reads } = loan;
+    const { request, sinceUs, answered } = reads[0]!;
+    const { tables, horizon, isLeader } = this.#permit!;
+    const flagsAllowed = FLAG.TYPED | (isLeader ? FLAG.REDIRECT : 0);
+    if ((request.flags & ~flagsAllowed) !== 0 || !isGranted(request, terms)) return 'unusual';
+    const records = request.keys.map((key) => findRecord(tables[request.database] ?? null, key));
+    if (records.some((record) => record?.isTyped === true)) return 'unusual';
+    if (records.some((record) => record !== null && record.deadline < horizon)) return 'expiring';
+    const reply = replyTo(request, records, terms);
+    if (reply.length > REPLY_BYTES_MAX) return 'large';
+    const read: DirectRead = {
+      connection,
+      consumedBytes,
+      request,
+      records,
+      bytesOut: reply.length,
+      isTicketed: !this.hasPermit(),
+      isMidTurn,
+      at: clock.monotonicMs(),
+      micros: clock.monotonicUs() - sinceUs,
+    };
+    answered?.(read);
+    net.send(connection, reply);
+    this.#uncounted.push(read);
+    this.reads++;
+    reads.shift();
+    loan.input = loan.input.subarray(request.bytes);
+    return null;
+  }
+
+  #end(loan: Loan, reason: ReturnReason | null): void {
+    const { clock, deliver, observer } = this.#options;
+    const { connection, input, reads } = loan;
+    this.#loans.delete(connection);
+    this.#busy.delete(loan);
+    if (reason !== null && reads.length > 0) {
+      const waitedMs = Math.floor((clock.monotonicUs() - reads[0]!.sinceUs) / 1_000);
+      observer?.returned(reason);
+      deliver({ kind: 'reads-returned', connection, reason, waitedMs });
+    }
+    if (input.length > 0) this.#deliverBytes(connection, input);
+  }
+
+  #deliverBytes(connection: ConnectionId, bytes: Uint8Array): void {
+    const before = this.#delivered.get(connection);
+    if (before !== undefined) this.#delivered.set(connection, before + bytes.length);
+    this.#options.deliver({ kind: 'received', connection, bytes });
+  }
+}
+
+/** When the loan's first read has waited for too long, on the monotonic clock. */
+const lateAt = ({ reads, terms }: Loan): number =>
+  Math.ceil(reads[0]!.sinceUs / 1_000 + terms.waitMs);
+
+function isGranted({ keys, database }: ReadRequest, { grants }: Terms): boolean {
+  const here = grants.filter((grant) => grant.database === -1 || grant.database === database);
+  return keys
+    .map(latin1)
+    .every((key) => here.some((it) => (it.isPrefix ? key.startsWith(it.name) : key === it.name)));
+}
+
+const word = (): Uint32Array => new Uint32Array(1);
+
+function findRecord(table: ReadTable | null, key: Uint8Array): RecordView | null {
+  if (table === null) return null;
+  const { layout, seedHigh, seedLow } = table;
+  const hash = new Wyhash(seedHigh, seedLow);
+  hash.hash(key, 0, key.length);
+  const found = { high: Uint32Array.of(hash.high), low: word(), slot: word(), address: word() };
+  findInMap(layout, key, found, 0);
+  const address = found.address[0]!;
+  if (address === 0) return null;
+  const record = newRecordView();
+  const at = (address & (2 ** layout.unitShift - 1)) * UNIT_BYTES;
+  readRecord(layout.regions[address >>> layout.unitShift]!, at, record);
+  return record;
+}
+
+/** The net port as the node sees it. The reader may run at each call. */
+export function netBehind(reader: SimulatedReader, net: NetPort): NetPort {
+  return {
+    ...net,
+    sendPeer(target, frame) {
+      net.sendPeer(target, frame);
+      reader.interleave();
+    },
+    send(connection, bytes) {
+      reader.interleave();
+      reader.endLoan(connection);
+      net.send(connection, bytes);
+    },
+    close(connection, reset) {
+      reader.interleave();
+      reader.endLoan(connection);
+      net.close(connection, reset);
+    },
+  };
+}

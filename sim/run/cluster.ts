@@ -148,7 +148,7 @@ export class Cluster {
       },
       config.node.settings.groupCount,
     );
-    this.#directReads = new DirectReadCheck(this.probes);
+    this.#directReads = new DirectReadCheck(this.probes.directReads);
     for (const id of nodes) {
       const process = this.world.process(id);
       const guard = new NodeChecks(process, this.world.disk(id));

@@ -13,7 +13,6 @@
  */
 import type { NodeId } from '../../../src/base/units.ts';
 import { newPeerFrameView } from '../../../src/core/protocol/peer-frame.ts';
-import { currentConfiguration } from '../../../src/core/raft/state.ts';
 import { nextStamp } from '../../../src/core/raft/time.ts';
 import { ReadCursor } from '../../../src/core/store/reads.ts';
 import type { StoreState } from '../../../src/core/store/state.ts';
@@ -26,7 +25,7 @@ import type { SimulatedProcess } from '../../world/process.ts';
 import type { DirectRead, ReaderObserver } from '../../world/reader.ts';
 import { messagesIn } from '../online/frames.ts';
 import { violate } from '../online/violate.ts';
-import type { ClusterProbe } from '../probes/catalogue.ts';
+import type { DirectReadProbes } from '../probes/direct-reads.ts';
 
 const PERMIT_MS_MAX = 500;
 
@@ -36,18 +35,14 @@ interface Applied {
   readonly logTime: number;
 }
 
-interface Probes {
-  sometimes(name: ClusterProbe, condition: boolean): void;
-}
-
 export class DirectReadCheck {
   /** For a cluster that may lose acknowledged data. */
   isOff = false;
   applied: Applied = { index: 0, logTime: 0 };
-  readonly probes: Probes;
+  readonly probes: DirectReadProbes;
   readonly #readers = new Map<NodeId, ReaderCheck>();
 
-  constructor(probes: Probes) {
+  constructor(probes: DirectReadProbes) {
     this.probes = probes;
   }
 
@@ -160,7 +155,7 @@ class ReaderCheck implements ReaderObserver {
   }
 
   lent(id: ConnectionId, isVoid: boolean): void {
-    this.#cluster.probes.sometimes('loan-void', isVoid);
+    this.#cluster.probes.lent(isVoid);
     if (isVoid) return;
     this.#revisions.set(id, this.#stateOf().connections.logins.users.revision);
     this.#checkIdle(id);
@@ -190,7 +185,7 @@ class ReaderCheck implements ReaderObserver {
         violate('access', `${this.#name} keeps a loan although the users have changed`);
       }
       if (!this.#cluster.isOff) this.#checkRead(read, floor);
-      this.#probe(read);
+      this.#cluster.probes.answered(read, this.#group.raft, this.#process.status() === 'paused');
     };
   }
 
@@ -212,25 +207,8 @@ class ReaderCheck implements ReaderObserver {
     }
   }
 
-  #probe({ isTicketed, isMidTurn, records }: DirectRead): void {
-    const { probes } = this.#cluster;
-    const { raft } = this.#group;
-    const isSole = currentConfiguration(raft).voters.length === 1;
-    probes.sometimes('direct-read-sole-voter', !isTicketed && isSole);
-    probes.sometimes('direct-read-lease', !isTicketed && !isSole);
-    probes.sometimes('direct-read-leader-ticket', isTicketed && raft.leading !== null);
-    probes.sometimes('direct-read-follower-ticket', isTicketed && raft.leading === null);
-    probes.sometimes('direct-read-mid-turn', isMidTurn);
-    probes.sometimes('direct-read-stalled', this.#process.status() === 'paused');
-    const hasDeadline = records.some((record) => Number.isFinite(record?.deadline));
-    probes.sometimes('direct-read-deadline', hasDeadline);
-  }
-
   returned(reason: ReturnReason): void {
-    const { probes } = this.#cluster;
-    probes.sometimes('reads-returned-late', reason === 'late');
-    probes.sometimes('reads-returned-expiring', reason === 'expiring');
-    probes.sometimes('reads-returned-revoked', reason === 'revoked');
+    this.#cluster.probes.returned(reason);
   }
 
   #violate(what: string): never {

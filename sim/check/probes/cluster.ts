@@ -9,6 +9,7 @@ import { type Group, isLeading } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import type { ClusterProbe } from './catalogue.ts';
 import { ClientProbes, type Leadership } from './clients.ts';
+import { DirectReadProbes } from './direct-reads.ts';
 import { type GroupSeen, newGroupSeen, observeGroup, type ProbeContext } from './groups.ts';
 import { ProbeLedger } from './ledger.ts';
 import {
@@ -56,6 +57,7 @@ export class ClusterProbes {
   readonly #nodeRecords: (NodeRecord | undefined)[] = [];
   readonly #groupRecords = new Map<number, GroupRecord>();
   readonly clients: ClientProbes;
+  readonly directReads = new DirectReadProbes(this.#ledger);
 
   constructor(cluster: ProbedCluster, groupCount: number) {
     this.#cluster = cluster;

@@ -12,6 +12,7 @@ const PAGES = [
   'groups.ts',
   'nodes.ts',
   'clients.ts',
+  'direct-reads.ts',
   '../../swim/world.ts',
   '../../run/run.ts',
   '../../run/transaction-client.ts',

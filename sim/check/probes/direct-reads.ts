@@ -1,0 +1,37 @@
+/** Probes on what a node's reader does. */
+import { currentConfiguration, type RaftState } from '../../../src/core/raft/state.ts';
+import type { ReturnReason } from '../../../src/ports/reader.ts';
+import type { DirectRead } from '../../world/reader.ts';
+import type { ProbeLedger } from './ledger.ts';
+
+export class DirectReadProbes {
+  readonly #probes: ProbeLedger;
+
+  constructor(probes: ProbeLedger) {
+    this.#probes = probes;
+  }
+
+  lent(isVoid: boolean): void {
+    this.#probes.sometimes('loan-void', isVoid);
+  }
+
+  answered(read: DirectRead, raft: RaftState, isStalled: boolean): void {
+    const { isTicketed, isMidTurn, records } = read;
+    const probes = this.#probes;
+    const isSole = currentConfiguration(raft).voters.length === 1;
+    probes.sometimes('direct-read-sole-voter', !isTicketed && isSole);
+    probes.sometimes('direct-read-lease', !isTicketed && !isSole);
+    probes.sometimes('direct-read-leader-ticket', isTicketed && raft.leading !== null);
+    probes.sometimes('direct-read-follower-ticket', isTicketed && raft.leading === null);
+    probes.sometimes('direct-read-mid-turn', isMidTurn);
+    probes.sometimes('direct-read-stalled', isStalled);
+    const hasDeadline = records.some((record) => Number.isFinite(record?.deadline));
+    probes.sometimes('direct-read-deadline', hasDeadline);
+  }
+
+  returned(reason: ReturnReason): void {
+    this.#probes.sometimes('reads-returned-late', reason === 'late');
+    this.#probes.sometimes('reads-returned-expiring', reason === 'expiring');
+    this.#probes.sometimes('reads-returned-revoked', reason === 'revoked');
+  }
+}

@@ -14,6 +14,13 @@ export interface LookupTable {
   readonly unitShift: number;
 }
 
+/** A database's table. Its hash is wyhash64 with this seed. */
+export interface ReadTable {
+  readonly layout: LookupTable;
+  readonly seedHigh: number;
+  readonly seedLow: number;
+}
+
 /** Lookup results, one row per key. The arrays may be longer than the number of keys. */
 export interface FoundKeys {
   /** The halves of the key's hash. */

@@ -36,6 +36,7 @@ import type { Member } from '../core/types.ts';
 import { queueFreeBytes } from '../core/wal/state.ts';
 import { runAdminRequest } from './admin.ts';
 import type { NodeEvent } from './contract.ts';
+import { noteWaitingReads } from './direct/tickets.ts';
 import { receiveAskForCommits } from './feeds/released-peers.ts';
 import { receiveFeed } from './feeds/step.ts';
 import { receiveForward } from './forwarding/follower.ts';
@@ -97,7 +98,10 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       node.connections.drained(event.connection, node.now);
       break;
     case 'reads-waiting':
+      noteWaitingReads(node, event);
+      break;
     case 'reads-returned':
+      node.connections.loans.returned(event, node.now);
       break;
     case 'peer-frame':
       receiveFrame(node, event.bytes);

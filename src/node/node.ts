@@ -3,6 +3,7 @@
  *
  * All input arrives through `input` or `turn`. The node touches no socket, file or clock.
  */
+
 import type { Failure } from '../base/errors.ts';
 import { type Millis, ZERO_TICKET } from '../base/units.ts';
 import { Budget } from '../core/budget.ts';
@@ -19,6 +20,9 @@ import { newLifecycle } from './charts/lifecycle.ts';
 import { Connections } from './clients/connection-table.ts';
 import type { NodeConfig } from './config.ts';
 import type { NodeDriver, NodeEvent, NodePorts, StepObserver } from './contract.ts';
+import { DirectReads } from './direct/state.ts';
+import { countDirectReads } from './direct/step.ts';
+import { waitMsOf } from './direct/tickets.ts';
 import { Feeds } from './feeds/state.ts';
 import { ServedStreams } from './forwarding/leader.ts';
 import { newDiskProgress } from './leadership/stalled-disk.ts';
@@ -65,6 +69,8 @@ export class Node implements NodeDriver {
     const pubsub = newPubSub(config);
     const waiters = new Waiters();
     const feeds = new Feeds(config.historyBytesMax, pubsub, waiters);
+    const port = ports.reader ?? null;
+    const counted = (reads: number, ticketed: number) => countDirectReads(state, reads, ticketed);
     const state: NodeState = {
       config,
       ports,
@@ -104,6 +110,7 @@ export class Node implements NodeDriver {
         limits: config.limits,
         turnWorkMax: config.turnWorkMax,
         estimate: (requests, row, call) => summary.accept(state, requests, row, call),
+        reader: port && { port, nodeId: config.id, waitMs: waitMsOf(config), counted },
         local: {
           server: config.server,
           metrics: () => wireMetrics(state),
@@ -117,6 +124,7 @@ export class Node implements NodeDriver {
           addressOf: (id) => redirectAddress(state, id),
         },
       }),
+      direct: new DirectReads(port),
       userWatch: newUserWatch(),
       roster,
       memberWatch: newMemberWatch(),
@@ -217,7 +225,8 @@ function newCounters(): Counters {
 }
 
 function wireMetrics(node: NodeState): WireMetrics {
-  const { latencies } = node.connections;
+  const { latencies, loans } = node.connections;
+  loans.count();
   return {
     opsGet: node.counters.gets,
     opsPut: node.counters.puts,

@@ -20,6 +20,7 @@ import { type Lifecycle, type LifecycleEvent, phaseOf } from './charts/lifecycle
 import type { Connections } from './clients/connection-table.ts';
 import type { NodeConfig } from './config.ts';
 import type { NodeEvent, NodePorts, StepObserver } from './contract.ts';
+import type { DirectReads } from './direct/state.ts';
 import type { Feeds } from './feeds/state.ts';
 import type { ServedStreams } from './forwarding/leader.ts';
 import type { Group } from './group.ts';
@@ -138,6 +139,7 @@ export interface NodeState {
   /** The highest feature level that each peer knows, by its last frame. */
   readonly levels: PeerLevels;
   readonly connections: Connections;
+  readonly direct: DirectReads;
   readonly userWatch: UserWatch;
   readonly roster: Roster;
   readonly memberWatch: MemberWatch;

@@ -9,6 +9,7 @@
 
 import type { Millis } from '../base/units.ts';
 import { applyCommitted } from './apply.ts';
+import { askForReader, permitReads, reopenGate } from './direct/step.ts';
 import { serveFeeds } from './feeds/step.ts';
 import { sendForwards } from './forwarding/follower.ts';
 import { takeInputs } from './inputs.ts';
@@ -69,6 +70,7 @@ export function turn(node: NodeState, time: TurnTime): void {
   // Propose: requests become entries and read rounds, here or at their leader.
   routeRequests(node); // batch, forward, park or refuse each request
   serveWaiters(node); // try blocking commands again, or end them
+  askForReader(node); // reads that wait in the reader need a round too
   proposeBatches(node); // one entry or one read round per group
   sendForwards(node); // one batch per group that another node leads
   persistRecords(node); // one WAL append for all groups
@@ -78,6 +80,7 @@ export function turn(node: NodeState, time: TurnTime): void {
   applySettings(node); // put changed settings into effect
   followUsers(node); // put changed users into effect
   followMembers(node); // and changed members
+  permitReads(node); // tell the reader what it may answer
 
   // Follow: work that depends on the new state.
   takeSnapshots(node); // save one slice of each running snapshot
@@ -99,5 +102,6 @@ export function turn(node: NodeState, time: TurnTime): void {
 
   // Rest.
   reclaimMemory(node); // compact memory, now that no result points into it
+  reopenGate(node); // let the reader at the tables again
   restIdleGroups(node); // groups without work sleep until their next timer
 }

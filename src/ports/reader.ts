@@ -14,8 +14,10 @@
  *
  * The reader may run on another thread, so also in the middle of a turn. Types only.
  */
-import type { LookupTable } from '../base/key-lookup.ts';
+import type { ReadTable } from '../base/key-lookup.ts';
 import type { ConnectionId } from './net.ts';
+
+export type { ReadTable };
 
 /** One key, or all keys that start with it. */
 export interface ReadGrant {
@@ -37,13 +39,6 @@ export interface Terms {
   /** All that the user may read. */
   readonly grants: readonly ReadGrant[];
   readonly waitMs: number;
-}
-
-/** A database's table. Its hash is wyhash64 with this seed. */
-export interface ReadTable {
-  readonly layout: LookupTable;
-  readonly seedHigh: number;
-  readonly seedLow: number;
 }
 
 /** What the core publishes. It reuses the object, so the port keeps no reference to it. */

@@ -19,7 +19,7 @@ import { sameMember } from '../members.ts';
 import type { Member } from '../types.ts';
 import { findProgress } from './progress.ts';
 import { hasQuorum } from './quorum.ts';
-import { currentConfiguration, type LeaderState, type RaftState } from './state.ts';
+import { currentConfiguration, type LeaderState, type RaftState, type Renewal } from './state.ts';
 
 const USED_SHARE = 0.9;
 /** Both clocks are read in whole milliseconds, and not at the same instant. */
@@ -45,18 +45,34 @@ export function renewLease(state: RaftState, leading: LeaderState, wall: number,
   renewals.push({ round: ++leading.round, sentAt: now, wall });
 }
 
+/** For how long after it was sent a confirmed round gives a lease. */
+export const leasedMs = ({ config }: RaftState): number =>
+  Math.floor(config.readLeaseMs * USED_SHARE) - CLOCKS_APART_MS_MAX;
+
 /** Whether no other leader was elected before the clocks showed `wall` and `now`. */
 export function holdsLease(state: RaftState, wall: number, now: Millis): boolean {
   const { leading } = state;
   if (leading === null || state.commitIndex < leading.noopIndex) return false;
   if (leading.transfer !== null || leading.hasSentTimeoutNow) return false;
-  const usedMs = Math.floor(state.config.readLeaseMs * USED_SHARE) - CLOCKS_APART_MS_MAX;
+  const usedMs = leasedMs(state);
   for (const renewal of leading.renewals) {
     const ageMs = now - renewal.sentAt;
     const areAlike = Math.abs(wall - renewal.wall - ageMs) <= CLOCKS_APART_MS_MAX;
     if (ageMs < usedMs && areAlike) return isConfirmed(state, leading, renewal.round);
   }
   return false;
+}
+
+/** The round that gives the longest lease. Null: there is no lease. */
+export function newestRenewal(state: RaftState, wall: number, now: Millis): Renewal | null {
+  if (!holdsLease(state, wall, now)) return null;
+  const { renewals } = state.leading!;
+  for (let at = renewals.length - 1; at >= 0; at--) {
+    const renewal = renewals[at]!;
+    const areAlike = Math.abs(wall - renewal.wall - (now - renewal.sentAt)) <= CLOCKS_APART_MS_MAX;
+    if (areAlike && isConfirmed(state, state.leading!, renewal.round)) return renewal;
+  }
+  return null;
 }
 
 /** Whether a quorum has answered `round` or a later one. */

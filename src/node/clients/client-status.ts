@@ -9,7 +9,7 @@ export function clientStatus(
   now: Millis,
   queuedBytes: number,
 ): ClientStatus {
-  const { id, address, protocol, slots, isClosing, bytesIn, bytesOut } = connection;
+  const { id, address, protocol, slots, isClosing, bytesIn, bytesOut, borrower } = connection;
   const { resp } = protocol;
   return {
     id,
@@ -18,14 +18,14 @@ export function clientStatus(
     resp,
     isClosing,
     ageMs: now - connection.openedAt,
-    idleMs: now - connection.activeAt,
+    idleMs: Math.max(0, now - connection.activeAt),
     database: resp?.database ?? connection.database,
     lastCommand: resp?.lastCommand ?? connection.lastCommand,
-    requests: slots.tail,
+    requests: slots.tail + (borrower?.reads ?? 0),
     openRequests: slots.pending,
     unparsedBytes: protocol.tail.used + protocol.backlog.length,
     unsentBytes: queuedBytes + slots.keptBytes,
-    bytesIn,
+    bytesIn: bytesIn + (borrower?.bytesIn ?? 0),
     bytesOut,
   };
 }

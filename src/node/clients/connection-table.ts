@@ -48,6 +48,7 @@ import {
   unsentLimit,
 } from './connection.ts';
 import { Intake } from './intake.ts';
+import { type LoanOptions, Loans } from './loans.ts';
 import { Logins } from './logins.ts';
 import { NativeCommands } from './native-commands.ts';
 import { PartialRequests } from './partial-requests.ts';
@@ -66,6 +67,7 @@ export class Connections {
   readonly stages: SlowStages;
   readonly intake: Intake;
   readonly logins: Logins;
+  readonly loans: Loans;
   readonly #activity: Activity;
   readonly #native: NativeCommands;
   readonly #local: LocalAnswers;
@@ -99,10 +101,12 @@ export class Connections {
     readonly local: LocalAnswers;
     readonly turnWorkMax: number;
     readonly estimate: Estimate;
+    readonly reader?: LoanOptions | null;
   }) {
     this.out = new ProtocolOut(options.local, this.#clients());
     this.out.estimate = options.estimate;
     this.logins = new Logins(this, options.access);
+    this.loans = new Loans(this, options.reader ?? null);
     this.#local = options.local;
     this.#activity = this.out.call.activity;
     this.#native = new NativeCommands(this.#activity, this.out.requests);
@@ -122,6 +126,7 @@ export class Connections {
     return {
       list: () => [...this.all()].filter(({ protocol }) => protocol.mode !== 'peer').map(statusOf),
       status: (id) => (this.#rows.has(id) ? statusOf(this.#rows.get(id)!) : null),
+      updateCounts: () => this.loans.count(),
       addressOf: (id) => this.find(id)?.address ?? '',
       kill: (id, isCaller) => (isCaller ? this.close(id, 'killed') : this.kill(id, 'killed')),
     };
@@ -175,6 +180,7 @@ export class Connections {
     this.#unsent -= connection.unsent;
     this.#partial.forget(connection);
     this.intake.forget(connection);
+    this.loans.forget(connection);
     this.#activity.monitors.connections.delete(id);
     const { resp } = connection.protocol;
     if (resp !== null) {
@@ -284,6 +290,7 @@ export class Connections {
     if (requests.reply[row] !== null) slots.reply[at] = requests.takeReply(row);
     slots.tag[at] = tag;
     connection.lastCommand = tag & TAG.NUMBER;
+    this.loans.note(connection, at);
     if ((tag & TAG.TRACED) !== 0) slots.trace[at] = requests.takeTrace(row);
     if (slots.pending >= this.#limits.pipelineMax) this.#pause(connection);
     return slot;
@@ -390,6 +397,11 @@ export class Connections {
     }
   }
 
+  /** The reader's replies count towards the limits on unsent bytes too. */
+  noteUnsent(connection: Connection): void {
+    if (this.#net.unsentBytes(connection.id) > 0) this.#markDirty(connection);
+  }
+
   #markDirty(connection: Connection): void {
     if (connection.isDirty) return;
     connection.isDirty = true;
@@ -414,7 +426,7 @@ export class Connections {
       if (connection.isClosing && connection.slots.pending === 0) {
         this.#delete(connection.id);
         this.#net.close(connection.id, false);
-      }
+      } else this.loans.offer(connection);
       if (this.#unsent > this.#limits.unsentTotalBytesMax) this.#evict();
     }
     clearList(this.#dirty);

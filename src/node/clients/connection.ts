@@ -1,10 +1,12 @@
 /** What a node keeps for one client connection. */
+
 import type { LogIndex, Millis } from '../../base/units.ts';
 import { isResumable, type ProtocolState } from '../../core/protocol/state.ts';
 import { protocol } from '../../core/protocol/step.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';
 import type { Requester } from '../requests/requester.ts';
+import type { Borrower } from './loans.ts';
 import { Slots } from './slots.ts';
 
 /** A port may count unsent bytes only after the turn. Large replies wait this long for the count. */
@@ -62,6 +64,8 @@ export interface Connection {
   /** These two are for a native client. A Redis client has them in its protocol state. */
   database: number;
   lastCommand: number;
+  /** Null until it has sent a read that the reader could answer. */
+  borrower: Borrower | null;
 }
 
 export function newConnection(requester: Requester, now: Millis, address: string): Connection {
@@ -100,6 +104,7 @@ export function newConnection(requester: Requester, now: Millis, address: string
     bytesOut: 0,
     database: 0,
     lastCommand: 0,
+    borrower: null,
   };
 }
 

@@ -10,7 +10,8 @@
  * 3. A caller keeps the first answer that serves it. A busy group's newest index is always ahead.
  *
  * Subscribers, watchers and waiters share one asker for each group. Follower reads have that of their
- * forwarding stream, because their index must also cover the writes in it.
+ * forwarding stream, because their index must also cover the writes in it. A leader's tickets have
+ * their own (direct/tickets.ts).
  */
 import { FORWARD_TYPE, STREAMS_PER_BOOT } from '../../core/forward/codec.ts';
 import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
@@ -93,7 +94,7 @@ export function askForCommits(node: FeedNode): void {
 /** A released leader files each question under a forwarding stream, so a feed's must name none. */
 const feedNonce = (nonce: number): number => (BOOT_NONCE_MAX + nonce) * STREAMS_PER_BOOT;
 
-/** Rule 2. `reads` is the number of follower reads that wait, and 0 for a feed's asker. */
+/** Rule 2. `reads` is the number of reads that wait, and 0 for a feed's asker. */
 export function askLeader(node: FeedNode, route: Route, asker: Asker, reads: number): void {
   const { now, config } = node;
   const term = termOf(route);
@@ -117,13 +118,11 @@ export function askLeader(node: FeedNode, route: Route, asker: Asker, reads: num
     node.peers!.send(leader, head, [encodeFields([nonce, term, round, known, reads])]);
   } else if (route.replica !== null) {
     const question = { from: leader, nonce, term, round, known, reads, stream: null };
-    addQuestion(node, route.replica, { ...question, reply: replyToSelf });
-    node.feeds.hasWork = true;
+    const reply: Reply = (_node, _group, _question, answer) => asker.take(answer);
+    addQuestion(node, route.replica, { ...question, reply });
+    if (reads === 0) node.feeds.hasWork = true;
   }
 }
-
-const replyToSelf: Reply = (_node, group, _question, answer) =>
-  group.routing.feed.asker.take(answer);
 
 /** `reader` is the asker of the group's follower reads, if there is one. */
 export function receiveAnswer(

@@ -23,7 +23,7 @@ import { Asker } from '../feeds/state.ts';
 import { type Group, isTied } from '../group.ts';
 import { ReadBatchBuilder, type ReadRows, type RoutedRequest } from '../requests/batch.ts';
 import { runJob } from '../requests/store-jobs.ts';
-import { type Route, servingReplica } from '../route.ts';
+import { type Route, servingReplica, termOf } from '../route.ts';
 import { type NodeState, wake } from '../state.ts';
 import { addToStream, closeBatch, type ForwardStream, noteSlot } from './stream.ts';
 
@@ -95,14 +95,25 @@ const restEnd = ({ now, config }: NodeState): number =>
 
 function mayHold(node: NodeState, route: Route, connection: Connection, bytes: number): boolean {
   const { now, config } = node;
-  const { held, isCurrent, outstanding, nextSequence, waitingBytes } = route.routing.stream!;
+  const stream = route.routing.stream!;
+  const { held, isCurrent, waitingBytes } = stream;
   if (!isCurrent || now < held.restUntil || now < connection.forwardsUntil) return false;
   if ((connection.forwardedBefore[route.id] ?? 0) > connection.slots.head) return false;
-  if ((outstanding[0]?.sequence ?? nextSequence) <= held.unorderedSequence) return false;
+  if (hasUnorderedRequest(stream)) return false;
   if (held.batches.length >= config.followerReadsMax) return false;
   if (held.bytes + waitingBytes + bytes > config.waitingBytesMax) return false;
   // The turn's first read has checked the replica.
   return held.batched.rows.count > 0 || isFit(route, held);
+}
+
+export const hasUnorderedRequest = ({ held, outstanding, nextSequence }: ForwardStream): boolean =>
+  (outstanding[0]?.sequence ?? nextSequence) <= held.unorderedSequence;
+
+/** Whether this follower could hold the read of an idle connection. */
+export function mayReadHere({ now }: NodeState, route: Route): boolean {
+  const { stream } = route.routing;
+  if (stream === null || !stream.isCurrent || now < stream.held.restUntil) return false;
+  return stream.term === termOf(route) && isFit(route, stream.held);
 }
 
 function isFit(route: Route, held: FollowerReads): boolean {

@@ -80,14 +80,14 @@ export class Latencies {
     return this.#requests.filter((row) => row !== null);
   }
 
-  note(command: number, isStale: boolean, micros: number): void {
+  note(command: number, isStale: boolean, micros: number, count = 1): void {
     const row = 2 * command + Number(isStale);
     if (row !== this.#row || micros !== this.#micros) {
       this.#countPending();
       this.#row = row;
       this.#micros = micros;
     }
-    this.#count++;
+    this.#count += count;
   }
 
   /** Counts the pending run of samples. */

@@ -4,7 +4,7 @@
  * At most one job of a node is paused, and no other starts meanwhile. So its rows stay together in
  * the result lanes, and its requests are answered together when it ends.
  */
-import type { StoreEvent } from '../../core/store/state.ts';
+import type { StoreEvent, StoreState } from '../../core/store/state.ts';
 import { store } from '../../core/store/step.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
@@ -17,8 +17,14 @@ export interface PausedJob {
 
 const RESUME = { kind: 'resume' } as const;
 
+/** Every step of a store goes through here, so that the reader never sees a table change. */
+export function stepStore(node: NodeState, state: StoreState, event: StoreEvent): void {
+  node.direct.beforeStoreStep(state, event);
+  store.step(state, event, node.now, node.storeOut);
+}
+
 export function runJob(node: NodeState, group: Group, event: StoreEvent, end: () => void): void {
-  store.step(group.store, event, node.now, node.storeOut);
+  stepStore(node, group.store, event);
   node.pausedJob = group.store.paused === null ? null : { group, end };
   if (node.pausedJob === null) end();
 }

@@ -22,6 +22,8 @@ export function expireRequests(node: NodeState): void {
   for (const group of node.groups) expireGroup(node, group, before);
   for (const route of node.routes) expireParked(node, route, before);
   expireForwards(node, before);
+  node.connections.loans.expire(before);
+  node.connections.loans.count();
   node.served.forgetSilent(node.now - node.config.forwardIdleMs);
   node.connections.closeSlowReaders(node.now);
 }

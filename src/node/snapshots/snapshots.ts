@@ -16,9 +16,8 @@ import type { SnapshotsEvent } from '../../core/snapshots/event.ts';
 import { clearSnapshotsOut, type LoadEnd, type SnapshotsOut } from '../../core/snapshots/out.ts';
 import { isSaving, type SnapshotsState, wantsBytes } from '../../core/snapshots/state.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
-import type { StoreEvent, StoreState } from '../../core/store/state.ts';
+import type { StoreState } from '../../core/store/state.ts';
 import { storedBytes } from '../../core/store/state.ts';
-import { store } from '../../core/store/step.ts';
 import type { Member, SnapshotMeta } from '../../core/types.ts';
 import { noteSnapshot } from '../feeds/entries.ts';
 import { awaitsConfirmation, type Group, isLeading } from '../group.ts';
@@ -28,7 +27,7 @@ import { neededIndex } from '../repair/rebuild.ts';
 import { TOO_NEW } from '../replication/feature-level.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { endUnknown, refuse } from '../requests/requester.ts';
-import { finishJob } from '../requests/store-jobs.ts';
+import { finishJob, stepStore } from '../requests/store-jobs.ts';
 import { failNode, findGroup, type Loading, type NodeState, wake } from '../state.ts';
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
 import { beginConfirmation, confirmationDeadline, mayFinishSave } from './confirmation.ts';
@@ -93,10 +92,6 @@ function stepMachine(node: NodeState, files: SnapshotsState, event: SnapshotsEve
 function feedStore(node: NodeState, state: StoreState, out: SnapshotsOut, rebuild: boolean): void {
   if (out.loadBegun) stepStore(node, state, { kind: 'load-begin', rebuild });
   for (const bytes of out.loaded) stepStore(node, state, { kind: 'load', bytes });
-}
-
-function stepStore(node: NodeState, state: StoreState, event: StoreEvent): void {
-  store.step(state, event, node.now, node.storeOut);
 }
 
 /** Returns null if the store now holds the snapshot's state. */

@@ -7,9 +7,11 @@
  *
  * This must be the turn's last step. It moves records, so no result may still point to one.
  */
+
 import { type Millis, millis } from '../../base/units.ts';
 import { store } from '../../core/store/step.ts';
 import type { Group } from '../group.ts';
+import { stepStore } from '../requests/store-jobs.ts';
 import { type NodeState, wake } from '../state.ts';
 
 export function reclaimMemory(node: NodeState): void {
@@ -23,7 +25,7 @@ export function reclaimMemory(node: NodeState): void {
 
 function reclaimSlice(node: NodeState, group: Group): void {
   const budget = node.config.reclaimRecords;
-  store.step(group.store, { kind: 'background', budget }, node.now, node.storeOut);
+  stepStore(node, group.store, { kind: 'background', budget });
   if (isUrgent(node, group)) wake(node, group);
 }
 

@@ -101,6 +101,7 @@ async function respond(
       const caller = await gate.admitUser(request, { needs: 'user' });
       if ('status' in caller) return caller;
       const { registry } = sources.metrics;
+      sources.node.connections.loans.count();
       return { status: 200, type: registry.contentType, body: await registry.metrics() };
     }
     default:

@@ -16,6 +16,7 @@ import type { Role } from '../../core/raft/state.ts';
 import { DURABILITIES } from '../../core/settings.ts';
 import { clientKeys, logicalBytes } from '../../core/store/state.ts';
 import { reservedBytes } from '../../core/wal/state.ts';
+import { TURN_REASONS } from '../../node/clients/loans.ts';
 import { type Group, usesLeases } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
 import type { StatusSources } from '../api/status.ts';
@@ -131,6 +132,15 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
     'apex_follower_reads_total',
     'Linearizable reads that this node answered as a follower, from its own state.',
     () => node.counters.followerReads,
+  );
+  const { loans } = node.connections;
+  counter(
+    'apex_direct_reads_total',
+    'GET and MGET that the native helper answered without a turn.',
+    () => loans.directReads,
+  );
+  counter('apex_turn_reads_total', 'GET and MGET that needed a turn, by reason.', () =>
+    each('reason', TURN_REASONS, (reason) => loans.turnReads[TURN_REASONS.indexOf(reason)]!),
   );
   counter('apex_bad_frames_total', 'Invalid peer frames.', () => node.counters.badFrames);
   counter(

@@ -54,6 +54,10 @@ export class Parser {
   #number = 0;
   #next = 0;
 
+  get isSkipping(): boolean {
+    return this.#skipBytes > 0 || this.#skipWords > 0;
+  }
+
   /** Parses what starts at `at`. Advances `at`, unless it needs more bytes. */
   parse(source: Uint8Array, end: number, args: Arguments): Parsed {
     if (this.#skipBytes > 0 || this.#skipWords > 0) return this.#skip(source, end);

@@ -27,6 +27,8 @@ export interface Clients {
   /** Oldest first. */
   list(): ClientStatus[];
   status(id: number): ClientStatus | null;
+  /** Some reads are answered outside the turns. This adds them to all figures. */
+  updateCounts(): void;
   addressOf(id: number): string;
   /** The caller's own connection gets its replies first. */
   kill(id: number, isCaller: boolean): void;
@@ -99,6 +101,7 @@ export interface ServerStatus {
 export const NO_CLIENTS: Clients = {
   list: () => [],
   status: () => null,
+  updateCounts: () => {},
   addressOf: () => '',
   kill: () => {},
 };

@@ -2,8 +2,8 @@
  * The table's layout for native key lookup: each shard's slots and each region, as an array and as
  * a native address.
  *
- * 1. Call `refresh` before each lookup, because a resized shard has a new array. Native code keeps
- *    no address between calls. This map keeps each array alive along with its address.
+ * 1. Call `refresh` before each lookup, because a resized shard has a new array. This map keeps each
+ *    array alive along with its address. Only the reader keeps addresses, while its gate is open.
  * 2. A lookup result is valid until a slot of its shard shifts (`isUnshifted`).
  */
 import type { KeyLookup, LookupTable } from '../../../base/key-lookup.ts';
@@ -37,12 +37,17 @@ export class TableMap implements LookupTable {
   }
 
   refresh(keyLookup: KeyLookup): void {
+    for (let at = 0; at < SHARDS; at++) this.#shifts[at] = this.#shards[at]!.shifts;
+    this.refreshPlaces(keyLookup);
+  }
+
+  /** It leaves earlier lookup results as valid or invalid as they were. */
+  refreshPlaces(keyLookup: KeyLookup | null): void {
     for (let at = 0; at < SHARDS; at++) {
       const shard = this.#shards[at]!;
-      this.#shifts[at] = shard.shifts;
       if (this.slots[at] === shard.slots) continue;
       this.slots[at] = shard.slots;
-      this.slotPlaces[at] = keyLookup.placeOf(shard.slots);
+      this.slotPlaces[at] = keyLookup?.placeOf(shard.slots) ?? 0;
       this.capacities[at] = shard.capacity;
       this.lengths[at] = shard.length;
     }

@@ -14,7 +14,7 @@
 import { assert } from '../../../base/assert.ts';
 import { compareBytes, fromHex, getU32, getU32BE } from '../../../base/bytes.ts';
 import { Wyhash } from '../../../base/hash.ts';
-import { type KeyLookup, NO_SLOT } from '../../../base/key-lookup.ts';
+import { type KeyLookup, NO_SLOT, type ReadTable } from '../../../base/key-lookup.ts';
 import { KEY_OVERHEAD_BYTES, PAGES } from '../../types.ts';
 import { quotaOfTyped } from '../collections/typed-value.ts';
 import { Element, Sum } from '../digest.ts';
@@ -123,6 +123,7 @@ export class Table {
   #wasLease = false;
   readonly #hash: KeyHash;
   readonly #map: TableMap;
+  #forReader: ReadTable | null = null;
   readonly #element = new Element();
   readonly #record = newRecordView();
   /** Keys that will be located soon: see `lookAhead`. */
@@ -154,6 +155,14 @@ export class Table {
 
   get hash(): KeyHash {
     return this.#hash;
+  }
+
+  /** For the reader (ports/reader.ts). It is valid until the table changes. */
+  forReader(): ReadTable {
+    const { seedHigh, seedLow } = this.#hash as Wyhash;
+    this.#map.refreshPlaces(this.slab.blocks.keyLookup);
+    this.#forReader ??= { layout: this.#map, seedHigh, seedLow };
+    return this.#forReader;
   }
 
   /** Finds the key in bytes [from, to), or the slot to insert it at. True: the key exists. */

@@ -15,7 +15,7 @@ export interface CommandCounts {
 }
 
 /** The numbers of the commands that skip the table. NONE: unknown or only queued. */
-export const COUNTED = { NONE: 0, GET: 1, SET: 2 } as const;
+export const COUNTED = { NONE: 0, GET: 1, SET: 2, MGET: 3 } as const;
 
 /** Redis has this limit too. */
 const ERROR_WORDS_MAX = 128;
@@ -36,7 +36,7 @@ export class Counts {
   readonly #numbers = new Map<string, number>();
 
   constructor() {
-    for (const name of ['', 'get', 'set']) this.numberOf(name);
+    for (const name of ['', 'get', 'set', 'mget']) this.numberOf(name);
   }
 
   numberOf(name: string): number {

@@ -95,6 +95,7 @@ const list: Answer = (call) => {
   const filter = listFilter(call.args);
   if (typeof filter === 'string') return error(filter);
   return inOrder(call, (out) => {
+    activity.clients.updateCounts();
     const clients = activity.clients.list().filter(filter);
     out.verbatim(clients.map((one) => `${describe(one, activity)} ${totalsOf(one)}\n`).join(''));
   });
@@ -103,6 +104,7 @@ const list: Answer = (call) => {
 const info: Answer = (call, { connection }) => {
   const { activity } = call;
   return inOrder(call, (out) => {
+    activity.clients.updateCounts();
     const client = activity.clients.status(connection);
     out.verbatim(client === null ? '' : `${describe(client, activity)}\n`);
   });

@@ -208,6 +208,7 @@ const set: Answer = (call) => {
 
 const resetstat: Answer = (call) =>
   inOrder(call, (out, rows) => {
+    call.activity.clients.updateCounts();
     call.activity.counts.reset(totalsOf(call.server.status()));
     OK(out, rows);
   });

@@ -135,6 +135,7 @@ export const info: Answer = (call) => {
   const wantsDefault = args.count === 1 || wanted.has('default');
   const count = wanted.has('keyspace') && call.mayAskStore ? countKeys(call) : null;
   return (out, rows) => {
+    activity.clients.updateCounts();
     let status = server.status();
     if (count !== null) {
       const databases = status.databases.map((own, at) => ({ ...own, keys: count(rows, at) }));

@@ -1,0 +1,224 @@
+/**
+ * Lends connections to the reader (ports/reader.ts), and counts what it has answered.
+ *
+ * 1. Only a connection that has sent a GET or MGET is lent, so other loads pay nothing.
+ * 2. It must be *plain*: logged in, allowed to read, and in no mode that changes a read or its reply.
+ * 3. It must be *idle*: all its input is parsed and answered, and its entries are applied here. An
+ *    UNCERTAIN write is answered, but may still come.
+ * 4. A read that returns to the core keeps the time of its arrival, and so its deadline.
+ */
+import type { Millis } from '../../base/units.ts';
+import { RIGHT, type Rights } from '../../core/access/rights.ts';
+import { TAG } from '../../core/protocol/resp/activity/activity.ts';
+import { COUNTED, type Counts } from '../../core/protocol/resp/activity/counts.ts';
+import type { RespState } from '../../core/protocol/resp/state.ts';
+import { REQUEST } from '../../core/protocol/wire.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
+import type { LoanCounts, ReadCounts, ReaderEvent, ReaderPort, Terms } from '../../ports/reader.ts';
+import type { Connection } from './connection.ts';
+import type { Connections } from './connection-table.ts';
+
+/** Why a GET or MGET took a turn. docs/reads.md explains each. */
+export const TURN_REASONS = [
+  ...['off', 'groups', 'node', 'monitor', 'first', 'mode', 'busy'],
+  ...['unusual', 'expiring', 'large', 'unread', 'late', 'revoked'],
+] as const;
+
+export type TurnReason = (typeof TURN_REASONS)[number];
+
+const FIRST = TURN_REASONS.indexOf('first');
+const MODE = TURN_REASONS.indexOf('mode');
+const BUSY = TURN_REASONS.indexOf('busy');
+const NO_REASON = -1;
+
+const COMMANDS = {
+  get: { number: COUNTED.GET, request: REQUEST.GET },
+  mget: { number: COUNTED.MGET, request: REQUEST.READ_CALL },
+} as const;
+
+/** What the node keeps for a connection that has read. */
+export class Borrower {
+  /** Those of its last loan, and the rights that they came from. */
+  terms: Terms | null = null;
+  rights: Rights | null = null;
+  /** Why its next read would take a turn. */
+  reason = FIRST;
+  /** For how long the reads that have just returned had waited. */
+  waitedMicros = 0;
+  /** What the reader has answered. `Connection.bytesIn` has only the core's input. */
+  reads = 0;
+  bytesIn = 0;
+}
+
+export interface LoanOptions {
+  readonly port: ReaderPort;
+  readonly nodeId: number;
+  readonly waitMs: number;
+  /** Adds to the node's own counters. */
+  readonly counted: (reads: number, ticketed: number) => void;
+}
+
+export class Loans {
+  /** The open connections that have read. */
+  borrowers = 0;
+  /** A connection is lent only if it needs no entry after this one. -1: none is lent. */
+  appliedIndex = -1;
+  directReads = 0;
+  /** By TURN_REASONS. */
+  readonly turnReads = new Float64Array(TURN_REASONS.length);
+  /** A reason that holds for all connections. */
+  #refusal: number;
+  /** Connections with returned reads that had waited, and when the last of those arrived. */
+  readonly #returned = new Map<Connection, number>();
+  readonly #connections: Connections;
+  readonly #counts: Counts;
+  readonly #options: LoanOptions | null;
+
+  constructor(connections: Connections, options: LoanOptions | null) {
+    this.#connections = connections;
+    this.#counts = connections.out.call.activity.counts;
+    this.#options = options;
+    this.#refusal = options === null ? TURN_REASONS.indexOf('off') : NO_REASON;
+  }
+
+  /** Null: the node lets the reader answer. */
+  setRefusal(reason: TurnReason | null): void {
+    this.#refusal = reason === null ? NO_REASON : TURN_REASONS.indexOf(reason);
+  }
+
+  /** Call it for each request that takes a turn. `at` is its place in the slots. */
+  note(connection: Connection, at: number): void {
+    if (!isReadersKind(connection, at)) return;
+    if (this.#options !== null && connection.borrower === null) {
+      connection.borrower = new Borrower();
+      this.borrowers++;
+    }
+    const { borrower, slots } = connection;
+    const isOwnReason = this.#refusal === NO_REASON || borrower?.reason === FIRST;
+    this.turnReads[isOwnReason ? borrower!.reason : this.#refusal]!++;
+    if (borrower !== null) slots.since[at]! -= borrower.waitedMicros;
+  }
+
+  forget(connection: Connection): void {
+    if (connection.borrower === null) return;
+    this.borrowers--;
+    this.#returned.delete(connection);
+  }
+
+  /** Lends the connection if it is plain and idle. Call it after its replies were sent. */
+  offer(connection: Connection): void {
+    const { borrower } = connection;
+    if (borrower === null) return;
+    const canRead = isPlain(connection);
+    borrower.reason = canRead ? BUSY : MODE;
+    borrower.waitedMicros = 0;
+    if (!canRead || !isIdle(connection, this.appliedIndex)) return;
+    const terms = this.#termsOf(connection, borrower);
+    this.#options!.port.lend(connection.id, connection.bytesIn, terms);
+  }
+
+  #termsOf({ protocol: { resp, flags, login } }: Connection, borrower: Borrower): Terms {
+    const protocol = resp === null ? 'frames' : resp.isResp3 ? 'resp3' : 'resp2';
+    const database = resp?.database ?? 0;
+    const { terms } = borrower;
+    const isSame = terms?.protocol === protocol && terms.database === database;
+    if (isSame && borrower.rights === login.rights) return terms;
+    const { nodeId, waitMs } = this.#options!;
+    borrower.rights = login.rights;
+    borrower.terms = { protocol, database, flags, nodeId, grants: login.rights.readable, waitMs };
+    return borrower.terms;
+  }
+
+  returned(event: Extract<ReaderEvent, { kind: 'reads-returned' }>, now: Millis): void {
+    const connection = this.#connections.find(event.connection);
+    const borrower = connection?.borrower ?? null;
+    if (borrower === null) return;
+    borrower.reason = TURN_REASONS.indexOf(event.reason);
+    borrower.waitedMicros = event.waitedMs * 1000;
+    if (event.waitedMs >= 1) this.#returned.set(connection!, now - event.waitedMs);
+  }
+
+  /** Refuses the returned reads that arrived before `before` (rule 4). */
+  expire(before: number): void {
+    for (const [connection, since] of this.#returned) {
+      const { id, slots } = connection;
+      if (since >= before && slots.pending > 0) continue;
+      this.#returned.delete(connection);
+      for (let slot = slots.head; slot < slots.tail; slot++) {
+        const at = slots.at(slot);
+        if (slots.since[at]! >= (before + 1) * 1000 || !isReadersKind(connection, at)) continue;
+        this.#connections.refuse(id, slot, { code: 'UNAVAILABLE', detail: null });
+      }
+    }
+  }
+
+  /** Brings the node's figures up to date. Call it before they are shown. */
+  count(): void {
+    const taken = this.#options?.port.takeCounts() ?? null;
+    if (taken === null) return;
+    const counts = this.#counts;
+    const reads = this.#countDurations(taken);
+    this.directReads += reads;
+    counts.hits += taken.hits;
+    counts.misses += taken.misses;
+    counts.bytesIn += taken.bytesIn;
+    counts.bytesOut += taken.bytesOut;
+    for (const loan of taken.connections) this.#countLoan(loan);
+    this.#options!.counted(reads, taken.ticketed);
+  }
+
+  #countDurations({ durations }: ReadCounts): number {
+    let total = 0;
+    for (const { command, micros, reads } of durations) {
+      const { number, request } = COMMANDS[command];
+      this.#counts.commands[number]!.calls += reads;
+      this.#counts.commands[number]!.micros += micros * reads;
+      this.#connections.latencies.note(request, false, micros, reads);
+      total += reads;
+    }
+    return total;
+  }
+
+  #countLoan(loan: LoanCounts): void {
+    const connection = this.#connections.find(loan.connection);
+    if (connection === null) return;
+    connection.borrower!.reads += loan.reads;
+    connection.borrower!.bytesIn += loan.bytesIn;
+    connection.bytesOut += loan.bytesOut;
+    connection.activeAt = Math.max(connection.activeAt, loan.at) as Millis;
+    this.#connections.noteUnsent(connection);
+    // The core may have got a later command.
+    if (loan.consumedBytes !== connection.bytesIn) return;
+    const last = connection.protocol.resp ?? connection;
+    last.lastCommand = COMMANDS[loan.command].number;
+    last.database = loan.database;
+  }
+}
+
+/** A native client's MGET is a CALL, which the reader does not know. */
+function isReadersKind({ slots, protocol }: Connection, at: number): boolean {
+  if (protocol.resp === null) return slots.command[at] === REQUEST.GET;
+  const number = slots.tag[at]! & TAG.NUMBER;
+  return number === COUNTED.GET || number === COUNTED.MGET;
+}
+
+function isPlain({ protocol: { mode, login, resp } }: Connection): boolean {
+  if (login.user === null || login.wait !== null || !login.rights.has(RIGHT.READ)) return false;
+  return mode === 'frames' || (mode === 'resp' && isPlainResp(resp!));
+}
+
+function isPlainResp({ queue, watch, subscriptions, tracking, replies }: RespState): boolean {
+  const hasMode = queue !== null || watch !== null || subscriptions !== null || tracking !== null;
+  return !hasMode && replies === 'ON';
+}
+
+function isIdle(connection: Connection, appliedIndex: number): boolean {
+  const { slots, isPaused, isClosing, isHalfClosed, unsent, lastEntries } = connection;
+  if (slots.pending > 0 || unsent > 0 || isPaused || isClosing || isHalfClosed) return false;
+  return !hasUnreadInput(connection) && (lastEntries[CATALOG_GROUP] ?? 0) <= appliedIndex;
+}
+
+function hasUnreadInput({ protocol: { tail, backlog, skipBytes, resp } }: Connection): boolean {
+  if (tail.used > 0 || backlog.length > 0 || skipBytes > 0) return true;
+  return resp !== null && (resp.flow !== 'open' || resp.parser.isSkipping);
+}

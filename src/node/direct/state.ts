@@ -1,0 +1,98 @@
+/**
+ * Direct reads: the core's side of the reader (ports/reader.ts, ADR 0056).
+ *
+ * Theory of operation. The reader looks keys up in the store's table and answers by itself. That is
+ * linearizable in two cases, and only the core can tell them:
+ *
+ *   a permit   no client anywhere can have seen a change that this table lacks     (permit.ts)
+ *   a ticket   this table has all that was committed when the read arrived         (tickets.ts)
+ *
+ * The core publishes both after it has applied a turn's entries (step.ts). Between two such steps it
+ * only takes away, through the two methods below: it withdraws the permit where Raft is stepped, and
+ * closes the gate where the store is. clients/loans.ts chooses the connections.
+ */
+import type { LogIndex } from '../../base/units.ts';
+import { currentConfiguration, type LeaderState, type RaftState } from '../../core/raft/state.ts';
+import { previousStamp } from '../../core/raft/time.ts';
+import { ReadCursor } from '../../core/store/reads.ts';
+import type { StoreEvent, StoreState } from '../../core/store/state.ts';
+import { type Configuration, DATABASES } from '../../core/types.ts';
+import type { Permit, ReaderPort } from '../../ports/reader.ts';
+import { Asker } from '../feeds/state.ts';
+import type { ForwardStream } from '../forwarding/stream.ts';
+
+/** The reads up to `number`, which wait for a ticket. */
+export interface Wait {
+  /** The barrier's round that began after they had arrived. */
+  round: number;
+  number: number;
+  reads: number;
+  readonly since: number;
+  /** From the leader's answer. 0: there is none yet. */
+  index: number;
+  stamp: number;
+}
+
+/** Whether the table holds half of an entry. */
+export const isInsideEntry = ({ paused }: StoreState): boolean =>
+  paused !== null && !(paused instanceof ReadCursor);
+
+export class DirectReads {
+  readonly port: ReaderPort | null;
+  /** All loans and tickets belong to this leadership, or this follower's stream. Null: there are none. */
+  source: LeaderState | ForwardStream | null = null;
+  usersRevision = 0;
+  isGateOpen = false;
+  /** What was published last. Its `end` is 0 once it is withdrawn. */
+  readonly permit: Permit = {
+    end: 0,
+    wallOffset: 0,
+    ticket: 0,
+    horizon: 0,
+    isLeader: false,
+    tables: new Array(DATABASES).fill(null),
+  };
+  /** What the permit rests on. */
+  commitIndex = 0 as LogIndex;
+  configuration: Configuration | null = null;
+  isOnlyVoter = false;
+  /** Oldest first. */
+  waits: Wait[] = [];
+  /** The round of the last question about them. */
+  askedRound = 0;
+  /** The leader's stamp for the last ticket. */
+  ticketStamp = 0;
+  /** For a leader's tickets. A follower asks through its stream. */
+  readonly asker = new Asker(null);
+  /** After a ticket has failed, all reads go to the core until then. */
+  restUntil = 0;
+
+  constructor(port: ReaderPort | null) {
+    this.port = port;
+  }
+
+  /** Call it after each step of Raft, before a message of that step can leave. */
+  afterRaftStep(raft: RaftState): void {
+    if (this.permit.end === 0 || this.#stillHolds(raft)) return;
+    this.permit.end = 0;
+    this.port!.withdraw();
+  }
+
+  #stillHolds(raft: RaftState): boolean {
+    const { leading } = raft;
+    if (leading === null || leading !== this.source) return false;
+    if (leading.transfer !== null || leading.hasSentTimeoutNow) return false;
+    if (raft.commitIndex !== this.commitIndex) return false;
+    if (currentConfiguration(raft) !== this.configuration) return false;
+    return previousStamp(raft) <= this.permit.horizon;
+  }
+
+  /** Call it before each step of a store. */
+  beforeStoreStep(store: StoreState, { kind }: StoreEvent): void {
+    if (!this.isGateOpen || kind === 'read' || kind === 'snapshot-slice') return;
+    if (kind === 'resume' && !isInsideEntry(store)) return;
+    this.isGateOpen = false;
+    this.permit.end = 0;
+    this.port!.closeGate();
+  }
+}

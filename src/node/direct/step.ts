@@ -1,0 +1,126 @@
+/** The turn's steps for direct reads. state.ts has the theory of operation. */
+import { isAtCommandsLevel } from '../../core/store/databases.ts';
+import { isRestoring } from '../../core/store/restore.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
+import type { Permit } from '../../ports/reader.ts';
+import type { TurnReason } from '../clients/loans.ts';
+import { hasUnorderedRequest, mayReadHere } from '../forwarding/follower-reads.ts';
+import { type Group, isLeading, isTied, usesLeases } from '../group.ts';
+import { findGroup, hasSeveralGroups, type NodeState } from '../state.ts';
+import { renewPermit } from './permit.ts';
+import { isInsideEntry } from './state.ts';
+import { askForTickets, issueTickets } from './tickets.ts';
+
+/** After a failed ticket, reads stay with the core for this many election timeouts. */
+const REST_TIMEOUTS = 2;
+/** The slow log sees only reads that take a turn. Below this threshold, it wants any read. */
+const SLOW_MICROS_MIN = 1000;
+
+/** After routing, so that a ticket shares the read round of the turn. */
+export function askForReader(node: NodeState): void {
+  if (node.direct.source === null) return;
+  const group = followSource(node);
+  if (group !== null && node.direct.waits.length > 0) askForTickets(node, group);
+}
+
+/** After apply, and after its users are in effect. */
+export function permitReads(node: NodeState): void {
+  const { direct, connections } = node;
+  if (direct.source === null && connections.loans.borrowers === 0) return;
+  const group = followSource(node);
+  if (group === null) return;
+  if (direct.waits.length > 0 && !issueTickets(node, group)) {
+    direct.restUntil = node.now + REST_TIMEOUTS * node.config.electionTimeoutMs;
+    followSource(node);
+    return;
+  }
+  const isUnordered = !isLeading(group) && hasUnorderedRequest(group.routing.stream!);
+  connections.loans.appliedIndex = isUnordered ? -1 : group.store.appliedIndex;
+  publish(node, group);
+}
+
+/** The turn's last step. The steps since `permitReads` may have closed the gate, or ended the source. */
+export function reopenGate(node: NodeState): void {
+  const { direct } = node;
+  if (direct.source === null) return;
+  const group = followSource(node);
+  if (group !== null && !direct.isGateOpen) publish(node, group);
+}
+
+function publish(node: NodeState, group: Group): void {
+  const { direct } = node;
+  if (isInsideEntry(group.store)) return;
+  renewPermit(node, group);
+  direct.permit.isLeader = isLeading(group);
+  if (!direct.isGateOpen) listTables(group.store, direct.permit);
+  direct.isGateOpen = true;
+  direct.port!.publish(direct.permit);
+}
+
+function listTables(store: StoreState, { tables }: Permit): void {
+  for (let database = 0; database < DATABASES; database++) tables[database] = null;
+  for (const table of store.tables) {
+    if (table.database < DATABASES) tables[table.database] = table.forReader();
+  }
+}
+
+/** Ends all loans if what they rest on has changed. Returns the group if the reader may answer. */
+function followSource(node: NodeState): Group | null {
+  const { direct } = node;
+  const { loans, logins } = node.connections;
+  const group = findGroup(node, CATALOG_GROUP);
+  const refusal = refusalOf(node, group);
+  const isOn = refusal === null && loans.borrowers > 0;
+  const source = isOn ? (group!.raft.leading ?? group!.routing.stream) : null;
+  if (source !== direct.source || logins.users.revision !== direct.usersRevision) revoke(node);
+  direct.source = source;
+  direct.usersRevision = logins.users.revision;
+  loans.setRefusal(refusal);
+  return isOn ? group : null;
+}
+
+function refusalOf(node: NodeState, group: Group | null): TurnReason | null {
+  if (hasSeveralGroups(node)) return 'groups';
+  const { monitors, slowLog } = node.connections.out.call.activity;
+  const isLogged = slowLog.thresholdMicros >= 0 && slowLog.thresholdMicros < SLOW_MICROS_MIN;
+  if (monitors.connections.size > 0 || isLogged) return 'monitor';
+  return group !== null && isServing(node) && isFit(node, group) ? null : 'node';
+}
+
+function isServing({ phase, stopping, ring, roster, connections }: NodeState): boolean {
+  if (phase !== 'serving' || stopping !== null || ring === null) return false;
+  return roster.standing === 'member' && connections.logins.users.isKnown;
+}
+
+function isFit(node: NodeState, group: Group): boolean {
+  const { store } = group;
+  if (node.now < node.direct.restUntil || group.rebuild !== null || isTied(group)) return false;
+  if (!isAtCommandsLevel(store)) return false;
+  // The catalog must not be read in the middle of an entry. The gate is closed then.
+  if (!isInsideEntry(store) && isRestoring(store)) return false;
+  return isLeading(group) || mayReadHere(node, group.route);
+}
+
+function revoke({ direct, connections: { loans } }: NodeState): void {
+  if (direct.source === null) return;
+  direct.port!.revoke();
+  loans.count();
+  loans.appliedIndex = -1;
+  direct.isGateOpen = false;
+  direct.permit.end = 0;
+  direct.permit.ticket = 0;
+  direct.ticketStamp = 0;
+  direct.waits = [];
+}
+
+/** Adds the reader's replies to the node's counters. */
+export function countDirectReads(node: NodeState, reads: number, ticketed: number): void {
+  const { counters, direct } = node;
+  const group = findGroup(node, CATALOG_GROUP)!;
+  counters.gets += reads;
+  // The leader has counted ticketed reads with their question.
+  group.counters.reads += reads - ticketed;
+  if (!direct.permit.isLeader) counters.followerReads += reads;
+  else if (usesLeases(group)) counters.leaseReads += reads - ticketed;
+}

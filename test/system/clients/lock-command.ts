@@ -14,6 +14,11 @@ import type { Run } from './run.ts';
 const LONG = ['--ttl', '10m'];
 /** It ignores SIGTERM, and so does its child. Both keep the output open for as long as they run. */
 const STUBBORN = ['--', 'sh', '-c', 'trap "" TERM; sleep 300 & echo started; wait'];
+/**
+ * The child says "started", not its parent. A shell's new child keeps the parent's handler until it
+ * first runs. A SIGHUP before that is caught and lost, and the child would keep the output open.
+ */
+const ENDS_ON_HUP = ['--', 'sh', '-c', 'trap "exit 3" HUP; (echo started; exec sleep 300) & wait'];
 
 function kvLock(addresses: readonly string[], args: readonly string[]) {
   const env = { ...process.env, APEX_NODES: addresses.join() };
@@ -35,7 +40,12 @@ function kvLock(addresses: readonly string[], args: readonly string[]) {
     seen,
     started: (text = '\n') =>
       until('it has started', () => seen.stdout.includes(text) || end !== null),
-    ended: () => until('it has ended', () => end !== null).then(() => closed),
+    async ended() {
+      const name = `kv lock ${args.join(' ')}`;
+      await until(`${name} has exited`, () => (child.exitCode ?? child.signalCode) !== null);
+      await until(`the program of ${name} and its children have ended`, () => end !== null);
+      return await closed;
+    },
   };
 }
 
@@ -94,14 +104,7 @@ export async function lockCommand(run: Run): Promise<void> {
   await run.check('kv lock waits or gives up, and passes on signals', async () => {
     const holder = kv('b', ...LONG, '--value', 'first');
     await holder.started();
-    const waiter = kv(
-      'b',
-      ...LONG,
-      '--',
-      'sh',
-      '-c',
-      'trap "exit 3" HUP; sleep 300 & echo started; wait',
-    );
+    const waiter = kv('b', ...LONG, ...ENDS_ON_HUP);
     for (const flags of [['--no-wait'], ['--wait', '100ms']]) {
       const { status, stdout, stderr } = await kv('b', ...flags, '--', 'echo', 'ran').ended();
       assert.deepEqual([status, stdout], [EXIT.PRECONDITION_FAILED, '']);

@@ -115,7 +115,7 @@ export class EdgeCaseCommands {
   #write(): void {
     const group = this.#drawGroup(this.#stream);
     if (group !== CATALOG_GROUP && this.#stream.permille(SETTINGS_PERMILLE)) {
-      const value = this.#drawSettings();
+      const value = this.#drawSettings(CATALOG_GROUP);
       this.#propose(CATALOG_GROUP, () => [encodeCommand({ operation: OPERATION.SETTINGS, value })]);
       return;
     }
@@ -161,7 +161,7 @@ export class EdgeCaseCommands {
 
   #draw(group: Group, wall: number): Uint8Array {
     const database = this.#stream.permille(30) ? NO_DATABASE : drawDatabase(this.#stream);
-    const command = { ...this.#drawOnKey(wall), database };
+    const command = { ...this.#drawOnKey(group.id, wall), database };
     const isOpening = command.operation === OPERATION.OPEN_SESSION;
     if (isOpening || this.#stream.permille(400)) return encodeCommand(command);
     const place = this.#drawPlace(group);
@@ -191,7 +191,7 @@ export class EdgeCaseCommands {
     return { session, sequence, lowestUnacknowledged };
   }
 
-  #drawOnKey(wall: number): Command {
+  #drawOnKey(group: GroupId, wall: number): Command {
     const stream = this.#stream;
     const key = asciiBytes(`u${stream.below(KEYS)}`);
     const value = asciiBytes(stream.pick(VALUES));
@@ -221,7 +221,7 @@ export class EdgeCaseCommands {
       case 8:
         return { operation: OPERATION.COMMANDS, value: this.#drawCommands(wall) };
       default:
-        return { operation: OPERATION.SETTINGS, key: NO_KEY, value: this.#drawSettings() };
+        return { operation: OPERATION.SETTINGS, key: NO_KEY, value: this.#drawSettings(group) };
     }
   }
 
@@ -246,7 +246,7 @@ export class EdgeCaseCommands {
     return payload;
   }
 
-  #drawSettings(): Uint8Array {
-    return drawSettings(this.#stream, this.#cluster.config.node.settings);
+  #drawSettings(group: GroupId): Uint8Array {
+    return drawSettings(this.#stream, this.#cluster.config.node.settings, group);
   }
 }

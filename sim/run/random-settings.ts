@@ -2,9 +2,11 @@
  * Random changes of settings in a running cluster: per group, one or several at once, sometimes
  * invalid.
  *
- * It never sets `unsafe`, because runs include power losses.
+ * It never sets `unsafe`, because runs include power losses. Only the catalog's group gets a higher
+ * feature level, as in the product: the others copy it, and one that was ahead could never go back.
  */
 import { putU16, putU64 } from '../../src/base/bytes.ts';
+import type { GroupId } from '../../src/base/units.ts';
 import {
   DEFAULT_SETTINGS,
   DURABILITIES,
@@ -13,7 +15,7 @@ import {
   type SettingChange,
   type SettingName,
 } from '../../src/core/settings.ts';
-import type { Settings } from '../../src/core/types.ts';
+import { CATALOG_GROUP, type Settings } from '../../src/core/types.ts';
 import type { Stream } from '../world/streams.ts';
 import { SCRIPT_BUDGETS } from './random-scripts.ts';
 
@@ -23,15 +25,20 @@ const NAMES = Object.keys(SETTING_FIELD) as readonly SettingName[];
 const MALFORMED_PERMILLE = 150;
 
 /** The value of a SETTINGS command. `first` holds the cluster's initial settings. */
-export function drawSettings(stream: Stream, first: First): Uint8Array {
+export function drawSettings(stream: Stream, first: First, group: GroupId): Uint8Array {
   const count = stream.pick([1, 1, 1, 2, 3]);
   const names = stream.shuffle([...NAMES]).slice(0, count);
-  const changes = names.map((name) => drawChange(stream, name, first));
+  const changes = names.map((name) => drawChange(stream, name, first, group));
   const bytes = encodeChanges(changes);
   return stream.permille(MALFORMED_PERMILLE) ? malformed(stream, bytes) : bytes;
 }
 
-function drawChange(stream: Stream, name: SettingName, first: First): SettingChange {
+function drawChange(
+  stream: Stream,
+  name: SettingName,
+  first: First,
+  group: GroupId,
+): SettingChange {
   const { quotaBytes, sessionsMax, sessionIdleMs, sessionResultBytesMax } = first;
   switch (name) {
     case 'durability':
@@ -46,9 +53,11 @@ function drawChange(stream: Stream, name: SettingName, first: First): SettingCha
       const { sessionResultBytesMax: most } = DEFAULT_SETTINGS;
       return { name, value: stream.pick([sessionResultBytesMax, most, 4_096]) };
     }
-    case 'featureLevel':
+    case 'featureLevel': {
       // The level only rises. The store refuses a lower one.
-      return { name, value: stream.pick([1, 2, 3, 4, 5]) };
+      const value = stream.pick([1, 2, 3, 4, 5]);
+      return { name, value: group === CATALOG_GROUP ? value : Math.min(value, first.featureLevel) };
+    }
     case 'scriptBudget':
       return { name, value: stream.pick(SCRIPT_BUDGETS) };
     case 'readLeases':

@@ -10,7 +10,7 @@ import {
 } from '../../../src/core/settings.ts';
 import { SETTINGS } from '../../../src/core/store/testing/fixture.ts';
 import { isWellFormed } from '../../../src/core/store/well-formed.ts';
-import type { Settings } from '../../../src/core/types.ts';
+import { CATALOG_GROUP, type Settings } from '../../../src/core/types.ts';
 import { drawSettings } from '../../run/random-settings.ts';
 import { Streams } from '../../world/streams.ts';
 import { textIn } from './commands.ts';
@@ -56,7 +56,7 @@ test('both stores accept the same settings changes', () => {
   let settings: Settings = { ...SETTINGS, featureLevel: 1 };
   let refused = 0;
   for (let n = 0; n < 1_000; n++) {
-    const bytes = drawSettings(stream, DEFAULT_SETTINGS);
+    const bytes = drawSettings(stream, DEFAULT_SETTINGS, CATALOG_GROUP);
     const changes = decodeChanges(bytes, 0, bytes.length);
     const isRight = changes !== null && checkChanges(settings, changes) === null;
     const after = settingsAfter(settings, textIn(bytes, 0, bytes.length));

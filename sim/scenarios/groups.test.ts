@@ -1,21 +1,26 @@
 import { describe, expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
-import { groupId, type NodeId, nodeId } from '../../src/base/units.ts';
+import { type GroupId, groupId, type NodeId, nodeId } from '../../src/base/units.ts';
 import { encodeCommand } from '../../src/core/command.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
 import { DEFAULT_SETTINGS, encodeChanges } from '../../src/core/settings.ts';
-import { OPERATION } from '../../src/core/types.ts';
+import { CATALOG_GROUP, OPERATION } from '../../src/core/types.ts';
 import { footprintBytes } from '../../src/core/wal/state.ts';
 import { type PlacementStatus, placementStatus } from '../../src/node/placement/status.ts';
 import { exceedsShare } from '../../src/node/storage/shares.ts';
 import type { NodeKnobs } from '../run/config.ts';
 import { hasConverged } from '../run/liveness.ts';
+import { drawSettings } from '../run/random-settings.ts';
 import { startGrowing } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 import type { Scenario } from './scenario.ts';
 
 const OK = '+OK\r\n';
 const LIMIT = { ms: 60_000, stepUs: 50_000 };
+const AT_LEVEL_4 = {
+  settings: { ...DEFAULT_SETTINGS, groupCount: groupCountFor(2), featureLevel: 4 },
+  balanceMs: 0,
+};
 
 interface Shape {
   readonly nodes: number;
@@ -58,6 +63,10 @@ const ask = (scenario: Scenario, command: string): string =>
 
 const loadsOf = (scenario: Scenario): number[] =>
   statusOf(scenario).nodes.map(({ groups }) => groups.length);
+
+const levelsOf = (scenario: Scenario): number[] => [
+  ...new Set(scenario.replicas().map(({ store }) => store.settings!.featureLevel)),
+];
 
 const heldBy = (scenario: Scenario, id: number): number[] =>
   scenario
@@ -152,6 +161,43 @@ describe('placement', () => {
     const hasIt = () =>
       scenario.replicas().every(({ store }) => store.settings!.quotaBytes === 123_456);
     expect(scenario.wait(hasIt, LIMIT)).toBe(true);
+  });
+
+  test('every group follows the level of the catalog, also if its leader never heard a dead node', () => {
+    const scenario = start({ nodes: 3 }, AT_LEVEL_4);
+    const leader = scenario.awaitLeader();
+    const [dead, restarted] = scenario.others(leader) as [NodeId, NodeId];
+    const group = groupId(1);
+    scenario.kill(dead);
+    scenario.powerCycle([restarted]);
+    rest(scenario, scenario.others(dead));
+    scenario.transfer(scenario.leader(group)!, restarted, group);
+    scenario.until(() => scenario.leader(group) === restarted);
+    scenario.transfer(scenario.awaitLeader(), leader);
+    scenario.until(() => scenario.leader() === leader);
+
+    const value = encodeChanges([{ name: 'featureLevel', value: 5 }]);
+    scenario.proposeAtLeader([encodeCommand({ operation: OPERATION.SETTINGS, value })]);
+    scenario.pass(scenario.timeouts(2));
+    expect(scenario.leader(group)).toBe(restarted);
+    expect(levelsOf(scenario)).toEqual([5]);
+  });
+
+  test("random settings take no group above the catalog's level", () => {
+    const scenario = start({ nodes: 3 }, AT_LEVEL_4);
+    const stream = scenario.world.streams.stream('settings');
+    const disturb = (group: GroupId): void => {
+      for (let n = 0; n < 200; n++) {
+        const value = drawSettings(stream, scenario.knobs.settings, group);
+        scenario.proposeAtLeader([encodeCommand({ operation: OPERATION.SETTINGS, value })], group);
+        scenario.pass(1);
+      }
+      rest(scenario);
+    };
+    disturb(groupId(1));
+    expect(levelsOf(scenario)).toEqual([4]);
+    disturb(CATALOG_GROUP);
+    expect(levelsOf(scenario)).toEqual([5]);
   });
 
   test('clients can set the policy, but not the record', () => {

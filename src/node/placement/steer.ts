@@ -27,7 +27,6 @@ import { presenceOf } from '../membership/hosts.ts';
 import { addLearner, reconfigure } from '../membership/replacement.ts';
 import { handOver } from '../membership/steer.ts';
 import { mayProposeOwn, proposeOwn } from '../proposals/own-entries.ts';
-import { checkLevel } from '../replication/feature-level.ts';
 import type { NodeState } from '../state.ts';
 import { isReady } from './announce.ts';
 
@@ -95,13 +94,14 @@ function swapVoters(node: NodeState, group: Group, ids: readonly number[]): void
 
 const SETTING_NAMES = Object.keys(SETTING_FIELD) as readonly SettingName[];
 
+/** It does not ask the members for their levels: the catalog's leader has, and one may be dead by now. */
 function copySettings(node: NodeState, group: Group, wanted: Settings): void {
   const { settings } = group.store;
   if (settings === null || !mayProposeOwn(group)) return;
   const changes = SETTING_NAMES.map((name) => ({ name, value: settingValue(wanted, name) }))
     .filter(({ name, value }) => value !== settingValue(settings, name))
     .filter((change) => checkChanges(settings, [change]) === null);
-  if (changes.length === 0 || checkLevel(node, group, wanted.featureLevel) !== null) return;
+  if (changes.length === 0) return;
   const value = encodeChanges(changes);
   proposeOwn(node, group, encodeCommand({ operation: OPERATION.SETTINGS, value }));
 }

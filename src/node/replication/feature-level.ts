@@ -4,7 +4,7 @@
  * 1. A level arrives in a formation entry, a settings change (which has its own entry) or a
  *    snapshot. A node that does not know it stops, before it applies the log by the wrong rules.
  *    The disk stays unchanged, so a later version can continue.
- * 2. A leader proposes a level only if every member has named it in its frames.
+ * 2. The catalog's leader proposes a level only if every node has named it. Other groups copy it.
  * 3. An operation of a higher level than the cluster's is refused before it is proposed.
  * 4. From level 4 on, a command of a higher level is unknown, as it is to a version without it.
  */

@@ -1,14 +1,16 @@
 // The binding of native/net. The event loop watches the poller's epoll descriptor or, if the poller
 // has its own thread, its notifier.
 //
-// 1. One call into JavaScript per wake-up, with the number of records, and one call from it per
-//    turn. JavaScript allocates the tables, and this side keeps references to them.
+// 1. One call into JavaScript per wake-up that has records, with their number, and one call from it
+//    per turn. JavaScript allocates the tables, and this side keeps references to them.
 // 2. src/runtime/native/net-binding.ts describes each function. Errors are negative errnos.
 #include <uv.h>
 
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "addon/bindings.h"
 #include "addon/napi.h"
@@ -25,6 +27,10 @@ constexpr std::size_t kTables = 4;
 struct NetBinding {
   napi_env env = nullptr;
   std::unique_ptr<net::Net> poller;
+  // Null until `openReader`.
+  std::shared_ptr<reader::Reader> reader;
+  const reader::Shared* shared = nullptr;
+  napi_ref shared_array = nullptr;
   uv_poll_t watcher = {};
   std::array<napi_ref, kTables> tables = {};
   napi_ref on_batch = nullptr;
@@ -86,6 +92,7 @@ void closed(uv_handle_t* handle) {
   std::unique_ptr<NetBinding> binding(static_cast<NetBinding*>(handle->data));
   for (napi_ref table : binding->tables) napi_delete_reference(binding->env, table);
   napi_delete_reference(binding->env, binding->on_batch);
+  if (binding->shared_array != nullptr) napi_delete_reference(binding->env, binding->shared_array);
   napi_async_destroy(binding->env, binding->context);
   napi_remove_async_cleanup_hook(binding->cleanup);
 }
@@ -263,6 +270,40 @@ napi_value set_tls(napi_env env, napi_callback_info info) {
   return text(env, problem);
 }
 
+// openReader(poller, shared): `shared` is a Float64Array with the layout of reader::Shared.
+napi_value open_reader(napi_env env, napi_callback_info info) {
+  const Arguments<2> arguments(env, info, "net.openReader");
+  NetBinding& binding = binding_of(env, arguments[0]);
+  std::size_t count = 0;
+  auto* const shared = items_of<reader::Shared>(env, arguments[1], &count);
+  if (count * sizeof(double) != sizeof *shared) die("net.openReader", "wrong table length");
+  if (binding.reader != nullptr) die("net.openReader", "called twice");
+  must(napi_create_reference(env, arguments[1], 1, &binding.shared_array), "net.openReader");
+  binding.shared = shared;
+  binding.reader = std::make_shared<reader::Reader>(*shared);
+  poller_of(env, arguments[0]).set_reader(binding.reader);
+  return nullptr;
+}
+
+// awaitReader(poller)
+napi_value await_reader(napi_env env, napi_callback_info info) {
+  const Arguments<1> arguments(env, info, "net.awaitReader");
+  binding_of(env, arguments[0]).shared->await_reader();
+  return nullptr;
+}
+
+// takeReadCounts(poller) → an ArrayBuffer of doubles (reader/counts.h)
+napi_value take_read_counts(napi_env env, napi_callback_info info) {
+  const Arguments<1> arguments(env, info, "net.takeReadCounts");
+  const std::vector<double> numbers = binding_of(env, arguments[0]).reader->counts().take();
+  void* data = nullptr;
+  napi_value buffer = nullptr;
+  must(napi_create_arraybuffer(env, numbers.size() * sizeof(double), &data, &buffer),
+       "net.takeReadCounts");
+  std::copy(numbers.begin(), numbers.end(), static_cast<double*>(data));
+  return buffer;
+}
+
 // isUp(poller) → whether its thread still runs
 napi_value is_up(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "net.isUp");
@@ -321,6 +362,9 @@ void register_net(napi_env env, napi_value exports) {
   set_function(env, net, "isGossipOpen", is_gossip_open);
   set_function(env, net, "setTarget", set_target);
   set_function(env, net, "setTls", set_tls);
+  set_function(env, net, "openReader", open_reader);
+  set_function(env, net, "awaitReader", await_reader);
+  set_function(env, net, "takeReadCounts", take_read_counts);
   set_function(env, net, "isUp", is_up);
   set_function(env, net, "exchange", exchange);
   set_function(env, net, "release", release);

@@ -33,6 +33,8 @@ constexpr std::uint32_t kHeadBytes = 16;
 constexpr std::uint32_t kDeadlineBytes = 12;
 constexpr std::uint32_t kHasDeadline = 1U << 30;
 constexpr std::uint32_t kKeyBit16 = 1U << 29;
+constexpr std::uint32_t kIsTyped = 1U << 28;
+constexpr std::uint32_t kLargeValueBytes = 16 * 1024;
 
 void prefetch(const void* place, std::size_t bytes) {
   const auto start = reinterpret_cast<std::uintptr_t>(place);
@@ -55,14 +57,25 @@ const std::uint8_t* record_at(const Regions& regions, std::uint32_t address) {
   return pointer_to<std::uint8_t>(start) + static_cast<std::size_t>(unit) * kUnitBytes;
 }
 
+template <typename Number>
+Number load(const std::uint8_t* at) {
+  Number number = 0;
+  std::memcpy(&number, at, sizeof number);
+  return number;
+}
+
+const std::uint8_t* key_of(const std::uint8_t* record) {
+  const bool has_deadline = (load<std::uint32_t>(record) & kHasDeadline) != 0;
+  return record + kHeadBytes + (has_deadline ? kDeadlineBytes : 0);
+}
+
+std::uint32_t key_bytes_of(const std::uint8_t* record) {
+  const bool is_long = (load<std::uint32_t>(record) & kKeyBit16) != 0;
+  return load<std::uint16_t>(record + 4) | (is_long ? 1U << 16 : 0);
+}
+
 bool has_key(const std::uint8_t* record, const std::uint8_t* key, std::uint32_t bytes) {
-  std::uint32_t word = 0;
-  std::uint16_t key_bytes = 0;
-  std::memcpy(&word, record, sizeof word);
-  std::memcpy(&key_bytes, record + 4, sizeof key_bytes);
-  if ((key_bytes | ((word & kKeyBit16) != 0 ? 1U << 16 : 0)) != bytes) return false;
-  const std::uint32_t head = (word & kHasDeadline) != 0 ? kHeadBytes + kDeadlineBytes : kHeadBytes;
-  return std::memcmp(record + head, key, bytes) == 0;
+  return key_bytes_of(record) == bytes && std::memcmp(key_of(record), key, bytes) == 0;
 }
 
 // A lookup's position among the slots of a shard.
@@ -143,6 +156,21 @@ void find_keys(const Ranges& keys, std::uint64_t seed, const Shards& shards, con
         {keys.bytes, count, keys.from + first, keys.to + first}, seed, shards, regions,
         {found.high + first, found.low + first, found.slots + first, found.addresses + first});
   }
+}
+
+Record read_record(const Regions& regions, std::uint32_t address) {
+  const std::uint8_t* const at = record_at(regions, address);
+  const auto word = load<std::uint32_t>(at);
+  Record record;
+  record.value_bytes = word & 0xff'ffff;
+  if (record.value_bytes < kLargeValueBytes) record.value = key_of(at) + key_bytes_of(at);
+  record.is_typed = (word & kIsTyped) != 0;
+  record.revision = std::uint64_t{word >> 24 & 0xf} << 48 |
+                    std::uint64_t{load<std::uint16_t>(at + 6)} << 32 | load<std::uint32_t>(at + 8);
+  const bool has_deadline = (word & kHasDeadline) != 0;
+  record.deadline =
+      has_deadline ? static_cast<double>(load<std::uint64_t>(at + kHeadBytes)) : HUGE_VAL;
+  return record;
 }
 
 }  // namespace apex::base

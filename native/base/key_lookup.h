@@ -49,4 +49,18 @@ inline constexpr std::uint32_t kNoSlot = 0xffff'ffff;
 void find_keys(const Ranges& keys, std::uint64_t seed, const Shards& shards, const Regions& regions,
                const Found& found);
 
+struct Record {
+  // Null: the value has 16 KiB or more.
+  const std::uint8_t* value = nullptr;
+  std::uint32_t value_bytes = 0;
+  // The value is no string.
+  bool is_typed = false;
+  std::uint64_t revision = 0;
+  // Infinity: it never expires.
+  double deadline = 0;
+};
+
+// `address` is one that `find_keys` has found.
+Record read_record(const Regions& regions, std::uint32_t address);
+
 }  // namespace apex::base

@@ -38,6 +38,10 @@ enum class RecordKind : uint8_t {
   // Only with TLS on, for the driver to admit an accepted connection: its first `received` or its
   // `peer_opened` follows. Only a silent one has had `connected`. id; a, b: its address, as text
   spoke = 14,
+  // a: the number of the last read that waits; b: how many ask for a ticket
+  reads_waiting = 15,
+  // id; a: a reader::Reason; b: milliseconds that they have waited. Their `received` follows.
+  reads_returned = 16,
 };
 
 inline bool has_bytes(RecordKind kind) {
@@ -66,7 +70,15 @@ enum class OrderKind : uint8_t {
   dial = 7,    // id: from kDialledIds on; a, b: offset and size of port (u16 BE) and IP (text)
   // Like `dial`. `secured` comes before `link_up`.
   dial_tls = 8,
+  terms = 9,   // id; a, b: offset and size of the terms of its next loans (reader/request.h)
+  lend = 10,   // id; a: the received bytes that the driver has consumed; b: the epoch
+  retry = 11,  // the reads that wait may run now, or must return
 };
+
+inline bool has_bytes(OrderKind kind) {
+  return kind == OrderKind::send || kind == OrderKind::gossip || kind == OrderKind::dial ||
+         kind == OrderKind::dial_tls || kind == OrderKind::terms;
+}
 
 inline constexpr uint64_t kDialledIds = uint64_t{1} << 40;
 

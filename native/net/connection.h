@@ -19,6 +19,7 @@
 #include "base/byte_queue.h"
 #include "base/unique_fd.h"
 #include "net/delimiter.h"
+#include "reader/reader.h"
 #include "tls/session.h"
 
 namespace apex::net {
@@ -27,6 +28,9 @@ enum class Role : uint8_t { sniffed, client, peer, link };
 
 // A link is `waiting` while it connects.
 enum class Security : uint8_t { plain, undecided, waiting, handshaking, established };
+
+// `recalled`: the loan is over, but the driver has yet to get the held bytes.
+enum class Lending : uint8_t { no, yes, recalled };
 
 struct Connection {
   Connection(uint64_t number, base::UniqueFd socket, Role first, DelimiterLimits limits)
@@ -43,17 +47,26 @@ struct Connection {
   uint64_t id;
   base::UniqueFd fd;
   Delimiter delimiter;
-  // What the delimiter held back.
+  // What the delimiter or the reader held back.
   std::vector<uint8_t> held;
   // Plain bytes that the kernel, or the session, has not taken.
   base::ByteQueue queue;
   std::unique_ptr<tls::Session> session;
   // Sent in the exchange under way, not yet tried; points into the order bytes.
   std::vector<iovec> gather;
+  // Null until it gets terms.
+  std::unique_ptr<reader::Loan> loan;
+  // The sum of its `received` records.
+  uint64_t delivered_bytes = 0;
+  // The last round in which it was read while lent.
+  uint64_t round = 0;
   uint64_t reported_unsent = 0;
   uint32_t interest = 0;
   Role role;
   Security security = Security::plain;
+  Lending lending = Lending::no;
+  // It is in the queue of loans to retry.
+  bool is_listed = false;
   // It has yet to be reported with `spoke`.
   bool is_unheard = false;
   // It is in a queue of handshake steps, and is not read until its turn.

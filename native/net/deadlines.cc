@@ -40,7 +40,7 @@ void Deadlines::arm() {
   // Reading clears the timerfd, whether or not it has fired.
   (void)!read(fd_.get(), &rings, sizeof rings);
   uint64_t next = 0;
-  for (const Queue* queue : {&silent, &linger, &pause, &handshake}) {
+  for (const Queue* queue : {&silent, &linger, &pause, &handshake, &retry}) {
     if (queue->entries.empty()) continue;
     const uint64_t due_at = queue->entries.front().first;
     next = next == 0 ? due_at : std::min(next, due_at);
@@ -55,6 +55,11 @@ void Deadlines::arm() {
 void Deadlines::arm_now() {
   armed_at_ = monotonic_ms() + 1;
   set(1'000'000);
+}
+
+void Deadlines::arm_at_once() {
+  armed_at_ = monotonic_ms();
+  set(1);
 }
 
 void Deadlines::set(uint64_t delay_ns) {

@@ -35,13 +35,17 @@ class Deadlines final {
   bool take_due(Queue& queue, uint64_t now, uint64_t* id);
   // Sets the timer to the next deadline.
   void arm();
-  // Fires again at once, for work that did not fit the batch.
+  // Fires again in a millisecond, for work that did not fit the batch.
   void arm_now();
+  // Fires as soon as the other events have had their turn.
+  void arm_at_once();
 
   Queue silent;
   Queue linger;
   Queue pause;
   Queue handshake;
+  // Reads that wait return to the driver at most this much too late.
+  Queue retry = {10, {}};
 
  private:
   void set(uint64_t delay_ns);

@@ -13,6 +13,7 @@
 #include "net/address.h"
 #include "net/batch.h"
 #include "net/delimiter.h"
+#include "reader/reader.h"
 #include "tls/context.h"
 
 namespace apex::net {
@@ -81,6 +82,8 @@ class Net {
   virtual void set_target(uint32_t number, const Address& address) = 0;
   // From now on a connection may start with a TLS handshake, which uses `context`.
   virtual void set_tls(std::shared_ptr<const tls::Context> context) = 0;
+  // From now on connections can be lent to `reader`. Call it at most once.
+  virtual void set_reader(std::shared_ptr<reader::Reader> reader) = 0;
   virtual void start() = 0;
 
   // Adds records for the sockets that are ready.

@@ -99,6 +99,13 @@ void NetThread::set_tls(std::shared_ptr<const tls::Context> context) {
   });
 }
 
+void NetThread::set_reader(std::shared_ptr<reader::Reader> reader) {
+  call([&] {
+    poller_->set_reader(std::move(reader));
+    return 0;
+  });
+}
+
 void NetThread::start() {
   call([&] {
     poller_->start();
@@ -176,10 +183,8 @@ std::unique_ptr<NetThread::OutBatch> NetThread::copy_of(size_t orders) {
   size_t end = 0;
   for (size_t at = 0; at < orders; at++) {
     const double* row = rows + at * kRecordDoubles;
-    const auto kind = static_cast<OrderKind>(row[0]);
-    const bool has_bytes = kind == OrderKind::send || kind == OrderKind::gossip ||
-                           kind == OrderKind::dial || kind == OrderKind::dial_tls;
-    if (has_bytes) end = std::max(end, static_cast<size_t>(row[2]) + static_cast<size_t>(row[3]));
+    if (!has_bytes(static_cast<OrderKind>(row[0]))) continue;
+    end = std::max(end, static_cast<size_t>(row[2]) + static_cast<size_t>(row[3]));
   }
   end = std::min(end, tables_.out_bytes_max);
   batch->rows.assign(rows, rows + orders * kRecordDoubles);

@@ -6,7 +6,7 @@
 //                  └─ batch ◀─ [orders ring] ◀─ copied ◀─ orders, out bytes
 //                       └─▶ [spent ring] ─▶ filled again
 //
-// 1. Like the plain poller, it only moves bytes and never replies by itself.
+// 1. The reader runs on this thread too, so permitted reads are answered beside the caller's turns.
 // 2. A batch belongs to one side at a time, and to neither while in a ring. Batches are reused.
 // 3. There is at most one wake-up per batch, and none for a side that is already awake.
 // 4. If the caller does not read its records, free batches run out. The thread then reads no socket
@@ -49,6 +49,7 @@ class NetThread final : public Net {
   bool is_gossip_open() const override;
   void set_target(uint32_t number, const Address& address) override;
   void set_tls(std::shared_ptr<const tls::Context> context) override;
+  void set_reader(std::shared_ptr<reader::Reader> reader) override;
   void start() override;
   size_t poll() override;
   size_t exchange(size_t orders) override;
@@ -116,6 +117,7 @@ class NetThread final : public Net {
   // Owned by the thread while it runs, otherwise by the caller.
   std::unique_ptr<Poller> poller_;
   std::unique_ptr<InBatch> filling_;
+  bool is_notified_ = false;
   bool has_more_orders_ = false;
   bool is_shut_down_ = false;
 

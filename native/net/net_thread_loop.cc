@@ -18,11 +18,14 @@ bool NetThread::sleep() {
   const bool is_busy = has_space && (has_more_orders_ || poller_->batch().count() > 0);
   pollfd waiting[2] = {{thread_notifier_.fd(), POLLIN, 0},
                        {has_space ? poller_->fd() : -1, POLLIN, 0}};
-  return ::poll(waiting, 2, is_busy ? 0 : -1) >= 0 || errno == EINTR;
+  const int ready = ::poll(waiting, 2, is_busy ? 0 : -1);
+  is_notified_ = waiting[0].revents != 0;
+  return ready >= 0 || errno == EINTR;
 }
 
 void NetThread::step() {
-  thread_notifier_.acknowledge();
+  // A notification that comes later ends the next sleep.
+  if (is_notified_) thread_notifier_.acknowledge();
   answer_call();
   if (!acquire_batch()) return;
   carry_out_orders();

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <utility>
 
 namespace apex::net {
 
@@ -49,6 +50,11 @@ size_t Poller::poll() {
   // Steps left from the last wake-up go first, or busy connections could fill every batch.
   uint64_t handshakes_ns = 0;
   if (tls_ != nullptr) run_handshakes(&handshakes_ns);
+  if (reader_ != nullptr) {
+    reader_->begin_wake();
+    if (!std::exchange(is_round_open_, false)) round_++;
+    run_retries();
+  }
   epoll_event events[kEventsPerWake];
   // EINTR: nothing was ready as far as we know; the descriptor stays readable if something was.
   const int ready = epoll_wait(epoll_.get(), events, kEventsPerWake, 0);
@@ -57,6 +63,7 @@ size_t Poller::poll() {
     run_handshakes(&handshakes_ns);
     if (has_handshake_steps()) deadlines_.arm_now();
   }
+  if (reader_ != nullptr) finish_loans();
   return batch_.count();
 }
 
@@ -110,6 +117,7 @@ void Poller::drop(Connection& connection) {
     batch_.add(RecordKind::closed, connection.id);
   }
   end_handshake(connection);
+  end_loan(connection);
   connections_.erase(connection.id);
 }
 
@@ -179,6 +187,7 @@ void Poller::run_deadlines() {
     listener.is_paused = false;
     if (listener.fd.is_open()) watch(listener.fd.get(), kListenerId + id, EPOLLIN, false);
   }
+  if (deadlines_.take_due(deadlines_.retry, now, &id)) retry_loans();
   deadlines_.arm();
   if (!has_space) deadlines_.arm_now();
 }

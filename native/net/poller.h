@@ -3,8 +3,9 @@
 //   listeners ──accept──► connections ──read──► whole frames ──► records   (poll)
 //   orders ──► gathered writes ──► connections                             (exchange)
 //
-// 1. It moves bytes and decides nothing. It answers no request, sends no heartbeat, dials only on
-//    an order, and reads only when polled. If its driver stalls, so does the node.
+// 1. It decides nothing. It sends no heartbeat, dials only on an order, and reads only when polled.
+//    It answers only the reads that its driver has permitted (poller_loans.cc), and a permit soon
+//    ends. So if its driver stalls, so does the node.
 // 2. One `poll` per wake-up reads all that is ready. One `exchange` per turn sends all output.
 //    Input that does not fit the batch stays in the kernel, which stops the sender.
 // 3. `closed` is the last record of a connection and comes once. Ids are never reused.
@@ -54,6 +55,7 @@ class Poller final : public Net {
   bool is_gossip_open() const override { return gossip_.is_open(); }
   void set_target(uint32_t number, const Address& address) override;
   void set_tls(std::shared_ptr<const tls::Context> context) override;
+  void set_reader(std::shared_ptr<reader::Reader> reader) override { reader_ = std::move(reader); }
   void start() override;
 
   size_t poll() override;
@@ -98,7 +100,8 @@ class Poller final : public Net {
   // False: the connection is gone.
   bool read_some(Connection& connection);
   bool discard(Connection& connection);
-  void take_bytes(Connection& connection, size_t size);
+  size_t read_bytes_max(const Connection& connection) const;
+  bool take_bytes(Connection& connection, size_t size);
   void deliver(Connection& connection, size_t size);
   Hello sniff(Connection& connection, const uint8_t* bytes, size_t size);
   void introduce(Connection& connection, const Hello& hello);
@@ -133,6 +136,18 @@ class Poller final : public Net {
   bool take_decrypted(Connection& connection);
   bool write_encrypted(Connection& connection);
 
+  void lend(Connection& connection, uint64_t consumed_bytes, uint32_t epoch);
+  void set_terms(Connection& connection, reader::Bytes bytes);
+  void recall(Connection& connection);
+  void end_loan(Connection& connection);
+  bool may_read_lent(Connection& connection);
+  bool serve(Connection& connection, reader::Bytes fresh);
+  void give_back(Connection& connection, reader::Bytes rest);
+  void list_loan(Connection& connection);
+  void retry_loans() { retries_ = listed_.size(); }
+  void run_retries();
+  void finish_loans();
+
   void receive_datagrams();
   void run_deadlines();
 
@@ -156,6 +171,14 @@ class Poller final : public Net {
   std::deque<uint64_t> waiting_;
   std::deque<uint64_t> stepping_;
   uint32_t handshakes_ = 0;
+  // Null: no connection is ever lent.
+  std::shared_ptr<reader::Reader> reader_;
+  // Connections whose reads wait, and how many at the front are due for a retry.
+  std::deque<uint64_t> listed_;
+  size_t retries_ = 0;
+  // A lent connection is read once in a round. A round lasts until a wake-up leaves none over.
+  uint64_t round_ = 1;
+  bool is_round_open_ = false;
   NetStats stats_;
   uint64_t last_id_ = 0;
   bool is_started_ = false;

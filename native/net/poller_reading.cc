@@ -9,6 +9,8 @@ namespace apex::net {
 namespace {
 
 constexpr size_t kReadBytesMin = 4 * 1024;
+// The reader answers what one read brings without a break.
+constexpr size_t kLentReadBytesMax = 32 * 1024;
 constexpr size_t kDatagramBytesMax = 64 * 1024;
 constexpr int kDatagramsPerWake = 64;
 constexpr int kDiscardsPerWake = 16;
@@ -33,6 +35,7 @@ bool is_datagram_error(ssize_t error) {
 // Leaves a gap for the held bytes before the new ones, so that a completed frame is contiguous.
 // While the frame is incomplete, only the new bytes are copied.
 bool Poller::read_some(Connection& connection) {
+  if (connection.lending == Lending::yes && !may_read_lent(connection)) return true;
   if (connection.security != Security::plain) {
     if (connection.security == Security::established) return read_encrypted(connection);
     if (!decide(connection)) return true;
@@ -41,8 +44,8 @@ bool Poller::read_some(Connection& connection) {
   const size_t wanted = std::max(connection.delimiter.wanted_bytes(), gap);
   // This batch is too full. epoll will report the connection again.
   if (batch_.bytes_left() < wanted + kReadBytesMin) return true;
-  const size_t capacity = std::min<size_t>(batch_.bytes_left() - gap,
-                                           std::max<size_t>(config_.read_bytes_max, wanted - gap));
+  const size_t capacity =
+      std::min(batch_.bytes_left() - gap, std::max(read_bytes_max(connection), wanted - gap));
   const ssize_t got = receive(connection.fd.get(), batch_.cursor() + gap, capacity);
   if (got == -EAGAIN) return true;
   if (got == 0) return end_reading(connection);
@@ -50,20 +53,27 @@ bool Poller::read_some(Connection& connection) {
     drop(connection);
     return false;
   }
-  take_bytes(connection, static_cast<size_t>(got));
-  return true;
+  return take_bytes(connection, static_cast<size_t>(got));
 }
 
-// The `size` new bytes follow the gap at the cursor.
-void Poller::take_bytes(Connection& connection, size_t size) {
+size_t Poller::read_bytes_max(const Connection& connection) const {
+  const size_t most = config_.read_bytes_max;
+  return connection.lending == Lending::yes ? std::min(most, kLentReadBytesMax) : most;
+}
+
+// The `size` new bytes follow the gap at the cursor. False: the connection is gone.
+bool Poller::take_bytes(Connection& connection, size_t size) {
   const size_t gap = connection.held.size();
   uint8_t* base = batch_.cursor();
+  if (connection.lending == Lending::yes) return serve(connection, {base + gap, size});
+  connection.lending = Lending::no;
   if (gap + size < connection.delimiter.wanted_bytes()) {
     connection.held.insert(connection.held.end(), base + gap, base + gap + size);
-    return;
+    return true;
   }
   if (gap > 0) std::memcpy(base, connection.held.data(), gap);
   deliver(connection, gap + size);
+  return true;
 }
 
 // The `size` bytes at the cursor start where the delimiter left off.
@@ -83,6 +93,7 @@ void Poller::deliver(Connection& connection, size_t size) {
   const size_t at = batch_.keep(greeting + whole) + greeting;
   if (is_sniffed || connection.is_unheard) introduce(connection, hello);
   if (whole == 0) return;
+  connection.delivered_bytes += whole;
   const bool is_peer = connection.role == Role::peer;
   batch_.add(is_peer ? RecordKind::peer_received : RecordKind::received, connection.id, at, whole);
 }
@@ -112,6 +123,7 @@ void Poller::introduce(Connection& connection, const Hello& hello) {
 
 // An unfinished frame is dropped. A client may still wait for replies, so the driver closes it.
 bool Poller::end_reading(Connection& connection) {
+  if (connection.lending != Lending::no) give_back(connection, {});
   connection.is_read_ended = true;
   connection.held = std::vector<uint8_t>();
   const bool is_client =

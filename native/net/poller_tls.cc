@@ -205,7 +205,8 @@ bool Poller::read_encrypted(Connection& connection) {
   const size_t gap = connection.held.size();
   const size_t wanted = std::max(connection.delimiter.wanted_bytes(), gap);
   if (batch_.bytes_left() < wanted + 2 * tls::kRecordBytes) return true;
-  const size_t capacity = std::min(batch_.bytes_left() - gap - tls::kRecordBytes, scratch_.size());
+  const size_t capacity =
+      std::min(batch_.bytes_left() - gap - tls::kRecordBytes, read_bytes_max(connection));
   const ssize_t got = receive(connection.fd.get(), scratch_.data(), capacity);
   if (got == -EAGAIN) return true;
   if (got == 0) return end_reading(connection);
@@ -223,7 +224,7 @@ bool Poller::take_decrypted(Connection& connection) {
   tls::Session& session = *connection.session;
   const size_t gap = connection.held.size();
   const size_t size = session.decrypt({batch_.cursor() + gap, batch_.bytes_left() - gap});
-  if (size > 0) take_bytes(connection, size);
+  if (size > 0 && !take_bytes(connection, size)) return false;
   if (session.state() == State::open) return true;
   if (session.state() == State::read_ended) return end_reading(connection);
   fail_tls(connection, session.problem());

@@ -28,6 +28,10 @@ void Poller::carry_out(const Orders& orders) {
     Connection* connection = find(id);
     if (connection != nullptr && !connection->gather.empty()) flush(*connection);
   }
+  if (retries_ > 0) {
+    reader_->begin_wake();
+    finish_loans();
+  }
   // Records that did not fit cause no wake-up, so a timer delivers them.
   if (batch_.has_late()) deadlines_.arm_now();
 }
@@ -47,11 +51,19 @@ void Poller::apply_order(const double* order, const Orders& orders) {
     if (is_within) dial(id, orders.bytes + at, size, security);
     return;
   }
+  if (kind == OrderKind::retry) return retry_loans();
   Connection* connection = find(id);
   if (connection == nullptr) return;
   switch (kind) {
     case OrderKind::send:
+      recall(*connection);
       if (is_within) enqueue(*connection, orders.bytes + at, size);
+      break;
+    case OrderKind::terms:
+      if (is_within) set_terms(*connection, {orders.bytes + at, size});
+      break;
+    case OrderKind::lend:
+      lend(*connection, at, static_cast<uint32_t>(size));
       break;
     case OrderKind::pause:
     case OrderKind::resume:
@@ -83,6 +95,7 @@ void Poller::start_closing(Connection& connection) {
   if (connection.is_before_tls()) return drop(connection);
   if (connection.is_closing) return;
   connection.is_closing = true;
+  end_loan(connection);
   deadlines_.add(deadlines_.linger, connection.id);
   if (flush(connection)) update_interest(connection);
 }

@@ -1,8 +1,8 @@
 add_library(apex_net STATIC
             net/address.cc net/batch.cc net/deadlines.cc net/delimiter.cc net/net_thread.cc
-            net/net_thread_loop.cc net/poller.cc net/poller_reading.cc net/poller_tls.cc
-            net/poller_writing.cc net/sockets.cc)
-target_link_libraries(apex_net PUBLIC apex_base apex_tls)
+            net/net_thread_loop.cc net/poller.cc net/poller_loans.cc net/poller_reading.cc
+            net/poller_tls.cc net/poller_writing.cc net/sockets.cc)
+target_link_libraries(apex_net PUBLIC apex_base apex_reader apex_tls)
 
 apex_test(net delimiter)
 apex_test(net poller)

@@ -1,0 +1,52 @@
+// Looks up a batch of reads, and writes the replies that the core would write.
+#pragma once
+
+#include <array>
+#include <memory>
+#include <string_view>
+
+#include "base/key_lookup.h"
+#include "reader/request.h"
+#include "reader/shared.h"
+
+namespace apex::reader {
+
+// For one connection and wake-up.
+inline constexpr size_t kReplyBytesMax = 512 * 1024;
+
+// The reads at the start of a batch that have got a reply.
+struct Answered {
+  size_t reads = 0;
+  size_t mgets = 0;
+  size_t hits = 0;
+  size_t misses = 0;
+  size_t bytes_in = 0;
+  size_t bytes_out = 0;
+  // Why the next read has got none.
+  Reason stop = Reason::none;
+};
+
+class Replies final {
+ public:
+  Bytes bytes() const { return {bytes_.get(), size_}; }
+  void clear() { size_ = 0; }
+
+  // Appends replies, up to the first read that is the core's. The caller has entered the gate.
+  Answered answer(const Shared& shared, const Terms& terms, const Reads& reads);
+
+ private:
+  base::Regions find(const Table& table, const Reads& reads);
+  // `record` is null for a missing key.
+  void put_word(Wire wire, const base::Record* record);
+  void put_frame(uint16_t node, const Read& read, const base::Record* record);
+  void put_line(char kind, uint32_t number);
+  void put_u32(size_t value);
+  void put(const void* bytes, size_t size);
+  void put(std::string_view text) { put(text.data(), text.size()); }
+
+  const std::unique_ptr<uint8_t[]> bytes_{new uint8_t[kReplyBytesMax]};
+  size_t size_ = 0;
+  std::array<uint32_t, kBatchKeys + kRequestKeysMax> high_, low_, slots_, addresses_;
+};
+
+}  // namespace apex::reader

@@ -1,0 +1,96 @@
+// Recognises the reads that the reader answers, in their canonical form only.
+//
+//   *2\r\n $3\r\nGET\r\n $1\r\nk\r\n     and MGET, in any letter case
+//   u32 magic · 0x01 · flags · u16 · u32 payload bytes · u32 seq · u32 key bytes · key
+//
+// It reports no errors. All other input is the core's, and is recognised at the first byte that
+// differs.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace apex::reader {
+
+using Bytes = std::span<const uint8_t>;
+
+inline constexpr size_t kRequestBytesMax = 32 * 1024;
+inline constexpr size_t kRequestKeysMax = 1024;
+// A batch takes no further read once it has this many keys.
+inline constexpr size_t kBatchKeys = 128;
+
+// src/core/protocol/wire.ts has the same numbers.
+inline constexpr uint8_t kRedirectFlag = 4;
+inline constexpr uint8_t kTypedFlag = 8;
+
+// src/runtime/native/reader.ts has the same order, here and in the next two.
+enum class Wire : uint8_t { resp2, resp3, frames };
+
+enum class Command : uint8_t { get, mget };
+
+// Why reads go to the core. `none`: only because something else has come.
+enum class Reason : uint8_t { none, unusual, expiring, large, unread, late, revoked };
+
+inline constexpr uint8_t kEveryDatabase = 0xff;
+
+struct Grant {
+  std::string name;
+  bool is_prefix = false;
+  uint8_t database = kEveryDatabase;
+};
+
+struct Terms {
+  Wire wire = Wire::resp2;
+  uint8_t database = 0;
+  uint8_t flags = 0;
+  uint16_t node = 0;
+  uint32_t wait_ms = 0;
+  std::vector<Grant> grants;
+};
+
+// Little-endian: u8 wire · u8 database · u8 flags · u16 node · u32 wait, and for each grant
+// u8 is prefix · u8 database · u32 bytes · name. Invalid bytes give terms that grant nothing.
+Terms decode_terms(Bytes bytes);
+
+struct Read {
+  // Of the whole request.
+  uint32_t bytes;
+  uint32_t keys;
+  uint32_t seq;
+  Command command;
+  uint8_t flags;
+};
+
+// Consecutive reads of one database, and their keys as offsets in `bytes`.
+struct Reads {
+  const uint8_t* bytes = nullptr;
+  uint8_t database = 0;
+  size_t count = 0;
+  size_t keys = 0;
+  // Of all their requests.
+  size_t size = 0;
+  std::array<Read, kBatchKeys> rows;
+  std::array<uint32_t, kBatchKeys + kRequestKeysMax> from;
+  std::array<uint32_t, kBatchKeys + kRequestKeysMax> to;
+};
+
+// What follows the reads of a batch.
+enum class Next : uint8_t {
+  // Another batch.
+  read,
+  // Nothing, or what may become a read.
+  incomplete,
+  other,
+  // A read with a key that the terms do not grant, or with a flag for the core.
+  unusual,
+  large,
+};
+
+// Fills `reads` with the batch at the start of `input`. It may be empty.
+Next parse(const Terms& terms, Bytes input, Reads* reads);
+
+}  // namespace apex::reader

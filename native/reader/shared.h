@@ -1,0 +1,66 @@
+// The memory that the core shares with the reader: the gate, the permit and the tables' addresses.
+// src/ports/reader.ts has the rules. src/runtime/native/reader.ts is the core's side, with the same
+// layout and the same steps:
+//
+//   close:     set kClosed, then `await_reader`
+//   publish:   close, write the plain fields, then exchange `gate` for kPermit or 0
+//   withdraw:  clear kPermit
+//   revoke:    close, raise `epoch`, then clear kWaiting
+//
+// 1. The core writes the plain fields and the tables only while the gate is closed. The reader
+//    reads them only between `enter` and `leave`.
+// 2. Closing bars the next `enter` at once, so the core waits for one batch at most.
+// 3. If the core clears kWaiting, it must wake the reader.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+
+namespace apex::reader {
+
+inline constexpr size_t kDatabases = 16;
+
+// The bits of `Shared::gate`.
+inline constexpr uint32_t kClosed = 1;
+inline constexpr uint32_t kReading = 2;
+inline constexpr uint32_t kPermit = 4;
+inline constexpr uint32_t kWaiting = 8;
+
+// The arguments of base::find_keys. The four arrays are given by their addresses.
+struct Table {
+  // 0: the database is empty.
+  double slot_places;
+  double capacities;
+  double lengths;
+  double region_places;
+  double unit_shift;
+  double seed_high;
+  double seed_low;
+};
+
+struct Shared {
+  std::atomic<uint32_t> gate{kClosed};
+  // A loan of another epoch is void.
+  std::atomic<uint32_t> epoch{0};
+  // 1: there are counts to take.
+  std::atomic<uint32_t> has_counts{0};
+  uint32_t is_leader = 0;
+  // What CLOCK_MONOTONIC showed when the turns' clock was 0, or a little less. It never changes.
+  double origin_ms = 0;
+  // The permit ends at this time on the turns' clock.
+  double end_ms = 0;
+  double wall_offset_ms = 0;
+  double ticket = 0;
+  double horizon = 0;
+  Table tables[kDatabases] = {};
+
+  // Returns the gate's bits. With kClosed it has not entered, and has set kWaiting.
+  uint32_t enter();
+  // `is_waiting`: reads wait for the next `publish`.
+  void leave(bool is_waiting);
+  // For the core, after it has set kClosed. Returns once the reader has left.
+  void await_reader() const;
+};
+
+}  // namespace apex::reader

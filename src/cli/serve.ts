@@ -157,6 +157,7 @@ async function runNode(
     exposure,
     asked: askedOf(flags),
     tls: opened.tls,
+    hasDirectReads: flags.directReads === 'on',
     journal: null,
     grammar: { commands: COMMANDS, complete, open: (link) => new Console(link) },
     browsers: { urlPattern: flags.httpUrl ?? null, anonymousFrom: flags.httpAnonymous },

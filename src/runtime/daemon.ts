@@ -25,6 +25,7 @@ import { Roster } from '../node/membership/roster.ts';
 import { Node } from '../node/node.ts';
 import { RaftTracer } from '../node/raft-trace/tracer.ts';
 import type { NetEvent } from '../ports/net.ts';
+import type { ReaderPort } from '../ports/reader.ts';
 import { AccessHost } from './access/host.ts';
 import type { BrowserOptions } from './api/api.ts';
 import type { Grammar } from './api/consoles.ts';
@@ -94,6 +95,8 @@ export interface DaemonOptions extends RosterSources {
   /** The commands of the dashboard's console. Without them it has none. */
   readonly grammar?: Grammar;
   readonly browsers?: BrowserOptions;
+  /** False: every read takes a turn, even with the native net and key lookup. */
+  readonly hasDirectReads?: boolean;
   /** The daemon closes it. Without it, all connections are plain. */
   readonly tls?: NodeTls | null;
 }
@@ -233,10 +236,12 @@ export class Daemon {
     const { disk, journal, raftTrace } = this.#options;
     accelerateCrc32c(disk.addon?.crc32c ?? null);
     const observer = raftTrace === null ? null : new RaftTracer((event) => raftTrace.take(event));
+    const memory = openMemory(disk.addon);
     const ports: NodePorts = {
       disk: this.#disk,
       net: this.#local.around(this.net),
-      memory: openMemory(disk.addon),
+      memory,
+      reader: memory.keyLookup && this.#openReader(),
       entropy: new SystemEntropy(),
       access: this.access,
       scripts: { engine: luaEngine(), log: scriptLog(this.#options.log, this.#options.clock) },
@@ -246,6 +251,12 @@ export class Daemon {
     if (journal !== null) return journal.record(config, ports, newNode);
     const node = newNode(config, ports);
     return { node, driver: node };
+  }
+
+  #openReader(): ReaderPort | null {
+    const { disk, hasDirectReads = true } = this.#options;
+    if (!hasDirectReads || disk.addon === null) return null;
+    return this.net.openReader?.(disk.addon, (event) => this.#loop.accept(event)) ?? null;
   }
 
   #supervise(): Supervisor {

@@ -65,6 +65,7 @@ export interface ServeFlags extends GroupFlags {
   readonly disk: Implementation | null;
   readonly net: Implementation | null;
   readonly netThread: NetThread;
+  readonly directReads: 'on' | 'off';
   readonly tls: ServeTls | null;
   readonly httpUrl?: string;
   readonly httpAnonymous: AnonymousFrom;
@@ -146,6 +147,9 @@ function serveOptions(): Option[] {
     )
       .choices(NET_THREADS)
       .default('auto'),
+    new Option('--direct-reads <mode>', 'let the native helper answer GET and MGET from memory')
+      .choices(['on', 'off'])
+      .default('on'),
     new Option('--disk <kind>', 'disk implementation (default: native if it is built)').choices(
       IMPLEMENTATIONS,
     ),

@@ -35,7 +35,8 @@ export interface Addon {
   /** Writes the hash, little-endian, into the eight bytes of `into`. */
   wyhash(bytes: Uint8Array, seedHigh: number, seedLow: number, into: Uint8Array): void;
   readonly checksum: KeyLookup['checksum'];
-  readonly placeOf: KeyLookup['placeOf'];
+  /** The address of `memory`. It is valid as long as the array lives. */
+  placeOf(memory: Uint8Array | Uint32Array | Float64Array): number;
   /** The key lookup's `find`, with the table and the results as flat arguments. */
   findKeys(
     ...args: [

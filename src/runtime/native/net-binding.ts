@@ -46,6 +46,10 @@ export const RECORD = {
   TLS_FAILED: 13,
   /** id; a, b: the address as text. With TLS on, before the first RECEIVED or PEER_OPENED. */
   SPOKE: 14,
+  /** a: the number of the last read that waits; b: how many ask for a ticket */
+  READS_WAITING: 15,
+  /** id; a: the reason (reader.ts); b: milliseconds that they have waited. RECEIVED follows. */
+  READS_RETURNED: 16,
 } as const;
 
 export const ORDER = {
@@ -62,6 +66,12 @@ export const ORDER = {
   DIAL: 7,
   /** Like DIAL. SECURED comes before LINK_UP. */
   DIAL_TLS: 8,
+  /** id; a, b: the terms of its next loans, as bytes */
+  TERMS: 9,
+  /** id; a: the received bytes that are consumed; b: the epoch */
+  LEND: 10,
+  /** The reads that wait may run now, or must return. */
+  RETRY: 11,
 } as const;
 
 /** The caller numbers dialled connections from here. The poller numbers accepted ones. */
@@ -150,6 +160,11 @@ export interface NetBinding {
   setTarget(poller: PollerHandle, target: number, ip: string, port: number): number;
   /** New connections may use TLS, with these settings. Returns why they are unusable, or ''. */
   setTls(poller: PollerHandle, settings: NativeTlsSettings): string;
+  /** Connections can be lent from now on. reader.ts describes `shared`. Call it at most once. */
+  openReader(poller: PollerHandle, shared: Float64Array): void;
+  /** Returns once the reader has left the gate, which must be closed. */
+  awaitReader(poller: PollerHandle): void;
+  takeReadCounts(poller: PollerHandle): ArrayBuffer;
   /** False: the thread has died, and all I/O has stopped. */
   isUp(poller: PollerHandle): boolean;
   /** Executes the first `orders` rows. Returns the number of records. */

@@ -9,11 +9,13 @@
  * 2. `received` bytes are not copied, and are valid until the turn ends. Peer frames and datagrams
  *    are copied, one wake-up's worth at a time, because the node keeps them.
  * 3. With TLS the poller decrypts, and a connection is admitted at its first bytes (gate.ts).
+ * 4. The poller answers the reads of a client that the node has lent to it (reader.ts).
  */
 import { assert } from '../../base/assert.ts';
 import type { NodeId } from '../../base/units.ts';
 import { NO_RESTART, RESTARTS } from '../../node/lifecycle/supervision.ts';
 import type { ConnectionId, NetEvent } from '../../ports/net.ts';
+import type { ReaderEvent, Terms } from '../../ports/reader.ts';
 import type { DaemonNet, DaemonNetOptions } from '../net/contract.ts';
 import { PeerLinks } from '../peers/connections.ts';
 import { NameLookup } from '../peers/name-lookup.ts';
@@ -21,12 +23,14 @@ import type { PeerStream } from '../peers/streams.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
 import type { Handshake } from '../tls/node-tls.ts';
 import { refusalFor } from '../tls/refusal.ts';
+import type { Addon } from './addon.ts';
 import { NativeGate, type Speaker } from './gate.ts';
 import { NativeGossip } from './gossip.ts';
 import { NativeLinks } from './links.ts';
 import type { NativeListeners } from './listeners.ts';
 import { DIALLED_IDS, LISTENER, type Listener, ORDER, RECORD, STAT } from './net-binding.ts';
 import { type NativePoller, systemError } from './poller.ts';
+import { NativeReader } from './reader.ts';
 import { handshakeOf } from './tls.ts';
 
 export interface NativeNetOptions extends DaemonNetOptions {
@@ -35,6 +39,7 @@ export interface NativeNetOptions extends DaemonNetOptions {
 
 interface Client {
   isClosing: boolean;
+  terms: Terms | null;
 }
 
 type Failed = (name: HelperName, error: unknown) => void;
@@ -59,6 +64,7 @@ export class NativeNet implements DaemonNet {
   readonly #gate: NativeGate | null;
   readonly #clients = new Map<ConnectionId, Client>();
   readonly #streams = new Map<ConnectionId, PeerStream>();
+  #reader: NativeReader | null = null;
   #failed: Failed = () => {};
   /** Resolves when the last client has gone after shutdown. */
   readonly #clientsGone = Promise.withResolvers<void>();
@@ -84,6 +90,15 @@ export class NativeNet implements DaemonNet {
 
   get socketsRefused(): number {
     return this.#poller.stat(STAT.REFUSED);
+  }
+
+  openReader({ placeOf }: Addon, take: (event: ReaderEvent) => void): NativeReader {
+    const deliver = (event: ReaderEvent): void => {
+      if (!this.#isClosed) take(event);
+    };
+    const parts = { poller: this.#poller, clients: this.#clients };
+    this.#reader = new NativeReader({ ...parts, placeOf, deliver });
+    return this.#reader;
   }
 
   sendPeer(target: NodeId, frame: Uint8Array): void {
@@ -200,6 +215,12 @@ export class NativeNet implements DaemonNet {
       case RECORD.PEER_RECEIVED:
         this.#streams.get(id)?.push(this.#poller.copy(a, b));
         break;
+      case RECORD.READS_WAITING:
+        this.#reader!.waiting(a, b);
+        break;
+      case RECORD.READS_RETURNED:
+        if (this.#isOpen(id)) this.#reader!.returned(id, a, b);
+        break;
       case RECORD.CONNECTED:
         this.#announce(id, this.#poller.text(a, b));
         break;
@@ -257,7 +278,7 @@ export class NativeNet implements DaemonNet {
   }
 
   #announce(connection: ConnectionId, address: string): void {
-    this.#clients.set(connection, { isClosing: false });
+    this.#clients.set(connection, { isClosing: false, terms: null });
     this.#deliver({ kind: 'connected', connection, address });
   }
 

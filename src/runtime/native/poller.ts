@@ -9,7 +9,7 @@
  * 2. Callbacks are never reentrant: the records of an exchange are delivered after the turn.
  * 3. A record's bytes stay valid until the turn for its wake-up has run. `setImmediate` schedules
  *    the turn (turn-loop.ts) and then the release. A release scheduled before the wake-up would run
- *    too early, so it is rescheduled.
+ *    too early, so it is rescheduled. The same holds for an exchange that gives back reads.
  */
 import { getSystemErrorName } from 'node:util';
 import { assert } from '../../base/assert.ts';
@@ -135,12 +135,25 @@ export class NativePoller {
     return this.#net.setTls(this.#handle, settings);
   }
 
+  openReader(shared: Float64Array): void {
+    this.#net.openReader(this.#open(), shared);
+  }
+
+  awaitReader(): void {
+    if (this.#handle !== null) this.#net.awaitReader(this.#handle);
+  }
+
+  /** Null after the end. */
+  takeReadCounts(): Float64Array | null {
+    return this.#handle && new Float64Array(this.#net.takeReadCounts(this.#handle));
+  }
+
   /** Returns the connection's id, or null after the end. LINK_UP or CLOSED follows. */
   dial(ip: string, port: number, isTls = false): number | null {
     if (this.#handle === null || this.#isEnding) return null;
     const id = DIALLED_IDS + this.#dialled++;
     const where = concatBytes([Uint8Array.of(port >>> 8, port & 255), encodeUtf8(ip)]);
-    this.#orderWhole(isTls ? ORDER.DIAL_TLS : ORDER.DIAL, id, where);
+    this.orderWhole(isTls ? ORDER.DIAL_TLS : ORDER.DIAL, id, where);
     return id;
   }
 
@@ -156,18 +169,42 @@ export class NativePoller {
       if (this.#outUsed === OUT_BYTES) this.#exchange();
       const size = Math.min(bytes.length - from, OUT_BYTES - this.#outUsed);
       const piece = size === bytes.length ? bytes : bytes.subarray(from, from + size);
-      this.#order(ORDER.SEND, id, piece);
+      this.orderWhole(ORDER.SEND, id, piece);
       from += size;
     }
   }
 
   /** Best effort, like the datagram. */
   sendGossip(target: number, datagram: Uint8Array): void {
-    if (datagram.length <= OUT_BYTES) this.#orderWhole(ORDER.GOSSIP, target, datagram);
+    if (datagram.length <= OUT_BYTES) this.orderWhole(ORDER.GOSSIP, target, datagram);
   }
 
   order(kind: number, id: number): void {
-    this.#order(kind, id, null);
+    this.orderNumbers(kind, id, 0, 0);
+  }
+
+  orderNumbers(kind: number, id: number, a: number, b: number): void {
+    if (this.#handle === null) return;
+    if (this.#orderCount === ORDERS_MAX) this.#exchange();
+    const row = this.#orderCount++ * ROW_NUMBERS;
+    const orders = this.#orders;
+    orders[row] = kind;
+    orders[row + 1] = id;
+    orders[row + 2] = a;
+    orders[row + 3] = b;
+    if (this.#isFlushPlanned) return;
+    this.#isFlushPlanned = true;
+    queueMicrotask(() => this.#flush());
+  }
+
+  /** Copies `bytes`, which must fit OUT_BYTES. */
+  orderWhole(kind: number, id: number, bytes: Uint8Array): void {
+    if (this.#handle === null) return;
+    const isFull = this.#orderCount === ORDERS_MAX || this.#outUsed + bytes.length > OUT_BYTES;
+    if (isFull) this.#exchange();
+    this.#outBytes.set(bytes, this.#outUsed);
+    this.orderNumbers(kind, id, this.#outUsed, bytes.length);
+    this.#outUsed += bytes.length;
   }
 
   /** What the kernel had not taken when it was last tried. */
@@ -213,29 +250,6 @@ export class NativePoller {
     return this.#handle;
   }
 
-  #orderWhole(kind: number, id: number, bytes: Uint8Array): void {
-    if (this.#outUsed + bytes.length > OUT_BYTES) this.#exchange();
-    this.#order(kind, id, bytes);
-  }
-
-  #order(kind: number, id: number, bytes: Uint8Array | null): void {
-    if (this.#handle === null) return;
-    if (this.#orderCount === ORDERS_MAX) this.#exchange();
-    const row = this.#orderCount++ * ROW_NUMBERS;
-    const orders = this.#orders;
-    orders[row] = kind;
-    orders[row + 1] = id;
-    if (bytes !== null) {
-      this.#outBytes.set(bytes, this.#outUsed);
-      orders[row + 2] = this.#outUsed;
-      orders[row + 3] = bytes.length;
-      this.#outUsed += bytes.length;
-    }
-    if (this.#isFlushPlanned) return;
-    this.#isFlushPlanned = true;
-    queueMicrotask(() => this.#flush());
-  }
-
   /** The turn is over. */
   #flush(): void {
     this.#isFlushPlanned = false;
@@ -254,8 +268,7 @@ export class NativePoller {
   #woken(count: number): void {
     this.#count = count;
     this.#note();
-    if (this.#plannedRelease !== null) clearImmediate(this.#plannedRelease);
-    this.#plannedRelease = null;
+    this.#cancelRelease();
     this.#deliver();
     this.#planRelease();
     if (this.#isEnding) this.#closeIfIdle();
@@ -279,6 +292,7 @@ export class NativePoller {
     const records = this.#records;
     while (this.#delivered < this.#count) {
       const row = this.#delivered++ * ROW_NUMBERS;
+      if (records[row] === RECORD.RECEIVED) this.#cancelRelease();
       this.#handler(records[row]!, records[row + 1]!, records[row + 2]!, records[row + 3]!);
     }
     this.#planRelease();
@@ -288,11 +302,18 @@ export class NativePoller {
     this.#plannedRelease ??= setImmediate(this.#onRelease);
   }
 
+  #cancelRelease(): void {
+    if (this.#plannedRelease === null) return;
+    clearImmediate(this.#plannedRelease);
+    this.#plannedRelease = null;
+  }
+
   #release(): void {
     this.#plannedRelease = null;
     if (this.#handle === null) return;
     // An exchange may have left records that a microtask is about to deliver.
     this.#deliver();
+    if (this.#plannedRelease !== null) return;
     this.#count = this.#net.release(this.#handle);
     this.#delivered = 0;
     this.#noted = 0;

@@ -5,6 +5,8 @@
 
 import type { NodeId } from '../../base/units.ts';
 import type { NetEvent, NetPort } from '../../ports/net.ts';
+import type { ReaderEvent, ReaderPort } from '../../ports/reader.ts';
+import type { Addon } from '../native/addon.ts';
 import type { Implementation } from '../native/choice.ts';
 import type { PeerLinks } from '../peers/connections.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
@@ -27,6 +29,8 @@ export interface DaemonNet extends NetPort {
   /** Connections closed as soon as they came: too many sockets, or no descriptor left. */
   readonly socketsRefused: number;
 
+  /** Only the native net has a reader. The tables must use the key lookup of `addon`. */
+  openReader?(addon: Addon, deliver: (event: ReaderEvent) => void): ReaderPort;
   /** The listeners and the gossip socket, to supervise. Later failures go to `failed`. */
   helpers(failed: (name: HelperName, error: unknown) => void): Helper[];
   /** Stops accepting connections. */

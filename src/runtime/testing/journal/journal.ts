@@ -4,7 +4,8 @@
  *   start ─▶ { input | turn | answer }*      answer: a value that a port returned
  *
  * 1. A node depends only on its config, its inputs, its turns' clocks and its ports' answers:
- *    random words, free bytes, unsent bytes. So the recording can replay it (replay.ts).
+ *    random words, free bytes, unsent bytes, the reader's counts. So the recording can replay it
+ *    (replay.ts).
  * 2. An answer follows the start, input or turn during which the node asked for it.
  * 3. Outputs are hashed, not recorded. The replay must produce the same digest.
  * 4. Memory is not an input: the port returns zeros.
@@ -15,10 +16,11 @@ import { createHash, type Hash } from 'node:crypto';
 import type { NodeId } from '../../../base/units.ts';
 import type { NodeConfig } from '../../../node/config.ts';
 import type { NodeDriver, NodeEvent, NodePorts } from '../../../node/contract.ts';
+import type { ReaderPort } from '../../../ports/reader.ts';
 import { JournalWriter } from './bytes.ts';
 import { writeEvent } from './events.ts';
 
-export const RECORD = { START: 1, INPUT: 2, TURN: 3, ANSWER: 4 } as const;
+export const RECORD = { START: 1, INPUT: 2, TURN: 3, ANSWER: 4, JSON_ANSWER: 5 } as const;
 
 export const JOURNAL_VERSION = 1;
 
@@ -39,16 +41,17 @@ export class OutputDigest {
   }
 }
 
+/** Supplies or records a port's answer. */
+export type Ask = <Answer extends number | object | null>(answer: () => Answer) => Answer;
+
 /** Wraps the ports: `ask` supplies or records answers, and `digest` sees the outputs. */
-export function tappedPorts(
-  ports: NodePorts,
-  ask: (answer: () => number) => number,
-  digest: OutputDigest,
-): NodePorts {
+export function tappedPorts(ports: NodePorts, ask: Ask, digest: OutputDigest): NodePorts {
   const { disk, net, memory, entropy, access } = ports;
   const { engine } = ports.scripts;
   return {
     memory,
+    reader:
+      ask(() => (ports.reader ? 1 : 0)) === 1 ? tappedReader(ports.reader!, ask, digest) : null,
     access: {
       checkPasswords: (job, address) => access.checkPasswords(job, address),
       report: (event, address) => access.report(event, address),
@@ -111,6 +114,29 @@ export function tappedPorts(
   };
 }
 
+/** The tables' addresses differ from run to run, so they are no output. */
+function tappedReader(reader: ReaderPort, ask: Ask, digest: OutputDigest): ReaderPort {
+  const noted = (name: 'revoke' | 'closeGate' | 'withdraw') => (): void => {
+    digest.note(name, [], []);
+    reader[name]();
+  };
+  return {
+    revoke: noted('revoke'),
+    closeGate: noted('closeGate'),
+    withdraw: noted('withdraw'),
+    takeCounts: () => ask(() => reader.takeCounts()),
+    lend(connection, consumedBytes, terms) {
+      digest.note(`lend ${JSON.stringify(terms)}`, [connection, consumedBytes], []);
+      reader.lend(connection, consumedBytes, terms);
+    },
+    publish(permit) {
+      const { end, wallOffset, ticket, horizon, isLeader } = permit;
+      digest.note('publish', [end, wallOffset, ticket, horizon, Number(isLeader)], []);
+      reader.publish(permit);
+    },
+  };
+}
+
 export class Journal {
   readonly #writer = new JournalWriter();
   readonly #sink: (bytes: Uint8Array) => void;
@@ -129,9 +155,10 @@ export class Journal {
   ): { readonly node: Driver; readonly driver: NodeDriver } {
     const writer = this.#writer;
     writer.u8(RECORD.START).u32(JOURNAL_VERSION).text(encodeConfig(config));
-    const ask = (answer: () => number): number => {
+    const ask: Ask = (answer) => {
       const value = answer();
-      writer.u8(RECORD.ANSWER).number(value);
+      if (typeof value === 'number') writer.u8(RECORD.ANSWER).number(value);
+      else writer.u8(RECORD.JSON_ANSWER).text(JSON.stringify(value));
       return value;
     };
     const node = newNode(config, tappedPorts(ports, ask, this.digest));

@@ -12,7 +12,14 @@ import type { NodeConfig } from '../../../node/config.ts';
 import type { NodeDriver, NodePorts } from '../../../node/contract.ts';
 import { JournalReader } from './bytes.ts';
 import { readEvent } from './events.ts';
-import { decodeConfig, JOURNAL_VERSION, OutputDigest, RECORD, tappedPorts } from './journal.ts';
+import {
+  type Ask,
+  decodeConfig,
+  JOURNAL_VERSION,
+  OutputDigest,
+  RECORD,
+  tappedPorts,
+} from './journal.ts';
 
 export interface Replayed {
   readonly turns: number;
@@ -34,12 +41,13 @@ export function replayJournal(
 ): Replayed {
   const reader = new JournalReader(journal);
   const digest = new OutputDigest();
-  const ask = (): number => {
+  const ask: Ask = () => {
     const { position } = reader;
-    if (reader.isAtEnd || reader.u8() !== RECORD.ANSWER) {
+    const kind = reader.isAtEnd ? null : reader.u8();
+    if (kind !== RECORD.ANSWER && kind !== RECORD.JSON_ANSWER) {
       throw new Diverged(position, 'the node asks a port, the recorded one did not');
     }
-    return reader.number();
+    return kind === RECORD.ANSWER ? reader.number() : JSON.parse(reader.text());
   };
   const node = newNode(readStart(reader), tappedPorts(silentPorts(), ask, digest));
   let turns = 0;
@@ -75,6 +83,14 @@ function silentPorts(): NodePorts {
   const none = (): number => 0;
   return {
     memory: { allocate: (bytes) => new Uint8Array(bytes), keyLookup: null },
+    reader: {
+      lend: nothing,
+      revoke: nothing,
+      closeGate: nothing,
+      publish: nothing,
+      withdraw: nothing,
+      takeCounts: () => null,
+    },
     entropy: { word: none },
     access: NO_ACCESS,
     scripts: { engine: luaEngine(), log: nothing },

@@ -35,7 +35,7 @@ import {
 } from './frames.ts';
 import { sendFailingSwaps } from './greedy.ts';
 import { type Probed, Prober } from './prober.ts';
-import { complaints, isSanitized, useSanitizedAddon } from './sanitizer.ts';
+import { endClean, useSanitizedAddon } from './sanitizer.ts';
 
 const RANDOM_FRAMES = 1_000_000;
 const CHANGED_FRAMES = 100_000;
@@ -100,7 +100,7 @@ async function main(): Promise<void> {
       print(figures.at(-1)!);
     }
     await prober.stop();
-    if (values.sanitized) await endClean(cluster, folder);
+    if (values.sanitized) await endClean([cluster], folder);
   } finally {
     await cluster.close();
   }
@@ -221,19 +221,6 @@ async function runStorm(stormed: Stormed, [storm, run]: Storm, before: Probed): 
   demand(resident <= RESIDENT_MAX_BYTES, `${storm}: ${resident} bytes of memory`);
   const residentMaxMib = Math.round(resident / MIB);
   return { storm, thrown, before, during, after, seconds, residentMaxMib };
-}
-
-/** The sanitizer reports leaks only on a normal exit. */
-async function endClean(cluster: Cluster, folder: string): Promise<void> {
-  for (const id of cluster.ids) {
-    const { pid } = cluster.member(id).process!;
-    demand(isSanitized(pid), `node ${id} runs without the sanitizer`);
-    await cluster.end(id, 'SIGTERM');
-  }
-  const found = complaints(folder);
-  for (const complaint of found) console.error(complaint);
-  demand(found.length === 0, `the sanitizer found ${found.length} problems; see ${folder}`);
-  console.log('sanitizer: no problems');
 }
 
 function print({ storm, thrown, before, during, after, seconds, residentMaxMib }: Figures): void {

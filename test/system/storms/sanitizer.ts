@@ -9,10 +9,11 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import type { Cluster } from '../harness/cluster.ts';
 import { demand } from '../harness/verdict.ts';
 
 /** Matches the helper's stack frames, by binary or by source path. */
-const OURS = /apex\.node|\/native\/(addon|base|disk|load|net|tls)\//;
+const OURS = /apex\.node|\/native\/(addon|base|disk|load|net|reader|tls)\//;
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const BUILD = join(ROOT, 'native/build/addon-address');
@@ -48,13 +49,25 @@ function run(program: string, args: readonly string[]): string {
   return stdout;
 }
 
+/** Stops the nodes, and fails on any finding. The sanitizer reports leaks only on a normal exit. */
+export async function endClean(clusters: readonly Cluster[], folder: string): Promise<void> {
+  for (const { id, process } of clusters.flatMap(({ members }) => members)) {
+    demand(isSanitized(process!.pid), `node ${id} runs without the sanitizer`);
+    await process!.end('SIGTERM');
+  }
+  const found = complaints(folder);
+  for (const complaint of found) console.error(complaint);
+  demand(found.length === 0, `the sanitizer found ${found.length} problems; see ${folder}`);
+  console.log('sanitizer: no problems');
+}
+
 /** Whether process `pid` loaded this addon. A node also runs without one. */
-export function isSanitized(pid: number): boolean {
+function isSanitized(pid: number): boolean {
   return readFileSync(`/proc/${pid}/maps`, 'utf8').includes(ADDON);
 }
 
 /** The sanitizer's findings for the nodes that ran in `folder`. */
-export function complaints(folder: string): readonly string[] {
+function complaints(folder: string): readonly string[] {
   const files = readdirSync(folder).filter((name) => name.startsWith(`${REPORT}.`));
   return files.flatMap((name) => complaintsIn(readFileSync(join(folder, name), 'utf8')));
 }

@@ -2,7 +2,7 @@
 # Boots real clusters on this machine, injects faults, and checks what clients saw.
 #
 # Usage: scripts/integration-test.sh [--only NAME,…] [--out DIR] [--seed N] [--lock-seconds N]
-#        [--read-leases on|off] [--keep] [--short]
+#        [--read-leases on|off] [--net-thread on|off] [--keep] [--short]
 #
 # Exits with 0 on success, otherwise with 1. See test/system/integration/main.ts for details.
 set -eu

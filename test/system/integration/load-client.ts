@@ -22,13 +22,14 @@ import { putOf, record, viewOf } from './requests.ts';
 /** Longer than any pause, so that a paused node still answers the requests in its socket. */
 const TIMEOUT_MS = 8000;
 const DIAL_AGAIN_MS = 50;
-const LEDGER_PERMILLE = 200;
 
 export interface LoadClientOptions {
   readonly name: string;
   /** The first is home. */
   readonly addresses: readonly Address[];
   readonly usesSession: boolean;
+  /** The share of its requests that write a ledger key. */
+  readonly ledgerPermille: number;
   readonly stream: Stream;
   readonly workload: WorkloadConfig;
   readonly recorder: Recorder;
@@ -160,9 +161,9 @@ export class LoadClient {
   }
 
   #draw(): Action {
-    const { stream, workload, name } = this.#options;
+    const { stream, workload, name, ledgerPermille } = this.#options;
     const serial = `${name}.${++this.#serial}`;
-    if (stream.permille(LEDGER_PERMILLE)) return putOf(`ledger.${serial}`, serial);
+    if (stream.permille(ledgerPermille)) return putOf(`ledger.${serial}`, serial);
     const drawn = drawAction(stream, workload, serial, NOTHING_SEEN);
     const action = { ...drawn, key: `${this.#prefix}${drawn.key}` };
     if (action.call.name !== 'swap') return action;

@@ -1,4 +1,7 @@
-/** The six clients of a cluster: two per node, one of them with a session. */
+/**
+ * The nine clients of a cluster, three for each node: one without a session, one with a session, and
+ * one that only reads. The last stays lent to the native reader.
+ */
 
 import type { WorkloadConfig } from '../../../sim/run/config.ts';
 import type { Streams } from '../../../sim/world/streams.ts';
@@ -8,7 +11,7 @@ import { LoadClient } from './load-client.ts';
 import type { Recorder } from './recorder.ts';
 import { verify } from './verify.ts';
 
-const CLIENTS = 6;
+const CLIENTS = 9;
 
 const WORKLOAD: WorkloadConfig = {
   clients: CLIENTS,
@@ -26,6 +29,8 @@ const WORKLOAD: WorkloadConfig = {
   rudeMs: 0,
 };
 
+const READING: WorkloadConfig = { ...WORKLOAD, pipeline: 2, thinkMs: 15, weights: [1] };
+
 export class Load {
   readonly ledger = new Ledger();
   readonly recorder: Recorder;
@@ -42,12 +47,14 @@ export class Load {
     this.#clients = Array.from({ length: CLIENTS }, (_, at) => {
       const name = `${cluster.name}-${at + 1}`;
       const homeward = [0, 1, 2].map((step) => cluster.address(((at + step) % 3) + 1));
+      const isReader = at >= 6;
       return new LoadClient({
         name,
         addresses: homeward,
-        usesSession: at >= CLIENTS / 2,
+        usesSession: at >= 3 && !isReader,
+        ledgerPermille: isReader ? 0 : 200,
         stream: streams.stream(`client/${name}`),
-        workload: WORKLOAD,
+        workload: isReader ? READING : WORKLOAD,
         recorder,
         ledger: this.ledger,
         touched,

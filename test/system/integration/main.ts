@@ -7,6 +7,7 @@
  *   --seed N        seeds the clients' workload; timing is not deterministic
  *   --lock-seconds N  the least duration of the scenario `lock`. Default: 5
  *   --read-leases on|off  for all scenarios without an older release. Default: on for some
+ *   --net-thread on|off   for the same scenarios. Default: on at nodes 1 and 3
  *   --keep          keep the temporary folder
  *   --short         `upgrade` starts only from the oldest and the latest release, and `released-data`
  *                   restarts one node instead of all
@@ -20,7 +21,8 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parseSeed, Streams } from '../../../sim/world/streams.ts';
 import { Cluster } from '../harness/cluster.ts';
-import { CheckFailed, Skipped } from '../harness/verdict.ts';
+import { CheckFailed, demand, Skipped } from '../harness/verdict.ts';
+import { countDirectReads, hasReader, netThreadFlags } from './direct-reads.ts';
 import { Load } from './load.ts';
 import { leaseReads, setReadLeases } from './read-leases.ts';
 import { Recorder } from './recorder.ts';
@@ -70,7 +72,8 @@ const SCENARIOS: readonly Scenario[] = [
 ];
 const NAMES = [...new Set(SCENARIOS.map(({ name }) => name))];
 const NOT_IN_SHORT = OLDER_UPGRADES.slice(1);
-const LEASED_BY_DEFAULT: readonly Scenario[] = [pause, crash, partition];
+/** These have read leases by default, and fail if the native reader has answered nothing. */
+const ABOUT_READS: readonly Scenario[] = [pause, crash, partition];
 const CHECK_WITHIN_MS = 60_000;
 const EXIT_USAGE = 2;
 
@@ -83,6 +86,7 @@ interface Options {
   readonly isShort: boolean;
   /** The scenarios that run with read leases. */
   readonly leased: readonly Scenario[];
+  readonly netThread: string | null;
 }
 
 /** Returns the options or an error message. */
@@ -96,9 +100,12 @@ function readOptions(argv: string[]): Options | string {
   const leases = values['read-leases'];
   if (![undefined, 'on', 'off'].includes(leases))
     return `--read-leases is on or off, not ${leases}`;
-  const leased = (leases === undefined ? LEASED_BY_DEFAULT : SCENARIOS).filter(
+  const leased = (leases === undefined ? ABOUT_READS : SCENARIOS).filter(
     ({ prepare }) => leases !== 'off' && prepare === undefined,
   );
+  const netThread = values['net-thread'] ?? null;
+  if (![null, 'on', 'off'].includes(netThread))
+    return `--net-thread is on or off, not ${netThread}`;
   const names = values.only?.split(',') ?? NAMES;
   const unknown = names.find((name) => !NAMES.includes(name));
   if (unknown !== undefined) return `no scenario ${unknown}; there are ${NAMES.join(', ')}`;
@@ -109,7 +116,7 @@ function readOptions(argv: string[]): Options | string {
     (it) => names.includes(it.name) && !(isShort && NOT_IN_SHORT.includes(it)),
   );
   const isKept = values.keep || values.out !== undefined;
-  return { scenarios, folder, isKept, seed, lockMs, isShort, leased };
+  return { scenarios, folder, isKept, seed, lockMs, isShort, leased, netThread };
 }
 
 function parse(args: string[]) {
@@ -120,6 +127,7 @@ function parse(args: string[]) {
       seed: { type: 'string', default: '1' },
       'lock-seconds': { type: 'string', default: '5' },
       'read-leases': { type: 'string' },
+      'net-thread': { type: 'string' },
       keep: { type: 'boolean', default: false },
       short: { type: 'boolean', default: false },
     } as const;
@@ -169,7 +177,7 @@ class Run {
       const stage = await this.#stage(scenario);
       const isLeased = await this.#setLeases(scenario, stage.cluster);
       if (scenario.startsEmpty !== true) stage.load.work();
-      figures = await scenario.run(stage);
+      figures = await runCounted(scenario, stage);
       await stage.load.restAndVerify();
       const { size } = stage.load.ledger.acknowledged;
       figures = [...figures, `${size} acknowledged writes found at every node; hashes agree`];
@@ -202,7 +210,10 @@ class Run {
     if (prepare !== undefined) await this.close();
     mkdirSync(folder, { recursive: true });
     const programs = await prepare?.(folder);
-    const argsOf = (own: readonly string[]) => ['serve', ...own, '--wal-dir', folder, ...flags];
+    const argsOf = (own: readonly string[], id: number) => {
+      const thread = prepare === undefined ? netThreadFlags(this.#options.netThread, id) : [];
+      return ['serve', ...own, '--wal-dir', folder, ...flags, ...thread];
+    };
     const cluster = await Cluster.boot({ name, folder, argsOf }, name === 'proxied', programs);
     const load = new Load(cluster, this.#recorder, new Streams(this.#options.seed));
     const { lockMs, isShort } = this.#options;
@@ -225,6 +236,15 @@ class Run {
     say(`        ${completed} operations answered, ${unknown} of unknown outcome`);
     if (detail !== '') say(detail.replaceAll(/^/gm, '        '));
   }
+}
+
+async function runCounted(scenario: Scenario, stage: Stage): Promise<readonly string[]> {
+  if (!hasReader || !ABOUT_READS.includes(scenario)) return await scenario.run(stage);
+  const count = await countDirectReads(stage.cluster);
+  const figures = await scenario.run(stage);
+  const reads = await count();
+  demand(reads > 0, 'the native reader has answered no read');
+  return [...figures, `${reads} direct reads`];
 }
 
 function say(line: string): void {

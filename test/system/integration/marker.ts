@@ -1,8 +1,9 @@
 /**
  * Checks that a deposed leader does not serve a stale read.
  *
- * It connects to the leader and writes the first value before the fault. After the leader is cut
- * off, it writes the second value through another node. Then it sends the read to the old leader.
+ * It connects to the leader, and writes and reads the first value before the fault. So the leader
+ * has lent the connection to its reader. After the leader is cut off, it writes the second value
+ * through another node. Then it sends the read to the old leader.
  */
 
 import type { Cluster } from '../harness/cluster.ts';
@@ -38,6 +39,7 @@ export class Marker {
     const key = `${cluster.name}.marker.${name}`;
     const marker = new Marker(key, load, [atLeader, elsewhere]);
     await marker.#write('first');
+    await marker.#read('first');
     return marker;
   }
 
@@ -47,18 +49,22 @@ export class Marker {
   }
 
   /** Sends the read to the old leader now. Resolves to a description of the outcome. */
-  async ask(): Promise<string> {
-    const action = getOf(this.#key);
-    const asked = this.#load.recorder.call(`${this.#key}-reader`, action.key, action.call);
-    const answer = await this.#atLeader.request(viewOf(action));
-    const { fate, result } = record(this.#load.recorder, asked, answer);
-    demand(fate !== 'answered' || result === 'second', `a stale read: ${result}`);
-    return fate === 'answered' ? 'the new value' : describeAnswer(answer);
+  ask(): Promise<string> {
+    return this.#read('second');
   }
 
   close(): void {
     this.#atLeader.close();
     this.#elsewhere.close();
+  }
+
+  async #read(expected: string): Promise<string> {
+    const action = getOf(this.#key);
+    const asked = this.#load.recorder.call(`${this.#key}-reader`, action.key, action.call);
+    const answer = await this.#atLeader.request(viewOf(action));
+    const { fate, result } = record(this.#load.recorder, asked, answer);
+    demand(fate !== 'answered' || result === expected, `a stale read: ${result}`);
+    return fate === 'answered' ? 'the new value' : describeAnswer(answer);
   }
 
   /** Retries until the write is acknowledged. A refused attempt was not applied. */

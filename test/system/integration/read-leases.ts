@@ -14,9 +14,18 @@ export async function setReadLeases(cluster: Cluster, isOn: boolean): Promise<vo
   });
 }
 
-/** A node counts from its last start. */
-export async function leaseReads(cluster: Cluster): Promise<number> {
-  const pages = await Promise.all(cluster.ids.map((id) => cluster.get(id, '/metrics')));
-  const counts = pages.map((page) => /^apex_lease_reads_total (\d+)$/m.exec(page ?? '')?.[1] ?? 0);
+export const leaseReads = (cluster: Cluster): Promise<number> =>
+  sumOf(cluster, 'apex_lease_reads_total', cluster.ids);
+
+/** A counter of these nodes. Each counts from its last start. */
+export async function sumOf(
+  cluster: Cluster,
+  name: string,
+  ids: readonly number[],
+): Promise<number> {
+  const pages = await Promise.all(ids.map((id) => cluster.get(id, '/metrics')));
+  const counts = pages.map(
+    (page) => new RegExp(`^${name} (\\d+)$`, 'm').exec(page ?? '')?.[1] ?? 0,
+  );
   return counts.reduce((sum: number, count) => sum + Number(count), 0);
 }

@@ -7,11 +7,12 @@ target_link_libraries(apex_net PUBLIC apex_base apex_reader apex_tls)
 apex_test(net delimiter)
 apex_test(net poller)
 apex_test(net faults)
+apex_test(net loans)
 apex_test(net net_thread)
 apex_test(net tls)
 # The same tests, with the poller on its own thread.
 if(APEX_TESTS)
-  foreach(name poller faults tls)
+  foreach(name poller faults loans tls)
     add_test(NAME net/${name}_threaded COMMAND net_${name}_test)
     set_tests_properties(net/${name}_threaded PROPERTIES TIMEOUT 120 SKIP_RETURN_CODE 77
                          ENVIRONMENT APEX_TEST_NET_THREAD=on)

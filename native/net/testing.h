@@ -64,6 +64,15 @@ inline Bytes client_frame(size_t payload, uint8_t fill = 7) {
   return frame;
 }
 
+// For a loan that may read every key (reader/request.h).
+inline Bytes terms_of(reader::Wire wire, uint32_t wait_ms = 600'000) {
+  Bytes terms = {static_cast<uint8_t>(wire), 0, 0, 0, 0, 0, 0, 0, 0, 1, 0xff, 0, 0, 0, 0};
+  std::memcpy(&terms[5], &wait_ms, sizeof wait_ms);
+  return terms;
+}
+
+inline Bytes bytes_in(const std::string& text) { return {text.begin(), text.end()}; }
+
 inline Bytes peer_frame(size_t total, uint8_t fill = 7) {
   Bytes frame(total, fill);
   const Bytes head = {0xa9, 0x50, 0x45, 0x52, 1, 1, 0, 0};
@@ -135,6 +144,16 @@ class Bench {
     row[2] = static_cast<double>(out_used_);
     row[3] = static_cast<double>(bytes.size());
     out_used_ += bytes.size();
+  }
+
+  // Lends the connection with all that it has sent so far.
+  void lend(uint64_t id, uint32_t epoch, const Bytes& terms) {
+    order(OrderKind::terms, id, terms);
+    order(OrderKind::lend, id);
+    double* row = orders_.data() + (orders_used_ - 1) * kRecordDoubles;
+    row[2] = static_cast<double>(bytes_of_size(id));
+    row[3] = epoch;
+    exchange();
   }
 
   // Submits the orders without reading records.
@@ -249,7 +268,7 @@ class Bench {
 };
 
 // A blocking client.
-class Caller final {
+class Caller {
  public:
   explicit Caller(uint16_t port, int receive_buffer = 0)
       : fd_(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "net/testing.h"
+#include "reader/testing.h"
 #include "tls/testing.h"
 
 namespace {
@@ -324,6 +325,33 @@ TEST("shutting down does not wait for a handshake") {
   caller.shake(server);
   server.poller->shut_down(true);
   CHECK_EQUAL(server.poller->stats().connections, 0);
+}
+
+TEST("a lent connection gets encrypted replies, and its last reads come before its end") {
+  apex::reader::testing::Core core;
+  core.put("k", "v");
+  core.publish(true);
+  Server server;
+  server.poller->set_reader(std::make_shared<apex::reader::Reader>(core.shared));
+  TlsCaller caller(server.port, server.pki.context(&server.pki.node));
+  const Bytes get = bytes_in("*2\r\n$3\r\nGET\r\n$1\r\nk\r\n");
+  caller.shake(server);
+  caller.say(get);
+  server.until([&] { return server.has(RecordKind::received, server.speaker()); });
+  const uint64_t id = server.speaker();
+  server.lend(id, 0, terms_of(apex::reader::Wire::resp2));
+  caller.say(get);
+  server.until([&] {
+    caller.read();
+    return caller.heard == bytes_in("$1\r\nv\r\n");
+  });
+  core.close();
+  caller.session->encrypt(get);
+  caller.session->end();
+  caller.write();
+  server.until([&] { return server.has(RecordKind::half_closed, id); });
+  CHECK(server.seen.back().kind == RecordKind::half_closed);
+  CHECK_EQUAL(server.bytes_of_size(id), 2 * get.size());
 }
 
 }  // namespace

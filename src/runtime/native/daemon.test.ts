@@ -1,4 +1,5 @@
 /** Daemons whose sockets the native helper owns, alone and beside plain ones. */
+import { once } from 'node:events';
 import net from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { InvariantViolation } from '../../base/assert.ts';
@@ -110,6 +111,17 @@ describe.skipIf(addon === null).each(THREADS)(`${name}, $place,`, ({ isThreaded 
   test('leave a run that replays to the same digest', async () => {
     const { member, port } = await bootNative();
     await putAndGet(port, 200);
+    // The first read takes a turn. The scrape takes the counts of the others between two turns.
+    const socket = net.connect(port, HOST);
+    for (let read = 0; read < 3; read++) {
+      socket.write('*2\r\n$3\r\nGET\r\n$4\r\nnone\r\n');
+      expect(String(await once(socket, 'data'))).toBe('$-1\r\n');
+    }
+    await metrics(member);
+    expect(member.daemon.node.state.connections.loans.directReads).toBeGreaterThan(0);
+    socket.write('INFO stats\r\n');
+    await once(socket, 'data');
+    socket.destroy();
     await member.daemon.close();
     const newNode = (...parts: ConstructorParameters<typeof Node>): Node => new Node(...parts);
     const { digest } = replayJournal(concatBytes(member.recorded), newNode);

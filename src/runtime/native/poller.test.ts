@@ -62,23 +62,58 @@ class TwoWakeUps {
   }
 }
 
-test('received bytes stay valid until their turn, whenever a release was scheduled', async () => {
-  const { binding } = new TwoWakeUps();
+/** The first turn sends, and its exchange gives back reads while a release is planned. */
+function returningBinding(): NetBinding {
+  let tables: Parameters<NetBinding['open']>;
+  const binding: Partial<NetBinding> = {
+    open: (...given) => {
+      tables = given;
+      return { brand: 'poller' };
+    },
+    start: () => {
+      const [, records, , , , wake] = tables;
+      records.set([RECORD.CONNECTED, SLOW_CLIENT, 0, 0]);
+      wake(1);
+    },
+    exchange: () => {
+      const [, records, inBytes] = tables;
+      inBytes.set([1, 2, 3, 4]);
+      records.set([RECORD.RECEIVED, CLIENT, 0, 4], ROW_NUMBERS);
+      return 2;
+    },
+    release: () => {
+      tables[2].fill(0xff);
+      return 0;
+    },
+  };
+  return binding as NetBinding;
+}
+
+/** What the first turn that has received bytes sees of them. Earlier turns send. */
+function seenByTurn(binding: NetBinding): Promise<number[]> {
   const poller = new NativePoller(binding, { silentMs: 1, lingerMs: 1, isThreaded: true });
-  const seen = await new Promise<number[]>((resolve) => {
-    let bytes = new Uint8Array(0);
+  return new Promise((resolve) => {
+    let bytes: Uint8Array | null = null;
     const driver = {
       input: (event: NodeEvent) => {
-        if (event.kind === 'received') bytes = event.bytes as Uint8Array<ArrayBuffer>;
+        if (event.kind === 'received') bytes = event.bytes;
       },
-      turn: () => resolve([...bytes]),
+      turn: () => (bytes === null ? poller.send(CLIENT, Uint8Array.of(0)) : resolve([...bytes])),
       deadline: () => NO_DEADLINE,
     };
     const loop = new TurnLoop({ driver, afterTurn: () => {}, died: () => {} });
     poller.start((kind, connection, at, size) => {
+      if (kind === RECORD.CONNECTED) loop.accept({ kind: 'connected', connection, address: '' });
       if (kind !== RECORD.RECEIVED) return;
       loop.accept({ kind: 'received', connection, bytes: poller.bytes(at, size) });
     });
   });
-  expect(seen).toEqual([1, 2, 3, 4]);
+}
+
+test('received bytes stay valid until their turn, whenever a release was scheduled', async () => {
+  expect(await seenByTurn(new TwoWakeUps().binding)).toEqual([1, 2, 3, 4]);
+});
+
+test('so do the reads that an exchange gives back', async () => {
+  expect(await seenByTurn(returningBinding())).toEqual([1, 2, 3, 4]);
 });

@@ -1,12 +1,13 @@
 /**
  * Records all inputs of one node's run, in order, as bytes.
  *
- *   start ─▶ { input | turn | answer }*      answer: a value that a port returned
+ *   start ─▶ { input | turn | scrape | answer }*      answer: a value that a port returned
  *
  * 1. A node depends only on its config, its inputs, its turns' clocks and its ports' answers:
  *    random words, free bytes, unsent bytes, the reader's counts. So the recording can replay it
  *    (replay.ts).
- * 2. An answer follows the start, input or turn during which the node asked for it.
+ * 2. An answer follows the start, input or turn during which the node asked for it. Between them, only
+ *    a scrape of the metrics asks: for the reader's counts.
  * 3. Outputs are hashed, not recorded. The replay must produce the same digest.
  * 4. Memory is not an input: the port returns zeros.
  *
@@ -20,7 +21,14 @@ import type { ReaderPort } from '../../../ports/reader.ts';
 import { JournalWriter } from './bytes.ts';
 import { writeEvent } from './events.ts';
 
-export const RECORD = { START: 1, INPUT: 2, TURN: 3, ANSWER: 4, JSON_ANSWER: 5 } as const;
+export const RECORD = {
+  START: 1,
+  INPUT: 2,
+  TURN: 3,
+  ANSWER: 4,
+  JSON_ANSWER: 5,
+  SCRAPE: 6,
+} as const;
 
 export const JOURNAL_VERSION = 1;
 
@@ -141,6 +149,8 @@ export class Journal {
   readonly #writer = new JournalWriter();
   readonly #sink: (bytes: Uint8Array) => void;
   readonly digest = new OutputDigest();
+  /** The node is starting, or is in `input` or `turn`. */
+  #isDriven = true;
 
   /** `sink` receives the recording in order, one chunk per turn. */
   constructor(sink: (bytes: Uint8Array) => void) {
@@ -157,12 +167,20 @@ export class Journal {
     writer.u8(RECORD.START).u32(JOURNAL_VERSION).text(encodeConfig(config));
     const ask: Ask = (answer) => {
       const value = answer();
+      if (!this.#isDriven && typeof value !== 'number') writer.u8(RECORD.SCRAPE);
       if (typeof value === 'number') writer.u8(RECORD.ANSWER).number(value);
       else writer.u8(RECORD.JSON_ANSWER).text(JSON.stringify(value));
       return value;
     };
     const node = newNode(config, tappedPorts(ports, ask, this.digest));
+    this.#isDriven = false;
     return { node, driver: this.#recorded(node) };
+  }
+
+  #drive(work: () => void): void {
+    this.#isDriven = true;
+    work();
+    this.#isDriven = false;
   }
 
   #recorded(node: NodeDriver): NodeDriver {
@@ -170,11 +188,11 @@ export class Journal {
     return {
       input: (event: NodeEvent) => {
         writeEvent(writer.u8(RECORD.INPUT), event);
-        node.input(event);
+        this.#drive(() => node.input(event));
       },
       turn: (now, wall, micros = now * 1000) => {
         writer.u8(RECORD.TURN).number(now).number(wall).number(micros);
-        node.turn(now, wall, micros);
+        this.#drive(() => node.turn(now, wall, micros));
         this.#sink(writer.take());
       },
       deadline: () => node.deadline(),

@@ -9,7 +9,8 @@ import { millis } from '../../../base/units.ts';
 import { luaEngine } from '../../../lua/index.ts';
 import { NO_ACCESS } from '../../../node/clients/logins.ts';
 import type { NodeConfig } from '../../../node/config.ts';
-import type { NodeDriver, NodePorts } from '../../../node/contract.ts';
+import type { NodePorts } from '../../../node/contract.ts';
+import type { Node } from '../../../node/node.ts';
 import { JournalReader } from './bytes.ts';
 import { readEvent } from './events.ts';
 import {
@@ -37,7 +38,7 @@ export class Diverged extends Error {
 
 export function replayJournal(
   journal: Uint8Array,
-  newNode: (config: NodeConfig, ports: NodePorts) => NodeDriver,
+  newNode: (config: NodeConfig, ports: NodePorts) => Node,
 ): Replayed {
   const reader = new JournalReader(journal);
   const digest = new OutputDigest();
@@ -62,6 +63,9 @@ export function replayJournal(
       case RECORD.TURN:
         node.turn(millis(reader.number()), reader.number(), reader.number());
         turns++;
+        break;
+      case RECORD.SCRAPE:
+        node.state.connections.loans.count();
         break;
       default:
         throw new Diverged(position, 'the recorded node asked a port, this one does not');

@@ -7,6 +7,8 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { type Mix, parseMix } from '../src/cli/bench/plan.ts';
 import { compare, PEER_NAMES, type PeerName } from './compare/compare.ts';
 import { compareJson, compareTable } from './compare/report.ts';
+import { runCost } from './cost/command.ts';
+import { COST_LOADS } from './cost/loads.ts';
 import { runDisk } from './disk.ts';
 import { diskJson, diskTable } from './disk-report.ts';
 import { FOLLOWER_READS_LIMIT, followerReadsTable, runFollowerReads } from './follower-reads.ts';
@@ -253,6 +255,29 @@ program
     const table = `${machineLine(machine)}\n${valkeyTable(rows)}`;
     print(json, table, JSON.stringify({ bench: 'valkey', machine, rows }));
     process.exitCode = rows.some(isMissed) ? 1 : 0;
+  });
+
+const COST_NAMES = COST_LOADS.map(({ name }) => name);
+/** The table holds for the whole sequence of loads. */
+const wholeTable = (flag: string, description: string): Option =>
+  new Option(flag, description).default(false).conflicts(['only', 'nodes', 'against']);
+
+program
+  .command('cost')
+  .description('function calls and allocated bytes of a request: one node and three')
+  .option('--only <list>', COST_NAMES.join(', '), namesFrom(COST_NAMES), COST_NAMES)
+  .option('--nodes <list>', 'cluster sizes', clusterSizes, [1, 3])
+  .option('--top <n>', 'list so many functions for each load', integer(1, 10_000))
+  .option('--against <folder>', 'another source tree, counted too')
+  .addOption(wholeTable('--check', 'fail above the committed table'))
+  .addOption(wholeTable('--write', 'rewrite the committed table').conflicts('check'))
+  .option('--json', 'print one JSON object as the last line', false)
+  .action(async ({ json, ...flags }) => {
+    const { text, isPassed, ...found } = await runCost(flags).catch((error: Error) =>
+      program.error(error.message),
+    );
+    print(json, text, JSON.stringify({ bench: 'cost', ...found }));
+    process.exitCode = isPassed ? 0 : 1;
   });
 
 program

@@ -112,6 +112,7 @@ function ciStages(list: 'ci' | 'full'): readonly Stage[] {
     vitest('slow, tools', ['slow', 'tools']),
     inTurn('background', buildClients),
     { ...inForm(ENGINES), turn: 'background', hasDeadlines: true },
+    requestCosts(),
     inTurn('background', tool('deployment files', ['scripts/deploy/lint.sh'])),
     simulator(SEEDS[list]),
     sanitizedStorms(),
@@ -172,6 +173,13 @@ function native(isFull: boolean): readonly Stage[] {
     inTurn('background', tool('native (build)', [...command, '--build'])),
     inTurn('last', runner('native (ctest)', command, { file: null, tally: ctestTally })),
   ];
+}
+
+/** It counts in virtual time, so other stages cannot disturb it. */
+function requestCosts(): Stage {
+  if (!existsSync(ADDON)) return tool('request costs: skipped, no native helper', ['true']);
+  const stage = tool('request costs', ['node', 'bench/main.ts', 'cost', '--check']);
+  return { ...stage, turn: 'background', hasDeadlines: true };
 }
 
 /** A small scale is enough: the helper's memory errors do not depend on volume. */

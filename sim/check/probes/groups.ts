@@ -27,6 +27,8 @@ export interface GroupSeen {
   readonly raft: RaftState;
   role: Role;
   term: number;
+  /** It has been a candidate since it last knew a leader. A pre-vote lies between two campaigns. */
+  hasCampaigned: boolean;
   /** Reads that waited for confirmation. */
   reads: number;
   isQuarantined: boolean;
@@ -73,6 +75,7 @@ export function newGroupSeen({ raft, rebuild, routing, saving }: Group): GroupSe
     raft,
     role: raft.role,
     term: raft.currentTerm,
+    hasCampaigned: false,
     reads: 0,
     isQuarantined: raft.isQuarantined,
     isSkewed: raft.isClockSkewed,
@@ -101,6 +104,7 @@ export function newGroupSeen({ raft, rebuild, routing, saving }: Group): GroupSe
 export function observeGroup(group: Group, seen: GroupSeen, context: ProbeContext): void {
   const { raft } = group;
   if (raft.role !== seen.role || raft.currentTerm !== seen.term) changedRole(group, seen, context);
+  if (raft.leader !== NOBODY) seen.hasCampaigned = false;
   if (raft.leading !== null) observeLeader(group, seen, context);
   else seen.reads = 0;
   observeLog(raft, seen, context);
@@ -119,8 +123,8 @@ function changedRole(group: Group, seen: GroupSeen, context: ProbeContext): void
     probes.sometimes('read-refused-cut-off', !isOut && !raft.isQuarantined && seen.reads > 0);
   }
   probes.sometimes('read-over-leader-change', currentTerm > seen.term && seen.reads > 0);
-  const isCampaigning = seen.role === 'candidate' && role === 'candidate';
-  probes.sometimes('candidate-again', isCampaigning && currentTerm > seen.term);
+  probes.sometimes('candidate-again', seen.hasCampaigned && role === 'candidate');
+  seen.hasCampaigned ||= role === 'candidate';
   const isDenied = seen.role === 'pre-candidate' && role === 'follower';
   probes.sometimes('pre-vote-in-vain', isDenied);
   seen.inheritedDeadline = Number.POSITIVE_INFINITY;

@@ -4,6 +4,7 @@ import { Coverage } from '../../cli/coverage.ts';
 import { reportWithoutRun } from '../../cli/report.ts';
 import { NO_OVERRIDES, runSeed } from '../../run/run.ts';
 import { WHOLE_SCHEDULE } from '../../run/schedule.ts';
+import { startScenario } from '../../scenarios/directed.ts';
 import { PROBES } from './catalogue.ts';
 import { ProbeLedger } from './ledger.ts';
 
@@ -44,6 +45,35 @@ describe('probes', () => {
     ledger.sometimes('enospc', true);
     ledger.sometimes('enospc', true);
     expect(ledger.summary()).toEqual({ enospc: 2 });
+  });
+
+  it('see a candidate campaign again only if no leader came between', () => {
+    const scenario = startScenario(3, {}, { clients: 0 });
+    const hits = () => scenario.cluster.probes.summary({})['candidate-again'] ?? 0;
+    scenario.converge();
+    const [first, before] = [scenario.awaitLeader(), hits()];
+    const next = scenario.follower();
+    for (const target of [next, first, next]) {
+      scenario.transfer(scenario.awaitLeader(), target);
+      scenario.until(() => scenario.leader() === target);
+      scenario.converge();
+    }
+    expect(hits()).toBe(before);
+
+    // The third node lacks the last entry, so only `first` can win. It is cut off in its campaign.
+    const [third] = scenario.others(next).filter((id) => id !== first);
+    scenario.isolate(third!);
+    scenario.appendEntry('key');
+    scenario.pass(10);
+    scenario.kill(next);
+    scenario.heal();
+    const roleOfFirst = () => scenario.replica(first)!.raft.role;
+    scenario.until(() => roleOfFirst() === 'candidate', { stepUs: 5 });
+    scenario.isolate(first);
+    scenario.until(() => roleOfFirst() === 'pre-candidate');
+    scenario.heal();
+    scenario.until(() => roleOfFirst() === 'leader');
+    expect(hits()).toBe(before + 1);
   });
 
   it('are hit by a run under chaos, and are all in the catalogue', () => {

@@ -2,6 +2,7 @@
 import {
   COMMANDS_LEVEL,
   FEATURE_LEVEL_MAX,
+  LEVEL_5,
   TRANSACTIONS_LEVEL,
 } from '../../../src/core/settings.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
@@ -31,20 +32,36 @@ const COMMANDS: readonly Command[] = [
   { text: 'MSET a 1 b 2', level: TRANSACTIONS_LEVEL },
   { text: 'SET expires 1 PX 1', level: TRANSACTIONS_LEVEL },
   { text: FLUSH, level: TRANSACTIONS_LEVEL },
+  { text: 'HGETDEL no-hash FIELDS 1 a', level: LEVEL_5 },
 ];
+
+/** A command above level 4 is unknown, unless the node is not sure of its level. */
+function isRefusal(line: string, { text, level }: Command): boolean {
+  const isUnknown = line.includes(`unknown command '${text.split(' ')[0]}'`);
+  return line.startsWith('FEATURE_LEVEL_TOO_LOW ') || (level > COMMANDS_LEVEL && isUnknown);
+}
+
+/** The node refuses the commands above `level`. This changes no key. */
+export async function demandRefusedAbove(
+  cluster: Cluster,
+  id: number,
+  level: number,
+): Promise<void> {
+  if (level < COMMANDS_LEVEL) await demandLevel4Refused(cluster, id);
+  const refused = COMMANDS.filter((it) => it.level > level);
+  if (refused.length === 0) return;
+  const texts = refused.map(({ text }) => text);
+  const { out } = await runScript(cluster.address(id), texts);
+  const refusals = out.split('\n').filter((line) => refused.some((it) => isRefusal(line, it)));
+  demand(refusals.length === refused.length, `at level ${level}, node ${id} said: ${out}`);
+}
 
 /** The node is at `level`. It serves the commands up to that level, and refuses the others. */
 export async function demandLevel(cluster: Cluster, id: number, level: number): Promise<void> {
   const found = await levelOf(cluster, id);
   demand(found === level, `node ${id} is at feature level ${found}, not ${level}`);
-  if (level < COMMANDS_LEVEL) await demandLevel4Refused(cluster, id);
+  await demandRefusedAbove(cluster, id, level);
   const node = cluster.address(id);
-  const refused = COMMANDS.filter((it) => it.level > level).map(({ text }) => text);
-  if (refused.length > 0) {
-    const { out } = await runScript(node, refused);
-    const refusals = out.split('\n').filter((line) => line.startsWith('FEATURE_LEVEL_TOO_LOW '));
-    demand(refusals.length === refused.length, `at level ${level}, node ${id} said: ${out}`);
-  }
   const served = COMMANDS.filter((it) => it.level <= level && it.text !== FLUSH).map(
     ({ text }) => text,
   );

@@ -11,7 +11,12 @@ import { CURRENT } from '../../harness/node-process.ts';
 import { connect } from '../../harness/redis-server.ts';
 import { demand } from '../../harness/verdict.ts';
 import { demandContents } from '../contents.ts';
-import { demandLevel, demandRaiseRefused, raiseLevel } from '../feature-levels.ts';
+import {
+  demandLevel,
+  demandRaiseRefused,
+  demandRefusedAbove,
+  raiseLevel,
+} from '../feature-levels.ts';
 import { demandLevel4Written, writeLevel4 } from '../level-4.ts';
 import { runScript } from '../prompt.ts';
 import { type Release, releasedKeys, unpackRelease, unpackReleasedData } from '../released.ts';
@@ -37,8 +42,10 @@ export const releasedData = (release: Release): Scenario => ({
     await load.restAndVerify();
     const count = await demandReleasedKeys(cluster);
     const hasCommands = release.featureLevel >= COMMANDS_LEVEL;
-    if (hasCommands) await demandContents(cluster, release, 'data');
-    else await demandLevel(cluster, NEW_NODE, release.featureLevel);
+    if (hasCommands) {
+      await demandContents(cluster, release, 'data');
+      await demandRefusedAbove(cluster, NEW_NODE, release.featureLevel);
+    } else await demandLevel(cluster, NEW_NODE, release.featureLevel);
     await raiseLevel(cluster, release.featureLevel);
     if (!hasCommands) await writeLevel4(cluster);
     await restartEach(stage, nodesOf(stage));
@@ -74,6 +81,7 @@ export const upgrade = (release: Release): Scenario => ({
     await writeLevel4(cluster);
     await load.restAndVerify();
     await demandLevel4Written(cluster);
+    await demandLevel(cluster, third, FEATURE_LEVEL_MAX);
     await demandAllCommands(stage);
     return refusal === null ? [] : [`with an old member the raise said: ${refusal}`];
   },

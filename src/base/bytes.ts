@@ -21,8 +21,12 @@ export function getU32(bytes: Uint8Array, at: number): number {
   );
 }
 
+/** The 64-bit functions call no others: they are the most frequent, and V8 inlines only so much. */
 export function getU64(bytes: Uint8Array, at: number): number {
-  return joinU64(getU32(bytes, at + 4), getU32(bytes, at));
+  const low = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
+  const high =
+    bytes[at + 4]! | (bytes[at + 5]! << 8) | (bytes[at + 6]! << 16) | (bytes[at + 7]! << 24);
+  return high === 0 ? low >>> 0 : (high >>> 0) * TWO_32 + (low >>> 0);
 }
 
 /** `high` × 2^32 + `low`. Skips the sum for small values, because V8 would make it a double. */
@@ -32,7 +36,7 @@ export function joinU64(high: number, low: number): number {
 
 /** Whether the u64 at `at` fits a number exactly. Check this before using untrusted bytes. */
 export function isSafeU64(bytes: Uint8Array, at: number): boolean {
-  return getU32(bytes, at + 4) < 0x20_0000;
+  return (bytes[at + 6]! | (bytes[at + 7]! << 8)) < 0x20;
 }
 
 export function putU16(bytes: Uint8Array, at: number, value: number): void {
@@ -48,9 +52,19 @@ export function putU32(bytes: Uint8Array, at: number, value: number): void {
 }
 
 export function putU64(bytes: Uint8Array, at: number, value: number): void {
-  assert(Number.isSafeInteger(value) && value >= 0, 'internal', 'u64 out of range');
-  putU32(bytes, at, value % TWO_32);
-  putU32(bytes, at + 4, Math.floor(value / TWO_32));
+  let high = 0;
+  if (value >>> 0 !== value) {
+    assert(Number.isSafeInteger(value) && value >= 0, 'internal', 'u64 out of range');
+    high = Math.floor(value / TWO_32);
+  }
+  bytes[at] = value;
+  bytes[at + 1] = value >>> 8;
+  bytes[at + 2] = value >>> 16;
+  bytes[at + 3] = value >>> 24;
+  bytes[at + 4] = high;
+  bytes[at + 5] = high >>> 8;
+  bytes[at + 6] = high >>> 16;
+  bytes[at + 7] = high >>> 24;
 }
 
 export function getU16BE(bytes: Uint8Array, at: number): number {

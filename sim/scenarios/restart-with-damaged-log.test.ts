@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { ENTRY_HEADER_BYTES } from '../../src/core/entry.ts';
 import { lastIndex } from '../../src/core/raft/log.ts';
+import { FLUSH_HEADER_BYTES } from '../../src/core/wal/flush.ts';
 import { encodeFlush } from '../../src/core/wal/payload.ts';
 import type { WalState } from '../../src/core/wal/state.ts';
 import { tailOf } from '../../src/core/wal/state.ts';
@@ -31,14 +32,14 @@ function written(nodes: number): Scenario {
 function damageLastEntry(scenario: Scenario, id: number): void {
   const { wal, groups } = scenario.state(id);
   const { file, at } = scenario.locate(id, groups[0]!.raft.log.entries.at(-1)!);
-  const [header] = nextFlush(wal!);
+  const header = nextFlush(wal!);
   const [tail] = scenario.files(id, tailOf(wal!)!.file);
   scenario.powerOff(id);
   file.damage(at + ENTRY_HEADER_BYTES, 8, (bytes) => bytes.fill(0xee));
-  tail!.file.damage(wal!.end.offset, header!.length, (bytes) => bytes.set(header!));
+  tail!.file.damage(wal!.end.offset, header.length, (bytes) => bytes.set(header));
 }
 
-function nextFlush({ config, end, durableEnd, claimedFirstLive, ordinal }: WalState): Uint8Array[] {
+function nextFlush({ config, end, durableEnd, claimedFirstLive, ordinal }: WalState): Uint8Array {
   const header = {
     count: 1,
     position: end,
@@ -49,7 +50,7 @@ function nextFlush({ config, end, durableEnd, claimedFirstLive, ordinal }: WalSt
     payloadBytes: 800,
     groupCount: 1,
   };
-  return encodeFlush(config.storeId, header, []);
+  return encodeFlush(config.storeId, header, [])[0]!.subarray(0, FLUSH_HEADER_BYTES);
 }
 
 test('a single node refuses its damaged log at every start', () => {

@@ -7,3 +7,10 @@
 export function clearList(list: unknown[]): void {
   while (list.length > 0) list.pop();
 }
+
+/** Removes the first `count` items. Unlike `splice`, it builds no array of them. */
+export function dropFirst(list: unknown[], count: number): void {
+  const kept = list.length - count;
+  for (let at = 0; at < kept; at++) list[at] = list[at + count];
+  while (list.length > kept) list.pop();
+}

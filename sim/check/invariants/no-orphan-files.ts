@@ -30,7 +30,7 @@ export function checkNoOrphanFiles(node: NodeState, listed: readonly DiskFile[])
 /** Whether WAL files are being removed or renamed. */
 function isMovingFiles({ preallocation, pending }: WalState): boolean {
   if (preallocation !== null) return true;
-  return [...pending.values()].some(({ kind }) => kind === 'removal' || kind === 'recycling');
+  return pending.values().some(({ kind }) => kind === 'removal' || kind === 'recycling');
 }
 
 const isOfLog = ({ segments, spare, free }: WalState, name: string): boolean =>

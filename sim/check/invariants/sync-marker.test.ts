@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { fromHex } from '../../../src/base/bytes.ts';
 import type { StoreId } from '../../../src/base/units.ts';
 import {
   BLOCK_BYTES,
@@ -21,7 +22,7 @@ function fileOf(counts: readonly number[]): Uint8Array {
     const position = { sequence: 1, offset: at * BLOCK_BYTES };
     const ends = { position, previousEnd: LOG_START, durableThrough: LOG_START };
     const told = { firstLive: 1, ordinal: 0, payloadBytes: 0, groupCount: 1 };
-    sealFlushHeader(header, writeFlushHeader(header, STORE, { count, ...ends, ...told }));
+    sealFlushHeader(header, writeFlushHeader(header, fromHex(STORE), { count, ...ends, ...told }));
   });
   return bytes;
 }

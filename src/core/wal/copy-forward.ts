@@ -47,7 +47,8 @@ function copyThroughSequence(state: WalState): number {
   let through = 0;
   /** Totals of the segments after `through`. */
   const run = { bytes: 0, liveBytes: 0 };
-  for (const segment of state.segments.slice(0, -1)) {
+  for (let at = 0; at < state.segments.length - 1; at++) {
+    const segment = state.segments[at]!;
     if (segment.flushesInFlight > 0) break;
     if (liveBytes + segment.liveBytes > state.copyCreditBytes) break;
     // Leading dead segments are freed anyway, so they do not count as a gain.
@@ -107,7 +108,6 @@ function advance({ copies }: WalState, { lowIndex }: GroupLedger): void {
 
 /** Appends copies to a flush's records as long as its payload stays within `bytesMax`. */
 export function appendCopies(state: WalState, records: LoggedRecord[], bytesMax: number): void {
-  if (!hasCopies(state)) return;
   let bytes = 0;
   for (const logged of records) bytes += logged.bytes;
   // Nobody writes during a repair.

@@ -30,7 +30,7 @@ import type { StoreId } from '../../base/units.ts';
 export const WAL_VERSION = 1;
 export const BLOCK_BYTES = 4096;
 export const FLUSH_HEADER_BYTES = 112;
-const MAGIC = [0x41, 0x50, 0x45, 0x58, 0x57, 0x41, 0x4c, 0x0a];
+const MAGIC = Uint8Array.of(0x41, 0x50, 0x45, 0x58, 0x57, 0x41, 0x4c, 0x0a);
 const PAYLOAD_CRC_AT = 104;
 const HEADER_CRC_AT = 108;
 
@@ -81,13 +81,13 @@ export function segmentSalt(storeId: StoreId, sequence: number): number {
  */
 export function writeFlushHeader(
   bytes: Uint8Array,
-  storeId: StoreId,
+  storeId: Uint8Array,
   header: Omit<FlushHeader, 'payloadCrc'>,
 ): number {
   bytes.set(MAGIC);
   putU32(bytes, 8, WAL_VERSION);
   putU32(bytes, 12, header.count);
-  putHex(bytes, 16, storeId);
+  bytes.set(storeId, 16);
   putU64(bytes, 32, header.position.sequence);
   putU64(bytes, 40, header.position.offset);
   putU64(bytes, 48, header.previousEnd.sequence);

@@ -31,7 +31,8 @@ export function append(
   assert(event.ticket > state.lastTicket, 'monotonic', 'tickets must increase');
   assert(event.records.length > 0, 'internal', 'an append without records');
   state.lastTicket = event.ticket;
-  event.records.forEach((record, at) => {
+  for (let at = 0; at < event.records.length; at++) {
+    const record = event.records[at]!;
     const row = groupOf(state.ledger, record.group);
     noteAppended(row, record);
     const bytes = recordBytes(record);
@@ -45,7 +46,7 @@ export function append(
       lastIndex: record.kind === 'snapshot' ? row.appendedLastIndex : ZERO_INDEX,
       ticket: isLast ? event.ticket : ZERO_TICKET,
     });
-  });
+  }
   assert(state.queuedBytes <= queueBoundBytes(state), 'queue-bound', 'WAL queue overrun');
 }
 

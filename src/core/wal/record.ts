@@ -80,7 +80,8 @@ export function writeRecord(
     putU64(bytes, bodyAt, record.hardState.term);
     writeVote(bytes, bodyAt + 8, record.hardState.votedFor);
   }
-  putU32(bytes, at + 12, recordCrc(bytes, at, at + encodedBytes(logged), seed));
+  const end = record.kind === 'entry' ? bodyAt : at + logged.bytes;
+  putU32(bytes, at + 12, recordCrc(bytes, at, end, seed));
 }
 
 function writeVote(bytes: Uint8Array, at: number, votedFor: Member | null): void {
@@ -91,7 +92,8 @@ function writeVote(bytes: Uint8Array, at: number, votedFor: Member | null): void
 
 function recordCrc(bytes: Uint8Array, at: number, end: number, seed: number): number {
   const head = crc32c(bytes, at, at + 12, seed >>> 0);
-  return crc32c(bytes, at + RECORD_HEADER_BYTES, end, head);
+  const bodyAt = at + RECORD_HEADER_BYTES;
+  return bodyAt === end ? head : crc32c(bytes, bodyAt, end, head);
 }
 
 /**

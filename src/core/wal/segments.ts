@@ -46,8 +46,8 @@ export const isFreeingSegments = (state: WalState): boolean =>
  * Free space in the tail. The last block is reserved for a sync marker, which can free segments.
  */
 export function tailFreeBytes(state: WalState, isMarker: boolean): number {
-  const tail = tailOf(state);
-  if (tail === null || tail.sequence <= state.damagedThrough) return 0;
+  const tail = state.segments.at(-1);
+  if (tail === undefined || tail.sequence <= state.damagedThrough) return 0;
   return tail.bytes - tail.usedBytes - (isMarker ? 0 : BLOCK_BYTES);
 }
 

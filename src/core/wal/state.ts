@@ -13,6 +13,7 @@
 import { assert } from '../../base/assert.ts';
 import { Distribution } from '../../base/distribution.ts';
 import type { Failure } from '../../base/errors.ts';
+import { InFlight } from '../../base/in-flight.ts';
 import { clearList } from '../../base/lists.ts';
 import type { GroupId, LogIndex, Millis, StoreId, Ticket } from '../../base/units.ts';
 import { millis, NEVER, ZERO_TICKET } from '../../base/units.ts';
@@ -22,6 +23,7 @@ import type { Position } from './flush.ts';
 import { BLOCK_BYTES, LOG_START } from './flush.ts';
 import type { Ledger, Segment } from './ledger.ts';
 import { newLedger } from './ledger.ts';
+import { FlushEncoder } from './payload.ts';
 import type { LoggedRecord } from './record.ts';
 import type { Recovery } from './recovery/replay.ts';
 
@@ -158,6 +160,7 @@ export interface Flush {
   readonly segment: Segment;
   readonly end: Position;
   readonly records: readonly LoggedRecord[];
+  readonly parts: readonly Uint8Array[];
   readonly isSynced: boolean;
   /** The lowest live sequence according to its header. */
   readonly firstLive: number;
@@ -290,7 +293,8 @@ export interface WalState {
   copyCreditBytes: number;
 
   nextDiskTicket: number;
-  readonly pending: Map<number, Pending>;
+  readonly pending: InFlight<Pending>;
+  readonly encoder: FlushEncoder;
   /** One block of zeros. Never modified. */
   readonly zeros: Uint8Array;
   readonly stats: WalStats;
@@ -347,7 +351,8 @@ export function initialState(config: WalConfig): WalState {
     copyThrough: 0,
     copyCreditBytes: 0,
     nextDiskTicket: 1,
-    pending: new Map(),
+    pending: new InFlight(),
+    encoder: new FlushEncoder(config.storeId),
     zeros: new Uint8Array(BLOCK_BYTES),
     stats: {
       flushes: 0,
@@ -370,7 +375,7 @@ export function submit(
   pending: Pending,
 ): void {
   const ticket = state.nextDiskTicket++;
-  state.pending.set(ticket, pending);
+  state.pending.add(ticket, pending);
   out.submissions.push({ ticket, operation });
 }
 
@@ -425,7 +430,7 @@ export function queueFreeBytes(state: WalState): number {
  * part of the tail and unused segments.
  */
 export function usedBytes(state: WalState): number {
-  const tail = tailOf(state);
+  const tail = state.segments.at(-1);
   let bytes = state.queuedBytes;
   for (const segment of state.segments)
     bytes += segment === tail ? segment.usedBytes : segment.bytes;

@@ -42,13 +42,14 @@ export const wal: Core<WalConfig, WalState, WalEvent, WalOut> = {
 function step(state: WalState, event: WalEvent, now: Millis, out: WalOut): void {
   dispatch(state, event, now, out);
   if (state.phase !== 'ready' && state.phase !== 'repairing') return;
-  retireSegments(state);
+  const hasOldSegments = state.segments.length > 1;
+  if (hasOldSegments) retireSegments(state);
   if (now >= state.retryAt || state.retired.length > 0) state.retryAt = NEVER;
-  chooseCopies(state);
+  if (hasOldSegments) chooseCopies(state);
   startFlushes(state, now, out);
   keepSpare(state, out);
   recycleRetired(state, out);
-  finishRepair(state, out);
+  if (state.phase === 'repairing') finishRepair(state, out);
 }
 
 function dispatch(state: WalState, event: WalEvent, now: Millis, out: WalOut): void {
@@ -86,9 +87,8 @@ function dispatch(state: WalState, event: WalEvent, now: Millis, out: WalOut): v
 }
 
 function onCompletion(state: WalState, completion: DiskCompletion, now: Millis, out: WalOut): void {
-  const pending = state.pending.get(completion.ticket);
-  if (pending === undefined || !state.pending.delete(completion.ticket)) return;
-  if (state.phase === 'failed') return;
+  const pending = state.pending.take(completion.ticket);
+  if (pending === null || state.phase === 'failed') return;
   switch (pending.kind) {
     case 'flush':
       onFlush(state, pending.flush, completion, out);

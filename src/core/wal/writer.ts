@@ -12,6 +12,7 @@
  *    synced, and declares dead segments. After it, an idle log writes nothing.
  */
 import { assert } from '../../base/assert.ts';
+import { dropFirst } from '../../base/lists.ts';
 import type { GroupId, Millis, Ticket } from '../../base/units.ts';
 import { logIndex, NEVER, ZERO_TICKET } from '../../base/units.ts';
 import type { DiskCompletion } from '../disk.ts';
@@ -20,7 +21,6 @@ import { comparePositions, FLUSH_HEADER_BYTES, flushBytes } from './flush.ts';
 import { mustFlushWait } from './flush-wait.ts';
 import type { Segment } from './ledger.ts';
 import { applyRecord, groupOf, releaseEntries } from './ledger.ts';
-import { encodeFlush } from './payload.ts';
 import type { LoggedRecord } from './record.ts';
 import { firstLiveSequence, hasUndeclaredDead, rollOver, tailFreeBytes } from './segments.ts';
 import type { Flush, WalOut, WalState } from './state.ts';
@@ -52,9 +52,9 @@ function startFlush(state: WalState, now: Millis, out: WalOut): boolean {
   const isSynced = needsSync(state, records);
   if (!mayFollowUnsynced(state, isSynced, out)) return deferSyncMarker(state, now);
   const copiesFrom = records.length;
-  state.queue.splice(0, copiesFrom);
+  dropFirst(state.queue, copiesFrom);
   for (const logged of records) state.copyCreditBytes += logged.bytes;
-  appendCopies(state, records, payloadFreeBytes(state));
+  if (state.copies.length > 0) appendCopies(state, records, payloadFreeBytes(state));
   submitFlush(state, records, isSynced || records.length > copiesFrom, out);
   return true;
 }
@@ -98,7 +98,7 @@ function minPayloadBytes({ queue }: WalState): number {
 /** Selects the next flush's records without dequeuing them: the minimum, plus all that fit. */
 function gatherRecords(state: WalState, firstBytes: number): LoggedRecord[] {
   const bytesMax = Math.max(firstBytes, payloadFreeBytes(state));
-  const records: LoggedRecord[] = [];
+  let count = 0;
   let bytes = 0;
   let entries = 0;
   let isBootstrap = true;
@@ -111,9 +111,9 @@ function gatherRecords(state: WalState, firstBytes: number): LoggedRecord[] {
     bytes += logged.bytes;
     const isAlone = state.durability === 'strict' && entries > 1 && !isBootstrap;
     if (bytes > bytesMax || isAlone) break;
-    records.push(logged);
+    count++;
   }
-  return records;
+  return state.queue.slice(0, count);
 }
 
 /** Hard states, truncations, snapshot marks and sync markers are synced in every mode. */
@@ -178,24 +178,20 @@ function submitFlush(
     payloadBytes,
     groupCount: state.ledger.groups.size,
   };
-  const parts = encodeFlush(state.config.storeId, header, records);
+  const parts = state.encoder.encode(header, records);
   const end = { sequence: segment.sequence, offset: offset + bytes };
-  const flush: Flush = { segment, end, records, isSynced, firstLive, isDone: false };
+  const flush: Flush = { segment, end, records, parts, isSynced, firstLive, isDone: false };
   segment.usedBytes += bytes;
   segment.flushesInFlight++;
   state.flushes.push(flush);
   state.end = end;
   state.ordinal += records.length;
-  countFlush(state, records, { bytes, isSynced });
+  countFlush(state, flush, bytes);
   const operation = { kind: 'write', file: segment.file, offset, parts, sync: isSynced } as const;
   submit(state, out, operation, { kind: 'flush', flush });
 }
 
-function countFlush(
-  { stats }: WalState,
-  records: readonly LoggedRecord[],
-  { bytes, isSynced }: { readonly bytes: number; readonly isSynced: boolean },
-): void {
+function countFlush({ stats }: WalState, { records, isSynced }: Flush, bytes: number): void {
   stats.flushes++;
   stats.records += records.length;
   stats.writtenBytes += bytes;
@@ -226,6 +222,7 @@ function settleFlush(state: WalState, flush: Flush, out: WalOut): void {
   const { segment } = flush;
   segment.flushesInFlight--;
   state.doneEnd = flush.end;
+  state.encoder.recycle(flush.parts);
   for (const logged of flush.records) {
     settleRecord(state, logged, segment);
     if (logged.ticket !== ZERO_TICKET) reportDurable(state, logged.ticket, out);
@@ -242,13 +239,12 @@ function settleFlush(state: WalState, flush: Flush, out: WalOut): void {
 }
 
 function settleRecord(state: WalState, logged: LoggedRecord, segment: Segment): void {
-  const row = groupOf(state.ledger, logged.record.group);
   const isConsistent = applyRecord(state.ledger, logged, segment);
   assert(isConsistent, 'index-order', 'the log contradicts itself');
   if (logged.copied) state.copiesInFlight--;
   else state.queuedBytes -= logged.bytes;
   if (logged.record.kind === 'entry' || logged.copied) return;
-  row.unsettledCount--;
+  groupOf(state.ledger, logged.record.group).unsettledCount--;
   if (logged.record.kind === 'snapshot') releaseSettled(state, logged.record.group);
 }
 

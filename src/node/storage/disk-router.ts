@@ -3,6 +3,7 @@
  * sees numbers that are unique on this node.
  */
 import { assert } from '../../base/assert.ts';
+import { InFlight } from '../../base/in-flight.ts';
 import type { DiskCompletion, DiskSubmission } from '../../core/disk.ts';
 import type { DiskPort } from '../../ports/disk.ts';
 
@@ -17,7 +18,7 @@ export interface RoutedCompletion {
 
 export class DiskRouter {
   readonly #disk: DiskPort;
-  readonly #users = new Map<number, { user: DiskUser; group: number; ticket: number }>();
+  readonly #users = new InFlight<{ user: DiskUser; group: number; ticket: number }>();
   #next = 1;
 
   constructor(disk: DiskPort) {
@@ -31,20 +32,16 @@ export class DiskRouter {
   submit(user: DiskUser, group: number, submissions: readonly DiskSubmission[]): void {
     for (const { ticket, operation } of submissions) {
       const number = this.#next++;
-      this.#users.set(number, { user, group, ticket });
+      this.#users.add(number, { user, group, ticket });
       this.#disk.submit(number, operation);
     }
   }
 
   /** Finds the machine that submitted the operation, and restores that machine's ticket. */
-  route(completion: DiskCompletion): RoutedCompletion {
-    const user = this.#users.get(completion.ticket);
-    assert(user !== undefined, 'internal', 'a disk completion without a submission');
-    this.#users.delete(completion.ticket);
-    return {
-      user: user.user,
-      group: user.group,
-      completion: { ...completion, ticket: user.ticket },
-    };
+  route({ ticket, code, bytes, files }: DiskCompletion): RoutedCompletion {
+    const user = this.#users.take(ticket);
+    assert(user !== null, 'internal', 'a disk completion without a submission');
+    const completion = { ticket: user.ticket, code, bytes, files };
+    return { user: user.user, group: user.group, completion };
   }
 }

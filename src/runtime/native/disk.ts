@@ -13,6 +13,7 @@
  */
 import { getSystemErrorName } from 'node:util';
 import { assert, unreachable } from '../../base/assert.ts';
+import { InFlight } from '../../base/in-flight.ts';
 import type { DiskFile, DiskOperation } from '../../core/disk.ts';
 import { diskCodeOf } from '../disk/codes.ts';
 import type { DaemonDisk, DiskOptions } from '../disk/contract.ts';
@@ -50,7 +51,7 @@ const ROWS = 64;
 const NO_BYTES = new Uint8Array(0);
 const NO_FILES: readonly DiskFile[] = [];
 
-interface InFlight {
+interface Submitted {
   readonly operation: DiskOperation;
   /** What a read fills. */
   readonly into: Uint8Array;
@@ -71,7 +72,7 @@ export class NativeDisk implements DaemonDisk {
   readonly #options: DiskOptions;
   readonly #handle: DiskHandle;
   readonly #results = new Float64Array(ROWS * COLUMNS);
-  readonly #inFlight = new Map<number, InFlight>();
+  readonly #inFlight = new InFlight<Submitted>();
   #isClosed = false;
   #isLost = false;
   #freeBytes = 0;
@@ -94,7 +95,7 @@ export class NativeDisk implements DaemonDisk {
   submit(ticket: number, operation: DiskOperation): void {
     assert(!this.#isClosed, 'internal', 'a submission to a closed disk');
     const into = operation.kind === 'read' ? new Uint8Array(operation.length) : NO_BYTES;
-    this.#inFlight.set(ticket, { operation, into });
+    this.#inFlight.add(ticket, { operation, into });
     if (this.#isLost) queueMicrotask(() => this.#complete(ticket, LOST));
     else this.#addon.diskSubmit(this.#handle, encoded(ticket, operation, into));
   }
@@ -125,7 +126,7 @@ export class NativeDisk implements DaemonDisk {
 
   #deliver(count: number, files: readonly (string | number)[]): void {
     const results = this.#results;
-    const lists = readLists(files);
+    const lists = files.length === 0 ? null : readLists(files);
     for (let row = 0; row < count; row++) {
       const at = row * COLUMNS;
       const ticket = results[at]!;
@@ -133,7 +134,7 @@ export class NativeDisk implements DaemonDisk {
         error: results[at + 1]!,
         call: results[at + 2]!,
         foundBytes: results[at + 3]!,
-        files: lists.get(ticket) ?? NO_FILES,
+        files: lists?.get(ticket) ?? NO_FILES,
       };
       this.#noteSync(results[at + 4]!);
       this.#complete(ticket, ending);
@@ -147,45 +148,46 @@ export class NativeDisk implements DaemonDisk {
   }
 
   #loseAll(): void {
-    for (const ticket of [...this.#inFlight.keys()]) this.#complete(ticket, LOST);
+    for (const ticket of this.#inFlight.tickets()) this.#complete(ticket, LOST);
   }
 
   /** Ignores the late completion of an operation that was already failed as lost. */
   #complete(ticket: number, { error, call, foundBytes, files }: Ending): void {
-    const found = this.#inFlight.get(ticket);
-    if (found === undefined) return;
-    this.#inFlight.delete(ticket);
-    if (this.#inFlight.size === 0) this.#drained();
+    const found = this.#inFlight.take(ticket);
+    if (found === null) return;
+    if (this.#isClosed && this.#inFlight.size === 0) this.#drained();
     const { operation, into } = found;
     const failure = error === 0 ? null : errorOf(error, CALLS[call]!);
     if (failure !== null) this.#options.report(operation, failure);
     if (this.#isClosed) return;
     const code = failure === null ? 'OK' : diskCodeOf(failure.code);
-    const bytes = failure === null ? into.subarray(0, foundBytes) : NO_BYTES;
+    const bytes = failure === null && into.length > 0 ? into.subarray(0, foundBytes) : NO_BYTES;
     this.#options.deliver({ ticket, code, bytes, files: failure === null ? files : NO_FILES });
   }
 }
 
 /** Flat, as native/addon/disk.cc reads it. */
 function encoded(ticket: number, operation: DiskOperation, into: Uint8Array): unknown[] {
-  const head = [KINDS[operation.kind], ticket];
+  const kind = KINDS[operation.kind];
   switch (operation.kind) {
     case 'create':
-      return [...head, operation.file, operation.bytes];
+      return [kind, ticket, operation.file, operation.bytes];
     case 'write': {
       const { file, offset, sync, parts } = operation;
-      return [...head, file, offset, Number(sync), parts.length, ...parts];
+      // Most flushes have one part, and a spread allocates several arrays.
+      if (parts.length === 1) return [kind, ticket, file, offset, Number(sync), 1, parts[0]];
+      return [kind, ticket, file, offset, Number(sync), parts.length, ...parts];
     }
     case 'read':
-      return [...head, operation.file, operation.offset, Number(operation.fresh), into];
+      return [kind, ticket, operation.file, operation.offset, Number(operation.fresh), into];
     case 'sync':
     case 'remove':
-      return [...head, operation.file];
+      return [kind, ticket, operation.file];
     case 'rename':
-      return [...head, operation.source, operation.target];
+      return [kind, ticket, operation.source, operation.target];
     case 'sync-directory':
     case 'list':
-      return head;
+      return [kind, ticket];
     default:
       return unreachable(operation);
   }

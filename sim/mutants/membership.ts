@@ -95,7 +95,7 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/core/raft/quorum.ts',
-        find: 'return configuration.outgoing.length === 0 || hasMajority(configuration.outgoing, holds);',
+        find: 'return outgoing.length === 0 || hasMajority(outgoing, holds, context!);',
         replace: 'return true;',
       },
       {

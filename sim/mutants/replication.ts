@@ -37,8 +37,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/core/raft/quorum.ts',
-        find: 'const incoming = majorityIndex(configuration.voters, indexOf);',
-        replace: `const all = [...configuration.voters, ...configuration.learners].map(indexOf);
+        find: 'const incoming = majorityIndex(configuration.voters, indexOf, context!);',
+        replace: `const all = [...configuration.voters, ...configuration.learners].map((it) => indexOf(it, context));
   all.sort((left, right) => right - left);
   const incoming = all[majorityOf(configuration.voters.length) - 1] ?? (0 as LogIndex);`,
       },
@@ -424,8 +424,9 @@ import type { Refusal } from '../../core/raft/out.ts';`,
     edits: [
       {
         file: 'src/core/raft/commit.ts',
-        find: '  return findProgress(leading, member)?.matchIndex ?? (0 as LogIndex);\n',
-        replace: '  return ((findProgress(leading, member)?.nextIndex ?? 1) - 1) as LogIndex;\n',
+        find: '  return findProgress(state.leading!, member)?.matchIndex ?? (0 as LogIndex);\n',
+        replace:
+          '  return ((findProgress(state.leading!, member)?.nextIndex ?? 1) - 1) as LogIndex;\n',
       },
     ],
   },

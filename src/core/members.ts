@@ -39,7 +39,8 @@ export function compareMembers(left: Member, right: Member): number {
 }
 
 export function includesMember(members: readonly Member[], member: Member): boolean {
-  return members.some((other) => sameMember(other, member));
+  for (const { id, store } of members) if (id === member.id && store === member.store) return true;
+  return false;
 }
 
 /** Whether decisions need two majorities. */

@@ -22,7 +22,7 @@ function frameOf(message: object): Uint8Array {
   writer.begin({ from: 2, to: 1, cluster, fromStore, toStore });
   const said = message as Message;
   const head = { channel: CHANNEL.RAFT, type: MESSAGE_TYPE[said.type], group: 0 };
-  writer.addMessage(head, encodeMessage(said));
+  writer.addMessage(head, [encodeMessage(said)]);
   return writer.finish();
 }
 

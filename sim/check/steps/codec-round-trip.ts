@@ -4,7 +4,6 @@
  * No other step check notices a field that the codec loses, because sender and receiver each act
  * correctly on what they see. Appends and their replies are frequent, so they are sampled.
  */
-import { concatBytes } from '../../../src/base/bytes.ts';
 import { encodeMessage, MESSAGE_TYPE, readMessage } from '../../../src/core/raft/codec.ts';
 import type { Message } from '../../../src/core/raft/message.ts';
 import { violate } from '../online/violate.ts';
@@ -26,7 +25,7 @@ export class CodecCheck {
 
 function checkRoundTrip(message: Message, group: Step['raft']['config']['group']): void {
   const { type, from, to } = message;
-  const bytes = concatBytes(encodeMessage(message));
+  const bytes = encodeMessage(message);
   const range = { at: 0, end: bytes.length };
   const decoded = readMessage(MESSAGE_TYPE[type], { from, to, group }, bytes, range);
   if (decoded === null) violate('liveness', `${type} cannot be decoded`);

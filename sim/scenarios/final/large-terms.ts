@@ -49,6 +49,6 @@ function frameOf(message: Message, cluster: string, group: number): Uint8Array {
     ...{ fromStore: fromHex(from.store), toStore: fromHex(to.store) },
   });
   const head = { channel: CHANNEL.RAFT, type: MESSAGE_TYPE[type], group };
-  writer.addMessage(head, encodeMessage(message));
+  writer.addMessage(head, [encodeMessage(message)]);
   return writer.finish();
 }

@@ -82,6 +82,9 @@ export interface MessageHead {
 
 export class PeerFrameWriter {
   readonly #arena = new Arena();
+  /** The last frame's address, and the part of a header that follows from it. */
+  #address: PeerAddress | null = null;
+  readonly #header = new Uint8Array(PEER_HEADER_BYTES);
   #count = 0;
 
   /** Whether a message with `bodyBytes` of body would overflow the open frame. */
@@ -100,23 +103,30 @@ export class PeerFrameWriter {
     this.#count = 0;
     const at = this.#arena.reserve(PEER_HEADER_BYTES);
     const { bytes } = this.#arena;
-    bytes.fill(0, at, at + PEER_HEADER_BYTES);
-    putU32(bytes, at, PEER_MAGIC);
-    bytes[at + 4] = PEER_VERSION;
-    bytes[at + 5] = PEER_KIND.MESSAGES;
+    if (address !== this.#address) writeAddress(this.#header, address);
+    this.#address = address;
+    bytes.set(this.#header, at);
     putU16(bytes, at + FLAGS_AT, flags);
-    putU16(bytes, at + 16, address.from);
-    putU16(bytes, at + 18, address.to);
-    putU32(bytes, at + LEVEL_AT, FEATURE_LEVEL_MAX);
-    putId(bytes, at + CLUSTER_AT, address.cluster);
-    putId(bytes, at + FROM_STORE_AT, address.fromStore);
-    putId(bytes, at + TO_STORE_AT, address.toStore);
   }
 
   /** Appends a message whose body is `parts` back to back. */
   addMessage(head: MessageHead, parts: readonly Uint8Array[]): void {
     let bodyBytes = 0;
     for (const part of parts) bodyBytes += part.length;
+    let at = this.addBlank(head, bodyBytes);
+    for (const part of parts) {
+      this.bytes.set(part, at);
+      at += part.length;
+    }
+  }
+
+  /** Valid until the next message. */
+  get bytes(): Uint8Array {
+    return this.#arena.bytes;
+  }
+
+  /** Appends a message, and returns the offset in `bytes` at which the caller must write its body. */
+  addBlank(head: MessageHead, bodyBytes: number): number {
     assert(this.#arena.pendingBytes > 0, 'internal', 'no peer frame is open');
     assert(!this.wouldExceed(bodyBytes), 'queue-bound', 'a peer frame is full');
     const size = align8(MESSAGE_HEAD_BYTES + bodyBytes);
@@ -128,13 +138,10 @@ export class PeerFrameWriter {
     putU16(bytes, at + 6, 0);
     putU32(bytes, at + 8, head.group);
     putU32(bytes, at + 12, 0);
-    let cursor = at + MESSAGE_HEAD_BYTES;
-    for (const part of parts) {
-      bytes.set(part, cursor);
-      cursor += part.length;
-    }
-    bytes.fill(0, cursor, at + size);
+    const bodyAt = at + MESSAGE_HEAD_BYTES;
+    for (let pad = bodyAt + bodyBytes; pad < at + size; pad++) bytes[pad] = 0;
     this.#count++;
+    return bodyAt;
   }
 
   /** Returns the finished frame. It never changes again. */
@@ -147,6 +154,18 @@ export class PeerFrameWriter {
     putU32(frame, 76, crc32c(frame, PEER_HEADER_BYTES, frame.length));
     return frame;
   }
+}
+
+function writeAddress(header: Uint8Array, address: PeerAddress): void {
+  putU32(header, 0, PEER_MAGIC);
+  header[4] = PEER_VERSION;
+  header[5] = PEER_KIND.MESSAGES;
+  putU16(header, 16, address.from);
+  putU16(header, 18, address.to);
+  putU32(header, LEVEL_AT, FEATURE_LEVEL_MAX);
+  putId(header, CLUSTER_AT, address.cluster);
+  putId(header, FROM_STORE_AT, address.fromStore);
+  putId(header, TO_STORE_AT, address.toStore);
 }
 
 function putId(bytes: Uint8Array, at: number, id: Uint8Array): void {
@@ -258,8 +277,9 @@ export const peerFrameLevel = ({ bytes }: PeerFrameView): number =>
   Math.max(UNNAMED_LEVEL, getU32(bytes, LEVEL_AT));
 
 /** Ids as hex strings; all zeros if the sender did not know the id. */
-export const peerFrameCluster = (view: PeerFrameView): string => idAt(view, CLUSTER_AT);
-export const peerFrameFromStore = (view: PeerFrameView): string => idAt(view, FROM_STORE_AT);
-export const peerFrameToStore = (view: PeerFrameView): string => idAt(view, TO_STORE_AT);
-
-const idAt = ({ ids, bytes }: PeerFrameView, at: number): string => ids.textOf(bytes, at);
+export const peerFrameCluster = ({ ids, bytes }: PeerFrameView): string =>
+  ids.textOf(bytes, CLUSTER_AT);
+export const peerFrameFromStore = ({ ids, bytes }: PeerFrameView): string =>
+  ids.textOf(bytes, FROM_STORE_AT);
+export const peerFrameToStore = ({ ids, bytes }: PeerFrameView): string =>
+  ids.textOf(bytes, TO_STORE_AT);

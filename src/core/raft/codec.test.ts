@@ -15,7 +15,7 @@ const SOURCE = { from, to, group: 0 as GroupId };
 const U64_MAX = Number.MAX_SAFE_INTEGER;
 
 function bytesOf(message: Message): Uint8Array {
-  return concatBytes(encodeMessage(message));
+  return encodeMessage(message);
 }
 
 function decode(type: number, bytes: Uint8Array, group = 0): Message | null {

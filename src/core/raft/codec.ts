@@ -38,16 +38,21 @@ const DURABILITY: readonly Durability[] = ['unsafe', 'durable', 'strict'];
 const FIXED_WORDS = { 1: 4, 2: 3, 3: 4, 4: 3, 6: 8, 7: 1 } as const;
 const APPEND_HEAD_BYTES = 56;
 
-/** Returns the body as parts to concatenate: a head, then an append's entries, not copied. */
-export function encodeMessage(message: Message): Uint8Array[] {
-  if (message.type !== 'append') {
-    const bytes = new Uint8Array(FIXED_WORDS[MESSAGE_TYPE[message.type]] * 8);
-    writeHead(message, bytes, 0);
-    return [bytes];
+/** Writes the body, which has `messageBytes`, at `at`. */
+export function writeMessage(message: Message, bytes: Uint8Array, at: number): void {
+  writeHead(message, bytes, at);
+  if (message.type !== 'append') return;
+  let cursor = at + APPEND_HEAD_BYTES;
+  for (const entry of message.entries) {
+    bytes.set(entry, cursor);
+    cursor += entry.length;
   }
-  const head = new Uint8Array(APPEND_HEAD_BYTES);
-  writeHead(message, head, 0);
-  return [head, ...message.entries];
+}
+
+export function encodeMessage(message: Message): Uint8Array {
+  const bytes = new Uint8Array(messageBytes(message));
+  writeMessage(message, bytes, 0);
+  return bytes;
 }
 
 /** Bytes of the body: a multiple of 8. */
@@ -89,8 +94,11 @@ function putU64s(bytes: Uint8Array, at: number, values: readonly number[]): void
 }
 
 function writeAppend(append: Append, bytes: Uint8Array, at: number): void {
-  const { previousIndex, previousTerm, commitIndex, round, clock } = append;
-  putU64s(bytes, at + 8, [previousIndex, previousTerm, commitIndex, round, clock]);
+  putU64(bytes, at + 8, append.previousIndex);
+  putU64(bytes, at + 16, append.previousTerm);
+  putU64(bytes, at + 24, append.commitIndex);
+  putU64(bytes, at + 32, append.round);
+  putU64(bytes, at + 40, append.clock);
   putU32(bytes, at + 48, append.entries.length);
   putU32(bytes, at + 52, DURABILITY.indexOf(append.durability));
 }
@@ -99,8 +107,11 @@ function writeAppendReply(reply: AppendReply, bytes: Uint8Array, at: number): vo
   putU64(bytes, at + 8, reply.round);
   putU32(bytes, at + 16, Number(reply.accepted));
   putU32(bytes, at + 20, DURABILITY.indexOf(reply.durability));
-  const { matchIndex, rejectedIndex, hintIndex, hintTerm, wall } = reply;
-  putU64s(bytes, at + 24, [matchIndex, rejectedIndex, hintIndex, hintTerm, wall]);
+  putU64(bytes, at + 24, reply.matchIndex);
+  putU64(bytes, at + 32, reply.rejectedIndex);
+  putU64(bytes, at + 40, reply.hintIndex);
+  putU64(bytes, at + 48, reply.hintTerm);
+  putU64(bytes, at + 56, reply.wall);
 }
 
 export interface MessageSource {
@@ -122,18 +133,19 @@ export function readMessage(
   if (type === MESSAGE_TYPE.append) return readAppend(envelope, source.group, bytes, range);
   const words = FIXED_WORDS[type as keyof typeof FIXED_WORDS];
   if (words === undefined || end - at !== words * 8) return null;
-  return readFixed(type as keyof typeof FIXED_WORDS, envelope, bytes, at);
+  if (type === MESSAGE_TYPE['append-reply']) return readAppendReply(envelope, bytes, at);
+  return readFixed(type as FixedType, envelope, bytes, at);
 }
 
+type FixedType = Exclude<keyof typeof FIXED_WORDS, (typeof MESSAGE_TYPE)['append-reply']>;
 type Envelope = Pick<Message, 'from' | 'to' | 'term'>;
 
 function readFixed(
-  type: keyof typeof FIXED_WORDS,
+  type: FixedType,
   envelope: Envelope,
   bytes: Uint8Array,
   at: number,
 ): Message | null {
-  if (type === MESSAGE_TYPE['append-reply']) return readAppendReply(envelope, bytes, at);
   for (let word = 1; word < FIXED_WORDS[type]; word++) {
     if (!isSafeU64(bytes, at + word * 8)) return null;
   }

@@ -14,7 +14,7 @@ import type { RaftOut } from './out.ts';
 import { findProgress } from './progress.ts';
 import { quorumIndex } from './quorum.ts';
 import { confirmReads } from './reads.ts';
-import { currentConfiguration, type LeaderState, type RaftState } from './state.ts';
+import { currentConfiguration, type RaftState } from './state.ts';
 
 /** Whether a log with durability `kept` counts towards a quorum. */
 export function doesCount({ durability }: RaftState, kept: Durability): boolean {
@@ -26,14 +26,14 @@ function ownMatch(state: RaftState): LogIndex {
 }
 
 /** The highest index known to be durable on `member`. */
-export function matchOf(state: RaftState, leading: LeaderState, member: Member): LogIndex {
+export function matchOf(member: Member, state: RaftState): LogIndex {
   if (sameMember(member, state.config.self)) return ownMatch(state);
-  return findProgress(leading, member)?.matchIndex ?? (0 as LogIndex);
+  return findProgress(state.leading!, member)?.matchIndex ?? (0 as LogIndex);
 }
 
 /** The highest index known to be durable on a quorum, at the current durability level. */
-function heldIndex(state: RaftState, leading: LeaderState): LogIndex {
-  return quorumIndex(currentConfiguration(state), (member) => matchOf(state, leading, member));
+function heldIndex(state: RaftState): LogIndex {
+  return quorumIndex(currentConfiguration(state), matchOf, state);
 }
 
 /**
@@ -41,13 +41,13 @@ function heldIndex(state: RaftState, leading: LeaderState): LogIndex {
  * since.
  */
 export function isCommitHeld(state: RaftState): boolean {
-  return state.leading !== null && heldIndex(state, state.leading) >= state.commitIndex;
+  return state.leading !== null && heldIndex(state) >= state.commitIndex;
 }
 
 export function advanceCommit(state: RaftState, out: RaftOut): void {
   const leading = state.leading;
   if (leading === null) return;
-  const index = heldIndex(state, leading);
+  const index = heldIndex(state);
   if (index <= state.commitIndex) return;
   if (termAt(state.log, index) !== state.currentTerm) return;
   leading.uncommittedBytes -= bytesBetween(state.log, state.commitIndex, index);

@@ -93,5 +93,8 @@ export function isVoteNeeded(state: RaftState): boolean {
  */
 export function isFormed(state: RaftState): boolean {
   if (state.log.baseIndex > 1) return true;
-  return state.configurations.some(({ index }) => index > 1 && index <= state.commitIndex);
+  for (const { index } of state.configurations) {
+    if (index > 1 && index <= state.commitIndex) return true;
+  }
+  return false;
 }

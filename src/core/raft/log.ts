@@ -33,7 +33,8 @@ export function newLog(baseIndex: LogIndex, baseTerm: Term): Log {
 
 export const lastIndex = (log: Log): LogIndex => (log.baseIndex + log.entries.length) as LogIndex;
 
-export const lastTerm = (log: Log): Term => termAt(log, lastIndex(log)) as Term;
+export const lastTerm = ({ entries, baseTerm }: Log): Term =>
+  entries.length === 0 ? baseTerm : entryTerm(entries[entries.length - 1]!);
 
 /** The term of the entry at `index`; null when it was compacted or does not exist yet. */
 export function termAt(log: Log, index: LogIndex): Term | null {

@@ -107,5 +107,5 @@ export function advanceMembership(state: RaftState, out: RaftOut, wall: number, 
 }
 
 function isHeldByAll(state: RaftState, configuration: Configuration): boolean {
-  return configuration.voters.every((member) => matchOf(state, state.leading!, member) >= 1);
+  return configuration.voters.every((member) => matchOf(member, state) >= 1);
 }

@@ -48,15 +48,17 @@ export class RaftOut {
   proposal: ProposalOutcome = NO_PROPOSAL;
   snapshotsWanted: Member[] = [];
 
+  /** The lanes keep their arrays, so copy what must outlive the step. */
   clear(): void {
-    this.records = [];
+    const { records, sendNow, sendAfter, readsSafe, readsRefused, snapshotsWanted } = this;
+    while (records.length > 0) records.pop();
+    while (sendNow.length > 0) sendNow.pop();
+    while (sendAfter.length > 0) sendAfter.pop();
+    while (readsSafe.length > 0) readsSafe.pop();
+    while (readsRefused.length > 0) readsRefused.pop();
+    while (snapshotsWanted.length > 0) snapshotsWanted.pop();
     this.ticket = 0;
-    this.sendNow = [];
-    this.sendAfter = [];
     this.applyThrough = 0 as LogIndex;
-    this.readsSafe = [];
-    this.readsRefused = [];
     this.proposal = NO_PROPOSAL;
-    this.snapshotsWanted = [];
   }
 }

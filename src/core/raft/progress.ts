@@ -9,7 +9,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import type { LogIndex, Millis } from '../../base/units.ts';
-import { allMembers, sameMember } from '../members.ts';
+import { allMembers } from '../members.ts';
 import type { Configuration, Member } from '../types.ts';
 import { bytesBetween, type Log, lastIndex } from './log.ts';
 import type { LeaderState, Progress, RaftConfig } from './state.ts';
@@ -32,7 +32,7 @@ export function newProgress(member: Member, nextIndex: LogIndex, now: Millis): P
 
 export function findProgress(leading: LeaderState, member: Member): Progress | null {
   for (const progress of leading.progress) {
-    if (sameMember(progress.member, member)) return progress;
+    if (progress.member.id === member.id && progress.member.store === member.store) return progress;
   }
   return null;
 }

@@ -8,20 +8,28 @@ import type { Configuration, Member } from '../types.ts';
 
 export const majorityOf = (count: number): number => Math.floor(count / 2) + 1;
 
-function hasMajority(voters: readonly Member[], holds: (member: Member) => boolean): boolean {
+/** `context` spares the frequent callers a closure. */
+type Ask<Answer, Context> = (member: Member, context: Context) => Answer;
+
+function hasMajority<Context>(
+  voters: readonly Member[],
+  holds: Ask<boolean, Context>,
+  context: Context,
+): boolean {
   if (voters.length === 0) return false;
   let count = 0;
-  for (const voter of voters) if (holds(voter)) count++;
+  for (const voter of voters) if (holds(voter, context)) count++;
   return count >= majorityOf(voters.length);
 }
 
 /** Whether the members that satisfy `holds` form a quorum. An empty set never does. */
-export function hasQuorum(
-  configuration: Configuration,
-  holds: (member: Member) => boolean,
+export function hasQuorum<Context = undefined>(
+  { voters, outgoing }: Configuration,
+  holds: Ask<boolean, Context>,
+  context?: Context,
 ): boolean {
-  if (!hasMajority(configuration.voters, holds)) return false;
-  return configuration.outgoing.length === 0 || hasMajority(configuration.outgoing, holds);
+  if (!hasMajority(voters, holds, context!)) return false;
+  return outgoing.length === 0 || hasMajority(outgoing, holds, context!);
 }
 
 /** Whether an election with these denials can no longer be won. */
@@ -29,17 +37,31 @@ export function isLost(configuration: Configuration, denies: (member: Member) =>
   return !hasQuorum(configuration, (member) => !denies(member));
 }
 
-function majorityIndex(voters: readonly Member[], indexOf: (member: Member) => LogIndex): LogIndex {
-  const indices = voters.map(indexOf).sort((left, right) => right - left);
-  return indices[majorityOf(voters.length) - 1] ?? (0 as LogIndex);
+/** Scratch: the voters' indexes, highest first. `sort` would allocate about 1 KB. */
+const sorted: LogIndex[] = [];
+
+function majorityIndex<Context>(
+  voters: readonly Member[],
+  indexOf: Ask<LogIndex, Context>,
+  context: Context,
+): LogIndex {
+  if (voters.length === 0) return 0 as LogIndex;
+  for (let count = 0; count < voters.length; count++) {
+    const index = indexOf(voters[count]!, context);
+    let at = count;
+    for (; at > 0 && sorted[at - 1]! < index; at--) sorted[at] = sorted[at - 1]!;
+    sorted[at] = index;
+  }
+  return sorted[majorityOf(voters.length) - 1]!;
 }
 
 /** The largest value that a quorum has reached. */
-export function quorumIndex(
+export function quorumIndex<Context = undefined>(
   configuration: Configuration,
-  indexOf: (member: Member) => LogIndex,
+  indexOf: Ask<LogIndex, Context>,
+  context?: Context,
 ): LogIndex {
-  const incoming = majorityIndex(configuration.voters, indexOf);
+  const incoming = majorityIndex(configuration.voters, indexOf, context!);
   if (configuration.outgoing.length === 0) return incoming;
-  return Math.min(incoming, majorityIndex(configuration.outgoing, indexOf)) as LogIndex;
+  return Math.min(incoming, majorityIndex(configuration.outgoing, indexOf, context!)) as LogIndex;
 }

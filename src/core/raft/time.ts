@@ -21,6 +21,12 @@ export function previousStamp(state: RaftState): number {
   return entry === undefined ? state.baseStamp : entryStamp(entry);
 }
 
+const isKnown = (member: Member, leading: LeaderState): boolean =>
+  (findProgress(leading, member)?.clockOffset ?? null) !== null;
+
+/** Scratch: the voters' offsets, lowest first. `sort` would cost more than all the rest. */
+const offsets: number[] = [];
+
 /** The cluster's time by its voters' clocks; 0 while no quorum of them is known. */
 export function clusterTime(
   state: RaftState,
@@ -29,18 +35,16 @@ export function clusterTime(
   now: Millis,
 ): number {
   const configuration = currentConfiguration(state);
-  const isKnown = (member: Member) => (findProgress(leading, member)?.clockOffset ?? null) !== null;
-  if (!hasQuorum(configuration, isKnown)) return 0;
-  // Most turns come here, and `sort` would cost more than all the rest.
-  const offsets: number[] = [];
+  if (!hasQuorum(configuration, isKnown, leading)) return 0;
+  let count = 0;
   for (const { member, clockOffset } of leading.progress) {
     if (clockOffset === null || !isVoter(configuration, member)) continue;
     const offset = sameMember(member, state.config.self) ? wall - now : clockOffset;
-    let at = offsets.push(offset) - 1;
+    let at = count++;
     for (; at > 0 && offsets[at - 1]! > offset; at--) offsets[at] = offsets[at - 1]!;
     offsets[at] = offset;
   }
-  return Math.max(0, now + offsets[(offsets.length - 1) >> 1]!);
+  return Math.max(0, now + offsets[(count - 1) >> 1]!);
 }
 
 export function nextStamp(

@@ -74,7 +74,7 @@ function isSafeToDiscard(raft: RaftState, { from, leading, round }: PendingDisca
   if (!isFormed(raft) || raft.commitIndex < leading.noopIndex) return false;
   return hasQuorum(currentConfiguration(raft), (member) => {
     if (member.id === from.id) return false;
-    if (matchOf(raft, leading, member) < raft.commitIndex) return false;
+    if (matchOf(member, raft) < raft.commitIndex) return false;
     if (member.id === raft.config.self.id) return true;
     return (findProgress(leading, member)?.ackedRound ?? 0) >= round;
   });

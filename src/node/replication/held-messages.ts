@@ -6,6 +6,7 @@
  * 3. The queue is bounded. Raft emits at most one held message per peer and step. At the limit, the
  *    oldest append reply to the same peer is dropped, because the newest supersedes it.
  */
+import { dropFirst } from '../../base/lists.ts';
 import type { HeldMessage, Message } from '../../core/raft/message.ts';
 
 export const HELD_MAX = 4096;
@@ -27,7 +28,7 @@ export class HeldMessages {
     if (this.count >= HELD_MAX) this.#dropOneLike(held.message);
     // To keep the order, a message waits at least as long as the one before it.
     const last = this.count === 0 ? 0 : this.#messages[this.#messages.length - 1]!.ticket;
-    this.#messages.push({ ticket: Math.max(last, held.ticket), message: held.message });
+    this.#messages.push(held.ticket >= last ? held : { ticket: last, message: held.message });
   }
 
   /** Sends, in order, every message whose ticket is now durable. */
@@ -38,7 +39,7 @@ export class HeldMessages {
     }
     // Free the sent messages once they outnumber the held ones.
     if (this.#head > this.count) {
-      this.#messages.splice(0, this.#head);
+      dropFirst(this.#messages, this.#head);
       this.#head = 0;
     }
   }

@@ -25,7 +25,7 @@ import {
   type PeerAddress,
   PeerFrameWriter,
 } from '../../core/protocol/peer-frame.ts';
-import { encodeMessage, MESSAGE_TYPE } from '../../core/raft/codec.ts';
+import { MESSAGE_TYPE, messageBytes, writeMessage } from '../../core/raft/codec.ts';
 import type { Message } from '../../core/raft/message.ts';
 import type { Member } from '../../core/types.ts';
 import type { NetPort } from '../../ports/net.ts';
@@ -71,7 +71,10 @@ export class Peers {
 
   sendRaft(group: GroupId, message: Message): void {
     const head = { channel: CHANNEL.RAFT, type: MESSAGE_TYPE[message.type], group };
-    this.send(message.to, head, encodeMessage(message));
+    const bodyBytes = messageBytes(message);
+    const writer = this.#writerFor(message.to, bodyBytes);
+    const at = writer.addBlank(head, bodyBytes);
+    writeMessage(message, writer.bytes, at);
     if (message.type === 'append') this.sendAddress(message.to, group, message.term);
   }
 
@@ -83,16 +86,21 @@ export class Peers {
   }
 
   send(to: Member, head: MessageHead, parts: readonly Uint8Array[]): void {
-    const outgoing = this.#find(to);
     let bytes = 0;
     for (const part of parts) bytes += part.length;
+    this.#writerFor(to, bytes).addMessage(head, parts);
+  }
+
+  /** Its open frame has space for one more message with a body of `bytes`. */
+  #writerFor(to: Member, bytes: number): PeerFrameWriter {
+    const outgoing = this.#find(to);
     if (outgoing.isOpen && outgoing.writer.wouldExceed(bytes)) this.#finish(outgoing);
     if (!outgoing.isOpen) {
       outgoing.writer.begin(outgoing.address, this.hasUsers ? HAS_USERS : 0);
       outgoing.isOpen = true;
     }
-    outgoing.writer.addMessage(head, parts);
     this.messagesSent++;
+    return outgoing.writer;
   }
 
   /** The number of target members with a buffer. */

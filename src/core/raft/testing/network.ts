@@ -5,7 +5,6 @@
  * Besides Raft messages it carries two node-level ones: a whole snapshot and its acknowledgement.
  */
 import { assert } from '../../../base/assert.ts';
-import { concatBytes } from '../../../base/bytes.ts';
 import type { GroupId, LogIndex } from '../../../base/units.ts';
 import type { Member } from '../../types.ts';
 import { encodeMessage, MESSAGE_TYPE, messageBytes, readMessage } from '../codec.ts';
@@ -118,7 +117,7 @@ export class Network {
   }
 
   #throughTheWire(message: Message): Message {
-    const bytes = concatBytes(encodeMessage(message));
+    const bytes = encodeMessage(message);
     assert(bytes.length === messageBytes(message), 'internal', 'messageBytes gives a wrong size');
     this.bytesSent += bytes.length;
     const { from, to } = message;

@@ -232,9 +232,9 @@ const rows: readonly MutantRow[] = [
       },
       {
         file: 'src/node/storage/log-limits.ts',
-        find: '  if (newBytes >= dueBytes) return true;\n',
-        replace: `  const { log } = raft;
-  if (bytesBetween(log, log.baseIndex, lastIndex(log)) >= dueBytes) return true;
+        find: '  const { newBytes, logBytesAtStart } = group.saving;\n',
+        replace: `  const { logBytesAtStart } = group.saving;
+  const newBytes = bytesBetween(raft.log, raft.log.baseIndex, lastIndex(raft.log));
 `,
       },
     ],

@@ -12,7 +12,7 @@
 
 import { assert } from '../base/assert.ts';
 import { type LogIndex, logIndex } from '../base/units.ts';
-import { entryTerm } from '../core/entry.ts';
+import { entryIndex, entryTerm } from '../core/entry.ts';
 import { entryAt } from '../core/raft/log.ts';
 import { beginReports } from './feeds/entries.ts';
 import { hasFollowerReads, runFollowerReads } from './forwarding/follower-reads.ts';
@@ -32,17 +32,19 @@ import { rebuildIfQuarantined } from './repair/rebuild.ts';
 import { isTooNew, TOO_NEW } from './replication/feature-level.ts';
 import type { Answering } from './requests/requester.ts';
 import { answerAll, refuse } from './requests/requester.ts';
-import { resumeJob, runJob } from './requests/store-jobs.ts';
+import { resumeJob, stepStore } from './requests/store-jobs.ts';
 import { failNode, type NodeState } from './state.ts';
 
 export function applyCommitted(node: NodeState): void {
   const { awake: groups, pausedJob, storeBudget } = node;
+  let isApplying = false;
   for (const group of groups) {
-    if (pausedJob?.group !== group) rebuildIfQuarantined(node, group);
-    resolveReadRounds(node, group);
+    if (group.raft.isQuarantined && pausedJob?.group !== group) rebuildIfQuarantined(node, group);
+    const { confirmed, refused } = group.readRounds;
+    if (confirmed.length + refused.length > 0) resolveReadRounds(node, group);
+    isApplying ||= group.store.appliedIndex < group.applyThrough;
   }
   if (!hasStoreWork(node) || node.failure !== null) return;
-  const isApplying = groups.some(hasEntry);
   const since = isApplying ? readStopwatch(node) : 0;
   if (pausedJob !== null) resumeJob(node, pausedJob);
   else {
@@ -53,15 +55,18 @@ export function applyCommitted(node: NodeState): void {
   if (isApplying) notePart(node, 'apply', since);
 }
 
-export const hasStoreWork = ({ pausedJob, awake }: NodeState): boolean =>
-  pausedJob !== null || awake.some(hasJob);
-
-const hasEntry = ({ store, applyThrough }: Group): boolean => store.appliedIndex < applyThrough;
+export function hasStoreWork({ pausedJob, awake }: NodeState): boolean {
+  for (const group of awake) if (hasJob(group)) return true;
+  return pausedJob !== null;
+}
 
 function hasJob(group: Group): boolean {
   if (group.rebuild !== null) return false;
-  if (hasStaleReads(group) || group.readRounds.retry !== null || hasSafeReads(group)) return true;
-  return hasEntry(group) || hasFollowerReads(group) || isRetryDue(group, false);
+  if (group.store.appliedIndex < group.applyThrough) return true;
+  const { stale, safe, expiring, retry } = group.readRounds;
+  if (retry !== null || (group.routing.stream !== null && hasFollowerReads(group))) return true;
+  if (stale.length + safe.length + expiring.length === 0) return false;
+  return hasStaleReads(group) || hasSafeReads(group) || isRetryDue(group, false);
 }
 
 function runJobs(node: NodeState, group: Group): void {
@@ -72,7 +77,7 @@ function runJobs(node: NodeState, group: Group): void {
     else if (readRounds.retry !== null) retryNext(node, group, readRounds.retry);
     else if (hasSafeReads(group)) runSafeReads(node, group);
     else if (hasFollowerReads(group)) runFollowerReads(node, group);
-    else if (hasEntry(group)) applyNext(node, group);
+    else if (group.store.appliedIndex < group.applyThrough) applyNext(node, group);
     else beginRetry(group, null);
   }
 }
@@ -91,64 +96,93 @@ function applyNext(node: NodeState, group: Group): void {
   else applyEntry(node, group, index, entry);
 }
 
-function applyEntry(node: NodeState, group: Group, index: LogIndex, entry: Uint8Array): void {
-  group.saving.newBytes += entry.length;
-  const waiting = takeWaiting(group, index);
-  const ours = waiting.find(({ term }) => term === entryTerm(entry)) ?? null;
-  const { stream } = group.routing;
-  if (stream !== null) noteNextEntry(stream, index);
-  const { reads, answer } =
-    ours !== null
-      ? answeringOurs(node, group, ours)
-      : stream !== null
-        ? answeringForwarded(node, stream, entry)
-        : NO_ANSWERS;
-  const firstRow = node.storeOut.writes.count;
-  const endReports = beginReports(node, group);
-  runJob(node, group, { kind: 'apply', entry, reads }, () => {
-    node.observer?.applied?.(group.id, entry, node.storeOut.writes, firstRow);
-    answer();
-    if (node.routes.length > 1) group.routing.kept.note(node, entry, firstRow);
-    endReports(node, group, entry, firstRow);
-    // A stream that began during the entry has nothing in it.
-    if (group.routing.stream !== null) group.routing.stream.seenIndex = index;
-    for (const other of waiting) if (other !== ours) refuseWaiting(node, other);
-    noteApplied(node, group);
-  });
+/** An entry that the store has begun, and what its end needs. */
+interface Applying {
+  readonly group: Group;
+  readonly entry: Uint8Array;
+  /** The proposal that became the entry, and those that it has replaced. */
+  readonly ours: WaitingEntry | null;
+  readonly lost: readonly WaitingEntry[];
+  readonly forwarded: Answering | null;
+  /** Where its results begin in the lanes. */
+  readonly firstWrite: number;
+  readonly firstRead: number;
+  readonly endReports: ReturnType<typeof beginReports>;
 }
 
-const NO_ANSWERS: Answering = { reads: null, answer: () => {} };
+function applyEntry(node: NodeState, group: Group, index: LogIndex, entry: Uint8Array): void {
+  group.saving.newBytes += entry.length;
+  const ours = takeOurs(group, index, entry);
+  const lost = takeLost(group, index);
+  const { stream } = group.routing;
+  if (stream !== null) noteNextEntry(stream, index);
+  if (ours !== null) noteStage(node, 'replicate', ours.proposedAt);
+  const forwarded =
+    ours === null && stream !== null ? answeringForwarded(node, stream, entry) : null;
+  const reads = ours?.reads?.batch ?? forwarded?.reads ?? null;
+  const firstWrite = node.storeOut.writes.count;
+  const firstRead = node.storeOut.reads.count;
+  const endReports = beginReports(node, group);
+  const applying = { group, entry, ours, lost, forwarded, firstWrite, firstRead, endReports };
+  stepStore(node, group.store, { kind: 'apply', entry, reads });
+  if (group.store.paused === null) endEntry(node, applying);
+  else pauseEntry(node, applying);
+}
+
+/** A function of its own, so that only a paused entry pays for the closure. */
+function pauseEntry(node: NodeState, applying: Applying): void {
+  node.pausedJob = { group: applying.group, end: () => endEntry(node, applying) };
+}
+
+function endEntry(node: NodeState, applying: Applying): void {
+  const { group, entry, ours, firstWrite } = applying;
+  node.observer?.applied?.(group.id, entry, node.storeOut.writes, firstWrite);
+  if (ours !== null) answerOurs(node, ours, applying);
+  applying.forwarded?.answer();
+  if (node.routes.length > 1) group.routing.kept.note(node, entry, firstWrite);
+  applying.endReports(node, group, entry, firstWrite);
+  // A stream that began during the entry has nothing in it.
+  if (group.routing.stream !== null) group.routing.stream.seenIndex = entryIndex(entry);
+  for (const other of applying.lost) refuseWaiting(node, other);
+  noteApplied(node, group);
+}
+
+/**
+ * Removes and returns the proposal that became `entry`. Several wait for an index if this node
+ * proposed there, stepped down, and proposed there again in a later term.
+ */
+function takeOurs({ proposals }: Group, index: LogIndex, entry: Uint8Array): WaitingEntry | null {
+  const { waiting, isUnordered } = proposals;
+  const searched = isUnordered ? waiting.length : Math.min(1, waiting.length);
+  for (let at = 0; at < searched; at++) {
+    if (waiting[at]!.index !== index || waiting[at]!.term !== entryTerm(entry)) continue;
+    return at === 0 ? waiting.shift()! : waiting.splice(at, 1)[0]!;
+  }
+  return null;
+}
 
 const NO_PROPOSALS: readonly WaitingEntry[] = [];
 
-/**
- * Removes and returns the proposals that wait for `index`. There are several if this node proposed
- * at that index, stepped down, and proposed there again in a later term. Only the committed entry
- * shows which of them failed.
- */
-function takeWaiting(group: Group, index: number): readonly WaitingEntry[] {
-  const { waiting } = group.proposals;
-  if (waiting.length === 0) return NO_PROPOSALS;
-  if (!group.proposals.isUnordered)
-    return waiting[0]!.index === index ? [waiting.shift()!] : NO_PROPOSALS;
-  group.proposals.waiting = waiting.filter((entry) => entry.index !== index);
-  group.proposals.isUnordered = group.proposals.waiting.length > 0;
-  return waiting.filter((entry) => entry.index === index);
+/** Removes and returns the other proposals that wait for `index`. */
+function takeLost({ proposals }: Group, index: LogIndex): readonly WaitingEntry[] {
+  const { waiting } = proposals;
+  if (!proposals.isUnordered) {
+    return waiting.length > 0 && waiting[0]!.index === index ? [waiting.shift()!] : NO_PROPOSALS;
+  }
+  const lost: WaitingEntry[] = [];
+  proposals.waiting = [];
+  for (const other of waiting) (other.index === index ? lost : proposals.waiting).push(other);
+  proposals.isUnordered = proposals.waiting.length > 0;
+  return lost;
 }
 
-function answeringOurs(node: NodeState, group: Group, waiting: WaitingEntry): Answering {
-  noteStage(node, 'replicate', waiting.proposedAt);
-  const { writes, reads } = node.storeOut;
-  const firstWrite = writes.count;
-  const firstRead = reads.count;
-  const answer = (): void => {
-    answerAll(node, waiting.writes, writes, firstWrite);
-    group.batch.writes.recycle(waiting.writes);
-    if (waiting.reads === null) return;
-    answerAll(node, waiting.reads.rows, reads, firstRead);
-    group.batch.reads.recycle(waiting.reads);
-  };
-  return { reads: waiting.reads?.batch ?? null, answer };
+function answerOurs(node: NodeState, ours: WaitingEntry, applying: Applying): void {
+  const { batch } = applying.group;
+  answerAll(node, ours.writes, node.storeOut.writes, applying.firstWrite);
+  batch.writes.recycle(ours.writes);
+  if (ours.reads === null) return;
+  answerAll(node, ours.reads.rows, node.storeOut.reads, applying.firstRead);
+  batch.reads.recycle(ours.reads);
 }
 
 function refuseWaiting(node: NodeState, waiting: WaitingEntry): void {

@@ -5,7 +5,7 @@
  */
 
 import type { Failure } from '../base/errors.ts';
-import { type Millis, ZERO_TICKET } from '../base/units.ts';
+import { type Millis, NEVER, ZERO_TICKET } from '../base/units.ts';
 import { Budget } from '../core/budget.ts';
 import { FormationOut } from '../core/formation/state.ts';
 import { newIdentityOut } from '../core/identity/state.ts';
@@ -140,6 +140,7 @@ export class Node implements NodeDriver {
       foreign: new Map(),
       levels: new PeerLevels(),
       swim: null,
+      gossipAt: NEVER,
       peers: null,
       groups: [],
       awake: [],
@@ -188,7 +189,7 @@ export class Node implements NodeDriver {
     this.state.storeBudget.spent = 0;
     this.state.scriptCosts.beginTurn(now);
     this.state.forwarded.clear();
-    turn(this.state, { now, wall, micros });
+    turn(this.state, now, wall, micros);
   }
 
   deadline(): Millis {

@@ -134,6 +134,8 @@ export interface NodeState {
   loading: Loading[];
   /** Null until there is a cluster. */
   swim: SwimState | null;
+  /** Its deadline, as of its last step. */
+  gossipAt: Millis;
   /** Peers whose last frame came from another cluster, with that cluster's id. */
   readonly foreign: Map<NodeId, ClusterId>;
   /** The highest feature level that each peer knows, by its last frame. */

@@ -1,6 +1,6 @@
 /** The node's timers: what runs when it is due, and when the next turn is needed. */
 
-import type { Millis } from '../base/units.ts';
+import { type Millis, NEVER } from '../base/units.ts';
 import { formation } from '../core/formation/step.ts';
 import { raft } from '../core/raft/step.ts';
 import { wal } from '../core/wal/step.ts';
@@ -10,15 +10,15 @@ import { forwardDeadline } from './forwarding/follower.ts';
 import { isLeading } from './group.ts';
 import { stoppingDeadline } from './lifecycle/stopping.ts';
 import { stepFormation } from './membership/bootstrap.ts';
-import { gossipDeadline, tickGossip } from './membership/gossip.ts';
+import { stepGossip } from './membership/gossip.ts';
 import { noteLeaderContact } from './metrics/leader-contact.ts';
 import { expiryDeadline, tickExpiry } from './proposals/expiry.ts';
 import { throttleDeadline } from './proposals/throttle.ts';
 import { pubSubDeadline } from './pubsub/step.ts';
 import { answerDiscardRequests } from './repair/discard-requests.ts';
-import { hashesDeadline, tickHashes } from './repair/hash-checks.ts';
+import { tickHashes } from './repair/hash-checks.ts';
 import { repairDeadline, tickRepair } from './repair/log-repair.ts';
-import { rebuildDeadline, tickRebuilds } from './repair/rebuild.ts';
+import { tickRebuilds } from './repair/rebuild.ts';
 import { noteOwnCommit } from './replication/freshness.ts';
 import { followClocks } from './replication/log-clock.ts';
 import { stepWal } from './replication/persist.ts';
@@ -26,75 +26,70 @@ import { stepRaft } from './replication/step-raft.ts';
 import { sweepDeadline } from './routing/timeouts.ts';
 import { snapshotsDeadline, tickSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState } from './state.ts';
-import { reclaimDeadline } from './storage/reclaim.ts';
+import { isReclaimUrgent } from './storage/reclaim.ts';
 import { waitersDeadline } from './waiters/step.ts';
 import { watchDeadline } from './watch/step.ts';
+
+const TICK = { kind: 'tick' } as const;
 
 export function tickMachines(node: NodeState): void {
   if (node.phase === 'repairing') tickRepair(node);
   else if (node.phase === 'serving') {
-    tickFormation(node);
-    tickWal(node);
+    const { now } = node;
+    if (now >= formation.deadline(node.formation!)) stepFormation(node, TICK);
+    if (now >= wal.deadline(node.wal!)) stepWal(node, TICK);
     tickGroups(node);
     noteLeaderContact(node);
     answerDiscardRequests(node);
     tickSnapshots(node);
     tickRebuilds(node);
     tickHashes(node);
-    tickGossip(node);
+    if (now >= node.gossipAt) stepGossip(node, TICK);
   }
 }
 
 /** The latest time for the next turn. */
 export function nodeDeadline(node: NodeState): Millis {
   const { phase } = node;
-  if (phase === 'serving' && hasWorkLeft(node)) return node.now;
+  // Records that were made after the turn's WAL append go to disk in the next turn.
+  if (phase === 'serving' && (node.records.length > 0 || hasStoreWork(node))) return node.now;
   return Math.min(
-    phase === 'repairing' ? repairDeadline(node) : Number.POSITIVE_INFINITY,
-    phase === 'serving' ? servingDeadline(node) : Number.POSITIVE_INFINITY,
+    phase === 'repairing' ? repairDeadline(node) : NEVER,
+    phase === 'serving' ? servingDeadline(node) : NEVER,
     pubSubDeadline(node),
     watchDeadline(node),
-    stoppingDeadline(node),
+    node.stopping === null ? NEVER : stoppingDeadline(node),
     node.connections.silenceDeadline,
   ) as Millis;
 }
 
 function servingDeadline(node: NodeState): number {
-  return Math.min(
-    formationDeadline(node),
-    walDeadline(node),
-    groupsDeadline(node),
-    snapshotsDeadline(node),
-    rebuildDeadline(node),
-    hashesDeadline(node),
-    gossipDeadline(node),
+  let earliest = Math.min(
+    formation.deadline(node.formation!),
+    wal.deadline(node.wal!),
+    node.gossipAt,
+    node.sleepers.wakeAt,
     // Later steps of the turn do the work of these.
     forwardDeadline(node),
     sweepDeadline(node),
-    reclaimDeadline(node),
     throttleDeadline(node),
     waitersDeadline(node),
     feedsDeadline(node),
   );
-}
-
-/** Records that were made after the turn's WAL append go to disk in the next turn. */
-const hasWorkLeft = (node: NodeState): boolean => node.records.length > 0 || hasStoreWork(node);
-
-function tickFormation(node: NodeState): void {
-  if (node.now >= formationDeadline(node)) stepFormation(node, { kind: 'tick' });
-}
-
-function formationDeadline(node: NodeState): number {
-  return formation.deadline(node.formation!);
-}
-
-function tickWal(node: NodeState): void {
-  if (node.now >= walDeadline(node)) stepWal(node, { kind: 'tick' });
-}
-
-function walDeadline(node: NodeState): number {
-  return wal.deadline(node.wal!);
+  for (const group of node.awake) {
+    earliest = Math.min(
+      earliest,
+      raft.deadline(group.raft),
+      snapshotsDeadline(node, group),
+      group.rebuild?.requestAt ?? NEVER,
+      // An idle node has nothing to compact. Scrubbing waits for turns that happen anyway.
+      isReclaimUrgent(node, group) ? node.now : NEVER,
+    );
+    if (!isLeading(group)) continue;
+    const askAt = Math.max(node.now + 1, group.hashes.askAt);
+    earliest = Math.min(earliest, askAt, expiryDeadline(node, group));
+  }
+  return earliest;
 }
 
 function tickGroups(node: NodeState): void {
@@ -103,15 +98,8 @@ function tickGroups(node: NodeState): void {
       stepRaft(node, group, { kind: 'tick', wall: node.wall });
       if (isLeading(group)) noteOwnCommit(node, group);
     }
+    if (group.raft.leading === null) continue;
     followClocks(node, group);
     tickExpiry(node, group);
   }
-}
-
-function groupsDeadline(node: NodeState): number {
-  let earliest = node.sleepers.wakeAt;
-  for (const group of node.awake) {
-    earliest = Math.min(earliest, raft.deadline(group.raft), expiryDeadline(node, group));
-  }
-  return earliest;
 }

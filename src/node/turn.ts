@@ -41,19 +41,14 @@ import { tickMachines } from './tick.ts';
 import { followChanges, serveWaiters } from './waiters/step.ts';
 import { serveWatchers } from './watch/step.ts';
 
-export interface TurnTime {
-  readonly now: Millis;
-  readonly wall: number;
-  readonly micros: number;
-}
-
-export function turn(node: NodeState, time: TurnTime): void {
+/** The times are those of `NodeDriver.turn`. */
+export function turn(node: NodeState, now: Millis, wall: number, micros: number): void {
   // Take in: the time, and all input.
-  detectPause(node, time.now, time.wall);
+  detectPause(node, now, wall);
   node.previousTurnAt = node.now;
-  node.now = time.now;
-  node.wall = time.wall;
-  node.connections.micros = time.micros;
+  node.now = now;
+  node.wall = wall;
+  node.connections.micros = micros;
   wakeDueGroups(node); // the steps below visit only groups that are awake
   node.connections.beginTurn(node.now); // parse what has waited for its turn
   takeInputs(node); // parse requests, deliver peer messages and disk completions

@@ -8,7 +8,7 @@
  *    it fires early, that costs a check, never a turn.
  * 4. An exception from the driver is our bug. It ends the loop before anything else runs.
  */
-import { type Millis, millis } from '../base/units.ts';
+import type { Millis } from '../base/units.ts';
 import type { NodeDriver, NodeEvent } from '../node/contract.ts';
 
 /** A longer timeout overflows Node's timers. */
@@ -53,27 +53,32 @@ export class TurnLoop {
   #plan(): void {
     if (this.#isPlanned || this.#isEnded) return;
     this.#isPlanned = true;
-    setImmediate(() => this.#run());
+    setImmediate(this.#run);
   }
 
-  #run(): void {
+  readonly #run = (): void => {
     this.#isPlanned = false;
     if (this.#isEnded) return;
     const { driver, afterTurn } = this.#options;
     const micros = Math.floor(performance.now() * 1000);
-    const now = millis(Math.floor(micros / 1000));
-    this.#guarded(() => {
+    const now = Math.floor(micros / 1000) as Millis;
+    try {
       driver.turn(now, Date.now(), micros);
       this.turns++;
       afterTurn(now);
-      const deadline = driver.deadline();
-      if (deadline <= now) this.#plan();
-      else this.#setAlarm(deadline, now);
-    });
+      this.#awaitDeadline(now);
+    } catch (error) {
+      this.#die(error);
+    }
+  };
+
+  #awaitDeadline(now: number): void {
+    const deadline = this.#options.driver.deadline();
+    if (deadline <= now) this.#plan();
+    else if (deadline < this.#ringsAt && !this.#isEnded) this.#setAlarm(deadline, now);
   }
 
   #setAlarm(deadline: Millis, now: number): void {
-    if (this.#isEnded || deadline >= this.#ringsAt || !Number.isFinite(deadline)) return;
     if (this.#timer !== null) clearTimeout(this.#timer);
     const delayMs = Math.min(Math.max(deadline - now, 1), TIMEOUT_MS_MAX);
     this.#ringsAt = now + delayMs;
@@ -85,20 +90,15 @@ export class TurnLoop {
     this.#timer = null;
     this.#ringsAt = Number.POSITIVE_INFINITY;
     if (this.#isEnded) return;
-    const now = Math.floor(performance.now());
-    this.#guarded(() => {
-      const deadline = this.#options.driver.deadline();
-      if (deadline <= now) this.#plan();
-      else this.#setAlarm(deadline, now);
-    });
+    try {
+      this.#awaitDeadline(Math.floor(performance.now()));
+    } catch (error) {
+      this.#die(error);
+    }
   }
 
-  #guarded(work: () => void): void {
-    try {
-      work();
-    } catch (error) {
-      this.end();
-      this.#options.died(error);
-    }
+  #die(error: unknown): void {
+    this.end();
+    this.#options.died(error);
   }
 }

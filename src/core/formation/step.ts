@@ -26,16 +26,18 @@ export const formation: Core<FormationConfig, FormationState, FormationEvent, Fo
     };
   },
   step,
-  deadline: (state) => (isAnnouncing(state) ? state.nextAnnounce : NEVER),
+  deadline,
   check: checkFormation,
 };
 
-const isAnnouncing = (state: FormationState): boolean => state.isEmpty || state.isSeeking;
+function deadline(state: FormationState): Millis {
+  return state.isEmpty || state.isSeeking ? state.nextAnnounce : NEVER;
+}
 
 function step(state: FormationState, event: FormationEvent, now: Millis, out: FormationOut): void {
   switch (event.kind) {
     case 'tick':
-      if (isAnnouncing(state) && now >= state.nextAnnounce) announce(state, now, out);
+      if (now >= deadline(state)) announce(state, now, out);
       break;
     case 'status':
       receive(state, event, now, out);

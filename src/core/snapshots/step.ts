@@ -60,7 +60,8 @@ function step(state: SnapshotsState, event: SnapshotsEvent, now: Millis, out: Sn
 }
 
 function deadline(state: SnapshotsState): Millis {
-  if (state.phase !== 'open') return NEVER;
+  const isIdle = state.transfers.length === 0 && state.receiving === null;
+  if (isIdle || state.phase !== 'open') return NEVER;
   return Math.min(transferDeadline(state), incomingDeadline(state)) as Millis;
 }
 

@@ -9,7 +9,7 @@
  * states and transitions are in charts/lifecycle.ts.
  */
 
-import { ZERO_INDEX } from '../../base/units.ts';
+import { NEVER, ZERO_INDEX } from '../../base/units.ts';
 import { formation } from '../../core/formation/step.ts';
 import type { Identity } from '../../core/identity/state.ts';
 import { allMembers, includesMember } from '../../core/members.ts';
@@ -49,6 +49,7 @@ function continueRepair(node: NodeState): void {
     node.repair = null;
     node.recovery = null;
     node.swim = null;
+    node.gossipAt = NEVER;
     beginRecovery(node, storedIdentity);
   }
 }

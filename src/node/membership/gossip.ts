@@ -30,6 +30,7 @@ export function startGossip(node: NodeState, clusterId: ClusterId): void {
     peers,
     seed: [word(), word(), word(), word()],
   });
+  node.gossipAt = swim.deadline(node.swim);
   if (node.roster.record !== null) stepGossip(node, { kind: 'members', peers });
 }
 
@@ -48,6 +49,7 @@ export function stepGossip(node: NodeState, event: SwimEvent): void {
   const out = newSwimOut();
   const { probe } = node.swim;
   swim.step(node.swim, event, node.now, out);
+  node.gossipAt = swim.deadline(node.swim);
   if (node.swim.probe !== probe) {
     if (probe !== null) noteEnd(node, probe, event);
     node.timings.pingedAt = node.connections.micros;
@@ -63,13 +65,4 @@ function noteEnd(node: NodeState, { target, helpersAtMs }: Probe, event: SwimEve
     missedPings.delete(target);
     roundTrips.get(target)?.note(Math.max(0, node.connections.micros - pingedAt));
   }
-}
-
-export function tickGossip(node: NodeState): void {
-  if (node.swim !== null && node.now >= swim.deadline(node.swim))
-    stepGossip(node, { kind: 'tick' });
-}
-
-export function gossipDeadline(node: NodeState): number {
-  return node.swim === null ? Number.POSITIVE_INFINITY : swim.deadline(node.swim);
 }

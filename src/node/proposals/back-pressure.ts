@@ -52,7 +52,9 @@ export interface CreditReports {
 export const newCreditReports = (): CreditReports => ({ received: [], sentAt: null });
 
 export function isForwardingPaused(node: NodeState): boolean {
-  for (const route of node.routes) if (isPaused(node, route)) return true;
+  for (const route of node.routes) {
+    if (route.routing.stream !== null && isPaused(node, route)) return true;
+  }
   return false;
 }
 

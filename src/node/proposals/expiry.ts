@@ -36,10 +36,13 @@ const LEASE_TICK_MS_MIN = 20;
 const LEASE_TICK_MS_MAX = LEASE_STEP_MS_MAX / 2;
 
 export function tickExpiry(node: NodeState, group: Group): void {
+  if (!mayExpire(group)) return;
   if (isPageWorkDue(node, group)) {
     proposeEmpty(node, group, group.store.indexes.isBuilding ? BUILD_ENTRIES : 1);
+    if (!mayExpire(group)) return;
   }
-  if (!isExpiryDue(node, group)) return;
+  const due = entryDueAt(node, group);
+  if (!Number.isFinite(due) || due >= stampOf(node, group)) return;
   const { config } = group.store;
   const most = IDLE_ENTRIES_MAX * config.expiredPerEntryMax;
   const entries = Math.ceil(
@@ -80,7 +83,7 @@ const hasSpaceFor = (node: NodeState, bytes: number): boolean =>
 /** Rule 3. It waits for a snapshot that lags, which needs the pages' pre-images. */
 function isPageWorkDue(node: NodeState, group: Group): boolean {
   const { store } = group;
-  if (!mayExpire(group) || !(store.indexes.isBuilding || hasGarbage(store))) return false;
+  if (!store.indexes.isBuilding && !hasGarbage(store)) return false;
   const isLagging = 8 * (store.snapshot?.pendingBytes ?? 0) > store.config.preimageBytesMax;
   return !isLagging && hasSpaceFor(node, BUILD_ENTRIES * ENTRY_HEADER_BYTES);
 }
@@ -97,13 +100,6 @@ function entryDueAt(node: NodeState, group: Group): number {
 }
 
 const hasLeases = ({ expiringLeases }: Table): boolean => expiringLeases > 0;
-
-/** Whether an entry is due, and none is in flight. */
-function isExpiryDue(node: NodeState, group: Group): boolean {
-  if (!mayExpire(group)) return false;
-  const due = entryDueAt(node, group);
-  return Number.isFinite(due) && due < stampOf(node, group);
-}
 
 /**
  * An entry in flight expires keys too, and a leader that cannot commit one must not add another.

@@ -112,14 +112,19 @@ function limitWriters(node: NodeState): void {
   const { throttle } = node;
   const { credit } = throttle;
   const lastFillBytes = throttle.fillBytes;
-  throttle.fillBytes = fillBytes(node);
+  const full = fullBytes(node);
+  throttle.fillBytes = fillBytes(node, full);
   const grownBytes = Math.max(0, throttle.fillBytes - lastFillBytes);
-  updateLogCredit(node, credit, throttle.fillBytes);
+  updateLogCredit(node, full);
+  const isPaused = isForwardingPaused(node);
+  const { reports } = throttle;
+  const isReported = reports.sentAt !== null || reports.received.length > 0;
+  const wasLimited = throttle.isOn || node.served.pauseAskedAt !== null;
+  if (!credit.isLimiting && !isPaused && !isReported && !wasLimited) return;
   reportCredit(node, credit);
   const isOwnLimit = credit.isLimiting && node.groups.some(isLeading);
   const ownRate = isOwnLimit ? credit.bytes / credit.spanMs : NO_LIMIT;
   const rate = Math.min(ownRate, quorumRate(node, grownBytes));
-  const isPaused = isForwardingPaused(node);
   if (rate !== NO_LIMIT || isPaused) {
     noteForwarded(node);
     queueWriters(node, grownBytes, isPaused, rate);

@@ -86,14 +86,6 @@ export function tickHashes(node: NodeState): void {
   }
 }
 
-export function hashesDeadline(node: NodeState): number {
-  let at = Number.POSITIVE_INFINITY;
-  for (const group of node.awake) {
-    if (isLeading(group)) at = Math.min(at, Math.max(node.now + 1, group.hashes.askAt));
-  }
-  return at;
-}
-
 export function receiveHash(
   node: NodeState,
   group: Group,

@@ -60,12 +60,6 @@ export function tickRebuilds(node: NodeState): void {
 export const neededIndex = ({ raft, rebuild }: Group): LogIndex =>
   logIndex(Math.max(raft.snapshotIndex, rebuild?.minIndex ?? 0));
 
-export function rebuildDeadline(node: NodeState): number {
-  let at = Number.POSITIVE_INFINITY;
-  for (const { rebuild } of node.awake) at = Math.min(at, rebuild?.requestAt ?? at);
-  return at;
-}
-
 /** Sends our newest snapshot to a member that lost its state, or takes one if it is too old. */
 export function answerSnapshotRequest(group: Group, to: Member, minIndex: LogIndex): void {
   if (!isLeading(group)) return;

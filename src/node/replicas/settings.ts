@@ -68,5 +68,6 @@ function applyDurability(node: NodeState, wal: WalState, durability: Durability)
 }
 
 function strongerOf(left: Durability, right: Durability): Durability {
+  if (left === right || right === 'unsafe') return left;
   return DURABILITIES.indexOf(left) < DURABILITIES.indexOf(right) ? right : left;
 }

@@ -5,7 +5,8 @@
  * its Raft tickets went with it.
  */
 import { assert } from '../../base/assert.ts';
-import { logIndex, type Ticket, term, ticket } from '../../base/units.ts';
+import { clearList } from '../../base/lists.ts';
+import { logIndex, type Ticket, ticket } from '../../base/units.ts';
 import { lastIndex, lastTerm } from '../../core/raft/log.ts';
 import { clearWalOut, type WalEvent } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
@@ -20,8 +21,8 @@ export function persistRecords(node: NodeState): void {
 }
 
 function appendRecords(node: NodeState): void {
-  const records = node.records;
-  node.records = [];
+  const records = node.records.slice();
+  clearList(node.records);
   node.reservedBytes = 0;
   node.lastTicket = ticket(node.lastTicket + 1);
   noteAppend(node, node.lastTicket);
@@ -47,7 +48,7 @@ export function stepWal(node: NodeState, event: WalEvent): void {
     failNode(node, out.failed);
     return;
   }
-  node.diskRouter.submit('wal', 0, out.submissions);
+  if (out.submissions.length > 0) node.diskRouter.submit('wal', 0, out.submissions);
   const { durable, recovered, repaired } = out;
   if (recovered !== null) node.recovery = recovered;
   if (repaired !== null) node.recovery = { verdict: 'clean', groups: repaired, damage: null };
@@ -73,14 +74,18 @@ function groupDurable(node: NodeState, group: Group, raftTicket: number): void {
     kind: 'synced',
     ticket: raftTicket,
     index: logIndex(lastIndex(log)),
-    term: term(lastTerm(log)),
+    term: lastTerm(log),
   });
-  group.unsynced.held.release(raftTicket, (message) => node.peers!.sendRaft(group.id, message));
+  if (group.unsynced.held.count > 0) sendHeld(node, group, raftTicket);
   while (group.unsynced.marks.length > 0 && group.unsynced.marks[0]!.raftTicket <= raftTicket) {
     const { index } = group.unsynced.marks.shift()!;
     group.saving.releasable = index;
     stepWalLater(node, { kind: 'release', group: group.id, index });
   }
+}
+
+function sendHeld(node: NodeState, group: Group, raftTicket: number): void {
+  group.unsynced.held.release(raftTicket, (message) => node.peers!.sendRaft(group.id, message));
 }
 
 /** The WAL's outbox is being read: its next event waits until that is done. */

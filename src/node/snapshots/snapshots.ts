@@ -6,7 +6,7 @@
  */
 
 import type { Failure } from '../../base/errors.ts';
-import { type GroupId, logIndex, type Millis, millis, ZERO_INDEX } from '../../base/units.ts';
+import { type GroupId, logIndex, millis, ZERO_INDEX } from '../../base/units.ts';
 import type { DiskCompletion } from '../../core/disk.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { configurationAt } from '../../core/raft/configurations.ts';
@@ -32,7 +32,7 @@ import { failNode, findGroup, type Loading, type NodeState, wake } from '../stat
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
 import { beginConfirmation, confirmationDeadline, mayFinishSave } from './confirmation.ts';
 import { beginPace, nextSliceBytes } from './pace.ts';
-import { CUE_TYPE, cueFollowers, isCued, receiveCue } from './stagger.ts';
+import { CUE_TYPE, cueFollowers, receiveCue } from './stagger.ts';
 
 export function snapshotsCompleted(node: NodeState, id: number, completion: DiskCompletion): void {
   const event = { kind: 'disk', completion } as const;
@@ -249,7 +249,7 @@ export function receiveSnapshotMessage(
 /** Each turn: sends requested snapshots, releases old files, and saves one slice. */
 export function takeSnapshots(node: NodeState): void {
   for (const group of node.awake) {
-    sendWanted(node, group);
+    if (group.install.targets.length + group.files.transfers.length > 0) sendWanted(node, group);
     // Wait if a leader's snapshot of the same index is being installed. It may have replaced the
     // marked file and is not in effect yet.
     if (
@@ -263,8 +263,10 @@ export function takeSnapshots(node: NodeState): void {
     if (group.files.phase !== 'open') continue;
     if (isLeading(group)) cueFollowers(node, group);
     if (group.rebuild !== null) stopSaving(node, group);
-    if (!isSaving(group.files) && isDue(node, group) && hasTurn(node, group))
+    if (!isSaving(group.files)) {
+      if (!isDue(node, group) || !hasTurn(node, group)) continue;
       beginSave(node, group);
+    }
     if (isSaving(group.files)) continueSave(node, group);
   }
 }
@@ -288,11 +290,17 @@ function sendWanted(node: NodeState, group: Group): void {
 }
 
 function isDue(node: NodeState, group: Group): boolean {
-  if (group.store.paused !== null) return false;
-  if (!maySnapshot(group) || node.now < group.saving.retryAt) return false;
-  if (group.saving.isOutOfSpace && !hasSpaceAgain(node, group)) return false;
-  if (isAwaitedByBackup(group) || isCued(group)) return true;
-  return isLogLong(node, group) || group.saving.isDamaged || isWanted(group);
+  const { store, saving } = group;
+  if (store.paused !== null || node.now < saving.retryAt) return false;
+  if (!isAskedFor(group) && !isLogLong(node, group)) return false;
+  return maySnapshot(group) && (!saving.isOutOfSpace || hasSpaceAgain(node, group));
+}
+
+/** By a damaged file, a backup, an operator or the leader's cue (stagger.ts). */
+function isAskedFor({ store: { appliedIndex }, raft: { snapshotIndex }, saving }: Group): boolean {
+  if (saving.isDamaged) return true;
+  if (saving.backupIndex > snapshotIndex && saving.backupIndex <= appliedIndex) return true;
+  return appliedIndex > snapshotIndex && (saving.isWanted || saving.cuedAfter === snapshotIndex);
 }
 
 /**
@@ -314,12 +322,6 @@ function hasTurn(node: NodeState, group: Group): boolean {
 /** A failed attempt fills the disk completely, and takes the log space that deletes need. */
 const hasSpaceAgain = ({ space, config }: NodeState, { store }: Group): boolean =>
   space.freeBytes >= storedBytes(store) + config.segmentBytes;
-
-const isWanted = ({ store, raft, saving }: Group): boolean =>
-  saving.isWanted && store.appliedIndex > raft.snapshotIndex;
-
-const isAwaitedByBackup = ({ store, raft, saving: { backupIndex } }: Group): boolean =>
-  backupIndex > raft.snapshotIndex && backupIndex <= store.appliedIndex;
 
 function beginSave(node: NodeState, group: Group): void {
   beginPace(node, group, group.saving.isWanted || group.saving.isDamaged);
@@ -387,15 +389,10 @@ export function tickSnapshots(node: NodeState): void {
 }
 
 /** A running save continues in the next turn, or when its state is confirmed. */
-export function snapshotsDeadline(node: NodeState): number {
-  let deadline = Number.POSITIVE_INFINITY;
-  for (const group of node.awake) {
-    const { files } = group;
-    deadline = Math.min(deadline, snapshots.deadline(files));
-    if (awaitsConfirmation(group)) deadline = Math.min(deadline, confirmationDeadline(node, group));
-    else if (isSaving(files) && wantsBytes(files)) {
-      deadline = Math.min(deadline, group.saving.pace!.dueAt);
-    }
-  }
-  return deadline as Millis;
+export function snapshotsDeadline(node: NodeState, group: Group): number {
+  const { files } = group;
+  const deadline = snapshots.deadline(files);
+  if (!isSaving(files)) return deadline;
+  if (awaitsConfirmation(group)) return Math.min(deadline, confirmationDeadline(node, group));
+  return wantsBytes(files) ? Math.min(deadline, group.saving.pace!.dueAt) : deadline;
 }

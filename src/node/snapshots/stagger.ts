@@ -10,6 +10,7 @@ import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
 import { isAtCommandsLevel } from '../../core/store/databases.ts';
+import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { type NodeState, wake } from '../state.ts';
 import { dueShare } from '../storage/log-limits.ts';
@@ -31,7 +32,7 @@ export function cueFollowers(node: NodeState, group: Group): void {
   cues.share = share;
   if (share <= before || !isAtCommandsLevel(store)) return;
   const { voters } = currentConfiguration(raft);
-  const own = voters.findIndex((voter) => sameMember(voter, raft.config.self));
+  const own = placeOf(voters, raft.config.self);
   for (let part = 1; part < voters.length && own >= 0; part++) {
     const start = part / voters.length;
     if (start <= before || start > share) continue;
@@ -40,12 +41,12 @@ export function cueFollowers(node: NodeState, group: Group): void {
   }
 }
 
+const placeOf = (voters: readonly Member[], member: Member): number =>
+  voters.findIndex((voter) => sameMember(voter, member));
+
 export function receiveCue(node: NodeState, group: Group): void {
   const parts = currentConfiguration(group.raft).voters.length;
   if (isSaving(group.files) || dueShare(node, group) * parts < PART_MIN) return;
   group.saving.cuedAfter = group.raft.snapshotIndex;
   wake(node, group);
 }
-
-export const isCued = ({ saving, raft, store }: Group): boolean =>
-  saving.cuedAfter === raft.snapshotIndex && store.appliedIndex > raft.snapshotIndex;

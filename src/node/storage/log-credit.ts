@@ -20,9 +20,8 @@
 import { type Millis, millis } from '../../base/units.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
 import { storedBytes } from '../../core/store/state.ts';
-import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
-import { canShorten, fullBytes, isAboutToBeLong, isFreeing } from './log-limits.ts';
+import { canShorten, isAboutToBeLong, isFreeing } from './log-limits.ts';
 
 const HELD_SHARE = 3 / 4;
 const BEHIND_SHARE = 1 / 8;
@@ -72,13 +71,14 @@ export const newLogCredit = (): LogCredit => ({
   advancedAt: millis(0),
 });
 
-/** Once a turn. */
-export function updateLogCredit(node: NodeState, credit: LogCredit, fillBytes: number): void {
+/** Once a turn, after the throttle has measured the log. */
+export function updateLogCredit(node: NodeState, fullBytes: number): void {
   const { now, config } = node;
-  const wholeBytes = Math.floor(fullBytes(node) * (1 - MARGIN_SHARE));
+  const { credit, fillBytes } = node.throttle;
+  const wholeBytes = Math.floor(fullBytes * (1 - MARGIN_SHARE));
   const leftBytes = Math.max(0, wholeBytes - fillBytes);
   const marginBytes = wholeBytes * MARGIN_SHARE;
-  const hasRoomTaken = node.awake.some(isSavingGroup) && !isFreeing(node);
+  const hasRoomTaken = isSavingAny(node) && !isFreeing(node);
   if (!hasRoomTaken || leftBytes > credit.roomBytes) credit.roomBytes = leftBytes;
   const wasBehind = credit.isBehind;
   const isInSeries = wasBehind && credit.lastDurationMs > 0;
@@ -98,8 +98,10 @@ export function updateLogCredit(node: NodeState, credit: LogCredit, fillBytes: n
   credit.spanMs = Math.ceil(Math.min(durationMs, config.requestTimeoutMs) / SPANS_PER_SNAPSHOT);
 }
 
-const isSavingGroup = ({ files, saving }: Group): boolean =>
-  isSaving(files) && saving.pinned === null;
+function isSavingAny({ awake }: NodeState): boolean {
+  for (const { files, saving } of awake) if (isSaving(files) && saving.pinned === null) return true;
+  return false;
+}
 
 /** Once these have their replies, their writers probably send as much again. */
 export function uncommittedBytes({ awake }: NodeState): number {

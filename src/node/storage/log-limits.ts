@@ -66,10 +66,14 @@ export function isLogLong(node: NodeState, group: Group): boolean {
   if (store.appliedIndex <= raft.snapshotIndex) return false;
   const newEntries = store.appliedIndex - raft.snapshotIndex;
   if (newEntries * node.groups.length >= node.config.snapshotLogEntries) return true;
-  const dueBytes = replayBytesMax(node.config.snapshotLogBytes, logicalBytes(store));
-  if (newBytes >= dueBytes) return true;
   if (node.throttle.credit.isShort) return true;
-  if ((loggedBytes(node) - logBytesAtStart) * 4 < logLimitBytes(node)) return false;
+  const { snapshotLogBytes, logDiskBytesMax } = node.config;
+  const grownBytes = loggedBytes(node) - logBytesAtStart;
+  // Most turns end here: the limits below are at least the configured ones.
+  if (newBytes < snapshotLogBytes && grownBytes * 4 < logDiskBytesMax) return false;
+  const dueBytes = replayBytesMax(snapshotLogBytes, logicalBytes(store));
+  if (newBytes >= dueBytes) return true;
+  if (grownBytes * 4 < logLimitBytes(node)) return false;
   return isMostlyFull(node);
 }
 
@@ -150,13 +154,13 @@ function entryShare({ awake, sleepers, config }: NodeState): number {
 }
 
 /** The log's size. If the entry count is nearer to its limit, the same share of a full log. */
-export function fillBytes(node: NodeState): number {
+export function fillBytes(node: NodeState, full: number): number {
   let bytes = usedBytes(node.wal!);
   // A record that is being written counts both in the queue and in its segment.
   for (const { records } of node.wal!.flushes) {
     for (const logged of records) if (!logged.copied) bytes -= logged.bytes;
   }
-  return Math.max(bytes, Math.ceil(entryShare(node) * fullBytes(node)));
+  return Math.max(bytes, Math.ceil(entryShare(node) * full));
 }
 
 /**

@@ -8,7 +8,7 @@
  * This must be the turn's last step. It moves records, so no result may still point to one.
  */
 
-import { type Millis, millis } from '../../base/units.ts';
+import { millis } from '../../base/units.ts';
 import { store } from '../../core/store/step.ts';
 import type { Group } from '../group.ts';
 import { stepStore } from '../requests/store-jobs.ts';
@@ -19,21 +19,17 @@ export function reclaimMemory(node: NodeState): void {
   const isDue = node.now >= node.nextReclaim;
   if (isDue) node.nextReclaim = millis(node.now + node.config.reclaimMs);
   for (const group of isDue ? node.groups : node.awake) {
-    if (group.store.paused === null && (isDue || isUrgent(node, group))) reclaimSlice(node, group);
+    if (group.store.paused === null && (isDue || isReclaimUrgent(node, group))) {
+      reclaimSlice(node, group);
+    }
   }
 }
 
 function reclaimSlice(node: NodeState, group: Group): void {
   const budget = node.config.reclaimRecords;
   stepStore(node, group.store, { kind: 'background', budget });
-  if (isUrgent(node, group)) wake(node, group);
+  if (isReclaimUrgent(node, group)) wake(node, group);
 }
 
-const isUrgent = (node: NodeState, group: Group): boolean =>
-  store.deadline(group.store) <= node.now;
-
-/** An idle node has nothing to compact. Scrubbing waits for turns that happen anyway. */
-export function reclaimDeadline(node: NodeState): Millis {
-  for (const group of node.awake) if (isUrgent(node, group)) return node.now;
-  return Number.POSITIVE_INFINITY as Millis;
-}
+export const isReclaimUrgent = (node: NodeState, group: Group): boolean =>
+  group.store.retired.length > 0 && store.deadline(group.store) <= node.now;

@@ -37,12 +37,12 @@ export class Rounds {
   /** By the watchers' group, oldest first. */
   readonly #waiting = new Map<number, Round[]>();
 
-  get hasArrivals(): boolean {
-    return this.#arrived.size > 0;
+  get isEmpty(): boolean {
+    return this.#arrived.size + this.#waiting.size === 0;
   }
 
-  get isWaiting(): boolean {
-    return this.#waiting.size > 0;
+  get hasArrivals(): boolean {
+    return this.#arrived.size > 0;
   }
 
   add(watcher: Watcher, syncs: number): void {

@@ -26,10 +26,11 @@ import { ALL_GROUPS } from './watcher.ts';
 const PROGRESS_TIMEOUTS = 2;
 
 const hasWatchers = ({ watch: { watchers, rounds } }: WatchNode): boolean =>
-  watchers.all.size > 0 || rounds.isWaiting || rounds.hasArrivals;
+  watchers.all.size > 0 || !rounds.isEmpty;
 
 const isIdle = (node: WatchNode): boolean =>
-  (!hasWatchers(node) && node.watch.trackers.byConnection.size === 0) ||
+  (node.watch.watchers.all.size + node.watch.trackers.byConnection.size === 0 &&
+    node.watch.rounds.isEmpty) ||
   node.phase === 'failed' ||
   node.phase === 'stopped';
 

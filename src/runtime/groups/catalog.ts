@@ -10,8 +10,9 @@ export function catalogOf({ groups }: NodeState): Group | null {
 }
 
 /** The cluster's settings. The leaders of the other groups copy them. */
-export const settingsOf = (node: NodeState): Settings | null =>
-  catalogOf(node)?.store.settings ?? null;
+export function settingsOf({ groups }: NodeState): Settings | null {
+  return groups[0]?.id === CATALOG_GROUP ? groups[0].store.settings : null;
+}
 
 export const hasSeveralGroups = (node: NodeState): boolean =>
   (settingsOf(node)?.groupCount ?? 1) > 1;

@@ -5,8 +5,9 @@
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import type { Policy } from '../../core/placement/record.ts';
 import type { Settings } from '../../core/types.ts';
+import type { Group } from '../../node/group.ts';
 import type { NodeState, Phase } from '../../node/state.ts';
-import { catalogOf, hasSeveralGroups, settingsOf } from '../groups/catalog.ts';
+import { catalogOf } from '../groups/catalog.ts';
 import { checkClock } from '../health/clock-check.ts';
 import { explainNoLeader, foreignText, stateCheck } from '../health/health.ts';
 import { phaseNames } from '../health/phase-names.ts';
@@ -33,6 +34,13 @@ export interface WatchOptions {
   readonly elected: (election: { readonly term: number; readonly leader: NodeId }) => void;
 }
 
+/** False: `stateCheck` finds nothing. */
+function mayBeUnsound({ groups }: NodeState): boolean {
+  for (const { rebuild, hashes } of groups)
+    if (rebuild !== null || hashes.tiedIndex > 0) return true;
+  return false;
+}
+
 export class Watch {
   readonly #node: NodeState;
   readonly #log: DaemonLog;
@@ -54,6 +62,7 @@ export class Watch {
   #isDiskStalled = false;
   #foreign: string | null = null;
   #state = '';
+  #isSound = false;
   #checkAt = 0;
   #explainAt: number | null = null;
   #commits = 0;
@@ -84,18 +93,22 @@ export class Watch {
   }
 
   look(now: number): void {
-    this.#lookAtPhase();
-    this.#lookAtCluster();
-    this.#lookAtRaft(now);
-    this.#lookAtSettings();
-    this.#lookAtDisk();
-    this.#lookAtForeignPeers();
+    const node = this.#node;
+    const group = catalogOf(node);
+    const settings = group?.store.settings ?? null;
+    if (node.phase !== this.#phase) this.#notePhase();
+    if (node.cluster !== this.#cluster) this.#noteCluster();
+    if (group !== null) this.#lookAtRaft(group, now);
+    const isKnown = settings === this.#settings && node.placement.record === this.#policy;
+    if (settings !== null && !isKnown) this.#noteSettings(settings);
+    if (node.diskProgress.isStalled !== this.#isDiskStalled) this.#noteDisk();
+    if (node.foreign.size > 0 || this.#foreign !== null) this.#lookAtForeignPeers();
     const isDue = now >= this.#checkAt;
-    const isSplit = hasSeveralGroups(this.#node);
+    const isSplit = (settings?.groupCount ?? 1) > 1;
     // With several groups it would visit all of them in every turn.
-    if (isDue || !isSplit) this.#lookAtState();
+    if (isDue || (!isSplit && (!this.#isSound || mayBeUnsound(node)))) this.#lookAtState();
     if (isSplit) this.#groups.look(isDue);
-    this.#explain(now);
+    if (this.#leader === NOBODY || this.#explainAt !== null) this.#explain(now);
     if (!isDue) return;
     this.#checkAt = now + CHECK_EVERY_MS;
     this.#lookAtClock();
@@ -111,27 +124,23 @@ export class Watch {
     this.#peerProblems = problems;
   }
 
-  #lookAtPhase(): void {
+  #notePhase(): void {
     const { phase } = this.#node;
-    if (phase === this.#phase) return;
     this.#phase = phase;
     const line = { component: 'node', event: 'node.phase', ...phaseNames(phase) } as const;
     this.#log.info(line, `the node is ${line.phaseName}`);
   }
 
-  #lookAtCluster(): void {
+  #noteCluster(): void {
     const { cluster, self } = this.#node;
-    if (cluster === this.#cluster || cluster === null) return;
+    if (cluster === null) return;
     this.#cluster = cluster;
     this.#log.joinCluster(cluster);
     const line = { component: 'node', event: 'node.cluster', store: self?.store } as const;
     this.#log.info(line, `the node belongs to cluster ${cluster}`);
   }
 
-  #lookAtRaft(now: number): void {
-    const group = catalogOf(this.#node);
-    if (group === null) return;
-    const { raft, store } = group;
+  #lookAtRaft({ raft, store }: Group, now: number): void {
     this.#commits += raft.commitIndex - (this.#commitIndex ?? raft.commitIndex);
     this.#commitIndex = raft.commitIndex;
     if (store.appliedIndex !== this.#appliedIndex) this.lastAppliedAt = now;
@@ -159,10 +168,8 @@ export class Watch {
     if (isNew) this.#options.elected({ term, leader });
   }
 
-  #lookAtSettings(): void {
-    const settings = settingsOf(this.#node);
+  #noteSettings(settings: Settings): void {
     const { record } = this.#node.placement;
-    if (settings === null || (settings === this.#settings && record === this.#policy)) return;
     this.#settings = settings;
     this.#policy = record;
     const known = this.ignored;
@@ -181,9 +188,8 @@ export class Watch {
     else this.#log.info(line, "the clock is near the voters' median again");
   }
 
-  #lookAtDisk(): void {
+  #noteDisk(): void {
     const { isStalled } = this.#node.diskProgress;
-    if (isStalled === this.#isDiskStalled) return;
     this.#isDiskStalled = isStalled;
     const line = { component: 'node', event: 'disk.stalled', stalled: isStalled } as const;
     if (isStalled) this.#log.warn(line, DISK_STALLED);
@@ -201,6 +207,7 @@ export class Watch {
 
   #lookAtState(): void {
     const { detail, isGood } = stateCheck(this.#node);
+    this.#isSound = isGood;
     if (detail === this.#state) return;
     const wasLogged = this.#state !== '';
     this.#state = detail;

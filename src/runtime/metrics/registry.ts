@@ -10,6 +10,7 @@
  */
 
 import { Histogram, type Registry } from 'prom-client';
+import { Distribution } from '../../base/distribution.ts';
 import { NOBODY } from '../../base/units.ts';
 import { holdsLease } from '../../core/raft/lease.ts';
 import type { Role } from '../../core/raft/state.ts';
@@ -54,7 +55,7 @@ export interface MetricSources extends Omit<StatusSources, 'warnings'> {
 
 export class Metrics {
   readonly registry: Registry;
-  readonly #fsync: Histogram;
+  readonly #fsync = new Distribution(FSYNC_BUCKETS);
   readonly #lagTimer: NodeJS.Timeout;
 
   constructor(sources: MetricSources) {
@@ -71,10 +72,11 @@ export class Metrics {
     if (sources.tls !== null) registerTlsMetrics(series, sources.tls);
     const histogram = (name: string, help: string, buckets: number[]): Histogram =>
       new Histogram({ name, help, buckets, registers: [this.registry] });
-    this.#fsync = histogram(
+    series.histogram(
       'apex_wal_fsync_duration_seconds',
       'Duration of file data syncs.',
-      FSYNC_BUCKETS,
+      1,
+      () => this.#fsync,
     );
     this.#lagTimer = sampleLag(
       histogram('apex_eventloop_lag_seconds', 'How late an event loop timer fired.', LAG_BUCKETS),
@@ -82,7 +84,7 @@ export class Metrics {
   }
 
   synced(seconds: number): void {
-    this.#fsync.observe(seconds);
+    this.#fsync.note(seconds);
   }
 
   end(): void {

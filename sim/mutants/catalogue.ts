@@ -4,6 +4,7 @@ import { BUDGET_MUTANTS } from './budget.ts';
 import { CANARIES } from './canary.ts';
 import { CLIENT_MUTANTS } from './clients.ts';
 import { COLLECTION_MUTANTS } from './collections.ts';
+import { DIRECT_READ_MUTANTS } from './direct-reads.ts';
 import { ELECTION_MUTANTS } from './election.ts';
 import { MEMBER_MUTANTS } from './members.ts';
 import { MEMBERSHIP_MUTANTS } from './membership.ts';
@@ -31,6 +32,7 @@ const BUGS: readonly Mutant[] = [
   ...SNAPSHOT_MUTANTS,
   ...CLIENT_MUTANTS,
   ...READ_MUTANTS,
+  ...DIRECT_READ_MUTANTS,
   ...REDIS_MUTANTS,
   ...BUDGET_MUTANTS,
   ...ACCESS_MUTANTS,

@@ -16,6 +16,7 @@ import { newPeerFrameView } from '../../../src/core/protocol/peer-frame.ts';
 import { nextStamp } from '../../../src/core/raft/time.ts';
 import { ReadCursor } from '../../../src/core/store/reads.ts';
 import type { StoreState } from '../../../src/core/store/state.ts';
+import type { Table } from '../../../src/core/store/table/table.ts';
 import { DATABASES } from '../../../src/core/types.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
@@ -71,14 +72,21 @@ export class DirectReadCheck {
   }
 }
 
+/** The store when the gate opened. A read may add an empty table later. */
+interface Opening {
+  readonly store: StoreState;
+  readonly tables: readonly Table[];
+  readonly fingerprint: number;
+}
+
 const view = newPeerFrameView();
 
 class ReaderCheck implements ReaderObserver {
   readonly #cluster: DirectReadCheck;
   readonly #process: SimulatedProcess;
   readonly #stateOf: () => NodeState;
-  /** The store and its fingerprint when the gate opened. Null: it is closed. */
-  #open: { readonly store: StoreState; readonly fingerprint: number } | null = null;
+  /** Null: the gate is closed. */
+  #open: Opening | null = null;
   /** By connection: the revision of the users at its last loan. */
   readonly #revisions = new Map<ConnectionId, number>();
 
@@ -98,16 +106,17 @@ class ReaderCheck implements ReaderObserver {
 
   opened({ tables, end }: Permit): void {
     const { store } = this.#group;
-    this.#open = { store, fingerprint: fingerprintOf(store) };
+    const own = store.tables.filter(({ database }) => database < DATABASES);
+    this.#open = { store, tables: own, fingerprint: fingerprintOf(store, own) };
     if (end > this.#stateOf().now + PERMIT_MS_MAX) this.#violate('gives too long a permit');
-    for (const { database, keys, shards } of store.tables) {
+    for (const { database, keys, shards } of own) {
       const layout = tables[database]?.layout;
-      if (database >= DATABASES || (layout === undefined && keys === 0)) continue;
+      if (layout === undefined && keys === 0) continue;
       if (shards.every(({ slots }, at) => layout?.slots[at] === slots)) continue;
       this.#violate(`publishes an old table of database ${database}`);
     }
     for (const [database, table] of tables.entries()) {
-      if (table === null || store.tables.some((it) => it.database === database)) continue;
+      if (table === null || own.some((it) => it.database === database)) continue;
       this.#violate(`publishes database ${database}, which is empty`);
     }
     this.checkTables();
@@ -121,11 +130,14 @@ class ReaderCheck implements ReaderObserver {
 
   checkTables(): void {
     if (this.#open === null) return;
-    const { store, fingerprint } = this.#open;
+    const { store, tables, fingerprint } = this.#open;
     if (store.paused !== null && !(store.paused instanceof ReadCursor)) {
       this.#violate('has its gate open inside a paused entry');
     }
-    if (store !== this.#stateOf().groups[0]?.store || fingerprint !== fingerprintOf(store)) {
+    if (
+      store !== this.#stateOf().groups[0]?.store ||
+      fingerprint !== fingerprintOf(store, tables)
+    ) {
       this.#violate('changes its tables while the gate is open');
     }
   }
@@ -217,11 +229,8 @@ class ReaderCheck implements ReaderObserver {
 }
 
 /** It changes when an entry is applied, a record moves, a shard is resized or a region is added. */
-function fingerprintOf({ appliedIndex, revision, slab, tables }: StoreState): number {
-  let sum = (appliedIndex + revision + slab.movedFrom + slab.blocks.regions.length) | 0;
-  for (const { shards, database } of tables) {
-    if (database < DATABASES)
-      for (const { shifts } of shards) sum = (Math.imul(sum, 31) + shifts) | 0;
-  }
+function fingerprintOf({ appliedIndex, revision, slab }: StoreState, tables: readonly Table[]) {
+  let sum = appliedIndex + revision + slab.movedFrom + slab.blocks.regions.length;
+  for (const { shards } of tables) for (const { shifts } of shards) sum += shifts;
   return sum;
 }

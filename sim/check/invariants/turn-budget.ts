@@ -51,7 +51,7 @@ export class TurnBudgetCheck {
   afterTurn(node: NodeState): void {
     const { config, counters, storeOut, storeBudget } = node;
     const most = Math.ceil(config.turnWorkMax / WORK.KEY) + 1;
-    const requests = counters.gets + counters.puts;
+    const requests = counters.gets + counters.puts - node.connections.loans.directReads;
     const rows = storeOut.reads.count + storeOut.writes.count;
     const { newKeys, newPages, entryBytes, isReplaced } = this.#changes(node);
     const expired = 2 * WORK.KEY * config.expiredPerEntryMax;

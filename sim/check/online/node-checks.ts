@@ -7,6 +7,7 @@ import { hashes } from '../../../src/core/state-hashes/step.ts';
 import { swim } from '../../../src/core/swim/step.ts';
 import { wal } from '../../../src/core/wal/step.ts';
 import type { AdminRequest, NodeEvent } from '../../../src/node/contract.ts';
+import { checkDirectReads } from '../../../src/node/direct/check.ts';
 import { checkFeeds } from '../../../src/node/feeds/check.ts';
 import type { Node } from '../../../src/node/node.ts';
 import { checkPlacement } from '../../../src/node/placement/check.ts';
@@ -179,6 +180,7 @@ const PROTOCOL_CHECK_TURNS = 8;
 
 /** Runs the self-checks of the protocols in src/node. */
 export function checkProtocols(node: NodeState, turns: number): void {
+  checkDirectReads(node);
   if (turns % PROTOCOL_CHECK_TURNS !== 0 || node.phase !== 'serving') return;
   checkPlacement(node);
   checkFeeds(node);

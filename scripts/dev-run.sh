@@ -75,7 +75,7 @@ running_pid() {
   esac
   arguments=$(arguments_of_process "$pid") || return 1
   case $arguments in
-    # The launcher, for a moment, and then src/main.ts under Node.
+    # The launcher, for a moment, and then Node.
     *" serve --id $1 --port "*" --wal-dir "*) ;;
     *) return 1 ;;
   esac

@@ -1,4 +1,5 @@
 /** Tests bin/kv with a fake Node that prints its arguments. */
+
 import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
@@ -13,6 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { freePort, HOST } from '../src/runtime/testing/ports.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'apex-kv-launcher-'));
 const kv = join(root, 'bin', 'kv');
@@ -65,22 +67,44 @@ test('a package runs its bundle, and a clone ignores a bundle that `npm pack` le
   expect(given(kv, ['status'])).toEqual([main, 'status']);
 });
 
-test('a node of a clone first fills the compile cache, once for each change of the sources', () => {
+test('a node of a clone runs a bundle, which is built once for each change of the sources', () => {
   const calls = join(root, 'calls');
-  const cache = join(root, 'cache');
-  write('scripts', 'install.mjs', '');
+  const bundler = join(root, 'scripts/package/bundle.ts');
+  const bundle = join(root, 'build/lib/kv.js');
   write('src', 'main.ts', '');
-  write('node_modules/.bin', 'node', `#!/bin/sh\necho "$*" >> '${calls}'\n`);
-  const env = { ...process.env, NODE_COMPILE_CACHE: cache };
+  write('scripts/package', 'bundle.ts', `mkdir -p '${root}/build/lib' && touch '${bundle}'`);
+  const node = `#!/bin/sh\necho "$*" >> '${calls}'\n[ "$1" != '${bundler}' ] || sh "$1"\n`;
+  write('node_modules/.bin', 'node', node);
   const runs = (...args: string[]): string[] => {
     writeFileSync(calls, '');
-    execFileSync(kv, args, { env });
-    return readFileSync(calls, 'utf8').trimEnd().split('\n').slice(1);
+    execFileSync(kv, args);
+    const lines = readFileSync(calls, 'utf8').trimEnd().split('\n').slice(1);
+    return lines.map((line) => line.split(' ').find((word) => !isHeapFlag(word))!);
   };
-  expect(runs('status')).toHaveLength(1);
-  const [filling, serving] = runs('serve');
-  expect(filling).toBe(`${serving} --help`);
-  expect(runs('serve')).toEqual([serving]);
-  utimesSync(join(cache, 'filled'), 1, 1);
-  expect(runs('serve')).toEqual([filling, serving]);
+  expect(runs('status')).toEqual([main]);
+  expect(runs('serve')).toEqual([bundler, bundle]);
+  expect(runs('serve')).toEqual([bundle]);
+  utimesSync(bundle, 1, 1);
+  expect(runs('serve')).toEqual([bundler, bundle]);
+  // It never runs an outdated bundle.
+  write('scripts/package', 'bundle.ts', 'exit 1');
+  utimesSync(bundle, 1, 1);
+  expect(runs('serve')).toEqual([bundler, main]);
+});
+
+test("the bundled node's stack traces name the sources", { timeout: 120_000 }, async () => {
+  // The first turn reads the clock. The brackets keep the hook's own text from matching.
+  const hook = `const { now } = Date;
+    Date.now = () => {
+      const { stack } = new Error();
+      if (!/TurnLoo[p]/.test(stack)) return now();
+      process.getBuiltinModule('node:fs').writeSync(1, process.argv[1] + ' ' + stack);
+      process.reallyExit(0);
+    }`;
+  const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(hook)}`;
+  const port = `${await freePort(new Set())}`;
+  const args = ['serve', '--port', port, '--listen', HOST, '--wal-dir', join(root, 'data')];
+  const env = { ...process.env, NODE_OPTIONS };
+  const printed = execFileSync('bin/kv', args, { env, encoding: 'utf8', timeout: 100_000 });
+  expect(printed).toMatch(/build\/lib\/kv\.js Error\n.*\n.*src\/runtime\/turn-loop\.ts:\d+/);
 });

@@ -12,6 +12,7 @@ const COMMAND_OF_FLAG: ReadonlyMap<string, string> = new Map([
   ['--bench', 'bench'],
   ['--test', 'test'],
 ]);
+export const ALIASED_COMMANDS: readonly string[] = [...COMMAND_OF_FLAG.values()];
 export const DEFAULT_COMMAND = 'serve';
 const ROOT_FLAGS: readonly string[] = ['-h', '--help', '-V', '--version'];
 

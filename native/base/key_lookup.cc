@@ -94,7 +94,7 @@ struct Walk {
 Walk begin_at_home(const Shards& shards, std::uint32_t high) {
   const std::size_t shard = high >> 26;
   const double share = static_cast<double>(high << 6) * shards.capacities[shard];
-  const auto home = static_cast<std::size_t>(std::floor(share / 4294967296.0));
+  const auto home = static_cast<std::size_t>(share / 4294967296.0);
   const auto* slots = pointer_to<std::uint32_t>(shards.places[shard]);
   const auto count = static_cast<std::size_t>(shards.lengths[shard]);
   return {slots, slots + 2 * home, slots + 2 * count, high};

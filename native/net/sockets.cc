@@ -121,7 +121,9 @@ ssize_t send_gathered(int fd, iovec* pieces, size_t count) {
   message.msg_iov = pieces;
   message.msg_iovlen = count < IOV_MAX ? count : IOV_MAX;
   for (;;) {
-    const ssize_t sent = sendmsg(fd, &message, MSG_NOSIGNAL);
+    // The kernel need not copy a header for one piece.
+    const ssize_t sent = count == 1 ? send(fd, pieces->iov_base, pieces->iov_len, MSG_NOSIGNAL)
+                                    : sendmsg(fd, &message, MSG_NOSIGNAL);
     if (sent >= 0) return sent;
     if (errno != EINTR) return errno == EWOULDBLOCK ? -EAGAIN : -errno;
   }

@@ -1,6 +1,6 @@
 // What the reader has answered since the core last asked. A reply is counted before it is sent.
 //
-// The reader adds and the core takes, each on its own thread. The lock is held for no system call.
+// The reader adds and the core takes, each on its own thread. Neither sleeps with the lock.
 #pragma once
 
 #include <array>

@@ -9,6 +9,8 @@ import { copyBytes } from './copy.ts';
 const NONE = new Uint8Array(0);
 /** Above this length, the engine's memmove is faster. */
 const BYTES_MAX = 192;
+/** Up to this length, words save less than the views of a pipeline's few copies cost. */
+const BY_HAND_BYTES_MAX = 24;
 const USES_MIN = 4;
 
 const viewOf = (bytes: Uint8Array): DataView =>
@@ -23,8 +25,14 @@ export class Copier {
 
   /** As `copyBytes`. */
   copy(target: Uint8Array, to: number, source: Uint8Array, from: number, length: number): void {
+    if (length <= BY_HAND_BYTES_MAX || length > BYTES_MAX) {
+      copyBytes(target, to, source, from, length);
+    } else this.#copyLong(target, to, source, from, length);
+  }
+
+  #copyLong(target: Uint8Array, to: number, source: Uint8Array, from: number, length: number) {
     if (source !== this.#source || target !== this.#target) this.#use(target, source);
-    if (length > BYTES_MAX || length < 4 || (this.#uses < USES_MIN && ++this.#uses < USES_MIN)) {
+    if (this.#uses < USES_MIN && ++this.#uses < USES_MIN) {
       copyBytes(target, to, source, from, length);
       return;
     }

@@ -6,6 +6,7 @@ import { protocol } from '../../core/protocol/step.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';
 import type { Requester } from '../requests/requester.ts';
+import { Charges } from './charges.ts';
 import type { Borrower } from './loans.ts';
 import { Slots } from './slots.ts';
 
@@ -56,7 +57,7 @@ export interface Connection {
   /** The requests parsed so far, and the estimated work of the unanswered ones (intake.ts). */
   requests: number;
   openWork: number;
-  readonly charges: { readonly endSlot: number; readonly work: number }[];
+  readonly charges: Charges;
   /** Its part of the node's total of partial requests. */
   heldBytes: number;
   bytesIn: number;
@@ -98,7 +99,7 @@ export function newConnection(requester: Requester, now: Millis, address: string
     isWritingFirst: false,
     requests: 0,
     openWork: 0,
-    charges: [],
+    charges: new Charges(),
     heldBytes: 0,
     bytesIn: 0,
     bytesOut: 0,

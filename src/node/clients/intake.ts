@@ -12,7 +12,7 @@
 import type { Millis } from '../../base/units.ts';
 import { Budget } from '../../core/budget.ts';
 import type { ProtocolOut } from '../../core/protocol/requests.ts';
-import { isResumable, type ProtocolEvent } from '../../core/protocol/state.ts';
+import { isResumable, NO_BYTES, type ProtocolEvent } from '../../core/protocol/state.ts';
 import type { ConnectionLimits } from '../config.ts';
 import { type Connection, unreadLimit } from './connection.ts';
 import type { PartialRequests } from './partial-requests.ts';
@@ -29,6 +29,8 @@ export class Intake {
   /** The node refuses every further request, so none need wait for its client to read. */
   isStopping = false;
   readonly #queue = new Set<Connection>();
+  /** One event serves all input. */
+  readonly #received = { kind: 'received' as const, bytes: NO_BYTES as Uint8Array };
   readonly #out: ProtocolOut;
   readonly #partial: PartialRequests;
   readonly #limits: ConnectionLimits;
@@ -58,7 +60,10 @@ export class Intake {
   }
 
   receive(connection: Connection, bytes: Uint8Array, now: Millis): void {
-    this.#step(connection, { kind: 'received', bytes }, now);
+    const received = this.#received;
+    received.bytes = bytes;
+    this.#step(connection, received, now);
+    received.bytes = NO_BYTES;
     this.offer(connection);
   }
 
@@ -70,15 +75,13 @@ export class Intake {
 
   /** Call it after replies were written. */
   settle(connection: Connection): void {
-    const { charges, slots } = connection;
-    while (charges.length > 0 && charges[0]!.endSlot <= slots.head) {
-      this.#addWork(connection, -charges.shift()!.work);
-    }
+    const work = connection.charges.settle(connection.slots.head);
+    if (work > 0) this.#addWork(connection, -work);
   }
 
   /** Its only request waits for a key, which is no work. */
   release(connection: Connection): void {
-    connection.charges.length = 0;
+    connection.charges.clear();
     this.#addWork(connection, -connection.openWork);
   }
 
@@ -105,7 +108,7 @@ export class Intake {
     budget.spent += work;
     if (requests === 0) return;
     connection.requests += requests;
-    connection.charges.push({ endSlot: connection.requests, work });
+    connection.charges.add(connection.requests, work);
     this.#addWork(connection, work);
   }
 

@@ -10,22 +10,23 @@
 import { DATABASE_AT } from '../../core/command.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
-import { isCommandList, isRead, OPERATION } from '../../core/types.ts';
+import { CATALOG_GROUP, isCommandList, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
-import type { Group } from '../group.ts';
 import { appendToBatch, spaceRefusal } from '../proposals/propose.ts';
 import { noteWrite } from '../proposals/throttle.ts';
 import { offeredLevel } from '../replication/feature-level.ts';
 import type { RoutedRequest, Rows } from '../requests/batch.ts';
-import type { NodeState } from '../state.ts';
+import { findGroup, type NodeState } from '../state.ts';
 
 /** Batches the rows that are like `request`, which came from `row`. Returns the last one. */
 export function batchAlike(
   node: NodeState,
-  group: Group,
   connection: Connection,
-  { row, request }: { readonly row: number; readonly request: RoutedRequest },
+  row: number,
+  request: RoutedRequest,
 ): number {
+  const group = findGroup(node, CATALOG_GROUP);
+  if (group === null) return row;
   const { connections, counters } = node;
   const { requests } = connections.out;
   const { reads, writes, staleReads } = group.batch;

@@ -23,7 +23,7 @@ import { refuseOne } from '../requests/requester.ts';
 import { leaderOf, type Route, servingReplica } from '../route.ts';
 import { withDrawnId } from '../spreading/group-sessions.ts';
 import { type Spread, sendErrands, sendParts } from '../spreading/spread.ts';
-import { findGroup, isClosing, type NodeState, wake } from '../state.ts';
+import { isClosing, type NodeState, wake } from '../state.ts';
 import { addWaiter, takeWait } from '../waiters/arrival.ts';
 import { batchAlike, startsAlike } from './alike.ts';
 import { mayHoldRequests } from './users.ts';
@@ -43,9 +43,7 @@ export function routeRequests(node: NodeState): void {
     const { requester } = connection;
     request ??= { requester, slot: 0, operation: 0, source: requests.commands, at: 0, bytes: 0 };
     routeRow(node, connection, row, request);
-    if (!startsAlike(node, row)) continue;
-    const group = findGroup(node, CATALOG_GROUP);
-    if (group !== null) row = batchAlike(node, group, connection, { row, request });
+    if (startsAlike(node, row)) row = batchAlike(node, connection, row, request);
   }
   for (const { connection, reason, isAsked } of out.closes) {
     const cause = reason === 'OVERLOADED' ? 'too-much-input' : 'protocol-error';

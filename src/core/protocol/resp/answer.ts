@@ -4,8 +4,8 @@
  */
 import type { ErrorCode } from '../../../base/errors.ts';
 import { failureText, refusalText, statusCode } from '../../commands/failures.ts';
-import type { Reply } from '../../commands/replies.ts';
-import { Rows } from '../../commands/result-reader.ts';
+import { OK, REPLIES, type Reply } from '../../commands/replies.ts';
+import { RESULT_HEAD_BYTES, Rows } from '../../commands/result-reader.ts';
 import { RespWriter } from '../../commands/writer.ts';
 import type { ResultLane } from '../../results.ts';
 import { STATUS } from '../../types.ts';
@@ -33,9 +33,16 @@ export class RespAnswers {
       this.failure(statusCode(status));
       return;
     }
-    if (isCall(command)) this.#rows.beginReplies(lane, row);
-    else this.#rows.begin(lane, row, command === REQUEST.TRANSACTION || command === REQUEST.READ);
-    reply(this.out, this.#rows);
+    // The two most frequent replies need no reader of rows.
+    if (reply === OK) OK(this.out, this.#rows);
+    else if (reply === REPLIES && status === STATUS.VALUE && isCall(command)) {
+      const from = lane.valueAt[row]! + RESULT_HEAD_BYTES;
+      this.out.copy(lane.values, from, lane.valueBytes[row]! - RESULT_HEAD_BYTES);
+    } else {
+      if (isCall(command)) this.#rows.beginReplies(lane, row);
+      else this.#rows.begin(lane, row, command === REQUEST.TRANSACTION || command === REQUEST.READ);
+      reply(this.out, this.#rows);
+    }
     this.#unblock();
   }
 

@@ -6,7 +6,7 @@
  *
  * 1. The result does not depend on how the bytes were split.
  * 2. The parser remembers how far an incomplete array was checked. So a command is read at most
- *    twice, in however many pieces it arrives.
+ *    twice, in however many pieces it arrives. Only its first few words may be read once more.
  * 3. A command that is too large is reported at once. Its rest is skipped, not buffered.
  * 4. It accepts and rejects what Redis does. For example, it does not look at the two bytes after a
  *    bulk string.
@@ -23,6 +23,9 @@ export const COMMAND_BYTES_MAX = TX_BYTES_MAX;
 /** Redis' limits. A larger number is a protocol error. */
 const BULK_BYTES_MAX = 512 * 1024 * 1024;
 const WORDS_MAX = 0x7fff_ffff;
+
+const WORD_BYTES_MIN = 6;
+const SHORT_WORDS_MAX = 9;
 
 const CR = 13;
 const LF = 10;
@@ -62,6 +65,7 @@ export class Parser {
   parse(source: Uint8Array, end: number, args: Arguments): Parsed {
     if (this.#skipBytes > 0 || this.#skipWords > 0) return this.#skip(source, end);
     if (source[this.at] !== STAR) return this.#readInline(source, end, args);
+    if (this.#wordsLeft === 0 && this.#tryShort(source, end, args)) return 'command';
     if (this.#wordsLeft > 0) {
       const parsed = this.#readWords(source, end, this.at + this.#checkedBytes, null);
       if (parsed !== 'command') return parsed;
@@ -74,9 +78,37 @@ export class Parser {
     }
     this.#wordsLeft = this.#number;
     if (this.#number > COMMAND_WORDS_MAX) return this.#refuse(this.#next, 'TRANSACTION_TOO_LARGE');
-    // The shortest word takes six bytes.
-    args.begin(source, Math.min(this.#number, Math.floor((end - this.#next) / 6)));
+    args.begin(source, Math.min(this.#number, Math.floor((end - this.#next) / WORD_BYTES_MIN)));
     return this.#readWords(source, end, this.#next, args);
+  }
+
+  /** Reads a complete array of a few short words, with its state in locals. False: it is another. */
+  #tryShort(source: Uint8Array, end: number, args: Arguments): boolean {
+    let at = this.at + 4;
+    if (at > end) return false;
+    const words = source[at - 3]! - 0x30;
+    if (words < 1 || words > SHORT_WORDS_MAX || source[at - 2] !== CR) return false;
+    args.begin(source, words);
+    const { at: starts, bytes: lengths } = args;
+    for (let word = 0; word < words; word++) {
+      if (at + WORD_BYTES_MIN > end || source[at] !== DOLLAR) return false;
+      let length = source[at + 1]! - 0x30;
+      if (length < 1 || length > 9) return false;
+      // At most four digits, so the command is far from any limit.
+      const stop = at + 5;
+      for (at += 2; source[at] !== CR; at++) {
+        const digit = source[at]! - 0x30;
+        if (digit < 0 || digit > 9 || at === stop) return false;
+        length = length * 10 + digit;
+      }
+      starts[word] = at + 2;
+      lengths[word] = length;
+      at += length + 4;
+    }
+    if (at > end) return false;
+    args.count = words;
+    this.at = at;
+    return true;
   }
 
   /** Without `args`, it only checks whether the command is complete. */

@@ -66,6 +66,12 @@ export function crc32c(bytes: Uint8Array, from: number, to: number, seed = 0): n
   return ~crcOfShort(bytes, longEnd, to, crc) >>> 0;
 }
 
+/** The same bits as a signed number, which V8 need not box. */
+export function signedCrc32c(bytes: Uint8Array, from: number, to: number): number {
+  const isShort = from >= 0 && from <= to && to <= bytes.length && to - from < ACCELERATED_BYTES;
+  return isShort ? ~crcOfShort(bytes, from, to, -1) : crc32c(bytes, from, to) | 0;
+}
+
 /**
  * The CRC of a message after a part of it was overwritten. `before` and `after` are the CRCs of that
  * part alone, and `bytesAfter` bytes follow it. A CRC is linear, so the difference between the two

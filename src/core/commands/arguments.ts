@@ -20,6 +20,8 @@ export class Arguments {
   count = 0;
   at = new Int32Array(WORDS_FIRST);
   bytes = new Int32Array(WORDS_FIRST);
+  /** By word, for the first few. */
+  readonly #spans: { source: Uint8Array; at: number; bytes: number }[] = [];
 
   static of(words: readonly Uint8Array[]): Arguments {
     const args = new Arguments();
@@ -34,7 +36,7 @@ export class Arguments {
 
   /** `words`: how many will probably follow. */
   begin(source: Uint8Array, words = 0): void {
-    this.source = source;
+    if (source !== this.source) this.#use(source);
     this.count = 0;
     const isTooLong = this.at.length > Math.max(WORDS_KEPT_MAX, 2 * words);
     if (isTooLong || words > this.at.length) this.#resize(Math.max(WORDS_FIRST, words));
@@ -65,8 +67,16 @@ export class Arguments {
     return this.source.subarray(this.at[word]!, this.at[word]! + this.bytes[word]!);
   }
 
+  /** It is valid until the next `begin`. */
   span(word: number): Span {
-    return { source: this.source, at: this.at[word]!, bytes: this.bytes[word]! };
+    const { source } = this;
+    if (word >= WORDS_FIRST) return { source, at: this.at[word]!, bytes: this.bytes[word]! };
+    const spans = this.#spans;
+    while (spans.length <= word) spans.push({ source, at: 0, bytes: 0 });
+    const span = spans[word]!;
+    span.at = this.at[word]!;
+    span.bytes = this.bytes[word]!;
+    return span;
   }
 
   /** The word with one character for each byte. */
@@ -105,6 +115,12 @@ export class Arguments {
     if (natural >= 0) return natural;
     const value = this.bigint(word);
     return value === null ? null : clampSafe(Number(value));
+  }
+
+  #use(source: Uint8Array): void {
+    const spans = this.#spans;
+    this.source = source;
+    for (let word = 0; word < spans.length; word++) spans[word]!.source = source;
   }
 
   #resize(words: number): void {

@@ -121,6 +121,43 @@ export class ListReader {
     for (let left = this.conditions; left > 0; left--) this.nextCondition();
   }
 
+  /**
+   * Like `validate` and `restart` in one pass, for a short payload with one command and nothing else.
+   * Returns its row, whatever its level. Null: the payload is of another kind, or invalid.
+   */
+  readLone(bytes: Uint8Array, from: number, end: number): Command | null {
+    const head = from + LIST_HEAD_BYTES;
+    // Such a payload holds no key or value that is too long.
+    if (end - head < COMMAND_BYTES || end - from > KEY_BYTES_MAX) return null;
+    const others = getU32BE(bytes, from) | getU32BE(bytes, from + 8);
+    if (others !== 0 || getU32BE(bytes, from + 4) !== 1) return null;
+    const protocol = bytes[head + 1]!;
+    const isPlain = (bytes[head + ASKS_AT]! | bytes[head + 3]!) === 0 && bytes[head]! < DATABASES;
+    if (!isPlain || (protocol !== 2 && protocol !== 3)) return null;
+    const words = getU32BE(bytes, head + 4) | 0;
+    if (words < 1 || words > (end - head) >>> 2) return null;
+    const { args } = this;
+    args.begin(bytes, words);
+    const { at: starts, bytes: lengths } = args;
+    let at = head + COMMAND_BYTES;
+    for (let word = 0; word < words; word++) {
+      const length = end - at < 4 ? -1 : getU32BE(bytes, at) | 0;
+      if (length < 0 || length > end - at - 4) return null;
+      starts[word] = at + 4;
+      lengths[word] = length;
+      at += 4 + length;
+    }
+    args.count = words;
+    this.#only = at === end ? storeCommand(args) : null;
+    this.conditions = 0;
+    this.commands = 1;
+    this.rights = ALL_RIGHTS;
+    this.asksForReadKeys = false;
+    this.database = bytes[head]!;
+    this.isResp3 = protocol === 3;
+    return this.#only;
+  }
+
   /** Starts again after `validate`. A lone command is not parsed twice. */
   restart(at: number, end: number): void {
     const only = this.conditions === 0 && this.commands === 1 ? this.#validated : null;

@@ -51,7 +51,7 @@ import { addFirstKey } from './table/first-key.ts';
 import { LOOK_AHEAD_KEYS } from './table/look-ahead.ts';
 import { compactSome, freeSome } from './table/reclaim.ts';
 import { hasPassed } from './table/record.ts';
-import { setEntryTime } from './transactions/context.ts';
+import { endBatch, setEntryTime } from './transactions/context.ts';
 import { PHASE } from './transactions/progress.ts';
 import { resumeTransaction } from './transactions/words.ts';
 import { isWellFormed } from './well-formed.ts';
@@ -113,7 +113,7 @@ export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): 
   const { header, reads } = run;
   const isApplied = header.kind !== ENTRY_KIND.COMMANDS || applyCommands(state, run, out);
   state.table.ahead.reset();
-  state.scratch.transaction.rows.release();
+  endBatch(state.scratch.transaction);
   const isRead = isApplied && reads?.answerThrough(state, run.ordinal, out.reads) !== false;
   const hasPageWork = !state.pages.isUnused || state.indexes.isBuilding;
   const isDone = isRead && (!hasPageWork || endPages(state, run));

@@ -8,7 +8,7 @@
 
 import { assert } from '../../base/assert.ts';
 import { copyBytes } from '../../base/copy.ts';
-import { crc32c } from '../../base/crc32c.ts';
+import { crc32c, signedCrc32c } from '../../base/crc32c.ts';
 import { WORK } from '../budget.ts';
 import { TYPE } from '../commands/collections/collection.ts';
 import { CHANGE, type ChangedKey } from './change-lane.ts';
@@ -37,6 +37,8 @@ const NO_OFFSET = -1;
 /** The work of creating a table with its shards. */
 const TABLE_WORK = 64 * WORK.KEY;
 const NO_KEY: ChangedKey = { key: new Uint8Array(0), keyAt: 0, keyBytes: 0 };
+/** The key whose removal is being reported. It holds nothing between calls. */
+const REMOVED = { key: NO_KEY.key, keyAt: 0, keyBytes: 0 };
 
 /** Stores the record described by `scratch.write` in the slot located last. */
 export function storeRecord(state: StoreState): void {
@@ -93,13 +95,14 @@ function writeRecord({ slab, table, scratch }: StoreState, address: number, keyA
   record.deadline = write.deadline;
   record.isTyped = write.isTyped;
   const headEnd = write.headAt + write.headBytes;
-  const prefetchedCrc = table.ahead.crcOf(write.head, write.headAt, headEnd);
-  record.valueCrc = prefetchedCrc < 0 ? crc32c(write.head, write.headAt, headEnd) : prefetchedCrc;
+  const isKnown = table.ahead.hasCrcOf(write.head, write.headAt, headEnd);
+  const crc = isKnown ? table.ahead.crc : signedCrc32c(write.head, write.headAt, headEnd);
+  record.valueCrc = crc >>> 0;
   if (write.tailBytes > 0) {
     const tailEnd = write.tailAt + write.tailBytes;
     record.valueCrc = crc32c(write.tail, write.tailAt, tailEnd, record.valueCrc);
   }
-  writeRecordHead(bytes, slab.offsetAt(address), record);
+  writeRecordHead(slab.blocks, address, record);
   if (record.keyAt !== keyAt) {
     copyBytes(bytes, record.keyAt, write.key, write.keyAt, write.keyBytes);
   }
@@ -167,8 +170,11 @@ export function removeRecord(state: StoreState, kind: number = CHANGE.DELETE): v
   if (isReporting(state)) {
     const key = slab.bytesAt(table.address);
     const at = slab.offsetAt(table.address);
-    const changed = { key, keyAt: recordKeyAt(key, at), keyBytes: recordKeyBytes(key, at) };
-    reportRemoval(state, kind, changed);
+    REMOVED.key = key;
+    REMOVED.keyAt = recordKeyAt(key, at);
+    REMOVED.keyBytes = recordKeyBytes(key, at);
+    reportRemoval(state, kind, REMOVED);
+    REMOVED.key = NO_KEY.key;
   }
   savePreimage(state);
   if (state.indexes.isUsed) state.indexes.note(table, false);

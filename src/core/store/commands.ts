@@ -37,13 +37,13 @@ import {
   storeRecord,
 } from './changes.ts';
 import { isAtCommandsLevel, select } from './databases.ts';
-import { trySet } from './direct.ts';
 import { isRestoring } from './restore.ts';
 import { newSessionId } from './sessions/session-ids.ts';
 import type { Session } from './sessions/sessions.ts';
 import { logicalBytes, type StoreState } from './state.ts';
 import { hasPassed, isLarge, NO_DEADLINE, readRecord } from './table/record.ts';
 import { logicalBytesOf } from './table/table.ts';
+import { tryLone } from './transactions/lone.ts';
 import { runTransaction } from './transactions/run.ts';
 import { runWords } from './transactions/words.ts';
 import { isWellFormed, usesDatabase } from './well-formed.ts';
@@ -96,7 +96,7 @@ function executeSelected(
       return;
     case OPERATION.COMMANDS:
       if (!isAtCommandsLevel(state)) pushStatus(lane, STATUS.MALFORMED);
-      else if (!trySet(state, bytes, view, lane)) runWords(state, bytes, view, lane);
+      else if (!tryLone(state, bytes, view, lane)) runWords(state, bytes, view, lane);
       return;
     case OPERATION.CLOCK:
       pushStatus(lane, setClockOffset(state, bytes, view));
@@ -272,6 +272,7 @@ function findLiveRecord(state: StoreState, bytes: Uint8Array, view: CommandView)
   write.isTyped = false;
   if (!table.locate(bytes, view.keyAt, keyEnd)) return false;
   readRecord(state.slab.bytesAt(table.address), state.slab.offsetAt(table.address), record);
+  if (record.deadline === NO_DEADLINE) return true;
   if (!hasPassed(state.leaseClock.deadlineOf(record), state.logTime)) return true;
   if (isAtCommandsLevel(state)) nextRevision(state);
   removeRecord(state, CHANGE.EXPIRE);

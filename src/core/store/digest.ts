@@ -10,6 +10,8 @@
  */
 
 const TWO_32 = 0x1_0000_0000;
+/** It holds nothing between calls. */
+const ONE_WORD = new Int32Array(1);
 
 export class Sum {
   low = 0;
@@ -50,10 +52,22 @@ export class Element {
   }
 
   word(word: number): void {
-    const low = Math.imul(this.#low ^ word, 0x9e37_79b1);
-    const high = Math.imul(this.#high ^ word, 0x85eb_ca77);
-    this.#low = low ^ (low >>> 15);
-    this.#high = high ^ (high >>> 13);
+    ONE_WORD[0] = word;
+    this.words(ONE_WORD, 1);
+  }
+
+  /** Adds the first `count` words. The lanes stay in registers meanwhile. */
+  words(words: Int32Array, count: number): void {
+    let low = this.#low;
+    let high = this.#high;
+    for (let at = 0; at < count; at++) {
+      low = Math.imul(low ^ words[at]!, 0x9e37_79b1);
+      high = Math.imul(high ^ words[at]!, 0x85eb_ca77);
+      low ^= low >>> 15;
+      high ^= high >>> 13;
+    }
+    this.#low = low;
+    this.#high = high;
   }
 
   /** Adds an integer up to 2^53 - 1 as two words. */

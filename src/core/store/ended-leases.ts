@@ -37,6 +37,10 @@ export class EndedLeases {
     this.#state = state;
   }
 
+  get isEmpty(): boolean {
+    return this.#attached.length === 0;
+  }
+
   /** `cells` is a lease's first sequence. Returns the work that its keys will cost. */
   note(cells: Cursor, database: number, kind: number = CHANGE.DELETE): number {
     let work = 0;

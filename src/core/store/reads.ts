@@ -14,12 +14,14 @@ import { type CommandView, readCommand } from '../command.ts';
 import type { ResultLane } from '../results.ts';
 import { DATABASES, KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
 import { hasLeaseClock, isAtCommandsLevel, select } from './databases.ts';
-import { mgetWords, tryMget } from './direct.ts';
+import { mgetWords, tryMget } from './mget.ts';
 import { isRestoring } from './restore.ts';
 import type { ReadBatch, ReadTimes, StoreState } from './state.ts';
 import { addFirstKey } from './table/first-key.ts';
 import { LOOK_AHEAD_KEYS } from './table/look-ahead.ts';
 import { hasPassed, readRecord } from './table/record.ts';
+import { endBatch } from './transactions/context.ts';
+import { tryLone } from './transactions/lone.ts';
 import { PHASE } from './transactions/progress.ts';
 import { runTransaction } from './transactions/run.ts';
 import { resumeTransaction, runWords } from './transactions/words.ts';
@@ -53,7 +55,7 @@ export class ReadCursor {
     let isGoing = true;
     while (isGoing && this.#next < this.#batch.count) isGoing = this.#answerSome(state, lane);
     state.table.ahead.reset();
-    state.scratch.transaction.rows.release();
+    endBatch(state.scratch.transaction);
     return isGoing;
   }
 
@@ -95,7 +97,6 @@ export class ReadCursor {
       else ahead.addMget(words, list.isResp3);
       at += read.size;
     }
-    list.end();
     table.lookAhead(bytes, false);
     return ahead.count;
   }
@@ -172,7 +173,7 @@ function answer(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
     else runTransaction(state, bytes, read, lane);
     select(state, 0);
   } else if (read.operation === OPERATION.READ_COMMANDS && hasPayload && isAtCommandsLevel(state)) {
-    runWords(state, bytes, read, lane);
+    if (!tryLone(state, bytes, read, lane)) runWords(state, bytes, read, lane);
   } else {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
   }

@@ -15,8 +15,9 @@ import {
 import type { KeySpace } from '../key-space.ts';
 import { putScore, SCORE_BYTES } from './scores.ts';
 
-/** It holds nothing between commands, or while one is paused. */
-const SHORT_KEY = new Uint8Array(256);
+/** They hold nothing between commands, or while one is paused. */
+const SHORT_KEY = { source: new Uint8Array(256), at: 0, bytes: 0 };
+const SHORT_SCORE: Span = { source: SHORT_KEY.source, at: 0, bytes: SCORE_BYTES };
 
 export const orderedOf = (zset: Collection): Cells => zset.sequences[1]!;
 
@@ -30,11 +31,16 @@ export const memberOf = ({ key }: Cells): Span => ({
 /** A key of the ordered sequence. It is valid until the next call. */
 export function orderedKey(score: number, { source, at, bytes }: Span): Span {
   const size = SCORE_BYTES + bytes;
-  const key = size <= SHORT_KEY.length ? SHORT_KEY : new Uint8Array(size);
-  putScore(key, 0, score);
-  copyBytes(key, SCORE_BYTES, source, at, bytes);
-  return { source: key, at: 0, bytes: size };
+  const isShort = size <= SHORT_KEY.source.length;
+  const key = isShort ? SHORT_KEY : { source: new Uint8Array(size), at: 0, bytes: 0 };
+  key.bytes = size;
+  putScore(key.source, 0, score);
+  copyBytes(key.source, SCORE_BYTES, source, at, bytes);
+  return key;
 }
+
+const scoreOf = (key: Span): Span =>
+  key === SHORT_KEY ? SHORT_SCORE : { source: key.source, at: 0, bytes: SCORE_BYTES };
 
 /** The smallest key above all those that start with this score. */
 export function keyAbove(score: number): Span {
@@ -47,7 +53,7 @@ export function keyAbove(score: number): Span {
 /** False: the member exists. Nothing has changed then, and it is the current cell of `zset.cells`. */
 export function addMember(zset: Collection, member: Span, score: number): boolean {
   const key = orderedKey(score, member);
-  if (!zset.cells.add(member, { source: key.source, at: 0, bytes: SCORE_BYTES })) return false;
+  if (!zset.cells.add(member, scoreOf(key))) return false;
   orderedOf(zset).add(key, EMPTY);
   return true;
 }
@@ -60,7 +66,7 @@ export function changeScore(zset: Collection, member: Span, old: number, score: 
   ordered.remove();
   putScore(key.source, 0, score);
   ordered.add(key, EMPTY);
-  zset.cells.setValue({ source: key.source, at: 0, bytes: SCORE_BYTES });
+  zset.cells.setValue(scoreOf(key));
 }
 
 /** Removes the member of the current cell of the ordered sequence. */

@@ -41,11 +41,10 @@ const HASH_MAX = 0x7fff_ffff;
 const CACHE_LINE = 64;
 const NONE = EMPTY.source;
 
-export class Part implements Span {
-  source = NONE;
-  at = 0;
-  bytes = 0;
-}
+export type Part = { -readonly [Field in keyof Span]: Span[Field] };
+
+/** A literal like all other spans, so that code which takes any of them sees one shape. */
+export const newPart = (): Part => ({ source: NONE, at: 0, bytes: 0 });
 
 /** The offsets of a leaf's cells, for a binary search. It holds nothing between calls. */
 const OFFSETS = new Int32Array(256);
@@ -55,8 +54,8 @@ export class Cursor {
   bytes = 0;
   /** 0: the sequence is small. */
   root = 0;
-  readonly key = new Part();
-  readonly value = new Part();
+  readonly key = newPart();
+  readonly value = newPart();
   readonly order: number;
   readonly space: Workspace;
   readonly childBytes: number;
@@ -76,7 +75,7 @@ export class Cursor {
   soughtHash = 0;
   /** Keeps the compiler from removing the prefetch. */
   touched = 0;
-  readonly #other = new Part();
+  readonly #other = newPart();
 
   constructor(space: Workspace, order: number) {
     this.space = space;
@@ -395,17 +394,21 @@ export class Cursor {
 
   /** Compares the key with that of the cell at `at`. */
   #compare(key: Span, bytes: Uint8Array, at: number): number {
+    const flags = getU16(bytes, at + 2);
+    if ((flags & KEY_IS_BLOB) === 0) {
+      return this.#compareBytes(key, bytes, at + this.headBytes, flags & KEY_LENGTH);
+    }
     const other = this.#other;
     this.readKey(other, bytes, at);
-    const { source, at: from } = key;
-    const { source: otherSource, at: otherAt } = other;
-    const common = Math.min(key.bytes, other.bytes);
+    return this.#compareBytes(key, other.source, other.at, other.bytes);
+  }
+
+  #compareBytes({ source, at, bytes }: Span, other: Uint8Array, otherAt: number, length: number) {
+    const common = Math.min(bytes, length);
     let same = 0;
-    while (same < common && source[from + same] === otherSource[otherAt + same]) same++;
+    while (same < common && source[at + same] === other[otherAt + same]) same++;
     this.space.budget.spent += same;
-    return same < common
-      ? source[from + same]! - otherSource[otherAt + same]!
-      : key.bytes - other.bytes;
+    return same < common ? source[at + same]! - other[otherAt + same]! : bytes - length;
   }
 
   #readBlob(part: Part, bytes: Uint8Array, at: number): void {
@@ -419,7 +422,8 @@ export class Cursor {
 }
 
 /** A hash has 31 bits, so it can stay a signed integer. */
-const hashAt = (bytes: Uint8Array, at: number): number => getU32(bytes, at) | 0;
+const hashAt = (bytes: Uint8Array, at: number): number =>
+  bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
 
 function comparePrefix({ source, at, bytes }: Span, page: Uint8Array, prefixAt: number): number {
   for (let n = 0; n < PREFIX_BYTES; n++) {

@@ -120,7 +120,7 @@ export class Pages {
 
   /** The offset of the page in `slab.bytesAt(address)`. */
   pageAt(address: number): number {
-    return this.slab.offsetAt(address) + VALUE_AT;
+    return this.slab.blocks.offsetAt(address) + VALUE_AT;
   }
 
   blobAt(address: number, length: number): number {
@@ -230,7 +230,7 @@ export class Pages {
     const bytes = this.slab.bytesAt(address);
     const at = this.slab.offsetAt(address);
     putU32(bytes, at + CRC_AT, crc32c(bytes, at + VALUE_AT, at + VALUE_AT + PAGE_BYTES));
-    this.#table.joinDigest(address, PageHash.highOf(id));
+    this.#table.joinDigest(address, id);
     this.#state.budget.spent += PAGE_BYTES;
     return true;
   }
@@ -251,18 +251,24 @@ export class Pages {
 
   /** Returns whether this request has already saved the whole page. */
   #open(address: number): boolean {
-    const bytes = this.slab.bytesAt(address);
-    const at = this.slab.offsetAt(address);
-    const index = this.#state.appliedIndex + 1;
+    const { blocks } = this.slab;
+    const words = blocks.viewAt(address);
+    const at = blocks.offsetAt(address);
     this.#isChanged = true;
-    if (recordRevision(bytes, at) === index) return getU32(bytes, at + CRC_AT) === this.#request;
+    const isOpen = recordRevision(words, at) === this.#state.appliedIndex + 1;
+    if (!isOpen) this.#openFirst(address, at);
+    return isOpen && words.getInt32(at + CRC_AT, true) === this.#request;
+  }
+
+  /** Rule 2. */
+  #openFirst(address: number, at: number): void {
+    const bytes = this.slab.bytesAt(address);
     const id = getU32(bytes, at + ID_AT);
     if (this.#state.snapshot !== null && this.#locate(id)) saveLocated(this.#state, this.#table);
-    this.#table.leaveDigest(address, PageHash.highOf(id));
-    setRevision(bytes, at, index);
+    this.#table.leaveDigest(address, id);
+    setRevision(bytes, at, this.#state.appliedIndex + 1);
     putU32(bytes, at + CRC_AT, 0);
     this.#opened.push(id);
-    return false;
   }
 
   #createPage(id: number): number {
@@ -270,7 +276,7 @@ export class Pages {
     const at = this.pageAt(address);
     this.slab.bytesAt(address).fill(0, at, at + PAGE_BYTES);
     this.#table.store(address);
-    this.#table.leaveDigest(address, PageHash.highOf(id));
+    this.#table.leaveDigest(address, id);
     this.#newPages.ids.push(id);
     return address;
   }
@@ -297,7 +303,7 @@ export class Pages {
     record.valueBytes = valueBytes;
     record.revision = this.#state.appliedIndex + 1;
     record.valueCrc = crc;
-    writeRecordHead(slab.bytesAt(address), slab.offsetAt(address), record);
+    writeRecordHead(slab.blocks, address, record);
     putU32(record.bytes, record.keyAt, id);
     record.bytes = this.#id;
     assert(!this.#locate(id), 'internal', 'a page id is in use');
@@ -309,11 +315,11 @@ export class Pages {
 
   #remove(id: number, isPage: boolean): void {
     const table = this.#table;
-    const { slab } = this;
+    const { blocks } = this.slab;
     assert(this.#locate(id), 'internal', 'freed a page that does not exist');
-    const revision = recordRevision(slab.bytesAt(table.address), slab.offsetAt(table.address));
+    const revision = recordRevision(blocks.viewAt(table.address), blocks.offsetAt(table.address));
     const isOpen = isPage && revision === this.#state.appliedIndex + 1;
-    if (isOpen) table.joinDigest(table.address, table.hashHigh);
+    if (isOpen) table.joinDigest(table.address, id);
     this.#state.budget.spent += WORK.KEY + 2 * saveLocated(this.#state, table);
     table.remove();
   }

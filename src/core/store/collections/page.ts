@@ -80,7 +80,9 @@ export function addBlobs(ids: number[], bytes: Uint8Array, at: number, headBytes
 /** Adds to the totals in the inner cell at `at`. */
 export function addToChild(bytes: Uint8Array, at: number, count: number, quota: number): void {
   putU32(bytes, at + CHILD.COUNT, getU32(bytes, at + CHILD.COUNT) + count);
-  putU48(bytes, at + CHILD.BYTES, getU48(bytes, at + CHILD.BYTES) + quota);
+  const low = getU32(bytes, at + CHILD.BYTES) + quota;
+  if (low >= 0 && low < TWO_32) putU32(bytes, at + CHILD.BYTES, low);
+  else putU48(bytes, at + CHILD.BYTES, getU48(bytes, at + CHILD.BYTES) + quota);
 }
 
 export function setFill(bytes: Uint8Array, page: number, cells: number, used: number): void {

@@ -9,7 +9,7 @@
 import { getU16, getU32, putU16, putU32 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { CELL_OVERHEAD_BYTES, ORDER, type Span } from '../../commands/collections/collection.ts';
-import { type Cursor, Part } from './cursor.ts';
+import { type Cursor, newPart } from './cursor.ts';
 import { dropSubtree } from './garbage.ts';
 import {
   addBlobs,
@@ -32,6 +32,9 @@ import {
   setFill,
   VALUE_IS_BLOB,
 } from './page.ts';
+
+/** The bytes of a full page, as the rules count it. */
+const FULL = 1024;
 
 /** The cell that is being inserted, and the cells of a page that splits. Neither holds state. */
 const CELL = new Uint8Array(CELL_BYTES_MAX);
@@ -175,7 +178,7 @@ function putSeparator(tree: Cursor, at: number, isLeaf: boolean): void {
     copyBytes(CELL, CHILD.SEPARATOR, JOINED, from, tree.childBytes - CHILD.SEPARATOR);
     return;
   }
-  const key = new Part();
+  const key = newPart();
   tree.readKey(key, JOINED, at);
   copyBytes(CELL, CHILD.SEPARATOR, key.source, key.at, Math.min(key.bytes, PREFIX_BYTES));
 }
@@ -257,7 +260,7 @@ export function rebalance(tree: Cursor): void {
 function joinSibling(tree: Cursor, depth: number): boolean {
   const { pages } = tree.space;
   const address = tree.addresses[depth]!;
-  if (2 * fillOf(tree, address) >= 1) return false;
+  if (2 * fillOf(tree, address) >= FULL) return false;
   const parent = tree.addresses[depth - 1]!;
   const bytes = pages.slab.bytesAt(parent);
   const body = pages.pageAt(parent) + PAGE.BODY;
@@ -267,13 +270,13 @@ function joinSibling(tree: Cursor, depth: number): boolean {
   return at + tree.childBytes < end && tryJoin(tree, parent, at);
 }
 
-/** From 0 to 1. The divisors are powers of two, so sums are exact. */
+/** From 0 to FULL. */
 function fillOf({ space: { pages } }: Cursor, address: number): number {
   const bytes = pages.slab.bytesAt(address);
   const page = pages.pageAt(address);
-  const byBytes = getU16(bytes, page + PAGE.USED) / 1024;
+  const byBytes = getU16(bytes, page + PAGE.USED);
   if (bytes[page + PAGE.LEVEL] !== 0) return byBytes;
-  return Math.max(byBytes, getU16(bytes, page + PAGE.CELLS) / LEAF_CELLS_MAX);
+  return Math.max(byBytes, getU16(bytes, page + PAGE.CELLS) * (FULL / LEAF_CELLS_MAX));
 }
 
 /** Moves the next child into that of the parent's cell at `at`. */
@@ -284,7 +287,7 @@ function tryJoin(tree: Cursor, parent: number, at: number): boolean {
   const next = at + childBytes;
   const kept = pages.addressOf(getU32(bytes, at));
   const gone = pages.addressOf(getU32(bytes, next));
-  if (8 * (fillOf(tree, kept) + fillOf(tree, gone)) > 7) return false;
+  if (8 * (fillOf(tree, kept) + fillOf(tree, gone)) > 7 * FULL) return false;
   const left = pages.slab.bytesAt(kept);
   const right = pages.slab.bytesAt(gone);
   const leftAt = pages.change(kept);

@@ -52,7 +52,7 @@ class Trial {
     const { state } = this.replica;
     const { draft } = state.scratch.transaction;
     const before = [...this.model];
-    draft.begin(state, 0);
+    draft.begin(state);
     const collection = draft.collections.ofType(find(draft, 'k'), this.#shape.type)!;
     if (this.#shape.sequence > 0) collection.cells.add(span(''), span(''));
     change(collection.sequences[this.#shape.sequence]!);

@@ -20,7 +20,7 @@ import {
 import { CATALOG } from '../../types.ts';
 import { readCatalog } from '../catalog.ts';
 import { nextRevision, storeRecord } from '../changes.ts';
-import { Part } from '../collections/cursor.ts';
+import { newPart } from '../collections/cursor.ts';
 import { storedSpace } from '../collections/stored-space.ts';
 import { select, tableOf } from '../databases.ts';
 import type { StoreState } from '../state.ts';
@@ -42,7 +42,7 @@ export class KeyIndexes {
   isUsed = false;
   isBuilding = false;
   readonly #state: StoreState;
-  readonly #name = new Part();
+  readonly #name = newPart();
   #tree: NameTree | null = null;
 
   constructor(state: StoreState) {

@@ -14,7 +14,7 @@ import {
 } from '../../commands/ranges/declared.ts';
 import type { Bounds } from '../../commands/ranges/ordered-keys.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
-import { Cursor, Part, type Workspace } from '../collections/cursor.ts';
+import { Cursor, newPart, type Part, type Workspace } from '../collections/cursor.ts';
 import { namesRoot, setNamesRoot } from '../collections/garbage.ts';
 import { CHILD, getU48, PAGE, quotaOfCell } from '../collections/page.ts';
 import { cutFromLeaf, cutRange, insertIntoLeaf, rebalance } from '../collections/reshape.ts';
@@ -29,7 +29,7 @@ export interface Ranks {
 const BUFFER_BYTES = KEY_BYTES_MAX + INDEX_PREFIX_BYTES_MAX;
 
 function newBuffer(): Part {
-  const part = new Part();
+  const part = newPart();
   part.source = new Uint8Array(BUFFER_BYTES);
   return part;
 }

@@ -244,10 +244,10 @@ export class SnapshotReader {
     target.deadline = deadline;
     target.isTyped = source.isTyped;
     const valueEnd = source.valueAt + valueBytes;
-    const prefetchedCrc = table.ahead.crcOf(source.bytes, source.valueAt, valueEnd);
-    target.valueCrc =
-      prefetchedCrc < 0 ? crc32c(source.bytes, source.valueAt, valueEnd) : prefetchedCrc;
-    writeRecordHead(slab.bytesAt(address), slab.offsetAt(address), target);
+    target.valueCrc = table.ahead.hasCrcOf(source.bytes, source.valueAt, valueEnd)
+      ? table.ahead.crc >>> 0
+      : crc32c(source.bytes, source.valueAt, valueEnd);
+    writeRecordHead(slab.blocks, address, target);
     copyKeyAndValue(target.bytes, target.keyAt, target.valueAt, source);
     table.store(address);
     return true;

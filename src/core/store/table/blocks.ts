@@ -31,6 +31,7 @@ const UNITS_MAX = 0x1_0000_0000;
 const BINS = 32;
 const REGIONS_FIRST = 64;
 const EMPTY = new Uint8Array(0);
+const EMPTY_VIEW = new DataView(EMPTY.buffer);
 
 /** How many runs of one free list to try before moving to a list of longer runs. */
 const FIT_TRIES_MAX = 16;
@@ -43,6 +44,7 @@ export class Blocks {
   readonly unitShift: number;
   readonly #unitMask: number;
   readonly #regions: Uint8Array[] = [EMPTY];
+  readonly #views: DataView[] = [EMPTY_VIEW];
   /** The native base address of each region. */
   regionPlaces = new Float64Array(REGIONS_FIRST);
   /** Native key lookup; null: lookups run in TypeScript. */
@@ -90,6 +92,11 @@ export class Blocks {
   /** The region that contains the address. */
   bytesAt(address: number): Uint8Array {
     return this.#regions[address >>> this.unitShift]!;
+  }
+
+  /** The same region, for reading and writing whole words. */
+  viewAt(address: number): DataView {
+    return this.#views[address >>> this.unitShift]!;
   }
 
   /** The byte offset of the address in its region. */
@@ -253,6 +260,7 @@ export class Blocks {
   #dropRegion(block: number, count: number): void {
     const region = block / this.blocksPerRegion;
     this.#regions[region] = EMPTY;
+    this.#views[region] = EMPTY_VIEW;
     this.regionPlaces[region] = 0;
     this.#vacantRegions.push(region);
     this.#runBlocks[block] = 0;
@@ -274,6 +282,7 @@ export class Blocks {
     const limit = (region + 1) * this.blocksPerRegion;
     assert(limit * BLOCK_UNITS <= UNITS_MAX, 'internal', 'out of addresses');
     this.#regions[region] = bytes;
+    this.#views[region] = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     if (region === this.regionPlaces.length) {
       const addresses = new Float64Array(2 * region);
       addresses.set(this.regionPlaces);

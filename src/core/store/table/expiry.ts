@@ -10,12 +10,13 @@
  *    has to read their records.
  */
 import { assert } from '../../../base/assert.ts';
-import { heapIndex, setHeapIndex } from './record.ts';
-import type { Slab } from './slab.ts';
+import type { Blocks } from './blocks.ts';
+import { HEAD_BYTES, HEAP_INDEX_AT } from './record.ts';
 
 /** Compares two records of one shard by hash, then key. */
 export type RecordOrder = (left: number, right: number) => number;
 
+const TWO_32 = 0x1_0000_0000;
 const SIZE_MIN = 4;
 /** An item is 16 bytes of one buffer, so it costs one cache miss: the deadline, then these words. */
 const ADDRESS = 2;
@@ -25,17 +26,20 @@ const NO_DEADLINES = new Float64Array(0);
 const NO_ADDRESSES = new Uint32Array(0);
 const NO_RANKS = new Int32Array(0);
 
+/** The item that a sift places. As an argument, V8 would box its deadline. No sift is interrupted. */
+const moving = { address: 0, deadline: Number.POSITIVE_INFINITY, rank: 0 };
+
 export class ExpiryHeap {
   count = 0;
-  readonly #slab: Slab;
+  readonly #blocks: Blocks;
   readonly #order: RecordOrder;
   #deadlines = NO_DEADLINES;
   #addresses = NO_ADDRESSES;
   /** The upper half of the hash, moved into the range of small integers. */
   #ranks = NO_RANKS;
 
-  constructor(slab: Slab, order: RecordOrder) {
-    this.#slab = slab;
+  constructor(blocks: Blocks, order: RecordOrder) {
+    this.#blocks = blocks;
     this.#order = order;
   }
 
@@ -55,36 +59,37 @@ export class ExpiryHeap {
     return this.#addresses[ADDRESS]!;
   }
 
-  add(address: number, deadline: number, hashHigh: number): void {
+  /** The record holds its deadline. */
+  add(address: number, hashHigh: number): void {
     if (2 * this.count === this.#deadlines.length) this.#resize(Math.max(SIZE_MIN, this.count * 2));
-    this.#siftUp(this.count++, address, deadline, hashHigh ^ 0x8000_0000);
+    this.#lift(address, hashHigh ^ 0x8000_0000);
+    this.#siftUp(this.count++);
   }
 
   remove(address: number): void {
     const index = this.#indexOf(address);
     const last = --this.count;
     if (index !== last) {
-      this.#sift(
-        index,
-        this.#addresses[4 * last + ADDRESS]!,
-        this.#deadlines[2 * last]!,
-        this.#ranks[4 * last + RANK]!,
-      );
+      moving.address = this.#addresses[4 * last + ADDRESS]!;
+      moving.deadline = this.#deadlines[2 * last]!;
+      moving.rank = this.#ranks[4 * last + RANK]!;
+      if (index > 0 && this.#belongsBefore((index - 1) >>> 1)) this.#siftUp(index);
+      else this.#siftDown(index);
     }
     if (last > SIZE_MIN && last * 8 < this.#deadlines.length) this.#resize(last * 2);
   }
 
-  /** Gives a record of the heap another deadline. */
-  renew(address: number, deadline: number): void {
+  /** A record of the heap may have got another deadline. */
+  renew(address: number): void {
     const index = this.#indexOf(address);
-    const rank = this.#ranks[4 * index + RANK]!;
-    if (deadline > this.#deadlines[2 * index]!) this.#siftDown(index, address, deadline, rank);
-    else this.#siftUp(index, address, deadline, rank);
+    this.#lift(address, this.#ranks[4 * index + RANK]!);
+    if (moving.deadline > this.#deadlines[2 * index]!) this.#siftDown(index);
+    else if (moving.deadline < this.#deadlines[2 * index]!) this.#siftUp(index);
   }
 
   /** Updates the address of a moved record. The copy already holds its heap index. */
   moved(from: number, to: number): void {
-    const index = heapIndex(this.#slab.bytesAt(to), this.#slab.offsetAt(to));
+    const index = this.#storedIndex(to);
     assert(this.#addresses[4 * index + ADDRESS] === from, 'internal', 'expiry heap lost a record');
     this.#addresses[4 * index + ADDRESS] = to;
   }
@@ -120,7 +125,7 @@ export class ExpiryHeap {
 
   /** Whether the heap has the record at the index that the record stores. */
   contains(address: number): boolean {
-    const index = heapIndex(this.#slab.bytesAt(address), this.#slab.offsetAt(address));
+    const index = this.#storedIndex(address);
     return index < this.count && this.#addresses[4 * index + ADDRESS] === address;
   }
 
@@ -139,72 +144,79 @@ export class ExpiryHeap {
 
   #indexOf(address: number): number {
     assert(this.contains(address), 'internal', 'expiry heap lost a record');
-    return heapIndex(this.#slab.bytesAt(address), this.#slab.offsetAt(address));
+    return this.#storedIndex(address);
   }
 
-  #isBefore(address: number, deadline: number, rank: number, index: number): boolean {
-    const other = this.#deadlines[2 * index]!;
-    if (deadline !== other) return deadline < other;
-    if (rank !== this.#ranks[4 * index + RANK]) return rank < this.#ranks[4 * index + RANK]!;
-    return this.#order(address, this.#addresses[4 * index + ADDRESS]!) < 0;
+  #storedIndex(address: number): number {
+    const blocks = this.#blocks;
+    return blocks.viewAt(address).getUint32(blocks.offsetAt(address) + HEAP_INDEX_AT, true);
   }
 
-  #sift(index: number, address: number, deadline: number, rank: number): void {
-    if (index > 0 && this.#isBefore(address, deadline, rank, (index - 1) >>> 1)) {
-      this.#siftUp(index, address, deadline, rank);
-    } else this.#siftDown(index, address, deadline, rank);
+  /** Makes the record the moving item. */
+  #lift(address: number, rank: number): void {
+    const view = this.#blocks.viewAt(address);
+    const at = this.#blocks.offsetAt(address) + HEAD_BYTES;
+    moving.address = address;
+    moving.deadline = view.getUint32(at + 4, true) * TWO_32 + view.getUint32(at, true);
+    moving.rank = rank;
   }
 
-  #siftUp(from: number, address: number, deadline: number, rank: number): void {
+  /** Whether the moving item comes before the one at `index`. */
+  #belongsBefore(index: number): boolean {
+    const deadline = this.#deadlines[2 * index]!;
+    if (moving.deadline !== deadline) return moving.deadline < deadline;
+    const rank = this.#ranks[4 * index + RANK]!;
+    if (moving.rank !== rank) return moving.rank < rank;
+    return this.#order(moving.address, this.#addresses[4 * index + ADDRESS]!) < 0;
+  }
+
+  #isBefore(left: number, right: number): boolean {
+    const gap =
+      this.#deadlines[2 * left]! - this.#deadlines[2 * right]! ||
+      this.#ranks[4 * left + RANK]! - this.#ranks[4 * right + RANK]!;
+    if (gap !== 0) return gap < 0;
+    const addresses = this.#addresses;
+    return this.#order(addresses[4 * left + ADDRESS]!, addresses[4 * right + ADDRESS]!) < 0;
+  }
+
+  #siftUp(from: number): void {
     let index = from;
     while (index > 0) {
       const parent = (index - 1) >>> 1;
-      if (!this.#isBefore(address, deadline, rank, parent)) break;
-      this.#put(
-        index,
-        this.#addresses[4 * parent + ADDRESS]!,
-        this.#deadlines[2 * parent]!,
-        this.#ranks[4 * parent + RANK]!,
-      );
+      if (!this.#belongsBefore(parent)) break;
+      this.#move(parent, index);
       index = parent;
     }
-    this.#put(index, address, deadline, rank);
+    this.#place(index);
   }
 
-  #siftDown(from: number, address: number, deadline: number, rank: number): void {
+  #siftDown(from: number): void {
     let index = from;
-    for (;;) {
-      let child = 2 * index + 1;
-      if (child >= this.count) break;
-      const other = child + 1;
-      if (
-        other < this.count &&
-        this.#isBefore(
-          this.#addresses[4 * other + ADDRESS]!,
-          this.#deadlines[2 * other]!,
-          this.#ranks[4 * other + RANK]!,
-          child,
-        )
-      ) {
-        child = other;
-      }
-      if (this.#isBefore(address, deadline, rank, child)) break;
-      this.#put(
-        index,
-        this.#addresses[4 * child + ADDRESS]!,
-        this.#deadlines[2 * child]!,
-        this.#ranks[4 * child + RANK]!,
-      );
+    for (let child = 2 * index + 1; child < this.count; child = 2 * index + 1) {
+      if (child + 1 < this.count && this.#isBefore(child + 1, child)) child++;
+      if (this.#belongsBefore(child)) break;
+      this.#move(child, index);
       index = child;
     }
-    this.#put(index, address, deadline, rank);
+    this.#place(index);
   }
 
-  #put(index: number, address: number, deadline: number, rank: number): void {
-    this.#ranks[4 * index + RANK] = rank;
+  #move(from: number, to: number): void {
+    this.#ranks[4 * to + RANK] = this.#ranks[4 * from + RANK]!;
+    this.#deadlines[2 * to] = this.#deadlines[2 * from]!;
+    this.#link(to, this.#addresses[4 * from + ADDRESS]!);
+  }
+
+  #place(index: number): void {
+    this.#ranks[4 * index + RANK] = moving.rank;
+    this.#deadlines[2 * index] = moving.deadline;
+    this.#link(index, moving.address);
+  }
+
+  #link(index: number, address: number): void {
+    const blocks = this.#blocks;
     this.#addresses[4 * index + ADDRESS] = address;
-    this.#deadlines[2 * index] = deadline;
-    setHeapIndex(this.#slab.bytesAt(address), this.#slab.offsetAt(address), index);
+    blocks.viewAt(address).setUint32(blocks.offsetAt(address) + HEAP_INDEX_AT, index, true);
   }
 
   #resize(size: number): void {

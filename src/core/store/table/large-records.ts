@@ -64,7 +64,7 @@ export function editRecord(state: StoreState, address: number, edits: ValueEdits
   record.revision = write.revision;
   record.deadline = write.deadline;
   record.isTyped = false;
-  writeRecordHead(bytes, slab.offsetAt(moved), record);
+  writeRecordHead(slab.blocks, moved, record);
   copyBytes(bytes, record.keyAt, write.key, write.keyAt, write.keyBytes);
   budget.spent += WORK.KEY + write.keyBytes + 2 * (valueBytes - oldBytes);
   return moved;

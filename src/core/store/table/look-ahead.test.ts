@@ -23,15 +23,16 @@ describe('prefetched keys', () => {
     ahead.add(0, 3, 4, 7);
     ahead.add(8, 10, 10, 13);
     ahead.rowOf(bytes, 8);
-    expect(ahead.crcOf(bytes, 10, 13)).toBe(-1);
+    expect(ahead.hasCrcOf(bytes, 10, 13)).toBe(false);
     ahead.valueCrc.set([71, 72]);
     ahead.hasCrcs = true;
-    expect(ahead.crcOf(bytes, 10, 13)).toBe(72);
-    expect(ahead.crcOf(bytes, 10, 12)).toBe(-1);
-    expect(ahead.crcOf(bytes, 4, 7)).toBe(-1);
-    expect(ahead.crcOf(bytes.slice(), 10, 13)).toBe(-1);
+    expect(ahead.hasCrcOf(bytes, 10, 13)).toBe(true);
+    expect(ahead.crc).toBe(72);
+    expect(ahead.hasCrcOf(bytes, 10, 12)).toBe(false);
+    expect(ahead.hasCrcOf(bytes, 4, 7)).toBe(false);
+    expect(ahead.hasCrcOf(bytes.slice(), 10, 13)).toBe(false);
     ahead.reset();
-    expect(ahead.crcOf(bytes, 10, 13)).toBe(-1);
+    expect(ahead.hasCrcOf(bytes, 10, 13)).toBe(false);
   });
 
   test('are valid only for their own buffer, until a reset', () => {

@@ -79,12 +79,16 @@ export class LookAhead implements FoundKeys {
     this.begin(NONE);
   }
 
-  /** The CRC of the value in bytes [from, to), if it belongs to the key located last; -1: unknown. */
-  crcOf(bytes: Uint8Array, from: number, to: number): number {
+  /** Whether `crc` is that of the value in bytes [from, to). It belongs to the key located last. */
+  hasCrcOf(bytes: Uint8Array, from: number, to: number): boolean {
     const row = this.#next;
-    if (!this.hasCrcs || bytes !== this.#bytes || row >= this.count) return -1;
-    const isSameRange = this.valueFrom[row] === from && this.valueTo[row] === to;
-    return isSameRange ? this.valueCrc[row]! : -1;
+    if (!this.hasCrcs || bytes !== this.#bytes || row >= this.count) return false;
+    return this.valueFrom[row] === from && this.valueTo[row] === to;
+  }
+
+  /** It is signed, so that V8 need not box it. */
+  get crc(): number {
+    return this.valueCrc[this.#next]! | 0;
   }
 
   /** The row of the key that starts at `from`; -1 if it was not prefetched. */

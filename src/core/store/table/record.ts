@@ -14,18 +14,21 @@
  * 2. In memory only. Snapshots have a layout of their own (docs/formats/snapshot.md).
  * 3. Because a large value is aligned, a head of any size fits before it (large-records.ts).
  */
-import { getU16, getU32, getU64, joinU64, putU16, putU32, putU64 } from '../../../base/bytes.ts';
+import { assert } from '../../../base/assert.ts';
+import { getU16, joinU64, putU16, putU32 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { TYPE } from '../../commands/collections/collection.ts';
-import { UNIT_BYTES } from './blocks.ts';
+import { type Blocks, UNIT_BYTES } from './blocks.ts';
 
-const HEAD_BYTES = 16;
-const DEADLINE_BYTES = 12;
+export const HEAD_BYTES = 16;
+export const DEADLINE_BYTES = 12;
+export const HEAP_INDEX_AT = HEAD_BYTES + 8;
+/** The bits of byte 3. */
 const IN_USE = 0x80;
-const HAS_DEADLINE = 0x40;
-const KEY_BIT_16 = 0x20;
-const TYPED = 0x10;
-const REVISION_BITS = 0x0f;
+export const HAS_DEADLINE = 0x40;
+export const KEY_BIT_16 = 0x20;
+export const TYPED = 0x10;
+export const REVISION_BITS = 0x0f;
 export const REVISION_MAX = 2 ** 52 - 1;
 export const CRC_AT = 12;
 const TWO_32 = 0x1_0000_0000;
@@ -36,7 +39,7 @@ export const LARGE_VALUE_BYTES = 16 * 1024;
 export const isLarge = (valueBytes: number): boolean => valueBytes >= LARGE_VALUE_BYTES;
 
 /** Where the value starts, if the key ends at `keyEnd`. */
-const valueStart = (keyEnd: number, valueBytes: number): number =>
+export const valueStart = (keyEnd: number, valueBytes: number): number =>
   valueBytes < LARGE_VALUE_BYTES ? keyEnd : (keyEnd + UNIT_BYTES - 1) & -UNIT_BYTES;
 
 /** The `deadline` of a record that never expires. */
@@ -92,22 +95,34 @@ export function newRecordView(): RecordView {
   };
 }
 
+/** It passes no deadline or CRC between functions: V8 would box it, unless it inlines the call. */
 export function readRecord(bytes: Uint8Array, at: number, view: RecordView): void {
   const top = bytes[at + 3]!;
+  const keyBytes = bytes[at + 4]! | (bytes[at + 5]! << 8) | ((top & KEY_BIT_16) << 11);
+  const valueBytes = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16);
+  const revisionHigh = bytes[at + 6]! | (bytes[at + 7]! << 8) | ((top & REVISION_BITS) << 16);
+  let keyAt = at + HEAD_BYTES;
+  view.deadline = NO_DEADLINE;
+  if ((top & HAS_DEADLINE) !== 0) {
+    view.deadline = wordAt(bytes, keyAt + 4) * TWO_32 + (wordAt(bytes, keyAt) >>> 0);
+    keyAt += DEADLINE_BYTES;
+  }
   view.bytes = bytes;
-  view.keyBytes = recordKeyBytes(bytes, at);
-  view.valueBytes = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16);
-  view.keyAt = recordKeyAt(bytes, at);
-  view.valueAt = valueStart(view.keyAt + view.keyBytes, view.valueBytes);
-  view.revision = recordRevision(bytes, at);
+  view.keyAt = keyAt;
+  view.keyBytes = keyBytes;
+  view.valueAt = valueStart(keyAt + keyBytes, valueBytes);
+  view.valueBytes = valueBytes;
+  view.revision = joinU64(revisionHigh, wordAt(bytes, at + 8) >>> 0);
   view.isTyped = (top & TYPED) !== 0;
-  view.valueCrc = getU32(bytes, at + CRC_AT);
-  view.deadline = hasDeadline(bytes, at) ? getU64(bytes, at + HEAD_BYTES) : NO_DEADLINE;
+  view.valueCrc = wordAt(bytes, at + CRC_AT) >>> 0;
 }
 
-export function recordRevision(bytes: Uint8Array, at: number): number {
-  const high = getU16(bytes, at + 6) + (bytes[at + 3]! & REVISION_BITS) * 0x1_0000;
-  return joinU64(high, getU32(bytes, at + 8));
+const wordAt = (bytes: Uint8Array, at: number): number =>
+  bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
+
+export function recordRevision(words: DataView, at: number): number {
+  const high = words.getUint16(at + 6, true) | ((words.getUint8(at + 3) & REVISION_BITS) << 16);
+  return joinU64(high, words.getUint32(at + 8, true));
 }
 
 export function setRevision(bytes: Uint8Array, at: number, revision: number): void {
@@ -117,30 +132,33 @@ export function setRevision(bytes: Uint8Array, at: number, revision: number): vo
   putU32(bytes, at + 8, revision >>> 0);
 }
 
-/** Writes all but key and value at `at`, and sets `view.keyAt`, `view.valueAt`, `view.bytes`. */
-export function writeRecordHead(bytes: Uint8Array, at: number, view: RecordView): void {
-  const expires = view.deadline !== NO_DEADLINE;
-  const revisionHigh = Math.floor(view.revision / TWO_32);
-  bytes[at] = view.valueBytes;
-  bytes[at + 1] = view.valueBytes >>> 8;
-  bytes[at + 2] = view.valueBytes >>> 16;
-  bytes[at + 3] =
+/** Writes all but key and value, and sets `view.keyAt`, `view.valueAt`, `view.bytes`. */
+export function writeRecordHead(blocks: Blocks, address: number, view: RecordView): void {
+  const words = blocks.viewAt(address);
+  const at = blocks.offsetAt(address);
+  const { keyBytes, valueBytes, revision, deadline } = view;
+  const expires = deadline !== NO_DEADLINE;
+  const revisionHigh = revision < TWO_32 ? 0 : Math.floor(revision / TWO_32);
+  const top =
     IN_USE |
     (expires ? HAS_DEADLINE : 0) |
-    (view.keyBytes > 0xffff ? KEY_BIT_16 : 0) |
+    (keyBytes > 0xffff ? KEY_BIT_16 : 0) |
     (view.isTyped ? TYPED : 0) |
     (revisionHigh >>> 16);
-  putU16(bytes, at + 4, view.keyBytes);
-  putU16(bytes, at + 6, revisionHigh);
-  putU32(bytes, at + 8, view.revision >>> 0);
-  putU32(bytes, at + CRC_AT, view.valueCrc);
-  view.bytes = bytes;
+  words.setInt32(at, (valueBytes & 0xff_ffff) | (top << 24), true);
+  words.setInt32(at + 4, (keyBytes & 0xffff) | (revisionHigh << 16), true);
+  words.setInt32(at + 8, revision, true);
+  words.setInt32(at + CRC_AT, view.valueCrc, true);
+  view.bytes = blocks.bytesAt(address);
   view.keyAt = at + HEAD_BYTES;
   if (expires) {
-    putU64(bytes, at + HEAD_BYTES, view.deadline);
+    const isSafe = deadline >= 0 && deadline <= Number.MAX_SAFE_INTEGER;
+    assert(isSafe && Math.floor(deadline) === deadline, 'internal', 'u64 out of range');
+    words.setInt32(at + HEAD_BYTES, deadline, true);
+    words.setInt32(at + HEAD_BYTES + 4, deadline / TWO_32, true);
     view.keyAt += DEADLINE_BYTES;
   }
-  view.valueAt = valueStart(view.keyAt + view.keyBytes, view.valueBytes);
+  view.valueAt = valueStart(view.keyAt + keyBytes, valueBytes);
 }
 
 /** Copies the key and the value of `source` to these offsets of `bytes`. */
@@ -168,12 +186,4 @@ export const hasDeadline = (bytes: Uint8Array, at: number): boolean =>
 
 export function recordKeyAt(bytes: Uint8Array, at: number): number {
   return at + ((bytes[at + 3]! & HAS_DEADLINE) === 0 ? HEAD_BYTES : HEAD_BYTES + DEADLINE_BYTES);
-}
-
-/** The record's index in its shard's expiry heap. The record must have a deadline. */
-export const heapIndex = (bytes: Uint8Array, at: number): number =>
-  getU32(bytes, at + HEAD_BYTES + 8);
-
-export function setHeapIndex(bytes: Uint8Array, at: number, place: number): void {
-  putU32(bytes, at + HEAD_BYTES + 8, place);
 }

@@ -40,7 +40,7 @@ class Tabled {
     const address = this.slab.allocate(recordUnits(bytes.length, 0, NO_DEADLINE));
     const region = this.slab.bytesAt(address);
     Object.assign(view, { keyBytes: bytes.length, revision, valueCrc: crc32c(bytes, 0, 0) });
-    writeRecordHead(region, this.slab.offsetAt(address), view);
+    writeRecordHead(this.slab.blocks, address, view);
     region.set(bytes, view.keyAt);
     this.table.store(address);
   }

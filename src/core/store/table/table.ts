@@ -8,8 +8,6 @@
  *    update logical bytes, digests and expiry through the same two functions.
  * 3. `logicalBytes` = Σ(key + value + 64). The quota limits it. A collection counts its cells in
  *    place of its value, and pages count nothing.
- *
- * A digest element covers the hash, revision, deadline, both lengths and the value's CRC.
  */
 import { assert } from '../../../base/assert.ts';
 import { compareBytes, fromHex, getU32, getU32BE } from '../../../base/bytes.ts';
@@ -17,7 +15,7 @@ import { Wyhash } from '../../../base/hash.ts';
 import { type KeyLookup, NO_SLOT, type ReadTable } from '../../../base/key-lookup.ts';
 import { KEY_OVERHEAD_BYTES, PAGES } from '../../types.ts';
 import { quotaOfTyped } from '../collections/typed-value.ts';
-import { Element, Sum } from '../digest.ts';
+import { type Element, Sum } from '../digest.ts';
 import type { LeaseClock } from '../lease-clock.ts';
 import { PageAddresses } from '../page-addresses.ts';
 import { ExpiryHeap } from './expiry.ts';
@@ -32,13 +30,11 @@ import {
   recordKeyAt,
   recordKeyBytes,
 } from './record.ts';
+import { RecordShare } from './record-share.ts';
 import { SHARDS, Shard, shardOf, WORDS_MIN } from './shard.ts';
 import type { Slab } from './slab.ts';
 import { TableMap } from './table-map.ts';
 
-/** The kind of a digest element is this, plus 256 times the database. */
-const RECORD_ELEMENT = 1;
-const TYPED_ELEMENT = 129;
 /** The limit for `reserve`. Reserved slots use no physical memory until they are touched. */
 const KEYS_RESERVED_MAX = 2 ** 27;
 
@@ -124,7 +120,7 @@ export class Table {
   readonly #hash: KeyHash;
   readonly #map: TableMap;
   #forReader: ReadTable | null = null;
-  readonly #element = new Element();
+  readonly #share: RecordShare;
   readonly #record = newRecordView();
   /** Keys that will be located soon: see `lookAhead`. */
   readonly ahead = new LookAhead();
@@ -137,14 +133,15 @@ export class Table {
     this.slab = slab;
     this.pageAddresses = database === PAGES ? new PageAddresses() : null;
     this.#hash = hash;
+    this.#share = new RecordShare(slab.blocks, database);
     const order = (left: number, right: number): number => this.#compareRecords(left, right);
     // One allocation for all shards: small tables are created often, and 64 arrays cost more.
     const slots = new Uint32Array(SHARDS * WORDS_MIN);
     this.shards = Array.from({ length: SHARDS }, (_, shard) => {
       const own = slots.subarray(shard * WORDS_MIN, (shard + 1) * WORDS_MIN);
-      return new Shard(own, new ExpiryHeap(slab, order), new Sum());
+      return new Shard(own, new ExpiryHeap(slab.blocks, order), new Sum());
     });
-    this.leases = this.shards.map(() => new ExpiryHeap(slab, order));
+    this.leases = this.shards.map(() => new ExpiryHeap(slab.blocks, order));
     this.#map = new TableMap(this.shards, slab.blocks);
   }
 
@@ -330,15 +327,15 @@ export class Table {
   beginRenewal(): void {
     this.shards[shardOf(this.hashHigh)]!.digest.subtract(this.elementOf(this.address));
     this.#countRecord(-1);
-    this.#wasLease = isLease(this.#record);
+    this.#wasLease = this.#share.isLease;
   }
 
   endRenewal(): void {
     const shard = this.shards[shardOf(this.hashHigh)]!;
     shard.digest.add(this.elementOf(this.address));
     this.#countRecord(1);
-    if (this.#wasLease === isLease(this.#record)) {
-      this.#heapOf(this.#wasLease).renew(this.address, this.#record.deadline);
+    if (this.#wasLease === this.#share.isLease) {
+      this.#heapOf(this.#wasLease).renew(this.address);
       this.#isEarliestKnown = false;
     } else {
       this.#removeDeadline(this.address, this.#wasLease);
@@ -354,15 +351,15 @@ export class Table {
     this.#trackRecord(shard, address);
   }
 
-  /** Takes a page out of the digest while it changes. `high` is its hash. Ends the last `locate`. */
-  leaveDigest(address: number, high: number): void {
-    this.hashHigh = high;
-    this.shards[shardOf(high)]!.digest.subtract(this.elementOf(address));
+  /** Takes a page out of the digest while it changes. Ends the last `locate`. */
+  leaveDigest(address: number, id: number): void {
+    this.hashHigh = PageHash.highOf(id);
+    this.shards[shardOf(this.hashHigh)]!.digest.subtract(this.elementOf(address));
   }
 
-  joinDigest(address: number, high: number): void {
-    this.hashHigh = high;
-    this.shards[shardOf(high)]!.digest.add(this.elementOf(address));
+  joinDigest(address: number, id: number): void {
+    this.hashHigh = PageHash.highOf(id);
+    this.shards[shardOf(this.hashHigh)]!.digest.add(this.elementOf(address));
   }
 
   /** Removes the located record. */
@@ -404,19 +401,8 @@ export class Table {
 
   /** The digest element of a record whose hash is in `hashHigh` and `hashLow`. */
   elementOf(address: number): Element {
-    const record = this.#record;
-    readRecord(this.slab.bytesAt(address), this.slab.offsetAt(address), record);
-    const element = this.#element;
-    element.begin((record.isTyped ? TYPED_ELEMENT : RECORD_ELEMENT) | (this.database << 8));
-    element.word(this.hashHigh);
-    element.word(this.hashLow);
-    element.number(record.revision);
-    if (record.deadline !== NO_DEADLINE) element.number(record.deadline);
-    element.word(record.keyBytes);
-    element.word(record.valueBytes);
-    element.word(record.valueCrc);
-    element.end();
-    return element;
+    this.#share.read(address, this.hashHigh | 0, this.hashLow | 0);
+    return this.#share.element;
   }
 
   /** Whether one record sorts before another of its shard; for check(). */
@@ -506,13 +492,13 @@ export class Table {
   #trackRecord(shard: Shard, address: number): void {
     shard.digest.add(this.elementOf(address));
     this.#countRecord(1);
-    if (this.#record.deadline !== NO_DEADLINE) this.#addDeadline(address);
+    if (this.#share.hasDeadline) this.#addDeadline(address);
   }
 
   #untrackRecord(shard: Shard, address: number): void {
     shard.digest.subtract(this.elementOf(address));
     this.#countRecord(-1);
-    if (this.#record.deadline !== NO_DEADLINE) this.#removeDeadline(address, isLease(this.#record));
+    if (this.#share.hasDeadline) this.#removeDeadline(address, this.#share.isLease);
   }
 
   /** A heap of the shard that was located last. */
@@ -522,8 +508,8 @@ export class Table {
   }
 
   #addDeadline(address: number): void {
-    const isOfLease = isLease(this.#record);
-    this.#heapOf(isOfLease).add(address, this.#record.deadline, this.hashHigh);
+    const isOfLease = this.#share.isLease;
+    this.#heapOf(isOfLease).add(address, this.hashHigh | 0);
     this.expiringKeys++;
     if (isOfLease) this.expiringLeases++;
     this.#isEarliestKnown = false;
@@ -537,12 +523,10 @@ export class Table {
   }
 
   #countRecord(sign: number): void {
-    const record = this.#record;
-    const stored = record.keyBytes + record.valueBytes + KEY_OVERHEAD_BYTES;
-    const logical = this.database === PAGES ? 0 : logicalBytesOf(record);
-    this.logicalBytes += sign * logical;
-    if (logical !== stored) this.surplusBytes += sign * (stored - logical);
-    if (record.isTyped) this.typedKeys += sign;
+    const { storedBytes, logicalBytes, isTyped } = this.#share;
+    this.logicalBytes += sign * logicalBytes;
+    if (logicalBytes !== storedBytes) this.surplusBytes += sign * (storedBytes - logicalBytes);
+    if (isTyped) this.typedKeys += sign;
   }
 
   #hasKey(address: number, bytes: Uint8Array, from: number, to: number): boolean {

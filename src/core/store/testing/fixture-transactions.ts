@@ -17,7 +17,8 @@ export function commitInSlices(
 ): number[] {
   const { draft } = state.scratch.transaction;
   const spent: number[] = [];
-  draft.begin(state, state.logTime);
+  draft.begin(state);
+  draft.logTime = state.logTime;
   change(draft);
   state.budget.limit = limit;
   for (let isDone = false; !isDone; between()) {

@@ -52,7 +52,7 @@ test('a snapshot that runs between the slices of a commit has the state before i
 test('a draft finds its keys after it has grown and after a flush', () => {
   const { state } = filled();
   const { draft } = state.scratch.transaction;
-  draft.begin(state, 0);
+  draft.begin(state);
   const keys = Array.from({ length: KEYS }, (_, n) => find(draft, `key${n}`, n % 3));
   for (const key of keys) draft.setValue(key, bytesOf('new'), 0, 3);
   draft.flush(0);

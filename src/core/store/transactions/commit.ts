@@ -15,7 +15,7 @@ import {
   storeRecord,
   takeRecord,
 } from '../changes.ts';
-import { select } from '../databases.ts';
+import { select, tableOf } from '../databases.ts';
 import type { StoreState } from '../state.ts';
 import { hasPassed } from '../table/record.ts';
 import type { TxContext } from './context.ts';
@@ -55,6 +55,26 @@ export function commit(state: StoreState, draft: Draft): boolean {
     prepareKeys(state, draft) && commitKeys(state, draft) && state.endedLeases.releaseSome();
   select(state, selected);
   return isDone;
+}
+
+/**
+ * Commits a draft that has looked up one key and has only changed its collection, if the table
+ * still stands at that key. False: the draft is of another kind, and nothing has happened.
+ */
+export function tryCommitCells(state: StoreState, draft: Draft): boolean {
+  if (draft.keyCount !== 1 || draft.changedCount !== 1 || !state.endedLeases.isEmpty) return false;
+  const key = draft.changed[0]!;
+  if (!key.exists || key.collection === null || key.wasExpired) return false;
+  const { hashHigh, hashLow } = tableOf(state, key.database);
+  if (hashHigh !== key.hashHigh || hashLow !== key.hashLow) return false;
+  select(state, key.database);
+  nextRevision(state);
+  state.pages.commit();
+  key.collection.writeValue(key);
+  describeWrite(state, key);
+  storeRecord(state);
+  select(state, 0);
+  return true;
 }
 
 function prepareKeys(state: StoreState, draft: Draft): boolean {
@@ -119,6 +139,16 @@ function commitKey(state: StoreState, { taken }: Draft, key: DraftKey): void {
     return;
   }
   if (isStored && key.wasExpired) noteExpired(state, key);
+  describeWrite(state, key);
+  if (key.origin === null) storeRecord(state);
+  else if (key.origin === key) storeEdited(state, state.table.address, key.edits);
+  else {
+    storeEdited(state, taken.get(key.origin)!, key.edits);
+    taken.set(key.origin, 0);
+  }
+}
+
+function describeWrite(state: StoreState, key: DraftKey): void {
   const { write } = state.scratch;
   write.key = key.key;
   write.keyAt = key.keyAt;
@@ -131,12 +161,6 @@ function commitKey(state: StoreState, { taken }: Draft, key: DraftKey): void {
   write.deadline = key.type === TYPE.LEASE ? key.deadline - state.leaseClock.lagMs : key.deadline;
   write.revision = key.revision;
   write.isTyped = key.type !== TYPE.STRING;
-  if (key.origin === null) storeRecord(state);
-  else if (key.origin === key) storeEdited(state, state.table.address, key.edits);
-  else {
-    storeEdited(state, taken.get(key.origin)!, key.edits);
-    taken.set(key.origin, 0);
-  }
 }
 
 /** Call it after the result was pushed. A read that met a due key loses its result. */

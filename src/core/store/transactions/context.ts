@@ -6,7 +6,7 @@ import { TxReader } from '../../transaction-reader.ts';
 import { StoreCall } from './call.ts';
 import { Draft } from './draft.ts';
 import type { Listing } from './listing.ts';
-import { Progress } from './progress.ts';
+import { PHASE, Progress } from './progress.ts';
 import { TxRows } from './rows.ts';
 
 export interface TxContext {
@@ -57,4 +57,10 @@ export function setEntryTime(context: TxContext, stamp: number): void {
   context.now = stamp;
   context.logTime = stamp;
   context.sentAt = 0;
+}
+
+/** Call it after a batch, so that no entry or region is kept alive. */
+export function endBatch({ rows, list, progress }: TxContext): void {
+  rows.release();
+  if (progress.phase === PHASE.IDLE) list.end();
 }

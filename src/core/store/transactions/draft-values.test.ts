@@ -133,7 +133,7 @@ test('edits in slices, beside a snapshot, give the store that whole values give'
 test('an abandoned commit frees the records that it took', () => {
   const { state } = filled();
   const { draft } = state.scratch.transaction;
-  draft.begin(state, 0);
+  draft.begin(state);
   draft.rename(find(draft, 'a'), find(draft, 'b'));
   state.budget.limit = 0;
   expect(commit(state, draft)).toBe(false);

@@ -23,7 +23,7 @@ import { DraftOrder } from '../indexes/draft-order.ts';
 import type { KeyIndexes } from '../indexes/key-indexes.ts';
 import type { Notifier } from '../notifier.ts';
 import type { StoreState } from '../state.ts';
-import { hasPassed, isLarge, NO_DEADLINE, newRecordView, readRecord } from '../table/record.ts';
+import { isLarge, isLease, NO_DEADLINE, newRecordView, readRecord } from '../table/record.ts';
 import { logicalBytesOf, type Table } from '../table/table.ts';
 import type { ValueEdits } from '../value-edits.ts';
 
@@ -146,17 +146,22 @@ export class Draft {
     return this.#state!.scratch.transaction.now;
   }
 
+  /** How many keys it has looked up. */
+  get keyCount(): number {
+    return this.#index.count;
+  }
+
   /** A long command must pause now, or stop for good. */
   get isDue(): boolean {
     return this.budget.isSpent || this.workBytes > TX_WORK_BYTES_MAX;
   }
 
-  /** Starts in the store's selected database. */
-  begin(state: StoreState, logTime: number): void {
+  /** Starts in the store's selected database, at the log time of its context. */
+  begin(state: StoreState): void {
     this.#state = state;
     this.notifier = state.notifier;
     this.database = state.table.database;
-    this.logTime = logTime;
+    this.logTime = state.scratch.transaction.logTime;
     this.clockOffset = state.clockOffset;
     this.revision = state.revision + 1;
     this.isChanged = false;
@@ -398,11 +403,13 @@ export class Draft {
     readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
     key.logicalBytes = logicalBytesOf(record);
     key.storedBytes = key.logicalBytes;
-    const deadline = leaseClock.deadlineOf(record);
-    key.wasExpired = hasPassed(deadline, this.logTime);
+    // No call takes or returns the deadline of an ordinary key, because V8 would box it.
+    key.deadline = record.deadline;
+    if (isLease(record)) key.deadline = leaseClock.deadlineOf(record);
+    key.wasExpired = this.logTime > key.deadline;
     if (key.wasExpired) return;
     this.foundKeys++;
-    this.noteDeadline(deadline);
+    if (key.deadline < this.earliestDeadline) this.earliestDeadline = key.deadline;
     key.exists = true;
     key.wasTouched = true;
     key.value = record.bytes;
@@ -411,7 +418,6 @@ export class Draft {
     key.isInSlab = true;
     if (record.isTyped) key.type = record.bytes[record.valueAt]!;
     if (isLarge(record.valueBytes)) key.origin = key;
-    key.deadline = deadline;
     key.revision = record.revision;
   }
 

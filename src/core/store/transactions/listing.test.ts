@@ -30,7 +30,8 @@ function run({ state }: Replica, step: TxCommand, limit: number, flipped: readon
   const context = state.scratch.transaction;
   const { budget, command, draft, rows } = context;
   const work = { [TX.SCAN]: scan, [TX.RANDOM_KEY]: randomKey, [TX.COUNT]: count }[step.operation]!;
-  draft.begin(state, LATER);
+  draft.begin(state);
+  draft.logTime = LATER;
   for (const name of flipped) {
     const key = draft.find(bytesOf(name), 0, name.length, 0);
     if (key.exists) draft.remove(key);

@@ -53,7 +53,7 @@ export function runTransaction(
     return;
   }
   command.begin(bytes, valueAt, end);
-  draft.begin(state, context.logTime);
+  draft.begin(state);
   context.hasDatabases = isAtCommandsLevel(state);
   context.isLogged = operation === OPERATION.TRANSACTION;
   context.call.targetDatabase = draft.database;

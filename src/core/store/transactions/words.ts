@@ -36,37 +36,43 @@ const NONE = new Uint8Array(0);
 export function runWords(
   state: StoreState,
   bytes: Uint8Array,
-  { operation, flags, valueAt, valueBytes }: CommandView,
+  view: CommandView,
   lane: ResultLane,
 ): void {
-  const context = state.scratch.transaction;
-  const { list, call, progress } = context;
+  const { list } = state.scratch.transaction;
+  const { operation, valueAt, valueBytes } = view;
   const isRead = operation === OPERATION.READ_COMMANDS;
   const { featureLevel } = state.settings!;
   const isValid = list.validate(bytes, valueAt, valueAt + valueBytes, featureLevel) === null;
   state.budget.spent += valueBytes;
   if (!isValid || (isRead && (list.flags & COMMAND.WRITES) !== 0)) {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
-    list.end();
     return;
   }
   const admission = admitWords(state, list, valueAt, valueAt + valueBytes);
   if (admission !== STATUS.OK) {
     lane.push(admission, 0, NONE, 0, 0);
-    list.end();
     return;
   }
   list.restart(valueAt, valueAt + valueBytes);
-  context.draft.begin(state, context.logTime);
+  beginWords(state, view);
+  continueWords(state, lane);
+}
+
+/** The list is valid, and stands at its start. */
+export function beginWords(state: StoreState, { operation, flags, valueAt }: CommandView): void {
+  const context = state.scratch.transaction;
+  const { list, call, progress } = context;
+  const isRead = operation === OPERATION.READ_COMMANDS;
+  context.draft.begin(state);
   context.hasDatabases = true;
   if (isRead) call.begin(++call.reads, 0);
-  else
-    call.begin(
-      state.revision + state.logTime,
-      Math.imul(state.appliedIndex, 2 ** 24 + 1) + valueAt,
-    );
+  else {
+    const place = Math.imul(state.appliedIndex, 2 ** 24 + 1) + valueAt;
+    call.begin((state.revision + state.logTime) | 0, place | 0);
+  }
   if (list.asksForReadKeys) call.readKeys = new ReadKeys();
-  call.level = featureLevel;
+  call.level = state.settings!.featureLevel;
   call.clockMs = Math.max(0, context.now - state.clockOffset);
   call.out.arena.reserve(RESULT_HEAD_BYTES);
   progress.begin(true);
@@ -76,7 +82,6 @@ export function runWords(
   call.runner ??= new ScriptRunner(state);
   call.wholeGroup ??= new DraftGroup(state, context.draft);
   progress.commandsLeft = list.commands;
-  continueWords(state, lane);
 }
 
 /** Goes on with the paused transaction, whichever its form. */
@@ -85,7 +90,7 @@ export function resumeTransaction(state: StoreState, lane: ResultLane): void {
   else continueTransaction(state, lane);
 }
 
-function continueWords(state: StoreState, lane: ResultLane): void {
+export function continueWords(state: StoreState, lane: ResultLane): void {
   const context = state.scratch.transaction;
   const { progress } = context;
   if (!advance(state, context, lane)) return;
@@ -95,7 +100,6 @@ function continueWords(state: StoreState, lane: ResultLane): void {
   clearList(progress.observed);
   endDraft(context, lane);
   context.call.end();
-  context.list.end();
 }
 
 /** Returns true once the result is pushed. */
@@ -125,7 +129,7 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
 
 const isTouched = ({ wasTouched }: DraftKey): boolean => wasTouched;
 
-function pushReplies({ call, draft, progress }: TxContext, lane: ResultLane): void {
+export function pushReplies({ call, draft, progress }: TxContext, lane: ResultLane): void {
   const { bytes, start, pendingBytes } = call.out.arena;
   putU32BE(bytes, start, progress.isRead ? draft.hits : 0);
   putU32BE(bytes, start + 4, progress.isRead ? draft.misses : 0);
@@ -139,7 +143,7 @@ function pushReplies({ call, draft, progress }: TxContext, lane: ResultLane): vo
 
 /** Runs the commands that are left on the draft, and appends their replies to `call.out`. */
 function runCommands(context: TxContext): number {
-  const { call, draft, rows, progress, budget } = context;
+  const { call, rows, progress, budget } = context;
   const { out } = call;
   for (; progress.commandsLeft > 0; progress.commandsLeft--) {
     if (progress.reply === null && progress.job === null) {
@@ -159,17 +163,21 @@ function runCommands(context: TxContext): number {
       progress.reply(out, call.rows);
       progress.reply = null;
     }
-    draft.endCommand();
-    const isTooLarge = out.arena.pendingBytes > TX_RESULT_BYTES_MAX;
-    if (isTooLarge || draft.workBytes > TX_WORK_BYTES_MAX) return RUN.TOO_LARGE;
+    if (!endCommand(context)) return RUN.TOO_LARGE;
   }
   if (call.readKeys === null) return RUN.DONE;
   call.readKeys.write(out);
   return out.arena.pendingBytes > TX_RESULT_BYTES_MAX ? RUN.TOO_LARGE : RUN.DONE;
 }
 
+/** False: the request has become too large. */
+export function endCommand({ call, draft }: TxContext): boolean {
+  draft.endCommand();
+  return call.out.arena.pendingBytes <= TX_RESULT_BYTES_MAX && draft.workBytes <= TX_WORK_BYTES_MAX;
+}
+
 /** Runs the next command, or prepares its steps and its reply. */
-function beginCommand(context: TxContext): void {
+export function beginCommand(context: TxContext): void {
   const { list, call, draft, progress, budget } = context;
   const { out } = call;
   const command = list.next();

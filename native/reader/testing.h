@@ -41,6 +41,21 @@ class Core final {
     std::sort(slots.begin(), slots.end());
   }
 
+  // In place: the key has no deadline, and its value has the same size.
+  void rewrite(const std::string& key, const std::string& value) {
+    const auto high = static_cast<uint32_t>(base::wyhash(key.data(), key.size(), 0) >> 32);
+    for (const auto& [hash, address] : shards_[high >> 26]) {
+      const size_t at = size_t{address % (1U << kUnitShift)} * 16;
+      if (hash == high) std::memcpy(&region_[at + 16 + key.size()], value.data(), value.size());
+    }
+  }
+
+  // Frees the records and the slots.
+  void clear() {
+    region_ = std::vector<uint8_t>();
+    for (auto& slots : shards_) std::decay_t<decltype(slots)>().swap(slots);
+  }
+
   // These two return whether the reader must be woken.
   bool publish(bool has_permit) {
     close();

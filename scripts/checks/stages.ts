@@ -26,6 +26,7 @@ const SYSTEM_TESTS: readonly Forms[] = [
   ['npm start', 'node test/system/npm-start/main.ts'],
   ['integration', 'scripts/integration-test.sh', '--short', '--lock-seconds 60'],
   ['storms', 'node test/system/storms/main.ts', '--scale 0.01', '--scale 1'],
+  ['direct reads', 'node test/system/direct-reads/main.ts', '--short'],
   ['handshakes', 'node test/system/handshakes/main.ts', '--nets node,native'],
   ['logins', 'node test/system/handshakes/logins.ts', '--nets node,native --count 200'],
   ['groups', 'node test/system/groups/main.ts', '--short'],
@@ -38,6 +39,16 @@ const SYSTEM_TESTS: readonly Forms[] = [
   ['npm package', 'node scripts/package/check.ts tarball', '--short'],
   ['production guide', 'node scripts/deploy/production.ts'],
 ];
+
+/** Only in the full list. Its stage `integration` mixes these modes. */
+const READ_MODES: readonly Forms[] = ['on', 'off'].flatMap((thread) =>
+  ['on', 'off'].map(
+    (leases): Forms => [
+      `integration, net thread ${thread}, read leases ${leases}`,
+      `scripts/integration-test.sh --only stop,kill,pause,crash,majority,partition --net-thread ${thread} --read-leases ${leases}`,
+    ],
+  ),
+);
 
 /** These use the programs that the stage `clients (build)` has compiled. */
 const CLIENT_TESTS: readonly Forms[] = [
@@ -116,9 +127,11 @@ function ciStages(list: 'ci' | 'full'): readonly Stage[] {
     inTurn('background', tool('deployment files', ['scripts/deploy/lint.sh'])),
     simulator(SEEDS[list]),
     sanitizedStorms(),
+    sanitizedReads(isFull),
     ...native(isFull),
     { ...inForm(MUTANTS), turn: 'background', report: { file: null, tally: mutantsTally } },
     ...SYSTEM_TESTS.map(inForm),
+    ...(isFull ? READ_MODES.map(inForm) : []),
     exclusive('dashboard', ['env', uiKeys, 'node', '--test', 'ui/test/dashboard.test.ts']),
     ...CLIENT_TESTS.map((forms) => ({ ...inForm(forms), after: buildClients.name })),
   ];
@@ -187,6 +200,13 @@ function sanitizedStorms(): Stage {
   if (!hasCMake()) return tool('storms, sanitized: skipped, no cmake', ['true']);
   const command: Stage['command'] = ['node', 'test/system/storms/main.ts', '--scale', '0.001'];
   return inTurn('last', tool('storms, sanitized', [...command, '--sanitized']));
+}
+
+function sanitizedReads(isFull: boolean): Stage {
+  if (!hasCMake()) return tool('direct reads, sanitized: skipped, no cmake', ['true']);
+  const args = ['churn', '--sanitized', '--net-thread', 'on', ...(isFull ? [] : ['--short'])];
+  const command: Stage['command'] = ['node', 'test/system/direct-reads/main.ts', ...args];
+  return inTurn('last', tool('direct reads, sanitized', command));
 }
 
 const hasCMake = (): boolean => spawnSync('cmake', ['--version']).status === 0;

@@ -91,7 +91,7 @@ export async function atSteadyLeader(
 }
 
 /** Waits until every node answers. */
-async function highestTerm(cluster: Cluster): Promise<number> {
+export async function highestTerm(cluster: Cluster): Promise<number> {
   let terms: (number | undefined)[] = [];
   await until('the terms of all nodes', ANSWER_WITHIN_MS, async () => {
     terms = (await cluster.healthOf(cluster.ids)).map((health) => health?.groups[0]?.term);

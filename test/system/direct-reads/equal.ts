@@ -1,0 +1,206 @@
+/**
+ * The reader and the core give equal bytes.
+ *
+ * The same random bytes go to a node with `--direct-reads off`, to a lone node and to a leader that
+ * needs tickets. Many connections read at once, but one writes alone. So all three nodes have the
+ * same keys and revisions.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { FLAG, FRAME_MAGIC, REPLY } from '../../../src/core/protocol/wire.ts';
+import { demand } from '../harness/verdict.ts';
+import { fillCommands, PLAIN } from './data.ts';
+import { Dice, Session } from './draws.ts';
+import { DIRECT_READS, type Lab, type Node } from './lab.ts';
+import { command, shown, u32, Wire } from './wire.ts';
+
+const LANES = 16;
+const BATCHES_PER_ROUND = 6;
+const BATCHES_PER_SESSION = 12;
+const CUTS_MAX = 4;
+const DIRECT_SHARE_MIN = 0.6;
+const PING = command('PING');
+
+interface Side {
+  readonly node: Node;
+  /** The default user, in database 0. */
+  readonly control: Wire;
+}
+
+export async function equal(lab: Lab): Promise<string> {
+  const nodes = await Promise.all([lab.reference(), lab.lone(), lab.leader()]);
+  await Promise.all(nodes.map(fill));
+  const dice = new Dice(lab.plan.seed);
+  const [everywhere, further] = lab.plan.isShort ? [30_000, 30_000] : [100_000, 900_000];
+  const first = await compareAt(nodes, everywhere, dice);
+  const requests = first + (await compareAt(nodes.slice(0, 2), further, dice));
+  const [off, lone, leader] = await Promise.all(nodes.map((node) => node.metric(DIRECT_READS)));
+  demand(off === 0, `${off} direct reads with --direct-reads off`);
+  const summary = `the reader answered ${lone} of ${requests} requests under the permit, and ${leader} of ${first} with tickets`;
+  // On a busy machine tickets come late, and the core takes over.
+  demand(lone! >= DIRECT_SHARE_MIN * requests && leader! > 0, `too few direct reads: ${summary}`);
+  return summary;
+}
+
+/** The first node is the reference. Returns the number of requests. */
+async function compareAt(nodes: readonly Node[], requestsMin: number, dice: Dice): Promise<number> {
+  const lanes = await Promise.all(
+    Array.from({ length: LANES }, async () => {
+      const own = new Dice(dice.below(2 ** 32));
+      return new Lane(await Promise.all(nodes.map(sideOf)), own);
+    }),
+  );
+  const requests = (): number => lanes.reduce((sum, lane) => sum + lane.requests, 0);
+  while (requests() < requestsMin) {
+    await dice.pick(lanes).compareBatch(true);
+    if (dice.oneIn(3)) await expireSome(lanes[0]!.sides, dice);
+    await Promise.all(lanes.map((lane) => lane.compareReads()));
+  }
+  await Promise.all(lanes.map((lane) => lane.close()));
+  return requests();
+}
+
+const sideOf = async (node: Node): Promise<Side> => ({
+  node,
+  control: await Wire.open(node, 'resp'),
+});
+
+async function fill(node: Node): Promise<void> {
+  const control = await Wire.open(node, 'resp');
+  const replies = await control.ask([...fillCommands()]);
+  const error = replies.find((reply) => reply.startsWith('-'));
+  demand(error === undefined, `${node.name} refuses the data: ${error}`);
+  control.close();
+}
+
+/** Afterwards these keys' time is up, though their records may still be in the table. */
+async function expireSome(sides: readonly Side[], dice: Dice): Promise<void> {
+  const ttlMs = dice.size(5);
+  const keys = Array.from({ length: 10 }, () => dice.pick(PLAIN));
+  const words = keys.map((key) => command('SET', key, 'expired', 'PX', `${ttlMs}`));
+  // One entry, so that no node sees one of them expire between two of these writes.
+  const writes = [command('MULTI'), ...words, command('EXEC')];
+  await Promise.all(sides.map(({ control }) => control.ask(writes)));
+  await sleep(ttlMs + 5);
+}
+
+/** One connection after another, each to all nodes. */
+class Lane {
+  requests = 0;
+  readonly sides: readonly Side[];
+  readonly #dice: Dice;
+  #session: Session | null = null;
+  #wires: readonly Wire[] = [];
+
+  constructor(sides: readonly Side[], dice: Dice) {
+    this.sides = sides;
+    this.#dice = dice;
+  }
+
+  async compareReads(): Promise<void> {
+    for (let n = 0; n < BATCHES_PER_ROUND; n++) {
+      await this.compareBatch(false);
+      if (this.#dice.oneIn(BATCHES_PER_SESSION)) await this.#end();
+    }
+  }
+
+  async compareBatch(hasWrites: boolean): Promise<void> {
+    this.#session ??= await this.#begin();
+    const batch = this.#session.batch(hasWrites);
+    await this.#exchange(batch, (wire) => wire.take(batch.length));
+    this.requests += batch.length;
+  }
+
+  async close(): Promise<void> {
+    if (this.#session !== null) await this.#end();
+    for (const { control } of this.sides) control.close();
+  }
+
+  async #begin(): Promise<Session> {
+    const session = new Session(this.#dice);
+    const { protocol, isTls, requests } = session;
+    const opening = requests.opening();
+    this.#wires = await Promise.all(this.sides.map(({ node }) => Wire.open(node, protocol, isTls)));
+    await Promise.all(this.#wires.map((wire) => wire.ask(opening)));
+    return session;
+  }
+
+  async #end(): Promise<void> {
+    await this.#exchange([this.#session!.ending()], (wire) => wire.finish());
+    this.#session = null;
+  }
+
+  async #exchange(sent: readonly string[], read: (wire: Wire) => Promise<string[]>): Promise<void> {
+    const session = this.#session!;
+    const bytes = sent.join('');
+    const pieces = cut(bytes, this.#dice);
+    const staleSeqs = staleSeqsIn(bytes);
+    const answers = this.sides.map(async ({ node, control }, at) => {
+      const wire = this.#wires[at]!;
+      await sendApart(pieces, wire, control);
+      const replies = (await read(wire)).map((reply) =>
+        session.protocol === 'resp'
+          ? comparableResp(reply)
+          : comparableFrame(reply, node, staleSeqs),
+      );
+      return session.isUnordered ? replies.sort() : replies;
+    });
+    compare(this.sides, session, sent, await Promise.all(answers));
+  }
+}
+
+/** Some cuts lie close together, so that one request arrives in three pieces or more. */
+function cut(bytes: string, dice: Dice): string[] {
+  const places = [0, bytes.length];
+  for (let left = dice.below(CUTS_MAX + 1); left > 0; left--) {
+    const place = dice.below(bytes.length + 1);
+    places.push(place, ...(dice.oneIn(3) ? [Math.min(bytes.length, place + dice.size(8))] : []));
+  }
+  places.sort((left, right) => left - right);
+  return places.slice(1).map((end, at) => bytes.slice(places[at], end));
+}
+
+/** A node that has answered a later PING has also read the piece, so the kernel joins none. */
+async function sendApart(pieces: readonly string[], wire: Wire, control: Wire): Promise<void> {
+  for (const [at, piece] of pieces.entries()) {
+    if (at > 0) await control.one(PING);
+    wire.send(piece);
+  }
+}
+
+/** HELLO names the connection's id. */
+const comparableResp = (reply: string): string =>
+  reply.replace(/^([*%]\d+\r\n\$6\r\nserver\r\n).*/s, '$1');
+
+/** Without the node's id, and without the age of a stale read's result. */
+function comparableFrame(reply: string, node: Node, staleSeqs: readonly string[]): string {
+  const isOwn = reply.slice(6, 8) === String.fromCharCode(0, node.id);
+  if (!isOwn) demand(false, `${node.name} sent ${shown(reply)}, with a wrong sender`);
+  const hasAge = reply.charCodeAt(4) === REPLY.RESULT && staleSeqs.includes(reply.slice(12, 16));
+  return reply.slice(0, 6) + (hasAge ? reply.slice(8, 20) + reply.slice(24) : reply.slice(8));
+}
+
+function staleSeqsIn(frames: string): string[] {
+  const heads = frames.split(u32(FRAME_MAGIC));
+  const stale = heads.filter((head) => (head.charCodeAt(1) & FLAG.STALE) !== 0);
+  return stale.map((head) => head.slice(8, 12));
+}
+
+function compare(
+  sides: readonly Side[],
+  { protocol, user, isTls }: Session,
+  sent: readonly string[],
+  [expected, ...others]: readonly (readonly string[])[],
+): void {
+  for (const [side, replies] of others.entries()) {
+    for (let at = 0; at < Math.max(replies.length, expected!.length); at++) {
+      if (replies[at] === expected![at]) continue;
+      const lines = [
+        `${sides[side + 1]!.node.name} differs in reply ${at} (${protocol}, ${user.name}, TLS ${isTls})`,
+        `request  ${shown(sent[at] ?? sent.at(-1))}`,
+        `core     ${shown(expected![at])}`,
+        `reader   ${shown(replies[at])}`,
+      ];
+      demand(false, lines.join('\n        '));
+    }
+  }
+}

@@ -1,5 +1,6 @@
 /** The committed table of costs (limits.json), and the check against it. */
 import { readFileSync, writeFileSync } from 'node:fs';
+import { rounded } from '../table.ts';
 import { type Cost, labelOf, totalOf } from './run.ts';
 
 export interface Limits {
@@ -12,7 +13,8 @@ const FILE = new URL('./limits.json', import.meta.url);
 /** Bytes may exceed the table by the larger of these. The smallest object has 16. */
 const SLACK = { bytes: 8, share: 0.01 };
 
-const callsOf = (cost: Cost): number => Math.round(100 * totalOf(cost.calls)) / 100;
+/** Four digits hold a 400th exactly. With fewer, the order of the sum could decide the rounding. */
+const callsOf = (cost: Cost): number => rounded(totalOf(cost.calls), 4);
 const bytesOf = (cost: Cost): number => Math.round(totalOf(cost.bytes));
 
 export function limitsOf(costs: readonly Cost[]): Limits {

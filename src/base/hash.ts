@@ -31,11 +31,6 @@ const S3_LOW = 0x1de1_aa47;
 
 const WIDE_BYTES = 48;
 
-/** Little-endian, signed. */
-function word(bytes: Uint8Array, at: number): number {
-  return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
-}
-
 export class Wyhash {
   readonly seedHigh: number;
   readonly seedLow: number;
@@ -97,12 +92,8 @@ export class Wyhash {
 
   #readShort(bytes: Uint8Array, from: number, length: number): void {
     if (length >= 4) {
-      const last = from + length - 4;
       const step = (length >>> 3) << 2;
-      this.#aHigh = word(bytes, from);
-      this.#aLow = word(bytes, from + step);
-      this.#bHigh = word(bytes, last);
-      this.#bLow = word(bytes, last - step);
+      this.#load(bytes, from, from + length - 4, step, 0 - step);
       return;
     }
     this.#aHigh = 0;
@@ -121,10 +112,18 @@ export class Wyhash {
       this.#fold(bytes, at, S1_HIGH, S1_LOW);
       at += 16;
     }
-    this.#aHigh = word(bytes, to - 12);
-    this.#aLow = word(bytes, to - 16);
-    this.#bHigh = word(bytes, to - 4);
-    this.#bLow = word(bytes, to - 8);
+    this.#load(bytes, to - 12, to - 4, -4, -4);
+  }
+
+  /** Reads the factors' high halves at `a` and `b`, and the low ones at these distances from them. */
+  #load(bytes: Uint8Array, a: number, b: number, aStep: number, bStep: number): void {
+    // Written out: a helper for one word was 20 of a lone write's calls.
+    const c = a + aStep;
+    const d = b + bStep;
+    this.#aHigh = bytes[a]! | (bytes[a + 1]! << 8) | (bytes[a + 2]! << 16) | (bytes[a + 3]! << 24);
+    this.#aLow = bytes[c]! | (bytes[c + 1]! << 8) | (bytes[c + 2]! << 16) | (bytes[c + 3]! << 24);
+    this.#bHigh = bytes[b]! | (bytes[b + 1]! << 8) | (bytes[b + 2]! << 16) | (bytes[b + 3]! << 24);
+    this.#bLow = bytes[d]! | (bytes[d + 1]! << 8) | (bytes[d + 2]! << 16) | (bytes[d + 3]! << 24);
   }
 
   /** Three accumulators over 48 bytes a round, joined at the end. Returns where it stopped. */
@@ -157,11 +156,12 @@ export class Wyhash {
 
   /** state = mix(first word ^ secret, second word ^ state). */
   #fold(bytes: Uint8Array, at: number, secretHigh: number, secretLow: number): void {
+    this.#load(bytes, at + 4, at + 12, -4, -4);
     this.#multiply(
-      word(bytes, at + 4) ^ secretHigh,
-      word(bytes, at) ^ secretLow,
-      word(bytes, at + 12) ^ this.#stateHigh,
-      word(bytes, at + 8) ^ this.#stateLow,
+      this.#aHigh ^ secretHigh,
+      this.#aLow ^ secretLow,
+      this.#bHigh ^ this.#stateHigh,
+      this.#bLow ^ this.#stateLow,
     );
     this.#stateHigh = this.#p1 ^ this.#p3;
     this.#stateLow = this.#p0 ^ this.#p2;

@@ -209,7 +209,8 @@ describe('an encoded command', () => {
       const [key, value] = [new Uint8Array(keyBytes).fill(1), new Uint8Array(3 * keyBytes).fill(2)];
       const whole = encodeCommand({ operation: OPERATION.PUT, key, value });
       const bytes = new Uint8Array(8 + whole.length).fill(255);
-      const keyAt = writePlainCommandHead(bytes, 8, OPERATION.PUT, key.length, value.length);
+      const view = new DataView(bytes.buffer);
+      const keyAt = writePlainCommandHead(view, 8, OPERATION.PUT, key.length, value.length);
       bytes.set(concatBytes([key, value]), keyAt);
       expect(toHex(bytes.subarray(8))).toBe(toHex(whole));
     }

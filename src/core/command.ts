@@ -109,20 +109,20 @@ export function writeCommandHead(bytes: Uint8Array, at: number, view: CommandVie
  * the offset of the key. The value follows the key.
  */
 export function writePlainCommandHead(
-  bytes: Uint8Array,
+  view: DataView,
   at: number,
   operation: number,
   keyBytes: number,
   valueBytes: number,
 ): number {
-  const size = commandSize(0, keyBytes, valueBytes);
-  putU32(bytes, at, size);
-  putU32(bytes, at + 4, operation);
-  putU32(bytes, at + 8, keyBytes);
-  putU32(bytes, at + 12, valueBytes);
-  const keyAt = at + PLAIN_HEAD_BYTES;
-  for (let pad = keyAt + keyBytes + valueBytes; pad < at + size; pad++) bytes[pad] = 0;
-  return keyAt;
+  const size = align8(PLAIN_HEAD_BYTES + keyBytes + valueBytes);
+  // The padding lies in the last eight bytes.
+  view.setFloat64(at + size - 8, 0);
+  view.setInt32(at, size, true);
+  view.setInt32(at + 4, operation, true);
+  view.setInt32(at + 8, keyBytes, true);
+  view.setInt32(at + 12, valueBytes, true);
+  return at + PLAIN_HEAD_BYTES;
 }
 
 /** Of a command that is known to be valid, such as one in a node's own batch. */

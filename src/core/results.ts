@@ -68,6 +68,7 @@ export class ResultLane {
   }
 
   clear(): void {
+    if (this.count === 0 && this.#used === this.#base) return;
     this.count = 0;
     this.#newest = null;
     this.#copier.release();

@@ -70,6 +70,7 @@ export class RequestLane {
 
   clear(): void {
     const { commandBytes, commands } = this;
+    if (this.count + commandBytes === 0) return;
     this.count = 0;
     this.commandBytes = 0;
     this.#copier.release();
@@ -101,7 +102,7 @@ export class RequestLane {
     const valueBytes = this.lone.sizeOf(args);
     const size = commandSize(0, 0, valueBytes);
     const at = this.#reserve(size);
-    const to = writePlainCommandHead(this.commands, at, operation, 0, valueBytes);
+    const to = writePlainCommandHead(this.#commandsView, at, operation, 0, valueBytes);
     this.lone.write(this.commands, this.#commandsView, to, args);
     this.operation[index] = operation;
     this.bytes[index] = size;
@@ -165,7 +166,8 @@ export class RequestLane {
     const size = commandSize(0, keyBytes, valueBytes);
     const at = this.#reserve(size);
     const { commands } = this;
-    const to = writePlainCommandHead(commands, at, this.operation[index]!, keyBytes, valueBytes);
+    const operation = this.operation[index]!;
+    const to = writePlainCommandHead(this.#commandsView, at, operation, keyBytes, valueBytes);
     commands[at + DATABASE_AT] = frame.database;
     this.#copier.copy(commands, to, source, keyAt, keyBytes);
     if (valueBytes > 0) this.#copier.copy(commands, to + keyBytes, source, valueAt, valueBytes);

@@ -284,7 +284,7 @@ export class Connections {
       requests.seq[row]!,
       requests.command[row]!,
       requests.flags[row]!,
-      this.micros,
+      this.#writer.micros,
     );
     const at = slot & (slots.tag.length - 1);
     if (requests.reply[row] !== null) slots.reply[at] = requests.takeReply(row);
@@ -313,7 +313,7 @@ export class Connections {
     const { slots } = connection;
     const at = slots.at(slot);
     slots.isSent[at] = 1;
-    if ((slots.tag[at]! & TAG.TRACED) !== 0) slots.trace[at]!.sentAt = this.micros;
+    if ((slots.tag[at]! & TAG.TRACED) !== 0) slots.trace[at]!.sentAt = this.#writer.micros;
   }
 
   complete(id: ConnectionId, slot: number, lane: ResultLane, row: number): void {

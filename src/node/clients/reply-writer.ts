@@ -81,7 +81,7 @@ export class ReplyWriter {
       this.#sendFrames(connection.id);
       this.#writeResult(connection, at);
     }
-    slots.release(slot);
+    slots.release(at);
   }
 
   /** The lanes are cleared after the turn, so an answer that must wait is encoded now. */
@@ -91,7 +91,7 @@ export class ReplyWriter {
     const { resp } = connection.protocol;
     if (resp === null) this.#writeResult(connection, slots.at(slot));
     else this.#writeResp(connection, slots.at(slot));
-    slots.release(slot);
+    slots.release(slots.at(slot));
     slots.setKept(slot, resp === null ? this.#writer.take() : this.#resp.out.arena.take().slice());
   }
 

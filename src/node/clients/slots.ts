@@ -75,7 +75,8 @@ export class Slots {
   }
 
   isOpen(slot: number): boolean {
-    return slot >= this.head && slot < this.tail && this.state[this.at(slot)] === SLOT.PENDING;
+    const at = slot & (this.seq.length - 1);
+    return slot >= this.head && slot < this.tail && this.state[at] === SLOT.PENDING;
   }
 
   /** The newest request that has run in the group, or may have, behind an open one. -1: none. */
@@ -112,7 +113,7 @@ export class Slots {
   }
 
   push(seq: number, command: number, flags: number, since: number): number {
-    if (this.pending === this.seq.length) this.#grow();
+    if (this.tail - this.head === this.seq.length) this.#grow();
     const slot = this.tail++;
     const at = slot & (this.seq.length - 1);
     this.seq[at] = seq;
@@ -157,9 +158,8 @@ export class Slots {
     this.lane[at] = null;
   }
 
-  /** Frees the reply of `slot` after it was written. */
-  release(slot: number): void {
-    const at = this.at(slot);
+  /** Frees the reply in row `at` after it was written. */
+  release(at: number): void {
     const isResult = this.state[at] === SLOT.RESULT;
     this.state[at] = SLOT.GONE;
     // A result refers only to a lane, and lanes outlive every connection.

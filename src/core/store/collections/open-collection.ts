@@ -81,7 +81,7 @@ export class OpenCollection implements Collection, Owner {
   open(bytes: Uint8Array, at: number): void {
     const { sequences, type } = this;
     const trees = bytes[at + TYPED.TREES]!;
-    copyBytes(this.#metaBytes, 0, bytes, at + TYPED.META, type.metaBytes);
+    if (type.metaBytes > 0) copyBytes(this.#metaBytes, 0, bytes, at + TYPED.META, type.metaBytes);
     for (let n = 0, next = at + TYPED.META + type.metaBytes; n < sequences.length; n++) {
       if ((trees & (1 << n)) === 0) {
         const from = next + SMALL_HEAD_BYTES;
@@ -126,7 +126,7 @@ export class OpenCollection implements Collection, Owner {
     bytes[at + TYPED.TYPE] = type.code;
     bytes[at + TYPED.TREES] = trees;
     putU48(bytes, at + TYPED.QUOTA, this.bytes);
-    copyBytes(bytes, at + TYPED.META, this.#metaBytes, 0, type.metaBytes);
+    if (type.metaBytes > 0) copyBytes(bytes, at + TYPED.META, this.#metaBytes, 0, type.metaBytes);
     key.value = bytes;
     key.valueAt = at;
     key.valueBytes = size;

@@ -9,7 +9,7 @@
  * A small sequence has leaf cells without the hash. In a page, a long key or value is a record of
  * its own, a *blob*. The cell then has its u32 id and u32 length.
  */
-import { getU16, getU32, joinU64, putU16, putU32 } from '../../../base/bytes.ts';
+import { getU16, getU32, putU16, putU32 } from '../../../base/bytes.ts';
 import { CELL_OVERHEAD_BYTES, ORDER } from '../../commands/collections/collection.ts';
 
 /** With its record's head and its id, a page takes 1 KiB. */
@@ -52,8 +52,10 @@ export function childBytesOf(order: number): number {
 export const cellHeadOf = (order: number): number =>
   order === ORDER.HASH ? CELL_HEAD_BYTES + HASH_BYTES : CELL_HEAD_BYTES;
 
-export const getU48 = (bytes: Uint8Array, at: number): number =>
-  joinU64(getU16(bytes, at + 4), getU32(bytes, at));
+export function getU48(bytes: Uint8Array, at: number): number {
+  const high = bytes[at + 4]! | (bytes[at + 5]! << 8);
+  return high === 0 ? getU32(bytes, at) : high * TWO_32 + getU32(bytes, at);
+}
 
 export function putU48(bytes: Uint8Array, at: number, value: number): void {
   putU32(bytes, at, value >>> 0);

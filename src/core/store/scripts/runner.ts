@@ -189,7 +189,8 @@ export class ScriptRunner implements Scripts {
   #named(args: Arguments, word: number): DraftKey {
     const { source } = args;
     const at = args.at[word]!;
-    for (let n = at; n < at + SHA_BYTES; n++) {
+    const isLast = equalRanges(source, at, this.#lastKey, 0, SHA_BYTES);
+    for (let n = at; !isLast && n < at + SHA_BYTES; n++) {
       if (isUpper(source[n]!)) return this.library.find(lowerCopy(args.view(word)), 0);
     }
     return this.library.find(source, at);

@@ -42,7 +42,7 @@ export class Blocks {
   readonly #regionBytes: number;
   /** Bits of an address below the region's number. */
   readonly unitShift: number;
-  readonly #unitMask: number;
+  readonly unitMask: number;
   readonly #regions: Uint8Array[] = [EMPTY];
   readonly #views: DataView[] = [EMPTY_VIEW];
   /** The native base address of each region. */
@@ -80,7 +80,7 @@ export class Blocks {
     this.keyLookup = keyLookup;
     this.#regionBytes = regionBytes;
     this.unitShift = unitShift;
-    this.#unitMask = 2 ** unitShift - 1;
+    this.unitMask = 2 ** unitShift - 1;
     this.blocksPerRegion = regionBytes / BLOCK_BYTES;
   }
 
@@ -101,7 +101,7 @@ export class Blocks {
 
   /** The byte offset of the address in its region. */
   offsetAt(address: number): number {
-    return (address & this.#unitMask) * UNIT_BYTES;
+    return (address & this.unitMask) * UNIT_BYTES;
   }
 
   /** One more than the highest block number in use. */

@@ -56,9 +56,11 @@ export function recordUnits(keyBytes: number, valueBytes: number, deadline: numb
 
 /** Units of the record at `at`. */
 export function unitsOfRecord(bytes: Uint8Array, at: number): number {
-  const fixed = recordKeyAt(bytes, at) - at;
+  const top = bytes[at + 3]!;
+  const fixed = (top & HAS_DEADLINE) === 0 ? HEAD_BYTES : HEAD_BYTES + DEADLINE_BYTES;
+  const keyBytes = bytes[at + 4]! | (bytes[at + 5]! << 8) | ((top & KEY_BIT_16) << 11);
   const valueBytes = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16);
-  const valueAt = valueStart(fixed + recordKeyBytes(bytes, at), valueBytes);
+  const valueAt = valueStart(fixed + keyBytes, valueBytes);
   return Math.ceil((valueAt + valueBytes) / UNIT_BYTES);
 }
 

@@ -55,6 +55,7 @@ function classOf(units: number): number {
 
 export class Slab {
   readonly blocks: Blocks;
+  readonly #regions: readonly Uint8Array[];
   readonly #slotUnits = new Uint16Array(CLASSES);
   readonly #pageSlots = new Uint16Array(CLASSES);
   readonly #levels = new Int32Array(CLASSES * LEVELS);
@@ -88,6 +89,7 @@ export class Slab {
     keyLookup: KeyLookup | null = null,
   ) {
     this.blocks = new Blocks(allocate, regionBytes, keyLookup);
+    this.#regions = this.blocks.regions;
     for (let sizeClass = 1; sizeClass < CLASSES; sizeClass++) {
       const slots =
         sizeClass <= EXACT_UNITS_MAX
@@ -99,12 +101,13 @@ export class Slab {
     }
   }
 
+  /** These two repeat those of `blocks`, because each request calls them up to 70 times. */
   bytesAt(address: number): Uint8Array {
-    return this.blocks.bytesAt(address);
+    return this.#regions[address >>> this.blocks.unitShift]!;
   }
 
   offsetAt(address: number): number {
-    return this.blocks.offsetAt(address);
+    return (address & this.blocks.unitMask) * UNIT_BYTES;
   }
 
   /** Prefetches a small record into the CPU cache. Ignores address 0. */

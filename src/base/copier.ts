@@ -55,8 +55,14 @@ export class Copier {
   }
 }
 
-/** `length` is at least 4. The last word may overlap the one before. */
-function copyWords(target: DataView, to: number, source: DataView, from: number, length: number) {
+/** `length` is 0, or at least 4. The last word may overlap the one before. */
+export function copyWords(
+  target: DataView,
+  to: number,
+  source: DataView,
+  from: number,
+  length: number,
+) {
   let at = 0;
   for (; at + 16 <= length; at += 16) {
     target.setInt32(to + at, source.getInt32(from + at, true), true);

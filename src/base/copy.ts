@@ -15,7 +15,8 @@ export function copyBytes(
   length: number,
 ): void {
   if (length > BY_HAND_BYTES_MAX) {
-    target.set(source.subarray(sourceAt, sourceAt + length), targetAt);
+    if (target === source) target.copyWithin(targetAt, sourceAt, sourceAt + length);
+    else target.set(source.subarray(sourceAt, sourceAt + length), targetAt);
     return;
   }
   let to = targetAt;

@@ -22,6 +22,8 @@ export class Arena {
   used = 0;
 
   readonly #large = new LargeBuffer();
+  /** The last piece that began the slab. Replies often have one length, and a view takes 104 bytes. */
+  #first = this.bytes;
 
   get pendingBytes(): number {
     return this.used - this.start;
@@ -37,16 +39,18 @@ export class Arena {
 
   /** Returns the pending bytes, possibly none. They stay unchanged until `rewind`. */
   take(): Uint8Array {
-    const piece = this.bytes.subarray(this.start, this.used);
-    this.start = this.used;
-    return piece;
+    const { bytes, start, used } = this;
+    this.start = used;
+    if (start > 0) return bytes.subarray(start, used);
+    if (this.#first.length !== used) this.#first = bytes.subarray(0, used);
+    return this.#first;
   }
 
   /** Reuses the slab, unless it is oversized. No bytes may be pending or still in use. */
   rewind(): void {
     const { length } = this.bytes;
     const isOversized = length > SLAB_BYTES_MAX && !this.#large.isWorthKeeping(length, this.used);
-    if (isOversized) this.bytes = new Uint8Array(0);
+    if (isOversized) this.#use(new Uint8Array(0));
     this.start = 0;
     this.used = 0;
   }
@@ -57,8 +61,13 @@ export class Arena {
     const slab = Math.min(SLAB_BYTES_MAX, Math.max(SLAB_BYTES_FIRST, this.bytes.length * 2));
     const bytes = new Uint8Array(Math.max(slab, pending * 2, pending + size));
     bytes.set(this.bytes.subarray(this.start, this.used));
-    this.bytes = bytes;
+    this.#use(bytes);
     this.start = 0;
     this.used = pending;
+  }
+
+  #use(bytes: Uint8Array<ArrayBuffer>): void {
+    this.bytes = bytes;
+    this.#first = bytes;
   }
 }

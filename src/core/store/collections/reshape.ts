@@ -6,7 +6,9 @@
  * 2. A page that a removal leaves less than half full joins a sibling, if both fit into 7/8 of one.
  * 3. The root keeps its id.
  */
+
 import { getU16, getU32, putU16, putU32 } from '../../../base/bytes.ts';
+import { copyWords } from '../../../base/copier.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { CELL_OVERHEAD_BYTES, ORDER, type Span } from '../../commands/collections/collection.ts';
 import { type Cursor, newPart } from './cursor.ts';
@@ -39,6 +41,8 @@ const FULL = 1024;
 /** The cell that is being inserted, and the cells of a page that splits. Neither holds state. */
 const CELL = new Uint8Array(CELL_BYTES_MAX);
 const JOINED = new Uint8Array(BODY_BYTES + CELL_BYTES_MAX);
+/** Cells move through this view, because a copy between arrays allocates one. */
+const JOINED_WORDS = new DataView(JOINED.buffer);
 
 /** Adds to the totals of the tree, and of the cells that lead to the page at `depth`. */
 function addToPath(tree: Cursor, depth: number, count: number, quota: number): void {
@@ -91,9 +95,10 @@ function insertCell(tree: Cursor, depth: number, offset: number, size: number): 
     return;
   }
   pages.change(address);
-  copyBytes(JOINED, 0, bytes, body, offset);
+  const words = pages.slab.blocks.viewAt(address);
+  copyWords(JOINED_WORDS, 0, words, body, offset);
   copyBytes(JOINED, offset, CELL, 0, size);
-  copyBytes(JOINED, offset + size, bytes, body + offset, used - offset);
+  copyWords(JOINED_WORDS, offset + size, words, body + offset, used - offset);
   if (depth === 0) deepen(tree);
   split(tree, Math.max(depth, 1), offset, size);
 }
@@ -131,24 +136,27 @@ function isAtEdge({ space: { pages }, addresses, slots }: Cursor, depth: number,
   return true;
 }
 
+const joinedSize = ({ childBytes }: Cursor, at: number, isLeaf: boolean): number =>
+  isLeaf ? getU16(JOINED, at) : childBytes;
+
 /** Divides JOINED, whose new cell is at `offset`, between the page and a new one after it. */
 function split(tree: Cursor, depth: number, offset: number, size: number): void {
   const { pages } = tree.space;
+  const { blocks } = pages.slab;
   const left = pages.slab.bytesAt(tree.addresses[depth]!);
   const leftAt = pages.pageAt(tree.addresses[depth]!);
   const isLeaf = left[leftAt + PAGE.LEVEL] === 0;
   const used = getU16(left, leftAt + PAGE.USED) + size;
   const cells = getU16(left, leftAt + PAGE.CELLS) + 1;
-  const sizeAt = (at: number): number => (isLeaf ? getU16(JOINED, at) : tree.childBytes);
   let wanted = used / 2;
   if (offset + size === used && isAtEdge(tree, depth, true)) wanted = offset;
   else if (offset === (isLeaf ? 0 : size) && isAtEdge(tree, depth, false)) wanted = 1;
   let cut = 0;
   let kept = 0;
-  for (; cut < wanted && kept < cells - 1; kept++) cut += sizeAt(cut);
+  for (; cut < wanted && kept < cells - 1; kept++) cut += joinedSize(tree, cut, isLeaf);
   let count = 0;
   let quota = 0;
-  for (let at = cut; at < used; at += sizeAt(at)) {
+  for (let at = cut; at < used; at += joinedSize(tree, at, isLeaf)) {
     count += isLeaf ? 1 : getU32(JOINED, at + CHILD.COUNT);
     quota += isLeaf ? quotaOfCell(JOINED, at, tree.headBytes) : getU48(JOINED, at + CHILD.BYTES);
   }
@@ -156,9 +164,9 @@ function split(tree: Cursor, depth: number, offset: number, size: number): void 
   const right = pages.slab.bytesAt(address);
   const rightAt = pages.pageAt(address);
   copyBytes(right, rightAt, left, leftAt, PAGE.CELLS);
-  copyBytes(right, rightAt + PAGE.BODY, JOINED, cut, used - cut);
+  copyWords(blocks.viewAt(address), rightAt + PAGE.BODY, JOINED_WORDS, cut, used - cut);
   setFill(right, rightAt, cells - kept, used - cut);
-  copyBytes(left, leftAt + PAGE.BODY, JOINED, 0, cut);
+  copyWords(blocks.viewAt(tree.addresses[depth]!), leftAt + PAGE.BODY, JOINED_WORDS, 0, cut);
   left.fill(0, leftAt + PAGE.BODY + cut, leftAt + PAGE_BYTES);
   setFill(left, leftAt, kept, cut);
   CELL.fill(0, 0, tree.childBytes);

@@ -129,7 +129,8 @@ class ReaderCheck implements ReaderObserver {
   }
 
   checkTables(): void {
-    if (this.#open === null) return;
+    // The process may have started again without a reader.
+    if (this.#open === null || this.#process.reader === null) return;
     const { store, tables, fingerprint } = this.#open;
     if (store.paused !== null && !(store.paused instanceof ReadCursor)) {
       this.#violate('has its gate open inside a paused entry');

@@ -40,6 +40,8 @@ export function nextSliceBytes(node: NodeState, { saving, store }: Group): numbe
   const { now, config } = node;
   const pace = saving.pace!;
   const grownBytes = loggedBytes(node) - pace.logBytes;
+  // The reader's clients would notice too.
+  node.connections.loans.count();
   if (grownBytes > 0 || requestsOf(node) > pace.requests) pace.busyAt = now;
   const leftBytes = unthrottledBytes(node);
   const isUrgent = pace.isUrgent || saving.isWanted || leftBytes === 0;

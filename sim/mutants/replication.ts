@@ -226,14 +226,14 @@ const rows: readonly MutantRow[] = [
       },
       {
         file: 'src/node/replication/persist.ts',
-        find: '      raftTicket = group.unsynced.tickets.shift()!.raft;\n',
+        find: '      raftTicket = takeFirst(group.unsynced.tickets).raft;\n',
         replace: `      group.durableLast = group.unsynced.tickets[0].last;
       raftTicket = group.unsynced.tickets.shift()!.raft;
 `,
       },
       {
         file: 'src/node/replication/persist.ts',
-        find: 'index: logIndex(lastIndex(log)),',
+        find: 'index: lastIndex(log),',
         replace: 'index: group.durableLast,',
       },
       {

@@ -8,6 +8,11 @@ export function clearList(list: unknown[]): void {
   while (list.length > 0) list.pop();
 }
 
+/** `list.shift()`, but a list that becomes empty keeps its memory for the next `push`. */
+export function takeFirst<Item>(list: Item[]): Item {
+  return list.length === 1 ? list.pop()! : list.shift()!;
+}
+
 /** Removes the first `count` items. Unlike `splice`, it builds no array of them. */
 export function dropFirst(list: unknown[], count: number): void {
   const kept = list.length - count;

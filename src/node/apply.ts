@@ -11,7 +11,8 @@
  */
 
 import { assert } from '../base/assert.ts';
-import { type LogIndex, logIndex } from '../base/units.ts';
+import { takeFirst } from '../base/lists.ts';
+import type { LogIndex } from '../base/units.ts';
 import { entryIndex, entryTerm } from '../core/entry.ts';
 import { entryAt } from '../core/raft/log.ts';
 import { beginReports } from './feeds/entries.ts';
@@ -44,7 +45,7 @@ export function applyCommitted(node: NodeState): void {
     if (confirmed.length + refused.length > 0) resolveReadRounds(node, group);
     isApplying ||= group.store.appliedIndex < group.applyThrough;
   }
-  if (!hasStoreWork(node) || node.failure !== null) return;
+  if (node.failure !== null || !hasStoreWork(node)) return;
   const since = isApplying ? readStopwatch(node) : 0;
   if (pausedJob !== null) resumeJob(node, pausedJob);
   else {
@@ -89,12 +90,14 @@ function applyNext(node: NodeState, group: Group): void {
     'state-machine-safety',
     'the store is older than the start of its log',
   );
-  const index = logIndex(store.appliedIndex + 1);
+  const index = (store.appliedIndex + 1) as LogIndex;
   const entry = entryAt(raft.log, index);
   if (isTooNew(entry)) failNode(node, TOO_NEW);
   else if (isRetryDue(group, true)) beginRetry(group, entry);
   else applyEntry(node, group, index, entry);
 }
+
+const NO_PROPOSALS: readonly WaitingEntry[] = [];
 
 /** An entry that the store has begun, and what its end needs. */
 interface Applying {
@@ -156,12 +159,10 @@ function takeOurs({ proposals }: Group, index: LogIndex, entry: Uint8Array): Wai
   const searched = isUnordered ? waiting.length : Math.min(1, waiting.length);
   for (let at = 0; at < searched; at++) {
     if (waiting[at]!.index !== index || waiting[at]!.term !== entryTerm(entry)) continue;
-    return at === 0 ? waiting.shift()! : waiting.splice(at, 1)[0]!;
+    return at === 0 ? takeFirst(waiting) : waiting.splice(at, 1)[0]!;
   }
   return null;
 }
-
-const NO_PROPOSALS: readonly WaitingEntry[] = [];
 
 /** Removes and returns the other proposals that wait for `index`. */
 function takeLost({ proposals }: Group, index: LogIndex): readonly WaitingEntry[] {

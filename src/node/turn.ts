@@ -34,7 +34,7 @@ import { routeRequests } from './routing/route-requests.ts';
 import { expireRequests } from './routing/timeouts.ts';
 import { doubtUsers, followUsers } from './routing/users.ts';
 import { takeSnapshots } from './snapshots/snapshots.ts';
-import type { NodeState } from './state.ts';
+import { hasSeveralGroups, type NodeState } from './state.ts';
 import { watchDiskSpace } from './storage/disk-space.ts';
 import { reclaimMemory } from './storage/reclaim.ts';
 import { tickMachines } from './tick.ts';
@@ -54,12 +54,12 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   takeInputs(node); // parse requests, deliver peer messages and disk completions
 
   // Keep up: what must be current before a request is routed.
-  continueBoot(node); // advance the boot until the node serves
+  if (node.phase !== 'serving') continueBoot(node);
   continueBootstrap(node); // bootstrap or join a cluster once its id is durable
   tickMachines(node); // run the timers that are due
   transferIfDiskStalled(node); // a leader with a stalled disk transfers leadership
   watchDiskSpace(node); // poll free disk space
-  transferIfDiskShort(node); // a leader without space transfers leadership
+  if (node.space.level !== 'ample') transferIfDiskShort(node);
   doubtUsers(node); // admit nobody if the users may have changed unseen
 
   // Propose: requests become entries and read rounds, here or at their leader.
@@ -83,8 +83,9 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   expireRequests(node); // time out requests, close slow readers
   continueTransfers(node); // give up leadership once the accepted requests are answered
   updateMembership(node); // work towards the wanted members, replace lost stores
-  updatePlacement(node); // with several groups: announce, move, heal and balance them
-  continueStopping(node); // advance a requested stop
+  const isSplit = hasSeveralGroups(node);
+  if (isSplit) updatePlacement(node); // announce, move, heal and balance the groups
+  if (node.stopping !== null) continueStopping(node);
 
   // Send.
   serveFeeds(node); // exchange what entries did with nodes that lack their group
@@ -98,5 +99,5 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   // Rest.
   reclaimMemory(node); // compact memory, now that no result points into it
   reopenGate(node); // let the reader at the tables again
-  restIdleGroups(node); // groups without work sleep until their next timer
+  if (isSplit) restIdleGroups(node); // groups without work sleep until their next timer
 }

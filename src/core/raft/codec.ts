@@ -251,7 +251,8 @@ function readEntries(
   if (expected.count > 0 && (end - at) * 2 < bytes.buffer.byteLength) {
     return readEntries(expected, bytes.slice(at, end), { at: 0, end: end - at });
   }
-  const entries: Uint8Array[] = [];
+  if (expected.count * ENTRY_HEADER_BYTES > end - at) return null;
+  const entries = new Array<Uint8Array>(expected.count);
   let cursor = at;
   let lastTerm: number = expected.previousTerm;
   for (let n = 1; n <= expected.count; n++) {
@@ -261,7 +262,7 @@ function readEntries(
     if (!isNext || header.term < lastTerm || header.term > expected.term) return null;
     lastTerm = header.term;
     const size = ENTRY_HEADER_BYTES + header.bodyBytes;
-    entries.push(bytes.subarray(cursor, cursor + size));
+    entries[n - 1] = size === bytes.length ? bytes : bytes.subarray(cursor, cursor + size);
     cursor += size;
   }
   return cursor === end ? entries : null;

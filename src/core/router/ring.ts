@@ -35,6 +35,8 @@ export interface RingPoint {
 export class Ring {
   /** One more than the highest group. */
   readonly groups: number;
+  /** Whether there are several groups. */
+  readonly isSplit: boolean;
   /** The points in order, as halves, each with its group. */
   readonly #high: Uint32Array;
   readonly #low: Uint32Array;
@@ -51,17 +53,13 @@ export class Ring {
     this.#low = Uint32Array.from(sorted, (point) => point.low);
     this.#group = Uint32Array.from(sorted, (point) => point.group);
     this.groups = this.#group.reduce((count, group) => Math.max(count, group + 1), 0);
+    this.isSplit = this.groups > 1;
     const first = this.#group[0]! as GroupId;
     this.#only = this.#group.every((group) => group === first) ? first : null;
   }
 
   get size(): number {
     return this.#group.length;
-  }
-
-  /** Whether there are several groups. */
-  get isSplit(): boolean {
-    return this.groups > 1;
   }
 
   /** The group that owns the key in bytes [from, to). Allocates nothing. */

@@ -1,12 +1,12 @@
 /** The bytes of the log. testdata/flush.txt is what docs/formats/wal.md explains. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { fromHex } from '../../base/bytes.ts';
+import { concatBytes, fromHex } from '../../base/bytes.ts';
 import type { StoreId } from '../../base/units.ts';
 import { logIndex, ticket } from '../../base/units.ts';
 import type { WalRecord } from '../types.ts';
 import { flushBytes, isBlank, readFlushHeader, segmentSalt } from './flush.ts';
-import { encodeFlush, readFlushRecords, salvageRecords } from './payload.ts';
+import { encodeFlush, FlushEncoder, readFlushRecords, salvageRecords } from './payload.ts';
 import type { LoggedRecord } from './record.ts';
 import { recordBytes } from './record.ts';
 import { entry, hardState, STORE, snapshot, truncate } from './testing/bench.ts';
@@ -138,4 +138,25 @@ test('isBlank finds a nonzero byte in any range', () => {
       if (size > 0) expect(isBlank(bytes, 2, 3 + size)).toBe(false);
     }
   }
+});
+
+test('a block is reused only after it was recycled, and keeps nothing of its last flush', () => {
+  const encoder = new FlushEncoder(STORE);
+  const first = encoder.encode(headerOf(RECORDS, 0), RECORDS);
+  const short = RECORDS.slice(1, 2);
+  encoder.encode(headerOf(short, 4096), short);
+  expect(concatBytes(first)).toEqual(segment(RECORDS, 0));
+  encoder.recycle(first);
+  const header = { ...headerOf(short, 0), position: { sequence: 6, offset: 0 } };
+  const reused = encoder.encode(header, short);
+  expect(reused[0]).toBe(first[0]);
+  expect(concatBytes(reused)).toEqual(concatBytes(encodeFlush(STORE, header, short)));
+});
+
+test.each([3912, 3920, 3928])('a flush with an entry of %i bytes reads back', (bodyBytes) => {
+  const records = [logged(entry(0, 7, 3, bodyBytes))];
+  const bytes = segment(records, 0);
+  expect(bytes.length).toBe(bodyBytes > 3920 ? 8192 : 4096);
+  const header = readFlushHeader(bytes, 0, STORE_BYTES, 5)!;
+  expect(readFlushRecords(bytes, header, segmentSalt(STORE, 5))).toEqual(records);
 });

@@ -12,7 +12,7 @@
  *    synced, and declares dead segments. After it, an idle log writes nothing.
  */
 import { assert } from '../../base/assert.ts';
-import { dropFirst } from '../../base/lists.ts';
+import { dropFirst, takeFirst } from '../../base/lists.ts';
 import type { GroupId, Millis, Ticket } from '../../base/units.ts';
 import { logIndex, NEVER, ZERO_TICKET } from '../../base/units.ts';
 import type { DiskCompletion } from '../disk.ts';
@@ -214,7 +214,8 @@ export function onFlush(
     return;
   }
   flush.isDone = true;
-  while (state.flushes[0]?.isDone === true) settleFlush(state, state.flushes.shift()!, out);
+  const { flushes } = state;
+  while (flushes.length > 0 && flushes[0]!.isDone) settleFlush(state, takeFirst(flushes), out);
 }
 
 /** Applies a flush to the ledger once it and all earlier ones are done. */

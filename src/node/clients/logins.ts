@@ -71,10 +71,13 @@ export class Logins {
   flush(): void {
     const { jobs, events } = this.gate;
     if (jobs.length + events.length === 0) return;
-    const addressOf = (id: ConnectionId): string => this.#connections.find(id)?.address ?? '';
-    for (const job of jobs) this.#port.checkPasswords(job, addressOf(job.connection));
-    for (const event of events) this.#port.report(event, addressOf(event.connection));
+    for (const job of jobs) this.#port.checkPasswords(job, this.#addressOf(job.connection));
+    for (const event of events) this.#port.report(event, this.#addressOf(event.connection));
     clearList(jobs);
     clearList(events);
+  }
+
+  #addressOf(id: ConnectionId): string {
+    return this.#connections.find(id)?.address ?? '';
   }
 }

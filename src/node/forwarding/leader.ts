@@ -319,6 +319,7 @@ export class ServedStreams {
 
   /** Sends the answers that were completed in this turn. */
   flush(node: NodeState): void {
+    if (this.#ready.length === 0) return;
     for (const batch of this.#ready) sendReply(node, batch);
     clearList(this.#ready);
   }

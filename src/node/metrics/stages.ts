@@ -12,6 +12,7 @@
  *    turn, so the last two use the driver's stopwatch, if it has one.
  */
 import { Distribution } from '../../base/distribution.ts';
+import { takeFirst } from '../../base/lists.ts';
 import type { NodeId, Ticket } from '../../base/units.ts';
 import type { NodeState } from '../state.ts';
 
@@ -73,7 +74,7 @@ export function noteAppend(node: NodeState, ticket: Ticket): void {
 export function noteDurable(node: NodeState, durable: Ticket): void {
   const { appends } = node.timings;
   while (appends.length > 0 && appends[0]!.ticket <= durable) {
-    noteStage(node, 'fsync', appends.shift()!.since);
+    noteStage(node, 'fsync', takeFirst(appends).since);
   }
 }
 

@@ -17,7 +17,7 @@ import { readCatalog } from '../../core/store/catalog.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { watchDeaths } from '../membership/hosts.ts';
-import { findGroup, hasSeveralGroups, type NodeState } from '../state.ts';
+import { findGroup, type NodeState } from '../state.ts';
 import { notePinnedLogs } from '../storage/shares.ts';
 import { announceNews, tellAll } from './announce.ts';
 import { balanceLeaders } from './balance.ts';
@@ -31,9 +31,9 @@ const UPDATES_PER_TIMEOUT = 5;
 /** A follower that has not heard the catalog's leader for this long does not act on the record. */
 const CURRENT_TIMEOUTS = 2;
 
-/** Needs no deadline: the timers of Raft cause enough turns. */
+/** Only with several groups. Needs no deadline: the timers of Raft cause enough turns. */
 export function updatePlacement(node: NodeState): void {
-  if (!hasSeveralGroups(node) || node.phase !== 'serving') return;
+  if (node.phase !== 'serving') return;
   const { placement, now, config } = node;
   const catalog = findGroup(node, CATALOG_GROUP);
   if (catalog !== null) followRecord(node, catalog);

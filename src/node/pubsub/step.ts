@@ -33,7 +33,7 @@ export function servePubSub(node: NodeState): void {
   const { pubsub, connections } = node;
   if (pubsub.remotes.byNode.size > 0 && !hasEnded(node)) pubsub.remotes.step(node);
   if (isIdle(pubsub) || hasEnded(node)) {
-    clearList(pubsub.published);
+    if (pubsub.published.length > 0) clearList(pubsub.published);
     return;
   }
   const { subscribers, changes, fanOut, outgoing, links } = pubsub;

@@ -12,7 +12,7 @@ import { store } from '../../core/store/step.ts';
 import { type Group, isLeading } from '../group.ts';
 import { expiryDeadline } from '../proposals/expiry.ts';
 import { hasSnapshotWork } from '../snapshots/snapshots.ts';
-import { hasSeveralGroups, type NodeState, wake } from '../state.ts';
+import { type NodeState, wake } from '../state.ts';
 import { isReplicaBusy } from './replica-changes.ts';
 
 /** The turn's first step. */
@@ -28,9 +28,9 @@ export function wakeDueGroups(node: NodeState): void {
   }
 }
 
-/** The turn's last step. */
+/** The turn's last step, with several groups. */
 export function restIdleGroups(node: NodeState): void {
-  if (!hasSeveralGroups(node) || node.phase !== 'serving' || node.throttle.credit.isBehind) return;
+  if (node.phase !== 'serving' || node.throttle.credit.isBehind) return;
   const { awake } = node;
   for (let at = awake.length - 1; at >= 0; at--) {
     const group = awake[at]!;

@@ -5,8 +5,8 @@
  * its Raft tickets went with it.
  */
 import { assert } from '../../base/assert.ts';
-import { clearList } from '../../base/lists.ts';
-import { logIndex, type Ticket, ticket } from '../../base/units.ts';
+import { clearList, takeFirst } from '../../base/lists.ts';
+import { type Ticket, ticket } from '../../base/units.ts';
 import { lastIndex, lastTerm } from '../../core/raft/log.ts';
 import { clearWalOut, type WalEvent } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
@@ -61,7 +61,7 @@ function markDurable(node: NodeState, durable: Ticket): void {
   for (const group of node.awake) {
     let raftTicket = 0;
     while (group.unsynced.tickets.length > 0 && group.unsynced.tickets[0]!.node <= durable) {
-      raftTicket = group.unsynced.tickets.shift()!.raft;
+      raftTicket = takeFirst(group.unsynced.tickets).raft;
     }
     if (raftTicket > 0) groupDurable(node, group, raftTicket);
   }
@@ -73,7 +73,7 @@ function groupDurable(node: NodeState, group: Group, raftTicket: number): void {
   stepRaft(node, group, {
     kind: 'synced',
     ticket: raftTicket,
-    index: logIndex(lastIndex(log)),
+    index: lastIndex(log),
     term: lastTerm(log),
   });
   if (group.unsynced.held.count > 0) sendHeld(node, group, raftTicket);

@@ -8,6 +8,7 @@
  */
 
 import { BytePool } from '../../base/byte-pool.ts';
+import { copyBytes } from '../../base/copy.ts';
 import { clearList } from '../../base/lists.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import {
@@ -79,7 +80,7 @@ class Bytes {
 
   append(source: Uint8Array, at: number, size: number): void {
     if (source !== this.#source || at !== this.#to) {
-      this.#copyRun();
+      if (this.#to > this.#from) this.#copyRun();
       this.#source = source;
       this.#from = at;
     }
@@ -89,7 +90,7 @@ class Bytes {
   /** Empties the buffer into `bytes`, after `reserved` free bytes. */
   takeInto(bytes: Uint8Array, reserved: number): Uint8Array {
     if (this.#copied > 0) bytes.set(this.#bytes.subarray(0, this.#copied), reserved);
-    bytes.set(this.#source.subarray(this.#from, this.#to), reserved + this.#copied);
+    copyBytes(bytes, reserved + this.#copied, this.#source, this.#from, this.#to - this.#from);
     this.#copied = 0;
     this.#source = NONE;
     this.#from = 0;
@@ -144,11 +145,11 @@ export class WriteBatchBuilder {
     const { rows, origins } = this;
     this.rows = this.#spare ?? new Rows();
     this.#spare = null;
+    const { used } = this.#body;
     const originBytes = origins.length * ORIGIN_BYTES;
     // An entry that has no space for its origins says so, and followers wait for our reply.
-    const isFitting =
-      origins.length <= ORIGINS_MAX && this.bodyBytes + originBytes <= ENTRY_BODY_BYTES_MAX;
-    const length = ENTRY_HEADER_BYTES + this.bodyBytes + (isFitting ? originBytes : 0);
+    const isFitting = origins.length <= ORIGINS_MAX && used + originBytes <= ENTRY_BODY_BYTES_MAX;
+    const length = ENTRY_HEADER_BYTES + used + (isFitting ? originBytes : 0);
     const bytes = this.#body.takeInto(this.#entries.blank(length), ENTRY_HEADER_BYTES);
     if (isFitting) writeOrigins(bytes, origins);
     clearList(origins);

@@ -13,6 +13,7 @@
  */
 import { getSystemErrorName } from 'node:util';
 import { assert } from '../../base/assert.ts';
+import { BytePool } from '../../base/byte-pool.ts';
 import { concatBytes } from '../../base/bytes.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import {
@@ -33,6 +34,9 @@ import {
 } from './net-binding.ts';
 import type { NativeTlsSettings } from './tls.ts';
 
+/** Most peer frames are short, and a buffer for each would cost more than reading it. */
+const COPIES_BYTES = 16 * 1024;
+
 /** Called with each record: its kind and its three numbers. */
 export type RecordHandler = (kind: number, id: number, a: number, b: number) => void;
 
@@ -50,6 +54,7 @@ export class NativePoller {
   readonly #inBytes = new Uint8Array(IN_BYTES);
   readonly #orders = new Float64Array(ORDERS_MAX * ROW_NUMBERS);
   readonly #outBytes = new Uint8Array(OUT_BYTES);
+  readonly #copies = new BytePool(COPIES_BYTES);
   readonly #stats = new Float64Array(STAT_COUNT);
   /** Unsent bytes by connection. A connection with none has no entry. */
   readonly #unsent = new Map<number, number>();
@@ -194,7 +199,7 @@ export class NativePoller {
     orders[row + 3] = b;
     if (this.#isFlushPlanned) return;
     this.#isFlushPlanned = true;
-    queueMicrotask(() => this.#flush());
+    queueMicrotask(this.#flush);
   }
 
   /** Copies `bytes`, which must fit OUT_BYTES. */
@@ -217,9 +222,9 @@ export class NativePoller {
     return this.#inBytes.subarray(at, at + size);
   }
 
-  /** A record's bytes to keep. */
+  /** A record's bytes to keep for a while. Short ones share a buffer, which they keep alive. */
   copy(at: number, size: number): Uint8Array {
-    return this.#inBytes.slice(at, at + size);
+    return this.#copies.copy(this.#inBytes.subarray(at, at + size));
   }
 
   text(at: number, size: number): string {
@@ -251,11 +256,11 @@ export class NativePoller {
   }
 
   /** The turn is over. */
-  #flush(): void {
+  readonly #flush = (): void => {
     this.#isFlushPlanned = false;
     this.#exchange();
     this.#deliver();
-  }
+  };
 
   #exchange(): void {
     if (this.#handle === null || this.#orderCount === 0) return;

@@ -56,7 +56,7 @@ export class FrameCutter {
     const total = peerFrameBytes(bytes, at);
     if (total === 0) return -1;
     if (left < total) return gatherUpTo(this.#tail, total, bytes, at);
-    this.#take(bytes.subarray(at, at + total));
+    this.#take(total === bytes.length ? bytes : bytes.subarray(at, at + total));
     return at + total;
   }
 

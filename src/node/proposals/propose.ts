@@ -91,7 +91,9 @@ export function proposeBatches(node: NodeState): void {
     }
     const { nextId, questions } = readRounds;
     proposeGroup(node, group);
-    if (questions.length > 0) confirmIndexQuestions(node, group, readRounds.nextId > nextId);
+    if (questions.length === 0) continue;
+    // While reads are blocked, the turn's last round may wait for an entry that never commits.
+    confirmIndexQuestions(node, group, readRounds.nextId > nextId && !areReadsBlocked(group));
   }
 }
 

@@ -87,6 +87,18 @@ test('a connection is not lent in the middle of a command', () => {
   scenario.finish();
 });
 
+test('a loan is void if more input is on its way to the core', () => {
+  const { scenario, node, reader } = startLent('sole voter');
+  scenario.world.config.process.turnInputsMax = 1;
+  scenario.stall(node);
+  for (const command of ['PING', 'SET k new']) reader.askWithin(command, 1);
+  scenario.resume(node);
+  expect(reader.ask('GET k')).toEqual(['+PONG\r\n']);
+  expect(reader.texts(2)).toEqual(['+OK\r\n', NEW]);
+  expect(scenario.cluster.probes.summary({})['loan-void']).toBeGreaterThan(0);
+  scenario.finish();
+});
+
 test.each(PLACES)('a read at a %s does not overtake its connection’s uncertain write', (place) => {
   const { scenario, node, reader } = startLent(place, { requestTimeoutMs: 300 });
   const other = new ScriptedRedisClient(scenario, node);

@@ -17,7 +17,7 @@ const CLIENT_FIELDS = /\b(db|cmd|resp|idle|qbuf|oll|tot-cmds|tot-net-in|tot-net-
 const SERIES = /^apex_(ops_total|request_duration_seconds_count)\{op="(get|read|read_call)"/;
 
 export async function counts(lab: Lab): Promise<string> {
-  const reference = await lab.reference();
+  const reference = await lab.reference('for-lone');
   const expected = await countReads(reference);
   demand(expected.direct === 0, `${expected.direct} direct reads with --direct-reads off`);
   for (const line of [`cmdstat_get:calls=${4 * ROUNDS}`, `keyspace_hits:${4 * ROUNDS}`]) {

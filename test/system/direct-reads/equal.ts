@@ -1,9 +1,8 @@
 /**
  * The reader and the core give equal bytes.
  *
- * The same random bytes go to a node with `--direct-reads off`, to a lone node and to a leader that
- * needs tickets. Many connections read at once, but one writes alone. So all three nodes have the
- * same keys and revisions.
+ * The same random bytes go to two new nodes, of which one has `--direct-reads off`. Many connections
+ * read at once, but one writes alone. So both nodes have the same keys and revisions.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FLAG, FRAME_MAGIC, REPLY } from '../../../src/core/protocol/wire.ts';
@@ -17,7 +16,6 @@ const LANES = 16;
 const BATCHES_PER_ROUND = 6;
 const BATCHES_PER_SESSION = 12;
 const CUTS_MAX = 4;
-const DIRECT_SHARE_MIN = 0.6;
 const PING = command('PING');
 
 interface Side {
@@ -27,17 +25,28 @@ interface Side {
 }
 
 export async function equal(lab: Lab): Promise<string> {
-  const nodes = await Promise.all([lab.reference(), lab.lone(), lab.leader()]);
+  const nodes = await Promise.all([lab.reference('for-lone'), lab.lone()]);
+  return await compareNodes(nodes, lab, lab.plan.isShort ? 50_000 : 1_000_000, 0.6);
+}
+
+/** On a busy machine tickets come late and the core takes over, so fewer reads must be direct. */
+export async function equalWithTickets(lab: Lab): Promise<string> {
+  const nodes = await Promise.all([lab.reference('for-leader'), lab.leader()]);
+  return await compareNodes(nodes, lab, lab.plan.isShort ? 20_000 : 200_000, 0.1);
+}
+
+async function compareNodes(
+  nodes: readonly Node[],
+  lab: Lab,
+  requestsMin: number,
+  directShareMin: number,
+): Promise<string> {
   await Promise.all(nodes.map(fill));
-  const dice = new Dice(lab.plan.seed);
-  const [everywhere, further] = lab.plan.isShort ? [30_000, 30_000] : [100_000, 900_000];
-  const first = await compareAt(nodes, everywhere, dice);
-  const requests = first + (await compareAt(nodes.slice(0, 2), further, dice));
-  const [off, lone, leader] = await Promise.all(nodes.map((node) => node.metric(DIRECT_READS)));
+  const requests = await compareAt(nodes, requestsMin, new Dice(lab.plan.seed));
+  const [off, direct] = await Promise.all(nodes.map((node) => node.metric(DIRECT_READS)));
   demand(off === 0, `${off} direct reads with --direct-reads off`);
-  const summary = `the reader answered ${lone} of ${requests} requests under the permit, and ${leader} of ${first} with tickets`;
-  // On a busy machine tickets come late, and the core takes over.
-  demand(lone! >= DIRECT_SHARE_MIN * requests && leader! > 0, `too few direct reads: ${summary}`);
+  const summary = `${requests} requests with equal replies, ${direct} of them from the reader`;
+  demand(direct! >= directShareMin * requests, `too few direct reads: ${summary}`);
   return summary;
 }
 
@@ -66,9 +75,12 @@ const sideOf = async (node: Node): Promise<Side> => ({
 
 async function fill(node: Node): Promise<void> {
   const control = await Wire.open(node, 'resp');
-  const replies = await control.ask([...fillCommands()]);
-  const error = replies.find((reply) => reply.startsWith('-'));
-  demand(error === undefined, `${node.name} refuses the data: ${error}`);
+  const commands = [...fillCommands()];
+  for (let at = 0; at < commands.length; at += 100) {
+    const replies = await control.ask(commands.slice(at, at + 100));
+    const error = replies.find((reply) => reply.startsWith('-'));
+    demand(error === undefined, `${node.name} refuses the data: ${error}`);
+  }
   control.close();
 }
 
@@ -83,7 +95,7 @@ async function expireSome(sides: readonly Side[], dice: Dice): Promise<void> {
   await sleep(ttlMs + 5);
 }
 
-/** One connection after another, each to all nodes. */
+/** One connection after another, each to both nodes. */
 class Lane {
   requests = 0;
   readonly sides: readonly Side[];
@@ -144,7 +156,7 @@ class Lane {
       );
       return session.isUnordered ? replies.sort() : replies;
     });
-    compare(this.sides, session, sent, await Promise.all(answers));
+    compare(session, sent, await Promise.all(answers));
   }
 }
 
@@ -185,22 +197,16 @@ function staleSeqsIn(frames: string): string[] {
   return stale.map((head) => head.slice(8, 12));
 }
 
-function compare(
-  sides: readonly Side[],
-  { protocol, user, isTls }: Session,
-  sent: readonly string[],
-  [expected, ...others]: readonly (readonly string[])[],
-): void {
-  for (const [side, replies] of others.entries()) {
-    for (let at = 0; at < Math.max(replies.length, expected!.length); at++) {
-      if (replies[at] === expected![at]) continue;
-      const lines = [
-        `${sides[side + 1]!.node.name} differs in reply ${at} (${protocol}, ${user.name}, TLS ${isTls})`,
-        `request  ${shown(sent[at] ?? sent.at(-1))}`,
-        `core     ${shown(expected![at])}`,
-        `reader   ${shown(replies[at])}`,
-      ];
-      demand(false, lines.join('\n        '));
-    }
+function compare(session: Session, sent: readonly string[], [core, reader]: string[][]): void {
+  const { protocol, user, isTls, isUnordered } = session;
+  for (let at = 0; at < Math.max(core!.length, reader!.length); at++) {
+    if (core![at] === reader![at]) continue;
+    const lines = [
+      `reply ${at} differs (${protocol}, user ${user.name}, TLS ${isTls})`,
+      ...(isUnordered ? [] : [`request  ${shown(sent[at] ?? sent.at(-1))}`]),
+      `core     ${shown(core![at])}`,
+      `reader   ${shown(reader![at])}`,
+    ];
+    demand(false, lines.join('\n        '));
   }
 }

@@ -91,9 +91,9 @@ export class Lab {
     return new Node('the lone node', await this.#cluster('lone', 1), 1);
   }
 
-  /** A lone node whose core answers every read. */
-  async reference(): Promise<Node> {
-    const cluster = await this.#cluster('reference', 1, ['--direct-reads', 'off']);
+  /** A lone node whose core answers every read. Each name has its own. */
+  async reference(name: string): Promise<Node> {
+    const cluster = await this.#cluster(`reference-${name}`, 1, ['--direct-reads', 'off']);
     return new Node('the reference', cluster, 1);
   }
 

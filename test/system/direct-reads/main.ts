@@ -4,7 +4,7 @@
  *
  *   --net-thread on|off  Default: one after the other
  *   --seed N             seeds the requests
- *   --short              compares 60,000 requests instead of a million, fills the table once instead
+ *   --short              compares 50,000 requests instead of a million, fills the table once instead
  *                        of ten times, and does not wait until a slow reader is closed
  *   --sanitized          uses the addon with ASan and UBSan, and fails on any memory error or leak
  *
@@ -20,7 +20,7 @@ import { CheckFailed } from '../harness/verdict.ts';
 import { endClean, useSanitizedAddon } from '../storms/sanitizer.ts';
 import { churn } from './churn.ts';
 import { counts } from './counts.ts';
-import { equal } from './equal.ts';
+import { equal, equalWithTickets } from './equal.ts';
 import { expiry } from './expiry.ts';
 import { Lab, type LabPlan } from './lab.ts';
 import { flood, largeValues, slowReader } from './limits.ts';
@@ -37,9 +37,10 @@ const { values, positionals } = parseArgs({
 });
 const isShort = values.short;
 
-/** `equal` needs unused nodes, so it is the first. */
+/** The first two need unused nodes. */
 const PARTS = new Map<string, (lab: Lab) => Promise<string>>([
   ['equal', equal],
+  ['equal-tickets', equalWithTickets],
   ['counts', counts],
   ['rights', rights],
   ['expiry', expiry],

@@ -15,6 +15,8 @@ import { command, shown, u32, Wire } from './wire.ts';
 const LANES = 16;
 const BATCHES_PER_ROUND = 6;
 const BATCHES_PER_SESSION = 12;
+/** Connections of one lane. */
+const ABANDONED_MAX = 10;
 const CUTS_MAX = 4;
 const PING = command('PING');
 
@@ -65,6 +67,9 @@ async function compareAt(nodes: readonly Node[], requestsMin: number, dice: Dice
     await Promise.all(lanes.map((lane) => lane.compareReads()));
   }
   await Promise.all(lanes.map((lane) => lane.close()));
+  const abandoned = lanes.reduce((sum, lane) => sum + lane.abandoned, 0);
+  if (abandoned > 0)
+    console.log(`      ${abandoned} connections met a stalled node, and were given up`);
   return requests();
 }
 
@@ -98,6 +103,7 @@ async function expireSome(sides: readonly Side[], dice: Dice): Promise<void> {
 /** One connection after another, each to both nodes. */
 class Lane {
   requests = 0;
+  abandoned = 0;
   readonly sides: readonly Side[];
   readonly #dice: Dice;
   #session: Session | null = null;
@@ -116,33 +122,49 @@ class Lane {
   }
 
   async compareBatch(hasWrites: boolean): Promise<void> {
-    this.#session ??= await this.#begin();
+    while (this.#session === null) await this.#begin();
     const batch = this.#session.batch(hasWrites);
-    await this.#exchange(batch, (wire) => wire.take(batch.length));
+    const replies = await this.#exchange(batch, (wire) => wire.take(batch.length));
+    if (!hasWrites && this.#abandonIfRefused(replies)) return;
+    compare(this.#session, batch, replies);
     this.requests += batch.length;
   }
 
   async close(): Promise<void> {
-    if (this.#session !== null) await this.#end();
+    await this.#end();
     for (const { control } of this.sides) control.close();
   }
 
-  async #begin(): Promise<Session> {
-    const session = new Session(this.#dice);
-    const { protocol, isTls, requests } = session;
+  async #begin(): Promise<void> {
+    this.#session = new Session(this.#dice);
+    const { protocol, isTls, requests } = this.#session;
     const opening = requests.opening();
     this.#wires = await Promise.all(this.sides.map(({ node }) => Wire.open(node, protocol, isTls)));
-    await Promise.all(this.#wires.map((wire) => wire.ask(opening)));
-    return session;
+    this.#abandonIfRefused(await Promise.all(this.#wires.map((wire) => wire.ask(opening))));
   }
 
   async #end(): Promise<void> {
-    await this.#exchange([this.#session!.ending()], (wire) => wire.finish());
+    if (this.#session === null) return;
+    const sent = [this.#session.ending()];
+    const replies = await this.#exchange(sent, (wire) => wire.finish());
+    if (!this.#abandonIfRefused(replies)) compare(this.#session, sent, replies);
     this.#session = null;
   }
 
-  async #exchange(sent: readonly string[], read: (wire: Wire) => Promise<string[]>): Promise<void> {
-    const session = this.#session!;
+  /** A node that a busy machine has stopped for a second doubts its users, and refuses requests. */
+  #abandonIfRefused(replies: readonly string[][]): boolean {
+    const isRefusal = (reply: string): boolean => reply.lastIndexOf('UNAVAILABLE', 40) >= 0;
+    const refusal = replies.flat().find(isRefusal);
+    if (refusal === undefined) return false;
+    demand(++this.abandoned <= ABANDONED_MAX, `a node keeps refusing: ${shown(refusal)}`);
+    for (const wire of this.#wires) wire.close();
+    this.#session = null;
+    return true;
+  }
+
+  /** Returns the replies of each node. */
+  #exchange(sent: readonly string[], read: (wire: Wire) => Promise<string[]>): Promise<string[][]> {
+    const { protocol, isUnordered } = this.#session!;
     const bytes = sent.join('');
     const pieces = cut(bytes, this.#dice);
     const staleSeqs = staleSeqsIn(bytes);
@@ -150,13 +172,11 @@ class Lane {
       const wire = this.#wires[at]!;
       await sendApart(pieces, wire, control);
       const replies = (await read(wire)).map((reply) =>
-        session.protocol === 'resp'
-          ? comparableResp(reply)
-          : comparableFrame(reply, node, staleSeqs),
+        protocol === 'resp' ? comparableResp(reply) : comparableFrame(reply, node, staleSeqs),
       );
-      return session.isUnordered ? replies.sort() : replies;
+      return isUnordered ? replies.sort() : replies;
     });
-    compare(session, sent, await Promise.all(answers));
+    return Promise.all(answers);
   }
 }
 

@@ -220,6 +220,11 @@ import { bytesBetween } from './log.ts';
         replace: 'return left.id === right.id;',
       },
       {
+        file: 'src/core/raft/progress.ts',
+        find: ' && progress.member.store === member.store',
+        replace: '',
+      },
+      {
         file: 'src/node/inputs.ts',
         find: '  else if (toStore !== node.self!.store) node.counters.foreignFrames++;\n',
         replace: '',

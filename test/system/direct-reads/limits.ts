@@ -99,7 +99,11 @@ export async function largeValues(lab: Lab): Promise<string> {
 }
 
 const FLOODERS = 8;
-const FLOOD = Buffer.from(command('MGET', ...Array(10).fill('flooded')).repeat(500), 'latin1');
+/** The reader holds this many while they wait. A pipeline without an end would go to the core. */
+const DEPTH = 500;
+const FLOOD = Buffer.from(command('MGET', ...Array(10).fill('flooded')).repeat(DEPTH), 'latin1');
+const FLOOD_REPLY_BYTES = DEPTH * `*10\r\n${bulk('a value').repeat(10)}`.length;
+const FLOOD_READS_MIN = 10_000;
 const WRITES_MIN = 20;
 
 /** Clients send reads as fast as a node takes them, beside one that writes and reads back. */
@@ -123,18 +127,13 @@ async function floodNode(node: Node, floodMs: number): Promise<string> {
     flooders.push(await Wire.open(node, 'resp'));
     await node.lend(flooders[n]!, command('GET', 'flooded'));
   }
+  const before = await node.metric(DIRECT_READS);
+  for (const wire of flooders) pour(wire);
+  const end = performance.now() + floodMs;
   let writes = 0;
-  const direct = await node.growth(DIRECT_READS, async () => {
-    for (const { socket } of flooders) {
-      const pour = (): void => void socket.write(FLOOD, (error) => error ?? setImmediate(pour));
-      // Parsing the replies would make this process the limit.
-      socket.removeAllListeners('data').resume();
-      pour();
-    }
-    for (
-      const end = performance.now() + floodMs;
-      performance.now() < end || writes < WRITES_MIN;
-    ) {
+  let direct = 0;
+  await until(`a flood of direct reads at ${node.name}`, PATIENCE_MS, async () => {
+    for (let n = 0; n < WRITES_MIN; n++) {
       await writer.call('SET', 'written', `${++writes}`);
       const reply = await writer.call('GET', 'written');
       demand(
@@ -142,8 +141,23 @@ async function floodNode(node: Node, floodMs: number): Promise<string> {
         `${node.name} reads ${shown(reply)} after write ${writes}`,
       );
     }
+    direct = (await node.metric(DIRECT_READS)) - before;
+    return performance.now() >= end && direct >= FLOOD_READS_MIN;
   });
   for (const wire of [writer, ...flooders]) wire.close();
-  demand(direct > writes, `${node.name}: ${direct} direct reads in a flood`);
   return `${writes} writes beside ${direct} direct reads at ${node.name}`;
+}
+
+/** It only counts bytes. Parsing the replies would make this process the limit. */
+function pour({ socket }: Wire): void {
+  let dueBytes = 0;
+  const send = (): void => {
+    dueBytes = FLOOD_REPLY_BYTES;
+    socket.write(FLOOD);
+  };
+  socket.removeAllListeners('data').on('data', ({ length }: Buffer) => {
+    dueBytes -= length;
+    if (dueBytes <= 0) send();
+  });
+  send();
 }

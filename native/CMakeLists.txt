@@ -50,7 +50,7 @@ endif()
 if(APEX_SANITIZE AND NOT APEX_FUZZ)
   # Instrumented code compiles twice as fast this way.
   add_compile_options(-O1)
-  # The addon's leak reports are sorted by their frames' full names. Tests need only line numbers.
+  # The addon's leak reports are sorted by their frames' full names. Others need only line numbers.
   if(NOT APEX_ADDON)
     add_compile_options(-g1)
   endif()
@@ -64,12 +64,21 @@ endif()
 
 include_directories(${CMAKE_CURRENT_SOURCE_DIR})
 
+# These tests start no thread, so TSan has nothing to find in them.
+set(APEX_ONE_THREAD base/crc32c base/wyhash load/draws load/histogram load/replies net/delimiter)
+
 # One test program: apex_test(base crc32c) builds base/crc32c_test.cc. Exit code 0 is a pass,
 # and 77 says that the machine lacks something that the test needs.
 function(apex_test folder name)
+  if(APEX_SANITIZE STREQUAL "thread" AND ${folder}/${name} IN_LIST APEX_ONE_THREAD)
+    return()
+  endif()
   if(APEX_TESTS)
     add_executable(${folder}_${name}_test ${folder}/${name}_test.cc)
     target_link_libraries(${folder}_${name}_test PRIVATE apex_${folder})
+    if(APEX_SANITIZE)
+      target_compile_options(${folder}_${name}_test PRIVATE -g1)
+    endif()
     add_test(NAME ${folder}/${name} COMMAND ${folder}_${name}_test)
     set_tests_properties(${folder}/${name} PROPERTIES TIMEOUT 120 SKIP_RETURN_CODE 77)
   endif()

@@ -3,14 +3,13 @@
  *
  * Usage: node scripts/checks/native.ts [--build] [--short] [plain|address|thread …]
  *
- * Each has a folder of its own below native/build, so a second run builds only what has changed. The
- * addon is built by the plain one only: a sanitizer's code does not load into an ordinary Node.
- * `--build` runs no test, and also builds the addon that the sanitized storms use.
- * With `--short` the plain build only compiles the addon, so the tests run only under the sanitizers.
+ * Each has a folder of its own below native/build, so a second run builds only what has changed.
+ * The one with ASan also has the addon that the sanitized system tests use.
+ * `--build` runs no test. `--short` leaves out the plain build.
  */
 import { spawnSync } from 'node:child_process';
 import { parseArgs } from 'node:util';
-import { buildSanitizedAddon } from '../../test/system/storms/sanitizer.ts';
+import { ADDRESS_OPTIONS } from '../../test/system/storms/sanitizer.ts';
 
 const { values, positionals: asked } = parseArgs({
   options: {
@@ -23,7 +22,7 @@ const { values, positionals: asked } = parseArgs({
 const SOURCE = 'native';
 const BUILDS: Readonly<Record<string, readonly string[]>> = {
   plain: [],
-  address: ['-DAPEX_SANITIZE=address', '-DAPEX_ADDON=OFF'],
+  address: ADDRESS_OPTIONS,
   thread: ['-DAPEX_SANITIZE=thread', '-DAPEX_ADDON=OFF'],
 };
 
@@ -36,18 +35,15 @@ function run(program: string, args: readonly string[]): boolean {
 function check(name: string, options: readonly string[]): boolean {
   process.stdout.write(`native, ${name}\n`);
   const folder = `${SOURCE}/build/check-${name}`;
-  const hasTests = !values.short || name !== 'plain';
-  const target = hasTests ? [] : ['--target', 'apex'];
-  const runsTests = hasTests && !values.build;
   return (
     run('cmake', ['-S', SOURCE, '-B', folder, '-DAPEX_WERROR=ON', ...options]) &&
-    run('cmake', ['--build', folder, ...target, '--parallel', '2']) &&
-    (!runsTests || run('ctest', ['--test-dir', folder, '-j', '2', '--output-on-failure']))
+    run('cmake', ['--build', folder, '--parallel', '2']) &&
+    (values.build || run('ctest', ['--test-dir', folder, '-j', '2', '--output-on-failure']))
   );
 }
 
-if (values.build) buildSanitizedAddon();
-for (const name of asked.length > 0 ? asked : Object.keys(BUILDS)) {
+const usual = Object.keys(BUILDS).filter((name) => !values.short || name !== 'plain');
+for (const name of asked.length > 0 ? asked : usual) {
   const options = BUILDS[name];
   if (options === undefined) process.stdout.write(`there is no build "${name}"\n`);
   if (options === undefined || !check(name, options)) {

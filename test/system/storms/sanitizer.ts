@@ -16,18 +16,25 @@ import { demand } from '../harness/verdict.ts';
 const OURS = /apex\.node|\/native\/(addon|base|disk|load|net|reader|tls)\//;
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
-const BUILD = join(ROOT, 'native/build/addon-address');
+const BUILD = join(ROOT, 'native/build/check-address');
 const ADDON = join(BUILD, 'apex.node');
 const REPORT = 'sanitizer';
 const FRAME = /^ +#\d+ .*$/gm;
 /** Stack frames of allocators and other wrappers. */
 const WRAPPER = /libasan|libstdc\+\+|std::|operator new/;
 
-export function buildSanitizedAddon(): void {
-  // The addon and the preloaded runtime must come from the same compiler.
-  const compiler = '-DCMAKE_CXX_COMPILER=g++';
-  const options = [compiler, '-DAPEX_SANITIZE=address', '-DAPEX_TESTS=OFF'];
-  run('cmake', ['-S', join(ROOT, 'native'), '-B', BUILD, ...options]);
+/**
+ * The helper's own tests share this build (scripts/checks/native.ts). The addon and the preloaded
+ * runtime must come from the same compiler.
+ */
+export const ADDRESS_OPTIONS = [
+  '-DCMAKE_CXX_COMPILER=g++',
+  '-DAPEX_SANITIZE=address',
+  '-DAPEX_ADDON=ON',
+];
+
+function buildSanitizedAddon(): void {
+  run('cmake', ['-S', join(ROOT, 'native'), '-B', BUILD, ...ADDRESS_OPTIONS]);
   run('cmake', ['--build', BUILD, '--target', 'apex', '--parallel', '2']);
 }
 

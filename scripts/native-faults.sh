@@ -6,7 +6,7 @@
 # For each fault it starts a node and writes to it. Then strace injects the fault into all its
 # threads, and the script writes again. The node must either exit with DISK_FAILED and
 # status 1 after logging the system's error message, or continue unaffected.
-# All acknowledged writes must survive a restart without the fault.
+# All acknowledged writes must survive a restart without the fault. That node gets the next fault.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 PATH=$PWD/node_modules/.bin:$PATH
@@ -66,16 +66,14 @@ failed=0
 complain() { echo "  FAIL: $1"; failed=$((failed + 1)); }
 
 try() { # disk, name, fault, expected
-  local directory=$folder/$1-$2 status=0
-  mkdir "$directory"
+  local directory=$folder/$1 status=0
   echo "$1, $2: $3 ($4)"
-  start "$directory" "$1"
-  [ "$(ask SET before kept)" = OK ] || complain 'a write before the fault'
+  [ "$(ask SET "before-$2" kept)" = OK ] || complain 'a write before the fault'
   inject "$3"
   local answer value=fault
   # The native disk writes small flushes with O_DSYNC; only a large one calls fdatasync.
   [ "$2" != sync-only ] || value=$(printf '%0100000d' 0)
-  answer=$(ask SET during "$value")
+  answer=$(ask SET "during-$2" "$value")
   if [ "$4" = ends ]; then
     if [ "$answer" = OK ]; then
       complain 'a write was acknowledged that no disk had taken'
@@ -96,14 +94,11 @@ try() { # disk, name, fault, expected
   node_pid='' strace_pid=''
   start "$directory" "$1"
   local before
-  before=$(ask GET before)
+  before=$(ask GET "before-$2")
   [ "$before" = kept ] || complain "an acknowledged write reads as: $before"
-  if [ "$answer" = OK ] && [ "$(ask GET during)" != "$value" ]; then
+  if [ "$answer" = OK ] && [ "$(ask GET "during-$2")" != "$value" ]; then
     complain 'the write during the fault is lost'
   fi
-  status=0
-  kill "$node_pid"; wait "$node_pid" || status=$?
-  node_pid=''
 }
 
 tried=0
@@ -111,11 +106,15 @@ for disk in "$@"; do
   if [ "$disk" = native ] && [ ! -f native/build/apex.node ]; then
     echo 'native: skipped, the native helper is not built'; continue
   fi
+  mkdir "$folder/$disk"
+  start "$folder/$disk" "$disk"
   for fault in "${FAULTS[@]}"; do
     read -r name injected expected <<<"$fault"
     try "$disk" "$name" "$injected" "$expected"
     tried=$((tried + 1))
   done
+  kill "$node_pid"; wait "$node_pid" || true
+  node_pid=''
 done
 echo "$tried faults, $failed checks failed"
 [ "$failed" = 0 ]

@@ -4,7 +4,14 @@
  * They fail on any seed, so tests can use them even when the seeds' runs change. A canary for a
  * checker must trigger that checker alone, or first.
  */
-import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+import { type Edit, type Mutant, type MutantRow, newMutant } from './mutant.ts';
+
+/** For canaries that show at once, but would not stop the run. */
+const END_EARLY: Edit = {
+  file: 'sim/run/run.ts',
+  find: '    this.#runSafety();\n',
+  replace: '    this.#scenario.pass(2_000);\n    if (world.elapsedMs() > 0) return;\n',
+};
 
 const inCluster: readonly MutantRow[] = [
   {
@@ -85,6 +92,7 @@ const inCluster: readonly MutantRow[] = [
     violates: ['LIVE'],
     note: 'the run reports no faults',
     edits: [
+      END_EARLY,
       {
         file: 'sim/world/faults.ts',
         find: '    const names = [...this.counts.keys()].sort();\n',
@@ -112,6 +120,7 @@ const inCluster: readonly MutantRow[] = [
     violates: ['LIVE'],
     note: 'two runs differ: module state from one run changes a decision in the next',
     edits: [
+      END_EARLY,
       {
         file: 'src/core/raft/step-down.ts',
         find: 'export function resetElectionDeadline(',
@@ -137,6 +146,7 @@ export function resetElectionDeadline(`,
     violates: ['LIVE'],
     note: 'two runs send different bytes: a module counter carries over between runs',
     edits: [
+      END_EARLY,
       {
         file: 'src/core/protocol/peer-frame.ts',
         find: 'export class PeerFrameWriter {\n',

@@ -1,3 +1,4 @@
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { defaultExclude, defineConfig } from 'vitest/config';
@@ -30,14 +31,30 @@ const SLOW = [
   'src/runtime/native/daemon.test.ts',
   'src/runtime/peers/diagnosis.test.ts',
   'sim/conformance/net.test.ts',
+  'test/deploy/{image,log-schemas,status}.test.ts',
 ];
 
 /** Slow tests of the developers' own tools. Only `npm run ci` runs them. */
 const TOOLS = [
-  'bench/{memory,path,latency/latency}.test.ts',
+  'bench/{memory,path,cost/limits,latency/latency}.test.ts',
   'sim/cli/{canaries,kills,main,twice}.test.ts',
   'test/{bootstrap,dev-run,engines,pure-types,release,scenarios,static-launcher,deploy/bench-graph}.test.ts',
 ];
+
+/** A test that does one of these would disturb the files after it, or be disturbed by earlier ones. */
+const TOUCHES_THREAD =
+  /\bvi\.(mock|doMock|stub|useFake)|\bprocess\.(exitCode|on\b|once|memoryUsage)|\bsetDefault/;
+
+/** These get a new thread each. It costs over a second to load a node's sources again. */
+const ISOLATED = [
+  // Their helpers have hooks and change the environment, and the S3 library has caches.
+  'src/backup/**/*.test.ts',
+  'src/runtime/memory/*.test.ts',
+  ...globSync(ALL, { cwd: import.meta.dirname, exclude: ['**/node_modules/**'] }).filter((file) =>
+    TOUCHES_THREAD.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
+  ),
+];
+const ELSEWHERE = [...defaultExclude, ...MACHINES, ...SLOW, ...TOOLS];
 
 /** For the processes that tests start. bin/kv uses the same folder. */
 const env = { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/kv') };
@@ -45,9 +62,13 @@ const env = { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache
 const SHARED_THREADS = {
   // A thread loads and optimizes the sources once, for all of its files.
   isolate: false,
-  restoreMocks: true,
   // Node loads them itself, because Vite makes each use of an import a call. Mutants need Vite.
   experimental: { viteModuleRunner: Boolean(MUTANT), nodeLoader: false },
+};
+
+const FOR_MACHINES = {
+  ...SHARED_THREADS,
+  restoreMocks: true,
   // They run at a low priority beside other stages, so they may wait long for a core.
   testTimeout: 1_200_000,
   hookTimeout: 1_200_000,
@@ -72,19 +93,21 @@ export default defineConfig({
           name: 'machines',
           include: MACHINES,
           exclude: [...defaultExclude, ...LONG],
-          ...SHARED_THREADS,
+          ...FOR_MACHINES,
         },
       },
-      { extends: true, test: { name: 'long', include: LONG, ...SHARED_THREADS } },
+      { extends: true, test: { name: 'long', include: LONG, ...FOR_MACHINES } },
       {
         extends: true,
         test: {
-          name: 'isolated',
+          name: 'runtime',
           include: ALL,
-          exclude: [...defaultExclude, ...MACHINES, ...SLOW, ...TOOLS],
+          exclude: [...ELSEWHERE, ...ISOLATED],
           env,
+          ...SHARED_THREADS,
         },
       },
+      { extends: true, test: { name: 'isolated', include: ISOLATED, exclude: ELSEWHERE, env } },
       { extends: true, test: { name: 'slow', include: SLOW, env } },
       { extends: true, test: { name: 'tools', include: TOOLS, env } },
     ],

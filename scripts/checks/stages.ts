@@ -32,7 +32,7 @@ const SYSTEM_TESTS: readonly Forms[] = [
   ['groups', 'node test/system/groups/main.ts', '--short'],
   ['backup', 'node test/system/backup/main.ts', '--short'],
   ['doctor', 'node test/system/doctor/main.ts'],
-  ['redis', 'node scripts/redis/main.ts', '--commands 20000', '--commands 400000'],
+  ['redis', 'node scripts/redis/main.ts', '--commands 10000', '--commands 400000'],
   ['scripts', 'node test/system/scripts/main.ts', '--kills 2 --budget 200k --scripts 200'],
   ['queues', 'node test/system/queues/main.ts', '--short'],
   ['heavy clients', 'node test/system/heavy/main.ts commands', '--short --seed 1'],
@@ -103,7 +103,7 @@ function testStages(machines: readonly string[]): readonly Stage[] {
     fileSizes,
     importRules,
     { ...vitest('machines', machines), turn: 'background', hasDeadlines: true },
-    vitest(existsSync(ADDON) ? 'isolated' : 'isolated, no native helper', ['isolated']),
+    vitest(existsSync(ADDON) ? 'runtime' : 'runtime, no native helper', ['runtime', 'isolated']),
   ];
 }
 
@@ -115,7 +115,7 @@ function ciStages(list: 'ci' | 'full'): readonly Stage[] {
     return exclusive(name, [program!, ...args]);
   };
   const buildClients = inForm(['clients (build)', 'node test/system/clients/main.ts build']);
-  const uiKeys = `APEX_UI_KEYS=${isFull ? 1_000_000 : 100_000}`;
+  const uiForm = isFull ? 'APEX_UI_KEYS=1000000' : 'APEX_UI_LOOKS=one';
   return [
     // It mostly waits, and its lone nodes need no election.
     tool('native faults', ['scripts/native-faults.sh']),
@@ -132,7 +132,7 @@ function ciStages(list: 'ci' | 'full'): readonly Stage[] {
     { ...inForm(MUTANTS), turn: 'background', report: { file: null, tally: mutantsTally } },
     ...SYSTEM_TESTS.map(inForm),
     ...(isFull ? READ_MODES.map(inForm) : []),
-    exclusive('dashboard', ['env', uiKeys, 'node', '--test', 'ui/test/dashboard.test.ts']),
+    exclusive('dashboard', ['env', uiForm, 'node', '--test', 'ui/test/dashboard.test.ts']),
     ...CLIENT_TESTS.map((forms) => ({ ...inForm(forms), after: buildClients.name })),
   ];
 }

@@ -1,6 +1,7 @@
 /**
  * Chromium, a real cluster of three, and the checks that every view must pass.
  *
+ * With APEX_UI_LOOKS=one, axe checks each view in only one of its three looks.
  * With APEX_UI_SHOTS=DIR, each checked view is saved there in both themes and at phone width.
  */
 import assert from 'node:assert/strict';
@@ -11,6 +12,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { crc32 } from 'node:zlib';
 import type axe from 'axe-core';
 import {
   type Browser,
@@ -45,7 +47,7 @@ const TAB_EVENTS = [
   'requestfinished',
   'response',
 ];
-const { APEX_UI_SHOTS } = process.env;
+const { APEX_UI_LOOKS, APEX_UI_SHOTS } = process.env;
 
 /** Runs a script of the repository. Returns its output, whatever its exit status. */
 export async function run(script: string, ...args: string[]): Promise<string> {
@@ -166,13 +168,16 @@ export const see = (page: Page, text: string | RegExp) => page.getByText(text).f
 /** In both themes and on a phone: nothing is wider than the window, and axe finds nothing serious. */
 export async function checkView(page: Page, view: string): Promise<void> {
   if (await page.evaluate("typeof axe === 'undefined'")) await page.evaluate(`${AXE};null`);
+  const only = APEX_UI_LOOKS === 'one' ? LOOKS[crc32(view) % LOOKS.length]!.name : null;
   for (const { name, colorScheme, size } of LOOKS) {
+    if (only !== null && name === 'dark' && name !== only) continue;
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize(size);
     await page.locator(`html[data-theme=${colorScheme}]`).waitFor();
     // Charts follow the window's width a frame later.
     await until(() => page.evaluate('document.documentElement.scrollWidth <= innerWidth'));
-    const rules = colorScheme === 'dark' ? { runOnly: COLOUR_RULES } : {};
+    if (only !== null && name !== only) continue;
+    const rules = colorScheme === 'dark' && only === null ? { runOnly: COLOUR_RULES } : {};
     const options = JSON.stringify({ preload: false, resultTypes: ['violations'], ...rules });
     const violations: axe.Result[] = await page.evaluate(
       `axe.run(${options}).then((all) => all.violations)`,

@@ -5,10 +5,10 @@ import type { Address } from '../../../src/client/address.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { DATABASES } from '../../../src/core/types.ts';
-import type { Cluster } from '../harness/cluster.ts';
 import { connect } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
 import { type Release, releasedFile } from './released.ts';
+import { nodesOf, type Stage } from './scenario.ts';
 
 /** By name: the keys of one database and type, or the reply to one command. */
 export type Contents = Record<string, string>;
@@ -89,16 +89,13 @@ export async function contentsOf(address: Address, skipped: string): Promise<Con
   return contents;
 }
 
-/** Every node has what the release itself found in its data `name`, beside the keys of the load. */
-export async function demandContents(
-  cluster: Cluster,
-  release: Release,
-  name: string,
-): Promise<void> {
+/** The nodes have what the release itself found in its data `name`, beside the keys of the load. */
+export async function demandContents(stage: Stage, release: Release, name: string): Promise<void> {
   const wanted: Contents = JSON.parse(readFileSync(releasedFile(release, 'contents.json'), 'utf8'))[
     name
   ];
-  for (const id of cluster.ids) {
+  const { cluster } = stage;
+  for (const id of nodesOf(stage)) {
     const found = await contentsOf(cluster.address(id), cluster.name);
     for (const part of Object.keys({ ...wanted, ...found })) {
       demand(found[part] === wanted[part], `at node ${id}, ${part} differs from the release's`);

@@ -9,8 +9,8 @@
  *   --read-leases on|off  for all scenarios without an older release. Default: on for some
  *   --net-thread on|off   for the same scenarios. Default: on at nodes 1 and 3
  *   --keep          keep the temporary folder
- *   --short         `upgrade` starts only from the oldest and the latest release, and `released-data`
- *                   restarts one node instead of all
+ *   --short         `upgrade` starts only from the oldest release with one group, and from the latest
+ *                   with four. `released-data` restarts and lists one node instead of all
  *
  * After each scenario the clients pause, all written keys are read on every node, and the state
  * hashes are compared. At the end the whole history is checked for linearizability.
@@ -48,6 +48,7 @@ import { wrongCluster } from './scenarios/wrong-cluster.ts';
 
 const LATEST = RELEASES.at(-1)!;
 const OLDER_UPGRADES = RELEASES.slice(0, -1).map(upgrade);
+const ONE_GROUP_UPGRADE = rolling(LATEST, 1);
 const SCENARIOS: readonly Scenario[] = [
   stop,
   kill,
@@ -66,12 +67,12 @@ const SCENARIOS: readonly Scenario[] = [
   releasedGroups(LATEST),
   releasedBackup(LATEST),
   ...OLDER_UPGRADES,
-  rolling(LATEST, 1),
+  ONE_GROUP_UPGRADE,
   rolling(LATEST, 4),
   grow(releaseOf('199d320')),
 ];
 const NAMES = [...new Set(SCENARIOS.map(({ name }) => name))];
-const NOT_IN_SHORT = OLDER_UPGRADES.slice(1);
+const NOT_IN_SHORT = [...OLDER_UPGRADES.slice(1), ONE_GROUP_UPGRADE];
 /** These have read leases by default, and fail if the native reader has answered nothing. */
 const ABOUT_READS: readonly Scenario[] = [pause, crash, partition];
 const CHECK_WITHIN_MS = 60_000;

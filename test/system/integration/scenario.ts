@@ -28,4 +28,7 @@ export interface Scenario {
   readonly run: (stage: Stage) => Promise<readonly string[]>;
 }
 
+/** The nodes at which a check is repeated. */
+export const nodesOf = ({ cluster, isShort }: Stage): number[] => (isShort ? [1] : cluster.ids);
+
 export const seconds = (ms: number): string => `${(ms / 1000).toFixed(2)} s`;

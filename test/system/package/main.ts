@@ -7,7 +7,8 @@
  *   check.ts run COMMAND…     an executable, perhaps behind another program
  *   check.ts serve COMMAND…   the same without the simulator, which is too slow under qemu
  *
- * With --short it installs only on the oldest Node, and `kv --test` has one seed.
+ * With --short it packs only this machine's helper, installs only on the oldest Node, and
+ * `kv --test` has one seed.
  *
  * An install uses npm 12 without scripts, in an empty folder, with no compiler on the PATH.
  */
@@ -34,6 +35,7 @@ using work = temporaryFolder();
 
 const args = process.argv.slice(2);
 const isShort = args.at(-1) === '--short';
+if (isShort) Object.assign(process.env, { APEX_PACK: 'host' });
 
 async function step<Result>(name: string, work: Promise<Result>): Promise<Result> {
   const began = performance.now();

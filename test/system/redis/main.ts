@@ -44,7 +44,7 @@ const RELEASED = RELEASES.filter((it) => it.hasRedisProtocol).map((it) => it.fea
 const LEVELS = [FEATURE_LEVEL_MAX, ...RELEASED.toReversed()];
 /** A step of the pub/sub test waits for all its replies, so it has fewer. */
 const PER_PUBSUB_STEP = 40;
-const PER_CHANGE = 20;
+const PER_CHANGE = 10;
 const seed = Number(values.seed);
 const commands = Number(values.commands);
 const levels = values.level === undefined ? LEVELS : [Number(values.level)];

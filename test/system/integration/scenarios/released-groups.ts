@@ -20,10 +20,10 @@ export const releasedGroups = (release: Release): Scenario => ({
   async run(stage) {
     const { cluster, load } = stage;
     await load.restAndVerify();
-    await demandContents(cluster, release, 'groups');
+    await demandContents(stage, release, 'groups');
     await raiseLevel(cluster, release.featureLevel);
     await restartEach(stage, [1]);
-    await demandContents(cluster, release, 'groups');
+    await demandContents(stage, release, 'groups');
     return [];
   },
 });
@@ -34,13 +34,14 @@ export const releasedBackup = (release: Release): Scenario => ({
   cluster: `released-data-backup-${release.commit}`,
   startsEmpty: true,
   prepare: async () => [CURRENT, CURRENT, CURRENT],
-  async run({ cluster, load }) {
+  async run(stage) {
+    const { cluster, load } = stage;
     const nodes = cluster.ids.map((id) => addressText(cluster.address(id))).join(',');
     const file = releasedFile(release, 'full.apexkv');
     const { status, out, complaints } = await run(LAUNCHER, ['restore', file, '--nodes', nodes]);
     demand(status === 0, `kv restore failed: ${complaints}`);
     load.work();
-    await demandContents(cluster, release, 'data');
+    await demandContents(stage, release, 'data');
     return [out.trim()];
   },
 });

@@ -20,14 +20,12 @@ import {
 import { demandLevel4Written, writeLevel4 } from '../level-4.ts';
 import { runScript } from '../prompt.ts';
 import { type Release, releasedKeys, unpackRelease, unpackReleasedData } from '../released.ts';
-import type { Scenario, Stage } from '../scenario.ts';
+import { nodesOf, type Scenario, type Stage } from '../scenario.ts';
 import { untilAgreed } from '../verify.ts';
 
 const WITHIN_MS = 120_000;
 const WRITES_PER_LEADER = 30;
 const NEW_NODE = 1;
-
-const nodesOf = ({ cluster, isShort }: Stage): number[] => (isShort ? [NEW_NODE] : cluster.ids);
 
 export const releasedData = (release: Release): Scenario => ({
   name: 'released-data',
@@ -43,13 +41,13 @@ export const releasedData = (release: Release): Scenario => ({
     const count = await demandReleasedKeys(cluster);
     const hasCommands = release.featureLevel >= COMMANDS_LEVEL;
     if (hasCommands) {
-      await demandContents(cluster, release, 'data');
+      await demandContents(stage, release, 'data');
       await demandRefusedAbove(cluster, NEW_NODE, release.featureLevel);
     } else await demandLevel(cluster, NEW_NODE, release.featureLevel);
     await raiseLevel(cluster, release.featureLevel);
     if (!hasCommands) await writeLevel4(cluster);
     await restartEach(stage, nodesOf(stage));
-    if (hasCommands) await demandContents(cluster, release, 'data');
+    if (hasCommands) await demandContents(stage, release, 'data');
     else await demandLevel4Written(cluster);
     await demandReleasedKeys(cluster);
     await demandAllCommands(stage);

@@ -1,9 +1,11 @@
 /** A row above the cluster's feature level acts as a name that does not exist. LCS plays that row. */
+
 import { describe, expect, test, vi } from 'vitest';
 import { startScenario } from '../sim/scenarios/directed.ts';
 import { type RedisCommand, ScriptedRedisClient } from '../sim/scenarios/redis-client.ts';
 import type { Scenario } from '../sim/scenarios/scenario.ts';
 import { STORE_SCRIPTS } from '../sim/world/scripts.ts';
+import { logIndex } from '../src/base/units.ts';
 import { encodeCommand } from '../src/core/command.ts';
 import { encodeCommandList } from '../src/core/commands/payload.ts';
 import { REQUEST } from '../src/core/protocol/wire.ts';
@@ -108,8 +110,10 @@ test('a group that has not followed the raise yet refuses it, and names the reme
   const { lastIndex } = scenario.log(leader);
   scenario.propose(leader, encodeCommand(RAISE));
   scenario.until(() => scenario.log(leader).lastIndex > lastIndex, { stepUs: 1 });
-  // The other groups' leaders now see members that know only level 4.
-  for (const id of scenario.world.nodes) scenario.state(id).levels.of = () => 4;
+  // The other groups' leaders now wait for an earlier change of their own.
+  for (const { id, membership } of scenario.replicas()) {
+    if (id !== 0) membership.changeIndex = logIndex(Number.MAX_SAFE_INTEGER);
+  }
   scenario.pass(1_000);
   for (const id of scenario.world.nodes) {
     const client = new ScriptedRedisClient(scenario, id);

@@ -62,9 +62,10 @@ const ENGINES: Forms = ['engines', 'node scripts/engines/main.ts', '--seeds 5..5
 /** The simulator must detect each injected bug. */
 const MUTANTS: Forms = [
   'mutants',
-  'node sim/cli/main.ts --recorded --seeds 1..60 --jobs 2 --json',
-  '--mutants short',
-  '--mutants gate',
+  'node sim/cli/main.ts --recorded --seeds 1..60 --json',
+  // The recorded seed usually kills, so a second job would only run a needless one beside it.
+  '--mutants short --jobs 1',
+  '--mutants gate --jobs 2',
 ];
 
 /** Two versions of TypeScript are installed, and either may own the command `tsc`. */

@@ -21,6 +21,7 @@ import type { Connection } from '../clients/connection.ts';
 import { askLeader, newRound } from '../feeds/barrier.ts';
 import { Asker } from '../feeds/state.ts';
 import { type Group, isTied } from '../group.ts';
+import { levelRefusal } from '../replication/feature-level.ts';
 import { ReadBatchBuilder, type ReadRows, type RoutedRequest } from '../requests/batch.ts';
 import { runJob } from '../requests/store-jobs.ts';
 import { type Route, servingReplica, termOf } from '../route.ts';
@@ -76,7 +77,9 @@ export function holdRead(
     return false;
   }
   const isReading = isRead(request.operation);
-  if (isReading && mayHold(node, route, connection, request.bytes)) {
+  const isHeld = isReading && mayHold(node, route, connection, request.bytes);
+  // This replica may not have applied a raise of the level yet.
+  if (isHeld && levelRefusal(node, route.replica!, request) === null) {
     held.batched.append(request.source, request.at, request.bytes, 0);
     held.batched.rows.push(request.requester, request.slot);
     held.bytes += request.bytes;

@@ -93,11 +93,12 @@ test('a node of a clone runs a bundle, which is built once for each change of th
 });
 
 test("the bundled node's stack traces name the sources", { timeout: 120_000 }, async () => {
-  // The first turn reads the clock. The brackets keep the hook's own text from matching.
+  // The first turn reads the clock. Without a source map, its frame would name the bundle.
+  // The brackets keep the hook's own text from matching.
   const hook = `const { now } = Date;
     Date.now = () => {
       const { stack } = new Error();
-      if (!/TurnLoo[p]/.test(stack)) return now();
+      if (!/turn-loo[p]|lib.node[.]js/.test(stack)) return now();
       process.getBuiltinModule('node:fs').writeSync(1, process.argv[1] + ' ' + stack);
       process.reallyExit(0);
     }`;

@@ -69,7 +69,7 @@ async function compareAt(nodes: readonly Node[], requestsMin: number, dice: Dice
   await Promise.all(lanes.map((lane) => lane.close()));
   const abandoned = lanes.reduce((sum, lane) => sum + lane.abandoned, 0);
   if (abandoned > 0)
-    console.log(`      ${abandoned} connections met a stalled node, and were given up`);
+    console.log(`      ${abandoned} connections met a stalled node, and were dropped`);
   return requests();
 }
 

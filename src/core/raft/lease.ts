@@ -49,6 +49,10 @@ export function renewLease(state: RaftState, leading: LeaderState, wall: number,
 export const leasedMs = ({ config }: RaftState): number =>
   Math.floor(config.readLeaseMs * USED_SHARE) - CLOCKS_APART_MS_MAX;
 
+/** Rule 4. */
+const areClocksAlike = (renewal: Renewal, wall: number, now: Millis): boolean =>
+  Math.abs(wall - renewal.wall - (now - renewal.sentAt)) <= CLOCKS_APART_MS_MAX;
+
 /** Whether no other leader was elected before the clocks showed `wall` and `now`. */
 export function holdsLease(state: RaftState, wall: number, now: Millis): boolean {
   const { leading } = state;
@@ -57,7 +61,7 @@ export function holdsLease(state: RaftState, wall: number, now: Millis): boolean
   const usedMs = leasedMs(state);
   for (const renewal of leading.renewals) {
     const ageMs = now - renewal.sentAt;
-    const areAlike = Math.abs(wall - renewal.wall - ageMs) <= CLOCKS_APART_MS_MAX;
+    const areAlike = areClocksAlike(renewal, wall, now);
     if (ageMs < usedMs && areAlike) return isConfirmed(state, leading, renewal.round);
   }
   return false;
@@ -69,8 +73,8 @@ export function newestRenewal(state: RaftState, wall: number, now: Millis): Rene
   const { renewals } = state.leading!;
   for (let at = renewals.length - 1; at >= 0; at--) {
     const renewal = renewals[at]!;
-    const areAlike = Math.abs(wall - renewal.wall - (now - renewal.sentAt)) <= CLOCKS_APART_MS_MAX;
-    if (areAlike && isConfirmed(state, state.leading!, renewal.round)) return renewal;
+    if (!areClocksAlike(renewal, wall, now)) continue;
+    if (isConfirmed(state, state.leading!, renewal.round)) return renewal;
   }
   return null;
 }

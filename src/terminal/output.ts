@@ -100,12 +100,20 @@ export async function writeStdout(output: string | Uint8Array): Promise<void> {
   if (!process.stdout.write(output)) await once(process.stdout, 'drain');
 }
 
-/** Exits quietly when a reader such as `head` closes stdout. Pass a status if work is left. */
+let statusOnClosedStdout = 0;
+
+function onStdoutError(error: NodeJS.ErrnoException): void {
+  if (error.code === 'EPIPE') process.exit(statusOnClosedStdout);
+  throw error;
+}
+
+/**
+ * Exits quietly when a reader such as `head` closes stdout. Pass a status if work is left.
+ * A later call replaces an earlier one.
+ */
 export function exitOnClosedStdout(status = 0): void {
-  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code === 'EPIPE') process.exit(status);
-    throw error;
-  });
+  statusOnClosedStdout = status;
+  process.stdout.off('error', onStdoutError).on('error', onStdoutError);
 }
 
 /** A line on stderr. */

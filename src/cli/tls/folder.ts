@@ -144,9 +144,11 @@ function replace(path: string, text: string, mode: number): void {
   }
 }
 
+const ignore = (): void => {};
+
 async function reporting(work: () => Promise<void>): Promise<void> {
   // A reader such as `head` must not leave the folder half made.
-  process.stdout.on('error', () => {});
+  process.stdout.off('error', ignore).on('error', ignore);
   try {
     await work();
   } catch (error) {

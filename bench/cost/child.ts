@@ -5,7 +5,6 @@
  * A figure leaves out what comes only now and then. Its windows lie between two rounds of the nodes'
  * timers, and the cheapest counts, so a table that grows in one of them does not.
  */
-import { flushCompileCache } from 'node:module';
 import { Counters, type Counts, type Window } from './counters.ts';
 import { COST_LOADS, type CostLoad } from './loads.ts';
 import { type ChildPlan, type Cost, totalOf } from './run.ts';
@@ -17,8 +16,6 @@ const WARM_UP_PARTS = 10;
 
 const plan: ChildPlan = JSON.parse(process.argv[2]!);
 const world = await CostWorld.boot(plan.tree, plan.nodes, plan.folder);
-// The cache is valid only for V8's present flags, and counting changes them.
-flushCompileCache();
 const counters = new Counters(plan.tree);
 const batchesSent = new Map<CostLoad, number>();
 

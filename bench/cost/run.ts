@@ -51,11 +51,8 @@ const V8_FLAGS = [
   '--invocation-count-for-turbofan=200',
   '--minimum-invocations-after-ic-update=50',
 ];
-/** bin/kv uses the same cache. */
-const env = {
-  NODE_COMPILE_CACHE: fileURLToPath(new URL('../../node_modules/.cache/kv', import.meta.url)),
-  ...process.env,
-};
+/** With code from a cache V8 optimizes otherwise, so the bytes would depend on earlier runs. */
+const env = { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' };
 const OUTPUT_BYTES_MAX = 2 ** 26;
 /** In CI it runs at a low priority, and may wait long for a core. */
 const HUNG_AFTER_MS = 1_200_000;

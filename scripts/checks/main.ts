@@ -69,6 +69,8 @@ function recall({ stage, output }: Outcome): void {
     if (FAILURE_LINE.test(line)) failedAt = at;
     return at - failedAt <= CONTEXT_LINES;
   });
+  // A tool that marks no line says why at its end.
+  if (lines.length === 0) lines.push(...output.trimEnd().split('\n').slice(-RECALLED_LINES));
   const shown = [...new Set(lines.map((line) => line.trim().slice(0, RECALLED_WIDTH)))];
   process.stdout.write(`\nFAIL ${stage.name}\n`);
   for (const line of shown.slice(0, RECALLED_LINES)) process.stdout.write(`${indented(line)}\n`);

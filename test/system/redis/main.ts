@@ -2,7 +2,7 @@
  * Tests Redis' protocol on a cluster of three real nodes. Ends with 0 if everything held.
  *
  *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-collections] [import-setups]
- *                              [lua] [exporter] [haproxy] [logins] [programs] [changes]
+ *                              [lua] [exporter] [haproxy] [logins] [programs] [changes] [mixed]
  *                              [--seed N] [--commands N] [--level N] [--nodes 1|3]
  *
  * The differential test sends that many commands at the given level. Without one it sends them at
@@ -26,6 +26,7 @@ import { importFromSetups } from './import-setups.ts';
 import { install } from './install.ts';
 import { logins } from './logins.ts';
 import { luaDifferential } from './lua.ts';
+import { mixedDifferential } from './mixed.ts';
 import { programs } from './programs.ts';
 import { pubSubDifferential } from './pubsub-differential.ts';
 
@@ -87,12 +88,18 @@ async function collectionImports(): Promise<string> {
   return `${await importCollections(await shared())}; ${refused}`;
 }
 
+function mixed(): Promise<string> {
+  const each = commands / 4;
+  return mixedDifferential(folder, { seed, commands: each, scripts: each * SCRIPTS_PER_COMMAND });
+}
+
 const PARTS = new Map<string, () => Promise<string>>([
   ['differential', differentials],
   ['import-collections', collectionImports],
   ['pubsub', () => shared().then((it) => pubSubDifferential(it, seed, commands / PER_PUBSUB_STEP))],
   ['changes', () => shared().then((it) => changesDifferential(it, seed, commands / PER_CHANGE))],
   ['lua', () => shared().then((it) => luaDifferential(it, seed, commands * SCRIPTS_PER_COMMAND))],
+  ['mixed', mixed],
   ['import', () => shared().then(importFromRedis)],
   ['import-setups', () => shared().then(importFromSetups)],
   ['exporter', () => shared().then(exporter)],
@@ -113,7 +120,7 @@ if (!Number.isSafeInteger(seed) || !(commands > 0) || !levels.every((it) => LEVE
   console.error(`--seed and --commands take whole numbers, and --level ${LEVELS.join(' or ')}.`);
   process.exit(2);
 }
-const USE_REFERENCE = ['differential', 'pubsub', 'changes', 'lua'];
+const USE_REFERENCE = ['differential', 'pubsub', 'changes', 'lua', 'mixed'];
 const needsRedis = names.some((name) => !USE_REFERENCE.includes(name));
 if (needsRedis && spawnSync('redis-server', ['--version']).status !== 0) {
   console.error('redis-server is missing. Install the packages redis-server and redis-tools.');

@@ -101,7 +101,8 @@ async function compareLatency(
 ): Promise<boolean | string> {
   if (asked.join() !== 'redis') return '--rate works only with --compare redis';
   const shape = { connections: 50, pipeline: 64, keys: 200_000, valueBytes: 200 };
-  const finding = await runLatency({ ...flags, rates: flags.rate, shape }, say);
+  const against = flags.against.map((tree) => resolve(tree));
+  const finding = await runLatency({ ...flags, against, rates: flags.rate, shape }, say);
   if (typeof finding === 'string') return finding;
   print(flags.json, latencyTable(finding), latencyJson(finding));
   return finding.failures.length === 0;
@@ -125,6 +126,7 @@ program
   .option('--rate <list>', "measure latency at these requests per second, or % of Redis's", rates)
   .option('--seconds <n>', 'with --rate: the length of a run', integer(1, 400), 120)
   .option('--nodes <list>', 'with --rate: cluster sizes', clusterSizes, [1, 3])
+  .option('--against <folders...>', 'with --rate: other source trees, as further servers', [])
   .option('--mix <weights>', 'with --rate: get, put, del', weights, weights('get=50,put=50'))
   .option('--json', 'print one JSON object as the last line', false)
   .action(async ({ compare: asked, ...flags }) => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { Addon } from '../../src/runtime/native/addon.ts';
-import { MAIN as KV_MAIN } from '../../test/system/harness/node-process.ts';
+import { CURRENT, MAIN as KV_MAIN, type Program } from '../../test/system/harness/node-process.ts';
 import { HOST } from '../ports.ts';
 import { Servers } from '../servers.ts';
 import { fillBy, type LocalContestant, loadBy, type Shape, type Target } from './contestant.ts';
@@ -40,10 +40,11 @@ export async function startNodes(
   nodes: number,
   addon: Addon,
   folder: string,
+  program: Program = CURRENT,
 ): Promise<OwnNodes> {
   const walDirectory = join(folder, name);
   const serveFlags = SERVE_FLAGS;
-  const servers = await Servers.start({ nodes, walDirectory, nodeFlags: [], serveFlags });
+  const servers = await Servers.start({ nodes, walDirectory, nodeFlags: [], serveFlags, program });
   // Send everything to the leader, so that forwarding is not measured.
   const leader = async (): Promise<Target> => {
     const [address] = await servers.addresses();

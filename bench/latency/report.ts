@@ -36,6 +36,9 @@ function figuresOf(series: readonly Run[]) {
   return {
     'requests/s': Math.round(median(series.map(({ perSecond }) => perSecond))),
     ...Object.fromEntries(percentiles),
+    "rounds' median p99": figure(
+      median(series.map(({ latency }) => latency.quantile(0.99))) / 1000,
+    ),
     snapshots: sum(({ seconds }) => seconds.snapshots),
     'their seconds': sum(({ seconds }) => seconds.savingSeconds),
     'p90 in them': ms(({ seconds }) => seconds.saving, 0.9),

@@ -10,7 +10,7 @@
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Histogram } from '../../src/cli/bench/histogram.ts';
 import { KEY_BYTES } from '../../src/cli/bench/keys.ts';
@@ -30,6 +30,7 @@ import { redisMissing, startRedis } from '../compare/redis.ts';
 import { busyNow, surroundingsOf } from '../compare/surroundings.ts';
 import { disturbanceOf } from '../compare/verdict.ts';
 import { type Machine, machineAt } from '../machine.ts';
+import { launcherOf, strangerAmong } from '../valkey/contestants.ts';
 import { filesIn, isSaving, Seconds } from './seconds.ts';
 
 const CALIBRATION_OPERATIONS = 100_000;
@@ -43,6 +44,8 @@ export interface LatencyPlan {
   /** Requests per second, as in `20000`, or a share of Redis's throughput, as in `25%`. */
   readonly rates: readonly string[];
   readonly nodes: readonly (1 | 3)[];
+  /** Further source trees, whose nodes take part too. */
+  readonly against: readonly string[];
   readonly mix: Mix;
   readonly shape: Shape;
 }
@@ -87,6 +90,8 @@ export async function runLatency(
   if (addon === null) return NO_NATIVE_LOAD;
   const missing = redisMissing();
   if (missing !== null) return `nothing to compare with: ${missing}`;
+  const stranger = strangerAmong(plan.against);
+  if (stranger !== null) return stranger;
   const folder = await mkdtemp(join(tmpdir(), 'apex-kv-latency-'));
   const servers: LocalContestant[] = [];
   try {
@@ -94,6 +99,11 @@ export async function runLatency(
     servers.push(await startRedis(addon, folder));
     for (const nodes of plan.nodes) {
       servers.push(await startNodes(NODE_NAMES[nodes], nodes, addon, folder));
+      for (const [at, tree] of plan.against.entries()) {
+        // The number lets one tree take part twice, which shows the noise.
+        const name = `${NODE_NAMES[nodes]} of ${basename(tree)} (${at + 1})`;
+        servers.push(await startNodes(name, nodes, addon, folder, [launcherOf(tree)]));
+      }
     }
     for (const server of servers) {
       await server.fill(plan.shape);

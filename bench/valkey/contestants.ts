@@ -1,6 +1,6 @@
 /** Starts the servers of `npm run bench -- valkey`: a source tree's nodes, or Valkey. */
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { RespConnection } from '../../src/client/resp-connection.ts';
@@ -54,6 +54,13 @@ export async function callAt({ port, ca }: Entrance, words: readonly string[]): 
 }
 
 export const launcherOf = (tree: string): string => join(tree, 'bin/kv');
+
+/** An error message if one of the folders is no source tree. */
+export function strangerAmong(trees: readonly string[]): string | null {
+  const stranger = trees.find((tree) => !existsSync(launcherOf(tree)));
+  if (stranger === undefined) return null;
+  return `--against needs a source tree, but ${stranger} has no bin/kv`;
+}
 
 export async function startTree(
   tree: string,

@@ -6,7 +6,6 @@
  * 2. The runs of the first `seconds` do not count. They find the rate, and let V8 compile.
  * 3. A run lasts about `seconds`, by the rate of the run before it.
  */
-import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,10 +15,10 @@ import { benchmarkOf, type Measured } from '../compare/redis-benchmark.ts';
 import {
   type Arena,
   type Contestant,
-  launcherOf,
   type Setup,
   startTree,
   startValkey,
+  strangerAmong,
 } from './contestants.ts';
 import { type Load, loadsNamed, writeKeys } from './loads.ts';
 import { directShareOf, rowsOf, type Series, type ValkeyRow } from './report.ts';
@@ -56,8 +55,8 @@ function problemOf({ server, against, only, setups }: ValkeyPlan): string | null
       'Then put DIR/bin on PATH, or pass --server DIR/bin/valkey-server.'
     );
   }
-  const stranger = against.find((tree) => !existsSync(launcherOf(tree)));
-  if (stranger !== undefined) return `--against needs a source tree, but ${stranger} has no bin/kv`;
+  const stranger = strangerAmong(against);
+  if (stranger !== null) return stranger;
   const hasWork = setups.includes('one') || loadsNamed(only).some(({ isSecure }) => !isSecure);
   return hasWork ? null : 'the mixed load runs only in the setup "one"';
 }

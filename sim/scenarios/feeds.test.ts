@@ -108,6 +108,34 @@ describe('at a node without the replica', () => {
     expect(next(second)).toBe('{a}q y');
   });
 
+  test.each(['waits', 'has left'])(
+    'an element is not lost if the feed breaks with the leader, and its client %s',
+    (how) => {
+      const cluster = new SpreadCluster();
+      const { scenario, outsider, leader, group } = cluster;
+      const { waiters } = scenario.state(outsider);
+      const client = cluster.connect();
+      client.send(['BLPOP {a}q 0']);
+      scenario.until(() => waiters.blocked > 0);
+      cluster.connect(leader).send(['RPUSH {a}q x']);
+      scenario.until(() => waiters.mayHoldElements, { stepUs: 5 });
+      if (how === 'has left') client.connection.close(false);
+      cluster.loseReplies(() => {});
+      // After a restart, the other replicas have no report of the pop.
+      const others = scenario.others(outsider).filter((id) => id !== leader);
+      scenario.pass(100);
+      scenario.isolate(outsider);
+      scenario.powerCycle(others);
+      scenario.until(() => scenario.leader(group) !== null);
+      scenario.pass(200);
+      scenario.heal();
+      scenario.until(() => !waiters.mayHoldElements);
+      const holder = how === 'waits' ? client : cluster.connect();
+      if (how === 'has left') holder.send(['BLPOP {a}q 1']);
+      expect(next(holder)).toBe('{a}q x');
+    },
+  );
+
   test('a cached key is invalidated', () => {
     const cluster = new SpreadCluster();
     const client = cluster.connect();

@@ -31,7 +31,7 @@ import type { NodeState } from '../state.ts';
 import { isClosing } from '../state.ts';
 import { askForOutcomes } from './ask-outcomes.ts';
 import { harmlessReads } from './overtaken.ts';
-import { isPatient } from './patience.ts';
+import { awaitsOutcome, isAskingWaiter } from './patience.ts';
 import { answerReads, type OwnWrites, readsBefore } from './reads-from-log.ts';
 import { requestsOf } from './retry-reads.ts';
 import type { ForwardStream, Outstanding } from './stream.ts';
@@ -137,7 +137,7 @@ export function isAwaitingOutcomes(route: Route): boolean {
 
 function endNativeRequests(node: NodeState, { count, requester, slot }: Rows): void {
   for (let row = 0; row < count; row++) {
-    if (!isPatient(node, requester[row]!)) requester[row]!.endUnknown(slot[row]!);
+    if (!awaitsOutcome(node, requester[row]!)) requester[row]!.endUnknown(slot[row]!);
   }
 }
 
@@ -160,6 +160,8 @@ function tryRouteAgain(node: NodeState, route: Route, stream: ForwardStream): bo
   for (const { request, batch } of all) {
     const { since, isTracked } = batch;
     const { requester, slot } = request;
+    // A waiter retries by itself, if its client is still there.
+    if (isAskingWaiter(node, requester) && requester.isOpen(slot)) refused.push(request);
     const slots = connections.find(requester.id)?.slots;
     if (slots === undefined || !requester.isOpen(slot)) continue;
     if (!lastRun.has(requester.id)) lastRun.set(requester.id, slots.lastThatMayHaveRun(route.id));

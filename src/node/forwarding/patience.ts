@@ -24,10 +24,20 @@ export function holdsPatientRequests(group: Group): boolean {
   );
 }
 
+/**
+ * A waiter learns its outcome from the group's entries (waiters/requests.ts). With several groups they
+ * may come through a feed, which a change of leader can break. So it also asks the next leader.
+ */
+export const isAskingWaiter = (node: NodeState, requester: Requester): boolean =>
+  requester === node.waiters.requests && node.routes.length > 1;
+
+export const awaitsOutcome = (node: NodeState, requester: Requester): boolean =>
+  isPatient(node, requester) || isAskingWaiter(node, requester);
+
 export function hasPatientRequest(node: NodeState, { count, requester }: Rows): boolean {
   for (let row = 0; row < count; row++) {
     if (row > 0 && requester[row] === requester[row - 1]) continue;
-    if (isPatient(node, requester[row]!)) return true;
+    if (awaitsOutcome(node, requester[row]!)) return true;
   }
   return false;
 }

@@ -7,7 +7,8 @@
  * 2. A write whose reply will not come is *lost*. It cannot enter the log behind a write that this
  *    node sends afterwards. So once such a later one is applied, the lost one has not run and never
  *    will. The node sends an empty write for that purpose.
- * 3. Only a snapshot or a break in a feed can hide a result. Then a lost write is UNCERTAIN.
+ * 3. Only a snapshot or a break in a feed can hide a result. Then a lost write is UNCERTAIN. With
+ *    several groups, a write is lost only if the next leader cannot tell (forwarding/patience.ts).
  */
 import { putU32, putU64 } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';

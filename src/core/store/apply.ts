@@ -49,9 +49,11 @@ import { NO_VALUE } from './sessions/window.ts';
 import type { ReadBatch, StoreOut, StoreState } from './state.ts';
 import { addFirstKey } from './table/first-key.ts';
 import { LOOK_AHEAD_KEYS } from './table/look-ahead.ts';
+import { prefetchKeys } from './table/prefetch.ts';
 import { compactSome, freeSome } from './table/reclaim.ts';
 import { hasPassed } from './table/record.ts';
 import { endBatch, setEntryTime } from './transactions/context.ts';
+import { releaseKey } from './transactions/held-key.ts';
 import { PHASE } from './transactions/progress.ts';
 import { resumeTransaction } from './transactions/words.ts';
 import { isWellFormed } from './well-formed.ts';
@@ -113,8 +115,9 @@ export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): 
   const { header, reads } = run;
   const isApplied = header.kind !== ENTRY_KIND.COMMANDS || applyCommands(state, run, out);
   state.table.ahead.reset();
-  endBatch(state.scratch.transaction);
   const isRead = isApplied && reads?.answerThrough(state, run.ordinal, out.reads) !== false;
+  releaseKey(state);
+  endBatch(state.scratch.transaction);
   const hasPageWork = !state.pages.isUnused || state.indexes.isBuilding;
   const isDone = isRead && (!hasPageWork || endPages(state, run));
   state.paused = isDone ? null : run;
@@ -242,6 +245,8 @@ function endCommand(state: StoreState, run: EntryRun, lane: ResultLane): void {
   state.budget.spent += WORK.KEY + lane.valueBytes[lane.count - 1]!;
   run.at += state.scratch.command.size;
   run.ordinal++;
+  if (!state.slab.isFragmented()) return;
+  releaseKey(state);
   compactSome(state, MOVES_PER_COMMAND);
 }
 
@@ -254,7 +259,7 @@ function lookAhead({ table, scratch }: StoreState, entry: Uint8Array, from: numb
     if (!readCommand(entry, at, end, command)) break;
     addFirstKey(ahead, entry, command);
   }
-  table.lookAhead(entry, true);
+  prefetchKeys(table, entry, true);
 }
 
 /** Applies a command. A command in a session is applied exactly once. */

@@ -30,7 +30,7 @@ import {
   unitsOfRecord,
   writeRecordHead,
 } from './table/record.ts';
-import type { Table } from './table/table.ts';
+import type { HashedKey, Table } from './table/table.ts';
 import type { ValueEdits } from './value-edits.ts';
 
 const NO_OFFSET = -1;
@@ -241,6 +241,13 @@ export function endSession(state: StoreState, session: Session): void {
 
 function savePreimage(state: StoreState): void {
   if (state.snapshot !== null) state.budget.spent += 2 * saveLocated(state, state.table);
+}
+
+/** The same for a key that may not be the located one. */
+export function savePreimageOf(state: StoreState, table: Table, key: HashedKey): void {
+  if (state.snapshot === null) return;
+  table.locateHashed(key);
+  state.budget.spent += 2 * saveLocated(state, table);
 }
 
 /** Gives a running snapshot the record that the table located last. Returns the bytes that adds. */

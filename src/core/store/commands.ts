@@ -43,6 +43,7 @@ import type { Session } from './sessions/sessions.ts';
 import { logicalBytes, type StoreState } from './state.ts';
 import { hasPassed, isLarge, NO_DEADLINE, readRecord } from './table/record.ts';
 import { logicalBytesOf } from './table/table.ts';
+import { releaseKey } from './transactions/held-key.ts';
 import { tryLone } from './transactions/lone.ts';
 import { runTransaction } from './transactions/run.ts';
 import { runWords } from './transactions/words.ts';
@@ -57,6 +58,8 @@ export function execute(
   view: CommandView,
   lane: ResultLane,
 ): void {
+  const isHolding = state.scratch.transaction.draft.held !== null;
+  if (isHolding && view.operation !== OPERATION.COMMANDS) releaseKey(state);
   if (!isWellFormed(view)) pushStatus(lane, STATUS.MALFORMED);
   else if (isRestoring(state) && usesDatabase(view.operation)) pushStatus(lane, STATUS.RESTORING);
   else if (view.database === 0 || !usesDatabase(view.operation) || !isAtCommandsLevel(state)) {

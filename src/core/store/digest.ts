@@ -18,13 +18,13 @@ export class Sum {
   high = 0;
 
   add(element: Element): void {
-    this.low = (this.low + element.low) >>> 0;
-    this.high = (this.high + element.high) >>> 0;
+    this.low = (this.low + element.signedLow) >>> 0;
+    this.high = (this.high + element.signedHigh) >>> 0;
   }
 
   subtract(element: Element): void {
-    this.low = (this.low - element.low) >>> 0;
-    this.high = (this.high - element.high) >>> 0;
+    this.low = (this.low - element.signedLow) >>> 0;
+    this.high = (this.high - element.signedHigh) >>> 0;
   }
 }
 
@@ -35,20 +35,20 @@ export class Sum {
  * one as a double that it converts for every word.
  */
 export class Element {
-  #low = 0;
-  #high = 0;
+  signedLow = 0;
+  signedHigh = 0;
 
   get low(): number {
-    return this.#low >>> 0;
+    return this.signedLow >>> 0;
   }
 
   get high(): number {
-    return this.#high >>> 0;
+    return this.signedHigh >>> 0;
   }
 
   begin(kind: number): void {
-    this.#low = 0x2545_f491 ^ kind;
-    this.#high = 0x6c07_8965 ^ kind;
+    this.signedLow = 0x2545_f491 ^ kind;
+    this.signedHigh = 0x6c07_8965 ^ kind;
   }
 
   word(word: number): void {
@@ -58,16 +58,16 @@ export class Element {
 
   /** Adds the first `count` words. The lanes stay in registers meanwhile. */
   words(words: Int32Array, count: number): void {
-    let low = this.#low;
-    let high = this.#high;
+    let low = this.signedLow;
+    let high = this.signedHigh;
     for (let at = 0; at < count; at++) {
       low = Math.imul(low ^ words[at]!, 0x9e37_79b1);
       high = Math.imul(high ^ words[at]!, 0x85eb_ca77);
       low ^= low >>> 15;
       high ^= high >>> 13;
     }
-    this.#low = low;
-    this.#high = high;
+    this.signedLow = low;
+    this.signedHigh = high;
   }
 
   /** Adds an integer up to 2^53 - 1 as two words. */
@@ -78,11 +78,11 @@ export class Element {
   }
 
   end(): void {
-    let low = Math.imul(this.#low, 0xc2b2_ae3d);
-    let high = Math.imul(this.#high, 0x27d4_eb2f);
+    let low = Math.imul(this.signedLow, 0xc2b2_ae3d);
+    let high = Math.imul(this.signedHigh, 0x27d4_eb2f);
     low ^= low >>> 16;
     high ^= high >>> 16;
-    this.#low = Math.imul(low, 0x1656_67b1);
-    this.#high = Math.imul(high, 0x9e37_79b1);
+    this.signedLow = Math.imul(low, 0x1656_67b1);
+    this.signedHigh = Math.imul(high, 0x9e37_79b1);
   }
 }

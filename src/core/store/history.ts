@@ -41,6 +41,10 @@ export interface Written extends ChangedKey {
   readonly isTyped: boolean;
 }
 
+/** The first three bytes of a record. */
+const headOf = (kind: number, type: number, database: number): number =>
+  kind | (type << 8) | (database << 16);
+
 class Chunk {
   readonly bytes: Uint8Array;
   readonly view: DataView;
@@ -152,24 +156,26 @@ export class History {
     if (database >= DATABASES) return;
     const { head, headAt, headBytes, tailBytes, isTyped } = written;
     const hasValue = !isTyped && headBytes + tailBytes <= HISTORY_VALUE_BYTES_MAX;
-    const at = this.#add(database, written.revision, written, hasValue ? headBytes + tailBytes : 0);
-    const { bytes, view } = this.#open;
-    bytes[at] = CHANGE.SET;
-    bytes[at + 1] = isTyped ? head[headAt]! : TYPE.STRING;
-    view.setInt16(at + 16, hasValue ? headBytes + tailBytes : NO_VALUE_BYTES, true);
+    const first = headOf(CHANGE.SET, isTyped ? head[headAt]! : TYPE.STRING, database);
+    const valueBytes = hasValue ? headBytes + tailBytes : NO_VALUE_BYTES;
+    const at = this.#add(first, written.revision, written, valueBytes);
     if (!hasValue) return;
+    const { bytes } = this.#open;
     const valueAt = at + HISTORY_HEAD_BYTES + written.keyBytes;
     copyBytes(bytes, valueAt, head, headAt, headBytes);
     if (tailBytes === 0) return;
     copyBytes(bytes, valueAt + headBytes, written.tail, written.tailAt, tailBytes);
   }
 
+  /** Like `put`, for a collection of this TYPE. */
+  putTyped(type: number, revision: number, database: number, key: ChangedKey): void {
+    this.#add(headOf(CHANGE.SET, type, database), revision, key, NO_VALUE_BYTES);
+  }
+
   /** `kind` is a CHANGE other than SET. */
   remove(kind: number, revision: number, database: number, key: ChangedKey): void {
     if (database >= DATABASES) return;
-    const at = this.#add(database, revision, key, 0);
-    this.#open.bytes[at] = kind;
-    this.#open.view.setInt16(at + 16, NO_VALUE_BYTES, true);
+    this.#add(headOf(kind, TYPE.STRING, database), revision, key, NO_VALUE_BYTES);
   }
 
   /** Whether it has every change after these revisions. */
@@ -206,18 +212,19 @@ export class History {
     return chunks[low]!;
   }
 
-  /** Writes what all records have. Returns the record's offset in the open chunk. */
-  #add(database: number, revision: number, changed: ChangedKey, valueBytes: number): number {
+  /** Writes all but the value. Returns the record's offset in the open chunk. */
+  #add(first: number, revision: number, changed: ChangedKey, valueBytes: number): number {
     const { keyBytes } = changed;
-    const size = HISTORY_HEAD_BYTES + keyBytes + valueBytes;
+    const size = HISTORY_HEAD_BYTES + keyBytes + Math.max(0, valueBytes);
     if (this.#open.used + size > this.#open.bytes.length) this.#openChunk(size);
     const chunk = this.#open;
     const { bytes, view, used: at } = chunk;
     chunk.used = at + size;
     chunk.through[this.#group] = revision;
-    bytes[at + 2] = database;
-    bytes[at + 3] = this.#group;
-    view.setUint32(at + 4, keyBytes, true);
+    view.setInt32(at, first | (this.#group << 24), true);
+    // Without `| 0`, V8 calls a built-in for these.
+    view.setInt32(at + 4, keyBytes | 0, true);
+    view.setInt16(at + 16, valueBytes | 0, true);
     view.setFloat64(at + 8, revision, true);
     copyBytes(bytes, at + HISTORY_HEAD_BYTES, changed.key, changed.keyAt, keyBytes);
     return at;

@@ -19,8 +19,10 @@ import { isRestoring } from './restore.ts';
 import type { ReadBatch, ReadTimes, StoreState } from './state.ts';
 import { addFirstKey } from './table/first-key.ts';
 import { LOOK_AHEAD_KEYS } from './table/look-ahead.ts';
+import { prefetchKeys } from './table/prefetch.ts';
 import { hasPassed, readRecord } from './table/record.ts';
 import { endBatch } from './transactions/context.ts';
+import { releaseKey } from './transactions/held-key.ts';
 import { tryLone } from './transactions/lone.ts';
 import { PHASE } from './transactions/progress.ts';
 import { runTransaction } from './transactions/run.ts';
@@ -54,6 +56,7 @@ export class ReadCursor {
     if (this.#isInRead && !this.#resume(state, lane)) return false;
     let isGoing = true;
     while (isGoing && this.#next < this.#batch.count) isGoing = this.#answerSome(state, lane);
+    releaseKey(state);
     state.table.ahead.reset();
     endBatch(state.scratch.transaction);
     return isGoing;
@@ -97,7 +100,7 @@ export class ReadCursor {
       else ahead.addMget(words, list.isResp3);
       at += read.size;
     }
-    table.lookAhead(bytes, false);
+    prefetchKeys(table, bytes, false);
     return ahead.count;
   }
 

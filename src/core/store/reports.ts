@@ -3,6 +3,7 @@ import { CHANGE, type ChangedKey } from './change-lane.ts';
 import { DEL, EXPIRED, eventOfOperation, NEW } from './key-events.ts';
 import type { Notifier } from './notifier.ts';
 import type { StoreState } from './state.ts';
+import type { DraftKey } from './transactions/draft.ts';
 import { PHASE } from './transactions/progress.ts';
 
 export const isReporting = ({ changes, history, notifier }: StoreState): boolean =>
@@ -19,6 +20,12 @@ export function reportWrite(state: StoreState): void {
   state.changes?.push(CHANGE.SET, write.revision, database, write);
   state.history?.put(database, write);
   if (state.notifier !== null && !isDraft(state)) notifyWrite(state, state.notifier);
+}
+
+/** The key's collection has changed, and there is no notifier. */
+export function reportCells({ changes, history }: StoreState, key: DraftKey): void {
+  changes?.push(CHANGE.SET, key.revision, key.database, key);
+  history?.putTyped(key.type, key.revision, key.database, key);
 }
 
 function notifyWrite({ table, scratch: { write, command } }: StoreState, notifier: Notifier): void {

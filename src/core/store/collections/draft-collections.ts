@@ -27,6 +27,8 @@ export class DraftCollections implements Workspace {
   readonly #spare: OpenCollection[][] = COLLECTION_TYPES.map(() => []);
   readonly #open: OpenCollection[] = [];
   readonly #touched: OpenCollection[] = [];
+  /** An earlier request has left it open, and the running one has not used it yet. */
+  #held: OpenCollection | null = null;
 
   constructor(state: StoreState, draft: Draft) {
     this.#state = state;
@@ -62,6 +64,13 @@ export class DraftCollections implements Workspace {
   /** The collection of a key that exists and has one. */
   of(key: DraftKey): OpenCollection {
     if (key.collection !== null) return key.collection;
+    const held = this.#held;
+    if (held?.key === key) {
+      this.#held = null;
+      this.#countOpen(held.type);
+      key.collection = held;
+      return held;
+    }
     const collection = this.#take(COLLECTION_TYPES[key.type]!, key.database);
     collection.open(key.value, key.valueAt);
     collection.key = key;
@@ -123,9 +132,20 @@ export class DraftCollections implements Workspace {
     }
   }
 
+  /** Keeps the key's collection for the next request. False: it is not the only open one. */
+  hold(key: DraftKey): boolean {
+    const open = this.#open;
+    if (open.length !== 1 || open[0]!.key !== key) return false;
+    this.#held = open[0]!;
+    key.collection = null;
+    this.#used = 0;
+    return true;
+  }
+
   end(): void {
     const open = this.#open;
     if (open.length === 0) return;
+    this.#held = null;
     this.#state.endedLeases.forget();
     if (open.length > KEPT_MAX) open.length = KEPT_MAX;
     while (open.length > 0) {
@@ -142,8 +162,12 @@ export class DraftCollections implements Workspace {
     const collection = this.#spare[type.code]!.pop() ?? new OpenCollection(this, type);
     collection.database = database;
     this.#open.push(collection);
-    this.budget.spent += WORK.KEY * type.orders.length;
-    this.#draft.workBytes += OPEN_BYTES * type.orders.length;
+    this.#countOpen(type);
     return collection;
+  }
+
+  #countOpen({ orders }: CollectionType): void {
+    this.budget.spent += WORK.KEY * orders.length;
+    this.#draft.workBytes += OPEN_BYTES * orders.length;
   }
 }

@@ -107,13 +107,42 @@ export class OpenCollection implements Collection, Owner {
     }
     const at = this.#space.reserve(size);
     const bytes = this.#space.buffer;
+    this.#write(bytes, at);
+    key.value = bytes;
+    key.valueAt = at;
+    key.valueBytes = size;
+    key.isInSlab = false;
+  }
+
+  /** Whether `overwriteValue` can replace the key's value: the size stays, and no cells move in it. */
+  fitsValue({ value, valueAt, valueBytes }: DraftKey): boolean {
+    const { sequences } = this;
+    let next = valueAt + TYPED.META + this.type.metaBytes;
+    for (let n = 0; n < sequences.length; n++) {
+      const { root, leaf, start, end } = sequences[n]!;
+      if (root === 0 && leaf === value && start !== next + SMALL_HEAD_BYTES) return false;
+      next += root === 0 ? SMALL_HEAD_BYTES + end - start : TREE_BYTES;
+    }
+    return next === valueAt + valueBytes;
+  }
+
+  /** Afterwards it is as if it had just been opened. */
+  overwriteValue({ value, valueAt }: DraftKey): void {
+    this.#write(value, valueAt);
+    const hasSmall = value[valueAt + TYPED.TREES] !== (1 << this.sequences.length) - 1;
+    if (hasSmall) this.open(value, valueAt);
+  }
+
+  #write(bytes: Uint8Array, at: number): void {
+    const { sequences, type } = this;
     let trees = 0;
     for (let n = 0, next = at + TYPED.META + type.metaBytes; n < sequences.length; n++) {
       const { root, count, leaf, start, end } = sequences[n]!;
       if (root === 0) {
         putU16(bytes, next, count);
         putU16(bytes, next + 2, end - start);
-        copyBytes(bytes, next + SMALL_HEAD_BYTES, leaf, start, end - start);
+        const isInPlace = leaf === bytes && start === next + SMALL_HEAD_BYTES;
+        if (!isInPlace) copyBytes(bytes, next + SMALL_HEAD_BYTES, leaf, start, end - start);
         next += SMALL_HEAD_BYTES + end - start;
       } else {
         trees |= 1 << n;
@@ -127,10 +156,6 @@ export class OpenCollection implements Collection, Owner {
     bytes[at + TYPED.TREES] = trees;
     putU48(bytes, at + TYPED.QUOTA, this.bytes);
     if (type.metaBytes > 0) copyBytes(bytes, at + TYPED.META, this.#metaBytes, 0, type.metaBytes);
-    key.value = bytes;
-    key.valueAt = at;
-    key.valueBytes = size;
-    key.isInSlab = false;
   }
 
   /** Makes its trees garbage. */

@@ -99,7 +99,7 @@ export class Pages {
 
   /** 0: there is no such record. */
   addressOf(id: number): number {
-    const table = this.#table;
+    const table = this.#table();
     return table.pageAddresses!.get(id) || this.#search(table, id);
   }
 
@@ -173,7 +173,7 @@ export class Pages {
     const id = this.#nextId();
     const address = this.#allocate(id, bytes, crc32c(source, at, at + bytes));
     copyBytes(this.slab.bytesAt(address), this.blobAt(address, bytes), source, at, bytes);
-    this.#table.store(address);
+    this.#table().store(address);
     this.#newBlobs.ids.push(id);
     this.#state.budget.spent += bytes;
     return id;
@@ -230,12 +230,13 @@ export class Pages {
     const bytes = this.slab.bytesAt(address);
     const at = this.slab.offsetAt(address);
     putU32(bytes, at + CRC_AT, crc32c(bytes, at + VALUE_AT, at + VALUE_AT + PAGE_BYTES));
-    this.#table.joinDigest(address, id);
+    this.#table().joinDigest(address, id);
     this.#state.budget.spent += PAGE_BYTES;
     return true;
   }
 
-  get #table(): Table {
+  /** No getter: V8 calls its runtime for a private one. */
+  #table(): Table {
     const { tables } = this.#state;
     const last = tables[tables.length - 1]!;
     return last.database === PAGES ? last : tableOf(this.#state, PAGES);
@@ -264,8 +265,8 @@ export class Pages {
   #openFirst(address: number, at: number): void {
     const bytes = this.slab.bytesAt(address);
     const id = getU32(bytes, at + ID_AT);
-    if (this.#state.snapshot !== null && this.#locate(id)) saveLocated(this.#state, this.#table);
-    this.#table.leaveDigest(address, id);
+    if (this.#state.snapshot !== null && this.#locate(id)) saveLocated(this.#state, this.#table());
+    this.#table().leaveDigest(address, id);
     setRevision(bytes, at, this.#state.appliedIndex + 1);
     putU32(bytes, at + CRC_AT, 0);
     this.#opened.push(id);
@@ -275,8 +276,8 @@ export class Pages {
     const address = this.#allocate(id, PAGE_BYTES, this.#request);
     const at = this.pageAt(address);
     this.slab.bytesAt(address).fill(0, at, at + PAGE_BYTES);
-    this.#table.store(address);
-    this.#table.leaveDigest(address, id);
+    this.#table().store(address);
+    this.#table().leaveDigest(address, id);
     this.#newPages.ids.push(id);
     return address;
   }
@@ -314,7 +315,7 @@ export class Pages {
   }
 
   #remove(id: number, isPage: boolean): void {
-    const table = this.#table;
+    const table = this.#table();
     const { blocks } = this.slab;
     assert(this.#locate(id), 'internal', 'freed a page that does not exist');
     const revision = recordRevision(blocks.viewAt(table.address), blocks.offsetAt(table.address));
@@ -326,7 +327,7 @@ export class Pages {
 
   #locate(id: number): boolean {
     putU32(this.#id, 0, id);
-    return this.#table.locate(this.#id, 0, ID_BYTES);
+    return this.#table().locate(this.#id, 0, ID_BYTES);
   }
 
   /** Counts bytes that were copied, and that the request holds until it ends. */

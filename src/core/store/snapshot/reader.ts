@@ -6,6 +6,7 @@
  * 2. After the first fault, the reader ignores further input.
  * 3. It buffers only an incomplete block.
  */
+
 import { assert } from '../../../base/assert.ts';
 import { getU32, getU64, isSafeU64 } from '../../../base/bytes.ts';
 import { crc32c } from '../../../base/crc32c.ts';
@@ -16,6 +17,7 @@ import type { LeaseClock } from '../lease-clock.ts';
 import { type Session, Sessions } from '../sessions/sessions.ts';
 import { contentDigest, liveKeys, logicalBytes } from '../state.ts';
 import { allocateRecord } from '../table/large-records.ts';
+import { prefetchKeys } from '../table/prefetch.ts';
 import { copyKeyAndValue, newRecordView, recordUnits, writeRecordHead } from '../table/record.ts';
 import type { Slab } from '../table/slab.ts';
 import { hashOfTable, Table } from '../table/table.ts';
@@ -226,7 +228,7 @@ export class SnapshotReader {
       const { keyAt, valueAt } = source;
       table.ahead.add(keyAt, valueAt, valueAt, valueAt + source.valueBytes);
     }
-    table.lookAhead(bytes, true);
+    prefetchKeys(table, bytes, true);
     return table.ahead.count;
   }
 

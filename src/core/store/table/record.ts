@@ -149,15 +149,16 @@ export function writeRecordHead(blocks: Blocks, address: number, view: RecordVie
     (revisionHigh >>> 16);
   words.setInt32(at, (valueBytes & 0xff_ffff) | (top << 24), true);
   words.setInt32(at + 4, (keyBytes & 0xffff) | (revisionHigh << 16), true);
-  words.setInt32(at + 8, revision, true);
-  words.setInt32(at + CRC_AT, view.valueCrc, true);
+  // Without `| 0`, V8 calls a built-in for a number above 31 bits.
+  words.setInt32(at + 8, revision | 0, true);
+  words.setInt32(at + CRC_AT, view.valueCrc | 0, true);
   view.bytes = blocks.bytesAt(address);
   view.keyAt = at + HEAD_BYTES;
   if (expires) {
     const isSafe = deadline >= 0 && deadline <= Number.MAX_SAFE_INTEGER;
     assert(isSafe && Math.floor(deadline) === deadline, 'internal', 'u64 out of range');
-    words.setInt32(at + HEAD_BYTES, deadline, true);
-    words.setInt32(at + HEAD_BYTES + 4, deadline / TWO_32, true);
+    words.setInt32(at + HEAD_BYTES, deadline | 0, true);
+    words.setInt32(at + HEAD_BYTES + 4, (deadline / TWO_32) | 0, true);
     view.keyAt += DEADLINE_BYTES;
   }
   view.valueAt = valueStart(view.keyAt + keyBytes, valueBytes);

@@ -12,7 +12,7 @@
 import { assert } from '../../../base/assert.ts';
 import { compareBytes, fromHex, getU32, getU32BE } from '../../../base/bytes.ts';
 import { Wyhash } from '../../../base/hash.ts';
-import { type KeyLookup, NO_SLOT, type ReadTable } from '../../../base/key-lookup.ts';
+import { NO_SLOT, type ReadTable } from '../../../base/key-lookup.ts';
 import { KEY_OVERHEAD_BYTES, PAGES } from '../../types.ts';
 import { quotaOfTyped } from '../collections/typed-value.ts';
 import { type Element, Sum } from '../digest.ts';
@@ -38,9 +38,6 @@ import { TableMap } from './table-map.ts';
 /** The limit for `reserve`. Reserved slots use no physical memory until they are touched. */
 const KEYS_RESERVED_MAX = 2 ** 27;
 
-/** For fewer keys, a batch costs more than it saves. */
-const KEYS_AHEAD_MIN = 3;
-
 /** What a key counts towards the quota. */
 export function logicalBytesOf(record: RecordView): number {
   const value = record.isTyped ? quotaOfTyped(record.bytes, record.valueAt) : record.valueBytes;
@@ -61,6 +58,8 @@ export interface HashedKey {
   readonly hashHigh: number;
   readonly hashLow: number;
 }
+
+type StoredKey = HashedKey & { readonly address: number };
 
 /** The hash function for a table seed of 16 hex digits, most significant first. */
 export function tableHash(seed: string): KeyHash {
@@ -118,11 +117,12 @@ export class Table {
   /** The record between `beginRenewal` and `endRenewal` was a lease. */
   #wasLease = false;
   readonly #hash: KeyHash;
-  readonly #map: TableMap;
   #forReader: ReadTable | null = null;
   readonly #share: RecordShare;
   readonly #record = newRecordView();
-  /** Keys that will be located soon: see `lookAhead`. */
+  /** The layout for native key lookup. */
+  readonly map: TableMap;
+  /** Keys that will be located soon (prefetch.ts). */
   readonly ahead = new LookAhead();
   /** Only table PAGES has them. */
   readonly pageAddresses: PageAddresses | null;
@@ -142,7 +142,7 @@ export class Table {
       return new Shard(own, new ExpiryHeap(slab.blocks, order), new Sum());
     });
     this.leases = this.shards.map(() => new ExpiryHeap(slab.blocks, order));
-    this.#map = new TableMap(this.shards, slab.blocks);
+    this.map = new TableMap(this.shards, slab.blocks);
   }
 
   /** Σ(key + value). */
@@ -157,8 +157,8 @@ export class Table {
   /** For the reader (ports/reader.ts). It is valid until the table changes. */
   forReader(): ReadTable {
     const { seedHigh, seedLow } = this.#hash as Wyhash;
-    this.#map.refreshPlaces(this.slab.blocks.keyLookup);
-    this.#forReader ??= { layout: this.#map, seedHigh, seedLow };
+    this.map.refreshPlaces(this.slab.blocks.keyLookup);
+    this.#forReader ??= { layout: this.map, seedHigh, seedLow };
     return this.#forReader;
   }
 
@@ -187,7 +187,7 @@ export class Table {
   #hasValidLookup(row: number): boolean {
     const { ahead } = this;
     if (!ahead.hasNativeResults || ahead.slot[row] === NO_SLOT) return false;
-    return this.#map.isUnshifted(shardOf(ahead.high[row]!));
+    return this.map.isUnshifted(shardOf(ahead.high[row]!));
   }
 
   /** Uses the prefetched slot. Reads the address again, because the record may have moved. */
@@ -225,62 +225,6 @@ export class Table {
     this.slot = at >>> 1;
     this.address = 0;
     return false;
-  }
-
-  /**
-   * Prefetches the keys in `ahead`, which point into `bytes`. With `isStoring`, native key lookup
-   * also checksums their values.
-   */
-  lookAhead(bytes: Uint8Array, isStoring: boolean): void {
-    this.ahead.isSkipped = this.ahead.count < KEYS_AHEAD_MIN;
-    if (this.ahead.isSkipped) return;
-    const { keyLookup } = this.slab.blocks;
-    if (keyLookup === null || !(this.#hash instanceof Wyhash)) this.#readAhead(bytes);
-    else this.#lookAheadNatively(bytes, isStoring, keyLookup, this.#hash);
-  }
-
-  #lookAheadNatively(
-    bytes: Uint8Array,
-    isStoring: boolean,
-    keyLookup: KeyLookup,
-    { seedHigh, seedLow }: Wyhash,
-  ): void {
-    const { ahead } = this;
-    const { count, from, to } = ahead;
-    if (isStoring) {
-      keyLookup.checksum(bytes, count, ahead.valueFrom, ahead.valueTo, ahead.valueCrc);
-      ahead.hasCrcs = true;
-    }
-    this.#map.refresh(keyLookup);
-    keyLookup.find(bytes, count, from, to, seedHigh, seedLow, this.#map, ahead);
-    ahead.hasNativeResults = true;
-  }
-
-  #readAhead(bytes: Uint8Array): void {
-    const { count, from, to, high, low, address } = this.ahead;
-    let touched = 0;
-    for (let row = 0; row < count; row++) {
-      this.#hash.hash(bytes, from[row]!, to[row]!);
-      high[row] = this.#hash.high;
-      low[row] = this.#hash.low;
-    }
-    // These loads do not depend on each other, so their cache misses overlap.
-    for (let row = 0; row < count; row++) {
-      const shard = this.shards[shardOf(high[row]!)]!;
-      touched ^= shard.slots[2 * shard.home(high[row]!)]!;
-    }
-    for (let row = 0; row < count; row++) address[row] = this.#addressNear(high[row]!);
-    for (let row = 0; row < count; row++) touched ^= this.slab.prefetch(address[row]!);
-    this.ahead.touched = touched;
-  }
-
-  /** The address in the first probed slot whose upper hash half is at least `high`; 0: none. */
-  #addressNear(high: number): number {
-    const shard = this.shards[shardOf(high)]!;
-    const { slots } = shard;
-    let at = 2 * shard.home(high);
-    while (at < slots.length && slots[at + 1] !== 0 && slots[at]! < high) at += 2;
-    return at < slots.length ? slots[at + 1]! : 0;
   }
 
   /** Locates the record at `address`, which must be in this table. */
@@ -360,6 +304,28 @@ export class Table {
   joinDigest(address: number, id: number): void {
     this.hashHigh = PageHash.highOf(id);
     this.shards[shardOf(this.hashHigh)]!.digest.add(this.elementOf(address));
+  }
+
+  /** The same for a key whose collection changes in its record. Ends the last `locate`. */
+  openRecord(key: StoredKey): void {
+    this.#digestOf(key).subtract(this.elementOf(key.address));
+  }
+
+  closeRecord(key: StoredKey): void {
+    this.#digestOf(key).add(this.elementOf(key.address));
+  }
+
+  #digestOf({ hashHigh, hashLow }: StoredKey): Sum {
+    this.hashHigh = hashHigh;
+    this.hashLow = hashLow;
+    this.address = 0;
+    return this.shards[shardOf(hashHigh)]!.digest;
+  }
+
+  /** The cells of an open record count so much more towards the quota. */
+  addCellBytes(bytes: number): void {
+    this.logicalBytes += bytes;
+    this.surplusBytes -= bytes;
   }
 
   /** Removes the located record. */

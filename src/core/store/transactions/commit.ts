@@ -15,12 +15,12 @@ import {
   storeRecord,
   takeRecord,
 } from '../changes.ts';
-import { select, tableOf } from '../databases.ts';
+import { select } from '../databases.ts';
 import type { StoreState } from '../state.ts';
-import { hasPassed } from '../table/record.ts';
 import type { TxContext } from './context.ts';
 import type { Draft, DraftKey } from './draft.ts';
 import { copyValue } from './draft-values.ts';
+import { fitsRecord, rewriteRecord, sealRecord } from './held-key.ts';
 import { spareBytes } from './margin.ts';
 
 const NONE = new Uint8Array(0);
@@ -58,18 +58,24 @@ export function commit(state: StoreState, draft: Draft): boolean {
 }
 
 /**
- * Commits a draft that has looked up one key and has only changed its collection, if the table
- * still stands at that key. False: the draft is of another kind, and nothing has happened.
+ * Commits a draft that has looked up one key and has only changed its collection. Its record may
+ * stay open (held-key.ts). False: the draft is of another kind, and nothing has happened.
  */
 export function tryCommitCells(state: StoreState, draft: Draft): boolean {
   if (draft.keyCount !== 1 || draft.changedCount !== 1 || !state.endedLeases.isEmpty) return false;
   const key = draft.changed[0]!;
   if (!key.exists || key.collection === null || key.wasExpired) return false;
-  const { hashHigh, hashLow } = tableOf(state, key.database);
-  if (hashHigh !== key.hashHigh || hashLow !== key.hashLow) return false;
-  select(state, key.database);
   nextRevision(state);
   state.pages.commit();
+  if (fitsRecord(key)) {
+    rewriteRecord(state, key);
+    return true;
+  }
+  sealRecord(state);
+  select(state, key.database);
+  const { hashHigh, hashLow, address } = state.table;
+  const isLocated = hashHigh === key.hashHigh && hashLow === key.hashLow && address === key.address;
+  if (!isLocated) state.table.locateHashed(key);
   key.collection.writeValue(key);
   describeWrite(state, key);
   storeRecord(state);
@@ -164,11 +170,16 @@ function describeWrite(state: StoreState, key: DraftKey): void {
 }
 
 /** Call it after the result was pushed. A read that met a due key loses its result. */
-export function endDraft(context: TxContext, lane: ResultLane): void {
-  const { draft, rows, command, sentAt } = context;
-  if (sentAt > context.logTime && hasPassed(draft.earliestDeadline, sentAt)) {
+export function dropIfDue({ draft, sentAt, logTime }: TxContext, lane: ResultLane): void {
+  if (sentAt > logTime && draft.earliestDeadline < sentAt) {
     lane.drop(lane.count - 1, STATUS.EXPIRY_PENDING);
   }
+}
+
+/** Call it after the result was pushed. */
+export function endDraft(context: TxContext, lane: ResultLane): void {
+  const { draft, rows, command } = context;
+  dropIfDue(context, lane);
   draft.end();
   rows.clear();
   command.bytes = NONE;

@@ -4,7 +4,7 @@ import type { Budget } from '../../budget.ts';
 import { ListReader } from '../../commands/payload-reader.ts';
 import { TxReader } from '../../transaction-reader.ts';
 import { StoreCall } from './call.ts';
-import { Draft } from './draft.ts';
+import { Draft, type DraftKey } from './draft.ts';
 import type { Listing } from './listing.ts';
 import { PHASE, Progress } from './progress.ts';
 import { TxRows } from './rows.ts';
@@ -15,6 +15,8 @@ export interface TxContext {
   readonly command: TxReader;
   readonly progress: Progress;
   readonly draft: Draft;
+  /** The key whose record has left the digest (held-key.ts). */
+  openKey: DraftKey | null;
   readonly rows: TxRows;
   /** Only for commands that run from their words. */
   readonly list: ListReader;
@@ -40,6 +42,7 @@ export function newTxContext(budget: Budget): TxContext {
     command: new TxReader(),
     progress: new Progress(),
     draft,
+    openKey: null,
     rows: new TxRows(),
     list,
     call: new StoreCall(list.args, draft),

@@ -10,6 +10,7 @@
  *    unless they were committed (collections/pages.ts).
  */
 
+import { assert } from '../../../base/assert.ts';
 import { KeyIndex, NO_ROW, ROWS_KEPT } from '../../../base/key-index.ts';
 import { type Budget, WORK } from '../../budget.ts';
 import { TYPE } from '../../commands/collections/collection.ts';
@@ -60,6 +61,11 @@ export class DraftKey {
   logicalBytes = 0;
   /** What its record counts. */
   storedBytes = 0;
+  /** Its record, or 0, and the deadline there. */
+  address = 0;
+  storedDeadline = NO_DEADLINE;
+  /** An earlier request has left it in the draft, and this one has not asked for it yet. */
+  isCarried = false;
   isChanged = false;
   /** Its record has expired, but is still in the table. */
   wasExpired = false;
@@ -103,6 +109,8 @@ export class Draft {
   /** The records that the commit took from renamed keys, by origin. 0: it is stored again. */
   readonly taken = new Map<DraftKey, number>();
   notifier: Notifier | null = null;
+  /** The key that `hold` has kept. Null: the draft has ended, or the running request has taken it over. */
+  held: DraftKey | null = null;
   #state: StoreState | null = null;
   #collections: DraftCollections | null = null;
   /** By row of the index. Those beyond its count are spare. */
@@ -158,6 +166,7 @@ export class Draft {
 
   /** Starts in the store's selected database, at the log time of its context. */
   begin(state: StoreState): void {
+    assert(this.held === null, 'internal', 'a key is still held');
     this.#state = state;
     this.notifier = state.notifier;
     this.database = state.table.database;
@@ -181,6 +190,23 @@ export class Draft {
     this.#counted = 0;
   }
 
+  /**
+   * In place of `end`, after a request that is committed or has changed nothing: keeps its only key and
+   * that key's collection for the next request. False: the draft has anything else.
+   */
+  hold(): boolean {
+    if (this.#index.count !== 1) return false;
+    const key = this.#keys[0]!;
+    if (!key.exists || !key.isInSlab || key.type === TYPE.LEASE) return false;
+    if (this.#collections?.hold(key) !== true) return false;
+    key.isCarried = true;
+    key.isChanged = false;
+    key.storedBytes = key.logicalBytes;
+    this.changedCount = 0;
+    this.held = key;
+    return true;
+  }
+
   /** Drops all references, so that the draft keeps no entry, region or table alive. */
   end(): void {
     if (this.#keys.length > ROWS_KEPT) {
@@ -196,6 +222,7 @@ export class Draft {
       key.edits = null;
       key.origin = null;
       key.collection = null;
+      key.isCarried = false;
     }
     this.#collections?.end();
     this.notifier?.endRequest();
@@ -203,6 +230,7 @@ export class Draft {
     if (this.taken.size > 0) this.#freeTaken();
     this.#index.clear();
     this.changedCount = 0;
+    this.held = null;
     this.#state = null;
     this.#record.bytes = NONE;
   }
@@ -213,12 +241,18 @@ export class Draft {
 
   /** The key in `bytes`, which must not change until `end`. */
   find(bytes: Uint8Array, keyAt: number, keyBytes: number, database: number): DraftKey {
+    const first = this.#keys[0];
+    const isHeld = first?.isCarried === true && first.key === bytes && first.keyAt === keyAt;
+    if (isHeld && first.keyBytes === keyBytes && first.database === database) {
+      return this.#takeOver(first);
+    }
     const table = tableOf(this.#state!, database);
     const isStored = table.locate(bytes, keyAt, keyAt + keyBytes) && !this.isFlushed(database);
     for (let row = this.#index.first(table.hashLow); row !== NO_ROW; row = this.#index.next(row)) {
       const key = this.#keys[row]!;
       const isCandidate = key.keyBytes === keyBytes && key.database === database;
-      if (isCandidate && isNamed(key, bytes, keyAt)) return key;
+      if (!isCandidate || !isNamed(key, bytes, keyAt)) continue;
+      return key.isCarried ? this.#takeOver(key) : key;
     }
     const key = this.#newKey(table, bytes, keyAt, keyBytes);
     if (isStored) this.#load(table, key);
@@ -378,6 +412,15 @@ export class Draft {
     key.revision = exists ? this.revision : 0;
   }
 
+  /** Counts a held key as `#newKey` and `#load` would. */
+  #takeOver(key: DraftKey): DraftKey {
+    key.isCarried = false;
+    this.#usedDatabases |= 1 << key.database;
+    this.foundKeys++;
+    if (key.deadline < this.earliestDeadline) this.earliestDeadline = key.deadline;
+    return key;
+  }
+
   /** A missing key with the hash that the table located last. */
   #newKey(table: Table, bytes: Uint8Array, keyAt: number, keyBytes: number): DraftKey {
     const row = this.#index.count;
@@ -405,6 +448,8 @@ export class Draft {
     key.storedBytes = key.logicalBytes;
     // No call takes or returns the deadline of an ordinary key, because V8 would box it.
     key.deadline = record.deadline;
+    key.storedDeadline = record.deadline;
+    key.address = address;
     if (isLease(record)) key.deadline = leaseClock.deadlineOf(record);
     key.wasExpired = this.logTime > key.deadline;
     if (key.wasExpired) return;
@@ -477,6 +522,7 @@ function makeMissing(key: DraftKey): void {
   key.revision = 0;
   key.logicalBytes = 0;
   key.storedBytes = 0;
+  key.address = 0;
   key.isChanged = false;
   key.wasExpired = false;
 }

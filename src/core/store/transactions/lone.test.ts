@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { SimulatedKeyLookup } from '../../../../sim/world/key-lookup.ts';
 import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';
 import { newPrng, nextBelow, type Prng } from '../../../base/prng.ts';
 import { COMMAND_FLAG } from '../../command.ts';
@@ -6,16 +7,27 @@ import { encodeCommandList } from '../../commands/payload.ts';
 import { ONE_KEY } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
 import { OPERATION, type Settings, STATUS } from '../../types.ts';
+import { ChangeLane } from '../change-lane.ts';
 import { checkWholeStore } from '../check.ts';
 import { History } from '../history.ts';
 import { store } from '../step.ts';
 import { LARGE_VALUE_BYTES } from '../table/record.ts';
-import { dump, Replica, readBatch, rowsOf, textOf } from '../testing/fixture.ts';
+import {
+  commandsEntry,
+  dump,
+  keyed,
+  put,
+  Replica,
+  readBatch,
+  rowsOf,
+  textOf,
+} from '../testing/fixture.ts';
 import { call, reply, runInSlices } from '../testing/fixture-words.ts';
 
-/** The second replica takes the general way for everything. */
+/** The second replica takes the general way for everything, and has no native key lookup. */
 function bothWays(settings: Partial<Settings>): Replica[] {
-  const replicas = [0, 1].map(() => Replica.formed(settings));
+  const keyLookup = new SimulatedKeyLookup();
+  const replicas = [Replica.formed(settings, { keyLookup }), Replica.formed(settings)];
   replicas[1]!.state.scratch.transaction.list.readLone = () => null;
   return replicas;
 }
@@ -79,6 +91,112 @@ test.each([
   }
   checkWholeStore(replicas[0]!.state);
   expect(replicas[0]!.state.pages.isUnused).toBe(false);
+});
+
+/** Mostly on `key`. Its collection grows to a tree and shrinks again, and values often keep their size. */
+function drawOnKey(prng: Prng, key: string): string[] {
+  const pick = <Item>(...items: Item[]): Item => items[nextBelow(prng, items.length)]!;
+  const word = () => `${100 + nextBelow(prng, pick(5, 900))}`;
+  const many = () => Array.from({ length: pick(2, 2, 2, 2, 2, 2, 600) }, word);
+  if (nextBelow(prng, 40) === 0) {
+    return pick(drawWords(prng, 5), ['DEL', key], ['PEXPIRE', key, '25'], ['LLEN', key]);
+  }
+  const [name, ...words] = pick(
+    ...{
+      hash: [
+        ['HSET', ...many()],
+        ['HINCRBY', word(), '1'],
+        ['HDEL', ...many()],
+        ['HGET', word()],
+      ],
+      list: [['LPUSH', ...many()], ['RPOP', pick('1', '300')], ['LSET', '0', word()], ['LLEN']],
+      set: [['SADD', ...many()], ['SREM', ...many()], ['SPOP'], ['SISMEMBER', word()]],
+      'sorted-set': [
+        ['ZADD', ...many()],
+        ['ZADD', 'x', 'y'],
+        ['ZREM', ...many()],
+        ['ZSCORE', word()],
+      ],
+      stream: [['XADD', '*', 'a', word()], ['XADD', '*', ...many()], ['XLEN']],
+    }[key]!,
+  );
+  return [name!, key, ...words];
+}
+
+test.each([
+  [4, 2 ** 30],
+  [5, 2 ** 30],
+  [5, 60_000],
+])('level %i, quota %i: both ways agree on a pipeline for one key', (featureLevel, quotaBytes) => {
+  const prng = newPrng([featureLevel, quotaBytes, 5, 6]);
+  const pick = <Item>(...items: Item[]): Item => items[nextBelow(prng, items.length)]!;
+  const replicas = bothWays({ featureLevel, quotaBytes });
+  for (const { out } of replicas) {
+    out.history = new History(2 ** 30);
+    out.changes = new ChangeLane();
+  }
+  for (let round = 1; round <= 120; round++) {
+    const key = pick('hash', 'list', 'set', 'sorted-set', 'stream');
+    const drawCommand = (operation: number) => {
+      const database = nextBelow(prng, 30) === 0 ? 7 : 0;
+      const words = nextBelow(prng, 50) === 0 ? ['MGET', 'other', key] : drawOnKey(prng, key);
+      return { operation, value: encodeCommandList([{ words, database }]) };
+    };
+    const drawWrite = () =>
+      nextBelow(prng, 25) > 0
+        ? drawCommand(OPERATION.COMMANDS)
+        : pick(put('other', 'x'), call('DBSIZE', `TYPE ${key}`));
+    const drawRead = () =>
+      nextBelow(prng, 4) > 0
+        ? drawCommand(OPERATION.READ_COMMANDS)
+        : keyed(OPERATION.GET, pick(key, 'other'));
+    const [sliced, writes] = [0, 1].map(() => Array.from({ length: 16 }, drawWrite));
+    // It skips its steps, and their work.
+    sliced![nextBelow(prng, 16)] = call('SET other y EX 9');
+    const reads = Array.from({ length: 8 }, drawRead);
+    const between = readBatch(reads, [0, 3, 3, 4, 9, 15, 16, 16]);
+    const times = { stampNow: 0, logTime: 0, sentAt: 10 * round + pick(0, 30), term: 0 };
+    const [short, general] = replicas.map((replica) => {
+      const { state, out } = replica;
+      if (round % 4 === 1) replica.step({ kind: 'snapshot-begin', meta: replica.meta() });
+      runInSlices(replica, sliced!, 20_000);
+      const rows = rowsOf(out.writes);
+      state.budget.spent = 0;
+      const entry = commandsEntry(state.appliedIndex + 1, 10 * round, writes!);
+      rows.push(...replica.apply(entry, between), ...rowsOf(out.reads));
+      const work = state.budget.spent;
+      const revisions = out.changes!.revision.slice(0, out.changes!.count);
+      rows.push(...rowsOf(replica.step({ kind: 'read', batch: between, times }).reads));
+      const snapshot = round % 4 === 0 ? textOf(replica.restOfSnapshot()) : '';
+      const changes = textOf(out.history!.take());
+      return { rows, work, revisions, snapshot, changes, hash: [state.chainHigh, state.chainLow] };
+    });
+    expect(short).toEqual(general);
+    if (round % 10 === 0) checkWholeStore(replicas[0]!.state);
+  }
+});
+
+test('a pipeline on one collection finds its key once, and seals its record once', () => {
+  const replica = Replica.formed();
+  reply(replica, 'HSET h a 10');
+  const locate = vi.spyOn(replica.state.table, 'locate');
+  const closeRecord = vi.spyOn(replica.state.table, 'closeRecord');
+  replica.run(['HINCRBY h a 1', 'HGET h a', 'HSET h a 20', 'HINCRBY h a 1'].map((it) => call(it)));
+  expect([locate.mock.calls.length, closeRecord.mock.calls.length]).toEqual([1, 1]);
+  expect(reply(replica, 'HGET h a')).toBe('$2\r\n21\r\n');
+});
+
+test('compaction may move the record of a key between its commands', () => {
+  const replica = Replica.formed();
+  const keys = Array.from({ length: 20_000 }, (_, n) => `${100_000 + n}`);
+  replica.run(keys.map((key) => call(`HSET ${key} a 1000`)));
+  const kept = keys.filter((_, n) => n % 100 === 0);
+  replica.one(call(['DEL', ...keys.filter((_, n) => n % 100 !== 0)]));
+  const moved = vi.spyOn(replica.state.table, 'moved');
+  for (const key of kept.reverse()) replica.run(Array(4).fill(call(`HINCRBY ${key} a 1`)));
+  expect(moved).toHaveBeenCalled();
+  for (const key of kept) expect(reply(replica, `HGET ${key} a`)).toBe('$4\r\n1004\r\n');
+  checkWholeStore(replica.state);
 });
 
 test('a change of a collection finds its key once', () => {

@@ -21,6 +21,7 @@ import type { StoreState } from '../state.ts';
 import { commit, endDraft } from './commit.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
+import { releaseKey } from './held-key.ts';
 import { PHASE, RUN } from './progress.ts';
 import {
   beginSteps,
@@ -45,6 +46,7 @@ export function runWords(
   const { featureLevel } = state.settings!;
   const isValid = list.validate(bytes, valueAt, valueAt + valueBytes, featureLevel) === null;
   state.budget.spent += valueBytes;
+  releaseKey(state);
   if (!isValid || (isRead && (list.flags & COMMAND.WRITES) !== 0)) {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
     return;

@@ -28,6 +28,7 @@ import { LoneWriter } from '../commands/payload.ts';
 import type { Reply } from '../commands/replies.ts';
 import { RespWriter } from '../commands/writer.ts';
 import { EXPECT_ABSENT, type Frame, newFrame } from './frame.ts';
+import type { CallEvent } from './grpc/call.ts';
 import { Gate } from './logins.ts';
 import { Activity } from './resp/activity/activity.ts';
 import type { Trace } from './resp/activity/slow-log.ts';
@@ -263,6 +264,8 @@ export class ProtocolOut {
   readonly requests = new RequestLane();
   readonly peerFrames: PeerFrame[] = [];
   readonly closes: Close[] = [];
+  /** What has happened to calls of etcd's API. `clear` leaves them: their reader removes them. */
+  readonly calls: CallEvent[] = [];
   /** Scratch space for the frame or RESP command being parsed. Private to the machine. */
   readonly frame = newFrame();
   readonly call: Call;

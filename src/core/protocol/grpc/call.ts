@@ -1,0 +1,72 @@
+/**
+ * What a connection and etcd's services exchange. gRPC and the JSON gateway give the same calls.
+ *
+ * 1. A method with one request gives one `message` event. One with a stream of requests gives
+ *    `begin`, its messages in order, and perhaps `half-close`.
+ * 2. Each call that an event has named is ended by the node, or gets one `cancel`. After either,
+ *    sending does nothing, and the connection adds no more events for it.
+ * 3. Sending never fails and never waits. A source of many messages stops while `isWritable` is
+ *    false, and goes on at the `writable` event.
+ */
+import type { Login } from '../logins.ts';
+import type { Method } from './methods.ts';
+
+/** gRPC's status codes. */
+export const CODE = {
+  OK: 0,
+  CANCELLED: 1,
+  UNKNOWN: 2,
+  INVALID_ARGUMENT: 3,
+  DEADLINE_EXCEEDED: 4,
+  NOT_FOUND: 5,
+  ALREADY_EXISTS: 6,
+  PERMISSION_DENIED: 7,
+  RESOURCE_EXHAUSTED: 8,
+  FAILED_PRECONDITION: 9,
+  ABORTED: 10,
+  OUT_OF_RANGE: 11,
+  UNIMPLEMENTED: 12,
+  INTERNAL: 13,
+  UNAVAILABLE: 14,
+  DATA_LOSS: 15,
+  UNAUTHENTICATED: 16,
+} as const;
+
+export interface CallStatus {
+  readonly code: number;
+  readonly text: string;
+}
+
+export const OK: CallStatus = { code: CODE.OK, text: '' };
+
+export interface Call {
+  /** The connection's number in the net port. */
+  readonly connection: number;
+  readonly method: Method;
+  /** The header `token` or `authorization`, without `Bearer `. Empty: there is none. */
+  readonly token: string;
+  /** The header `hasleader` is true. */
+  readonly needsLeader: boolean;
+  /** When the client gives up, on the node's monotonic clock. Infinity: never. */
+  readonly deadline: number;
+  /** The connection's login: the user of its certificate, or else the default user. */
+  readonly login: Login;
+  /** False once it was ended or cancelled. */
+  readonly isOpen: boolean;
+  readonly isWritable: boolean;
+  /** For the node's own use. It starts as null. */
+  owner: unknown;
+  /** Sends one protobuf message. The bytes are copied. */
+  send(bytes: Uint8Array, from?: number, to?: number): void;
+  /** Sends the parts as one message. They are kept without a copy, so they must never change. */
+  sendParts(parts: readonly Uint8Array[]): void;
+  /** Ends the call after the messages that were sent. */
+  end(status: CallStatus): void;
+}
+
+export interface CallEvent {
+  readonly kind: 'begin' | 'message' | 'half-close' | 'cancel' | 'writable';
+  readonly call: Call;
+  /** A message's protobuf bytes, unchecked. They are valid until the turn ends. Otherwise empty. */
+  readonly bytes: Uint8Array;
+}

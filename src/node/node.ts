@@ -194,7 +194,9 @@ export class Node implements NodeDriver {
 
   deadline(): Millis {
     const { connections, phase, now } = this.state;
-    const mustRoute = connections.intake.hasQueue && phase !== 'failed' && phase !== 'stopped';
+    const { calls, ready } = connections.out;
+    const hasWork = connections.intake.hasQueue || calls.length > 0 || ready.length > 0;
+    const mustRoute = hasWork && phase !== 'failed' && phase !== 'stopped';
     return mustRoute ? now : nodeDeadline(this.state);
   }
 }

@@ -54,7 +54,7 @@ export function checkQueueBounds(node: NodeState): void {
   let partial = 0;
   const isAnySlowed = isThrottling(node);
   for (const { id, isThrottled, unsent: lastSeen, protocol } of connections.all()) {
-    partial += heldBytes(protocol.tail, protocol.resp);
+    partial += heldBytes(protocol.tail, protocol.resp) + (protocol.http?.heldBytes ?? 0);
     unsent += ports.net.unsentBytes(id);
     counted += lastSeen;
     if (!isThrottled || isAnySlowed) continue;

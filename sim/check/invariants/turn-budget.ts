@@ -115,7 +115,8 @@ function checkWaiting(node: NodeState): void {
     if (slots.pending > most + 1) {
       violate('turn-budget', `node ${config.id} runs ${slots.pending} requests of one client`);
     }
-    const mayWait = slots.pending > 0 || unsent > 0 || isThrottled || isClosing;
+    const isAnswering = slots.pending > 0 || (protocol.http?.openWork ?? 0) > 0;
+    const mayWait = isAnswering || unsent > 0 || isThrottled || isClosing;
     if (mayWait || !isResumable(protocol) || connections.intake.hasQueue) continue;
     violate('liveness', `node ${config.id} leaves the input of an idle client unparsed`);
   }

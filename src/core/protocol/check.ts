@@ -1,5 +1,6 @@
 /** A connection's invariants, which hold after every step. */
 import { assert } from '../../base/assert.ts';
+import { FIRST_LINE_BYTES_MAX } from './http/detect.ts';
 import { PEER_FRAME_BYTES_MAX } from './peer-frame.ts';
 import { COMMAND_BYTES_MAX, LINE_BYTES_MAX } from './resp/parser.ts';
 import type { RespState } from './resp/state.ts';
@@ -9,7 +10,9 @@ import { FEATURES_KNOWN, KEPT_FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX } from './wire.
 export function checkProtocol(state: ProtocolState): void {
   const { mode, tail, skipBytes } = state;
   if (state.resp !== null) checkResp(state, state.resp);
-  if (mode === 'resp') return;
+  state.http?.dialect.check();
+  assert(mode !== 'unknown' || tail.used < FIRST_LINE_BYTES_MAX, 'memory-bound', 'a long line');
+  if (mode === 'resp' || mode === 'unknown') return;
   const keptMax = mode === 'peer' ? PEER_FRAME_BYTES_MAX : KEPT_FRAME_BYTES_MAX;
   assert(tail.used < keptMax, 'memory-bound', 'a connection keeps more than one frame');
   assert(tail.used <= tail.bytes.length, 'internal', 'tail beyond its buffer');

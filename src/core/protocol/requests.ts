@@ -29,6 +29,7 @@ import type { Reply } from '../commands/replies.ts';
 import { RespWriter } from '../commands/writer.ts';
 import { EXPECT_ABSENT, type Frame, newFrame } from './frame.ts';
 import type { CallEvent } from './grpc/call.ts';
+import type { HttpState } from './http/state.ts';
 import { Gate } from './logins.ts';
 import { Activity } from './resp/activity/activity.ts';
 import type { Trace } from './resp/activity/slow-log.ts';
@@ -266,6 +267,8 @@ export class ProtocolOut {
   readonly closes: Close[] = [];
   /** What has happened to calls of etcd's API. `clear` leaves them: their reader removes them. */
   readonly calls: CallEvent[] = [];
+  /** HTTP connections that have something to send. `clear` leaves them too. */
+  readonly ready: HttpState[] = [];
   /** Scratch space for the frame or RESP command being parsed. Private to the machine. */
   readonly frame = newFrame();
   readonly call: Call;

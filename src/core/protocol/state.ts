@@ -4,12 +4,15 @@
  *   unknown ──first byte 0xA9──► frames ──HELLO of role peer──► peer
  *      │                           │ broken header               │
  *      │                           ▼                             │
- *      └──any other──► resp ───► closed ◄────────────────────────┘
+ *      ├──any other──► resp ───► closed ◄────────────────────────┘
+ *      │                           ▲
+ *      └──a line of HTTP──► http ──┘
  *
  * A connection never returns to an earlier mode. `closed` ignores all input.
  */
 import type { ErrorCode } from '../../base/errors.ts';
 import { emptyGather, type Gather, newGather } from './gather.ts';
+import type { HttpState } from './http/state.ts';
 import { type Login, newLogin } from './logins.ts';
 import type { ProtocolOut } from './requests.ts';
 import type { RespState } from './resp/state.ts';
@@ -23,7 +26,7 @@ export interface ProtocolConfig {
   readonly mode: 'unknown' | 'peer';
 }
 
-export type Mode = 'unknown' | 'frames' | 'resp' | 'peer' | 'closed';
+export type Mode = 'unknown' | 'frames' | 'resp' | 'http' | 'peer' | 'closed';
 
 export interface ProtocolState {
   readonly connection: number;
@@ -45,6 +48,8 @@ export interface ProtocolState {
   readonly login: Login;
   /** Not null: the client speaks Redis' protocol. */
   resp: RespState | null;
+  /** Not null: the client speaks etcd's API, as gRPC or JSON. */
+  http: HttpState | null;
 }
 
 export type ProtocolEvent =
@@ -68,6 +73,7 @@ export function initProtocol(config: ProtocolConfig): ProtocolState {
     backlog: NO_BYTES,
     login: newLogin(config.connection),
     resp: null,
+    http: null,
   };
 }
 
@@ -78,8 +84,8 @@ export const mayParse = ({ mode, resp, login }: ProtocolState, out: ProtocolOut)
   (resp === null || resp.flow === 'open');
 
 /** Whether a `resume` event with credit would go on. */
-export function isResumable({ backlog, resp, mode, login }: ProtocolState): boolean {
-  if (mode === 'closed') return false;
+export function isResumable({ backlog, resp, http, mode, login }: ProtocolState): boolean {
+  if (mode === 'closed' || http?.isWaiting === true) return false;
   if (login.wait !== null) return login.wait.isAnswered;
   return resp?.flow === 'answered' || (backlog.length > 0 && resp?.flow !== 'blocked');
 }

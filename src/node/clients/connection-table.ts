@@ -19,11 +19,9 @@ import type { ErrorCode } from '../../base/errors.ts';
 import { clearList } from '../../base/lists.ts';
 import type { Millis, NodeId } from '../../base/units.ts';
 import { mayMonitor } from '../../core/access/check.ts';
-import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { type Estimate, ProtocolOut } from '../../core/protocol/requests.ts';
 import { type Activity, TAG } from '../../core/protocol/resp/activity/activity.ts';
-import type { Clients } from '../../core/protocol/resp/server.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { isResumable } from '../../core/protocol/state.ts';
 import { commandRow, FEATURE } from '../../core/protocol/wire.ts';
@@ -36,7 +34,7 @@ import type { ConnectionLimits } from '../config.ts';
 import type { Latencies } from '../metrics/latencies.ts';
 import type { SlowStages } from '../metrics/slow-stage.ts';
 import { ClientRequester } from './client-requester.ts';
-import { clientStatus } from './client-status.ts';
+import { clientsOf } from './client-status.ts';
 import {
   type Connection,
   isBacklogged,
@@ -47,9 +45,11 @@ import {
   noteReplies,
   unsentLimit,
 } from './connection.ts';
+import { HttpConnections } from './http-connections.ts';
 import { Intake } from './intake.ts';
 import { type LoanOptions, Loans } from './loans.ts';
 import { Logins } from './logins.ts';
+import { feedMonitors } from './monitors.ts';
 import { NativeCommands } from './native-commands.ts';
 import { PartialRequests } from './partial-requests.ts';
 import { ReplyCounter } from './reply-counter.ts';
@@ -68,11 +68,12 @@ export class Connections {
   readonly intake: Intake;
   readonly logins: Logins;
   readonly loans: Loans;
+  readonly http: HttpConnections;
   readonly #activity: Activity;
   readonly #native: NativeCommands;
   readonly #local: LocalAnswers;
   /** The time of the current flush. */
-  #flushedAt = 0 as Millis;
+  flushedAt = 0 as Millis;
   readonly #rows = new Map<ConnectionId, Connection>();
   readonly #partial: PartialRequests;
   /** Caches the last lookup, because requests of one connection come in runs. */
@@ -103,10 +104,11 @@ export class Connections {
     readonly estimate: Estimate;
     readonly reader?: LoanOptions | null;
   }) {
-    this.out = new ProtocolOut(options.local, this.#clients());
+    this.out = new ProtocolOut(options.local, clientsOf(this, options.net));
     this.out.estimate = options.estimate;
     this.logins = new Logins(this, options.access);
     this.loans = new Loans(this, options.reader ?? null);
+    this.http = new HttpConnections(this, options.net, options.limits);
     this.#local = options.local;
     this.#activity = this.out.call.activity;
     this.#native = new NativeCommands(this.#activity, this.out.requests);
@@ -118,18 +120,6 @@ export class Connections {
     this.#partial = new PartialRequests(this.#rows, this.out, options.limits.partialTotalBytesMax);
     this.intake = new Intake(this.out, this.#partial, options.limits, options.turnWorkMax);
     this.#writer = new ReplyWriter(options.nodeId, options.net, options.local, counter);
-  }
-
-  #clients(): Clients {
-    const statusOf = (connection: Connection) =>
-      clientStatus(connection, this.#flushedAt, this.#net.unsentBytes(connection.id));
-    return {
-      list: () => [...this.all()].filter(({ protocol }) => protocol.mode !== 'peer').map(statusOf),
-      status: (id) => (this.#rows.has(id) ? statusOf(this.#rows.get(id)!) : null),
-      updateCounts: () => this.loans.count(),
-      addressOf: (id) => this.find(id)?.address ?? '',
-      kill: (id, isCaller) => (isCaller ? this.close(id, 'killed') : this.kill(id, 'killed')),
-    };
   }
 
   /** The turn's time in microseconds. */
@@ -182,7 +172,8 @@ export class Connections {
     this.intake.forget(connection);
     this.loans.forget(connection);
     this.#activity.monitors.connections.delete(id);
-    const { resp } = connection.protocol;
+    const { resp, http } = connection.protocol;
+    if (http !== null) this.http.forget(connection, http);
     if (resp !== null) {
       this.#local.pubsub.leave(resp);
       this.#local.watching.leave(resp);
@@ -193,7 +184,7 @@ export class Connections {
 
   /** Closes the connection at once. */
   kill(id: ConnectionId, cause: CloseCause): void {
-    if (this.#rows.has(id)) this.#abort(id, cause, this.#net.unsentBytes(id) > 0);
+    if (this.#rows.has(id)) this.abort(id, cause, this.#net.unsentBytes(id) > 0);
   }
 
   /** Rule 7. The node's own connections have no address. */
@@ -203,7 +194,7 @@ export class Connections {
     this.#access.closed({ cause, address, name, user });
   }
 
-  #abort(id: ConnectionId, cause: CloseCause, resets = true): void {
+  abort(id: ConnectionId, cause: CloseCause, resets = true): void {
     this.#report(this.#rows.get(id)!, cause);
     this.#delete(id);
     this.#net.close(id, resets);
@@ -246,14 +237,14 @@ export class Connections {
   }
 
   /** The flush decides whether it is read again, and whether it queues up again. */
-  readonly #resumed = (connection: Connection): void => this.#markDirty(connection);
+  readonly #resumed = (connection: Connection): void => this.markDirty(connection);
 
   halfClosed(id: ConnectionId): void {
     const connection = this.find(id);
     if (connection === null) return;
     connection.isHalfClosed = true;
     connection.protocol.resp?.waiting?.review();
-    this.#markDirty(connection);
+    this.markDirty(connection);
   }
 
   closed(id: ConnectionId): void {
@@ -303,7 +294,7 @@ export class Connections {
   }
 
   get hasReplies(): boolean {
-    return this.#dirty.length > 0;
+    return this.#dirty.length > 0 || this.out.ready.length > 0;
   }
 
   /** The request was proposed or forwarded. If it is lost now, its outcome is unknown. */
@@ -318,25 +309,25 @@ export class Connections {
 
   complete(id: ConnectionId, slot: number, lane: ResultLane, row: number): void {
     const connection = this.find(id);
-    if (connection?.slots.complete(slot, lane, row) === true) this.#markDirty(connection);
+    if (connection?.slots.complete(slot, lane, row) === true) this.markDirty(connection);
   }
 
   /** A part of an open request has run in the group. Its result waits for the others. */
   notePart(id: ConnectionId, slot: number, group: number, bytes: number): void {
     const connection = this.find(id)!;
     connection.slots.notePart(slot, group, bytes);
-    this.#markDirty(connection);
+    this.markDirty(connection);
   }
 
   answerLocally(connection: Connection, slot: number): void {
     connection.slots.state[connection.slots.at(slot)] = SLOT.LOCAL;
-    this.#markDirty(connection);
+    this.markDirty(connection);
   }
 
   /** `leader`: the leader of the request's group, or NOBODY if it is unknown. */
   redirect(connection: Connection, slot: number, leader: NodeId): void {
     connection.slots.setRedirect(slot, leader);
-    this.#markDirty(connection);
+    this.markDirty(connection);
   }
 
   /** The request was certainly not applied. */
@@ -344,7 +335,7 @@ export class Connections {
     const connection = this.find(id);
     if (connection === null || !connection.slots.isOpen(slot)) return;
     connection.slots.setFailure(slot, failure);
-    this.#markDirty(connection);
+    this.markDirty(connection);
   }
 
   /** Ends a request that may or may not be applied, and the later ones of its groups (rule 2). */
@@ -361,7 +352,7 @@ export class Connections {
       const code: ErrorCode = isLost ? 'UNCERTAIN' : 'UNAVAILABLE';
       slots.setFailure(slot, { code, detail: null });
     }
-    this.#markDirty(connection);
+    this.markDirty(connection);
   }
 
   /** Closes the connection once its open requests are answered. No cause: the client has asked for it. */
@@ -371,7 +362,7 @@ export class Connections {
     if (cause !== null) this.#report(connection, cause);
     if (!connection.isClosing) connection.protocol.resp?.waiting?.review();
     connection.isClosing = true;
-    this.#markDirty(connection);
+    this.markDirty(connection);
   }
 
   /**
@@ -380,6 +371,7 @@ export class Connections {
    */
   dismiss({ id, protocol }: Connection): void {
     if (protocol.resp !== null) this.close(id, 'removed');
+    protocol.http?.dialect.drain();
   }
 
   /** Closes every connection once its replies are sent. */
@@ -392,17 +384,18 @@ export class Connections {
     this.intake.isStopping = true;
     for (const connection of this.#rows.values()) {
       const { id, slots, activeAt, protocol } = connection;
-      if (isResumable(protocol)) this.intake.offer(connection);
+      if (protocol.http !== null) protocol.http.dialect.drain();
+      else if (isResumable(protocol)) this.intake.offer(connection);
       else if (slots.pending === 0 && now - activeAt >= IDLE_MS) this.close(id, 'stopping');
     }
   }
 
   /** The reader's replies count towards the limits on unsent bytes too. */
   noteUnsent(connection: Connection): void {
-    if (this.#net.unsentBytes(connection.id) > 0) this.#markDirty(connection);
+    if (this.#net.unsentBytes(connection.id) > 0) this.markDirty(connection);
   }
 
-  #markDirty(connection: Connection): void {
+  markDirty(connection: Connection): void {
     if (connection.isDirty) return;
     connection.isDirty = true;
     this.#dirty.push(connection);
@@ -411,35 +404,29 @@ export class Connections {
   /** Sends every reply that is ready, and keeps a copy of those that must wait. */
   flush(now: Millis): void {
     if (now >= this.silenceDeadline) this.#endSilence();
-    this.#flushedAt = now;
-    if (this.#activity.monitors.hasLines) this.#feedMonitors();
+    this.flushedAt = now;
+    if (this.#activity.monitors.hasLines) feedMonitors(this, this.#local.status().wallMs);
+    if (this.out.ready.length > 0) this.http.collect();
     for (const connection of this.#dirty) {
       connection.isDirty = false;
       if (this.#rows.get(connection.id) !== connection) continue;
-      this.#writeReplies(connection, now);
-      const sentBytes = this.#writer.takeSentBytes();
+      const { http } = connection.protocol;
+      if (http === null) this.#writeReplies(connection, now);
+      const sentBytes =
+        http === null ? this.#writer.takeSentBytes() : this.http.write(connection, http);
       this.#activity.counts.bytesOut += sentBytes;
       noteReplies(connection, sentBytes, now);
       this.intake.settle(connection);
       this.#applyBackPressure(connection, now);
       if (isFinished(connection, now)) connection.isClosing = true;
-      if (connection.isClosing && connection.slots.pending === 0) {
+      if (connection.isClosing && connection.slots.pending === 0 && http?.isBusy !== true) {
         this.#delete(connection.id);
         this.#net.close(connection.id, false);
       } else this.loans.offer(connection);
       if (this.#unsent > this.#limits.unsentTotalBytesMax) this.#evict();
     }
     clearList(this.#dirty);
-  }
-
-  #feedMonitors(): void {
-    const { monitors } = this.#activity;
-    const lines = monitors.take(this.#local.status().wallMs);
-    const pieces = [latin1Bytes(lines ?? '')];
-    for (const id of monitors.connections) {
-      if (lines === null) this.slowReadersClosed++;
-      if (lines === null || !this.push(id, pieces)) this.#abort(id, 'slow-reader');
-    }
+    if (this.http.queuedBytes > 0) this.http.evict();
   }
 
   /** Sends what no request has asked for. False: the caller must close the connection (rule 6). */
@@ -457,7 +444,7 @@ export class Connections {
       connection.bytesOut += bytes.length;
       this.#activity.counts.bytesOut += bytes.length;
     }
-    this.#markDirty(connection);
+    this.markDirty(connection);
     return true;
   }
 
@@ -475,7 +462,7 @@ export class Connections {
         if (worst === null || connection.unsent > worst.unsent) worst = connection;
       }
       this.evicted++;
-      this.#abort(worst!.id, 'unsent-total');
+      this.abort(worst!.id, 'unsent-total');
     }
   }
 
@@ -525,7 +512,7 @@ export class Connections {
   }
 
   #endSilence(): void {
-    for (const connection of this.#awaitingSilence) this.#markDirty(connection);
+    for (const connection of this.#awaitingSilence) this.markDirty(connection);
     this.#awaitingSilence.clear();
     this.silenceDeadline = Number.POSITIVE_INFINITY;
   }
@@ -572,17 +559,20 @@ export class Connections {
   /** The client has read all unsent bytes. */
   drained(id: ConnectionId, now: Millis): void {
     const connection = this.find(id);
-    if (connection !== null) this.#applyBackPressure(connection, now);
+    if (connection === null) return;
+    this.#applyBackPressure(connection, now);
+    connection.protocol.http?.markReady();
   }
 
   /** Closes clients that have read nothing for too long. The next flush checks the half-closed. */
   closeSlowReaders(now: Millis): void {
     for (const connection of this.#rows.values()) {
-      if (connection.isHalfClosed) this.#markDirty(connection);
+      if (connection.isHalfClosed) this.markDirty(connection);
+      if (connection.protocol.http !== null) this.http.sweep(connection, now);
       if (connection.unsent > 0 && isResumable(connection.protocol)) {
         this.#measureUnsent(connection);
         noteReading(connection, this.#limits);
-        this.#markDirty(connection);
+        this.markDirty(connection);
       }
       if (connection.stuckSince === 0) continue;
       const unsent = this.#measureUnsent(connection);
@@ -590,7 +580,7 @@ export class Connections {
       connection.unsentBefore = unsent;
       if (now - connection.stuckSince < this.#limits.slowReaderMs) continue;
       this.slowReadersClosed++;
-      this.#abort(connection.id, 'slow-reader');
+      this.abort(connection.id, 'slow-reader');
     }
   }
 }

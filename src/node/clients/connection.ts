@@ -128,7 +128,7 @@ export function isFinished(connection: Connection, now: Millis): boolean {
   const { isHalfClosed, slots, unsent, countedAt } = connection;
   const { protocol } = connection;
   if (!isHalfClosed || isResumable(protocol) || protocol.login.wait !== null) return false;
-  if (protocol.resp?.flow === 'blocked') return false;
+  if (protocol.resp?.flow === 'blocked' || protocol.http?.isBusy === true) return false;
   return slots.pending === 0 && unsent === 0 && now >= countedAt;
 }
 

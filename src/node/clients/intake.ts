@@ -79,6 +79,11 @@ export class Intake {
     if (work > 0) this.#addWork(connection, -work);
   }
 
+  /** An HTTP connection counts its own work, because its calls end in any order. */
+  setWork(connection: Connection, work: number): void {
+    this.#addWork(connection, work - connection.openWork);
+  }
+
   /** Its only request waits for a key, which is no work. */
   release(connection: Connection): void {
     connection.charges.clear();
@@ -106,6 +111,8 @@ export class Intake {
     const requests = this.#partial.step(connection, event, now);
     const work = credit - out.credit;
     budget.spent += work;
+    const { http } = connection.protocol;
+    if (http !== null) this.setWork(connection, http.openWork);
     if (requests === 0) return;
     connection.requests += requests;
     connection.charges.add(connection.requests, work);

@@ -40,6 +40,7 @@ export class PartialRequests {
     const requests = this.#out.requests.count - before;
     this.forget(connection);
     connection.heldBytes = heldBytes(state.tail, state.resp);
+    if (state.http !== null) connection.heldBytes += state.http.heldBytes;
     this.bytes += connection.heldBytes;
     while (this.bytes > this.#bytesMax) this.#refuse(this.#longestSilent(), now);
     return requests;

@@ -8,36 +8,18 @@
  * 3. Sending never fails and never waits. A source of many messages stops while `isWritable` is
  *    false, and goes on at the `writable` event.
  */
+import { type EtcdError, GRPC } from '../../etcd/errors.ts';
 import type { Login } from '../logins.ts';
 import type { Method } from './methods.ts';
 
-/** gRPC's status codes. */
-export const CODE = {
-  OK: 0,
-  CANCELLED: 1,
-  UNKNOWN: 2,
-  INVALID_ARGUMENT: 3,
-  DEADLINE_EXCEEDED: 4,
-  NOT_FOUND: 5,
-  ALREADY_EXISTS: 6,
-  PERMISSION_DENIED: 7,
-  RESOURCE_EXHAUSTED: 8,
-  FAILED_PRECONDITION: 9,
-  ABORTED: 10,
-  OUT_OF_RANGE: 11,
-  UNIMPLEMENTED: 12,
-  INTERNAL: 13,
-  UNAVAILABLE: 14,
-  DATA_LOSS: 15,
-  UNAUTHENTICATED: 16,
-} as const;
+export type CallStatus = EtcdError;
 
-export interface CallStatus {
-  readonly code: number;
-  readonly text: string;
-}
+export const OK: CallStatus = { code: GRPC.OK, text: '' };
 
-export const OK: CallStatus = { code: CODE.OK, text: '' };
+export const unimplemented = (path: string): CallStatus => ({
+  code: GRPC.UNIMPLEMENTED,
+  text: `apex-kv: ${path.slice(0, 200)} is not served; see docs/etcd.md`,
+});
 
 export interface Call {
   /** The connection's number in the net port. */

@@ -1,5 +1,6 @@
 /** The table of messages, in the form in which the codecs read it. */
 import { assert } from '../../../base/assert.ts';
+import { bytesTag, intTag } from '../../etcd/protobuf.ts';
 import { ENUMERATIONS, MESSAGES, type MessageName } from './messages.ts';
 
 const SCALARS = ['int', 'id', 'uid', 'bool', 'bytes', 'string'] as const;
@@ -14,8 +15,7 @@ export interface Field {
   readonly camelName: string;
   readonly number: number;
   readonly kind: (typeof SCALARS)[number] | 'enumeration' | 'message';
-  /** It is a varint on the wire. Any other field has a length and bytes. */
-  readonly isNumeric: boolean;
+  readonly tag: number;
   readonly isRepeated: boolean;
   /** A member of the `oneof`. It is written even if it is zero. */
   readonly isChoice: boolean;
@@ -42,7 +42,7 @@ function fieldOf(name: string, [number, written, json]: Row): Field {
     camelName: json ?? name,
     number,
     kind,
-    isNumeric: kind !== 'message' && kind !== 'bytes' && kind !== 'string',
+    tag: ['message', 'bytes', 'string'].includes(kind) ? bytesTag(number) : intTag(number),
     isRepeated: written.endsWith('[]'),
     isChoice: written.endsWith('?'),
     message: kind === 'message' ? (type as MessageName) : null,

@@ -1,10 +1,10 @@
 /**
  * etcd's messages as objects, by the table of fields. It is for the rare ones: each field allocates.
  *
- * Unknown fields are skipped. If a field that is not repeated comes twice, the last one counts.
+ * Unknown fields are skipped, and so are known ones of another type. If a field that is not repeated comes twice, the last one counts.
  */
 import { decodeUtf8, encodeUtf8 } from '../../../base/text.ts';
-import { FieldReader, FieldWriter, WIRE } from './fields.ts';
+import { bytesTag, ProtoReader, ProtoWriter } from '../../etcd/protobuf.ts';
 import { DEPTH_MAX, type Field, layoutOf } from './layouts.ts';
 import type { Draft, Message, MessageName } from './messages.ts';
 
@@ -27,70 +27,72 @@ export function decodeMessage<Name extends MessageName>(
   name: Name,
   bytes: Uint8Array,
 ): Message<Name> | null {
-  return decode(name, new FieldReader(bytes, 0, bytes.length), 0) as Message<Name> | null;
+  return decode(name, new ProtoReader().begin(bytes), 0) as Message<Name> | null;
 }
 
-function decode(name: MessageName, reader: FieldReader, depth: number): Values | null {
+function decode(name: MessageName, reader: ProtoReader, depth: number): Values | null {
   if (depth > DEPTH_MAX) return null;
   const { fields, byNumber } = layoutOf(name);
   const values: Values = {};
   for (const field of fields) {
     values[field.name] = field.isRepeated ? [] : field.isChoice ? null : ZERO[field.kind];
   }
-  while (reader.next()) {
-    const field = byNumber[reader.number];
-    if (field === undefined) continue;
-    if (field.isRepeated && field.isNumeric && reader.wire === WIRE.BYTES) {
-      if (!decodePacked(field, reader, values[field.name] as unknown[])) return null;
-      continue;
-    }
-    if (reader.wire !== (field.isNumeric ? WIRE.VARINT : WIRE.BYTES)) return null;
-    const value = valueAt(field, reader, depth);
-    if (value === null) return null;
-    if (field.isChoice) for (const other of fields) if (other.isChoice) values[other.name] = null;
-    if (field.isRepeated) (values[field.name] as unknown[]).push(value);
-    else values[field.name] = value;
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    const field = byNumber[tag >>> 3];
+    if (field?.tag === tag) {
+      const value = readValue(field, reader, depth);
+      if (value === null) return null;
+      if (field.isChoice) for (const other of fields) if (other.isChoice) values[other.name] = null;
+      if (field.isRepeated) (values[field.name] as unknown[]).push(value);
+      else values[field.name] = value;
+    } else if (field?.isRepeated === true && tag === bytesTag(field.number)) {
+      readPacked(field, reader, values[field.name] as unknown[]);
+    } else reader.skip(tag);
   }
-  return reader.isBroken ? null : values;
+  return reader.isBad ? null : values;
 }
 
-function decodePacked(field: Field, { bytes, from, at }: FieldReader, list: unknown[]): boolean {
-  const reader = new FieldReader(bytes, from, at);
-  while (reader.at < reader.end && reader.varint()) list.push(valueAt(field, reader, 0));
-  return !reader.isBroken;
+function readPacked(field: Field, reader: ProtoReader, list: unknown[]): void {
+  const end = reader.enter();
+  while (reader.at < reader.end) list.push(readValue(field, reader, 0));
+  reader.leave(end);
 }
 
-function valueAt(field: Field, reader: FieldReader, depth: number): unknown {
-  const { bytes, from, at } = reader;
+function readValue(field: Field, reader: ProtoReader, depth: number): unknown {
   switch (field.kind) {
     case 'int':
     case 'enumeration':
-      return reader.integer;
+      return reader.int();
     case 'id':
-      return reader.signed;
+      return reader.bigint();
     case 'uid':
-      return reader.unsigned;
+      return BigInt.asUintN(64, reader.bigint());
     case 'bool':
-      return reader.integer !== 0;
+      return reader.bool();
     case 'bytes':
-      return bytes.subarray(from, at);
+      return reader.view();
     case 'string':
-      return decodeUtf8(bytes, from, at);
-    case 'message':
-      return decode(field.message!, new FieldReader(bytes, from, at), depth + 1);
+      return decodeUtf8(reader.view());
+    case 'message': {
+      const end = reader.enter();
+      const values = decode(field.message!, reader, depth + 1);
+      reader.leave(end);
+      return values;
+    }
   }
 }
 
-/** Scratch space. It is empty between calls. */
-const writer = new FieldWriter();
+/** Scratch space. */
+const writer = new ProtoWriter();
 
 /** The caller owns the bytes. */
 export function encodeMessage<Name extends MessageName>(
   name: Name,
   draft: Draft<Name>,
 ): Uint8Array {
+  writer.clear();
   encode(name, draft);
-  return writer.take();
+  return writer.copy();
 }
 
 function encode(name: MessageName, values: Values): void {
@@ -106,13 +108,16 @@ function isZero({ kind }: Field, value: unknown): boolean {
   return kind === 'bytes' ? (value as Uint8Array).length === 0 : !value;
 }
 
-function write({ number, isNumeric, message }: Field, value: unknown): void {
-  if (isNumeric) writer.integer(number, typeof value === 'bigint' ? value : Number(value));
-  else if (value instanceof Uint8Array) writer.bytes(number, value);
-  else if (message === null) writer.bytes(number, encodeUtf8(value as string));
-  else {
-    const start = writer.size;
+function write({ number, tag, message }: Field, value: unknown): void {
+  if (value instanceof Uint8Array) writer.message(number, value);
+  else if (typeof value === 'string') writer.message(number, encodeUtf8(value));
+  else if (message !== null) {
+    const start = writer.begin(number);
     encode(message, value as Values);
-    writer.wrap(number, start);
-  }
+    writer.end(start);
+  } else if (!value) {
+    // The writer would leave it out. No field that needs its zero has a tag of two bytes.
+    writer.raw(Uint8Array.of(tag, 0));
+  } else if (typeof value === 'bigint') writer.bigint(number, value);
+  else writer.int(number, Number(value));
 }

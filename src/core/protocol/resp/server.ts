@@ -41,6 +41,8 @@ export interface ClientStatus {
   readonly user: string;
   /** Null: a native client, or one that has sent nothing. */
   readonly resp: RespState | null;
+  /** Not null: a client of etcd's API, with its last method. */
+  readonly etcd: { readonly protocol: string; readonly method: string | null } | null;
   readonly isClosing: boolean;
   readonly ageMs: number;
   readonly idleMs: number;

@@ -39,7 +39,8 @@ function flagsOf({ id, resp, isClosing }: ClientStatus, { monitors }: Activity):
 
 /** Redis' fields in Redis' order, without those that describe its sockets and buffers. */
 function describe(client: ClientStatus, activity: Activity): string {
-  const { resp } = client;
+  const { resp, etcd } = client;
+  const method = etcd?.method ? `etcd|${etcd.method.toLowerCase()}` : null;
   const fields = {
     id: client.id,
     addr: client.address,
@@ -57,11 +58,11 @@ function describe(client: ClientStatus, activity: Activity): string {
     oll: client.openRequests,
     omem: client.unsentBytes,
     'tot-mem': client.unparsedBytes + (resp?.queue?.bytes ?? 0) + client.unsentBytes,
-    cmd: activity.counts.commands[client.lastCommand]!.name || 'NULL',
+    cmd: method ?? (activity.counts.commands[client.lastCommand]!.name || 'NULL'),
     user: client.user,
     redir: resp?.tracking?.redirect ?? -1,
     resp: resp === null ? 0 : 2 + Number(resp.isResp3),
-    'lib-name': resp?.libraryName ?? '',
+    'lib-name': resp?.libraryName ?? etcd?.protocol ?? '',
     'lib-ver': resp?.libraryVersion ?? '',
   };
   return Object.entries(fields)

@@ -1,0 +1,25 @@
+/** The limits of one HTTP connection. docs/protocol/grpc.md says what happens at each. */
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+export const STREAMS_MAX = 4096;
+/** Of a request's headers, both as they are sent and decoded. */
+export const HEADER_BYTES_MAX = 16 * KIB;
+/** Of one protobuf message from a client. etcd has the same limit. */
+export const MESSAGE_BYTES_MAX = 2 * MIB;
+/** A stream with this many bytes queued is not writable, and its client gets no more window. */
+export const STREAM_QUEUE_BYTES_MAX = 64 * KIB;
+
+/** The next two limits hold for each period of this length. */
+export const PERIOD_MS = 10_000;
+/** Streams that were reset or refused before they had their status. */
+export const RESETS_MAX = 5 * STREAMS_MAX;
+/** Pings and other frames that carry no call, while the node sends no message and no status. */
+export const IDLE_FRAMES_MAX = 1000;
+
+/** Base64 makes the largest message a third longer. */
+export const BODY_BYTES_MAX = 3 * MIB;
+/** Objects, fields and elements in one body. */
+export const JSON_ITEMS_MAX = 32 * KIB;
+/** Of one protobuf message that the gateway translates. */
+export const GATEWAY_REPLY_BYTES_MAX = 64 * MIB;

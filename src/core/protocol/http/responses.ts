@@ -1,0 +1,82 @@
+/** The gateway's short responses, and the head of any. All text is ASCII. */
+import { ETCD_ERROR, GRPC } from '../../etcd/errors.ts';
+import type { CallStatus } from '../grpc/call.ts';
+import { jsonString } from '../grpc/json-writer.ts';
+
+export interface Response {
+  readonly status: number;
+  readonly type: 'json' | 'text';
+  readonly body: string;
+}
+
+/** By gRPC's code, as in etcd's gateway. */
+const STATUSES = [
+  200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401,
+];
+
+const REASONS: Readonly<Record<number, string>> = {
+  200: 'OK',
+  400: 'Bad Request',
+  401: 'Unauthorized',
+  403: 'Forbidden',
+  404: 'Not Found',
+  405: 'Method Not Allowed',
+  409: 'Conflict',
+  413: 'Content Too Large',
+  429: 'Too Many Requests',
+  431: 'Request Header Fields Too Large',
+  499: 'Client Closed Request',
+  500: 'Internal Server Error',
+  501: 'Not Implemented',
+  503: 'Service Unavailable',
+  504: 'Gateway Timeout',
+};
+
+/** `length`: a header about the body's length, or nothing. */
+export function headText(
+  { status, type }: Omit<Response, 'body'>,
+  length: string,
+  isLast: boolean,
+): string {
+  const lines = [
+    `HTTP/1.1 ${status} ${REASONS[status]}`,
+    `Content-Type: ${type === 'json' ? 'application/json' : 'text/plain'}`,
+    length,
+    isLast ? 'Connection: close' : '',
+  ];
+  return `${lines.filter((line) => line !== '').join('\r\n')}\r\n\r\n`;
+}
+
+export const responseText = (response: Response, isLast: boolean): string =>
+  headText(response, `Content-Length: ${response.body.length}`, isLast) + response.body;
+
+/** Older clients read `error`, and newer ones `message`. */
+export function errorResponse({ code, text }: CallStatus): Response {
+  const body = `{"error":${jsonString(text)},"code":${code},"message":${jsonString(text)}}`;
+  return { status: STATUSES[code] ?? 500, type: 'json', body };
+}
+
+/** The last line of a stream that fails. It too has the older and the newer names. */
+export function streamError(status: CallStatus): Response {
+  const response = errorResponse(status);
+  const older = `"grpc_code":${status.code},"http_code":${response.status}`;
+  const body = `{"error":{"code":${status.code},${older},"message":${jsonString(status.text)}}}\n`;
+  return { ...response, body };
+}
+
+/** A refused login shows that the node serves, as in etcd. */
+function isHealthy({ code, text }: CallStatus): boolean {
+  const isRefused = code === GRPC.PERMISSION_DENIED || code === GRPC.UNAUTHENTICATED;
+  return code === GRPC.OK || isRefused || text === ETCD_ERROR.USER_EMPTY.text;
+}
+
+export function healthResponse(status: CallStatus): Response {
+  const isWell = isHealthy(status);
+  const body = `{"health":"${isWell}","reason":${jsonString(isWell ? '' : status.text)}}`;
+  return { status: isWell ? 200 : 503, type: 'json', body };
+}
+
+export function readyResponse(status: CallStatus): Response {
+  if (isHealthy(status)) return { status: 200, type: 'text', body: 'ok\n' };
+  return { status: 503, type: 'text', body: `not ready: ${jsonString(status.text)}\n` };
+}

@@ -40,6 +40,12 @@ const SYSTEM_TESTS: readonly Forms[] = [
   ['production guide', 'node scripts/deploy/production.ts'],
 ];
 
+/** Only in the full list. The machines' tests have the short form. */
+const TRANSPORT_FUZZ: Forms = [
+  "fuzzing etcd's transport",
+  'env APEX_FUZZ_RUNS=4000 vitest run --testTimeout 3600000 node-http2 http-fuzz hpack.test grpc/codecs',
+];
+
 /** Only in the full list. Its stage `integration` mixes these modes. */
 const READ_MODES: readonly Forms[] = ['on', 'off'].flatMap((thread) =>
   ['on', 'off'].map(
@@ -132,7 +138,7 @@ function ciStages(list: 'ci' | 'full'): readonly Stage[] {
     ...native(isFull),
     { ...inForm(MUTANTS), turn: 'background', report: { file: null, tally: mutantsTally } },
     ...SYSTEM_TESTS.map(inForm),
-    ...(isFull ? READ_MODES.map(inForm) : []),
+    ...(isFull ? [...READ_MODES, TRANSPORT_FUZZ].map(inForm) : []),
     exclusive('dashboard', ['env', uiForm, 'node', '--test', 'ui/test/dashboard.test.ts']),
     ...CLIENT_TESTS.map((forms) => ({ ...inForm(forms), after: buildClients.name })),
   ];

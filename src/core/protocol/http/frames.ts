@@ -4,7 +4,8 @@
  *   u24 BE payload bytes · type · flags · u31 BE stream · payload
  */
 import { putU16BE, putU32BE } from '../../../base/bytes.ts';
-import type { Arena } from '../../arena.ts';
+import { Arena } from '../../arena.ts';
+import { putText } from './bytes.ts';
 
 export const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
 export const HEAD_BYTES = 9;
@@ -50,6 +51,7 @@ export const FAULT = {
   CANCEL: 8,
   COMPRESSION: 9,
   ENHANCE_YOUR_CALM: 11,
+  INADEQUATE_SECURITY: 12,
 } as const;
 
 export const payloadBytesAt = (bytes: Uint8Array, at: number): number =>
@@ -73,7 +75,7 @@ export function putHead(arena: Arena, kind: number, stream: number, payloadBytes
   putU32BE(bytes, at + 5, stream);
 }
 
-export function putWord(arena: Arena, value: number): void {
+function putWord(arena: Arena, value: number): void {
   const at = arena.reserve(4);
   putU32BE(arena.bytes, at, value);
 }
@@ -91,6 +93,21 @@ export function putSettings(arena: Arena, settings: readonly (readonly [number, 
     putU16BE(arena.bytes, at, setting);
     putWord(arena, value);
   }
+}
+
+export function putGoAway(arena: Arena, lastStream: number, fault: number, reason: string): void {
+  putHead(arena, kindOf(FRAME.GOAWAY), 0, 8 + reason.length);
+  putWord(arena, lastStream);
+  putWord(arena, fault);
+  putText(arena, reason);
+}
+
+/** All that a client gets whose connection is not admitted. */
+export function http2Refusal(reason: string): Uint8Array {
+  const arena = new Arena();
+  putSettings(arena, []);
+  putGoAway(arena, 0, FAULT.INADEQUATE_SECURITY, reason);
+  return arena.take();
 }
 
 export function putPrefix(bytes: Uint8Array, at: number, messageBytes: number): void {

@@ -122,7 +122,7 @@ export class Http2 implements Dialect {
 
   refusePartial(): void {
     for (const stream of this.#streams.byId.values()) {
-      if (stream.partial !== null) stream.fail(ETCD_ERROR.TOO_MANY_REQUESTS);
+      if (stream.partialBytes > 0) stream.fail(ETCD_ERROR.TOO_MANY_REQUESTS);
     }
   }
 

@@ -21,6 +21,8 @@ import { MESSAGE_BYTES_MAX, STREAM_QUEUE_BYTES_MAX } from './limits.ts';
 import type { Streams } from './streams.ts';
 
 const DATA = kindOf(FRAME.DATA);
+/** About what a stream takes on the heap. */
+const STREAM_BYTES = 256;
 
 const COMPRESSED = { code: GRPC.UNIMPLEMENTED, text: 'grpc: compression is not supported' };
 const CUT_OFF = { code: GRPC.INTERNAL, text: 'grpc: the request ended before its message did' };
@@ -54,6 +56,8 @@ export class Stream implements Call {
   /** An event has named the call. */
   #isKnown = false;
   #work = 0;
+  /** What it holds while it waits for its only request. The node cannot know of it yet. */
+  #headBytes = 0;
 
   constructor(streams: Streams, id: number, method: Method, head: RequestHead) {
     this.#streams = streams;
@@ -62,9 +66,10 @@ export class Stream implements Call {
     this.token = head.token;
     this.needsLeader = head.needsLeader;
     this.deadline = streams.now + head.timeoutMs;
-    if (method.shape !== 'streams') return;
-    this.#isKnown = true;
-    streams.http.emit('begin', this);
+    this.#isKnown = method.shape === 'streams';
+    if (this.#isKnown) streams.http.emit('begin', this);
+    else this.#headBytes = STREAM_BYTES + this.token.length;
+    streams.partialBytes += this.#headBytes;
   }
 
   get connection(): number {
@@ -77,6 +82,10 @@ export class Stream implements Call {
 
   get queuedBytes(): number {
     return this.queue === null ? 0 : this.queue.bytes;
+  }
+
+  get partialBytes(): number {
+    return this.#headBytes + (this.partial === null ? 0 : this.partial.bytes.length);
   }
 
   get isWritable(): boolean {
@@ -128,11 +137,13 @@ export class Stream implements Call {
   }
 
   #dropPartial(): void {
-    if (this.partial !== null) this.#streams.partialBytes -= this.partial.bytes.length;
+    this.#streams.partialBytes -= this.partialBytes;
+    this.#headBytes = 0;
     this.partial = null;
   }
 
   #deliver(message: Uint8Array): void {
+    this.#dropPartial();
     this.#isKnown = true;
     this.#work += this.#streams.http.deliver(this, message);
   }

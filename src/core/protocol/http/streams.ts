@@ -13,8 +13,8 @@ import {
   FLAG,
   FRAME,
   kindOf,
+  putGoAway,
   putHead,
-  putWord,
   putWordFrame,
   WINDOW_BYTES_FIRST,
 } from './frames.ts';
@@ -152,13 +152,9 @@ export class Streams {
 
   /** It names every stream that may have run, because a client repeats the later ones. */
   goAway(fault: number, reason: string): void {
-    const { output } = this.http;
     if (this.isDraining) return;
     this.isDraining = true;
-    putHead(output, kindOf(FRAME.GOAWAY), 0, 8 + reason.length);
-    putWord(output, this.lastId);
-    putWord(output, fault);
-    putText(output, reason);
+    putGoAway(this.http.output, this.lastId, fault, reason);
     if (this.byId.size === 0) this.http.ending ??= 'done';
     this.http.markReady();
   }
@@ -171,7 +167,7 @@ export class Streams {
     let [queued, partial] = [0, 0];
     for (const stream of this.byId.values()) {
       queued += stream.queuedBytes;
-      partial += stream.partial?.bytes.length ?? 0;
+      partial += stream.partialBytes;
       assert(stream.isOpen || stream.queuedBytes > 0, 'internal', 'an ended stream is kept');
       const maySend = stream.queuedBytes > 0 && stream.window > 0;
       assert(!maySend || this.#sendable.has(stream), 'internal', 'a stream misses its turn');

@@ -1,5 +1,7 @@
 #include "tls/context.h"
 
+#include <string_view>
+
 #include "tls/transport.h"
 
 namespace apex::tls {
@@ -8,6 +10,22 @@ namespace {
 
 // Without this OpenSSL would ask for the password of an encrypted key on the terminal.
 int no_password(char*, int, int, void*) { return -1; }
+
+// ALPN, which gRPC's clients require. Whoever also offers HTTP/1.1 wants the JSON gateway. A client
+// with other protocols gets no choice, and may go on. OpenSSL has checked the list's lengths.
+int choose_protocol(Ssl*, const uint8_t** chosen, uint8_t* chosen_bytes, const uint8_t* offered,
+                    unsigned offered_bytes, void*) {
+  for (const std::string_view wanted : {"http/1.1", "h2"}) {
+    for (unsigned at = 0; at < offered_bytes; at += 1U + offered[at]) {
+      const uint8_t* const name = offered + at + 1;
+      if (std::string_view(reinterpret_cast<const char*>(name), offered[at]) != wanted) continue;
+      *chosen = name;
+      *chosen_bytes = offered[at];
+      return kSslTlsextErrOk;
+    }
+  }
+  return kSslTlsextErrNoack;
+}
 
 Bio* reader_of(const std::string& pem) {
   return openssl().BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size()));
@@ -65,6 +83,7 @@ bool configure(const Settings& settings, const Credentials& credentials, SslCont
   api.SSL_CTX_set_options(context,
                           kSslOpNoTicket | kSslOpNoRenegotiation | kSslOpCipherServerPreference);
   api.SSL_CTX_set_num_tickets(context, 0);
+  api.SSL_CTX_set_alpn_select_cb(context, choose_protocol, nullptr);
   api.SSL_CTX_ctrl(context, kSslCtrlSetSessCacheMode, kSslSessCacheOff, nullptr);
   api.SSL_CTX_ctrl(context, kSslCtrlSetMaxCertList, kSentChainBytesMax, nullptr);
   // An idle connection then holds no record buffers.

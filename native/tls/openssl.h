@@ -23,6 +23,7 @@ struct Stack;
 struct Store;
 struct StoreContext;
 
+using ProtocolCallback = int (*)(Ssl*, const uint8_t**, uint8_t*, const uint8_t*, unsigned, void*);
 using PasswordCallback = int (*)(char*, int, int, void*);
 
 // clang-format off
@@ -55,6 +56,7 @@ using PasswordCallback = int (*)(char*, int, int, void*);
   F(void, SSL_CTX_free, (SslContext*)) \
   F(Store*, SSL_CTX_get_cert_store, (const SslContext*)) \
   F(SslContext*, SSL_CTX_new, (const SslMethod*)) \
+  F(void, SSL_CTX_set_alpn_select_cb, (SslContext*, ProtocolCallback, void*)) \
   F(int, SSL_CTX_set_cipher_list, (SslContext*, const char*)) \
   F(int, SSL_CTX_set_num_tickets, (SslContext*, size_t)) \
   F(uint64_t, SSL_CTX_set_options, (SslContext*, uint64_t)) \
@@ -123,6 +125,7 @@ inline constexpr uint64_t kSslOpCipherServerPreference = uint64_t{1} << 22;
 inline constexpr uint64_t kSslOpNoRenegotiation = uint64_t{1} << 30;
 inline constexpr uint64_t kSslOpNoTicket = uint64_t{1} << 14;
 inline constexpr long kSslSessCacheOff = 0;
+inline constexpr int kSslTlsextErrNoack = 3;
 inline constexpr int kSslTlsextErrOk = 0;
 inline constexpr int kSslVerifyPeer = 1;
 inline constexpr long kTls12Version = 0x0303;

@@ -100,6 +100,8 @@ test.each([
   ['--tls-cert a', 'need --tls allow'],
   ['--tls yes', 'Allowed choices are off, allow, require-peers, require'],
   ['--tls allow --tls-cert a --peers b:7001:2', 'needs --tls-ca'],
+  ['--tls-users common-name', 'needs --tls'],
+  ['--tls allow --tls-cert a --tls-users common-name', 'needs --tls-ca'],
   ['--tls allow --tls-cert a --tls-public-key b', 'needs --tls-public-cert'],
 ])('kv serve %s is refused', (line, message) => {
   expect(() => serveTls(line)).toThrow(message);
@@ -110,5 +112,9 @@ test("the clients' variables alone leave a node as it was", () => {
   expect(serveTls('--id 1')).toBeNull();
   vi.stubEnv('APEX_TLS', 'allow');
   const node = { cert: '/both.pem', key: '/both.pem' };
-  expect(serveTls('--id 1')).toEqual({ mode: 'allow', files: { node, public: null, ca: null } });
+  expect(serveTls('--id 1')).toEqual({
+    mode: 'allow',
+    trustsCommonNames: false,
+    files: { node, public: null, ca: null },
+  });
 });

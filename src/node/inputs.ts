@@ -77,6 +77,9 @@ function takeInput(node: NodeState, event: NodeEvent): void {
     case 'connected':
       node.connections.open(event.connection, node.now, event.address);
       break;
+    case 'secured':
+      node.connections.logins.secure(event.connection);
+      break;
     case 'identified':
       node.connections.logins.identify(event.connection, event.user);
       break;

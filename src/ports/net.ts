@@ -38,6 +38,8 @@ export interface NetPort {
 
 export type NetEvent =
   | { readonly kind: 'connected'; readonly connection: ConnectionId; readonly address: string }
+  /** The client uses TLS. It comes before the first `received`. */
+  | { readonly kind: 'secured'; readonly connection: ConnectionId }
   /** The client's certificate names a user. It comes before the first `received`. */
   | { readonly kind: 'identified'; readonly connection: ConnectionId; readonly user: string }
   /** The port owns the bytes. They are valid until the end of the turn that receives them. */

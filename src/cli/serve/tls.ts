@@ -10,6 +10,7 @@ import type { ServeFlags } from './flags.ts';
 export interface ServeTls {
   readonly mode: TlsMode;
   readonly files: TlsFiles;
+  readonly trustsCommonNames: boolean;
 }
 
 interface Given {
@@ -19,6 +20,7 @@ interface Given {
   readonly tlsCa?: string;
   readonly tlsPublicCert?: string;
   readonly tlsPublicKey?: string;
+  readonly tlsUsers?: 'uri' | 'common-name';
 }
 
 const CHOICES = ['off', ...TLS_MODES];
@@ -34,6 +36,10 @@ export function serveTlsOptions(): Option[] {
     new Option('--tls-ca <file>', "the authorities of peers' and clients' certificates"),
     new Option('--tls-public-cert <file>', 'another certificate, shown to clients'),
     new Option('--tls-public-key <file>', 'its private key (default: in that file)'),
+    new Option(
+      '--tls-users <name>',
+      "what in a client's certificate names its user (default: uri)",
+    ).choices(['uri', 'common-name']),
   ];
 }
 
@@ -47,18 +53,21 @@ export function readServeTls(command: Command, hasPeers: boolean): ServeTls | nu
   if (tls === undefined) {
     // A shell may have the variables for the clients' sake. A flag cannot be meant for them.
     const isStray = FILES.some((name) => command.getOptionValueSource(name) === 'cli');
+    if (command.getOptionValueSource('tlsUsers') === 'cli') usage('--tls-users needs --tls');
     return isStray ? usage(`the TLS files need --tls ${TLS_MODES.join(', ')} or off`) : null;
   }
   if (!tlsCert) return usage('--tls needs --tls-cert; `kv tls init` makes certificates');
   if (hasPeers && !tlsCa) return usage("--tls needs --tls-ca, to check the peers' certificates");
   if (tlsPublicKey && !tlsPublicCert) return usage('--tls-public-key needs --tls-public-cert');
+  const trustsCommonNames = given.tlsUsers === 'common-name';
+  if (trustsCommonNames && !tlsCa) return usage('--tls-users common-name needs --tls-ca');
   const pair = (cert: string, key?: string) => ({ cert: resolve(cert), key: resolve(key || cert) });
   const files = {
     node: pair(tlsCert, tlsKey),
     public: tlsPublicCert ? pair(tlsPublicCert, tlsPublicKey) : null,
     ca: tlsCa ? resolve(tlsCa) : null,
   };
-  return { mode: tls, files };
+  return { mode: tls, files, trustsCommonNames };
 }
 
 export async function openTls(
@@ -72,7 +81,8 @@ export async function openTls(
     hasPeers: peers.some((peer) => peer.id !== id) || flags.join.length > 0,
     advertised: advertise,
   };
-  return await NodeTls.open(tls.mode, { files: tls.files, holder, log });
+  const { files, trustsCommonNames } = tls;
+  return await NodeTls.open(tls.mode, { files, holder, log, trustsCommonNames });
 }
 
 /** The clients read APEX_TLS too, and take the same words for off. */

@@ -23,6 +23,8 @@ const NAME_BYTES_MAX = 256;
 
 export interface Login extends Identity {
   readonly connection: number;
+  /** The connection uses TLS. */
+  isEncrypted: boolean;
   wait: Wait | null;
 }
 
@@ -36,6 +38,7 @@ export interface Wait {
 
 export const newLogin = (connection: number): Login => ({
   connection,
+  isEncrypted: false,
   wait: null,
   ...newIdentity(),
 });

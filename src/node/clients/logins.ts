@@ -30,6 +30,11 @@ export class Logins {
     this.users = this.gate.users;
   }
 
+  secure(id: ConnectionId): void {
+    const login = this.#connections.find(id)?.protocol.login;
+    if (login !== undefined) login.isEncrypted = true;
+  }
+
   /** The connection has shown this user's certificate. */
   identify(id: ConnectionId, name: string): void {
     const login = this.#connections.find(id)?.protocol.login;

@@ -295,6 +295,7 @@ export class NativeNet implements DaemonNet {
     }
     if (!this.#clients.has(connection)) this.#announce(connection, speaker.address);
     const { user } = verdict;
+    if (speaker.handshake !== null) this.#deliver({ kind: 'secured', connection });
     if (user !== null) this.#deliver({ kind: 'identified', connection, user });
   }
 

@@ -74,7 +74,7 @@ export class PlainNet implements DaemonNet {
     this.clients = new ClientSockets(deliver);
     this.#deliver = deliver;
     this.#tls = tls;
-    this.#tlsSockets = tls === null ? null : new TlsSockets(tls);
+    this.#tlsSockets = tls === null ? null : new TlsSockets(tls, true);
     this.gossip = new Gossip(listeners.gossip, deliver, tls?.gossip);
     const dial = plainDial(new NameLookup().lookup, this.#tlsSockets);
     this.peers = new PeerLinks(options, dial, deliver);
@@ -218,6 +218,7 @@ export class PlainNet implements DaemonNet {
     if (admitted !== null) {
       const { user, closed } = admitted;
       socket.once('close', closed);
+      if (accepted.handshake !== null) this.#deliver({ kind: 'secured', connection: id });
       if (user !== null) this.#deliver({ kind: 'identified', connection: id, user });
     }
     if (accepted.unread.length > 0) this.clients.received(id, accepted.unread);

@@ -1,7 +1,15 @@
 /** An authority for tests, which writes its certificates into a folder. */
+import { KeyObject } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Authority, issue, newAuthority, type Subject } from '../tls/authority.ts';
+import {
+  type Authority,
+  type Issued,
+  issue,
+  newAuthority,
+  type Subject,
+} from '../tls/authority.ts';
+import { keyPem } from '../tls/pem.ts';
 
 const LOOPBACK = ['localhost', '127.0.0.1', '::1'];
 const DAYS = 90;
@@ -50,7 +58,29 @@ export class TestAuthority {
 
   /** Writes NAME.crt and NAME.key. With -0.01 days the certificate has expired. */
   async issue(name: string, subject: Subject, days = DAYS): Promise<TestFiles> {
-    const issued = await issue(this.#authority, subject, days);
+    return this.#write(name, await issue(this.#authority, subject, days));
+  }
+
+  /** A client's certificate as etcd's users make them. Without `uri` it has only a common name. */
+  async named(commonName: string, uri: string | null = null): Promise<TestFiles> {
+    const x509 = await import('@peculiar/x509');
+    const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+    const keys = await crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
+    const names = uri === null ? [] : [{ type: 'url', value: uri } as const];
+    const certificate = await x509.X509CertificateGenerator.create({
+      subject: [{ CN: [commonName] }],
+      issuer: new x509.X509Certificate(this.#authority.cert).subjectName,
+      publicKey: keys.publicKey,
+      signingKey: this.#authority.key.toCryptoKey(algorithm, false, ['sign']),
+      signingAlgorithm: algorithm,
+      notBefore: new Date(Date.now() - 60_000),
+      extensions: names.map((name) => new x509.SubjectAlternativeNameExtension([name])),
+    });
+    const key = keyPem(KeyObject.from(keys.privateKey));
+    return this.#write(`named-${commonName}`, { cert: `${certificate.toString('pem')}\n`, key });
+  }
+
+  #write(name: string, issued: Issued): TestFiles {
     const base = join(this.#folder, name);
     writeFileSync(`${base}.crt`, issued.cert);
     writeFileSync(`${base}.key`, issued.key, { mode: 0o600 });

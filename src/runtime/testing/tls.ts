@@ -69,6 +69,7 @@ export interface StationPlan {
   readonly mode: TlsMode | 'off';
   readonly files: TestFiles;
   readonly public?: TestFiles;
+  readonly trustsCommonNames?: boolean;
   /** The listeners of nodes 1, 2, …; this station takes its own. */
   readonly all: readonly Opened[];
 }
@@ -90,6 +91,7 @@ export async function openStation(plan: StationPlan): Promise<Station> {
     files: { node: files, public: plan.public ?? null, ca: files.ca },
     holder: { node: id, hasPeers: all.length > 1, advertised: null },
     log: log.log,
+    trustsCommonNames: plan.trustsCommonNames ?? false,
   };
   const own = mode === 'off' ? null : good(await NodeTls.open(mode, sources));
   const events: NetEvent[] = [];

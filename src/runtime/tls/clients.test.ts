@@ -1,9 +1,11 @@
 import { once } from 'node:events';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
+import type { TLSSocket } from 'node:tls';
 import { describe, expect, test } from 'vitest';
 import { newRequestView, writeRequest } from '../../core/protocol/client.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
+import { PREFACE } from '../../core/protocol/http/frames.ts';
 import { FLAG, REPLY, REQUEST } from '../../core/protocol/wire.ts';
 import { until } from '../testing/cluster.ts';
 import { HOST } from '../testing/ports.ts';
@@ -17,11 +19,11 @@ function ping(flags: number): Uint8Array {
 }
 
 describe.each(TLS_NETS)('clients of the $name net', ({ open }) => {
-  async function boot(mode: TlsMode, peerPort: number | null = null) {
+  async function boot(mode: TlsMode, peerPort: number | null = null, trustsCommonNames = false) {
     const authority = await testAuthority();
     const files = await authority.node(1);
     const all = [await open({ ...ANY_PORTS, peerPort })];
-    const station = await openStation({ id: 1, mode, files, all });
+    const station = await openStation({ id: 1, mode, files, all, trustsCommonNames });
     return { ...station, authority, files, port: station.ports.port, ca: authority.ca };
   }
 
@@ -46,6 +48,8 @@ describe.each(TLS_NETS)('clients of the $name net', ({ open }) => {
     expect(redis).toBe(`-TLS_REQUIRED ${sentence}\r\n`);
     const http = await Caller.plain(port).lastWords('GET / HTTP/1.1\r\n\r\n');
     expect(http).toMatch(/^HTTP\/1.1 403 .*"code":"TLS_REQUIRED"/s);
+    const grpc = await Caller.plain(port).lastWords(PREFACE);
+    expect(grpc).toMatch(/^\0\0\0.{15}\0{7}\fTLS_REQUIRED node 1/s);
     for (const flags of [0, FLAG.TYPED]) {
       const caller = Caller.plain(port);
       expect(await caller.lastWords(ping(flags))).toMatch(/TLS_REQUIRED.*requires TLS/s);
@@ -53,7 +57,7 @@ describe.each(TLS_NETS)('clients of the $name net', ({ open }) => {
       expect(caller.received.readUInt32BE(12)).toBe(77);
     }
     await log.says('tls.refused', 'TLS_REQUIRED: refused a client');
-    expect(tls.refusals.total('plain')).toBe(4);
+    expect(tls.refusals.total('plain')).toBe(5);
     expect(events.filter(({ kind }) => kind === 'received')).toEqual([]);
     expect(await Caller.secure(port, { ca }).echoes()).toBe(true);
   });
@@ -61,11 +65,41 @@ describe.each(TLS_NETS)('clients of the $name net', ({ open }) => {
   test("a user's certificate identifies the connection before its first bytes", async () => {
     const { port, authority, events } = await boot('require');
     expect(await Caller.secure(port, await authority.user('a, "b"')).echoes()).toBe(true);
-    expect(events.slice(-3)).toMatchObject([
+    expect(events.slice(-4)).toMatchObject([
       { kind: 'connected' },
+      { kind: 'secured' },
       { kind: 'identified', user: 'a, "b"' },
       { kind: 'received' },
     ]);
+  });
+
+  test.each([false, true])(
+    'a common name needs the flag, and none of our URIs (%s)',
+    async (isOn) => {
+      const { port, authority, events } = await boot('require', null, isOn);
+      for (const files of [
+        await authority.named('kube'),
+        await authority.named('other', 'apex-kv://apex/node/2'),
+        await authority.named('odd', 'apex-kv://apex/unknown'),
+        await authority.named('both', 'apex-kv://apex/user/app'),
+      ]) {
+        expect(await Caller.secure(port, files).echoes()).toBe(true);
+      }
+      const users = events.flatMap((event) => (event.kind === 'identified' ? [event.user] : []));
+      expect(users).toEqual(isOn ? ['kube', 'app'] : ['app']);
+    },
+  );
+
+  test('ALPN chooses HTTP/1.1, else HTTP/2, and refuses nobody', async () => {
+    const { port, ca } = await boot('require');
+    const chosen = async (...ALPNProtocols: string[]) => {
+      const caller = Caller.secure(port, { ca }, { ALPNProtocols });
+      expect(await caller.echoes()).toBe(true);
+      return (caller.socket as TLSSocket).alpnProtocol;
+    };
+    expect(await chosen('grpc-exp', 'h2')).toBe('h2');
+    expect(await chosen('h2', 'http/1.1')).toBe('http/1.1');
+    expect([false, 'other']).toContain(await chosen('other'));
   });
 
   test("a node's certificate is anonymous as a client's", async () => {
@@ -109,7 +143,14 @@ describe.each(TLS_NETS)('clients of the $name net', ({ open }) => {
     const caller = Caller.secure(port, await authority.user('app'), { socket });
     expect(await caller.echoes()).toBe(true);
     const kinds = events.map(({ kind }) => kind);
-    expect(kinds).toEqual(['connected', 'closed', 'connected', 'identified', 'received']);
+    expect(kinds).toEqual([
+      'connected',
+      'closed',
+      'connected',
+      'secured',
+      'identified',
+      'received',
+    ]);
   });
 
   test('a client that has ended its side still gets its replies', async () => {

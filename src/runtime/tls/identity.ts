@@ -8,6 +8,7 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { attempt } from '../../base/attempt.ts';
+import { isUserName } from '../../core/access/record.ts';
 
 export type Identity =
   | { readonly kind: 'node'; readonly cluster: string; readonly node: number | '*' }
@@ -27,6 +28,13 @@ export function identitiesOf({ subjectAltName = '' }: X509Certificate): Identity
   return [...subjectAltName.matchAll(ALTERNATIVE_NAME)]
     .filter(([, type]) => type === 'URI')
     .flatMap(([, , name = '']) => parseUri(name.startsWith('"') ? JSON.parse(name) : name) ?? []);
+}
+
+/** For certificates that were made for etcd. Null: it has one of our URIs, or not one such name. */
+export function commonNameOf(certificate: X509Certificate): string | null {
+  if (/apex-kv:/i.test(certificate.subjectAltName ?? '')) return null;
+  const name: unknown = certificate.toLegacyObject().subject?.CN;
+  return typeof name === 'string' && isUserName(name) ? name : null;
 }
 
 export const namesNode = (identity: Identity, node: number): boolean =>

@@ -8,7 +8,13 @@ import type { DaemonLog } from '../log/log.ts';
 import { type CertificateSources, Certificates } from './certificates.ts';
 import { authorityOf, chainFrom, nameText } from './chain.ts';
 import { GossipKeys } from './gossip-keys.ts';
-import { type Identity, identitiesOf, identitiesText, namesNode } from './identity.ts';
+import {
+  commonNameOf,
+  type Identity,
+  identitiesOf,
+  identitiesText,
+  namesNode,
+} from './identity.ts';
 import { RefusalLog } from './refusal-log.ts';
 
 export const TLS_MODES = ['allow', 'require-peers', 'require'] as const;
@@ -47,6 +53,11 @@ export interface Admitted {
   readonly closed: () => void;
 }
 
+export interface TlsSources extends CertificateSources {
+  /** A client's certificate without our URIs names a user by its common name, as in etcd. */
+  readonly trustsCommonNames?: boolean;
+}
+
 export class NodeTls {
   readonly mode: TlsMode;
   readonly self: number;
@@ -54,19 +65,21 @@ export class NodeTls {
   readonly refusals: RefusalLog;
   readonly gossip: GossipKeys;
   readonly #log: DaemonLog;
+  readonly #trustsCommonNames: boolean;
   readonly #open = new Map<Remote, ConnectionKind>();
 
-  private constructor(mode: TlsMode, certificates: Certificates, sources: CertificateSources) {
+  private constructor(mode: TlsMode, certificates: Certificates, sources: TlsSources) {
     this.mode = mode;
     this.self = sources.holder.node;
     this.certificates = certificates;
     this.#log = sources.log;
+    this.#trustsCommonNames = sources.trustsCommonNames ?? false;
     this.refusals = new RefusalLog(sources.log);
     this.gossip = new GossipKeys(this.self, this.isRequiredOfPeers, this.refusals);
     certificates.onChange(() => this.#closeUntrusted());
   }
 
-  static async open(mode: TlsMode, sources: CertificateSources): Promise<NodeTls | Failure> {
+  static async open(mode: TlsMode, sources: TlsSources): Promise<NodeTls | Failure> {
     const certificates = await Certificates.open(sources);
     return 'code' in certificates ? certificates : new NodeTls(mode, certificates, sources);
   }
@@ -151,7 +164,9 @@ export class NodeTls {
     if (distrust !== null) return this.#refuse('certificate', 'a client', address, distrust);
     const { cluster } = this.certificates.set;
     const users = identitiesOf(leaf).filter((identity) => identity.kind === 'user');
-    if (users.length === 0) return this.#keep(remote, kind);
+    if (users.length === 0) {
+      return this.#keep(remote, kind, this.#trustsCommonNames ? commonNameOf(leaf) : null);
+    }
     const own = users.filter((identity) => identity.cluster === cluster);
     if (own.length === 1) return this.#keep(remote, kind, own[0]!.user);
     const wanted = cluster === null ? 'this cluster' : `the cluster ${cluster}`;

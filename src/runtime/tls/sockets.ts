@@ -32,11 +32,13 @@ export class TlsSockets {
   readonly #queues = { peers: new HandshakeQueue(), clients: new HandshakeQueue() };
   #nodeContext: SecureContext | undefined;
 
-  constructor(own: NodeTls) {
+  /** `hasGrpc`: the port serves gRPC, whose clients require ALPN. */
+  constructor(own: NodeTls, hasGrpc = false) {
     this.#tls = own;
     this.#server = tls.createServer({
       requestCert: true,
       rejectUnauthorized: false,
+      ...(hasGrpc && { ALPNCallback: chooseProtocol }),
       SNICallback: (name, use) =>
         use(null, name === PEER_SERVER_NAME ? this.#nodeContext : undefined),
     });
@@ -123,6 +125,14 @@ export class TlsSockets {
     this.#nodeContext = tls.createSecureContext(optionsOf(node, ca));
     this.#server.setSecureContext(optionsOf(shown ?? node, ca));
   }
+}
+
+/**
+ * Whoever also offers HTTP/1.1 wants the JSON gateway. Node ends a handshake in which nothing is
+ * chosen, so a client with other protocols gets its first.
+ */
+function chooseProtocol({ protocols }: { protocols: string[] }): string | undefined {
+  return ['http/1.1', 'h2'].find((name) => protocols.includes(name)) ?? protocols[0];
 }
 
 /**

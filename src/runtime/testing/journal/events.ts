@@ -20,6 +20,7 @@ const KINDS = [
   'passwords',
   'reads-waiting',
   'reads-returned',
+  'secured',
 ] as const satisfies NodeEvent['kind'][];
 
 const CODES = ['OK', 'EIO', 'ENOSPC', 'ENOENT'] as const satisfies DiskCode[];
@@ -36,6 +37,7 @@ export function writeEvent(writer: JournalWriter, event: NodeEvent): void {
     case 'received':
       writer.number(event.connection).bytes(event.bytes);
       break;
+    case 'secured':
     case 'closed':
     case 'half-closed':
     case 'drained':
@@ -76,6 +78,7 @@ export function readEvent(reader: JournalReader): NodeEvent {
       return { kind, connection: reader.number(), user: reader.text() };
     case 'received':
       return { kind, connection: reader.number(), bytes: reader.bytes() };
+    case 'secured':
     case 'closed':
     case 'half-closed':
     case 'drained':

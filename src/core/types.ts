@@ -130,6 +130,8 @@ export const OPERATION = {
   SETTINGS: 18,
   /** Sets the offset of log time to the clocks. */
   CLOCK: 19,
+  /** A write of etcd's API (etcd/command.ts). */
+  ETCD: 20,
   GET: 64,
   /** A transaction without writes. */
   READ: 68,
@@ -187,6 +189,8 @@ export const STATUS = {
   DISK_FULL: 42,
   /** The group is closed by a restore, and the request is not one of that restore. */
   RESTORING: 43,
+  /** A write of etcd's API was refused. The value tells why. */
+  ETCD_ERROR: 48,
 } as const;
 export type Status = (typeof STATUS)[keyof typeof STATUS];
 
@@ -196,7 +200,9 @@ export const CATALOG = 16;
 export const SCRIPTS = 17;
 /** The pages of large collections. They do not count towards the quota. */
 export const PAGES = 18;
-/** The tables with keys, which are all but PAGES. */
+/** The records of etcd's keys, only in group 0. */
+export const ETCD = 19;
+/** The tables that commands can name, which are those before PAGES. */
 export const TABLES = 18;
 /** Only this group's catalog has the users and the members. */
 export const CATALOG_GROUP = 0 as GroupId;

@@ -2,7 +2,7 @@
  * Applies one committed entry.
  *
  *   check the entry → advance time → remove expired items → commands, reads at their ordinals
- *   → build an index → free and seal pages → hash chain → applied index
+ *   → build an index → etcd's leases and history → free and seal pages → hash chain → applied index
  *
  * 1. Entries arrive in order, once each, and their stamps never decrease. Apply checks the CRCs
  *    again, so memory corruption stops this node before it diverges.
@@ -36,6 +36,7 @@ import { endSession, nextRevision, removeRecord, useSession } from './changes.ts
 import { endEntry } from './collections/garbage.ts';
 import { closeSession, execute, pushStatus } from './commands.ts';
 import { firstToExpire, hasLeaseClock, isAtCommandsLevel, newTable } from './databases.ts';
+import { continueEtcdWrite, endEtcdEntry } from './etcd/write.ts';
 import { Notifier } from './notifier.ts';
 import { ReadCursor } from './reads.ts';
 import {
@@ -133,12 +134,15 @@ export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): 
 }
 
 function endPages(state: StoreState, run: EntryRun): boolean {
-  run.ending ??= state.indexes.isBuilding ? buildAndEnd(state) : endEntry(state);
+  run.ending ??=
+    state.indexes.isBuilding || state.etcd !== null ? workAndEnd(state) : endEntry(state);
   return run.ending.next().done === true;
 }
 
-function* buildAndEnd(state: StoreState): Job {
-  yield* state.indexes.build();
+/** Once etcd's keys are used, they have pages. */
+function* workAndEnd(state: StoreState): Job {
+  if (state.indexes.isBuilding) yield* state.indexes.build();
+  if (state.etcd !== null) yield* endEtcdEntry(state.etcd);
   yield* endEntry(state);
 }
 
@@ -230,7 +234,8 @@ function applyCommands(state: StoreState, run: EntryRun, out: StoreOut): boolean
 /** Goes on with a transaction. Returns whether it has ended. */
 function resumeCommand(state: StoreState, run: EntryRun, lane: ResultLane): boolean {
   const { command, transaction } = state.scratch;
-  resumeTransaction(state, lane);
+  if (transaction.progress.phase === PHASE.ETCD) continueEtcdWrite(state);
+  else resumeTransaction(state, lane);
   run.isInCommand = transaction.progress.phase !== PHASE.IDLE;
   if (run.isInCommand) return false;
   readCommand(run.entry, run.at, run.entry.length, command);

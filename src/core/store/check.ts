@@ -9,6 +9,7 @@ import { crc32c } from '../../base/crc32c.ts';
 import { KEY_OVERHEAD_BYTES, PAGES } from '../types.ts';
 import { checkTrees } from './collections/check.ts';
 import { Sum } from './digest.ts';
+import { checkEtcd } from './etcd/check.ts';
 import { checkIndexes } from './indexes/check.ts';
 import { liveKeys, type StoreState } from './state.ts';
 import { BLOCK_UNITS, UNIT_BYTES } from './table/blocks.ts';
@@ -32,6 +33,7 @@ export function checkWholeStore(state: StoreState): void {
   if (state.paused === null) {
     checkTrees(state);
     state.budget.exempt(() => checkIndexes(state));
+    state.budget.exempt(() => checkEtcd(state));
   }
   for (const table of sealedTables(state)) {
     let logicalBytes = 0;
@@ -119,7 +121,8 @@ function checkShard(state: StoreState, table: Table, index: number): number {
   for (let slot = shard.usedFrom(0); slot < shard.length; slot = shard.usedFrom(slot + 1)) {
     const address = shard.slots[2 * slot + 1]!;
     const record = checkRecord(state, address);
-    const revisionMax = table.database === PAGES ? state.appliedIndex : state.revision;
+    const revisionMax =
+      table.database >= PAGES ? state.appliedIndex + Number(state.paused !== null) : state.revision;
     assert(record.revision <= revisionMax, 'state-machine-safety', 'record revision too high');
     if (table.database !== PAGES) logicalBytes += logicalBytesOf(record);
     if (record.deadline !== NO_DEADLINE) {

@@ -37,6 +37,7 @@ import {
   storeRecord,
 } from './changes.ts';
 import { isAtCommandsLevel, select } from './databases.ts';
+import { beginEtcdWrite } from './etcd/write.ts';
 import { isRestoring } from './restore.ts';
 import { newSessionId } from './sessions/session-ids.ts';
 import type { Session } from './sessions/sessions.ts';
@@ -100,6 +101,9 @@ function executeSelected(
     case OPERATION.COMMANDS:
       if (!isAtCommandsLevel(state)) pushStatus(lane, STATUS.MALFORMED);
       else if (!tryLone(state, bytes, view, lane)) runWords(state, bytes, view, lane);
+      return;
+    case OPERATION.ETCD:
+      beginEtcdWrite(state, bytes, view, lane);
       return;
     case OPERATION.CLOCK:
       pushStatus(lane, setClockOffset(state, bytes, view));

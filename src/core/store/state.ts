@@ -20,6 +20,7 @@ import type { ChangeLane } from './change-lane.ts';
 import { Pages } from './collections/page-table.ts';
 import { Sum } from './digest.ts';
 import { EndedLeases } from './ended-leases.ts';
+import type { EtcdSpace } from './etcd/space.ts';
 import type { History } from './history.ts';
 import { KeyIndexes } from './indexes/key-indexes.ts';
 import { LeaseClock } from './lease-clock.ts';
@@ -151,6 +152,8 @@ export interface StoreState {
   readonly pages: Pages;
   readonly indexes: KeyIndexes;
   readonly endedLeases: EndedLeases;
+  /** Null until this replica needs etcd's keys. */
+  etcd: EtcdSpace | null;
   /** The stores of a node share it. */
   readonly budget: Budget;
   /** The entry or the reads that stopped at the budget (step.ts). */
@@ -306,6 +309,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     pages: null,
     indexes: null,
     endedLeases: null,
+    etcd: null,
     budget,
     paused: null,
     retired: [],
@@ -397,9 +401,10 @@ export function storedBytes({ tables }: Tables): number {
   return bytes;
 }
 
-/** The earliest deadline of a key: once the stamp is past it, an entry would remove something. */
-export function earliestDeadline({ tables }: Tables): number {
-  let earliest = Number.POSITIVE_INFINITY;
+/** The earliest deadline of a key or lease: once the stamp is past it, an entry would remove something. */
+export function earliestDeadline({ tables, etcd, leaseClock }: StoreState): number {
+  let earliest =
+    etcd === null ? Number.POSITIVE_INFINITY : leaseClock.inLogTime(etcd.leaseDeadline);
   for (const table of tables) earliest = Math.min(earliest, table.earliestDeadline());
   return earliest;
 }

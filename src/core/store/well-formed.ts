@@ -22,6 +22,7 @@ function flagsAllowed(): Int16Array {
   table[OPERATION.TRANSACTION] = SESSION;
   table[OPERATION.COMMANDS] = SESSION | NO_GROWTH;
   table[OPERATION.CLOCK] = 0;
+  table[OPERATION.ETCD] = 0;
   table[OPERATION.OPEN_SESSION] = 0;
   table[OPERATION.CLOSE_SESSION] = SESSION;
   table[OPERATION.SETTINGS] = SESSION;
@@ -43,6 +44,7 @@ export function isWellFormed({ operation, flags, keyBytes, valueBytes }: Command
     case OPERATION.CLOSE_SESSION:
       return keyBytes === 0 && valueBytes === 0;
     case OPERATION.COMMANDS:
+    case OPERATION.ETCD:
       return keyBytes === 0 || keyBytes === LABEL_BYTES;
     case OPERATION.CLOCK:
     case OPERATION.TRANSACTION:

@@ -5,8 +5,8 @@
  * 1. An idle leader proposes as many as the expired keys need, a few at a time.
  * 2. Expired keys count towards the quota until they are removed. So near the quota, writes are
  *    preceded by enough entries to free what they may add.
- * 3. Only an entry frees the pages of deleted collections, or builds an index. An idle leader
- *    proposes one at a time until that is done, or a few for an index.
+ * 3. Only an entry frees the pages of deleted collections or etcd's history, or builds an index. An
+ *    idle leader proposes one at a time until that is done, or a few for an index.
  * 4. The time after a leader's last entry does not count against leases (lease-clock.ts). So a leader
  *    with leases writes an entry each second. A new one does so sooner, whenever the age of its term
  *    has doubled. Then about half of even a short term counts, and a lease without a holder ends.
@@ -15,6 +15,7 @@ import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../core/entry.ts';
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
 import { hasGarbage } from '../../core/store/collections/garbage.ts';
 import { countExpired, expiringKeys, hasLeaseClock } from '../../core/store/databases.ts';
+import { hasHistoryWork } from '../../core/store/etcd/compaction.ts';
 import { LEASE_STEP_MS_MAX } from '../../core/store/lease-clock.ts';
 import { earliestDeadline, logicalBytes } from '../../core/store/state.ts';
 import type { Table } from '../../core/store/table/table.ts';
@@ -83,7 +84,8 @@ const hasSpaceFor = (node: NodeState, bytes: number): boolean =>
 /** Rule 3. It waits for a snapshot that lags, which needs the pages' pre-images. */
 function isPageWorkDue(node: NodeState, group: Group): boolean {
   const { store } = group;
-  if (!store.indexes.isBuilding && !hasGarbage(store)) return false;
+  const isSweepDue = store.etcd !== null && hasHistoryWork(store.etcd);
+  if (!store.indexes.isBuilding && !isSweepDue && !hasGarbage(store)) return false;
   const isLagging = 8 * (store.snapshot?.pendingBytes ?? 0) > store.config.preimageBytesMax;
   return !isLagging && hasSpaceFor(node, BUILD_ENTRIES * ENTRY_HEADER_BYTES);
 }
@@ -93,7 +95,8 @@ function entryDueAt(node: NodeState, group: Group): number {
   const { store, raft } = group;
   const deadline = earliestDeadline(store);
   if (!Number.isFinite(deadline) || !hasLeaseClock(store)) return deadline;
-  if (!store.tables.some(hasLeases) || !hasSpaceFor(node, ENTRY_HEADER_BYTES)) return deadline;
+  const isLeasing = store.tables.some(hasLeases) || (store.etcd !== null && store.etcd.leases > 0);
+  if (!isLeasing || !hasSpaceFor(node, ENTRY_HEADER_BYTES)) return deadline;
   const ageAtLastEntry = node.now - raft.leading!.since - (stampOf(node, group) - store.logTime);
   const tickMs = Math.min(Math.max(ageAtLastEntry, LEASE_TICK_MS_MIN), LEASE_TICK_MS_MAX);
   return Math.min(deadline, store.logTime + tickMs);

@@ -27,10 +27,11 @@ import { CONDITION_KIND, CommandList } from '../../core/commands/payload.ts';
 import { ListReader } from '../../core/commands/payload-reader.ts';
 import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
+import { isFreeingKind } from '../../core/etcd/command.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import type { Call } from '../../core/protocol/resp/state.ts';
 import { Ring } from '../../core/router/ring.ts';
-import { COMMANDS_LEVEL, TRANSACTIONS_LEVEL } from '../../core/settings.ts';
+import { COMMANDS_LEVEL, LEVEL_5, TRANSACTIONS_LEVEL } from '../../core/settings.ts';
 import { ALL_DATABASES, hasTarget, isWriting, TX, usesKey } from '../../core/transaction.ts';
 import { TxReader } from '../../core/transaction-reader.ts';
 import {
@@ -212,11 +213,18 @@ export class Summary {
     if (isTransaction(operation)) {
       this.level = Math.max(this.level, TRANSACTIONS_LEVEL);
       this.#readSteps(null);
-    } else if (!isCommandList(operation)) this.#noteKey(source, keyAt, keyBytes);
+    } else if (operation === OPERATION.ETCD) this.#noteEtcd(source[valueAt] ?? 0);
+    else if (!isCommandList(operation)) this.#noteKey(source, keyAt, keyBytes);
     else if (this.#list.validate(source, valueAt, valueAt + valueBytes) === null) {
       this.level = Math.max(this.level, this.#list.level);
       this.#readWords(null);
     }
+  }
+
+  #noteEtcd(kind: number): void {
+    this.level = LEVEL_5;
+    this.isFreeing = isFreeingKind(kind);
+    this.owner = CATALOG_GROUP;
   }
 
   /** With a node, it also estimates, and stops once the rest makes no difference to the intake. */

@@ -11,8 +11,8 @@ import { CHILD, cellHeadOf, childBytesOf, getU48, PAGE, PAGE_BYTES, quotaOfCell 
 import { META_ID, type Pages } from './page-table.ts';
 import { rootsOfTyped } from './typed-value.ts';
 
-/** Every record of table PAGES belongs to exactly one key or to the indexes, or is garbage. */
-export function checkTrees({ pages, tables }: StoreState): void {
+/** Every record of table PAGES belongs to exactly one key, the indexes or etcd's keys, or is garbage. */
+export function checkTrees({ pages, tables, etcd }: StoreState): void {
   if (pages.isUnused) return;
   const bytes = pages.slab.bytesAt(pages.meta());
   const meta = pages.pageAt(pages.meta());
@@ -23,8 +23,8 @@ export function checkTrees({ pages, tables }: StoreState): void {
     checkRoots(pages, first, roots);
     if (first !== 0) left.push(first);
   }
-  const names = namesRoot(pages);
-  if (names !== 0) {
+  for (const names of [namesRoot(pages), etcd?.names.root ?? 0]) {
+    if (names === 0) continue;
     checkRoots(pages, names, new Set([names]));
     left.push(names);
   }

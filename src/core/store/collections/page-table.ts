@@ -15,7 +15,7 @@ import { copyBytes } from '../../../base/copy.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import { WORK } from '../../budget.ts';
 import type { Span } from '../../commands/collections/collection.ts';
-import { PAGES } from '../../types.ts';
+import { ETCD, PAGES } from '../../types.ts';
 import { saveLocated } from '../changes.ts';
 import { tableOf } from '../databases.ts';
 import type { StoreState } from '../state.ts';
@@ -82,7 +82,8 @@ export class Pages {
   /** Pages and blobs. */
   get count(): number {
     const { tables } = this.#state;
-    const last = tables[tables.length - 1]!;
+    let last = tables[tables.length - 1]!;
+    if (last.database === ETCD) last = tables[tables.length - 2]!;
     return last.database === PAGES ? last.keys : 0;
   }
 
@@ -238,7 +239,8 @@ export class Pages {
   /** No getter: V8 calls its runtime for a private one. */
   #table(): Table {
     const { tables } = this.#state;
-    const last = tables[tables.length - 1]!;
+    let last = tables[tables.length - 1]!;
+    if (last.database === ETCD) last = tables[tables.length - 2]!;
     return last.database === PAGES ? last : tableOf(this.#state, PAGES);
   }
 

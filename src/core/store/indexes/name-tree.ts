@@ -1,12 +1,10 @@
 /**
  * One tree holds the names of all indexed keys. A cell's key is the id of its index, and then the
- * name without the index's prefix. The first cell has an empty key, so the tree is never empty.
- *
- * It changes only where nothing can be undone. Its user commits the pages.
+ * name without the index's prefix.
  */
-import { compareBytes, getU16, getU32 } from '../../../base/bytes.ts';
+import { compareBytes } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
-import { EMPTY, ORDER, type Span, spanOf } from '../../commands/collections/collection.ts';
+import { type Span, spanOf } from '../../commands/collections/collection.ts';
 import {
   type Declared,
   INDEX_PREFIX_BYTES_MAX,
@@ -14,10 +12,10 @@ import {
 } from '../../commands/ranges/declared.ts';
 import type { Bounds } from '../../commands/ranges/ordered-keys.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
-import { Cursor, newPart, type Part, type Workspace } from '../collections/cursor.ts';
+import { newPart, type Part, type Workspace } from '../collections/cursor.ts';
 import { namesRoot, setNamesRoot } from '../collections/garbage.ts';
-import { CHILD, getU48, PAGE, quotaOfCell } from '../collections/page.ts';
-import { cutFromLeaf, cutRange, insertIntoLeaf, rebalance } from '../collections/reshape.ts';
+import { cutRange } from '../collections/reshape.ts';
+import { StoredTree } from '../collections/stored-tree.ts';
 
 /** The ranks [from, to). */
 export interface Ranks {
@@ -34,27 +32,12 @@ function newBuffer(): Part {
   return part;
 }
 
-export class NameTree extends Cursor {
+export class NameTree extends StoredTree {
   readonly #sought = newBuffer();
   readonly #name = newBuffer();
 
   constructor(space: Workspace) {
-    super(space, ORDER.BYTES);
-    const { pages } = space;
-    this.setRoot(namesRoot(pages));
-    if (this.root === 0) return;
-    const address = pages.addressOf(this.root);
-    const bytes = pages.slab.bytesAt(address);
-    const page = pages.pageAt(address);
-    const isLeaf = bytes[page + PAGE.LEVEL] === 0;
-    let at = page + PAGE.BODY;
-    for (let left = getU16(bytes, page + PAGE.CELLS); left > 0; left--) {
-      this.count += isLeaf ? 1 : getU32(bytes, at + CHILD.COUNT);
-      this.bytes += isLeaf
-        ? quotaOfCell(bytes, at, this.headBytes)
-        : getU48(bytes, at + CHILD.BYTES);
-      at += isLeaf ? getU16(bytes, at) : this.childBytes;
-    }
+    super(space, namesRoot(space.pages));
   }
 
   has(index: Declared, name: Span): boolean {
@@ -63,20 +46,15 @@ export class NameTree extends Cursor {
 
   /** The name must be new. */
   add(index: Declared, name: Span): void {
-    if (this.root === 0) this.#create();
-    this.has(index, name);
-    insertIntoLeaf(this, this.#sought, EMPTY);
+    if (this.root === 0) {
+      this.create();
+      setNamesRoot(this.space.pages, this.root);
+    }
+    this.insert(this.#cellKey(index, name));
   }
 
   remove(index: Declared, name: Span): void {
-    if (!this.has(index, name)) return;
-    if (this.end - this.start > getU16(this.leaf, this.start)) {
-      cutFromLeaf(this, 1);
-      rebalance(this);
-    } else {
-      const { rank } = this;
-      cutRange(this, rank, rank + 1);
-    }
+    if (this.has(index, name)) this.cut();
   }
 
   /** Its cost does not depend on the number of names. */
@@ -115,15 +93,5 @@ export class NameTree extends Cursor {
     key.bytes = 1 + bytes - prefix.length;
     copyBytes(key.source, 1, source, at + prefix.length, bytes - prefix.length);
     return key;
-  }
-
-  #create(): void {
-    const { pages } = this.space;
-    const address = pages.createPage();
-    pages.slab.bytesAt(address)[pages.pageAt(address) + PAGE.ORDER] = ORDER.BYTES;
-    this.setRoot(pages.idAt(address));
-    setNamesRoot(pages, this.root);
-    this.locate(EMPTY);
-    insertIntoLeaf(this, EMPTY, EMPTY);
   }
 }

@@ -43,6 +43,7 @@ const CLOCK_OFFSET_AT = SESSION_TIME_AT + 8;
 const DATABASE_KEYS_AT = Array.from({ length: TABLES }, (_, at) => CLOCK_OFFSET_AT + 8 + 8 * at);
 const LEASE_LAG_AT = DATABASE_KEYS_AT.at(-1)! + 8;
 const LEASE_STOP_AT = LEASE_LAG_AT + 8;
+const ETCD_RECORDS_AT = LEASE_STOP_AT + 4;
 
 /** Why a snapshot is refused. */
 export type SnapshotFault =
@@ -75,8 +76,9 @@ export interface SnapshotHead {
   readonly chainLow: number;
   readonly chainHigh: number;
   readonly keys: number;
-  /** The keys of each table but PAGES, which has the rest of `keys`. */
+  /** The keys of each table before PAGES, and those of ETCD. PAGES has the rest of `keys`. */
   readonly databaseKeys: readonly number[];
+  readonly etcdRecords: number;
   readonly clockOffset: number;
   readonly leaseLagMs: number;
   readonly isLeaseClockStopped: boolean;
@@ -125,7 +127,7 @@ export function readBlockHeader(bytes: Uint8Array, at: number): BlockHeader | Sn
 
 /** The offset of the configuration. Levels 2, 4 and 5 have added fields before it. */
 function configurationAt({ featureLevel }: Settings): number {
-  if (featureLevel >= LEVEL_5) return LEASE_STOP_AT + 8;
+  if (featureLevel >= LEVEL_5) return ETCD_RECORDS_AT + 4;
   if (featureLevel >= COMMANDS_LEVEL) return LEASE_LAG_AT;
   return featureLevel >= SESSIONS_LEVEL ? CLOCK_OFFSET_AT : SESSION_TIME_AT;
 }
@@ -158,7 +160,8 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
   }
   if (configurationOffset > LEASE_LAG_AT) {
     putU64(bytes, LEASE_LAG_AT, head.leaseLagMs);
-    putU64(bytes, LEASE_STOP_AT, Number(head.isLeaseClockStopped));
+    putU32(bytes, LEASE_STOP_AT, Number(head.isLeaseClockStopped));
+    putU32(bytes, ETCD_RECORDS_AT, head.etcdRecords);
   }
   bytes.set(configuration, configurationOffset);
   return bytes;
@@ -190,7 +193,7 @@ export function decodeHead(
   const hasDatabases = configurationOffset > CLOCK_OFFSET_AT;
   if (hasDatabases && !areSafe(bytes, at, [CLOCK_OFFSET_AT, ...DATABASE_KEYS_AT])) return null;
   const hasLeaseClock = configurationOffset > LEASE_LAG_AT;
-  if (hasLeaseClock && !areSafe(bytes, at, [LEASE_LAG_AT, LEASE_STOP_AT])) return null;
+  if (hasLeaseClock && !isSafeU64(bytes, at + LEASE_LAG_AT)) return null;
   const keys = getU64(bytes, at + 40);
   return {
     meta: metaOf(bytes, at, group, configuration),
@@ -202,7 +205,8 @@ export function decodeHead(
     databaseKeys: hasDatabases ? DATABASE_KEYS_AT.map((to) => getU64(bytes, at + to)) : [keys],
     clockOffset: hasDatabases ? getU64(bytes, at + CLOCK_OFFSET_AT) : 0,
     leaseLagMs: hasLeaseClock ? getU64(bytes, at + LEASE_LAG_AT) : 0,
-    isLeaseClockStopped: hasLeaseClock && getU64(bytes, at + LEASE_STOP_AT) !== 0,
+    isLeaseClockStopped: hasLeaseClock && getU32(bytes, at + LEASE_STOP_AT) !== 0,
+    etcdRecords: hasLeaseClock ? getU32(bytes, at + ETCD_RECORDS_AT) : 0,
     logicalBytes: getU64(bytes, at + 48),
     useCount: getU64(bytes, at + 56),
     sessionTime: getU64(bytes, timeAt),

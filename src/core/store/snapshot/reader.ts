@@ -190,8 +190,11 @@ export class SnapshotReader {
       this.fault = 'INCOMPATIBLE';
     } else {
       this.head = head;
-      const pages = head.databaseKeys.reduce((rest, keys) => rest - keys, head.keys);
-      for (const [database, keys] of [...head.databaseKeys, pages].entries()) {
+      const pages = head.databaseKeys.reduce(
+        (rest, keys) => rest - keys,
+        head.keys - head.etcdRecords,
+      );
+      for (const [database, keys] of [...head.databaseKeys, pages, head.etcdRecords].entries()) {
         if (database > 0 && keys <= 0) continue;
         const hash = hashOfTable(database, head.settings.tableSeed);
         const table = new Table(this.#options.slab, hash, this.#options.leaseClock, database);

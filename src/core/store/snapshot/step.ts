@@ -9,6 +9,7 @@ import { equalBytes } from '../../../base/bytes.ts';
 import { encodeConfiguration } from '../../members.ts';
 import { type SnapshotMeta, TABLES } from '../../types.ts';
 import { replaceTables, retireTable } from '../changes.ts';
+import { loadEtcd } from '../etcd/space.ts';
 import { contentDigest, liveKeys, logicalBytes, type StoreOut, type StoreState } from '../state.ts';
 import type { SnapshotHead } from './format.ts';
 import { SnapshotReader } from './reader.ts';
@@ -99,6 +100,7 @@ function replaceState(state: StoreState, reader: SnapshotReader, out: StoreOut):
   state.clockOffset = head.clockOffset;
   state.leaseClock.set(head.leaseLagMs, head.isLeaseClockStopped);
   replaceTables(state, tables);
+  loadEtcd(state);
   out.loaded = head.meta;
 }
 
@@ -127,6 +129,7 @@ function headOf(state: StoreState, meta: SnapshotMeta): SnapshotHead {
       { length: TABLES },
       (_, at) => state.tables.find(({ database }) => database === at)?.keys ?? 0,
     ),
+    etcdRecords: state.etcd?.records.table.keys ?? 0,
     clockOffset: state.clockOffset,
     leaseLagMs: state.leaseClock.lagMs,
     isLeaseClockStopped: state.leaseClock.isStopped,

@@ -243,9 +243,9 @@ export class SnapshotWriter {
     this.#readyBytes += block.length;
   }
 
-  /** A page's revision is the index of the entry that changed it last. */
+  /** In PAGES and ETCD, a record's revision is the index of the entry that changed it last. */
   #revisionMax({ database }: Table): number {
-    return database === PAGES ? this.head.meta.index : this.head.revision;
+    return database >= PAGES ? this.head.meta.index : this.head.revision;
   }
 
   /** Whether the main scan is past the record that the table located last. */

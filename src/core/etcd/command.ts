@@ -1,0 +1,65 @@
+/**
+ * A write of etcd's API as a command of the log, and its result (docs/formats/etcd.md).
+ *
+ * The command's value is a KIND and the request's message. The result's revision is that of etcd's
+ * keys afterwards. Its value is the response without its header, or the number of an error.
+ */
+import { commandSize, newCommandView, writeCommandHead } from '../command.ts';
+import { OPERATION, STATUS } from '../types.ts';
+import { ETCD_ERROR, type EtcdError } from './errors.ts';
+import { KIND } from './requests.ts';
+
+const NO_LABEL = new Uint8Array(0);
+/** It holds nothing between calls. */
+const HEAD = newCommandView();
+
+/** `label` is empty, or has LABEL_BYTES. */
+export function encodeEtcdCommand(
+  kind: number,
+  message: Uint8Array,
+  label: Uint8Array = NO_LABEL,
+): Uint8Array {
+  HEAD.operation = OPERATION.ETCD;
+  HEAD.keyBytes = label.length;
+  HEAD.valueBytes = 1 + message.length;
+  const bytes = new Uint8Array(commandSize(0, HEAD.keyBytes, HEAD.valueBytes));
+  writeCommandHead(bytes, 0, HEAD);
+  bytes.set(label, HEAD.keyAt);
+  bytes[HEAD.valueAt] = kind;
+  bytes.set(message, HEAD.valueAt + 1);
+  return bytes;
+}
+
+/** Whether a leader that is short of disk space still takes it. */
+export const isFreeingKind = (kind: number): boolean =>
+  kind === KIND.DELETE_RANGE ||
+  kind === KIND.COMPACT ||
+  kind === KIND.LEASE_REVOKE ||
+  kind === KIND.LEASE_RENEW;
+
+/** The errors that depend on the state. A result of STATUS.ETCD_ERROR has an index into this list. */
+export const APPLY_ERRORS: readonly EtcdError[] = [
+  ETCD_ERROR.KEY_NOT_FOUND,
+  ETCD_ERROR.COMPACTED,
+  ETCD_ERROR.FUTURE_REVISION,
+  ETCD_ERROR.NO_SPACE,
+  ETCD_ERROR.LEASE_NOT_FOUND,
+  ETCD_ERROR.LEASE_EXISTS,
+];
+
+/** Null: it succeeded, and the value is the response. */
+export function errorOfResult(status: number, value: Uint8Array): EtcdError | null {
+  switch (status) {
+    case STATUS.OK:
+    case STATUS.VALUE:
+      return null;
+    case STATUS.ETCD_ERROR:
+      return APPLY_ERRORS[value[0] ?? APPLY_ERRORS.length] ?? ETCD_ERROR.TIMEOUT;
+    case STATUS.APPLIED_RESULT_DROPPED:
+      return ETCD_ERROR.RESULT_DROPPED;
+    case STATUS.RESTORING:
+      return ETCD_ERROR.RESTORING;
+    default:
+      return ETCD_ERROR.NOT_CAPABLE;
+  }
+}

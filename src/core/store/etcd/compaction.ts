@@ -1,0 +1,102 @@
+/**
+ * Frees history. A compaction only sets a floor. Entries then sweep the versions below it, in order.
+ *
+ * 1. Sweeping a version frees the one before it. A delete also frees itself, and its key's head.
+ * 2. The compacted revision itself is not swept. So a watch from there gets its deletes, and
+ *    previous values.
+ * 3. History counts towards the quota. When room is short, the store compacts the older half, again
+ *    and again if need be. The last step passes even the present revision: it may have deleted all.
+ */
+import { getU32, getU64 } from '../../../base/bytes.ts';
+import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
+import { LIST } from './names.ts';
+import type { EtcdSpace } from './space.ts';
+import type { Steps } from './walk.ts';
+
+/** Sweeping a version costs a point, and another for each time that it frees this many bytes. */
+const POINT_BYTES = 4096;
+/** Room is short below this share of the quota. History below the second share is not worth it. */
+const SHORT_SHARE = 16;
+const WORTH_SHARE = 64;
+
+export function compact(space: EtcdSpace, revision: number): EtcdError | null {
+  if (revision > space.revision) return ETCD_ERROR.FUTURE_REVISION;
+  if (revision === 0 && space.compacted === 0) return null;
+  if (revision <= space.compacted) return ETCD_ERROR.COMPACTED;
+  space.touch();
+  space.compacted = revision;
+  return null;
+}
+
+const isSweeping = ({ sweptRevision, compacted }: EtcdSpace): boolean => sweptRevision < compacted;
+
+/** Other protocols cannot make room when they need it. So rule 3 also applies ahead of time. */
+function isShortOfRoom(space: EtcdSpace): boolean {
+  const { quotaBytes } = space.state.settings!;
+  if (space.historyBytes <= quotaBytes / WORTH_SHARE) return false;
+  return space.roomBytes < Math.min(quotaBytes / SHORT_SHARE, space.historyBytes);
+}
+
+/** Whether an entry without commands would free history. */
+export const hasHistoryWork = (space: EtcdSpace): boolean =>
+  isSweeping(space) || isShortOfRoom(space);
+
+function compactOlderHalf(space: EtcdSpace): void {
+  space.touch();
+  space.compacted += Math.ceil((space.revision + 1 - space.compacted) / 2);
+}
+
+/** What each entry does. It sweeps faster than it has added versions. */
+export function* sweepSome(space: EtcdSpace): Steps<void> {
+  if (!isSweeping(space) && isShortOfRoom(space)) compactOlderHalf(space);
+  let points = 2 * (space.state.config.expiredPerEntryMax + space.addedVersions);
+  while (points > 0 && isSweeping(space)) {
+    const { historyBytes } = space;
+    sweepOne(space);
+    points -= 1 + Math.floor((historyBytes - space.historyBytes) / POINT_BYTES);
+    if (space.budget.isSpent) yield;
+  }
+}
+
+/** Frees history until the quota has room for `bytes`. False: it cannot, and has freed nothing. */
+export function* makeRoom(space: EtcdSpace, bytes: number): Steps<boolean> {
+  if (space.roomBytes + space.historyBytes < bytes) return false;
+  while (space.roomBytes < bytes) {
+    if (isSweeping(space)) sweepOne(space);
+    else compactOlderHalf(space);
+    if (space.budget.isSpent) yield;
+  }
+  return true;
+}
+
+/** Rule 1. */
+function sweepOne(space: EtcdSpace): void {
+  const { version, otherVersion, records } = space;
+  space.touch();
+  if (version.load(space.sweptRevision, space.sweptPosition)) {
+    if (version.count !== 1 && otherVersion.loadPrevious(version)) freeLocated(space);
+    if (version.isDelete) freeDelete(space);
+    space.sweptPosition++;
+  }
+  if (records.locateVersion(space.sweptRevision, space.sweptPosition)) return;
+  space.sweptRevision++;
+  space.sweptPosition = 0;
+}
+
+function freeDelete(space: EtcdSpace): void {
+  const { version, records, names, cell } = space;
+  const { revision, position } = version;
+  records.locateHead(version.bytes, version.keyAt, version.keyEnd);
+  const { bytes, valueAt } = records.found;
+  if (getU64(bytes, valueAt) === revision && getU32(bytes, valueAt + 8) === position) {
+    freeLocated(space);
+    names.remove(cell.of(LIST.GONE).key(version.key()));
+  }
+  records.locateVersion(revision, position);
+  freeLocated(space);
+}
+
+function freeLocated(space: EtcdSpace): void {
+  space.historyBytes -= space.records.foundBytes;
+  space.records.remove();
+}

@@ -171,7 +171,7 @@ function checkKeys(state: StoreState, { keys }: ReferenceStore): void {
   const record = newRecordView();
   let count = 0;
   for (const table of state.tables) {
-    if (table.database === PAGES) continue;
+    if (table.database >= PAGES) continue;
     const walk = new TableIterator(table);
     for (walk.seek(0, 0); walk.address !== 0; walk.next(), count++) {
       readRecord(state.slab.bytesAt(walk.address), state.slab.offsetAt(walk.address), record);

@@ -37,6 +37,7 @@ const RULES = new Map<number, Rule>([
   [OPERATION.APPEND, BOTH],
   [OPERATION.TRANSACTION, { ...VALUE, hasDatabase: true, level: LEVEL.TRANSACTIONS }],
   [OPERATION.COMMANDS, { ...VALUE, level: LEVEL.COMMANDS }],
+  [OPERATION.ETCD, { ...VALUE, mayHaveSession: false, level: LEVEL.FIVE }],
   [OPERATION.OPEN_SESSION, { ...NONE, mayHaveSession: false }],
   [OPERATION.CLOSE_SESSION, NONE],
   [OPERATION.SETTINGS, VALUE],
@@ -47,7 +48,8 @@ export function isValidCommand(command: TextCommand, settings: Settings): boolea
   const { operation, flags, key, value } = command;
   const rule = RULES.get(operation);
   if (rule === undefined || settings.featureLevel < rule.level) return false;
-  const isLabel = operation === OPERATION.COMMANDS && key.length === 16;
+  const isLabel =
+    (operation === OPERATION.COMMANDS || operation === OPERATION.ETCD) && key.length === 16;
   if (!isLabel && key.length > (rule.hasKey ? KEY_BYTES_MAX : 0)) return false;
   const isId = operation === OPERATION.OPEN_SESSION && value.length === 8;
   if ((!rule.hasValue && value !== '' && !isId) || databaseOf(command, settings) >= DATABASES)

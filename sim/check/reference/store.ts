@@ -15,6 +15,7 @@ import { type Answer, answer } from './answer.ts';
 import { commandListOf, mayWrite, runCommandList } from './command-list.ts';
 import { bytesOf, type TextCommand } from './commands.ts';
 import { Draft } from './draft.ts';
+import { ReferenceEtcd } from './etcd/store.ts';
 import { buildStep } from './indexes.ts';
 import {
   CATALOG,
@@ -49,6 +50,7 @@ interface Stamped {
 export class ReferenceStore {
   readonly keys: KeySpace;
   readonly sessions: ReferenceSessions;
+  readonly etcd: ReferenceEtcd;
   settings: Settings;
   revision = 0;
   time = 0;
@@ -67,6 +69,7 @@ export class ReferenceStore {
     this.keys = new KeySpace(settings.tableSeed);
     this.settings = settings;
     this.sessions = new ReferenceSessions(this);
+    this.etcd = new ReferenceEtcd(this, expiredPerEntryMax);
     this.group = group;
     const ring = keyRing(settings.groupCount);
     this.owns = ring.isSplit ? (key) => ring.ownerOf(bytesOf(key), 0, key.length) === group : null;
@@ -77,6 +80,7 @@ export class ReferenceStore {
   beginEntry({ term, stamp }: Stamped): void {
     this.sessions.beginEntry(stamp - this.time, this.#expiredPerEntryMax);
     this.keys.extendLeases(this.#sparedMs({ term, stamp }));
+    this.etcd.extendLeases(this.#sparedMs({ term, stamp }));
     if (stamp > this.time) this.#isTermFresh = false;
     if (this.#isNew(term)) this.#isTermFresh = this.settings.featureLevel >= LEVEL.FIVE;
     this.#term = term;
@@ -99,11 +103,12 @@ export class ReferenceStore {
     return Math.max(0, stamp - this.time - (hadLeader ? LEASE_STEP_MS_MAX : 0));
   }
 
-  /** Goes on with an index. Returns whether there was one to build. */
+  /** Goes on with an index and with etcd's keys. Returns whether there was an index to build. */
   endEntry(): boolean {
     const draft = new Draft(this);
     buildStep(draft, this.keys, this.#expiredPerEntryMax);
     if (draft.isChanged) this.revision++;
+    this.etcd.endEntry();
     return draft.isChanged;
   }
 
@@ -213,6 +218,8 @@ export class ReferenceStore {
         const id = this.sessions.open(() => given ?? this.#drawId());
         return answer(STATUS.OK, id);
       }
+      case OPERATION.ETCD:
+        return this.group === 0 && command.database === 0 ? this.etcd.apply(value) : MALFORMED;
       case OPERATION.SETTINGS:
         return this.#changeSettings(value);
       case OPERATION.CLOCK:

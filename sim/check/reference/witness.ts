@@ -1,7 +1,7 @@
 /**
  * A real store that applies the committed log beside the reference.
  *
- * The state hash covers the bytes of pages, which the reference does not have. So it takes that part
+ * The state hash covers the bytes of pages and of etcd's records, which the reference does not have. So it takes that part
  * from this store, after it has compared every result and every collection that an entry changed.
  * Until a log has a collection, this only keeps its entries.
  */
@@ -13,7 +13,9 @@ import { keyRing } from '../../../src/core/router/ring.ts';
 import { Sum } from '../../../src/core/store/digest.ts';
 import {
   clearStoreOut,
+  liveKeys,
   newStoreOut,
+  recordsDigest,
   type StoreEvent,
   type StoreState,
   timesAt,
@@ -25,6 +27,7 @@ import { violate } from '../online/violate.ts';
 import type { Answer } from './answer.ts';
 import { REPLIES_AT } from './command-list.ts';
 import { bytesOf, textIn } from './commands.ts';
+import { canonical } from './etcd/store.ts';
 import type { KeySpace, Model, StoredKey } from './key-space.ts';
 import type { ReferenceStore } from './store.ts';
 
@@ -37,13 +40,13 @@ export interface Structure {
 }
 
 export function structureOf({ tables }: StoreState, keys: KeySpace): Structure {
-  const pages = tables.find(({ database }) => database === PAGES);
-  const digest = pages?.digest() ?? new Sum();
+  const hidden = tables.filter(({ database }) => database >= PAGES);
+  const digest = recordsDigest({ tables: hidden });
   for (const { database, key } of keys.collections.values()) {
     const table = tables.find((each) => each.database === database);
     if (table?.locate(bytesOf(key), 0, key.length)) digest.add(table.elementOf(table.address));
   }
-  return { pages: pages?.keys ?? 0, digest };
+  return { pages: liveKeys({ tables: hidden }), digest };
 }
 
 const valueIn = (lane: ResultLane, row: number): string =>
@@ -79,9 +82,10 @@ export class Witness {
     }
     this.#waiting = null;
     const { writes } = this.#out;
-    for (const [row, { status, revision, value }] of answers.entries()) {
+    for (const [row, { status, revision, value, name }] of answers.entries()) {
       const isSame = writes.status[row] === status && writes.revision[row] === revision;
-      if (isSame && (value === null || value === valueIn(writes, row))) continue;
+      const actual = isSame && name ? canonical(name, writes.value(row)) : valueIn(writes, row);
+      if (isSame && (value === null || value === actual)) continue;
       this.#fail(`command ${row} has another result than in the reference`);
     }
     this.#probe(reference);

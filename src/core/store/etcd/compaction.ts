@@ -7,6 +7,7 @@
  * 3. History counts towards the quota. When room is short, the store compacts the older half, again
  *    and again if need be. The last step passes even the present revision: it may have deleted all.
  */
+import { assert } from '../../../base/assert.ts';
 import { getU32, getU64 } from '../../../base/bytes.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
 import { LIST } from './names.ts';
@@ -42,6 +43,7 @@ export const hasHistoryWork = (space: EtcdSpace): boolean =>
   isSweeping(space) || isShortOfRoom(space);
 
 function compactOlderHalf(space: EtcdSpace): void {
+  assert(space.compacted <= space.revision, 'internal', "etcd's history is miscounted");
   space.touch();
   space.compacted += Math.ceil((space.revision + 1 - space.compacted) / 2);
 }

@@ -89,7 +89,7 @@ export class Replica {
   /** A replica that has applied a formation with these settings. */
   static formed(settings: Partial<Settings> = {}, config: Partial<StoreConfig> = {}): Replica {
     const replica = new Replica(config);
-    replica.apply(formationEntry({ ...SETTINGS, ...settings }));
+    replica.apply(formationEntry({ ...SETTINGS, ...settings }, replica.state.config.group));
     return replica;
   }
 
@@ -104,9 +104,24 @@ export class Replica {
     return rowsOf(this.out.writes);
   }
 
+  /** The same, with a pause wherever the store can make one. */
+  applyInSlices(entry: Uint8Array): Row[] {
+    const { state, out } = this;
+    state.budget.limit = state.budget.spent + 1;
+    this.step({ kind: 'apply', entry, reads: null });
+    while (state.paused !== null) {
+      state.budget.limit = state.budget.spent + 1;
+      store.step(state, { kind: 'resume' }, 0 as Millis, out);
+    }
+    state.budget.limit = Number.POSITIVE_INFINITY;
+    return rowsOf(out.writes);
+  }
+
   /** Applies an entry of these commands at log time `stamp`. */
   run(commands: readonly Command[], stamp = this.state.logTime): Row[] {
-    return this.apply(commandsEntry(this.state.appliedIndex + 1, stamp, commands));
+    return this.apply(
+      commandsEntry(this.state.appliedIndex + 1, stamp, commands, this.state.config.group),
+    );
   }
 
   /** Applies an entry of one command. */
@@ -145,7 +160,7 @@ export class Replica {
 
   meta(): SnapshotMeta {
     const { appliedIndex, appliedTerm, configuration } = this.state;
-    const group = GROUP as GroupId;
+    const group = this.state.config.group as GroupId;
     return { group, index: appliedIndex, term: appliedTerm, configuration: configuration! };
   }
 
@@ -204,14 +219,15 @@ export function entryOf(
   index: number,
   stamp: number,
   body: Uint8Array,
+  group = GROUP,
 ): Uint8Array {
-  const head = { kind, group: GROUP as GroupId, term: 1 as Term, index: index as LogIndex };
+  const head = { kind, group: group as GroupId, term: 1 as Term, index: index as LogIndex };
   return encodeEntry({ ...head, stamp, count: 0 }, body);
 }
 
-export function formationEntry(settings: Settings): Uint8Array {
+export function formationEntry(settings: Settings, group = GROUP): Uint8Array {
   const body = encodeFormation({ settings, configuration: CONFIGURATION });
-  return entryOf(ENTRY_KIND.FORMATION, 1, 0, body);
+  return entryOf(ENTRY_KIND.FORMATION, 1, 0, body, group);
 }
 
 export function configurationEntry(index: number, stamp: number, next: Configuration): Uint8Array {
@@ -222,9 +238,10 @@ export function commandsEntry(
   index: number,
   stamp: number,
   commands: readonly Command[],
+  group = GROUP,
 ): Uint8Array {
   const body = concatBytes(commands.map(encodeCommand));
-  const head = { kind: ENTRY_KIND.COMMANDS, group: GROUP as GroupId, term: 1 as Term, stamp };
+  const head = { kind: ENTRY_KIND.COMMANDS, group: group as GroupId, term: 1 as Term, stamp };
   return encodeEntry({ ...head, index: index as LogIndex, count: commands.length }, body);
 }
 

@@ -1,0 +1,315 @@
+/**
+ * The reference for the writes of etcd's API, from docs/formats/etcd.md. It reads and writes messages
+ * with the table of fields, which the real store does not use. It shares only `checkRequest`.
+ */
+import { checkRequest, isWrite } from '../../../../src/core/etcd/checks.ts';
+import { APPLY_ERRORS } from '../../../../src/core/etcd/command.ts';
+import { ETCD_ERROR, type EtcdError } from '../../../../src/core/etcd/errors.ts';
+import { KIND } from '../../../../src/core/etcd/requests.ts';
+import type { Draft, Message, MessageName } from '../../../../src/core/protocol/grpc/messages.ts';
+import { decodeMessage, encodeMessage } from '../../../../src/core/protocol/grpc/objects.ts';
+import { type Settings, STATUS } from '../../../../src/core/types.ts';
+import { type Answer, answer } from '../answer.ts';
+import { bytesOf } from '../commands.ts';
+import { EtcdHistory, type KeyValue, text } from './history.ts';
+import { decide, type Operation, operationsOf, rangeAt, respond } from './reads.ts';
+
+interface Host {
+  readonly time: number;
+  readonly settings: Settings;
+  readonly isRestoring: boolean;
+  readonly keys: { logicalBytes: number; hasHadCollections: boolean };
+}
+
+export interface EtcdLease {
+  readonly ttl: number;
+  /** In log time. */
+  deadline: number;
+}
+
+type Outcome = EtcdError | Draft<MessageName>;
+
+/** By KIND. */
+export const RESPONSES: readonly MessageName[] = [
+  ...(['ResponseHeader', 'RangeResponse', 'PutResponse', 'DeleteRangeResponse'] as const),
+  ...(['TxnResponse', 'CompactionResponse', 'LeaseGrantResponse', 'LeaseRevokeResponse'] as const),
+  ...(['LeaseKeepAliveResponse', 'LeaseTimeToLiveResponse', 'LeaseLeasesResponse'] as const),
+];
+
+/** The response with its fields in order, and without its header. */
+export const canonical = (name: MessageName, bytes: Uint8Array): string =>
+  text(encodeMessage(name, { ...decodeMessage(name, bytes)!, header: null }));
+
+const NONE = new Uint8Array(0);
+const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+const NO_STEP = {
+  requestRange: null,
+  requestPut: null,
+  requestDeleteRange: null,
+  requestTxn: null,
+};
+const COUNTERS_BYTES = 64 + 1 + 64;
+const LEASE_BYTES = 64 + 9 + 16;
+
+export class ReferenceEtcd {
+  readonly history = new EtcdHistory();
+  readonly leases = new Map<bigint, EtcdLease>();
+  compacted = 0;
+  #swept = { revision: 1, position: 0 };
+  #lastLeaseId = 0n;
+  #addedVersions = 0;
+  #hasHadLeases = false;
+  #hasCounters = false;
+  /** What the host's quota counts of this. */
+  #countedBytes = 0;
+  readonly #host: Host;
+  readonly #perEntry: number;
+
+  constructor(host: Host, expiredPerEntryMax: number) {
+    this.#host = host;
+    this.#perEntry = expiredPerEntryMax;
+  }
+
+  /** `value` is that of the command. */
+  apply(value: string): Answer {
+    const kind = value.charCodeAt(0);
+    const message = bytesOf(value.slice(1));
+    const request = value === '' ? ETCD_ERROR.MALFORMED : checkRequest(kind, message);
+    if ('code' in request || !isWrite(request)) return answer(STATUS.MALFORMED);
+    if (this.#host.isRestoring) return answer(STATUS.RESTORING);
+    this.#host.keys.hasHadCollections = true;
+    const outcome = this.#run(kind, message);
+    const { revision } = this.history;
+    this.#count();
+    if ('code' in outcome) {
+      return answer(
+        STATUS.ETCD_ERROR,
+        revision,
+        String.fromCharCode(APPLY_ERRORS.indexOf(outcome)),
+      );
+    }
+    const name = RESPONSES[kind]!;
+    const response = canonical(name, encodeMessage(name, outcome));
+    return { ...answer(response === '' ? STATUS.OK : STATUS.VALUE, revision, response), name };
+  }
+
+  extendLeases(ms: number): void {
+    for (const lease of this.leases.values()) lease.deadline += ms;
+  }
+
+  keysOf(lease: bigint): KeyValue[] {
+    return this.history.at(this.history.revision, ALL).filter((kv) => kv.lease === lease);
+  }
+
+  errorOfRange({ revision }: Message<'RangeRequest'>): EtcdError | null {
+    const present = this.history.revision;
+    if (revision > present) return ETCD_ERROR.FUTURE_REVISION;
+    return revision > 0 && revision < Math.min(this.compacted, present)
+      ? ETCD_ERROR.COMPACTED
+      : null;
+  }
+
+  endEntry(): void {
+    if (this.history.revision === 1 && this.compacted === 0 && !this.#hasHadLeases) return;
+    this.#expire();
+    const { quotaBytes } = this.#host.settings;
+    const old = this.history.bytes - this.history.presentBytes;
+    const isShort = old > quotaBytes / 64 && this.#room < Math.min(quotaBytes / 16, old);
+    if (isShort && !this.#isSweeping) this.#compactHalf();
+    for (
+      let points = 2 * (this.#perEntry + this.#addedVersions);
+      points > 0 && this.#isSweeping;
+    ) {
+      const before = this.history.bytes;
+      this.#sweepOne();
+      points -= 1 + Math.floor((before - this.history.bytes) / 4096);
+    }
+    this.#addedVersions = 0;
+    this.#hasCounters = true;
+    this.#count();
+  }
+
+  get #bytes(): number {
+    const counters = this.#hasCounters ? COUNTERS_BYTES : 0;
+    return this.history.bytes + this.leases.size * LEASE_BYTES + counters;
+  }
+
+  get #room(): number {
+    this.#count();
+    return this.#host.settings.quotaBytes - this.#host.keys.logicalBytes;
+  }
+
+  get #isSweeping(): boolean {
+    return this.#swept.revision < this.compacted;
+  }
+
+  #count(): void {
+    this.#host.keys.logicalBytes += this.#bytes - this.#countedBytes;
+    this.#countedBytes = this.#bytes;
+  }
+
+  #run(kind: number, message: Uint8Array): Outcome {
+    switch (kind) {
+      case KIND.COMPACT:
+        return this.#compact(decodeMessage('CompactionRequest', message)!.revision);
+      case KIND.LEASE_GRANT:
+        return this.#grant(decodeMessage('LeaseGrantRequest', message)!);
+      case KIND.LEASE_REVOKE:
+        return this.#revoke(decodeMessage('LeaseRevokeRequest', message)!.id);
+      case KIND.LEASE_RENEW: {
+        const { id } = decodeMessage('LeaseKeepAliveRequest', message)!;
+        const lease = this.leases.get(id);
+        if (lease !== undefined) lease.deadline = this.#host.time + 1000 * lease.ttl;
+        return { id, ttl: lease?.ttl ?? 0 };
+      }
+      case KIND.TXN:
+        return this.#transact(decodeMessage('TxnRequest', message)!);
+      case KIND.PUT:
+        return this.#alone({ ...NO_STEP, requestPut: decodeMessage('PutRequest', message) });
+      default:
+        return this.#alone({
+          ...NO_STEP,
+          requestDeleteRange: decodeMessage('DeleteRangeRequest', message),
+        });
+    }
+  }
+
+  #alone(operation: Operation): Outcome {
+    const outcome = this.#transact({ compare: [], success: [operation], failure: [] });
+    if ('code' in outcome) return outcome;
+    const response = outcome.responses![0] as Draft<'ResponseOp'>;
+    return (response.responsePut ?? response.responseDeleteRange) as Draft<MessageName>;
+  }
+
+  #transact(txn: Message<'TxnRequest'>): EtcdError | Draft<'TxnResponse'> {
+    const { history } = this;
+    const decided = decide(history, history.revision, txn);
+    const operations = operationsOf(decided);
+    const firstError = () => operations.map((it) => this.#errorOf(it)).find((it) => it !== null);
+    let growth = 0;
+    for (const { requestPut: put } of operations) {
+      const value = put?.ignoreValue === true ? this.#find(put.key)?.value : put?.value;
+      if (put !== null) growth += 2 * put.key.length + (value?.length ?? 0) + 384;
+    }
+    const error =
+      firstError() ?? (growth === 0 || this.#makeRoom(growth) ? firstError() : ETCD_ERROR.NO_SPACE);
+    const next = history.revision + 1;
+    return error ?? respond(decided, (operation) => this.#perform(operation, next));
+  }
+
+  #errorOf({ requestRange, requestPut: put }: Operation): EtcdError | null {
+    if (put === null) return requestRange === null ? null : this.errorOfRange(requestRange);
+    if (put.lease !== 0n && !this.leases.has(put.lease)) return ETCD_ERROR.LEASE_NOT_FOUND;
+    const needsKey = put.ignoreValue || put.ignoreLease;
+    return needsKey && this.#find(put.key) === null ? ETCD_ERROR.KEY_NOT_FOUND : null;
+  }
+
+  #find(key: Uint8Array): KeyValue | null {
+    return this.history.at(this.history.revision, { key, rangeEnd: NONE })[0] ?? null;
+  }
+
+  #perform(operation: Operation, next: number): Draft<'ResponseOp'> {
+    const { history } = this;
+    const { requestRange, requestPut: put, requestDeleteRange: range } = operation;
+    if (put !== null) {
+      const old = this.#find(put.key);
+      this.#addedVersions++;
+      history.add({
+        key: put.key,
+        value: put.ignoreValue ? (old?.value ?? NONE) : put.value,
+        lease: put.ignoreLease ? (old?.lease ?? 0n) : put.lease,
+        createRevision: old?.createRevision ?? next,
+        modRevision: next,
+        version: (old?.version ?? 0) + 1,
+      });
+      return { responsePut: { header: { revision: next }, prevKv: put.prevKv ? old : null } };
+    }
+    const deleted = range === null ? [] : history.at(history.revision, range);
+    this.#delete(deleted, next);
+    const header = { revision: history.revision };
+    if (range === null)
+      return { responseRange: { ...rangeAt(history, history.revision, requestRange!), header } };
+    return {
+      responseDeleteRange: {
+        header,
+        deleted: deleted.length,
+        prevKvs: range.prevKv ? deleted : [],
+      },
+    };
+  }
+
+  #delete(kvs: readonly KeyValue[], modRevision: number): void {
+    this.#addedVersions += kvs.length;
+    for (const { key } of kvs) {
+      this.history.add({ key, modRevision, value: NONE, lease: 0n, createRevision: 0, version: 0 });
+    }
+  }
+
+  #compact(revision: number): Outcome {
+    if (revision > this.history.revision) return ETCD_ERROR.FUTURE_REVISION;
+    if (revision <= this.compacted && (revision < 0 || this.compacted > 0))
+      return ETCD_ERROR.COMPACTED;
+    this.compacted = revision;
+    return {};
+  }
+
+  #compactHalf(): void {
+    this.compacted = Math.ceil((this.compacted + this.history.revision + 1) / 2);
+  }
+
+  #makeRoom(bytes: number): boolean {
+    if (this.#room + this.history.bytes - this.history.presentBytes < bytes) return false;
+    while (this.#room < bytes) {
+      if (this.#isSweeping) this.#sweepOne();
+      else this.#compactHalf();
+    }
+    return true;
+  }
+
+  #sweepOne(): void {
+    const { revision, position } = this.#swept;
+    const changes = this.history.revisions[revision]!;
+    if (position < changes.length) this.history.sweep(changes[position]!);
+    const isLast = position + 1 >= changes.length;
+    this.#swept = isLast
+      ? { revision: revision + 1, position: 0 }
+      : { revision, position: position + 1 };
+  }
+
+  #grant(request: Message<'LeaseGrantRequest'>): Outcome {
+    if (this.leases.has(request.id)) return ETCD_ERROR.LEASE_EXISTS;
+    if (!this.#makeRoom(256)) return ETCD_ERROR.NO_SPACE;
+    let { id } = request;
+    if (id === 0n) {
+      const least = BigInt.asUintN(62, BigInt(this.#host.time) * 2n ** 20n);
+      id = (least > this.#lastLeaseId ? least : this.#lastLeaseId) + 1n;
+      while (this.leases.has(id)) id++;
+      this.#lastLeaseId = id;
+    }
+    const ttl = Math.max(2, request.ttl);
+    this.leases.set(id, { ttl, deadline: this.#host.time + 1000 * ttl });
+    this.#hasHadLeases = true;
+    return { id, ttl };
+  }
+
+  #revoke(id: bigint): Outcome {
+    if (!this.leases.delete(id)) return ETCD_ERROR.LEASE_NOT_FOUND;
+    this.#delete(this.keysOf(id), this.history.revision + 1);
+    return {};
+  }
+
+  #expire(): void {
+    const due = [...this.leases].filter(([, { deadline }]) => deadline < this.#host.time);
+    const unsigned = (id: bigint): bigint => BigInt.asUintN(64, id);
+    due.sort(
+      ([a, left], [b, right]) =>
+        left.deadline - right.deadline || Number(unsigned(a) - unsigned(b)),
+    );
+    let left = this.#perEntry;
+    for (const [id] of due) {
+      if (left <= 0) return;
+      left -= 1 + this.keysOf(id).length;
+      this.#revoke(id);
+    }
+  }
+}

@@ -2,6 +2,7 @@
 import { getU64BE } from '../base/bytes.ts';
 import { USERS_RECORD } from '../core/access/record.ts';
 import { latin1 } from '../core/commands/arguments.ts';
+import type { RestoredKey } from '../core/commands/backup.ts';
 import { type Collection, viewOf } from '../core/commands/collections/collection.ts';
 import { COLLECTION_TYPES } from '../core/commands/collections/types.ts';
 import { revisionIn } from '../core/commands/leases.ts';
@@ -10,6 +11,7 @@ import { SHA_BYTES } from '../core/commands/scripts.ts';
 import { readCatalog } from '../core/store/catalog.ts';
 import { DraftCollections } from '../core/store/collections/draft-collections.ts';
 import { OpenCollection } from '../core/store/collections/open-collection.ts';
+import { storedBytesMax } from '../core/store/etcd/changes.ts';
 import type { StoreState } from '../core/store/state.ts';
 import { TableIterator } from '../core/store/table/iterator.ts';
 import {
@@ -93,6 +95,26 @@ export function* itemsOf(state: StoreState, time: number, wants: KeyFilter): Gen
         isLeased: isLeased(record),
       };
     }
+  }
+}
+
+export interface EtcdItem extends RestoredKey {
+  /** The most that it counts towards the quota. */
+  readonly bytes: number;
+  readonly isLeased: boolean;
+}
+
+/** etcd's present keys, in order. Only group 0 has any. */
+export function* etcdItemsOf({ etcd }: StoreState): Generator<EtcdItem> {
+  if (etcd === null) return;
+  const { names, version } = etcd;
+  for (let rank = 1; rank <= etcd.keys; rank++) {
+    names.seek(rank);
+    version.loadNewest(names.keyAfter(1));
+    const { create, mod, count } = version;
+    const [key, value] = [version.key(), version.value()];
+    const bytes = storedBytesMax(key, value.length);
+    yield { key, value, create, mod, count, bytes, isLeased: version.lease() !== 0n };
   }
 }
 

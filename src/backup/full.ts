@@ -74,7 +74,9 @@ function stateOf(head: SnapshotHead | null, time: number) {
     );
   }
   const { group, index, term } = head.meta;
-  const keys = head.databaseKeys.slice(0, DATABASES).reduce((sum, count) => sum + count, 0);
+  const keys = head.databaseKeys
+    .slice(0, DATABASES)
+    .reduce((sum, count) => sum + count, head.etcdKeys);
   const times = { time: Math.max(time, head.logTime), offset: head.clockOffset };
   return { group, index, term, ...times, keys, revision: head.revision, hash: hashText(head) };
 }

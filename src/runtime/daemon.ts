@@ -39,7 +39,7 @@ import { DiskErrors } from './disk/errors.ts';
 import { openDisk } from './disk/open.ts';
 import { RecentSyncs } from './doctor/machine.ts';
 import { SystemEntropy } from './entropy.ts';
-import { heldGroups, settingsOf } from './groups/catalog.ts';
+import { fillingGroups, settingsOf } from './groups/catalog.ts';
 import { groupWarnings } from './health/groups.ts';
 import { type Surroundings, shortageWarnings } from './health/health.ts';
 import { serveHttp } from './http/server.ts';
@@ -371,7 +371,7 @@ export class Daemon {
     this.#watch.look(now);
     this.#roster.look(now);
     const { failure, state } = this.node;
-    this.#memory.check(settingsOf(state), heldGroups(state));
+    this.#memory.check(settingsOf(state), fillingGroups(state));
     if (failure !== null) this.#fail(failure);
     else if (state.phase === 'stopped') {
       this.#end(

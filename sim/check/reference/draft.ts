@@ -21,6 +21,7 @@ const PAGE_BYTES_MAX = 1024 * 1024;
 /** The state before the commands run. */
 export interface Before {
   readonly keys: KeySpace;
+  readonly etcd: { readonly isEmpty: boolean };
   readonly time: number;
   readonly revision: number;
   readonly clockOffset: number;
@@ -71,7 +72,8 @@ export class Draft {
 
   /** Keys that have expired count. */
   get isEmpty(): boolean {
-    return this.#before.keys.databases.slice(0, DATABASES).every(({ size }) => size === 0);
+    const { keys, etcd } = this.#before;
+    return keys.databases.slice(0, DATABASES).every(({ size }) => size === 0) && etcd.isEmpty;
   }
 
   get clockMs(): number {

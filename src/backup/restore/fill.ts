@@ -1,9 +1,10 @@
 /** Writes a replica's keys and scripts to a closed cluster, by the ring of that cluster. */
-import { ApexError } from '../../../clients/js/apex_kv.mjs';
+import { ApexError, type Word } from '../../../clients/js/apex_kv.mjs';
 import type { Declared } from '../../core/commands/ranges/declared.ts';
 import { keyRing, type Ring } from '../../core/router/ring.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
 import { CollectionCommands } from '../../transfer/commands.ts';
-import type { Item, LoadedScript } from '../contents.ts';
+import type { EtcdItem, Item, LoadedScript } from '../contents.ts';
 import { BackupError } from '../failure.ts';
 import { partsOf } from './parts.ts';
 import { type GroupStatus, type Target, Window, type Words } from './target.ts';
@@ -33,6 +34,8 @@ export class Filler {
   /** By group. */
   readonly #batches: Batch[];
   readonly #expected: Expected[];
+  readonly #etcdWords: Word[] = [];
+  #etcdBytes = 0;
 
   constructor(target: Target, groups: number, attempt: string) {
     this.ring = keyRing(groups);
@@ -78,8 +81,30 @@ export class Filler {
     return null;
   }
 
+  /** Comes before `addEtcd`. It also removes what an earlier attempt has written. */
+  async beginEtcd(floor: number): Promise<void> {
+    await this.#target.write(0, [['BACKUP', 'ETCDBEGIN', CATALOG_GROUP, this.#attempt, floor]]);
+  }
+
+  /** Null if the item only joined a batch. */
+  addEtcd({ key, value, create, mod, count, bytes }: EtcdItem): Promise<void> | null {
+    this.#expected[CATALOG_GROUP]!.lasting++;
+    this.#etcdWords.push(key, value, create, mod, count);
+    this.#etcdBytes += bytes;
+    return this.#etcdBytes < BATCH_BYTES ? null : this.#sendEtcd();
+  }
+
+  async #sendEtcd(): Promise<void> {
+    const keys = this.#etcdWords.splice(0);
+    this.#etcdBytes = 0;
+    if (keys.length === 0) return;
+    const words = ['BACKUP', 'ETCDFILL', CATALOG_GROUP, this.#attempt, ...keys];
+    await this.#window.add(1, () => this.#target.write(0, [words]));
+  }
+
   async flush(): Promise<void> {
     for (const { group, database } of this.#batches) await this.#send(group, database);
+    await this.#sendEtcd();
     await this.#window.drain();
   }
 

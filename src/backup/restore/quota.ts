@@ -8,7 +8,7 @@ import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { sizeText } from '../../terminal/progress.ts';
-import { itemsOf } from '../contents.ts';
+import { etcdItemsOf, itemsOf } from '../contents.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupStatus, Job } from './target.ts';
 
@@ -54,6 +54,7 @@ async function fullestBytes({ plan, progress }: Job, first: StoreState, status: 
       if (item.isLeased || (item.expiresAt !== null && item.expiresAt <= status.time)) continue;
       bytes[ring.ownerOf(item.key, 0, item.key.length)]! += item.bytes;
     }
+    for (const item of etcdItemsOf(state)) if (!item.isLeased) bytes[CATALOG_GROUP]! += item.bytes;
     const scripts = state.tables.find(({ database }) => database === SCRIPTS);
     scriptBytes = Math.max(scriptBytes, scripts?.logicalBytes ?? 0);
   }

@@ -14,7 +14,7 @@ import { CATALOG_GROUP, type Settings } from '../../core/types.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { endOf } from '../archive.ts';
-import { itemsOf, notificationsOf, scriptsOf, usersOf } from '../contents.ts';
+import { etcdItemsOf, itemsOf, notificationsOf, scriptsOf, usersOf } from '../contents.ts';
 import { BackupError } from '../failure.ts';
 import { replicaAt } from '../replica.ts';
 import { timeText } from '../time.ts';
@@ -175,6 +175,14 @@ class WholeRestore {
     if (group.group === CATALOG_GROUP) await this.#addIndexes(state);
     await this.#filler.addScripts(scripts);
     let done = 0;
+    for (const item of etcdItemsOf(state)) {
+      if (item.isLeased) continue;
+      done += item.bytes;
+      const sending = this.#filler.addEtcd(item);
+      if (sending === null) continue;
+      await sending;
+      progress.show('writing the keys', done, total, sizeText);
+    }
     for (const item of itemsOf(state, group.time, () => true)) {
       if (item.isLeased || (item.expiresAt !== null && item.expiresAt <= now)) continue;
       done += item.bytes;
@@ -208,6 +216,12 @@ class WholeRestore {
       this.#bytes[ring.ownerOf(key, 0, key.length)]! += bytes;
       total += bytes;
     }
+    for (const { bytes, isLeased } of etcdItemsOf(state)) {
+      this.report[isLeased ? 'leased' : 'keys']++;
+      if (isLeased) continue;
+      this.#bytes[CATALOG_GROUP]! += bytes;
+      total += bytes;
+    }
     const [needed, quota] = [
       Math.max(...this.#bytes),
       this.report.settings.quota ?? this.#status.quota,
@@ -232,6 +246,9 @@ class WholeRestore {
       await target.write(0, [['BACKUP', 'BEGIN', group, this.#attempt, floor]]);
       this.isClosed = true;
     }
+    // Any key that is left is one of etcd's, from an earlier attempt.
+    const hasEtcd = state.etcd !== null || (await target.status(CATALOG_GROUP)).keys > 0;
+    if (hasEtcd) await this.#filler.beginEtcd(Math.max(floor, state.etcd?.revision ?? 0));
   }
 
   async #takeUsers(state: StoreState): Promise<void> {

@@ -5,7 +5,8 @@
  * filling, the store runs only that attempt's requests (store/restore.ts).
  */
 import { asciiBytes } from '../../base/text.ts';
-import { COMMANDS_LEVEL } from '../settings.ts';
+import { ETCD_KEY_BYTES_MAX, REQUEST_BYTES_MAX } from '../etcd/checks.ts';
+import { COMMANDS_LEVEL, LEVEL_5 } from '../settings.ts';
 import type { Settings } from '../types.ts';
 import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
 import type { Job } from './collections/collection.ts';
@@ -24,11 +25,23 @@ export interface WholeGroup {
   readonly settings: Settings;
   /** Expired keys count until they are removed. */
   readonly isEmpty: boolean;
-  /** The stored keys of all databases that have not expired. */
+  /** The stored keys of all databases that have not expired, and etcd's. */
   countKeys(): Generator<void, number, void>;
   flushAll(): void;
   /** The request's revision becomes higher than this. */
   raiseRevision(floor: number): void;
+  /** Both act on etcd's keys at once, not on the draft. They return why they cannot, or null. */
+  beginEtcd(floor: number): string | null;
+  addToEtcd(restored: RestoredKey): string | null;
+}
+
+export interface RestoredKey {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  /** Its revisions, and what etcd calls its version. */
+  readonly create: number;
+  readonly mod: number;
+  readonly count: number;
 }
 
 export const attemptIn = (args: Arguments): string => latin1(args.view(3).subarray(0, 65));
@@ -87,6 +100,33 @@ const fill: Run = (_args, _keys, out) => out.raw('+OK\r\n');
 
 const script: Run = (args, { scripts }, out) => scripts.load(args.view(3), out, false);
 
+const beginEtcd: Run = (args, { group }, out) => {
+  const floor = args.integer(4) ?? -1;
+  if (floor < 0 || floor > REVISION_FLOOR_MAX) return out.error('ERR the revision is out of range');
+  const error = group.beginEtcd(floor);
+  return error === null ? out.raw('+OK\r\n') : out.error(`ERR ${error}`);
+};
+
+const KEY_WORDS = 5;
+
+function* fillEtcd(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  if ((args.count - 4) % KEY_WORDS !== 0) return out.error('ERR syntax error');
+  for (let at = 4; at < args.count; at += KEY_WORDS) {
+    const numberAt = (word: number): number => args.integer(at + word) ?? 0;
+    const [key, value] = [args.view(at), args.view(at + 1)];
+    const restored = { key, value, create: numberAt(2), mod: numberAt(3), count: numberAt(4) };
+    const error = isValid(restored) ? keys.group.addToEtcd(restored) : 'a key is not valid';
+    if (error !== null) return out.error(`ERR ${error}`);
+    if (keys.isDue) yield;
+  }
+  out.raw('+OK\r\n');
+}
+
+function isValid({ key, value, create, mod, count }: RestoredKey): boolean {
+  const fits = key.length <= ETCD_KEY_BYTES_MAX && value.length <= REQUEST_BYTES_MAX;
+  return fits && key.length > 0 && count > 0 && create > 0 && create <= mod && count <= mod;
+}
+
 /** The users change with the end, so that they cannot lock the restore out before it. */
 const end: Run = (args, keys, out) => {
   const attempt = attemptIn(args);
@@ -103,7 +143,7 @@ const end: Run = (args, keys, out) => {
 const FLAGS = COMMAND.ADMIN | COMMAND.RESTORES;
 
 // biome-ignore format: a table
-export const BACKUP_COMMANDS = commands('server', COMMANDS_LEVEL, [
+const LEVEL_4_ROWS = commands('server', COMMANDS_LEVEL, [
   ['BACKUP|STATUS group', 3, FLAGS | FREES | SLOW, NO_KEY, inGroup(status),
     'Describes a group as the target of a restore'],
   ['BACKUP|BEGIN group attempt revision', 5, FLAGS | FREES, NO_KEY, inGroup(begin),
@@ -115,3 +155,14 @@ export const BACKUP_COMMANDS = commands('server', COMMANDS_LEVEL, [
   ['BACKUP|END group attempt [users]', -4, FLAGS | FREES | SLOW | COMMAND.SECRET, NO_KEY, inGroup(end),
     'Sets the restored users, and opens the group again', { record: 'users' }],
 ]);
+
+// biome-ignore format: a table
+const LEVEL_5_ROWS = commands('server', LEVEL_5, [
+  ['BACKUP|ETCDBEGIN group attempt revision', 5, FLAGS | FREES | COMMAND.FILLS, NO_KEY, inGroup(beginEtcd),
+    "Removes etcd's keys from a closed group, and raises their revision"],
+  ['BACKUP|ETCDFILL group attempt key value created modified version [key value created modified version ...]', -9,
+    FLAGS | CHANGES | SLOW | COMMAND.FILLS, NO_KEY, inGroup(fillEtcd),
+    "Adds etcd's keys to a closed group, with their numbers"],
+]);
+
+export const BACKUP_COMMANDS = [...LEVEL_4_ROWS, ...LEVEL_5_ROWS];

@@ -7,11 +7,18 @@
  * A group that awaits a restore is closed from its first entry on, until it has a record (ADR 0047).
  */
 import { latin1 } from '../commands/arguments.ts';
-import { attemptIn, RESTORE_RECORD, type WholeGroup } from '../commands/backup.ts';
+import {
+  attemptIn,
+  RESTORE_RECORD,
+  type RestoredKey,
+  type WholeGroup,
+} from '../commands/backup.ts';
 import type { ListReader } from '../commands/payload-reader.ts';
 import { COMMAND, hasFlag } from '../commands/row.ts';
-import { DATABASES, type Settings, STATUS } from '../types.ts';
+import { CATALOG_GROUP, DATABASES, type Settings, STATUS } from '../types.ts';
 import { readCatalog } from './catalog.ts';
+import { addRestored, beginRestore } from './etcd/restore.ts';
+import { etcdSpace } from './etcd/space.ts';
 import type { StoreState } from './state.ts';
 import { SHARDS } from './table/shard.ts';
 import type { Draft } from './transactions/draft.ts';
@@ -75,12 +82,12 @@ export class DraftGroup implements WholeGroup {
   }
 
   get isEmpty(): boolean {
-    return this.#databases().length === 0;
+    return this.#databases().length === 0 && this.#etcdKeys() === 0;
   }
 
   *countKeys(): Generator<void, number, void> {
     const draft = this.#draft;
-    let keys = 0;
+    let keys = this.#etcdKeys();
     for (const database of this.#databases()) {
       draft.database = database;
       for (let shard = 0; shard < SHARDS; shard++) {
@@ -97,6 +104,26 @@ export class DraftGroup implements WholeGroup {
 
   raiseRevision(floor: number): void {
     this.#draft.revision = Math.max(this.#draft.revision, floor + 1);
+  }
+
+  beginEtcd(floor: number): string | null {
+    const refusal = this.#etcdRefusal();
+    if (refusal === null) beginRestore(etcdSpace(this.#state), floor);
+    return refusal;
+  }
+
+  addToEtcd(restored: RestoredKey): string | null {
+    return this.#etcdRefusal() ?? addRestored(etcdSpace(this.#state), restored);
+  }
+
+  /** Changing etcd's keys commits all pages, so the draft could not be undone. */
+  #etcdRefusal(): string | null {
+    if (this.id !== CATALOG_GROUP) return "etcd's keys are in group 0";
+    return this.#draft.isChanged ? 'it cannot follow a write in its transaction' : null;
+  }
+
+  #etcdKeys(): number {
+    return this.#state.etcd?.keys ?? 0;
   }
 
   /** Those with keys. */

@@ -10,7 +10,7 @@ import { json } from '../api/answer.ts';
 import type { Route } from '../api/api.ts';
 import type { Member, Members } from '../api/members.ts';
 import { type StatusSources, statusOf } from '../api/status.ts';
-import { heldGroups, settingsOf } from '../groups/catalog.ts';
+import { fillingGroups, settingsOf } from '../groups/catalog.ts';
 import { groupsView } from '../groups/view.ts';
 import type { PeerLink } from '../peers/link.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
@@ -99,7 +99,7 @@ export class DoctorRoutes {
         featureLevel: settings.featureLevel,
         quotaBytes: settings.quotaBytes,
       },
-      groups: Math.max(1, heldGroups(node)),
+      groups: Math.max(1, fillingGroups(node)),
       storedBytes: bytes,
       ...probed,
       tls: tls && tlsFacts(tls, isNamed ? partsOf(address).host : null),

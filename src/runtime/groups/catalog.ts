@@ -24,3 +24,8 @@ export const replicasWithKeys = (node: NodeState): Group[] =>
 /** Their number. */
 export const heldGroups = (node: NodeState): number =>
   node.groups.length - Number(hasSeveralGroups(node));
+
+/** The groups that may each fill a quota on this node. Group 0 is one once it has etcd's keys. */
+export const fillingGroups = (node: NodeState): number =>
+  node.groups.length -
+  Number(hasSeveralGroups(node) && node.groups[0]?.store.etcd?.isUsed !== true);

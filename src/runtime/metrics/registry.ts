@@ -21,7 +21,7 @@ import { TURN_REASONS } from '../../node/clients/loans.ts';
 import { type Group, usesLeases } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
 import type { StatusSources } from '../api/status.ts';
-import { catalogOf, heldGroups, settingsOf } from '../groups/catalog.ts';
+import { catalogOf, fillingGroups, settingsOf } from '../groups/catalog.ts';
 import { checkClock } from '../health/clock-check.ts';
 import { checksOf, isReady } from '../health/health.ts';
 import type { DaemonLog } from '../log/log.ts';
@@ -190,7 +190,7 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
   const total = (read: (group: Group) => number) => (): number => sumOver(node, read);
   const hasLeader = (): number => Number((raft()?.leader ?? NOBODY) !== NOBODY);
   const quota = (): number =>
-    (settingsOf(node) ?? node.config.settings).quotaBytes * Math.max(1, heldGroups(node));
+    (settingsOf(node) ?? node.config.settings).quotaBytes * Math.max(1, fillingGroups(node));
   gauge('apex_ready', 'Whether the node is ready, as /readyz reports it.', () =>
     Number(isReady(checksOf(node, surroundings()))),
   );

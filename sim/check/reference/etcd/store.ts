@@ -93,6 +93,10 @@ export class ReferenceEtcd {
     return { ...answer(response === '' ? STATUS.OK : STATUS.VALUE, revision, response), name };
   }
 
+  get isEmpty(): boolean {
+    return this.history.presentBytes === 0;
+  }
+
   extendLeases(ms: number): void {
     for (const lease of this.leases.values()) lease.deadline += ms;
   }

@@ -23,6 +23,10 @@ export interface KeyValue {
   readonly lease: bigint;
 }
 
+/** The most that a put adds to the quota: a version, a head, and the first time the counters. */
+export const storedBytesMax = (key: Uint8Array, valueBytes: number): number =>
+  2 * key.length + valueBytes + 384;
+
 /** Returns whether the key existed. `space.version` is then its version before. */
 export function putKey(space: EtcdSpace, put: Put): boolean {
   const { version: before, names, cell } = space;

@@ -17,7 +17,7 @@ import {
   type Put,
   type Txn,
 } from '../../etcd/requests.ts';
-import { deleteKey, putKey } from './changes.ts';
+import { deleteKey, putKey, storedBytesMax } from './changes.ts';
 import { makeRoom } from './compaction.ts';
 import { LIST } from './names.ts';
 import { answerRange, errorOfRange } from './range.ts';
@@ -28,8 +28,6 @@ import { isDue, type Run, type Steps, walkKeys } from './walk.ts';
 const PUT_PREVIOUS = 2;
 const DELETE_RESPONSE = { DELETED: 2, PREVIOUS: 3 } as const;
 const TXN_RESPONSE = { SUCCEEDED: 2, RESPONSES: 3 } as const;
-/** A put adds at most its value, its key twice, and this. */
-const PUT_OVERHEAD_BYTES = 384;
 
 interface Plan {
   /** Whether each Txn on the way succeeds, in the order in which they run. */
@@ -127,7 +125,7 @@ function growthOf({ version }: EtcdSpace, chosen: readonly Operation[]): number 
     if (put.kind !== KIND.PUT) continue;
     const isKept = put.keepsValue && version.find(put.key);
     const valueBytes = isKept ? version.end - version.valueAt : put.value.length;
-    growth += 2 * put.key.length + valueBytes + PUT_OVERHEAD_BYTES;
+    growth += storedBytesMax(put.key, valueBytes);
   }
   return growth;
 }

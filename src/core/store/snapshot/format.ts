@@ -44,6 +44,7 @@ const DATABASE_KEYS_AT = Array.from({ length: TABLES }, (_, at) => CLOCK_OFFSET_
 const LEASE_LAG_AT = DATABASE_KEYS_AT.at(-1)! + 8;
 const LEASE_STOP_AT = LEASE_LAG_AT + 8;
 const ETCD_RECORDS_AT = LEASE_STOP_AT + 4;
+const ETCD_KEYS_AT = ETCD_RECORDS_AT + 4;
 
 /** Why a snapshot is refused. */
 export type SnapshotFault =
@@ -79,6 +80,8 @@ export interface SnapshotHead {
   /** The keys of each table before PAGES, and those of ETCD. PAGES has the rest of `keys`. */
   readonly databaseKeys: readonly number[];
   readonly etcdRecords: number;
+  /** The keys that clients of etcd's API see. A head has this field only if it has such records. */
+  readonly etcdKeys: number;
   readonly clockOffset: number;
   readonly leaseLagMs: number;
   readonly isLeaseClockStopped: boolean;
@@ -126,8 +129,8 @@ export function readBlockHeader(bytes: Uint8Array, at: number): BlockHeader | Sn
 }
 
 /** The offset of the configuration. Levels 2, 4 and 5 have added fields before it. */
-function configurationAt({ featureLevel }: Settings): number {
-  if (featureLevel >= LEVEL_5) return ETCD_RECORDS_AT + 4;
+function configurationAt({ featureLevel }: Settings, etcdRecords: number): number {
+  if (featureLevel >= LEVEL_5) return etcdRecords > 0 ? ETCD_KEYS_AT + 8 : ETCD_KEYS_AT;
   if (featureLevel >= COMMANDS_LEVEL) return LEASE_LAG_AT;
   return featureLevel >= SESSIONS_LEVEL ? CLOCK_OFFSET_AT : SESSION_TIME_AT;
 }
@@ -135,7 +138,7 @@ function configurationAt({ featureLevel }: Settings): number {
 /** The body of the HEAD block. */
 export function encodeHead(head: SnapshotHead): Uint8Array {
   const configuration = encodeConfiguration(head.meta.configuration);
-  const configurationOffset = configurationAt(head.settings);
+  const configurationOffset = configurationAt(head.settings, head.etcdRecords);
   const bytes = new Uint8Array(configurationOffset + configuration.length);
   putU64(bytes, 0, head.meta.index);
   putU64(bytes, 8, head.meta.term);
@@ -163,6 +166,7 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
     putU32(bytes, LEASE_STOP_AT, Number(head.isLeaseClockStopped));
     putU32(bytes, ETCD_RECORDS_AT, head.etcdRecords);
   }
+  if (head.etcdRecords > 0) putU64(bytes, ETCD_KEYS_AT, head.etcdKeys);
   bytes.set(configuration, configurationOffset);
   return bytes;
 }
@@ -185,7 +189,8 @@ export function decodeHead(
   }
   const settings = decodeSettings(bytes, at + HEAD_BYTES, end);
   if (settings === null) return null;
-  const configurationOffset = configurationAt(settings);
+  const etcdRecords = settings.featureLevel >= LEVEL_5 ? getU32(bytes, at + ETCD_RECORDS_AT) : 0;
+  const configurationOffset = configurationAt(settings, etcdRecords);
   const configuration = decodeConfiguration(bytes, at + configurationOffset, end);
   if (configuration === null) return null;
   const timeAt = at + (configurationOffset > SESSION_TIME_AT ? SESSION_TIME_AT : LOG_TIME_AT);
@@ -206,7 +211,8 @@ export function decodeHead(
     clockOffset: hasDatabases ? getU64(bytes, at + CLOCK_OFFSET_AT) : 0,
     leaseLagMs: hasLeaseClock ? getU64(bytes, at + LEASE_LAG_AT) : 0,
     isLeaseClockStopped: hasLeaseClock && getU32(bytes, at + LEASE_STOP_AT) !== 0,
-    etcdRecords: hasLeaseClock ? getU32(bytes, at + ETCD_RECORDS_AT) : 0,
+    etcdRecords,
+    etcdKeys: etcdRecords > 0 ? getU32(bytes, at + ETCD_KEYS_AT) : 0,
     logicalBytes: getU64(bytes, at + 48),
     useCount: getU64(bytes, at + 56),
     sessionTime: getU64(bytes, timeAt),

@@ -130,6 +130,7 @@ function headOf(state: StoreState, meta: SnapshotMeta): SnapshotHead {
       (_, at) => state.tables.find(({ database }) => database === at)?.keys ?? 0,
     ),
     etcdRecords: state.etcd?.records.table.keys ?? 0,
+    etcdKeys: state.etcd?.keys ?? 0,
     clockOffset: state.clockOffset,
     leaseLagMs: state.leaseClock.lagMs,
     isLeaseClockStopped: state.leaseClock.isStopped,

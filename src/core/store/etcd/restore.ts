@@ -1,0 +1,31 @@
+/** What `kv restore` does to etcd's keys. It runs only while the group is closed, and is never undone. */
+import type { RestoredKey } from '../../commands/backup.ts';
+import { retireTable } from '../changes.ts';
+import { dropSubtree } from '../collections/garbage.ts';
+import { newTable } from '../databases.ts';
+import { restoreKey, storedBytesMax } from './changes.ts';
+import type { EtcdSpace } from './space.ts';
+
+/** Removes all keys, leases and history. The revision rises above `floor`, and is compacted. */
+export function beginRestore(space: EtcdSpace, floor: number): void {
+  const { state, revision } = space;
+  const { table } = space.records;
+  if (space.isUsed) dropSubtree(state.pages, space.names.root);
+  retireTable(state, table);
+  state.tables[state.tables.indexOf(table)] = newTable(state, table.database);
+  space.load();
+  space.touch();
+  space.revision = Math.max(revision, floor) + 1;
+  space.compacted = space.revision;
+  space.sweptRevision = space.revision;
+}
+
+/** Returns why it cannot, or null. */
+export function addRestored(space: EtcdSpace, restored: RestoredKey): string | null {
+  const { key, value, mod } = restored;
+  if (mod >= space.compacted) return 'the revision of a key is not below the restored one';
+  if (space.version.loadNewest(key)) return 'a key comes twice';
+  if (storedBytesMax(key, value.length) > space.roomBytes) return 'QUOTA_EXCEEDED the keys do not fit';
+  restoreKey(space, { ...restored, lease: 0n });
+  return null;
+}

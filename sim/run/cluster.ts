@@ -46,6 +46,7 @@ import {
 import { RecoverySchedule, recoverFrom } from '../check/online/recovery.ts';
 import { ClusterProbes } from '../check/probes/cluster.ts';
 import type { Journal } from '../check/reference/journal.ts';
+import type { ReferenceStore } from '../check/reference/store.ts';
 import { StepSpec } from '../check/steps/spec.ts';
 import { TimeoutDraws } from '../check/steps/timers.ts';
 import type { Failure } from '../world/faults.ts';
@@ -234,6 +235,11 @@ export class Cluster {
 
   journal(group: GroupId): Journal {
     return this.#online.journal(group);
+  }
+
+  /** The state after all that the group has committed. Null until it has formed. */
+  reference(group: GroupId): ReferenceStore | null {
+    return this.#online.reference(group);
   }
 
   /** Checks the full state of every replica. Call it after the cluster has converged. */

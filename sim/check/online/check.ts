@@ -30,6 +30,7 @@ import { checkCommitted, checkUnchanged } from '../invariants/state-machine-safe
 import type { TransactionResults } from '../invariants/transaction-results.ts';
 import { checkRequest } from '../invariants/valid-raft-requests.ts';
 import type { Journal } from '../reference/journal.ts';
+import type { ReferenceStore } from '../reference/store.ts';
 import { messagesIn } from './frames.ts';
 import {
   type GroupRecord,
@@ -153,6 +154,10 @@ export class OnlineCheck {
 
   journal(group: GroupId): Journal {
     return this.#records(group).group.reference.journal;
+  }
+
+  reference(group: GroupId): ReferenceStore | null {
+    return this.#records(group).group.reference.store;
   }
 
   /** Checks the full state of a replica that has applied all committed entries. */

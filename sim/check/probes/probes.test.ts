@@ -22,6 +22,7 @@ const PAGES = [
   '../../run/operator.ts',
   '../../run/queue-clients.ts',
   '../../run/watch-clients.ts',
+  '../../run/etcd/connection.ts',
   '../../run/pubsub-clients.ts',
   '../../run/spanning-clients.ts',
   '../../run/cluster.ts',

@@ -67,6 +67,11 @@ export class ReferenceChecker {
     this.#expiredPerEntryMax = expiredPerEntryMax;
   }
 
+  /** Null until the group has formed. */
+  get store(): ReferenceStore | null {
+    return this.#store;
+  }
+
   /** Records the entry committed at `index`. Entries may arrive in any order. */
   committed(index: number, entry: Uint8Array): void {
     if (index <= this.#index) return;

@@ -2,14 +2,10 @@
 import { KIND } from '../../../src/core/etcd/requests.ts';
 import type { Draft } from '../../../src/core/protocol/grpc/messages.ts';
 import { encodeMessage } from '../../../src/core/protocol/grpc/objects.ts';
+import type { EtcdRequest } from '../../check/etcd-replies.ts';
 import { bytesOf } from '../../check/reference/commands.ts';
 import type { Range } from '../../check/reference/etcd/history.ts';
 import type { Stream } from '../../world/streams.ts';
-
-export interface EtcdRequest {
-  readonly kind: number;
-  readonly message: Uint8Array;
-}
 
 /** The keys of a folder share more than a separator of the tree holds. Those of the last are blobs. */
 const FOLDERS = ['a', 'a\0', '/registry/pods/a-long-namespace/', `/${'long'.repeat(60)}/`];
@@ -40,7 +36,18 @@ export class RandomRequests {
     return { kind, message: this.#message(kind) };
   }
 
-  range(): Range {
+  staleRead(): EtcdRequest {
+    const message = encodeMessage('RangeRequest', { key: this.#key(), serializable: true });
+    return { kind: KIND.RANGE, message };
+  }
+
+  /** It is not empty. */
+  watchedRange(): Range {
+    const folder = this.#stream.pick(FOLDERS);
+    return { key: bytesOf(folder), rangeEnd: bytesOf(this.#stream.pick(['', `${folder}\xff`])) };
+  }
+
+  #range(): Range {
     const stream = this.#stream;
     const key = this.#key();
     const folder = stream.pick(FOLDERS);
@@ -57,7 +64,7 @@ export class RandomRequests {
   }
 
   /** Mostly recent, and at times in the future. */
-  someRevision(): number {
+  #someRevision(): number {
     return Math.max(1, this.revision + 1 - this.#stream.below(this.#stream.pick([4, 12, 100])));
   }
 
@@ -74,7 +81,7 @@ export class RandomRequests {
       case KIND.TXN:
         return encodeMessage('TxnRequest', this.#txn(stream.permille(750), 0));
       case KIND.COMPACT:
-        return encodeMessage('CompactionRequest', { revision: this.someRevision() });
+        return encodeMessage('CompactionRequest', { revision: this.#someRevision() });
       case KIND.LEASE_GRANT:
         return encodeMessage('LeaseGrantRequest', {
           id: id === this.lease ? 0n : id,
@@ -106,18 +113,18 @@ export class RandomRequests {
   #read(): Draft<'RangeRequest'> {
     const stream = this.#stream;
     return {
-      ...this.range(),
-      revision: this.#sometimes(400, this.someRevision()),
+      ...this.#range(),
+      revision: this.#sometimes(400, this.#someRevision()),
       limit: this.#sometimes(500, stream.between(-1, 4)),
       sortOrder: this.#sometimes(300, stream.below(3)),
       sortTarget: this.#sometimes(300, stream.below(5)),
       serializable: stream.permille(250),
       keysOnly: stream.permille(200),
       countOnly: stream.permille(150),
-      minModRevision: this.#sometimes(80, this.someRevision()),
-      maxModRevision: this.#sometimes(80, this.someRevision()),
-      minCreateRevision: this.#sometimes(80, this.someRevision()),
-      maxCreateRevision: this.#sometimes(80, this.someRevision()),
+      minModRevision: this.#sometimes(80, this.#someRevision()),
+      maxModRevision: this.#sometimes(80, this.#someRevision()),
+      minCreateRevision: this.#sometimes(80, this.#someRevision()),
+      maxCreateRevision: this.#sometimes(80, this.#someRevision()),
     };
   }
 
@@ -138,7 +145,7 @@ export class RandomRequests {
   }
 
   #delete(): Draft<'DeleteRangeRequest'> {
-    const range = this.#stream.permille(700) ? { key: this.#key() } : this.range();
+    const range = this.#stream.permille(700) ? { key: this.#key() } : this.#range();
     return { ...range, prevKv: this.#stream.permille(500) };
   }
 
@@ -147,13 +154,13 @@ export class RandomRequests {
     const target = stream.below(5);
     const operands = [
       { version: stream.below(3) },
-      { createRevision: this.#sometimes(500, this.someRevision()) },
-      { modRevision: this.#sometimes(700, this.someRevision()) },
+      { createRevision: this.#sometimes(500, this.#someRevision()) },
+      { modRevision: this.#sometimes(700, this.#someRevision()) },
       { value: bytesOf(stream.pick(['', '2'])) },
       { lease: stream.permille(500) ? 0n : this.#lease() },
     ];
     const operand = stream.permille(950) ? operands[target] : stream.pick(operands);
-    return { ...this.range(), ...operand, target, result: stream.below(4) };
+    return { ...this.#range(), ...operand, target, result: stream.below(4) };
   }
 
   #txn(mayWrite: boolean, depth: number): Draft<'TxnRequest'> {

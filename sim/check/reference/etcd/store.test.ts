@@ -23,8 +23,9 @@ import {
   SETTINGS,
 } from '../../../../src/core/store/testing/fixture.ts';
 import { OPERATION, STATUS } from '../../../../src/core/types.ts';
-import { type EtcdRequest, RandomRequests } from '../../../run/etcd/random-requests.ts';
+import { RandomRequests } from '../../../run/etcd/random-requests.ts';
 import { type Stream, Streams } from '../../../world/streams.ts';
+import type { EtcdRequest } from '../../etcd-replies.ts';
 import { ReferenceStore } from '../store.ts';
 import { text } from './history.ts';
 import { decide, operationsOf, rangeAt, txnAt } from './reads.ts';
@@ -198,20 +199,13 @@ class Trial {
   }
 }
 
-const SEEDS = Number(process.env.APEX_ETCD_SEEDS ?? 1);
-
 test.each([
   { keysPerFolder: 3, quotaBytes: 1e9, errors: 5 },
   { keysPerFolder: 60, quotaBytes: 1e9, errors: 5 },
   { keysPerFolder: 6, quotaBytes: 9000, errors: 6 },
-])(
-  '$keysPerFolder keys in a folder and a quota of $quotaBytes give the results of the reference',
-  (size) => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
-      const trial = new Trial(seed, size.keysPerFolder, size.quotaBytes);
-      trial.run(400);
-      if (seed === 1) expect(trial.seen.size).toBe(size.errors + 1);
-    }
-  },
-  600_000,
-);
+])('$keysPerFolder keys in a folder and a quota of $quotaBytes act as in the reference', (size) => {
+  const trial = new Trial(1, size.keysPerFolder, size.quotaBytes);
+  trial.run(400);
+  // Each error that can occur, and a read that writes have overtaken.
+  expect(trial.seen.size).toBe(size.errors + 1);
+});

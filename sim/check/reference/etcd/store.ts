@@ -54,6 +54,8 @@ const LEASE_BYTES = 64 + 9 + 16;
 export class ReferenceEtcd {
   readonly history = new EtcdHistory();
   readonly leases = new Map<bigint, EtcdLease>();
+  /** The valid commands so far. */
+  readonly applied: { readonly command: string; readonly result: Answer }[] = [];
   compacted = 0;
   #swept = { revision: 1, position: 0 };
   #lastLeaseId = 0n;
@@ -72,6 +74,12 @@ export class ReferenceEtcd {
 
   /** `value` is that of the command. */
   apply(value: string): Answer {
+    const result = this.#answer(value);
+    if (result.status !== STATUS.MALFORMED) this.applied.push({ command: value, result });
+    return result;
+  }
+
+  #answer(value: string): Answer {
     const kind = value.charCodeAt(0);
     const message = bytesOf(value.slice(1));
     const request = value === '' ? ETCD_ERROR.MALFORMED : checkRequest(kind, message);

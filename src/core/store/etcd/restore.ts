@@ -25,7 +25,8 @@ export function addRestored(space: EtcdSpace, restored: RestoredKey): string | n
   const { key, value, mod } = restored;
   if (mod >= space.compacted) return 'the revision of a key is not below the restored one';
   if (space.version.loadNewest(key)) return 'a key comes twice';
-  if (storedBytesMax(key, value.length) > space.roomBytes) return 'QUOTA_EXCEEDED the keys do not fit';
+  if (storedBytesMax(key, value.length) > space.roomBytes)
+    return 'QUOTA_EXCEEDED the keys do not fit';
   restoreKey(space, { ...restored, lease: 0n });
   return null;
 }

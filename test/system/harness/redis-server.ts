@@ -12,24 +12,28 @@ import { demand } from './verdict.ts';
 /** Only catches hangs. */
 export const PATIENCE_MS = 120_000;
 
-const REFERENCE_VERSION = '7.2';
-const REFERENCE_FOLDER = `build/redis-${REFERENCE_VERSION}`;
-
-/** The redis-server whose replies ours must equal. Other versions answer some commands otherwise. */
-export function referenceRedis(): string {
-  const url = new URL(`../../../${REFERENCE_FOLDER}/bin/redis-server`, import.meta.url);
-  const { REFERENCE_REDIS } = process.env;
-  const program = REFERENCE_REDIS || (existsSync(url) ? fileURLToPath(url) : 'redis-server');
+/** The server whose replies ours must equal. Other versions answer some commands otherwise. */
+function reference(title: 'Redis' | 'Valkey', wanted: string): string {
+  const name = title.toLowerCase();
+  const [server, folder] = [`${name}-server`, `build/${name}-${wanted}`];
+  const variable = `REFERENCE_${title.toUpperCase()}`;
+  const url = new URL(`../../../${folder}/bin/${server}`, import.meta.url);
+  const program = process.env[variable] || (existsSync(url) ? fileURLToPath(url) : server);
   const { stdout } = spawnSync(program, ['--version'], { encoding: 'utf8' });
-  const version = /^Redis server v=(\S+)/.exec(stdout ?? '')?.[1];
+  const version = new RegExp(`^${title} server v=(\\S+)`).exec(stdout ?? '')?.[1];
   demand(
-    version?.startsWith(`${REFERENCE_VERSION}.`) === true,
-    `the reference is Redis ${REFERENCE_VERSION}, but ${program} is ${version ?? 'missing or no Redis'}. ` +
-      `Run "micromamba create -y -p ./${REFERENCE_FOLDER} -c conda-forge redis-server=${REFERENCE_VERSION}" ` +
-      'in the repository, or set REFERENCE_REDIS to the path of such a redis-server.',
+    version?.startsWith(`${wanted}.`) === true,
+    `the reference is ${title} ${wanted}, but ${program} is ${version ?? `missing or no ${title}`}. ` +
+      `Run "micromamba create -y -p ./${folder} -c conda-forge ${server}=${wanted}" ` +
+      `in the repository, or set ${variable} to the path of such a ${server}.`,
   );
   return program;
 }
+
+export const referenceRedis = (): string => reference('Redis', '7.2');
+
+/** For the commands that Redis 7.2 lacks. */
+export const referenceValkey = (): string => reference('Valkey', '9.1');
 
 export const connect = (address: Address): RespConnection =>
   new RespConnection(address, { timeoutMs: PATIENCE_MS });

@@ -2,10 +2,13 @@
 import { latin1 } from '../../../src/core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { Coverage } from './coverage.ts';
-import { ABSOLUTE_MS_MIN, type Words, WRAPPERS } from './random-commands.ts';
-import { TYPE_TESTS, type TypeTest } from './types/index.ts';
+import { ABSOLUTE_MS_MIN, type Reference, type Words, WRAPPERS } from './random-commands.ts';
+import { TYPE_TESTS, type TypeTest, VALKEY_TESTS } from './types/index.ts';
 
-const VIEWS: TypeTest['views'] = Object.assign({}, ...TYPE_TESTS.map(({ views }) => views));
+const VIEWS: TypeTest['views'] = Object.assign(
+  {},
+  ...[...TYPE_TESTS, ...VALKEY_TESTS].map(({ views }) => views),
+);
 
 /** These name the server or are random, so only the type of the reply must match. */
 const ONLY_TYPE = /^(HELLO|TIME|INFO( SERVER|$)|CLIENT ID|COMMAND(?! \w+ ZZ$)|WAIT|RANDOMKEY)/;
@@ -17,6 +20,12 @@ const TIME_UNITS_MS = new Map([
 ]);
 
 export const rawText = ({ bytes }: RespReply): string => latin1(bytes);
+
+/** Valkey's errors of scripts name neither the script nor Redis. */
+const asValkeyError = (reply: RespReply): string =>
+  rawText(reply)
+    .replace(/ script: [0-9a-f]{40}, on /, ' script: on ')
+    .replace(' Redis command ', ' command ');
 
 const sortedItems = ({ items }: RespReply): string => JSON.stringify(items.map(rawText).sort());
 
@@ -37,8 +46,10 @@ export class Comparison {
   #queued: Words[] = [];
   #isResp3 = false;
   readonly #tally: Tally;
+  readonly #reference: Reference;
 
-  constructor(tally: Tally) {
+  constructor(tally: Tally, reference: Reference = 'Redis') {
+    this.#reference = reference;
     this.#tally = tally;
   }
 
@@ -77,7 +88,10 @@ export class Comparison {
     }
     const name = words[0]!.toUpperCase();
     if (Buffer.compare(theirs.bytes, ours.bytes) === 0) return true;
-    if (theirs.kind !== ours.kind || theirs.kind === '-') return false;
+    if (theirs.kind !== ours.kind) return false;
+    if (theirs.kind === '-') {
+      return this.#reference === 'Valkey' && rawText(theirs) === asValkeyError(ours);
+    }
     if (ONLY_TYPE.test(words.join(' ').toUpperCase())) {
       return (theirs.value === null) === (ours.value === null);
     }

@@ -43,10 +43,16 @@ export class Coverage {
     }
   }
 
-  async compareWith(redis: RespConnection): Promise<{ all: string[]; missed: string[] }> {
+  /** `names`: the commands that count. Null: those of collections. */
+  async compareWith(
+    redis: RespConnection,
+    names: readonly string[] | null,
+  ): Promise<{ all: string[]; missed: string[] }> {
     const forms = entriesOf(await redis.call('COMMAND', 'DOCS'))
       .filter(
-        ([name, it]) => GROUPS.includes(textOf(field(it, 'group')!)!) || name.startsWith('sort'),
+        ([name, it]) =>
+          names?.includes(name.toUpperCase()) ??
+          (GROUPS.includes(textOf(field(it, 'group')!)!) || name.startsWith('sort')),
       )
       .flatMap((it) => formsOf(...it));
     const all = [...new Set(forms)].sort();

@@ -1,5 +1,6 @@
 /**
  * Sends the same random commands to Redis 7.2 and to a cluster, and compares the replies.
+ * Commands that Redis lacks have a run of their own against Valkey 9.1.
  *
  * Three pairs of connections are spread over the nodes. Only one pair is active at a time, so both
  * servers see the same order. After a difference or an outage it empties both servers and goes on.
@@ -13,12 +14,13 @@ import { encodeCommands, type RespReply, textOf } from '../../../src/core/protoc
 import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import type { Cluster } from '../harness/cluster.ts';
-import { connect, referenceRedis, withRedis } from '../harness/redis-server.ts';
+import { connect, referenceRedis, referenceValkey, withRedis } from '../harness/redis-server.ts';
 import { CheckFailed, demand } from '../harness/verdict.ts';
 import { levelOf } from '../integration/feature-levels.ts';
 import { isUnavailable } from '../scripts/agreement.ts';
 import { Comparison, rawText, Tally } from './compare.ts';
-import { KEYS, RandomCommands, type Words } from './random-commands.ts';
+import { KEYS, RandomCommands, type Reference, type Words } from './random-commands.ts';
+import { VALKEY_TESTS } from './types/index.ts';
 
 const SLACK_MS = 2000;
 const LONG_PIPELINE = 10_000;
@@ -78,10 +80,14 @@ export interface Plan {
   readonly level: number;
 }
 
-export function differential(cluster: Cluster, { seed, commands, level }: Plan): Promise<string> {
+export function differential(
+  cluster: Cluster,
+  { seed, commands, level }: Plan,
+  reference: Reference = 'Redis',
+): Promise<string> {
   const compare = async (redis: Address): Promise<string> => {
     const nodes = cluster.ids.map((id) => cluster.address(id));
-    const run = new Run(new RandomCommands(seed, level), redis, nodes);
+    const run = new Run(new RandomCommands(seed, level, reference), redis, nodes);
     const { differences, tally } = run;
     const forms = await run.until(commands).finally(() => run.close());
     demand(differences.length === 0, differences.join('\n\n'));
@@ -97,14 +103,13 @@ export function differential(cluster: Cluster, { seed, commands, level }: Plan):
         commands < COVERING_COMMANDS || missed.length === 0,
         `never ran: ${missed.join(', ')}`,
       );
-      parts.push(
-        `${all.length - missed.length} of ${all.length} commands and options of collections`,
-      );
+      parts.push(`${all.length - missed.length} of ${all.length} commands and options`);
     }
     return `level ${level}, seed ${seed}: ${run.sent} commands (${parts.join(', ')}) and ${run.malformed} damaged streams agree`;
   };
   const databases = level < COMMANDS_LEVEL ? 1 : DATABASES;
-  return withRedis(['--databases', `${databases}`], compare, referenceRedis());
+  const program = reference === 'Redis' ? referenceRedis() : referenceValkey();
+  return withRedis(['--databases', `${databases}`], compare, program);
 }
 
 class Run {
@@ -127,7 +132,7 @@ class Run {
     this.#pairs = Array.from({ length: PAIRS }, (_, n) => ({
       redis: connect(redis),
       ours: connect(nodes[n % nodes.length]!),
-      comparison: new Comparison(this.tally),
+      comparison: new Comparison(this.tally, draw.reference),
     }));
   }
 
@@ -145,14 +150,17 @@ class Run {
       );
       shownAt += PROGRESS_COMMANDS;
     }
-    return await this.tally.coverage.compareWith(this.#pairs[0]!.redis);
+    const names = draw.reference === 'Redis' ? null : VALKEY_TESTS.flatMap((it) => it.names);
+    return await this.tally.coverage.compareWith(this.#pairs[0]!.redis, names);
   }
 
   #round(): Promise<void> {
     const kind = this.#draw.below(10);
     if (kind < 4) return this.#pipeline();
     if (kind < 6) return this.#watchOther();
-    return kind < 9 ? this.#damagedStream() : this.#compareAll();
+    return kind < 9 && this.#draw.reference === 'Redis'
+      ? this.#damagedStream()
+      : this.#compareAll();
   }
 
   readonly #startAgain = async (error: unknown): Promise<void> => {
@@ -177,7 +185,7 @@ class Run {
     const commands = draw.some(300, () => draw.any()).flat();
     const pair = draw.pick(this.#pairs);
     await this.#send(pair, [...commands, ['DISCARD'], ['UNWATCH']]);
-    await this.#send(pair, [draw.alone()]);
+    if (draw.reference === 'Redis') await this.#send(pair, [draw.alone()]);
   }
 
   /** One command of another connection cannot both create and delete a key. */

@@ -2,7 +2,7 @@
  * Tests Redis' protocol on a cluster of three real nodes. Ends with 0 if everything held.
  *
  *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-collections] [import-setups]
- *                              [lua] [exporter] [haproxy] [logins] [programs] [changes] [mixed]
+ *                              [lua] [exporter] [haproxy] [logins] [programs] [changes] [mixed] [valkey]
  *                              [--seed N] [--commands N] [--level N] [--nodes 1|3]
  *
  * The differential test sends that many commands at the given level. Without one it sends them at
@@ -95,6 +95,13 @@ function mixed(): Promise<string> {
 
 const PARTS = new Map<string, () => Promise<string>>([
   ['differential', differentials],
+  [
+    'valkey',
+    () =>
+      shared().then((it) =>
+        differential(it, { seed, commands, level: FEATURE_LEVEL_MAX }, 'Valkey'),
+      ),
+  ],
   ['import-collections', collectionImports],
   ['pubsub', () => shared().then((it) => pubSubDifferential(it, seed, commands / PER_PUBSUB_STEP))],
   ['changes', () => shared().then((it) => changesDifferential(it, seed, commands / PER_CHANGE))],
@@ -120,7 +127,7 @@ if (!Number.isSafeInteger(seed) || !(commands > 0) || !levels.every((it) => LEVE
   console.error(`--seed and --commands take whole numbers, and --level ${LEVELS.join(' or ')}.`);
   process.exit(2);
 }
-const USE_REFERENCE = ['differential', 'pubsub', 'changes', 'lua', 'mixed'];
+const USE_REFERENCE = ['differential', 'valkey', 'pubsub', 'changes', 'lua', 'mixed'];
 const needsRedis = names.some((name) => !USE_REFERENCE.includes(name));
 if (needsRedis && spawnSync('redis-server', ['--version']).status !== 0) {
   console.error('redis-server is missing. Install the packages redis-server and redis-tools.');

@@ -7,9 +7,10 @@
 import { newPrng, nextBelow, type Prng } from '../../../src/base/prng.ts';
 import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
 import { RandomBits } from './random-bits.ts';
-import { TYPE_TESTS, type TypeTest } from './types/index.ts';
+import { TYPE_TESTS, type TypeTest, VALKEY_TESTS } from './types/index.ts';
 
 export type Words = string[];
+export type Reference = 'Redis' | 'Valkey';
 
 export const ABSOLUTE_MS_MIN = 4_000_000_000_000;
 const HOURS_PRIME = 100_003;
@@ -87,17 +88,23 @@ export class RandomCommands {
   readonly #prng: Prng;
   readonly level: number;
   readonly #kinds: readonly (() => Words)[];
+  readonly reference: Reference;
   #hours = 0;
 
-  /** Draws only what a cluster at feature level `level` has. */
-  constructor(seed: number, level: number) {
+  /**
+   * Draws only what a cluster at feature level `level` has. Valkey answers some older commands
+   * otherwise than Redis, so it gets only the newer ones and a few on keys of any type.
+   */
+  constructor(seed: number, level: number, reference: Reference = 'Redis') {
+    this.reference = reference;
     this.#prng = newPrng([seed]);
     this.level = level;
     const isLevel4 = level >= COMMANDS_LEVEL;
     this.databases = isLevel4 ? DATABASES : ['0'];
     const later = isLevel4 ? [...this.#databaseKinds, ...new RandomBits(this).kinds()] : [];
-    this.#kinds = [...this.#stringKinds, ...later];
-    this.types = isLevel4 ? TYPE_TESTS : [];
+    const isValkey = reference === 'Valkey';
+    this.#kinds = isValkey ? [() => this.#onAnyKey()] : [...this.#stringKinds, ...later];
+    this.types = isValkey ? VALKEY_TESTS : isLevel4 ? TYPE_TESTS : [];
     this.#typeKinds = this.types.flatMap((type) => type.kinds(this));
   }
 
@@ -134,6 +141,7 @@ export class RandomCommands {
     const kind = this.below(100);
     if (kind < 80) return this.data();
     if (kind < 82) return [this.#damage(this.select())];
+    if (kind < 96 && this.reference === 'Valkey') return [this.#localInValkey()];
     if (kind < 87) return [this.#damage(this.pick(LOCAL).split(' '))];
     if (kind < 88) return [[this.pick(['nosuch', 'GE', '', 'a\nb']), ...this.some(4, this.value)]];
     if (kind < 89)
@@ -216,7 +224,8 @@ export class RandomCommands {
     );
   }
 
-  #time(unit: string): string {
+  /** A time for EX, PX, EXAT or PXAT. */
+  time(unit: string): string {
     const scale = unit.startsWith('P') ? 1 : 1000;
     const isAbsolute = unit.endsWith('AT');
     const kind = this.below(10);
@@ -230,7 +239,7 @@ export class RandomCommands {
   #options(most: number, plain: readonly string[]): Words {
     const options = Array.from({ length: this.below(most + 1) }, () => {
       const unit = this.pick(['EX', 'PX', 'EXAT', 'PXAT']);
-      return this.below(3) === 0 ? [unit, this.#time(unit)] : [this.pick(plain)];
+      return this.below(3) === 0 ? [unit, this.time(unit)] : [this.pick(plain)];
     });
     return options.flat();
   }
@@ -239,7 +248,7 @@ export class RandomCommands {
     const names = { EX: 'EXPIRE', PX: 'PEXPIRE', EXAT: 'EXPIREAT', PXAT: 'PEXPIREAT' };
     const [unit, name] = this.pick(Object.entries(names));
     const flags = Array.from({ length: this.below(3) }, () => this.pick(['NX', 'xx', 'GT', 'lt']));
-    return [name, this.key(), this.#time(unit), ...flags];
+    return [name, this.key(), this.time(unit), ...flags];
   }
 
   #pattern(): string {
@@ -258,6 +267,20 @@ export class RandomCommands {
     return ['SCAN', cursor, 'COUNT', this.integer('1000', '1000', '0', '-1'), ...match, ...type];
   }
 
+  #localInValkey(): Words {
+    return this.pick([['HELLO', '2'], ['HELLO', '3'], ['RESET'], ['WATCH', this.key()]]);
+  }
+
+  #onAnyKey(): Words {
+    return this.pick([
+      ['SET', this.key(), this.value()],
+      [this.pick(['DEL', 'EXISTS', 'TYPE', 'GET', 'PERSIST', 'PEXPIRETIME']), this.key()],
+      ['PEXPIREAT', this.key(), `${ABSOLUTE_MS_MIN}`],
+      [this.pick(['RENAME', 'COPY']), this.key(), this.key()],
+      ['MOVE', this.key(), this.pick(this.databases)],
+    ]);
+  }
+
   readonly #databaseKinds: readonly (() => Words)[] = [
     () => ['MOVE', this.key(), this.#database()],
     () => this.#copyTo(),
@@ -269,8 +292,8 @@ export class RandomCommands {
     () => ['SET', this.key(), this.value(), ...this.#options(3, ['NX', 'XX', 'get', 'KEEPTTL'])],
     () => ['SET', this.key(), this.value(), ...this.#options(1, ['NX', 'XX', 'GET', 'keepttl'])],
     () => [this.pick(['SETNX', 'GETSET', 'APPEND']), this.key(), this.value()],
-    () => ['SETEX', this.key(), this.#time('EX'), this.value()],
-    () => ['PSETEX', this.key(), this.#time('PX'), this.value()],
+    () => ['SETEX', this.key(), this.time('EX'), this.value()],
+    () => ['PSETEX', this.key(), this.time('PX'), this.value()],
     () => ['GETEX', this.key(), ...this.#options(2, ['PERSIST'])],
     () => [this.pick(['GETDEL', 'STRLEN', 'TYPE', 'PERSIST', 'INCR', 'DECR']), this.key()],
     () => [this.pick(['TTL', 'PTTL', 'EXPIRETIME', 'PEXPIRETIME']), this.key()],

@@ -2,6 +2,7 @@
 import type { RespReply } from '../../../../src/core/protocol/resp/client.ts';
 import type { RandomCommands, Words } from '../random-commands.ts';
 import { BLOCKING } from './blocking.ts';
+import { HASH_FIELDS } from './hash-fields.ts';
 import { HASHES } from './hashes.ts';
 import { LISTS } from './lists.ts';
 import { SETS } from './sets.ts';
@@ -21,3 +22,11 @@ export interface TypeTest {
 }
 
 export const TYPE_TESTS: readonly TypeTest[] = [HASHES, LISTS, SETS, ZSETS, STREAMS, BLOCKING];
+
+/** Commands that Redis 7.2 lacks. They run apart, so `kinds` also draws what fills their keys. */
+export interface ValkeyTest extends TypeTest {
+  /** The new commands. A long run must compare each with all the options that Valkey documents. */
+  readonly names: readonly string[];
+}
+
+export const VALKEY_TESTS: readonly ValkeyTest[] = [HASH_FIELDS];

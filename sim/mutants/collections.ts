@@ -41,6 +41,19 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
+  {
+    id: 'FIELD1',
+    tier: 1,
+    violates: ['SMS', 'LIN'],
+    note: 'commands see a field that has expired, until an entry removes it',
+    edits: [
+      {
+        file: 'src/core/commands/collections/expiring-fields.ts',
+        find: 'return this.expiredCount > 0 && this.deadlineOf(field) < this.times.logTime;',
+        replace: 'return false;',
+      },
+    ],
+  },
 ];
 
 export const COLLECTION_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

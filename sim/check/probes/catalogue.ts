@@ -76,6 +76,8 @@ const CLUSTER = {
   'quota-refused': 'A client received QUOTA_EXCEEDED.',
   'quota-recovered': 'A write that adds data succeeded after the quota had refused one.',
   'expiry-over-failover': 'A deadline set under one leader passed under another.',
+  'fields-expired-in-parts':
+    'A hash was stored with expired fields, which later entries must remove.',
   'transaction-condition-failed': 'A client’s transaction did not run, because a condition failed.',
   'transaction-across-groups': 'A client received CROSSSLOT.',
   'call-retried': 'A CALL whose outcome was unknown got its result after a retry.',

@@ -146,6 +146,8 @@ function observeLeader(group: Group, seen: GroupSeen, context: ProbeContext): vo
     probes.sometimes('expiry-over-failover', true);
     seen.inheritedDeadline = Number.POSITIVE_INFINITY;
   }
+  if (store.tables.some((it) => it.expiredFields > 0))
+    probes.sometimes('fields-expired-in-parts', true);
   if (store.clockOffset > 0) probes.sometimes('clock-offset', true);
   if (transfer === null) return;
   const [self, target] = [raft.config.self.id, transfer.target.id];

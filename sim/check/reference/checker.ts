@@ -33,6 +33,7 @@ import { violate } from '../online/violate.ts';
 import { type Answer, answer } from './answer.ts';
 import { commandsOf, type TextCommand, textIn } from './commands.ts';
 import { Journal } from './journal.ts';
+import { nextDeadlineOf } from './key-space.ts';
 import { LEVEL } from './operands.ts';
 import { checkReaders } from './readers.ts';
 import type { StoredSession } from './sessions.ts';
@@ -189,7 +190,7 @@ function checkKeys(state: StoreState, { keys }: ReferenceStore): void {
           : !record.isTyped &&
             stored.value === textIn(record.bytes, record.valueAt, record.valueBytes)) &&
         stored.revision === record.revision &&
-        stored.deadline === deadlineOf(record, state);
+        nextDeadlineOf(stored) === deadlineOf(record, state);
       if (isSame) continue;
       const name = `key ${key} of database ${table.database}`;
       violate('state-machine-safety', `${name} differs from the reference`);

@@ -6,7 +6,7 @@ import { STATUS } from '../../../src/core/types.ts';
 import { type Answer, answer } from './answer.ts';
 import { bytesOf } from './commands.ts';
 import type { Draft } from './draft.ts';
-import { DATABASES, type Place, VALUE_BYTES_MAX } from './key-space.ts';
+import { DATABASES, firstDeadlineOf, type Place, VALUE_BYTES_MAX } from './key-space.ts';
 import { LEVEL } from './operands.ts';
 import { RIGHTS } from './scripts/family.ts';
 import { bigEndian } from './values.ts';
@@ -125,8 +125,11 @@ export function runCommandList(draft: Draft, list: TextCommandList): Answer {
   if (asksForKeys && !mayAsk) return answer(STATUS.MALFORMED);
   draft.request.rights = list.rights;
   const revisions = conditions.map(({ database, key }) => draft.find(key, database)?.revision ?? 0);
+  const hasExpiredFields = ({ database, key }: Place): boolean =>
+    firstDeadlineOf(draft.find(key, database)?.value ?? '') < draft.time;
   const failed = conditions.findIndex(
-    ({ kind, revision }, at) => kind !== OBSERVED && revision !== BigInt(revisions[at]!),
+    (it, at) =>
+      it.kind !== OBSERVED && (it.revision !== BigInt(revisions[at]!) || hasExpiredFields(it)),
   );
   if (failed >= 0) return answer(STATUS.CONDITION_FAILED, revisions[failed], bigEndian(failed, 4));
   const replies = commands.map(({ database, protocol, words }) => {

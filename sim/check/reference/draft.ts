@@ -7,6 +7,7 @@ import { matchesGlob } from './glob.ts';
 import { scanned, startOf } from './indexes.ts';
 import {
   DATABASES,
+  endOf,
   type KeySpace,
   NEVER,
   type Place,
@@ -76,6 +77,10 @@ export class Draft {
     return keys.databases.slice(0, DATABASES).every(({ size }) => size === 0) && etcd.isEmpty;
   }
 
+  get time(): number {
+    return this.#before.time;
+  }
+
   get clockMs(): number {
     return Math.max(0, this.#now - this.#before.clockOffset);
   }
@@ -118,7 +123,7 @@ export class Draft {
   /** Null if the key is missing or has expired. */
   find(key: string, database = this.database): StoredKey | null {
     const stored = this.#before.keys.databases[database]!.get(key);
-    return stored === undefined || stored.deadline < this.#before.time ? null : stored;
+    return stored === undefined || endOf(stored) < this.#before.time ? null : stored;
   }
 
   /** The value of a key that can only hold a string. */
@@ -196,12 +201,12 @@ export class Draft {
   }
 
   /** In milliseconds; -1 without a deadline. */
-  timeToLive({ deadline }: StoredKey): number {
+  timeToLive({ deadline }: Pick<StoredKey, 'deadline'>): number {
     return deadline === NEVER ? -1 : Math.max(1, deadline - this.#now);
   }
 
   /** By the clocks, in milliseconds; -1 without a deadline. */
-  expiryTime({ deadline }: StoredKey): number {
+  expiryTime({ deadline }: Pick<StoredKey, 'deadline'>): number {
     return deadline === NEVER ? -1 : Math.max(0, deadline - this.#before.clockOffset);
   }
 

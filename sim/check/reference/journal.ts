@@ -1,5 +1,5 @@
 /** What each revision has changed in the reference store, for judging watchers. */
-import type { Place, StoredKey } from './key-space.ts';
+import { endOf, type Place, type StoredKey } from './key-space.ts';
 import type { ReferenceStore } from './store.ts';
 
 export interface Noted extends Place {
@@ -35,7 +35,7 @@ export class Journal {
       this.#revisions.set(store.revision + 1, noted);
       const name = `${place.database} ${place.key}`;
       const { old } = noted.keys.get(name) ?? { old: before };
-      const wasExpired = old !== null && (isExpiry || old.deadline < store.time);
+      const wasExpired = old !== null && (isExpiry || endOf(old) < store.time);
       if (old === stored) noted.keys.delete(name);
       else noted.keys.set(name, { ...place, old, stored, wasExpired });
       noted.sizes[place.database] = store.keys.databases[place.database]!.size;

@@ -24,6 +24,9 @@ export interface Model {
   readonly bytes: number;
   /** Commands that only read, and show all of it. */
   probes(key: string): string[][];
+  /** Only for a hash: the earliest deadline of a field, and the one after which none is left. */
+  readonly firstDeadline?: number;
+  readonly lastDeadline?: number;
 }
 
 export type Value = string | Model;
@@ -39,6 +42,17 @@ export interface StoredKey {
   /** Only `extendLeases` changes it. */
   deadline: number;
 }
+
+export const firstDeadlineOf = (value: Value): number =>
+  typeof value === 'string' ? NEVER : (value.firstDeadline ?? NEVER);
+
+/** The time after which an entry removes the key, or fields of it. */
+export const nextDeadlineOf = ({ value, deadline }: StoredKey): number =>
+  Math.min(deadline, firstDeadlineOf(value));
+
+/** The time after which the key is gone. */
+export const endOf = ({ value, deadline }: StoredKey): number =>
+  Math.min(deadline, typeof value === 'string' ? NEVER : (value.lastDeadline ?? NEVER));
 
 export interface Place {
   readonly database: number;
@@ -127,11 +141,12 @@ export class KeySpace {
     };
   }
 
-  /** The keys that have expired at `time`, by (deadline, database, hash, key). */
+  /** The keys that have expired at `time`, or have expired fields, by (deadline, database, hash, key). */
   expired(time: number): Place[] {
     const due: (Place & { readonly deadline: number })[] = [];
     this.#databases.forEach((keys, database) => {
-      keys.forEach(({ deadline }, key) => {
+      keys.forEach((stored, key) => {
+        const deadline = nextDeadlineOf(stored);
         if (deadline < time) due.push({ deadline, database, key });
       });
     });

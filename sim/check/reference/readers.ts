@@ -28,7 +28,7 @@ import { bytesOf, textIn } from './commands.ts';
 import { Draft } from './draft.ts';
 import { indexesIn } from './indexes.ts';
 import type { StoredKey } from './key-space.ts';
-import { DATABASES } from './key-space.ts';
+import { DATABASES, endOf } from './key-space.ts';
 import type { ReferenceStore } from './store.ts';
 
 /** These limits keep the check cheaper than the run. */
@@ -53,7 +53,7 @@ function checkOpen(state: StoreState, reference: ReferenceStore): void {
   const database = used[(state.appliedIndex >>> 1) % used.length] ?? 0;
   const keys = databases[database]!;
   const { time } = reference;
-  const isPresent = ({ deadline }: StoredKey): boolean => deadline >= time;
+  const isPresent = (stored: StoredKey): boolean => endOf(stored) >= time;
   const asked = [...keys.keys()].slice(0, KEYS_MAX);
   const gets = [...asked, ABSENT].map((key) =>
     encodeCommand({ operation: OPERATION.GET, database, key: bytesOf(key) }),

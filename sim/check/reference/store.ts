@@ -19,6 +19,7 @@ import { ReferenceEtcd } from './etcd/store.ts';
 import { buildStep } from './indexes.ts';
 import {
   CATALOG,
+  endOf,
   KeySpace,
   NEVER,
   type Place,
@@ -34,6 +35,7 @@ import { runTransaction } from './transaction.ts';
 import { transactionOf } from './transaction-payload.ts';
 import { type Calculated, integerSum, overwritten } from './values.ts';
 import { attemptIn, refusalOf } from './words/backup.ts';
+import type { HashValue } from './words/hash-value.ts';
 
 const RESULT_BYTES_MAX = 15 * 1024 * 1024;
 const DISK_MARGIN_BYTES = 64 * 1024;
@@ -87,7 +89,8 @@ export class ReferenceStore {
     this.time = stamp;
     const due = this.keys.expired(stamp);
     let left = this.#expiredPerEntryMax;
-    for (const place of due) if (left > 0) left -= this.#expire(place);
+    for (const place of due)
+      if (left > 0) left -= this.#expireFields(place, left) || this.#expire(place);
     if (due.length > 0) this.#noteExpiry();
   }
 
@@ -110,6 +113,15 @@ export class ReferenceStore {
     if (draft.isChanged) this.revision++;
     this.etcd.endEntry();
     return draft.isChanged;
+  }
+
+  /** Returns what the fields count towards the entry's limit. 0: the whole key has expired. */
+  #expireFields({ database, key }: Place, most: number): number {
+    const stored = this.keys.databases[database]!.get(key);
+    if (stored === undefined || endOf(stored) < this.time) return 0;
+    const { value, count } = (stored.value as HashValue).withoutExpired(this.time, most);
+    this.keys.set(database, key, { ...stored, value, revision: this.revision + 1 });
+    return count;
   }
 
   /** Returns what it counts towards the entry's limit: a lease also counts the names that it lists. */
@@ -272,8 +284,8 @@ export class ReferenceStore {
 
   #removeIfExpired(command: TextCommand): void {
     const database = databaseOf(command, this.settings);
-    const deadline = this.keys.databases[database]!.get(command.key)?.deadline ?? NEVER;
-    if (deadline >= this.time) return;
+    const stored = this.keys.databases[database]!.get(command.key);
+    if (stored === undefined || endOf(stored) >= this.time) return;
     this.#expire({ database, key: command.key });
     this.#noteExpiry();
   }

@@ -23,8 +23,10 @@ export const UNITS = {
 /** Redis refuses a duration that overflows when added to its clock. This stands for the clock. */
 const CLOCK_MS = 2n ** 41n;
 
-export const invalidTime = (args: Arguments): Reply =>
-  error(`ERR invalid expire time in '${args.text(0).toLowerCase()}' command`);
+export const invalidTimeText = (args: Arguments): string =>
+  `ERR invalid expire time in '${args.text(0).toLowerCase()}' command`;
+
+export const invalidTime = (args: Arguments): Reply => error(invalidTimeText(args));
 
 /** The word in milliseconds, or the error to reply. */
 export function readTime(args: Arguments, word: number, unit: TimeUnit): number | Reply {
@@ -40,26 +42,27 @@ const OPTIONS = ['NX', 'XX', 'GT', 'LT'] as const;
 const { IF_NO_EXPIRY: NX, IF_EXPIRY: XX, IF_LATER: GT, IF_EARLIER: LT } = TX_FLAG;
 const OPTION_FLAGS = { NX, XX, GT, LT };
 
-function readFlags(args: Arguments): number | Reply {
+/** The TX_FLAG bits of the options from word 3 up to `end`, or the text of an error. */
+export function readFlags(args: Arguments, end: number): number | string {
   let flags = 0;
-  for (let word = 3; word < args.count; word++) {
+  for (let word = 3; word < end; word++) {
     const option = args.oneOf(word, OPTIONS);
-    if (option === null) return error(`ERR Unsupported option ${args.quoted(word)}`);
+    if (option === null) return `ERR Unsupported option ${args.quoted(word)}`;
     flags |= OPTION_FLAGS[option];
   }
   if ((flags & NX) !== 0 && flags !== NX) {
-    return error('ERR NX and XX, GT or LT options at the same time are not compatible');
+    return 'ERR NX and XX, GT or LT options at the same time are not compatible';
   }
   const isContradiction = (flags & GT) !== 0 && (flags & LT) !== 0;
   if (!isContradiction) return flags;
-  return error('ERR GT and LT options at the same time are not compatible');
+  return 'ERR GT and LT options at the same time are not compatible';
 }
 
 const expire =
   (unit: TimeUnit): Translate =>
   ({ args, payload }) => {
-    const flags = readFlags(args);
-    if (typeof flags !== 'number') return flags;
+    const flags = readFlags(args, args.count);
+    if (typeof flags !== 'number') return error(flags);
     const ms = readTime(args, 2, unit);
     if (typeof ms !== 'number') return ms;
     // A write takes a few milliseconds here. They must not make the same number of seconds later.

@@ -7,6 +7,7 @@
 import type { Arguments } from './arguments.ts';
 import type { WholeGroup } from './backup.ts';
 import type { Collection, CollectionType, Span } from './collections/collection.ts';
+import type { KeyEvent } from './events.ts';
 import type { OrderedKeys } from './ranges/ordered-keys.ts';
 import type { Scripts } from './scripts.ts';
 
@@ -79,6 +80,8 @@ export interface KeySpace {
   /** The key must exist for these two. -1: it does not expire. */
   timeToLive(key: StringKey): number;
   expireIn(key: StringKey, ms: number): void;
+  /** For a command whose events depend on what it finds: those of the key that it has changed, if any. */
+  nameEvents(events: readonly KeyEvent[]): void;
   /** The request's later commands fail without running. Inside a script it does nothing. */
   skipRest(): void;
   /** Sends word 2 to the channel in word 1. Like a change, it gives the request a revision. */

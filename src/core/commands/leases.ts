@@ -9,7 +9,7 @@
  */
 import { equalBytes } from '../../base/bytes.ts';
 import { WORK } from '../budget.ts';
-import { COMMANDS_LEVEL } from '../settings.ts';
+import { COMMANDS_LEVEL, LEVEL_5 } from '../settings.ts';
 import { type Arguments, latin1 } from './arguments.ts';
 import {
   CELL_OVERHEAD_BYTES,
@@ -22,7 +22,7 @@ import {
   TYPE,
   viewOf,
 } from './collections/collection.ts';
-import { LEASE } from './collections/types.ts';
+import { HASH, LEASE } from './collections/types.ts';
 import { emits, NO_EVENTS } from './events.ts';
 import type { KeySpace, StringKey } from './key-space.ts';
 import { startsWith } from './ranges/declared.ts';
@@ -182,6 +182,10 @@ function attach({ cells }: Collection, args: Arguments, keys: KeySpace): string 
   if (words.some((word) => keys.typeOf(args, word) === TYPE.LEASE)) {
     return 'ERR A lease cannot be attached to a lease';
   }
+  // The expiry of a field writes its key, which would then outlive the lease.
+  if (keys.level >= LEVEL_5 && words.some((word) => hasExpiringFields(args, word, keys))) {
+    return 'ERR A hash with expiring fields cannot be attached to a lease';
+  }
   const listedBytes = cells.bytes - cells.count * (CELL_OVERHEAD_BYTES + REVISION_BYTES);
   if (!fits(cells.count + count, listedBytes + nameBytes)) {
     const names = words.map((word) => args.text(word));
@@ -193,6 +197,12 @@ function attach({ cells }: Collection, args: Arguments, keys: KeySpace): string 
     keys.touch(keys.anyKey(args, word));
   }
   return null;
+}
+
+function hasExpiringFields(args: Arguments, word: number, keys: KeySpace): boolean {
+  if (keys.typeOf(args, word) !== TYPE.HASH) return false;
+  const { expiring } = keys.collection(args, word, HASH)!;
+  return expiring !== null && !expiring.isUnused;
 }
 
 const fits = (count: number, nameBytes: number): boolean =>

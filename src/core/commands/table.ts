@@ -3,6 +3,7 @@ import { KEY_BYTES_MAX } from '../types.ts';
 import type { Arguments } from './arguments.ts';
 import { BACKUP_COMMANDS } from './backup.ts';
 import { BLOCKING_COMMANDS } from './collections/blocking.ts';
+import { FIELD_EXPIRY_COMMANDS } from './collections/field-expiry.ts';
 import { HASH_COMMANDS } from './collections/hashes.ts';
 import { LIST_COMMANDS } from './collections/lists.ts';
 import { SET_ALGEBRA_COMMANDS } from './collections/set-algebra.ts';
@@ -40,6 +41,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...BITMAP_COMMANDS,
   ...BITFIELD_COMMANDS,
   ...HASH_COMMANDS,
+  ...FIELD_EXPIRY_COMMANDS,
   ...LIST_COMMANDS,
   ...BLOCKING_COMMANDS,
   ...SET_TYPE_COMMANDS,

@@ -8,7 +8,8 @@
  *    again, so memory corruption stops this node before it diverges.
  * 2. An entry first removes at most N expired keys, ordered by (deadline, database, hash, key). From
  *    feature level 4 on, that takes a revision. It also ends at most N idle or surplus sessions,
- *    least recently used first. An expired item counts as absent even before its removal.
+ *    least recently used first. An expired item counts as absent even before its removal. Expired
+ *    fields of a hash count as keys (expire-fields.ts).
  * 3. Each command yields one result row. If a command cannot be decoded, it and the rest of the
  *    entry are MALFORMED.
  * 4. The applied index advances last. A replica that stored the index before the entry's effects
@@ -37,6 +38,7 @@ import { endEntry } from './collections/garbage.ts';
 import { closeSession, execute, pushStatus } from './commands.ts';
 import { firstToExpire, hasLeaseClock, isAtCommandsLevel, newTable } from './databases.ts';
 import { continueEtcdWrite, endEtcdEntry } from './etcd/write.ts';
+import { removeExpiredFields } from './expire-fields.ts';
 import { Notifier } from './notifier.ts';
 import { ReadCursor } from './reads.ts';
 import {
@@ -72,6 +74,8 @@ export interface EntryRun {
   readonly header: EntryHeader;
   readonly reads: ReadCursor | null;
   readonly firstRow: number;
+  /** What the removal of expired keys had counted when it paused. 0: it has ended. */
+  expired: number;
   /** The next command and its offset. */
   ordinal: number;
   at: number;
@@ -91,7 +95,7 @@ export function applyEntry(
   state.budget.spent += WORK.KEY + entry.length;
   reportTo(state, out);
   advanceTime(state, header);
-  removeExpiredKeys(state);
+  const expired = removeExpiredKeys(state, 0);
   expireSessions(state);
   dropSilentValues(state);
   if (header.kind === ENTRY_KIND.CONFIGURATION) applyConfiguration(state, entry);
@@ -99,7 +103,17 @@ export function applyEntry(
   const reads = batch === null ? null : new ReadCursor(batch);
   const firstRow = out.writes.count;
   const at = ENTRY_HEADER_BYTES;
-  const run = { entry, header, reads, firstRow, ordinal: 0, at, isInCommand: false, ending: null };
+  const run = {
+    entry,
+    header,
+    reads,
+    firstRow,
+    expired,
+    ordinal: 0,
+    at,
+    isInCommand: false,
+    ending: null,
+  };
   continueEntry(state, run, out);
 }
 
@@ -114,6 +128,11 @@ function reportTo(state: StoreState, out: StoreOut): void {
 
 export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): void {
   const { header, reads } = run;
+  if (run.expired > 0 && !state.budget.isSpent) run.expired = removeExpiredKeys(state, run.expired);
+  if (run.expired > 0) {
+    state.paused = run;
+    return;
+  }
   const isApplied = header.kind !== ENTRY_KIND.COMMANDS || applyCommands(state, run, out);
   state.table.ahead.reset();
   const isRead = isApplied && reads?.answerThrough(state, run.ordinal, out.reads) !== false;
@@ -354,19 +373,24 @@ function isIdle({ sessions, settings }: StoreState, session: Session): boolean {
   return sessions.time - session.lastUsedTime > settings!.sessionIdleMs;
 }
 
-function removeExpiredKeys(state: StoreState): void {
+/** Returns 0 at its end. After a hash it may pause. Call it again then, with what it has returned. */
+function removeExpiredKeys(state: StoreState, removedBefore: number): number {
   const selected = state.table;
-  for (let removed = 0; removed < state.config.expiredPerEntryMax; removed++) {
+  const most = state.config.expiredPerEntryMax;
+  for (let removed = removedBefore; removed < most; ) {
     const table = firstToExpire(state);
     if (!hasPassed(table.earliestDeadline(), state.logTime)) break;
     if (removed === 0 && isAtCommandsLevel(state)) nextRevision(state);
     state.table = table;
     table.locateRecord(table.firstToExpire());
-    removeRecord(state, CHANGE.EXPIRE);
-    removed += state.endedLeases.release();
+    const fields = table.expiringHashes > 0 ? removeExpiredFields(state, most - removed) : 0;
+    if (fields === 0) removeRecord(state, CHANGE.EXPIRE);
+    removed += fields || 1 + state.endedLeases.release();
     state.budget.spent += WORK.KEY;
+    state.table = selected;
+    if (fields > 0 && state.budget.isSpent) return removed;
   }
-  state.table = selected;
+  return 0;
 }
 
 function expireSessions(state: StoreState): void {

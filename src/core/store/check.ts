@@ -8,6 +8,7 @@ import { assert } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { KEY_OVERHEAD_BYTES, PAGES } from '../types.ts';
 import { checkTrees } from './collections/check.ts';
+import { checkFieldDeadlines } from './collections/check-deadlines.ts';
 import { Sum } from './digest.ts';
 import { checkEtcd } from './etcd/check.ts';
 import { checkIndexes } from './indexes/check.ts';
@@ -32,6 +33,7 @@ export function checkWholeStore(state: StoreState): void {
   checkCounters(state);
   if (state.paused === null) {
     checkTrees(state);
+    state.budget.exempt(() => checkFieldDeadlines(state));
     state.budget.exempt(() => checkIndexes(state));
     state.budget.exempt(() => checkEtcd(state));
   }

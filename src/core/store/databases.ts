@@ -42,16 +42,18 @@ export function firstToExpire({ tables }: StoreState): Table {
   return first;
 }
 
-/** The number of records with a deadline. */
+/** The number of records with a deadline, plus the fields that are known to have expired. */
 export function expiringKeys({ tables }: StoreState): number {
   let keys = 0;
-  for (const table of tables) keys += table.expiringKeys;
+  for (const table of tables) keys += table.expiringKeys + table.expiredFields;
   return keys;
 }
 
-/** The number of records whose deadline has passed at `time`, up to `most`. */
+/** The same for the records whose deadline has passed at `time`, up to `most`. */
 export function countExpired({ tables }: StoreState, time: number, most: number): number {
   let expired = 0;
-  for (const table of tables) expired += table.countExpired(time, most - expired);
-  return expired;
+  for (const table of tables) {
+    expired += table.expiredFields + table.countExpired(time, most - expired);
+  }
+  return Math.min(expired, most);
 }

@@ -118,7 +118,8 @@ export class EndedLeases {
     if (table.locate(name, 0, name.length)) {
       readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
       if (record.revision === revision && !isLease(record)) {
-        const isExpiry = kind === CHANGE.EXPIRE || hasPassed(record.deadline, state.logTime);
+        const isExpiry =
+          kind === CHANGE.EXPIRE || hasPassed(state.leaseClock.deadlineOf(record), state.logTime);
         if (!isExpiry) {
           dropStoredTrees(state);
           reportReleased(state, { key: name, keyAt: 0, keyBytes: name.length });

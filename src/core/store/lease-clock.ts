@@ -9,6 +9,7 @@
  * 3. A lease's record holds its deadline in this time. So an outage changes one number and no record.
  *    Everything outside the table sees deadlines in log time.
  */
+import { endOfHash, HAS_FIELD_DEADLINES, TYPED } from './collections/typed-value.ts';
 import { isLease, NO_DEADLINE, type RecordView } from './table/record.ts';
 
 export const LEASE_STEP_MS_MAX = 2000;
@@ -55,8 +56,11 @@ export class LeaseClock {
     return Math.min(deadline + beyondMs, Number.MAX_SAFE_INTEGER);
   }
 
-  /** The deadline of any record, in log time. */
+  /** The log time after which the key of any record is gone. */
   deadlineOf(record: RecordView): number {
+    if (record.isTyped && record.bytes[record.valueAt + TYPED.TREES]! >= HAS_FIELD_DEADLINES) {
+      return endOfHash(record.bytes, record.valueAt);
+    }
     return isLease(record) ? this.inLogTime(record.deadline) : record.deadline;
   }
 

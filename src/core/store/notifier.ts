@@ -51,6 +51,8 @@ export class Notifier {
   /** The keys that the running step or command has changed, and whether each existed before. */
   readonly #changed = new Map<Key, boolean>();
   readonly #further: (readonly [KeyEvent, Key])[] = [];
+  /** The events that the running command has named itself. */
+  #named: readonly KeyEvent[] = [];
   #requestBytes = 0;
 
   constructor(classes: number, messages: Messages) {
@@ -65,6 +67,11 @@ export class Notifier {
 
   beginCommand(events: Events | null, args: Arguments): void {
     this.#command = { events, args };
+    this.#named = [];
+  }
+
+  nameEvents(events: readonly KeyEvent[]): void {
+    this.#named = events;
   }
 
   /** Call it before `key.exists` changes. */
@@ -106,6 +113,7 @@ export class Notifier {
       if (key.exists && !existed) this.#keep(NEW, key);
       const event = events[at];
       if (event !== undefined && (key.exists || !event.isStoring)) this.#keep(event, key);
+      for (const named of this.#named) this.#keep(named, key);
       if (!key.exists && existed) this.#keep(DEL, key);
     }
     for (const [event, key] of this.#further) this.#keep(event, key);

@@ -1,8 +1,10 @@
 /** Tells those who listen about each change of a table: waiters, the history and subscribers. */
 import { CHANGE, type ChangedKey } from './change-lane.ts';
-import { DEL, EXPIRED, eventOfOperation, NEW } from './key-events.ts';
+import { endsWithFields } from './collections/typed-value.ts';
+import { DEL, EXPIRED, eventOfOperation, FIELDS_EXPIRED, NEW } from './key-events.ts';
 import type { Notifier } from './notifier.ts';
 import type { StoreState } from './state.ts';
+import { newRecordView, readRecord } from './table/record.ts';
 import type { DraftKey } from './transactions/draft.ts';
 import { PHASE } from './transactions/progress.ts';
 
@@ -44,6 +46,16 @@ export function reportRemoval(state: StoreState, kind: number, key: ChangedKey):
   state.changes?.push(kind, revision, database, key);
   state.history?.remove(kind, revision, database, key);
   if (notifier === null) return;
-  if (kind === CHANGE.EXPIRE) notifier.notify(EXPIRED, database, key);
+  if (kind === CHANGE.EXPIRE) notifyExpiry(state, notifier, key);
   else if (kind === CHANGE.DELETE && !isDraft(state)) notifier.notify(DEL, database, key);
+}
+
+/** The key's record is the one located last. */
+function notifyExpiry({ table, slab }: StoreState, notifier: Notifier, key: ChangedKey): void {
+  const record = newRecordView();
+  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+  const isEmptied = record.isTyped && endsWithFields(record.bytes, record.valueAt);
+  for (const event of isEmptied ? [FIELDS_EXPIRED, DEL] : [EXPIRED]) {
+    notifier.notify(event, table.database, key);
+  }
 }

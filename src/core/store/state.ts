@@ -374,8 +374,8 @@ export function clientKeys({ tables }: Tables): number {
 /** For each database: that number, and how many of the keys have a deadline. */
 export function databaseCounts({ tables }: Tables): number[] {
   const counts = new Array<number>(2 * DATABASES).fill(0);
-  for (const { database, keys, expiringKeys } of tables) {
-    if (database < DATABASES) counts.splice(2 * database, 2, keys, expiringKeys);
+  for (const { database, keys, expiringKeys, lastingHashes } of tables) {
+    if (database < DATABASES) counts.splice(2 * database, 2, keys, expiringKeys - lastingHashes);
   }
   return counts;
 }

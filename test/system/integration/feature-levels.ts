@@ -33,6 +33,7 @@ const COMMANDS: readonly Command[] = [
   { text: 'SET expires 1 PX 1', level: TRANSACTIONS_LEVEL },
   { text: FLUSH, level: TRANSACTIONS_LEVEL },
   { text: 'HGETDEL no-hash FIELDS 1 a', level: LEVEL_5 },
+  { text: 'HEXPIRE no-hash 9 FIELDS 1 a', level: LEVEL_5 },
 ];
 
 /** A command above level 4 is unknown, unless the node is not sure of its level. */

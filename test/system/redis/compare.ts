@@ -103,6 +103,12 @@ export class Comparison {
         this.isSame(this.#queued[at]!, item, ours.items[at]!, slackMs);
       return theirs.items.length > 0 && theirs.items.every(isSameItem);
     }
+    if (name.startsWith('H') && TIME_UNITS_MS.has(name.slice(1))) {
+      const asKey = [name.slice(1)];
+      const isSameItem = (item: RespReply, at: number): boolean =>
+        this.isSame(asKey, item, ours.items[at]!, slackMs);
+      return theirs.items.length > 0 && theirs.items.every(isSameItem);
+    }
     if (name === 'KEYS') return sortedItems(theirs) === sortedItems(ours);
     if (name !== 'SCAN') return isSameTime(name, theirs, ours, slackMs);
     const [cursor, keys] = ours.items as [RespReply, RespReply];

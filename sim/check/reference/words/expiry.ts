@@ -27,7 +27,7 @@ export function deadlineIn(draft: Draft, { command, unit, word }: Time): number 
   return draft.deadline(ms, isAbsolute);
 }
 
-function optionsIn(words: readonly string[]): Set<string> {
+export function optionsIn(words: readonly string[]): Set<string> {
   const unknown = words.find((word) => !['NX', 'XX', 'GT', 'LT'].includes(upper(word)));
   if (unknown !== undefined) fail(`Unsupported option ${unknown.slice(0, 128).split('\0')[0]}`);
   const options = new Set(words.map((word) => upper(word)));

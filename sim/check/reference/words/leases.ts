@@ -1,6 +1,6 @@
 /** Leases, written from docs/protocol/leases-and-ranges.md. */
 import type { Draft } from '../draft.ts';
-import { typeOf } from '../key-space.ts';
+import { firstDeadlineOf, NEVER, typeOf } from '../key-space.ts';
 import { Lease } from '../lease.ts';
 import {
   ErrorReply,
@@ -83,6 +83,9 @@ function attach(draft: Draft, key: string, token: string, numkeys: string, ...na
   if (numkeys !== `${names.length}`) fail('numkeys must be the number of keys that follow it');
   if (names.some((name) => typeOf(draft.find(name)?.value ?? '') === 'lease')) {
     fail('A lease cannot be attached to a lease');
+  }
+  if (names.some((name) => firstDeadlineOf(draft.find(name)?.value ?? '') !== NEVER)) {
+    fail('A hash with expiring fields cannot be attached to a lease');
   }
   const attached = new Map(lease.attached);
   for (const name of names) {

@@ -11,6 +11,7 @@ import { scriptRows } from '../scripts/rows.ts';
 import { BACKUP_ROWS } from './backup.ts';
 import { BITMAP_ROWS } from './bitmaps.ts';
 import { EXPIRY_ROWS } from './expiry.ts';
+import { FIELD_EXPIRY_ROWS } from './field-expiry.ts';
 import { GROUP_ROWS } from './groups.ts';
 import { HASH_ROWS } from './hashes.ts';
 import { KEY_ROWS } from './keys.ts';
@@ -58,6 +59,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...EXPIRY_ROWS,
     ...BITMAP_ROWS,
     ...HASH_ROWS,
+    ...FIELD_EXPIRY_ROWS,
     ...LIST_ROWS,
     ...SET_ROWS,
     ...ZSET_ROWS,

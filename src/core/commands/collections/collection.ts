@@ -4,6 +4,7 @@
  * A collection has a few bytes of metadata, and one or more sequences of cells. A cell has a key and
  * a value. Finding, adding and removing a cell costs a logarithm of their number.
  */
+import type { ExpiringFields } from './expiring-fields.ts';
 
 /** The bytes [at, at + bytes) of `source`. */
 export interface Span {
@@ -105,6 +106,10 @@ export interface Collection {
   readonly bytes: number;
   /** Call `touch` before changing it. */
   readonly meta: DataView;
+  /** Null, except for a hash whose fields may have deadlines. Its `cells` then include expired ones. */
+  readonly expiring: ExpiringFields | null;
+  /** Only for a hash, from feature level 5 on: lets its fields have deadlines. It is no change yet. */
+  withDeadlines(): ExpiringFields;
   /** Counts as a change. */
   touch(): void;
   /** Adds a keyspace notification of a stream to those of the running command. */

@@ -30,13 +30,14 @@ function isCompact(cells: Cells, cellsMax: number): boolean {
   return true;
 }
 
-export function encodingOf({ type, cells }: Collection, level: number): string {
+export function encodingOf({ type, cells, expiring }: Collection, level: number): string {
   if (type.code === TYPE.STREAM || type.code === TYPE.LEASE) return type.name;
   if (type.code === TYPE.LIST) {
     const bytes = cells.bytes - CELL_OVERHEAD_BYTES * cells.count;
     return bytes + 2 * cells.count <= LISTPACK_LIST_BYTES_MAX ? 'listpack' : 'quicklist';
   }
   if (type.code === TYPE.SET && integersOf(cells) !== null) return 'intset';
+  if (expiring?.isUnused === false) return 'hashtable';
   const hasMore = type.code === TYPE.HASH && level >= LEVEL_5;
   if (isCompact(cells, hasMore ? LISTPACK_FIELDS_MAX : LISTPACK_CELLS_MAX)) return 'listpack';
   return type.code === TYPE.ZSET ? 'skiplist' : 'hashtable';

@@ -16,16 +16,28 @@ import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../repl
 import { BLIND, commands, FREES, GROWS, ONE_KEY, READS, type Run, SHALLOW } from '../row.ts';
 import type { RespWriter } from '../writer.ts';
 import { type Cells, type Job, type Span, spanOf } from './collection.ts';
+import type { Fields } from './expiring-fields.ts';
 import { randomCells } from './random.ts';
 import { SCAN_SYNTAX, SCANNED_CELLS, scanCells } from './scan.ts';
 import { HASH } from './types.ts';
-import { CELL_PER_WORD, COUNTED_CELLS, eachCell, ONE_CELL, onKey } from './words.ts';
+import { CELL_PER_WORD, COUNTED_CELLS, eachCell, ONE_CELL } from './words.ts';
 
 /** A float may have thousands of digits, and each goes through big integers. */
 const FLOAT_DIGIT_WORK = 8 * WORK.STEP;
 
+/** A command that only looks fields up, so it never meets an expired one. */
+const onHash =
+  (
+    run: (fields: Fields, args: Arguments, keys: KeySpace, out: RespWriter) => ReturnType<Run>,
+  ): Run =>
+  (args, keys, out) => {
+    const hash = keys.collection(args, 1, HASH);
+    if (hash === null) return out.error(WRONG_TYPE_TEXT);
+    return run(hash.expiring ?? hash.cells, args, keys, out);
+  };
+
 function* setMany(
-  cells: Cells,
+  cells: Fields,
   args: Arguments,
   keys: KeySpace,
   out: RespWriter,
@@ -46,26 +58,27 @@ const setFields =
     if (args.count % 2 === 1) {
       return out.error(`ERR wrong number of arguments for '${name}' command`);
     }
-    const cells = keys.collection(args, 1, HASH)?.cells;
-    if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
+    const hash = keys.collection(args, 1, HASH);
+    if (hash === null) return out.error(WRONG_TYPE_TEXT);
+    const cells = hash.expiring ?? hash.cells;
     if (args.count === 4 && name === 'hset') {
       return out.integer(Number(cells.put(args.span(2), args.span(3))));
     }
     return setMany(cells, args, keys, out, name === 'hset');
   };
 
-const hsetnx = onKey(HASH, (cells, args, _, out) =>
+const hsetnx = onHash((cells, args, _, out) =>
   out.integer(Number(cells.add(args.span(2), args.span(3)))),
 );
 
-function writeField(cells: Cells, field: Span, out: RespWriter): void {
+function writeField(cells: Fields, field: Span, out: RespWriter): void {
   if (cells.find(field)) out.span(cells.value);
   else out.null();
 }
 
-const hget = onKey(HASH, (cells, args, _, out) => writeField(cells, args.span(2), out));
+const hget = onHash((cells, args, _, out) => writeField(cells, args.span(2), out));
 
-const hmget = onKey(HASH, function* (cells, args, keys, out): Job {
+const hmget = onHash(function* (cells, args, keys, out): Job {
   out.array(args.count - 2);
   for (let word = 2; word < args.count; word++) {
     writeField(cells, args.span(word), out);
@@ -74,7 +87,7 @@ const hmget = onKey(HASH, function* (cells, args, keys, out): Job {
 });
 
 /** HDEL and SREM. */
-export function* removeKeys(cells: Cells, args: Arguments, keys: KeySpace, out: RespWriter): Job {
+export function* removeKeys(cells: Fields, args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const before = cells.count;
   for (let word = 2; word < args.count; word++) {
     if (cells.find(args.span(word))) cells.remove();
@@ -83,7 +96,7 @@ export function* removeKeys(cells: Cells, args: Arguments, keys: KeySpace, out: 
   out.integer(before - cells.count);
 }
 
-const WRONG_NUMFIELDS =
+export const WRONG_NUMFIELDS =
   'ERR numfields should be greater than 0 and match the provided number of fields';
 
 function* hgetdel(args: Arguments, keys: KeySpace, out: RespWriter): Job {
@@ -91,8 +104,9 @@ function* hgetdel(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const count = args.integer(3);
   if (count === null) return out.error(NOT_AN_INTEGER_TEXT);
   if (count !== args.count - 4) return out.error(WRONG_NUMFIELDS);
-  const cells = keys.collection(args, 1, HASH)?.cells;
-  if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
+  const hash = keys.collection(args, 1, HASH);
+  if (hash === null) return out.error(WRONG_TYPE_TEXT);
+  const cells = hash.expiring ?? hash.cells;
   out.array(count);
   for (let word = 4; word < args.count; word++) {
     if (cells.find(args.span(word))) {
@@ -103,24 +117,29 @@ function* hgetdel(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   }
 }
 
-const hlen = onKey(HASH, (cells, _, __, out) => out.integer(cells.count));
+const hlen = onHash((cells, _, __, out) => out.integer(cells.count));
 
-const hexists = onKey(HASH, (cells, args, _, out) => out.integer(Number(cells.find(args.span(2)))));
+const hexists = onHash((cells, args, _, out) => out.integer(Number(cells.find(args.span(2)))));
 
-const hstrlen = onKey(HASH, (cells, args, _, out) =>
+const hstrlen = onHash((cells, args, _, out) =>
   out.integer(cells.find(args.span(2)) ? cells.value.bytes : 0),
 );
 
-const listParts = (hasFields: boolean, hasValues: boolean): Run =>
-  onKey(HASH, (cells, _, keys, out) => {
-    const { count } = cells;
+const listParts =
+  (hasFields: boolean, hasValues: boolean): Run =>
+  (args, keys, out) => {
+    const hash = keys.collection(args, 1, HASH);
+    if (hash === null) return out.error(WRONG_TYPE_TEXT);
+    const { cells, expiring } = hash;
+    const { count } = expiring ?? cells;
     if (hasFields && hasValues) out.map(count);
     else out.array(count);
-    return eachCell(cells, keys, { rank: 0, count }, () => {
+    return eachCell(cells, keys, { rank: 0, count: cells.count }, () => {
+      if (expiring?.isExpired(cells.key) === true) return;
       if (hasFields) out.span(cells.key);
       if (hasValues) out.span(cells.value);
     });
-  });
+  };
 
 const integerIn = ({ source, at, bytes }: Span) => parseI64(source, at, at + bytes);
 const floatIn = ({ source, at, bytes }: Span) => parseLongDouble(source, at, at + bytes);
@@ -128,8 +147,9 @@ const floatIn = ({ source, at, bytes }: Span) => parseLongDouble(source, at, at 
 const hincrby: Run = (args, keys, out) => {
   const amount = args.bigint(3);
   if (amount === null) return out.error(NOT_AN_INTEGER_TEXT);
-  const cells = keys.collection(args, 1, HASH)?.cells;
-  if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
+  const hash = keys.collection(args, 1, HASH);
+  if (hash === null) return out.error(WRONG_TYPE_TEXT);
+  const cells = hash.expiring ?? hash.cells;
   const exists = cells.find(args.span(2));
   const current = exists ? integerIn(cells.value) : 0n;
   if (current === null) return out.error('ERR hash value is not an integer');
@@ -146,15 +166,19 @@ const hincrbyfloat: Run = (args, keys, out) => {
   if (amount === null) return out.error(failureText('NOT_A_FLOAT'));
   const isInfinite = addLongDoubles(amount, LONG_DOUBLE_ZERO) === 'infinite';
   if (isInfinite) return out.error('ERR value is NaN or Infinity');
-  const cells = keys.collection(args, 1, HASH)?.cells;
-  if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
-  const current = cells.find(args.span(2)) ? floatIn(cells.value) : LONG_DOUBLE_ZERO;
+  const hash = keys.collection(args, 1, HASH);
+  if (hash === null) return out.error(WRONG_TYPE_TEXT);
+  const cells = hash.expiring ?? hash.cells;
+  const exists = cells.find(args.span(2));
+  const current = exists ? floatIn(cells.value) : LONG_DOUBLE_ZERO;
   if (current === null) return out.error('ERR hash value is not a float');
   const sum = addLongDoubles(current, amount);
   if (sum === 'infinite') return out.error('ERR increment would produce NaN or Infinity');
   const text = spanOf(asciiBytes(formatLongDouble(sum)));
   keys.charge(FLOAT_DIGIT_WORK * (args.bytes[3]! + text.bytes));
-  cells.put(args.span(2), text);
+  // A field keeps its deadline.
+  if (exists && hash.expiring !== null) cells.setValue(text);
+  else cells.put(args.span(2), text);
   out.span(text);
 };
 
@@ -175,7 +199,7 @@ const LEVEL_4_ROWS = commands('hash', COMMANDS_LEVEL, [
   ['HGETALL key', 2, READS, ONE_KEY, listParts(true, true), 'Returns all fields and their values'],
   ['HKEYS key', 2, READS, ONE_KEY, listParts(true, false), 'Returns all fields'],
   ['HVALS key', 2, READS, ONE_KEY, listParts(false, true), 'Returns the values of all fields'],
-  ['HDEL key field [field ...]', -3, FREES | SHALLOW | BLIND, ONE_KEY, onKey(HASH, removeKeys),
+  ['HDEL key field [field ...]', -3, FREES | SHALLOW | BLIND, ONE_KEY, onHash(removeKeys),
     'Deletes fields', { events: emits('h', 'hdel') }],
   ['HLEN key', 2, READS | SHALLOW, ONE_KEY, hlen, 'Counts the fields'],
   ['HEXISTS key field', 3, READS | SHALLOW, ONE_KEY, hexists, 'Tells whether a field exists'],

@@ -74,7 +74,9 @@ export const scanCells = (
       const before = out.mark;
       const key = order?.keyOf(cells) ?? cells.key;
       bytes += key.bytes + cells.value.bytes;
-      const isFound = glob?.matches(key.source, key.at, key.at + key.bytes) !== false;
+      const isFound =
+        glob?.matches(key.source, key.at, key.at + key.bytes) !== false &&
+        collection.expiring?.isExpired(key) !== true;
       if (isFound) {
         out.span(key);
         (order?.writeValue ?? writeValue)?.(out, cells, keys);

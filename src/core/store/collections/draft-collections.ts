@@ -1,6 +1,7 @@
 /** The collections of a draft, and the memory that their small cells use. Both are reused. */
 import { WORK } from '../../budget.ts';
 import { type CollectionType, TYPE } from '../../commands/collections/collection.ts';
+import type { Times } from '../../commands/collections/expiring-fields.ts';
 import { COLLECTION_TYPES } from '../../commands/collections/types.ts';
 import type { StoreState } from '../state.ts';
 import type { KeyHash } from '../table/table.ts';
@@ -45,6 +46,10 @@ export class DraftCollections implements Workspace {
     return this.#state.settings!.featureLevel;
   }
 
+  get times(): Times {
+    return this.#draft;
+  }
+
   visit(cells: number): void {
     this.budget.spent += WORK.CELL * cells;
     this.#draft.workBytes += VISIT_BYTES * cells;
@@ -67,7 +72,7 @@ export class DraftCollections implements Workspace {
     const held = this.#held;
     if (held?.key === key) {
       this.#held = null;
-      this.#countOpen(held.type);
+      this.countSequences(held.type.orders.length);
       key.collection = held;
       return held;
     }
@@ -125,17 +130,17 @@ export class DraftCollections implements Workspace {
     const touched = this.#touched;
     while (touched.length > 0) {
       const collection = touched.pop()!;
-      const { key, cells, type } = collection;
+      const { key, cells, expiring, type } = collection;
       collection.isTouched = false;
       if (key === null) collection.drop();
-      else if (cells.count === 0 && !type.staysEmpty) this.#draft.remove(key);
+      else if ((expiring ?? cells).count === 0 && !type.staysEmpty) this.#draft.remove(key);
     }
   }
 
-  /** Keeps the key's collection for the next request. False: it is not the only open one. */
+  /** Keeps the key's collection for the next request. False: it is not the only open one, or has deadlines. */
   hold(key: DraftKey): boolean {
     const open = this.#open;
-    if (open.length !== 1 || open[0]!.key !== key) return false;
+    if (open.length !== 1 || open[0]!.key !== key || open[0]!.expiring !== null) return false;
     this.#held = open[0]!;
     key.collection = null;
     this.#used = 0;
@@ -162,12 +167,13 @@ export class DraftCollections implements Workspace {
     const collection = this.#spare[type.code]!.pop() ?? new OpenCollection(this, type);
     collection.database = database;
     this.#open.push(collection);
-    this.#countOpen(type);
+    this.countSequences(type.orders.length);
     return collection;
   }
 
-  #countOpen({ orders }: CollectionType): void {
-    this.budget.spent += WORK.KEY * orders.length;
-    this.#draft.workBytes += OPEN_BYTES * orders.length;
+  /** Counts the work of opening so many. */
+  countSequences(count: number): void {
+    this.budget.spent += WORK.KEY * count;
+    this.#draft.workBytes += OPEN_BYTES * count;
   }
 }

@@ -1,32 +1,47 @@
 /** A collection that a request uses. It owns its trees until the request ends. */
-import { getU16, getU32, putU16, putU32 } from '../../../base/bytes.ts';
+import { getU16, getU32, putU16, putU32, putU64 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import {
   type Collection,
   type CollectionType,
   EMPTY,
   type Job,
+  ORDER,
   TYPE,
 } from '../../commands/collections/collection.ts';
+import { ExpiringFields, NO_DEADLINE } from '../../commands/collections/expiring-fields.ts';
 import { LEVEL_5 } from '../../settings.ts';
 import type { DraftKey } from '../transactions/draft.ts';
 import type { DraftCollections } from './draft-collections.ts';
 import { linkRoot, unlinkRoot } from './garbage.ts';
 import { getU48, putU48 } from './page.ts';
 import { type Limits, type Owner, Sequence } from './sequence.ts';
-import { SMALL_HEAD_BYTES, TREE_BYTES, TYPED } from './typed-value.ts';
+import {
+  EXPIRING,
+  EXPIRING_META_BYTES,
+  HAS_FIELD_DEADLINES,
+  SMALL_HEAD_BYTES,
+  TREE_BYTES,
+  TYPED,
+} from './typed-value.ts';
 
 /** They keep the record below LARGE_VALUE_BYTES. A type with over two sequences has half the bytes. */
 const SMALL: Limits = { cells: 128, bytes: 4096 };
 const SMALL_HALF: Limits = { cells: 128, bytes: 2048 };
 /** From level 5 on. Redis keeps the order of as many fields. */
 const SMALL_HASH: Limits = { cells: 512, bytes: 12 * 1024 };
+/** For each of the two sequences of a hash's deadlines. They fit beside the largest small hash. */
+const SMALL_DEADLINES: Limits = { cells: 32, bytes: 768 };
+const SMALL_DEADLINES_AGAIN: Limits = { cells: 8, bytes: 192 };
 const NO_META = new DataView(new ArrayBuffer(0));
 
 export class OpenCollection implements Collection, Owner {
   readonly type: CollectionType;
   readonly cells: Sequence;
-  readonly sequences: readonly Sequence[];
+  sequences: readonly Sequence[];
+  expiring: ExpiringFields | null = null;
+  /** With `expiring`, after `writeValue`: the earliest deadline of a field. */
+  firstDeadline = NO_DEADLINE;
   readonly meta: DataView;
   readonly smallAgain: Limits;
   /** Null: it is fresh, or its key has got another value. */
@@ -35,7 +50,9 @@ export class OpenCollection implements Collection, Owner {
   /** The running command has changed it. */
   isTouched = false;
   readonly #small: Limits;
-  readonly #metaBytes: Uint8Array;
+  #metaBytes: Uint8Array;
+  /** What replaces `sequences` and `#metaBytes` while a hash has deadlines, and the other way round. */
+  #otherShape: { sequences: readonly Sequence[]; metaBytes: Uint8Array } | null = null;
   readonly #space: DraftCollections;
 
   constructor(space: DraftCollections, type: CollectionType) {
@@ -72,6 +89,55 @@ export class OpenCollection implements Collection, Owner {
     if (this.key !== null) this.#space.notify(event, this.key);
   }
 
+  withDeadlines(): ExpiringFields {
+    if (this.expiring !== null) return this.expiring;
+    this.#switchShape();
+    for (const sequence of this.sequences.slice(1)) sequence.openSmall(EMPTY.source, 0, 0, 0);
+    this.#space.countSequences(2);
+    this.expiring = new ExpiringFields(this.sequences, this.#space.times);
+    return this.expiring;
+  }
+
+  #withoutDeadlines(): void {
+    this.#switchShape();
+    this.expiring = null;
+  }
+
+  #switchShape(): void {
+    const { sequences, metaBytes } = this.#otherShape ?? this.#newExpiringShape();
+    this.#otherShape = { sequences: this.sequences, metaBytes: this.#metaBytes };
+    this.sequences = sequences;
+    this.#metaBytes = metaBytes;
+  }
+
+  #newExpiringShape() {
+    const hash = this;
+    const owner: Owner = {
+      get database() {
+        return hash.database;
+      },
+      small: SMALL_DEADLINES,
+      smallAgain: SMALL_DEADLINES_AGAIN,
+      touch: () => hash.touch(),
+    };
+    const added = [ORDER.HASH, ORDER.BYTES].map((order) => new Sequence(this.#space, order, owner));
+    return { sequences: [this.cells, ...added], metaBytes: new Uint8Array(EXPIRING_META_BYTES) };
+  }
+
+  /** A hash without deadlines is stored as if it had never had any. */
+  #describeDeadlines(fields: ExpiringFields, key: DraftKey): void {
+    if (fields.isUnused) {
+      this.#withoutDeadlines();
+      return;
+    }
+    const meta = this.#metaBytes;
+    const { lastDeadline } = fields;
+    putU64(meta, EXPIRING.OWN - TYPED.META, key.deadline === NO_DEADLINE ? 0 : key.deadline);
+    putU64(meta, EXPIRING.LAST - TYPED.META, lastDeadline === NO_DEADLINE ? 0 : lastDeadline);
+    putU32(meta, EXPIRING.EXPIRED - TYPED.META, fields.expiredCount);
+    this.firstDeadline = fields.firstDeadline;
+  }
+
   openEmpty(): void {
     if (this.type.metaBytes > 0) this.#metaBytes.fill(0);
     for (const sequence of this.sequences) sequence.openSmall(EMPTY.source, 0, 0, 0);
@@ -79,10 +145,12 @@ export class OpenCollection implements Collection, Owner {
 
   /** Reads the typed value at `at`. */
   open(bytes: Uint8Array, at: number): void {
-    const { sequences, type } = this;
     const trees = bytes[at + TYPED.TREES]!;
-    if (type.metaBytes > 0) copyBytes(this.#metaBytes, 0, bytes, at + TYPED.META, type.metaBytes);
-    for (let n = 0, next = at + TYPED.META + type.metaBytes; n < sequences.length; n++) {
+    if (trees >= HAS_FIELD_DEADLINES) this.withDeadlines();
+    const { sequences } = this;
+    const meta = this.#metaBytes;
+    if (meta.length > 0) copyBytes(meta, 0, bytes, at + TYPED.META, meta.length);
+    for (let n = 0, next = at + TYPED.META + meta.length; n < sequences.length; n++) {
       if ((trees & (1 << n)) === 0) {
         const from = next + SMALL_HEAD_BYTES;
         sequences[n]!.openSmall(bytes, from, from + getU16(bytes, next + 2), getU16(bytes, next));
@@ -100,8 +168,9 @@ export class OpenCollection implements Collection, Owner {
 
   /** Sets the key's value to the bytes for its record. */
   writeValue(key: DraftKey): void {
-    const { sequences, type } = this;
-    let size = TYPED.META + type.metaBytes;
+    if (this.expiring !== null) this.#describeDeadlines(this.expiring, key);
+    const { sequences } = this;
+    let size = TYPED.META + this.#metaBytes.length;
     for (const { isSmall, start, end } of sequences) {
       size += isSmall ? SMALL_HEAD_BYTES + end - start : TREE_BYTES;
     }
@@ -116,6 +185,9 @@ export class OpenCollection implements Collection, Owner {
 
   /** Whether `overwriteValue` can replace the key's value: the size stays, and no cells move in it. */
   fitsValue({ value, valueAt, valueBytes }: DraftKey): boolean {
+    // The expiry heap would not follow.
+    if (this.expiring !== null || value[valueAt + TYPED.TREES]! >= HAS_FIELD_DEADLINES)
+      return false;
     const { sequences } = this;
     let next = valueAt + TYPED.META + this.type.metaBytes;
     for (let n = 0; n < sequences.length; n++) {
@@ -135,8 +207,9 @@ export class OpenCollection implements Collection, Owner {
 
   #write(bytes: Uint8Array, at: number): void {
     const { sequences, type } = this;
-    let trees = 0;
-    for (let n = 0, next = at + TYPED.META + type.metaBytes; n < sequences.length; n++) {
+    const meta = this.#metaBytes;
+    let trees = this.expiring === null ? 0 : HAS_FIELD_DEADLINES;
+    for (let n = 0, next = at + TYPED.META + meta.length; n < sequences.length; n++) {
       const { root, count, leaf, start, end } = sequences[n]!;
       if (root === 0) {
         putU16(bytes, next, count);
@@ -155,7 +228,7 @@ export class OpenCollection implements Collection, Owner {
     bytes[at + TYPED.TYPE] = type.code;
     bytes[at + TYPED.TREES] = trees;
     putU48(bytes, at + TYPED.QUOTA, this.bytes);
-    if (type.metaBytes > 0) copyBytes(bytes, at + TYPED.META, this.#metaBytes, 0, type.metaBytes);
+    if (meta.length > 0) copyBytes(bytes, at + TYPED.META, meta, 0, meta.length);
   }
 
   /** Makes its trees garbage. */
@@ -178,6 +251,7 @@ export class OpenCollection implements Collection, Owner {
 
   /** It is fresh, and has the type of `source`. */
   *copy(source: OpenCollection, isDue: () => boolean): Job {
+    if (source.expiring !== null) this.withDeadlines();
     this.#metaBytes.set(source.#metaBytes);
     for (const [n, sequence] of this.sequences.entries()) {
       yield* sequence.copy(source.sequences[n]!, isDue);
@@ -188,5 +262,6 @@ export class OpenCollection implements Collection, Owner {
     this.key = null;
     this.isTouched = false;
     for (const sequence of this.sequences) sequence.release();
+    if (this.expiring !== null) this.#withoutDeadlines();
   }
 }

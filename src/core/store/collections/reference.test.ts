@@ -25,6 +25,7 @@ const TAKING_FIELDS = {
 test.each([
   { favourite: TAKING_FIELDS, level: 4, wanted: [/^-ERR Unknown Redis command called/m] },
   { favourite: TAKING_FIELDS, wanted: [/^-ERR numfields should/m] },
+  { favourite: HASH_CALLS, wanted: [/^\*\d{3}/m, /^-ERR invalid expire time in 'h/m] },
   { favourite: ZSET_CALLS, wanted: [/^\*\d{3}/m, /^,-inf/m] },
   { favourite: STREAM_CALLS, wanted: [/^-BUSYGROUP/m, /pel-count\r\n:[1-9]/] },
   { favourite: LEASE_CALLS, wanted: [/^-NOLEASE Not run/m, /keys\r\n:[1-9]/] },

@@ -5,12 +5,21 @@
  *   8 the type's metadata, then each sequence:
  *       small   u16 cells · u16 their bytes · the cells
  *       tree    u32 root · u32 cells · u48 their quota bytes
+ *
+ * A hash whose fields have deadlines has bit 7 in byte 1, two more sequences, and this metadata:
+ *
+ *   8 u64 the key's own deadline · 16 u64 that of the last field, if all have one · 0 stands for none
+ *   24 u32 the stored fields that had expired when it was written
  */
-import { getU16, getU32 } from '../../../base/bytes.ts';
+import { getU16, getU32, getU64 } from '../../../base/bytes.ts';
 import { COLLECTION_TYPES } from '../../commands/collections/types.ts';
 import { getU48 } from './page.ts';
 
 export const TYPED = { TYPE: 0, TREES: 1, QUOTA: 2, META: 8 } as const;
+export const HAS_FIELD_DEADLINES = 0x80;
+/** Offsets in the value of such a hash. */
+export const EXPIRING = { OWN: 8, LAST: 16, EXPIRED: 24 } as const;
+export const EXPIRING_META_BYTES = 20;
 export const SMALL_HEAD_BYTES = 4;
 export const TREE_BYTES = 14;
 
@@ -19,7 +28,8 @@ export const quotaOfTyped = (bytes: Uint8Array, at: number): number =>
 
 /** The number of cells in the first sequence. */
 export function countOfTyped(bytes: Uint8Array, at: number): number {
-  const first = at + TYPED.META + COLLECTION_TYPES[bytes[at + TYPED.TYPE]!]!.metaBytes;
+  let first = at + TYPED.META + COLLECTION_TYPES[bytes[at + TYPED.TYPE]!]!.metaBytes;
+  if (bytes[at + TYPED.TREES]! >= HAS_FIELD_DEADLINES) first += EXPIRING_META_BYTES;
   return (bytes[at + TYPED.TREES]! & 1) === 0 ? getU16(bytes, first) : getU32(bytes, first + 4);
 }
 
@@ -27,9 +37,26 @@ export function countOfTyped(bytes: Uint8Array, at: number): number {
 export function rootsOfTyped(bytes: Uint8Array, at: number): number[] {
   const roots: number[] = [];
   let next = at + TYPED.META + COLLECTION_TYPES[bytes[at + TYPED.TYPE]!]!.metaBytes;
-  for (let trees = bytes[at + TYPED.TREES]!; trees !== 0; trees >>>= 1) {
+  if (bytes[at + TYPED.TREES]! >= HAS_FIELD_DEADLINES) next += EXPIRING_META_BYTES;
+  for (let trees = bytes[at + TYPED.TREES]! & ~HAS_FIELD_DEADLINES; trees !== 0; trees >>>= 1) {
     if ((trees & 1) !== 0) roots.push(getU32(bytes, next));
     next += (trees & 1) !== 0 ? TREE_BYTES : SMALL_HEAD_BYTES + getU16(bytes, next + 2);
   }
   return roots;
 }
+
+const deadlineAt = (bytes: Uint8Array, at: number): number =>
+  getU64(bytes, at) || Number.POSITIVE_INFINITY;
+
+/** For a hash with HAS_FIELD_DEADLINES: the deadline that TTL reports. */
+export const ownDeadlineOf = (bytes: Uint8Array, at: number): number =>
+  deadlineAt(bytes, at + EXPIRING.OWN);
+
+/** For such a hash: the deadline after which the key is gone. */
+export const endOfHash = (bytes: Uint8Array, at: number): number =>
+  Math.min(ownDeadlineOf(bytes, at), deadlineAt(bytes, at + EXPIRING.LAST));
+
+/** Whether it is a hash that ends with its last field, and not by a deadline of its own. */
+export const endsWithFields = (bytes: Uint8Array, at: number): boolean =>
+  bytes[at + TYPED.TREES]! >= HAS_FIELD_DEADLINES &&
+  endOfHash(bytes, at) < ownDeadlineOf(bytes, at);

@@ -29,7 +29,10 @@ function figuresOf(state: StoreState): { memory: string[]; keyspace: string[] | 
   const keyspace = state.tables
     .filter(({ database, keys }) => database < DATABASES && keys > 0)
     .sort((left, right) => left.database - right.database)
-    .map((it) => `db${it.database}:keys=${it.keys},expires=${it.expiringKeys},avg_ttl=0`);
+    .map(
+      (it) =>
+        `db${it.database}:keys=${it.keys},expires=${it.expiringKeys - it.lastingHashes},avg_ttl=0`,
+    );
   return { memory: [`used_memory:${logicalBytes(state)}`], keyspace };
 }
 

@@ -6,7 +6,7 @@
  */
 import { TYPE } from '../../commands/collections/collection.ts';
 import { KEY_OVERHEAD_BYTES, PAGES } from '../../types.ts';
-import { TYPED as TYPED_VALUE } from '../collections/typed-value.ts';
+import { EXPIRING, HAS_FIELD_DEADLINES, TYPED as TYPED_VALUE } from '../collections/typed-value.ts';
 import { Element } from '../digest.ts';
 import type { Blocks } from './blocks.ts';
 import {
@@ -35,6 +35,10 @@ export class RecordShare {
   isTyped = false;
   isLease = false;
   hasDeadline = false;
+  /** Only with `isTyped`. The other two only with this one. */
+  hasFieldDeadlines = false;
+  hasOwnDeadline = false;
+  expiredFields = 0;
   readonly #blocks: Blocks;
   readonly #database: number;
 
@@ -85,5 +89,9 @@ export class RecordShare {
     const low = view.getUint32(valueAt + TYPED_VALUE.QUOTA, true);
     this.logicalBytes = keyBytes + (high === 0 ? low : high * TWO_32 + low) + KEY_OVERHEAD_BYTES;
     this.isLease = view.getUint8(valueAt + TYPED_VALUE.TYPE) === TYPE.LEASE;
+    this.hasFieldDeadlines = view.getUint8(valueAt + TYPED_VALUE.TREES) >= HAS_FIELD_DEADLINES;
+    if (!this.hasFieldDeadlines) return;
+    this.hasOwnDeadline = view.getBigUint64(valueAt + EXPIRING.OWN) !== 0n;
+    this.expiredFields = view.getUint32(valueAt + EXPIRING.EXPIRED, true);
   }
 }

@@ -72,7 +72,7 @@ export interface RecordView {
   valueAt: number;
   valueBytes: number;
   revision: number;
-  /** That of a lease is not in log time: see `LeaseClock.deadlineOf`. */
+  /** That of a lease is not in log time, and that of a hash may be a field's: see `LeaseClock.deadlineOf`. */
   deadline: number;
   /** CRC32C of the value. */
   valueCrc: number;

@@ -105,6 +105,11 @@ export class Table {
   expiringKeys = 0;
   /** The leases among them. */
   expiringLeases = 0;
+  /** The hashes among them whose fields have deadlines, and those of them that have none of their own. */
+  expiringHashes = 0;
+  lastingHashes = 0;
+  /** The expired fields that those hashes held when they were last written. */
+  expiredFields = 0;
   /** The result of the last `locate`: hash, slot, and record address (0: absent). */
   hashHigh = 0;
   hashLow = 0;
@@ -492,7 +497,12 @@ export class Table {
     const { storedBytes, logicalBytes, isTyped } = this.#share;
     this.logicalBytes += sign * logicalBytes;
     if (logicalBytes !== storedBytes) this.surplusBytes += sign * (storedBytes - logicalBytes);
-    if (isTyped) this.typedKeys += sign;
+    if (!isTyped) return;
+    this.typedKeys += sign;
+    if (!this.#share.hasFieldDeadlines) return;
+    this.expiringHashes += sign;
+    if (!this.#share.hasOwnDeadline) this.lastingHashes += sign;
+    this.expiredFields += sign * this.#share.expiredFields;
   }
 
   #hasKey(address: number, bytes: Uint8Array, from: number, to: number): boolean {

@@ -10,6 +10,7 @@ import {
   type Span,
   TYPE,
 } from '../../commands/collections/collection.ts';
+import type { KeyEvent } from '../../commands/events.ts';
 import type { KeySpace, StringKey } from '../../commands/key-space.ts';
 import type { OrderedKeys } from '../../commands/ranges/ordered-keys.ts';
 import { Rows } from '../../commands/result-reader.ts';
@@ -269,6 +270,10 @@ export class StoreCall implements ScriptCall, KeySpace {
 
   expireIn(key: StringKey, ms: number): void {
     this.#draft.setDeadline(key as DraftKey, this.#draft.logTime + ms);
+  }
+
+  nameEvents(events: readonly KeyEvent[]): void {
+    this.#draft.notifier?.nameEvents(events);
   }
 
   skipRest(): void {

@@ -165,6 +165,10 @@ function describeWrite(state: StoreState, key: DraftKey): void {
   write.tail = NONE;
   write.tailBytes = 0;
   write.deadline = key.type === TYPE.LEASE ? key.deadline - state.leaseClock.lagMs : key.deadline;
+  const { collection } = key;
+  if (collection !== null && collection.expiring !== null) {
+    write.deadline = Math.min(key.deadline, collection.firstDeadline);
+  }
   write.revision = key.revision;
   write.isTyped = key.type !== TYPE.STRING;
 }

@@ -19,6 +19,12 @@ import { CATALOG, DATABASES, KEY_OVERHEAD_BYTES, TABLES } from '../../types.ts';
 import { DraftCollections } from '../collections/draft-collections.ts';
 import { dropDatabase } from '../collections/garbage.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
+import {
+  endOfHash,
+  HAS_FIELD_DEADLINES,
+  ownDeadlineOf,
+  TYPED,
+} from '../collections/typed-value.ts';
 import { tableOf } from '../databases.ts';
 import { DraftOrder } from '../indexes/draft-order.ts';
 import type { KeyIndexes } from '../indexes/key-indexes.ts';
@@ -451,10 +457,14 @@ export class Draft {
     key.storedDeadline = record.deadline;
     key.address = address;
     if (isLease(record)) key.deadline = leaseClock.deadlineOf(record);
-    key.wasExpired = this.logTime > key.deadline;
+    const { bytes, valueAt } = record;
+    const hasFieldDeadlines =
+      record.isTyped && bytes[valueAt + TYPED.TREES]! >= HAS_FIELD_DEADLINES;
+    key.wasExpired = this.logTime > (hasFieldDeadlines ? endOfHash(bytes, valueAt) : key.deadline);
     if (key.wasExpired) return;
     this.foundKeys++;
     if (key.deadline < this.earliestDeadline) this.earliestDeadline = key.deadline;
+    if (hasFieldDeadlines) key.deadline = ownDeadlineOf(bytes, valueAt);
     key.exists = true;
     key.wasTouched = true;
     key.value = record.bytes;

@@ -36,7 +36,17 @@ export function countUnexpired({ table, logTime, budget }: Draft, shard: number)
   const { count } = table.shards[shard]!;
   const expired = table.countExpiredIn(shard, logTime);
   budget.spent += WORK.STEP * (1 + 2 * expired);
-  return count - expired;
+  if (expired === 0 || table.expiringHashes === 0) return count - expired;
+  // Some of them may be hashes that only lose fields.
+  const { slab, leaseClock } = table;
+  const record = newRecordView();
+  let outliving = 0;
+  for (const address of table.shards[shard]!.expiry.expired(logTime)) {
+    readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
+    if (!hasPassed(leaseClock.deadlineOf(record), logTime)) outliving++;
+  }
+  budget.spent += WORK.CELL * expired;
+  return count - expired + outliving;
 }
 
 /** The draft and its table must not change while it is in use. */

@@ -7,6 +7,7 @@ import { putU32BE } from '../../../base/bytes.ts';
 import { clearList } from '../../../base/lists.ts';
 import { WORK } from '../../budget.ts';
 import { COMMAND_FLAG, type CommandView } from '../../command.ts';
+import { TYPE } from '../../commands/collections/collection.ts';
 import { SKIPPED_TEXT } from '../../commands/leases.ts';
 import { CONDITION_KIND } from '../../commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
@@ -115,7 +116,9 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
     if (list.kind === CONDITION_KIND.OBSERVED) {
       key.isObserved = true;
       progress.observed.push(key);
-    } else if (key.revision !== list.revision) return pushFailedCondition(context, key, lane);
+    } else if (key.revision !== list.revision || hasExpiredFields(key, draft.logTime)) {
+      return pushFailedCondition(context, key, lane);
+    }
   }
   if (progress.phase !== PHASE.COMMIT) {
     const run = runCommands(context);
@@ -128,6 +131,10 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
   pushReplies(context, lane);
   return true;
 }
+
+/** Such a hash has changed, although no entry has given it a new revision yet. */
+const hasExpiredFields = ({ type, storedDeadline }: DraftKey, logTime: number): boolean =>
+  type === TYPE.HASH && storedDeadline < logTime;
 
 const isTouched = ({ wasTouched }: DraftKey): boolean => wasTouched;
 

@@ -11,6 +11,11 @@ import { SHA_BYTES } from '../core/commands/scripts.ts';
 import { readCatalog } from '../core/store/catalog.ts';
 import { DraftCollections } from '../core/store/collections/draft-collections.ts';
 import { OpenCollection } from '../core/store/collections/open-collection.ts';
+import {
+  HAS_FIELD_DEADLINES,
+  ownDeadlineOf,
+  TYPED,
+} from '../core/store/collections/typed-value.ts';
 import { storedBytesMax } from '../core/store/etcd/changes.ts';
 import type { StoreState } from '../core/store/state.ts';
 import { TableIterator } from '../core/store/table/iterator.ts';
@@ -23,14 +28,16 @@ import {
   readRecord,
 } from '../core/store/table/record.ts';
 import { logicalBytesOf, type Table } from '../core/store/table/table.ts';
+import { Draft } from '../core/store/transactions/draft.ts';
 import { DATABASES, SCRIPTS } from '../core/types.ts';
 
 export interface Item {
   readonly database: number;
   readonly key: Uint8Array;
   readonly value: Uint8Array | Collection;
-  /** By the clocks. */
+  /** By the clocks: its own expiry, and when it is gone. A hash also ends with its last field. */
   readonly expiresAt: number | null;
+  readonly endsAt: number | null;
   /** What it counts towards the quota. */
   readonly bytes: number;
   /** It is a lease, or attached to one. Its holder is gone or has lost it, so it is not restored. */
@@ -47,8 +54,12 @@ export function* recordsOf(table: Table): Generator<RecordView> {
 
 export type KeyFilter = (database: number, bytes: Uint8Array, from: number, to: number) => boolean;
 
-function opener(state: StoreState): (record: RecordView) => Collection {
-  const space = new DraftCollections(state, state.scratch.transaction.draft);
+/** The fields of a hash expire as at log time `time`. */
+function opener(state: StoreState, time = state.logTime): (record: RecordView) => Collection {
+  const draft = new Draft(state.budget);
+  draft.logTime = time;
+  draft.clockOffset = state.clockOffset;
+  const space = new DraftCollections(state, draft);
   return ({ bytes, valueAt }) => {
     const collection = new OpenCollection(space, COLLECTION_TYPES[bytes[valueAt]!]!);
     collection.open(bytes, valueAt);
@@ -76,9 +87,19 @@ export function leasedAmong(state: StoreState, records: Iterable<RecordView>) {
   };
 }
 
+/** By the clocks, as PEXPIRETIME reports it. */
+export function expiryOf({ leaseClock, clockOffset }: StoreState, record: RecordView) {
+  const { isTyped, bytes, valueAt } = record;
+  const hasFieldDeadlines = isTyped && bytes[valueAt + TYPED.TREES]! >= HAS_FIELD_DEADLINES;
+  const deadline = hasFieldDeadlines
+    ? ownDeadlineOf(bytes, valueAt)
+    : leaseClock.deadlineOf(record);
+  return deadline === NO_DEADLINE ? null : deadline - clockOffset;
+}
+
 /** The keys that exist at log time `time`, by database. */
 export function* itemsOf(state: StoreState, time: number, wants: KeyFilter): Generator<Item> {
-  const opened = opener(state);
+  const opened = opener(state, time);
   for (const table of state.tables.filter(({ database }) => database < DATABASES)) {
     const { database } = table;
     const isLeased = leasedAmong(state, recordsOf(table));
@@ -90,7 +111,8 @@ export function* itemsOf(state: StoreState, time: number, wants: KeyFilter): Gen
         database,
         key: bytes.subarray(keyAt, keyAt + keyBytes),
         value: record.isTyped ? opened(record) : bytes.subarray(valueAt, valueAt + valueBytes),
-        expiresAt: deadline === NO_DEADLINE ? null : deadline - state.clockOffset,
+        expiresAt: expiryOf(state, record),
+        endsAt: deadline === NO_DEADLINE ? null : deadline - state.clockOffset,
         bytes: logicalBytesOf(record),
         isLeased: isLeased(record),
       };

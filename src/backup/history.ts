@@ -5,15 +5,10 @@ import { keyRing } from '../core/router/ring.ts';
 import { CHANGE, ChangeLane } from '../core/store/change-lane.ts';
 import { countOfTyped } from '../core/store/collections/typed-value.ts';
 import type { StoreState } from '../core/store/state.ts';
-import {
-  NO_DEADLINE,
-  newRecordView,
-  type RecordView,
-  readRecord,
-} from '../core/store/table/record.ts';
+import { newRecordView, type RecordView, readRecord } from '../core/store/table/record.ts';
 import type { Progress } from '../terminal/progress.ts';
 import type { Archive, Full, LogFile } from './archive.ts';
-import { leasedAmong, recordsOf } from './contents.ts';
+import { expiryOf, leasedAmong, recordsOf } from './contents.ts';
 import { loadFull, type Replica, replay } from './replica.ts';
 import { groupsOf, logsIn, runsOf, stateIn } from './timeline.ts';
 
@@ -133,14 +128,13 @@ function stateOf(
   const record = recordOf(state, database, key);
   if (record === null) return null;
   const { bytes, valueAt, valueBytes, isTyped, revision } = record;
-  const deadline = state.leaseClock.deadlineOf(record);
   return {
     type: COLLECTION_TYPES[isTyped ? bytes[valueAt]! : TYPE.STRING]?.name ?? 'string',
     revision,
     value: isTyped
       ? countOfTyped(bytes, valueAt)
       : Buffer.from(bytes.subarray(valueAt, valueAt + valueBytes)),
-    expiresAt: deadline === NO_DEADLINE ? null : deadline - state.clockOffset,
+    expiresAt: expiryOf(state, record),
     isLeased: leasedAmong(state, others)(record),
   };
 }

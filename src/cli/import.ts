@@ -4,10 +4,12 @@
  * It replaces keys and deletes none, so it can be repeated. The keys of Redis that it cannot take
  * go to stdout, one a line. Progress and errors go to stderr.
  */
+
 import { type Command, Option } from 'commander';
 import { attempt } from '../base/attempt.ts';
 import { EXIT } from '../base/errors.ts';
 import type { Address } from '../client/address.ts';
+import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { notesOn, runTransfer, TransferFailure, unsureText, usage } from '../transfer/failure.ts';
 import { FileImport, formatOfName } from '../transfer/files/from-file.ts';
@@ -108,8 +110,8 @@ async function fromFile(path: string, flags: ImportFlags, progress: Progress): P
   let target: Target | null = null;
   try {
     if (!flags.dryRun) target = await Target.open(flags.nodes ?? flags.to, flags.timeout, access);
-    const hasLevel = (await target?.connection.isAtLevel()) ?? true;
-    await copy.check(notesOn(progress), hasLevel).catch(refusing);
+    const level = (await target?.connection.level()) ?? FEATURE_LEVEL_MAX;
+    await copy.check(notesOn(progress), level).catch(refusing);
     if (target !== null) await copy.write(target.writer);
     progress.say(target === null ? `checked ${countText(copy.keys, 'key')}` : copy.summary);
     return EXIT.OK;

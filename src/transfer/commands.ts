@@ -21,17 +21,26 @@ export class CollectionCommands {
     const width = type === 'hash' || type === 'zset' ? 2 : 1;
     let words: Uint8Array[] = [];
     let bytes = 0;
+    /** When the fields in `words` expire. */
+    let time: number | null = null;
+    const command = (): Template =>
+      time === null
+        ? [ADDING[type], KEY, ...words]
+        : ['HSETEX', KEY, 'PXAT', time, 'FIELDS', words.length / 2, ...words];
     for (let at = 0; at < elements.length; at += width) {
       const element = elements.slice(at, at + width);
       const size = element[0]!.length + (element[1]?.length ?? 0);
-      if (words.length >= COMMAND_WORDS || (words.length > 0 && bytes + size > COMMAND_BYTES)) {
-        yield [ADDING[type], KEY, ...words];
+      const ownTime = part.type === 'hash' ? (part.expiresAt?.[at / 2] ?? null) : null;
+      const fits = words.length < COMMAND_WORDS && bytes + size <= COMMAND_BYTES;
+      if (words.length > 0 && (!fits || ownTime !== time)) {
+        yield command();
         [words, bytes] = [[], 0];
       }
+      time = ownTime;
       words.push(...(type === 'zset' ? element.reverse() : element));
       bytes += size;
     }
-    if (words.length > 0) yield [ADDING[type], KEY, ...words];
+    if (words.length > 0) yield command();
   }
 
   /** What follows the last part. */

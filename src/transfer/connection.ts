@@ -7,7 +7,9 @@ import { allEndpointsOf } from '../client/endpoints.ts';
 import { ConnectionLost, type RespConnection } from '../client/resp-connection.ts';
 import { openResp } from '../client/resp-login.ts';
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
+import { COMMANDS_LEVEL, LEVEL_5, TRANSACTIONS_LEVEL } from '../core/settings.ts';
 import { TransferFailure } from './failure.ts';
+import { isUnknownCommand, onFields } from './field-times.ts';
 
 const RETRY_PAUSE_MS = 200;
 const PASSING = /^(CLUSTERDOWN|TRYAGAIN|REFUSED|UNCERTAIN) /;
@@ -56,6 +58,13 @@ export class ClusterConnection {
       ['SELECT', `${this.database}`],
     ]);
     return other!.kind !== '-' || textOf(other!)!.startsWith('NOPERM');
+  }
+
+  /** Its feature level, as far as it matters here: 3 stands for any lower one, and 5 for any higher. */
+  async level(): Promise<number> {
+    if (!(await this.isAtLevel())) return TRANSACTIONS_LEVEL;
+    const [reply] = await this.send([onFields('HTTL', '', [''])]);
+    return isUnknownCommand(reply!) ? COMMANDS_LEVEL : LEVEL_5;
   }
 
   /** An error that does not pass is returned as its reply. */

@@ -8,11 +8,21 @@ export type KeyType = Part['type'];
 export type Part =
   | { readonly type: 'string'; readonly value: Bytes }
   | { readonly type: 'list' | 'set'; readonly elements: readonly Bytes[] }
-  /** Each field, then its value. */
-  | { readonly type: 'hash'; readonly elements: readonly Bytes[] }
+  | HashPart
   /** Each member, then its score as text. */
   | { readonly type: 'zset'; readonly elements: readonly Bytes[] }
   | StreamPart;
+
+export interface HashPart {
+  readonly type: 'hash';
+  /** Each field, then its value. */
+  readonly elements: readonly Bytes[];
+  /** For each field: Unix milliseconds, or null. It is missing if no field of this part expires. */
+  readonly expiresAt?: readonly (number | null)[];
+}
+
+export const hasExpiringFields = (part: Part): part is Required<HashPart> =>
+  part.type === 'hash' && part.expiresAt !== undefined;
 
 /** Parts ascend by id. A pending entry is in the same part as its entry, unless that was deleted. */
 export interface StreamPart {

@@ -6,6 +6,7 @@
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../core/types.ts';
 import type { Commands } from './connection.ts';
+import { FieldTimes } from './field-times.ts';
 import {
   hasChanged,
   KeyChanged,
@@ -15,7 +16,7 @@ import {
   type Server,
   valuesOf,
 } from './pages.ts';
-import { type KeyType, type Part, whyTooLarge } from './parts.ts';
+import { type HashPart, type KeyType, type Part, whyTooLarge } from './parts.ts';
 
 const PAGE_KEYS = 1000;
 /** Bounds the values in memory, and in flight to the cluster. */
@@ -65,6 +66,7 @@ export interface ReaderOptions {
   readonly tells: { readonly remaining: boolean; readonly exact: boolean };
   /** Why collections are left out, or null. It is asked only if there is one. */
   readonly whyNoCollections: () => Promise<string | null>;
+  readonly note: (text: string) => void;
 }
 
 type CollectionType = Exclude<KeyType, 'string'>;
@@ -95,10 +97,12 @@ const READS: Record<Exclude<KeyType, 'stream'>, (key: Uint8Array) => Word[]> = {
 export class KeyReader {
   readonly #server: Server;
   readonly #options: ReaderOptions;
+  readonly #fieldTimes: FieldTimes;
 
   constructor(server: Server, options: ReaderOptions) {
     this.#server = server;
     this.#options = options;
+    this.#fieldTimes = new FieldTimes(server, options.note);
   }
 
   /** Read a batch's large keys before you ask for the next batch. */
@@ -181,8 +185,12 @@ export class KeyReader {
     });
   }
 
-  #pagesOf({ key, type, length, bytes }: Found): AsyncGenerator<Part> {
-    return new Pages(this.#server, key, bytes / Math.max(1, length)).of(type as CollectionType);
+  async *#pagesOf({ key, type, length, bytes }: Found): AsyncGenerator<Part> {
+    const pages = new Pages(this.#server, key, bytes / Math.max(1, length));
+    for await (const part of pages.of(type as CollectionType)) {
+      if (part.type !== 'hash') yield part;
+      else yield* (await this.#fieldTimes.addTo([{ key, part }])).filter(hasFields);
+    }
   }
 
   async #fill(batch: Batch, keys: readonly Found[]): Promise<Batch> {
@@ -193,14 +201,21 @@ export class KeyReader {
     ]);
     const replies = await this.#ask(commands);
     const width = commands.length / simple.length;
+    const hashes: (Found & { part: HashPart; expiry: Expiry | null | 'gone' })[] = [];
     for (const [row, found] of simple.entries()) {
       const [got, ...times] = replies.slice(row * width, (row + 1) * width);
       const { key, type } = found;
       if (got!.kind === '-') batch.skipped.push({ key, type, reason: CHANGED });
       else if (got!.value !== null || got!.items.length > 0) {
         const part = type === 'string' ? { value: got!.value! } : { elements: valuesOf(got!) };
-        addTo(batch, found, [{ type, ...part } as Part], this.#expiryIn(times));
+        const whole = { type, ...part } as Part;
+        const expiry = this.#expiryIn(times);
+        if (whole.type === 'hash') hashes.push({ ...found, part: whole, expiry });
+        else addTo(batch, found, [whole], expiry);
       }
+    }
+    for (const [at, part] of (await this.#fieldTimes.addTo(hashes)).entries()) {
+      if (hasFields(part)) addTo(batch, hashes[at]!, [part], hashes[at]!.expiry);
     }
     for (const found of keys) if (found.type === 'stream') await this.#addStream(batch, found);
     return batch;
@@ -241,6 +256,8 @@ export class KeyReader {
     return replies;
   }
 }
+
+const hasFields = ({ elements }: HashPart): boolean => elements.length > 0;
 
 function addTo(batch: Batch, found: Found, parts: Part[], expiry: Expiry | null | 'gone'): void {
   if (expiry === 'gone') return;

@@ -20,7 +20,7 @@ import { routesOf } from '../client/endpoints.ts';
 import { KEY_BYTES_MAX } from '../core/types.ts';
 import { CollectionCommands, KEY, type Template } from './commands.ts';
 import { TransferFailure } from './failure.ts';
-import type { Part } from './parts.ts';
+import { hasExpiringFields, type Part } from './parts.ts';
 
 const REQUEST_BYTES = 512 * 1024;
 /** What a word counts beyond its bytes. It bounds the elements of a request. */
@@ -98,6 +98,8 @@ export class Upload {
   /** The key that grows. Null: nothing has been sent. */
   #growing: Uint8Array | null = null;
   #isRefused = false;
+  /** A field that keeps a staged hash from ending with its other fields. Null: it needs none. */
+  #placeholder: Uint8Array | null = null;
 
   constructor(client: ApexClient, to: Destination) {
     this.#client = client;
@@ -109,6 +111,7 @@ export class Upload {
       this.#string = part.value;
       return;
     }
+    if (this.#growing === null && hasExpiringFields(part)) this.#placeholder ??= randomBytes(16);
     for (const command of this.#commands.of(part)) {
       const bytes = command.reduce<number>((sum, word) => sum + this.#bytesOf(word), 0);
       if (this.#unsent.length > 0 && this.#unsentBytes + bytes > REQUEST_BYTES) await this.#flush();
@@ -128,7 +131,11 @@ export class Upload {
     await this.#flush();
     if (this.#isRefused) return false;
     if (this.#growing === key) return (await this.#send(key, [expiring(expiry)])) !== null;
-    const renamed = await this.#replace(key, [['RENAME', this.#growing, KEY], expiring(expiry)]);
+    const renamed = await this.#replace(key, [
+      ['RENAME', this.#growing, KEY],
+      ...this.#onPlaceholder('HDEL'),
+      expiring(expiry),
+    ]);
     if (renamed === null) await this.abandon();
     return renamed !== null;
   }
@@ -136,6 +143,10 @@ export class Upload {
   /** Removes what has been sent. */
   async abandon(): Promise<void> {
     if (this.#growing !== null && !this.#isRefused) await this.#send(this.#growing, [['DEL', KEY]]);
+  }
+
+  #onPlaceholder(command: string, ...rest: string[]): Template[] {
+    return this.#placeholder === null ? [] : [[command, KEY, this.#placeholder, ...rest]];
   }
 
   #bytesOf(word: Template[number]): number {
@@ -167,7 +178,12 @@ export class Upload {
     const staged = stagedKeyOf(key);
     try {
       if (staged !== null) {
-        await this.#send(staged, [...commands, KEEP_STAGED, ['RENAME', KEY, KEY]]);
+        await this.#send(staged, [
+          ...this.#onPlaceholder('HSET', ''),
+          ...commands,
+          KEEP_STAGED,
+          ['RENAME', KEY, KEY],
+        ]);
         this.#growing = staged;
         return;
       }

@@ -47,11 +47,11 @@ export class Filler {
 
   /** Null if the item only joined a batch. Most do, and a promise for each would cost much. */
   add(item: Item): Promise<void> | null {
-    const { key, database, expiresAt, value } = item;
+    const { key, database, endsAt, value } = item;
     const group = this.ring.ownerOf(key, 0, key.length);
     const expected = this.#expected[group]!;
-    if (expiresAt === null) expected.lasting++;
-    else expected.expiresAt.push(expiresAt);
+    if (endsAt === null) expected.lasting++;
+    else expected.expiresAt.push(endsAt);
     const batch = this.#batches[group]!;
     if (value instanceof Uint8Array && batch.database === database && fits(batch, item.bytes)) {
       batch.commands.push(...commandsOf(item));

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { dump, EVERY_TYPE } from '../../cli/testing/every-type.ts';
+import { dump, EVERY_TYPE, FAR } from '../../cli/testing/every-type.ts';
 import { LoneNode, Transcript } from '../testing/backup-stage.ts';
 import { type MatchJob, restoreMatching } from './match.ts';
 import { Target } from './target.ts';
@@ -24,6 +24,25 @@ test('missing keys of every type come back, and count as equal the next time', a
   expect(await restore()).toEqual({ ...NONE, restored: 9, equal: 3 });
   expect(await restore()).toEqual({ ...NONE, equal: 12 });
   expect(await dump(node.client)).toEqual(before);
+});
+
+test('fields come back with their expiry, and another expiry is a conflict', async () => {
+  const { node, restore } = await start(
+    ...['HSET some a 1 b 2', `HPEXPIREAT some ${FAR} FIELDS 1 a`, `PEXPIREAT some ${FAR + 1}`],
+    ...[`HSETEX all PXAT ${FAR} FIELDS 1 a 1`, 'HSET none a 1'],
+  );
+  expect(await restore()).toEqual({ ...NONE, equal: 3 });
+  await node.run('HPERSIST some FIELDS 1 a', 'DEL all', 'HEXPIRE none 1000 FIELDS 1 a');
+  expect(await restore()).toEqual({ ...NONE, restored: 1, conflict: 2 });
+  expect(await restore({ overwrites: true })).toEqual({ ...NONE, overwritten: 2, equal: 1 });
+  const times = (key: string) =>
+    node.client.callAll([
+      ['HPEXPIRETIME', key, 'FIELDS', 2, 'a', 'b'],
+      ['PEXPIRETIME', key],
+    ]);
+  expect(await times('some')).toEqual([[FAR, -1], FAR + 1]);
+  expect(await times('all')).toEqual([[FAR, -2], -1]);
+  expect(await times('none')).toEqual([[-1, -2], -1]);
 });
 
 test('a lease and its keys do not come back', async () => {

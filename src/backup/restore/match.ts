@@ -67,7 +67,7 @@ async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
 async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {
   const { target, overwrites, isDryRun } = job;
   if (item.isLeased) return 'leased';
-  if (item.expiresAt !== null && item.expiresAt <= Date.now()) return 'expired';
+  if (item.endsAt !== null && item.endsAt <= Date.now()) return 'expired';
   const found = await compare(target, item);
   if (found === 'equal') return found;
   if (found === 'other' && !overwrites) return 'conflict';
@@ -84,11 +84,20 @@ async function compare(target: Target, item: Item): Promise<'missing' | 'equal' 
   if (type === 'none') return 'missing';
   const ownType = value instanceof Uint8Array ? 'string' : value.type.name;
   if (type !== ownType || at !== BigInt(expiresAt ?? -1)) return 'other';
-  for (const { words, reply, part = (it: unknown) => it } of probesOf(item)) {
-    const answer = await target.ask(database, [words]).catch(expecting('TRANSACTION_TOO_LARGE'));
+  for (const { words, reply, isOptional, part = (it: unknown) => it } of probesOf(item)) {
+    const asking = target.ask(database, [words]).catch(expecting('TRANSACTION_TOO_LARGE'));
+    const answer = await (isOptional ? asking.catch(unlessUnknown) : asking);
+    if (answer === 'unknown') continue;
     if (answer instanceof BackupError || !isSameReply(part(answer![0]), reply)) return 'other';
   }
   return 'equal';
+}
+
+/** A released node does not know the command, and a newer one refuses it below its level. */
+function unlessUnknown(error: unknown): 'unknown' {
+  const code = error instanceof BackupError ? error.code : null;
+  if (code === 'WRONG_VERSION' || code === 'FEATURE_LEVEL_TOO_LOW') return 'unknown';
+  throw error;
 }
 
 /** False: a client has created the key meanwhile. */

@@ -15,7 +15,13 @@ import {
   wordsOfEntry,
 } from '../../core/commands/streams/stream.ts';
 import { scoreIn } from '../../core/commands/zsets/scores.ts';
-import type { Part, PendingEntry, StreamGroup, StreamPart } from '../../transfer/parts.ts';
+import type {
+  HashPart,
+  Part,
+  PendingEntry,
+  StreamGroup,
+  StreamPart,
+} from '../../transfer/parts.ts';
 
 const PAGE_CELLS = 500;
 const PAGE_BYTES = 128 * 1024;
@@ -49,8 +55,21 @@ const ELEMENTS: Readonly<Record<number, Elements>> = {
 
 export function* partsOf(collection: Collection): Generator<Exclude<Part, { type: 'string' }>> {
   if (collection.type.code === TYPE.STREAM) return yield* streamParts(collection);
+  if (collection.expiring !== null) return yield* expiringParts(collection);
   const [type, read] = ELEMENTS[collection.type.code]!;
   for (const page of pagesOf(collection.cells, read)) yield { type, elements: page.flat() };
+}
+
+/** A field whose time has passed is written too, and the cluster drops it. */
+function* expiringParts({ cells, expiring }: Collection): Generator<HashPart> {
+  const read = ({ key, value }: Cells) => ({
+    pair: [viewOf(key), viewOf(value)],
+    ms: expiring!.expiresAt(key),
+  });
+  for (const page of pagesOf(cells, read)) {
+    const elements = page.flatMap(({ pair }) => pair);
+    yield { type: 'hash', elements, expiresAt: page.map(({ ms }) => ms) };
+  }
 }
 
 export function groupsIn(stream: Collection): Group[] {

@@ -1,5 +1,10 @@
 /** The reads that compare a cluster's key with a backup's. Each has a bounded size. */
-import { type Collection, TYPE, viewOf } from '../../core/commands/collections/collection.ts';
+import {
+  type Cells,
+  type Collection,
+  TYPE,
+  viewOf,
+} from '../../core/commands/collections/collection.ts';
 import { formatId, formatIdIn } from '../../core/commands/streams/ids.ts';
 import { wordsOfEntry } from '../../core/commands/streams/stream.ts';
 import { scoreIn } from '../../core/commands/zsets/scores.ts';
@@ -14,14 +19,17 @@ export interface Probe {
   readonly reply: unknown;
   /** The part of the reply to compare. */
   readonly part?: (reply: unknown) => unknown;
+  /** It also holds in a cluster whose feature level lacks the command. */
+  readonly isOptional?: boolean;
 }
 
-const LENGTHS = ['', 'HLEN', 'LLEN', 'SCARD', 'ZCARD', 'XLEN'];
+const LENGTHS = ['', '', 'LLEN', 'SCARD', 'ZCARD', 'XLEN'];
 
 /** For a key of the right type. */
 export function* probesOf({ key, value }: Item): Generator<Probe> {
   if (value instanceof Uint8Array) return yield { words: ['GET', key], reply: value };
   const { cells, type } = value;
+  if (type.code === TYPE.HASH) return yield* hashProbes(value, key);
   yield { words: [LENGTHS[type.code]!, key], reply: BigInt(cells.count) };
   let rank = 0;
   for (const page of pagesOf(cells, (cell) => ({
@@ -32,8 +40,7 @@ export function* probesOf({ key, value }: Item): Generator<Probe> {
     const values = page.map((cell) => viewOf(cell.value));
     const scores = () => page.map((cell) => scoreIn(cell.value));
     const ids = () => page.map((cell) => Buffer.from(formatIdIn(cell.key)));
-    if (type.code === TYPE.HASH) yield { words: ['HMGET', key, ...names], reply: values };
-    else if (type.code === TYPE.ZSET) yield { words: ['ZMSCORE', key, ...names], reply: scores() };
+    if (type.code === TYPE.ZSET) yield { words: ['ZMSCORE', key, ...names], reply: scores() };
     else if (type.code === TYPE.SET) {
       yield { words: ['SMISMEMBER', key, ...names], reply: names.map(() => 1n) };
     } else if (type.code === TYPE.LIST) {
@@ -45,6 +52,30 @@ export function* probesOf({ key, value }: Item): Generator<Probe> {
     rank += page.length;
   }
   if (type.code === TYPE.STREAM) yield groupsProbe(value, key);
+}
+
+/** Fields that have expired since the backup must be gone. */
+function* hashProbes({ cells, expiring }: Collection, key: Uint8Array): Generator<Probe> {
+  const now = Date.now();
+  const read = (cell: Cells) => ({
+    name: viewOf(cell.key),
+    value: viewOf(cell.value),
+    expiresAt: expiring?.expiresAt(cell.key) ?? null,
+  });
+  let count = 0;
+  for (const page of pagesOf(cells, read)) {
+    const fields = page.filter(({ expiresAt }) => expiresAt === null || expiresAt > now);
+    if (fields.length === 0) continue;
+    count += fields.length;
+    const names = fields.map(({ name }) => name);
+    yield { words: ['HMGET', key, ...names], reply: fields.map(({ value }) => value) };
+    yield {
+      words: ['HPEXPIRETIME', key, 'FIELDS', names.length, ...names],
+      reply: fields.map(({ expiresAt }) => BigInt(expiresAt ?? -1)),
+      isOptional: expiring === null,
+    };
+  }
+  yield { words: ['HLEN', key], reply: BigInt(count) };
 }
 
 /** Groups count as equal if they have the same position and number of pending entries. */

@@ -51,7 +51,7 @@ async function fullestBytes({ plan, progress }: Job, first: StoreState, status: 
     const isLoaded = group.group === CATALOG_GROUP;
     const state = isLoaded ? first : (await replicaAt(plan.archive, group, progress)).state;
     for (const item of itemsOf(state, group.time, () => true)) {
-      if (item.isLeased || (item.expiresAt !== null && item.expiresAt <= status.time)) continue;
+      if (item.isLeased || (item.endsAt !== null && item.endsAt <= status.time)) continue;
       bytes[ring.ownerOf(item.key, 0, item.key.length)]! += item.bytes;
     }
     for (const item of etcdItemsOf(state)) if (!item.isLeased) bytes[CATALOG_GROUP]! += item.bytes;

@@ -38,6 +38,25 @@ test('a restore brings back every type, the scripts and the users, but not the m
   expect(members()).toEqual(before);
 });
 
+test('fields keep their expiry, and a hash whose fields have all expired is left out', async () => {
+  const [source, target] = await boot();
+  const fields = Array.from({ length: 1500 }, (_, at) => at);
+  await source.run(['HSET', 'h', ...fields.flatMap((at) => [at, 'v'])]);
+  await source.client.callAll(
+    fields.slice(9).map((at) => ['HPEXPIREAT', 'h', 4e12 + at, 'FIELDS', 1, at]),
+  );
+  await source.run(
+    'HSETEX ends PXAT 4000000000000 FIELDS 1 a 1',
+    'HSETEX gone PX 300 FIELDS 1 a 1',
+  );
+  const plan = await source.backUp();
+  await expect.poll(() => source.run('EXISTS gone'), { timeout: 60_000 }).toBe(0);
+  expect(await target.restore(plan)).toMatchObject({ keys: 2 });
+  expect(await dump(target.client)).toEqual(await dump(source.client));
+  const times = ['HPEXPIRETIME', 'h', 'FIELDS', fields.length, ...fields] as const;
+  expect(await target.run([...times])).toEqual(fields.map((at) => (at < 9 ? -1 : 4e12 + at)));
+});
+
 test('collections that need many requests keep their order', async () => {
   const [source, target] = await boot();
   const items = Array.from({ length: 1500 }, (_, at) => `${at}`.padEnd(300, '.'));

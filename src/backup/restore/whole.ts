@@ -184,7 +184,7 @@ class WholeRestore {
       progress.show('writing the keys', done, total, sizeText);
     }
     for (const item of itemsOf(state, group.time, () => true)) {
-      if (item.isLeased || (item.expiresAt !== null && item.expiresAt <= now)) continue;
+      if (item.isLeased || (item.endsAt !== null && item.endsAt <= now)) continue;
       done += item.bytes;
       const sending = this.#filler.add(item);
       if (sending === null) continue;
@@ -209,8 +209,8 @@ class WholeRestore {
   #measure(state: StoreState, time: number, now: number): number {
     const ring = keyRing(this.#status.groups);
     let total = 0;
-    for (const { key, expiresAt, bytes, isLeased } of itemsOf(state, time, () => true)) {
-      const hasExpired = expiresAt !== null && expiresAt <= now;
+    for (const { key, endsAt, bytes, isLeased } of itemsOf(state, time, () => true)) {
+      const hasExpired = endsAt !== null && endsAt <= now;
       this.report[isLeased ? 'leased' : hasExpired ? 'expired' : 'keys']++;
       if (isLeased || hasExpired) continue;
       this.#bytes[ring.ownerOf(key, 0, key.length)]! += bytes;

@@ -1,7 +1,8 @@
 /** Imports a file in two passes. The first only checks it, so a faulty file changes nothing. */
 import { Glob } from '../../base/glob.ts';
+import { COMMANDS_LEVEL, LEVEL_5 } from '../../core/settings.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
-import { whyTooLarge } from '../parts.ts';
+import { hasExpiringFields, type Part, whyTooLarge } from '../parts.ts';
 import { allEnded, type KeyWriter, type Upload } from '../writer.ts';
 import { readCsv } from './csv.ts';
 import { readJsonLines } from './json-reader.ts';
@@ -16,6 +17,11 @@ export function formatOfName(path: string): Format | null {
   if (/\.[ct]sv$/i.test(path)) return 'csv';
   return /\.(jsonl?|ndjson)$/i.test(path) ? 'jsonl' : null;
 }
+
+const isPast = (ms: number | null): boolean => ms !== null && ms <= Date.now();
+
+const hasNoFieldLeft = (part: Part): boolean =>
+  hasExpiringFields(part) && part.expiresAt.every(isPast);
 
 export interface FileWish {
   /** Null: by the content. */
@@ -43,8 +49,8 @@ export class FileImport {
     this.#progress = progress;
   }
 
-  /** Throws FileFault. `hasLevel` tells whether the cluster has databases and collections. */
-  async check(note: Note, hasLevel: boolean): Promise<void> {
+  /** Throws FileFault. `level`: 4 has databases and collections, and 5 has expiring fields. */
+  async check(note: Note, level: number): Promise<void> {
     let first: ReadRecord | null = null;
     for await (const record of this.#records('checking', note)) {
       const { line, key, part, end } = record;
@@ -56,9 +62,13 @@ export class FileImport {
         throw new FileFault(`${cause}. --db needs a file with one database`, line);
       }
       const db = this.#wish.db ?? record.db;
-      if (!hasLevel && (db !== 0 || part.type !== 'string')) {
+      if (level < COMMANDS_LEVEL && (db !== 0 || part.type !== 'string')) {
         const what = db === 0 ? `a ${part.type}` : `database ${db}`;
         throw new FileFault(`${what} needs feature level 4 (kv config set feature-level 4)`, line);
+      }
+      if (level < LEVEL_5 && hasExpiringFields(part)) {
+        const remedy = 'kv config set feature-level 5';
+        throw new FileFault(`a field that expires needs feature level 5 (${remedy})`, line);
       }
       if (end === 'last') this.keys++;
     }
@@ -69,12 +79,13 @@ export class FileImport {
     for await (const { key, part, expiresAt, end, db } of this.#records('importing', () => {})) {
       const to = { db: this.#wish.db ?? db, key };
       const expiry = expiresAt === null ? {} : { expiresAtMs: expiresAt };
-      const isExpired = expiresAt !== null && expiresAt <= Date.now();
+      const isWhole = end === 'last' && upload === null;
+      const isExpired = isPast(expiresAt) || (isWhole && hasNoFieldLeft(part));
       if (isExpired) this.expired++;
       if (isExpired || end === 'gone') {
         await upload?.abandon();
         upload = null;
-      } else if (end === 'last' && upload === null) {
+      } else if (isWhole) {
         await this.#add(`${to.db} ${bufferOf(key).toString('latin1')}`, () =>
           writer.write(to, [part], expiry),
         );

@@ -19,6 +19,7 @@ import {
   type Note,
   type ReadRecord,
   shown,
+  timeIn,
 } from './records.ts';
 import type { TextFile } from './text-file.ts';
 
@@ -105,7 +106,7 @@ class LineParser {
       case 'string':
         return { type, value: stringOf(value) };
       case 'hash':
-        return { type, elements: fieldsAndValuesOf(value, what) };
+        return hashOf(value, what, this.#note);
       case 'zset': {
         const pairs = pairsOf(value, what);
         const elements = pairs.flatMap(([name, score]) => [
@@ -121,6 +122,21 @@ class LineParser {
 }
 
 const NOTHING: Part = { type: 'list', elements: [] };
+
+/** A field's time of expiry follows its value. */
+function hashOf(value: Json, what: string, note: Note): Part {
+  const hasTime = (item: Json): item is Json[] => Array.isArray(item) && item.length === 3;
+  if (!Array.isArray(value) || !value.some(hasTime)) {
+    return { type: 'hash', elements: fieldsAndValuesOf(value, what) };
+  }
+  const expiresAt = value.map((item) => {
+    const time = hasTime(item) ? item.pop()! : null;
+    if (time === null || typeof time === 'string') return time === null ? null : timeIn(time, note);
+    throw new FileFault("a field's expiry must be a time, such as 2027-03-01T14:30:00Z");
+  });
+  const part = { type: 'hash', elements: fieldsAndValuesOf(value, what) } as const;
+  return expiresAt.some((ms) => ms !== null) ? { ...part, expiresAt } : part;
+}
 
 function jsonOf(text: string): Json {
   // A number must not lose a digit.

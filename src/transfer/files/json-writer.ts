@@ -1,7 +1,7 @@
 /** Writes a key of any type as lines of JSON. docs/export.md has the format. */
 import { isUtf8 } from 'node:buffer';
 import { printableJson } from '../../terminal/quoting.ts';
-import type { Part, StreamPart } from '../parts.ts';
+import { hasExpiringFields, type Part, type StreamPart } from '../parts.ts';
 import { bufferOf, type KeyRecord, timeText } from './records.ts';
 
 export function jsonLine({ db, key, part, expiresAt, end }: KeyRecord): string {
@@ -39,7 +39,11 @@ function contentOf(part: Part): object {
   if (part.type === 'stream') return streamOf(part);
   const { type, elements } = part;
   if (type === 'list' || type === 'set') return { value: elements.map(textOf) };
-  return { value: pairsOf(elements, type === 'zset' ? scoreOf : textOf) };
+  const pairs = pairsOf(elements, type === 'zset' ? scoreOf : textOf);
+  for (const [at, ms] of hasExpiringFields(part) ? part.expiresAt.entries() : []) {
+    if (ms !== null) pairs[at]!.push(timeText(ms));
+  }
+  return { value: pairs };
 }
 
 /** A counter beyond 2^53 is text. */

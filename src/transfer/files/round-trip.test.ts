@@ -129,6 +129,42 @@ test('a large collection has several lines, and a file that is cut off changes n
   expect(await client.count()).toBe(1);
 });
 
+test('fields keep their expiry, in a small hash and in a large one', async () => {
+  const pairs = numbers.flatMap((number) => [number, 'v'.repeat(200)]);
+  await client.callAll([
+    ['HSET', 'small', 'a', '1', BINARY, '2', 'c', '3'],
+    ['HPEXPIREAT', 'small', 4e12, 'FIELDS', 1, BINARY],
+    ['HSETEX', 'large', 'PXAT', 4e12, 'FIELDS', numbers.length, ...pairs],
+    ['HPEXPIREAT', 'large', 2 ** 52, 'FIELDS', 1, 7],
+    ['PEXPIREAT', 'large', 5e12],
+  ]);
+  const reads = [
+    ['HGETALL', 'small'],
+    ['HPEXPIRETIME', 'small', 'FIELDS', 3, 'a', BINARY, 'c'],
+    ['HPEXPIRETIME', 'large', 'FIELDS', numbers.length, ...numbers],
+    ...['HLEN large', 'PEXPIRETIME large', 'PEXPIRETIME small'].map((line) => line.split(' ')),
+  ];
+  await roundTrip('fields.jsonl', reads, 0);
+  expect(linesOf('fields.jsonl').join()).toContain('"2","2096-10-02T07:06:40.000Z"],["c","3"]');
+});
+
+test('an import drops expired fields, even if they are the whole start of a large hash', async () => {
+  const old = numbers.map((number) => [number, 'v'.repeat(200), '2001-01-01T00:00:00Z']);
+  const lines = [
+    { key: 'gone', value: old.slice(0, 2) },
+    { key: 'large', value: old, more: true },
+    { key: 'large', value: [['kept', 'v']] },
+  ].map((line) => JSON.stringify({ type: 'hash', ...line }));
+  writeFileSync(pathOf('old.jsonl'), lines.join('\n'));
+  expect((await kv('import old.jsonl')).text).toContain('imported 1 key, and left out 1 that');
+  expect(
+    await client.callAll([
+      ['KEYS', '*'],
+      ['HKEYS', 'large'],
+    ]),
+  ).toEqual([['large'], ['kept']]);
+});
+
 test('CSV names the collections that it leaves out', async () => {
   await client.callAll([
     ['SET', 'a', '007'],

@@ -55,7 +55,11 @@ export class FileExport {
     const reason = csv && 'CSV holds only strings; use --format jsonl';
     this.#reader = new KeyReader(
       { send: (commands) => connection.send(commands), refusalOf },
-      { tells: { remaining: false, exact: true }, whyNoCollections: async () => reason },
+      {
+        tells: { remaining: false, exact: true },
+        whyNoCollections: async () => reason,
+        note: (text) => progress.say(`note: ${text}`),
+      },
     );
   }
 

@@ -5,6 +5,7 @@
  * may not call it, and one node's clock is not the cluster's.
  */
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
+import { onFields } from '../field-times.ts';
 
 /** A smaller difference counts as none: log time may lag that much in a busy cluster. */
 const TOLERANCE_MS = 1000;
@@ -17,10 +18,23 @@ export interface Reading {
 
 type Send = (commands: readonly (readonly Word[])[]) => Promise<RespReply[]>;
 
+const ASKING = ['PEXPIRETIME', 'PTTL', 'PEXPIRETIME'];
+
 /** Null: the key has gone, or no longer expires. */
 export async function clockByKey(send: Send, key: Uint8Array): Promise<Reading | null> {
   const sentAt = performance.now();
-  const replies = await send(['PEXPIRETIME', 'PTTL', 'PEXPIRETIME'].map((name) => [name, key]));
+  return readingBy(await send(ASKING.map((name) => [name, key])), sentAt);
+}
+
+/** The same for a field of a hash. */
+export async function clockByField(send: Send, key: Word, field: Word): Promise<Reading | null> {
+  const sentAt = performance.now();
+  const replies = await send(ASKING.map((name) => onFields(`H${name}`, key, [field])));
+  const times = replies.flatMap(({ items }) => items);
+  return times.length === ASKING.length ? readingBy(times, sentAt) : null;
+}
+
+function readingBy(replies: readonly RespReply[], sentAt: number): Reading | null {
   const [at, left, again] = replies.map((reply) => BigInt(textOf(reply)!));
   return at === again && at! >= 0n && left! >= 0n ? readingOf(Number(at! - left!), sentAt) : null;
 }

@@ -1,9 +1,10 @@
 /** Copies the keys of a running Redis into a cluster. */
 import { encodeUtf8 } from '../../base/text.ts';
+import { LEVEL_5 } from '../../core/settings.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { KeyChanged } from '../pages.ts';
-import { whyTooLarge } from '../parts.ts';
+import { hasExpiringFields, type Part, whyTooLarge } from '../parts.ts';
 import {
   CHANGED,
   type Expiry,
@@ -12,12 +13,13 @@ import {
   type LargeKey,
   type Skipped,
 } from '../reader.ts';
-import { aheadMs, differenceText } from './clocks.ts';
+import { aheadMs, clockByTime, differenceText } from './clocks.ts';
 import { NEEDS_LEVEL, planOf, type Survey, type Wish } from './databases.ts';
 import type { Source } from './source.ts';
 import type { Target } from './target.ts';
 
 const NAME_BYTES_SHOWN = 40;
+const NEEDS_FIELD_EXPIRY = 'expiring fields need feature level 5';
 
 export class RedisImport {
   copied = 0;
@@ -30,14 +32,21 @@ export class RedisImport {
   /** Redis' database that is being copied. Null: the first one. */
   #database: number | null = null;
   #knowsClocks = false;
+  #hasNotedClocks = false;
   #whyNoCollections: Promise<string | null> | null = null;
+  #level: number | null = null;
+  /** What is added to the times of fields. Null: the clocks have not been compared for them. */
+  #fieldShiftMs: number | null = null;
 
   /** Both sides are open. */
   constructor(source: Source, target: Target, progress: Progress) {
     this.#source = source;
     this.#target = target;
     this.#progress = progress;
-    this.#reader = source.reader(() => (this.#whyNoCollections ??= this.#checkLevel()));
+    this.#reader = source.reader({
+      whyNoCollections: () => (this.#whyNoCollections ??= this.#checkLevel()),
+      note: (text) => progress.say(`note: ${text}`),
+    });
   }
 
   async run(survey: Survey, wish: Wish, pattern: string): Promise<void> {
@@ -52,7 +61,7 @@ export class RedisImport {
       connection.database = target;
       this.#database = at === 0 ? null : index;
       for await (const { items, large, skipped } of this.#reader.batches(encodeUtf8(pattern))) {
-        await this.#copySmall(items);
+        await this.#copySmall(await this.#adapted(items));
         for (const each of skipped) this.#skip(each);
         for (const each of large) await this.#copyLarge(each);
         this.#progress.show(this.#counts, 0, 0);
@@ -70,6 +79,42 @@ export class RedisImport {
       `note: only strings are copied. Any other type ${NEEDS_LEVEL}; then import again`,
     );
     return 'needs feature level 4';
+  }
+
+  /** Skips the hashes that the cluster cannot take. */
+  async #adapted(items: readonly Item[]): Promise<Item[]> {
+    const adapted = items.filter(({ parts }) => !hasExpiringFields(parts[0]!));
+    for (const item of items.filter(({ parts }) => hasExpiringFields(parts[0]!))) {
+      const part = await this.#byClusterClock(item.key, item.parts[0]!);
+      if (part === null) this.#skip({ key: item.key, type: 'hash', reason: NEEDS_FIELD_EXPIRY });
+      else adapted.push({ ...item, parts: [part] });
+    }
+    return adapted;
+  }
+
+  /** Fields keep their time, or their remaining time if the clocks differ. Null: they cannot expire. */
+  async #byClusterClock(key: Uint8Array, part: Part): Promise<Part | null> {
+    if (!hasExpiringFields(part)) return part;
+    const { connection } = this.#target;
+    this.#level ??= await connection.level();
+    if (this.#level < LEVEL_5) return null;
+    if (this.#fieldShiftMs === null) {
+      const field = part.elements[2 * part.expiresAt.findIndex((ms) => ms !== null)]!;
+      const redis = await this.#source.readFieldClock(key, field);
+      const cluster = redis && (await clockByTime((commands) => connection.send(commands)));
+      if (redis === null || cluster === null) return part;
+      this.#fieldShiftMs = Math.round(aheadMs({ cluster, redis }));
+      this.#noteClocks(this.#fieldShiftMs);
+    }
+    const shiftMs = this.#fieldShiftMs;
+    const shifted = (ms: number): number =>
+      Math.max(0, Math.min(ms + shiftMs, Number.MAX_SAFE_INTEGER));
+    return { ...part, expiresAt: part.expiresAt.map((ms) => (ms === null ? ms : shifted(ms))) };
+  }
+
+  #noteClocks(ahead: number): void {
+    if (ahead !== 0 && !this.#hasNotedClocks) this.#progress.say(`note: ${differenceText(ahead)}`);
+    this.#hasNotedClocks ||= ahead !== 0;
   }
 
   async #copySmall(items: readonly Item[]): Promise<void> {
@@ -92,9 +137,10 @@ export class RedisImport {
     let reason: string | null = null;
     let count = 0;
     try {
-      for await (const part of parts) {
-        reason = whyTooLarge(key, part);
-        if (reason !== null || part.type === 'string') break;
+      for await (const read of parts) {
+        const part = await this.#byClusterClock(key, read);
+        reason = part === null ? NEEDS_FIELD_EXPIRY : whyTooLarge(key, part);
+        if (part === null || reason !== null || part.type === 'string') break;
         await upload.add(part);
         if (part.type === 'stream') count += part.entries.length;
         else count += part.elements.length / (type === 'hash' || type === 'zset' ? 2 : 1);
@@ -133,7 +179,7 @@ export class RedisImport {
     const ahead = aheadMs({ cluster, redis });
     this.#knowsClocks = true;
     this.#target.clocksAgree = ahead === 0;
-    if (ahead !== 0) this.#progress.say(`note: ${differenceText(ahead)}`);
+    this.#noteClocks(ahead);
   }
 
   #skip({ key, type, reason }: Skipped): void {

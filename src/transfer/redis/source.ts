@@ -6,7 +6,7 @@ import { ConnectionLost, RespConnection } from '../../client/resp-connection.ts'
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { KeyReader, type ReaderOptions } from '../reader.ts';
 import { lossOf, refusalOf } from './advice.ts';
-import { clockByKey, clockByTime, type Reading } from './clocks.ts';
+import { clockByField, clockByKey, clockByTime, type Reading } from './clocks.ts';
 import type { Database, Survey } from './databases.ts';
 import { databasesIn, notesOf } from './survey.ts';
 import type { RedisUrl } from './url.ts';
@@ -61,14 +61,20 @@ export class Source {
     return clockByTime((commands) => this.#send(commands));
   }
 
+  /** The field has an expiry. Null: Redis does not tell. */
+  async readFieldClock(key: Uint8Array, field: Uint8Array): Promise<Reading | null> {
+    const send = this.#send.bind(this);
+    return (await clockByField(send, key, field)) ?? (await clockByTime(send));
+  }
+
   /** It reads the selected database. */
-  reader(whyNoCollections: ReaderOptions['whyNoCollections']): KeyReader {
+  reader(options: Omit<ReaderOptions, 'tells'>): KeyReader {
     const server = {
       send: this.#send.bind(this),
       refusalOf: (command: string, reply: RespReply) =>
         refusalOf(this.#name, command, textOf(reply)!),
     };
-    return new KeyReader(server, { tells: this.#tells, whyNoCollections });
+    return new KeyReader(server, { ...options, tells: this.#tells });
   }
 
   close(): void {

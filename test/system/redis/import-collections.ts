@@ -13,7 +13,7 @@ const LARGE = 6000;
 const HOUR_MS = 3_600_000;
 const BINARY = '\xff\0\r\n';
 /** The import needs no more rights than these. */
-const READER = '--user reader on >secret ~* +@read +select'.split(' ');
+export const READER = '--user reader on >secret ~* +@read +select'.split(' ');
 
 const words = (line: string): string[] => line.split(' ');
 const times = <Item>(count: number, make: (at: number) => Item): Item[] =>
@@ -90,7 +90,7 @@ async function contentOf(server: RespConnection, key: string): Promise<unknown> 
   return [key, type, await ask('PEXPIRETIME', key), await content[`${type}`]?.()];
 }
 
-const kvImport = (redis: Address, cluster: Cluster) => {
+export const kvImport = (redis: Address, cluster: Cluster) => {
   const to = cluster.ids.map((id) => addressText(cluster.address(id))).join(',');
   return run([LAUNCHER, 'import', `redis://reader:secret@${addressText(redis)}`, '--to', to]);
 };

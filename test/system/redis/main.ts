@@ -3,7 +3,7 @@
  *
  *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-collections] [import-setups]
  *                              [lua] [exporter] [haproxy] [logins] [programs] [changes] [mixed] [valkey]
- *                              [--seed N] [--commands N] [--level N] [--nodes 1|3]
+ *                              [import-fields] [--seed N] [--commands N] [--level N] [--nodes 1|3]
  *
  * The differential test sends that many commands at the given level. Without one it sends them at
  * the highest level, and half as many at each released one. One node runs it much faster than three.
@@ -13,7 +13,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { FEATURE_LEVEL_MAX, TRANSACTIONS_LEVEL } from '../../../src/core/settings.ts';
+import {
+  COMMANDS_LEVEL,
+  FEATURE_LEVEL_MAX,
+  TRANSACTIONS_LEVEL,
+} from '../../../src/core/settings.ts';
 import { Cluster } from '../harness/cluster.ts';
 import { RELEASES, unpackReleasedData } from '../integration/released.ts';
 import { changesDifferential } from './changes-differential.ts';
@@ -22,6 +26,7 @@ import { exporter } from './exporter.ts';
 import { behindHaproxy } from './haproxy.ts';
 import { importFromRedis } from './import.ts';
 import { importBelowLevel, importCollections } from './import-collections.ts';
+import { importFields } from './import-fields.ts';
 import { importFromSetups } from './import-setups.ts';
 import { install } from './install.ts';
 import { logins } from './logins.ts';
@@ -103,6 +108,7 @@ const PARTS = new Map<string, () => Promise<string>>([
       ),
   ],
   ['import-collections', collectionImports],
+  ['import-fields', async () => importFields(await shared(), await shared(COMMANDS_LEVEL))],
   ['pubsub', () => shared().then((it) => pubSubDifferential(it, seed, commands / PER_PUBSUB_STEP))],
   ['changes', () => shared().then((it) => changesDifferential(it, seed, commands / PER_CHANGE))],
   ['lua', () => shared().then((it) => luaDifferential(it, seed, commands * SCRIPTS_PER_COMMAND))],

@@ -134,6 +134,12 @@ export function collectionTests(site: Site): void {
       await button(page, 'Save').click();
       await until(async () => (await textOf(rows(page).last())) === '4leslieinf');
       await picture(page, 'collection-zset');
+      await site.client.call(['HEXPIRE', 'user:1', 7200, 'FIELDS', 1, 'plan'], DB);
+      await open(page, 'user:1');
+      await rows(page)
+        .filter({ hasText: /^planteamexpires in/ })
+        .waitFor();
+      await picture(page, 'collection-hash');
     }));
 
   test('a blocking command waits in the console until an element comes', () =>

@@ -132,6 +132,9 @@ async function replacing(
   if (typeof words === 'string') return malformed(words);
   if (!hasNames(type)) return [['LSET', key.name, old.position!, ...words]];
   const setting = [type === 'hash' ? 'HSET' : type === 'set' ? 'SADD' : 'ZADD', key.name, ...words];
+  // HSET would remove the field's expiry.
+  const [at = null] = type === 'hash' ? await key.fieldTimes('HPEXPIRETIME', [old.words[0]!]) : [];
+  if (at !== null) setting.splice(0, 2, 'HSETEX', key.name, 'PXAT', at, 'FIELDS', 1);
   const name = words[type === 'zset' ? 1 : 0] as Buffer;
   if (name.equals(old.words[0]!)) return [setting];
   if ((await readNamed(key, type, name)) !== null) return taken(nameIn(type));

@@ -62,6 +62,20 @@ test('a pattern finds members with their scores', async () => {
   expect(scores.sort()).toEqual(['-inf', ...numbers.filter((each) => /1.9/.test(each))]);
 });
 
+test('a page shows when a field expires, and an edit keeps that time', async () => {
+  await client.callAll([
+    ['HSETEX', 'k', 'PXAT', 4e12, 'FIELDS', 1, 'a', '1'],
+    ['HSET', 'k', 'b', '2'],
+  ]);
+  const [a, b] = await walk('key=k');
+  expect([a!.ttlMs! > 1e12, b!.ttlMs]).toEqual([true, undefined]);
+  const change = { ...a, op: 'replace', words: [btoa('c'), btoa('3')] };
+  expect((await ask('elements?key=k', change)).status).toBe(200);
+  expect(await client.call(['HPEXPIRETIME', 'k', 'FIELDS', 3, 'a', 'b', 'c'])).toEqual([
+    -2, -1, 4e12,
+  ]);
+});
+
 test('a renamed field keeps the expiry, and replaces no other field', async () => {
   await client.callAll([
     ['HSET', 'k', 'a', '1'],

@@ -64,11 +64,16 @@ async function read(key: StoredKey, query: URLSearchParams, match: Uint8Array | 
     return refusal(400, 'MALFORMED', `a page starts at ${start}`);
   }
   const { found, next } = await readPage(key, { type, from, match });
+  const names = type === 'hash' ? found.map(({ words }) => words[0]!) : [];
+  const ttls = await key.fieldTimes('HPTTL', names);
   const isEnd = found.length >= size || found.at(-1)?.position === `${size - 1}`;
   return json(200, {
     ...facts,
     type,
-    elements: found.map((each) => elementOf(type, each, false)),
+    elements: found.map((each, at) => {
+      const [element, ttlMs] = [elementOf(type, each, false), ttls[at] ?? null];
+      return ttlMs === null ? element : { ...element, ttlMs };
+    }),
     next: isEnd ? null : next,
     groups: type === 'stream' ? await readGroups(key) : [],
   } satisfies ElementPage);

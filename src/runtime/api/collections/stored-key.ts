@@ -1,5 +1,10 @@
 /** One key of the store, as one user sees it. */
-import type { ApexClient, RawReply, Word } from '../../../../clients/js/apex_kv.mjs';
+import {
+  type ApexClient,
+  ApexError,
+  type RawReply,
+  type Word,
+} from '../../../../clients/js/apex_kv.mjs';
 import { encodeKey } from '../key-text.ts';
 import type { CollectionType, KeyFacts } from './types.ts';
 
@@ -47,6 +52,18 @@ export class StoredKey {
     };
     const ttlMs = Number(ttl) > 0 ? Number(ttl) : null;
     return { type: 'lease', size: Number(keys), ttlMs, revision, lease };
+  }
+
+  /** The replies of HPTTL or HPEXPIRETIME. Null: the field does not expire, as below feature level 5. */
+  async fieldTimes(command: string, fields: readonly Buffer[]): Promise<(number | null)[]> {
+    if (fields.length === 0) return [];
+    try {
+      const times = await this.call([command, this.name, 'FIELDS', fields.length, ...fields]);
+      return (times as bigint[]).map((ms) => (ms < 0n ? null : Number(ms)));
+    } catch (error) {
+      if (!(error instanceof ApexError && error.code === 'FEATURE_LEVEL_TOO_LOW')) throw error;
+      return fields.map(() => null);
+    }
   }
 
   call(words: readonly Word[]): Promise<RawReply> {

@@ -39,6 +39,8 @@ export interface Element {
   readonly words: readonly ElementWord[];
   /** A page has only the first words of an entry. */
   readonly wordCount: number;
+  /** Only in a page, for a field of a hash that expires. */
+  readonly ttlMs?: number;
 }
 
 export interface ConsumerGroup {

@@ -6,7 +6,7 @@ import type {
   ElementPage,
   ElementWord,
 } from '../../../../src/runtime/api/collections/types.ts';
-import { count, NONE, size } from '../../format.ts';
+import { count, duration, NONE, size } from '../../format.ts';
 import { Empty, Head, Scroll } from '../../parts/basics.tsx';
 import { KINDS } from './kinds.ts';
 import { shownWord } from './words.ts';
@@ -58,7 +58,7 @@ function Row(props: { type: CollectionType; element: Element; onOpen: TableProps
       <td>{opening(type === 'stream' ? position! : words[0]!)}</td>
       {type === 'hash' && (
         <td>
-          <Word word={words[1]!} />
+          <Word word={words[1]!} ttlMs={element.ttlMs} />
         </td>
       )}
       {type === 'zset' && <td>{score}</td>}
@@ -76,12 +76,13 @@ function Row(props: { type: CollectionType; element: Element; onOpen: TableProps
   );
 }
 
-function Word({ word }: { word: ElementWord | string }) {
+function Word({ word, ttlMs }: { word: ElementWord | string; ttlMs?: number | undefined }) {
   const isText = typeof word === 'string';
   return (
     <span class="word">
       <span>{isText ? word : shownWord(word)}</span>
       {!isText && word.bytes > LONG_BYTES && <span class="tag">{size(word.bytes)}</span>}
+      {ttlMs !== undefined && <span class="tag">expires in {duration(ttlMs)}</span>}
     </span>
   );
 }

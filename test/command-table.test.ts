@@ -35,7 +35,13 @@ describe('a BLIND command, which needs no right to read,', () => {
   const USES = [
     ...['SET string v', 'SETEX string 9 v', 'PSETEX string 9 v', 'MSET string v'],
     ...['DEL string', 'UNLINK string', 'SADD set m', 'SREM set m', 'ZREM zset m'],
-    ...['HSET hash f v', 'HMSET hash f v', 'HSETNX hash f v', 'HDEL hash f'],
+    ...[
+      'HSET hash f v',
+      'HMSET hash f v',
+      'HSETNX hash f v',
+      'HDEL hash f',
+      'HSETEX hash EX 9 FIELDS 1 f v',
+    ],
     ...['LPUSH list v', 'RPUSH list v', 'LPUSHX list v', 'RPUSHX list v'],
     ...['LSET list 0 v', 'LTRIM list 1 0'],
     ...['XADD stream * f v', 'XTRIM stream MAXLEN 0', 'XDEL stream 1-1', 'XSETID stream 2-2'],

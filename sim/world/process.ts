@@ -23,7 +23,7 @@ import type { CrashKind, SimulatedDisk } from './disk.ts';
 import type { Failure, FaultLedger } from './faults.ts';
 import { SimulatedKeyLookup } from './key-lookup.ts';
 import type { SimulatedNet } from './net.ts';
-import { answerTo } from './passwords.ts';
+import { answerTo, TOKENS } from './passwords.ts';
 import { netBehind, type ReaderObserver, SimulatedReader } from './reader.ts';
 import type { Scheduler } from './scheduler.ts';
 import { SIMULATED_SCRIPTS } from './scripts.ts';
@@ -384,6 +384,7 @@ export class SimulatedProcess {
       scripts: SIMULATED_SCRIPTS,
       access: {
         ...NO_ACCESS,
+        ...TOKENS,
         checkPasswords: (job) => {
           const { scheduler, timingStream } = this.options;
           const answer = answerTo(job);

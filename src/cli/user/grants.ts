@@ -1,8 +1,8 @@
 /** The flags of `kv user` that name rights, as ACL rules. */
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { AccessError } from '../../client/access.ts';
 import { escapePattern, RIGHT } from '../../core/access/rights.ts';
-import { type Account, accountOf, applyRule } from '../../core/access/rules.ts';
+import { type Account, accountOf, applyRule, etcdRule } from '../../core/access/rules.ts';
 import { databaseNumber } from '../options/arguments.ts';
 
 export interface GrantFlags {
@@ -11,6 +11,7 @@ export interface GrantFlags {
   readonly readWrite?: readonly string[];
   readonly channel?: readonly string[];
   readonly db?: number;
+  readonly etcd?: true;
   readonly all?: true;
   readonly backup?: true;
   readonly admin?: true;
@@ -22,6 +23,9 @@ export const withGrants = (command: Command): Command =>
     .option('--write <prefix>', 'set and delete them', prefixes)
     .option('--read-write <prefix>', 'both, which commands such as INCR need', prefixes)
     .option('--db <number>', 'those three only in this database (default: in all)', databaseNumber)
+    .addOption(
+      new Option('--etcd', "those three on the keys of etcd's API instead").conflicts('db'),
+    )
     .option('--channel <prefix>', 'publish and subscribe on such channels; repeatable', prefixes)
     .option('--all', 'every key and channel')
     .option('--backup', 'read every key, and take backups')
@@ -35,20 +39,30 @@ function prefixes(text: string, earlier: readonly string[] = []): string[] {
   return [...earlier, `${escapePattern(Buffer.from(prefix).toString('latin1'))}*`];
 }
 
-function nameRules({ read = [], write = [], readWrite = [], channel = [], db }: GrantFlags) {
+function nameRules({ read = [], write = [], readWrite = [], channel = [], db, etcd }: GrantFlags) {
+  const space = etcd === true ? ':etcd' : (db ?? '');
   const keys = [
-    ...read.map((pattern) => `%R${db ?? ''}~${pattern}`),
-    ...write.map((pattern) => `%W${db ?? ''}~${pattern}`),
-    ...readWrite.map((pattern) => `%RW${db ?? ''}~${pattern}`),
+    ...read.map((pattern) => `%R${space}~${pattern}`),
+    ...write.map((pattern) => `%W${space}~${pattern}`),
+    ...readWrite.map((pattern) => `%RW${space}~${pattern}`),
   ];
-  if (db !== undefined && keys.length === 0) {
-    throw new AccessError('BAD_FLAG', '--db needs --read, --write or --read-write');
+  if (space !== '' && keys.length === 0) {
+    const flag = etcd === true ? '--etcd' : '--db';
+    throw new AccessError('BAD_FLAG', `${flag} needs --read, --write or --read-write`);
   }
   return [...keys, ...channel.map((pattern) => `&${pattern}`)];
 }
 
-const namesKeys = ({ read, write, readWrite, all }: GrantFlags): boolean =>
-  (read ?? write ?? readWrite ?? all) !== undefined;
+/** Rights on etcd's keys need no commands. */
+function withoutEtcd(flags: GrantFlags): GrantFlags {
+  const { read, write, readWrite, ...others } = flags;
+  return flags.etcd === true ? others : flags;
+}
+
+function namesKeys(flags: GrantFlags): boolean {
+  const { read, write, readWrite, all } = withoutEtcd(flags);
+  return (read ?? write ?? readWrite ?? all) !== undefined;
+}
 
 /** A user with keys gets the commands of a program. Any other gets only what its rights need. */
 export function firstRules(flags: GrantFlags): string[] {
@@ -58,7 +72,7 @@ export function firstRules(flags: GrantFlags): string[] {
 
 /** Adds the commands that the new rights need. Scripts come with the first keys. */
 export function grantRules(flags: GrantFlags, { classes, keys }: Account): string[] {
-  const { read, write, readWrite, channel, all, backup, admin } = flags;
+  const { read, write, readWrite, channel, all, backup, admin } = withoutEtcd(flags);
   const needs = [
     [read ?? readWrite ?? all ?? backup, RIGHT.READ, '+@read'],
     [write ?? readWrite ?? all, RIGHT.WRITE, '+@write'],
@@ -81,7 +95,8 @@ export function changedBy(rules: readonly string[], account: Account): Account {
 
 /** Scripts go with the last keys: SCRIPT FLUSH needs no key, and hits every other user. */
 export function revokeRules(flags: GrantFlags, account: Account): string[] {
-  const rules = namedRevokes(flags);
+  const etcdKeys = flags.all === true ? changedBy(namedRevokes(flags), account).etcdKeys : [];
+  const rules = [...namedRevokes(flags), ...etcdKeys.map((grant) => `-${etcdRule(grant)}`)];
   const { keys, classes } = changedBy(rules, account);
   const losesAll = namesKeys(flags) && keys.length === 0 && (classes & RIGHT.ADMIN) === 0;
   return losesAll ? [...rules, '-@scripting'] : rules;

@@ -5,6 +5,7 @@ import {
   accountOf,
   channelRule,
   commandRules,
+  etcdRule,
   keyRule,
   rightsOf,
 } from '../../core/access/rules.ts';
@@ -28,7 +29,7 @@ export async function readAccounts(links: AdminLinks): Promise<Accounts> {
 const utf8 = (bytes: string): string => Buffer.from(bytes, 'latin1').toString();
 
 function rowOf([name, account]: readonly [string, Account]) {
-  const { isEnabled, isOpen, passwords, classes, keys, channels } = account;
+  const { isEnabled, isOpen, passwords, classes, keys, etcdKeys, channels } = account;
   return {
     name,
     enabled: isEnabled,
@@ -36,7 +37,7 @@ function rowOf([name, account]: readonly [string, Account]) {
     passwords: passwords.length,
     admin: (classes & RIGHT.ADMIN) !== 0,
     backup: (classes & RIGHT.BACKUP) !== 0,
-    keys: keys.map((grant) => utf8(keyRule(grant))),
+    keys: [...keys.map(keyRule), ...etcdKeys.map(etcdRule)].map(utf8),
     channels: channels.map((grant) => utf8(channelRule(grant))),
     commands: commandRules(classes),
   };

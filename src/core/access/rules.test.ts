@@ -3,7 +3,15 @@ import { expect, test } from 'vitest';
 import { latin1Bytes } from '../commands/arguments.ts';
 import { encodeRights, RightsDecoder } from './encoding.ts';
 import { ACCESS, ALL_RIGHTS } from './rights.ts';
-import { accountOf, applyRule, CATEGORY_NAMES, newAccount, rightsOf, rulesOf } from './rules.ts';
+import {
+  accountOf,
+  applyRule,
+  CATEGORY_NAMES,
+  etcdRule,
+  newAccount,
+  rightsOf,
+  rulesOf,
+} from './rules.ts';
 import { Users } from './users.ts';
 
 const rights = (rules: string) => rightsOf(accountOf(rules.split(' '))!);
@@ -14,6 +22,7 @@ const RULES = [
   ...CATEGORY_NAMES.flatMap((name) => [`+@${name}`, `-@${name}`]),
   ...['on', 'off', 'nopass', 'resetpass', 'allkeys', 'resetkeys', 'allchannels', 'reset'],
   ...['~a*', '~a', '%R~a*', '%W3~a*', '-%W~a*', '-~a', '~\\*\\\\*', '~\xff\xa0', '&c*', '-&c*'],
+  ...['%RW:etcd~a*', '%R:etcd~a', '-%W:etcd~a*'],
 ];
 
 test('the rules that describe a user make the same user, and so do encoded rights', () => {
@@ -44,6 +53,20 @@ test('a grant is one name or a prefix, for reading or writing, in one database o
 test('backup reads every key, and is no part of +@all', () => {
   expect([ACCESS.READ, ACCESS.WRITE].map((to) => may('+@backup', to, 'a'))).toEqual([true, false]);
   expect(may('+@all', ACCESS.READ, 'a')).toBe(false);
+});
+
+test("only an admin has etcd's keys without a rule, and such a rule gives no other keys", () => {
+  const users = new Users();
+  const lines = ['a 1 on ~* +@all -@admin +@backup', 'b 1 on %R:etcd~k* +@read', 'c 1 on +@admin'];
+  users.load(lines.join('\n'));
+  const names = [...'abc'].map((name) => users.find(name)!.etcdKeys.map(etcdRule));
+  expect(names).toEqual([[], ['%R:etcd~k*'], ['%RW:etcd~*']]);
+  expect(may('%RW:etcd~*', ACCESS.READ, 'k')).toBe(false);
+});
+
+test("below level 5, a rule about etcd's keys fails as it does in a release", () => {
+  expect(applyRule(newAccount(), '%RW:etcd~*', false)).toBe('Syntax error');
+  expect(applyRule(newAccount(), '-%RW:etcd~*', false)).toContain('only by these categories');
 });
 
 test.each([

@@ -29,6 +29,8 @@ export interface Account {
   classes: number;
   keys: Grant[];
   channels: Grant[];
+  /** Keys of etcd's API, which are a space of their own. */
+  etcdKeys: Grant[];
 }
 
 export const newAccount = (): Account => ({
@@ -38,6 +40,7 @@ export const newAccount = (): Account => ({
   classes: 0,
   keys: [],
   channels: [],
+  etcdKeys: [],
 });
 
 /** The PHC string format, with a salt of 16 bytes and a key of 32. */
@@ -77,10 +80,14 @@ const WORDS: ReadonlyMap<string, Partial<Account>> = new Map<string, Partial<Acc
   ['skip-sanitize-payload', {}],
 ]);
 
-const GRANT = /^(-?)(?:(&)|(?:%(R|W|RW|WR)(\d{1,2})?)?~)(.*)$/is;
+const ETCD = ':etcd';
+const GRANT = /^(-?)(?:(&)|(?:%(R|W|RW|WR)(?:(\d{1,2})|(:etcd))?)?~)(.*)$/is;
 
-/** Returns why the rule is refused, or null. It never changes one of the account's lists in place. */
-export function applyRule(account: Account, rule: string): string | null {
+/**
+ * Returns why the rule is refused, or null. It never changes one of the account's lists in place.
+ * Below feature level 5 there are no rules about etcd's keys.
+ */
+export function applyRule(account: Account, rule: string, knowsEtcd = true): string | null {
   if (rule.length > RULE_BYTES_MAX) return `A rule has at most ${RULE_BYTES_MAX} bytes`;
   const lower = rule.toLowerCase();
   const change = WORDS.get(lower);
@@ -92,7 +99,7 @@ export function applyRule(account: Account, rule: string): string | null {
   if (lower === 'nocommands') return applyCategory(account, '-@all');
   if (rule[0] === '#' || rule[0] === '!') return applyHash(account, rule);
   const grant = GRANT.exec(rule);
-  if (grant !== null) return applyGrant(account, grant);
+  if (grant !== null && (knowsEtcd || grant[5] === undefined)) return applyGrant(account, grant);
   return rule[0] === '+' || rule[0] === '-' ? applyCategory(account, lower) : 'Syntax error';
 }
 
@@ -122,7 +129,7 @@ function applyHash(account: Account, rule: string): string | null {
 }
 
 function applyGrant(account: Account, parts: RegExpExecArray): string | null {
-  const [, minus, channel, letters = 'RW', number, pattern] = parts;
+  const [, minus, channel, letters = 'RW', number, etcd, pattern] = parts;
   if (/[\s\0]/.test(pattern!.replaceAll('\xa0', ''))) return 'A pattern has no spaces';
   const { start: name, rest } = splitPattern(pattern!);
   if (rest !== '' && rest !== '*') return 'A pattern is one name, or a prefix and a final *';
@@ -130,7 +137,8 @@ function applyGrant(account: Account, parts: RegExpExecArray): string | null {
   if (database >= DATABASES) return 'DB index is out of range';
   const named = (/r/i.test(letters) ? ACCESS.READ : 0) | (/w/i.test(letters) ? ACCESS.WRITE : 0);
   const isPrefix = rest === '*';
-  const field = channel === undefined ? 'keys' : 'channels';
+  const keys = etcd === undefined ? 'keys' : 'etcdKeys';
+  const field = channel === undefined ? keys : 'channels';
   const old = account[field].find(
     (grant) => grant.name === name && grant.isPrefix === isPrefix && grant.database === database,
   );
@@ -144,9 +152,9 @@ function applyGrant(account: Account, parts: RegExpExecArray): string | null {
 }
 
 /** Null: a rule is not valid. */
-export function accountOf(rules: readonly string[]): Account | null {
+export function accountOf(rules: readonly string[], knowsEtcd = true): Account | null {
   const account = newAccount();
-  return rules.every((rule) => applyRule(account, rule) === null) ? account : null;
+  return rules.every((rule) => applyRule(account, rule, knowsEtcd) === null) ? account : null;
 }
 
 export const rightsOf = ({ classes, keys, channels }: Account): Rights =>
@@ -157,12 +165,16 @@ type Held = Pick<Rights, 'classes' | 'keys' | 'channels'>;
 const patternOf = ({ name, isPrefix }: Grant): string =>
   escapePattern(name) + (isPrefix ? '*' : '');
 
+const LETTERS = ['', 'R', 'W', 'RW'];
+
 export function keyRule(grant: Grant): string {
   const { access, database } = grant;
   if (access === ACCESS.BOTH && database === EVERY_DATABASE) return `~${patternOf(grant)}`;
-  const letters = ['', 'R', 'W', 'RW'][access];
-  return `%${letters}${database === EVERY_DATABASE ? '' : database}~${patternOf(grant)}`;
+  return `%${LETTERS[access]}${database === EVERY_DATABASE ? '' : database}~${patternOf(grant)}`;
 }
+
+export const etcdRule = (grant: Grant): string =>
+  `%${LETTERS[grant.access]}${ETCD}~${patternOf(grant)}`;
 
 export const channelRule = (grant: Grant): string => `&${patternOf(grant)}`;
 
@@ -207,5 +219,6 @@ export const rulesOfRights = ({ classes, keys, channels }: Held): string[] => [
 export const rulesOf = (account: Account): string[] => [
   account.isEnabled ? 'on' : 'off',
   ...(account.isOpen ? ['nopass'] : account.passwords.map((hash) => `#${hash}`)),
+  ...account.etcdKeys.map(etcdRule),
   ...rulesOfRights(account),
 ];

@@ -1,7 +1,7 @@
 /** A node's view of the users, and who a connection is. */
 import { encodeRights } from './encoding.ts';
 import { DEFAULT_USER, linesOf, readLine } from './record.ts';
-import { ALL_RIGHTS, NO_RIGHTS, type Rights } from './rights.ts';
+import { ALL_RIGHTS, EVERYTHING, type Grant, NO_RIGHTS, RIGHT, type Rights } from './rights.ts';
 import { accountOf, rightsOf } from './rules.ts';
 
 /** It proves itself with the secret in a node's data directory. No user can have this name. */
@@ -19,6 +19,8 @@ export interface User {
   readonly passwords: readonly string[];
   readonly rights: Rights;
   readonly encodedRights: Uint8Array;
+  /** Its rights on the keys of etcd's API. An admin has all. */
+  readonly etcdKeys: readonly Grant[];
 }
 
 const LOCAL_USER: User = {
@@ -29,6 +31,7 @@ const LOCAL_USER: User = {
   passwords: [],
   rights: ALL_RIGHTS,
   encodedRights: NONE,
+  etcdKeys: [EVERYTHING],
 };
 
 export interface Identity {
@@ -116,5 +119,6 @@ function userOf(line: string): User {
   const { isEnabled, isOpen, passwords } = account;
   const rights = rightsOf(account);
   const encodedRights = encodeRights(rights);
-  return { name, created, isEnabled, isOpen, passwords, rights, encodedRights };
+  const etcdKeys = rights.has(RIGHT.ADMIN) ? [EVERYTHING] : account.etcdKeys;
+  return { name, created, isEnabled, isOpen, passwords, rights, encodedRights, etcdKeys };
 }

@@ -19,12 +19,13 @@ import {
   applyRule,
   channelRule,
   commandRules,
+  etcdRule,
   keyRule,
   newAccount,
   PASSWORDS_MAX,
   rulesOf,
 } from '../access/rules.ts';
-import { COMMANDS_LEVEL } from '../settings.ts';
+import { COMMANDS_LEVEL, LEVEL_5 } from '../settings.ts';
 import { latin1, latin1Bytes } from './arguments.ts';
 import type { KeySpace } from './key-space.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SLOW } from './row.ts';
@@ -59,7 +60,7 @@ const setuser: Run = (args, keys, out) => {
   const account = old === null ? newAccount() : accountOf(old.rules)!;
   for (let word = 3; word < args.count; word++) {
     const rule = latin1(args.view(word).subarray(0, USERS_BYTES_MAX));
-    const cause = applyRule(account, rule);
+    const cause = applyRule(account, rule, keys.level >= LEVEL_5);
     if (cause !== null) return out.error(ruleError(rule, word - 2, cause));
   }
   if (account.passwords.length > PASSWORDS_MAX) {
@@ -86,7 +87,7 @@ export function mergeUsers(keys: KeySpace, given: Uint8Array): string | null {
   keys.charge(TEXT_WORK * given.length);
   const lines = new Map(readLines(keys).map((line) => [nameIn(line), line]));
   for (const { name, rules } of latin1(given).split('\n').map(readLine)) {
-    const account = isUserName(name) ? accountOf(rules) : null;
+    const account = isUserName(name) ? accountOf(rules, keys.level >= LEVEL_5) : null;
     const isValid = account !== null && account.passwords.length <= PASSWORDS_MAX;
     if (!isValid || accountOf(rulesOf(account)) === null) return 'ERR A user is not valid';
     const old = lines.get(name);
@@ -142,7 +143,7 @@ const getuser: Run = (args, keys, out) => {
   out.array(account.passwords.length);
   writeAll(account.passwords);
   writeAll(['commands', commandRules(account.classes).join(' ')]);
-  writeAll(['keys', account.keys.map(keyRule).join(' ')]);
+  writeAll(['keys', [...account.keys.map(keyRule), ...account.etcdKeys.map(etcdRule)].join(' ')]);
   writeAll(['channels', account.channels.map(channelRule).join(' '), 'selectors']);
   out.array(0);
 };

@@ -84,6 +84,7 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       node.connections.logins.identify(event.connection, event.user);
       break;
     case 'passwords':
+      if (node.etcd?.logins.takeAnswer(event.connection, event.answer) === true) break;
       node.connections.logins.answer(event.connection, event.answer);
       break;
     case 'received':

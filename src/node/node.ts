@@ -132,6 +132,7 @@ export class Node implements NodeDriver {
       waiters,
       watch: new WatchState(feeds.history, config, nonce),
       feeds,
+      etcd: null,
       summary,
       planner: new Planner(),
       heldPublishes: new HeldPublishes(),

@@ -21,6 +21,7 @@ import type { Connections } from './clients/connection-table.ts';
 import type { NodeConfig } from './config.ts';
 import type { NodeEvent, NodePorts, StepObserver } from './contract.ts';
 import type { DirectReads } from './direct/state.ts';
+import type { Etcd } from './etcd/state.ts';
 import type { Feeds } from './feeds/state.ts';
 import type { ServedStreams } from './forwarding/leader.ts';
 import type { Group } from './group.ts';
@@ -149,6 +150,8 @@ export interface NodeState {
   readonly waiters: Waiters;
   readonly watch: WatchState;
   readonly feeds: Feeds;
+  /** Null until the first call of etcd's API. */
+  etcd: Etcd | null;
   /** Of the request that was read last. */
   readonly summary: Summary;
   readonly planner: Planner;

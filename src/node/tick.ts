@@ -5,6 +5,7 @@ import { formation } from '../core/formation/step.ts';
 import { raft } from '../core/raft/step.ts';
 import { wal } from '../core/wal/step.ts';
 import { hasStoreWork } from './apply.ts';
+import { etcdDeadline } from './etcd/step.ts';
 import { feedsDeadline } from './feeds/step.ts';
 import { forwardDeadline } from './forwarding/follower.ts';
 import { isLeading } from './group.ts';
@@ -58,6 +59,7 @@ export function nodeDeadline(node: NodeState): Millis {
     phase === 'serving' ? servingDeadline(node) : NEVER,
     pubSubDeadline(node),
     watchDeadline(node),
+    node.etcd === null ? NEVER : etcdDeadline(node),
     node.stopping === null ? NEVER : stoppingDeadline(node),
     node.connections.silenceDeadline,
   ) as Millis;

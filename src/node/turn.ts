@@ -10,6 +10,7 @@
 import type { Millis } from '../base/units.ts';
 import { applyCommitted } from './apply.ts';
 import { askForReader, permitReads, reopenGate } from './direct/step.ts';
+import { serveCalls, takeCalls } from './etcd/step.ts';
 import { serveFeeds } from './feeds/step.ts';
 import { sendForwards } from './forwarding/follower.ts';
 import { takeInputs } from './inputs.ts';
@@ -65,6 +66,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   // Propose: requests become entries and read rounds, here or at their leader.
   routeRequests(node); // batch, forward, park or refuse each request
   serveWaiters(node); // try blocking commands again, or end them
+  if (node.etcd !== null || node.connections.out.calls.length > 0) takeCalls(node); // etcd's API
   askForReader(node); // reads that wait in the reader need a round too
   proposeBatches(node); // one entry or one read round per group
   sendForwards(node); // one batch per group that another node leads
@@ -88,6 +90,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   if (node.stopping !== null) continueStopping(node);
 
   // Send.
+  if (node.etcd !== null) serveCalls(node); // its reads, watchers and replies
   serveFeeds(node); // exchange what entries did with nodes that lack their group
   followChanges(node); // note the changed keys that clients wait for
   node.served.flush(node); // reply to peers that forwarded requests

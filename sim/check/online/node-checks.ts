@@ -8,6 +8,7 @@ import { swim } from '../../../src/core/swim/step.ts';
 import { wal } from '../../../src/core/wal/step.ts';
 import type { AdminRequest, NodeEvent } from '../../../src/node/contract.ts';
 import { checkDirectReads } from '../../../src/node/direct/check.ts';
+import { checkEtcd } from '../../../src/node/etcd/check.ts';
 import { checkFeeds } from '../../../src/node/feeds/check.ts';
 import type { Node } from '../../../src/node/node.ts';
 import { checkPlacement } from '../../../src/node/placement/check.ts';
@@ -187,4 +188,5 @@ export function checkProtocols(node: NodeState, turns: number): void {
   checkPubSub(node);
   checkWaiters(node);
   checkWatch(node);
+  checkEtcd(node);
 }

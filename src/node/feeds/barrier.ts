@@ -80,9 +80,9 @@ export class Barrier {
 }
 
 /** Call it in every turn while somebody should see each commit at once (listeners.ts). */
-export function askForCommits(node: FeedNode): void {
+export function askForCommits(node: FeedNode, groups = node.groups): void {
   if (node.phase !== 'serving') return;
-  for (const group of node.groups) {
+  for (const group of groups) {
     const { route, routing } = group;
     const { asker } = routing.feed;
     const isFresh = node.now - asker.askedAt < node.config.electionTimeoutMs;

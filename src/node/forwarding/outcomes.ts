@@ -31,7 +31,7 @@ import type { NodeState } from '../state.ts';
 import { isClosing } from '../state.ts';
 import { askForOutcomes } from './ask-outcomes.ts';
 import { harmlessReads } from './overtaken.ts';
-import { awaitsOutcome, isAskingWaiter } from './patience.ts';
+import { awaitsOutcome, retriesByItself } from './patience.ts';
 import { answerReads, type OwnWrites, readsBefore } from './reads-from-log.ts';
 import { requestsOf } from './retry-reads.ts';
 import type { ForwardStream, Outstanding } from './stream.ts';
@@ -160,8 +160,7 @@ function tryRouteAgain(node: NodeState, route: Route, stream: ForwardStream): bo
   for (const { request, batch } of all) {
     const { since, isTracked } = batch;
     const { requester, slot } = request;
-    // A waiter retries by itself, if its client is still there.
-    if (isAskingWaiter(node, requester) && requester.isOpen(slot)) refused.push(request);
+    if (retriesByItself(node, requester) && requester.isOpen(slot)) refused.push(request);
     const slots = connections.find(requester.id)?.slots;
     if (slots === undefined || !requester.isOpen(slot)) continue;
     if (!lastRun.has(requester.id)) lastRun.set(requester.id, slots.lastThatMayHaveRun(route.id));

@@ -27,12 +27,14 @@ export function holdsPatientRequests(group: Group): boolean {
 /**
  * A waiter learns its outcome from the group's entries (waiters/requests.ts). With several groups they
  * may come through a feed, which a change of leader can break. So it also asks the next leader.
+ * The writes of etcd's API always wait for their outcome. Both send a refused request again.
  */
-export const isAskingWaiter = (node: NodeState, requester: Requester): boolean =>
-  requester === node.waiters.requests && node.routes.length > 1;
+export const retriesByItself = (node: NodeState, requester: Requester): boolean =>
+  (requester === node.waiters.requests && node.routes.length > 1) ||
+  requester === node.etcd?.writes;
 
 export const awaitsOutcome = (node: NodeState, requester: Requester): boolean =>
-  isPatient(node, requester) || isAskingWaiter(node, requester);
+  isPatient(node, requester) || retriesByItself(node, requester);
 
 export function hasPatientRequest(node: NodeState, { count, requester }: Rows): boolean {
   for (let row = 0; row < count; row++) {

@@ -11,10 +11,12 @@ export interface Named {
   readonly isPrefix: boolean;
 }
 
+type Key = Pick<HistoryReader, 'bytes' | 'keyAt' | 'keyBytes'>;
+
 /** A step of FNV-1a. */
 const mix = (hash: number, byte: number): number => Math.imul(hash ^ byte, 0x0100_0193);
 
-export function matchesKey({ name, isPrefix }: Named, record: HistoryReader): boolean {
+export function matchesKey({ name, isPrefix }: Named, record: Key): boolean {
   const fits = isPrefix ? name.length <= record.keyBytes : name.length === record.keyBytes;
   return fits && equalRanges(name, 0, record.bytes, record.keyAt, name.length);
 }
@@ -46,7 +48,7 @@ export class NameIndex<Item extends Named> {
   }
 
   /** Calls `visit` for each item that matches the record's key. Returns the work. */
-  find(record: HistoryReader, visit: (item: Item) => void): number {
+  find(record: Key, visit: (item: Item) => void): number {
     const { bytes, keyAt, keyBytes } = record;
     const longest = this.#longestPrefix;
     const last = this.#keys > 0 ? keyBytes : Math.min(keyBytes, longest);

@@ -3,8 +3,8 @@
  *
  * 1. Only two histograms are updated between scrapes: once per sync, and ten times a second for
  *    event loop lag. The node's per-batch counts are read from its tables.
- * 2. A series exists from boot, at 0 until something happens. Only those of peers, of groups and
- *    of TLS exist just while the node has such a thing.
+ * 2. A series exists from boot, at 0 until something happens. Only those of peers, of groups, of
+ *    TLS and of etcd's methods exist just while the node has such a thing.
  * 3. Terms, indexes and roles are those of group 0. Amounts are sums over this node's replicas.
  *    Only group-metrics.ts names groups.
  */
@@ -31,6 +31,7 @@ import type { DaemonNet } from '../net/contract.ts';
 import type { PeerLink } from '../peers/link.ts';
 import type { HelperStatus } from '../supervision/supervisor.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
+import { registerEtcdMetrics } from './etcd-metrics.ts';
 import { registerGroupMetrics } from './group-metrics.ts';
 import { registerNodeMetrics } from './node-metrics.ts';
 import { each, fieldsOf, newSeries, type Reading, type Series } from './series.ts';
@@ -67,6 +68,7 @@ export class Metrics {
     registerPeers(series, sources);
     registerNodeMetrics(series, sources.node);
     registerGroupMetrics(series, sources.node);
+    registerEtcdMetrics(series, sources.node);
     registerHelpers(series, sources);
     registerAccess(series, sources);
     if (sources.tls !== null) registerTlsMetrics(series, sources.tls);

@@ -1,0 +1,101 @@
+/** Streams of etcd's API when a turn's budget is small, or their client does not read. */
+import { expect, test } from 'vitest';
+import { startScenario } from './directed.ts';
+import { bytes, type ScriptedCall, ScriptedEtcdClient, under } from './etcd-client.ts';
+
+const LARGE = 'v'.repeat(20_000);
+
+function start() {
+  const scenario = startScenario(1, { turnWorkMax: 20_000 }, { clients: 0 });
+  scenario.converge();
+  return { scenario, client: new ScriptedEtcdClient(scenario, 1) };
+}
+
+function fill(client: ScriptedEtcdClient, hundreds: number, value = ''): void {
+  for (let batch = 0; batch < hundreds; batch++) {
+    const success = Array.from({ length: 100 }, (_, n) => ({
+      requestPut: { key: bytes(`/k/${batch}/${n}`), value: bytes(value) },
+    }));
+    client.ask('Txn', { success });
+  }
+}
+
+/** The revisions of its events, until the progress that it asks for, and then that. */
+function drain(watch: ScriptedCall<'Watch'>): number[] {
+  const revisions: number[] = [];
+  watch.send({ progressRequest: {} });
+  for (;;) {
+    const { events, watchId, header } = watch.next();
+    if (watchId === -1n) return [...revisions, header!.revision];
+    revisions.push(...events.map(({ kv }) => kv!.modRevision));
+  }
+}
+
+test('a revision that takes many turns comes in one response, live and from the history', () => {
+  const { client } = start();
+  fill(client, 7);
+  const live = client.watch(under('/k/'));
+  const { revision } = client.ask('DeleteRange', under('/k/')).header!;
+  const late = client.watch({ ...under('/k/'), startRevision: revision });
+  expect([live, late].map((watch) => watch.next().events.length)).toEqual([700, 700]);
+});
+
+test('progress waits for a watcher whose client did not read, and others go on meanwhile', () => {
+  const { scenario, client } = start();
+  const [slow, fast] = [client.watch(under('/')), client.watch(under('/'))];
+  slow.stall(true);
+  const revisions = Array.from({ length: 80 }, () => client.put('/a', LARGE));
+  expect(drain(fast)).toEqual([...revisions, 81]);
+  expect([...scenario.state(1).etcd!.watchers.all].map(({ cursor }) => cursor === null)).toEqual([
+    false,
+    true,
+  ]);
+  slow.stall(false);
+  expect(drain(slow)).toEqual([...revisions, 81]);
+});
+
+test('a compaction cancels the watcher that is behind, and not the idle one', () => {
+  const { scenario, client } = start();
+  const [slow, idle] = [client.watch(under('/a')), client.watch(under('/b'))];
+  slow.stall(true);
+  for (let n = 0; n < 80; n++) client.put('/a', LARGE);
+  client.ask('Compact', { revision: 81 });
+  client.put('/b', '');
+  slow.stall(false);
+  scenario.until(() => slow.responses.at(-1)?.canceled === true);
+  expect([slow.responses.at(-1)!.compactRevision, ...drain(idle)]).toEqual([81, 82, 82]);
+});
+
+test('progress is never below a named start, and an idle watcher gets it by itself', () => {
+  const { scenario, client } = start();
+  const watch = client.watch({ ...under('/a'), startRevision: 3, progressNotify: true });
+  watch.send({ progressRequest: {} });
+  client.put('/other', '');
+  scenario.pass(11_000);
+  expect(watch.responses).toEqual([]);
+  client.put('/other', '');
+  const told = [watch.next(), watch.next()].map(({ watchId, header }) => [
+    watchId,
+    header!.revision,
+  ]);
+  expect(told).toEqual([
+    [-1n, 3],
+    [0n, 3],
+  ]);
+});
+
+test('RangeStream keeps its revision while its client does not read and others write', () => {
+  const { scenario, client } = start();
+  fill(client, 10, 'v'.repeat(2000));
+  const stream = client.start('RangeStream', under('/k/'));
+  stream.stall(true);
+  scenario.until(() => scenario.state(1).etcd!.reads.stalled.size === 1);
+  expect(client.ask('DeleteRange', under('/k/')).deleted).toBe(1000);
+  stream.stall(false);
+  expect(stream.end()).toBe('');
+  const parts = stream.responses.map(({ rangeResponse }) => rangeResponse!);
+  const { count, header } = parts.at(-1)!;
+  expect([parts.flatMap(({ kvs }) => kvs).length, count, header!.revision]).toEqual([
+    1000, 1000, 11,
+  ]);
+});

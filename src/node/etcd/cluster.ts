@@ -1,0 +1,81 @@
+/** What etcd's clients ask about the cluster: Status, MemberList, Alarm and AuthStatus. */
+import { ETCD_ERROR } from '../../core/etcd/errors.ts';
+import type { Call } from '../../core/protocol/grpc/call.ts';
+import { ENUMERATIONS } from '../../core/protocol/grpc/messages.ts';
+import { ETCD_VERSION } from '../../core/protocol/grpc/methods.ts';
+import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.ts';
+import { lineOf } from '../../core/roster/record.ts';
+import { leaderOf } from '../route.ts';
+import type { NodeState } from '../state.ts';
+import { OWN_ALARMS } from './errors.ts';
+import { groupOf, type Outcome, spaceOf } from './state.ts';
+
+/** Tools take a size of 0 for a fault. */
+const EMPTY_BYTES = 4096;
+const NO_SPACE = ENUMERATIONS.AlarmType.indexOf('NOSPACE');
+
+export const responseOf = (node: NodeState, ...parts: Uint8Array[]): Outcome => ({
+  revision: spaceOf(node).revision,
+  parts,
+});
+
+const isLearner = ({ roster: { record } }: NodeState, id: number): boolean =>
+  record !== null && lineOf(record, id)?.role === 'learner';
+
+export function status(node: NodeState): Outcome {
+  const { raft, store, route } = groupOf(node);
+  const { bytes, historyBytes, isFull } = spaceOf(node);
+  const leader = leaderOf(node, route);
+  const errors = leader === null ? [ETCD_ERROR.NO_LEADER.text] : [];
+  if (isFull) errors.push(`memberID:${node.config.id} alarm:NOSPACE`);
+  const fields = encodeMessage('StatusResponse', {
+    version: ETCD_VERSION,
+    storageVersion: ETCD_VERSION,
+    dbSize: EMPTY_BYTES + bytes,
+    dbSizeInUse: EMPTY_BYTES + bytes - historyBytes,
+    dbSizeQuota: store.settings!.quotaBytes,
+    leader: BigInt(leader?.id ?? 0),
+    raftIndex: raft.commitIndex,
+    raftTerm: raft.currentTerm,
+    raftAppliedIndex: store.appliedIndex,
+    isLearner: isLearner(node, node.config.id),
+    errors,
+    downgradeInfo: {},
+  });
+  return responseOf(node, fields);
+}
+
+/** Every port takes TLS if one does, so the URLs have the scheme that the caller has used. */
+export function memberList(node: NodeState, call: Call): Outcome {
+  const { ids, addresses } = node.roster;
+  const scheme = call.login.isEncrypted ? 'https' : 'http';
+  const members = ids.map((id) => {
+    const urls = addresses.has(id) ? [`${scheme}://${addresses.get(id)}`] : [];
+    const name = `node-${id}`;
+    return {
+      id: BigInt(id),
+      name,
+      peerUrls: urls,
+      clientUrls: urls,
+      isLearner: isLearner(node, id),
+    };
+  });
+  return responseOf(node, encodeMessage('MemberListResponse', { members }));
+}
+
+/** The alarm ends by itself when there is room, so disarming it does nothing. */
+export function alarm(node: NodeState, message: Uint8Array): Outcome {
+  const request = decodeMessage('AlarmRequest', message);
+  if (request === null) return ETCD_ERROR.MALFORMED;
+  const action = ENUMERATIONS.AlarmAction[request.action];
+  if (action === 'ACTIVATE') return OWN_ALARMS;
+  const isListed = action === 'GET' && request.alarm <= NO_SPACE && spaceOf(node).isFull;
+  const alarms = isListed ? [{ memberId: BigInt(node.config.id), alarm: NO_SPACE }] : [];
+  return responseOf(node, encodeMessage('AlarmResponse', { alarms }));
+}
+
+export function authStatus(node: NodeState): Outcome {
+  const { revision } = node.connections.logins.users;
+  const fields = { enabled: revision > 0, authRevision: Math.max(1, revision) };
+  return responseOf(node, encodeMessage('AuthStatusResponse', fields));
+}

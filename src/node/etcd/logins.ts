@@ -1,0 +1,156 @@
+/**
+ * Authenticate, and who a call's token names.
+ *
+ *   token = name : the revision that created the user : its end : a secret that the host has sealed
+ *
+ * 1. No node stores a token. The host opens the secret with the user's password hash, and checks it
+ *    like a password (ADR 0067). The node remembers the verdict.
+ * 2. A token ends after 12 hours, and when its user or its password goes. Clients then log in again.
+ * 3. A cluster without users ignores tokens, as etcd does.
+ */
+import { encodeUtf8 } from '../../base/text.ts';
+import type { PasswordAnswer, Secret } from '../../core/access/events.ts';
+import { isUserName } from '../../core/access/record.ts';
+import type { User } from '../../core/access/users.ts';
+import { latin1 } from '../../core/commands/arguments.ts';
+import { ETCD_ERROR, type EtcdError } from '../../core/etcd/errors.ts';
+import type { Call } from '../../core/protocol/grpc/call.ts';
+import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.ts';
+import { PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';
+import type { NodeState } from '../state.ts';
+import { answer } from './replies.ts';
+import { type Caller, type EtcdNode, storeOf } from './state.ts';
+
+const LIFETIME_MS = 12 * 3_600_000;
+const TOKENS_MAX = 16_384;
+const CHECKS_MAX = 4096;
+/** A password job names a connection. Ours count down from here, where no connection is. */
+const FIRST_CHECK = -(2 ** 48);
+const TOKEN = /^(([^:]{1,128}):(\d{1,16}):(\d{1,16})):(.{0,512})$/;
+
+interface Token {
+  readonly name: string;
+  readonly created: number;
+  readonly endsAt: number;
+  /** The hash that its secret matches. Empty: none does. Null: the host is checking it. */
+  hash: string | null;
+}
+
+export class Logins {
+  /** Oldest first. */
+  readonly #tokens = new Map<string, Token>();
+  readonly #checks = new Map<number, (answer: PasswordAnswer) => void>();
+  #next = FIRST_CHECK;
+
+  /** The host has checked a password. False: it was not ours. */
+  takeAnswer(id: number, verdict: PasswordAnswer): boolean {
+    const checked = this.#checks.get(id);
+    this.#checks.delete(id);
+    checked?.(verdict);
+    return checked !== undefined;
+  }
+
+  /** Null: ask again later. */
+  userOf(node: EtcdNode, call: Call): User | EtcdError | null {
+    const { users, gate } = node.connections.logins;
+    if (call.token === '' || users.revision === 0) {
+      if (call.login.user === null) gate.report(call.login, 'login-missing', call.method.name);
+      return call.login.user ?? ETCD_ERROR.USER_EMPTY;
+    }
+    const token = this.#tokens.get(call.token) ?? this.#open(node, call);
+    const user = token === null || node.wall >= token.endsAt ? null : users.ofLogin(token);
+    if (user === null) return ETCD_ERROR.INVALID_AUTH_TOKEN;
+    const { hash } = token!;
+    if (hash === null) return null;
+    return user.isOpen || user.passwords.includes(hash) ? user : ETCD_ERROR.INVALID_AUTH_TOKEN;
+  }
+
+  /** Rule 1. Null: it is not valid. */
+  #open(node: EtcdNode, call: Call): Token | null {
+    const [, claims = '', name = '', created, endsAt, sealed = ''] = TOKEN.exec(call.token) ?? [];
+    const token: Token = { name, created: Number(created), endsAt: Number(endsAt), hash: '' };
+    const user = isUserName(name) ? node.connections.logins.users.ofLogin(token) : null;
+    if (user === null || user.isOpen) return user && token;
+    for (const hash of user.passwords) {
+      const secret = node.ports.access.openToken(`${node.cluster}:${claims}`, hash, sealed);
+      if (secret === null) continue;
+      const text = call.token;
+      token.hash = null;
+      this.#tokens.set(text, token);
+      if (this.#tokens.size > TOKENS_MAX) this.#tokens.delete(this.#tokens.keys().next().value!);
+      this.#check(node, call, { name, user, secret }, (verdict) => {
+        if (verdict === null) this.#tokens.delete(text);
+        else token.hash = verdict[0] ?? '';
+        node.etcd.reviewAt = verdict === null ? node.etcd.reviewAt : 0;
+      });
+      return token;
+    }
+    return null;
+  }
+
+  authenticate(node: EtcdNode, call: Call, message: Uint8Array): void {
+    const { users, gate } = node.connections.logins;
+    const request = decodeMessage('AuthenticateRequest', message);
+    if (request === null || users.revision === 0) {
+      answer(node, call, request === null ? ETCD_ERROR.MALFORMED : ETCD_ERROR.AUTH_NOT_ENABLED);
+      return;
+    }
+    const name = isUserName(request.name) ? request.name : '';
+    const found = users.find(name);
+    const user = found?.isEnabled === true ? found : null;
+    const password = encodeUtf8(request.password.slice(0, PASSWORD_BYTES_MAX + 1));
+    const secret = { text: latin1(password), isDigest: false };
+    const checked = (verdict: PasswordAnswer): void => {
+      if (verdict === null) answer(node, call, ETCD_ERROR.TOO_MANY_REQUESTS);
+      else if (user !== null && verdict.length > 0) {
+        const parts = [
+          encodeMessage('AuthenticateResponse', {
+            token: newToken(node, user, verdict[0]!, secret),
+          }),
+        ];
+        answer(node, call, { revision: storeOf(node).etcd?.revision ?? 0, parts });
+      } else {
+        gate.report(call.login, 'login-failed', 'auth', found?.name ?? '(unknown)');
+        answer(node, call, ETCD_ERROR.AUTH_FAILED);
+      }
+    };
+    if (user?.isOpen === true) checked(['']);
+    else this.#check(node, call, { name, user, secret }, checked);
+  }
+
+  #check(
+    { ports, connections }: NodeState,
+    call: Call,
+    { name, user, secret }: { name: string; user: User | null; secret: Secret },
+    checked: (answer: PasswordAnswer) => void,
+  ): void {
+    if (this.#checks.size >= CHECKS_MAX) {
+      checked(null);
+      return;
+    }
+    const connection = this.#next--;
+    const [created, hashes] = [user?.created ?? 0, user?.passwords ?? []];
+    const job = { connection, isLogin: true, user: name, created, hashes, secrets: [secret] };
+    this.#checks.set(connection, checked);
+    ports.access.checkPasswords(job, connections.find(call.connection)?.address ?? '');
+  }
+}
+
+function newToken(node: NodeState, { name, created }: User, hash: string, secret: Secret): string {
+  const claims = `${name}:${created}:${Math.floor(node.wall) + LIFETIME_MS}`;
+  const sealed =
+    hash === '' ? '' : node.ports.access.sealToken(`${node.cluster}:${claims}`, hash, secret);
+  return `${claims}:${sealed}`;
+}
+
+/** Logs that the caller lacks a right. An anonymous client logs in when it gets USER_EMPTY. */
+export function deny({ connections }: NodeState, { call, user }: Caller): EtcdError {
+  connections.logins.gate.report(call.login, 'forbidden', call.method.name, user.name);
+  const isAnonymous = call.token === '' && call.login.proof === 'none';
+  return isAnonymous ? ETCD_ERROR.USER_EMPTY : ETCD_ERROR.PERMISSION_DENIED;
+}
+
+/** Whether a stream's user still has the rights that it began with. An open stream outlasts its token. */
+export function isUnchanged({ connections }: NodeState, { call, user }: Caller): boolean {
+  return user === (call.token === '' ? call.login.user : connections.logins.users.find(user.name));
+}

@@ -1,0 +1,148 @@
+/**
+ * Runs reads on this node's replica.
+ *
+ *   a round of the barrier → ready → a short first slice → long: slices of the turn's budget
+ *
+ * 1. The linearizable reads of a turn share a round (feeds/barrier.ts). Stale ones are ready at once.
+ * 2. Most reads end in their first slice, so they never wait for a large one.
+ * 3. Only a few long reads run at a time, because each collects its whole reply in memory.
+ * 4. A stream sends after each slice, and waits while its client does not read.
+ */
+import { type Budget, WORK } from '../../core/budget.ts';
+import { ETCD_ERROR, type EtcdError } from '../../core/etcd/errors.ts';
+import { KIND, type Request } from '../../core/etcd/requests.ts';
+import type { Call } from '../../core/protocol/grpc/call.ts';
+import { EtcdRead } from '../../core/store/etcd/read.ts';
+import { Barrier } from '../feeds/barrier.ts';
+import { stampOf } from '../replication/log-clock.ts';
+import { leaderOf } from '../route.ts';
+import type { NodeState } from '../state.ts';
+import { type Done, groupOf, storeOf } from './state.ts';
+
+const FIRST_SLICE_WORK = 64 * 1024;
+const LONG_SLICE_WORK = 1024 * 1024;
+const LONG_READS_MAX = 4;
+
+export interface Read {
+  readonly call: Call;
+  /** Its bytes must not change. */
+  readonly request: Request;
+  readonly done: Done;
+  /** Takes the parts of a stream before its last. Null: it is no stream. */
+  readonly sendPart: ((parts: readonly Uint8Array[]) => void) | null;
+  job: EtcdRead | null;
+}
+
+interface Round {
+  readonly barrier: Barrier;
+  readonly since: number;
+  readonly reads: Read[];
+}
+
+export class Reads {
+  /** Oldest first. */
+  readonly rounds: Round[] = [];
+  /** The reads that have arrived since the last round began. */
+  #arrived: Read[] = [];
+  readonly ready: Read[] = [];
+  readonly long: Read[] = [];
+  /** Rule 4. */
+  readonly stalled = new Map<Call, Read>();
+
+  get hasWork(): boolean {
+    return this.#arrived.length + this.ready.length + this.long.length > 0;
+  }
+
+  add(read: Read, isStale: boolean): void {
+    (isStale ? this.ready : this.#arrived).push(read);
+  }
+
+  /** The stream's client reads again, or has gone. */
+  resume(call: Call): void {
+    const read = this.stalled.get(call);
+    if (this.stalled.delete(call) && call.isOpen) this.long.push(read!);
+  }
+
+  /** Rule 1. Call it before the turn's proposals, and again after apply. */
+  ask(node: NodeState): void {
+    const { rounds } = this;
+    if (this.#arrived.length > 0) {
+      rounds.push({ barrier: new Barrier(node), since: node.now, reads: this.#arrived });
+      this.#arrived = [];
+    }
+    if (rounds.length === 0) return;
+    const route = node.routes[0]!;
+    const routes = [route];
+    for (const { barrier } of rounds) if (!barrier.ask(node, routes)) break;
+    while (rounds.length > 0) {
+      const { barrier, since, reads } = rounds[0]!;
+      const isPassed = barrier.isPassed(route);
+      if (!isPassed && node.now - since < node.config.requestTimeoutMs) return;
+      rounds.shift();
+      const error = leaderOf(node, route) === null ? ETCD_ERROR.NO_LEADER : ETCD_ERROR.TIMEOUT;
+      for (const read of reads) {
+        if (isPassed) this.ready.push(read);
+        else read.done(error);
+      }
+    }
+  }
+
+  /** `budget` is the store's. Each of the two queues may use its limit. */
+  run(node: NodeState, budget: Budget): void {
+    const { ready, long } = this;
+    const { limit } = budget;
+    let count = 0;
+    for (let left = limit; left > 0 && count < ready.length; count++) {
+      left -= this.#slice(node, ready[count]!, FIRST_SLICE_WORK, null);
+    }
+    ready.splice(0, count);
+    for (let left = limit; left > 0 && long.length > 0; ) {
+      left -= this.#slice(
+        node,
+        long.shift()!,
+        Math.min(limit, LONG_SLICE_WORK),
+        LONG_READS_MAX - 1,
+      );
+    }
+    budget.limit = limit;
+  }
+
+  /** Returns its work. An unfinished read goes to `place` among the long ones. Null: to their end. */
+  #slice(node: NodeState, read: Read, work: number, place: number | null): number {
+    const { call, request, sendPart } = read;
+    if (!call.isOpen) {
+      read.done(ETCD_ERROR.STOPPED);
+      return WORK.KEY;
+    }
+    const store = storeOf(node);
+    const { budget } = store;
+    budget.spent = 0;
+    budget.limit = work;
+    const stampNow = request.kind === KIND.LEASE_TIME_TO_LIVE ? stampOf(node, groupOf(node)) : 0;
+    read.job ??= new EtcdRead(store, request, { stampNow, isStream: sendPart !== null });
+    const { job } = read;
+    const isDone = job.step();
+    const spent = WORK.KEY + budget.spent;
+    if (isDone) read.done(job.error ?? { revision: job.revision, parts: job.takeParts() });
+    else if (sendPart === null) this.long.splice(place ?? this.long.length, 0, read);
+    else {
+      sendPart(job.takeParts());
+      if (call.isWritable) this.long.push(read);
+      else this.stalled.set(call, read);
+    }
+    return spent;
+  }
+
+  /** The replica has lost its state. */
+  failAll(error: EtcdError): void {
+    const reads = [
+      ...this.#arrived.splice(0),
+      ...this.rounds.splice(0).flatMap((round) => round.reads),
+      ...this.ready.splice(0),
+      ...this.long.splice(0),
+      ...this.stalled.values(),
+    ];
+    this.stalled.clear();
+    for (const read of reads) read.done(error);
+  }
+}

@@ -1,0 +1,86 @@
+/** Puts the header before a response, ends calls, and counts both for the metrics. */
+import { type EtcdError, GRPC } from '../../core/etcd/errors.ts';
+import { ProtoWriter } from '../../core/etcd/protobuf.ts';
+import { type Call, type CallStatus, OK } from '../../core/protocol/grpc/call.ts';
+import { METHODS } from '../../core/protocol/grpc/methods.ts';
+import type { NodeState } from '../state.ts';
+import { type EtcdNode, groupOf, type Outcome, type Stream } from './state.ts';
+
+/** A smaller message is copied, because a list of parts costs more. */
+const COPIED_BYTES_MAX = 8 * 1024;
+
+export class Replies {
+  /** By the method's number: the calls so far. */
+  readonly calls = METHODS.map(() => 0);
+  /** By gRPC's code: the calls that ended with it. */
+  readonly errors = Object.values(GRPC).map(() => 0);
+  /** It holds nothing between two messages. */
+  readonly #writer = new ProtoWriter();
+  /** The fields of a header that never change. */
+  #ids: Uint8Array | null = null;
+
+  /** Starts a message with its header. Pass the writer to `send`. */
+  begin(node: NodeState, revision: number): ProtoWriter {
+    const writer = this.#writer.clear();
+    this.#ids ??= idsOf(node);
+    const start = writer.begin(1);
+    writer.raw(this.#ids);
+    writer.int(3, revision);
+    writer.int(4, groupOf(node).raft.currentTerm);
+    writer.end(start);
+    return writer;
+  }
+
+  fail(call: Call, error: EtcdError): void {
+    if (call.isOpen) this.errors[error.code]!++;
+    call.end(error);
+  }
+}
+
+/** Member ids are the nodes' ids. A cluster's is the start of its own, and never 0. */
+function idsOf({ cluster, config }: NodeState): Uint8Array {
+  const writer = new ProtoWriter();
+  writer.bigint(1, BigInt(`0x${cluster!.slice(0, 16)}`) | 1n);
+  writer.int(2, config.id);
+  return writer.copy();
+}
+
+export function bytesIn(parts: readonly Uint8Array[]): number {
+  let bytes = 0;
+  for (const { length } of parts) bytes += length;
+  return bytes;
+}
+
+/** Sends the writer's fields and the parts as one message. */
+export function send(call: Call, writer: ProtoWriter, parts: readonly Uint8Array[]): void {
+  if (bytesIn(parts) > COPIED_BYTES_MAX) call.sendParts([writer.copy(), ...parts]);
+  else {
+    for (const part of parts) writer.raw(part);
+    call.send(writer.bytes, 0, writer.used);
+  }
+}
+
+/** Ends a call that has one response. */
+export function answer(node: EtcdNode, call: Call, outcome: Outcome): void {
+  const { replies } = node.etcd;
+  if ('code' in outcome) replies.fail(call, outcome);
+  else {
+    send(call, replies.begin(node, outcome.revision), outcome.parts);
+    call.end(OK);
+  }
+}
+
+export function openStream({ etcd }: EtcdNode, stream: Stream): void {
+  stream.call.owner = stream;
+  etcd.streams.add(stream);
+}
+
+/** Null: the client has cancelled it. */
+export function endStream({ etcd }: EtcdNode, stream: Stream, status: CallStatus | null): void {
+  if (!etcd.streams.delete(stream)) return;
+  const { call } = stream;
+  call.owner = null;
+  if (status === OK) call.end(OK);
+  else if (status !== null) etcd.replies.fail(call, status);
+  stream.close(status === null);
+}

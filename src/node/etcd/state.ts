@@ -1,0 +1,84 @@
+/**
+ * etcd's services (docs/etcd.md, ADR 0067). Their keys are a space of their own in group 0, which every
+ * node has. So only writes leave the node.
+ *
+ *   calls → admission.ts → methods.ts ─┬─ requests.ts ─┬─ writes.ts → the leader → applied here
+ *           logins.ts                  │   rights.ts   └─ reads.ts → the barrier → slices
+ *                                      ├─ watch-streams.ts → watchers.ts, progress.ts
+ *                                      ├─ keep-alive.ts, locks.ts: they make such requests
+ *                                      └─ cluster.ts
+ *
+ * 1. A write is answered once this node shows it. Its client's next watch or stale read starts there.
+ * 2. Reads and watchers look at the store between two entries, each with a budget of its own.
+ * 3. A call that lasts is a *stream*. It ends when its user changes, the node stops or loses its state,
+ *    or it needs a leader and there is none. Clients then resume at another node.
+ * 4. The state is created by the first call. Until then a turn only tests two fields.
+ *
+ * Leases expire and history is swept in entries (proposals/expiry.ts), so this folder proposes nothing
+ * of its own.
+ */
+import type { User } from '../../core/access/users.ts';
+import type { EtcdError } from '../../core/etcd/errors.ts';
+import type { Call, CallEvent } from '../../core/protocol/grpc/call.ts';
+import type { EtcdSpace } from '../../core/store/etcd/space.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import type { Group } from '../group.ts';
+import type { NodeState } from '../state.ts';
+import type { WaitingCall } from './admission.ts';
+import type { Logins } from './logins.ts';
+import type { Progress } from './progress.ts';
+import type { Reads } from './reads.ts';
+import type { Replies } from './replies.ts';
+import type { Watchers } from './watchers.ts';
+import type { Writes } from './writes.ts';
+
+export interface Etcd {
+  readonly replies: Replies;
+  readonly logins: Logins;
+  readonly writes: Writes;
+  readonly reads: Reads;
+  readonly watchers: Watchers;
+  readonly progress: Progress;
+  /** Calls that cannot be judged yet, oldest first, and the bytes of their messages. */
+  readonly waiting: Map<Call, WaitingCall>;
+  waitingBytes: number;
+  readonly streams: Set<Stream>;
+  /** When waiting calls and streams are looked at again, and the users' revision at the last time. */
+  reviewAt: number;
+  usersRevision: number;
+  /** The next turn has work at once. */
+  hasWork: boolean;
+}
+
+/** A node that has had a call. */
+export type EtcdNode = NodeState & { readonly etcd: Etcd };
+
+/** Who makes a request. */
+export interface Caller {
+  readonly call: Call;
+  readonly user: User;
+}
+
+/** Rule 3. It is its call's `owner`. */
+export interface Stream extends Caller {
+  /** Takes the events after the first, except for `cancel`. */
+  take(event: CallEvent): void;
+  /** Frees what it holds. The call has ended, or its client has cancelled it. */
+  close(isCancelled: boolean): void;
+}
+
+export interface Response {
+  /** The revision for its header. */
+  readonly revision: number;
+  /** The other fields. They never change. */
+  readonly parts: readonly Uint8Array[];
+}
+
+export type Outcome = Response | EtcdError;
+/** It is called once. */
+export type Done = (outcome: Outcome) => void;
+
+/** Call these three only once a call has been admitted. */
+export const groupOf = ({ routes }: NodeState): Group => routes[0]!.replica!;
+export const storeOf = ({ routes }: NodeState): StoreState => routes[0]!.replica!.store;
+export const spaceOf = ({ routes }: NodeState): EtcdSpace => routes[0]!.replica!.store.etcd!;

@@ -1,0 +1,100 @@
+/** The parts of a turn that serve etcd's calls. state.ts says how they work. */
+import { clearList } from '../../base/lists.ts';
+import { askForCommits } from '../feeds/barrier.ts';
+import type { NodeState } from '../state.ts';
+import { hasState, reviewStreams, reviewWaiting, takeEvent } from './admission.ts';
+import { NOT_READY } from './errors.ts';
+import { Logins } from './logins.ts';
+import { Progress } from './progress.ts';
+import { Reads } from './reads.ts';
+import { Replies } from './replies.ts';
+import { type Etcd, type EtcdNode, groupOf, spaceOf, storeOf } from './state.ts';
+import { Watchers } from './watchers.ts';
+import { Writes } from './writes.ts';
+
+const REVIEW_MS = 20;
+
+const newEtcd = (node: NodeState): Etcd => ({
+  replies: new Replies(),
+  logins: new Logins(),
+  writes: new Writes(node),
+  reads: new Reads(),
+  watchers: new Watchers(node.nonce),
+  progress: new Progress(),
+  waiting: new Map(),
+  waitingBytes: 0,
+  streams: new Set(),
+  reviewAt: 0,
+  usersRevision: 0,
+  hasWork: false,
+});
+
+/** Before the turn's proposals. */
+export function takeCalls(state: NodeState): void {
+  state.etcd ??= newEtcd(state);
+  const node = state as EtcdNode;
+  const { etcd, now } = node;
+  const { calls } = node.connections.out;
+  if (etcd.streams.size > 0) reviewStreams(node);
+  if (etcd.waiting.size > 0 && now >= etcd.reviewAt) {
+    etcd.reviewAt = now + REVIEW_MS;
+    reviewWaiting(node);
+  }
+  for (const event of calls) takeEvent(node, event);
+  clearList(calls);
+  etcd.writes.send();
+  if (!hasState(node)) return;
+  etcd.reads.ask(node);
+  if (etcd.writes.bytes + etcd.watchers.all.size > 0) askForCommits(node, [groupOf(node)]);
+}
+
+/** After apply, and before the replies are sent. */
+export function serveCalls(state: NodeState): void {
+  const node = state as EtcdNode;
+  const { etcd } = node;
+  const { writes, reads, watchers } = etcd;
+  etcd.hasWork = false;
+  if (etcd.streams.size > 0) reviewStreams(node);
+  if (writes.hasHeld) writes.answer();
+  if (!hasState(node)) {
+    reads.failAll(NOT_READY);
+    return;
+  }
+  reads.ask(node);
+  const { store, readRounds } = groupOf(node);
+  if (store.paused === null) {
+    const { budget } = store;
+    const { spent } = budget;
+    reads.run(node, budget);
+    // Nothing is shown by rights that may be out of date.
+    if (watchers.all.size > 0 && node.connections.logins.users.isKnown) serveWatchers(node);
+    budget.spent = spent;
+  }
+  // What has begun since the turn's proposals needs those of the next turn.
+  etcd.hasWork ||= reads.hasWork || writes.hasUnsent || readRounds.questions.length > 0;
+}
+
+function serveWatchers(node: EtcdNode): void {
+  const { etcd } = node;
+  const { watchers, progress } = etcd;
+  const space = spaceOf(node);
+  const { budget } = storeOf(node);
+  budget.spent = 0;
+  watchers.follow(space, budget);
+  if (watchers.isSettled) {
+    budget.spent = 0;
+    watchers.catchUp(space, budget);
+    budget.spent = 0;
+    progress.tell(etcd, node.now, budget);
+  }
+  etcd.hasWork ||= watchers.hasWork(space) || progress.hasWork;
+}
+
+export function etcdDeadline({ etcd, now, config, phase }: NodeState): number {
+  if (etcd === null || phase === 'stopped' || phase === 'failed') return Number.POSITIVE_INFINITY;
+  const { writes, reads, waiting, streams } = etcd;
+  if (etcd.hasWork) return now;
+  if (waiting.size > 0) return Math.min(writes.retryAt, Math.max(now + 1, etcd.reviewAt));
+  const isWaiting = writes.bytes + reads.rounds.length + streams.size > 0;
+  return isWaiting ? Math.min(writes.retryAt, now + config.heartbeatMs) : Number.POSITIVE_INFINITY;
+}

@@ -1,0 +1,179 @@
+/**
+ * Takes writes to the leader of group 0, and answers them once this node shows them.
+ *
+ * 1. The result comes from this replica's apply or from the leader's reply, whichever is first. The
+ *    latter is *held* until this replica has reached its revision.
+ * 2. After a change of leader, a follower finds in its log whether a write has run
+ *    (forwarding/outcomes.ts). One that certainly has not is sent again, until the request timeout.
+ */
+import type { ErrorCode } from '../../base/errors.ts';
+import { clearList } from '../../base/lists.ts';
+import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
+import { encodeEtcdCommand, errorOfResult } from '../../core/etcd/command.ts';
+import { ETCD_ERROR } from '../../core/etcd/errors.ts';
+import { KIND, type Request } from '../../core/etcd/requests.ts';
+import type { ResultLane } from '../../core/results.ts';
+import { OPERATION } from '../../core/types.ts';
+import { execute } from '../forwarding/to-leader.ts';
+import type { Requester } from '../requests/requester.ts';
+import { isClosing, type NodeState } from '../state.ts';
+import { errorOfRefusal } from './errors.ts';
+import { type Done, type Outcome, storeOf } from './state.ts';
+
+const RETRY_MS = 20;
+/** The memory of a write without its command. */
+const WRITE_BYTES = 256;
+const NO_PARTS: readonly Uint8Array[] = [];
+
+interface Write {
+  readonly command: Uint8Array;
+  readonly since: number;
+  readonly done: Done;
+  /** The revision of a Compact, which takes none itself. Otherwise 0. */
+  readonly compacted: number;
+  /** From its result. */
+  revision: number;
+  outcome: Outcome | null;
+}
+
+export class Writes implements Requester {
+  /** It counts as a native client whose connection has closed. */
+  readonly kind = 'client';
+  readonly id = -1;
+  readonly origin = null;
+  /** Of all unanswered writes. */
+  bytes = 0;
+  retryAt = Number.POSITIVE_INFINITY;
+  readonly #node: NodeState;
+  #next = 0;
+  readonly #sent = new Map<number, Write>();
+  readonly #unsent: Write[] = [];
+  readonly #refused: Write[] = [];
+  /** They have an outcome. Only `answer` tells it, so no request starts in the middle of an entry. */
+  #held: Write[] = [];
+
+  constructor(node: NodeState) {
+    this.#node = node;
+  }
+
+  get hasUnsent(): boolean {
+    return this.#unsent.length > 0;
+  }
+
+  get hasHeld(): boolean {
+    return this.#held.length > 0;
+  }
+
+  countBytes(): number {
+    const all = [...this.#unsent, ...this.#sent.values(), ...this.#refused, ...this.#held];
+    return all.reduce((sum, write) => sum + bytesOf(write), 0);
+  }
+
+  /** `message` is the request's. It is copied. */
+  add(request: Request, message: Uint8Array, done: Done): void {
+    const { now: since, config, counters } = this.#node;
+    if (this.bytes > config.waitingBytesMax) {
+      counters.overloaded++;
+      done(ETCD_ERROR.TOO_MANY_REQUESTS);
+      return;
+    }
+    const command = encodeEtcdCommand(request.kind, message);
+    const compacted = request.kind === KIND.COMPACT ? request.revision : 0;
+    const write = { command, since, done, compacted, revision: 0, outcome: null };
+    this.bytes += bytesOf(write);
+    counters.puts++;
+    this.#unsent.push(write);
+  }
+
+  #send(write: Write): void {
+    const { command: source } = write;
+    const slot = this.#next++;
+    const operation = OPERATION.ETCD;
+    const request = { requester: this, slot, operation, source, at: 0, bytes: source.length };
+    this.#sent.set(slot, write);
+    execute(this.#node, this.#node.routes[0]!, request);
+  }
+
+  /** Call it before the turn's proposals. */
+  send(): void {
+    if (this.#node.now >= this.retryAt) {
+      this.retryAt = Number.POSITIVE_INFINITY;
+      for (const write of this.#refused.splice(0)) this.#send(write);
+    }
+    for (const write of this.#unsent) this.#send(write);
+    clearList(this.#unsent);
+  }
+
+  /** Rule 1. Call it after apply. */
+  answer(): void {
+    const { now, config } = this.#node;
+    const held = this.#held;
+    this.#held = [];
+    for (const write of held) {
+      const isApplied = this.#isApplied(write);
+      if (!isApplied && now - write.since < config.requestTimeoutMs) this.#held.push(write);
+      else {
+        this.bytes -= bytesOf(write);
+        write.done(isApplied ? write.outcome! : ETCD_ERROR.TIMEOUT);
+      }
+    }
+  }
+
+  #isApplied(write: Write): boolean {
+    if (write.revision === 0) return true;
+    const space = storeOf(this.#node).etcd;
+    return space !== null && space.revision >= write.revision && space.compacted >= write.compacted;
+  }
+
+  #take(slot: number): Write | undefined {
+    const write = this.#sent.get(slot);
+    this.#sent.delete(slot);
+    return write;
+  }
+
+  #hold(write: Write, outcome: Outcome): void {
+    write.outcome = outcome;
+    this.#held.push(write);
+    this.#node.etcd!.hasWork = true;
+  }
+
+  isOpen(slot: number): boolean {
+    return this.#sent.has(slot);
+  }
+
+  complete(slot: number, lane: ResultLane, row: number): void {
+    const write = this.#take(slot);
+    if (write === undefined) return;
+    const value = lane.value(row);
+    const error = errorOfResult(lane.status[row]!, value);
+    const revision = lane.revision[row]!;
+    write.revision = error === null ? revision : 0;
+    this.#hold(write, error ?? { revision, parts: value.length > 0 ? [value.slice()] : NO_PARTS });
+  }
+
+  refuse(slot: number, code: ErrorCode): void {
+    const write = this.#take(slot);
+    if (write === undefined) return;
+    const { now, config, stopping } = this.#node;
+    const mayRetry = now - write.since < config.requestTimeoutMs && !isClosing(stopping);
+    if (code === 'UNAVAILABLE' && mayRetry) {
+      this.#refused.push(write);
+      this.retryAt = Math.min(this.retryAt, now + RETRY_MS);
+    } else this.#hold(write, errorOfRefusal(code));
+  }
+
+  endUnknown(slot: number): void {
+    const write = this.#take(slot);
+    if (write !== undefined) this.#hold(write, ETCD_ERROR.TIMEOUT);
+  }
+
+  noteEntry(): void {}
+
+  noteWrite(): void {}
+
+  lastEntry(): LogIndex {
+    return ZERO_INDEX;
+  }
+}
+
+const bytesOf = ({ command }: Write): number => WRITE_BYTES + command.length;

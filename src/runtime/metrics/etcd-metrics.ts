@@ -1,0 +1,41 @@
+/** Metrics of etcd's API. Those with labels appear with the node's first call. */
+import { GRPC } from '../../core/etcd/errors.ts';
+import { METHODS } from '../../core/protocol/grpc/methods.ts';
+import type { NodeState } from '../../node/state.ts';
+import { catalogOf } from '../groups/catalog.ts';
+import type { Series } from './series.ts';
+
+const CODE_NAMES = Object.keys(GRPC);
+
+export function registerEtcdMetrics({ counter, gauge }: Series, node: NodeState): void {
+  const space = () => catalogOf(node)?.store.etcd;
+  counter('apex_etcd_calls_total', "Calls of etcd's API, by method.", () =>
+    (node.etcd?.replies.calls ?? []).map((value, at) => ({
+      labels: { method: METHODS[at]!.name },
+      value,
+    })),
+  );
+  counter('apex_etcd_errors_total', "Calls that ended with an error, by gRPC's code.", () =>
+    (node.etcd?.replies.errors ?? [])
+      .map((value, at) => ({ labels: { code: CODE_NAMES[at]! }, value }))
+      .slice(1),
+  );
+  counter(
+    'apex_etcd_events_total',
+    'Events sent, one per watcher.',
+    () => node.etcd?.watchers.events ?? 0,
+  );
+  gauge(
+    'apex_etcd_watchers',
+    'Watchers, and calls that wait for a lock or an election.',
+    () => node.etcd?.watchers.all.size ?? 0,
+  );
+  gauge('apex_etcd_keys', "Keys of etcd's API.", () => space()?.keys ?? 0);
+  gauge('apex_etcd_leases', 'Their leases.', () => space()?.leases ?? 0);
+  gauge('apex_etcd_revision', 'Their revision.', () => space()?.revision ?? 1);
+  gauge(
+    'apex_etcd_history_bytes',
+    'The part of the quota that their old versions take.',
+    () => space()?.historyBytes ?? 0,
+  );
+}

@@ -35,6 +35,7 @@ const SYSTEM_TESTS: readonly Forms[] = [
   ['redis', 'node scripts/redis/main.ts', '--commands 10000', '--commands 400000'],
   ['scripts', 'node test/system/scripts/main.ts', '--kills 2 --budget 200k --scripts 200'],
   ['queues', 'node test/system/queues/main.ts', '--short'],
+  ['etcd', 'node test/system/etcd/main.ts'],
   ['heavy clients', 'node test/system/heavy/main.ts commands', '--short --seed 1'],
   ['npm package', 'node scripts/package/check.ts tarball', '--short'],
   ['production guide', 'node scripts/deploy/production.ts'],

@@ -1,0 +1,60 @@
+/** etcdctl with a password and with a certificate, at a follower and through a kill of the leader. */
+import { until } from '../harness/cluster.ts';
+import { run } from '../harness/run.ts';
+import { demand } from '../harness/verdict.ts';
+import type { Lab } from './lab.ts';
+
+const PATIENCE_MS = 60_000;
+const PASSWORD = 'the password of app';
+
+const wordsOf = (text: string): string => text.trim().split(/\s+/).join(' ');
+
+export async function etcdctl(lab: Lab): Promise<void> {
+  const { cluster } = lab;
+  const rights = ['--etcd', '--read-write', '/app/'];
+  await lab.kv(['user', 'add', 'app', ...rights], { APEX_NEW_PASSWORD: PASSWORD });
+  const leader = await cluster.untilLeader();
+  const [follower, third] = cluster.others(leader) as [number, number];
+  const { cert, key, ca } = await cluster.authority.user('app');
+  const at = (...ids: number[]) => [
+    ...['--endpoints', lab.urls(ids), '--cacert', ca],
+    ...['--dial-timeout', '30s', '--command-timeout', '30s'],
+  ];
+  const byPassword = [...at(follower), '--user', `app:${PASSWORD}`];
+  const byCertificate = [...at(third), '--cert', cert, '--key', key];
+  const expect = async (flags: string[], line: string, wanted: RegExp, input = '') => {
+    const { out, complaints } = await run('etcdctl', [...flags, ...line.split(' ')], { input });
+    const found = wanted.exec(wordsOf(`${out} ${complaints}`));
+    demand(found !== null, `etcdctl ${line} gives no ${wanted}, but: ${out}${complaints}`);
+    return found;
+  };
+
+  await expect(byPassword, 'put /app/a 1', /^OK$/);
+  await expect(byCertificate, 'put /app/a 2 --prev-kv', /^OK \/app\/a 1$/);
+  await expect(byPassword, 'get /app/ --prefix --rev 2', /^\/app\/a 1$/);
+  await expect(byPassword, 'txn', /^SUCCESS OK$/, 'value("/app/a") = "2"\n\nput /app/b 3\n\n\n');
+  await expect(byCertificate, 'get /other', /permission denied/);
+  await expect(at(follower), 'get /app/a', /user name is empty/);
+  await expect(byCertificate, 'member list', new RegExp(`node-${leader}, ${lab.urls([leader])}`));
+  await expect(byCertificate, 'lock /app/lock echo held', /^held$/);
+  console.log('ok    etcdctl: keys, logins, members and a lock');
+
+  const flags = [...at(leader, follower), '--cert', cert, '--key', key];
+  const watcher = lab.start(['etcdctl', ...flags, 'watch', '/app/c', '--rev', '1']);
+  const sees = (events: string) =>
+    until(`the watch shows ${events}`, PATIENCE_MS, async () =>
+      wordsOf(watcher.output()).endsWith(events),
+    );
+  await expect(byPassword, 'put /app/c 1', /^OK$/);
+  await sees('PUT /app/c 1');
+  await cluster.end(leader, 'SIGKILL');
+  await cluster.untilLeader([follower, third]);
+  const [, lease] = await expect(byCertificate, 'lease grant 600', /^lease (\w+) granted/);
+  await expect(byPassword, `put /app/c 2 --lease ${lease}`, /^OK$/);
+  await expect(byPassword, `lease keep-alive --once ${lease}`, /TTL\(600\)/);
+  await expect(byCertificate, `lease revoke ${lease}`, /revoked$/);
+  await sees('PUT /app/c 1 PUT /app/c 2 DELETE /app/c');
+  watcher.child.kill();
+  await cluster.bringBack(leader);
+  console.log('ok    etcdctl: a watch and a lease after a kill of the leader');
+}

@@ -1,0 +1,250 @@
+/**
+ * An unchanged kube-apiserver, with a client certificate, through kills of the leader, a rolling
+ * restart, and a restore to an earlier moment.
+ */
+import { generateKeyPairSync, randomUUID } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import https from 'node:https';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { json } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { freePort } from '../../../src/runtime/testing/ports.ts';
+import { until } from '../harness/cluster.ts';
+import { demand } from '../harness/verdict.ts';
+import type { Lab } from './lab.ts';
+
+const KILLS = 10;
+const WRITERS = 4;
+const PATIENCE_MS = 180_000;
+const MAPS = '/api/v1/namespaces/default/configmaps';
+
+interface ConfigMap {
+  readonly metadata: { readonly name: string; readonly resourceVersion?: string };
+  readonly data: { readonly count: string };
+}
+
+const versionOf = ({ metadata }: ConfigMap): number => Number(metadata.resourceVersion);
+const mapOf = (name: string, count: number): ConfigMap => ({
+  metadata: { name },
+  data: { count: `${count}` },
+});
+
+class ApiServer {
+  readonly #options: https.RequestOptions;
+
+  private constructor(options: https.RequestOptions) {
+    this.#options = options;
+  }
+
+  static async start(lab: Lab): Promise<ApiServer> {
+    const { cert, key, ca } = await lab.cluster.authority.user('kubernetes');
+    const [token, port] = [randomUUID(), await freePort(new Set())];
+    const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+    const accounts = lab.write(
+      'accounts.key',
+      `${privateKey.export({ type: 'pkcs1', format: 'pem' })}`,
+    );
+    const certificates = join(lab.cluster.folder, 'certificates');
+    lab.start([
+      ...['kube-apiserver', `--etcd-servers=${lab.urls()}`, `--etcd-cafile=${ca}`],
+      ...[`--etcd-certfile=${cert}`, `--etcd-keyfile=${key}`, `--cert-dir=${certificates}`],
+      ...['--bind-address=127.0.0.1', '--advertise-address=127.0.0.1', `--secure-port=${port}`],
+      `--token-auth-file=${lab.write('tokens', `${token},test,test,system:masters\n`)}`,
+      `--service-account-key-file=${accounts}`,
+      `--service-account-signing-key-file=${accounts}`,
+      ...['--service-account-issuer=test', '--service-cluster-ip-range=10.96.0.0/24'],
+      ...['--endpoint-reconciler-type=none', '--etcd-compaction-interval=30s'],
+    ]);
+    const own = join(certificates, 'apiserver.crt');
+    await until("the API server's certificate", PATIENCE_MS, async () =>
+      existsSync(join(certificates, 'apiserver.key')),
+    );
+    const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
+    const server = new ApiServer({ host: '127.0.0.1', port, headers, ca: readFileSync(own) });
+    await until('the API server', PATIENCE_MS, async () => {
+      const response = await server.open('GET', '/readyz');
+      return response?.resume().statusCode === 200;
+    });
+    return server;
+  }
+
+  open(method: string, path: string, body?: object): Promise<IncomingMessage | null> {
+    return new Promise((resolve) => {
+      const request = https.request({ ...this.#options, method, path }, resolve);
+      request.on('error', () => resolve(null)).end(body && JSON.stringify(body));
+    });
+  }
+
+  /** Null: it has failed, and may or may not have taken effect. */
+  async ask<Reply>(method: string, path: string, body?: object): Promise<Reply | null> {
+    const response = await this.open(method, path, body);
+    const reply = response && ((await json(response).catch(() => null)) as Reply | null);
+    return (response?.statusCode ?? 500) < 300 ? reply : null;
+  }
+
+  async list(): Promise<Map<string, ConfigMap> | null> {
+    const list = await this.ask<{ items: ConfigMap[] }>('GET', MAPS);
+    return list && new Map(list.items.map((map) => [map.metadata.name, map]));
+  }
+}
+
+/** Writers that create objects and count up in them, and one watcher. */
+class Load {
+  readonly acknowledged: ConfigMap[] = [];
+  readonly seen: ConfigMap[] = [];
+  failures = 0;
+  isWriting = true;
+  #isWatching = true;
+  #watch: IncomingMessage | null = null;
+  readonly #server: ApiServer;
+
+  constructor(server: ApiServer) {
+    this.#server = server;
+  }
+
+  async write(writer: number): Promise<void> {
+    for (let object = 0; this.isWriting; object++) {
+      const name = `map-${writer}-${object}`;
+      let last = await this.#change('POST', MAPS, mapOf(name, 0));
+      for (let count = 1; count < 20 && last !== null; count++) {
+        last = await this.#change('PUT', `${MAPS}/${name}`, {
+          ...last,
+          data: { count: `${count}` },
+        });
+      }
+    }
+  }
+
+  async #change(method: string, path: string, map: ConfigMap): Promise<ConfigMap | null> {
+    const reply = await this.#server.ask<ConfigMap>(method, path, map);
+    if (reply === null) this.failures++;
+    else this.acknowledged.push(reply);
+    await sleep(50);
+    return reply;
+  }
+
+  /** It resumes as an informer does, but never lists again. */
+  async watch(from: number): Promise<void> {
+    while (this.#isWatching) {
+      const after = this.seen.length > 0 ? versionOf(this.seen.at(-1)!) : from;
+      this.#watch = await this.#server.open('GET', `${MAPS}?watch=1&resourceVersion=${after}`);
+      try {
+        for await (const line of this.#watch === null ? [] : createInterface(this.#watch)) {
+          const { type, object } = JSON.parse(line) as { type?: string; object: ConfigMap };
+          if (type === 'ADDED' || type === 'MODIFIED') this.seen.push(object);
+        }
+      } catch {
+        // The next round resumes it.
+      }
+      await sleep(100);
+    }
+  }
+
+  endWatch(): void {
+    this.#isWatching = false;
+    this.#watch?.destroy();
+  }
+
+  async untilMore(): Promise<void> {
+    const wanted = this.acknowledged.length + 40;
+    await until('more writes', PATIENCE_MS, async () => this.acknowledged.length >= wanted);
+  }
+
+  check(stored: ReadonlyMap<string, ConfigMap>): void {
+    const counts = new Map<string, number>();
+    for (const [at, map] of this.seen.entries()) {
+      const { name } = map.metadata;
+      demand(at === 0 || versionOf(map) > versionOf(this.seen[at - 1]!), 'events are out of order');
+      demand(
+        Number(map.data.count) === (counts.get(name) ?? -1) + 1,
+        `a change of ${name} is missing`,
+      );
+      counts.set(name, Number(map.data.count));
+    }
+    const versions = new Set(this.seen.map(versionOf));
+    for (const map of this.acknowledged) {
+      const { name } = map.metadata;
+      demand(versions.has(versionOf(map)), `the watcher has missed a change of ${name}`);
+      demand(stored.has(name) && versionOf(stored.get(name)!) >= versionOf(map), `${name} is lost`);
+    }
+  }
+}
+
+async function failures({ cluster }: Lab, server: ApiServer): Promise<void> {
+  const load = new Load(server);
+  const first = await server.ask<ConfigMap>('POST', MAPS, mapOf('first', 0));
+  demand(first !== null, 'the API server creates no object');
+  void load.watch(versionOf(first));
+  const writers = Array.from({ length: WRITERS }, (_, writer) => load.write(writer));
+  try {
+    for (let round = 0; round < KILLS + cluster.ids.length; round++) {
+      await load.untilMore();
+      const id = round < KILLS ? await cluster.untilLeader() : round - KILLS + 1;
+      await cluster.end(id, round < KILLS ? 'SIGKILL' : 'SIGTERM');
+      await load.untilMore();
+      await cluster.bringBack(id);
+    }
+    load.isWriting = false;
+    await Promise.all(writers);
+    const last = Math.max(...load.acknowledged.map(versionOf));
+    await until('the last event', PATIENCE_MS, async () =>
+      load.seen.some((map) => versionOf(map) >= last),
+    );
+  } finally {
+    load.isWriting = false;
+    load.endWatch();
+  }
+  load.check((await server.list()) ?? new Map());
+  const counts = `${load.acknowledged.length} writes, ${load.failures} failed, ${load.seen.length} events`;
+  console.log(`ok    kubernetes: ${KILLS} kills of the leader and a rolling restart; ${counts}`);
+}
+
+/** The API server keeps running. */
+async function restore(lab: Lab, server: ApiServer): Promise<void> {
+  const { cluster } = lab;
+  const archive = join(cluster.folder, 'archive');
+  const follower = lab.startKv(['backup', 'follow', archive, '--interval', '1s']);
+  const create = (name: string) =>
+    until(
+      `the object ${name}`,
+      PATIENCE_MS,
+      async () => (await server.ask('POST', MAPS, mapOf(name, 0))) !== null,
+    );
+  await until('a first snapshot', PATIENCE_MS, async () => /snapshot/.test(follower.output()));
+  await create('before');
+  const wanted = [...(await server.list())!.keys()].join();
+  await sleep(1000);
+  const moment = new Date().toISOString();
+  await sleep(1000);
+  await create('after');
+  await sleep(2000);
+  follower.child.kill();
+  await follower.ended;
+
+  lab.flags.push('--await-restore');
+  await Promise.all(cluster.ids.map((id) => cluster.end(id, 'SIGKILL')));
+  for (const id of cluster.ids) cluster.wipe(id);
+  for (const id of cluster.ids) cluster.start(id);
+  await cluster.untilLeader();
+  await until(
+    'the restore',
+    PATIENCE_MS,
+    async () => (await lab.startKv(['restore', archive, '--at', moment]).ended) === 0,
+  );
+  await until(
+    'the list of that moment',
+    PATIENCE_MS,
+    async () => [...((await server.list())?.keys() ?? [])].join() === wanted,
+  );
+  await create('after');
+  console.log('ok    kubernetes: it lists the earlier moment after a restore, and takes writes');
+}
+
+export async function kubernetes(lab: Lab): Promise<void> {
+  await lab.kv(['user', 'add', 'kubernetes', '--no-password', '--etcd', '--read-write', '']);
+  const server = await ApiServer.start(lab);
+  await failures(lab, server);
+  await restore(lab, server);
+}

@@ -1,0 +1,41 @@
+/**
+ * Runs etcd's own programs against three real nodes that require TLS and a login:
+ * `node test/system/etcd/main.ts [etcdctl] [kubernetes]`.
+ *
+ * `etcdctl` is the default. `kubernetes` takes some minutes, and needs kube-apiserver on the PATH:
+ *
+ *   micromamba create -p DIR -c conda-forge kubernetes-server
+ *
+ * Exits with 0 on success. Otherwise it exits with 1, and keeps the logs.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { CheckFailed } from '../harness/verdict.ts';
+import { etcdctl } from './etcdctl.ts';
+import { kubernetes } from './kubernetes.ts';
+import { Lab } from './lab.ts';
+
+const PARTS = new Map([
+  ['etcdctl', etcdctl],
+  ['kubernetes', kubernetes],
+]);
+
+const names = process.argv.length > 2 ? process.argv.slice(2) : ['etcdctl'];
+if (!names.every((name) => PARTS.has(name))) {
+  console.error(`The parts are ${[...PARTS.keys()].join(', ')}.`);
+  process.exit(2);
+}
+
+const folder = mkdtempSync(join(tmpdir(), 'apex-kv-etcd-'));
+const lab = await Lab.boot(folder);
+try {
+  for (const name of names) await PARTS.get(name)!(lab);
+} catch (error) {
+  if (!(error instanceof CheckFailed)) throw error;
+  console.log(`FAIL  ${error.message}\nThe logs are in ${folder}.`);
+  process.exitCode = 1;
+} finally {
+  await lab.close();
+}
+if (process.exitCode !== 1) rmSync(folder, { recursive: true });

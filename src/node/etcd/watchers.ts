@@ -101,6 +101,7 @@ export class Watchers {
   readonly #pool = new BytePool(64 * 1024);
   /** The version that a cursor is at: its revision, its key, and its two forms as an event. */
   #version: Version | null = null;
+  #space: EtcdSpace | null = null;
   #revision = 0;
   #key: Uint8Array = new Uint8Array(0);
   readonly #encoded: [Uint8Array | null, Uint8Array | null] = [null, null];
@@ -228,8 +229,9 @@ export class Watchers {
 
   /** Moves the cursor by one batch, and by at least one version. `visit` returns its work. */
   #scan(space: EtcdSpace, cursor: Cursor, through: number, budget: Budget, visit: () => number) {
-    if (this.#version?.space !== space) this.#version = new Version(space);
-    const version = this.#version;
+    if (this.#space !== space) this.#version = new Version(space);
+    this.#space = space;
+    const version = this.#version!;
     const isResumed = cursor.position > 0;
     this.#encodedBytes = 0;
     while (cursor.revision <= through) {

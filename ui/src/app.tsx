@@ -3,6 +3,7 @@ import type { ComponentType } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { NodeAddress } from '../../src/runtime/api/types.ts';
 import { ConsolePage } from './console/page.tsx';
+import { EtcdPage } from './etcd/page.tsx';
 import { clock } from './format.ts';
 import { KeysPage } from './keys/page.tsx';
 import { HOME_URL, type Live, live } from './live.ts';
@@ -38,6 +39,12 @@ const PAGES: readonly Page[] = [
     Body: OverviewPage,
   },
   { name: 'keys', title: 'Keys', about: 'Find, read and edit what is stored', Body: KeysPage },
+  {
+    name: 'etcd',
+    title: 'etcd',
+    about: "The keys of etcd's API, and their history",
+    Body: EtcdPage,
+  },
   { name: 'console', title: 'Console', about: 'The commands of kv client', Body: ConsolePage },
   {
     name: 'ring',

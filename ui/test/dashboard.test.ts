@@ -5,6 +5,7 @@ import { changeTests } from './changes.ts';
 import { clusterTests, failureTests } from './cluster.ts';
 import { collectionTests } from './collections.ts';
 import { consoleTests } from './console.ts';
+import { etcdTests } from './etcd.ts';
 import { groupTests } from './groups.ts';
 import { keyTests } from './keys.ts';
 import { loginTests } from './login.ts';
@@ -30,6 +31,7 @@ suite('clusters', { concurrency: 2 }, () => {
   });
 });
 suite('console', () => consoleTests(site));
+suite('etcd', () => etcdTests(site));
 suite('collections', () => collectionTests(site));
 suite('live changes', () => changeTests(site));
 suite('behind nginx', () => proxyTests(site));

@@ -15,6 +15,7 @@ import { type Caller, Callers, type UserSources } from './callers.ts';
 import { clusterView } from './cluster.ts';
 import { describeKeys, elements } from './collections/routes.ts';
 import { Consoles, type Grammar } from './consoles.ts';
+import { etcdHistory, etcdKeys } from './etcd/keys.ts';
 import { Events, STREAMS_MAX } from './events.ts';
 import { clusterHistory, type History } from './history.ts';
 import { type InDatabase, type KeyExchange, Keys, listKeys, oneKey } from './keys.ts';
@@ -116,6 +117,7 @@ export class Api {
     this.#events = new Events(() => this.#view(members.addresses(tls !== null)));
     this.groups = new GroupRoutes(node, members, this.#links);
     const featureLevel = (): number => settingsOf(node)?.featureLevel ?? 0;
+    const keys = new Keys(featureLevel);
     this.#routes = [
       ...this.#pageRoutes(),
       ...this.#clusterRoutes(),
@@ -124,7 +126,8 @@ export class Api {
       ...this.groups.routes(),
       ...new DoctorRoutes(sources, members).routes(),
       ...new BackupRoutes(sources, members).routes(),
-      ...keyRoutes(new Keys(featureLevel), this.#links),
+      ...keyRoutes(keys, this.#links),
+      ...etcdRoutes(keys, this.#links),
       watchRoute(this.#watches, this.#links),
       consoleRoute(this.#consoles),
     ];
@@ -256,6 +259,17 @@ function keyRoutes(keys: Keys, links: Links): Route[] {
     { ...DATA, path: '/api/v1/branches', answer: by(branches) },
     { ...DATA, path: '/api/v1/indexes', methods, answer: by(indexes) },
     { ...DATA, path: '/api/v1/kv/*', methods, answer: by(oneKey) },
+  ];
+}
+
+function etcdRoutes(keys: Keys, links: Links): Route[] {
+  const by =
+    (work: typeof etcdKeys): Route['answer'] =>
+    (exchange, caller) =>
+      keys.guarded(() => work(exchange, () => links.stream(caller!)));
+  return [
+    { ...DATA, path: '/api/v1/etcd/keys', answer: by(etcdKeys) },
+    { ...DATA, path: '/api/v1/etcd/history', answer: by(etcdHistory) },
   ];
 }
 

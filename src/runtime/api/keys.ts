@@ -59,7 +59,7 @@ export class Keys {
   }
 
   count({ link }: KeyExchange): Promise<Answer> {
-    return this.#guarded(async () => {
+    return this.guarded(async () => {
       const length = this.#featureLevel() < COMMANDS_LEVEL ? 1 : DATABASES;
       // The counts are not of one moment.
       const keys = await Promise.all(Array.from({ length }, (_, db) => link.client.count({ db })));
@@ -69,10 +69,11 @@ export class Keys {
 
   async inDatabase(exchange: KeyExchange, work: InDatabase): Promise<Answer> {
     const db = databaseIn(exchange.query);
-    return typeof db === 'number' ? await this.#guarded(() => work(exchange, db)) : db;
+    return typeof db === 'number' ? await this.guarded(() => work(exchange, db)) : db;
   }
 
-  async #guarded(work: () => Promise<Answer>): Promise<Answer> {
+  /** Limits the requests in progress, and turns the library's errors into answers. */
+  async guarded(work: () => Promise<Answer>): Promise<Answer> {
     if (this.#requests >= REQUESTS_MAX) {
       return refusal(503, 'OVERLOADED', `${REQUESTS_MAX} requests for keys are in progress`);
     }

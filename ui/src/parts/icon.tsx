@@ -6,6 +6,7 @@ const circle = (x: number, y: number, radius: number): string =>
 const PATHS = {
   overview: `${circle(12, 6, 3)}${circle(5.5, 18, 2.5)}${circle(18.5, 18, 2.5)}M10.5 8.8 7 15.7M13.5 8.8l3.5 6.9`,
   keys: `${circle(8, 16, 4.5)}M11.3 12.7 20 4M16.5 7.5l3 3`,
+  etcd: 'M12 3 3 8l9 5 9-5zM3 12l9 5 9-5M3 16l9 5 9-5',
   console: 'M4 6l6 6-6 6M13 18h7',
   ring: `${circle(12, 12, 8.5)}${circle(12, 12, 1)}M13 11l5-5`,
   latency: 'M3 13h4l3-8 4 14 3-6h4',

@@ -48,7 +48,11 @@ export class ScriptedCall<Name extends MethodName> {
 
   send(request: RequestOf<Name>): this {
     const { request: type, shape } = METHOD[this.name];
-    this.#client.grpc.send(this.id, encodeMessage(type, request as Draft<MessageName>), shape !== 'streams');
+    this.#client.grpc.send(
+      this.id,
+      encodeMessage(type, request as Draft<MessageName>),
+      shape !== 'streams',
+    );
     this.#client.flush();
     return this;
   }

@@ -36,8 +36,10 @@ test('a revision that takes many turns comes in one response, live and from the 
   fill(client, 7);
   const live = client.watch(under('/k/'));
   const { revision } = client.ask('DeleteRange', under('/k/')).header!;
-  const late = client.watch({ ...under('/k/'), startRevision: revision });
-  expect([live, late].map((watch) => watch.next().events.length)).toEqual([700, 700]);
+  const createRequest = { ...under('/k/'), startRevision: revision };
+  const late = [1, 2].map(() => client.start('Watch', { createRequest }));
+  expect(late.map((watch) => watch.next().created)).toEqual([true, true]);
+  expect([live, ...late].map((watch) => watch.next().events.length)).toEqual([700, 700, 700]);
 });
 
 test('progress waits for a watcher whose client did not read, and others go on meanwhile', () => {

@@ -34,6 +34,8 @@ function checkWatchers({ all, due, touched, bytes }: Watchers, streams: Readonly
     behind.set(outlet, (behind.get(outlet) ?? 0) + Number(isBehind));
     counted += watcher.bytes;
   }
+  const unfinished = [...all].filter(({ cursor }) => (cursor?.position ?? 0) > 0);
+  assert(unfinished.length <= 1, 'memory-bound', 'several watchers collect a large revision');
   assert(counted === bytes, 'memory-bound', 'miscounted bytes of watchers');
   for (const [outlet, count] of behind) {
     assert(outlet.behind === count, 'watch', 'miscounted watchers that are behind');

@@ -18,13 +18,12 @@ import { deny } from './logins.ts';
 import { endStream, send } from './replies.ts';
 import { allowsRange } from './rights.ts';
 import { type Caller, type EtcdNode, type Stream, spaceOf } from './state.ts';
-import { type Outlet, Watcher } from './watchers.ts';
+import { type Outlet, RESPONSE_BYTES_MAX, Watcher } from './watchers.ts';
 
 /** The id of a response for the whole stream, or for a watcher that was not created. */
 export const NO_WATCH = -1n;
 /** The memory of a node's watchers. It holds over 100,000 with short keys. */
 export const WATCHER_BYTES_MAX = 64 * 1024 * 1024;
-const RESPONSE_BYTES_MAX = 256 * 1024 * 1024;
 const FIRST_KEY = Uint8Array.of(0);
 const NO_PUT = ENUMERATIONS.FilterType.indexOf('NOPUT');
 const NO_DELETE = ENUMERATIONS.FilterType.indexOf('NODELETE');

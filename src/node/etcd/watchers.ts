@@ -25,6 +25,8 @@ import { sharedBytes } from './rights.ts';
 
 /** A batch ends at the first revision after so many bytes. Many clients take messages of 4 MiB. */
 const BATCH_BYTES = 512 * 1024;
+/** A larger batch lacks events, and its outlet must not send it. */
+export const RESPONSE_BYTES_MAX = 256 * 1024 * 1024;
 /** A cursor stops within a revision only after so many versions. */
 const WHOLE_VERSIONS = 256;
 const EVENTS_FIELD = 11;
@@ -96,6 +98,8 @@ export class Watchers {
   readonly touched = new Set<Watcher>();
   /** Those that are behind and not stalled, in the order of their turns. */
   readonly due = new Set<Watcher>();
+  /** The one whose cursor is within a revision. It goes first, so that only one such batch grows. */
+  #unfinished: Watcher | null = null;
   readonly #index: NameIndex<Watcher>;
   readonly #writer = new ProtoWriter();
   readonly #pool = new BytePool(64 * 1024);
@@ -201,10 +205,10 @@ export class Watchers {
 
   /** Rule 2. Call it while the front is settled. */
   catchUp(space: EtcdSpace, budget: Budget): void {
+    const unfinished = this.#unfinished;
+    if (unfinished !== null && this.due.has(unfinished)) this.#serve(space, unfinished, budget);
     for (const watcher of this.due) {
       if (budget.isSpent) return;
-      budget.spent += SEND_WORK;
-      this.due.delete(watcher);
       this.#serve(space, watcher, budget);
     }
   }
@@ -212,6 +216,9 @@ export class Watchers {
   #serve(space: EtcdSpace, watcher: Watcher, budget: Budget): void {
     const { outlet } = watcher;
     const cursor = watcher.cursor!;
+    budget.spent += SEND_WORK;
+    this.due.delete(watcher);
+    this.#unfinished = null;
     if (cursor.revision < space.compacted) {
       this.remove(watcher);
       outlet.compacted(watcher, space.compacted);
@@ -219,11 +226,12 @@ export class Watchers {
       watcher.cursor = null;
       outlet.behind--;
       this.#index.add(watcher);
-    } else if (!outlet.isWritable) outlet.stalled.add(watcher);
+    } else if (!outlet.isWritable && cursor.position === 0) outlet.stalled.add(watcher);
     else {
       this.#scan(space, cursor, this.front.revision - 1, budget, () => this.#collect(watcher));
       this.due.add(watcher);
-      if (cursor.position === 0 && watcher.batch.length > 0) this.#send(watcher, cursor);
+      if (cursor.position > 0) this.#unfinished = watcher;
+      else if (watcher.batch.length > 0) this.#send(watcher, cursor);
     }
   }
 
@@ -276,7 +284,7 @@ export class Watchers {
     }
     const event = this.#encoded[form]!;
     if (watcher.batch.length === 0) watcher.first = this.#revision;
-    watcher.batch.push(event);
+    if (watcher.batchBytes <= RESPONSE_BYTES_MAX) watcher.batch.push(event);
     watcher.batchBytes += event.length;
     return WORK.CELL + this.#encodedBytes - before;
   }

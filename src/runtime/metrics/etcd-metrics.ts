@@ -1,24 +1,22 @@
-/** Metrics of etcd's API. Those with labels appear with the node's first call. */
+/** Metrics of etcd's API. */
 import { GRPC } from '../../core/etcd/errors.ts';
 import { METHODS } from '../../core/protocol/grpc/methods.ts';
 import type { NodeState } from '../../node/state.ts';
 import { catalogOf } from '../groups/catalog.ts';
-import type { Series } from './series.ts';
+import { each, type Series } from './series.ts';
 
-const CODE_NAMES = Object.keys(GRPC);
+const ERROR_NAMES = (Object.keys(GRPC) as (keyof typeof GRPC)[]).filter((name) => name !== 'OK');
 
 export function registerEtcdMetrics({ counter, gauge }: Series, node: NodeState): void {
   const space = () => catalogOf(node)?.store.etcd;
-  counter('apex_etcd_calls_total', "Calls of etcd's API, by method.", () =>
-    (node.etcd?.replies.calls ?? []).map((value, at) => ({
-      labels: { method: METHODS[at]!.name },
-      value,
+  counter('apex_etcd_calls_total', "Calls of etcd's API.", () =>
+    METHODS.map(({ name, number }) => ({
+      labels: { method: name },
+      value: node.etcd?.replies.calls[number] ?? 0,
     })),
   );
   counter('apex_etcd_errors_total', "Calls that ended with an error, by gRPC's code.", () =>
-    (node.etcd?.replies.errors ?? [])
-      .map((value, at) => ({ labels: { code: CODE_NAMES[at]! }, value }))
-      .slice(1),
+    each('code', ERROR_NAMES, (name) => node.etcd?.replies.errors[GRPC[name]] ?? 0),
   );
   counter(
     'apex_etcd_events_total',

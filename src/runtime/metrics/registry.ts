@@ -3,8 +3,8 @@
  *
  * 1. Only two histograms are updated between scrapes: once per sync, and ten times a second for
  *    event loop lag. The node's per-batch counts are read from its tables.
- * 2. A series exists from boot, at 0 until something happens. Only those of peers, of groups, of
- *    TLS and of etcd's methods exist just while the node has such a thing.
+ * 2. A series exists from boot, at 0 until something happens. Only those of peers, of groups and
+ *    of TLS exist just while the node has such a thing.
  * 3. Terms, indexes and roles are those of group 0. Amounts are sums over this node's replicas.
  *    Only group-metrics.ts names groups.
  */

@@ -33,7 +33,12 @@ const SYSTEM_TESTS: readonly Forms[] = [
   ['backup', 'node test/system/backup/main.ts', '--short'],
   ['doctor', 'node test/system/doctor/main.ts'],
   ['redis', 'node scripts/redis/main.ts', '--commands 10000', '--commands 400000'],
-  ['scripts', 'node test/system/scripts/main.ts', '--kills 2 --budget 200k --scripts 200'],
+  [
+    'scripts',
+    'node test/system/scripts/main.ts failover runaway',
+    '--kills 2 --budget 200k --scripts 200',
+  ],
+  ['long scripts', 'node test/system/scripts/main.ts long', '--budget 2M --keys 20000 --loops 4'],
   ['queues', 'node test/system/queues/main.ts', '--short'],
   ['etcd', 'node test/system/etcd/main.ts'],
   ['heavy clients', 'node test/system/heavy/main.ts commands', '--short --seed 1'],

@@ -22,10 +22,10 @@ const rows: readonly MutantRow[] = [
       },
       {
         file: 'src/lua/sandbox.ts',
-        find: 'const status = lua.protectedCall(0, 1, HANDLER);',
+        find: 'return this.#conclude(lua.protectedCall(0, 1, HANDLER), run, out);',
         replace: `lua.c.lua_settop(lua.state, 2);
           lua.pushCopy(2);
-          const status = lua.protectedCall(0, 1, HANDLER);`,
+          return this.#conclude(lua.protectedCall(0, 1, HANDLER), run, out);`,
       },
     ],
   },
@@ -38,7 +38,7 @@ const rows: readonly MutantRow[] = [
       {
         file: 'src/core/store/scripts/runner.ts',
         find: 'this.stop = RUN.OUT_OF_FUEL;',
-        replace: "out.error('ERR too slow');",
+        replace: "call.out.error('ERR too slow');",
       },
     ],
   },
@@ -52,6 +52,20 @@ const rows: readonly MutantRow[] = [
         file: 'src/core/store/scripts/runner.ts',
         find: 'host.rights = this.#context.list.rights;',
         replace: '',
+      },
+    ],
+  },
+  {
+    id: 'LUA4',
+    tier: 2,
+    violates: ['SMS', 'LIN'],
+    note: 'a long script loses the rest of the command in which it has paused',
+    edits: [
+      {
+        file: 'src/core/store/scripts/host.ts',
+        find: 'isInCommand ? this.#proceed() : RUN.DONE',
+        replace:
+          "isInCommand ? (this.#out.raw('+OK\\r\\n'), (this.#job = this.#reply = null), 0) : 0",
       },
     ],
   },

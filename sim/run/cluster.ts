@@ -14,7 +14,7 @@ import type { Group } from '../../src/node/group.ts';
 import { Node } from '../../src/node/node.ts';
 import type { TraceEvent } from '../../src/node/raft-trace/event.ts';
 import { RaftTracer } from '../../src/node/raft-trace/tracer.ts';
-import { finishJob } from '../../src/node/requests/store-jobs.ts';
+import { resumeJob } from '../../src/node/requests/store-jobs.ts';
 import type { NodeState } from '../../src/node/state.ts';
 import { DirectReadCheck } from '../check/invariants/direct-reads.ts';
 import { checkNoFalseDivergence } from '../check/invariants/divergence-detection.ts';
@@ -412,7 +412,8 @@ export class Cluster {
     for (const { state } of this.running()) {
       if (this.corrupted.has(state.config.id)) continue;
       for (const group of state.groups) {
-        finishJob(state, group);
+        const { pausedJob } = state;
+        if (pausedJob?.group === group) state.storeBudget.exempt(() => resumeJob(state, pausedJob));
         if (group.install.incoming !== null || group.rebuild !== null) continue;
         state.storeBudget.exempt(() => checkWhole(group.store, this.config.isOld));
       }

@@ -20,6 +20,9 @@ const WORDS: Readonly<Record<Name, string>> = {
   stamp: '1 key',
   raise: '1 key',
   trace: '1 key',
+  longBefore: '1 key command',
+  longAfter: '1 key command',
+  longBetween: '2 key key value',
   loop: '1 key',
   protectedLoop: '1 key',
   commandLoop: '1 key',
@@ -27,9 +30,14 @@ const WORDS: Readonly<Record<Name, string>> = {
 };
 
 const NAMES = Object.keys(WORDS) as Name[];
-const RUNAWAYS: readonly Name[] = ['loop', 'protectedLoop', 'commandLoop'];
-/** A runaway script undoes the other commands of its call. */
-const RUNAWAY_PERMILLE = 500;
+/** These need a small budget: the reference knows that they exceed one. */
+const LONG: readonly Name[] = ['longBefore', 'longAfter', 'longBetween'];
+/** How often a drawn runaway script is sent. It undoes the other commands of its call, and the last one is slow. */
+const RUNAWAY_PERMILLE: Partial<Record<Name, number>> = {
+  loop: 500,
+  protectedLoop: 500,
+  commandLoop: 60,
+};
 const USUAL: readonly Name[] = ['call', 'call', 'call', 'pcall', 'trace'];
 const SHAS = new Map(NAMES.map((name) => [name, shaOf(FAMILY[name].source)]));
 
@@ -90,5 +98,7 @@ function cheapCommand(setting: ScriptSetting): string[] {
 }
 
 function isAllowed(stream: Stream, { isWrite, hasRunaways }: ScriptSetting, name: Name): boolean {
-  return !RUNAWAYS.includes(name) || (hasRunaways && isWrite && stream.permille(RUNAWAY_PERMILLE));
+  const permille = RUNAWAY_PERMILLE[name];
+  if (permille === undefined) return hasRunaways || !LONG.includes(name);
+  return hasRunaways && isWrite && stream.permille(permille);
 }

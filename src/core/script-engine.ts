@@ -18,6 +18,9 @@ export const SCRIPT_OUTCOME = {
 export type ScriptOutcome = (typeof SCRIPT_OUTCOME)[keyof typeof SCRIPT_OUTCOME];
 
 export const ABORT_SCRIPT = null;
+export const PAUSE_SCRIPT = 'pause';
+/** Fuel that the script loses. A negative cost adds fuel. */
+export type Cost = number | typeof ABORT_SCRIPT | typeof PAUSE_SCRIPT;
 /** A script never holds more. */
 export const FUEL_MAX = 0x7fff_ffff;
 
@@ -28,7 +31,7 @@ export interface Script {
   readonly source: Uint8Array;
 }
 
-/** The inputs of one run. The engine keeps no reference, so one object can serve all runs. */
+/** The inputs of one run. The engine keeps no reference after its end, so one object can serve all runs. */
 export interface ScriptRun {
   script: Script;
   /** KEYS are the `keys` words from `firstKey` on, and ARGV all that follow. */
@@ -41,14 +44,31 @@ export interface ScriptRun {
   seed: number;
 }
 
+/** A script, as its host sees it during a call. */
+export interface RunningScript {
+  /** What it has left. */
+  readonly fuel: number;
+  /** Whether the host may answer `PAUSE_SCRIPT`. That depends on the Lua functions that are running. */
+  canPause(): boolean;
+}
+
+/** A script whose host has answered `PAUSE_SCRIPT`. Other scripts may use the engine meanwhile. */
+export interface PausedScript {
+  /** Goes on as if the host had answered `cost`. Call it once, when the command's reply is written. */
+  resume(cost: number): ScriptOutcome | PausedScript;
+  /** Says that it will not go on. */
+  drop(): void;
+}
+
 /** What a running script can reach. No method may use the engine. Exceptions pass through `run`. */
 export interface ScriptHost {
   /**
-   * Runs a command and writes its one reply, in the version that `out.isResp3` names. Returns the
-   * fuel that this costs, or `ABORT_SCRIPT`. A negative cost adds fuel. `words` point into Lua's
-   * memory: copy what must last.
+   * Runs a command and writes its one reply, in the version that `out.isResp3` names. `words`
+   * point into Lua's memory: copy what must last. `out` stays the host's during a pause.
    */
-  call(words: Arguments, out: RespWriter): number | typeof ABORT_SCRIPT;
+  call(words: Arguments, out: RespWriter, script: RunningScript): Cost;
+  /** The script has taken in one part of a long reply. This counts as a command that does nothing. */
+  pass(script: RunningScript): Cost;
   /** Whether the caller may run the command. Null if there is no such command. */
   mayCall(words: Arguments): boolean | null;
   /** `level` is 0 (debug) to 3 (warning). `line` has one character for each byte. */
@@ -60,8 +80,8 @@ export interface ScriptEngine {
   /** The error reply if the script does not compile, or null. It has a fixed budget of its own. */
   compile(script: Script): string | null;
   /** Appends one reply to `out`, in the version that `out.isResp3` names. Compiles if it must. */
-  run(run: ScriptRun, host: ScriptHost, out: RespWriter): ScriptOutcome;
-  /** The fuel that the last `run` began with, minus what it had left. */
+  run(run: ScriptRun, host: ScriptHost, out: RespWriter): ScriptOutcome | PausedScript;
+  /** The fuel that the script of the last `run` or `resume` began with, minus what it had left. */
   readonly fuelUsed: number;
   /**
    * What the last `compile` or `run` spent on compiling and on restoring memory, as fuel. It depends

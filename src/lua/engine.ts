@@ -7,6 +7,8 @@
 import { equalRanges } from '../base/copy.ts';
 import type { RespWriter } from '../core/commands/writer.ts';
 import {
+  FUEL_MAX,
+  type PausedScript,
   SCRIPT_OUTCOME,
   type Script,
   type ScriptEngine,
@@ -16,7 +18,7 @@ import {
 } from '../core/script-engine.ts';
 import { scriptFlags } from '../core/shebang.ts';
 import { COMPILE_FUEL } from './limits.ts';
-import { type Image, Machine } from './machine.ts';
+import { type Image, Machine, PAUSED } from './machine.ts';
 import { Sandbox } from './sandbox.ts';
 
 const CACHE_BYTES = 32 * 1024 * 1024;
@@ -58,7 +60,7 @@ export class LuaEngine implements ScriptEngine {
     return typeof image === 'string' ? image : null;
   }
 
-  run(run: ScriptRun, host: ScriptHost, out: RespWriter): ScriptOutcome {
+  run(run: ScriptRun, host: ScriptHost, out: RespWriter): ScriptOutcome | PausedScript {
     const image = this.#imageOf(run.script);
     this.fuelUsed = 0;
     if (typeof image === 'string') {
@@ -74,12 +76,37 @@ export class LuaEngine implements ScriptEngine {
       machine.c.burn(restoreFuel(image.heap.length));
       return sandbox.call(run, host, out);
     } catch (thrown) {
+      if (thrown === PAUSED) return this.#pause(machine, sandbox, run, out);
       arena.used = arena.start + pendingBytes;
       return machine.outcomeOf(thrown);
     } finally {
       sandbox.end();
       this.fuelUsed = run.fuel - Math.max(0, machine.c.fuel());
     }
+  }
+
+  #pause(machine: Machine, sandbox: Sandbox, run: ScriptRun, out: RespWriter): PausedScript {
+    const rest = sandbox.suspend(run, out);
+    const parked = machine.park();
+    const { arena } = out;
+    const { pendingBytes } = arena;
+    const resume = (cost: number): ScriptOutcome | PausedScript => {
+      this.localFuel = 0;
+      machine.unpark(parked);
+      // Building the C stack again is free. The script then gets its own fuel back.
+      machine.begin(FUEL_MAX);
+      try {
+        return rest(cost);
+      } catch (thrown) {
+        if (thrown === PAUSED) return this.#pause(machine, sandbox, run, out);
+        arena.used = arena.start + pendingBytes;
+        return machine.outcomeOf(thrown);
+      } finally {
+        sandbox.end();
+        this.fuelUsed = run.fuel - Math.max(0, machine.c.fuel());
+      }
+    };
+    return { resume, drop: () => machine.forget(parked) };
   }
 
   /** The compiled script, or its error reply. */

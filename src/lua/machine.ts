@@ -30,6 +30,9 @@ export class Stop {
 
 export const OUT_OF_MEMORY = new Stop(SCRIPT_OUTCOME.OUT_OF_MEMORY);
 
+/** Thrown to leave a script that will go on. Lua cannot catch it either. */
+export const PAUSED = Symbol('paused');
+
 /** Thrown for C's `longjmp`, by which Lua raises an error. */
 const LONG_JUMP = Symbol('longjmp');
 
@@ -42,6 +45,11 @@ export interface Image {
   readonly heap: Uint8Array;
 }
 
+/** The memory of a paused script. It is copied only if another script needs the machine. */
+export interface Parked {
+  image: Image | null;
+}
+
 export class Machine {
   readonly c: LuaExports;
   readonly bytes: Uint8Array;
@@ -51,6 +59,8 @@ export class Machine {
   readonly #adapters: object[] = [];
   /** Functions of the table, which is slow to read. */
   readonly #callees: ((a: number, b: number) => void)[] = [];
+  #parked: Parked | null = null;
+  #replacement: (() => void) | null = null;
 
   constructor(binary: Uint8Array) {
     if (sha1Hex(binary) !== MODULE_SHA1) {
@@ -85,6 +95,8 @@ export class Machine {
 
   /** Also erases the last run's stack and the rest of its heap. Returns the bytes of the heap. */
   restore({ variables, heap }: Image): number {
+    if (this.#parked !== null) this.#parked.image = this.capture();
+    this.#parked = null;
     const imageEnd = ADDRESS.HEAP + heap.length;
     const usedEnd = this.#heapEnd;
     if (usedEnd > imageEnd) this.bytes.fill(0, imageEnd, usedEnd);
@@ -94,12 +106,34 @@ export class Machine {
     return Math.max(usedEnd, imageEnd) - ADDRESS.HEAP;
   }
 
+  park(): Parked {
+    this.#parked = { image: null };
+    return this.#parked;
+  }
+
+  /** Brings the memory back, with an empty C stack. `begin` must follow. */
+  unpark(parked: Parked): void {
+    this.forget(parked);
+    if (parked.image !== null) this.restore(parked.image);
+    else this.bytes.fill(0, this.c.stackLow() - RED_ZONE_BYTES, ADDRESS.HEAP);
+  }
+
+  forget(parked: Parked): void {
+    if (this.#parked === parked) this.#parked = null;
+  }
+
+  /** The next protected call runs `work` in place of its function. */
+  replaceNextCall(work: () => void): void {
+    this.#replacement = work;
+  }
+
   /** Resets what is not in memory. A trap may have left it in any state. */
   begin(fuel: number): void {
     const { c } = this;
     c.setDepth(DEPTH_MAX);
     c.resetStack(ADDRESS.HEAP);
     c.setFuel(fuel);
+    this.#replacement = null;
   }
 
   /** Why the run ended. Anything else is thrown again: it must never become a result. */
@@ -143,11 +177,14 @@ export class Machine {
     const { c } = this;
     const stack = c.stackSave();
     const depth = c.depth();
+    const replacement = this.#replacement;
+    this.#replacement = null;
     c.burn(FUEL.HOST_CALL);
     c.descend(DEPTH.SET_JUMP);
     this.#callees[slot] ??= c.__indirect_function_table.get(slot);
     try {
-      this.#callees[slot]!(a, b);
+      if (replacement === null) this.#callees[slot]!(a, b);
+      else replacement();
       c.setDepth(depth);
     } catch (thrown) {
       if (thrown !== LONG_JUMP) throw thrown;

@@ -40,24 +40,63 @@ export function pushError(lua: Lua, names: Names, text: string): void {
   lua.setPair();
 }
 
+/** A table that is being filled. A map has two values for each pair. */
+interface OpenTable {
+  readonly kind: '*' | '%' | '~';
+  readonly values: number;
+  begun: number;
+}
+
+/** A script can pause after each part of a long reply. */
+const VALUES_PER_PART = 1024;
+
 /** Turns the reply of a command into a value. */
 export class ReplyReader {
   readonly #lua: Lua;
   readonly #names: Names;
   #bytes: Uint8Array = new Uint8Array(0);
   #at = 0;
+  readonly #open: OpenTable[] = [];
 
   constructor(lua: Lua, names: Names) {
     this.#lua = lua;
     this.#names = names;
   }
 
-  push(bytes: Uint8Array, at: number): void {
+  /** False: the value needs `pushPart`, until that returns true. */
+  push(bytes: Uint8Array, at: number): boolean {
+    // A run may have ended in the middle of a reply.
+    if (this.#open.length > 0) this.#open.length = 0;
     this.#bytes = bytes;
     this.#at = at;
     this.#value();
+    return this.#open.length === 0 || this.pushPart();
   }
 
+  pushPart(): boolean {
+    const lua = this.#lua;
+    const open = this.#open;
+    for (let left = VALUES_PER_PART; left > 0; left--) {
+      const depth = open.length;
+      let table = open[depth - 1]!;
+      if (table.begun < table.values) {
+        table.begun++;
+        this.#value();
+        if (open.length > depth) continue;
+      } else {
+        open.pop();
+        if (table.kind !== '*') lua.setPair();
+        if (depth === 1) return true;
+        table = open[depth - 2]!;
+      }
+      if (table.kind === '~') lua.pushBoolean(true);
+      if (table.kind === '*') lua.setItem(table.begun);
+      else if (table.kind === '~' || table.begun % 2 === 0) lua.setPair();
+    }
+    return false;
+  }
+
+  /** Pushes the next value. A table is still empty. */
   #value(): void {
     const lua = this.#lua;
     const bytes = this.#bytes;
@@ -92,10 +131,7 @@ export class ReplyReader {
     const lua = this.#lua;
     if (!lua.hasRoom(8)) throw OUT_OF_MEMORY;
     lua.pushTable(count);
-    for (let item = 1; item <= count; item++) {
-      this.#value();
-      lua.setItem(item);
-    }
+    this.#open.push({ kind: '*', values: count, begun: 0 });
   }
 
   #error(text: string): void {
@@ -118,7 +154,10 @@ export class ReplyReader {
       lua.pushInterned(names.double);
       lua.pushNumber(Number(this.#text(from, to).replace('inf', 'Infinity')));
     } else if (kind === '=') this.#verbatim(count);
-    else this.#pairs(kind === '%', count);
+    else {
+      this.#pairs(kind === '%', count);
+      return;
+    }
     lua.setPair();
   }
 
@@ -141,12 +180,7 @@ export class ReplyReader {
     if (!lua.hasRoom(8)) throw OUT_OF_MEMORY;
     lua.pushInterned(isMap ? this.#names.map : this.#names.set);
     lua.pushTable();
-    for (let left = count; left > 0; left--) {
-      this.#value();
-      if (isMap) this.#value();
-      else lua.pushBoolean(true);
-      lua.setPair();
-    }
+    this.#open.push({ kind: isMap ? '%' : '~', values: isMap ? 2 * count : count, begun: 0 });
   }
 }
 

@@ -20,6 +20,7 @@ import { struct } from './libraries/struct.ts';
 import { GLOBALS, Lua, SCRATCH, TYPE } from './lua.ts';
 import { type Machine, OUT_OF_MEMORY } from './machine.ts';
 import { Output } from './output.ts';
+import { Frames } from './pause.ts';
 import { internNames, type Names, ReplyWriter, trimLines } from './replies.ts';
 import { FIELD } from './wasm/layout.ts';
 
@@ -36,6 +37,7 @@ export class Sandbox {
   readonly #mainState: number;
   readonly #names: Names;
   readonly #redis: RedisLibrary;
+  readonly #frames: Frames;
   readonly #random = new Random();
   readonly #output: Output;
   readonly #writer: ReplyWriter;
@@ -53,7 +55,7 @@ export class Sandbox {
     this.#mainState = lua.c.luaL_newstate();
     lua.state = this.#mainState;
     this.#names = internNames(lua);
-    this.#redis = new RedisLibrary(lua, this.#names);
+    this.#redis = new RedisLibrary(lua, this.#names, () => this.#frames.canPause());
     this.#output = new Output(lua);
     this.#writer = new ReplyWriter(lua, this.#names);
     this.#chunkName = lua.intern('@user_script') + FIELD.STRING_BYTES;
@@ -71,6 +73,7 @@ export class Sandbox {
     this.#freeze();
     lua.pushFunction(() => this.#notePlace());
     lua.c.lua_gc(lua.state, COLLECT, 0);
+    this.#frames = new Frames(lua, this.#names);
   }
 
   /** Leaves the script on the stack, or returns the error. */
@@ -97,7 +100,30 @@ export class Sandbox {
     this.#setList(this.#keysName, run, run.firstKey, run.firstKey + run.keys);
     this.#setList(this.#argumentsName, run, run.firstKey + run.keys, run.args.count);
     lua.setReadOnly(this.#globals, true);
-    const status = lua.protectedCall(0, 1, HANDLER);
+    return this.#conclude(lua.protectedCall(0, 1, HANDLER), run, out);
+  }
+
+  /**
+   * After `call` has thrown PAUSED: saves what the run has outside Lua's memory. Returns the rest of
+   * `call`, which needs that memory back.
+   */
+  suspend(run: ScriptRun, out: RespWriter): (cost: number) => ScriptOutcome {
+    const { c } = this.#lua;
+    const fuel = c.fuel();
+    const restoreRandom = this.#random.save();
+    const endCommand = this.#redis.suspend();
+    return (cost) => {
+      restoreRandom();
+      const status = this.#frames.resume(() => {
+        c.setFuel(fuel);
+        return endCommand(cost);
+      });
+      return this.#conclude(status, run, out);
+    };
+  }
+
+  /** Writes the reply for the value or the error on top. */
+  #conclude(status: number, run: ScriptRun, out: RespWriter): ScriptOutcome {
     if (status === MEMORY_ERROR) throw OUT_OF_MEMORY;
     if (status === 0) {
       this.#writer.hasBooleans = this.#redis.isResp3;

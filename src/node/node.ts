@@ -188,7 +188,7 @@ export class Node implements NodeDriver {
   turn(now: Millis, wall: number, micros = now * 1000): void {
     clearStoreOut(this.state.storeOut, this.state.pausedJob !== null);
     this.state.storeBudget.spent = 0;
-    this.state.scriptCosts.beginTurn(now);
+    this.state.scriptCosts.beginTurn(now, this.state.pausedJob !== null);
     this.state.forwarded.clear();
     turn(this.state, now, wall, micros);
   }

@@ -120,6 +120,7 @@ const CLUSTER = {
     'A client was disconnected because all clients together had too many unsent bytes.',
   'answer-short': 'A turn had no capacity left for the value of a read.',
   'command-paused': 'A turn ended in the middle of a transaction, at its budget.',
+  'script-paused': 'A turn ended in the middle of a long script.',
   'input-waited': 'A connection’s input waited for a later turn, because of the budget.',
   'settings-changed': 'The cluster settings changed.',
   'level-raised': 'A group reached the highest feature level while it had keys with a deadline.',

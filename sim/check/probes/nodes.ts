@@ -61,6 +61,7 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
   );
   for (const { store } of groups) {
     probes.sometimes('command-paused', store.scratch.transaction.progress.phase !== PHASE.IDLE);
+    probes.sometimes('script-paused', store.scratch.transaction.call.runner?.isPaused === true);
     const { movedFrom } = store.slab;
     if (movedFrom === 0 || movedFrom === seen.movedFrom) continue;
     seen.movedFrom = movedFrom;

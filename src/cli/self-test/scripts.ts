@@ -52,6 +52,7 @@ const HOST: ScriptHost = {
     out.string(words.text(1));
     return 0;
   },
+  pass: () => 0,
   mayCall: () => true,
   log: () => {},
 };

@@ -1,6 +1,7 @@
 /** EVAL and its relatives. The store runs the scripts and keeps them (store/scripts). */
 import { COMMANDS_LEVEL } from '../settings.ts';
 import type { Arguments } from './arguments.ts';
+import type { Job } from './collections/collection.ts';
 import { hasFlushSyntax } from './keys.ts';
 import { NOT_AN_INTEGER_TEXT } from './replies.ts';
 import {
@@ -26,8 +27,8 @@ export interface ScriptForm {
 
 /** A group's scripts, as a running command sees them. Changes belong to the request's draft. */
 export interface Scripts {
-  /** The words are valid, and `keys` of them are KEYS. */
-  run(args: Arguments, keys: number, form: ScriptForm, out: RespWriter): void;
+  /** The words are valid, and `keys` of them are KEYS. A script that has paused returns its job. */
+  run(args: Arguments, keys: number, form: ScriptForm, out: RespWriter): Job | undefined;
   /** A pinned script stays until SCRIPT FLUSH. Writes its SHA-1 or an error. */
   load(source: Uint8Array, out: RespWriter, isPinned: boolean): void;
   has(args: Arguments, word: number): boolean;
@@ -43,7 +44,8 @@ const evaluate =
     else if (keys < 0) out.error("ERR Number of keys can't be negative");
     else if (keys > args.count - 3) {
       out.error("ERR Number of keys can't be greater than number of args");
-    } else scripts.run(args, keys, form, out);
+    } else return scripts.run(args, keys, form, out);
+    return undefined;
   };
 
 const load: Run = (args, { scripts }, out) => scripts.load(args.view(2), out, true);

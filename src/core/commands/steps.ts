@@ -38,6 +38,12 @@ export class Payload {
     this.hasLongKey = false;
   }
 
+  /** Goes on in a new buffer. The old one lives as long as something refers to its steps. */
+  renew(size: number): void {
+    this.#resize(size, 0);
+    this.used = TX_HEAD_BYTES;
+  }
+
   /** Makes room for a step on each word, so that a long command allocates once. */
   expect(args: Arguments): void {
     const size = this.used + args.spanBytes + TX_COMMAND_BYTES * args.count;

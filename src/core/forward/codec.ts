@@ -39,6 +39,7 @@ export const STREAMS_PER_BOOT = 0x10_0000;
 /** No stream has these nonces, because a boot's nonce is at least 1. */
 export const PAUSE_NONCE = 1;
 export const CREDIT_NONCE = 2;
+export const BUSY_NONCE = 3;
 /** Commands per request. This many replies with a number or an error code fit in one frame. */
 export const FORWARD_ROWS_MAX = 16_384;
 export const REQUEST_HEAD_BYTES = 40;

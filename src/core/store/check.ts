@@ -22,6 +22,7 @@ import { logicalBytesOf, type Table } from './table/table.ts';
 
 export function checkStore(state: StoreState): void {
   checkCounters(state);
+  state.scratch.transaction.call.runner?.check();
   for (const table of sealedTables(state)) checkShard(state, table, state.appliedIndex % SHARDS);
 }
 

@@ -152,6 +152,7 @@ export function beginReads(
   transaction.logTime = Math.max(state.logTime, times.logTime);
   transaction.now = Math.max(transaction.logTime, times.stampNow);
   transaction.sentAt = times.sentAt;
+  if (transaction.runaways.size > 0) transaction.runaways.clear();
   if (hasLeaseClock(state)) {
     const now = Math.max(transaction.now, times.sentAt);
     state.leaseClock.lookAhead({ logTime: state.logTime, now }, times.term > state.appliedTerm);

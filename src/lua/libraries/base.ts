@@ -92,13 +92,20 @@ function load(lua: Lua): number {
   return loaded(lua, compileText(lua, name));
 }
 
-/** Gives the text of an error reply, not its table. Any other table is followed by its `err`. */
 function pcall(lua: Lua, names: Names): number {
   const values = lua.top;
   lua.pushBoolean(true);
   lua.c.lua_insert(lua.state, 1);
   if (values === 0) lua.pushNil();
   if (lua.protectedCall(Math.max(0, values - 1), ALL_RESULTS, 0) === 0) return lua.top;
+  return failedCall(lua, names);
+}
+
+/**
+ * The results of `pcall` after an error. It gives the text of an error reply, not its table. Any
+ * other table is followed by its `err`.
+ */
+export function failedCall(lua: Lua, names: Names): number {
   if (lua.type(-1) === TYPE.TABLE) {
     const type = lua.getField(names.err);
     if (type === TYPE.STRING || type === TYPE.NUMBER) lua.c.lua_replace(lua.state, -2);

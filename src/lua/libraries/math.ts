@@ -31,6 +31,15 @@ export class Random {
     this.#low = ((seed & 0xff) << 16) | 0x330e;
   }
 
+  /** Returns a function that brings the present state back. */
+  save(): () => void {
+    const [high, low] = [this.#high, this.#low];
+    return () => {
+      this.#high = high;
+      this.#low = low;
+    };
+  }
+
   /** Changes the table `math`, which is on top. */
   define(lua: Lua): void {
     lua.define({

@@ -6,13 +6,16 @@ import { Arguments } from '../../core/commands/arguments.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import {
   ABORT_SCRIPT,
+  type Cost,
   FUEL_MAX,
+  PAUSE_SCRIPT,
+  type RunningScript,
   SCRIPT_OUTCOME,
   type ScriptHost,
 } from '../../core/script-engine.ts';
 import { copyFuel, FUEL } from '../limits.ts';
 import { type Lua, TYPE } from '../lua.ts';
-import { Stop } from '../machine.ts';
+import { PAUSED, Stop } from '../machine.ts';
 import { doubleFuel } from '../numbers.ts';
 import { type Names, pushError, ReplyReader } from '../replies.ts';
 
@@ -26,15 +29,21 @@ const CONSTANTS = {
   ...{ REDIS_VERSION: '7.2.0', REDIS_VERSION_NUM: 0x07_02_00 },
 };
 
-export class RedisLibrary {
+export class RedisLibrary implements RunningScript {
+  fuel = 0;
+  readonly canPause: () => boolean;
   readonly #lua: Lua;
   readonly #names: Names;
-  readonly #reader: ReplyReader;
+  #reader: ReplyReader;
   readonly #words = new Arguments();
-  readonly #reply = new RespWriter();
+  #reply = new RespWriter();
   #host: ScriptHost | null = null;
+  /** Of the running command: whether it raises its error, and whether a part of its reply is pushed. */
+  #raises = false;
+  #isInReply = false;
 
-  constructor(lua: Lua, names: Names) {
+  constructor(lua: Lua, names: Names, canPause: () => boolean) {
+    this.canPause = canPause;
     this.#lua = lua;
     this.#names = names;
     this.#reader = new ReplyReader(lua, names);
@@ -54,6 +63,25 @@ export class RedisLibrary {
     this.#reply.arena.rewind();
   }
 
+  /**
+   * Takes the paused command out of the library, which other scripts may then use. Returns the rest
+   * of the host function that has paused.
+   */
+  suspend(): (cost: number) => number {
+    const [host, reader, reply] = [this.#host, this.#reader, this.#reply];
+    const [raises, isInReply] = [this.#raises, this.#isInReply];
+    this.#reader = new ReplyReader(this.#lua, this.#names);
+    this.#reply = new RespWriter();
+    return (cost) => {
+      this.#host = host;
+      this.#reader = reader;
+      this.#reply = reply;
+      this.#raises = raises;
+      this.#isInReply = isInReply;
+      return this.#pushReply(cost);
+    };
+  }
+
   /** Fills the table on top. */
   define(): void {
     const lua = this.#lua;
@@ -63,11 +91,8 @@ export class RedisLibrary {
     };
     lua.define({
       ...CONSTANTS,
-      call: () => (this.#call() ? 1 : lua.raise()),
-      pcall: () => {
-        this.#call();
-        return 1;
-      },
+      call: () => this.#call(true),
+      pcall: () => this.#call(false),
       acl_check_cmd: () => this.#checkRights(),
       error_reply: () => this.#errorReply(),
       status_reply: () => this.#statusReply(),
@@ -87,16 +112,28 @@ export class RedisLibrary {
     return this.#lua.raise();
   }
 
-  /** Pushes the reply. Returns false if it is an error. */
-  #call(): boolean {
-    if (!this.#readWords()) return false;
+  #call(raises: boolean): number {
+    if (!this.#readWords()) return raises ? this.#lua.raise() : 1;
+    this.#reply.arena.rewind();
+    this.#raises = raises;
+    this.#isInReply = false;
+    this.fuel = this.#lua.c.fuel();
+    return this.#pushReply(this.#host!.call(this.#words, this.#reply, this));
+  }
+
+  #pushReply(first: Cost): number {
+    const lua = this.#lua;
     const { arena } = this.#reply;
-    arena.rewind();
-    const fuel = this.#host!.call(this.#words, this.#reply);
-    if (fuel === ABORT_SCRIPT) throw ABORTED;
-    this.#lua.c.burn(Math.min(fuel, FUEL_MAX));
-    this.#reader.push(arena.bytes, arena.start);
-    return arena.bytes[arena.start] !== 0x2d;
+    for (let cost = first; ; cost = this.#host!.pass(this)) {
+      if (cost === ABORT_SCRIPT) throw ABORTED;
+      if (cost === PAUSE_SCRIPT) throw PAUSED;
+      lua.c.burn(Math.min(cost, FUEL_MAX));
+      const reader = this.#reader;
+      if (this.#isInReply ? reader.pushPart() : reader.push(arena.bytes, arena.start)) break;
+      this.#isInReply = true;
+      this.fuel = lua.c.fuel();
+    }
+    return this.#raises && arena.bytes[arena.start] === 0x2d ? lua.raise() : 1;
   }
 
   /** Pushes an error and returns false if the arguments are not words. */

@@ -4,6 +4,8 @@ import { Arguments, latin1, latin1Bytes } from '../../core/commands/arguments.ts
 import { RespWriter } from '../../core/commands/writer.ts';
 import {
   ABORT_SCRIPT,
+  PAUSE_SCRIPT,
+  type RunningScript,
   type Script,
   type ScriptEngine,
   type ScriptHost,
@@ -18,6 +20,8 @@ export interface Options {
   readonly isResp3: boolean;
   readonly fuel: number;
   readonly seed: number;
+  /** If it is set, the script pauses wherever it can, and this runs meanwhile. */
+  readonly inPause: () => void;
 }
 
 export interface Evaluated {
@@ -36,14 +40,20 @@ export function scriptOf(text: string): Script {
 export function evaluate(text: string, options: Partial<Options> = {}): Evaluated {
   const { engine = luaEngine(), keys = [], args = [], fuel = 20_000_000, seed = 0 } = options;
   const log: string[] = [];
+  let pausedCost = 0;
+  const answer = (cost: number, script: RunningScript) => {
+    pausedCost = cost;
+    return options.inPause !== undefined && script.canPause() ? PAUSE_SCRIPT : cost;
+  };
   const host: ScriptHost = {
-    call(words, reply) {
+    call(words, reply, script) {
       if (words.is(0, 'ABORT')) return ABORT_SCRIPT;
       if (words.is(0, 'RAW')) reply.raw(words.text(1));
       else if (words.is(0, 'ECHO')) reply.string(words.text(1));
       else reply.error('ERR Unknown Redis command called from script');
-      return 300;
+      return answer(300, script);
     },
+    pass: (script) => answer(0, script),
     mayCall: (words) => (words.is(0, 'ECHO') ? true : null),
     log: (level, line) => log.push(`${level} ${line}`),
   };
@@ -51,6 +61,10 @@ export function evaluate(text: string, options: Partial<Options> = {}): Evaluate
   out.isResp3 = options.isResp3 ?? false;
   const words = Arguments.of([...keys, ...args].map(latin1Bytes));
   const run = { script: scriptOf(text), args: words, firstKey: 0, keys: keys.length, fuel, seed };
-  const outcome = engine.run(run, host, out);
+  let outcome = engine.run(run, host, out);
+  while (typeof outcome !== 'number') {
+    options.inPause!();
+    outcome = outcome.resume(pausedCost);
+  }
   return { outcome, reply: latin1(out.arena.take()), fuel: engine.fuelUsed, log };
 }

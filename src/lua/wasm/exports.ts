@@ -67,6 +67,11 @@ export interface LuaExports {
   lua_tonumber(state: Pointer, index: number): number;
   lua_touserdata(state: Pointer, index: number): Pointer;
 
+  /** Returns from the running function. Gives 0 if its caller takes any number of results. */
+  luaD_poscall(state: Pointer, firstResult: Pointer): number;
+  /** Runs Lua code until `frames` functions have returned. */
+  luaV_execute(state: Pointer, frames: number): void;
+
   luaL_argerror(state: Pointer, index: number, text: Pointer): never;
   luaL_checkany(state: Pointer, index: number): void;
   luaL_checkinteger(state: Pointer, index: number): number;

@@ -9,16 +9,18 @@ export const MODULE = {
   TABLE_SLOTS: 177,
 } as const;
 
-/** Indexes of the functions that we patch or whose calls we replace. */
+/** Indexes of the functions that we patch or export, or whose calls we replace. */
 export const FUNCTION = {
   lua_tointeger: 48,
   luaD_precall: 236,
+  luaD_poscall: 237,
   luaX_lexerror: 291,
   read_long_string: 299,
   luaO_str2d: 347,
   luaH_set: 418,
   luaH_setnum: 419,
   luaV_tostring: 441,
+  luaV_execute: 449,
   sprintf: 498,
 } as const;
 
@@ -37,6 +39,19 @@ export const ADDRESS = {
 export const FIELD = {
   STATE_TOP: 8,
   STATE_BASE: 12,
+  /** `ci` and `base_ci`. */
+  STATE_FRAME: 20,
+  STATE_FRAMES: 40,
+  /** `nCcalls`, which has 16 bits. */
+  STATE_C_CALLS: 52,
+  /** `errorJmp`, whose first field is the one before it, and `errfunc`. */
+  STATE_JUMP: 112,
+  STATE_HANDLER: 116,
+  FRAME_BASE: 0,
+  FRAME_FUNCTION: 4,
+  FRAME_TOP: 8,
+  CLOSURE_IS_C: 6,
+  CLOSURE_POINTER: 16,
   VALUE_TYPE: 8,
   STRING_LENGTH: 12,
   STRING_BYTES: 16,
@@ -49,6 +64,7 @@ export const FIELD = {
 } as const;
 
 export const VALUE_BYTES = 16;
+export const FRAME_BYTES = 24;
 
 /** The one bit of a table's marks that the collector neither reads nor changes. */
 export const READ_ONLY_MARK = 0x80;

@@ -25,7 +25,7 @@ import {
   TYPE,
   unsigned,
 } from './encoding.ts';
-import { MODULE } from './layout.ts';
+import { FUNCTION, MODULE } from './layout.ts';
 import { HOOK_TYPES, type Patch, patches } from './patches.ts';
 
 const PAGE_BYTES = 65_536;
@@ -60,6 +60,8 @@ const ACCESSORS: readonly (readonly [string, number, Code])[] = [
   ['stackLow', 0, [OP.GLOBAL_GET, STACK_LOW]],
   ['resetStack', 1, [...PARAMETER, OP.GLOBAL_SET, STACK, ...PARAMETER, OP.GLOBAL_SET, STACK_LOW]],
 ];
+/** Inner functions of Lua that `pause.ts` calls. */
+const INNER = ['luaD_poscall', 'luaV_execute'] as const;
 const ACCESSOR_TYPES = [functionType(0, 1), functionType(1, 0)];
 
 const IS_OF_INTEREST = new Uint8Array(256).fill(1, OP.F64_CEIL, OP.F64_MAX + 1);
@@ -100,6 +102,7 @@ export function meter(module: Uint8Array): Uint8Array {
   append(
     SECTION.EXPORT,
     ...ACCESSORS.map(([text], at) => [...name(text), 0, ...unsigned(first + at)]),
+    ...INNER.map((text) => [...name(text), 0, ...unsigned(FUNCTION[text])]),
   );
   append(SECTION.CODE, ...ACCESSORS.map(([, , code]) => [code.length + 2, 0, ...code, OP.END]));
   const parts = [...sections].map(([id, content]) => section(id, content));

@@ -17,6 +17,7 @@
 
 import { type Millis, ZERO_INDEX } from '../../base/units.ts';
 import {
+  BUSY_NONCE,
   CREDIT_NONCE,
   encodeRequestHead,
   FORWARD_TYPE,
@@ -42,6 +43,7 @@ import { endUnknown, refuseOne } from '../requests/requester.ts';
 import { leaderOf, type Route, termOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { answerAsk, takeAnswer } from './ask-outcomes.ts';
+import { receiveBusy } from './busy-notices.ts';
 import {
   askForIndex,
   FollowerReads,
@@ -214,6 +216,7 @@ function receiveProgress(node: NodeState, route: Route, view: PeerFrameView, fro
   }
   if (stream === null || progress === null || !sameMember(from, stream.leader)) return;
   if (progress.nonce === PAUSE_NONCE) receivePause(node, stream, progress);
+  if (progress.nonce === BUSY_NONCE) receiveBusy(node, stream, progress);
   if (progress.nonce !== stream.nonce || progress.term !== stream.term) return;
   const { outstanding } = stream;
   const wasSentBeforeQuery = ({ lastQuery }: Outstanding): boolean => lastQuery < progress.count;

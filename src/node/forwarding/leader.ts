@@ -46,6 +46,7 @@ import { type Group, isLeading } from '../group.ts';
 import { addToBatch } from '../proposals/propose.ts';
 import type { Requester } from '../requests/requester.ts';
 import type { NodeState } from '../state.ts';
+import { tellIfBusy } from './busy-notices.ts';
 import { holdsPatientRequests } from './patience.ts';
 
 /** Reserved for each row of a reply. Any error code or number fits. */
@@ -437,6 +438,7 @@ export function receiveRequest(
   for (const { valueBytes } of stream.batches.values()) stream.valueBytes += valueBytes;
   if (view.type === FORWARD_TYPE.QUESTION) {
     reportProgress(node, stream, request.sequence);
+    tellIfBusy(node, group, from);
     return;
   }
   const known = stream.batches.get(request.sequence);

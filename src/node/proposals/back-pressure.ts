@@ -89,7 +89,12 @@ export function receivePause(node: NodeState, stream: ForwardStream, pause: Forw
   if (pause.term === stream.term) stream.pausedUntil = millis(node.now + pause.count);
 }
 
-function sendProgress(node: NodeState, group: Group, to: Member, body: ForwardRequest): void {
+export function sendProgress(
+  node: NodeState,
+  group: Group,
+  to: Member,
+  body: ForwardRequest,
+): void {
   const head = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.PROGRESS, group: group.id };
   node.peers!.send(to, head, [encodeRequestHead(body)]);
 }

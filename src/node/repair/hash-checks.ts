@@ -14,7 +14,7 @@ import type { StoreState } from '../../core/store/state.ts';
 import type { Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { finishJob } from '../requests/store-jobs.ts';
+import { afterJob } from '../requests/store-jobs.ts';
 import { type NodeState, wake } from '../state.ts';
 import { beginRebuild } from './rebuild.ts';
 
@@ -41,10 +41,10 @@ function stepHashes(node: NodeState, group: Group, event: HashesEvent): void {
   }
   if (out.messages.some(({ type }) => type === HASH_TYPE.CHAIN)) broadcastCommit(node, group);
   if (out.minority === null) return;
-  finishJob(node, group);
-  if (group.rebuild !== null) return;
-  const { index } = out.minority;
-  beginRebuild(node, group, 'STATE_DIVERGED', `at index ${index} most voters have another state`);
+  const detail = `at index ${out.minority.index} most voters have another state`;
+  afterJob(node, group, () => {
+    if (group.rebuild === null) beginRebuild(node, group, 'STATE_DIVERGED', detail);
+  });
 }
 
 /**

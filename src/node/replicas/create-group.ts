@@ -37,13 +37,18 @@ function scriptServices(node: NodeState, id: GroupId): ScriptServices {
   return {
     engine: scripts.engine,
     ringOf: keyRing,
-    ran: (args, work, isLogged) => node.scriptCosts.ran(args, work, isLogged),
+    // Stale reads go on without a quorum, and must not put off the timeouts that report that.
+    ran: (args, work, isLogged) =>
+      node.scriptCosts.ran(args, work, isLogged || hasLeader(node, id)),
     log(level, line, isLogged) {
       const group = findGroup(node, id);
       if (!isLogged || (group !== null && isLeading(group))) scripts.log(level, line);
     },
   };
 }
+
+const hasLeader = (node: NodeState, id: GroupId): boolean =>
+  (findGroup(node, id)?.raft.leaderMember ?? null) !== null;
 
 /** Starts to open a group's snapshot files. `mark`: the index of the WAL's newest snapshot mark. */
 export function openFiles(node: NodeState, group: GroupId, mark: LogIndex): SnapshotsState {

@@ -2,11 +2,13 @@
  * What scripts have cost on this node. Nothing else can tell the intake the work of the next one.
  *
  * 1. A script is expected to cost as much as its recent runs did at most.
- * 2. An unknown one gets a fixed share of a connection's open work. A follower never runs the
- *    read-only scripts that it forwards. If one of them exceeds a limit, unknown scripts go one at a
- *    time for a while.
- * 3. Other arguments can make a cheap script run away when many are already in the log. They must
- *    all run, so the time that long scripts take is added to the timeout of requests.
+ * 2. A new script goes alone: the connection's next request waits for its reply. That is left out
+ *    while many new ones come and none is long, as when a program writes its values into the source.
+ * 3. A node does not run all scripts that it forwards. Such an unknown one gets a fixed share of a
+ *    connection's open work. If one exceeds a limit, or the leader says that it is busy, unknown
+ *    scripts go one at a time for a while.
+ * 4. Requests wait for the scripts that are ahead of them. So the time of all turns that long scripts
+ *    take, here or at the leader, is added to the timeout of requests.
  */
 import { getU32 } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
@@ -20,12 +22,18 @@ const NAME_BYTES_MAX = 64 * 1024;
 /** A connection has at most this many scripts open, and this many unknown ones. */
 const OPEN_MAX = 128;
 const OPEN_UNKNOWN_MAX = 16;
+/** So many new scripts go alone, within a timeout. */
+const ALONE_MAX = 16;
+/** In place of the work of a script that was accepted, and has not run here. */
+const UNKNOWN = -1;
 /** What is left of an estimate after a cheaper run. */
 const DECAY = 0.75;
 /** The work of a long script: about 2 ms. */
 const LONG_WORK = 2 * 1024 * 1024;
-/** Rule 3 adds at most this many timeouts. */
+/** Rule 4 adds at most this many timeouts. */
 const TIMEOUTS_ADDED_MAX = 24;
+/** A node says that it is busy for this fraction of a timeout after a long script. */
+const BUSY_PER_TIMEOUT = 5;
 
 type Config = Pick<NodeConfig, 'limits' | 'requestTimeoutMs'>;
 
@@ -38,14 +46,20 @@ function nameOf({ source, at, bytes }: Arguments): number {
 }
 
 export class ScriptCosts {
-  /** What rule 3 adds now. */
+  /** What rule 4 adds now. */
   #addedMs = 0;
   readonly #config: Config;
   readonly #known = new Map<number, number>();
   #now = 0;
   #waryUntil = 0;
+  /** The new scripts since the last pause between them, and when the last one came. */
+  #newCount = 0;
+  #newAt = 0;
+  /** A long script has run in this turn, or in the job that is paused. */
   #hasRunLong = false;
   #ranLongAt = 0;
+  /** When one last ran on this node. */
+  #ranHereAt = Number.NEGATIVE_INFINITY;
 
   constructor(config: Config) {
     this.#config = config;
@@ -56,37 +70,68 @@ export class ScriptCosts {
     return share * this.#config.requestTimeoutMs + this.#addedMs;
   }
 
+  /** What this node's own long scripts add to the timeout. 0: none has run lately. */
+  get busyMs(): number {
+    return this.#now - this.#ranHereAt > this.#config.requestTimeoutMs / BUSY_PER_TIMEOUT
+      ? 0
+      : this.#addedMs;
+  }
+
   /** `args`: the words of EVAL or one of its relatives. */
   estimate(args: Arguments): number {
     const { openWorkMax } = this.#config.limits;
-    const unknown = this.#now < this.#waryUntil ? openWorkMax : openWorkMax / OPEN_UNKNOWN_MAX;
-    return Math.ceil(Math.max(openWorkMax / OPEN_MAX, this.#known.get(nameOf(args)) ?? unknown));
+    const name = nameOf(args);
+    const work = this.#known.get(name);
+    if (work !== undefined && work !== UNKNOWN)
+      return Math.ceil(Math.max(openWorkMax / OPEN_MAX, work));
+    const isAlone = (work === undefined && this.#noteNew(name)) || this.#now < this.#waryUntil;
+    return Math.ceil(isAlone ? openWorkMax : openWorkMax / OPEN_UNKNOWN_MAX);
   }
 
-  ran(args: Arguments, work: number, isLogged: boolean): void {
+  /** Returns whether the script goes alone. */
+  #noteNew(name: number): boolean {
+    if (this.#known.size === KNOWN_MAX) this.#known.clear();
+    this.#known.set(name, UNKNOWN);
+    if (this.#now - this.#newAt > this.#config.requestTimeoutMs) this.#newCount = 0;
+    this.#newAt = this.#now;
+    return ++this.#newCount <= ALONE_MAX;
+  }
+
+  /** `work`: so far. `isCredited`: the time of a long script counts for rule 4. */
+  ran(args: Arguments, work: number, isCredited: boolean): void {
     const known = this.#known;
     const name = nameOf(args);
-    const before = known.get(name);
-    if (before === undefined && known.size === KNOWN_MAX) known.clear();
-    known.set(name, Math.max(work, Math.floor(DECAY * (before ?? 0))));
+    const before = known.get(name) ?? UNKNOWN;
+    if (before === UNKNOWN && known.size === KNOWN_MAX) known.clear();
+    known.set(name, Math.max(work, Math.floor(DECAY * before)));
     if (work < LONG_WORK) return;
-    if (before === undefined) this.beWary();
-    // Reads go on without a quorum, and must not put off the timeouts that report that.
-    this.#hasRunLong ||= isLogged;
+    if (before < LONG_WORK) this.beWary();
+    this.#hasRunLong ||= isCredited;
   }
 
-  /** An unknown script was expensive, so others may be too. */
+  /** A script was dearer than expected, so unknown ones may be too. */
   beWary(): void {
     this.#waryUntil = this.#now + this.#config.requestTimeoutMs;
+    this.#newCount = 0;
   }
 
-  beginTurn(now: Millis): void {
+  /** A leader that this node waits for has reported its `busyMs`. */
+  followLeader(busyMs: number): void {
+    const most = TIMEOUTS_ADDED_MAX * this.#config.requestTimeoutMs;
+    this.#addedMs = Math.max(this.#addedMs, Math.min(busyMs, most));
+    this.#ranLongAt = this.#now;
+    this.beWary();
+  }
+
+  /** `isInJob`: the last turn has left a paused job. */
+  beginTurn(now: Millis, isInJob: boolean): void {
     const { requestTimeoutMs } = this.#config;
     if (this.#hasRunLong) {
       const most = TIMEOUTS_ADDED_MAX * requestTimeoutMs;
       this.#addedMs = Math.min(this.#addedMs + now - this.#now, most);
       this.#ranLongAt = now;
-      this.#hasRunLong = false;
+      this.#ranHereAt = now;
+      this.#hasRunLong = isInJob;
     } else if (this.#addedMs > 0 && now - this.#ranLongAt > requestTimeoutMs) this.#addedMs = 0;
     this.#now = now;
   }

@@ -33,8 +33,19 @@ export function resumeJob(node: NodeState, { group, end }: PausedJob): void {
   runJob(node, group, RESUME, end);
 }
 
-/** Ends the group's paused job at once and outside the budget, before its state is replaced. */
-export function finishJob(node: NodeState, group: Group): void {
-  const { pausedJob, storeBudget } = node;
-  if (pausedJob?.group === group) storeBudget.exempt(() => resumeJob(node, pausedJob));
+/**
+ * Runs `replace`, which gives up the group's state, once the group has no paused job. To end that job
+ * at once could take seconds.
+ */
+export function afterJob(node: NodeState, group: Group, replace: () => void): void {
+  const { pausedJob } = node;
+  if (pausedJob?.group !== group) {
+    replace();
+    return;
+  }
+  const end = (): void => {
+    pausedJob.end();
+    replace();
+  };
+  node.pausedJob = { group, end };
 }

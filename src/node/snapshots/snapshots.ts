@@ -27,7 +27,7 @@ import { neededIndex } from '../repair/rebuild.ts';
 import { TOO_NEW } from '../replication/feature-level.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { endUnknown, refuse } from '../requests/requester.ts';
-import { finishJob, stepStore } from '../requests/store-jobs.ts';
+import { afterJob, stepStore } from '../requests/store-jobs.ts';
 import { failNode, findGroup, type Loading, type NodeState, wake } from '../state.ts';
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
 import { beginConfirmation, confirmationDeadline, mayFinishSave } from './confirmation.ts';
@@ -122,7 +122,14 @@ function stepFiles(node: NodeState, group: Group, event: SnapshotsEvent): void {
   if (damaged > 0) group.saving.isDamaged = true;
   if (saveFailed !== null) postpone(node, group, saveFailed.failure);
   if (received !== null) receive(node, group, received);
-  if (loadDone !== null) finishInstall(node, group, loadDone);
+  if (loadDone !== null) installAfterJob(node, group, loadDone);
+}
+
+function installAfterJob(node: NodeState, group: Group, done: LoadEnd): void {
+  const { incoming } = group.install;
+  afterJob(node, group, () => {
+    if (group.install.incoming === incoming) finishInstall(node, group, done);
+  });
 }
 
 function finishSave(node: NodeState, group: Group, meta: SnapshotMeta): void {
@@ -165,7 +172,6 @@ function finishInstall(node: NodeState, group: Group, done: LoadEnd): void {
   const installing = group.install.incoming;
   group.install.incoming = null;
   if (installing === null) return;
-  finishJob(node, group);
   const { meta, from } = installing;
   const isUseful = isNeeded(group, meta) && !isLoadSuperseded(group);
   const failure = isUseful ? (done.failure ?? endLoad(node, group.store)) : null;

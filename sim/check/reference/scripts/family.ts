@@ -3,12 +3,14 @@
  * no Lua, and shares no bug with the engine.
  */
 import { STATUS } from '../../../../src/core/types.ts';
+import { LEVEL } from '../operands.ts';
 import { ErrorReply, type Reply } from '../words/row.ts';
 
 /** What a script sees. `call` throws the ErrorReply of a command that fails. */
 export interface Scope {
   readonly keys: readonly string[];
   readonly argv: readonly string[];
+  readonly level: number;
   call(...words: string[]): Reply;
 }
 
@@ -50,6 +52,13 @@ function protectedCall({ call, argv }: Scope): Reply {
 
 const command = ({ call, argv }: Scope): Reply => call(...argv);
 
+/** More than the workloads' budgets, in parts that fit. A command right after it pauses at once. */
+const SPIN = "for n = 1, 4 do redis.call('time') for m = 1, 55000 do end end";
+
+function spin({ level }: Scope): void {
+  if (level < LEVEL.FIVE) throw new Stopped(STATUS.SCRIPT_WORK_LIMIT);
+}
+
 export const FAMILY = {
   call: { source: 'return redis.call(unpack(ARGV))', run: command },
   pcall: { source: 'return redis.pcall(unpack(ARGV))', run: protectedCall },
@@ -89,6 +98,35 @@ export const FAMILY = {
       "local pause = collectgarbage('setpause', 300) " +
       "return redis.call('set', KEYS[1], pause .. ':' .. collectgarbage('setstepmul', 400))",
     run: ({ call, keys }) => call('SET', keys[0]!, '200:200'),
+  },
+  longBefore: {
+    source: `${SPIN} return redis.call(unpack(ARGV))`,
+    run(scope) {
+      spin(scope);
+      return command(scope);
+    },
+  },
+  longAfter: {
+    source: `local reply = redis.pcall(unpack(ARGV)) ${SPIN} return reply`,
+    run(scope) {
+      try {
+        return protectedCall(scope);
+      } finally {
+        spin(scope);
+      }
+    },
+  },
+  longBetween: {
+    source:
+      "local first = redis.call('append', KEYS[1], ARGV[1]) " +
+      `pcall(function() ${SPIN} error('caught') end) ` +
+      "return {first, redis.call('append', KEYS[2], ARGV[1])}",
+    run(scope) {
+      const { call, keys, argv } = scope;
+      const first = call('APPEND', keys[0]!, argv[0]!);
+      spin(scope);
+      return [first, call('APPEND', keys[1]!, argv[0]!)];
+    },
   },
   loop: { source: `${WRITE} while true do end`, run: stopping(STATUS.SCRIPT_WORK_LIMIT) },
   protectedLoop: {

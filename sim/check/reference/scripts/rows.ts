@@ -137,7 +137,12 @@ const evaluate =
     }
     const call = caller(draft, find, isReadOnly || flags === 'no-writes');
     try {
-      return run!({ keys: rest.slice(0, count), argv: rest.slice(count), call });
+      return run!({
+        keys: rest.slice(0, count),
+        argv: rest.slice(count),
+        level: draft.level,
+        call,
+      });
     } catch (error) {
       if (!(error instanceof ErrorReply) || error instanceof Returned) throw error;
       const line = flags === null ? 1 : 2;

@@ -1,11 +1,9 @@
 /**
  * Runs a script's commands on the request's draft.
  *
- * A script cannot pause. While it runs, the store's budget counts only its commands, and its limit
- * is the script's own. So a step that would pause has used the script's fuel up, on every replica.
- *
- * A script earns fuel for each stored key that it finds first. So one that goes through much data
- * gets further than one that runs away.
+ * While a script runs, the store's budget counts only its commands, and its limit is the script's own
+ * (fuel.ts). So a command stops at the same place on every replica. The script then pauses with it,
+ * or has used its fuel up.
  */
 import { copyBytes } from '../../../base/copy.ts';
 import { denialOf } from '../../access/check.ts';
@@ -13,21 +11,33 @@ import { ALL_RIGHTS, type Rights } from '../../access/rights.ts';
 import { Arena } from '../../arena.ts';
 import { WORK } from '../../budget.ts';
 import { Arguments } from '../../commands/arguments.ts';
+import type { Job } from '../../commands/collections/collection.ts';
 import { failureText } from '../../commands/failures.ts';
+import type { Reply } from '../../commands/replies.ts';
 import { COMMAND, hasFlag, someKey } from '../../commands/row.ts';
 import { hasLongKey } from '../../commands/table.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { ABORT_SCRIPT, type ScriptHost } from '../../script-engine.ts';
+import {
+  ABORT_SCRIPT,
+  type Cost,
+  PAUSE_SCRIPT,
+  type RunningScript,
+  type ScriptHost,
+} from '../../script-engine.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import type { KeyOwners, StoreState } from '../state.ts';
 import { RUN } from '../transactions/progress.ts';
 import { beginSteps, runSteps } from '../transactions/run.ts';
 import { type Callable, findCallable, UNKNOWN } from './callable.ts';
+import { Fuel } from './fuel.ts';
 
 const NONE = new Uint8Array(0);
-/** So many keys earn one more budget. */
-export const KEYS_PER_BUDGET = 2_000;
+/** These two bound the memory of a long script: the words and steps of its commands, and its draft. */
+export const SENT_BYTES_MAX = TX_WORK_BYTES_MAX;
+export const DRAFT_KEYS_MAX = 1 << 20;
+/** A long script's steps fill buffers of about this size. */
+const STEPS_BUFFER_BYTES = 256 * 1024;
 
 export class Host implements ScriptHost {
   rights: Rights = ALL_RIGHTS;
@@ -36,15 +46,25 @@ export class Host implements ScriptHost {
   beganByFreeing: boolean | null = null;
   /** After ABORT_SCRIPT: the RUN value that says why. */
   stop: number = RUN.DONE;
-  /** The fuel that the running script has earned, and the most that it may earn. */
-  earned = 0;
-  earnedMax = 0;
+  readonly fuel = new Fuel();
+  /** After PAUSE_SCRIPT: the fuel that the script has used, with the command that it stands in. */
+  usedAtPause = 0;
   readonly #state: StoreState;
   /** The draft refers to the words of earlier commands, so all are kept until the request ends. */
   readonly #words = new Arena();
   readonly #args = new Arguments();
-  #wordBytes = 0;
+  #sentBytes = 0;
   #ring: KeyOwners | null = null;
+  /** The running command: the rest of it, or the reply of its steps. */
+  #job: Job | null = null;
+  #reply: Reply | null = null;
+  #out: RespWriter | null = null;
+  /** The bytes of `#out`, the budget's count and the found keys when it began. */
+  #outBefore = 0;
+  #spentBefore = 0;
+  #keysBefore = 0;
+  /** The script while it is paused. */
+  readonly #paused = { fuel: 0, canPause: () => true };
 
   constructor(state: StoreState) {
     this.#state = state;
@@ -54,31 +74,71 @@ export class Host implements ScriptHost {
   release(): void {
     this.#words.rewind();
     this.#args.begin(NONE);
-    this.#wordBytes = 0;
+    this.#sentBytes = 0;
+    this.#job = null;
+    this.#reply = null;
+    this.#out = null;
   }
 
-  call(words: Arguments, out: RespWriter): number | typeof ABORT_SCRIPT {
+  call(words: Arguments, out: RespWriter, script: RunningScript): Cost {
     const { budget, scratch } = this.#state;
-    const { draft } = scratch.transaction;
-    const { foundKeys } = draft;
-    const before = budget.spent;
+    const { fuel } = this;
+    this.#keysBefore = scratch.transaction.draft.foundKeys;
+    this.#spentBefore = budget.spent;
+    budget.limit = fuel.mayBeLong
+      ? budget.spent + WORK.FUEL * (fuel.sliceEnd - fuel.granted + script.fuel)
+      : WORK.FUEL * fuel.earned;
     budget.spent += WORK.KEY + WORK.STEP * words.count;
     const command = findCallable(words, this.#state.settings!.featureLevel);
     const fault = typeof command === 'string' ? command : this.#faultOf(command, words);
-    this.stop = RUN.DONE;
-    if (fault === null) this.stop = this.#run(command as Callable, words, out);
-    else out.error(fault);
-    if (this.stop !== RUN.DONE) return ABORT_SCRIPT;
-    return Math.ceil((budget.spent - before) / WORK.FUEL) - this.#earn(draft.foundKeys - foundKeys);
+    if (fault === null) return this.#costOf(this.#begin(command as Callable, words, out), script);
+    out.error(fault);
+    return this.#costOf(RUN.DONE, script);
   }
 
-  #earn(keys: number): number {
-    const { budget, settings } = this.#state;
-    const perKey = Math.floor(settings!.scriptBudget / KEYS_PER_BUDGET);
-    const fuel = Math.min(keys * perKey, this.earnedMax - this.earned);
-    this.earned += fuel;
-    budget.limit += WORK.FUEL * fuel;
-    return fuel;
+  pass(script: RunningScript): Cost {
+    this.#keysBefore = this.#state.scratch.transaction.draft.foundKeys;
+    this.#spentBefore = this.#state.budget.spent;
+    return this.#costOf(RUN.DONE, script);
+  }
+
+  /** Begins the next slice of a paused script, with the budget's count at 0. Answers as `call` does. */
+  resume(): Cost {
+    const { budget, scratch } = this.#state;
+    this.fuel.beginSlice(this.usedAtPause);
+    budget.limit = WORK.FUEL * (this.fuel.sliceEnd - this.usedAtPause);
+    scratch.transaction.call.args = this.#args;
+    const isInCommand = this.#job !== null || this.#reply !== null;
+    return this.#costOf(isInCommand ? this.#proceed() : RUN.DONE, this.#paused);
+  }
+
+  /** `run` says how far the command has come. */
+  #costOf(run: number, script: RunningScript): Cost {
+    const { budget, scratch } = this.#state;
+    const { fuel } = this;
+    const cost = Math.ceil((budget.spent - this.#spentBefore) / WORK.FUEL);
+    const used = fuel.granted - script.fuel + cost;
+    const isDue = run === RUN.PAUSED || (run === RUN.DONE && used >= fuel.sliceEnd);
+    if (fuel.mayBeLong && isDue && used <= fuel.most) {
+      if (scratch.transaction.call.isTooLarge) return this.#costOf(RUN.TOO_LARGE, script);
+      if (script.canPause()) return this.#pause(used, script);
+      // The command may use what it could at level 4.
+      const limit = this.#spentBefore + WORK.FUEL * fuel.earned;
+      if (run === RUN.PAUSED && budget.limit < limit) {
+        budget.limit = limit;
+        return this.#costOf(this.#proceed(), script);
+      }
+    }
+    this.stop = run === RUN.PAUSED ? RUN.OUT_OF_FUEL : run;
+    if (run !== RUN.DONE) return ABORT_SCRIPT;
+    return cost - fuel.grant(used, scratch.transaction.draft.foundKeys - this.#keysBefore);
+  }
+
+  #pause(used: number, script: RunningScript): Cost {
+    this.usedAtPause = used;
+    this.#paused.fuel = script.fuel;
+    this.#spentBefore -= this.#state.budget.spent;
+    return PAUSE_SCRIPT;
   }
 
   mayCall(words: Arguments): boolean | null {
@@ -125,41 +185,61 @@ export class Host implements ScriptHost {
     return !hasFlag(command, COMMAND.SPANS_KEYS) && !someKey(command, words, isForeign);
   }
 
-  #run(command: Callable, words: Arguments, out: RespWriter): number {
+  #begin(command: Callable, words: Arguments, out: RespWriter): number {
     const context = this.#state.scratch.transaction;
-    const { call, draft, rows, budget } = context;
+    const { call, draft } = context;
     if (!this.#keep(words)) return RUN.TOO_LARGE;
     if (hasFlag(command, COMMAND.WRITES)) this.beganByFreeing ??= hasFlag(command, COMMAND.FREES);
-    const { pendingBytes } = out.arena;
+    this.#out = out;
+    this.#outBefore = out.arena.used - out.arena.start;
     call.args = this.#args;
     call.readKeys?.add(command, this.#args);
     draft.notifier?.beginCommand(command.events, this.#args);
-    if (command.run !== null) {
-      const job = call.start(command.run, out);
-      if (job !== null && job.next().done !== true) {
-        return call.isTooLarge ? RUN.TOO_LARGE : RUN.OUT_OF_FUEL;
-      }
-    } else {
-      const reply = beginSteps(context, command.translate!);
-      const run = call.payload.used > TX_BYTES_MAX ? RUN.TOO_LARGE : runSteps(context);
-      if (run !== RUN.DONE) return run === RUN.PAUSED ? RUN.OUT_OF_FUEL : run;
+    if (command.run !== null) this.#job = call.start(command.run, out);
+    else {
+      const { payload } = call;
+      const { mayBeLong } = this.fuel;
+      if (mayBeLong && payload.used > STEPS_BUFFER_BYTES) payload.renew(2 * STEPS_BUFFER_BYTES);
+      const { used } = payload;
+      this.#reply = beginSteps(context, command.translate!);
+      if (mayBeLong) this.#sentBytes += payload.used - used;
+      if (payload.used > TX_BYTES_MAX) return RUN.TOO_LARGE;
+    }
+    return this.#proceed();
+  }
+
+  /** Runs the command to its end, or to the budget's limit. */
+  #proceed(): number {
+    const context = this.#state.scratch.transaction;
+    const { call, draft, rows, budget } = context;
+    const out = this.#out!;
+    if (this.#job !== null && this.#job.next().done !== true) {
+      return call.isTooLarge ? RUN.TOO_LARGE : RUN.PAUSED;
+    }
+    this.#job = null;
+    if (this.#reply !== null) {
+      const run = runSteps(context);
+      if (run !== RUN.DONE) return run;
       call.rows.beginRows(rows.bytes, rows.used);
-      reply(out, call.rows);
+      this.#reply(out, call.rows);
+      this.#reply = null;
     }
     draft.endCommand();
-    const replyBytes = out.arena.pendingBytes - pendingBytes;
+    const replyBytes = out.arena.used - out.arena.start - this.#outBefore;
     budget.spent += replyBytes;
-    if (budget.isSpent) return RUN.OUT_OF_FUEL;
+    if (!this.fuel.mayBeLong && budget.isSpent) return RUN.OUT_OF_FUEL;
     const isTooLarge = replyBytes > TX_RESULT_BYTES_MAX || draft.workBytes > TX_WORK_BYTES_MAX;
-    return isTooLarge ? RUN.TOO_LARGE : RUN.DONE;
+    const hasTooManyKeys = this.fuel.mayBeLong && draft.keyCount > DRAFT_KEYS_MAX;
+    return isTooLarge || hasTooManyKeys ? RUN.TOO_LARGE : RUN.DONE;
   }
 
   /** Copies the words out of Lua's memory. False: the request's scripts have sent too much. */
   #keep({ source, at, bytes, count }: Arguments): boolean {
     let size = 0;
     for (let word = 0; word < count; word++) size += bytes[word]!;
-    this.#wordBytes += size;
-    if (this.#wordBytes > TX_BYTES_MAX) return false;
+    this.#sentBytes += size;
+    const sentBytesMax = this.fuel.mayBeLong ? SENT_BYTES_MAX : TX_BYTES_MAX;
+    if (size > TX_BYTES_MAX || this.#sentBytes > sentBytesMax) return false;
     this.#state.budget.spent += size;
     const arena = this.#words;
     let to = arena.reserve(size);

@@ -3,13 +3,30 @@
  *
  * A script that exceeds a limit sets `stop`. The request then ends without a commit, so neither the
  * script nor the commands before it have changed anything.
+ *
+ * A long script runs in slices (ADR 0060). Its own fuel says where a slice ends, and the turn's budget
+ * only whether the next one follows at once.
+ *
+ * A pipeline can put many runs of one endless script into an entry, and each would take seconds. So once
+ * a long script has exceeded a limit, it may not be long again in that entry or batch of reads.
  */
+import { assert } from '../../../base/assert.ts';
 import { copyBytes, equalRanges } from '../../../base/copy.ts';
 import { WORK } from '../../budget.ts';
 import { type Arguments, latin1 } from '../../commands/arguments.ts';
+import type { Job } from '../../commands/collections/collection.ts';
 import { NO_SCRIPT, type ScriptForm, type Scripts, SHA_BYTES } from '../../commands/scripts.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { FUEL_MAX, SCRIPT_OUTCOME, type Script, type ScriptRun } from '../../script-engine.ts';
+import {
+  ABORT_SCRIPT,
+  type PAUSE_SCRIPT,
+  type PausedScript,
+  SCRIPT_OUTCOME,
+  type Script,
+  type ScriptOutcome,
+  type ScriptRun,
+} from '../../script-engine.ts';
+import { LEVEL_5 } from '../../settings.ts';
 import { SCRIPT_FLAG, scriptFlags } from '../../shebang.ts';
 import { logicalBytes, type StoreState } from '../state.ts';
 import type { TxContext } from '../transactions/context.ts';
@@ -19,8 +36,6 @@ import { Host } from './host.ts';
 import { Library, sourceOf } from './library.ts';
 import { Names } from './names.ts';
 
-/** All scripts of a request together may use this many budgets. */
-export const BUDGETS_PER_REQUEST = 8;
 /** The work of hashing one byte with SHA-1. */
 const SHA_WORK = 5;
 
@@ -40,7 +55,9 @@ export class ScriptRunner implements Scripts {
   readonly #host: Host;
   readonly #run: ScriptRun;
   readonly #names = new Names();
+  /** By the request's scripts that have ended. */
   #fuelUsed = 0;
+  #paused: PausedScript | null = null;
   /** The next request probably names the same script. */
   #lastSha = '\0'.repeat(SHA_BYTES);
   readonly #lastKey = new Uint8Array(SHA_BYTES);
@@ -54,6 +71,20 @@ export class ScriptRunner implements Scripts {
     this.#run = { script: NOTHING, args, firstKey: 3, keys: 0, fuel: 0, seed: 0 };
   }
 
+  get isPaused(): boolean {
+    return this.#paused !== null;
+  }
+
+  /** Between two steps of the store. */
+  check(): void {
+    const { fuel, usedAtPause } = this.#host;
+    assert(!this.#context.call.isInScript, 'internal', 'a slice of a script has not ended');
+    if (this.#paused === null) return;
+    assert(this.#state.paused !== null, 'internal', 'a script has outlived its request');
+    assert(this.#state.settings!.featureLevel >= LEVEL_5, 'internal', 'a script pauses at level 4');
+    assert(usedAtPause <= fuel.most, 'internal', 'a script goes on without fuel');
+  }
+
   /** Call it when a request ends. */
   end(): void {
     if (this.#run.script === NOTHING) return;
@@ -63,7 +94,12 @@ export class ScriptRunner implements Scripts {
     this.#host.release();
   }
 
-  run(args: Arguments, keys: number, { isBySha, isReadOnly }: ScriptForm, out: RespWriter): void {
+  run(
+    args: Arguments,
+    keys: number,
+    { isBySha, isReadOnly }: ScriptForm,
+    out: RespWriter,
+  ): Job | undefined {
     const { budget, config } = this.#state;
     const before = budget.spent;
     const source = isBySha ? null : args.view(1);
@@ -88,6 +124,7 @@ export class ScriptRunner implements Scripts {
     // A missing script would look cheap.
     if (fault === NO_SCRIPT) return;
     config.scripts.ran(args, budget.spent - before, !this.#context.progress.isRead);
+    return this.#paused === null ? undefined : this.#rest(budget.spent - before);
   }
 
   load(source: Uint8Array, out: RespWriter, isPinned: boolean): void {
@@ -128,40 +165,90 @@ export class ScriptRunner implements Scripts {
     } else if (isReadOnly && flags !== 0 && (flags & SCRIPT_FLAG.NO_WRITES) === 0) {
       out.error('ERR Can not execute a script with write flag using *_ro command.');
     } else this.#execute(out);
-    if ((flags & SCRIPT_FLAG.ALLOW_OOM) !== 0 || host.beganByFreeing === true) {
-      this.#context.draft.hasMargin = true;
-    }
+    if ((flags & SCRIPT_FLAG.ALLOW_OOM) !== 0) this.#context.draft.hasMargin = true;
   }
 
+  /** Runs the script's first slice, which is all of most scripts. */
   #execute(out: RespWriter): void {
     const { budget, config, settings } = this.#state;
-    const { call, list, progress } = this.#context;
-    const { engine } = config.scripts;
-    const { scriptBudget } = settings!;
+    const { call, runaways } = this.#context;
     const { spent, limit } = budget;
-    const run = this.#run;
-    const host = this.#host;
-    const left = Math.min(BUDGETS_PER_REQUEST * scriptBudget - this.#fuelUsed, FUEL_MAX);
-    run.fuel = Math.min(scriptBudget, left);
-    host.earned = 0;
-    host.earnedMax = left - run.fuel;
+    const { fuel } = this.#host;
+    const hasRunAway = runaways.size > 0 && runaways.has(this.#name);
+    const mayBeLong = settings!.featureLevel >= LEVEL_5 && !hasRunAway;
+    fuel.begin(settings!.scriptBudget, this.#fuelUsed, mayBeLong);
+    this.#run.fuel = fuel.granted;
     budget.spent = 0;
-    budget.limit = WORK.FUEL * run.fuel;
     call.isInScript = true;
-    const outcome = engine.run(run, host, out);
-    const fuelUsed = engine.fuelUsed + host.earned;
+    this.#endSlice(config.scripts.engine.run(this.#run, this.#host, out), 0);
+    budget.spent += spent;
+    budget.limit = limit;
+  }
+
+  /** The other slices of a script that has paused after `firstWork`. */
+  *#rest(firstWork: number): Job {
+    const { budget, config } = this.#state;
+    const { call, list, progress, runaways } = this.#context;
+    const host = this.#host;
+    for (let work = firstWork; this.#paused !== null; ) {
+      if (budget.isSpent) yield;
+      const { spent, limit } = budget;
+      const { usedAtPause } = host;
+      budget.spent = 0;
+      call.isInScript = true;
+      const cost = host.resume();
+      if (typeof cost === 'number') this.#endSlice(this.#paused.resume(cost), usedAtPause);
+      else this.#endSliceInCommand(cost);
+      work += budget.spent;
+      budget.spent += spent;
+      budget.limit = limit;
+      config.scripts.ran(list.args, work, !progress.isRead);
+    }
+    if (this.stop !== RUN.DONE) runaways.add(this.#name);
+  }
+
+  /** Leaves the slice's work in the budget's count. `usedBefore`: the fuel of the earlier slices. */
+  #endSlice(outcome: ScriptOutcome | PausedScript, usedBefore: number): void {
+    const { budget, config } = this.#state;
+    const { call, draft, list } = this.#context;
+    const { engine } = config.scripts;
+    const host = this.#host;
     call.isInScript = false;
     call.args = list.args;
-    budget.spent = spent + Math.max(budget.spent, WORK.FUEL * (fuelUsed + engine.localFuel));
-    budget.limit = limit;
-    this.#fuelUsed += fuelUsed;
+    this.#paused = typeof outcome === 'number' ? null : outcome;
+    const used =
+      this.#paused === null
+        ? engine.fuelUsed + host.fuel.granted - this.#run.fuel
+        : host.usedAtPause;
+    budget.spent = Math.max(budget.spent, WORK.FUEL * (used - usedBefore + engine.localFuel));
+    if (this.#paused !== null) return;
+    this.#fuelUsed += used;
+    if (host.beganByFreeing === true) draft.hasMargin = true;
     if (outcome === SCRIPT_OUTCOME.OUT_OF_FUEL) this.stop = RUN.OUT_OF_FUEL;
     else if (outcome === SCRIPT_OUTCOME.OUT_OF_MEMORY) this.stop = RUN.OUT_OF_MEMORY;
-    else if (outcome === SCRIPT_OUTCOME.ABORTED) {
-      this.stop = host.stop;
-      progress.isInStep = false;
-      this.#context.listing = null;
-    }
+    else if (outcome === SCRIPT_OUTCOME.ABORTED) this.#abort();
+  }
+
+  /** No Lua has run in this slice. */
+  #endSliceInCommand(cost: typeof ABORT_SCRIPT | typeof PAUSE_SCRIPT): void {
+    const { call, list } = this.#context;
+    call.isInScript = false;
+    call.args = list.args;
+    if (cost === ABORT_SCRIPT) this.#abort();
+  }
+
+  /** The host has stopped the script, perhaps in the middle of a command. */
+  #abort(): void {
+    this.stop = this.#host.stop;
+    this.#paused?.drop();
+    this.#paused = null;
+    this.#context.progress.isInStep = false;
+    this.#context.listing = null;
+  }
+
+  /** Reads are not replicated, so they must not affect the scripts of their entry. */
+  get #name(): string {
+    return `${this.#run.script.sha} ${this.#context.progress.isRead}`;
   }
 
   #compile(script: Script): string | null {

@@ -12,9 +12,8 @@ import { checkWholeStore } from '../check.ts';
 import { contentDigest, logicalBytes } from '../state.ts';
 import { store } from '../step.ts';
 import { type Command, commandsEntry, Replica, type Row, rowsOf } from '../testing/fixture.ts';
-import { KEYS_PER_BUDGET } from './host.ts';
+import { BUDGETS_PER_REQUEST, KEYS_PER_BUDGET } from './fuel.ts';
 import { QUEUE_PLACES, SCRIPTS_BYTES_RESERVED } from './library.ts';
-import { BUDGETS_PER_REQUEST } from './runner.ts';
 
 const { engine } = STORE_SCRIPTS;
 const configOf = (own: ScriptEngine) => ({
@@ -46,7 +45,10 @@ test('a source of more than 1 MiB is refused', () => {
   expect(run(formed(), evalOf(source.slice(0, -1)))).toBe(':1');
 });
 
-describe('a script that exceeds a limit', () => {
+/** long.test.ts has the limits of later levels. */
+const LEVEL_4 = { featureLevel: 4 };
+
+describe('at level 4, a script that exceeds a limit', () => {
   test.each([
     ['a loop', 'while true do end', STATUS.SCRIPT_WORK_LIMIT],
     ['commands', "while true do redis.pcall('get', 'k') end", STATUS.SCRIPT_WORK_LIMIT],
@@ -54,7 +56,7 @@ describe('a script that exceeds a limit', () => {
     ['LCS', "redis.pcall('lcs', 'long', 'long')", STATUS.SCRIPT_WORK_LIMIT],
     ['depth', 'local function f() pcall(f) end f()', STATUS.SCRIPT_MEMORY_LIMIT],
   ])('by %s undoes its whole request, and the next one runs', (_, rest, status) => {
-    const replica = formed();
+    const replica = formed(LEVEL_4);
     const keys = Array.from({ length: 1_000 }, (_, n) => [`key${n}`, '1']);
     run(replica, ['MSET', 'long', 'x'.repeat(2_000), ...keys.flat()]);
     const before = contentDigest(replica.state);
@@ -68,14 +70,14 @@ describe('a script that exceeds a limit', () => {
 
   test('by the words that it sends gets TRANSACTION_TOO_LARGE', () => {
     const source = "for n = 1, 17 do redis.call('set', n, ARGV[1]) end";
-    const result = formed({ scriptBudget: 100_000_000 }).one(
+    const result = formed({ ...LEVEL_4, scriptBudget: 100_000_000 }).one(
       call(evalOf(source, 'x'.repeat(2 ** 20))),
     );
     expect(result.status).toBe(STATUS.TRANSACTION_TOO_LARGE);
   });
 
   test('may be one of many that each stay within the budget', () => {
-    const replica = formed();
+    const replica = formed(LEVEL_4);
     const long = evalOf('for n = 1, 120000 do end');
     expect(replica.one(call(...Array(BUDGETS_PER_REQUEST).fill(long))).status).toBe(STATUS.VALUE);
     const many = call(...Array(2 * BUDGETS_PER_REQUEST).fill(long));
@@ -83,10 +85,10 @@ describe('a script that exceeds a limit', () => {
   });
 });
 
-describe('each stored key that a script finds', () => {
+describe('at level 4, each stored key that a script finds', () => {
   const names = (count: number): string[] => Array.from({ length: count }, (_, n) => `k${n}`);
   const filled = (count: number, budget: number): Replica => {
-    const replica = formed({ scriptBudget: budget });
+    const replica = formed({ ...LEVEL_4, scriptBudget: budget });
     run(replica, ['MSET', ...names(count).flatMap((name) => [name, '1'])]);
     return replica;
   };
@@ -112,8 +114,8 @@ describe('each stored key that a script finds', () => {
   });
 });
 
-test('apply pauses between scripts and never inside one, with the same results', () => {
-  const [whole, sliced] = [formed(), formed()];
+test('at level 4, apply pauses between scripts and never inside one, with the same results', () => {
+  const [whole, sliced] = [formed(LEVEL_4), formed(LEVEL_4)];
   const listing = evalOf(`${SET} return {#redis.call('keys', '*'), math.random(1e9)}`);
   const mset = ['MSET', ...Array.from({ length: 200 }, (_, n) => `${n}`)];
   const commands = [
@@ -141,7 +143,7 @@ test('apply pauses between scripts and never inside one, with the same results',
 
 // A change of these numbers changes which scripts exceed their budget, so it needs a new level.
 test('commands cost the same fuel on a replica that was restored', () => {
-  const replica = formed();
+  const replica = formed(LEVEL_4);
   run(replica, ['MSET', 'a', '1', 'large', 'x'.repeat(40_000)], ['SET', 'e', '1', 'PX', '500']);
   run(replica, ['APPEND', 'large', 'y']);
   const lines = ['get a', 'set b 1 px 9', 'setbit large 9 1', 'get large', 'scan 0', 'dbsize'];

@@ -294,6 +294,7 @@ export class StoreCall implements ScriptCall, KeySpace {
     draft.workBytes += bytes;
     if (draft.workBytes > TX_WORK_BYTES_MAX) return false;
     draft.budget.spent += bytes;
-    return !this.isInScript || !draft.budget.isSpent;
+    // At level 4 the budget is the script's fuel, and the script ends when that is spent.
+    return !this.isInScript || this.level >= LEVEL_5 || !draft.budget.isSpent;
   }
 }

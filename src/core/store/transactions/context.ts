@@ -27,6 +27,8 @@ export interface TxContext {
   isLogged: boolean;
   /** The SCAN, RANDOM_KEY, COUNT or COPY that has paused. */
   listing: Listing | null;
+  /** The long scripts that have exceeded a limit in this entry or batch of reads (scripts/runner.ts). */
+  readonly runaways: Set<string>;
   /** The time that TTL counts from. Between entries it is later than log time. */
   now: number;
   /** As in ReadTimes. */
@@ -49,17 +51,19 @@ export function newTxContext(budget: Budget): TxContext {
     hasDatabases: false,
     isLogged: true,
     listing: null,
+    runaways: new Set(),
     now: 0,
     logTime: 0,
     sentAt: 0,
   };
 }
 
-/** Sets the times for the commands of an entry and the reads between them. */
+/** Begins an entry: sets the times for its commands and the reads between them. */
 export function setEntryTime(context: TxContext, stamp: number): void {
   context.now = stamp;
   context.logTime = stamp;
   context.sentAt = 0;
+  if (context.runaways.size > 0) context.runaways.clear();
 }
 
 /** Call it after a batch, so that no entry or region is kept alive. */

@@ -158,13 +158,13 @@ function runCommands(context: TxContext): number {
     if (progress.reply === null && progress.job === null) {
       if (budget.isSpent) return RUN.PAUSED;
       beginCommand(context);
-      if (call.scripts.stop !== RUN.DONE) return call.scripts.stop;
       if (call.payload.used > TX_BYTES_MAX) return RUN.TOO_LARGE;
     }
     if (progress.job !== null && progress.job.next().done !== true) {
       return call.isTooLarge ? RUN.TOO_LARGE : RUN.PAUSED;
     }
     progress.job = null;
+    if (call.runner!.stop !== RUN.DONE) return call.runner!.stop;
     if (progress.reply !== null) {
       const run = runSteps(context);
       if (run !== RUN.DONE) return run;

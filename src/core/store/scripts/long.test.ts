@@ -1,0 +1,189 @@
+/** Scripts that run for several turns, from feature level 5 on. */
+import { describe, expect, test } from 'vitest';
+import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';
+import { WORK } from '../../budget.ts';
+import { encodeCommandList } from '../../commands/payload.ts';
+import { OPERATION, STATUS } from '../../types.ts';
+import { checkWholeStore } from '../check.ts';
+import { contentDigest } from '../state.ts';
+import { store } from '../step.ts';
+import {
+  type Command,
+  commandsEntry,
+  Replica,
+  type Row,
+  readBatch,
+  rowsOf,
+} from '../testing/fixture.ts';
+import { BUDGETS_PER_LONG_REQUEST, SLICES_PER_BUDGET } from './fuel.ts';
+
+const BUDGET = 200_000;
+const KEYS = 2_000;
+const CONFIG = { regionBytes: 16 * 1024 * 1024, scripts: STORE_SCRIPTS };
+
+const call = (...commands: string[][]): Command => ({
+  operation: OPERATION.COMMANDS,
+  value: encodeCommandList(commands.map((words) => ({ words, protocol: 2 }))),
+});
+const evalOf = (source: string, ...words: string[]): string[] => ['EVAL', source, '0', ...words];
+const repliesOf = ({ value }: Row): string => value.slice(12).replaceAll('\r\n', ' ').trimEnd();
+
+function filled(scriptBudget = BUDGET, featureLevel = 5): Replica {
+  const replica = Replica.formed({ scriptBudget, featureLevel }, CONFIG);
+  const names = Array.from({ length: KEYS }, (_, n) => `k${n}`);
+  replica.one(call(['MSET', ...names.flatMap((name) => [name, '1'])], ['SADD', 'tag', ...names]));
+  return replica;
+}
+
+/** Applies an entry, and ends a turn wherever it can. Returns the fuel of each turn too. */
+function inTurns(replica: Replica, commands: Command[], between = (): void => {}) {
+  const { state, out } = replica;
+  const entry = commandsEntry(state.appliedIndex + 1, state.logTime, commands);
+  const turns: number[] = [];
+  state.budget.limit = 1;
+  replica.step({ kind: 'apply', entry, reads: null });
+  while (state.paused !== null) {
+    between();
+    state.budget.spent = 0;
+    store.step(state, { kind: 'resume' }, 0 as never, out);
+    turns.push(state.budget.spent / WORK.FUEL);
+  }
+  state.budget.limit = Number.POSITIVE_INFINITY;
+  return { rows: rowsOf(out.writes), turns };
+}
+
+const budgetsOf = (turns: number[]): number => turns.reduce((sum, it) => sum + it) / BUDGET;
+
+const DELETE_ALL = "for _, k in ipairs(names) do n = n + redis.call('del', k) end return n";
+const SCAN = `local cursor, n = '0', 0 repeat
+  local page = redis.call('scan', cursor, 'match', 'k*', 'count', 500)
+  cursor = page[1] for _, k in ipairs(page[2]) do n = n + redis.call('del', k) end
+  until cursor == '0' return n`;
+const BY_KEYS = `local names, n = redis.call('keys', 'k*'), 0 ${DELETE_ALL}`;
+
+describe.each([
+  ['KEYS', BY_KEYS],
+  ['SCAN', SCAN],
+  ['a set', `local names, n = redis.call('smembers', 'tag'), 0 ${DELETE_ALL}`],
+  ['one command', "return redis.call('unlink', unpack(redis.call('sort', 'tag', 'alpha')))"],
+  ['pcall', `return select(2, pcall(function() ${BY_KEYS} end))`],
+])('a script that removes many keys by %s', (_, source) => {
+  test('runs in short turns, and only at level 5', () => {
+    const replica = filled();
+    const { rows, turns } = inTurns(replica, [call(evalOf(source), ['DBSIZE'])]);
+    expect(repliesOf(rows[0]!)).toBe(`:${KEYS} :1`);
+    expect(budgetsOf(turns)).toBeGreaterThan(8);
+    expect(Math.max(...turns)).toBeLessThan(1.5 * BUDGET);
+    checkWholeStore(replica.state);
+    expect(filled(BUDGET, 4).one(call(evalOf(source))).status).toBe(STATUS.SCRIPT_WORK_LIMIT);
+  });
+});
+
+test('neither the ends of turns, nor other scripts, nor a restore change what a script sees', () => {
+  const source = `local seen, n = {}, 0
+    for _, k in ipairs(redis.call('keys', 'k*')) do
+      pcall(function() n = n + redis.call('rpush', 'list', k) seen[{}] = k end)
+    end
+    redis.call('select', 1)
+    redis.call('set', 'trace', table.concat({n, tostring({}), select(2, next(seen)), math.random(1e9)}, ' '))
+    return {redis.call('get', 'trace'), collectgarbage('count') * 1024}`;
+  const commands = [call(evalOf(source), evalOf(source)), call(evalOf(SCAN), ['GET', 'trace'])];
+  const [whole, other] = [filled(4 * BUDGET), filled()];
+  const sliced = whole.restored(CONFIG);
+  const { rows } = inTurns(sliced, commands, () => other.one(call(evalOf('return {{}}'))));
+  expect(rows.map(({ status }) => status)).toEqual([STATUS.VALUE, STATUS.VALUE]);
+  expect(rows).toEqual(whole.run(commands));
+  expect(contentDigest(sliced.state)).toEqual(contentDigest(whole.state));
+});
+
+describe('the budget', () => {
+  const statusOf = (source: string): number => filled().one(call(evalOf(source))).status;
+  const GET = "redis.call('get', 'missing')";
+
+  test('bounds the Lua between two commands', () => {
+    const loops = (rounds: number) => `for n = 1, 20 do for m = 1, ${rounds} do end ${GET} end`;
+    expect(statusOf(loops(190_000))).toBe(STATUS.VALUE);
+    expect(statusOf(loops(210_000))).toBe(STATUS.SCRIPT_WORK_LIMIT);
+  });
+
+  test('bounds all that a script does where it cannot pause', () => {
+    const inCoroutine = (count: number) =>
+      `for n = 1, 10 do coroutine.wrap(function() for m = 1, ${count} do ${GET} end end)() ${GET} end`;
+    expect(statusOf(inCoroutine(150))).toBe(STATUS.VALUE);
+    expect(statusOf(inCoroutine(500))).toBe(STATUS.SCRIPT_WORK_LIMIT);
+  });
+
+  test('still grows with the keys that a script finds, as at level 4', () => {
+    const reads = `for n = 0, ${KEYS - 1} do redis.call('get', 'k' .. n) end`;
+    for (const source of [
+      `${reads} for n = 1, 11e6 do end`,
+      `coroutine.wrap(function() ${reads} for n = 1, 11e6 do end end)()`,
+    ]) {
+      for (const level of [4, 5]) {
+        expect(filled(10_000_000, level).one(call(evalOf(source))).status).toBe(STATUS.VALUE);
+      }
+    }
+  });
+});
+
+describe('an endless script', () => {
+  const WRITE = "redis.call('set', 'k1', 'changed') redis.call('sadd', 'tag', 'more')";
+  const ENDLESS = evalOf(`${WRITE} while true do redis.call('get', 'k1') end`);
+
+  test.each([
+    ['no commands', 'while true do end', 1],
+    ['commands', "while true do redis.call('get', 'k1') end", BUDGETS_PER_LONG_REQUEST],
+    ['errors', "while true do pcall(redis.call, 'nonsense') end", BUDGETS_PER_LONG_REQUEST],
+    ['listings', "while true do redis.call('keys', 'x*') end", BUDGETS_PER_LONG_REQUEST],
+    [
+      'a coroutine',
+      "coroutine.wrap(function() while true do redis.call('keys', 'x*') end end)()",
+      1,
+    ],
+  ])('with %s ends after its budgets, and changes nothing', (_, rest, budgets) => {
+    const replica = filled();
+    const { rows, turns } = inTurns(replica, [call(['SET', 'a', '1'], evalOf(`${WRITE} ${rest}`))]);
+    expect(rows).toEqual([{ status: STATUS.SCRIPT_WORK_LIMIT, revision: 0, value: '' }]);
+    expect(budgetsOf(turns)).toBeCloseTo(budgets, 0);
+    expect(Math.max(...turns)).toBeLessThan(BUDGET * (1 + 2 / SLICES_PER_BUDGET));
+    const read = call(['MGET', 'a', 'k1'], ['SCARD', 'tag']);
+    expect(repliesOf(replica.one(read))).toBe(`*2 $-1 $1 1 :${KEYS}`);
+    expect(repliesOf(replica.one(call(evalOf(SCAN))))).toBe(`:${KEYS}`);
+  });
+
+  test('is long only once in an entry, and holds no other script back', () => {
+    const replica = filled();
+    const { rows, turns } = inTurns(replica, Array(10).fill(call(ENDLESS)));
+    expect(new Set(rows.map(({ status }) => status))).toEqual(new Set([STATUS.SCRIPT_WORK_LIMIT]));
+    expect(budgetsOf(turns)).toBeLessThan(BUDGETS_PER_LONG_REQUEST + 11);
+    const either = `while ARGV[1] do redis.call('get', 'k1') end ${BY_KEYS}`;
+    const [, again] = replica.run([call(evalOf(either, 'endless')), call(evalOf(either))]);
+    expect(again!.status).toBe(STATUS.SCRIPT_WORK_LIMIT);
+    const [, next] = replica.run([call(ENDLESS), call(evalOf(either))]);
+    expect(repliesOf(next!)).toBe(`:${KEYS}`);
+  });
+
+  test('that only reads does not affect the same script in the entry', () => {
+    const replica = filled();
+    const either = `while ARGV[1] do redis.call('get', 'k1') end ${BY_KEYS}`;
+    const read = {
+      ...call(['EVAL_RO', either, '0', 'endless']),
+      operation: OPERATION.READ_COMMANDS,
+    };
+    const entry = commandsEntry(replica.state.appliedIndex + 1, 0, [call(evalOf(either))]);
+    const [row] = replica.apply(entry, readBatch([read]));
+    expect(rowsOf(replica.out.reads)[0]!.status).toBe(STATUS.SCRIPT_WORK_LIMIT);
+    expect(repliesOf(row!)).toBe(`:${KEYS}`);
+  });
+});
+
+test('a long script may send more than a request, but not without end', () => {
+  const sending = (count: number) =>
+    evalOf(
+      `for n = 1, ${count} do redis.call('sismember', 'none', ARGV[1]) end`,
+      'x'.repeat(2 ** 20),
+    );
+  const replica = filled(1_000_000_000);
+  expect(replica.one(call(sending(20), ['SET', 'a', '1'])).status).toBe(STATUS.VALUE);
+  expect(replica.one(call(sending(130))).status).toBe(STATUS.TRANSACTION_TOO_LARGE);
+});

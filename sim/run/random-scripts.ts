@@ -26,17 +26,19 @@ const WORDS: Readonly<Record<Name, string>> = {
   loop: '1 key',
   protectedLoop: '1 key',
   commandLoop: '1 key',
+  readLoop: '1 key',
   broken: '0',
 };
 
 const NAMES = Object.keys(WORDS) as Name[];
 /** These need a small budget: the reference knows that they exceed one. */
 const LONG: readonly Name[] = ['longBefore', 'longAfter', 'longBetween'];
-/** How often a drawn runaway script is sent. It undoes the other commands of its call, and the last one is slow. */
+/** How often a drawn runaway script is sent. It undoes the other commands of its call, and the last two are slow. */
 const RUNAWAY_PERMILLE: Partial<Record<Name, number>> = {
   loop: 500,
   protectedLoop: 500,
-  commandLoop: 60,
+  commandLoop: 40,
+  readLoop: 20,
 };
 const USUAL: readonly Name[] = ['call', 'call', 'call', 'pcall', 'trace'];
 const SHAS = new Map(NAMES.map((name) => [name, shaOf(FAMILY[name].source)]));

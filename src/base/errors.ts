@@ -164,7 +164,7 @@ const REQUESTS = {
   SCRIPT_WORK_LIMIT: notApplied(
     EXIT.ERROR,
     'A script exceeded its budget of work. The request changed nothing.',
-    'Do less in one script, or raise the budget with `kv config set script-budget`.',
+    'Check for an endless loop, and do less in one script. Or raise the budget with `kv config set script-budget`.',
   ),
   SCRIPT_MEMORY_LIMIT: notApplied(
     EXIT.ERROR,

@@ -57,7 +57,7 @@ export interface Settings {
   /** Bound of the bytes that session results may hold in a group. */
   readonly sessionResultBytesMax: number;
   readonly featureLevel: number;
-  /** The steps (fuel) that one script may use. A multiple of 1,000. */
+  /** The steps (fuel) that a script may use in one piece (store/scripts/fuel.ts). A multiple of 1,000. */
   readonly scriptBudget: number;
   /** Whether leaders answer reads under a lease (raft/lease.ts). */
   readonly readLeases: boolean;

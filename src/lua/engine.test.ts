@@ -52,7 +52,7 @@ describe('a run', () => {
     const fail = (): never => {
       throw new RangeError('of the host');
     };
-    const host: ScriptHost = { call: fail, mayCall: fail, log: fail };
+    const host: ScriptHost = { call: fail, pass: fail, mayCall: fail, log: fail };
     const script = scriptOf('pcall(redis.call, "x")');
     const run = { script, args: new Arguments(), firstKey: 0, keys: 0, fuel: 1e6, seed: 0 };
     expect(() => luaEngine().run(run, host, new RespWriter())).toThrow('of the host');

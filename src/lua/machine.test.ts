@@ -9,7 +9,7 @@ import { readModule } from './module-file.ts';
 import { Sandbox } from './sandbox.ts';
 import { scriptOf } from './testing/evaluate.ts';
 
-const HOST: ScriptHost = { call: () => 0, mayCall: () => null, log: () => {} };
+const HOST: ScriptHost = { call: () => 0, pass: () => 0, mayCall: () => null, log: () => {} };
 const COMPARED_BYTES = 8 * 1024 * 1024;
 
 test('an image restores every byte that Lua can read, also after a trap', () => {

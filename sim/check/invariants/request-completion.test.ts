@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { NODE_DEFAULTS } from '../../../src/node/config.ts';
 import { Rows } from '../../../src/node/requests/batch.ts';
 import type { Requester } from '../../../src/node/requests/requester.ts';
+import { ScriptCosts } from '../../../src/node/requests/script-costs.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { checkRequestsTracked, checkRequestTimeouts } from './request-completion.ts';
 
@@ -58,6 +60,7 @@ describe('timeouts', () => {
       const config = { id: 1, requestTimeoutMs: TIMEOUT_MS };
       checkRequestTimeouts({
         config,
+        scriptCosts: new ScriptCosts({ ...NODE_DEFAULTS, ...config }),
         routes: [{ routing: group, replica: { proposals: group, readRounds: group } }],
         now,
         phase: 'serving',

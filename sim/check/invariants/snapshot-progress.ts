@@ -97,7 +97,7 @@ function checkEnded(node: number, { files, raft }: Group, before: TempFile): voi
 
 /** Runs after a turn of a serving node. */
 export function checkSnapshotStatesAgree({ config, groups }: NodeState): void {
-  for (const { id, raft, rebuild, files, install } of groups) {
+  for (const { id, raft, rebuild, files, install, store } of groups) {
     const { incoming } = install;
     const subject = `group ${id} of node ${config.id}`;
     if (raft.isQuarantined !== (rebuild !== null)) {
@@ -109,7 +109,8 @@ export function checkSnapshotStatesAgree({ config, groups }: NodeState): void {
       if (tempFile !== null || isBusy || !mayHaveFile) continue;
       violate('memory-bound', `${subject} keeps the file of an abandoned snapshot`);
     }
-    if (incoming !== null && files.load === null) {
+    // A loaded snapshot waits for the end of a paused job.
+    if (incoming !== null && files.load === null && store.paused === null) {
       violate('liveness', `${subject} waits for a snapshot that is not being loaded`);
     }
   }

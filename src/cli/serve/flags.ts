@@ -131,7 +131,7 @@ function serveOptions(): Option[] {
     ).argParser(size),
     new Option(
       '--script-budget <steps>',
-      `work that one script may do in a new cluster (default: "${SCRIPT_BUDGET_DEFAULT / 1e6}M")`,
+      `work of a script between two commands, in a new cluster (default: "${SCRIPT_BUDGET_DEFAULT / 1e6}M")`,
     ).argParser(scriptSteps),
     new Option('--watch-history <size>', 'memory for the changes that watches resume from; 0: none')
       .argParser(sizeOrZero)

@@ -59,7 +59,7 @@ export interface ScriptServices {
   readonly engine: ScriptEngine;
   ringOf(groupCount: number): KeyOwners;
   /** The script of these words has cost this much work, so far or in all. `isLogged`: in an entry. */
-  ran(args: Arguments, work: number, isLogged: boolean): void;
+  ran(args: Arguments, work: number, isLogged: boolean, hasPaused: boolean): void;
   log(level: number, line: string, isLogged: boolean): void;
 }
 

@@ -143,10 +143,12 @@ export class RedisLibrary implements RunningScript {
     let problem = count === 0 ? 'Please specify at least one argument for this redis lib call' : '';
     this.#words.begin(lua.bytes, count);
     for (let index = 1; index <= count && problem === ''; index++) {
-      if (lua.type(index) === TYPE.NUMBER) this.#spell(index);
-      if (lua.type(index) === TYPE.STRING) {
-        lua.c.burn(FUEL.VALUE + copyFuel(lua.length(index)));
-        this.#words.push(lua.stringAt(index), lua.length(index));
+      const type = lua.type(index);
+      if (type === TYPE.NUMBER) this.#spell(index);
+      if (type === TYPE.NUMBER || type === TYPE.STRING) {
+        const length = lua.length(index);
+        lua.c.burn(FUEL.VALUE + copyFuel(length));
+        this.#words.push(lua.stringAt(index), length);
       } else problem = 'Lua redis lib command arguments must be strings or integers';
     }
     if (problem !== '') pushError(lua, this.#names, `ERR ${problem}`);

@@ -14,6 +14,7 @@ import { usedBytes } from '../../core/wal/state.ts';
 import { type Group, isLeading } from '../group.ts';
 import { HeldMessages } from '../replication/held-messages.ts';
 import { ReadBatchBuilder, WriteBatchBuilder } from '../requests/batch.ts';
+import { leaderOf } from '../route.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { loggedBytes } from '../storage/log-limits.ts';
 import { routeOf } from './create-route.ts';
@@ -38,8 +39,8 @@ function scriptServices(node: NodeState, id: GroupId): ScriptServices {
     engine: scripts.engine,
     ringOf: keyRing,
     // Stale reads go on without a quorum, and must not put off the timeouts that report that.
-    ran: (args, work, isLogged) =>
-      node.scriptCosts.ran(args, work, isLogged || hasLeader(node, id)),
+    ran: (args, work, isLogged, hasPaused) =>
+      node.scriptCosts.ran(args, work, isLogged || hasLeader(node, id), hasPaused),
     log(level, line, isLogged) {
       const group = findGroup(node, id);
       if (!isLogged || (group !== null && isLeading(group))) scripts.log(level, line);
@@ -48,7 +49,7 @@ function scriptServices(node: NodeState, id: GroupId): ScriptServices {
 }
 
 const hasLeader = (node: NodeState, id: GroupId): boolean =>
-  (findGroup(node, id)?.raft.leaderMember ?? null) !== null;
+  leaderOf(node, node.routes[id]!) !== null;
 
 /** Starts to open a group's snapshot files. `mark`: the index of the WAL's newest snapshot mark. */
 export function openFiles(node: NodeState, group: GroupId, mark: LogIndex): SnapshotsState {

@@ -49,6 +49,7 @@ test('the time of long scripts in entries is added to the timeout, until they ar
   }
   expect([costs.patienceMs(), costs.patienceMs(0.5)]).toEqual([12_500, 10_000]);
   costs.beginTurn(millis(13_000), false);
+  costs.sweep();
   expect(costs.patienceMs()).toBe(5_000);
 });
 

@@ -98,15 +98,14 @@ export class ScriptCosts {
   }
 
   /** `work`: so far. `isCredited`: the time of a long script counts for rule 4. */
-  ran(args: Arguments, work: number, isCredited: boolean): void {
+  ran(args: Arguments, work: number, isCredited: boolean, hasPaused = false): void {
     const known = this.#known;
     const name = nameOf(args);
     const before = known.get(name) ?? UNKNOWN;
     if (before === UNKNOWN && known.size === KNOWN_MAX) known.clear();
     known.set(name, Math.max(work, Math.floor(DECAY * before)));
-    if (work < LONG_WORK) return;
-    if (before < LONG_WORK) this.beWary();
-    this.#hasRunLong ||= isCredited;
+    if (work >= LONG_WORK && before < LONG_WORK) this.beWary();
+    if (work >= LONG_WORK || hasPaused) this.#hasRunLong ||= isCredited;
   }
 
   /** A script was dearer than expected, so unknown ones may be too. */
@@ -132,7 +131,12 @@ export class ScriptCosts {
       this.#ranLongAt = now;
       this.#ranHereAt = now;
       this.#hasRunLong = isInJob;
-    } else if (this.#addedMs > 0 && now - this.#ranLongAt > requestTimeoutMs) this.#addedMs = 0;
+    }
     this.#now = now;
+  }
+
+  /** Call it before requests are timed out. What rule 4 adds ends one timeout after the last long script. */
+  sweep(): void {
+    if (this.#now - this.#ranLongAt > this.#config.requestTimeoutMs) this.#addedMs = 0;
   }
 }

@@ -134,6 +134,12 @@ export const FAMILY = {
     run: stopping(STATUS.SCRIPT_WORK_LIMIT),
   },
   commandLoop: { source: `while true do ${WRITE} end`, run: stopping(STATUS.SCRIPT_WORK_LIMIT) },
+  readLoop: {
+    source: "while true do redis.call('time') end",
+    run() {
+      throw new Stopped(STATUS.SCRIPT_WORK_LIMIT);
+    },
+  },
   broken: {
     source: 'return (',
     run: null,

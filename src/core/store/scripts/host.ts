@@ -201,6 +201,7 @@ export class Host implements ScriptHost {
       const { mayBeLong } = this.fuel;
       if (mayBeLong && payload.used > STEPS_BUFFER_BYTES) payload.renew(2 * STEPS_BUFFER_BYTES);
       const { used } = payload;
+      call.isPaged = (command.flags & COMMAND.PAGED) !== 0;
       this.#reply = beginSteps(context, command.translate!);
       if (mayBeLong) this.#sentBytes += payload.used - used;
       if (payload.used > TX_BYTES_MAX) return RUN.TOO_LARGE;

@@ -96,6 +96,48 @@ test('neither the ends of turns, nor other scripts, nor a restore change what a 
   expect(contentDigest(sliced.state)).toEqual(contentDigest(whole.state));
 });
 
+test('KEYS lists more than a page', () => {
+  const replica = Replica.formed({}, CONFIG);
+  const names = Array.from({ length: 300 }, (_, n) => `${n}`.padEnd(5_000));
+  replica.one(call(['MSET', ...names.flatMap((name) => [name, '1'])]));
+  const replies = replica.one(call(evalOf("return #redis.call('keys', '*')"), ['KEYS', '*']));
+  expect(repliesOf(replies)).toBe(':300 -ERR too many keys for KEYS. Use SCAN.');
+});
+
+test('a SCAN between many writes gives the pages that it gives outside a script', () => {
+  const replica = filled(4 * BUDGET);
+  const script = `local cursor, log = '0', {}
+    local function call(...) log[#log + 1] = {{...}, redis.call(...)} return log[#log][2] end
+    repeat
+      local page = call('scan', cursor, 'count', '20')
+      cursor = page[1]
+      for n, key in ipairs(page[2]) do
+        if n % 3 == 0 then call('del', key, 'k' .. math.random(${KEYS}))
+        elseif n % 3 == 1 then call('setnx', 'new' .. math.random(${KEYS}), '1') end
+      end
+      if #log % 7 == 0 then call('select', '1') call('setnx', cursor, '1') call('flushdb') call('select', '0') end
+    until cursor == '0'
+    return cjson.encode(log)`;
+  const plain = replica.restored(CONFIG);
+  const log: [string[], unknown][] = JSON.parse(
+    repliesOf(replica.one(call(evalOf(script)))).replace(/^\S+ /, ''),
+  );
+  let pages = 0;
+  let isElsewhere = false;
+  for (const [words, reply] of log) {
+    if (words[0] === 'select') isElsewhere = words[1] === '1';
+    if (isElsewhere || words[0] === 'select') continue;
+    const texts = repliesOf(plain.one(call(words)))
+      .split(' ')
+      .filter((it) => !/^[$*]/.test(it));
+    if (words[0] !== 'scan') continue;
+    const [cursor, keys] = reply as [string, string[]];
+    expect([cursor, ...Object.values(keys)]).toEqual(texts);
+    pages++;
+  }
+  expect(pages).toBeGreaterThan(90);
+});
+
 describe('the budget', () => {
   const statusOf = (source: string): number => filled().one(call(evalOf(source))).status;
   const GET = "redis.call('get', 'missing')";

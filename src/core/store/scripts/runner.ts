@@ -123,8 +123,9 @@ export class ScriptRunner implements Scripts {
     }
     // A missing script would look cheap.
     if (fault === NO_SCRIPT) return;
-    config.scripts.ran(args, budget.spent - before, !this.#context.progress.isRead);
-    return this.#paused === null ? undefined : this.#rest(budget.spent - before);
+    const hasPaused = this.#paused !== null;
+    config.scripts.ran(args, budget.spent - before, !this.#context.progress.isRead, hasPaused);
+    return hasPaused ? this.#rest(budget.spent - before) : undefined;
   }
 
   load(source: Uint8Array, out: RespWriter, isPinned: boolean): void {
@@ -171,7 +172,7 @@ export class ScriptRunner implements Scripts {
   /** Runs the script's first slice, which is all of most scripts. */
   #execute(out: RespWriter): void {
     const { budget, config, settings } = this.#state;
-    const { call, runaways } = this.#context;
+    const { call, draft, runaways } = this.#context;
     const { spent, limit } = budget;
     const { fuel } = this.#host;
     const hasRunAway = runaways.size > 0 && runaways.has(this.#name);
@@ -180,6 +181,7 @@ export class ScriptRunner implements Scripts {
     this.#run.fuel = fuel.granted;
     budget.spent = 0;
     call.isInScript = true;
+    draft.isInLongScript = mayBeLong;
     this.#endSlice(config.scripts.engine.run(this.#run, this.#host, out), 0);
     budget.spent += spent;
     budget.limit = limit;
@@ -202,7 +204,7 @@ export class ScriptRunner implements Scripts {
       work += budget.spent;
       budget.spent += spent;
       budget.limit = limit;
-      config.scripts.ran(list.args, work, !progress.isRead);
+      config.scripts.ran(list.args, work, !progress.isRead, true);
     }
     if (this.stop !== RUN.DONE) runaways.add(this.#name);
   }
@@ -223,6 +225,7 @@ export class ScriptRunner implements Scripts {
     budget.spent = Math.max(budget.spent, WORK.FUEL * (used - usedBefore + engine.localFuel));
     if (this.#paused !== null) return;
     this.#fuelUsed += used;
+    draft.isInLongScript = false;
     if (host.beganByFreeing === true) draft.hasMargin = true;
     if (outcome === SCRIPT_OUTCOME.OUT_OF_FUEL) this.stop = RUN.OUT_OF_FUEL;
     else if (outcome === SCRIPT_OUTCOME.OUT_OF_MEMORY) this.stop = RUN.OUT_OF_MEMORY;
@@ -244,6 +247,7 @@ export class ScriptRunner implements Scripts {
     this.#paused = null;
     this.#context.progress.isInStep = false;
     this.#context.listing = null;
+    this.#context.draft.isInLongScript = false;
   }
 
   /** Reads are not replicated, so they must not affect the scripts of their entry. */

@@ -45,6 +45,8 @@ export class StoreCall implements ScriptCall, KeySpace {
   /** The words of the running command, which may be a script's. */
   args: Arguments;
   isInScript = false;
+  /** A script's command has the flag PAGED. */
+  isPaged = false;
   /** A guard has failed. */
   skipsRest = false;
   clockMs = 0;

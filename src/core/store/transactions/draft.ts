@@ -33,6 +33,7 @@ import type { StoreState } from '../state.ts';
 import { isLarge, isLease, NO_DEADLINE, newRecordView, readRecord } from '../table/record.ts';
 import { logicalBytesOf, type Table } from '../table/table.ts';
 import type { ValueEdits } from '../value-edits.ts';
+import type { ChangeBuckets } from './change-buckets.ts';
 
 const NONE = new Uint8Array(0);
 /** The work of visiting one key object. */
@@ -109,6 +110,10 @@ export class Draft {
   /** The first `changedCount` are the changed keys, in the order of their first change. */
   readonly changed: DraftKey[] = [];
   changedCount = 0;
+  /** A long script runs. Its fuel bounds its listings, so they count no `workBytes`. */
+  isInLongScript = false;
+  /** Its listings make and use it. */
+  changeBuckets: ChangeBuckets | null = null;
   /** How many changed keys the commit has prepared, and how many it has stored. */
   preparedCount = 0;
   committedCount = 0;
@@ -236,6 +241,7 @@ export class Draft {
     if (this.taken.size > 0) this.#freeTaken();
     this.#index.clear();
     this.changedCount = 0;
+    this.changeBuckets = null;
     this.held = null;
     this.#state = null;
     this.#record.bytes = NONE;
@@ -498,6 +504,7 @@ export class Draft {
     if ((databases & this.#usedDatabases) === 0) return forgotten;
     const keys = this.#keys;
     let kept = 0;
+    this.changeBuckets = null;
     this.budget.spent += VISIT_WORK * (this.#index.count + this.changedCount);
     this.#index.filter((row) => {
       const key = keys[row]!;

@@ -6,6 +6,7 @@ import { KEY_OVERHEAD_BYTES } from '../../types.ts';
 import { TableIterator } from '../table/iterator.ts';
 import { hasPassed, newRecordView, readRecord } from '../table/record.ts';
 import type { Table } from '../table/table.ts';
+import { BUCKETED_CHANGES_MIN, BUCKETS, bucketOf, ChangeBuckets } from './change-buckets.ts';
 import type { Draft, DraftKey } from './draft.ts';
 
 export interface Hashed {
@@ -75,6 +76,9 @@ export class KeyWalk implements Hashed {
   /** The changed keys that are still to come, among the first `#sorted` of the draft's. */
   #changes: Heap<DraftKey> | null = null;
   #sorted = 0;
+  /** Not null: `#changes` has only those of one bucket, and the next comes from here. */
+  #buckets: ChangeBuckets | null = null;
+  #nextBucket = BUCKETS;
   /** The last shard that was found to have a key that has not expired. */
   #liveShard = -1;
 
@@ -86,7 +90,13 @@ export class KeyWalk implements Hashed {
     this.#iterator = new TableIterator(this.#table);
     this.#records = records ?? this.#iterator;
     if (!draft.isFlushed(draft.database)) this.#iterator.seek(from.hashHigh, from.hashLow);
-    draft.workBytes += KEY_OVERHEAD_BYTES * draft.changedCount;
+    if (!draft.isInLongScript) draft.workBytes += KEY_OVERHEAD_BYTES * draft.changedCount;
+    else if (draft.changedCount >= BUCKETED_CHANGES_MIN) {
+      draft.changeBuckets ??= new ChangeBuckets();
+      this.#buckets = draft.changeBuckets;
+      this.#nextBucket = bucketOf(from.hashHigh);
+      this.#sorted = draft.changedCount;
+    }
   }
 
   /** Moves towards the next key. True: it has reached that key, or the end. */
@@ -94,13 +104,14 @@ export class KeyWalk implements Hashed {
     const draft = this.#draft;
     draft.budget.spent += WORK.KEY;
     if (this.#sorted < draft.changedCount) {
-      const key = draft.changed[this.#sorted++]!;
-      const isToCome = key.database === draft.database && compareHashes(key, this.#from) >= 0;
-      this.#changes ??= new Heap(compareKeys);
-      if (isToCome) this.#changes.push(key);
+      this.#addChange(draft.changed[this.#sorted++]!);
       return false;
     }
     const change = this.#changes?.peek() ?? null;
+    if (change === null && this.#nextBucket < BUCKETS) {
+      if (!this.#buckets!.addSome(draft)) this.#addBucket(this.#buckets!);
+      return false;
+    }
     const hasRecord = this.#readRecord(this.needsHash || change !== null);
     this.isAtEnd = change === null && !hasRecord;
     if (this.isAtEnd) return true;
@@ -119,6 +130,20 @@ export class KeyWalk implements Hashed {
     this.type = change!.type;
     if (change!.exists) this.#moveTo(change!.key, change!, change!, true);
     return change!.exists;
+  }
+
+  #addChange(key: DraftKey): void {
+    const isToCome = key.database === this.#draft.database && compareHashes(key, this.#from) >= 0;
+    this.#changes ??= new Heap(compareKeys);
+    if (isToCome) this.#changes.push(key);
+  }
+
+  #addBucket(buckets: ChangeBuckets): void {
+    const bucket = buckets.firstFrom(this.#nextBucket);
+    const keys = buckets.keysIn(bucket);
+    this.#draft.budget.spent += bucket - this.#nextBucket + WORK.CELL * keys.length;
+    for (const key of keys) this.#addChange(key);
+    this.#nextBucket = bucket + 1;
   }
 
   /** Leaves out the rest of the current shard's records if all of them have expired. */

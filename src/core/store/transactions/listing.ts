@@ -3,7 +3,8 @@
  *
  * 1. A cursor is the next hash to visit. The order depends only on the table seed, so a cursor is
  *    valid across resizes, restarts and nodes. Keys with equal hashes stay on one page.
- * 2. A page is bounded by the keys that it visits, not by those that it returns.
+ * 2. A page is bounded by the keys that it visits, not by those that it returns. In a long script,
+ *    the page of KEYS has no bound but the size of a result.
  * 3. Each returns false when it pauses for the budget. Call it again, with nothing else run on the
  *    store in between, until it returns true. Every call makes progress.
  */
@@ -65,6 +66,7 @@ function* writePage(context: TxContext): Listing {
     : null;
   const walk = new KeyWalk(draft, from, records);
   let bytesLeft = SCAN_BYTES_MAX;
+  const isWhole = draft.isInLongScript && call.isPaged;
   let found = 0;
   for (;;) {
     if (budget.isSpent) yield;
@@ -73,9 +75,11 @@ function* writePage(context: TxContext): Listing {
     if (!walk.step()) continue;
     if (walk.isAtEnd || ((keysLeft <= 0 || bytesLeft <= 0) && !walk.hasSameHash)) break;
     const { keyAt, keyBytes } = walk;
-    keysLeft--;
-    bytesLeft -= keyBytes;
-    draft.workBytes += KEY_OVERHEAD_BYTES + keyBytes;
+    if (!isWhole) {
+      keysLeft--;
+      bytesLeft -= keyBytes;
+    } else if (rows.isTooLarge) return;
+    if (!draft.isInLongScript) draft.workBytes += KEY_OVERHEAD_BYTES + keyBytes;
     const isWanted = walk.exists && (wantedType === null || walk.type === wantedType);
     const isFound =
       isWanted && hasPrefix(command, walk) && glob.matches(walk.bytes, keyAt, keyAt + keyBytes);

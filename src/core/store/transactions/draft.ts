@@ -463,10 +463,11 @@ export class Draft {
     key.storedDeadline = record.deadline;
     key.address = address;
     if (isLease(record)) key.deadline = leaseClock.deadlineOf(record);
+    key.wasExpired = this.logTime > key.deadline;
     const { bytes, valueAt } = record;
     const hasFieldDeadlines =
       record.isTyped && bytes[valueAt + TYPED.TREES]! >= HAS_FIELD_DEADLINES;
-    key.wasExpired = this.logTime > (hasFieldDeadlines ? endOfHash(bytes, valueAt) : key.deadline);
+    if (hasFieldDeadlines) key.wasExpired = this.logTime > endOfHash(bytes, valueAt);
     if (key.wasExpired) return;
     this.foundKeys++;
     if (key.deadline < this.earliestDeadline) this.earliestDeadline = key.deadline;

@@ -5,6 +5,7 @@
  *    event. So none is skipped or repeated, and no revision is split.
  * 2. Progress passes no event, and is never behind the watcher.
  * 3. Only a compaction beyond its next revision cancels it.
+ * 4. If it starts at the compacted revision, that revision's events lack their previous values.
  */
 import type { Draft, Message } from '../../src/core/protocol/grpc/messages.ts';
 import { encodeMessage } from '../../src/core/protocol/grpc/objects.ts';
@@ -43,7 +44,11 @@ export class EtcdWatchCheck {
 
   events(events: readonly Message<'Event'>[]): void {
     const last = events.at(-1)!.kv!.modRevision;
-    const [actual, expected] = [events, this.#eventsThrough(last)].map((list) =>
+    // Rule 4.
+    const isBare =
+      this.next <= this.#reference.compacted &&
+      events.every(({ kv, prevKv }) => kv!.modRevision > this.next || prevKv === null);
+    const [actual, expected] = [events, this.#eventsThrough(last, isBare)].map((list) =>
       text(encodeMessage('WatchResponse', { events: list })),
     );
     if (actual !== expected)
@@ -72,7 +77,7 @@ export class EtcdWatchCheck {
     this.next = revision;
   }
 
-  #eventsThrough(revision: number): Draft<'Event'>[] {
+  #eventsThrough(revision: number, isBare = false): Draft<'Event'>[] {
     const { scope } = this;
     const changes = this.#reference.history.revisions.slice(this.next, revision + 1).flat();
     return changes
@@ -82,7 +87,10 @@ export class EtcdWatchCheck {
       .map(({ kv, previous }) => ({
         type: Number(kv.version === 0),
         kv,
-        prevKv: scope.prevKv && kv.version !== 1 ? previous!.kv : null,
+        prevKv:
+          scope.prevKv && kv.version !== 1 && !(isBare && kv.modRevision === this.next)
+            ? previous!.kv
+            : null,
       }));
   }
 }

@@ -68,6 +68,14 @@ test('a compaction cancels the watcher that is behind, and not the idle one', ()
   expect([slow.responses.at(-1)!.compactRevision, ...drain(idle)]).toEqual([81, 82, 82]);
 });
 
+test('a watch from the compacted revision gets its events without previous values', () => {
+  const { client } = start();
+  for (const value of '123') client.put('/a', value);
+  client.ask('Compact', { revision: 3 });
+  const { events } = client.watch({ ...under('/a'), startRevision: 3, prevKv: true }).next();
+  expect(events.map(({ prevKv }) => prevKv?.modRevision)).toEqual([undefined, 3]);
+});
+
 test('progress is never below a named start, and an idle watcher gets it by itself', () => {
   const { scenario, client } = start();
   const watch = client.watch({ ...under('/a'), startRevision: 3, progressNotify: true });

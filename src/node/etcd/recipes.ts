@@ -96,7 +96,7 @@ export class Run implements Stream, Outlet {
   /** Returns the revision of the range's first change after `revision`. 0: a compaction hides it. */
   *change({ key, end }: KeyRange, revision: number, wantsPuts: boolean): Steps<number> {
     const { watchers } = this.#node.etcd;
-    const kinds = { wantsPuts, wantsDeletes: true, wantsPrevious: false };
+    const kinds = { wantsPuts, wantsDeletes: true, previousAfter: Number.POSITIVE_INFINITY };
     const response = yield (done) => {
       if (watchers.bytes >= WATCHER_BYTES_MAX) return done(ETCD_ERROR.TOO_MANY_REQUESTS);
       this.#wake = done;

@@ -97,7 +97,8 @@ export class WatchStream implements Stream, Outlet {
       start: namedStart === 0 ? space.revision + 1 : namedStart,
       wantsPuts: !filters.includes(NO_PUT),
       wantsDeletes: !filters.includes(NO_DELETE),
-      wantsPrevious: request.prevKv,
+      // What the compacted revision has replaced counts as gone. Kubernetes relies on that.
+      previousAfter: request.prevKv ? space.compacted : Number.POSITIVE_INFINITY,
     });
     const { fragment: allowsFragments, progressNotify: wantsProgress } = request;
     const watch = { watcher, allowsFragments, wantsProgress, namedStart, isQuiet: true };

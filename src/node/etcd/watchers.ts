@@ -52,7 +52,8 @@ export interface WatchOptions extends KeyRange {
   readonly start: number;
   readonly wantsPuts: boolean;
   readonly wantsDeletes: boolean;
-  readonly wantsPrevious: boolean;
+  /** Events after this revision have their previous values. Infinity: none has. */
+  readonly previousAfter: number;
 }
 
 /** The next version to read. */
@@ -274,11 +275,12 @@ export class Watchers {
     const isWanted = version.isDelete ? options.wantsDeletes : options.wantsPuts;
     if (!isWanted || this.#revision < options.start || !isInRange(this.#key, options))
       return WORK.CELL;
-    const form = Number(options.wantsPrevious);
+    const withPrevious = this.#revision > options.previousAfter;
+    const form = Number(withPrevious);
     const before = this.#encodedBytes;
     if (this.#encoded[form] === null) {
       const writer = this.#writer.clear();
-      version.writeEvent(writer, EVENTS_FIELD, options.wantsPrevious);
+      version.writeEvent(writer, EVENTS_FIELD, withPrevious);
       this.#encoded[form] = this.#pool.copy(writer.bytes.subarray(0, writer.used));
       this.#encodedBytes += writer.used;
     }

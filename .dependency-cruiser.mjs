@@ -7,7 +7,7 @@
 const TEST = '\\.test\\.ts$';
 const BASE = '^src/base/';
 /** The protocol and the store both use the table of commands (ADR 0025), rights and members. */
-const CORE_SHARED = '^src/core/([^/]+\\.ts$|commands/|access/|roster/|placement/|etcd/)';
+const CORE_SHARED = '^src/core/([^/]+\\.ts$|commands/|rdb/|access/|roster/|placement/|etcd/)';
 const PORTS = '^src/ports/';
 /** What puts the runtime together: the command line and the library. */
 const COMPOSITION_ROOT = '^src/(main\\.ts$|index\\.ts$|cli/|embedded/)';

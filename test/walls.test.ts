@@ -73,6 +73,7 @@ const violations: readonly (readonly [string, string, string])[] = [
   ['base-is-a-leaf', 'src/base/npm.ts', "import 'pino';"],
   ['base-is-a-leaf', 'src/base/builtin.ts', "import 'node:crypto';"],
   ['core-shared-imports-base', 'src/core/entry.ts', "import './raft/vote.ts';"],
+  ['core-shared-imports-base', 'src/core/rdb/machine.ts', "import '../raft/vote.ts';"],
   ['core-shared-imports-base', 'src/core/npm.ts', "import 'xstate';"],
   ['core-shared-imports-base', 'src/core/builtin.ts', "import 'node:fs';"],
   ['machines-stand-alone', 'src/core/wal/machine.ts', "import '../raft/vote.ts';"],

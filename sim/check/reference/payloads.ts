@@ -1,0 +1,48 @@
+/** Makes and reads whole payloads of DUMP at once, with the codec of the real store. */
+import { concatBytes } from '../../../src/base/bytes.ts';
+import { damageIn, type Job, type Meter } from '../../../src/core/rdb/format.ts';
+import { RdbOutput } from '../../../src/core/rdb/output.ts';
+import type { Part, ValueType } from '../../../src/core/rdb/parts.ts';
+import { inputOf, openPayload } from '../../../src/core/rdb/payload.ts';
+import { readerOf } from '../../../src/core/rdb/values.ts';
+import { encodingOf, type Value, versionOf, writeValue } from '../../../src/core/rdb/writer.ts';
+
+export const UNMETERED: Meter = { spend() {}, isDue: false };
+
+export function finish<Result>(job: Job<Result>): Result {
+  for (;;) {
+    const step = job.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+export function framed(version: number, writeBody: (output: RdbOutput) => void): Uint8Array {
+  const chunks: Uint8Array[] = [];
+  const output = new RdbOutput(UNMETERED, (source, at, count) => {
+    chunks.push(new Uint8Array(source.subarray(at, at + count)));
+  });
+  writeBody(output);
+  output.u16(version);
+  output.end();
+  return concatBytes(chunks);
+}
+
+export const payloadOf = (value: Value): Uint8Array =>
+  framed(versionOf(value), (output) => {
+    output.byte(encodingOf(value));
+    finish(writeValue(output, value));
+  });
+
+/** Null: its frame is wrong. A text: its damage. */
+export function partsOf(bytes: Uint8Array): { type: ValueType; parts: Part[] } | string | null {
+  const payload = finish(openPayload(bytes, UNMETERED));
+  if (payload === null) return null;
+  const reader = readerOf(payload.body[0] ?? -1, payload.version);
+  if (reader === null) return 'its encoding is unknown';
+  const input = inputOf(payload, UNMETERED, 0x100_0000);
+  const parts: Part[] = [];
+  finish(input.byte());
+  const damage = finish(damageIn(reader.read(input, (part) => void parts.push(part))));
+  if (damage !== null) return damage;
+  return finish(input.isAtEnd()) ? { type: reader.type, parts } : 'bytes follow the value';
+}

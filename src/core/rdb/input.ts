@@ -1,0 +1,170 @@
+/**
+ * Reads the numbers and strings of RDB from bytes that nobody vouches for.
+ *
+ * 1. Its methods are jobs. While one lacks bytes it yields with `isStarved` set, until `feed` or `end`.
+ * 2. A length allocates nothing before its bytes have arrived, and never more than `stringBytesMax`.
+ * 3. A string that it returns stays valid. It may be a view of a chunk, so chunks must not change.
+ * 4. Damage throws, so run the job through `damageIn`.
+ */
+import { concatBytes, getU16, getU32, getU32BE, joinU64 } from '../../base/bytes.ts';
+import { asciiBytes } from '../../base/text.ts';
+import { WORK } from '../budget.ts';
+import { expect, type Job, type Meter, PREFIX } from './format.ts';
+import { expand, RATIO_MAX } from './lzf.ts';
+
+/** Stands for a string of more than `stringBytesMax`, which was passed over. Compare by identity. */
+export const TOO_LONG = new Uint8Array(0);
+
+const NO_LENGTH = 'a length has an unknown form';
+/** It holds nothing between calls. */
+const BITS = new DataView(new ArrayBuffer(8));
+
+/** Little-endian. */
+export function viewOf8(bytes: Uint8Array, at: number): DataView {
+  BITS.setUint32(0, getU32(bytes, at + 4));
+  BITS.setUint32(4, getU32(bytes, at));
+  return BITS;
+}
+
+export class RdbInput {
+  readonly meter: Meter;
+  /** No string that is read from now on may be longer. */
+  stringBytesMax: number;
+  /** The bytes of all strings so far, expanded. */
+  stringBytes = 0;
+  isStarved = false;
+  #bytes: Uint8Array = new Uint8Array(0);
+  #at = 0;
+  /** The offset of `#bytes` in the whole input. */
+  #base = 0;
+  #chunks: Uint8Array[] = [];
+  #chunkBytes = 0;
+  #hasEnded = false;
+
+  constructor(meter: Meter, stringBytesMax: number) {
+    this.meter = meter;
+    this.stringBytesMax = stringBytesMax;
+  }
+
+  /** How many bytes have been read. */
+  get offset(): number {
+    return this.#base + this.#at;
+  }
+
+  feed(chunk: Uint8Array): void {
+    this.#chunks.push(chunk);
+    this.#chunkBytes += chunk.length;
+    this.isStarved = false;
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+    this.isStarved = false;
+  }
+
+  *isAtEnd(): Job<boolean> {
+    return !(yield* this.#fill(1));
+  }
+
+  *byte(): Job<number> {
+    if (this.#at === this.#bytes.length) yield* this.#need(1);
+    return this.#bytes[this.#at++]!;
+  }
+
+  *bytes(count: number): Job<Uint8Array> {
+    if (this.#at + count > this.#bytes.length) yield* this.#need(count);
+    this.#at += count;
+    return this.#bytes.subarray(this.#at - count, this.#at);
+  }
+
+  *i64(): Job<bigint> {
+    return viewOf8(yield* this.bytes(8), 0).getBigInt64(0);
+  }
+
+  *double(): Job<number> {
+    return viewOf8(yield* this.bytes(8), 0).getFloat64(0);
+  }
+
+  /** A count or a size. One beyond 2^53 is rounded, and no input has as many bytes. */
+  *length(): Job<number> {
+    const first = yield* this.byte();
+    return first < 0x40 ? first : yield* this.#longLength(first);
+  }
+
+  /** A length that is a value, and needs all of its 64 bits. */
+  *u64(): Job<bigint> {
+    const first = yield* this.byte();
+    if (first !== PREFIX.U64) return BigInt(first < 0x40 ? first : yield* this.#longLength(first));
+    const bytes = yield* this.bytes(8);
+    return (BigInt(getU32BE(bytes, 0)) << 32n) | BigInt(getU32BE(bytes, 4));
+  }
+
+  /** It may be TOO_LONG. */
+  *string(): Job<Uint8Array> {
+    const first = yield* this.byte();
+    this.meter.spend(4 * WORK.CELL);
+    if (first === PREFIX.LZF) return yield* this.#compressed();
+    if (first >= PREFIX.I8) return asciiBytes(`${yield* this.#integer(first)}`);
+    const length = first < 0x40 ? first : yield* this.#longLength(first);
+    if (length > this.stringBytesMax) return yield* this.#skip(length);
+    this.stringBytes += length;
+    return yield* this.bytes(length);
+  }
+
+  *#longLength(first: number): Job<number> {
+    if (first < PREFIX.U32) return ((first & 0x3f) << 8) | (yield* this.byte());
+    if (first === PREFIX.U32) return getU32BE(yield* this.bytes(4), 0);
+    expect(first === PREFIX.U64, NO_LENGTH);
+    const bytes = yield* this.bytes(8);
+    return joinU64(getU32BE(bytes, 0), getU32BE(bytes, 4));
+  }
+
+  *#integer(first: number): Job<number> {
+    if (first === PREFIX.I8) return ((yield* this.byte()) << 24) >> 24;
+    if (first === PREFIX.I16) return (getU16(yield* this.bytes(2), 0) << 16) >> 16;
+    expect(first === PREFIX.I32, NO_LENGTH);
+    return getU32(yield* this.bytes(4), 0) | 0;
+  }
+
+  *#compressed(): Job<Uint8Array> {
+    const packedBytes = yield* this.length();
+    const length = yield* this.length();
+    const isPossible = length <= RATIO_MAX * packedBytes && packedBytes <= 2 * length;
+    expect(length > 0 && isPossible, 'a compressed string has a false length');
+    if (length > this.stringBytesMax) return yield* this.#skip(packedBytes);
+    this.stringBytes += length;
+    return yield* expand(yield* this.bytes(packedBytes), length, this.meter);
+  }
+
+  *#skip(count: number): Job<Uint8Array> {
+    for (let left = count; left > 0; ) {
+      yield* this.#need(1);
+      const step = Math.min(left, this.#bytes.length - this.#at);
+      this.#at += step;
+      left -= step;
+    }
+    return TOO_LONG;
+  }
+
+  *#need(count: number): Job {
+    expect(yield* this.#fill(count), 'it ends too early');
+  }
+
+  /** Makes the next `count` bytes lie together. False: the input has fewer. */
+  *#fill(count: number): Job<boolean> {
+    const held = this.#bytes.length - this.#at;
+    while (held + this.#chunkBytes < count) {
+      if (this.#hasEnded) return false;
+      this.isStarved = true;
+      yield;
+    }
+    if (held >= count) return true;
+    const parts = held === 0 ? this.#chunks : [this.#bytes.subarray(this.#at), ...this.#chunks];
+    this.#base += this.#at;
+    this.#bytes = parts.length === 1 ? parts[0]! : concatBytes(parts);
+    this.#at = 0;
+    this.#chunks = [];
+    this.#chunkBytes = 0;
+    return true;
+  }
+}

@@ -1,0 +1,188 @@
+/**
+ * Writes a value, in the plainest encoding of its type. A server packs a small one as it reads it.
+ *
+ * It takes one part at a time, and is done with it before it asks for the next.
+ */
+import { equalBytes, putU32BE } from '../../base/bytes.ts';
+import { WORK } from '../budget.ts';
+import { ENCODING, type Job, VERSION } from './format.ts';
+import type { RdbOutput } from './output.ts';
+import { Listpack } from './packed.ts';
+import type {
+  Consumer,
+  Counters,
+  Entry,
+  Field,
+  Group,
+  Pending,
+  Scored,
+  StreamId,
+} from './parts.ts';
+import { ENTRY_FLAG, ID_BYTES } from './streams.ts';
+
+/** RDB has each count before its items. */
+export interface Counted<Item> {
+  readonly count: number;
+  readonly items: Iterable<Item>;
+}
+
+export interface WholeGroup extends Omit<Group, 'kind'> {
+  /** In the order of their ids. */
+  readonly pending: Counted<Omit<Pending, 'kind' | 'consumer'>>;
+  readonly consumers: Counted<Omit<Consumer, 'kind'> & { readonly owned: Counted<StreamId> }>;
+}
+
+export interface Stream extends Omit<Counters, 'kind'> {
+  readonly entries: Counted<Omit<Entry, 'kind'>>;
+  /** About the size of all entries. */
+  readonly entryBytes: number;
+  /** 0 without entries. */
+  readonly firstId: StreamId;
+  readonly groups: Counted<WholeGroup>;
+}
+
+export type Value =
+  | { readonly type: 'string'; readonly value: Uint8Array }
+  | ({ readonly type: 'list' | 'set' } & Counted<Uint8Array>)
+  | ({ readonly type: 'zset' } & Counted<Omit<Scored, 'kind'>>)
+  | ({ readonly type: 'hash'; readonly hasTimes: boolean } & Counted<Omit<Field, 'kind'>>)
+  | ({ readonly type: 'stream' } & Stream);
+
+/** Redis' defaults for a block of a stream. */
+const BLOCK_ENTRIES_MAX = 100;
+const BLOCK_BYTES = 4096;
+
+const ENCODINGS = {
+  string: ENCODING.STRING,
+  list: ENCODING.LIST,
+  set: ENCODING.SET,
+  zset: ENCODING.ZSET,
+  hash: ENCODING.HASH,
+  stream: ENCODING.STREAM_3,
+} as const;
+
+const hasTimes = (value: Value): boolean => value.type === 'hash' && value.hasTimes;
+
+export const encodingOf = (value: Value): number =>
+  hasTimes(value) ? ENCODING.HASH_TIMES : ENCODINGS[value.type];
+
+/** Redis and Valkey have no common form of expiring fields. */
+export const versionOf = (value: Value): number =>
+  hasTimes(value) ? VERSION.VALKEY : VERSION.COMMON;
+
+/** Without the byte of its encoding, because a file has the key in between. */
+export function* writeValue(output: RdbOutput, value: Value): Job {
+  if (value.type === 'string') return yield* output.string(value.value);
+  if (value.type === 'stream') return yield* writeStream(output, value);
+  output.length(value.count);
+  if (value.type === 'zset') {
+    for (const { member, score } of value.items) {
+      yield* output.string(member);
+      output.double(score);
+    }
+  } else if (value.type === 'hash') {
+    for (const field of value.items) {
+      yield* output.string(field.name);
+      yield* output.string(field.value);
+      if (value.hasTimes) output.i64(BigInt(field.expiresAtMs ?? -1));
+    }
+  } else for (const item of value.items) yield* output.string(item);
+}
+
+function bytesOfId(id: StreamId): Uint8Array {
+  const bytes = new Uint8Array(ID_BYTES);
+  for (let at = 0; at < ID_BYTES; at += 4) {
+    putU32BE(bytes, at, Number(BigInt.asUintN(32, id >> BigInt(96 - 8 * at))));
+  }
+  return bytes;
+}
+
+function writeId(output: RdbOutput, id: StreamId): void {
+  output.u64(id >> 64n);
+  output.u64(BigInt.asUintN(64, id));
+}
+
+function* writeStream(output: RdbOutput, stream: Stream): Job {
+  const { count, items } = stream.entries;
+  // The number of blocks comes first, so all have as many entries.
+  const fitting = Math.floor((BLOCK_BYTES * count) / Math.max(1, stream.entryBytes));
+  const perBlock = Math.max(1, Math.min(BLOCK_ENTRIES_MAX, fitting));
+  output.length(Math.ceil(count / perBlock));
+  const entries = items[Symbol.iterator]();
+  for (let left = count; left > 0; left -= perBlock) {
+    yield* writeBlock(output, entries, Math.min(left, perBlock));
+  }
+  output.length(count);
+  for (const id of [stream.lastId, stream.firstId, stream.deletedId]) writeId(output, id);
+  output.u64(stream.added);
+  output.length(stream.groups.count);
+  for (const group of stream.groups.items) yield* writeGroup(output, group);
+}
+
+/** Its first entry gives a block its id, and the fields that later entries need not repeat. */
+function* writeBlock(
+  output: RdbOutput,
+  entries: Iterator<Omit<Entry, 'kind'>>,
+  count: number,
+): Job {
+  const { meter } = output;
+  const block = new Listpack();
+  const shared: Uint8Array[] = [];
+  function* addWords(words: readonly Uint8Array[], first: number, step: number): Job {
+    for (let at = first; at < words.length; at += step) {
+      block.addText(words[at]!);
+      meter.spend(2 * WORK.CELL + words[at]!.length);
+      if (meter.isDue) yield;
+    }
+  }
+  let base = 0n;
+  for (let n = 0; n < count; n++) {
+    const { id, words }: Omit<Entry, 'kind'> = entries.next().value;
+    const fields = words.length / 2;
+    if (n === 0) {
+      base = id;
+      for (let at = 0; at < words.length; at += 2) shared.push(new Uint8Array(words[at]!));
+      for (const number of [count, 0, fields]) block.addInteger(number);
+      yield* addWords(shared, 0, 1);
+      block.addInteger(0);
+    }
+    const isSame =
+      fields === shared.length && shared.every((name, at) => equalBytes(name, words[2 * at]!));
+    block.addInteger(isSame ? ENTRY_FLAG.SAME_FIELDS : 0);
+    block.addInteger(BigInt.asIntN(64, (id >> 64n) - (base >> 64n)));
+    block.addInteger(BigInt.asIntN(64, id - base));
+    if (!isSame) block.addInteger(fields);
+    meter.spend(2 * WORK.KEY);
+    yield* isSame ? addWords(words, 1, 2) : addWords(words, 0, 1);
+    block.addInteger(isSame ? 3 + fields : 4 + 2 * fields);
+  }
+  yield* output.string(bytesOfId(base));
+  yield* output.string(block.finish());
+}
+
+function* writeGroup(output: RdbOutput, group: WholeGroup): Job {
+  const { meter } = output;
+  yield* output.string(group.name);
+  writeId(output, group.lastId);
+  output.u64(group.entriesRead);
+  output.length(group.pending.count);
+  for (const { id, timeMs, deliveries } of group.pending.items) {
+    output.bytes(bytesOfId(id));
+    output.i64(BigInt(timeMs));
+    output.u64(deliveries);
+    meter.spend(2 * WORK.KEY);
+    if (meter.isDue) yield;
+  }
+  output.length(group.consumers.count);
+  for (const { name, seenMs, activeMs, owned } of group.consumers.items) {
+    yield* output.string(name);
+    output.i64(BigInt(seenMs));
+    output.i64(BigInt(activeMs ?? -1));
+    output.length(owned.count);
+    for (const id of owned.items) {
+      output.bytes(bytesOfId(id));
+      meter.spend(2 * WORK.KEY);
+      if (meter.isDue) yield;
+    }
+  }
+}

@@ -1,5 +1,7 @@
 /** What every row of the table must keep to. */
 import { describe, expect, test } from 'vitest';
+import { SAMPLES } from '../sim/run/calls/samples.ts';
+import { latin1 } from '../src/core/commands/arguments.ts';
 import { encodeCommandList } from '../src/core/commands/payload.ts';
 import { ALL_KEYS, COMMAND, type Command, hasFlag, hasKeys } from '../src/core/commands/row.ts';
 import { STORE_COMMANDS } from '../src/core/commands/table.ts';
@@ -31,6 +33,7 @@ test('a command on all keys says how it splits, and one that splits by key has o
 });
 
 describe('a BLIND command, which needs no right to read,', () => {
+  const PAYLOAD = latin1(SAMPLES.integer);
   /** A use of each on the keys of `replyOn`. If its reply shows their data, remove the flag. */
   const USES = [
     ...['SET string v', 'SETEX string 9 v', 'PSETEX string 9 v', 'MSET string v'],
@@ -48,6 +51,7 @@ describe('a BLIND command, which needs no right to read,', () => {
     ...['XACK stream g 1-1', 'XGROUP CREATE stream h 0', 'XGROUP SETID stream g 0'],
     ...['XGROUP DESTROY stream g', 'XGROUP CREATECONSUMER stream g d'],
     'XGROUP DELCONSUMER stream g c',
+    ...['RESTORE', 'RESTORE-ASKING'].map((name) => `${name} string 0 ${PAYLOAD} REPLACE`),
   ];
 
   /** The reply of a store whose values, scores and some of whose names are `secret`. */

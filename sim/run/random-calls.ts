@@ -6,6 +6,7 @@ import { ROWS } from '../check/reference/words/table.ts';
 import type { Stream } from '../world/streams.ts';
 import { TYPE_CALLS, type TypeCalls } from './calls/index.ts';
 import { withToken } from './calls/leases.ts';
+import { LARGE_PAYLOADS, SMALL_PAYLOADS } from './calls/payloads.ts';
 import { drawDatabase } from './checked-keys.ts';
 import { drawScriptCommand, type ScriptMix } from './random-scripts.ts';
 import type { TransactionSetting } from './random-transactions.ts';
@@ -54,6 +55,11 @@ const GENERAL_TEMPLATES = [
   'RENAMENX key key',
   'COPY key key copying copying',
   'MOVE key database',
+  'DUMP key',
+  'DUMP key:any',
+  'RESTORE key:any lasting payload REPLACE restoring',
+  'RESTORE key unix-ms payload ABSTTL restoring',
+  'RESTORE-ASKING key lasting payload restoring restoring',
   'OBJECT ENCODING key',
   'MEMORY USAGE key samples',
   'EXPIRE key seconds when when',
@@ -85,7 +91,8 @@ const GENERAL_TEMPLATES = [
 const TYPE_TEMPLATES = TYPE_CALLS.flatMap(({ templates }) => templates);
 export const TEMPLATES = [...GENERAL_TEMPLATES, ...TYPE_TEMPLATES];
 /** What also happens to the large collections. */
-const ON_LARGE = /^(DEL |RENAME|COPY|MOVE|PEXPIRE |GETSET|SET key value$|OBJECT|MEMORY)/;
+const ON_LARGE =
+  /^(DEL |RENAME|COPY|MOVE|PEXPIRE |GETSET|SET key value$|OBJECT|MEMORY|DUMP|RESTORE )/;
 const LARGE_TEMPLATES = [...TYPE_TEMPLATES, ...GENERAL_TEMPLATES.filter((it) => ON_LARGE.test(it))];
 
 /** The favourites of a client that reads ranges, and changes the keys in them. */
@@ -126,6 +133,8 @@ const CHOICES: Readonly<Record<string, readonly string[]>> = {
   when: ['', '', '', '', 'NX', 'XX', 'GT', 'LT', 'Lt', '?'],
   database: ['0', '0', '1', '1', '15', '16', '-1', '?'],
   copying: ['', 'REPLACE', 'DB database'],
+  lasting: ['0', '0', 'ms'],
+  restoring: ['', '', '', 'Replace', 'IDLETIME index', 'FREQ index', 'FREQ'],
   samples: ['', '', 'SAMPLES number', '?'],
   pattern: ['*1', '*[0-2]', '{*}?', '\\{a}l*', '\\{k}l*'],
   ranging: [
@@ -280,6 +289,8 @@ function expand(stream: Stream, setting: CallSetting, template: string): string[
   return template.split(' ').flatMap((word) => {
     if (word === '') return [];
     if (word === 'empty') return [''];
+    if (word === 'payload') return [stream.pick(setting.isLarge ? LARGE_PAYLOADS : SMALL_PAYLOADS)];
+    if (word === 'key:any') return [drawKey(stream, setting, stream.pick(TYPE_CALLS).letter)];
     if (word === 'key' || word.startsWith('key:')) return [drawKey(stream, setting, word.slice(4))];
     if (word === 'key-prefix') return [setting.prefix + stream.pick(['', '', '', 'l', '1'])];
     if (word === 'indexed') return [stream.pick(INDEXED)];

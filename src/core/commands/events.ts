@@ -11,12 +11,15 @@ export interface KeyEvent {
   readonly class: number;
   /** The command replaces its key with a result. An empty one only deletes the key. */
   readonly isStoring: boolean;
+  /** Redis removes the old key first, so `new` comes even if there was one. */
+  readonly isAlwaysNew: boolean;
 }
 
 export const keyEvent = (letter: string, name: string, isStoring = false): KeyEvent => ({
   name,
   class: classOfLetter(letter),
   isStoring,
+  isAlwaysNew: false,
 });
 
 /** An event for each key that a command changes, in that order. The store adds `new` and `del`. */

@@ -9,6 +9,7 @@ import { LIST_COMMANDS } from './collections/lists.ts';
 import { SET_ALGEBRA_COMMANDS } from './collections/set-algebra.ts';
 import { SET_TYPE_COMMANDS } from './collections/sets.ts';
 import { SORT_COMMANDS } from './collections/sort.ts';
+import { DUMP_COMMANDS } from './dump/table.ts';
 import { EXPIRY_COMMANDS } from './expiry.ts';
 import { GROUP_COMMANDS } from './groups.ts';
 import { LISTING_COMMANDS } from './key-scans.ts';
@@ -36,6 +37,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...LCS_COMMANDS,
   ...KEY_COMMANDS,
   ...DATABASE_COMMANDS,
+  ...DUMP_COMMANDS,
   ...EXPIRY_COMMANDS,
   ...LISTING_COMMANDS,
   ...BITMAP_COMMANDS,

@@ -110,8 +110,8 @@ export class Notifier {
       changed.push([changed[0]![0], true]);
     }
     for (const [at, [key, existed]] of changed.entries()) {
-      if (key.exists && !existed) this.#keep(NEW, key);
       const event = events[at];
+      if (key.exists && (!existed || event?.isAlwaysNew === true)) this.#keep(NEW, key);
       if (event !== undefined && (key.exists || !event.isStoring)) this.#keep(event, key);
       for (const named of this.#named) this.#keep(named, key);
       if (!key.exists && existed) this.#keep(DEL, key);

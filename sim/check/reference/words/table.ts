@@ -10,6 +10,7 @@ import { LEVEL } from '../operands.ts';
 import { scriptRows } from '../scripts/rows.ts';
 import { BACKUP_ROWS } from './backup.ts';
 import { BITMAP_ROWS } from './bitmaps.ts';
+import { DUMP_ROWS } from './dump.ts';
 import { EXPIRY_ROWS } from './expiry.ts';
 import { FIELD_EXPIRY_ROWS } from './field-expiry.ts';
 import { GROUP_ROWS } from './groups.ts';
@@ -56,6 +57,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...SCRIPT_ROWS,
     ...STRING_ROWS,
     ...KEY_ROWS,
+    ...DUMP_ROWS,
     ...EXPIRY_ROWS,
     ...BITMAP_ROWS,
     ...HASH_ROWS,

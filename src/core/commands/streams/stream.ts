@@ -81,6 +81,10 @@ export function encodeFields(args: Arguments, first: number, keys: KeySpace): Sp
   return { source: value, at: 0, bytes: size };
 }
 
+/** The size of the value of an entry with these words. */
+export const entryBytesOf = (words: readonly Uint8Array[]): number =>
+  words.reduce((sum, { length }) => sum + numberBytes(length) + length, numberBytes(words.length));
+
 /** The fields and values of an entry, in turns. */
 export function wordsOfEntry({ source, at: start }: Span): Uint8Array[] {
   const count = getNumber(source, start);

@@ -271,7 +271,8 @@ export class StoreCall implements ScriptCall, KeySpace {
   }
 
   expireIn(key: StringKey, ms: number): void {
-    this.#draft.setDeadline(key as DraftKey, this.#draft.logTime + ms);
+    const deadline = Math.min(this.#draft.logTime + ms, Number.MAX_SAFE_INTEGER);
+    this.#draft.setDeadline(key as DraftKey, deadline);
   }
 
   nameEvents(events: readonly KeyEvent[]): void {

@@ -1,0 +1,176 @@
+/**
+ * DUMP and RESTORE. They share the codec with the real store, whose own tests compare it with real
+ * servers. What is checked here is the way between a payload's parts and a key.
+ */
+import { latin1 } from '../../../../src/core/commands/arguments.ts';
+import type { Part, ValueType } from '../../../../src/core/rdb/parts.ts';
+import type { Value, WholeGroup } from '../../../../src/core/rdb/writer.ts';
+import { bytesOf } from '../commands.ts';
+import type { Draft } from '../draft.ts';
+import { NEVER, typeOf } from '../key-space.ts';
+import { LEVEL } from '../operands.ts';
+import { partsOf, payloadOf } from '../payloads.ts';
+import { HASH_ROWS } from './hashes.ts';
+import { LIST_ROWS } from './lists.ts';
+import {
+  ErrorReply,
+  fail,
+  integer,
+  OK,
+  type Rows,
+  type Run,
+  SYNTAX,
+  upper,
+  wrongType,
+} from './row.ts';
+import { SET_ROWS, setAt } from './sets.ts';
+import { SortedSet, zsetAt } from './sorted-set.ts';
+import { type Group, Stream, streamAt } from './stream.ts';
+
+const BAD_FORMAT = 'Bad data format';
+
+function run(draft: Draft, name: string, ...words: string[]): unknown {
+  return (HASH_ROWS[name] ?? LIST_ROWS[name] ?? SET_ROWS[name])![2](draft, ...words);
+}
+
+const counted = <Item>(items: readonly Item[]) => ({ count: items.length, items });
+const byName = <Item>(map: ReadonlyMap<string, Item>) =>
+  [...map].sort(([left], [right]) => (left < right ? -1 : 1));
+
+function wholeGroupOf([name, { last, read, pending, consumers }]: [string, Group]): WholeGroup {
+  const owners = byName(consumers).map(([owner, { seen, active }]) => ({
+    name: bytesOf(owner),
+    seenMs: seen,
+    activeMs: active < 0 ? null : active,
+    owned: counted(pending.filter((it) => it.consumer === owner).map((it) => it.id)),
+  }));
+  return {
+    name: bytesOf(name),
+    lastId: last,
+    entriesRead: read ?? -1n,
+    pending: counted(pending.map((it) => ({ ...it, timeMs: it.time }))),
+    consumers: counted(owners),
+  };
+}
+
+function streamValueOf({ entries, first, last, deleted, added, groups }: Stream): Value {
+  return {
+    type: 'stream',
+    entries: counted(entries.map(({ id, words }) => ({ id, words: words.map(bytesOf) }))),
+    entryBytes: Object.assign(new Stream(), { entries }).bytes,
+    ...{ firstId: first, lastId: last, deletedId: deleted, added },
+    groups: counted(byName(groups).map(wholeGroupOf)),
+  };
+}
+
+function hashValueOf(draft: Draft, key: string): Value {
+  const values = run(draft, 'HVALS', key) as string[];
+  const fields = (run(draft, 'HKEYS', key) as string[]).map((name, at) => ({
+    name: bytesOf(name),
+    value: bytesOf(values[at]!),
+    expiresAtMs: null,
+  }));
+  return { type: 'hash', hasTimes: false, ...counted(fields) };
+}
+
+function collectionAt(draft: Draft, key: string, type: string): Value {
+  if (type === 'hash') return hashValueOf(draft, key);
+  if (type === 'stream') return streamValueOf(streamAt(draft, key)!);
+  if (type === 'set') return { type, ...counted(setAt(draft, key).keys.map(bytesOf)) };
+  if (type === 'list') {
+    return { type, ...counted((run(draft, 'LRANGE', key, '0', '-1') as string[]).map(bytesOf)) };
+  }
+  if (type !== 'zset') wrongType();
+  const { members } = zsetAt(draft, key);
+  return { type, ...counted(members.map(([name, score]) => ({ member: bytesOf(name), score }))) };
+}
+
+const dump: Run = (draft, key) => {
+  const value = draft.find(key)?.value;
+  if (value === undefined) return null;
+  if (typeof value !== 'string') return latin1(payloadOf(collectionAt(draft, key, typeOf(value))));
+  return latin1(payloadOf({ type: 'string', value: bytesOf(value) }));
+};
+
+function streamOf(parts: readonly Part[]): Stream {
+  const stream = new Stream();
+  let group: Group | null = null;
+  for (const part of parts) {
+    if (part.kind === 'entry') {
+      stream.entries = [...stream.entries, { id: part.id, words: part.words.map(latin1) }];
+    } else if (part.kind === 'counters') {
+      Object.assign(stream, { last: part.lastId, deleted: part.deletedId, added: part.added });
+    } else if (part.kind === 'group') {
+      const read = part.entriesRead === -1n ? null : part.entriesRead;
+      group = { last: part.lastId, read, consumers: new Map(), pending: [] };
+      stream.groups.set(latin1(part.name), group);
+    } else if (part.kind === 'consumer') {
+      group!.consumers.set(latin1(part.name), { seen: part.seenMs, active: part.activeMs ?? -1 });
+    } else if (part.kind === 'pending') {
+      const { id, timeMs: time, deliveries } = part;
+      const added = { id, time, deliveries, consumer: latin1(part.consumer) };
+      group!.pending = [...group!.pending, added].sort((left, right) => Number(left.id - right.id));
+    }
+  }
+  return stream;
+}
+
+/** Of a part that is not of a stream. The first is a name, unless it is an element of a list. */
+function wordsOf(part: Part): string[] {
+  if (part.kind === 'field') return [part.name, part.value].map(latin1);
+  if (part.kind === 'scored') return [latin1(part.member)];
+  return part.kind === 'element' ? [latin1(part.value)] : [];
+}
+
+/** The key is missing. */
+function fill(draft: Draft, key: string, type: ValueType, parts: readonly Part[]): void {
+  const words = parts.flatMap(wordsOf);
+  if (type === 'string') draft.put(key, words[0]!, NEVER);
+  else if (type === 'stream') draft.put(key, streamOf(parts), NEVER);
+  else if (type === 'zset') {
+    const members = parts.map((it, at) => [words[at]!, 'score' in it ? it.score : 0] as const);
+    draft.put(key, SortedSet.EMPTY.with(draft, members), NEVER);
+  } else run(draft, { list: 'RPUSH', set: 'SADD', hash: 'HSET' }[type], key, ...words);
+}
+
+function optionsIn(words: string[]): Set<string> {
+  const options = new Set<string>();
+  while (words.length > 0) {
+    const option = upper(words.shift());
+    if (option === 'IDLETIME' && words.length > 0 && !options.has('FREQ')) {
+      if (integer(words.shift()!) < 0n) fail('Invalid IDLETIME value, must be >= 0');
+    } else if (option === 'FREQ' && words.length > 0 && !options.has('IDLETIME')) {
+      const frequency = integer(words.shift()!);
+      if (frequency < 0n || frequency > 255n) fail('Invalid FREQ value, must be >= 0 and <= 255');
+    } else if (option !== 'REPLACE' && option !== 'ABSTTL') fail(SYNTAX);
+    options.add(option);
+  }
+  return options;
+}
+
+const restore: Run = (draft, key, timeWord, payload, ...rest) => {
+  const options = optionsIn(rest);
+  if (!options.has('REPLACE') && draft.find(key) !== null) {
+    throw new ErrorReply('BUSYKEY Target key name already exists.');
+  }
+  const time = integer(timeWord);
+  if (time < 0n) fail('Invalid TTL value, must be >= 0');
+  const read = partsOf(bytesOf(payload)) ?? fail('DUMP payload version or checksum are wrong');
+  if (typeof read === 'string' || read.parts.length === 0) fail(BAD_FORMAT);
+  const { type, parts } = read;
+  const names = new Set(parts.map((part) => wordsOf(part)[0]));
+  if (type !== 'list' && type !== 'stream' && names.size < parts.length) fail(BAD_FORMAT);
+  const isAbsolute = options.has('ABSTTL');
+  draft.remove(key);
+  if (time > 0n && isAbsolute && time <= draft.clockMs) return OK;
+  fill(draft, key, type, parts);
+  const stored = draft.find(key);
+  if (time > 0n && stored !== null) draft.put(key, stored.value, draft.deadline(time, isAbsolute));
+  return OK;
+};
+
+export const DUMP_ROWS: Rows = {
+  DUMP: [2, 'read', dump, LEVEL.FIVE],
+  RESTORE: [-4, 'write', restore, LEVEL.FIVE],
+  'RESTORE-ASKING': [-4, 'write', restore, LEVEL.FIVE],
+};

@@ -1,0 +1,30 @@
+/** What the workload gives to RESTORE. One character stands for each byte. */
+import { latin1 } from '../../../src/core/commands/arguments.ts';
+import { ENCODING, VERSION } from '../../../src/core/rdb/format.ts';
+import { bytesOf } from '../../check/reference/commands.ts';
+import { framed, payloadOf } from '../../check/reference/payloads.ts';
+import { SAMPLES } from './samples.ts';
+
+/** Enough for a tree. */
+const MANY = Array.from({ length: 140 }, (_, n) => bytesOf(`${n}`));
+
+const setOf = (items: Uint8Array[]) => payloadOf({ type: 'set', count: items.length, items });
+
+export const SMALL_PAYLOADS: readonly string[] = [
+  ...Object.values(SAMPLES),
+  setOf([]),
+  SAMPLES.hash.subarray(1),
+  framed(VERSION.COMMON, (output) => output.bytes(Uint8Array.of(ENCODING.LIST, 2, 1, 7))),
+].map(latin1);
+
+/** The second fails when its tree is built. */
+export const LARGE_PAYLOADS: readonly string[] = [
+  setOf(MANY),
+  setOf([...MANY, MANY[0]!]),
+  payloadOf({ type: 'list', count: MANY.length, items: MANY }),
+  payloadOf({
+    type: 'zset',
+    count: MANY.length,
+    items: MANY.map((member) => ({ member, score: 1 })),
+  }),
+].map(latin1);

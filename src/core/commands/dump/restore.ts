@@ -1,0 +1,113 @@
+/**
+ * RESTORE. It reads a value twice, and changes the key only at the end.
+ *
+ * The first time it only measures. So damage and a value that expands beyond our limits are refused
+ * before any cell is built. The second time finds only names that occur twice.
+ */
+import { damageIn, expect, type Job, type Meter } from '../../rdb/format.ts';
+import { byteLengthOf, type Part, type Sink } from '../../rdb/parts.ts';
+import { inputOf, openPayload, type Payload, WRONG_FRAME_TEXT } from '../../rdb/payload.ts';
+import { readerOf } from '../../rdb/values.ts';
+import { VALUE_BYTES_MAX } from '../../types.ts';
+import type { Arguments } from '../arguments.ts';
+import { CELL_PART_BYTES_MAX, type Collection } from '../collections/collection.ts';
+import type { KeySpace } from '../key-space.ts';
+import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from '../replies.ts';
+import { entryBytesOf } from '../streams/stream.ts';
+import type { RespWriter } from '../writer.ts';
+import { Filling } from './filling.ts';
+import { meterOf } from './meter.ts';
+
+const BAD_FORMAT = 'ERR Bad data format';
+const TOO_LARGE =
+  'the value exceeds 32 MiB, a million elements, or 8 MiB in one of them. Write it in parts';
+const BYTES_MAX = 32 * 1024 * 1024;
+const PARTS_MAX = 1_000_000;
+/** A block of a stream may hold an entry of the largest size beside others. */
+const CONTAINER_BYTES_MAX = 2 * CELL_PART_BYTES_MAX;
+const FREQUENCY_MAX = 255;
+
+/** IDLETIME and FREQ are for eviction, which does not exist here. They are only checked. */
+function readOptions(args: Arguments) {
+  const options = { replaces: false, isAbsolute: false };
+  let usage: string | null = null;
+  for (let word = 4; word < args.count; word++) {
+    const option = args.oneOf(word, ['REPLACE', 'ABSTTL', 'IDLETIME', 'FREQ']);
+    if (option === 'REPLACE') options.replaces = true;
+    else if (option === 'ABSTTL') options.isAbsolute = true;
+    else if (option !== null && ++word < args.count && (usage ?? option) === option) {
+      const value = args.integer(word);
+      usage = option;
+      if (value === null) return NOT_AN_INTEGER_TEXT;
+      if (option === 'IDLETIME' && value < 0) return 'ERR Invalid IDLETIME value, must be >= 0';
+      if (option === 'FREQ' && (value < 0 || value > FREQUENCY_MAX)) {
+        return 'ERR Invalid FREQ value, must be >= 0 and <= 255';
+      }
+    } else return SYNTAX_ERROR_TEXT;
+  }
+  return options;
+}
+
+export function* restore(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  const options = readOptions(args);
+  if (typeof options === 'string') return out.error(options);
+  const key = keys.anyKey(args, 1);
+  if (key.exists && !options.replaces) return out.error('BUSYKEY Target key name already exists.');
+  const time = args.integer(2);
+  if (time === null) return out.error(NOT_AN_INTEGER_TEXT);
+  if (time < 0) return out.error('ERR Invalid TTL value, must be >= 0');
+  const value = yield* decode(args.view(3), keys);
+  if (typeof value === 'string') return out.error(value);
+  const ms = options.isAbsolute ? time - keys.clockMs : time;
+  if (time > 0 && ms <= 0) keys.remove(key);
+  else {
+    if (value instanceof Uint8Array) keys.replace(key, value);
+    else keys.assign(args, 1, value);
+    if (time > 0 && key.exists) keys.expireIn(key, ms);
+  }
+  out.raw('+OK\r\n');
+}
+
+/** A string's value, a fresh collection, or the text of an error. */
+function* decode(bytes: Uint8Array, keys: KeySpace): Job<Uint8Array | Collection | string> {
+  const meter = meterOf(keys);
+  const payload = yield* openPayload(bytes, meter);
+  if (payload === null) return WRONG_FRAME_TEXT;
+  const reader = readerOf(payload.body[0] ?? -1, payload.version);
+  if (reader === null) return BAD_FORMAT;
+  const size = new Size();
+  const damage = yield* damageIn(read(payload, meter, size.add));
+  if (damage !== null) return damage === TOO_LARGE ? `${BAD_FORMAT}: ${TOO_LARGE}` : BAD_FORMAT;
+  if (size.last === null) return BAD_FORMAT;
+  if (reader.type === 'string') return size.last.kind === 'element' ? size.last.value : BAD_FORMAT;
+  const { add, collection } = new Filling(keys, reader.type);
+  return (yield* damageIn(read(payload, meter, add))) === null ? collection : BAD_FORMAT;
+}
+
+function* read(payload: Payload, meter: Meter, sink: Sink): Job {
+  const input = inputOf(payload, meter, CONTAINER_BYTES_MAX);
+  const reader = readerOf(yield* input.byte(), payload.version)!;
+  if (reader.type === 'string') input.stringBytesMax = VALUE_BYTES_MAX;
+  yield* reader.read(input, sink);
+  expect(yield* input.isAtEnd(), 'bytes follow the value');
+}
+
+class Size {
+  /** Null: the value is empty, which only a stream may be. A stream has its counters. */
+  last: Part | null = null;
+  #parts = 0;
+  #bytes = 0;
+
+  readonly add: Sink = (part) => {
+    this.last = part;
+    this.#bytes += byteLengthOf(part);
+    expect(++this.#parts <= PARTS_MAX && this.#bytes <= BYTES_MAX && fitsCell(part), TOO_LARGE);
+  };
+}
+
+function fitsCell(part: Part): boolean {
+  if (part.kind === 'entry') return entryBytesOf(part.words) <= CELL_PART_BYTES_MAX;
+  if (part.kind === 'field')
+    return Math.max(part.name.length, part.value.length) <= VALUE_BYTES_MAX;
+  return part.kind !== 'gap' && byteLengthOf(part) <= VALUE_BYTES_MAX;
+}

@@ -1,0 +1,55 @@
+/** DUMP and RESTORE, which exchange a key's value with Redis and Valkey (docs/formats/rdb.md). */
+import type { Job } from '../../rdb/format.ts';
+import { replyWithPayload } from '../../rdb/payload.ts';
+import { encodingOf, type Value, versionOf, writeValue } from '../../rdb/writer.ts';
+import { LEVEL_5 } from '../../settings.ts';
+import type { Arguments } from '../arguments.ts';
+import { TYPE } from '../collections/collection.ts';
+import { COLLECTION_TYPES } from '../collections/types.ts';
+import { keyEvent } from '../events.ts';
+import type { KeySpace } from '../key-space.ts';
+import { WRONG_TYPE_TEXT } from '../replies.ts';
+import {
+  BLIND,
+  commands,
+  EXPANDS,
+  GROWS,
+  ONE_KEY,
+  READS,
+  type Reach,
+  type Traits,
+} from '../row.ts';
+import type { RespWriter } from '../writer.ts';
+import { meterOf } from './meter.ts';
+import { restore } from './restore.ts';
+import { storedValueOf } from './stored-value.ts';
+
+function* dump(args: Arguments, keys: KeySpace, out: RespWriter): Job {
+  const type = keys.typeOf(args, 1) ?? TYPE.STRING;
+  if (type === TYPE.LEASE) return out.error(WRONG_TYPE_TEXT);
+  let value: Value;
+  if (type === TYPE.STRING) {
+    const key = keys.string(args, 1)!;
+    if (!key.exists) return out.null();
+    value = { type: 'string', value: keys.bytes(key) };
+  } else value = storedValueOf(keys.collection(args, 1, COLLECTION_TYPES[type]!)!);
+  yield* replyWithPayload(out, meterOf(keys), function* (output) {
+    output.byte(encodingOf(value));
+    yield* writeValue(output, value);
+    return versionOf(value);
+  });
+}
+
+/** A payload may be compressed, and a few of its bytes may make a cell. */
+const expanded: Reach = (args) => 128 * args.bytes[3]!;
+
+const RESTORED = [{ ...keyEvent('g', 'restore', true), isAlwaysNew: true }];
+const RESTORING: Partial<Traits> = { events: () => RESTORED, reach: expanded };
+const SYNTAX = 'key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]';
+
+// biome-ignore format: a table
+export const DUMP_COMMANDS = commands('generic', LEVEL_5, [
+  ['DUMP key', 2, READS, ONE_KEY, dump, "Returns a key's value in Redis' binary format", { cost: 'copy' }],
+  [`RESTORE ${SYNTAX}`, -4, GROWS | EXPANDS | BLIND, ONE_KEY, restore, 'Creates a key from what DUMP has returned', RESTORING],
+  [`RESTORE-ASKING ${SYNTAX}`, -4, GROWS | EXPANDS | BLIND, ONE_KEY, restore, 'The same as RESTORE', RESTORING],
+]);

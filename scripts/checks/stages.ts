@@ -62,6 +62,8 @@ const READ_MODES: readonly Forms[] = ['on', 'off'].flatMap((thread) =>
   ),
 );
 
+const RDB_FUZZ: Forms = ['fuzzing RDB', 'env RDB_FUZZ_ROUNDS=300000 vitest run restored-keys'];
+
 /** These use the programs that the stage `clients (build)` has compiled. */
 const CLIENT_TESTS: readonly Forms[] = [
   ['clients', `node test/system/clients/main.ts ${CLIENT_CHECKS}`, '--seconds 6', '--seconds 60'],
@@ -144,7 +146,7 @@ function ciStages(list: 'ci' | 'full'): readonly Stage[] {
     ...native(isFull),
     { ...inForm(MUTANTS), turn: 'background', report: { file: null, tally: mutantsTally } },
     ...SYSTEM_TESTS.map(inForm),
-    ...(isFull ? [...READ_MODES, TRANSPORT_FUZZ].map(inForm) : []),
+    ...(isFull ? [...READ_MODES, TRANSPORT_FUZZ, RDB_FUZZ].map(inForm) : []),
     exclusive('dashboard', ['env', uiForm, 'node', '--test', 'ui/test/dashboard.test.ts']),
     ...CLIENT_TESTS.map((forms) => ({ ...inForm(forms), after: buildClients.name })),
   ];

@@ -3,7 +3,7 @@
  *
  *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-collections] [import-setups]
  *                              [lua] [exporter] [haproxy] [logins] [programs] [changes] [mixed] [valkey]
- *                              [import-fields] [--seed N] [--commands N] [--level N] [--nodes 1|3]
+ *                              [import-fields] [dumps] [--seed N] [--commands N] [--level N] [--nodes 1|3]
  *
  * The differential test sends that many commands at the given level. Without one it sends them at
  * the highest level, and half as many at each released one. One node runs it much faster than three.
@@ -22,6 +22,7 @@ import { Cluster } from '../harness/cluster.ts';
 import { RELEASES, unpackReleasedData } from '../integration/released.ts';
 import { changesDifferential } from './changes-differential.ts';
 import { differential } from './differential.ts';
+import { dumps } from './dumps.ts';
 import { exporter } from './exporter.ts';
 import { behindHaproxy } from './haproxy.ts';
 import { importFromRedis } from './import.ts';
@@ -51,6 +52,7 @@ const LEVELS = [FEATURE_LEVEL_MAX, ...RELEASED.toReversed()];
 /** A step of the pub/sub test waits for all its replies, so it has fewer. */
 const PER_PUBSUB_STEP = 40;
 const PER_CHANGE = 10;
+const PER_DUMP = 100;
 const seed = Number(values.seed);
 const commands = Number(values.commands);
 const levels = values.level === undefined ? LEVELS : [Number(values.level)];
@@ -113,6 +115,7 @@ const PARTS = new Map<string, () => Promise<string>>([
   ['changes', () => shared().then((it) => changesDifferential(it, seed, commands / PER_CHANGE))],
   ['lua', () => shared().then((it) => luaDifferential(it, seed, commands * SCRIPTS_PER_COMMAND))],
   ['mixed', mixed],
+  ['dumps', () => shared().then((it) => dumps(it, seed, commands / PER_DUMP))],
   ['import', () => shared().then(importFromRedis)],
   ['import-setups', () => shared().then(importFromSetups)],
   ['exporter', () => shared().then(exporter)],
@@ -133,7 +136,7 @@ if (!Number.isSafeInteger(seed) || !(commands > 0) || !levels.every((it) => LEVE
   console.error(`--seed and --commands take whole numbers, and --level ${LEVELS.join(' or ')}.`);
   process.exit(2);
 }
-const USE_REFERENCE = ['differential', 'valkey', 'pubsub', 'changes', 'lua', 'mixed'];
+const USE_REFERENCE = ['differential', 'valkey', 'pubsub', 'changes', 'lua', 'mixed', 'dumps'];
 const needsRedis = names.some((name) => !USE_REFERENCE.includes(name));
 if (needsRedis && spawnSync('redis-server', ['--version']).status !== 0) {
   console.error('redis-server is missing. Install the packages redis-server and redis-tools.');

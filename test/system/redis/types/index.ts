@@ -2,6 +2,7 @@
 import type { RespReply } from '../../../../src/core/protocol/resp/client.ts';
 import type { RandomCommands, Words } from '../random-commands.ts';
 import { BLOCKING } from './blocking.ts';
+import { DUMPS } from './dumps.ts';
 import { HASH_FIELDS } from './hash-fields.ts';
 import { HASHES } from './hashes.ts';
 import { LISTS } from './lists.ts';
@@ -21,7 +22,15 @@ export interface TypeTest {
   readonly views: Readonly<Record<string, (reply: RespReply, words: Words) => string | null>>;
 }
 
-export const TYPE_TESTS: readonly TypeTest[] = [HASHES, LISTS, SETS, ZSETS, STREAMS, BLOCKING];
+export const TYPE_TESTS: readonly TypeTest[] = [
+  HASHES,
+  LISTS,
+  SETS,
+  ZSETS,
+  STREAMS,
+  BLOCKING,
+  DUMPS,
+];
 
 /** Commands that Redis 7.2 lacks. They run apart, so `kinds` also draws what fills their keys. */
 export interface ValkeyTest extends TypeTest {

@@ -76,7 +76,9 @@ test('they run in MULTI and in a script, and a lease has no payload', () => {
 
 test('DUMP needs the right to read, and RESTORE only the right to write', () => {
   const connect = start();
-  connect().ask('ACL SETUSER default reset on nopass %R~string %W~k +@all');
+  const rules = 'ACL SETUSER default reset on nopass %R~string %W~k +@all';
+  // After the write, this node has the rules.
+  expect(connect().ask(rules, 'DEL k')[0]).toBe(OK);
   const replies = connect().ask(
     ...['DUMP string', restore('k', 'set')],
     ...['DUMP k', restore('string', 'set', '0 REPLACE')],

@@ -128,12 +128,14 @@ function* readBlock(
 }
 
 function* readCounters(input: RdbInput, form: number, seen: Seen): Job<Counters> {
-  const length = yield* input.length();
-  expect(length === seen.count || seen.hasGap, FALSE_COUNT);
+  const length = yield* readSigned(input);
+  // Early servers with streams have counted some trimmed entries, and their files still load.
+  const mayBeLonger = form < FORM.COUNTERS || seen.hasGap;
+  expect(mayBeLonger ? length >= seen.count : length === BigInt(seen.count), FALSE_COUNT);
   const lastId = yield* readId(input);
   expect(lastId >= seen.topId, 'a stream has an entry above its last id');
   if (form < FORM.COUNTERS) {
-    return { kind: 'counters', lastId, deletedId: 0n, added: BigInt(seen.count) };
+    return { kind: 'counters', lastId, deletedId: 0n, added: length };
   }
   // The first id, which the entries have told already.
   yield* readId(input);

@@ -130,6 +130,11 @@ test.each([
   expect(shown(withBody(hex))).toBe(text);
 });
 
+test('only the first form of a stream may claim more entries than it has', () => {
+  expect(shown(withBody('0f 00 02 0500 00'))).toBe('stream last:5-0:0-0:2');
+  expect(shown(withBody('15 00 02 0500 0000 0000 02 00'))).toBe('a stream has a false count');
+});
+
 test('encoding 22 is read by the version, since Redis and Valkey differ in it', () => {
   expect(shown(withBody('16 01 05 0166 0176', 12))).toBe('hash f=v@5');
   expect(shown(withBody('16 01 0166 0176 0500000000000000', 80))).toBe('hash f=v@5');

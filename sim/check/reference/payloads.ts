@@ -5,7 +5,7 @@ import { RdbOutput } from '../../../src/core/rdb/output.ts';
 import type { Part, ValueType } from '../../../src/core/rdb/parts.ts';
 import { inputOf, openPayload } from '../../../src/core/rdb/payload.ts';
 import { readerOf } from '../../../src/core/rdb/values.ts';
-import { encodingOf, type Value, versionOf, writeValue } from '../../../src/core/rdb/writer.ts';
+import { type Value, writeBody } from '../../../src/core/rdb/writer.ts';
 
 export const UNMETERED: Meter = { spend() {}, isDue: false };
 
@@ -16,22 +16,25 @@ export function finish<Result>(job: Job<Result>): Result {
   }
 }
 
-export function framed(version: number, writeBody: (output: RdbOutput) => void): Uint8Array {
+/** `write` returns the version. */
+function withFooter(write: (output: RdbOutput) => number): Uint8Array {
   const chunks: Uint8Array[] = [];
   const output = new RdbOutput(UNMETERED, (source, at, count) => {
     chunks.push(new Uint8Array(source.subarray(at, at + count)));
   });
-  writeBody(output);
-  output.u16(version);
+  output.u16(write(output));
   output.end();
   return concatBytes(chunks);
 }
 
-export const payloadOf = (value: Value): Uint8Array =>
-  framed(versionOf(value), (output) => {
-    output.byte(encodingOf(value));
-    finish(writeValue(output, value));
+export const framed = (version: number, write: (output: RdbOutput) => void): Uint8Array =>
+  withFooter((output) => {
+    write(output);
+    return version;
   });
+
+export const payloadOf = (value: Value): Uint8Array =>
+  withFooter((output) => finish(writeBody(output, value)));
 
 /** Null: its frame is wrong. A text: its damage. */
 export function partsOf(bytes: Uint8Array): { type: ValueType; parts: Part[] } | string | null {

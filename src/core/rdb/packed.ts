@@ -97,9 +97,14 @@ function integerAt(bytes: Uint8Array, at: number, width: number): number | bigin
   return value >> (8 * (4 - width));
 }
 
-/** A listpack repeats each item's size behind it, 7 bits in a byte. Redis' bounds are one too low. */
-const sizeBytesOf = (size: number): number =>
-  size < 0x80 ? 1 : size < 0x3fff ? 2 : size < 0x1f_ffff ? 3 : size < 0xfff_ffff ? 4 : 5;
+/** A listpack repeats each item's size behind it, 7 bits in a byte. */
+const sizeBytesOf = (size: number): number => Math.ceil((32 - Math.clz32(size)) / 7);
+
+/**
+ * Redis 7.2 puts a zero before these sizes. Valkey 9.1 and Redis 8.8 do not, and each kind of server
+ * takes the other's listpack for damaged.
+ */
+const isDisputed = (size: number): boolean => size === 0x3fff || size === 0x1f_ffff;
 
 export function* listpackItems(bytes: Uint8Array): Items {
   const body = new Body('a listpack', bytes, LISTPACK_HEAD_BYTES);
@@ -110,6 +115,7 @@ export function* listpackItems(bytes: Uint8Array): Items {
     const item = listpackItem(body, bytes);
     const size = body.at - start;
     let repeated = 0;
+    if (isDisputed(size) && bytes[body.at] === 0) body.skip(1);
     for (let left = sizeBytesOf(size); left > 0; left--) {
       repeated = repeated * 0x80 + (body.byte() & 0x7f);
     }
@@ -174,9 +180,16 @@ export function* intsetItems(bytes: Uint8Array): Items {
 
 /** Builds one listpack. */
 export class Listpack {
+  /** It has an item of a size whose form depends on the server. */
+  isDisputed = false;
+  readonly #isForRedis7: boolean;
   #bytes = new Uint8Array(512);
   #used = LISTPACK_HEAD_BYTES;
   #count = 0;
+
+  constructor(isForRedis7: boolean) {
+    this.#isForRedis7 = isForRedis7;
+  }
 
   addText(text: Uint8Array): void {
     const { length } = text;
@@ -232,7 +245,8 @@ export class Listpack {
 
   #end(start: number): void {
     const size = this.#used - start;
-    const last = sizeBytesOf(size) - 1;
+    this.isDisputed ||= isDisputed(size);
+    const last = sizeBytesOf(size) - (isDisputed(size) && this.#isForRedis7 ? 0 : 1);
     for (let place = last; place >= 0; place--) {
       this.#bytes[this.#used++] = ((size >>> (7 * place)) & 0x7f) | (place < last ? 0x80 : 0);
     }

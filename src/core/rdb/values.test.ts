@@ -208,12 +208,31 @@ test('a long string is compressed and expanded a piece at a time', () => {
   expect([...expand(packed, bytes.length, meter)].length).toBe(8);
 });
 
-test('a listpack holds texts and integers at the bounds of each form', () => {
+test.each([true, false])('a listpack holds items at the bounds of each form (%s)', (isOld) => {
   const texts = [0, 63, 64, 125, 126, 4095, 4096, 16_377, 16_378, 16_379].map((n) => 'x'.repeat(n));
   const integers = [7n, 15n, 23n, 31n, 63n].flatMap((bits) => [2n ** bits - 1n, -(2n ** bits)]);
-  const listpack = new Listpack();
+  const listpack = new Listpack(isOld);
   for (const text of texts) listpack.addText(latin1Bytes(text));
   for (const integer of integers) listpack.addInteger(integer);
   const items = [...listpackItems(listpack.finish())].map((item) => latin1(bytesOf(item)));
   expect(items).toEqual([...texts, ...integers.map(String)]);
+});
+
+test("an item of 16,383 bytes has one more byte in Redis 7.2, so a payload takes Valkey's version", () => {
+  const ends = [true, false].map((isOld) => {
+    const listpack = new Listpack(isOld);
+    listpack.addText(new Uint8Array(16_378).fill(1));
+    return toHex(listpack.finish().subarray(-4));
+  });
+  expect(ends).toEqual(['00ffffff', '017fffff']);
+  const versions = [16_377, 16_378, 2_097_146].map((length) => {
+    const entries = {
+      count: 1,
+      items: [{ id: 1n, words: [Uint8Array.of(1), new Uint8Array(length)] }],
+    };
+    const counters = { firstId: 1n, lastId: 1n, deletedId: 0n, added: 1n };
+    const groups = { count: 0, items: [] };
+    return payloadOf({ type: 'stream', entries, entryBytes: length, ...counters, groups }).at(-10);
+  });
+  expect(versions).toEqual([VERSION.COMMON, VERSION.VALKEY, VERSION.VALKEY]);
 });

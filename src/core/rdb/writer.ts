@@ -66,14 +66,26 @@ const hasTimes = (value: Value): boolean => value.type === 'hash' && value.hasTi
 export const encodingOf = (value: Value): number =>
   hasTimes(value) ? ENCODING.HASH_TIMES : ENCODINGS[value.type];
 
-/** Redis and Valkey have no common form of expiring fields. */
-export const versionOf = (value: Value): number =>
-  hasTimes(value) ? VERSION.VALKEY : VERSION.COMMON;
+/**
+ * Writes it without the byte of its encoding, because a file has the key in between.
+ *
+ * False: it has no form that both Redis 7.2 and Valkey 9.1 read. Expiring fields are then in Valkey's,
+ * and a stream in the one that `isForRedis7` asks for.
+ */
+export function* writeValue(output: RdbOutput, value: Value, isForRedis7: boolean): Job<boolean> {
+  if (value.type === 'stream') return yield* writeStream(output, value, isForRedis7);
+  if (value.type === 'string') yield* output.string(value.value);
+  else yield* writeItems(output, value);
+  return !hasTimes(value);
+}
 
-/** Without the byte of its encoding, because a file has the key in between. */
-export function* writeValue(output: RdbOutput, value: Value): Job {
-  if (value.type === 'string') return yield* output.string(value.value);
-  if (value.type === 'stream') return yield* writeStream(output, value);
+/** The body of a payload. Returns its version, by which Redis refuses what only Valkey can read. */
+export function* writeBody(output: RdbOutput, value: Value): Job<number> {
+  output.byte(encodingOf(value));
+  return (yield* writeValue(output, value, false)) ? VERSION.COMMON : VERSION.VALKEY;
+}
+
+function* writeItems(output: RdbOutput, value: Extract<Value, Counted<unknown>>): Job {
   output.length(value.count);
   if (value.type === 'zset') {
     for (const { member, score } of value.items) {
@@ -102,31 +114,35 @@ function writeId(output: RdbOutput, id: StreamId): void {
   output.u64(BigInt.asUintN(64, id));
 }
 
-function* writeStream(output: RdbOutput, stream: Stream): Job {
+function* writeStream(output: RdbOutput, stream: Stream, isForRedis7: boolean): Job<boolean> {
   const { count, items } = stream.entries;
   // The number of blocks comes first, so all have as many entries.
   const fitting = Math.floor((BLOCK_BYTES * count) / Math.max(1, stream.entryBytes));
   const perBlock = Math.max(1, Math.min(BLOCK_ENTRIES_MAX, fitting));
   output.length(Math.ceil(count / perBlock));
   const entries = items[Symbol.iterator]();
+  let isCommon = true;
   for (let left = count; left > 0; left -= perBlock) {
-    yield* writeBlock(output, entries, Math.min(left, perBlock));
+    const block = new Listpack(isForRedis7);
+    yield* writeBlock(output, block, entries, Math.min(left, perBlock));
+    isCommon &&= !block.isDisputed;
   }
   output.length(count);
   for (const id of [stream.lastId, stream.firstId, stream.deletedId]) writeId(output, id);
   output.u64(stream.added);
   output.length(stream.groups.count);
   for (const group of stream.groups.items) yield* writeGroup(output, group);
+  return isCommon;
 }
 
 /** Its first entry gives a block its id, and the fields that later entries need not repeat. */
 function* writeBlock(
   output: RdbOutput,
+  block: Listpack,
   entries: Iterator<Omit<Entry, 'kind'>>,
   count: number,
 ): Job {
   const { meter } = output;
-  const block = new Listpack();
   const shared: Uint8Array[] = [];
   function* addWords(words: readonly Uint8Array[], first: number, step: number): Job {
     for (let at = first; at < words.length; at += step) {

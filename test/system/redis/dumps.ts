@@ -38,7 +38,6 @@ const largest = (): Commands[] => [
   [['SET', 'k', randomBytes(VALUE_BYTES_MAX - 16)]],
   [1, 2, 3].map((byte) => ['RPUSH', 'k', new Uint8Array(VALUE_BYTES_MAX).fill(byte)]),
   [['XADD', 'k', '1-1', 'f', new Uint8Array(VALUE_BYTES_MAX)]],
-  [['XADD', 'k', '1-1', 'f', new Uint8Array(0x1f_ffff - 5)]],
   many('RPUSH', 1_000_000, (n) => [`${n}`]),
   many('SADD', 500_000, (n) => [`m${n}`]),
   many('HSET', 500_000, (n) => [`f${n}`, `${n}`]),
@@ -81,7 +80,10 @@ export async function dumps(cluster: Cluster, seed: number, count: number): Prom
   for (const [at, program] of programs.entries()) {
     const use = async (address: Address): Promise<string> => {
       const sides = [connect(address), connect(cluster.address(cluster.ids.at(-1)!))] as const;
-      const values = new RandomValues(new RandomCommands(seed + at, FEATURE_LEVEL_MAX), false);
+      const values = new RandomValues(
+        new RandomCommands(seed + at, FEATURE_LEVEL_MAX),
+        program !== referenceValkey(),
+      );
       try {
         await exchange(sides, values, count);
         await sides[1].call('FLUSHALL');

@@ -15,13 +15,17 @@ const PART_MAX = 2n ** 64n - 1n;
 
 export const VALUE_TYPES = ['string', 'list', 'set', 'zset', 'hash', 'stream'] as const;
 
+/** Servers disagree about a stream with a word of this length (docs/formats/rdb.md). */
+const DISPUTED_LENGTH = 16_378;
+
 export class RandomValues {
   readonly #draw: RandomCommands;
-  readonly #hasFieldTimes: boolean;
+  readonly #isCommon: boolean;
 
-  constructor(draw: RandomCommands, hasFieldTimes: boolean) {
+  /** `isCommon`: it draws only what Redis and Valkey can give to each other. */
+  constructor(draw: RandomCommands, isCommon: boolean) {
     this.#draw = draw;
-    this.#hasFieldTimes = hasFieldTimes;
+    this.#isCommon = isCommon;
   }
 
   commands(key: string, type: (typeof VALUE_TYPES)[number]): Words[] {
@@ -35,8 +39,13 @@ export class RandomValues {
     if (type === 'list') return [['RPUSH', key, ...items]];
     if (type === 'set') return [['SADD', key, ...items]];
     if (type === 'zset') return [['ZADD', key, ...items.flatMap((item) => [score(), item])]];
-    if (type === 'stream') return this.#stream(key, items);
-    const expiring = this.#hasFieldTimes ? items.filter(() => draw.below(3) === 0) : [];
+    const isAllowed = ({ length }: string) => !this.#isCommon || length !== DISPUTED_LENGTH;
+    if (type === 'stream')
+      return this.#stream(
+        key,
+        items.map((it) => (isAllowed(it) ? it : '')),
+      );
+    const expiring = this.#isCommon ? [] : items.filter(() => draw.below(3) === 0);
     const time = (): string => `${ABSOLUTE_MS_MIN + draw.below(1e9)}`;
     return [
       ['HSET', key, ...items.flatMap((item) => [item, word()])],

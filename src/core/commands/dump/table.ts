@@ -1,7 +1,7 @@
 /** DUMP and RESTORE, which exchange a key's value with Redis and Valkey (docs/formats/rdb.md). */
 import type { Job } from '../../rdb/format.ts';
 import { replyWithPayload } from '../../rdb/payload.ts';
-import { encodingOf, type Value, versionOf, writeValue } from '../../rdb/writer.ts';
+import { type Value, writeBody } from '../../rdb/writer.ts';
 import { LEVEL_5 } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
 import { TYPE } from '../collections/collection.ts';
@@ -33,11 +33,7 @@ function* dump(args: Arguments, keys: KeySpace, out: RespWriter): Job {
     if (!key.exists) return out.null();
     value = { type: 'string', value: keys.bytes(key) };
   } else value = storedValueOf(keys.collection(args, 1, COLLECTION_TYPES[type]!)!);
-  yield* replyWithPayload(out, meterOf(keys), function* (output) {
-    output.byte(encodingOf(value));
-    yield* writeValue(output, value);
-    return versionOf(value);
-  });
+  yield* replyWithPayload(out, meterOf(keys), (output) => writeBody(output, value));
 }
 
 /** A payload may be compressed, and a few of its bytes may make a cell. */

@@ -80,10 +80,7 @@ export async function dumps(cluster: Cluster, seed: number, count: number): Prom
   for (const [at, program] of programs.entries()) {
     const use = async (address: Address): Promise<string> => {
       const sides = [connect(address), connect(cluster.address(cluster.ids.at(-1)!))] as const;
-      const values = new RandomValues(
-        new RandomCommands(seed + at, FEATURE_LEVEL_MAX),
-        program !== referenceValkey(),
-      );
+      const values = new RandomValues(new RandomCommands(seed + at, FEATURE_LEVEL_MAX), true);
       try {
         await exchange(sides, values, count);
         await sides[1].call('FLUSHALL');

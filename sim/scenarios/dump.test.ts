@@ -74,6 +74,22 @@ test('they run in MULTI and in a script, and a lease has no payload', () => {
   expect(replies[8]).toMatch(/^-WRONGTYPE/);
 });
 
+test.each(['valkey-times', 'redis-times', 'redis-times-listpack'] as const)(
+  'fields keep their expiry, and one that has expired is gone: %s',
+  (sample) => {
+    const client = start()();
+    client.ask(restore('k', sample, '4000000000003 ABSTTL'), 'HSETEX k PX 1 FIELDS 1 x y');
+    while (client.ask('HEXISTS k x')[0] !== ':0\r\n');
+    client.send(['DUMP k']);
+    const payload = client.read(1)[0]!.value!;
+    const replies = client.ask(
+      ...[['RESTORE', 'copy', '0', payload], 'HPEXPIRETIME copy FIELDS 4 f g 1 x', 'PEXPIRETIME k'],
+    );
+    const times = '*4\r\n:4000000000000\r\n:4000000000007\r\n:-1\r\n:-2\r\n';
+    expect([payload.at(-10), ...replies]).toEqual([80, OK, times, ':4000000000003\r\n']);
+  },
+);
+
 test('DUMP needs the right to read, and RESTORE only the right to write', () => {
   const connect = start();
   const rules = 'ACL SETUSER default reset on nopass %R~string %W~k +@all';

@@ -45,7 +45,8 @@ export type Value =
   | { readonly type: 'string'; readonly value: Uint8Array }
   | ({ readonly type: 'list' | 'set' } & Counted<Uint8Array>)
   | ({ readonly type: 'zset' } & Counted<Omit<Scored, 'kind'>>)
-  | ({ readonly type: 'hash'; readonly hasTimes: boolean } & Counted<Omit<Field, 'kind'>>)
+  /** A null is not counted. It is a chance to pause while the source passes over expired fields. */
+  | ({ readonly type: 'hash'; readonly hasTimes: boolean } & Counted<Omit<Field, 'kind'> | null>)
   | ({ readonly type: 'stream' } & Stream);
 
 /** Redis' defaults for a block of a stream. */
@@ -94,6 +95,8 @@ function* writeItems(output: RdbOutput, value: Extract<Value, Counted<unknown>>)
     }
   } else if (value.type === 'hash') {
     for (const field of value.items) {
+      if (output.meter.isDue) yield;
+      if (field === null) continue;
       yield* output.string(field.name);
       yield* output.string(field.value);
       if (value.hasTimes) output.i64(BigInt(field.expiresAtMs ?? -1));

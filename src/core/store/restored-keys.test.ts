@@ -127,8 +127,8 @@ const WITH_NAMES: Record<string, (names: Uint8Array[]) => Value> = {
   set: (names) => ({ type: 'set', ...counted(names) }),
   zset: (names) => ({ type: 'zset', ...counted(names.map((member) => ({ member, score: 1 }))) }),
   hash: (names) => ({
-    ...{ type: 'hash', hasTimes: false },
-    ...counted(names.map((name) => ({ name, value: name, expiresAtMs: null }))),
+    ...{ type: 'hash', hasTimes: true },
+    ...counted(names.map((name) => ({ name, value: name, expiresAtMs: 4e12 }))),
   }),
   entries: (names) => stream(names.map((name) => entryOf(Number(latin1(name)), name))),
   groups: (names) =>

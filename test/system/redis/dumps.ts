@@ -80,7 +80,10 @@ export async function dumps(cluster: Cluster, seed: number, count: number): Prom
   for (const [at, program] of programs.entries()) {
     const use = async (address: Address): Promise<string> => {
       const sides = [connect(address), connect(cluster.address(cluster.ids.at(-1)!))] as const;
-      const values = new RandomValues(new RandomCommands(seed + at, FEATURE_LEVEL_MAX), true);
+      const values = new RandomValues(
+        new RandomCommands(seed + at, FEATURE_LEVEL_MAX),
+        program !== referenceValkey(),
+      );
       try {
         await exchange(sides, values, count);
         await sides[1].call('FLUSHALL');

@@ -10,7 +10,7 @@ import type { Draft } from '../draft.ts';
 import { NEVER, typeOf } from '../key-space.ts';
 import { LEVEL } from '../operands.ts';
 import { partsOf, payloadOf } from '../payloads.ts';
-import { HASH_ROWS } from './hashes.ts';
+import { OpenHash } from './hash-value.ts';
 import { LIST_ROWS } from './lists.ts';
 import {
   ErrorReply,
@@ -30,7 +30,7 @@ import { type Group, Stream, streamAt } from './stream.ts';
 const BAD_FORMAT = 'Bad data format';
 
 function run(draft: Draft, name: string, ...words: string[]): unknown {
-  return (HASH_ROWS[name] ?? LIST_ROWS[name] ?? SET_ROWS[name])![2](draft, ...words);
+  return (LIST_ROWS[name] ?? SET_ROWS[name])![2](draft, ...words);
 }
 
 const counted = <Item>(items: readonly Item[]) => ({ count: items.length, items });
@@ -64,13 +64,14 @@ function streamValueOf({ entries, first, last, deleted, added, groups }: Stream)
 }
 
 function hashValueOf(draft: Draft, key: string): Value {
-  const values = run(draft, 'HVALS', key) as string[];
-  const fields = (run(draft, 'HKEYS', key) as string[]).map((name, at) => ({
-    name: bytesOf(name),
-    value: bytesOf(values[at]!),
-    expiresAtMs: null,
-  }));
-  return { type: 'hash', hasTimes: false, ...counted(fields) };
+  const hash = new OpenHash(draft, key);
+  const fields = hash.entries.map(([name, value]) => {
+    const deadline = hash.value.deadlineOf(name);
+    const expiresAtMs = deadline === NEVER ? null : draft.expiryTime({ deadline });
+    return { name: bytesOf(name), value: bytesOf(value), expiresAtMs };
+  });
+  const hasTimes = fields.some(({ expiresAtMs }) => expiresAtMs !== null);
+  return { type: 'hash', hasTimes, ...counted(fields) };
 }
 
 function collectionAt(draft: Draft, key: string, type: string): Value {
@@ -115,22 +116,33 @@ function streamOf(parts: readonly Part[]): Stream {
   return stream;
 }
 
-/** Of a part that is not of a stream. The first is a name, unless it is an element of a list. */
-function wordsOf(part: Part): string[] {
-  if (part.kind === 'field') return [part.name, part.value].map(latin1);
-  if (part.kind === 'scored') return [latin1(part.member)];
-  return part.kind === 'element' ? [latin1(part.value)] : [];
+/** A part's field, member or element. It is empty for a part of a stream. */
+function wordOf(part: Part): string {
+  if (part.kind === 'field') return latin1(part.name);
+  if (part.kind === 'scored') return latin1(part.member);
+  return part.kind === 'element' ? latin1(part.value) : '';
 }
 
 /** The key is missing. */
 function fill(draft: Draft, key: string, type: ValueType, parts: readonly Part[]): void {
-  const words = parts.flatMap(wordsOf);
+  const words = parts.map(wordOf);
   if (type === 'string') draft.put(key, words[0]!, NEVER);
   else if (type === 'stream') draft.put(key, streamOf(parts), NEVER);
   else if (type === 'zset') {
     const members = parts.map((it, at) => [words[at]!, 'score' in it ? it.score : 0] as const);
     draft.put(key, SortedSet.EMPTY.with(draft, members), NEVER);
-  } else run(draft, { list: 'RPUSH', set: 'SADD', hash: 'HSET' }[type], key, ...words);
+  } else if (type === 'hash') fillHash(draft, key, parts);
+  else run(draft, type === 'list' ? 'RPUSH' : 'SADD', key, ...words);
+}
+
+function fillHash(draft: Draft, key: string, parts: readonly Part[]): void {
+  new OpenHash(draft, key).change((hash) => {
+    for (const { name, value, expiresAtMs } of parts.filter((it) => it.kind === 'field')) {
+      hash.set(latin1(name), latin1(value));
+      if (expiresAtMs !== null)
+        hash.expire(latin1(name), draft.deadline(BigInt(expiresAtMs), true));
+    }
+  });
 }
 
 function optionsIn(words: string[]): Set<string> {
@@ -157,8 +169,11 @@ const restore: Run = (draft, key, timeWord, payload, ...rest) => {
   if (time < 0n) fail('Invalid TTL value, must be >= 0');
   const read = partsOf(bytesOf(payload)) ?? fail('DUMP payload version or checksum are wrong');
   if (typeof read === 'string' || read.parts.length === 0) fail(BAD_FORMAT);
-  const { type, parts } = read;
-  const names = new Set(parts.map((part) => wordsOf(part)[0]));
+  const { type } = read;
+  const parts = read.parts.filter(
+    (it) => it.kind !== 'field' || (it.expiresAtMs ?? NEVER) > draft.clockMs,
+  );
+  const names = new Set(parts.map(wordOf));
   if (type !== 'list' && type !== 'stream' && names.size < parts.length) fail(BAD_FORMAT);
   const isAbsolute = options.has('ABSTTL');
   draft.remove(key);

@@ -1,6 +1,6 @@
 /** Builds a fresh collection from the parts of an RDB value. A name that occurs twice is damage. */
 import { expect } from '../../rdb/format.ts';
-import type { Part, Sink, ValueType } from '../../rdb/parts.ts';
+import type { Field, Part, Sink, ValueType } from '../../rdb/parts.ts';
 import { Arguments } from '../arguments.ts';
 import { type Collection, EMPTY, spanOf, TYPE } from '../collections/collection.ts';
 import { HASH, LIST, SET, STREAM, ZSET } from '../collections/types.ts';
@@ -35,10 +35,15 @@ export class Filling {
       else expect(cells.add(spanOf(part.value), EMPTY), TWICE);
     } else if (part.kind === 'scored') {
       expect(addMember(collection, spanOf(part.member), part.score), TWICE);
-    } else if (part.kind === 'field') {
-      expect(cells.add(spanOf(part.name), spanOf(part.value)), TWICE);
-    } else this.#addToStream(part);
+    } else if (part.kind === 'field') this.#addField(part);
+    else this.#addToStream(part);
   };
+
+  #addField({ name, value, expiresAtMs }: Field): void {
+    if (expiresAtMs !== null && expiresAtMs <= this.#keys.clockMs) return;
+    expect(this.collection.cells.add(spanOf(name), spanOf(value)), TWICE);
+    if (expiresAtMs !== null) this.collection.withDeadlines().expireAt(spanOf(name), expiresAtMs);
+  }
 
   #addToStream(part: Part): void {
     const stream = this.collection;

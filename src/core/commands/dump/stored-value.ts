@@ -32,9 +32,14 @@ export function storedValueOf(collection: Collection): Value {
   return { type: 'zset', ...each(ordered, read) };
 }
 
-function hashOf({ cells }: Collection): Value {
-  const read = () => ({ name: viewOf(cells.key), value: viewOf(cells.value), expiresAtMs: null });
-  return { type: 'hash', hasTimes: false, ...each(cells, read) };
+function hashOf({ cells, expiring }: Collection): Value {
+  const { items } = each(cells, () => {
+    if (expiring?.isExpired(cells.key)) return null;
+    const expiresAtMs = expiring?.expiresAt(cells.key) ?? null;
+    return { name: viewOf(cells.key), value: viewOf(cells.value), expiresAtMs };
+  });
+  const hasTimes = expiring?.hasDeadlines ?? false;
+  return { type: 'hash', hasTimes, count: (expiring ?? cells).count, items };
 }
 
 function streamOf(stream: Collection): Value {

@@ -88,19 +88,21 @@ export class ReplyCounter {
     // The node's own answer only waits for the replies before it.
     const isLocal = slots.state[at] === SLOT.LOCAL;
     const micros = isLocal ? 0 : this.stages.now - trace.arrivedAt;
-    if (micros >= slowLog.thresholdMicros && slowLog.thresholdMicros >= 0) {
-      const isAnsweredRead =
-        slots.state[at] === SLOT.RESULT && isRead(commandRow(slots.command[at]!)!.operation);
-      slowLog.add({
-        wallMs: this.#wallMs(),
-        micros: Math.round(micros),
-        words: trace.excerpt.words(),
-        address,
-        name: protocol.resp?.name ?? '',
-        stage: isLocal ? 'reply' : this.stages.slowest(trace, isAnsweredRead),
-      });
+    if (micros < slowLog.thresholdMicros || slowLog.thresholdMicros < 0) {
+      slowLog.recycle(trace);
+      return;
     }
-    slowLog.recycle(trace);
+    const isAnsweredRead =
+      slots.state[at] === SLOT.RESULT && isRead(commandRow(slots.command[at]!)!.operation);
+    slowLog.add({
+      id: 0,
+      wallMs: this.#wallMs(),
+      micros: Math.round(micros),
+      trace,
+      address,
+      name: protocol.resp?.name ?? '',
+      stage: isLocal ? 'reply' : this.stages.slowest(trace, isAnsweredRead),
+    });
   }
 
   /** Asks the node once in a turn, because a stall makes all requests slow at once. */

@@ -1,7 +1,7 @@
 /** The newest requests that took long, and the traces of open requests that may still do so. */
 import { Excerpt } from './excerpt.ts';
 
-/** Bounds `slowlog-max-len`. An entry has up to 5 KiB. */
+/** Bounds `slowlog-max-len`. An entry has up to 9 KiB. */
 export const SLOW_ENTRIES_MAX = 4096;
 const SPARE_TRACES_MAX = 1024;
 const EXCERPT_LIMITS = { words: 32, wordBytes: 128 };
@@ -15,10 +15,11 @@ export interface Trace {
 }
 
 export interface SlowEntry {
-  readonly id: number;
+  id: number;
   readonly wallMs: number;
   readonly micros: number;
-  readonly words: readonly string[];
+  /** Its words become text only when somebody asks: a stall makes all requests slow at once. */
+  readonly trace: Trace;
   readonly address: string;
   readonly name: string;
   /** Where it spent the most time. */
@@ -43,9 +44,11 @@ export class SlowLog {
     this.entries.splice(0, this.entries.length - count);
   }
 
-  add(entry: Omit<SlowEntry, 'id'>): void {
-    this.entries.push({ id: this.#nextId++, ...entry });
-    if (this.entries.length > this.#entriesMax) this.entries.shift();
+  /** Numbers the entry, and takes over its trace. */
+  add(entry: SlowEntry): void {
+    entry.id = this.#nextId++;
+    this.entries.push(entry);
+    if (this.entries.length > this.#entriesMax) this.recycle(this.entries.shift()!.trace);
   }
 
   takeTrace(): Trace {

@@ -13,8 +13,9 @@ function writeEntry(out: RespWriter, entry: SlowEntry): void {
   out.integer(entry.id);
   out.integer(Math.floor(entry.wallMs / 1000));
   out.integer(entry.micros);
-  out.array(entry.words.length);
-  for (const word of entry.words) out.string(word);
+  const words = entry.trace.excerpt.words();
+  out.array(words.length);
+  for (const word of words) out.string(word);
   out.string(entry.address);
   out.string(`${entry.name} stage=${entry.stage}`.trimStart());
 }

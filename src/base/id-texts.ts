@@ -6,7 +6,8 @@
 import { toHex } from './bytes.ts';
 
 export const ID_BYTES = 16;
-const SLOTS = 32;
+/** Two ids in one slot evict each other with every frame, so few must share one. */
+const SLOTS = 256;
 
 export class IdTexts {
   readonly #bytes = new Uint8Array(SLOTS * ID_BYTES);

@@ -65,7 +65,7 @@ export class SimulatedNet {
     return {
       keepsBytes,
       sendPeer(target, frame) {
-        if (isAlive()) peers.send('frame', node, target, frame);
+        if (isAlive()) peers.send('frame', node, target, keepsBytes ? frame : frame.slice());
       },
       sendGossip(target, datagram) {
         if (isAlive()) peers.send('gossip', node, target, datagram);

@@ -21,8 +21,8 @@ export interface NetPort {
   /** A SWIM datagram to a node's gossip port. */
   sendGossip(target: NodeId, datagram: Uint8Array): void;
   /**
-   * True if `send` keeps a reference to the bytes, which must not change until they are sent. False
-   * if `send` copies them.
+   * True if `send` and `sendPeer` keep a reference to the bytes, which must not change until they
+   * are sent. False if they copy them.
    */
   readonly keepsBytes: boolean;
   /** Appends to the connection's outgoing stream. */

@@ -144,7 +144,7 @@ export class PeerFrameWriter {
     return bodyAt;
   }
 
-  /** Returns the finished frame. It never changes again. */
+  /** Returns the finished frame. It stays unchanged until `rewind`. */
   finish(): Uint8Array {
     assert(this.#arena.pendingBytes > 0, 'internal', 'no peer frame is open');
     const frame = this.#arena.take();
@@ -153,6 +153,11 @@ export class PeerFrameWriter {
     putU32(frame, 72, crc32c(frame, 0, 72));
     putU32(frame, 76, crc32c(frame, PEER_HEADER_BYTES, frame.length));
     return frame;
+  }
+
+  /** Reuses the memory of the finished frames. None may be open or still in use. */
+  rewind(): void {
+    this.#arena.rewind();
   }
 }
 

@@ -125,6 +125,7 @@ export class Peers {
     outgoing.isOpen = false;
     this.framesSent++;
     this.#net.sendPeer(outgoing.to, outgoing.writer.finish());
+    if (!this.#net.keepsBytes) outgoing.writer.rewind();
   }
 
   #find(to: Member): Outgoing {

@@ -128,7 +128,7 @@ export class Daemon {
   readonly #local = new LocalConnections((event) => this.#loop.accept(event));
   readonly #disk: DaemonDisk;
   readonly #diskErrors: DiskErrors;
-  readonly #loop: TurnLoop;
+  readonly #loop = new TurnLoop();
   readonly #watch: Watch;
   readonly #roster: RosterHost;
   readonly #history: History;
@@ -157,6 +157,7 @@ export class Daemon {
     this.#disk = openDisk(options.disk, {
       directory,
       deliver: (completion) => this.#loop.accept({ kind: 'disk', completion }),
+      wakeUps: this.#loop,
       report: (operation, error) => this.#reportDisk(operation, error),
     });
     this.net = openNet(listeners, {
@@ -164,6 +165,7 @@ export class Daemon {
       tls: this.tls,
       peers: endpointsIn(new Roster(config), options),
       deliver: (event) => this.#accept(event),
+      wakeUps: this.#loop,
       reportNoise: (peer) => this.#reportNoise(peer),
     });
     this.access = new AccessHost({
@@ -188,8 +190,9 @@ export class Daemon {
       elected: (election) => this.#history.elected(election),
     });
     this.#memory = new MemoryCheck(log, memoryLimitBytes());
-    this.#loop = new TurnLoop({
+    this.#loop.drive({
       driver,
+      output: this.net.output,
       afterTurn: (now) => this.#afterTurn(now),
       died: (error) => this.#end({ kind: 'violated', error }),
     });

@@ -32,7 +32,11 @@ const closed = (connection: number): NodeEvent => ({ kind: 'closed', connection 
 
 function loopOf(driver: FakeDriver) {
   const deaths: unknown[] = [];
-  const loop = new TurnLoop({ driver, afterTurn: () => {}, died: (error) => deaths.push(error) });
+  const loop = new TurnLoop().drive({
+    driver,
+    afterTurn: () => {},
+    died: (error) => deaths.push(error),
+  });
   return { loop, deaths };
 }
 
@@ -45,6 +49,52 @@ test('all input of one event loop pass makes one turn', async () => {
   await passOfLoop();
   await passOfLoop();
   expect(driver.turns.map(({ inputs }) => inputs)).toEqual([100, 1]);
+  loop.end();
+});
+
+test('the input of a wake-up gets its turn at once, and its output leaves in one call', async () => {
+  const driver = new FakeDriver();
+  const calls: string[] = [];
+  driver.onTurn = () => calls.push('turn');
+  const output = { hold: () => calls.push('hold'), flush: () => calls.push('flush') };
+  const loop = new TurnLoop().drive({ driver, output, afterTurn: () => {}, died: () => {} });
+  loop.beginWakeUp();
+  for (let n = 0; n < 3; n++) loop.accept(closed(n));
+  expect(loop.endWakeUp()).toBe(true);
+  expect(calls).toEqual(['hold', 'turn', 'flush']);
+  loop.beginWakeUp();
+  expect(loop.endWakeUp()).toBe(true);
+  await passOfLoop();
+  expect(driver.turns.map(({ inputs }) => inputs)).toEqual([3]);
+  loop.end();
+});
+
+test('a wake-up joins a turn that is already scheduled', async () => {
+  const driver = new FakeDriver();
+  const { loop } = loopOf(driver);
+  loop.accept(closed(0));
+  loop.beginWakeUp();
+  loop.accept(closed(1));
+  expect(loop.endWakeUp()).toBe(false);
+  await passOfLoop();
+  expect(driver.turns.map(({ inputs }) => inputs)).toEqual([2]);
+  loop.end();
+});
+
+// After a stall, a follower must read its leader's heartbeats before it sees its timeout.
+test('a turn whose deadline has passed waits for all wake-ups of the pass', async () => {
+  const driver = new FakeDriver();
+  driver.nextDeadline = (now) => (driver.turns.length === 1 ? now + 1 : NEVER);
+  const { loop } = loopOf(driver);
+  const taken = [0, 1, 2].map((n) => {
+    loop.beginWakeUp();
+    loop.accept(closed(n));
+    if (n > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
+    return loop.endWakeUp();
+  });
+  expect(taken.slice(1)).toEqual([false, false]);
+  await passOfLoop();
+  expect(driver.turns.map(({ inputs }) => inputs)).toEqual([1, 2]);
   loop.end();
 });
 

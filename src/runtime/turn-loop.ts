@@ -6,7 +6,9 @@
  * 2. Clocks are read once per turn.
  * 3. One timer covers the driver's deadline. It is reset only when the deadline moves earlier. If
  *    it fires early, that costs a check, never a turn.
- * 4. An exception from the driver is our bug. It ends the loop before anything else runs.
+ * 4. The helper wakes the loop once for all of its sockets or completions. Their turn runs at once,
+ *    which saves the immediates. A turn whose deadline has come first lets all input of the pass in.
+ * 5. An exception from the driver is our bug. It ends the loop before anything else runs.
  */
 import type { Millis } from '../base/units.ts';
 import type { NodeDriver, NodeEvent } from '../node/contract.ts';
@@ -14,23 +16,41 @@ import type { NodeDriver, NodeEvent } from '../node/contract.ts';
 /** A longer timeout overflows Node's timers. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
+/** Brackets the input of one wake-up (rule 4). */
+export interface WakeUps {
+  beginWakeUp(): void;
+  /** True: no input waits for a turn any more. */
+  endWakeUp(): boolean;
+}
+
+/** Collects what a turn sends, and hands it over in one call. */
+export interface Output {
+  hold(): void;
+  flush(): void;
+}
+
 export interface TurnLoopOptions {
   readonly driver: NodeDriver;
+  readonly output?: Output | undefined;
   /** Called after each turn that did not throw. */
   readonly afterTurn: (now: number) => void;
   readonly died: (error: unknown) => void;
 }
 
-export class TurnLoop {
-  readonly #options: TurnLoopOptions;
+export class TurnLoop implements WakeUps {
+  #options!: TurnLoopOptions;
   #isPlanned = false;
   #isEnded = false;
+  #isInWakeUp = false;
+  #hasInput = false;
   #timer: NodeJS.Timeout | null = null;
   #ringsAt = Number.POSITIVE_INFINITY;
   turns = 0;
 
-  constructor(options: TurnLoopOptions) {
+  /** Call it before any input. The ports need the loop first, and the driver needs the ports. */
+  drive(options: TurnLoopOptions): this {
     this.#options = options;
+    return this;
   }
 
   /** Schedules the first turn: a driver may have work before any input. */
@@ -41,7 +61,18 @@ export class TurnLoop {
   accept(event: NodeEvent): void {
     if (this.#isEnded) return;
     this.#options.driver.input(event);
-    this.#plan();
+    this.#hasInput = true;
+    if (!this.#isInWakeUp) this.#plan();
+  }
+
+  beginWakeUp(): void {
+    this.#isInWakeUp = true;
+  }
+
+  endWakeUp(): boolean {
+    this.#isInWakeUp = false;
+    if (this.#hasInput && !this.#isPlanned) this.#run(this.#ringsAt);
+    return !this.#isPlanned;
   }
 
   /** No turn runs after this. */
@@ -53,15 +84,26 @@ export class TurnLoop {
   #plan(): void {
     if (this.#isPlanned || this.#isEnded) return;
     this.#isPlanned = true;
-    setImmediate(this.#run);
+    setImmediate(this.#runPlanned);
   }
 
-  readonly #run = (): void => {
+  readonly #runPlanned = (): void => {
     this.#isPlanned = false;
+    this.#run(Number.POSITIVE_INFINITY);
+  };
+
+  /** From `lateAt` on, it only schedules the turn. */
+  #run(lateAt: number): void {
     if (this.#isEnded) return;
-    const { driver, afterTurn } = this.#options;
+    const { driver, output, afterTurn } = this.#options;
     const micros = Math.floor(performance.now() * 1000);
     const now = Math.floor(micros / 1000) as Millis;
+    if (now >= lateAt) {
+      this.#plan();
+      return;
+    }
+    this.#hasInput = false;
+    output?.hold();
     try {
       driver.turn(now, Date.now(), micros);
       this.turns++;
@@ -70,7 +112,8 @@ export class TurnLoop {
     } catch (error) {
       this.#die(error);
     }
-  };
+    output?.flush();
+  }
 
   #awaitDeadline(now: number): void {
     const deadline = this.#options.driver.deadline();

@@ -1,10 +1,12 @@
 /** What a daemon needs from its disk, plain or native, beyond the disk port. */
 import type { DiskCompletion, DiskOperation } from '../../core/disk.ts';
 import type { DiskPort } from '../../ports/disk.ts';
+import type { WakeUps } from '../turn-loop.ts';
 
 export interface DiskOptions {
   readonly directory: string;
   readonly deliver: (completion: DiskCompletion) => void;
+  readonly wakeUps?: WakeUps;
   /** Receives the system's own error when an operation fails. */
   readonly report: (operation: DiskOperation, error: unknown) => void;
 }

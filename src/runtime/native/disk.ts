@@ -127,6 +127,7 @@ export class NativeDisk implements DaemonDisk {
   #deliver(count: number, files: readonly (string | number)[]): void {
     const results = this.#results;
     const lists = files.length === 0 ? null : readLists(files);
+    this.#options.wakeUps?.beginWakeUp();
     for (let row = 0; row < count; row++) {
       const at = row * COLUMNS;
       const ticket = results[at]!;
@@ -139,6 +140,7 @@ export class NativeDisk implements DaemonDisk {
       this.#noteSync(results[at + 4]!);
       this.#complete(ticket, ending);
     }
+    this.#options.wakeUps?.endWakeUp();
   }
 
   #noteSync(seconds: number): void {

@@ -23,6 +23,7 @@ import type { PeerStream } from '../peers/streams.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
 import type { Handshake } from '../tls/node-tls.ts';
 import { refusalFor } from '../tls/refusal.ts';
+import type { Output } from '../turn-loop.ts';
 import type { Addon } from './addon.ts';
 import { NativeGate, type Speaker } from './gate.ts';
 import { NativeGossip } from './gossip.ts';
@@ -57,6 +58,7 @@ export class NativeNet implements DaemonNet {
   readonly keepsBytes = false;
   readonly peers: PeerLinks;
   readonly gossip: NativeGossip;
+  readonly output: Output;
   readonly #options: NativeNetOptions;
   readonly #poller: NativePoller;
   readonly #dialled: NativeLinks;
@@ -75,12 +77,13 @@ export class NativeNet implements DaemonNet {
     const { poller, ip, ports } = listeners;
     this.#options = options;
     this.#poller = poller;
+    this.output = poller;
     const deliver = (event: NetEvent): void => this.#deliver(event);
     this.gossip = new NativeGossip(poller, { ip, port: ports.gossipPort }, tls?.gossip ?? null);
     this.#gate = tls && new NativeGate(poller, tls);
     this.#dialled = new NativeLinks(poller, new NameLookup());
     this.peers = new PeerLinks(options, this.#dialled.dial, deliver);
-    poller.start((kind, id, a, b) => this.#take(kind, id, a, b));
+    poller.start((kind, id, a, b) => this.#take(kind, id, a, b), options.wakeUps);
     this.peers.start();
   }
 

@@ -101,7 +101,7 @@ function seenByTurn(binding: NetBinding): Promise<number[]> {
       turn: () => (bytes === null ? poller.send(CLIENT, Uint8Array.of(0)) : resolve([...bytes])),
       deadline: () => NO_DEADLINE,
     };
-    const loop = new TurnLoop({ driver, afterTurn: () => {}, died: () => {} });
+    const loop = new TurnLoop().drive({ driver, afterTurn: () => {}, died: () => {} });
     poller.start((kind, connection, at, size) => {
       if (kind === RECORD.CONNECTED) loop.accept({ kind: 'connected', connection, address: '' });
       if (kind !== RECORD.RECEIVED) return;

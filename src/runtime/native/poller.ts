@@ -1,21 +1,22 @@
 /**
  * A native poller's tables: reads records from one pair and writes orders to the other.
  *
- *   wake-up ─▶ records ─▶ handler … the turn … ─▶ orders ─▶ exchange (a microtask after the turn)
- *                                               └▶ release  (an immediate after the turn's)
+ *   wake-up ─▶ records ─▶ handler … the turn … ─▶ orders ─▶ exchange ─▶ release
  *
  * 1. One call from the addon per wake-up, and one call into it per turn. A turn that overflows the
- *    tables makes more.
+ *    tables makes more. Orders from outside a turn are exchanged in a microtask.
  * 2. Callbacks are never reentrant: the records of an exchange are delivered after the turn.
- * 3. A record's bytes stay valid until the turn for its wake-up has run. `setImmediate` schedules
- *    the turn (turn-loop.ts) and then the release. A release scheduled before the wake-up would run
- *    too early, so it is rescheduled. The same holds for an exchange that gives back reads.
+ * 3. A record's bytes stay valid until the turn for its wake-up has run, which mostly happens at once
+ *    (turn-loop.ts). Otherwise `setImmediate` schedules the turn and then the release. A release
+ *    scheduled before the wake-up would run too early, so it is rescheduled. The same holds for an
+ *    exchange that gives back reads.
  */
 import { getSystemErrorName } from 'node:util';
 import { assert } from '../../base/assert.ts';
 import { BytePool } from '../../base/byte-pool.ts';
 import { concatBytes } from '../../base/bytes.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
+import type { Output, WakeUps } from '../turn-loop.ts';
 import {
   DIALLED_IDS,
   IN_BYTES,
@@ -47,7 +48,7 @@ export interface PollerOptions {
   readonly isThreaded: boolean;
 }
 
-export class NativePoller {
+export class NativePoller implements Output {
   readonly isThreaded: boolean;
   readonly #net: NetBinding;
   readonly #records = new Float64Array(RECORDS_MAX * ROW_NUMBERS);
@@ -60,6 +61,7 @@ export class NativePoller {
   readonly #unsent = new Map<number, number>();
   #handle: PollerHandle | null;
   #handler: RecordHandler = () => {};
+  #wakeUps: WakeUps | null = null;
   /** Records delivered, and records scanned for `unsentBytes`. */
   #delivered = 0;
   #noted = 0;
@@ -93,8 +95,9 @@ export class NativePoller {
   }
 
   /** Starts accepting connections and delivering records to `handler`. */
-  start(handler: RecordHandler): void {
+  start(handler: RecordHandler, wakeUps: WakeUps | null = null): void {
     this.#handler = handler;
+    this.#wakeUps = wakeUps;
     this.#net.start(this.#open());
   }
 
@@ -199,7 +202,7 @@ export class NativePoller {
     orders[row + 3] = b;
     if (this.#isFlushPlanned) return;
     this.#isFlushPlanned = true;
-    queueMicrotask(this.#flush);
+    queueMicrotask(this.flush);
   }
 
   /** Copies `bytes`, which must fit OUT_BYTES. */
@@ -255,11 +258,14 @@ export class NativePoller {
     return this.#handle;
   }
 
-  /** The turn is over. */
-  readonly #flush = (): void => {
+  hold(): void {
+    this.#isFlushPlanned = true;
+  }
+
+  readonly flush = (): void => {
     this.#isFlushPlanned = false;
     this.#exchange();
-    this.#deliver();
+    if (this.#delivered < this.#count) this.#deliverNew();
   };
 
   #exchange(): void {
@@ -273,9 +279,12 @@ export class NativePoller {
   #woken(count: number): void {
     this.#count = count;
     this.#note();
-    this.#cancelRelease();
+    this.#wakeUps?.beginWakeUp();
     this.#deliver();
-    this.#planRelease();
+    const isTaken = this.#wakeUps?.endWakeUp() ?? false;
+    this.#cancelRelease();
+    if (isTaken) this.#release();
+    else this.#planRelease();
     if (this.#isEnding) this.#closeIfIdle();
   }
 
@@ -293,13 +302,17 @@ export class NativePoller {
   }
 
   #deliver(): void {
-    if (this.#delivered === this.#count) return;
     const records = this.#records;
     while (this.#delivered < this.#count) {
       const row = this.#delivered++ * ROW_NUMBERS;
       if (records[row] === RECORD.RECEIVED) this.#cancelRelease();
       this.#handler(records[row]!, records[row + 1]!, records[row + 2]!, records[row + 3]!);
     }
+  }
+
+  /** For records that came without a wake-up. */
+  #deliverNew(): void {
+    this.#deliver();
     this.#planRelease();
   }
 
@@ -317,13 +330,14 @@ export class NativePoller {
     this.#plannedRelease = null;
     if (this.#handle === null) return;
     // An exchange may have left records that a microtask is about to deliver.
-    this.#deliver();
-    if (this.#plannedRelease !== null) return;
-    this.#count = this.#net.release(this.#handle);
-    this.#delivered = 0;
-    this.#noted = 0;
+    if (this.#delivered === this.#count) {
+      this.#count = this.#net.release(this.#handle);
+      this.#delivered = 0;
+      this.#noted = 0;
+    }
+    if (this.#count === 0) return;
     this.#note();
-    this.#deliver();
+    this.#deliverNew();
   }
 
   #closeIfIdle(): void {

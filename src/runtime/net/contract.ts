@@ -11,6 +11,7 @@ import type { Implementation } from '../native/choice.ts';
 import type { PeerLinks } from '../peers/connections.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
+import type { Output, WakeUps } from '../turn-loop.ts';
 import type { PeerEndpoint } from './endpoints.ts';
 
 export interface GossipStatus {
@@ -28,6 +29,8 @@ export interface DaemonNet extends NetPort {
   readonly gossip: GossipStatus;
   /** Connections closed as soon as they came: too many sockets, or no descriptor left. */
   readonly socketsRefused: number;
+  /** Only the native net has one. */
+  readonly output?: Output;
 
   /** Only the native net has a reader. The tables must use the key lookup of `addon`. */
   openReader?(addon: Addon, deliver: (event: ReaderEvent) => void): ReaderPort;
@@ -48,6 +51,7 @@ export interface DaemonNetOptions {
   readonly self: NodeId;
   readonly peers: readonly PeerEndpoint[];
   readonly deliver: (event: NetEvent) => void;
+  readonly wakeUps?: WakeUps;
   /** A peer's connection carried no frames; it was closed. */
   readonly reportNoise: (node: NodeId) => void;
   /** Without it, all connections are plain. */

@@ -23,6 +23,7 @@ test.each([1, 3])('each change has its events, and so has expiry (%i groups)', (
   client.ask('CONFIG SET notify-keyspace-events KA');
   subscriber.ask('SUBSCRIBE __keyspace@0__:h');
   const steps: [string, string][] = [
+    ['HSET h a 1', 'hset'],
     ['HSETEX h EX 0 FIELDS 1 a 1', 'hset hexpire hexpired del'],
     ['HSETEX h EX 100 FIELDS 3 a 1 b 2 c 3', 'hset hexpire'],
     ['HSETEX h KEEPTTL FIELDS 1 d 4', 'hset'],

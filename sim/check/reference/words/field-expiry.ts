@@ -108,7 +108,7 @@ const hsetex: Run = (draft, key, ...rest) => {
     const deadline = deadlineBy(draft, 'hsetex', options);
     if (names.some((name) => options.has(hash.get(name) === null ? 'FXX' : 'FNX'))) return 0;
     for (const [at, name] of names.entries()) {
-      hash.set(name, fields[2 * at + 1]!, options.has('KEEPTTL'));
+      if (deadline > draft.time) hash.set(name, fields[2 * at + 1]!, options.has('KEEPTTL'));
       if (deadline !== NEVER) hash.expire(name, deadline);
     }
     return 1;

@@ -128,7 +128,7 @@ export class OpenHash {
     return true;
   }
 
-  /** The field exists. Returns false if the deadline has come, which removes it. */
+  /** Returns false if the deadline has come, which removes the field. Otherwise the field must exist. */
   expire(name: string, deadline: number): boolean {
     if (deadline <= this.#draft.time) return !this.remove(name);
     if (deadline !== NEVER || this.value.deadlines.has(name)) {
@@ -143,11 +143,7 @@ export class OpenHash {
     const result = action(this);
     if (this.value === before) return result;
     if (this.value.lastDeadline >= this.#draft.time) this.#draft.rewrite(this.#key, this.value);
-    else {
-      // It is a change even if the same command has created the key.
-      this.#draft.put(this.#key, '', NEVER);
-      this.#draft.remove(this.#key);
-    }
+    else this.#draft.remove(this.#key);
     return result;
   }
 }

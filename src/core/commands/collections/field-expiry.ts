@@ -21,8 +21,6 @@ const HSET = keyEvent('h', 'hset');
 const HEXPIRE = keyEvent('h', 'hexpire');
 const HEXPIRED = keyEvent('h', 'hexpired');
 const HPERSIST = keyEvent('h', 'hpersist');
-const NEW = keyEvent('n', 'new');
-const DEL = keyEvent('g', 'del');
 
 /** The position of FIELDS, which the options precede. Null: it is missing. */
 function findFields(args: Arguments, from: number): number | null {
@@ -203,8 +201,7 @@ function* hsetex(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const [expiry, ifKey, ifFields] = options.chosen;
   const hash = keys.collection(args, 1, HASH);
   if (hash === null) return out.error(WRONG_TYPE_TEXT);
-  const { exists } = hash;
-  if (ifKey === (exists ? 'NX' : 'XX')) return out.integer(0);
+  if (ifKey === (hash.exists ? 'NX' : 'XX')) return out.integer(0);
   const fields = hash.withDeadlines();
   const deadline = readDeadline(args, fields, options);
   if (typeof deadline === 'string') return out.error(deadline);
@@ -214,16 +211,18 @@ function* hsetex(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   }
   for (let word = options.first; word < args.count; word += 2) {
     const field = args.span(word);
-    if (expiry === 'KEEPTTL' && fields.find(field)) fields.setValue(args.span(word + 1));
-    else fields.put(field, args.span(word + 1));
-    if (deadline !== NO_DEADLINE) fields.setDeadline(field, deadline);
+    if (isPast(fields, deadline)) {
+      if (fields.find(field)) fields.remove();
+    } else if (expiry === 'KEEPTTL' && fields.find(field)) fields.setValue(args.span(word + 1));
+    else {
+      fields.put(field, args.span(word + 1));
+      if (deadline !== NO_DEADLINE) fields.setDeadline(field, deadline);
+    }
     if (keys.isDue) yield;
   }
   out.integer(1);
   if (deadline === NO_DEADLINE) keys.nameEvents([HSET]);
-  else if (!isPast(fields, deadline)) keys.nameEvents([HSET, HEXPIRE]);
-  // The store adds `new` and `del` only for a key that exists before or after the command.
-  else keys.nameEvents(exists ? [HSET, HEXPIRE, HEXPIRED] : [NEW, HSET, HEXPIRE, HEXPIRED, DEL]);
+  else keys.nameEvents(isPast(fields, deadline) ? [HSET, HEXPIRE, HEXPIRED] : [HSET, HEXPIRE]);
 }
 
 const FIELDS = 'FIELDS numfields field [field ...]';

@@ -15,8 +15,8 @@ const rows: readonly MutantRow[] = [
       },
       {
         file: 'src/lua/engine.ts',
-        find: 'return sandbox.call(run, host, out);',
-        replace: `const outcome = sandbox.call(run, host, out);
+        find: 'return sandbox.call(run, library, host, out);',
+        replace: `const outcome = sandbox.call(run, library, host, out);
           image.left = machine.capture();
           return outcome;`,
       },

@@ -4,12 +4,12 @@
  * 1. It shares its keys with transaction-client.ts. transaction-results.ts checks each reply.
  * 2. Most calls use its session, and it retries those that write.
  * 3. It acknowledges results late, so that they pile up in the store.
- * 4. Now and then it sends a lone INDEX command, which goes to every group.
+ * 4. Now and then it sends a lone INDEX command or change of the libraries, which goes to every group.
  */
 import { asciiBytes } from '../../src/base/text.ts';
 import { newRequestView, type RequestView } from '../../src/core/protocol/client.ts';
 import { REQUEST } from '../../src/core/protocol/wire.ts';
-import { COMMANDS_LEVEL } from '../../src/core/settings.ts';
+import { COMMANDS_LEVEL, LEVEL_5 } from '../../src/core/settings.ts';
 import { STATUS } from '../../src/core/types.ts';
 import type { TransactionResults } from '../check/invariants/transaction-results.ts';
 import { violate } from '../check/online/violate.ts';
@@ -31,12 +31,13 @@ import {
   nameOf,
   RANGE_CALLS,
 } from './random-calls.ts';
-import { scriptMixOf } from './random-scripts.ts';
+import { drawLibraryChange, NO_SCRIPTS, scriptMixOf } from './random-scripts.ts';
 import { checkRefusal } from './reply-checks.ts';
 import { Retries } from './retries.ts';
 
 const SESSION_PERMILLE = 800;
 const INDEX_PERMILLE = 60;
+const LIBRARY_PERMILLE = 80;
 const RANGING_PERMILLE = 300;
 const ACKNOWLEDGING_PERMILLE = 100;
 /** In some runs it sends often, and mostly to large collections, so that their trees grow and split. */
@@ -111,6 +112,9 @@ export class CallClient {
       const change = [stream.pick(['ADD', 'ADD', 'REMOVE']), stream.pick(INDEXED)];
       return this.#indexing(change, drawDatabase(stream));
     }
+    const { settings } = this.#options.cluster.config.node;
+    const hasFunctions = settings.featureLevel >= LEVEL_5 && scriptMixOf(settings) !== NO_SCRIPTS;
+    if (hasFunctions && stream.permille(LIBRARY_PERMILLE)) return this.#changingLibraries();
     if (this.#due.length === 0) this.#due.push(...this.#retries.take());
     const call = this.#due.shift() ?? this.#draw();
     if (call.sequence > 0 && (call.tries > 0 || this.#stream.permille(ACKNOWLEDGING_PERMILLE))) {
@@ -150,6 +154,21 @@ export class CallClient {
       answered: ({ value }) => {
         this.#wantsIndex = false;
         if (!/^(\+OK|:[01])\r\n$/.test(value!)) violate('client-oracle', `INDEX replied ${value}`);
+      },
+      refused: (refusal) => checkRefusalOf(needs, refusal, this.#options.cluster),
+      lost: () => {},
+    };
+  }
+
+  #changingLibraries(): Attempt {
+    const commands = [{ database: 0, protocol: 2, words: drawLibraryChange(this.#stream) } as const];
+    const value = encodeCall({ commands, conditions: [] });
+    const needs = { level: LEVEL_5, hasSeveralGroups: false };
+    return {
+      view: { ...newRequestView(), command: REQUEST.CALL, value },
+      answered: ({ value }) => {
+        const isOneReply = /^(\+OK|\$4\r\n(main|side)|-ERR .*)\r\n$/.test(value!);
+        if (!isOneReply) violate('client-oracle', `FUNCTION replied ${value}`);
       },
       refused: (refusal) => checkRefusalOf(needs, refusal, this.#options.cluster),
       lost: () => {},
@@ -206,6 +225,7 @@ export class CallClient {
     const { probes } = this.#options.cluster;
     probes.sometimes('script-missing', answer.value!.includes('-NOSCRIPT'));
     probes.sometimes('script-across-groups', answer.value!.includes('a non local key'));
+    probes.sometimes('function-called', answer.value!.includes('@user_function'));
     probes.sometimes('range-read', /keys\r\n\*[1-9]/.test(answer.value!));
     const isAdding = commands.some(({ words }) => /^(HSET|[LR]PUSH|[SZX]ADD)$/.test(words[0]!));
     probes.sometimes('collection-written', isAdding && answer.status === STATUS.VALUE);

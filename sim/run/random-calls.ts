@@ -1,4 +1,5 @@
 /** Draws lists of commands as words, over a few keys in a few databases. */
+import { LEVEL_5 } from '../../src/core/settings.ts';
 import { CONDITION_KIND, encodeCommandList } from '../../src/core/commands/payload.ts';
 import { mayWrite } from '../check/reference/command-list.ts';
 import { bytesOf } from '../check/reference/commands.ts';
@@ -245,6 +246,8 @@ export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean)
       ? drawScriptCommand(stream, {
           hasRunaways: setting.scripts.hasRunaways,
           isWrite,
+          hasFunctions: (setting.level ?? LEVEL_5) >= LEVEL_5,
+          mayChangeLibraries: setting.isOneGroup,
           expand: (template) => expand(stream, setting, template),
           command: () => command({ ...insideScript(stream, setting), isInScript: true }),
         })

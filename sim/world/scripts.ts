@@ -9,6 +9,7 @@ const shared = luaEngine();
 /** Compiling costs nothing here, so the cache cannot change where a turn ends. */
 const engine: ScriptEngine = {
   compile: (script) => shared.compile(script),
+  load: (library) => shared.load(library),
   run: (run, host, out) => shared.run(run, host, out),
   get fuelUsed() {
     return shared.fuelUsed;

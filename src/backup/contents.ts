@@ -5,6 +5,7 @@ import { latin1 } from '../core/commands/arguments.ts';
 import type { RestoredKey } from '../core/commands/backup.ts';
 import { type Collection, viewOf } from '../core/commands/collections/collection.ts';
 import { COLLECTION_TYPES } from '../core/commands/collections/types.ts';
+import { sourceIn } from '../core/commands/functions/records.ts';
 import { revisionIn } from '../core/commands/leases.ts';
 import { NOTIFICATIONS_RECORD } from '../core/commands/notifications.ts';
 import { SHA_BYTES } from '../core/commands/scripts.ts';
@@ -17,6 +18,7 @@ import {
   TYPED,
 } from '../core/store/collections/typed-value.ts';
 import { storedBytesMax } from '../core/store/etcd/changes.ts';
+import { storedLibraries } from '../core/store/scripts/stored-libraries.ts';
 import type { StoreState } from '../core/store/state.ts';
 import { TableIterator } from '../core/store/table/iterator.ts';
 import {
@@ -157,6 +159,9 @@ export function scriptsOf({ tables }: StoreState): LoadedScript[] {
   }
   return scripts.sort((left, right) => left.place - right.place);
 }
+
+/** The sources of the libraries of functions. */
+export const librariesOf = (state: StoreState): Uint8Array[] => storedLibraries(state).map(sourceIn);
 
 /** The classes of keyspace notifications. */
 export function notificationsOf(state: StoreState): string {

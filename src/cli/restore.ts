@@ -156,14 +156,15 @@ function reportWhole(report: WholeReport | null, isDryRun: boolean, progress: Pr
     );
     return;
   }
-  const { keys, expired, leased, indexes, scripts, users, notifications } = report;
+  const { keys, expired, leased, indexes, scripts, libraries, users, notifications } = report;
   const notify = notifications === '' ? {} : { 'notify-keyspace-events': notifications };
   if (leased > 0) progress.say(leasedText(leased));
   for (const [name, value] of Object.entries({ ...report.settings, ...notify })) {
     const text = name === 'quota' ? sizeText(value as number) : value;
     progress.print(`${isDryRun ? 'would set' : 'set'} ${name} to ${text}`);
   }
-  const parts = `${countText(keys, 'key')}, ${countText(indexes, 'index', 'indexes')}, ${countText(scripts, 'script')} and ${countText(users, 'user')}`;
+  const code = libraries === 0 ? '' : `, ${countText(libraries, 'library', 'libraries')}`;
+  const parts = `${countText(keys, 'key')}, ${countText(indexes, 'index', 'indexes')}, ${countText(scripts, 'script')}${code} and ${countText(users, 'user')}`;
   progress.print(
     `${isDryRun ? 'would restore' : 'restored'} ${parts}; ${expired} had expired since`,
   );

@@ -31,9 +31,24 @@ export interface Script {
   readonly source: Uint8Array;
 }
 
+export interface LibraryFunction {
+  readonly name: string;
+  readonly description: string | null;
+  /** SCRIPT_FLAG bits. */
+  readonly flags: number;
+}
+
+/** What the code of a library has registered and logged. */
+export interface Library {
+  readonly functions: readonly LibraryFunction[];
+  readonly lines: readonly (readonly [level: number, line: string])[];
+}
+
 /** The inputs of one run. The engine keeps no reference after its end, so one object can serve all runs. */
 export interface ScriptRun {
   script: Script;
+  /** The function to call, if the script is a library. It gets KEYS and ARGV as its arguments. */
+  functionName: string | null;
   /** KEYS are the `keys` words from `firstKey` on, and ARGV all that follow. */
   args: Arguments;
   firstKey: number;
@@ -79,6 +94,8 @@ export interface ScriptHost {
 export interface ScriptEngine {
   /** The error reply if the script does not compile, or null. It has a fixed budget of its own. */
   compile(script: Script): string | null;
+  /** The same for a library, whose code also runs. `fuelUsed` is its cost without any cache. */
+  load(library: Script): Library | string;
   /** Appends one reply to `out`, in the version that `out.isResp3` names. Compiles if it must. */
   run(run: ScriptRun, host: ScriptHost, out: RespWriter): ScriptOutcome | PausedScript;
   /** The fuel that the script of the last `run` or `resume` began with, minus what it had left. */

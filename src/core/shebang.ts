@@ -1,4 +1,4 @@
-/** The first line of a script, such as `#!lua flags=no-writes`. */
+/** The first line of a script or a library, such as `#!lua flags=no-writes` or `#!lua name=queue`. */
 import { Arguments, latin1 } from './commands/arguments.ts';
 import { splitInline } from './commands/inline.ts';
 import { FEATURE_LEVEL_MAX, LEVEL_5 } from './settings.ts';
@@ -13,7 +13,7 @@ export const SCRIPT_FLAG = {
   ALLOW_CROSS_SLOT_KEYS: 32,
 } as const;
 
-const FLAG_BY_NAME = new Map<string, number>([
+export const FLAG_BY_NAME: ReadonlyMap<string, number> = new Map([
   ['no-writes', SCRIPT_FLAG.NO_WRITES],
   ['allow-oom', SCRIPT_FLAG.ALLOW_OOM],
   ['allow-stale', SCRIPT_FLAG.ALLOW_STALE],
@@ -56,4 +56,31 @@ export function scriptFlags(source: Uint8Array, level = FEATURE_LEVEL_MAX): numb
     }
   }
   return flags;
+}
+
+/** Of a library or a function. */
+export const NAME_BYTES_MAX = 256;
+export const BAD_NAME =
+  'Library names can only contain letters, numbers, or underscores(_) and must be at least one character long';
+
+export const isName = (name: string): boolean => /^\w+$/.test(name);
+
+/** The name that a library gives itself, or an error reply. */
+export function libraryName(source: Uint8Array): { readonly name: string } | string {
+  const bytes = shebangBytes(source);
+  if (bytes === 0) return 'ERR Missing library metadata';
+  const isLine = bytes > 0 && bytes <= LINE_BYTES_MAX;
+  const words = isLine ? wordsOf(source.subarray(0, bytes), LEVEL_5) : null;
+  if (words === null) return 'ERR Invalid library metadata';
+  let name: string | null = null;
+  for (const option of words.slice(1)) {
+    if (!/^name=/i.test(option)) return `ERR Invalid metadata value given: ${option}`;
+    if (name !== null) return 'ERR Invalid metadata value, name argument was given multiple times';
+    name = option.slice('name='.length);
+  }
+  if (name === null) return 'ERR Library name was not given';
+  if (!isName(name)) return `ERR ${BAD_NAME}`;
+  if (name.length > NAME_BYTES_MAX) return `ERR A name has at most ${NAME_BYTES_MAX} bytes`;
+  const engine = words[0]!.slice('#!'.length);
+  return /^lua$/i.test(engine) ? { name } : `ERR Engine '${engine}' not found`;
 }

@@ -2,12 +2,14 @@
  * Runs Lua scripts as pure functions. See ADR 0029.
  *
  * A compiled script is an image of Lua's memory. Each run starts from that image, so it cannot
- * tell what ran before, or whether the image came from the cache.
+ * tell what ran before, or whether the image came from the cache. The image of a library is taken
+ * after its code has run, so its variables are the same at the start of every call.
  */
 import { equalRanges } from '../base/copy.ts';
 import type { RespWriter } from '../core/commands/writer.ts';
 import {
   FUEL_MAX,
+  type Library,
   type PausedScript,
   SCRIPT_OUTCOME,
   type Script,
@@ -17,12 +19,16 @@ import {
   type ScriptRun,
 } from '../core/script-engine.ts';
 import { scriptFlags } from '../core/shebang.ts';
-import { COMPILE_FUEL } from './limits.ts';
+import { Registrations } from './functions.ts';
+import { COMPILE_FUEL, LIBRARY_HEAP_BYTES } from './limits.ts';
 import { type Image, Machine, PAUSED } from './machine.ts';
 import { Sandbox } from './sandbox.ts';
 
 const CACHE_BYTES = 32 * 1024 * 1024;
 const COMPILE_ERROR = 'ERR Error compiling script (new function):';
+const LOAD_ERROR = 'ERR Error registering functions: ERR';
+const LOAD_TOO_LONG = `${LOAD_ERROR} FUNCTION LOAD timeout`;
+const LOAD_TOO_LARGE = `${LOAD_ERROR} the library needs more than 16 MiB of memory`;
 
 const restoreFuel = (bytes: number): number => bytes >>> 6;
 
@@ -36,6 +42,10 @@ interface Instance {
 interface Compiled {
   readonly source: Uint8Array;
   readonly image: Image;
+  /** Null: it is a script. */
+  readonly library: Registrations | null;
+  /** What compiling it cost. */
+  readonly fuel: number;
   /** Whether it ran since the cache last looked for an image to drop. */
   wasUsed: boolean;
 }
@@ -56,17 +66,25 @@ export class LuaEngine implements ScriptEngine {
   }
 
   compile(script: Script): string | null {
-    const image = this.#imageOf(script);
-    return typeof image === 'string' ? image : null;
+    const compiled = this.#find(script, false);
+    return typeof compiled === 'string' ? compiled : null;
+  }
+
+  load(library: Script): Library | string {
+    const compiled = this.#find(library, true);
+    if (typeof compiled === 'string') return compiled;
+    this.fuelUsed = compiled.fuel;
+    return compiled.library!;
   }
 
   run(run: ScriptRun, host: ScriptHost, out: RespWriter): ScriptOutcome | PausedScript {
-    const image = this.#imageOf(run.script);
+    const compiled = this.#find(run.script, run.functionName !== null);
     this.fuelUsed = 0;
-    if (typeof image === 'string') {
-      out.error(image);
+    if (typeof compiled === 'string') {
+      out.error(compiled);
       return SCRIPT_OUTCOME.ERROR;
     }
+    const { image, library } = compiled;
     const { machine, sandbox } = this.#instance!;
     const { arena } = out;
     const { pendingBytes } = arena;
@@ -74,7 +92,7 @@ export class LuaEngine implements ScriptEngine {
     machine.begin(run.fuel);
     try {
       machine.c.burn(restoreFuel(image.heap.length));
-      return sandbox.call(run, host, out);
+      return sandbox.call(run, library, host, out);
     } catch (thrown) {
       if (thrown === PAUSED) return this.#pause(machine, sandbox, run, out);
       arena.used = arena.start + pendingBytes;
@@ -110,35 +128,42 @@ export class LuaEngine implements ScriptEngine {
   }
 
   /** The compiled script, or its error reply. */
-  #imageOf(script: Script): Image | string {
+  #find(script: Script, isLibrary: boolean): Compiled | string {
     this.localFuel = 0;
     const known = this.#cache.get(script.sha);
     // Two sources can have one SHA-1, and replicas may have compiled different ones.
-    if (known !== undefined && isSame(known.source, script.source)) {
+    const isOfKind = known !== undefined && (known.library !== null) === isLibrary;
+    if (isOfKind && isSame(known.source, script.source)) {
       known.wasUsed = true;
-      return known.image;
+      return known;
     }
-    const flags = scriptFlags(script.source);
+    const flags = isLibrary ? 0 : scriptFlags(script.source);
     if (typeof flags === 'string') return flags;
-    const image = this.#compile(script);
-    if (typeof image === 'string' || known !== undefined) return image;
-    this.#remember(script.sha, { image, source: new Uint8Array(script.source), wasUsed: false });
-    return image;
+    const compiled = this.#compile(script, isLibrary ? new Registrations() : null);
+    if (typeof compiled !== 'string' && known === undefined) this.#remember(script.sha, compiled);
+    return compiled;
   }
 
-  #compile(script: Script): Image | string {
+  #compile(script: Script, library: Registrations | null): Compiled | string {
     this.#instance ??= instantiate(this.#load());
     const { machine, sandbox, empty } = this.#instance;
     const restored = machine.restore(empty);
+    const used = (): number => COMPILE_FUEL - Math.max(0, machine.c.fuel());
     machine.begin(COMPILE_FUEL);
     try {
-      const error = sandbox.compile(script);
-      return error === null ? machine.capture() : `${COMPILE_ERROR} ${error}`;
+      const error = library === null ? sandbox.compile(script) : sandbox.load(script, library);
+      if (error !== null) return library === null ? `${COMPILE_ERROR} ${error}` : error;
+      const image = machine.capture();
+      if (library !== null && image.heap.length > LIBRARY_HEAP_BYTES) return LOAD_TOO_LARGE;
+      const source = new Uint8Array(script.source);
+      return { source, image, library, fuel: used(), wasUsed: false };
     } catch (thrown) {
-      machine.outcomeOf(thrown);
-      return `${COMPILE_ERROR} the script is too large`;
+      const outcome = machine.outcomeOf(thrown);
+      if (library === null) return `${COMPILE_ERROR} the script is too large`;
+      return outcome === SCRIPT_OUTCOME.OUT_OF_FUEL ? LOAD_TOO_LONG : LOAD_TOO_LARGE;
     } finally {
-      this.localFuel = restoreFuel(restored) + COMPILE_FUEL - Math.max(0, machine.c.fuel());
+      if (library !== null) this.fuelUsed = used();
+      this.localFuel = restoreFuel(restored) + used();
     }
   }
 
@@ -155,8 +180,8 @@ export class LuaEngine implements ScriptEngine {
   }
 }
 
-const sizeOf = ({ image, source }: Compiled): number =>
-  image.variables.length + image.heap.length + source.length;
+const sizeOf = ({ image, source, library }: Compiled): number =>
+  image.variables.length + image.heap.length + source.length + (library?.bytes ?? 0);
 
 const isSame = (left: Uint8Array, right: Uint8Array): boolean =>
   left.length === right.length && equalRanges(left, 0, right, 0, left.length);

@@ -18,6 +18,9 @@ export const DEPTH = {
 /** The budget for compiling one script. It lasts for a megabyte of source or more. */
 export const COMPILE_FUEL = 30_000_000;
 
+/** The heap that a library may leave. Each call restores it, and the cache must hold it. */
+export const LIBRARY_HEAP_BYTES = 16 * 1024 * 1024;
+
 /** Nested tables in a reply. */
 export const REPLY_DEPTH_MAX = 500;
 

@@ -8,6 +8,7 @@ import {
   type ScriptRun,
 } from '../core/script-engine.ts';
 import { shebangBytes } from '../core/shebang.ts';
+import { LibraryLoader, type Registrations } from './functions.ts';
 import { addHooks } from './hooks.ts';
 import { compileText, defineBase, missingGlobal } from './libraries/base.ts';
 import { BIT } from './libraries/bit.ts';
@@ -17,7 +18,7 @@ import { defineFormat } from './libraries/format.ts';
 import { defineFrexp, Random } from './libraries/math.ts';
 import { RedisLibrary } from './libraries/redis.ts';
 import { struct } from './libraries/struct.ts';
-import { GLOBALS, Lua, SCRATCH, TYPE } from './lua.ts';
+import { GLOBALS, Lua, REGISTRY, SCRATCH, TYPE } from './lua.ts';
 import { type Machine, OUT_OF_MEMORY } from './machine.ts';
 import { Output } from './output.ts';
 import { Frames } from './pause.ts';
@@ -38,6 +39,7 @@ export class Sandbox {
   readonly #names: Names;
   readonly #redis: RedisLibrary;
   readonly #frames: Frames;
+  readonly #loader: LibraryLoader;
   readonly #random = new Random();
   readonly #output: Output;
   readonly #writer: ReplyWriter;
@@ -74,6 +76,7 @@ export class Sandbox {
     lua.pushFunction(() => this.#notePlace());
     lua.c.lua_gc(lua.state, COLLECT, 0);
     this.#frames = new Frames(lua, this.#names);
+    this.#loader = new LibraryLoader(lua, this.#names);
   }
 
   /** Leaves the script on the stack, or returns the error. */
@@ -90,17 +93,60 @@ export class Sandbox {
     return null;
   }
 
-  /** Calls the script on the stack. `end` must follow, also after an exception. */
-  call(run: ScriptRun, host: ScriptHost, out: RespWriter): ScriptOutcome {
+  /** Runs a library's code, which leaves its callbacks in the registry. Returns an error reply or null. */
+  load({ source }: Script, library: Registrations): string | null {
+    const lua = this.#lua;
+    lua.state = this.#mainState;
+    try {
+      this.#redis.begin(library);
+      this.#loader.begin(library);
+      const chunkName = lua.intern('@user_function') + FIELD.STRING_BYTES;
+      const from = shebangBytes(source);
+      lua.pushBytes(source, from, source.length - from);
+      const syntax = compileText(lua, chunkName);
+      const status = syntax === 0 ? lua.protectedCall(0, 0, 0) : syntax;
+      if (status === MEMORY_ERROR) throw OUT_OF_MEMORY;
+      if (syntax !== 0) return `ERR Error compiling function: ${this.#errorText()}`;
+      if (status !== 0) {
+        const error = lua.type(-1) === TYPE.TABLE ? this.#raised() : `ERR ${this.#errorText()}`;
+        return `ERR Error registering functions: ${trimLines(error)}`;
+      }
+      lua.pop();
+      this.#loader.fillGlobals();
+      lua.c.lua_gc(lua.state, COLLECT, 0);
+      return null;
+    } finally {
+      this.#loader.end();
+      this.end();
+    }
+  }
+
+  /** Calls the script on the stack, or a function. `end` must follow, also after an exception. */
+  call(
+    run: ScriptRun,
+    library: Registrations | null,
+    host: ScriptHost,
+    out: RespWriter,
+  ): ScriptOutcome {
     const lua = this.#lua;
     lua.state = this.#mainState;
     this.#redis.begin(host);
     this.#random.seed(run.seed);
+    if (library !== null) return this.#callFunction(run, library, out);
     lua.setReadOnly(this.#globals, false);
     this.#setList(this.#keysName, run, run.firstKey, run.firstKey + run.keys);
     this.#setList(this.#argumentsName, run, run.firstKey + run.keys, run.args.count);
     lua.setReadOnly(this.#globals, true);
     return this.#conclude(lua.protectedCall(0, 1, HANDLER), run, out);
+  }
+
+  #callFunction(run: ScriptRun, { slots }: Registrations, out: RespWriter): ScriptOutcome {
+    const lua = this.#lua;
+    // Without a callback in that slot, Lua raises an error.
+    lua.getItem(REGISTRY, slots.get(run.functionName!.toLowerCase()) ?? 0);
+    this.#setList(null, run, run.firstKey, run.firstKey + run.keys);
+    this.#setList(null, run, run.firstKey + run.keys, run.args.count);
+    return this.#conclude(lua.protectedCall(2, 1, HANDLER), run, out);
   }
 
   /**
@@ -133,7 +179,7 @@ export class Sandbox {
     const error = trimLines(this.#raised());
     // Endless recursion exceeds a limit, so its writes must not stay.
     if (status !== RUNTIME_ERROR || STACK_OVERFLOW.test(error)) throw OUT_OF_MEMORY;
-    out.error(`${error} script: ${run.script.sha}, on ${this.#errorPlace}.`);
+    out.error(`${error} script: ${run.functionName ?? run.script.sha}, on ${this.#errorPlace}.`);
     return SCRIPT_OUTCOME.ERROR;
   }
 
@@ -195,15 +241,16 @@ export class Sandbox {
     lua.pop();
   }
 
-  #setList(name: number, { args }: ScriptRun, from: number, to: number): void {
+  /** Without the name of a global, the list stays on the stack. */
+  #setList(name: number | null, { args }: ScriptRun, from: number, to: number): void {
     const lua = this.#lua;
-    lua.pushInterned(name);
+    if (name !== null) lua.pushInterned(name);
     lua.pushTable(to - from);
     for (let word = from; word < to; word++) {
       lua.pushBytes(args.source, args.at[word]!, args.bytes[word]!);
       lua.setItem(word - from + 1);
     }
-    lua.c.lua_rawset(lua.state, GLOBALS);
+    if (name !== null) lua.c.lua_rawset(lua.state, GLOBALS);
   }
 
   /** The error handler. The place is that of the function that raised, or of its caller if it is C. */

@@ -82,6 +82,7 @@ const CLUSTER = {
   'transaction-across-groups': 'A client received CROSSSLOT.',
   'call-retried': 'A CALL whose outcome was unknown got its result after a retry.',
   'script-stopped': 'A script of a client exceeded its budget.',
+  'function-called': "A client's function ran as far as an error.",
   'script-missing': 'A client received NOSCRIPT.',
   'script-across-groups': 'A script named a key of another group.',
   'index-installed': 'A member installed a snapshot that held an index.',

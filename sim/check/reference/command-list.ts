@@ -121,7 +121,7 @@ export function runCommandList(draft: Draft, list: TextCommandList): Answer {
   const { conditions, commands } = list;
   const asksForKeys = commands.some(({ asks }) => asks === 1);
   const mayAsk =
-    draft.level >= LEVEL.FIVE && commands.some(({ words }) => /^EVAL/i.test(words[0]!));
+    draft.level >= LEVEL.FIVE && commands.some(({ words }) => /^(EVAL|FCALL)/i.test(words[0]!));
   if (asksForKeys && !mayAsk) return answer(STATUS.MALFORMED);
   draft.request.rights = list.rights;
   const revisions = conditions.map(({ database, key }) => draft.find(key, database)?.revision ?? 0);

@@ -48,8 +48,8 @@ export class Draft {
   readonly ended: { readonly database: number; readonly old: StoredKey }[] = [];
   /** The revision of every changed key. */
   revision: number;
-  /** For scripts: the caller's rights, and whether the request may exceed the quota a little. */
-  readonly request = { rights: '', hasMargin: false };
+  /** For scripts: the caller's rights, and whether the request may exceed the quota a little. The quota judges `libraryBytes` too. */
+  readonly request = { rights: '', hasMargin: false, libraryBytes: 0 };
   /** Each key of each command of a script that cannot write. */
   readonly readKeys: string[] = [];
   readonly #before: Before;

@@ -263,12 +263,14 @@ export class ReferenceStore {
     try {
       const result = run();
       if (result.value!.length > RESULT_BYTES_MAX) throw new Stopped(STATUS.TRANSACTION_TOO_LARGE);
-      if (!draft.isChanged || this.#keyBytes() <= before) return result;
+      const { libraryBytes } = draft.request;
+      const added = this.#keyBytes() + libraryBytes - before;
+      if (!draft.isChanged || added <= 0) return result;
       const diskMargin = draft.request.hasMargin ? DISK_MARGIN_BYTES : 0;
-      if (!mayGrow && this.#keyBytes() > before + diskMargin) throw new Stopped(STATUS.DISK_FULL);
+      if (!mayGrow && added > diskMargin) throw new Stopped(STATUS.DISK_FULL);
       const { quotaBytes } = this.settings;
       const margin = Math.min(Math.floor(quotaBytes / 16), 16 * 1024 * 1024);
-      const bytes = this.keys.logicalBytes - this.keys.bytesIn(CATALOG) + catalogBefore;
+      const bytes = this.keys.logicalBytes - this.keys.bytesIn(CATALOG) + catalogBefore + libraryBytes;
       if (bytes <= quotaBytes + (draft.request.hasMargin ? margin : 0)) return result;
       throw new Stopped(STATUS.QUOTA_EXCEEDED);
     } catch (thrown) {

@@ -71,6 +71,16 @@ export class Filler {
     }
   }
 
+  /** They replace the libraries of every group. */
+  async addLibraries(sources: readonly Uint8Array[]): Promise<void> {
+    const loads = sources.map((source) => ['FUNCTION', 'LOAD', 'REPLACE', source]);
+    for (const { group } of this.#batches) {
+      for (const words of [['FUNCTION', 'FLUSH'], ...loads]) {
+        await this.#target.write(0, [this.#guard(group), words]);
+      }
+    }
+  }
+
   /** Every group gets it. Returns why one has refused it, or null. */
   async addIndex({ database, prefix }: Declared): Promise<string | null> {
     for (const { group } of this.#batches) {

@@ -5,10 +5,10 @@
 import { dataGroupCount, keyRing } from '../../core/router/ring.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import type { StoreState } from '../../core/store/state.ts';
-import { CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
+import { CATALOG, CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { sizeText } from '../../terminal/progress.ts';
-import { etcdItemsOf, itemsOf } from '../contents.ts';
+import { etcdItemsOf, itemsOf, librariesOf } from '../contents.ts';
 import { replicaAt } from '../replica.ts';
 import type { GroupStatus, Job } from './target.ts';
 
@@ -58,5 +58,7 @@ async function fullestBytes({ plan, progress }: Job, first: StoreState, status: 
     const scripts = state.tables.find(({ database }) => database === SCRIPTS);
     scriptBytes = Math.max(scriptBytes, scripts?.logicalBytes ?? 0);
   }
-  return Math.max(...bytes) + scriptBytes + RECORDS_BYTES;
+  const hasLibraries = librariesOf(first).length > 0;
+  const catalog = first.tables.find(({ database }) => database === CATALOG && hasLibraries);
+  return Math.max(...bytes) + scriptBytes + (catalog?.logicalBytes ?? 0) + RECORDS_BYTES;
 }

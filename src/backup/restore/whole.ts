@@ -1,7 +1,7 @@
 /**
  * Restores a whole backup into an empty cluster (ADR 0035).
  *
- *   replay → close the groups → settings, indexes → scripts, keys → count → users, and open the groups
+ *   replay → close the groups → settings, indexes, libraries → scripts, keys → count → users, and open the groups
  *
  * Only one group of the backup is in memory at a time. Nothing is written before the first is.
  */
@@ -14,7 +14,7 @@ import { CATALOG_GROUP, type Settings } from '../../core/types.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { endOf } from '../archive.ts';
-import { etcdItemsOf, itemsOf, notificationsOf, scriptsOf, usersOf } from '../contents.ts';
+import { etcdItemsOf, itemsOf, librariesOf, notificationsOf, scriptsOf, usersOf } from '../contents.ts';
 import { BackupError } from '../failure.ts';
 import { replicaAt } from '../replica.ts';
 import { timeText } from '../time.ts';
@@ -46,6 +46,7 @@ export interface WholeReport {
   leased: number;
   indexes: number;
   scripts: number;
+  libraries: number;
   users: number;
   settings: SettingsChange;
   /** The classes of keyspace notifications that it sets. Empty: none. */
@@ -99,6 +100,7 @@ class WholeRestore {
     leased: 0,
     indexes: 0,
     scripts: 0,
+    libraries: 0,
     users: 0,
     settings: {},
     notifications: '',
@@ -170,9 +172,14 @@ class WholeRestore {
     const total = this.#measure(state, group.time, now);
     const scripts = scriptsOf(state);
     this.report.scripts = Math.max(this.report.scripts, scripts.length);
+    // The other groups only have copies.
+    const libraries = group.group === CATALOG_GROUP ? librariesOf(state) : [];
+    this.report.libraries += libraries.length;
+    if (libraries.length > 0) await this.#demandFunctions();
     if (isDryRun) return;
     if (!this.isClosed) await this.#begin(state, now);
     if (group.group === CATALOG_GROUP) await this.#addIndexes(state);
+    if (libraries.length > 0) await this.#filler.addLibraries(libraries);
     await this.#filler.addScripts(scripts);
     let done = 0;
     for (const item of etcdItemsOf(state)) {
@@ -192,6 +199,12 @@ class WholeRestore {
       progress.show('writing the keys', done, total, sizeText);
     }
     await this.#filler.flush();
+  }
+
+  async #demandFunctions(): Promise<void> {
+    const reply = await this.#job.target.ask(0, [['COMMAND', 'INFO', 'FCALL']]);
+    if (Array.isArray(reply?.[0]) && reply[0][0] !== null) return;
+    throw new BackupError('FEATURE_LEVEL_TOO_LOW', 'the backup has functions, which need level 5');
   }
 
   /** The cluster's own indexes stay, and may leave no room. That is no reason to keep it closed. */

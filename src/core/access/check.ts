@@ -100,6 +100,7 @@ function allowsOtherDatabases(rights: Rights, command: Row, args: Arguments): bo
 function allowsScope(rights: Rights, command: Row, args: Arguments, database: number): boolean {
   const { scope } = command;
   if (scope === 'prefix') return allowsPrefix(rights, database, args.view(command.keys[1] + 1));
+  if (scope === 'libraries') return rights.allowsKeys(ACCESS.BOTH, EVERY_DATABASE, '');
   // INFO has the same count.
   if (scope === 'count' || !hasFlag(command, COMMAND.SPANS_KEYS)) return true;
   if (hasFlag(command, COMMAND.WRITES)) {

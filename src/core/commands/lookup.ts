@@ -76,6 +76,7 @@ export class CommandIndex<Translator> {
 /**
  * An index for each feature level. One lacks the rows of higher levels, as a version that knows only
  * its level does. Levels below 4 share that of level 4, because clients there are told to raise it.
+ * Of two rows with one name, a level has the first that it knows.
  */
 export function indexByLevel<Translator>(
   commands: readonly Command<Translator>[],
@@ -83,7 +84,8 @@ export function indexByLevel<Translator>(
 ): (level: number) => CommandIndex<Translator> {
   const indexes: CommandIndex<Translator>[] = [];
   for (let level = COMMANDS_LEVEL; level <= FEATURE_LEVEL_MAX; level++) {
-    const rows = commands.filter((row) => row.level <= level);
+    const names = new Set<string>();
+    const rows = commands.filter((row) => row.level <= level && !names.has(row.name) && names.add(row.name));
     const isSame = level > COMMANDS_LEVEL && rows.every((row) => row.level < level);
     indexes.push(isSame ? indexes.at(-1)! : new CommandIndex([...rows, ...derived(rows)]));
   }

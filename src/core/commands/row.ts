@@ -218,6 +218,8 @@ export interface Traits {
    * - `prefix`: the keys that start with the word after its own keys.
    * - `pattern`, `match`: the keys that word 1, or the option MATCH, can match.
    * - `channels`, `patterns`: the channels that its words name, or can match.
+   * - `libraries`: all keys, because it changes the code that other users run. With several groups
+   *   it must come alone, and runs in group 0 before the others follow.
    */
   readonly scope: Scope | null;
   /** With BLIND: the options after word 2 that reveal the value, and so need the right to read. */
@@ -233,7 +235,7 @@ export interface Traits {
   readonly record: 'users' | 'members' | 'group-settings' | 'placement' | null;
 }
 
-type Scope = 'count' | 'database' | 'prefix' | 'pattern' | 'match' | 'channels' | 'patterns';
+type Scope = 'count' | 'database' | 'prefix' | 'pattern' | 'match' | 'channels' | 'patterns' | 'libraries';
 
 const USUAL: Traits = {
   events: null,

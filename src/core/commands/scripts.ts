@@ -1,4 +1,5 @@
 /** EVAL and its relatives. The store runs the scripts and keeps them (store/scripts). */
+import type { LibraryFunction, Script } from '../script-engine.ts';
 import { COMMANDS_LEVEL } from '../settings.ts';
 import type { Arguments } from './arguments.ts';
 import type { Job } from './collections/collection.ts';
@@ -17,11 +18,24 @@ import {
 import type { RespWriter } from './writer.ts';
 
 export const SHA_BYTES = 40;
+/** The work of hashing one byte with SHA-1. */
+export const SHA_WORK = 5;
+/** Hashing and compiling cannot pause. */
+export const SOURCE_BYTES_MAX = 1024 * 1024;
 export const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 
 export interface ScriptForm {
   /** Word 1 is the script's SHA-1, and not its source. */
   readonly isBySha: boolean;
+  readonly isReadOnly: boolean;
+}
+
+export interface FunctionCall {
+  /** The function's library. */
+  readonly script: Script;
+  readonly name: string;
+  /** SCRIPT_FLAG bits. */
+  readonly flags: number;
   readonly isReadOnly: boolean;
 }
 
@@ -33,7 +47,17 @@ export interface Scripts {
   load(source: Uint8Array, out: RespWriter, isPinned: boolean): void;
   has(args: Arguments, word: number): boolean;
   flush(): void;
+  /** Like `run`. */
+  call(args: Arguments, keys: number, call: FunctionCall, out: RespWriter): Job | undefined;
+  /** Runs a library's code, and returns what it registers, or an error. It stores nothing. */
+  loadLibrary(library: Script): readonly LibraryFunction[] | string;
+  /** Libraries lie in the catalog, but the quota judges their bytes like those of keys. */
+  countLibraries(addedBytes: number): void;
 }
+
+/** For a number of keys that is out of range. */
+export const keyCountFault = (keys: number): string =>
+  `ERR Number of keys can't be ${keys < 0 ? 'negative' : 'greater than number of args'}`;
 
 const evaluate =
   (form: ScriptForm): Run =>
@@ -41,10 +65,8 @@ const evaluate =
     const keys = args.integer(2);
     if (form.isBySha && args.bytes[1] !== SHA_BYTES) out.error(NO_SCRIPT);
     else if (keys === null) out.error(NOT_AN_INTEGER_TEXT);
-    else if (keys < 0) out.error("ERR Number of keys can't be negative");
-    else if (keys > args.count - 3) {
-      out.error("ERR Number of keys can't be greater than number of args");
-    } else return scripts.run(args, keys, form, out);
+    else if (keys < 0 || keys > args.count - 3) out.error(keyCountFault(keys));
+    else return scripts.run(args, keys, form, out);
     return undefined;
   };
 
@@ -66,10 +88,10 @@ const flush: Run = (args, { scripts }, out) => {
   out.raw('+OK\r\n');
 };
 
-const COUNTED_KEYS: KeyWords = [0, 0, 0, 2];
-const RUNS = CHANGES | COMMAND.SCRIPT;
-const RUNS_READ_ONLY = READS | COMMAND.SCRIPT;
-const WORDS = 'numkeys [key ...] [argument ...]';
+export const COUNTED_KEYS: KeyWords = [0, 0, 0, 2];
+export const RUNS = CHANGES | COMMAND.SCRIPT;
+export const RUNS_READ_ONLY = READS | COMMAND.SCRIPT;
+export const WORDS = 'numkeys [key ...] [argument ...]';
 
 // biome-ignore format: a table
 export const SCRIPT_COMMANDS = commands('scripting', COMMANDS_LEVEL, [

@@ -11,6 +11,7 @@ import { SET_TYPE_COMMANDS } from './collections/sets.ts';
 import { SORT_COMMANDS } from './collections/sort.ts';
 import { DUMP_COMMANDS } from './dump/table.ts';
 import { EXPIRY_COMMANDS } from './expiry.ts';
+import { FUNCTION_COMMANDS } from './functions/table.ts';
 import { GROUP_COMMANDS } from './groups.ts';
 import { LISTING_COMMANDS } from './key-scans.ts';
 import { DATABASE_COMMANDS, KEY_COMMANDS } from './keys.ts';
@@ -60,6 +61,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...BACKUP_COMMANDS,
   ...NOTIFICATION_COMMANDS,
   ...SCRIPT_COMMANDS,
+  ...FUNCTION_COMMANDS,
 ];
 
 /** From this feature level on, a store has all of these commands. */

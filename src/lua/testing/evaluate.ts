@@ -20,6 +20,8 @@ export interface Options {
   readonly isResp3: boolean;
   readonly fuel: number;
   readonly seed: number;
+  /** If it is set, the text is a library. */
+  readonly functionName: string;
   /** If it is set, the script pauses wherever it can, and this runs meanwhile. */
   readonly inPause: () => void;
 }
@@ -60,7 +62,7 @@ export function evaluate(text: string, options: Partial<Options> = {}): Evaluate
   const out = new RespWriter();
   out.isResp3 = options.isResp3 ?? false;
   const words = Arguments.of([...keys, ...args].map(latin1Bytes));
-  const run = { script: scriptOf(text), args: words, firstKey: 0, keys: keys.length, fuel, seed };
+  const run = { script: scriptOf(text), functionName: options.functionName ?? null, args: words, firstKey: 0, keys: keys.length, fuel, seed };
   let outcome = engine.run(run, host, out);
   while (typeof outcome !== 'number') {
     options.inPause!();

@@ -155,7 +155,8 @@ function queryProgress(node: NodeState, route: Route, stream: ForwardStream): vo
 
 /** When the next progress query is due. At once if waiting requests can be routed again. */
 export function forwardDeadline(node: NodeState): number {
-  let deadline = node.heldPublishes.isDue ? node.now : Number.POSITIVE_INFINITY;
+  const isDue = node.heldPublishes.isDue || node.planner.hasParkedParts;
+  let deadline = isDue ? node.now : Number.POSITIVE_INFINITY;
   for (const route of node.routes) {
     const { stream } = route.routing;
     if (stream === null) continue;

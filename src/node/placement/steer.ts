@@ -17,16 +17,20 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import {
   checkChanges,
   encodeChanges,
+  LEVEL_5,
   SETTING_FIELD,
   type SettingName,
   settingValue,
 } from '../../core/settings.ts';
+import { isRestoring } from '../../core/store/restore.ts';
+import { adoptedRevision, librariesRevision, storedLibraries } from '../../core/store/scripts/stored-libraries.ts';
 import { CATALOG_GROUP, type Member, OPERATION, type Settings } from '../../core/types.ts';
 import { type Group, isLeading, isTransferring } from '../group.ts';
 import { presenceOf } from '../membership/hosts.ts';
 import { addLearner, reconfigure } from '../membership/replacement.ts';
 import { handOver } from '../membership/steer.ts';
 import { mayProposeOwn, proposeOwn } from '../proposals/own-entries.ts';
+import { commandToAdopt } from '../spreading/library-groups.ts';
 import type { NodeState } from '../state.ts';
 import { isReady } from './announce.ts';
 
@@ -42,6 +46,7 @@ export function steerPlacement(node: NodeState, catalog: Group): void {
     const ids = record.homes[group.id]!;
     if (group.id !== CATALOG_GROUP) {
       copySettings(node, group, catalog.store.settings!);
+      copyLibraries(node, group, catalog);
       const present = ids.flatMap((id) => presenceOf(node, id)?.member ?? []);
       const stores = present.filter((member) => includesMember(members, member));
       changeLearners(node, group, { ids, stores });
@@ -104,4 +109,15 @@ function copySettings(node: NodeState, group: Group, wanted: Settings): void {
   if (changes.length === 0) return;
   const value = encodeChanges(changes);
   proposeOwn(node, group, encodeCommand({ operation: OPERATION.SETTINGS, value }));
+}
+
+/** Usually the node of the client that has changed them is faster (spreading/library-groups.ts). */
+function copyLibraries(node: NodeState, group: Group, catalog: Group): void {
+  const { store } = group;
+  const hasLevel = (store.settings?.featureLevel ?? 0) >= LEVEL_5;
+  // A paused job may have stored only a part of its change.
+  if (!hasLevel || node.pausedJob !== null || !mayProposeOwn(group)) return;
+  const revision = librariesRevision(catalog.store);
+  if (revision <= adoptedRevision(store) || isRestoring(store)) return;
+  proposeOwn(node, group, commandToAdopt(revision, storedLibraries(catalog.store)));
 }

@@ -315,8 +315,9 @@ export class Summary {
   #spansGroups(command: Command, args: Arguments): boolean {
     if (command.split === 'by-prefix') return !Ring.hasTag(args.view(1));
     if (command.scriptCache === 'clears' || hasFlag(command, COMMAND.SPANS_KEYS)) return true;
-    // A restore declares the indexes of one group at a time.
-    return command.split === 'to-all' && (this.flags & COMMAND.RESTORES) === 0;
+    // A restore declares the indexes and loads the libraries of one group at a time.
+    const isForAll = command.split === 'to-all' || command.scope === 'libraries';
+    return isForAll && (this.flags & COMMAND.RESTORES) === 0;
   }
 
   #noteGroups(ring: Ring, command: Command, args: Arguments): void {

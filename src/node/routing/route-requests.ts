@@ -32,6 +32,7 @@ const REMOVED = 'this node was removed from the cluster';
 
 export function routeRequests(node: NodeState): void {
   endStaleStreams(node);
+  node.planner.hasParkedParts = false;
   for (const route of node.routes) unpark(node, route);
   if (node.heldPublishes.byConnection.size > 0) node.heldPublishes.release(node, send);
   const { out } = node.connections;
@@ -128,7 +129,7 @@ function routePlanned(
     sendErrands(node, requester, planner.sessions.errandsFor(node, request), send);
   }
   if (typeof plan !== 'number') {
-    slots.group[at] = plan.parts.length > 1 ? SEVERAL : plan.parts[0]!.group;
+    slots.group[at] = plan.parts.length > 1 || plan.next !== undefined ? SEVERAL : plan.parts[0]!.group;
     sendParts(node, request, plan, isStale(connection, request) ? sendStale : send);
     sendErrands(node, requester, plan.errands, send);
     return;

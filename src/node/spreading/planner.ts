@@ -22,6 +22,8 @@ export type Plan = GroupId | Spread | 'CROSSSLOT';
 export class Planner {
   readonly sessions = new SessionSpread();
   readonly scripts = new ScriptSpread();
+  /** The second step of a spread waits for the next turn. */
+  hasParkedParts = false;
   /** Of the last request. */
   publishes = false;
   mayLoadScripts = false;

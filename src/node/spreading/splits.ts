@@ -11,6 +11,7 @@ import { STATUS } from '../../core/types.ts';
 import { commandOf, type RoutedRequest } from '../requests/batch.ts';
 import type { Summary } from '../requests/summary.ts';
 import type { NodeState } from '../state.ts';
+import { changeLibraries } from './library-groups.ts';
 import { scanStep, scanWords } from './scans.ts';
 import type { Part, Result, Spread } from './spread.ts';
 
@@ -42,7 +43,8 @@ export function splitWords(
   request: RoutedRequest,
   summary: Summary,
 ): Spread | 'CROSSSLOT' {
-  const { split, merge } = summary.command!;
+  const { split, merge, scope } = summary.command!;
+  if (scope === 'libraries') return changeLibraries(node, summary);
   if (split === null) return 'CROSSSLOT';
   if (split === 'by-key') return splitKeys(node, summary);
   if (split === 'by-cursor') return scanWords(node.ring!, summary);

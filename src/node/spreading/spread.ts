@@ -4,6 +4,7 @@
  * 1. Each part takes the connection's place in its group's order.
  * 2. A read fails if a part fails. A write that has run in only some groups is UNCERTAIN.
  * 3. Parts keep the session and the sequence, so each group applies a retry once.
+ * 4. A second step starts when the first has run. Its command must keep its connection waiting.
  */
 
 import type { ErrorCode } from '../../base/errors.ts';
@@ -14,6 +15,7 @@ import type { ResultLane } from '../../core/results.ts';
 import { TX_RESULT_BYTES_MAX } from '../../core/transaction.ts';
 import { isCommandList, isRead, OPERATION, STATUS } from '../../core/types.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
+import { park } from '../requests/park.ts';
 import { ERRAND_ID, type Requester } from '../requests/requester.ts';
 import type { NodeState } from '../state.ts';
 import { sessionOf } from './group-sessions.ts';
@@ -38,6 +40,8 @@ export interface Spread {
   readonly errands: readonly Part[];
   /** Takes a successful result for each part. */
   merge(results: readonly Result[]): Result;
+  /** Makes the second step from the merged result, even if that is an error reply. */
+  next?(first: Result): Spread;
 }
 
 export type Send = (node: NodeState, group: GroupId, request: RoutedRequest) => void;
@@ -52,12 +56,14 @@ const requestOf = (requester: Requester, slot: number, source: Uint8Array): Rout
 });
 
 export function sendParts(node: NodeState, whole: RoutedRequest, spread: Spread, send: Send): void {
-  const outcome = new Outcome(node, whole, spread);
-  for (const [at, { group, command }] of spread.parts.entries()) {
-    if (!whole.requester.isOpen(whole.slot)) return;
-    send(node, group, requestOf(new PartRequester(outcome, at), whole.slot, command));
-  }
+  new Outcome(node, whole, spread).send(whole.slot, send);
 }
+
+/** A result may come at any point of a turn. The next turn routes what is parked. */
+const sendLater: Send = (node, group, request) => {
+  park(node, node.routes[group]!, request);
+  node.planner.hasParkedParts = true;
+};
 
 export function sendErrands(
   node: NodeState,
@@ -72,11 +78,12 @@ export function sendErrands(
 class Outcome {
   readonly node: NodeState;
   readonly client: Requester;
-  readonly spread: Spread;
+  spread: Spread;
   readonly #operation: number;
   readonly #session: number;
-  readonly #results: (Result | null)[];
-  #open: number;
+  #results: (Result | null)[] = [];
+  #open = 0;
+  #isSecondStep = false;
   #code: ErrorCode | null = null;
   #detail: string | null = null;
 
@@ -86,8 +93,16 @@ class Outcome {
     this.spread = spread;
     this.#operation = whole.operation;
     this.#session = sessionOf(whole);
-    this.#results = spread.parts.map(() => null);
-    this.#open = spread.parts.length;
+  }
+
+  send(slot: number, send: Send): void {
+    const { parts } = this.spread;
+    this.#results = parts.map(() => null);
+    this.#open = parts.length;
+    for (const [at, { group, command }] of parts.entries()) {
+      if (!this.client.isOpen(slot)) return;
+      send(this.node, group, requestOf(new PartRequester(this, at), slot, command));
+    }
   }
 
   complete(slot: number, part: number, result: Result): void {
@@ -109,16 +124,24 @@ class Outcome {
     const error = isCommandList(this.#operation) ? results.find(isErrorReply) : undefined;
     const hasEffects = !isRead(this.#operation) && this.#operation !== OPERATION.OPEN_SESSION;
     const applied = results.filter(hasRun).length;
-    if (hasEffects && applied > 0 && applied < this.#results.length) {
+    if (hasEffects && (applied > 0 || this.#isSecondStep) && applied < this.#results.length) {
       // Otherwise the client would retry for ever. Now all groups tell it that the session is over.
       if (failure?.status === STATUS.SESSION_EXPIRED) this.node.planner.sessions.end(this.#session);
       this.client.refuse(slot, 'UNCERTAIN', this.#detail);
     } else if (failure !== undefined) this.#deliver(slot, failure);
     else if (this.#code !== null) this.client.refuse(slot, this.#code, this.#detail);
+    else if (this.spread.next !== undefined) this.#goOn(slot, this.spread.next(this.spread.merge(results)));
     else if (error !== undefined) this.#deliver(slot, error);
     else if (results.reduce((sum, { value }) => sum + value.length, 0) > TX_RESULT_BYTES_MAX) {
       this.#deliver(slot, { status: STATUS.TRANSACTION_TOO_LARGE, revision: 0, value: NONE });
     } else this.#deliver(slot, this.spread.merge(results));
+  }
+
+  #goOn(slot: number, second: Spread): void {
+    this.spread = second;
+    this.#isSecondStep = true;
+    if (second.parts.length > 0) this.send(slot, sendLater);
+    else this.#deliver(slot, second.merge([]));
   }
 
   #deliver(slot: number, { status, revision, value }: Result): void {

@@ -173,7 +173,7 @@ class Run {
   };
 
   async #empty(): Promise<void> {
-    for (const pair of this.#pairs) await this.#send(pair, [['RESET'], ['FLUSHALL']]);
+    for (const pair of this.#pairs) await this.#send(pair, [['RESET'], ['FLUSHALL'], ['FUNCTION', 'FLUSH']]);
   }
 
   close(): void {

@@ -25,7 +25,7 @@ export interface Found {
   run(draft: Draft): Reply;
 }
 
-type Find = (words: readonly string[], level: number) => Found;
+export type Find = (words: readonly string[], level: number) => Found;
 
 const BY_SOURCE = new Map<string, Known>(Object.values(FAMILY).map((it) => [it.source, it]));
 const ON_ALL_KEYS = ['DBSIZE', 'KEYS', 'SCAN', 'RANGE', 'FLUSHDB', 'FLUSHALL'];
@@ -118,36 +118,53 @@ function caller(draft: Draft, find: Find, isReadOnly: boolean) {
   };
 }
 
+interface Runnable extends Pick<Known, 'run'> {
+  /** Null: it has no first line of flags. */
+  readonly flag: string | null;
+  /** How an error names it and its line. */
+  readonly place: string;
+}
+
+interface Words {
+  /** Of the keys among `rest`. */
+  readonly count: number;
+  readonly rest: readonly string[];
+  readonly isReadOnly: boolean;
+}
+
+/** Runs a script or a function. `prepare` finds it once the number of keys is known to be valid. */
+export function runKnown(draft: Draft, find: Find, prepare: () => Runnable, words: Words): Reply {
+  const { count, rest, isReadOnly } = words;
+  if (count < 0) fail("Number of keys can't be negative");
+  if (count > rest.length) fail("Number of keys can't be greater than number of args");
+  const { run, flag, place } = prepare();
+  draft.request.hasMargin ||= flag === 'allow-oom';
+  if (isReadOnly && flag !== null && flag !== 'no-writes') {
+    fail('Can not execute a script with write flag using *_ro command.');
+  }
+  const call = caller(draft, find, isReadOnly || flag === 'no-writes');
+  try {
+    return run!({ keys: rest.slice(0, count), argv: rest.slice(count), level: draft.level, call });
+  } catch (error) {
+    if (!(error instanceof ErrorReply) || error instanceof Returned) throw error;
+    throw new ErrorReply(`${error.text} script: ${place}.`);
+  }
+}
+
 const evaluate =
   (find: Find, isBySha: boolean, isReadOnly: boolean) =>
   (draft: Draft, script: string, numkeys: string, ...rest: string[]): Reply => {
     const missing = new ErrorReply('NOSCRIPT No matching script. Please use EVAL.');
     if (isBySha && script.length !== 40) throw missing;
-    const count = Number(integer(numkeys));
-    if (count < 0) fail("Number of keys can't be negative");
-    if (count > rest.length) fail("Number of keys can't be greater than number of args");
-    const source = isBySha ? sourceOf(draft, script) : script;
-    if (source === null) throw missing;
-    const { run } = compiled(draft, source);
-    if (!isReadOnly) keep(draft, shaOf(source), source, false);
-    const flags = /^#!lua flags="?([\w-]*)/.exec(source)?.[1] ?? null;
-    draft.request.hasMargin ||= flags === 'allow-oom';
-    if (isReadOnly && flags === 'allow-oom') {
-      fail('Can not execute a script with write flag using *_ro command.');
-    }
-    const call = caller(draft, find, isReadOnly || flags === 'no-writes');
-    try {
-      return run!({
-        keys: rest.slice(0, count),
-        argv: rest.slice(count),
-        level: draft.level,
-        call,
-      });
-    } catch (error) {
-      if (!(error instanceof ErrorReply) || error instanceof Returned) throw error;
-      const line = flags === null ? 1 : 2;
-      throw new ErrorReply(`${error.text} script: ${shaOf(source)}, on @user_script:${line}.`);
-    }
+    const prepare = (): Runnable => {
+      const source = isBySha ? sourceOf(draft, script) : script;
+      if (source === null) throw missing;
+      const { run } = compiled(draft, source);
+      if (!isReadOnly) keep(draft, shaOf(source), source, false);
+      const flag = /^#!lua flags="?([\w-]*)/.exec(source)?.[1] ?? null;
+      return { run, flag, place: `${shaOf(source)}, on @user_script:${flag === null ? 1 : 2}` };
+    };
+    return runKnown(draft, find, prepare, { count: Number(integer(numkeys)), rest, isReadOnly });
   };
 
 function load(draft: Draft, source: string, isPinned: boolean): Reply {

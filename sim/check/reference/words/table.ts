@@ -7,7 +7,8 @@
  */
 import type { Draft } from '../draft.ts';
 import { LEVEL } from '../operands.ts';
-import { scriptRows } from '../scripts/rows.ts';
+import { functionRows } from '../scripts/functions.ts';
+import { type Find, scriptRows } from '../scripts/rows.ts';
 import { BACKUP_ROWS } from './backup.ts';
 import { BITMAP_ROWS } from './bitmaps.ts';
 import { DUMP_ROWS } from './dump.ts';
@@ -39,7 +40,7 @@ interface Row {
   readonly nameWords: number;
 }
 
-const SCRIPT_ROWS = scriptRows((words, level) => {
+const findInScript: Find = (words, level) => {
   const { access, run, nameWords } =
     rowOf(words, level) ?? fail('Unknown Redis command called from script');
   const name = words.slice(0, nameWords).map(upper).join('|');
@@ -50,11 +51,12 @@ const SCRIPT_ROWS = scriptRows((words, level) => {
     frees: access === 'free',
     run: (it) => run(it, ...rest),
   };
-});
+};
 
 export const ROWS: ReadonlyMap<string, Row> = new Map(
   Object.entries({
-    ...SCRIPT_ROWS,
+    ...scriptRows(findInScript),
+    ...functionRows(findInScript),
     ...STRING_ROWS,
     ...KEY_ROWS,
     ...DUMP_ROWS,

@@ -13,7 +13,7 @@ import { CONFIG_COMMANDS } from './commands/config.ts';
 import { CONNECTION_COMMANDS } from './commands/connection.ts';
 import { LOCAL_MEMBER_COMMANDS } from './commands/members.ts';
 import { MULTI_COMMANDS } from './commands/multi.ts';
-import { LOCAL_SCRIPT_COMMANDS, SERVER_COMMANDS } from './commands/server.ts';
+import { EARLIER_COMMANDS, LOCAL_SCRIPT_COMMANDS, SERVER_COMMANDS } from './commands/server.ts';
 import { SLOWLOG_COMMANDS } from './commands/slowlog.ts';
 import { SUBSCRIBE_COMMANDS } from './commands/subscribe.ts';
 import { TRACKING_COMMANDS } from './commands/tracking.ts';
@@ -37,7 +37,7 @@ export const COMMANDS: readonly AnyCommand[] = [
   ...describingCommands((level) => indexAt(level)),
 ];
 
-const indexAt: (level: number) => CommandIndex<Answer> = indexByLevel(COMMANDS, helpCommands);
+const indexAt: (level: number) => CommandIndex<Answer> = indexByLevel([...COMMANDS, ...EARLIER_COMMANDS], helpCommands);
 
 /** A command without keys, such as CONFIG GET, goes through all its words in one turn. */
 const KEYLESS_WORDS_MAX = 65_536;

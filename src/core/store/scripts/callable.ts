@@ -13,6 +13,7 @@ import {
   translated,
 } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
+import { LEVEL_5 } from '../../settings.ts';
 import type { StoreState } from '../state.ts';
 import { NODE_COMMANDS } from './about-nodes.ts';
 
@@ -77,6 +78,7 @@ const OUTSIDE = (
   'HELLO INFO MODULE MONITOR MULTI PSUBSCRIBE PUBSUB PUNSUBSCRIBE QUIT RESET SCRIPT SLOWLOG ' +
   'SSUBSCRIBE SUBSCRIBE SUNSUBSCRIBE UNSUBSCRIBE UNWATCH WAIT WATCH'
 ).split(' ');
+const OUTSIDE_FROM_LEVEL_5 = [...OUTSIDE, 'FCALL', 'FCALL_RO', 'LATENCY', 'ROLE', 'WAITAOF'];
 
 /** The command at that feature level, or the text of an error. */
 export function findCallable(args: Arguments, level: number): Callable | string {
@@ -84,6 +86,7 @@ export function findCallable(args: Arguments, level: number): Callable | string 
   const command = index.find(args);
   if (command !== null) return hasArity(command, args) ? command : WRONG_ARITY;
   const isParent = index.entry(args, 0) !== null;
-  if (args.oneOf(0, OUTSIDE) !== null && !(isParent && args.is(0, 'PUBSUB'))) return NOT_ALLOWED;
+  const outside = level < LEVEL_5 ? OUTSIDE : OUTSIDE_FROM_LEVEL_5;
+  if (args.oneOf(0, outside) !== null && !(isParent && args.is(0, 'PUBSUB'))) return NOT_ALLOWED;
   return args.count === 1 && isParent ? WRONG_ARITY : UNKNOWN;
 }

@@ -15,10 +15,11 @@ import { copyBytes, equalRanges } from '../../../base/copy.ts';
 import { WORK } from '../../budget.ts';
 import { type Arguments, latin1 } from '../../commands/arguments.ts';
 import type { Job } from '../../commands/collections/collection.ts';
-import { NO_SCRIPT, type ScriptForm, type Scripts, SHA_BYTES } from '../../commands/scripts.ts';
+import { type FunctionCall, NO_SCRIPT, type ScriptForm, type Scripts, SHA_BYTES, SHA_WORK, SOURCE_BYTES_MAX } from '../../commands/scripts.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import {
   ABORT_SCRIPT,
+  type LibraryFunction,
   type PAUSE_SCRIPT,
   type PausedScript,
   SCRIPT_OUTCOME,
@@ -36,11 +37,8 @@ import { Host } from './host.ts';
 import { Library, sourceOf } from './library.ts';
 import { Names } from './names.ts';
 
-/** The work of hashing one byte with SHA-1. */
-const SHA_WORK = 5;
-
-/** Hashing and compiling cannot pause. */
-const SOURCE_BYTES_MAX = 1024 * 1024;
+/** So much fuel of loading libraries counts as one byte of a request's work. That allows a few seconds. */
+const LOAD_FUEL_PER_BYTE = 8;
 
 const TOO_LARGE = 'ERR The script is larger than 1 MiB. Pass its data as arguments.';
 const NO_ROOM = 'OOM The loaded scripts have no room for this one. Use SCRIPT FLUSH or free data.';
@@ -68,7 +66,7 @@ export class ScriptRunner implements Scripts {
     this.library = new Library(this.#context.draft);
     this.#host = new Host(state);
     const { args } = this.#context.list;
-    this.#run = { script: NOTHING, args, firstKey: 3, keys: 0, fuel: 0, seed: 0 };
+    this.#run = { script: NOTHING, functionName: null, args, firstKey: 3, keys: 0, fuel: 0, seed: 0 };
   }
 
   get isPaused(): boolean {
@@ -115,17 +113,43 @@ export class ScriptRunner implements Scripts {
       if (!isReadOnly && record.exists) this.library.refresh(record);
       else if (!isReadOnly) this.library.add(record, script.source, false, this.#spareBytes());
       this.#run.script = script;
+      this.#run.functionName = null;
       this.#run.keys = keys;
-      // The hash depends on the table seed, and the offset tells the scripts of an entry apart.
-      const place = Math.imul(this.#state.appliedIndex, 0x9e37_79b1) + args.at[0]!;
-      this.#run.seed = this.#context.call.random() ^ record.hashLow ^ Math.imul(place, 0x85eb_ca6b);
-      this.#start(isReadOnly, out);
+      this.#run.seed = record.hashLow;
+      this.#start(scriptFlags(script.source) as number, isReadOnly, out);
     }
     // A missing script would look cheap.
     if (fault === NO_SCRIPT) return;
     const hasPaused = this.#paused !== null;
     config.scripts.ran(args, budget.spent - before, !this.#context.progress.isRead, hasPaused);
     return hasPaused ? this.#rest(budget.spent - before) : undefined;
+  }
+
+  call(args: Arguments, keys: number, call: FunctionCall, out: RespWriter): Job | undefined {
+    const { budget, config } = this.#state;
+    const before = budget.spent;
+    this.#run.script = call.script;
+    this.#run.functionName = call.name;
+    this.#run.keys = keys;
+    this.#run.seed = this.#context.call.hashOf(args.span(1));
+    this.#start(call.flags, call.isReadOnly, out);
+    config.scripts.ran(args, budget.spent - before, !this.#context.progress.isRead);
+    return this.#paused === null ? undefined : this.#rest(budget.spent - before);
+  }
+
+  loadLibrary(library: Script): readonly LibraryFunction[] | string {
+    const { budget, config } = this.#state;
+    const { engine } = config.scripts;
+    const loaded = engine.load(library);
+    this.#context.call.charge(Math.ceil(engine.fuelUsed / LOAD_FUEL_PER_BYTE));
+    budget.spent += WORK.FUEL * engine.localFuel;
+    if (typeof loaded === 'string') return loaded;
+    for (const [level, line] of loaded.lines) this.#host.log(level, line);
+    return loaded.functions;
+  }
+
+  countLibraries(addedBytes: number): void {
+    this.#context.draft.addedBytes += addedBytes;
   }
 
   load(source: Uint8Array, out: RespWriter, isPinned: boolean): void {
@@ -153,11 +177,14 @@ export class ScriptRunner implements Scripts {
     this.library.flush();
   }
 
-  /** Applies the script's flags, and runs it. */
-  #start(isReadOnly: boolean, out: RespWriter): void {
+  /** Applies the script's flags, and runs it. So far its seed is a hash of its name. */
+  #start(flags: number, isReadOnly: boolean, out: RespWriter): void {
     const { groupCount } = this.#state.settings!;
     const host = this.#host;
-    const flags = scriptFlags(this.#run.script.source) as number;
+    const { call, list } = this.#context;
+    // The hash depends on the table seed, and the offset tells the scripts of an entry apart.
+    const place = Math.imul(this.#state.appliedIndex, 0x9e37_79b1) + list.args.at[0]!;
+    this.#run.seed ^= call.random() ^ Math.imul(place, 0x85eb_ca6b);
     host.isReadOnly = isReadOnly || (flags & SCRIPT_FLAG.NO_WRITES) !== 0;
     host.beganByFreeing = null;
     host.rights = this.#context.list.rights;
@@ -252,7 +279,7 @@ export class ScriptRunner implements Scripts {
 
   /** Reads are not replicated, so they must not affect the scripts of their entry. */
   get #name(): string {
-    return `${this.#run.script.sha} ${this.#context.progress.isRead}`;
+    return `${this.#run.functionName ?? this.#run.script.sha} ${this.#context.progress.isRead}`;
   }
 
   #compile(script: Script): string | null {

@@ -169,14 +169,18 @@ test.each([
       ...reference.keys.digest,
     });
     statuses.add(actual.status);
-    for (const { words } of drawn.commands) sent.add(words[0] === 'SCRIPT' ? words[1]! : words[0]!);
+    for (const { words } of drawn.commands) sent.add(words[0]!).add(`${words[0]} ${words[1]}`);
   }
   checkWholeStore(replica.state);
   expect([...statuses]).toEqual(
     expect.arrayContaining([STATUS.SCRIPT_WORK_LIMIT, STATUS.DISK_FULL]),
   );
   expect(statuses.has(STATUS.QUOTA_EXCEEDED)).toBe(isOneGroup);
-  const all = ['EVAL', 'EVALSHA', 'EVAL_RO', 'EVALSHA_RO', 'LOAD', 'EXISTS', 'FLUSH'];
+  const all = [
+    ...['EVAL', 'EVALSHA', 'EVAL_RO', 'EVALSHA_RO', 'SCRIPT LOAD', 'SCRIPT EXISTS', 'SCRIPT FLUSH'],
+    ...['FCALL', 'FCALL_RO', 'FUNCTION LIST', 'FUNCTION DUMP'],
+    ...(isOneGroup ? ['FUNCTION LOAD', 'FUNCTION DELETE', 'FUNCTION RESTORE'] : []),
+  ];
   expect([...sent]).toEqual(expect.arrayContaining(all));
 });
 
@@ -184,12 +188,12 @@ test('the reference knows every command on keys, and the workload sends it', () 
   const onKeys = STORE_COMMANDS.filter((row) => !hasFlag(row, COMMAND.ADMIN));
   const names = onKeys.map(({ name }) => name.toUpperCase().replace('|', ' '));
   const known = [...ROWS.keys()].filter(
-    (name) => !/^(ACL|MEMBER|GROUPS|BACKUP|NOTIFICATIONS|INDEX) /.test(name),
+    (name) => !/^(ACL|MEMBER|GROUPS|BACKUP|NOTIFICATIONS|INDEX) |^FUNCTION (OFFER|ADOPT)/.test(name),
   );
   expect(known.sort()).toEqual(names.sort());
   const freeing = onKeys.filter((row) => hasFlag(row, COMMAND.FREES)).length;
   expect(known.filter((name) => ROWS.get(name)!.access === 'free')).toHaveLength(freeing);
   const isSent = (name: string) =>
-    /^(EVAL|SCRIPT)/.test(name) || TEMPLATES.some((it) => `${it} `.startsWith(`${name} `));
+    /^(EVAL|SCRIPT|FCALL|FUNCTION)/.test(name) || TEMPLATES.some((it) => `${it} `.startsWith(`${name} `));
   expect(names.filter((name) => !isSent(name))).toEqual(['RANDOMKEY']);
 });

@@ -73,6 +73,7 @@ export function tappedPorts(ports: NodePorts, ask: Ask, digest: OutputDigest): N
       log: (level, line) => ports.scripts.log(level, line),
       engine: {
         compile: (script) => engine.compile(script),
+        load: (library) => engine.load(library),
         run: (run, host, out) => engine.run(run, host, out),
         get fuelUsed() {
           return engine.fuelUsed;

@@ -3,6 +3,7 @@ import type { RespReply } from '../../../../src/core/protocol/resp/client.ts';
 import type { RandomCommands, Words } from '../random-commands.ts';
 import { BLOCKING } from './blocking.ts';
 import { DUMPS } from './dumps.ts';
+import { FUNCTIONS } from './functions.ts';
 import { HASH_FIELDS } from './hash-fields.ts';
 import { HASHES } from './hashes.ts';
 import { LISTS } from './lists.ts';
@@ -30,6 +31,7 @@ export const TYPE_TESTS: readonly TypeTest[] = [
   STREAMS,
   BLOCKING,
   DUMPS,
+  FUNCTIONS,
 ];
 
 /** Commands that Redis 7.2 lacks. They run apart, so `kinds` also draws what fills their keys. */

@@ -1,8 +1,9 @@
 /** The small commands about the server. */
-import { hasFlushSyntax } from '../../../commands/keys.ts';
+import { flushFault } from '../../../commands/functions/changes.ts';
 import { EMPTY_ARRAY, error, NOT_AN_INTEGER, OK } from '../../../commands/replies.ts';
-import { LOCAL, NO_KEY } from '../../../commands/row.ts';
-import { type Answer, localCommands, wrongSubcommand } from '../local.ts';
+import { LOCAL, NO_KEY, translated } from '../../../commands/row.ts';
+import { LEVEL_5 } from '../../../settings.ts';
+import { type Answer, localCommands } from '../local.ts';
 import { info } from './info.ts';
 
 const time: Answer =
@@ -26,17 +27,21 @@ const wait: Answer = ({ args, server }) => {
 const cluster: Answer = () => error('ERR This instance has cluster support disabled');
 
 const functionFlush: Answer = ({ args }) => {
-  if (hasFlushSyntax(args, 2)) return OK;
-  if (args.count === 3) return error('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
-  return wrongSubcommand(args, 'FUNCTION');
+  const fault = flushFault(args);
+  return fault === null ? OK : error(fault);
 };
 
 const NOT_BUSY = error('NOTBUSY No scripts in execution right now.');
 
 // biome-ignore format: a table
-export const LOCAL_SCRIPT_COMMANDS = localCommands('scripting', [
-  ['SCRIPT|KILL', 2, LOCAL, NO_KEY, () => NOT_BUSY, 'Fails: a script ends by itself at its budget'],
-]);
+export const LOCAL_SCRIPT_COMMANDS = [
+  ...localCommands('scripting', [
+    ['SCRIPT|KILL', 2, LOCAL, NO_KEY, () => NOT_BUSY, 'Fails: a script ends by itself at its budget'],
+  ]),
+  ...translated<Answer>('scripting', LEVEL_5, [
+    ['FUNCTION|KILL', 2, LOCAL, NO_KEY, () => NOT_BUSY, 'Fails: a function ends by itself at its budget'],
+  ]),
+];
 
 // biome-ignore format: a table
 export const SERVER_COMMANDS = localCommands('server', [
@@ -47,6 +52,11 @@ export const SERVER_COMMANDS = localCommands('server', [
   ['CLUSTER subcommand [argument ...]', -2, LOCAL, NO_KEY, cluster,
     'Reports that this is not a Redis Cluster'],
   ['MODULE|LIST', 2, LOCAL, NO_KEY, () => EMPTY_ARRAY, 'Returns no modules'],
+]);
+
+/** Only below feature level 5, which has another row of this name. */
+// biome-ignore format: a table
+export const EARLIER_COMMANDS = localCommands('server', [
   ['FUNCTION|FLUSH [ASYNC | SYNC]', -2, LOCAL, NO_KEY, functionFlush,
     'Succeeds: there are no functions'],
 ]);

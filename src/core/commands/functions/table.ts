@@ -1,0 +1,50 @@
+/** FCALL and FUNCTION. See ADR 0061. */
+import { WORK } from '../../budget.ts';
+import { LEVEL_5 } from '../../settings.ts';
+import { NAME_BYTES_MAX } from '../../shebang.ts';
+import { latin1 } from '../arguments.ts';
+import { CHANGES, COMMAND, commands, FREES, NO_KEY, READS, type Run, SLOW } from '../row.ts';
+import { COUNTED_KEYS, keyCountFault, RUNS, RUNS_READ_ONLY, WORDS } from '../scripts.ts';
+import { adopt, flush, load, remove, restore } from './changes.ts';
+import { functionKey, libraryKey, readFunction, scriptIn } from './records.ts';
+import { dump, list, offer, stats } from './reports.ts';
+
+const call =
+  (isReadOnly: boolean): Run =>
+  (args, keys, out) => {
+    keys.spend(2 * WORK.KEY);
+    const record = keys.catalog(functionKey(latin1(args.view(1).subarray(0, NAME_BYTES_MAX + 1))));
+    if (!record.exists) return out.error('ERR Function not found');
+    const count = args.integer(2);
+    if (count === null) return out.error('ERR Bad number of keys provided');
+    if (count < 0 || count > args.count - 3) return out.error(keyCountFault(count));
+    const { name, flags, library } = readFunction(keys.bytes(record));
+    const script = scriptIn(keys.bytes(keys.catalog(libraryKey(library))));
+    return keys.scripts.call(args, count, { script, name, flags, isReadOnly }, out);
+  };
+
+/** It may compile for as long as a script runs, and other groups follow it in a second step. */
+const CHANGE = { cost: 'values', scope: 'libraries' } as const;
+const REPORT = { cost: 'values' } as const;
+const INTERNAL = COMMAND.ADMIN | SLOW;
+
+// biome-ignore format: a table
+export const FUNCTION_COMMANDS = commands('scripting', LEVEL_5, [
+  [`FCALL function ${WORDS}`, -3, RUNS, COUNTED_KEYS, call(false), 'Runs a function of a library'],
+  [`FCALL_RO function ${WORDS}`, -3, RUNS_READ_ONLY, COUNTED_KEYS, call(true),
+    'Runs a function that has the flag no-writes'],
+  ['FUNCTION|LOAD [REPLACE] script', -3, CHANGES | COMMAND.GROWS | SLOW, NO_KEY, load,
+    'Loads a library, and returns its name', CHANGE],
+  ['FUNCTION|DELETE library', 3, FREES | SLOW, NO_KEY, remove, 'Removes a library', CHANGE],
+  ['FUNCTION|FLUSH [ASYNC | SYNC]', -2, FREES | SLOW, NO_KEY, flush, 'Removes all libraries', CHANGE],
+  ['FUNCTION|RESTORE payload [FLUSH | APPEND | REPLACE]', -3, CHANGES | COMMAND.GROWS | SLOW, NO_KEY, restore,
+    'Loads the libraries of a dump', CHANGE],
+  ['FUNCTION|LIST [LIBRARYNAME pattern] [WITHCODE]', -2, READS | SLOW, NO_KEY, list,
+    'Describes the libraries and their functions', REPORT],
+  ['FUNCTION|STATS', 2, READS | SLOW, NO_KEY, stats, 'Counts the libraries and functions', REPORT],
+  ['FUNCTION|DUMP', 2, READS | SLOW, NO_KEY, dump, "Returns all libraries in Redis' format", REPORT],
+  ['FUNCTION|OFFER', 2, READS | INTERNAL, NO_KEY, offer,
+    "For nodes: returns group 0's libraries and their revision", REPORT],
+  ['FUNCTION|ADOPT revision [record ...]', -3, FREES | INTERNAL, NO_KEY, adopt,
+    'For nodes: copies them into another group', CHANGE],
+]);

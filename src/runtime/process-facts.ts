@@ -1,0 +1,24 @@
+/** The facts of this process that INFO shows. */
+import { randomBytes } from 'node:crypto';
+import { machine, release, totalmem, type } from 'node:os';
+import type { ProcessFacts } from '../ports/process.ts';
+
+/** Each node of a process gets a run id of its own. */
+export function openProcessFacts(port: () => number): () => ProcessFacts {
+  const runId = randomBytes(20).toString('hex');
+  const system = `${type()} ${release()} ${machine()}`;
+  const systemMemoryBytes = totalmem();
+  return () => {
+    const cpu = process.cpuUsage();
+    return {
+      runId,
+      id: process.pid,
+      system,
+      port: port(),
+      residentBytes: process.memoryUsage.rss(),
+      systemMemoryBytes,
+      userMicros: cpu.user,
+      systemMicros: cpu.system,
+    };
+  };
+}

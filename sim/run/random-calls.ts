@@ -62,6 +62,8 @@ const GENERAL_TEMPLATES = [
   'RESTORE key unix-ms payload ABSTTL restoring',
   'RESTORE-ASKING key lasting payload restoring restoring',
   'OBJECT ENCODING key',
+  'OBJECT REFCOUNT key',
+  'OBJECT FREQ key',
   'MEMORY USAGE key samples',
   'EXPIRE key seconds when when',
   'PEXPIRE key ms when',
@@ -271,7 +273,8 @@ function insideScript(stream: Stream, setting: CallSetting): CallSetting {
 }
 
 function isAllowed(stream: Stream, setting: CallSetting, template: string, database: number) {
-  const level = ROWS.get(template.split(' ')[0]!)?.level ?? 0;
+  const [name, second] = template.split(' ');
+  const level = (ROWS.get(name!) ?? ROWS.get(`${name} ${second}`))?.level ?? 0;
   if (!setting.isInScript && level > (setting.level ?? level)) return false;
   if (/[ -]key/.test(template)) return true;
   if (setting.isInScript && template.startsWith('INDEX')) return false;

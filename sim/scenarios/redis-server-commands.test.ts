@@ -1,6 +1,7 @@
 /** What a node tells Redis clients and balancers about itself. */
 import { expect, test } from 'vitest';
 import { COMMANDS } from '../../src/core/protocol/resp/table.ts';
+import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { startScenario } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 
@@ -46,8 +47,10 @@ test('a node stays a master throughout an election', () => {
 test('HELP lists every subcommand, with its arguments', () => {
   const client = new ScriptedRedisClient(start(1), 1);
   expect(client.ask('object help', 'OBJECT HELP me')).toEqual([
-    '*5\r\n+OBJECT <subcommand> [<argument> ...]. The subcommands are:\r\n' +
+    '*9\r\n+OBJECT <subcommand> [<argument> ...]. The subcommands are:\r\n' +
       '+ENCODING key\r\n+    Names the encoding that Redis would use.\r\n' +
+      '+REFCOUNT key\r\n+    Returns 1: keys share no values.\r\n' +
+      '+FREQ key\r\n+    Fails as in a Redis that evicts nothing.\r\n' +
       '+HELP\r\n+    Lists the subcommands.\r\n',
     "-ERR wrong number of arguments for 'object|help' command\r\n",
   ]);
@@ -56,5 +59,75 @@ test('HELP lists every subcommand, with its arguments', () => {
     const [help] = client.ask(`${word} HELP`);
     expect(help).toContain(`\r\n+${subword}${arity === 2 ? '\r\n' : ' '}`);
     expect(help).toContain(summary);
+  }
+});
+
+test('ROLE agrees with INFO', () => {
+  const scenario = start(3);
+  const node = scenario.follower();
+  const client = new ScriptedRedisClient(scenario, node);
+  const { appliedIndex } = scenario.replica(node)!.store;
+  expect(client.ask('ROLE')).toEqual([`*3\r\n$6\r\nmaster\r\n:${appliedIndex}\r\n*0\r\n`]);
+  scenario.isolate(node);
+  scenario.pass(scenario.timeouts(14));
+  expect(client.ask('ROLE')[0]).toMatch(/^\*5\r\n\$5\r\nslave\r\n.*connect\r\n/s);
+});
+
+test.each([
+  { nodes: 1, own: {}, replies: ['*2\r\n:1\r\n:0\r\n', ':0\r\n'] },
+  { nodes: 5, own: {}, replies: ['*2\r\n:1\r\n:2\r\n', ':2\r\n'] },
+  { nodes: 5, own: { groupCount: 3 }, replies: ['*2\r\n:1\r\n:1\r\n', ':1\r\n'] },
+  { nodes: 3, own: { durability: 'unsafe' }, replies: [expect.stringMatching(/^-ERR/), ':1\r\n'] },
+] as const)('WAITAOF and WAIT count what a quorum holds: $nodes nodes, $own', (row) => {
+  const settings = { ...DEFAULT_SETTINGS, ...row.own };
+  const scenario = startScenario(row.nodes, { settings }, { clients: 0 });
+  scenario.converge();
+  const client = new ScriptedRedisClient(scenario, 1);
+  expect(client.ask('SET k v', 'WAITAOF 1 1 0', 'WAIT 1 0').slice(1)).toEqual(row.replies);
+});
+
+test('MEMORY STATS counts what MEMORY USAGE does', () => {
+  const client = new ScriptedRedisClient(start(1), 1);
+  const numbers = (): number[] =>
+    [...client.ask('MEMORY STATS')[0]!.matchAll(/:(\d+)/g)].map(([, it]) => Number(it));
+  const [before] = numbers();
+  const usage = Number(client.ask('MSET a 1 b 2', 'MEMORY USAGE a')[1]!.slice(1));
+  const total = before! + 2 * usage;
+  expect(numbers()).toEqual([total, 2, Math.floor(total / 2), total]);
+});
+
+test('LATENCY reports a slow disk once it is turned on', () => {
+  const scenario = start(1);
+  const client = new ScriptedRedisClient(scenario, 1);
+  const slowWrite = (ms: number): void => {
+    scenario.stallDisk(1, ms);
+    client.ask('SET k v');
+    scenario.pass(1_000);
+  };
+  slowWrite(100);
+  expect(client.ask('LATENCY LATEST', 'LATENCY HISTOGRAM')).toEqual(['*0\r\n', '*0\r\n']);
+  client.ask('CONFIG SET latency-monitor-threshold 50 latency-tracking yes slowlog-log-slower-than -1');
+  for (const ms of [200, 0, 100]) slowWrite(ms);
+  const [latest, history, graph, histogram] = client
+    .ask('LATENCY LATEST', 'LATENCY HISTORY command', 'LATENCY GRAPH command', 'LATENCY HISTOGRAM SET')
+    .map((reply) => reply.replaceAll('\r\n', ' '));
+  expect(latest).toMatch(/^\*1 \*4 \$7 command :\d+ :1\d\d :2\d\d $/);
+  expect(history).toMatch(/^\*2 \*2 :\d+ :2\d\d \*2 :\d+ :1\d\d $/);
+  expect(graph).toMatch(/high 2\d\d ms, low 1\d\d ms.*\n# \n.*\n##\n $/s);
+  expect(histogram).toMatch(/set \*4 \$5 calls :3 .* \*6 :\d+ :1 :131072 :2 :262144 :3 $/);
+  const resets = ['LATENCY RESET other', 'LATENCY RESET', 'CONFIG RESETSTAT'];
+  expect(client.ask(...resets, 'LATENCY LATEST', 'LATENCY HISTOGRAM set').join('')).toBe(
+    ':0\r\n:1\r\n+OK\r\n*0\r\n*0\r\n',
+  );
+});
+
+test('level 4 knows none of these', () => {
+  const settings = { ...DEFAULT_SETTINGS, featureLevel: 4 };
+  const scenario = startScenario(1, { settings }, { clients: 0 });
+  scenario.converge();
+  const client = new ScriptedRedisClient(scenario, 1);
+  const lines = ['ROLE', 'WAITAOF 0 0 0', 'LATENCY LATEST', 'MEMORY STATS', 'OBJECT FREQ k'];
+  for (const reply of client.ask(...lines, 'CONFIG SET latency-tracking yes')) {
+    expect(reply).toMatch(/^-ERR unknown /i);
   }
 });

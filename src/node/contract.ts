@@ -6,6 +6,7 @@
  * replays the node.
  */
 
+import type { ProcessFacts } from '../core/process-facts.ts';
 import type { GroupId, Millis, NodeId } from '../base/units.ts';
 import type { DiskCompletion } from '../core/disk.ts';
 import type { RaftEvent } from '../core/raft/event.ts';
@@ -67,6 +68,8 @@ export interface NodePorts {
   readonly scripts: ScriptsPort;
   /** Without it, every read takes a turn. */
   readonly reader?: ReaderPort | null;
+  /** Without it, INFO leaves these facts out. */
+  readonly processFacts?: () => ProcessFacts | null;
 }
 
 export interface NodeDriver {

@@ -1,6 +1,8 @@
 import { request as httpRequest } from 'node:http';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { InvariantViolation } from '../base/assert.ts';
+import { RespConnection } from '../client/resp-connection.ts';
+import { textOf } from '../core/protocol/resp/client.ts';
 import { isSettled, type Member, putAndGet, until } from './testing/cluster.ts';
 import { exposition } from './testing/exposition.ts';
 import { stageOfTest } from './testing/stage.ts';
@@ -49,6 +51,19 @@ describe('a cluster of one', () => {
       failure: null,
       groups: [{ group: 0, role: 'leader', leader: 1 }],
     });
+  });
+
+  test('tells INFO the facts of its process', async () => {
+    const { port } = stage.members[0]!.listeners.ports;
+    const connection = new RespConnection({ host: '127.0.0.1', port }, { timeoutMs: 60_000 });
+    const before = process.cpuUsage().user / 1e6;
+    const text = textOf(await connection.call('INFO').finally(() => connection.close()))!;
+    const info = Object.fromEntries(text.split('\r\n').map((line) => line.split(':')));
+    expect(info).toMatchObject({ process_id: `${process.pid}`, tcp_port: `${port}` });
+    expect(info.run_id).toMatch(/^[0-9a-f]{40}$/);
+    expect(Number(info.used_cpu_user)).toBeGreaterThanOrEqual(before);
+    expect(Number(info.used_memory_rss)).toBeGreaterThan(2 ** 24);
+    expect(Number(info.used_memory_rss)).toBeLessThan(Number(info.total_system_memory));
   });
 
   test('rejects unknown paths and methods', async () => {

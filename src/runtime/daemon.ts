@@ -13,6 +13,7 @@
  * 4. Nothing here is global, so one process may run many daemons.
  */
 
+import { openProcessFacts } from './process-facts.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { accelerateCrc32c } from '../base/crc32c.ts';
 import { type Failure, failure } from '../base/errors.ts';
@@ -246,6 +247,7 @@ export class Daemon {
       memory,
       reader: memory.keyLookup && this.#openReader(),
       entropy: new SystemEntropy(),
+      processFacts: openProcessFacts(this.#options.listeners.ports.port),
       access: this.access,
       scripts: { engine: luaEngine(), log: scriptLog(this.#options.log, this.#options.clock) },
     };

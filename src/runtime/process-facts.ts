@@ -1,10 +1,10 @@
 /** The facts of this process that INFO shows. */
 import { randomBytes } from 'node:crypto';
 import { machine, release, totalmem, type } from 'node:os';
-import type { ProcessFacts } from '../ports/process.ts';
+import type { ProcessFacts } from '../core/process-facts.ts';
 
 /** Each node of a process gets a run id of its own. */
-export function openProcessFacts(port: () => number): () => ProcessFacts {
+export function openProcessFacts(port: number): () => ProcessFacts {
   const runId = randomBytes(20).toString('hex');
   const system = `${type()} ${release()} ${machine()}`;
   const systemMemoryBytes = totalmem();
@@ -14,7 +14,7 @@ export function openProcessFacts(port: () => number): () => ProcessFacts {
       runId,
       id: process.pid,
       system,
-      port: port(),
+      port,
       residentBytes: process.memoryUsage.rss(),
       systemMemoryBytes,
       userMicros: cpu.user,

@@ -1,8 +1,9 @@
 /** The commands that find, delete, move and describe keys. */
 
+import type { RespWriter } from './writer.ts';
 import { equalBytes } from '../../base/bytes.ts';
 import { parseI64 } from '../../base/text.ts';
-import { COMMANDS_LEVEL, TRANSACTIONS_LEVEL } from '../settings.ts';
+import { COMMANDS_LEVEL, LEVEL_5, TRANSACTIONS_LEVEL } from '../settings.ts';
 import { ALL_DATABASES, TX, TX_FLAG } from '../transaction.ts';
 import { KEY_OVERHEAD_BYTES, STATUS } from '../types.ts';
 import { type Arguments, latin1 } from './arguments.ts';
@@ -25,7 +26,9 @@ import {
   COMMAND,
   EXPANDS,
   FREES,
+  commands,
   GROWS,
+  type Run,
   type KeyWords,
   NATIVE,
   NO_KEY,
@@ -157,6 +160,22 @@ export const KEY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
     'Names the encoding that Redis would use'],
   ['MEMORY|USAGE key [SAMPLES count]', -3, READS | SHALLOW, SECOND_WORD, usage,
     'Returns the bytes that count for the quota'],
+]);
+
+const NO_FREQUENCY =
+  'ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.';
+
+const ifExists =
+  (reply: (out: RespWriter) => void): Run =>
+  (args, keys, out) =>
+    keys.anyKey(args, 2).exists ? reply(out) : out.null();
+
+// biome-ignore format: a table
+export const OBJECT_COMMANDS = commands('generic', LEVEL_5, [
+  ['OBJECT|REFCOUNT key', 3, READS | SHALLOW, SECOND_WORD, ifExists((out) => out.integer(1)),
+    'Returns 1: keys share no values'],
+  ['OBJECT|FREQ key', 3, READS | SHALLOW, SECOND_WORD, ifExists((out) => out.error(NO_FREQUENCY)),
+    'Fails as in a Redis that evicts nothing'],
 ]);
 
 export const DATABASE_COMMANDS = translated('generic', COMMANDS_LEVEL, [

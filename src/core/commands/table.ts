@@ -14,7 +14,7 @@ import { EXPIRY_COMMANDS } from './expiry.ts';
 import { FUNCTION_COMMANDS } from './functions/table.ts';
 import { GROUP_COMMANDS } from './groups.ts';
 import { LISTING_COMMANDS } from './key-scans.ts';
-import { DATABASE_COMMANDS, KEY_COMMANDS } from './keys.ts';
+import { DATABASE_COMMANDS, KEY_COMMANDS, OBJECT_COMMANDS } from './keys.ts';
 import { LEASE_COMMANDS } from './leases.ts';
 import { CommandIndex, hasArity } from './lookup.ts';
 import { MEMBER_COMMANDS } from './members.ts';
@@ -37,6 +37,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...SET_COMMANDS,
   ...LCS_COMMANDS,
   ...KEY_COMMANDS,
+  ...OBJECT_COMMANDS,
   ...DATABASE_COMMANDS,
   ...DUMP_COMMANDS,
   ...EXPIRY_COMMANDS,

@@ -173,6 +173,7 @@ export class Loans {
       const { number, request } = COMMANDS[command];
       this.#counts.commands[number]!.calls += reads;
       this.#counts.commands[number]!.micros += micros * reads;
+      if (this.#counts.latency.isTracking) this.#counts.latency.track(number, micros, reads);
       this.#connections.latencies.note(request, false, micros, reads);
       total += reads;
     }

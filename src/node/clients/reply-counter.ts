@@ -38,6 +38,7 @@ export class ReplyCounter {
       const counts = this.#counts.commands[tag]!;
       counts.calls++;
       counts.micros += this.stages.now - slots.since[at]!;
+      if (this.#counts.latency.isTracking) this.#track(slots, at);
       if (command === REQUEST.GET) this.#countLookup(slots.lane[at]!.status[slots.row[at]!]!);
     } else this.#countAny(connection, at, error);
   }
@@ -53,8 +54,14 @@ export class ReplyCounter {
       const counts = this.#counts.commands[tag & TAG.NUMBER]!;
       counts.calls++;
       if (state !== SLOT.LOCAL) counts.micros += this.stages.now - slots.since[at]!;
+      if (this.#counts.latency.isTracking) this.#track(slots, at);
     }
     if ((tag & TAG.TRACED) !== 0) this.#endTrace(connection, at);
+  }
+
+  #track(slots: Slots, at: number): void {
+    const micros = slots.state[at] === SLOT.LOCAL ? 0 : this.stages.now - slots.since[at]!;
+    this.#counts.latency.track(slots.tag[at]! & TAG.NUMBER, micros, 1);
   }
 
   #countLookups(slots: Slots, at: number): void {
@@ -88,6 +95,10 @@ export class ReplyCounter {
     // The node's own answer only waits for the replies before it.
     const isLocal = slots.state[at] === SLOT.LOCAL;
     const micros = isLocal ? 0 : this.stages.now - trace.arrivedAt;
+    const { latency } = this.#counts;
+    if (latency.thresholdMs > 0 && micros >= 1000 * latency.thresholdMs) {
+      latency.addSpike(this.#wallMs(), Math.floor(micros / 1000));
+    }
     if (micros < slowLog.thresholdMicros || slowLog.thresholdMicros < 0) {
       slowLog.recycle(trace);
       return;

@@ -6,14 +6,18 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import { databaseCounts, logicalBytes } from '../../core/store/state.ts';
 import { CATALOG_GROUP, DATABASES } from '../../core/types.ts';
-import type { Group } from '../group.ts';
 import type { Heard, Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { isCutOff } from './leader-contact.ts';
 
-/** A quorum, without the leader. */
-function syncedReplicas({ raft }: Group): number {
-  return Math.floor(currentConfiguration(raft).voters.length / 2);
+/** The smallest quorum of any group, without its leader. */
+function syncedReplicas(routes: readonly Route[]): number {
+  const counts = routes.flatMap(({ replica, heard }) => {
+    const own = replica === null ? undefined : currentConfiguration(replica.raft);
+    const voters = (own ?? heard?.configuration)?.voters.length ?? 0;
+    return voters === 0 ? [] : [Math.floor(voters / 2)];
+  });
+  return counts.length === 0 ? 0 : Math.min(...counts);
 }
 
 /** A voter's own figures, or else those that the group's leader has announced. */
@@ -34,10 +38,13 @@ export function serverStatus(node: NodeState): ServerStatus {
     server: config.server,
     nodeId: config.id,
     leaderId: first?.raft.leader ?? 0,
-    syncedReplicas: first === undefined ? 0 : syncedReplicas(first),
+    syncedReplicas: syncedReplicas(routes),
+    isDurable: (first?.store.settings?.durability ?? 'unsafe') !== 'unsafe',
+    appliedIndex: first?.store.appliedIndex ?? 0,
     isLoading: node.phase !== 'serving',
     isCutOff: isCutOff(node),
     arePeersProtected: () => node.ports.access.arePeersProtected(),
+    process: () => node.ports.processFacts?.() ?? null,
     wallMs: node.wall,
     uptimeMs: node.now,
     connections: connections.count,

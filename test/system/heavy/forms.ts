@@ -98,7 +98,7 @@ const withoutMember = (command: string, slot: Slot): Slot =>
 
 /** Unlike the blocking commands, WAIT takes whole milliseconds. */
 const inOwnUnit = (command: string, slot: Slot): Slot =>
-  command === 'wait' && slot.word === '0.001' ? fixed('1') : slot;
+  command.startsWith('wait') && slot.word === '0.001' ? fixed('1') : slot;
 
 export function formsOf({ name, syntax, arity, keys, group }: Command<unknown>): Form[] {
   const isKeyCount = (at: number): boolean => at === keys[3] && group !== 'scripting';

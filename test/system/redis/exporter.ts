@@ -35,6 +35,9 @@ const EXPECTED = [
   /^redis_slowlog_length [1-9]/m,
   /^redis_slowlog_last_id [1-9]/m,
   /^redis_net_input_bytes_total [1-9]/m,
+  /^redis_memory_used_rss_bytes [1-9]/m,
+  /^redis_cpu_user_seconds_total \d.*[1-9]/m,
+  /^redis_instance_info\{.*run_id="[0-9a-f]{40}"/m,
   /^redis_config_maxclients [1-9]/m,
   /^redis_connected_client.*name="noisy"/m,
 ];

@@ -1,10 +1,13 @@
 /** The commands that find, list, delete, move and describe keys. */
 import type { Draft } from '../draft.ts';
 import { type Place, quotaOf, typeOf } from '../key-space.ts';
+import { LEVEL } from '../operands.ts';
 import { integerOf } from '../values.ts';
 import { databaseIn, fail, integer, OK, type Rows, type Run, SYNTAX, upper } from './row.ts';
 
 const PATTERN_BYTES_MAX = 1024;
+const NO_FREQUENCY =
+  'An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.';
 /** A client's cursor lacks this many low bits of the hash. */
 const CURSOR_SHIFT = 11n;
 
@@ -126,6 +129,8 @@ export const KEY_ROWS: Rows = {
   FLUSHDB: [-1, 'free', flush('database')],
   FLUSHALL: [-1, 'free', flush('all')],
   'OBJECT ENCODING': [3, 'read', encoding],
+  'OBJECT REFCOUNT': [3, 'read', (draft, key) => draft.find(key!) && 1, LEVEL.FIVE],
+  'OBJECT FREQ': [3, 'read', (draft, key) => draft.find(key!) && fail(NO_FREQUENCY), LEVEL.FIVE],
   'MEMORY USAGE': [-3, 'read', usage],
   DBSIZE: [1, 'read', (draft) => draft.count()],
   KEYS: [2, 'read', keys],

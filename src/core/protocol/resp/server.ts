@@ -1,4 +1,5 @@
 /** What the commands that a node answers can ask it. */
+import type { ProcessFacts } from '../../process-facts.ts';
 import { FEATURE_LEVEL_MAX } from '../../settings.ts';
 import { NO_PUBSUB, type PubSub } from './pubsub.ts';
 import type { RespState } from './state.ts';
@@ -72,12 +73,18 @@ export interface ServerStatus {
   readonly leaderId: number;
   /** The followers that have synced a write before it is acknowledged. */
   readonly syncedReplicas: number;
+  /** False: the cluster acknowledges writes without a sync. */
+  readonly isDurable: boolean;
+  /** The last entry of group 0 that this node has applied. */
+  readonly appliedIndex: number;
   /** The node is starting or stopping, and refuses commands. */
   readonly isLoading: boolean;
   /** The node has no leader, and not just because of an election. */
   readonly isCutOff: boolean;
   /** It asks a port. The slow log takes a status at times that a replay does not repeat. */
   readonly arePeersProtected: () => boolean;
+  /** It asks a port too. Null: the node is simulated. */
+  readonly process: () => ProcessFacts | null;
   readonly wallMs: number;
   readonly uptimeMs: number;
   readonly connections: number;
@@ -119,9 +126,12 @@ export const NO_SERVER: Server = {
     nodeId: 0,
     leaderId: 0,
     syncedReplicas: 0,
+    isDurable: false,
+    appliedIndex: 0,
     isLoading: true,
     isCutOff: true,
     arePeersProtected: () => true,
+    process: () => null,
     wallMs: 0,
     uptimeMs: 0,
     connections: 0,

@@ -11,9 +11,10 @@ import { CLIENT_COMMANDS } from './commands/clients.ts';
 import { describingCommands } from './commands/command.ts';
 import { CONFIG_COMMANDS } from './commands/config.ts';
 import { CONNECTION_COMMANDS } from './commands/connection.ts';
+import { LATENCY_COMMANDS } from './commands/latency.ts';
 import { LOCAL_MEMBER_COMMANDS } from './commands/members.ts';
 import { MULTI_COMMANDS } from './commands/multi.ts';
-import { EARLIER_COMMANDS, LOCAL_SCRIPT_COMMANDS, SERVER_COMMANDS } from './commands/server.ts';
+import { EARLIER_COMMANDS, LOCAL_SCRIPT_COMMANDS, REPORT_COMMANDS, SERVER_COMMANDS } from './commands/server.ts';
 import { SLOWLOG_COMMANDS } from './commands/slowlog.ts';
 import { SUBSCRIBE_COMMANDS } from './commands/subscribe.ts';
 import { TRACKING_COMMANDS } from './commands/tracking.ts';
@@ -28,9 +29,11 @@ export const COMMANDS: readonly AnyCommand[] = [
   ...TRACKING_COMMANDS,
   ...CHANGES_COMMANDS,
   ...SERVER_COMMANDS,
+  ...REPORT_COMMANDS,
   ...LOCAL_SCRIPT_COMMANDS,
   ...CONFIG_COMMANDS,
   ...SLOWLOG_COMMANDS,
+  ...LATENCY_COMMANDS,
   ...SUBSCRIBE_COMMANDS,
   ...ACL_COMMANDS,
   ...LOCAL_MEMBER_COMMANDS,

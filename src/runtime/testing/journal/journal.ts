@@ -84,6 +84,7 @@ export function tappedPorts(ports: NodePorts, ask: Ask, digest: OutputDigest): N
         },
       },
     },
+    processFacts: () => ask(() => ports.processFacts?.() ?? null),
     entropy: { word: () => ask(() => entropy.word()) },
     disk: {
       freeBytes: () => ask(() => disk.freeBytes()),

@@ -7,6 +7,7 @@ import { FUNCTIONS } from './functions.ts';
 import { HASH_FIELDS } from './hash-fields.ts';
 import { HASHES } from './hashes.ts';
 import { LISTS } from './lists.ts';
+import { REPORTS } from './reports.ts';
 import { SETS } from './sets.ts';
 import { STREAMS } from './streams.ts';
 import { ZSETS } from './zsets.ts';
@@ -32,6 +33,7 @@ export const TYPE_TESTS: readonly TypeTest[] = [
   BLOCKING,
   DUMPS,
   FUNCTIONS,
+  REPORTS,
 ];
 
 /** Commands that Redis 7.2 lacks. They run apart, so `kinds` also draws what fills their keys. */

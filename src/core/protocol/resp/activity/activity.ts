@@ -2,7 +2,7 @@
  * What a node knows about the commands of its own clients, for INFO, SLOWLOG and MONITOR.
  *
  * 1. Each request carries a tag: its command's number, and TAG bits. It is counted with its reply.
- * 2. Only a request with a trace can enter the slow log. Requests that a connection sends in one
+ * 2. Only a request with a trace can enter the slow log or be a spike. Requests that a connection sends in one
  *    piece wait together, so only the first of each command gets one. A threshold of 0 traces all.
  * 3. The arguments of a SECRET command are never copied.
  */
@@ -85,7 +85,7 @@ export class Activity {
     const counts = this.counts.commands[number]!;
     counts.tracedConnection = connection;
     counts.tracedTurn = this.#turn;
-    if (thresholdMicros < 0) return null;
+    if (thresholdMicros < 0 && this.counts.latency.thresholdMs === 0) return null;
     const trace = this.slowLog.takeTrace();
     trace.excerpt.keep(command.word ?? null, args, firstSecret(command, args));
     trace.arrivedAt = this.#micros;

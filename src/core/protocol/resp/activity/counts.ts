@@ -1,4 +1,5 @@
 /** The figures of INFO that CONFIG RESETSTAT resets. They cover this node's own clients. */
+import { Latency } from './latency.ts';
 
 export interface CommandCounts {
   readonly name: string;
@@ -25,6 +26,8 @@ export class Counts {
   readonly commands: CommandCounts[] = [];
   /** By an error's first word. */
   readonly errors = new Map<string, number>();
+  /** A reset leaves its spikes. */
+  readonly latency = new Latency();
   errorReplies = 0;
   hits = 0;
   misses = 0;
@@ -72,6 +75,7 @@ export class Counts {
       command.failed = 0;
     }
     this.errors.clear();
+    this.latency.histograms.clear();
     this.errorReplies = 0;
     this.hits = 0;
     this.misses = 0;

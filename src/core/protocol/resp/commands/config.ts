@@ -8,7 +8,7 @@ import { classesText, readClasses } from '../../../commands/notifications.ts';
 import { error, NEXT_REPLY, OK, SYNTAX_ERROR } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY } from '../../../commands/row.ts';
 import { storeCommand } from '../../../commands/table.ts';
-import { COMMANDS_LEVEL } from '../../../settings.ts';
+import { COMMANDS_LEVEL, LEVEL_5 } from '../../../settings.ts';
 import { VALUE_BYTES_MAX } from '../../../types.ts';
 import { SLOW_ENTRIES_MAX } from '../activity/slow-log.ts';
 import { ADMIN, type Answer, inOrder, localCommands, SECRET } from '../local.ts';
@@ -114,7 +114,32 @@ const NOTIFICATIONS: Setting = {
   },
 };
 
+/** They came with LATENCY, at feature level 5. */
+const LATENCY_SETTINGS: Readonly<Record<string, Setting>> = {
+  'latency-monitor-threshold': count({
+    get: ({ activity }) => `${activity.counts.latency.thresholdMs}`,
+    set({ activity }, value) {
+      activity.counts.latency.thresholdMs = Math.min(Number(value), Number.MAX_SAFE_INTEGER);
+    },
+  }),
+  'latency-tracking': {
+    get: ({ activity }) => (activity.counts.latency.isTracking ? 'yes' : 'no'),
+    parse(args, word) {
+      const answer = args.oneOf(word, ['YES', 'NO']);
+      if (answer === null) return "argument must be 'yes' or 'no'";
+      return ({ activity }) => {
+        activity.clients.updateCounts();
+        activity.counts.latency.isTracking = answer === 'YES';
+      };
+    },
+  },
+};
+
+const isOffered = ({ server }: Call, name: string): boolean =>
+  !Object.hasOwn(LATENCY_SETTINGS, name) || server.offeredLevel() >= LEVEL_5;
+
 const SETTINGS: ReadonlyMap<string, Setting> = new Map([
+  ...Object.entries(LATENCY_SETTINGS),
   [NOTIFY, NOTIFICATIONS],
   ...Object.entries(CONSTANTS).map(([name, value]) => [name, fixed(() => value)] as const),
   ['maxclients', fixed(({ server }) => `${server.status().connectionsMax}`)],
@@ -164,7 +189,7 @@ const get: Answer = (call) => {
     asksStore ||= pattern === NOTIFY && hasCatalog(call);
     const glob = new Glob(latin1Bytes(pattern));
     for (const { name, text } of NAMES) {
-      if (!glob.matches(text, 0, text.length) || found.has(name)) continue;
+      if (!glob.matches(text, 0, text.length) || found.has(name) || !isOffered(call, name)) continue;
       found.set(name, [pattern === name ? typed : name, SETTINGS.get(name)!]);
     }
   }
@@ -187,7 +212,7 @@ const set: Answer = (call) => {
   for (let word = 2; word < args.count; word += 2) {
     const name = args.quoted(word);
     const setting = SETTINGS.get(name.toLowerCase());
-    if (setting === undefined) {
+    if (setting === undefined || !isOffered(call, name.toLowerCase())) {
       call.list.clear();
       return error(`ERR Unknown option or number of arguments for CONFIG SET - '${name}'`);
     }
@@ -218,6 +243,6 @@ export const CONFIG_COMMANDS = localCommands('server', [
   ['CONFIG|GET pattern [pattern ...]', -3, LOCAL | ADMIN, NO_KEY, get,
     'Returns the settings that programs ask for'],
   ['CONFIG|SET setting value [setting value ...]', -4, LOCAL | ADMIN | SECRET, NO_KEY, set,
-    "Changes keyspace notifications or this node's slow log, and accepts settings for encodings"],
+    "Changes keyspace notifications or this node's slow log and latency monitor, and accepts settings for encodings"],
   ['CONFIG|RESETSTAT', 2, LOCAL | ADMIN, NO_KEY, resetstat, "Resets this node's counters in INFO"],
 ]);

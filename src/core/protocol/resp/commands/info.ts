@@ -5,6 +5,7 @@
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import type { Rows } from '../../../commands/result-reader.ts';
 import { READS, SPANS_KEYS } from '../../../commands/row.ts';
+import type { ProcessFacts } from '../../../process-facts.ts';
 import { COMMANDS_LEVEL } from '../../../settings.ts';
 import { TX } from '../../../transaction.ts';
 import { DATABASES, STATUS } from '../../../types.ts';
@@ -20,13 +21,34 @@ type Fields = Readonly<Record<string, string | number>>;
 /** Balancers look for `role:master`. This is how a Redis replica without its master reports. */
 const CUT_OFF: Fields = { role: 'slave', master_link_status: 'down' };
 
+const mebibytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(2)}M`;
+const seconds = (micros: number): string => (micros / 1_000_000).toFixed(6);
+
+/** By section. */
+function processFields(facts: ProcessFacts | null): Readonly<Record<string, Fields>> {
+  if (facts === null) return {};
+  const { residentBytes, systemMemoryBytes } = facts;
+  return {
+    Server: { os: facts.system, process_id: facts.id, run_id: facts.runId, tcp_port: facts.port },
+    Memory: {
+      used_memory_rss: residentBytes,
+      used_memory_rss_human: mebibytes(residentBytes),
+      total_system_memory: systemMemoryBytes,
+      total_system_memory_human: mebibytes(systemMemoryBytes),
+    },
+    CPU: { used_cpu_sys: seconds(facts.systemMicros), used_cpu_user: seconds(facts.userMicros) },
+  };
+}
+
 function sectionsOf(status: ServerStatus, counts: Counts): Readonly<Record<string, Fields>> {
   const { storeBytes } = status;
+  const { Server, Memory, CPU } = processFields(status.process());
   return {
     Server: {
       redis_version: REDIS_VERSION,
       redis_mode: 'standalone',
       arch_bits: 64,
+      ...Server,
       server_time_usec: status.wallMs * 1000,
       uptime_in_seconds: Math.floor(status.uptimeMs / 1000),
       uptime_in_days: Math.floor(status.uptimeMs / 86_400_000),
@@ -44,14 +66,17 @@ function sectionsOf(status: ServerStatus, counts: Counts): Readonly<Record<strin
     },
     Memory: {
       used_memory: storeBytes,
-      used_memory_human: `${(storeBytes / 2 ** 20).toFixed(2)}M`,
+      used_memory_human: mebibytes(storeBytes),
+      ...Memory,
       maxmemory: 0,
+      maxmemory_human: '0B',
       maxmemory_policy: 'noeviction',
       apex_quota: status.quotaBytes,
     },
     Persistence: { loading: Number(status.isLoading), aof_enabled: 1 },
     Stats: statsOf(status, counts),
     Replication: { ...(status.isCutOff ? CUT_OFF : { role: 'master' }), connected_slaves: 0 },
+    ...(CPU === undefined ? {} : { CPU }),
     Commandstats: commandsOf(counts),
     Errorstats: Object.fromEntries(
       [...counts.errors].sort().map(([word, count]) => [`errorstat_${word}`, `count=${count}`]),

@@ -1,10 +1,13 @@
 /** The small commands about the server. */
 import { flushFault } from '../../../commands/functions/changes.ts';
-import { EMPTY_ARRAY, error, NOT_AN_INTEGER, OK } from '../../../commands/replies.ts';
+import { EMPTY_ARRAY, error, NOT_AN_INTEGER, OK, type Reply } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY, translated } from '../../../commands/row.ts';
 import { LEVEL_5 } from '../../../settings.ts';
 import { type Answer, localCommands } from '../local.ts';
 import { info } from './info.ts';
+
+const NO_SYNC = 'ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.';
+const REPLICA_WITHOUT_MASTER = '*5\r\n$5\r\nslave\r\n$0\r\n\r\n:0\r\n$7\r\nconnect\r\n:-1\r\n';
 
 const time: Answer =
   ({ server }) =>
@@ -15,14 +18,66 @@ const time: Answer =
     out.string(`${Math.floor(wallMs % 1000) * 1000}`);
   };
 
+function timeoutFault(ms: number | null): Reply | null {
+  if (ms === null) return error('ERR timeout is not an integer or out of range');
+  return ms < 0 ? error('ERR timeout is negative') : null;
+}
+
 /** Its reply follows those of earlier writes, which a quorum has by then. So it need not wait. */
 const wait: Answer = ({ args, server }) => {
   if (args.integer(1) === null) return NOT_AN_INTEGER;
-  const timeout = args.integer(2);
-  if (timeout === null) return error('ERR timeout is not an integer or out of range');
-  if (timeout < 0) return error('ERR timeout is negative');
-  return (out) => out.integer(server.status().syncedReplicas);
+  return timeoutFault(args.integer(2)) ?? ((out) => out.integer(server.status().syncedReplicas));
 };
+
+/** The cluster is the server: one disk of the quorum counts as its own, and the others as replicas. */
+const waitForSync: Answer = ({ args, server }) => {
+  const local = args.integer(1);
+  if (local === null) return NOT_AN_INTEGER;
+  if (local !== 0 && local !== 1) {
+    return error('ERR value is out of range, value must between 0 and 1');
+  }
+  if ((args.integer(2) ?? -1) < 0) return error('ERR value is out of range, must be positive');
+  return (
+    timeoutFault(args.integer(3)) ??
+    ((out) => {
+      const { isDurable, syncedReplicas } = server.status();
+      if (local === 1 && !isDurable) return out.error(NO_SYNC);
+      out.array(2);
+      out.integer(Number(isDurable));
+      out.integer(isDurable ? syncedReplicas : 0);
+    })
+  );
+};
+
+/** It agrees with INFO. */
+const role: Answer =
+  ({ server }) =>
+  (out) => {
+    const { isCutOff, appliedIndex } = server.status();
+    if (isCutOff) return out.raw(REPLICA_WITHOUT_MASTER);
+    out.array(3);
+    out.string('master');
+    out.integer(appliedIndex);
+    out.array(0);
+  };
+
+const memoryStats: Answer =
+  ({ server }) =>
+  (out) => {
+    const { storeBytes, databases } = server.status();
+    const keys = databases.reduce((sum, database) => sum + database.keys, 0);
+    const fields = Object.entries({
+      'total.allocated': storeBytes,
+      'keys.count': keys,
+      'keys.bytes-per-key': keys === 0 ? 0 : Math.floor(storeBytes / keys),
+      'dataset.bytes': storeBytes,
+    });
+    out.map(fields.length);
+    for (const [name, value] of fields) {
+      out.string(name);
+      out.integer(value);
+    }
+  };
 
 const cluster: Answer = () => error('ERR This instance has cluster support disabled');
 
@@ -52,6 +107,14 @@ export const SERVER_COMMANDS = localCommands('server', [
   ['CLUSTER subcommand [argument ...]', -2, LOCAL, NO_KEY, cluster,
     'Reports that this is not a Redis Cluster'],
   ['MODULE|LIST', 2, LOCAL, NO_KEY, () => EMPTY_ARRAY, 'Returns no modules'],
+]);
+
+// biome-ignore format: a table
+export const REPORT_COMMANDS = translated<Answer>('server', LEVEL_5, [
+  ['WAITAOF numlocal numreplicas timeout', 4, LOCAL, NO_KEY, waitForSync,
+    'Counts the disks that have synced every acknowledged write'],
+  ['ROLE', 1, LOCAL, NO_KEY, role, 'Says that the node is a master, unless it has no quorum'],
+  ['MEMORY|STATS', 2, LOCAL, NO_KEY, memoryStats, 'Counts the keys and their bytes'],
 ]);
 
 /** Only below feature level 5, which has another row of this name. */

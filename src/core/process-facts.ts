@@ -1,4 +1,4 @@
-/** What the system says about a node's process, for INFO. Types only. */
+/** What the system says about a node's process, for INFO. */
 export interface ProcessFacts {
   /** 40 hexadecimal digits, drawn when the node starts. */
   readonly runId: string;

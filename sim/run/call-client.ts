@@ -161,7 +161,9 @@ export class CallClient {
   }
 
   #changingLibraries(): Attempt {
-    const commands = [{ database: 0, protocol: 2, words: drawLibraryChange(this.#stream) } as const];
+    const commands = [
+      { database: 0, protocol: 2, words: drawLibraryChange(this.#stream) } as const,
+    ];
     const value = encodeCall({ commands, conditions: [] });
     const needs = { level: LEVEL_5, hasSeveralGroups: false };
     return {

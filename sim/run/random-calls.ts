@@ -1,6 +1,7 @@
 /** Draws lists of commands as words, over a few keys in a few databases. */
-import { LEVEL_5 } from '../../src/core/settings.ts';
+
 import { CONDITION_KIND, encodeCommandList } from '../../src/core/commands/payload.ts';
+import { LEVEL_5 } from '../../src/core/settings.ts';
 import { mayWrite } from '../check/reference/command-list.ts';
 import { bytesOf } from '../check/reference/commands.ts';
 import { ROWS } from '../check/reference/words/table.ts';

@@ -106,10 +106,17 @@ test('LATENCY reports a slow disk once it is turned on', () => {
   };
   slowWrite(100);
   expect(client.ask('LATENCY LATEST', 'LATENCY HISTOGRAM')).toEqual(['*0\r\n', '*0\r\n']);
-  client.ask('CONFIG SET latency-monitor-threshold 50 latency-tracking yes slowlog-log-slower-than -1');
+  client.ask(
+    'CONFIG SET latency-monitor-threshold 50 latency-tracking yes slowlog-log-slower-than -1',
+  );
   for (const ms of [200, 0, 100]) slowWrite(ms);
   const [latest, history, graph, histogram] = client
-    .ask('LATENCY LATEST', 'LATENCY HISTORY command', 'LATENCY GRAPH command', 'LATENCY HISTOGRAM SET')
+    .ask(
+      'LATENCY LATEST',
+      'LATENCY HISTORY command',
+      'LATENCY GRAPH command',
+      'LATENCY HISTOGRAM SET',
+    )
     .map((reply) => reply.replaceAll('\r\n', ' '));
   expect(latest).toMatch(/^\*1 \*4 \$7 command :\d+ :1\d\d :2\d\d $/);
   expect(history).toMatch(/^\*2 \*2 :\d+ :2\d\d \*2 :\d+ :1\d\d $/);

@@ -161,7 +161,8 @@ export function scriptsOf({ tables }: StoreState): LoadedScript[] {
 }
 
 /** The sources of the libraries of functions. */
-export const librariesOf = (state: StoreState): Uint8Array[] => storedLibraries(state).map(sourceIn);
+export const librariesOf = (state: StoreState): Uint8Array[] =>
+  storedLibraries(state).map(sourceIn);
 
 /** The classes of keyspace notifications. */
 export function notificationsOf(state: StoreState): string {

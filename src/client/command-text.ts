@@ -8,7 +8,8 @@ export const secretCommandOf = (line: string): string | null =>
   (SECRET.exec(line) ?? SECRET_SETTING.exec(line))?.[0] ?? null;
 
 /** It is matched against bytes too, so a byte-order mark has two forms. */
-const SCRIPT_START = /^(?:\ufeff|\xef\xbb\xbf)?[ \t]*(?:EVAL|EVAL_RO|SCRIPT[ \t]+LOAD)[ \t]+["'`]/i;
+const SCRIPT_START =
+  /^(?:\ufeff|\xef\xbb\xbf)?[ \t]*(?:EVAL|EVAL_RO|SCRIPT[ \t]+LOAD|FUNCTION[ \t]+LOAD(?:[ \t]+REPLACE)?)[ \t]+["'`]/i;
 
 /** Where a quoted script's opening quote is, or -1. */
 export const scriptStartOf = (text: string): number =>

@@ -54,7 +54,15 @@ describe('a run', () => {
     };
     const host: ScriptHost = { call: fail, pass: fail, mayCall: fail, log: fail };
     const script = scriptOf('pcall(redis.call, "x")');
-    const run = { script, functionName: null, args: new Arguments(), firstKey: 0, keys: 0, fuel: 1e6, seed: 0 };
+    const run = {
+      script,
+      functionName: null,
+      args: new Arguments(),
+      firstKey: 0,
+      keys: 0,
+      fuel: 1e6,
+      seed: 0,
+    };
     expect(() => luaEngine().run(run, host, new RespWriter())).toThrow('of the host');
   });
 

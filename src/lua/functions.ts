@@ -51,8 +51,6 @@ export class Registrations implements Library, ScriptHost {
   }
 }
 
-
-
 export class LibraryLoader {
   readonly #lua: Lua;
   readonly #names: Names;
@@ -97,7 +95,7 @@ export class LibraryLoader {
     c.lua_replace(state, GLOBALS);
   }
 
-  /** Pops the globals of scripts, and gives the library all but KEYS and ARGV. */
+  /** Pops the globals of scripts, and gives the library all but what Redis has only for EVAL. */
   fillGlobals(): void {
     const lua = this.#lua;
     lua.pushCopy(GLOBALS);
@@ -113,6 +111,12 @@ export class LibraryLoader {
     }
     lua.pop();
     lua.setReadOnly(globals, true);
+    lua.pushText('redis');
+    lua.c.lua_rawget(lua.state, GLOBALS);
+    lua.setReadOnly(lua.pointer(-1), false);
+    lua.define({ replicate_commands: null, breakpoint: null, debug: null });
+    lua.setReadOnly(lua.pointer(-1), true);
+    lua.pop();
   }
 
   end(): void {

@@ -26,10 +26,18 @@ test('an image restores every byte that Lua can read, also after a trap', () => 
     'local function f() return ("a"):gsub("a", f) end pcall(f) while true do end',
   ]) {
     const script = scriptOf(text);
-    const run = { script, functionName: null, args: new Arguments(), firstKey: 0, keys: 0, fuel: 0, seed: 0 };
+    const run = {
+      script,
+      functionName: null,
+      args: new Arguments(),
+      firstKey: 0,
+      keys: 0,
+      fuel: 0,
+      seed: 0,
+    };
     machine.begin(1_000_000);
     sandbox.compile(script);
-    expect(() => sandbox.call(run, HOST, new RespWriter())).toThrow('unreachable');
+    expect(() => sandbox.call(run, null, HOST, new RespWriter())).toThrow('unreachable');
     expect(equalRanges(restored(), 0, before, 0, COMPARED_BYTES)).toBe(true);
   }
 });

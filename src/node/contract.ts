@@ -6,9 +6,9 @@
  * replays the node.
  */
 
-import type { ProcessFacts } from '../core/process-facts.ts';
 import type { GroupId, Millis, NodeId } from '../base/units.ts';
 import type { DiskCompletion } from '../core/disk.ts';
+import type { ProcessFacts } from '../core/process-facts.ts';
 import type { RaftEvent } from '../core/raft/event.ts';
 import type { RaftOut } from '../core/raft/out.ts';
 import type { RaftState } from '../core/raft/state.ts';

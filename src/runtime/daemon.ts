@@ -13,7 +13,6 @@
  * 4. Nothing here is global, so one process may run many daemons.
  */
 
-import { openProcessFacts } from './process-facts.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { accelerateCrc32c } from '../base/crc32c.ts';
 import { type Failure, failure } from '../base/errors.ts';
@@ -61,6 +60,7 @@ import type { DaemonNet } from './net/contract.ts';
 import type { Listeners } from './net/listeners.ts';
 import { LocalConnections } from './net/local-connections.ts';
 import { openNet } from './net/open.ts';
+import { openProcessFacts } from './process-facts.ts';
 import type { Helper } from './supervision/contract.ts';
 import { helpersOf } from './supervision/disk-and-sockets.ts';
 import { type HelperStatus, Supervisor } from './supervision/supervisor.ts';

@@ -270,7 +270,8 @@ export class ReferenceStore {
       if (!mayGrow && added > diskMargin) throw new Stopped(STATUS.DISK_FULL);
       const { quotaBytes } = this.settings;
       const margin = Math.min(Math.floor(quotaBytes / 16), 16 * 1024 * 1024);
-      const bytes = this.keys.logicalBytes - this.keys.bytesIn(CATALOG) + catalogBefore + libraryBytes;
+      const bytes =
+        this.keys.logicalBytes - this.keys.bytesIn(CATALOG) + catalogBefore + libraryBytes;
       if (bytes <= quotaBytes + (draft.request.hasMargin ? margin : 0)) return result;
       throw new Stopped(STATUS.QUOTA_EXCEEDED);
     } catch (thrown) {

@@ -56,6 +56,25 @@ test('fields keep their expiry, and a hash whose fields have all expired is left
   const times = ['HPEXPIRETIME', 'h', 'FIELDS', fields.length, ...fields] as const;
   expect(await target.run([...times])).toEqual(fields.map((at) => (at < 9 ? -1 : 4e12 + at)));
 });
+test.each([1, 4])(
+  'the libraries replace those of the cluster, in %d groups',
+  async (groupCount) => {
+    const [source, target] = [
+      await LoneNode.boot({ groupCount: 3 }),
+      await LoneNode.boot({ groupCount }),
+    ];
+    const library = (name: string) =>
+      `#!lua name=${name}\nredis.register_function('f', function() return '${name}' end)`;
+    await source.run(['FUNCTION', 'LOAD', library('restored')]);
+    await target.run(['FUNCTION', 'LOAD', library('own')]);
+    const plan = await source.backUp();
+    expect(await target.restore(plan)).toMatchObject({ libraries: 1 });
+    for (const key of 'abcdefgh') expect(await target.run(`FCALL f 1 ${key}`)).toBe('restored');
+    const older = await LoneNode.boot({ featureLevel: 4 });
+    await expect(older.restore(plan)).rejects.toEqual(code('FEATURE_LEVEL_TOO_LOW'));
+    expect(await older.run('SET k v')).toBe('OK');
+  },
+);
 
 test('collections that need many requests keep their order', async () => {
   const [source, target] = await boot();

@@ -14,7 +14,14 @@ import { CATALOG_GROUP, type Settings } from '../../core/types.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { endOf } from '../archive.ts';
-import { etcdItemsOf, itemsOf, librariesOf, notificationsOf, scriptsOf, usersOf } from '../contents.ts';
+import {
+  etcdItemsOf,
+  itemsOf,
+  librariesOf,
+  notificationsOf,
+  scriptsOf,
+  usersOf,
+} from '../contents.ts';
 import { BackupError } from '../failure.ts';
 import { replicaAt } from '../replica.ts';
 import { timeText } from '../time.ts';

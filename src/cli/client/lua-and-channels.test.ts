@@ -54,6 +54,12 @@ function atPrompt() {
   return { ...opened, input, historyFile, done: runRepl(terminal, opened.shell) };
 }
 
+test.each(['', 'replace '])('FUNCTION LOAD %stakes a library of several lines', async (option) => {
+  const code = "redis.register_function('twice', function(_, args) return 2 * args[1] end)";
+  const lines = ['FUNCTION FLUSH', `FUNCTION LOAD ${option}\`#!lua name=math`, `${code}\``];
+  expect(await piped([...lines, 'FCALL twice 0 21'].join('\n'))).toMatch(/math.*\n.*42\n$/);
+});
+
 describe('a script', () => {
   test.each([
     ['"return \\"a\\" .. \'b\'"', 'ab'],

@@ -56,8 +56,9 @@ export class ScriptLines {
 
 function oneLineOf(text: ByteString, { name, action }: Parsed): string | null {
   if (action.kind !== 'call') return null;
-  const script = action.words[name.split(' ').length] as Uint8Array;
   const start = scriptStartOf(text);
+  const head = /REPLACE[ \t]+$/i.test(text.slice(0, start)) ? `${name} REPLACE` : name;
+  const script = action.words[head.split(' ').length] as Uint8Array;
   const tail = text.slice(closingOf(text, text[start]!, start + 1) + 1);
-  return `${name} ${printable(script)}${Buffer.from(toBytes(tail))}`;
+  return `${head} ${printable(script)}${Buffer.from(toBytes(tail))}`;
 }

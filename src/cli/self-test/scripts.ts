@@ -65,7 +65,15 @@ export const scriptChecks: readonly Check[] = [
       const found = VECTORS.map(([text]) => {
         const source = asciiBytes(text);
         const script = { sha: sha1Hex(source), source };
-        const run = { script, functionName: null, args: new Arguments(), firstKey: 0, keys: 0, fuel: 1e7, seed: 1 };
+        const run = {
+          script,
+          functionName: null,
+          args: new Arguments(),
+          firstKey: 0,
+          keys: 0,
+          fuel: 1e7,
+          seed: 1,
+        };
         const out = new RespWriter();
         engine.run(run, HOST, out);
         return [sha1Hex(out.arena.take()).slice(0, 16), engine.fuelUsed];

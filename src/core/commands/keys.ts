@@ -1,6 +1,5 @@
 /** The commands that find, delete, move and describe keys. */
 
-import type { RespWriter } from './writer.ts';
 import { equalBytes } from '../../base/bytes.ts';
 import { parseI64 } from '../../base/text.ts';
 import { COMMANDS_LEVEL, LEVEL_5, TRANSACTIONS_LEVEL } from '../settings.ts';
@@ -24,16 +23,16 @@ import {
   BLIND,
   CHANGES,
   COMMAND,
+  commands,
   EXPANDS,
   FREES,
-  commands,
   GROWS,
-  type Run,
   type KeyWords,
   NATIVE,
   NO_KEY,
   ONE_KEY,
   READS,
+  type Run,
   SHALLOW,
   SPANS_KEYS,
   type Translate,
@@ -41,6 +40,7 @@ import {
   translated,
 } from './row.ts';
 import { forEachKey } from './strings/values.ts';
+import type { RespWriter } from './writer.ts';
 
 const SECOND_WORD: KeyWords = [2, 2, 1];
 const NO_SUCH_KEY = error('ERR no such key');

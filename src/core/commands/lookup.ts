@@ -85,7 +85,9 @@ export function indexByLevel<Translator>(
   const indexes: CommandIndex<Translator>[] = [];
   for (let level = COMMANDS_LEVEL; level <= FEATURE_LEVEL_MAX; level++) {
     const names = new Set<string>();
-    const rows = commands.filter((row) => row.level <= level && !names.has(row.name) && names.add(row.name));
+    const rows = commands.filter(
+      (row) => row.level <= level && !names.has(row.name) && names.add(row.name),
+    );
     const isSame = level > COMMANDS_LEVEL && rows.every((row) => row.level < level);
     indexes.push(isSame ? indexes.at(-1)! : new CommandIndex([...rows, ...derived(rows)]));
   }

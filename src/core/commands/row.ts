@@ -235,7 +235,15 @@ export interface Traits {
   readonly record: 'users' | 'members' | 'group-settings' | 'placement' | null;
 }
 
-type Scope = 'count' | 'database' | 'prefix' | 'pattern' | 'match' | 'channels' | 'patterns' | 'libraries';
+type Scope =
+  | 'count'
+  | 'database'
+  | 'prefix'
+  | 'pattern'
+  | 'match'
+  | 'channels'
+  | 'patterns'
+  | 'libraries';
 
 const USUAL: Traits = {
   events: null,

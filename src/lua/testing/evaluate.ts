@@ -62,7 +62,15 @@ export function evaluate(text: string, options: Partial<Options> = {}): Evaluate
   const out = new RespWriter();
   out.isResp3 = options.isResp3 ?? false;
   const words = Arguments.of([...keys, ...args].map(latin1Bytes));
-  const run = { script: scriptOf(text), functionName: options.functionName ?? null, args: words, firstKey: 0, keys: keys.length, fuel, seed };
+  const run = {
+    script: scriptOf(text),
+    functionName: options.functionName ?? null,
+    args: words,
+    firstKey: 0,
+    keys: keys.length,
+    fuel,
+    seed,
+  };
   let outcome = engine.run(run, host, out);
   while (typeof outcome !== 'number') {
     options.inPause!();

@@ -23,7 +23,11 @@ import {
   settingValue,
 } from '../../core/settings.ts';
 import { isRestoring } from '../../core/store/restore.ts';
-import { adoptedRevision, librariesRevision, storedLibraries } from '../../core/store/scripts/stored-libraries.ts';
+import {
+  adoptedRevision,
+  librariesRevision,
+  storedLibraries,
+} from '../../core/store/scripts/stored-libraries.ts';
 import { CATALOG_GROUP, type Member, OPERATION, type Settings } from '../../core/types.ts';
 import { type Group, isLeading, isTransferring } from '../group.ts';
 import { presenceOf } from '../membership/hosts.ts';

@@ -129,7 +129,8 @@ function routePlanned(
     sendErrands(node, requester, planner.sessions.errandsFor(node, request), send);
   }
   if (typeof plan !== 'number') {
-    slots.group[at] = plan.parts.length > 1 || plan.next !== undefined ? SEVERAL : plan.parts[0]!.group;
+    slots.group[at] =
+      plan.parts.length > 1 || plan.next !== undefined ? SEVERAL : plan.parts[0]!.group;
     sendParts(node, request, plan, isStale(connection, request) ? sendStale : send);
     sendErrands(node, requester, plan.errands, send);
     return;

@@ -33,7 +33,11 @@ export function changeLibraries({ routes }: NodeState, summary: Summary): Spread
     const { reply, revision, records } = readOffer(first);
     const command = commandToAdopt(revision, records);
     const others = revision === 0 ? [] : routes.slice(1);
-    return { parts: others.map(({ id }) => ({ group: id, command })), errands: [], merge: () => reply };
+    return {
+      parts: others.map(({ id }) => ({ group: id, command })),
+      errands: [],
+      merge: () => reply,
+    };
   };
   return { parts, errands: [], merge: (results) => results[0]!, next };
 }

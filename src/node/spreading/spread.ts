@@ -130,7 +130,8 @@ class Outcome {
       this.client.refuse(slot, 'UNCERTAIN', this.#detail);
     } else if (failure !== undefined) this.#deliver(slot, failure);
     else if (this.#code !== null) this.client.refuse(slot, this.#code, this.#detail);
-    else if (this.spread.next !== undefined) this.#goOn(slot, this.spread.next(this.spread.merge(results)));
+    else if (this.spread.next !== undefined)
+      this.#goOn(slot, this.spread.next(this.spread.merge(results)));
     else if (error !== undefined) this.#deliver(slot, error);
     else if (results.reduce((sum, { value }) => sum + value.length, 0) > TX_RESULT_BYTES_MAX) {
       this.#deliver(slot, { status: STATUS.TRANSACTION_TOO_LARGE, revision: 0, value: NONE });

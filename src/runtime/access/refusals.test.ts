@@ -119,6 +119,20 @@ describe.each(TLS_NETS.slice(0, 2))('on the $name net', ({ open }) => {
     expect(await admin('GET secret:k')).toBe('$6\r\nhidden');
   });
 
+  test('a change of the libraries without all keys, and a forbidden key in a function', async () => {
+    const source =
+      "#!lua name=peek\nredis.register_function('peek', function(_, args) return redis.call('get', args[1]) end)";
+    await admin('ACL SETUSER author on nopass ~* +@all');
+    await admin('ACL SETUSER caller on nopass ~app:* +@read +@write +@scripting');
+    await library({ user: 'author', password: 'pw' }).call(['FUNCTION', 'LOAD', source]);
+    const ask = await logIn('caller');
+    for (const words of ['LOAD REPLACE x', 'DELETE peek', 'FLUSH', 'RESTORE x', 'ADOPT 1']) {
+      expect(await ask(`FUNCTION ${words}`), words).toMatch(/^-NOPERM /);
+    }
+    expect(await ask('FCALL peek 0 app:none')).toBe('$-1');
+    expect(await ask('FCALL peek 0 secret:k')).toMatch(/^-ERR ACL failure in script/);
+  });
+
   test('a forbidden key in a native operation or a step', async () => {
     const client = library({ user: 'app', password: 'very-secret' });
     const key = 'secret:k';

@@ -34,11 +34,14 @@ const COMMANDS: readonly Command[] = [
   { text: FLUSH, level: TRANSACTIONS_LEVEL },
   { text: 'HGETDEL no-hash FIELDS 1 a', level: LEVEL_5 },
   { text: 'HEXPIRE no-hash 9 FIELDS 1 a', level: LEVEL_5 },
+  { text: 'FUNCTION STATS', level: LEVEL_5 },
 ];
 
 /** A command above level 4 is unknown, unless the node is not sure of its level. */
 function isRefusal(line: string, { text, level }: Command): boolean {
-  const isUnknown = line.includes(`unknown command '${text.split(' ')[0]}'`);
+  const isUnknown = text
+    .split(' ')
+    .some((word, at) => line.includes(`unknown ${at === 0 ? '' : 'sub'}command '${word}'`));
   return line.startsWith('FEATURE_LEVEL_TOO_LOW ') || (level > COMMANDS_LEVEL && isUnknown);
 }
 

@@ -173,7 +173,8 @@ class Run {
   };
 
   async #empty(): Promise<void> {
-    for (const pair of this.#pairs) await this.#send(pair, [['RESET'], ['FLUSHALL'], ['FUNCTION', 'FLUSH']]);
+    for (const pair of this.#pairs)
+      await this.#send(pair, [['RESET'], ['FLUSHALL'], ['FUNCTION', 'FLUSH']]);
   }
 
   close(): void {

@@ -1,7 +1,7 @@
 /** Sends the same random scripts to Redis 7.2 and to a cluster, and compares the replies. */
 import type { Address } from '../../../src/client/address.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
-import { textOf } from '../../../src/core/protocol/resp/client.ts';
+import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { connect, PATIENCE_MS, referenceRedis, withRedis } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
@@ -71,6 +71,7 @@ async function run(
   for (let sent = 0; sent < count; sent += BATCH) {
     await both([['HELLO', `${2 + ((sent / BATCH) % 2)}`]]);
     const commands = Array.from({ length: BATCH }, () => scripts.next());
+    await compareAsFunctions(both, commands.slice(0, BATCH / 8));
     const [wanted, got] = await both(commands);
     for (const [at, [, script]] of commands.entries()) {
       const replies = [rawText(wanted[at]!), rawText(got[at]!)] as const;
@@ -83,9 +84,51 @@ async function run(
       for (const text of unseen) if (replies[0].includes(text)) unseen.delete(text);
     }
   }
+  await exchangeDumps(redis, ours);
   await ours.call('FLUSHALL');
   const missed = [...uncalled, ...unseen];
   demand(count < COVERING_SCRIPTS || missed.length === 0, `no script covered ${missed.join(', ')}`);
   const called = `${functions.length - uncalled.size} of ${functions.length} functions`;
   return `seed ${seed}: ${count} scripts (${called}, ${errors} errors) agree`;
+}
+
+type Both = (commands: string[][]) => Promise<[RespReply[], RespReply[]]>;
+
+/** Each script becomes the body of a function. */
+async function compareAsFunctions(both: Both, scripts: readonly string[][]): Promise<void> {
+  const commands = scripts.flatMap(([, script, ...words]) => [
+    ['FUNCTION', 'LOAD', 'REPLACE', libraryOf('random', script!)],
+    ['FCALL', 'random', ...words],
+    ['FUNCTION', 'FLUSH'],
+  ]);
+  const [wanted, got] = await both(commands);
+  for (const [at, reply] of wanted.entries()) {
+    const [theirs, mine] = [reply, got[at]!].map((it) => JSON.stringify(rawText(it)));
+    const library = commands[at - (at % 3)]![3];
+    demand(theirs === mine, `a function differs:\n${library}\nRedis: ${theirs}\nours:  ${mine}`);
+  }
+}
+
+const libraryOf = (name: string, body: string): string =>
+  `#!lua name=${name}\nredis.register_function('${name}', function(KEYS, ARGV) ${body}\nend)`;
+
+/** Redis compresses the long one. */
+async function exchangeDumps(redis: RespConnection, ours: RespConnection): Promise<void> {
+  const long = 'x'.repeat(20_000);
+  for (const [source, target] of [
+    [redis, ours],
+    [ours, redis],
+  ] as const) {
+    await source.call('FUNCTION', 'LOAD', 'REPLACE', libraryOf('short', 'return 1'));
+    await source.call('FUNCTION', 'LOAD', 'REPLACE', libraryOf('long', `return #'${long}'`));
+    const dump = textOf(await source.call('FUNCTION', 'DUMP'))!;
+    const replies = await target.pipeline([
+      ['FUNCTION', 'RESTORE', dump, 'FLUSH'],
+      ['FCALL', 'short', '0'],
+      ['FCALL', 'long', '0'],
+      ['FUNCTION', 'FLUSH'],
+    ]);
+    const text = replies.map(textOf).join(' ');
+    demand(text === `OK 1 ${long.length} OK`, `a restored dump of functions gives ${text}`);
+  }
 }

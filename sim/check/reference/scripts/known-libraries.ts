@@ -1,5 +1,5 @@
 /** The libraries that workloads load. Most of their functions are scripts of family.ts. */
-import { textIn, bytesOf } from '../commands.ts';
+import { bytesOf, textIn } from '../commands.ts';
 import { finish, framed } from '../payloads.ts';
 import { FAMILY, type Known } from './family.ts';
 
@@ -40,7 +40,11 @@ function library(name: string, functions: readonly KnownFunction[]): KnownLibrar
       `redis.register_function{function_name='${name}', flags={${flag === null ? '' : `'${flag}'`}}, ` +
       `callback=function(KEYS, ARGV) ${source} end}`,
   );
-  return { name, functions, source: [`#!lua name=${name}`, 'local calls = 0', ...lines].join('\n') };
+  return {
+    name,
+    functions,
+    source: [`#!lua name=${name}`, 'local calls = 0', ...lines].join('\n'),
+  };
 }
 
 /** The first and the third cannot be loaded together. */

@@ -28,7 +28,9 @@ export function groupAt(draft: Draft, key: string, name: string, context = ''): 
   const stream = streamAt(draft, key);
   const group = stream?.groups.get(name);
   if (group !== undefined) return [stream!, group];
-  failWithoutGroup(`No such key '${key}' or consumer group '${name}'${context}`);
+  failWithoutGroup(
+    `No such key '${key.split('\0')[0]}' or consumer group '${name.split('\0')[0]}'${context}`,
+  );
 }
 
 export function noteSeen(group: Group, consumer: string, now: number, isActive: boolean): void {

@@ -17,9 +17,13 @@ export const nameOf = ({ name }: AnyCommand): string => name.toUpperCase().repla
 const takesStale = (row: AnyCommand): boolean =>
   row.arity > 0 && hasFlag(row, READS) && !hasFlag(row, LOCAL);
 
-/** Its first argument is a script's source. */
+const REPLACING_SCRIPT = '[REPLACE] script';
+
+/** Its first argument is a script's source, or that follows REPLACE. */
 const takesScript = ({ syntax, flags, scriptCache }: AnyCommand): boolean =>
-  scriptCache === 'pins' || ((flags & COMMAND.SCRIPT) !== 0 && syntax.startsWith('script'));
+  scriptCache === 'pins' ||
+  syntax === REPLACING_SCRIPT ||
+  ((flags & COMMAND.SCRIPT) !== 0 && syntax.startsWith('script'));
 
 export function commandOfRow(row: AnyCommand): Command {
   return {
@@ -33,6 +37,8 @@ export function commandOfRow(row: AnyCommand): Command {
 function parse(row: AnyCommand, args: Arguments): Action {
   const texts = nameOf(row).split(' ');
   if (takesScript(row)) texts.push(args.script());
+  if (row.syntax === REPLACING_SCRIPT && /^REPLACE$/i.test(texts.at(-1)!))
+    texts.push(args.script());
   for (let text = args.optional(); text !== null; text = args.optional()) texts.push(text);
   const isStale =
     takesStale(row) && texts.length === row.arity + 1 && texts.at(-1)!.toUpperCase() === 'STALE';

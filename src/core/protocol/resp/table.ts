@@ -14,7 +14,12 @@ import { CONNECTION_COMMANDS } from './commands/connection.ts';
 import { LATENCY_COMMANDS } from './commands/latency.ts';
 import { LOCAL_MEMBER_COMMANDS } from './commands/members.ts';
 import { MULTI_COMMANDS } from './commands/multi.ts';
-import { EARLIER_COMMANDS, LOCAL_SCRIPT_COMMANDS, REPORT_COMMANDS, SERVER_COMMANDS } from './commands/server.ts';
+import {
+  EARLIER_COMMANDS,
+  LOCAL_SCRIPT_COMMANDS,
+  REPORT_COMMANDS,
+  SERVER_COMMANDS,
+} from './commands/server.ts';
 import { SLOWLOG_COMMANDS } from './commands/slowlog.ts';
 import { SUBSCRIBE_COMMANDS } from './commands/subscribe.ts';
 import { TRACKING_COMMANDS } from './commands/tracking.ts';
@@ -40,7 +45,10 @@ export const COMMANDS: readonly AnyCommand[] = [
   ...describingCommands((level) => indexAt(level)),
 ];
 
-const indexAt: (level: number) => CommandIndex<Answer> = indexByLevel([...COMMANDS, ...EARLIER_COMMANDS], helpCommands);
+const indexAt: (level: number) => CommandIndex<Answer> = indexByLevel(
+  [...COMMANDS, ...EARLIER_COMMANDS],
+  helpCommands,
+);
 
 /** A command without keys, such as CONFIG GET, goes through all its words in one turn. */
 const KEYLESS_WORDS_MAX = 65_536;

@@ -15,7 +15,15 @@ import { copyBytes, equalRanges } from '../../../base/copy.ts';
 import { WORK } from '../../budget.ts';
 import { type Arguments, latin1 } from '../../commands/arguments.ts';
 import type { Job } from '../../commands/collections/collection.ts';
-import { type FunctionCall, NO_SCRIPT, type ScriptForm, type Scripts, SHA_BYTES, SHA_WORK, SOURCE_BYTES_MAX } from '../../commands/scripts.ts';
+import {
+  type FunctionCall,
+  NO_SCRIPT,
+  type ScriptForm,
+  type Scripts,
+  SHA_BYTES,
+  SHA_WORK,
+  SOURCE_BYTES_MAX,
+} from '../../commands/scripts.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import {
   ABORT_SCRIPT,
@@ -66,7 +74,15 @@ export class ScriptRunner implements Scripts {
     this.library = new Library(this.#context.draft);
     this.#host = new Host(state);
     const { args } = this.#context.list;
-    this.#run = { script: NOTHING, functionName: null, args, firstKey: 3, keys: 0, fuel: 0, seed: 0 };
+    this.#run = {
+      script: NOTHING,
+      functionName: null,
+      args,
+      firstKey: 3,
+      keys: 0,
+      fuel: 0,
+      seed: 0,
+    };
   }
 
   get isPaused(): boolean {
@@ -133,8 +149,9 @@ export class ScriptRunner implements Scripts {
     this.#run.keys = keys;
     this.#run.seed = this.#context.call.hashOf(args.span(1));
     this.#start(call.flags, call.isReadOnly, out);
-    config.scripts.ran(args, budget.spent - before, !this.#context.progress.isRead);
-    return this.#paused === null ? undefined : this.#rest(budget.spent - before);
+    const hasPaused = this.#paused !== null;
+    config.scripts.ran(args, budget.spent - before, !this.#context.progress.isRead, hasPaused);
+    return hasPaused ? this.#rest(budget.spent - before) : undefined;
   }
 
   loadLibrary(library: Script): readonly LibraryFunction[] | string {

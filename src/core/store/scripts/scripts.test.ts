@@ -199,6 +199,7 @@ describe('loaded scripts', () => {
   /** Compiling 20,000 scripts would take seconds. */
   const accepting: ScriptEngine = {
     compile: () => null,
+    load: (library) => engine.load(library),
     run(_run, _host, out) {
       out.integer(1);
       return 0;

@@ -57,7 +57,13 @@ function noScripts(): never {
   throw new Error('a test of scripts must pass `scripts`');
 }
 
-const NO_ENGINE = { compile: noScripts, run: noScripts, fuelUsed: 0, localFuel: 0 };
+const NO_ENGINE = {
+  compile: noScripts,
+  load: noScripts,
+  run: noScripts,
+  fuelUsed: 0,
+  localFuel: 0,
+};
 
 const CONFIG: StoreConfig = {
   group: GROUP,

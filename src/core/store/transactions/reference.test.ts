@@ -188,12 +188,14 @@ test('the reference knows every command on keys, and the workload sends it', () 
   const onKeys = STORE_COMMANDS.filter((row) => !hasFlag(row, COMMAND.ADMIN));
   const names = onKeys.map(({ name }) => name.toUpperCase().replace('|', ' '));
   const known = [...ROWS.keys()].filter(
-    (name) => !/^(ACL|MEMBER|GROUPS|BACKUP|NOTIFICATIONS|INDEX) |^FUNCTION (OFFER|ADOPT)/.test(name),
+    (name) =>
+      !/^(ACL|MEMBER|GROUPS|BACKUP|NOTIFICATIONS|INDEX) |^FUNCTION (OFFER|ADOPT)/.test(name),
   );
   expect(known.sort()).toEqual(names.sort());
   const freeing = onKeys.filter((row) => hasFlag(row, COMMAND.FREES)).length;
   expect(known.filter((name) => ROWS.get(name)!.access === 'free')).toHaveLength(freeing);
   const isSent = (name: string) =>
-    /^(EVAL|SCRIPT|FCALL|FUNCTION)/.test(name) || TEMPLATES.some((it) => `${it} `.startsWith(`${name} `));
+    /^(EVAL|SCRIPT|FCALL|FUNCTION)/.test(name) ||
+    TEMPLATES.some((it) => `${it} `.startsWith(`${name} `));
   expect(names.filter((name) => !isSent(name))).toEqual(['RANDOMKEY']);
 });

@@ -1,8 +1,9 @@
 /** FUNCTION and FCALL. Each kind has several commands, so that none is wrapped in a script. */
+
+import { dumpOf } from '../../../../sim/check/reference/scripts/known-libraries.ts';
 import { latin1 } from '../../../../src/core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../../../src/core/protocol/resp/client.ts';
 import { LEVEL_5 } from '../../../../src/core/settings.ts';
-import { dumpOf } from '../../../../sim/check/reference/scripts/known-libraries.ts';
 import type { Words } from '../random-commands.ts';
 import type { TypeTest } from './index.ts';
 
@@ -32,7 +33,14 @@ const BODIES = [
 const FLAGS = ['no-writes', 'no-writes', 'NO-WRITES', 'allow-oom', 'allow-stale', 'no-cluster'];
 const F = 'function() end';
 const BAD_LINES = [
-  ...['(', 'global = 1', 'local x = type', "redis.call('ping')", 'local x = nil + 1', 'redis.log(0)'],
+  ...[
+    '(',
+    'global = 1',
+    'local x = type',
+    "redis.call('ping')",
+    'local x = nil + 1',
+    'redis.log(0)',
+  ],
   ...['redis.x = 1', "redis.log(redis.LOG_DEBUG, ('x'):rep(2))", 'do return end'],
   ...[
     ...['()', '(1)', `({}, ${F})`, "('f', 1)", `('a-b', ${F})`, `('', ${F})`, `('f', ${F}, 1)`],
@@ -49,7 +57,10 @@ function sortedList(reply: RespReply): string {
     kind,
     ...items.map((item, at) => (at === 5 ? item.items.map(raw).sort() : raw(item))),
   ]);
-  return libraries.map((library) => JSON.stringify(library)).sort().join();
+  return libraries
+    .map((library) => JSON.stringify(library))
+    .sort()
+    .join();
 }
 
 export const FUNCTIONS: TypeTest = {
@@ -59,21 +70,29 @@ export const FUNCTIONS: TypeTest = {
       const callback = `function(keys, args) ${draw.pick(BODIES)} end`;
       if (draw.below(3) === 0) return `redis.register_function('${name}', ${callback})`;
       const flags = [...draw.some(2, () => `'${draw.pick(FLAGS)}'`)].slice(draw.below(2));
-      const description = draw.pick(['', "description = 'a \"b\"\\n\\255', "]);
+      const description = draw.pick(['', 'description = \'a "b"\\n\\255\', ']);
       return `redis.register_function{function_name = '${name}', ${description}flags = {${flags}}, callback = ${callback}}`;
     };
     // Of several names that exist already, Redis may report any. So only one can.
     const source = (): string => {
       const library = draw.pick(LIBRARIES);
       const head = draw.below(12) === 0 ? draw.pick(BAD_HEADS) : `#!lua name=${library}`;
-      const own = head.includes(`=${library}`) ? [register(`own${LIBRARIES.indexOf(library)}`)] : [];
+      const own = head.includes(`=${library}`)
+        ? [register(`own${LIBRARIES.indexOf(library)}`)]
+        : [];
       const bad = draw.below(5) === 0 ? [draw.pick(BAD_LINES)] : [];
       return [head, 'local early = redis', ...bad, register(draw.pick(NAMES)), ...own].join('\n');
     };
     const call = (): Words => {
       const name = draw.pick([...NAMES, 'own0', 'own2', 'ECHO', 'none']);
       const count = draw.pick(['1', '1', '1', '1', '0', '2', '3', '-1', 'x']);
-      return [draw.pick(['FCALL', 'FCALL', 'fcall_ro']), name, count, draw.key(), draw.pick(['1', 'v'])];
+      return [
+        draw.pick(['FCALL', 'FCALL', 'fcall_ro']),
+        name,
+        count,
+        draw.key(),
+        draw.pick(['1', 'v']),
+      ];
     };
     const list = (): Words => {
       const pattern = ['LIBRARYNAME', draw.pick(['*', 'O*', 't?o', '[A-Z]ne', ''])];
@@ -86,8 +105,13 @@ export const FUNCTIONS: TypeTest = {
       () => ['LOAD', 'replace', source()],
       () => ['LOAD', ...draw.pick([[], [], [], ['x']]), source()],
       () => ['DELETE', draw.pick([...LIBRARIES, 'none'])],
-      () => ['RESTORE', draw.below(8) === 0 ? draw.value() : dumpOf([source()]), ...draw.pick(policies)],
-      () => draw.pick([['STATS'], ['KILL'], ['DUMP'], ['FLUSH', draw.pick(['SYNC', 'async', 'x'])]]),
+      () => [
+        'RESTORE',
+        draw.below(8) === 0 ? draw.value() : dumpOf([source()]),
+        ...draw.pick(policies),
+      ],
+      () =>
+        draw.pick([['STATS'], ['KILL'], ['DUMP'], ['FLUSH', draw.pick(['SYNC', 'async', 'x'])]]),
       list,
     ];
     return [() => [['FUNCTION', ...draw.pick(forms)()], ...draw.some(4, call)]];

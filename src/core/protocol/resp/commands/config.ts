@@ -189,7 +189,8 @@ const get: Answer = (call) => {
     asksStore ||= pattern === NOTIFY && hasCatalog(call);
     const glob = new Glob(latin1Bytes(pattern));
     for (const { name, text } of NAMES) {
-      if (!glob.matches(text, 0, text.length) || found.has(name) || !isOffered(call, name)) continue;
+      if (!glob.matches(text, 0, text.length) || found.has(name) || !isOffered(call, name))
+        continue;
       found.set(name, [pattern === name ? typed : name, SETTINGS.get(name)!]);
     }
   }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { formatDouble, type OutOfRange, parseDouble } from './double.ts';
+import { formatDouble, formatFixed, type OutOfRange, parseDouble, roundToEven } from './double.ts';
 import { newPrng, nextBelow } from './prng.ts';
 import { asciiBytes } from './text.ts';
 
@@ -65,4 +65,13 @@ test('printing keeps every double', () => {
     const value = bits.getFloat64(0);
     if (Number.isFinite(value)) expect(parse(formatDouble(value))).toBe(value);
   }
+});
+
+test('fixed decimals and whole numbers round a half to the even side, as in C', () => {
+  const values = [200.0078125, 200.0234375, -0, -181.0000005, 1e22, Number.NEGATIVE_INFINITY];
+  expect(values.map((value) => formatFixed(value, 6))).toEqual([
+    ...['200.007812', '200.023438', '-0.000000', '-181.000000'],
+    ...['10000000000000000000000.000000', '-inf'],
+  ]);
+  expect([0.5, 1.5, 2.5, 2.51].map(roundToEven)).toEqual([0, 2, 2, 3]);
 });

@@ -75,6 +75,26 @@ export function formatDouble(value: number): string {
   return value < 0 ? `-${text}` : text;
 }
 
+/** The nearest whole number. A half goes to the even one, as in C. */
+export function roundToEven(value: number): number {
+  const rounded = Math.round(value);
+  return rounded - value === 0.5 && rounded % 2 !== 0 ? rounded - 1 : rounded;
+}
+
+/** From here on, `toFixed` writes an exponent. */
+const FIXED_MAX = 1e21;
+
+/** As C's `%.*f`, with 1 to 30 decimals. Not for NaN. ECMAScript defines each digit of `toFixed`. */
+export function formatFixed(value: number, decimals: number): string {
+  if (value < 0 || Object.is(value, -0)) return `-${formatFixed(-value, decimals)}`;
+  if (value === Number.POSITIVE_INFINITY) return 'inf';
+  if (value >= FIXED_MAX) return `${BigInt(value)}.${'0'.repeat(decimals)}`;
+  // Only such a number lies halfway between two texts. `toFixed` takes the larger, and C the even one.
+  const isHalfway = (value * (1 << decimals)) % 1 === 0.5;
+  const lower = isHalfway ? value.toFixed(decimals + 1).slice(0, -1) : '';
+  return isHalfway && Number(lower.at(-1)) % 2 === 0 ? lower : value.toFixed(decimals);
+}
+
 /** digits · 10^exponent. */
 interface Decimal {
   readonly digits: string;

@@ -52,6 +52,7 @@ describe('a BLIND command, which needs no right to read,', () => {
     ...['XGROUP DESTROY stream g', 'XGROUP CREATECONSUMER stream g d'],
     'XGROUP DELCONSUMER stream g c',
     ...['RESTORE', 'RESTORE-ASKING'].map((name) => `${name} string 0 ${PAYLOAD} REPLACE`),
+    ...['MSETEX 1 string v XX', 'PFADD counter e', 'GEOADD zset CH 1 1 m'],
   ];
 
   /** The reply of a store whose values, scores and some of whose names are `secret`. */
@@ -69,6 +70,7 @@ describe('a BLIND command, which needs no right to read,', () => {
       ...[`SADD set m ${secret}`, `ZADD zset ${secret} m 0 ${secret}`],
       ...[`XADD stream 1-1 f ${secret}`, 'XGROUP CREATE stream g 0'],
       'XREADGROUP GROUP g c STREAMS stream >',
+      `PFADD counter ${secret}`,
     );
     return run(use);
   }

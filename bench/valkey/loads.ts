@@ -37,6 +37,7 @@ const KEY = `key:${NUMBER}`;
 const GET = ['GET', KEY];
 const SET = ['SET', KEY, 'xxx'];
 const HSET = ['HSET', 'hash', `element:${NUMBER}`, 'xxx'];
+const AT_CPU_LIMIT: Load['targets'] = { one: { cpuMax: 2.5 } };
 
 /** Sends `words` once with each number below `count`. */
 const sendEach = (server: string, port: number, words: readonly string[], count: number) =>
@@ -83,6 +84,27 @@ function unlocks(): Load {
   return { ...loadOf('unlock-50x16', unlock), open };
 }
 
+const PLACES_PER_CALL = 1000;
+
+/** Places lie evenly in one degree by one. A search finds about 40, and returns the ten nearest. */
+function searches(): Load {
+  const search = `GEOSEARCH places FROMMEMBER place:${NUMBER} BYRADIUS 1 KM ASC COUNT 10 WITHDIST`;
+  const load = loadOf('geosearch-50x16', search.split(' '), AT_CPU_LIMIT);
+  const place = (n: number): string[] => [
+    (13 + ((n * Math.SQRT2) % 1)).toFixed(6),
+    (52 + n / RANDOM_MAX).toFixed(6),
+    `place:${`${n}`.padStart(NUMBER.length, '0')}`,
+  ];
+  const open: Load['open'] = async (server, entrance) => {
+    for (let from = 0; from < RANDOM_MAX; from += PLACES_PER_CALL) {
+      const places = Array.from({ length: PLACES_PER_CALL }, (_, n) => place(from + n));
+      await callAt(entrance, ['GEOADD', 'places', ...places.flat()]);
+    }
+    return load.open(server, entrance);
+  };
+  return { ...load, open };
+}
+
 function readTargets(rateMin: number, cpuMax: number, leased: number, unleased: number | null) {
   const without = unleased === null ? {} : { rateMin: unleased };
   const one = { rateMin, cpuMax };
@@ -115,6 +137,9 @@ const WRITES: readonly Load[] = [
   loadOf('lpush-50x16', ['LPUSH', 'list', 'xxx']),
   loadOf('zadd-50x16', ['ZADD', 'zset', NUMBER, `element:${NUMBER}`]),
   unlocks(),
+  // Nearly every element is new.
+  loadOf('pfadd-50x16', ['PFADD', 'visitors', `${NUMBER}:${NUMBER}`], AT_CPU_LIMIT),
+  searches(),
 ];
 
 const LOADS = [...READS, ...WRITES];

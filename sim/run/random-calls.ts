@@ -31,6 +31,7 @@ const GENERAL_TEMPLATES = [
   'GETDEL key',
   'MSET key value pair',
   'MSETNX key value pair',
+  'MSETEX counted-key-pairs condition expiry',
   'SETRANGE key offset value',
   'APPEND key value',
   'INCR key',
@@ -48,6 +49,11 @@ const GENERAL_TEMPLATES = [
   'BITOP operation key keys',
   'BITFIELD key field field field',
   'BITFIELD_RO key field',
+  'PFADD counter-key many*element',
+  'PFADD counter-key many*element',
+  'PFCOUNT counter-keys',
+  'PFMERGE counter-keys',
+  'SETBIT key:p counter-bit bit',
   'DEL keys',
   'UNLINK keys',
   'EXISTS keys',
@@ -90,6 +96,7 @@ const GENERAL_TEMPLATES = [
   'INDEX LIST',
   'FLUSHDB flushing',
   'FLUSHALL flushing',
+  'SWAPDB swapped swapped',
 ];
 
 const TYPE_TEMPLATES = TYPE_CALLS.flatMap(({ templates }) => templates);
@@ -114,6 +121,13 @@ const I64_MIN = '-9223372036854775808';
 const CHOICES: Readonly<Record<string, readonly string[]>> = {
   keys: ['key', 'key key', 'key key key'],
   pair: ['', 'key value', 'key value', 'key value', 'key'],
+  'counted-key-pairs': ['1 key value', '2 key value key value', '2 key value key value', '0 ? ?'],
+  'counter-key': ['key:p', 'key:p', 'key'],
+  'counter-keys': ['counter-key', 'counter-key counter-key', 'key:p key:p key'],
+  // In the estimate's flag, and in the runs.
+  'counter-bit': ['120', '129', '135', '150'],
+  // Database 0 has the keys of other clients.
+  swapped: ['1', '1', '1', '15', '15', '15', '2', '16', '?'],
   // Three of the long ones fill the smallest budget for results.
   value: ['number', 'number', 'empty', 'b', 'bb', 'B\r\n\xff', 'c'.repeat(45), 'd'.repeat(1_400)],
   number: ['0', '1', '7', '-3', '0.1', '2.5e3', 'inf', I64_MAX, I64_MIN],
@@ -300,6 +314,7 @@ function expand(stream: Stream, setting: CallSetting, template: string): string[
     if (word === 'key:any') return [drawKey(stream, setting, stream.pick(TYPE_CALLS).letter)];
     if (word === 'key' || word.startsWith('key:')) return [drawKey(stream, setting, word.slice(4))];
     if (word === 'key-prefix') return [setting.prefix + stream.pick(['', '', '', 'l', '1'])];
+    if (word === 'key-pattern') return [setting.prefix + stream.pick(['*', '*', 'h*->1', '*->'])];
     if (word === 'indexed') return [stream.pick(INDEXED)];
     if (word === 'serial') return [`${stream.below(setting.isLarge ? 400 : 8)}`];
     if (word.startsWith('many*')) {

@@ -42,5 +42,5 @@ test('the bits of the results never change, because replicas store them', () => 
     ...SHARES.flatMap((share) => [arcSine(share), squareRoot(share)]),
     ...POINTS.map(([x, y]) => angleOf(x, y)),
   ]);
-  expect(crc32c(new Uint8Array(results.buffer), 0, results.byteLength)).toMatchInlineSnapshot(`2478624008`);
+  expect(crc32c(new Uint8Array(results.buffer), 0, results.byteLength)).toBe(2478624008);
 });

@@ -8,7 +8,14 @@ import { digestOf, newStore, readRecording, rowsUpTo } from './recording.ts';
 const RELEASED_LEVELS = [4];
 
 /** For each option that a later level adds to a released command: the option, and a use of it. */
-const LATER_OPTIONS: readonly (readonly [option: string, command: string])[] = [];
+const LATER_OPTIONS: readonly (readonly [option: string, command: string])[] = [
+  ['NOVALUES', 'HSCAN hash 0 NOVALUES'],
+  ['NOSCORES', 'ZSCAN zset 0 NOSCORES'],
+  // Only the syntax has gained these. The recorded requests have GET with a pattern.
+  ['GET', 'SORT zset GET'],
+  ['GET', 'SORT_RO zset GET'],
+];
+const FILLING = ['HSET hash f v', 'ZADD zset 1 m'];
 
 describe.each(RELEASED_LEVELS)('feature level %i', (level) => {
   const recording = readRecording(level);
@@ -22,7 +29,9 @@ describe.each(RELEASED_LEVELS)('feature level %i', (level) => {
 
   test('takes an option of a later level as any other word', () => {
     const reply = (command: string): string => {
-      const commands = [{ database: 0, protocol: 2, words: command.split(' ') }] as const;
+      const commands = [...FILLING, command].map(
+        (line) => ({ database: 0, protocol: 2, words: line.split(' ') }) as const,
+      );
       return newStore({ featureLevel: level })({ stamp: 0, commands }).value;
     };
     for (const [name, { options }] of Object.entries(rows)) {

@@ -52,6 +52,7 @@ export const HASH_CALLS: TypeCalls = {
     'all-or-none': ['0', '100000', '100000', '9223372036854775807', '-9223372036854775808', '?'],
     'with-values': ['', '', 'WITHVALUES', 'WithValues', '?'],
     'cell-cursor': ['0', '0', '0', '1073741824', '2000000000', '?'],
-    'cell-scanning': ['', 'COUNT number', 'COUNT 100', 'MATCH pattern', 'TYPE HASH'],
+    'cell-scanning': ['', 'COUNT number', 'COUNT 100', 'MATCH pattern', 'TYPE HASH', 'only-keys'],
+    'only-keys': ['NOVALUES', 'NoScores'],
   },
 };

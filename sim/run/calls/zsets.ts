@@ -1,3 +1,4 @@
+import { GEO_CALLS } from './geo.ts';
 import type { TypeCalls } from './index.ts';
 
 export const ZSET_CALLS: TypeCalls = {
@@ -44,6 +45,9 @@ export const ZSET_CALLS: TypeCalls = {
     'SORT sorted-key sorting sorting odd-sorting',
     'SORT sorted-key sorting sorting STORE key:l',
     'SORT_RO sorted-key sorting sorting odd-sorting',
+    'SORT sorted-key patterned patterned sorting STORE key:l',
+    'SORT_RO sorted-key patterned patterned sorting',
+    ...GEO_CALLS.templates,
   ],
   choices: {
     score: ['serial', 'serial', 'serial', '0', '-0', '0.1', '-2.5', '1e23', '+inf', '-inf'],
@@ -90,6 +94,8 @@ export const ZSET_CALLS: TypeCalls = {
       'LIMIT serial 3',
       'LIMIT -1 -1',
     ],
+    patterned: ['BY key-pattern', 'BY key-pattern ALPHA', 'GET key-pattern'],
+    ...GEO_CALLS.choices,
     'odd-sorting': ['', '', '', '', 'BY W*', 'GET W*', 'LIMIT 0 ?', 'STORE'],
   },
 };

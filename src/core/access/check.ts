@@ -68,7 +68,8 @@ function allowsKeys(rights: Rights, command: Row, args: Arguments, database: num
     if (!rights.allowsKey(access, database, source, at[word]!, bytes[word]!)) return false;
   }
   const before = beforeCounted(command, args);
-  for (let word = before + (countedKeys(command, args) ?? 0); word > before; word--) {
+  for (let n = (countedKeys(command, args) ?? 0) - 1; n >= 0; n--) {
+    const word = before + 1 + n * (step || 1);
     if (!rights.allowsKey(access, database, source, at[word]!, bytes[word]!)) return false;
   }
   return true;
@@ -103,6 +104,9 @@ function allowsScope(rights: Rights, command: Row, args: Arguments, database: nu
   if (scope === 'libraries') return rights.allowsKeys(ACCESS.BOTH, EVERY_DATABASE, '');
   // INFO has the same count.
   if (scope === 'count' || !hasFlag(command, COMMAND.SPANS_KEYS)) return true;
+  if (scope === 'databases') {
+    return [1, 2].every((word) => rights.allowsKeys(ACCESS.BOTH, args.integer(word) ?? 0, ''));
+  }
   if (hasFlag(command, COMMAND.WRITES)) {
     return rights.allowsKeys(ACCESS.WRITE, scope === 'database' ? database : EVERY_DATABASE, '');
   }

@@ -46,6 +46,10 @@ export interface KeySpace {
   /** Counts work for the turn's budget, but not for the request's limit. */
   spend(work: number): void;
   readonly isInScript: boolean;
+  /** This group has all keys. */
+  readonly isOnlyGroup: boolean;
+  /** Only with USES_RIGHTS: whether the caller may read every key of the database. */
+  readonly mayReadAll: boolean;
   /** A random number below `bound`. In a write it is the same on every replica. */
   below(bound: number): number;
   /** The same for a command that changes nothing, so that the revision cannot vary its choices. */
@@ -74,7 +78,11 @@ export interface KeySpace {
   write(key: StringKey, offset: number, bytes: Uint8Array): void;
   /** Sets the value and removes the expiry. `value` must not change afterwards. */
   replace(key: StringKey, value: Uint8Array): void;
+  /** The same for a string or a missing key, but it keeps the expiry. */
+  update(key: StringKey, value: Uint8Array): void;
   remove(key: StringKey): void;
+  /** Exchanges the keys of two databases. False: one has a lease, and nothing has changed. */
+  swap(one: number, other: number): Generator<void, boolean, void>;
   /** Gives a key the request's revision, if it exists. */
   touch(key: StringKey): void;
   /** The key must exist for these two. -1: it does not expire. */

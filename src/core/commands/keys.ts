@@ -4,8 +4,9 @@ import { equalBytes } from '../../base/bytes.ts';
 import { parseI64 } from '../../base/text.ts';
 import { COMMANDS_LEVEL, LEVEL_5, TRANSACTIONS_LEVEL } from '../settings.ts';
 import { ALL_DATABASES, TX, TX_FLAG } from '../transaction.ts';
-import { KEY_OVERHEAD_BYTES, STATUS } from '../types.ts';
+import { DATABASES, KEY_OVERHEAD_BYTES, STATUS } from '../types.ts';
 import { type Arguments, latin1 } from './arguments.ts';
+import type { Job } from './collections/collection.ts';
 import { encodingOf } from './collections/encodings.ts';
 import { readDatabase } from './databases.ts';
 import {
@@ -108,6 +109,19 @@ const flush =
     return OK;
   };
 
+const swapdb: Run = function* (args, keys, out): Job {
+  // Groups commit one by one, and clients must never see half of a swap.
+  if (!keys.isOnlyGroup) return out.error('ERR SWAPDB is not allowed with several groups');
+  const [one, other] = [args.integer(1), args.integer(2)];
+  if (one === null || one !== (one | 0)) return out.error('ERR invalid first DB index');
+  if (other === null || other !== (other | 0)) return out.error('ERR invalid second DB index');
+  if (Math.min(one, other) < 0 || Math.max(one, other) >= DATABASES) {
+    return out.error('ERR DB index is out of range');
+  }
+  if (one === other || (yield* keys.swap(one, other))) return out.raw('+OK\r\n');
+  out.error('ERR SWAPDB cannot move a lease or a lock. End those of both databases first.');
+};
+
 /** Redis calls a string up to this length `embstr`. */
 const EMBEDDED_BYTES_MAX = 44;
 
@@ -187,4 +201,10 @@ export const DATABASE_COMMANDS = translated('generic', COMMANDS_LEVEL, [
     move,
     'Moves a key to another database',
   ],
+]);
+
+// biome-ignore format: a table
+export const SWAP_COMMANDS = commands('generic', LEVEL_5, [
+  ['SWAPDB index1 index2', 3, CHANGES | SPANS_KEYS, NO_KEY, swapdb,
+    'Exchanges the keys of two databases', { split: 'to-all', scope: 'databases' }],
 ]);

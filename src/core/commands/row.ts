@@ -56,6 +56,8 @@ export const COMMAND = {
    * stored: counts are allowed, values and names are not (test/command-table.test.ts). Replicated.
    */
   BLIND: 1 << 18,
+  /** It checks rights itself, on keys that its words do not name. So its log entry carries them. */
+  USES_RIGHTS: 1 << 26,
   /** It needs the right `admin`. MONITOR omits it, and scripts cannot call it. Replicated. */
   ADMIN: 1 << 14,
   /** Its words may hold a password, so MONITOR and the slow log hide them. */
@@ -102,10 +104,14 @@ export const GROWS = COMMAND.WRITES | COMMAND.GROWS;
 export const FREES = COMMAND.WRITES | COMMAND.FREES;
 export const CONNECTION = LOCAL | COMMAND.CONNECTION;
 export const CONTROL = CONNECTION | COMMAND.CONTROL;
+/** A request with one of these flags carries the caller's rights. */
+export const CARRIES_RIGHTS = COMMAND.SCRIPT | COMMAND.USES_RIGHTS;
 
 /** An option that keys follow. */
 export interface Keyword {
   readonly word: string;
+  /** Another option that may stand in its place. */
+  readonly synonym?: string;
   /** The first word that it can be. */
   readonly from: number;
   /** True: half of the words after it are keys. False: one is. */
@@ -116,7 +122,7 @@ export interface Keyword {
 
 /**
  * The first key, the last (-1: the last word) and the step, as COMMAND INFO reports them. More keys
- * may follow a keyword, or the word `numkeys`, which holds their number.
+ * may follow a keyword, or the word `numkeys`, which holds their number. The step applies to those too.
  */
 export type KeyWords = readonly [
   first: number,
@@ -215,6 +221,7 @@ export interface Traits {
    *
    * - `count`: nothing, because it only counts keys.
    * - `database`: it writes only the keys of the selected database.
+   * - `databases`: it reads and writes the keys of the databases that its words name.
    * - `prefix`: the keys that start with the word after its own keys.
    * - `pattern`, `match`: the keys that word 1, or the option MATCH, can match.
    * - `channels`, `patterns`: the channels that its words name, or can match.
@@ -224,6 +231,8 @@ export interface Traits {
   readonly scope: Scope | null;
   /** With BLIND: the options after word 2 that reveal the value, and so need the right to read. */
   readonly readingOptions: readonly string[] | null;
+  /** Its keys for a script at feature level 4, if a later option has changed how they are found. */
+  readonly keysAtLevel4: KeyWords | null;
   /** With BLOCKS: the end of a list that it pops from, unless a word names it. */
   readonly side: 'LEFT' | 'RIGHT' | null;
   /**
@@ -238,6 +247,7 @@ export interface Traits {
 type Scope =
   | 'count'
   | 'database'
+  | 'databases'
   | 'prefix'
   | 'pattern'
   | 'match'
@@ -254,12 +264,13 @@ const USUAL: Traits = {
   reach: null,
   scope: null,
   readingOptions: null,
+  keysAtLevel4: null,
   side: null,
   scriptCache: null,
   record: null,
 };
 
-const COLLECTION_GROUPS = ['hash', 'list', 'set', 'sorted-set', 'stream'];
+const COLLECTION_GROUPS = ['hash', 'list', 'set', 'sorted-set', 'stream', 'geo'];
 
 export interface Command<Translator = Translate> extends Traits {
   /** In lower case, and unique. A subcommand is `client|id`. */
@@ -341,7 +352,7 @@ export function countedKeys({ keys }: Command<unknown>, args: Arguments): number
     return at > 0 && (args.count - at) % 2 === 1 ? (args.count - at - 1) / 2 : null;
   }
   const count = args.integer(word);
-  return count !== null && count >= 0 && count < args.count - word ? count : null;
+  return count !== null && count >= 0 && count * (keys[2] || 1) < args.count - word ? count : null;
 }
 
 /** Whether `test` holds for the number of a word that is a key. */
@@ -355,6 +366,6 @@ export function someKey(
   for (let word = keys[0]; word <= last; word += keys[2]) if (test(args, word)) return true;
   const counted = countedKeys(command, args) ?? 0;
   const before = counted === 0 ? 0 : beforeCounted(command, args);
-  for (let n = 1; n <= counted; n++) if (test(args, before + n)) return true;
+  for (let n = 0; n < counted; n++) if (test(args, before + 1 + n * (keys[2] || 1))) return true;
   return false;
 }

@@ -12,9 +12,11 @@ import { SORT_COMMANDS } from './collections/sort.ts';
 import { DUMP_COMMANDS } from './dump/table.ts';
 import { EXPIRY_COMMANDS } from './expiry.ts';
 import { FUNCTION_COMMANDS } from './functions/table.ts';
+import { GEO_MEMBER_COMMANDS } from './geo/members.ts';
+import { GEO_SEARCH_COMMANDS } from './geo/search.ts';
 import { GROUP_COMMANDS } from './groups.ts';
 import { LISTING_COMMANDS } from './key-scans.ts';
-import { DATABASE_COMMANDS, KEY_COMMANDS, OBJECT_COMMANDS } from './keys.ts';
+import { DATABASE_COMMANDS, KEY_COMMANDS, OBJECT_COMMANDS, SWAP_COMMANDS } from './keys.ts';
 import { LEASE_COMMANDS } from './leases.ts';
 import { CommandIndex, hasArity } from './lookup.ts';
 import { MEMBER_COMMANDS } from './members.ts';
@@ -26,24 +28,28 @@ import { SCRIPT_COMMANDS } from './scripts.ts';
 import { STREAM_COMMANDS } from './streams/table.ts';
 import { BITFIELD_COMMANDS } from './strings/bitfield.ts';
 import { BITMAP_COMMANDS } from './strings/bitmaps.ts';
+import { HYPERLOGLOG_COMMANDS } from './strings/hyperloglog.ts';
 import { LCS_COMMANDS } from './strings/lcs.ts';
 import { STRING_COMMANDS } from './strings/values.ts';
-import { SET_COMMANDS } from './strings/whole-values.ts';
+import { MSETEX_COMMANDS, SET_COMMANDS } from './strings/whole-values.ts';
 import { USER_COMMANDS } from './users.ts';
 import { ZSET_COMMANDS } from './zsets/table.ts';
 
 export const STORE_COMMANDS: readonly Command[] = [
   ...STRING_COMMANDS,
   ...SET_COMMANDS,
+  ...MSETEX_COMMANDS,
   ...LCS_COMMANDS,
   ...KEY_COMMANDS,
   ...OBJECT_COMMANDS,
   ...DATABASE_COMMANDS,
   ...DUMP_COMMANDS,
+  ...SWAP_COMMANDS,
   ...EXPIRY_COMMANDS,
   ...LISTING_COMMANDS,
   ...BITMAP_COMMANDS,
   ...BITFIELD_COMMANDS,
+  ...HYPERLOGLOG_COMMANDS,
   ...HASH_COMMANDS,
   ...FIELD_EXPIRY_COMMANDS,
   ...LIST_COMMANDS,
@@ -51,6 +57,8 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...SET_TYPE_COMMANDS,
   ...SET_ALGEBRA_COMMANDS,
   ...ZSET_COMMANDS,
+  ...GEO_MEMBER_COMMANDS,
+  ...GEO_SEARCH_COMMANDS,
   ...STREAM_COMMANDS,
   ...SORT_COMMANDS,
   ...LEASE_COMMANDS,

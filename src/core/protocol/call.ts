@@ -3,7 +3,7 @@ import type { ErrorCode } from '../../base/errors.ts';
 import { ACCESS } from '../access/rights.ts';
 import { Arguments } from '../commands/arguments.ts';
 import { error, REPLIES, type Reply } from '../commands/replies.ts';
-import { COMMAND, hasFlag } from '../commands/row.ts';
+import { CARRIES_RIGHTS, COMMAND, hasFlag } from '../commands/row.ts';
 import { TX_BYTES_MAX } from '../transaction.ts';
 import type { Login, Refusal } from './logins.ts';
 import { waitWithFrame } from './native-rights.ts';
@@ -36,7 +36,7 @@ export function pushCall(login: Login, out: ProtocolOut): void {
     if (refusal !== null) requests.pushError(login.connection, frame, refusal.code);
     else if ((list.flags & COMMAND.CATALOG) !== 0) pushChange(login, out);
     else {
-      if ((list.flags & COMMAND.SCRIPT) !== 0 && !login.rights.isAll) addRights(login, out);
+      if ((list.flags & CARRIES_RIGHTS) !== 0 && !login.rights.isAll) addRights(login, out);
       if (frame.valueBytes <= TX_BYTES_MAX) pushList(login, out);
       else requests.pushError(login.connection, frame, 'TRANSACTION_TOO_LARGE');
     }

@@ -173,7 +173,10 @@ export class Estimator {
   #valuesWork(node: NodeState, command: Command, args: Arguments): number {
     const [first, , step] = command.keys;
     const counted = countedKeys(command, args) ?? 0;
-    if (first === 0) return WORK.KEY * counted;
+    if (first === 0) {
+      if (counted > 0 && args.spanBytes >= LARGE_BYTES) this.#noteCounted(node, command, args);
+      return WORK.KEY * counted;
+    }
     const last = lastKey(command, args);
     const keys = Math.floor((last - first) / step) + 1;
     const { sizes } = this;
@@ -191,6 +194,14 @@ export class Estimator {
       total += this.#copyWork(node, this.#keyAt(args.at[1]!, args.bytes[1]!));
     const grown = this.#growKeys(node, command, args, keys > 1 ? largest : 0);
     return WORK.KEY * (keys + counted - 1) + total + grown;
+  }
+
+  /** A value follows each of the keys after `numkeys`. */
+  #noteCounted(node: NodeState, command: Command, args: Arguments): void {
+    someKey(command, args, ({ at, bytes }, word) => {
+      this.sizes.noteValue(node, this.#keyAt(at[word]!, bytes[word]!), bytes[word + 1] ?? 0);
+      return false;
+    });
   }
 
   /**

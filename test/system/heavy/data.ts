@@ -30,6 +30,8 @@ export async function store(address: Address, keys: Words, bytes: number): Promi
 const ADDING: Readonly<
   Record<string, (key: Word, names: readonly string[], value: Word) => Words[]>
 > = {
+  geo: (key, names) => [['GEOADD', key, ...names.flatMap((name) => ['1', '1', name])]],
+  hyperloglog: (key, names) => [['PFADD', key, ...names]],
   hash: (key, names, value) => [['HSET', key, ...names.flatMap((name) => [name, value])]],
   list: (key, names, value) => [['LPUSH', key, ...names.map(() => value)]],
   set: (key, names) => [['SADD', key, ...names]],

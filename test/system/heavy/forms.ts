@@ -116,7 +116,7 @@ export function formsOf({ name, syntax, arity, keys, group }: Command<unknown>):
         slot.kind === 'key' || isKey(at, form.length)
           ? { ...slot, kind: 'key', word: `key:${at}` }
           : isKeyCount(at)
-            ? fixed('1')
+            ? { ...fixed('1'), name: step === 2 ? 'numpairs' : '1' }
             : widened(name, withoutMember(name, inOwnUnit(name, slot))),
       ),
     );
@@ -129,6 +129,9 @@ export const keysOf = (form: Form): string[] => wordsOf(form.filter(({ kind }) =
 export const textOf = (form: Form): string =>
   form.map(({ name, repeats }) => (repeats ? `${name}…` : name)).join(' ');
 
+/** These placeholders hold the number of repetitions. */
+const COUNTS = ['numfields', 'numpairs', 'numvertices'];
+
 /** The command with `times` repetitions. `wordOf` chooses the words in each. */
 export function withRepeats(
   form: Form,
@@ -137,7 +140,7 @@ export function withRepeats(
 ): string[] {
   const group = form.filter(({ repeats }) => repeats);
   const from = form.indexOf(group[0]!);
-  const words = form.slice(0, from).map((it) => (it.name === 'numfields' ? `${times}` : it.word));
+  const words = form.slice(0, from).map((it) => (COUNTS.includes(it.name) ? `${times}` : it.word));
   for (let time = 0; time < times; time++) for (const slot of group) words.push(wordOf(slot, time));
   return words.concat(wordsOf(form.slice(from + group.length)));
 }

@@ -6,7 +6,7 @@ import { type Stream, Streams } from '../../../sim/world/streams.ts';
 import type { Address } from '../../../src/client/address.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { encodeCommands, type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
-import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
+import { FEATURE_LEVEL_MAX } from '../../../src/core/settings.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { connect, referenceRedis, withRedis } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
@@ -83,7 +83,7 @@ const maySetPastTime = (words: Words): boolean =>
   /^set$/i.test(words[0]!) && words.some((word) => /^[ep]xat$/i.test(word));
 
 async function compareNotifications(sides: readonly Side[], seed: number, commands: number) {
-  const draw = new RandomCommands(seed, COMMANDS_LEVEL);
+  const draw = new RandomCommands(seed, FEATURE_LEVEL_MAX);
   const differences: string[] = [];
   const names = new Set<string>();
   let count = 0;

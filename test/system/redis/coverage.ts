@@ -3,10 +3,10 @@ import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
 import type { Words } from './random-commands.ts';
 
-const GROUPS = ['hash', 'list', 'set', 'sorted-set', 'stream'];
+const GROUPS = ['hash', 'list', 'set', 'sorted-set', 'stream', 'geo', 'hyperloglog'];
 const OPTION = /^[a-z$*=~]{1,12}$/i;
-/** Our help has its own text. */
-const UNCOMPARED = ['XGROUP HELP', 'XINFO HELP'];
+/** Our help has its own text, and we lack the commands for debugging. */
+const UNCOMPARED = ['XGROUP HELP', 'XINFO HELP', 'PFDEBUG', 'PFSELFTEST'];
 
 /** A map of either protocol. */
 const entriesOf = (map: RespReply | undefined): [string, RespReply][] =>

@@ -28,16 +28,22 @@ export interface Found {
 export type Find = (words: readonly string[], level: number) => Found;
 
 const BY_SOURCE = new Map<string, Known>(Object.values(FAMILY).map((it) => [it.source, it]));
-const ON_ALL_KEYS = ['DBSIZE', 'KEYS', 'SCAN', 'RANGE', 'FLUSHDB', 'FLUSHALL'];
+const ON_ALL_KEYS = ['DBSIZE', 'KEYS', 'SCAN', 'RANGE', 'FLUSHDB', 'FLUSHALL', 'SWAPDB'];
 
 export const shaOf = (source: string): string => sha1Hex(bytesOf(source), 0, source.length);
 
 /** Where the workloads put a wrong number of keys before real keys. */
 const COUNT_AT: Readonly<Record<string, number>> = { LMPOP: 1, BLMPOP: 2, SINTERCARD: 1 };
 
-/** The workloads' keys and channels start with a tag, and no other word does. */
-function keysIn(words: readonly string[]): string[] {
+/** The workloads' keys and channels start with a tag, and so do the patterns of SORT. */
+function keysIn(words: readonly string[], level: number): string[] {
   if (words[0]!.endsWith('PUBLISH')) return [];
+  if (words[0]!.startsWith('SORT') && words.some((word) => word.includes('*'))) {
+    // Level 4 finds no destination behind a pattern.
+    return level >= LEVEL.FIVE && words.at(-2) === 'STORE'
+      ? [words[1]!, words.at(-1)!]
+      : [words[1]!];
+  }
   const at = COUNT_AT[words[0]!];
   if (at === undefined) return words.filter((word) => /^\{[a-z]\}/.test(word));
   const end = at + 1 + Number(words[at]);
@@ -56,7 +62,7 @@ function compiled(draft: Draft, source: string): Known {
 }
 
 function checkAllowed(draft: Draft, { name, isWrite }: Found, words: readonly string[]): void {
-  const keys = keysIn(words);
+  const keys = keysIn(words, draft.level);
   const isOnAll = ON_ALL_KEYS.includes(name);
   const forbidden = RIGHTS.get(draft.request.rights);
   if (forbidden === 'writes' && isWrite) {
@@ -102,13 +108,13 @@ function caller(draft: Draft, find: Find, isReadOnly: boolean) {
     const found = find(words, draft.level);
     checkAllowed(draft, found, words);
     if (isReadOnly && found.isWrite) fail('Write commands are not allowed from read-only scripts.');
-    const isForeign = keysIn(words).some((key) => !draft.owns(key));
+    const isForeign = keysIn(words, draft.level).some((key) => !draft.owns(key));
     if (isForeign || (draft.isSplit && ON_ALL_KEYS.includes(found.name))) {
       fail('Script attempted to access a non local key in a cluster node');
     }
     if (found.isWrite && !hasWritten) draft.request.hasMargin ||= found.frees;
     hasWritten ||= found.isWrite;
-    if (!found.isWrite) draft.readKeys.push(...keysIn(words));
+    if (!found.isWrite) draft.readKeys.push(...keysIn(words, draft.level));
     draft.isInScript = true;
     try {
       return throughLua(found.run(draft));

@@ -5,6 +5,7 @@
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import { matchesGlob } from '../glob.ts';
+import { LEVEL } from '../operands.ts';
 import { integerOf } from '../values.ts';
 import { checkPattern, cursorIn } from './keys.ts';
 import { fail, integer, type Reply, SYNTAX, upper } from './row.ts';
@@ -104,13 +105,16 @@ export function scanOf(
   find: () => Hashed,
   [cursorWord, ...rest]: string[],
   show: (entry: Entry) => Reply[],
+  onlyKeys: string | null = null,
 ): Reply {
   const cursor = Number(cursorIn(cursorWord!) % 2n ** 31n);
   const { entries, isSmall } = find();
   const options = new Map<string, string>();
   while (entries.length > 0 && rest.length > 0) {
-    const [name, operand] = [upper(rest.shift()), rest.shift() ?? fail(SYNTAX)];
-    if (name === 'COUNT' ? integer(operand) < 1n : name !== 'MATCH') fail(SYNTAX);
+    const name = upper(rest.shift());
+    const isFlag = name === onlyKeys && draft.level >= LEVEL.FIVE;
+    const operand = isFlag ? '' : (rest.shift() ?? fail(SYNTAX));
+    if (name === 'COUNT' ? integer(operand) < 1n : name !== 'MATCH' && !isFlag) fail(SYNTAX);
     options.set(name, operand);
   }
   const pattern = options.get('MATCH') ?? '*';
@@ -128,7 +132,8 @@ export function scanOf(
   const next = page.length < left.length ? rankOf(draft, left[page.length]![0]) : 0;
   const glob = bytesOf(pattern);
   const found = page.filter(([key]) => matchesGlob(glob, bytesOf(key), 0, key.length));
-  return [`${next}`, found.flatMap(show)];
+  const shown = options.has(onlyKeys!) ? 1 : undefined;
+  return [`${next}`, found.flatMap((entry) => show(entry).slice(0, shown))];
 }
 
 /** An integer that can be negated. */

@@ -88,6 +88,7 @@ const hscan: Run = (draft, key, ...words) => {
     () => open().value.stored,
     words,
     (entry) => (open().isExpired(entry[0]) ? [] : [...entry]),
+    'NOVALUES',
   );
 };
 

@@ -1,6 +1,6 @@
 /** The commands that find, list, delete, move and describe keys. */
 import type { Draft } from '../draft.ts';
-import { type Place, quotaOf, typeOf } from '../key-space.ts';
+import { DATABASES, type Place, quotaOf, typeOf } from '../key-space.ts';
 import { LEVEL } from '../operands.ts';
 import { integerOf } from '../values.ts';
 import { databaseIn, fail, integer, OK, type Rows, type Run, SYNTAX, upper } from './row.ts';
@@ -61,6 +61,28 @@ const flush =
     draft.flush(scope);
     return OK;
   };
+
+const swapdb: Run = (draft, ...words) => {
+  if (draft.isSplit) fail('SWAPDB is not allowed with several groups');
+  const databases = words.map((word, at) => {
+    const index = integerOf(word) ?? 2n ** 31n;
+    if (BigInt.asIntN(32, index) === index) return Number(index);
+    return fail(`invalid ${at === 0 ? 'first' : 'second'} DB index`);
+  });
+  if (databases.some((index) => index < 0 || index >= DATABASES)) fail('DB index is out of range');
+  if (databases[0] === databases[1]) return OK;
+  const moves = databases.flatMap((from, at) =>
+    draft.keysWith('', from).map((key) => {
+      return { key, from, to: databases[1 - at]!, stored: draft.find(key, from)! };
+    }),
+  );
+  if (moves.some(({ stored }) => typeOf(stored.value) === 'lease')) {
+    fail('SWAPDB cannot move a lease or a lock. End those of both databases first.');
+  }
+  for (const { key, from } of moves) draft.remove(key, from);
+  for (const { key, to, stored } of moves) draft.copy(stored, key, to);
+  return OK;
+};
 
 const encoding: Run = (draft, key) => {
   const value = draft.find(key)?.value;
@@ -126,6 +148,7 @@ export const KEY_ROWS: Rows = {
   RENAMENX: [3, 'write', renamenx],
   COPY: [-3, 'write', copy],
   MOVE: [3, 'write', move],
+  SWAPDB: [3, 'write', swapdb, LEVEL.FIVE],
   FLUSHDB: [-1, 'free', flush('database')],
   FLUSHALL: [-1, 'free', flush('all')],
   'OBJECT ENCODING': [3, 'read', encoding],

@@ -1,23 +1,35 @@
 /** SORT and SORT_RO. */
 import type { Draft } from '../draft.ts';
 import { typeOf } from '../key-space.ts';
+import { LEVEL } from '../operands.ts';
+import { RIGHTS } from '../scripts/family.ts';
+import { HASH_ROWS } from './hashes.ts';
 import { LIST_ROWS } from './lists.ts';
 import { fail, integer, type Rows, type Run, SYNTAX, upper } from './row.ts';
-import { byScore, looseScoreIn, type Scored } from './scores.ts';
+import { byScore, compareTexts, looseScoreIn, type Scored } from './scores.ts';
 import { setAt } from './sets.ts';
 import { zsetAt } from './sorted-set.ts';
 
 const NORMAL_MIN = 2.2250738585072014e-308;
 
+const onHash = (name: string): Run => HASH_ROWS[name]![2];
 const onList = (name: string): Run => LIST_ROWS[name]![2];
 
-const refusePattern = (option: string): never =>
-  fail(
-    `${option} option of SORT is not supported with a pattern. Read the other keys in a script.`,
-  );
+function checkPattern(draft: Draft, option: string, pattern: string): void {
+  const refuse = (why: string): never => fail(`${option} option of SORT ${why}`);
+  const namesKeys = pattern.includes('*');
+  if (draft.level < LEVEL.FIVE && (option === 'BY' ? namesKeys : pattern !== '#')) {
+    refuse('is not supported with a pattern. Read the other keys in a script.');
+  }
+  if (namesKeys && draft.isSplit) refuse('denied with several groups.');
+  if (namesKeys && RIGHTS.get(draft.request.rights) === 'keys') {
+    refuse('denied due to insufficient ACL permissions.');
+  }
+}
 
-function optionsIn(words: string[], mayStore: boolean) {
-  const options = { order: 'ASC', isAlpha: false, isKept: false, offset: 0, limit: -1, gets: 0 };
+function optionsIn(draft: Draft, words: string[], mayStore: boolean) {
+  const options = { order: 'ASC', isAlpha: false, isKept: false, offset: 0, limit: -1, by: '#' };
+  const gets: string[] = [];
   let target: string | null = null;
   while (words.length > 0) {
     const option = upper(words.shift());
@@ -27,11 +39,25 @@ function optionsIn(words: string[], mayStore: boolean) {
       options.offset = Math.max(0, Number(integer(words.shift()!)));
       options.limit = Number(integer(words.shift()!));
     } else if (words.length === 0) fail(SYNTAX);
-    else if (option === 'BY') options.isKept = !words.shift()!.includes('*') || refusePattern('BY');
-    else if (option === 'GET') options.gets += words.shift() === '#' ? 1 : refusePattern('GET');
-    else target = option === 'STORE' && mayStore ? words.shift()! : fail(SYNTAX);
+    else if (option === 'BY' || option === 'GET') {
+      const pattern = words.shift()!;
+      checkPattern(draft, option, pattern);
+      if (option === 'GET') gets.push(pattern);
+      else if (pattern.includes('*')) options.by = pattern;
+      else options.isKept = true;
+    } else target = option === 'STORE' && mayStore ? words.shift()! : fail(SYNTAX);
   }
-  return { ...options, target };
+  return { ...options, gets: gets.length > 0 ? gets : ['#'], target };
+}
+
+function lookUp(draft: Draft, pattern: string, element: string): string | null {
+  const [, before, after, field] = /^([^*]*)\*(.*?)(?:->(.+))?$/s.exec(pattern) ?? [];
+  if (before === undefined) return pattern === '#' ? element : null;
+  const key = before + element + after;
+  const value = draft.find(key)?.value ?? null;
+  if (field === undefined) return typeof value === 'string' ? value : null;
+  const isHash = value !== null && typeOf(value) === 'hash';
+  return isHash ? (onHash('HGET')(draft, key, field) as string | null) : null;
 }
 
 function elementsAt(draft: Draft, key: string, type: string): string[] {
@@ -40,32 +66,41 @@ function elementsAt(draft: Draft, key: string, type: string): string[] {
   return onList('LRANGE')(draft, key, '0', '-1') as string[];
 }
 
-function numbered(element: string): Scored {
-  const score = looseScoreIn(element, 'refuse');
-  if (score === 0 || Math.abs(score) >= NORMAL_MIN) return [element, score];
+function numberIn(weight: string | null): number {
+  const score = looseScoreIn(weight ?? '', 'refuse');
+  if (score === 0 || Math.abs(score) >= NORMAL_MIN) return score;
   fail("One or more scores can't be converted into double");
 }
 
 const sort =
   (mayStore: boolean): Run =>
   (draft, key, ...words) => {
-    const { order, isAlpha, isKept, offset, limit, gets, target } = optionsIn(words, mayStore);
+    const options = optionsIn(draft, words, mayStore);
+    const { isAlpha, isKept, offset, limit, by, gets, target } = options;
+    const sign = options.order === 'DESC' ? -1 : 1;
     const type = typeOf(draft.find(key)?.value ?? '');
     let elements = elementsAt(draft, key, type);
     const isUnordered = isKept && type === 'set';
     const isForced = isUnordered && (target !== null || draft.isInScript);
-    if (isForced || (!isKept && isAlpha)) elements.sort();
-    else if (!isKept)
+    if (isForced || (!isKept && isAlpha)) {
+      const textOf = (element: string): string => {
+        const text = isForced ? element : lookUp(draft, by, element);
+        return text === null ? '' : `+${text}`;
+      };
+      elements.sort((left, right) => sign * compareTexts(textOf(left), textOf(right)));
+    } else if (!isKept) {
       elements = elements
-        .map(numbered)
-        .sort(byScore)
+        .map((element): Scored => [element, numberIn(lookUp(draft, by, element))])
+        .sort((left, right) => sign * byScore(left, right))
         .map(([element]) => element);
-    if (order === 'DESC' && (isForced || !isUnordered)) elements.reverse();
+    } else if (sign < 0 && !isUnordered) elements.reverse();
     const part = elements.slice(offset, limit < 0 ? undefined : offset + limit);
-    const result = part.flatMap((element) => Array<string>(Math.max(1, gets)).fill(element));
+    const result = part.flatMap((element) => gets.map((it) => lookUp(draft, it, element)));
     if (target === null) return result;
     draft.remove(target);
-    return result.length === 0 ? 0 : onList('RPUSH')(draft, target, ...result);
+    return result.length === 0
+      ? 0
+      : onList('RPUSH')(draft, target, ...result.map((it) => it ?? ''));
   };
 
 export const SORT_ROWS: Rows = {

@@ -2,7 +2,15 @@
 import { STATUS } from '../../../../src/core/types.ts';
 import type { Draft } from '../draft.ts';
 import { NEVER } from '../key-space.ts';
-import { type Calculated, floatSum, integerSum, overwritten, rangeOf } from '../values.ts';
+import { LEVEL } from '../operands.ts';
+import {
+  type Calculated,
+  floatSum,
+  integerOf,
+  integerSum,
+  overwritten,
+  rangeOf,
+} from '../values.ts';
 import { deadlineIn, persist, UNITS } from './expiry.ts';
 import {
   fail,
@@ -87,6 +95,27 @@ const msetnx: Run = (draft, ...words) => {
   if (words.length % 2 === 1) fail("wrong number of arguments for 'msetnx' command");
   if (words.some((word, at) => at % 2 === 0 && draft.find(word) !== null)) return 0;
   mset(draft, ...words);
+  return 1;
+};
+
+const msetex: Run = (draft, word, ...rest) => {
+  const count = Number(integerOf(word));
+  if (count < 1 || count >= 2 ** 31) fail('invalid numkeys value or out of range');
+  if (2 * count > rest.length) fail(SYNTAX);
+  const [condition, expiry] = optionsIn(
+    rest.splice(2 * count),
+    ['NX', 'XX'],
+    [...UNITS, 'KEEPTTL'],
+  );
+  const keeps = expiry?.name === 'KEEPTTL';
+  const time = expiry && !keeps && { command: 'msetex', unit: expiry.name, word: expiry.operand };
+  const deadline = time ? deadlineIn(draft, time) : NEVER;
+  const keys = rest.filter((_, at) => at % 2 === 0);
+  if (condition && !keys.every((key) => holds(condition, draft, key))) return 0;
+  for (const [n, key] of keys.entries()) {
+    if (keeps) draft.rewrite(key, rest[2 * n + 1]!);
+    else draft.putUntil(key, rest[2 * n + 1]!, deadline);
+  }
   return 1;
 };
 
@@ -216,6 +245,7 @@ export const STRING_ROWS: Rows = {
   GETDEL: [2, 'free', getdel],
   MSET: [-3, 'write', mset],
   MSETNX: [-3, 'write', msetnx],
+  MSETEX: [-4, 'write', msetex, LEVEL.FIVE],
   SETRANGE: [4, 'write', setrange],
   APPEND: [3, 'write', append],
   INCR: [2, 'write', (draft, key) => incrby(draft, key, '1')],

@@ -14,8 +14,10 @@ import { BITMAP_ROWS } from './bitmaps.ts';
 import { DUMP_ROWS } from './dump.ts';
 import { EXPIRY_ROWS } from './expiry.ts';
 import { FIELD_EXPIRY_ROWS } from './field-expiry.ts';
+import { GEO_ROWS } from './geo.ts';
 import { GROUP_ROWS } from './groups.ts';
 import { HASH_ROWS } from './hashes.ts';
+import { HYPERLOGLOG_ROWS } from './hyperloglog.ts';
 import { KEY_ROWS } from './keys.ts';
 import { LEASE_ROWS, SKIPPED } from './leases.ts';
 import { LIST_ROWS } from './lists.ts';
@@ -62,6 +64,8 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...DUMP_ROWS,
     ...EXPIRY_ROWS,
     ...BITMAP_ROWS,
+    ...HYPERLOGLOG_ROWS,
+    ...GEO_ROWS,
     ...HASH_ROWS,
     ...FIELD_EXPIRY_ROWS,
     ...LIST_ROWS,

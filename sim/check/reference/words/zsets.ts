@@ -122,11 +122,13 @@ const zrandmember: Run = (draft, key, ...rest) => {
 
 const zscan: Run = (draft, key, ...words) => {
   const find = () => zsetAt(draft, key).hashed;
-  const [cursor, found] = scanOf(draft, find, words, ([member]) => [member]) as [string, string[]];
+  const reply = scanOf(draft, find, words, ([member]) => [member], 'NOSCORES');
+  const [cursor, found] = reply as [string, string[]];
   const { hashed, members, scores } = zsetAt(draft, key);
   const page = hashed.isSmall
     ? members.map(([it]) => it).filter((it) => found.includes(it))
     : found;
+  if (words.some((word) => upper(word) === 'NOSCORES')) return [cursor, page];
   return [cursor, page.flatMap((member) => [member, scoreText(scores.get(member)!)])];
 };
 

@@ -107,6 +107,7 @@ const SENDABLE = ROWS.filter(
 const TITLES: Readonly<Record<string, string>> = {
   string: 'Strings',
   generic: 'Keys',
+  hyperloglog: 'HyperLogLog',
   hash: 'Hashes',
   list: 'Lists',
   set: 'Sets',

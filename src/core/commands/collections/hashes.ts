@@ -210,7 +210,7 @@ const LEVEL_4_ROWS = commands('hash', COMMANDS_LEVEL, [
     'Adds a float to a field', { events: emits('h', 'hincrbyfloat') }],
   ['HRANDFIELD key [count [WITHVALUES]]', -2, READS, ONE_KEY,
     randomCells(HASH, { word: 'WITHVALUES', write: writeValue }), 'Returns random fields', { portion: COUNTED_CELLS }],
-  [`HSCAN ${SCAN_SYNTAX}`, -3, READS, ONE_KEY, scanCells(HASH, writeValue),
+  [`HSCAN ${SCAN_SYNTAX} [NOVALUES]`, -3, READS, ONE_KEY, scanCells(HASH, writeValue),
     'Returns a page of fields and values, and the next cursor', { portion: SCANNED_CELLS }],
 ]);
 

@@ -4,6 +4,7 @@
  */
 import { Glob } from '../../../base/glob.ts';
 import { WORK } from '../../budget.ts';
+import { LEVEL_5 } from '../../settings.ts';
 import { PATTERN_BYTES_MAX, SCAN_BYTES_MAX, SCAN_KEYS_MAX } from '../../transaction.ts';
 import type { Arguments } from '../arguments.ts';
 import { INVALID_CURSOR, LONG_PATTERN_TEXT, readCursor } from '../key-scans.ts';
@@ -12,7 +13,14 @@ import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../repl
 import type { Run } from '../row.ts';
 import { isFull } from '../shorter-replies.ts';
 import type { RespWriter } from '../writer.ts';
-import type { Cells, Collection, CollectionType, Job, Span } from './collection.ts';
+import {
+  type Cells,
+  type Collection,
+  type CollectionType,
+  type Job,
+  type Span,
+  TYPE,
+} from './collection.ts';
 import { countOption } from './words.ts';
 
 const CELLS_DEFAULT = 10;
@@ -21,21 +29,39 @@ const HASHES = 2 ** 31;
 export const SCAN_SYNTAX = 'key cursor [MATCH pattern] [COUNT count]';
 export const SCANNED_CELLS = countOption(CELLS_DEFAULT);
 
+/** By type: the option that leaves out what follows each key. */
+const ONLY_KEYS: Readonly<Record<number, string>> = {
+  [TYPE.HASH]: 'NOVALUES',
+  [TYPE.ZSET]: 'NOSCORES',
+};
+
+interface Options {
+  readonly count: number;
+  readonly glob: Glob | null;
+  readonly hasOnlyKeys: boolean;
+}
+
+/** Redis reads no options for a missing key. */
+const UNREAD: Options = { count: 1, glob: null, hasOnlyKeys: false };
+
 /** The options, or the text of an error. */
-function readOptions(args: Arguments): { count: number; glob: Glob | null } | string {
+function readOptions(args: Arguments, type: CollectionType, level: number): Options | string {
+  const onlyKeys = level < LEVEL_5 ? undefined : ONLY_KEYS[type.code];
+  let hasOnlyKeys = false;
   let count: number | null = CELLS_DEFAULT;
   let pattern = 0;
-  for (let word = 3; word < args.count; word += 2) {
-    if (word + 1 === args.count) return SYNTAX_ERROR_TEXT;
-    if (args.is(word, 'COUNT')) count = args.integer(word + 1);
-    else if (args.is(word, 'MATCH')) pattern = word + 1;
+  for (let word = 3; word < args.count; word++) {
+    if (onlyKeys !== undefined && args.is(word, onlyKeys)) hasOnlyKeys = true;
+    else if (word + 1 === args.count) return SYNTAX_ERROR_TEXT;
+    else if (args.is(word, 'COUNT')) count = args.integer(++word);
+    else if (args.is(word, 'MATCH')) pattern = ++word;
     else return SYNTAX_ERROR_TEXT;
     if (count === null) return NOT_AN_INTEGER_TEXT;
     if (count < 1) return SYNTAX_ERROR_TEXT;
   }
   if (pattern > 0 && args.bytes[pattern]! > PATTERN_BYTES_MAX) return LONG_PATTERN_TEXT;
   const glob = pattern === 0 ? null : new Glob(args.view(pattern));
-  return { count: Math.min(count, SCAN_KEYS_MAX), glob };
+  return { count: Math.min(count, SCAN_KEYS_MAX), glob, hasOnlyKeys };
 }
 
 /** Another order for the one page of a small collection. */
@@ -56,12 +82,12 @@ export const scanCells = (
     if (cursor === null) return out.error(INVALID_CURSOR);
     const collection = keys.collection(args, 1, type);
     if (collection === null) return out.error(WRONG_TYPE_TEXT);
-    const options = collection.exists ? readOptions(args) : { count: 1, glob: null };
+    const options = collection.exists ? readOptions(args, type, keys.level) : UNREAD;
     if (typeof options === 'string') return out.error(options);
     const { isSmall } = collection.cells;
     const order = isSmall ? smallOrder : null;
     const cells = order?.cellsOf(collection) ?? collection.cells;
-    const { glob } = options;
+    const { glob, hasOnlyKeys } = options;
     out.array(2);
     const { mark } = out;
     let found = 0;
@@ -79,7 +105,7 @@ export const scanCells = (
         collection.expiring?.isExpired(key) !== true;
       if (isFound) {
         out.span(key);
-        (order?.writeValue ?? writeValue)?.(out, cells, keys);
+        if (!hasOnlyKeys) (order?.writeValue ?? writeValue)?.(out, cells, keys);
       }
       if (glob !== null) keys.charge(WORK.STEP * glob.takeSteps());
       if (mayEnd && isFull(keys)) {
@@ -91,6 +117,6 @@ export const scanCells = (
     }
     const end = out.mark;
     out.string(`${has ? cells.hash : 0}`);
-    out.array(writeValue === null ? found : 2 * found);
+    out.array(writeValue === null || hasOnlyKeys ? found : 2 * found);
     out.moveBefore(mark, end);
   };

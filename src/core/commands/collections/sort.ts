@@ -1,25 +1,32 @@
-/**
- * SORT and SORT_RO. A pattern in BY or GET would name keys that neither routing nor rights can see.
- * So BY may only turn sorting off, and GET may only ask for the element itself.
- */
-import { COMMANDS_LEVEL } from '../../settings.ts';
+/** SORT and SORT_RO. From feature level 5 on, BY and GET may have patterns (sort-patterns.ts). */
+import { COMMANDS_LEVEL, LEVEL_5 } from '../../settings.ts';
+import { KEY_BYTES_MAX } from '../../types.ts';
 import type { Arguments } from '../arguments.ts';
 import { emitsStored } from '../events.ts';
+import { failureText } from '../failures.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
-import { commands, EXPANDS, GROWS, type Keyword, ONE_KEY, READS, type Run } from '../row.ts';
+import {
+  COMMAND,
+  commands,
+  EXPANDS,
+  GROWS,
+  type KeyWords,
+  ONE_KEY,
+  READS,
+  type Run,
+} from '../row.ts';
 import { readingWork, readLoosely } from '../zsets/scores.ts';
 import { memberOf, orderedOf } from '../zsets/sorted-set.ts';
-import { type Cells, type Job, type Span, TYPE } from './collection.ts';
+import { type Cells, EMPTY, type Job, type Span, TYPE } from './collection.ts';
+import { hasStar, Patterns, refusalOf } from './sort-patterns.ts';
 import { Sorter } from './sorter.ts';
 import { LIST, SET, ZSET } from './types.ts';
 import { ALL_CELLS_COSTLY } from './words.ts';
 
-const NO_PATTERNS = 'is not supported with a pattern. Read the other keys in a script.';
 const NOT_NUMBERS = "ERR One or more scores can't be converted into double";
 /** `strtod` reports a range error below it. */
 const NORMAL_MIN = 2.2250738585072014e-308;
-const STAR = 0x2a;
 /** So many would not fit into any reply. */
 const ELEMENTS_MAX = 2 ** 24;
 
@@ -30,52 +37,80 @@ interface Options {
   offset: number;
   /** Negative: no limit. */
   limit: number;
-  /** The number of `GET #`. */
-  gets: number;
+  /** The word of BY's pattern, or 0. */
+  by: number;
+  /** The words of all GET. */
+  readonly gets: number[];
   /** The word of the destination, or 0. */
   target: number;
+  /** The first option that level 4 refuses, and the first that names other keys. */
+  firstNew: 'BY' | 'GET' | null;
+  firstPattern: 'BY' | 'GET' | null;
+  /** The error that has ended the reading. */
+  fault: string | null;
 }
 
-function readOptions(args: Arguments, mayStore: boolean): Options | string {
-  const options = {
+function readOptions(args: Arguments, mayStore: boolean): Options {
+  const options: Options = {
     isSorting: true,
     isAlpha: false,
     isDown: false,
     offset: 0,
     limit: -1,
-    gets: 0,
+    by: 0,
+    gets: [],
     target: 0,
+    firstNew: null,
+    firstPattern: null,
+    fault: null,
   };
-  for (let word = 2; word < args.count; word++) {
+  for (let word = 2; word < args.count && options.fault === null; word++) {
     const left = args.count - word - 1;
     if (args.is(word, 'ASC') || args.is(word, 'DESC')) options.isDown = args.is(word, 'DESC');
     else if (args.is(word, 'ALPHA')) options.isAlpha = true;
     else if (left >= 2 && args.is(word, 'LIMIT')) {
       const offset = args.integer(++word);
       const limit = args.integer(++word);
-      if (offset === null || limit === null) return NOT_AN_INTEGER_TEXT;
-      options.offset = Math.max(0, offset);
-      options.limit = limit;
+      if (offset === null || limit === null) options.fault = NOT_AN_INTEGER_TEXT;
+      options.offset = Math.max(0, offset ?? 0);
+      options.limit = limit ?? 0;
     } else if (left > 0 && mayStore && args.is(word, 'STORE')) options.target = ++word;
     else if (left > 0 && args.is(word, 'BY')) {
-      if (args.view(++word).includes(STAR)) return `ERR BY option of SORT ${NO_PATTERNS}`;
-      options.isSorting = false;
+      if (hasStar(args, ++word)) {
+        options.by = word;
+        options.firstNew ??= 'BY';
+        options.firstPattern ??= 'BY';
+      } else options.isSorting = false;
     } else if (left > 0 && args.is(word, 'GET')) {
-      if (!args.is(++word, '#')) return `ERR GET option of SORT ${NO_PATTERNS}`;
-      options.gets++;
-    } else return SYNTAX_ERROR_TEXT;
+      options.gets.push(++word);
+      if (args.is(word, '#')) continue;
+      options.firstNew ??= 'GET';
+      if (hasStar(args, word)) options.firstPattern ??= 'GET';
+    } else options.fault = SYNTAX_ERROR_TEXT;
   }
   return options;
 }
 
-const STORE: Keyword = {
-  word: 'STORE',
-  from: 2,
-  isList: false,
-  find(args) {
+const hasLongTarget = (args: Arguments, { target }: Options): boolean =>
+  args.bytes[target]! > KEY_BYTES_MAX;
+
+function faultOf(args: Arguments, options: Options, keys: KeySpace): string | null {
+  const option = keys.level < LEVEL_5 ? options.firstNew : options.firstPattern;
+  const fault = (option === null ? null : refusalOf(option, keys)) ?? options.fault;
+  return fault ?? (hasLongTarget(args, options) ? failureText('KEY_TOO_LARGE') : null);
+}
+
+/**
+ * A version without level 5 finds no destination behind a pattern. A long key makes a logged request
+ * invalid at any level, so such a destination stays hidden, and `faultOf` refuses it.
+ */
+const withTarget = (knowsPatterns: boolean): KeyWords => {
+  const find = (args: Arguments): number => {
     const options = readOptions(args, true);
-    return typeof options === 'string' ? 0 : Math.max(0, options.target - 1);
-  },
+    const isHidden = options.firstNew !== null && (!knowsPatterns || hasLongTarget(args, options));
+    return isHidden || options.fault !== null ? 0 : Math.max(0, options.target - 1);
+  };
+  return [1, 1, 1, { word: 'STORE', from: 2, isList: false, find }];
 };
 
 interface Elements {
@@ -94,46 +129,94 @@ function elementsOf(args: Arguments, keys: KeySpace): Elements | null {
   return { isSet: type === SET, cells, current };
 }
 
-/** Null: an element is no number. */
-function* sorted({ cells, current }: Elements, isAlpha: boolean, keys: KeySpace) {
+/** Gives the element with a rank. */
+type Order = (rank: number) => Span;
+
+/** By the elements, or by the numbers that a pattern gives for them. Null: one is no number. */
+function* sorted(
+  { cells, current }: Elements,
+  isAlpha: boolean,
+  keys: KeySpace,
+  weightOf: (element: Span) => Span | null = (element) => element,
+): Generator<void, Order | null, void> {
   const sorter = new Sorter(keys);
   for (let has = cells.seek(0); has; has = cells.next()) {
     const element = current();
-    const score = isAlpha ? 0 : readLoosely(element, 'refuse');
+    const weight = weightOf(element) ?? EMPTY;
+    const score = isAlpha ? 0 : readLoosely(weight, 'refuse');
     if (score !== 0 && !(Math.abs(score) >= NORMAL_MIN)) return null;
-    if (!isAlpha) keys.spend(readingWork(element.bytes));
+    if (!isAlpha) keys.spend(readingWork(weight.bytes));
     sorter.add(element, score);
     if (keys.isDue) yield;
   }
   yield* sorter.sort();
-  return sorter;
+  return (rank) => sorter.memberOf(sorter.order[rank]!);
+}
+
+/** By the texts that a pattern gives. Missing ones come first. Equal ones keep their order, also with DESC. */
+function* sortedByTexts(
+  { cells, current }: Elements,
+  isDown: boolean,
+  keys: KeySpace,
+  textOf: (element: Span) => Span | null,
+): Generator<void, Order, void> {
+  const [elements, texts] = [new Sorter(keys), new Sorter(keys)];
+  let has = cells.seek(isDown ? cells.count - 1 : 0);
+  for (; has; has = isDown ? cells.previous() : cells.next()) {
+    const text = textOf(current());
+    texts.add(text ?? EMPTY, Number(text !== null));
+    elements.add(current(), 0);
+    if (keys.isDue) yield;
+  }
+  yield* texts.sort();
+  return (rank) => elements.memberOf(texts.order[rank]!);
+}
+
+/** Null: a weight is no number. */
+function* orderOf(elements: Elements, options: Options, patterns: Patterns, keys: KeySpace) {
+  const { isSorting, isAlpha, isDown, by } = options;
+  if (!isSorting || by === 0) return yield* sorted(elements, isAlpha || !isSorting, keys);
+  const weightOf = (element: Span) => patterns.valueFor(by, element);
+  if (isAlpha) return yield* sortedByTexts(elements, isDown, keys, weightOf);
+  return yield* sorted(elements, false, keys, weightOf);
+}
+
+function storedOrder({ cells, current }: Elements): Order {
+  return (rank) => {
+    cells.seek(rank);
+    return current();
+  };
 }
 
 const sort = (mayStore: boolean): Run =>
   function* (args, keys, out): Job {
     const options = readOptions(args, mayStore);
-    if (typeof options === 'string') return out.error(options);
+    const fault = faultOf(args, options, keys);
+    if (fault !== null) return out.error(fault);
     const elements = elementsOf(args, keys);
     if (elements === null) return out.error(WRONG_TYPE_TEXT);
     const { cells, isSet } = elements;
-    const { isSorting, offset, limit, target } = options;
+    const { isSorting, offset, limit, gets, target } = options;
+    const patterns = new Patterns(args, keys);
     // As in Redis, the order of a set reaches neither a key nor a script.
-    const isForced = !isSorting && isSet && (target > 0 || keys.isInScript);
-    const needsSorter = isSorting || isForced;
-    const sorter = needsSorter ? yield* sorted(elements, options.isAlpha || isForced, keys) : null;
-    if (needsSorter && sorter === null) return out.error(NOT_NUMBERS);
+    const isSorted = isSorting || (isSet && (target > 0 || keys.isInScript));
+    const order = isSorted
+      ? yield* orderOf(elements, options, patterns, keys)
+      : storedOrder(elements);
+    if (order === null) return out.error(NOT_NUMBERS);
     const left = Math.max(0, cells.count - offset);
     const count = limit < 0 ? left : Math.min(limit, left);
-    const repeats = Math.max(1, options.gets);
-    const step = options.isDown && (needsSorter || !isSet) ? -1 : 1;
+    const repeats = Math.max(1, gets.length);
+    const step = options.isDown && (isSorted || !isSet) ? -1 : 1;
     const result = target > 0 ? keys.fresh(LIST) : null;
     if (result === null) out.array(Math.min(count * repeats, ELEMENTS_MAX));
     for (let n = 0, rank = step < 0 ? left - 1 : offset; n < count; n++, rank += step) {
-      if (sorter === null) cells.seek(rank);
-      const element = sorter?.memberOf(sorter.order[rank]!) ?? elements.current();
-      for (let copies = repeats; copies > 0; copies--) {
-        if (result === null) out.span(element);
-        else result.cells.insert(result.cells.count, element);
+      const element = order(rank);
+      for (let get = 0; get < repeats; get++) {
+        const value = gets.length === 0 ? element : patterns.valueFor(gets[get]!, element);
+        if (result !== null) result.cells.insert(result.cells.count, value ?? EMPTY);
+        else if (value === null) out.null();
+        else out.span(value);
         if (keys.isDue) yield;
       }
     }
@@ -142,13 +225,15 @@ const sort = (mayStore: boolean): Run =>
     out.integer(result.cells.count);
   };
 
-const OPTIONS = 'key [BY nosort] [LIMIT offset count] [ASC | DESC] [ALPHA]';
+const OPTIONS =
+  'key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]';
+const COSTS = { cost: 'cells', portion: ALL_CELLS_COSTLY } as const;
 
 // biome-ignore format: a table
 export const SORT_COMMANDS = commands('generic', COMMANDS_LEVEL, [
-  [`SORT ${OPTIONS} [STORE destination]`, -2, GROWS | EXPANDS, [1, 1, 1, STORE], sort(true),
+  [`SORT ${OPTIONS} [STORE destination]`, -2, GROWS | EXPANDS | COMMAND.USES_RIGHTS, withTarget(true), sort(true),
     'Returns or stores the elements of a list, set or sorted set in order',
-    { events: emitsStored('l', 'sortstore'), cost: 'cells', portion: ALL_CELLS_COSTLY }],
-  [`SORT_RO ${OPTIONS}`, -2, READS, ONE_KEY, sort(false),
-    'The same as SORT without STORE, as a read', { cost: 'cells', portion: ALL_CELLS_COSTLY }],
+    { ...COSTS, events: emitsStored('l', 'sortstore'), keysAtLevel4: withTarget(false) }],
+  [`SORT_RO ${OPTIONS}`, -2, READS | COMMAND.USES_RIGHTS, ONE_KEY, sort(false),
+    'The same as SORT without STORE, as a read', COSTS],
 ]);

@@ -1,5 +1,5 @@
 /** The commands that write whole values, and their options. */
-import { TRANSACTIONS_LEVEL } from '../../settings.ts';
+import { LEVEL_5, TRANSACTIONS_LEVEL } from '../../settings.ts';
 import { CONDITION, EXPIRY, TX } from '../../transaction.ts';
 import { STATUS } from '../../types.ts';
 import type { Arguments } from '../arguments.ts';
@@ -7,6 +7,7 @@ import { invalidTime, readTime, type TimeUnit, UNITS } from '../expiry.ts';
 import {
   COUNT,
   either,
+  error,
   NULL,
   OK,
   type Reply,
@@ -30,6 +31,7 @@ import {
 const TIMES = ['EX', 'PX', 'EXAT', 'PXAT'] as const;
 const SET_OPTIONS = [...TIMES, 'KEEPTTL', 'NX', 'XX', 'IFEQ', 'IFNE', 'GET'] as const;
 const GETEX_OPTIONS = [...TIMES, 'PERSIST'] as const;
+const MSETEX_OPTIONS = [...TIMES, 'KEEPTTL', 'NX', 'XX'] as const;
 type Option = (typeof SET_OPTIONS | typeof GETEX_OPTIONS)[number];
 
 export const CONDITIONS = {
@@ -165,6 +167,27 @@ const msetnx: Translate = (call) => {
   return WAS_LAST_SET;
 };
 
+const msetex: Translate = ({ args, payload }) => {
+  const count = args.integer(1) ?? 0;
+  if (count < 1 || count !== (count | 0)) return error('ERR invalid numkeys value or out of range');
+  const end = 2 + 2 * count;
+  const options = end > args.count ? null : readOptions(args, end, MSETEX_OPTIONS);
+  if (options === null) return SYNTAX_ERROR;
+  const { condition, expiry } = options;
+  const unit = unitOf(options);
+  const ms = unit === null ? 0 : readPositiveTime(args, options.timeWord, unit);
+  if (typeof ms !== 'number') return ms;
+  payload.expect(args);
+  for (let word = 2, later = 2 * count - 1; condition !== null && word < end; word += 2, later--) {
+    payload.add(TX.CHECK, args, word).condition(CONDITIONS[condition]).number(later);
+  }
+  for (let word = 2; word < end; word += 2) {
+    payload.add(TX.SET, args, word).value(args, word + 1);
+    if (expiry !== null) payload.expiry(unit?.expiry ?? EXPIRY.KEEP, ms);
+  }
+  return WAS_LAST_SET;
+};
+
 // biome-ignore format: a table
 export const SET_COMMANDS = translated('string', TRANSACTIONS_LEVEL, [
   ['SET key value [NX | XX | IFEQ expected | IFNE expected] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]', -3, GROWS | NATIVE | BLIND, ONE_KEY, set,
@@ -180,4 +203,10 @@ export const SET_COMMANDS = translated('string', TRANSACTIONS_LEVEL, [
   ['MSET key value [key value ...]', -3, GROWS | BLIND, PAIRS, mset, 'Sets several values at once'],
   ['MSETNX key value [key value ...]', -3, GROWS, PAIRS, msetnx,
     'Sets several values if all keys are missing'],
+]);
+
+// biome-ignore format: a table
+export const MSETEX_COMMANDS = translated('string', LEVEL_5, [
+  ['MSETEX numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]', -4, GROWS | BLIND, [0, 0, 2, 1], msetex,
+    'Sets several values, with an optional condition and expiry'],
 ]);

@@ -18,6 +18,8 @@ import { addMember, changeScore, memberOf, orderedKey, orderedOf } from './sorte
 
 const OPTION_WORDS = ['NX', 'XX', 'GT', 'LT', 'CH', 'INCR'] as const;
 const [NX, XX, GT, LT, CH, INCR] = [1, 2, 4, 8, 16, 32] as const;
+/** Some bits of the options, for `setScore`. */
+export const ADDING = { NX, XX, CH } as const;
 const NOT_A_FLOAT = failureText('NOT_A_FLOAT');
 const NAN_SCORE = 'ERR resulting score is not a number (NaN)';
 
@@ -47,7 +49,7 @@ const allows = (options: number, old: number, score: number): boolean =>
   ((options & LT) === 0 || score < old);
 
 /** Returns whether the reply counts the member. */
-function setScore(zset: Collection, member: Span, score: number, options: number): boolean {
+export function setScore(zset: Collection, member: Span, score: number, options: number): boolean {
   if ((options & XX) === 0) {
     if (addMember(zset, member, score)) return true;
   } else if (!zset.cells.find(member)) return false;
@@ -211,6 +213,6 @@ export const MEMBER_COMMANDS = commands('sorted-set', COMMANDS_LEVEL, [
     'Counts the members after a member'],
   ['ZRANDMEMBER key [count [WITHSCORES]]', -2, READS, ONE_KEY, zrandmember,
     'Returns random members', { portion: COUNTED_CELLS }],
-  [`ZSCAN ${SCAN_SYNTAX}`, -3, READS, ONE_KEY, zscan,
+  [`ZSCAN ${SCAN_SYNTAX} [NOSCORES]`, -3, READS, ONE_KEY, zscan,
     'Returns a page of members and scores, and the next cursor', { portion: SCANNED_CELLS }],
 ]);

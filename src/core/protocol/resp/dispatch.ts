@@ -13,7 +13,7 @@ import { ACCESS, RIGHT } from '../../access/rights.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import { isPlainGetOrSet } from '../../commands/frequent.ts';
 import { error, OK, REPLIES, type Reply, refusal, VALUE } from '../../commands/replies.ts';
-import { COMMAND, hasFlag, lastKey } from '../../commands/row.ts';
+import { CARRIES_RIGHTS, COMMAND, hasFlag, lastKey } from '../../commands/row.ts';
 import { hasLongKey, storeCommand } from '../../commands/table.ts';
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import { CONDITION, EXPIRY, TX, TX_BYTES_MAX, TX_COMMAND_BYTES } from '../../transaction.ts';
@@ -205,7 +205,7 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   if (command === null || hasFlag(command, NOT_PLAIN)) return false;
   if (hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX) return false;
   if (args.spanBytes > PLAIN_BYTES_MAX || call.gate.restricts(state.login)) return false;
-  if (hasFlag(command, COMMAND.SCRIPT) && state.login.user!.encodedRights.length > 0) return false;
+  if (hasFlag(command, CARRIES_RIGHTS) && state.login.user!.encodedRights.length > 0) return false;
   if (call.server.level() < Math.max(command.level, COMMANDS_LEVEL)) return false;
   const { counts } = call.activity;
   const isAgain = counts.commands[state.lastCommand]!.name === command.name;
@@ -225,7 +225,7 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
 export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   const { call, frame } = out;
   const { payload, list } = call;
-  const rights = (list.flags & COMMAND.SCRIPT) === 0 ? NONE : state.login.user!.encodedRights;
+  const rights = (list.flags & CARRIES_RIGHTS) === 0 ? NONE : state.login.user!.encodedRights;
   if (payload.hasLongKey || Math.max(payload.used, list.used + rights.length) > TX_BYTES_MAX) {
     const code = payload.hasLongKey ? 'KEY_TOO_LARGE' : 'TRANSACTION_TOO_LARGE';
     if (call.blocks && state.watch !== null) state.watch.isBroken = true;

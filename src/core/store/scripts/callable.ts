@@ -13,7 +13,7 @@ import {
   translated,
 } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
-import { LEVEL_5 } from '../../settings.ts';
+import { COMMANDS_LEVEL, LEVEL_5 } from '../../settings.ts';
 import type { StoreState } from '../state.ts';
 import { NODE_COMMANDS } from './about-nodes.ts';
 
@@ -61,7 +61,15 @@ const select: Translate = (call) => {
 const isCallable = (command: Command): boolean =>
   command.group !== 'scripting' && !hasFlag(command, COMMAND.ADMIN | COMMAND.CATALOG);
 
-const indexAt = indexByLevel<Translate>([
+/** Where a row's keys have changed, a script at level 4 is checked as the release checks it. */
+const releasedRows = (rows: readonly Callable[]): Callable[] =>
+  rows.some(({ level }) => level > COMMANDS_LEVEL)
+    ? []
+    : rows.flatMap((row) =>
+        row.keysAtLevel4 === null ? [] : [{ ...row, keys: row.keysAtLevel4 }],
+      );
+
+const CALLABLE: readonly Callable[] = [
   ...STORE_COMMANDS.filter(isCallable),
   ...NODE_COMMANDS,
   ...translated<Translate>('connection', 0, [
@@ -70,7 +78,9 @@ const indexAt = indexByLevel<Translate>([
     ['TIME', 1, LOCAL, NO_KEY, time, ''],
     ['SELECT', 2, LOCAL, NO_KEY, select, ''],
   ]),
-]);
+];
+
+const indexAt = indexByLevel(CALLABLE, releasedRows);
 
 /** Redis' commands about a connection, a node or scripts. A level's own rows come first. */
 const OUTSIDE = (

@@ -1,5 +1,6 @@
 /** What a command that runs from its words gets: the draft as its key space, and a place for steps. */
 
+import { ACCESS } from '../../access/rights.ts';
 import { WORK } from '../../budget.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import type { WholeGroup } from '../../commands/backup.ts';
@@ -30,6 +31,7 @@ import type { Draft, DraftKey } from './draft.ts';
 import { DraftMessages } from './draft-messages.ts';
 import { beginEdit, copyValue, lengthOf, readRange, writeAt } from './draft-values.ts';
 import { spareBytes } from './margin.ts';
+import { swapDatabases } from './swap.ts';
 
 const NONE = new Uint8Array(0);
 
@@ -101,6 +103,14 @@ export class StoreCall implements ScriptCall, KeySpace {
 
   get ordered(): OrderedKeys {
     return this.#draft.ordered;
+  }
+
+  get isOnlyGroup(): boolean {
+    return this.state.settings!.groupCount === 1;
+  }
+
+  get mayReadAll(): boolean {
+    return this.state.scratch.transaction.list.rights.allowsKeys(ACCESS.READ, this.database, '');
   }
 
   select(database: number): void {
@@ -255,6 +265,14 @@ export class StoreCall implements ScriptCall, KeySpace {
   replace(key: StringKey, value: Uint8Array): void {
     this.#draft.setValue(key as DraftKey, value, 0, value.length);
     (key as DraftKey).deadline = NO_DEADLINE;
+  }
+
+  update(key: StringKey, value: Uint8Array): void {
+    this.#draft.setValue(key as DraftKey, value, 0, value.length);
+  }
+
+  swap(one: number, other: number): Generator<void, boolean, void> {
+    return swapDatabases(this.#draft, this, one, other);
   }
 
   remove(key: StringKey): void {

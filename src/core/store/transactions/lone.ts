@@ -9,7 +9,7 @@
  * 4. SET with a time to live needs no draft (timed-set.ts).
  */
 import type { CommandView } from '../../command.ts';
-import { COMMAND, type Command, ONE_KEY } from '../../commands/row.ts';
+import { CARRIES_RIGHTS, COMMAND, type Command, ONE_KEY } from '../../commands/row.ts';
 import type { ResultLane } from '../../results.ts';
 import { OPERATION } from '../../types.ts';
 import { isRestoring } from '../restore.ts';
@@ -24,8 +24,8 @@ import { beginCommand, beginWords, continueWords, endCommand, pushReplies } from
 
 /** These commands are admitted by rules of their own. */
 const SPECIAL = COMMAND.CATALOG | COMMAND.RESTORES;
-/** These may do more than change their key. */
-const WIDE = COMMAND.SPANS_KEYS | COMMAND.MOVES | COMMAND.SCRIPT | COMMAND.PUBLISHES;
+/** These may do more than read or change their key. */
+const WIDE = COMMAND.SPANS_KEYS | COMMAND.MOVES | CARRIES_RIGHTS | COMMAND.PUBLISHES;
 
 /** As `runWords`. False: the request is of another kind, and nothing has happened. */
 export function tryLone(

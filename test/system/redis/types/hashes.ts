@@ -3,6 +3,7 @@ import { LEVEL_5 } from '../../../../src/core/settings.ts';
 import type { Words } from '../random-commands.ts';
 import type { TypeTest } from './index.ts';
 import {
+  hasOnlyKeys,
   I64_MAX,
   I64_MIN,
   keyOf,
@@ -78,6 +79,6 @@ export const HASHES: TypeTest = {
     HKEYS: inAnyOrder(1),
     HVALS: inAnyOrder(1),
     HRANDFIELD: sampled,
-    HSCAN: (reply) => scanned(reply, 2),
+    HSCAN: (reply, words) => scanned(reply, hasOnlyKeys(words) ? 1 : 2),
   },
 };

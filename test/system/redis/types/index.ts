@@ -1,11 +1,15 @@
 /** What the differential test knows about collections, one file for each type. */
 import type { RespReply } from '../../../../src/core/protocol/resp/client.ts';
 import type { RandomCommands, Words } from '../random-commands.ts';
+import { ACROSS_KEYS } from './across-keys.ts';
 import { BLOCKING } from './blocking.ts';
 import { DUMPS } from './dumps.ts';
 import { FUNCTIONS } from './functions.ts';
+import { GEO } from './geo.ts';
 import { HASH_FIELDS } from './hash-fields.ts';
 import { HASHES } from './hashes.ts';
+import { HYPERLOGLOGS } from './hyperloglog.ts';
+import { LATER_OPTIONS } from './later-options.ts';
 import { LISTS } from './lists.ts';
 import { REPORTS } from './reports.ts';
 import { SETS } from './sets.ts';
@@ -34,6 +38,9 @@ export const TYPE_TESTS: readonly TypeTest[] = [
   DUMPS,
   FUNCTIONS,
   REPORTS,
+  HYPERLOGLOGS,
+  GEO,
+  ACROSS_KEYS,
 ];
 
 /** Commands that Redis 7.2 lacks. They run apart, so `kinds` also draws what fills their keys. */
@@ -42,4 +49,4 @@ export interface ValkeyTest extends TypeTest {
   readonly names: readonly string[];
 }
 
-export const VALKEY_TESTS: readonly ValkeyTest[] = [HASH_FIELDS];
+export const VALKEY_TESTS: readonly ValkeyTest[] = [HASH_FIELDS, LATER_OPTIONS];

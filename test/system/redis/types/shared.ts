@@ -47,6 +47,9 @@ export function unordered(reply: RespReply, size = 1): string {
 export const scanned = ({ items: [cursor, page] }: RespReply, size: number): string =>
   `${latin1(cursor!.bytes)} ${unordered(page!, size)}`;
 
+export const hasOnlyKeys = (scan: Words): boolean =>
+  scan.some((word) => /^no(values|scores)$/i.test(word));
+
 export const SAMPLE_COUNTS = ['0', '1', '3', '-1', '-7', '100000', I64_MAX, I64_MIN];
 
 /** All items must be the same if the count asks for all. Else only the shape must. */

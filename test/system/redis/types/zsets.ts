@@ -7,6 +7,7 @@ import type { RespReply } from '../../../../src/core/protocol/resp/client.ts';
 import type { RandomCommands, Words } from '../random-commands.ts';
 import type { TypeTest } from './index.ts';
 import {
+  hasOnlyKeys,
   I64_MAX,
   I64_MIN,
   keyOf,
@@ -232,6 +233,6 @@ export const ZSETS: TypeTest = {
   views: {
     ...Object.fromEntries(WITH_SCORES.map((name) => [name, unsigned])),
     ZRANDMEMBER: (reply, words) => sampled(withUnsignedItems(reply), words),
-    ZSCAN: scannedScores,
+    ZSCAN: (reply, words) => (hasOnlyKeys(words) ? scanned(reply, 1) : scannedScores(reply)),
   },
 };

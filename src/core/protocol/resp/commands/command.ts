@@ -143,12 +143,15 @@ function writeKeySpecifications(out: RespWriter, command: Described): void {
     out.string('find_keys');
     writeSearch(out, type, spec);
   };
-  out.set(Number(first > 0) + Number(more !== 0));
+  const synonym = typeof more === 'number' ? undefined : more.synonym;
+  out.set(Number(first > 0) + Number(more !== 0) + Number(synonym !== undefined));
   const lastkey = last < 0 ? last : last - first;
   if (first > 0) write(first, 'range', { lastkey, keystep, limit: 0 });
   if (typeof more !== 'number') {
-    write(more, 'range', { lastkey: more.isList ? -1 : 0, keystep: 1, limit: more.isList ? 2 : 0 });
-  } else if (more > 0) write(more, 'keynum', { keynumidx: 0, firstkey: 1, keystep: 1 });
+    const spec = { lastkey: more.isList ? -1 : 0, keystep: 1, limit: more.isList ? 2 : 0 };
+    write(more, 'range', spec);
+    if (synonym !== undefined) write({ ...more, word: synonym }, 'range', spec);
+  } else if (more > 0) write(more, 'keynum', { keynumidx: 0, firstkey: 1, keystep: keystep || 1 });
 }
 
 function writeInfo(out: RespWriter, entry: Entry<Answer>): void {
@@ -157,7 +160,7 @@ function writeInfo(out: RespWriter, entry: Entry<Answer>): void {
   out.string(command.name);
   out.integer(command.arity);
   writeStatuses(out, flagsOf(command));
-  for (let n = 0; n < 3; n++) out.integer(command.keys[n] as number);
+  for (let n = 0; n < 3; n++) out.integer(command.keys[0] === 0 ? 0 : (command.keys[n] as number));
   writeStatuses(out, categoriesOf(command));
   // Tips are for clients of a Redis Cluster.
   out.set(0);

@@ -1,0 +1,235 @@
+/**
+ * The geo commands. A search tests every member, so it checks the real store's choice of tiles.
+ *
+ * It shares sines and digits with the real store; tests compare those with Redis. It does not know the
+ * order of tiles, so workloads always ask for an order, and never for ANY. It knows few errors.
+ */
+import { formatFixed, roundToEven } from '../../../../src/base/double.ts';
+import {
+  angleOf,
+  arcSine,
+  cosine,
+  PI,
+  sine,
+  squareRoot,
+} from '../../../../src/base/trigonometry.ts';
+import type { Draft } from '../draft.ts';
+import { NEVER } from '../key-space.ts';
+import { LEVEL } from '../operands.ts';
+import {
+  fail,
+  integer,
+  NULL_ARRAY,
+  type Reply,
+  type Rows,
+  type Run,
+  SYNTAX,
+  upper,
+} from './row.ts';
+import { compareTexts, type Scored, scoreIn } from './scores.ts';
+import { SortedSet, zsetAt } from './sorted-set.ts';
+import { ZSET_ROWS } from './zsets.ts';
+
+type Point = readonly [longitude: number, latitude: number];
+
+const LIMITS: Point = [180, 85.05112878];
+const LINES = 2 ** 26;
+const EARTH = 6372797.560856;
+const UNITS: Readonly<Record<string, number>> = { M: 1, KM: 1000, FT: 0.3048, MI: 1609.34 };
+
+const unitIn = (word: string): number =>
+  UNITS[upper(word)] ?? fail('unsupported unit provided. please use M, KM, FT, MI');
+
+function pointIn(words: string[]): Point {
+  const point = words.splice(0, 2).map((word) => scoreIn(word)) as [number, number];
+  if (point.every((degrees, axis) => Math.abs(degrees) <= LIMITS[axis]!)) return point;
+  fail(`invalid longitude,latitude pair ${point.map((it) => formatFixed(it, 6))}`);
+}
+
+/** 52 binary digits, of the column and the row in turn. */
+function digitsOf(point: Point, limits: Point): string {
+  const [column, row] = limits.map((max, axis) => {
+    const line = Math.floor(((point[axis]! + max) / (2 * max)) * LINES);
+    return line.toString(2).padStart(26, '0').slice(-26);
+  });
+  return [...column!].map((digit, at) => digit + row![at]).join('');
+}
+
+function pointOf(score: number): Point {
+  const bits = score >= 2 ** 64 ? 0n : BigInt(Math.trunc(Math.max(score, -(2 ** 63))));
+  const digits = [...BigInt.asUintN(64, bits).toString(2).padStart(64, '0')];
+  return LIMITS.map((max, axis) => {
+    const line = Number.parseInt(digits.filter((_, at) => at % 2 === axis).join(''), 2);
+    const edge = (at: number): number => ((at % 2 ** 32) / LINES) * (2 * max) - max;
+    return Math.min(max, (edge(line) + edge(line + 1)) / 2);
+  }) as [number, number];
+}
+
+function memberAt(zset: SortedSet, member: string): Point | null {
+  const score = zset.scores.get(member);
+  return score === undefined ? null : pointOf(score);
+}
+
+const radians = (point: Point) => point.map((it) => it * (PI / 180)) as [number, number];
+
+function distance(from: Point, to: Point): number {
+  const [[x1, y1], [x2, y2]] = [radians(from), radians(to)];
+  if (x1 === x2) return EARTH * Math.abs(y2 - y1);
+  const [u, v] = [sine((y2 - y1) / 2), sine((x2 - x1) / 2)];
+  return 2 * EARTH * arcSine(squareRoot(Math.min(1, u * u + cosine(y1) * cosine(y2) * v * v)));
+}
+
+const distanceText = (value: number): string =>
+  `${roundToEven(value * 10_000)}`.padStart(5, '0').replace(/....$/, '.$&');
+
+const pointReply = (point: Point): Reply =>
+  point.map((degrees) => {
+    const text = formatFixed(degrees, 17).replace(/\.?0+$/, '');
+    return { resp2: text, resp3: { raw: `,${text}\r\n` } };
+  });
+
+const onZset = (name: string): Run => ZSET_ROWS[name]![2];
+
+const geoadd: Run = (draft, key, ...words) => {
+  const options: string[] = [];
+  while (/^(NX|XX|CH)$/.test(upper(words[0]))) options.push(upper(words.shift()));
+  if (words.length % 3 > 0 || (options.includes('NX') && options.includes('XX'))) fail(SYNTAX);
+  while (words.length > 0) {
+    options.push(`${Number.parseInt(digitsOf(pointIn(words), LIMITS), 2)}`, words.shift()!);
+  }
+  return onZset('ZADD')(draft, key, ...options);
+};
+
+const eachMember =
+  (reply: (point: Point) => Reply, missing: Reply): Run =>
+  (draft, key, ...members) => {
+    const zset = zsetAt(draft, key);
+    return members.map((member) => memberAt(zset, member)).map((it) => (it ? reply(it) : missing));
+  };
+
+const geohash = (point: Point): string =>
+  `${digitsOf(point, [180, 90]).slice(0, 50)}00000`.replace(
+    /.{5}/g,
+    (digits) => '0123456789bcdefghjkmnpqrstuvwxyz'[Number.parseInt(digits, 2)]!,
+  );
+
+const geodist: Run = (draft, key, one, other, unit = 'M', ...rest) => {
+  const meters = rest.length > 0 ? fail(SYNTAX) : unitIn(unit);
+  const [from, to] = [one, other].map((member) => memberAt(zsetAt(draft, key), member));
+  return from && to ? distanceText(distance(from, to) / meters) : null;
+};
+
+interface Shape {
+  readonly center: Point;
+  readonly unit: number;
+  holds(point: Point): boolean;
+}
+
+function polygonIn(words: string[]): Shape {
+  const length = Number(words.shift());
+  if (length < 3) fail('GEOSEARCH BYPOLYGON must have at least 3 vertices');
+  const vertices = Array.from({ length }, () => pointIn(words));
+  const sum = (part: (x: number, y: number) => number): number =>
+    vertices.reduce((total, vertex) => total + part(...radians(vertex)), 0);
+  const x = sum((east, north) => cosine(north) * cosine(east));
+  const y = sum((east, north) => cosine(north) * sine(east));
+  const z = sum((_, north) => sine(north));
+  const center = [angleOf(x, y), angleOf(squareRoot(x * x + y * y), z)].map(
+    (it) => it / (PI / 180),
+  );
+  const holds = ([east, north]: Point): boolean => {
+    const crossed = vertices.filter(([x1, y1], at) => {
+      const [x2, y2] = vertices.at(at - 1)!;
+      return y1 > north !== y2 > north && east < x1 + ((x2 - x1) * (north - y1)) / (y2 - y1);
+    });
+    return crossed.length % 2 === 1;
+  };
+  return { center: center as [number, number], unit: 1, holds };
+}
+
+/** The center comes first, and then the size. */
+function shapeIn(words: string[], zset: SortedSet): Shape {
+  const origin = upper(words.shift());
+  if (origin === 'BYPOLYGON') return polygonIn(words);
+  const found = origin === 'FROMLONLAT' ? pointIn(words) : memberAt(zset, words.shift()!);
+  const center = found ?? (zset.size > 0 ? fail('could not decode requested zset member') : LIMITS);
+  const sizes = words.splice(0, upper(words[0]) === 'BYBOX' ? 3 : 2).slice(1);
+  if (Number(sizes[0]) < 0) fail('radius cannot be negative');
+  const unit = unitIn(words.shift()!);
+  const [width, height] = sizes.map((size) => scoreIn(size) * unit) as [number, number?];
+  const holds = (point: Point): boolean =>
+    height === undefined
+      ? distance(center, point) <= width
+      : distance([0, point[1]], [0, center[1]]) <= height / 2 &&
+        distance(point, [center[0], point[1]]) <= width / 2;
+  return { center, unit, holds };
+}
+
+function optionsIn(words: string[], stores: 'never' | 'always' | 'by-option') {
+  const options = new Map<string, string>();
+  while (words.length > 0) {
+    const name = upper(words.shift());
+    const hasKey = stores === 'by-option' && name.startsWith('STORE');
+    if (name === 'COUNT' && integer(words[0]!) < 1n) fail('COUNT must be > 0');
+    if (name === 'COUNT' || hasKey) options.set(name, words.shift()!);
+    else if (/^(ASC|DESC|WITH(DIST|HASH|COORD))$/.test(name)) options.set(name, '');
+    else options.set(name === 'STOREDIST' && stores === 'always' ? name : fail(SYNTAX), '');
+  }
+  return options;
+}
+
+function search(draft: Draft, key: string, words: string[], into: string | boolean): Reply {
+  const zset = zsetAt(draft, key);
+  const { center, unit, holds } = shapeIn(words, zset);
+  const options = optionsIn(words, into === true ? 'by-option' : into ? 'always' : 'never');
+  const sign = options.has('DESC') ? -1 : 1;
+  const found = zset.members
+    .filter(([, score]) => score >= 0 && score < LINES * LINES && holds(pointOf(score)))
+    .map(([member, score]) => ({ member, score, meters: distance(center, pointOf(score)) }))
+    .sort((a, b) => sign * (a.meters - b.meters) || compareTexts(a.member, b.member))
+    .slice(0, Number(options.get('COUNT') ?? zset.size));
+  const target = into === true ? (options.get('STORE') ?? options.get('STOREDIST')) : into;
+  if (!target) {
+    return found.map(({ member, score, meters }) => {
+      const details = [
+        ...(options.has('WITHDIST') ? [distanceText(meters / unit)] : []),
+        ...(options.has('WITHHASH') ? [Math.trunc(score)] : []),
+        ...(options.has('WITHCOORD') ? [pointReply(pointOf(score))] : []),
+      ];
+      return details.length > 0 ? [member, ...details] : member;
+    });
+  }
+  const members = found.map(
+    ({ member, score, meters }): Scored => [
+      member,
+      options.has('STOREDIST') ? meters / unit : score,
+    ],
+  );
+  if (members.length === 0) draft.remove(target);
+  else draft.put(target, SortedSet.EMPTY.with(draft, members), NEVER);
+  return members.length;
+}
+
+const radius =
+  (origin: 'FROMLONLAT' | 'FROMMEMBER', mayStore: boolean): Run =>
+  (draft, key, ...words) => {
+    const center = words.splice(0, origin === 'FROMLONLAT' ? 2 : 1);
+    // Around a member of a missing key, the radius is not read.
+    if (origin === 'FROMMEMBER' && zsetAt(draft, key).size === 0) words.splice(0, 2, '0', 'M');
+    return search(draft, key, [origin, ...center, 'BYRADIUS', ...words], mayStore);
+  };
+
+const { FIVE } = LEVEL;
+
+export const GEO_ROWS: Rows = {
+  GEOADD: [-5, 'write', geoadd, FIVE],
+  GEOPOS: [-2, 'read', eachMember(pointReply, NULL_ARRAY), FIVE],
+  GEOHASH: [-2, 'read', eachMember(geohash, null), FIVE],
+  GEODIST: [-4, 'read', geodist, FIVE],
+  GEOSEARCH: [-7, 'read', (draft, key, ...words) => search(draft, key, words, false), FIVE],
+  GEOSEARCHSTORE: [-8, 'write', (draft, to, key, ...words) => search(draft, key, words, to), FIVE],
+  GEORADIUS: [-6, 'write', radius('FROMLONLAT', true), FIVE],
+  GEORADIUS_RO: [-6, 'read', radius('FROMLONLAT', false), FIVE],
+  GEORADIUSBYMEMBER: [-5, 'write', radius('FROMMEMBER', true), FIVE],
+  GEORADIUSBYMEMBER_RO: [-5, 'read', radius('FROMMEMBER', false), FIVE],
+};

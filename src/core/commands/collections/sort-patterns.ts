@@ -1,0 +1,73 @@
+/**
+ * The patterns of SORT's BY and GET. An element takes the place of the first star, which gives the
+ * name of a string. With `->field` at the end it is that of a hash.
+ */
+import { WORK } from '../../budget.ts';
+import { LEVEL_5 } from '../../settings.ts';
+import { KEY_BYTES_MAX } from '../../types.ts';
+import { Arguments } from '../arguments.ts';
+import type { KeySpace } from '../key-space.ts';
+import { type Span, spanOf, TYPE, viewOf } from './collection.ts';
+import { HASH } from './types.ts';
+
+const [STAR, DASH, GREATER] = [0x2a, 0x2d, 0x3e] as const;
+
+export const hasStar = (args: Arguments, word: number): boolean => args.view(word).includes(STAR);
+
+/** Why this option cannot have a pattern, or null. Neither routing nor the node's check sees its keys. */
+export function refusalOf(option: 'BY' | 'GET', keys: KeySpace): string | null {
+  const start = `ERR ${option} option of SORT`;
+  if (keys.level < LEVEL_5) {
+    return `${start} is not supported with a pattern. Read the other keys in a script.`;
+  }
+  if (!keys.isOnlyGroup) return `${start} denied with several groups.`;
+  return keys.mayReadAll ? null : `${start} denied due to insufficient ACL permissions.`;
+}
+
+/** Where the key's part of a pattern ends. */
+function arrowIn(pattern: Uint8Array, star: number): number {
+  for (let at = star + 1; at + 2 < pattern.length; at++) {
+    if (pattern[at] === DASH && pattern[at + 1] === GREATER) return at;
+  }
+  return pattern.length;
+}
+
+export class Patterns {
+  /** Its only word is the name that is being looked up. */
+  readonly #name = new Arguments();
+  readonly #args: Arguments;
+  readonly #keys: KeySpace;
+
+  constructor(args: Arguments, keys: KeySpace) {
+    this.#args = args;
+    this.#keys = keys;
+  }
+
+  /** What the pattern in `word` gives for an element. It is valid until the next call. Null: nothing. */
+  valueFor(word: number, element: Span): Span | null {
+    if (this.#args.is(word, '#')) return element;
+    const keys = this.#keys;
+    const pattern = this.#args.view(word);
+    keys.charge(WORK.KEY / 4 + pattern.length + element.bytes);
+    keys.spend(2 * WORK.KEY);
+    const star = pattern.indexOf(STAR);
+    const arrow = arrowIn(pattern, star);
+    const nameBytes = arrow - 1 + element.bytes;
+    if (star < 0 || nameBytes > KEY_BYTES_MAX) return null;
+    // The request keeps the name, so each needs bytes of its own.
+    const bytes = new Uint8Array(nameBytes);
+    bytes.set(pattern.subarray(0, star));
+    bytes.set(viewOf(element), star);
+    bytes.set(pattern.subarray(star + 1, arrow), star + element.bytes);
+    const name = this.#name;
+    name.begin(bytes);
+    name.push(0, nameBytes);
+    const type = keys.typeOf(name, 0);
+    if (arrow === pattern.length) {
+      return type === TYPE.STRING ? spanOf(keys.bytes(keys.anyKey(name, 0))) : null;
+    }
+    const hash = type === TYPE.HASH ? keys.collection(name, 0, HASH) : null;
+    const fields = hash?.expiring ?? hash?.cells;
+    return fields?.find(spanOf(pattern.subarray(arrow + 2))) ? fields.value : null;
+  }
+}

@@ -69,7 +69,7 @@ function modeFault({ flags, prefixes }: Options, old: Tracking | null): string |
     return `You can't switch BCAST mode on/off ${SWITCH_FIRST}`;
   }
   if (isBcast && (isIn || isOut)) return 'OPTIN and OPTOUT are not compatible with BCAST';
-  if (isIn && isOut) return "You can't use both OPTIN and OPTOUT";
+  if (isIn && isOut) return "You can't specify both OPTIN mode and OPTOUT mode";
   const switches = (isIn && old?.mode === 'optout') || (isOut && old?.mode === 'optin');
   return switches ? `You can't switch OPTIN/OPTOUT mode ${SWITCH_FIRST}` : null;
 }

@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import net from 'node:net';
 import type { Address } from '../../../src/client/address.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
-import { latin1 } from '../../../src/core/commands/arguments.ts';
+import { COMMAND_WORDS_MAX, latin1 } from '../../../src/core/commands/arguments.ts';
 import { encodeCommands, type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../../src/core/types.ts';
@@ -258,9 +258,11 @@ class Run {
   }
 }
 
-/** Whether `text` announces a string that we refuse at once, while Redis waits for it. */
+/** Whether `text` announces a string or an array that we refuse at once, while Redis waits for it. */
 function exceedsOnlyOurLimit(text: string): boolean {
   const lengths = [...text.matchAll(/\$(\d+)\r/g)].map(([, digits]) => Number(digits));
+  const counts = [...text.matchAll(/\*(\d+)\r/g)].map(([, digits]) => Number(digits));
+  if (counts.some((words) => words > COMMAND_WORDS_MAX && words < 2 ** 31)) return true;
   return lengths.some((bytes) => bytes > VALUE_BYTES_MAX && bytes <= REDIS_VALUE_BYTES_MAX);
 }
 

@@ -2,7 +2,7 @@
  * The geo commands. A search tests every member, so it checks the real store's choice of tiles.
  *
  * It shares sines and digits with the real store; tests compare those with Redis. It does not know the
- * order of tiles, so workloads always ask for an order, and never for ANY. It knows few errors.
+ * order of tiles, so workloads always ask for an order, and never for ANY.
  */
 import { formatFixed, roundToEven } from '../../../../src/base/double.ts';
 import {
@@ -16,6 +16,7 @@ import {
 import type { Draft } from '../draft.ts';
 import { NEVER } from '../key-space.ts';
 import { LEVEL } from '../operands.ts';
+import { integerOf } from '../values.ts';
 import {
   fail,
   integer,
@@ -126,8 +127,10 @@ interface Shape {
 }
 
 function polygonIn(words: string[]): Shape {
-  const length = Number(words.shift());
-  if (length < 3) fail('GEOSEARCH BYPOLYGON must have at least 3 vertices');
+  const length = Number(integerOf(words.shift()!) ?? 2 ** 31);
+  if (length !== (length | 0)) fail('invalid number of vertices');
+  if (length < 3 || 2 * length > words.length)
+    fail('GEOSEARCH BYPOLYGON must have at least 3 vertices');
   const vertices = Array.from({ length }, () => pointIn(words));
   const sum = (part: (x: number, y: number) => number): number =>
     vertices.reduce((total, vertex) => total + part(...radians(vertex)), 0);
@@ -147,16 +150,17 @@ function polygonIn(words: string[]): Shape {
   return { center: center as [number, number], unit: 1, holds };
 }
 
-/** The center comes first, and then the size. */
-function shapeIn(words: string[], zset: SortedSet): Shape {
-  const origin = upper(words.shift());
-  if (origin === 'BYPOLYGON') return polygonIn(words);
-  const found = origin === 'FROMLONLAT' ? pointIn(words) : memberAt(zset, words.shift()!);
-  const center = found ?? (zset.size > 0 ? fail('could not decode requested zset member') : LIMITS);
-  const sizes = words.splice(0, upper(words[0]) === 'BYBOX' ? 3 : 2).slice(1);
-  if (Number(sizes[0]) < 0) fail('radius cannot be negative');
+function sizesIn(words: string[], ...names: string[]): { meters: number[]; unit: number } {
+  const sizes = names.map((name) => scoreIn(words.shift()!, `need numeric ${name}`));
+  if (sizes.some((size) => size < 0)) {
+    fail(`${names.toReversed().join(' or ')} cannot be negative`);
+  }
   const unit = unitIn(words.shift()!);
-  const [width, height] = sizes.map((size) => scoreIn(size) * unit) as [number, number?];
+  return { meters: sizes.map((size) => size * unit), unit };
+}
+
+function around(center: Point, { meters, unit }: ReturnType<typeof sizesIn>): Shape {
+  const [width, height] = meters as [number, number?];
   const holds = (point: Point): boolean =>
     height === undefined
       ? distance(center, point) <= width
@@ -165,31 +169,65 @@ function shapeIn(words: string[], zset: SortedSet): Shape {
   return { center, unit, holds };
 }
 
-function optionsIn(words: string[], stores: 'never' | 'always' | 'by-option') {
+/** For the options that place a search: how many words must follow, and which others they exclude. */
+const PLACING = new Map<string, readonly [number, RegExp]>([
+  ['FROMLONLAT', [2, /FROMMEMBER|BYPOLYGON/]],
+  ['FROMMEMBER', [1, /FROMLONLAT|BYPOLYGON/]],
+  ['BYRADIUS', [2, /BYBOX|BYPOLYGON/]],
+  ['BYBOX', [3, /BYRADIUS|BYPOLYGON/]],
+  ['BYPOLYGON', [2, /FROM|BYRADIUS|BYBOX/]],
+]);
+
+/** The older commands pass their center and radius as the first two options. */
+function queryIn(command: string, zset: SortedSet, words: string[]) {
   const options = new Map<string, string>();
+  const given = (names: RegExp): boolean => [...options.keys()].some((it) => names.test(it));
+  const isOld = command.startsWith('GEORADIUS');
+  let [center, sizes, polygon] = [LIMITS, { meters: [0], unit: 1 }, null as Shape | null];
+  let target = null as string | null;
   while (words.length > 0) {
     const name = upper(words.shift());
-    const hasKey = stores === 'by-option' && name.startsWith('STORE');
-    if (name === 'COUNT' && integer(words[0]!) < 1n) fail('COUNT must be > 0');
-    if (name === 'COUNT' || hasKey) options.set(name, words.shift()!);
-    else if (/^(ASC|DESC|WITH(DIST|HASH|COORD))$/.test(name)) options.set(name, '');
-    else options.set(name === 'STOREDIST' && stores === 'always' ? name : fail(SYNTAX), '');
+    const placing = isOld && options.size >= 2 ? undefined : PLACING.get(name);
+    options.set(name, words[0] ?? '');
+    if (placing === undefined) {
+      const hasKey = isOld && !command.endsWith('_RO') && /^STORE(DIST)?$/.test(name);
+      const isFlag = /^(ANY|ASC|DESC|WITH(DIST|HASH|COORD))$/.test(name);
+      if (hasKey) target = words.shift() ?? fail(SYNTAX);
+      else if (name === 'COUNT') {
+        if (integer(words.shift() ?? fail(SYNTAX)) < 1n) fail('COUNT must be > 0');
+      } else if (!isFlag && `${command} ${name}` !== 'GEOSEARCHSTORE STOREDIST') fail(SYNTAX);
+    } else if (words.length < placing[0] || given(placing[1])) fail(SYNTAX);
+    else if (name === 'FROMLONLAT') center = pointIn(words);
+    else if (name === 'FROMMEMBER') {
+      const found = memberAt(zset, words.shift()!);
+      if (zset.size > 0) center = found ?? fail('could not decode requested zset member');
+    } else if (name === 'BYPOLYGON') polygon = polygonIn(words);
+    else sizes = name === 'BYBOX' ? sizesIn(words, 'width', 'height') : sizesIn(words, 'radius');
   }
-  return options;
+  if ((target !== null || command === 'GEOSEARCHSTORE') && given(/^WITH/)) {
+    const what = isOld ? 'STORE option in GEORADIUS' : command;
+    fail(`${what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options`);
+  }
+  const lacking = !given(/FROM|BYPOLYGON/) ? 'FROMMEMBER or FROMLONLAT' : 'BYRADIUS and BYBOX';
+  if (!given(/FROM|BYPOLYGON/) || !given(/^BY/)) {
+    fail(`exactly one of ${lacking} can be specified for ${command}`);
+  }
+  if (given(/ANY/) && !given(/COUNT/)) fail('the ANY argument requires COUNT argument');
+  return { ...(polygon ?? around(center, sizes)), options, target };
 }
 
-function search(draft: Draft, key: string, words: string[], into: string | boolean): Reply {
-  const zset = zsetAt(draft, key);
-  const { center, unit, holds } = shapeIn(words, zset);
-  const options = optionsIn(words, into === true ? 'by-option' : into ? 'always' : 'never');
+function search(draft: Draft, command: string, [key, ...words]: string[], into?: string): Reply {
+  const zset = zsetAt(draft, key!);
+  const query = queryIn(command, zset, words);
+  const { center, unit, holds, options } = query;
   const sign = options.has('DESC') ? -1 : 1;
   const found = zset.members
     .filter(([, score]) => score >= 0 && score < LINES * LINES && holds(pointOf(score)))
     .map(([member, score]) => ({ member, score, meters: distance(center, pointOf(score)) }))
     .sort((a, b) => sign * (a.meters - b.meters) || compareTexts(a.member, b.member))
     .slice(0, Number(options.get('COUNT') ?? zset.size));
-  const target = into === true ? (options.get('STORE') ?? options.get('STOREDIST')) : into;
-  if (!target) {
+  const target = into ?? query.target;
+  if (target === null) {
     return found.map(({ member, score, meters }) => {
       const details = [
         ...(options.has('WITHDIST') ? [distanceText(meters / unit)] : []),
@@ -211,13 +249,20 @@ function search(draft: Draft, key: string, words: string[], into: string | boole
 }
 
 const radius =
-  (origin: 'FROMLONLAT' | 'FROMMEMBER', mayStore: boolean): Run =>
+  (command: string): Run =>
   (draft, key, ...words) => {
-    const center = words.splice(0, origin === 'FROMLONLAT' ? 2 : 1);
+    const isByMember = command.includes('BYMEMBER');
+    const center = [
+      isByMember ? 'FROMMEMBER' : 'FROMLONLAT',
+      ...words.splice(0, isByMember ? 1 : 2),
+    ];
     // Around a member of a missing key, the radius is not read.
-    if (origin === 'FROMMEMBER' && zsetAt(draft, key).size === 0) words.splice(0, 2, '0', 'M');
-    return search(draft, key, [origin, ...center, 'BYRADIUS', ...words], mayStore);
+    if (isByMember && zsetAt(draft, key).size === 0) words.splice(0, 2, '0', 'M');
+    return search(draft, command, [key, ...center, 'BYRADIUS', ...words]);
   };
+
+const geosearch: Run = (draft, ...words) => search(draft, 'GEOSEARCH', words);
+const geosearchstore: Run = (draft, into, ...words) => search(draft, 'GEOSEARCHSTORE', words, into);
 
 const { FIVE } = LEVEL;
 
@@ -226,10 +271,10 @@ export const GEO_ROWS: Rows = {
   GEOPOS: [-2, 'read', eachMember(pointReply, NULL_ARRAY), FIVE],
   GEOHASH: [-2, 'read', eachMember(geohash, null), FIVE],
   GEODIST: [-4, 'read', geodist, FIVE],
-  GEOSEARCH: [-7, 'read', (draft, key, ...words) => search(draft, key, words, false), FIVE],
-  GEOSEARCHSTORE: [-8, 'write', (draft, to, key, ...words) => search(draft, key, words, to), FIVE],
-  GEORADIUS: [-6, 'write', radius('FROMLONLAT', true), FIVE],
-  GEORADIUS_RO: [-6, 'read', radius('FROMLONLAT', false), FIVE],
-  GEORADIUSBYMEMBER: [-5, 'write', radius('FROMMEMBER', true), FIVE],
-  GEORADIUSBYMEMBER_RO: [-5, 'read', radius('FROMMEMBER', false), FIVE],
+  GEOSEARCH: [-7, 'read', geosearch, FIVE],
+  GEOSEARCHSTORE: [-8, 'write', geosearchstore, FIVE],
+  GEORADIUS: [-6, 'write', radius('GEORADIUS'), FIVE],
+  GEORADIUS_RO: [-6, 'read', radius('GEORADIUS_RO'), FIVE],
+  GEORADIUSBYMEMBER: [-5, 'write', radius('GEORADIUSBYMEMBER'), FIVE],
+  GEORADIUSBYMEMBER_RO: [-5, 'read', radius('GEORADIUSBYMEMBER_RO'), FIVE],
 };

@@ -225,8 +225,7 @@ const sort = (mayStore: boolean): Run =>
     out.integer(result.cells.count);
   };
 
-const OPTIONS =
-  'key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]';
+const OPTIONS = 'key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA]';
 const COSTS = { cost: 'cells', portion: ALL_CELLS_COSTLY } as const;
 
 // biome-ignore format: a table

@@ -41,8 +41,10 @@ test('COMMAND LIST filters, and GETKEYS finds the keys', () => {
   const dangerous = ask('COMMAND LIST FILTERBY ACLCAT dangerous');
   expect(dangerous).toEqual(expect.arrayContaining(['keys', 'flushall', 'client|kill']));
   expect(dangerous).not.toContain('scan');
-  expect(ask('COMMAND LIST FILTERBY PATTERN MSET*')).toEqual(['mset', 'msetnx']);
+  expect(ask('COMMAND LIST FILTERBY PATTERN MSET*')).toEqual(['mset', 'msetnx', 'msetex']);
   expect(ask('COMMAND GETKEYS MSET a 1 b 2')).toEqual(['a', 'b']);
+  expect(ask('COMMAND GETKEYS MSETEX 2 a 1 b 2 NX')).toEqual(['a', 'b']);
+  expect(ask('COMMAND GETKEYS SORT a BY w* STORE b')).toEqual(['a', 'b']);
   expect(ask('COMMAND GETKEYSANDFLAGS GET a')).toEqual([['a', ['RO', 'access']]]);
   expect(ask('COMMAND GETKEYS PING a')).toBe('ERR The command has no key arguments');
 });

@@ -221,8 +221,10 @@ function search(draft: Draft, command: string, [key, ...words]: string[], into?:
   const query = queryIn(command, zset, words);
   const { center, unit, holds, options } = query;
   const sign = options.has('DESC') ? -1 : 1;
+  // As in Redis, a search from exactly 180° does not look across the date line.
+  const isSeen = (point: Point): boolean => holds(point) && (center[0] < 180 || point[0] > 0);
   const found = zset.members
-    .filter(([, score]) => score >= 0 && score < LINES * LINES && holds(pointOf(score)))
+    .filter(([, score]) => score >= 0 && score < LINES * LINES && isSeen(pointOf(score)))
     .map(([member, score]) => ({ member, score, meters: distance(center, pointOf(score)) }))
     .sort((a, b) => sign * (a.meters - b.meters) || compareTexts(a.member, b.member))
     .slice(0, Number(options.get('COUNT') ?? zset.size));

@@ -89,12 +89,20 @@ export interface Taking {
   readonly signal?: AbortSignal;
 }
 
-/** Starts again if a node fails. Another node's snapshot has other bytes, so none can be kept. */
-export async function takeFull(
+export function takeFull(
   job: Pick<FullJob, 'place' | 'name' | 'origin'>,
-  { source, progress, patienceMs, signal }: Taking,
+  taking: Taking,
 ): Promise<Written> {
-  const { cluster, groups } = source;
+  const { cluster, groups } = taking.source;
+  return patiently(taking, (snapshotOf) => writeFull({ ...job, cluster, groups }, snapshotOf));
+}
+
+/** Runs `use` again if a node fails. Another node's snapshot has other bytes, so none can be kept. */
+export async function patiently<Result>(
+  { source, progress, patienceMs, signal }: Taking,
+  use: (snapshotOf: (group: number) => Promise<GroupSnapshot>) => Promise<Result>,
+): Promise<Result> {
+  const { groups } = source;
   let servedAt = performance.now();
   const served = (label: string, done = 0, total = 0): void => {
     servedAt = performance.now();
@@ -113,9 +121,7 @@ export async function takeFull(
   };
   useHelper();
   for (let said = ''; ; await sleep(RETRY_AFTER_MS)) {
-    const result = await writeFull({ ...job, cluster, groups }, snapshotOf).catch(
-      expecting('UNAVAILABLE'),
-    );
+    const result = await use(snapshotOf).catch(expecting('UNAVAILABLE'));
     if (!(result instanceof BackupError)) return result;
     if (signal?.aborted || performance.now() - servedAt > patienceMs) throw result;
     if (said !== result.detail) progress.say(`note: ${result.detail.split('. ')[0]}; trying again`);

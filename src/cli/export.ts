@@ -1,26 +1,34 @@
-/** `kv export`: writes the keys of a running cluster as JSON lines or as CSV. */
+/** `kv export`: writes the keys of a running cluster as JSON lines, as CSV or as an RDB file. */
 import { type Command, Option } from 'commander';
+import type { KeyFilter } from '../backup/contents.ts';
+import { runAction } from '../backup/failure.ts';
+import { Source } from '../backup/source.ts';
 import { EXIT } from '../base/errors.ts';
+import { Glob } from '../base/glob.ts';
+import type { Address } from '../client/address.ts';
 import { escapePattern } from '../core/access/rights.ts';
 import { countText, leasedText, type Progress } from '../terminal/progress.ts';
 import { ClusterConnection } from '../transfer/connection.ts';
 import { notesOn, runTransfer, usage } from '../transfer/failure.ts';
 import { CsvWriter } from '../transfer/files/csv.ts';
 import { type Format, formatOfName } from '../transfer/files/from-file.ts';
-import { withOutput } from '../transfer/files/output-file.ts';
+import { type Write, withOutput } from '../transfer/files/output-file.ts';
 import { FileExport } from '../transfer/files/to-file.ts';
+import { RdbExport } from '../transfer/rdb/to-rdb.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
-import { databaseNumber, timeoutOption } from './options/arguments.ts';
+import { addresses, databaseNumber, timeoutOption } from './options/arguments.ts';
+import { nodesIn } from './options/http-nodes.ts';
 
 const TIMEOUT_MS = 30_000;
 const DELIMITERS = { comma: ',', semicolon: ';', tab: '\t' };
 
 interface ExportFlags extends ClusterFlags {
-  readonly format?: Format;
+  readonly format?: Format | 'rdb';
   readonly delimiter?: keyof typeof DELIMITERS;
   readonly db?: number;
   readonly match?: string;
   readonly prefix?: string;
+  readonly http?: readonly Address[];
 }
 
 export function register(program: Command): void {
@@ -28,29 +36,55 @@ export function register(program: Command): void {
   const delimiter = new Option('--delimiter <name>', 'for CSV (default: comma; tab for .tsv)');
   const command = program
     .command('export')
-    .description('write the keys as JSON lines, or the strings as CSV')
+    .description("write the keys as JSON lines or Redis' RDB, or the strings as CSV")
     .argument('[file]', 'the file to write or replace; - is standard output', '-')
     .addOption(nodesOption())
-    .addOption(format.choices(['jsonl', 'csv']))
+    .addOption(format.choices(['jsonl', 'csv', 'rdb']))
     .addOption(delimiter.choices(Object.keys(DELIMITERS)))
     .option('--db <number>', 'only this database (default: all)', databaseNumber)
     .option('--match <pattern>', 'only the keys that match this Redis pattern')
     .addOption(new Option('--prefix <text>', 'only the keys that start so').conflicts('match'))
+    .option('--http <addresses>', 'for RDB, if not at the client ports + 2000', addresses)
     .addOption(timeoutOption(TIMEOUT_MS));
-  withAccess(command).action((path: string, flags: ExportFlags) =>
-    runTransfer((progress) => exportTo(path, flags, progress)),
+  withAccess(command).action((path: string, flags: ExportFlags) => {
+    const isRdb = flags.format === undefined ? /\.rdb$/i.test(path) : flags.format === 'rdb';
+    if (isRdb) return runAction((progress) => exportRdb(path, command, progress));
+    return runTransfer((progress) => exportTo(path, flags, progress));
+  });
+}
+
+const patternOf = ({ match, prefix = '' }: ExportFlags): Buffer =>
+  Buffer.from(match ?? `${escapePattern(prefix)}*`);
+
+async function exportRdb(path: string, command: Command, progress: Progress): Promise<void> {
+  const flags = command.opts<ExportFlags>();
+  if (flags.delimiter !== undefined) throw usage('--delimiter needs --format csv.');
+  if (path === '-') throw usage('an RDB file needs a name, because stdout lists what it lacks.');
+  const glob = new Glob(patternOf(flags));
+  const wants: KeyFilter = (db, ...key) => (flags.db ?? db) === db && glob.matches(...key);
+  const takesAll = [flags.db, flags.match, flags.prefix].every((it) => it === undefined);
+  const source = await Source.open(nodesIn(command), await accessOf(flags));
+  const copy = new RdbExport(
+    { source, progress, patienceMs: flags.timeout },
+    takesAll ? null : wants,
   );
+  await withOutput(path, (write) => copy.run(write));
+  if (copy.leased > 0) progress.say(leasedText(copy.leased));
+  const listed = copy.listed === 0 ? '' : `; listed ${countText(copy.listed, 'problem')}`;
+  progress.say(`exported ${countText(copy.exported, 'key')}${listed}`);
+  process.exitCode = copy.listed === 0 ? EXIT.OK : EXIT.ERROR;
 }
 
 async function exportTo(path: string, flags: ExportFlags, progress: Progress): Promise<number> {
   const csv = csvWriterOf(path, flags, progress);
-  const pattern = Buffer.from(flags.match ?? `${escapePattern(flags.prefix ?? '')}*`);
+  if (flags.http !== undefined) throw usage('--http is only for an RDB file.');
+  const pattern = patternOf(flags);
   const connection = new ClusterConnection(flags.nodes, flags.timeout, await accessOf(flags));
   const copy = new FileExport(connection, csv, progress);
   try {
     await connection.open('--nodes');
     await withOutput(path, async (output) => {
-      const write = (text: string): Promise<void> => {
+      const write: Write = (text) => {
         if (path === '-' && process.stdout.isTTY) progress.erase();
         return output(text);
       };
@@ -75,7 +109,7 @@ function csvWriterOf(path: string, flags: ExportFlags, progress: Progress): CsvW
     );
   }
   if (flags.format === undefined && /\.(xlsx?|ods|gz|zip)$/i.test(path)) {
-    throw usage('an export is plain text. End the name with .jsonl or .csv, or use a pipe.');
+    throw usage('an export is not packed. End the name with .jsonl, .csv or .rdb, or use a pipe.');
   }
   if ((flags.format ?? formatOfName(path)) !== 'csv') {
     if (flags.delimiter !== undefined) throw usage('--delimiter needs --format csv.');

@@ -4,7 +4,7 @@
  * It replaces keys and deletes none, so it can be repeated. The keys of Redis that it cannot take
  * go to stdout, one a line. Progress and errors go to stderr.
  */
-
+import type { FileHandle } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { attempt } from '../base/attempt.ts';
 import { EXIT } from '../base/errors.ts';
@@ -12,9 +12,17 @@ import type { Address } from '../client/address.ts';
 import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { notesOn, runTransfer, TransferFailure, unsureText, usage } from '../transfer/failure.ts';
-import { FileImport, formatOfName } from '../transfer/files/from-file.ts';
+import {
+  FileImport,
+  formatOfName,
+  type RecordSource,
+  textRecords,
+} from '../transfer/files/from-file.ts';
+import { openInput } from '../transfer/files/input-file.ts';
 import { FileFault } from '../transfer/files/records.ts';
 import { TextFile } from '../transfer/files/text-file.ts';
+import { RdbRecords } from '../transfer/rdb/from-rdb.ts';
+import { RdbFile } from '../transfer/rdb/rdb-file.ts';
 import { RedisImport } from '../transfer/redis/from-redis.ts';
 import { Source } from '../transfer/redis/source.ts';
 import { Target } from '../transfer/redis/target.ts';
@@ -45,7 +53,7 @@ interface ImportFlags extends TlsFlags, Omit<AccessFlags, 'tls'> {
 export function register(program: Command): void {
   const command = program
     .command('import')
-    .description('copy the keys of a running Redis, or of a file in JSON lines or CSV')
+    .description('copy the keys of a running Redis, or of a file in JSON lines, CSV or RDB')
     .argument('<source>', `a file, - for standard input, or ${URL_FORM}`)
     .addOption(nodesOption('--to <addresses>'))
     .option('--nodes <addresses>', 'the same as --to', addresses)
@@ -101,35 +109,58 @@ async function fromFile(path: string, flags: ImportFlags, progress: Progress): P
   if (stray !== undefined)
     throw usage(`--${stray} is only for Redis. See --tls-ca for the cluster.`);
   const access = await accessOf({ ...flags, tls: flags.toTls ?? flags.tls });
+  let unit = 'byte';
   const refusing = (error: unknown): never => {
-    throw failureOf(path, error);
+    throw failureOf(path, unit, error);
   };
-  const file = await TextFile.open(path, flags.encoding ?? 'utf-8').catch(refusing);
-  const wish = { format: formatOfName(path), db: flags.db ?? null, pattern: flags.match };
-  const copy = new FileImport(file, wish, progress);
+  const handle = await openInput(path).catch(refusing);
   let target: Target | null = null;
+  let copy: FileImport | null = null;
   try {
-    if (!flags.dryRun) target = await Target.open(flags.nodes ?? flags.to, flags.timeout, access);
+    const source = await recordsIn(handle, path, flags, progress).catch(refusing);
+    const isDryRun = flags.dryRun === true;
+    unit = source.unit;
+    copy = new FileImport(source, { db: flags.db ?? null, pattern: flags.match, isDryRun });
+    if (!isDryRun) target = await Target.open(flags.nodes ?? flags.to, flags.timeout, access);
     const level = (await target?.connection.level()) ?? FEATURE_LEVEL_MAX;
     await copy.check(notesOn(progress), level).catch(refusing);
     if (target !== null) await copy.write(target.writer);
-    progress.say(target === null ? `checked ${countText(copy.keys, 'key')}` : copy.summary);
-    return EXIT.OK;
+    const rdb = source instanceof RdbRecords ? source : null;
+    const loaded = target === null ? 0 : ((await rdb?.loadLibraries(target.connection)) ?? 0);
+    if (loaded > 0)
+      progress.say(`loaded ${countText(loaded, 'library', 'libraries')} of functions`);
+    const summary = target === null ? `checked ${countText(copy.keys, 'key')}` : copy.summary;
+    progress.say(rdb?.skipped ? `${summary}; skipped ${rdb.skipped}` : summary);
+    return rdb?.skipped ? EXIT.ERROR : EXIT.OK;
   } catch (error) {
-    if (copy.imported > 0) progress.say(`${copy.summary}${repeatable(error)}`);
+    if (copy?.imported) progress.say(`${copy.summary}${repeatable(error)}`);
     if (!(error instanceof FileFault)) throw error;
     throw new TransferFailure(EXIT.ERROR, `${path} has changed since it was checked.`);
   } finally {
-    await file.close();
+    await handle.close();
     await target?.close();
   }
 }
 
+async function recordsIn(
+  handle: FileHandle,
+  path: string,
+  flags: ImportFlags,
+  progress: Progress,
+): Promise<RecordSource> {
+  const rdb = await RdbFile.of(handle);
+  if (rdb !== null && flags.encoding) throw usage('--encoding is only for a text file.');
+  if (rdb !== null) return new RdbRecords(rdb, progress);
+  if (/\.rdb$/i.test(path)) throw new FileFault('it does not start as an RDB file does', 0);
+  const file = await TextFile.of(handle, flags.encoding ?? 'utf-8');
+  return textRecords(file, formatOfName(path), progress);
+}
+
 /** For an error before the first write. */
-function failureOf(path: string, error: unknown): unknown {
+function failureOf(path: string, unit: string, error: unknown): unknown {
   const name = path === '-' ? 'standard input' : path;
   if (error instanceof FileFault) {
-    const place = error.line === null ? name : `${name}, line ${error.line}`;
+    const place = error.line === null ? name : `${name}, ${unit} ${error.line}`;
     return new TransferFailure(EXIT.ERROR, `${place}: ${error.message}. Nothing was imported.`);
   }
   const { code, syscall, message } = error as NodeJS.ErrnoException;

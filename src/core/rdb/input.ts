@@ -9,6 +9,7 @@
 import { concatBytes, getU16, getU32, getU32BE, joinU64 } from '../../base/bytes.ts';
 import { asciiBytes } from '../../base/text.ts';
 import { WORK } from '../budget.ts';
+import { Crc64 } from './crc64.ts';
 import { expect, type Job, type Meter, PREFIX } from './format.ts';
 import { expand, RATIO_MAX } from './lzf.ts';
 
@@ -40,6 +41,8 @@ export class RdbInput {
   #chunks: Uint8Array[] = [];
   #chunkBytes = 0;
   #hasEnded = false;
+  /** It has had all bytes before `#bytes`. */
+  #crc: Crc64 | null = null;
 
   constructor(meter: Meter, stringBytesMax: number) {
     this.meter = meter;
@@ -60,6 +63,19 @@ export class RdbInput {
   end(): void {
     this.#hasEnded = true;
     this.isStarved = false;
+  }
+
+  /** Call it before the first read. */
+  beginChecksum(): void {
+    this.#crc = new Crc64();
+  }
+
+  /** That of all bytes that have been read. */
+  endChecksum(): Crc64 {
+    const crc = this.#crc!;
+    crc.add(this.#bytes, 0, this.#at);
+    this.#crc = null;
+    return crc;
   }
 
   *isAtEnd(): Job<boolean> {
@@ -160,6 +176,7 @@ export class RdbInput {
     }
     if (held >= count) return true;
     const parts = held === 0 ? this.#chunks : [this.#bytes.subarray(this.#at), ...this.#chunks];
+    this.#crc?.add(this.#bytes, 0, this.#at);
     this.#base += this.#at;
     this.#bytes = parts.length === 1 ? parts[0]! : concatBytes(parts);
     this.#at = 0;

@@ -23,9 +23,48 @@ const isPast = (ms: number | null): boolean => ms !== null && ms <= Date.now();
 const hasNoFieldLeft = (part: Part): boolean =>
   hasExpiringFields(part) && part.expiresAt.every(isPast);
 
+/** One reading of a file. */
+export interface Pass {
+  /** For its progress. */
+  readonly label: string;
+  readonly note: Note;
+  /** Null: all keys. */
+  readonly wants: ((key: Uint8Array) => boolean) | null;
+  /** No other follows. */
+  readonly isLast: boolean;
+}
+
+export interface RecordSource {
+  /** What the `line` of a record or a fault counts. */
+  readonly unit: 'line' | 'byte';
+  /** It grows with the bytes that the records of the latest pass hold. */
+  readonly position: number;
+  records(pass: Pass): AsyncGenerator<ReadRecord>;
+}
+
+/** `wanted` is null for the format that the content has. */
+export const textRecords = (
+  file: TextFile,
+  wanted: Format | null,
+  progress: Progress,
+): RecordSource => ({
+  unit: 'line',
+  get position() {
+    return file.position;
+  },
+  async *records({ label, note, wants }) {
+    const start: string = (await file.chunks().next()).value;
+    const format = wanted ?? (/^\s*([{[]|$)/.test(start) ? 'jsonl' : 'csv');
+    for await (const record of (format === 'csv' ? readCsv : readJsonLines)(file, note)) {
+      if (wants?.(record.key) ?? true) yield record;
+      progress.show(label, file.position, file.size, sizeText);
+    }
+  },
+});
+
 export interface FileWish {
-  /** Null: by the content. */
-  readonly format: Format | null;
+  /** It is only checked. */
+  readonly isDryRun: boolean;
   /** Null: that of each record. */
   readonly db: number | null;
   readonly pattern: string;
@@ -36,29 +75,27 @@ export class FileImport {
   keys = 0;
   imported = 0;
   expired = 0;
-  readonly #file: TextFile;
+  readonly #file: RecordSource;
   readonly #wish: FileWish;
-  readonly #progress: Progress;
   /** By database and key. The writes of one batch may be applied in any order. */
   readonly #batch = new Map<string, () => Promise<unknown>>();
   #flushedAt = 0;
 
-  constructor(file: TextFile, wish: FileWish, progress: Progress) {
+  constructor(file: RecordSource, wish: FileWish) {
     this.#file = file;
     this.#wish = wish;
-    this.#progress = progress;
   }
 
   /** Throws FileFault. `level`: 4 has databases and collections, and 5 has expiring fields. */
   async check(note: Note, level: number): Promise<void> {
     let first: ReadRecord | null = null;
-    for await (const record of this.#records('checking', note)) {
+    for await (const record of this.#records('checking', note, this.#wish.isDryRun)) {
       const { line, key, part, end } = record;
       first ??= record;
       const tooLarge = whyTooLarge(key, part);
       if (tooLarge !== null) throw new FileFault(`${tooLarge}, which is the limit`, line);
       if (this.#wish.db !== null && record.db !== first.db) {
-        const cause = `it is for database ${record.db}, and line ${first.line} for ${first.db}`;
+        const cause = `it is for database ${record.db}, and ${this.#file.unit} ${first.line} for ${first.db}`;
         throw new FileFault(`${cause}. --db needs a file with one database`, line);
       }
       const db = this.#wish.db ?? record.db;
@@ -76,12 +113,13 @@ export class FileImport {
 
   async write(writer: KeyWriter): Promise<void> {
     let upload: Upload | null = null;
-    for await (const { key, part, expiresAt, end, db } of this.#records('importing', () => {})) {
+    const records = this.#records('importing', () => {}, true);
+    for await (const { key, part, expiresAt, end, db } of records) {
       const to = { db: this.#wish.db ?? db, key };
       const expiry = expiresAt === null ? {} : { expiresAtMs: expiresAt };
       const isWhole = end === 'last' && upload === null;
       const isExpired = isPast(expiresAt) || (isWhole && hasNoFieldLeft(part));
-      if (isExpired) this.expired++;
+      if (isExpired && end === 'last') this.expired++;
       if (isExpired || end === 'gone') {
         await upload?.abandon();
         upload = null;
@@ -120,15 +158,10 @@ export class FileImport {
     this.#flushedAt = this.#file.position;
   }
 
-  async *#records(label: string, note: Note): AsyncGenerator<ReadRecord> {
-    const file = this.#file;
-    const start: string = (await file.chunks().next()).value;
-    const format = this.#wish.format ?? (/^\s*([{[]|$)/.test(start) ? 'jsonl' : 'csv');
-    const glob = new Glob(Buffer.from(this.#wish.pattern));
-    const takesAll = this.#wish.pattern === '*';
-    for await (const record of (format === 'csv' ? readCsv : readJsonLines)(file, note)) {
-      if (takesAll || glob.matches(record.key, 0, record.key.length)) yield record;
-      this.#progress.show(label, file.position, file.size, sizeText);
-    }
+  #records(label: string, note: Note, isLast: boolean): AsyncGenerator<ReadRecord> {
+    const { pattern } = this.#wish;
+    const glob = new Glob(Buffer.from(pattern));
+    const wants = pattern === '*' ? null : (key: Uint8Array) => glob.matches(key, 0, key.length);
+    return this.#file.records({ label, note, wants, isLast });
   }
 }

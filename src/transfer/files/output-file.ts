@@ -8,7 +8,7 @@ import { TransferFailure } from '../failure.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-export type Write = (text: string) => Promise<void>;
+export type Write = (text: string | Uint8Array) => Promise<void>;
 
 /** `-` is standard output. */
 export async function withOutput(path: string, fill: (write: Write) => Promise<void>) {

@@ -6,6 +6,7 @@ import fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
 import { guarded, unguarded } from './cells.ts';
 import { readCsv } from './csv.ts';
+import { openInput } from './input-file.ts';
 import { readJsonLines } from './json-reader.ts';
 import { jsonLine } from './json-writer.ts';
 import { FileFault } from './records.ts';
@@ -18,16 +19,17 @@ afterAll(() => rmSync(folder, { recursive: true }));
 async function read(reader: typeof readCsv, content: string | Buffer, encoding = 'utf-8') {
   const path = join(folder, 'file');
   writeFileSync(path, content);
-  let [file, text]: [TextFile | null, string] = [null, ''];
+  const handle = await openInput(path);
+  let text = '';
   try {
-    file = await TextFile.open(path, encoding);
+    const file = await TextFile.of(handle, encoding);
     for await (const record of reader(file, () => {})) text += jsonLine(record);
     return text;
   } catch (error) {
     if (!(error instanceof FileFault)) throw error;
     return `${error.line}: ${error.message}`;
   } finally {
-    await file?.close();
+    await handle.close();
   }
 }
 

@@ -1,7 +1,5 @@
 /** A file that can be read twice, as text whose lines end in LF. */
-import { type FileHandle, open, rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { makeTemporaryFolder } from '../../runtime/disk/temporary-folder.ts';
+import type { FileHandle } from 'node:fs/promises';
 import { FileFault } from './records.ts';
 
 const CHUNK_BYTES = 256 * 1024;
@@ -9,7 +7,6 @@ const CHUNK_BYTES = 256 * 1024;
 const OTHER_KINDS: readonly (readonly [start: RegExp, message: string])[] = [
   [/^(504b0304|d0cf11e0)/, 'it is a workbook or a ZIP archive. Save the sheet as CSV UTF-8'],
   [/^1f8b/, 'it is compressed. Use: gunzip < FILE | kv import -'],
-  [/^52454449533/, "it is Redis' own dump. Load it into a Redis, and import from that"],
   [/^(fffe0000|0000feff|..000000|000000)/, 'it is UTF-32. Save it as UTF-8'],
 ];
 
@@ -26,18 +23,11 @@ export class TextFile {
     this.#encoding = encoding;
   }
 
-  /** `-` is standard input. `encoding` is for a file that does not show its own. */
-  static async open(path: string, encoding: string): Promise<TextFile> {
-    let handle = path === '-' ? await copyOf(process.stdin) : await open(path);
-    try {
-      if (!(await handle.stat()).isFile()) handle = await copyOf(handle.createReadStream());
-      const { buffer, bytesRead } = await handle.read(Buffer.alloc(6), 0, 6, 0);
-      const own = encodingOf(buffer.toString('hex', 0, bytesRead));
-      return new TextFile(handle, (await handle.stat()).size, own ?? encoding);
-    } catch (error) {
-      await handle.close();
-      throw error;
-    }
+  /** `encoding` is for a file that does not show its own. The caller closes `handle`. */
+  static async of(handle: FileHandle, encoding: string): Promise<TextFile> {
+    const { buffer, bytesRead } = await handle.read(Buffer.alloc(6), 0, 6, 0);
+    const own = encodingOf(buffer.toString('hex', 0, bytesRead));
+    return new TextFile(handle, (await handle.stat()).size, own ?? encoding);
   }
 
   /** From the start, without a byte-order mark. CRLF and CR become LF. */
@@ -67,10 +57,6 @@ export class TextFile {
     }
   }
 
-  close(): Promise<void> {
-    return this.#handle.close();
-  }
-
   #undecodable(bytes: Uint8Array, line: number): FileFault {
     // The chunk may start inside a character.
     const text = new TextDecoder(this.#encoding).decode(bytes).replace(/^\ufffd{1,3}/, '');
@@ -94,18 +80,4 @@ function encodingOf(start: string): string | null {
   if (/^(fffe|..00)/.test(start)) return 'utf-16le';
   if (/^(feff|00)/.test(start)) return 'utf-16be';
   return start.startsWith('efbbbf') ? 'utf-8' : null;
-}
-
-/** A pipe can be read only once. The copy has no name, so nothing is left of it. */
-async function copyOf(pipe: AsyncIterable<Uint8Array>): Promise<FileHandle> {
-  const folder = makeTemporaryFolder('apex-kv-import-');
-  const handle = await open(join(folder, 'input'), 'w+', 0o600);
-  await rm(folder, { recursive: true });
-  try {
-    for await (const chunk of pipe) await handle.appendFile(chunk);
-    return handle;
-  } catch (error) {
-    await handle.close();
-    throw error;
-  }
 }

@@ -3,7 +3,8 @@
  *
  *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-collections] [import-setups]
  *                              [lua] [exporter] [haproxy] [logins] [programs] [changes] [mixed] [valkey]
- *                              [import-fields] [dumps] [--seed N] [--commands N] [--level N] [--nodes 1|3]
+ *                              [import-fields] [dumps] [rdb-files]
+ *                              [--seed N] [--commands N] [--level N] [--nodes 1|3]
  *
  * The differential test sends that many commands at the given level. Without one it sends them at
  * the highest level, and half as many at each released one. One node runs it much faster than three.
@@ -35,6 +36,7 @@ import { luaDifferential } from './lua.ts';
 import { mixedDifferential } from './mixed.ts';
 import { programs } from './programs.ts';
 import { pubSubDifferential } from './pubsub-differential.ts';
+import { rdbFiles } from './rdb-files.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -53,6 +55,7 @@ const LEVELS = [FEATURE_LEVEL_MAX, ...RELEASED.toReversed()];
 const PER_PUBSUB_STEP = 40;
 const PER_CHANGE = 10;
 const PER_DUMP = 100;
+const PER_FILE_KEY = 250;
 const seed = Number(values.seed);
 const commands = Number(values.commands);
 const levels = values.level === undefined ? LEVELS : [Number(values.level)];
@@ -116,6 +119,7 @@ const PARTS = new Map<string, () => Promise<string>>([
   ['lua', () => shared().then((it) => luaDifferential(it, seed, commands * SCRIPTS_PER_COMMAND))],
   ['mixed', mixed],
   ['dumps', () => shared().then((it) => dumps(it, seed, commands / PER_DUMP))],
+  ['rdb-files', () => shared().then((it) => rdbFiles(it, folder, seed, commands / PER_FILE_KEY))],
   ['import', () => shared().then(importFromRedis)],
   ['import-setups', () => shared().then(importFromSetups)],
   ['exporter', () => shared().then(exporter)],
@@ -136,7 +140,16 @@ if (!Number.isSafeInteger(seed) || !(commands > 0) || !levels.every((it) => LEVE
   console.error(`--seed and --commands take whole numbers, and --level ${LEVELS.join(' or ')}.`);
   process.exit(2);
 }
-const USE_REFERENCE = ['differential', 'valkey', 'pubsub', 'changes', 'lua', 'mixed', 'dumps'];
+const USE_REFERENCE = [
+  'differential',
+  'valkey',
+  'pubsub',
+  'changes',
+  'lua',
+  'mixed',
+  'dumps',
+  'rdb-files',
+];
 const needsRedis = names.some((name) => !USE_REFERENCE.includes(name));
 if (needsRedis && spawnSync('redis-server', ['--version']).status !== 0) {
   console.error('redis-server is missing. Install the packages redis-server and redis-tools.');

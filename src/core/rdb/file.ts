@@ -1,0 +1,199 @@
+/** Reads and writes a whole RDB file: a header, records that each start with a byte, and a checksum. */
+import { getU32 } from '../../base/bytes.ts';
+import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
+import { CRC_BYTES } from './crc64.ts';
+import { ENCODING, expect, isKnownVersion, type Job, OPCODE, VERSION } from './format.ts';
+import type { RdbInput } from './input.ts';
+import type { RdbOutput } from './output.ts';
+import type { Part } from './parts.ts';
+import { readerOf } from './values.ts';
+import { encodingOf, type Value, writeValue } from './writer.ts';
+
+export const HEADER_BYTES = 9;
+const MARK_BYTES = 40;
+
+/** Its parts follow, and then `end`. Its name may be TOO_LONG. */
+export interface KeyStart {
+  readonly kind: 'key';
+  readonly database: number;
+  readonly name: Uint8Array;
+  /** A ValueType. Any other type has no parts: `array`, or the name that a module has given it. */
+  readonly type: string;
+  readonly expiresAtMs: number | null;
+}
+
+export type FileEvent =
+  | KeyStart
+  | Part
+  | { readonly kind: 'end' }
+  /** It may be TOO_LONG. */
+  | { readonly kind: 'library'; readonly source: Uint8Array }
+  /** What a module has stored outside its keys. */
+  | { readonly kind: 'module'; readonly name: string };
+
+export type FileSink = (event: FileEvent) => void;
+
+const MODULE_ITEM = { END: 0, SIGNED: 1, UNSIGNED: 2, FLOAT: 3, DOUBLE: 4, STRING: 5 } as const;
+const ARRAY_ITEM = { STRING: 0, INTEGER: 1, DOUBLE: 2, SHORT_STRING: 3 } as const;
+const MODULE_LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
+
+/** Null: these are not the first bytes of an RDB file. */
+export function versionIn(start: Uint8Array): number | null {
+  const text = decodeUtf8(start, 0, Math.min(start.length, HEADER_BYTES));
+  const digits = /^(?:REDIS(?=\d{4})|VALKEY(?=\d{3}))(\d+)/.exec(text)?.[1];
+  return digits === undefined ? null : Number(digits);
+}
+
+const expiryOf = (ms: bigint): number => Math.max(0, Math.min(Number(ms), Number.MAX_SAFE_INTEGER));
+
+/** Nothing has been read of `input`. The events before any damage may be wrong too. */
+export function* readFile(input: RdbInput, sink: FileSink): Job {
+  input.beginChecksum();
+  const version = versionIn(yield* input.bytes(HEADER_BYTES));
+  expect(version !== null, 'it is no RDB file');
+  expect(
+    isKnownVersion(version),
+    `it has version ${version}, which is newer than those known here`,
+  );
+  const key = { database: 0, expiresAtMs: null as number | null };
+  for (let first = yield* input.byte(); first !== OPCODE.END; first = yield* input.byte()) {
+    if (first === OPCODE.DATABASE) key.database = yield* input.length();
+    else if (first === OPCODE.EXPIRY_MS) key.expiresAtMs = expiryOf(yield* input.i64());
+    else if (first === OPCODE.EXPIRY_SECONDS) {
+      key.expiresAtMs = 1000 * Math.max(0, getU32(yield* input.bytes(4), 0) | 0);
+    } else if (first >= OPCODE.ATTACHMENT) yield* readOther(input, first, version, sink);
+    else {
+      const start = { kind: 'key', ...key, name: yield* input.string() } as const;
+      const reader = readerOf(first, version);
+      sink({ ...start, type: reader?.type ?? (yield* skipValue(input, first, version)) });
+      if (reader !== null) yield* reader.read(input, sink);
+      sink({ kind: 'end' });
+      key.expiresAtMs = null;
+    }
+    if (input.meter.isDue) yield;
+  }
+  if (version >= VERSION.CHECKSUM) {
+    const crc = input.endChecksum();
+    const stored = yield* input.bytes(CRC_BYTES);
+    // With `rdbchecksum no`, Redis writes zeros.
+    expect(crc.isAt(stored, 0) || stored.every((byte) => byte === 0), 'its checksum is wrong');
+  }
+  yield* readEnd(input);
+}
+
+/** A file that was sent to a replica may end with the 40 hexadecimal digits that marked its end. */
+function* readEnd(input: RdbInput): Job {
+  let rest = '';
+  while (rest.length <= MARK_BYTES && !(yield* input.isAtEnd())) {
+    rest += String.fromCharCode(yield* input.byte());
+  }
+  const isMark = rest.length === MARK_BYTES && /^[\da-f]+$/.test(rest);
+  expect(rest === '' || isMark, 'bytes follow its end, as in an append-only file');
+}
+
+function* readOther(input: RdbInput, opcode: number, version: number, sink: FileSink): Job {
+  switch (opcode) {
+    case OPCODE.FUNCTION:
+      return sink({ kind: 'library', source: yield* input.string() });
+    case OPCODE.MODULE_DATA:
+      return sink({ kind: 'module', name: yield* skipModule(input) });
+    case OPCODE.ATTACHMENT:
+      expect(version !== VERSION.VALKEY, 'it was saved while a slot was moving to its server');
+      for (let left = yield* input.length(); left > 0; left--) {
+        yield* input.bytes(4);
+        yield* skipModuleItems(input);
+      }
+      return sink({ kind: 'module', name: 'metadata of keys' });
+    case OPCODE.PROPERTY:
+      for (let left = 2; left > 0; left--) yield* input.string();
+      return;
+    case OPCODE.FREQUENCY:
+      yield* input.byte();
+      return;
+    default:
+      expect(opcode !== OPCODE.EARLY_FUNCTION, 'it has functions of a candidate for Redis 7.0');
+      for (let left = LENGTHS_AFTER[opcode]!; left > 0; left--) yield* input.length();
+  }
+}
+
+const LENGTHS_AFTER: Readonly<Record<number, number>> = {
+  [OPCODE.IDLE_TIME]: 1,
+  [OPCODE.SIZES]: 2,
+  [OPCODE.SLOT_SIZES]: 3,
+};
+
+/** Returns the name of its type. */
+function* skipValue(input: RdbInput, encoding: number, version: number): Job<string> {
+  if (encoding === ENCODING.MODULE) return yield* skipModule(input);
+  const isArray = encoding === ENCODING.ARRAY && version !== VERSION.VALKEY;
+  expect(isArray, `a value has the unknown encoding ${encoding}`);
+  const count = yield* input.length();
+  // Where ARINSERT goes on, if anywhere.
+  if ((yield* input.length()) !== 0) yield* input.length();
+  for (let left = count; left > 0; left--) {
+    yield* input.length();
+    const kind = yield* input.length();
+    expect(kind <= ARRAY_ITEM.SHORT_STRING, 'an array has an item of an unknown form');
+    const isNumber = kind === ARRAY_ITEM.INTEGER || kind === ARRAY_ITEM.DOUBLE;
+    yield* isNumber ? input.bytes(8) : input.string();
+  }
+  return 'array';
+}
+
+/** Its id has nine letters of six bits, and ten bits of a version. Returns the letters. */
+function* skipModule(input: RdbInput): Job<string> {
+  const id = yield* input.u64();
+  yield* skipModuleItems(input);
+  const letterAt = (at: number) => MODULE_LETTERS[Number((id >> BigInt(58 - 6 * at)) & 63n)];
+  return Array.from({ length: 9 }, (_, at) => letterAt(at)).join('');
+}
+
+function* skipModuleItems(input: RdbInput): Job {
+  for (let kind = yield* input.length(); kind !== MODULE_ITEM.END; kind = yield* input.length()) {
+    expect(kind <= MODULE_ITEM.STRING, 'a module has an item of an unknown form');
+    if (kind === MODULE_ITEM.STRING) yield* input.string();
+    else if (kind <= MODULE_ITEM.UNSIGNED) yield* input.length();
+    else yield* input.bytes(kind === MODULE_ITEM.FLOAT ? 4 : 8);
+  }
+}
+
+/** It writes for Redis 7.2, so a hash must have no times. */
+export class FileWriter {
+  readonly #output: RdbOutput;
+  #database = -1;
+
+  constructor(output: RdbOutput) {
+    this.#output = output;
+    output.bytes(asciiBytes(`REDIS00${VERSION.COMMON}`));
+  }
+
+  *library(source: Uint8Array): Job {
+    this.#output.byte(OPCODE.FUNCTION);
+    yield* this.#output.string(source);
+  }
+
+  /** False: Valkey 9.1 and Redis 8.8 misread the value (see `writeValue`). */
+  *key(
+    { database, name, expiresAtMs }: Omit<KeyStart, 'kind' | 'type'>,
+    value: Value,
+  ): Job<boolean> {
+    const output = this.#output;
+    if (database !== this.#database) {
+      this.#database = database;
+      output.byte(OPCODE.DATABASE);
+      output.length(database);
+    }
+    if (expiresAtMs !== null) {
+      output.byte(OPCODE.EXPIRY_MS);
+      output.i64(BigInt(expiresAtMs));
+    }
+    output.byte(encodingOf(value));
+    yield* output.string(name);
+    return yield* writeValue(output, value, true);
+  }
+
+  end(): void {
+    this.#output.byte(OPCODE.END);
+    this.#output.end();
+  }
+}

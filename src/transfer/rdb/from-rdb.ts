@@ -1,0 +1,136 @@
+/** The keys of an RDB file as the records of an import, and what a cluster cannot take of it. */
+import { latin1 } from '../../core/commands/arguments.ts';
+import { textOf } from '../../core/protocol/resp/client.ts';
+import type { FileEvent, KeyStart } from '../../core/rdb/file.ts';
+import { TOO_LONG } from '../../core/rdb/input.ts';
+import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../core/types.ts';
+import { type Progress, sizeText } from '../../terminal/progress.ts';
+import { escapeControls, printable } from '../../terminal/quoting.ts';
+import type { ClusterConnection } from '../connection.ts';
+import type { Pass, RecordSource } from '../files/from-file.ts';
+import type { ReadRecord } from '../files/records.ts';
+import { type Part, whyTooLarge } from '../parts.ts';
+import { KeyPages } from './key-pages.ts';
+import type { RdbFile } from './rdb-file.ts';
+import { StreamTails } from './stream-tails.ts';
+
+const TYPES: readonly string[] = ['string', 'list', 'set', 'zset', 'hash', 'stream'];
+const NOTHING: Part = { type: 'string', value: new Uint8Array(0) };
+const NAME_BYTES_SHOWN = 256;
+
+export class RdbRecords implements RecordSource {
+  readonly unit = 'byte';
+  position = 0;
+  skipped = 0;
+  /** The last pass collects them, unless it takes only some keys. */
+  readonly libraries: Uint8Array[] = [];
+  readonly #file: RdbFile;
+  readonly #progress: Progress;
+  readonly #modules = new Set<string>();
+
+  constructor(file: RdbFile, progress: Progress) {
+    this.#file = file;
+    this.#progress = progress;
+  }
+
+  async *records(pass: Pass): AsyncGenerator<ReadRecord> {
+    const tails = new StreamTails(this.#file);
+    /** Null: the key is left out. */
+    let pages: KeyPages | null = null;
+    let offsetBefore = 0;
+    this.position = 0;
+    try {
+      for await (const { events, offset, position } of this.#file.batches()) {
+        // A record may keep its whole chunk, or be much larger than its bytes in the file.
+        this.position += offset - offsetBefore;
+        offsetBefore = offset;
+        for (const event of events) {
+          if (event.kind === 'key') {
+            const tail = event.type === 'stream' ? await tails.next() : null;
+            pages = this.#takes(event, pass) ? new KeyPages(event, tail) : null;
+          } else if (event.kind === 'library' || event.kind === 'module') this.#note(event, pass);
+          else if (pages !== null) {
+            // A full page waits for the next part, so that a key's last page is never empty.
+            const ends =
+              event.kind === 'end' ? !pages.isEmpty : event.kind === 'gap' || pages.isFull;
+            const record: ReadRecord | null = ends
+              ? this.#recordOf(pages, event, pass, offset)
+              : null;
+            if (record !== null) yield record;
+            if (event.kind === 'end' || record?.end === 'gone') pages = null;
+            else pages.add(event);
+          }
+        }
+        this.#progress.show(pass.label, position, this.#file.size, sizeText);
+      }
+    } finally {
+      await tails.close();
+    }
+  }
+
+  /** Returns how many it has loaded. */
+  async loadLibraries(connection: ClusterConnection): Promise<number> {
+    let loaded = 0;
+    for (const source of this.libraries) {
+      const [reply] = await connection.send([['FUNCTION', 'LOAD', 'REPLACE', source]]);
+      if (reply!.kind !== '-') loaded++;
+      else this.#list(nameOf(source), 'library', whyRefused(textOf(reply!)!));
+    }
+    return loaded;
+  }
+
+  #takes(start: KeyStart, pass: Pass): boolean {
+    if (pass.wants?.(start.name) === false) return false;
+    const reason = whyNotTaken(start);
+    if (reason !== null) this.#skip(start, reason, pass);
+    return reason === null;
+  }
+
+  #recordOf(pages: KeyPages, event: FileEvent, pass: Pass, line: number): ReadRecord {
+    const { database: db, name: key, type, expiresAtMs: expiresAt } = pages.start;
+    const end = event.kind === 'end' ? 'last' : 'more';
+    this.position += pages.bytes;
+    const part = event.kind === 'gap' ? null : pages.take(end === 'last');
+    const tooLong = `${type === 'string' ? 'value' : type === 'stream' ? 'entry' : 'element'} over 8 MiB`;
+    const reason = part === null ? tooLong : whyTooLarge(key, part);
+    if (reason === null) return { db, key, part: part!, expiresAt, end, line };
+    this.#skip(pages.start, reason, pass);
+    return { db, key, part: NOTHING, expiresAt: null, end: 'gone', line };
+  }
+
+  #note(event: Extract<FileEvent, { kind: 'library' | 'module' }>, pass: Pass): void {
+    if (!pass.isLast || pass.wants !== null) return;
+    if (event.kind === 'module') {
+      if (!this.#modules.has(event.name)) this.#list(event.name, 'module', 'data outside its keys');
+      this.#modules.add(event.name);
+    } else if (event.source === TOO_LONG || event.source.length > VALUE_BYTES_MAX) {
+      this.#list(nameOf(event.source), 'library', 'source over 8 MiB');
+    } else this.libraries.push(new Uint8Array(event.source));
+  }
+
+  /** A key that has expired is no loss. */
+  #skip({ name, type, database, expiresAtMs }: KeyStart, reason: string, pass: Pass): void {
+    if (!pass.isLast || (expiresAtMs !== null && expiresAtMs <= Date.now())) return;
+    const shown = printable(
+      name.length > KEY_BYTES_MAX ? name.subarray(0, NAME_BYTES_SHOWN) : name,
+    );
+    this.#list(shown, type, reason, ...(database === 0 ? [] : [`database ${database}`]));
+  }
+
+  #list(...cells: string[]): void {
+    this.skipped++;
+    this.#progress.print(cells.join('\t'));
+  }
+}
+
+function whyNotTaken({ name, type, database }: KeyStart): string | null {
+  if (!TYPES.includes(type)) return type === 'array' ? 'type of Redis 8.8' : 'type of a module';
+  if (name === TOO_LONG || name.length > KEY_BYTES_MAX) return 'key over 64 KiB';
+  return database < DATABASES ? null : 'database over 15';
+}
+
+const nameOf = (source: Uint8Array): string =>
+  /name=(\w+)/.exec(latin1(source.subarray(0, NAME_BYTES_SHOWN)))?.[1] ?? '?';
+
+const whyRefused = (error: string): string =>
+  /^ERR unknown (sub)?command/.test(error) ? 'needs feature level 5' : escapeControls(error);

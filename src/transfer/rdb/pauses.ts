@@ -1,0 +1,23 @@
+import type { Job, Meter } from '../../core/rdb/format.ts';
+
+/** It bounds what a job produces before its caller takes that. */
+const WORK_PER_STEP = 1024 * 1024;
+
+/** The meter for the codec's jobs in a tool. */
+export class Pauses implements Meter {
+  #work = 0;
+
+  get isDue(): boolean {
+    return this.#work >= WORK_PER_STEP;
+  }
+
+  spend(work: number): void {
+    this.#work += work;
+  }
+
+  /** Runs the job until it pauses or ends. */
+  advance<Result>(job: Job<Result>): IteratorResult<void, Result> {
+    this.#work = 0;
+    return job.next();
+  }
+}

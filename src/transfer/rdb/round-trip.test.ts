@@ -1,0 +1,142 @@
+/** `kv export` and `kv import` with RDB files. test/system/redis/rdb-files.ts has real servers. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { expect, test, vi } from 'vitest';
+import { LoneNode } from '../../backup/testing/backup-stage.ts';
+import * as exporting from '../../cli/export.ts';
+import * as importing from '../../cli/import.ts';
+import { newProgram, runProgram } from '../../cli/program.ts';
+import { dump, EVERY_TYPE } from '../../cli/testing/every-type.ts';
+import { HOST } from '../../runtime/testing/ports.ts';
+
+async function kv(node: LoneNode, line: string) {
+  const [command, name, ...flags] = line.split(' ');
+  const { port, httpPort } = node.members[0]!.listeners.ports;
+  const where = command === 'export' ? `--http=${HOST}:${httpPort}` : `--to=${HOST}:${port}`;
+  const spies = [process.stdout, process.stderr].map((it) =>
+    vi.spyOn(it, 'write').mockReturnValue(true),
+  );
+  const args = [command!, join(node.directory, name!), where, ...flags];
+  const exit = (await runProgram(newProgram([exporting, importing]), args)) ?? process.exitCode;
+  const [listed, said] = spies.map((spy) => spy.mock.calls.map(([chunk]) => chunk).join(''));
+  for (const spy of spies) spy.mockRestore();
+  process.exitCode = undefined;
+  return { exit, listed, said: said!.replaceAll(`${node.directory}/`, '') };
+}
+
+const LIBRARY = "#!lua name=numbers\nredis.register_function('one', function() return 1 end)";
+
+const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
+
+/** A checksum of zeros is not checked. */
+const fileOf = (header: string, ...records: (string | Buffer)[]): Buffer =>
+  Buffer.concat([
+    Buffer.from(header),
+    ...[...records, 'ff 0000000000000000'].map((it) => (typeof it === 'string' ? hex(it) : it)),
+  ]);
+
+const store = (node: LoneNode, bytes: Buffer): void =>
+  writeFileSync(join(node.directory, 'a.rdb'), bytes);
+
+test('every type goes out of three groups and comes back, also gzipped', async () => {
+  const node = await LoneNode.boot({ groupCount: 3 });
+  const numbers = Array.from({ length: 2500 }, (_, at) => at + 1);
+  await node.run(...EVERY_TYPE, ['RPUSH', 'long', ...numbers]);
+  await node.client.callAll(numbers.map((at) => ['XADD', 'log', at, 'n', at]));
+  await node.run('XGROUP CREATE log g 0', 'XREADGROUP GROUP g c STREAMS log >');
+  await node.run('XDEL log 1000 1001 1002 2500');
+  await node.run(['FUNCTION', 'LOAD', LIBRARY]);
+  const before = await dump(node.client);
+  const count = Object.keys(before).length;
+  await node.lease('{l}ease', '{l}eased');
+  expect(await kv(node, 'export a.rdb')).toEqual({
+    exit: 0,
+    listed: '',
+    said: `note: leases and their keys are left out; there are 2\nexported ${count} keys\n`,
+  });
+  expect((await kv(node, 'export b.rdb --db 0 --prefix l')).said).toBe('exported 3 keys\n');
+  store(node, gzipSync(readFileSync(join(node.directory, 'a.rdb'))));
+  await node.run('FLUSHALL', 'FUNCTION FLUSH');
+  expect(await kv(node, 'import a.rdb')).toMatchObject({
+    exit: 0,
+    said: `loaded 1 library of functions\nimported ${count} keys\n`,
+  });
+  expect(await dump(node.client)).toEqual(before);
+  expect(await node.run('FCALL one 1 k')).toBe(1);
+});
+
+test('an export lists what a server cannot hold or read', async () => {
+  const node = await LoneNode.boot();
+  await node.run('HSETEX h EX 9999 FIELDS 1 f v');
+  await node.client.call(['XADD', 'x', '1-1', 'f', 'v'.repeat(16_378)], { db: 2 });
+  expect(await kv(node, 'export a.rdb')).toEqual({
+    exit: 1,
+    listed:
+      'h\thash\tits fields no longer expire\nx\tstream\tValkey 9.1 and Redis 8.8 cannot read it\tdatabase 2\n',
+    said: 'exported 2 keys; listed 2 problems\n',
+  });
+  expect((await kv(node, 'import a.rdb')).exit).toBe(0);
+  expect(await node.run('HTTL h FIELDS 1 f')).toEqual([-1]);
+});
+
+test('a faulty file is named with its place, and nothing is written', async () => {
+  const node = await LoneNode.boot();
+  await node.run('SET k value');
+  await kv(node, 'export a.rdb');
+  await node.run('FLUSHALL');
+  const good = readFileSync(join(node.directory, 'a.rdb'));
+  const faults: [Buffer, string][] = [
+    [good.subarray(0, 17), 'byte 15: it ends too early, in the key k'],
+    [good.subarray(0, -9), 'byte 20: it ends too early'],
+    [Buffer.from(good).fill('V', 15, 16), 'byte 29: its checksum is wrong'],
+    [gzipSync(good).subarray(0, -4), 'byte 29: gzip reports: unexpected end of file'],
+    [
+      Buffer.concat([good, Buffer.from('*1\r\n')]),
+      'byte 33: bytes follow its end, as in an append-only file',
+    ],
+    [fileOf('REDIS0015'), 'byte 9: it has version 15, which is newer than those known here'],
+    [
+      fileOf('REDIS0011', '00 016b 0176', '40 016b'),
+      'byte 17: a value has the unknown encoding 64',
+    ],
+    [Buffer.from('key,value\n'), 'byte 0: it does not start as an RDB file does'],
+  ];
+  for (const [bytes, fault] of faults) {
+    store(node, bytes);
+    const said = `error: a.rdb, ${fault}. Nothing was imported.\n`;
+    expect(await kv(node, 'import a.rdb')).toEqual({ exit: 1, listed: '', said });
+  }
+  expect(await node.run('DBSIZE')).toBe(0);
+});
+
+test('what a cluster cannot hold is listed, and the rest is imported', async () => {
+  const node = await LoneNode.boot();
+  const module = '81 45e25238df912c00 02 07 05 0161 04 0000000000000000 00';
+  const large = Buffer.concat([hex('80 00800001'), Buffer.alloc(0x80_0001)]);
+  const file = fileOf(
+    'REDIS0014',
+    ...['fa 0161 0162', 'f4 01 02 03', 'fb 02 00', `f7 ${module}`],
+    ...['f8 05', 'f9 07', '00 0161 0176', `07 016d ${module}`, '1c 0172 01 00 05 03 0178'],
+    ...['fc 0100000000000000', `07 0165 ${module}`, 'fd 01000000 00 0165 0176', '02 0130 00'],
+    // Its first page is under way when the large element comes.
+    ...['01 016c 43ea', '0178'.repeat(1001), large],
+    ...['fe 10', '00 0162 0176'],
+  );
+  store(node, Buffer.concat([file, Buffer.from('0f'.repeat(20))]));
+  const listed = [
+    'ReJSON-RL\tmodule\tdata outside its keys',
+    'm\tReJSON-RL\ttype of a module',
+    'r\tarray\ttype of Redis 8.8',
+    'l\tlist\telement over 8 MiB',
+    'b\tstring\tdatabase over 15\tdatabase 16\n',
+  ].join('\n');
+  expect(await kv(node, 'import a.rdb --dry-run')).toMatchObject({ exit: 1, listed });
+  expect(await kv(node, 'import a.rdb')).toEqual({
+    exit: 1,
+    listed,
+    said: 'imported 1 key, and left out 1 that had expired; skipped 5\n',
+  });
+  expect(Object.keys(await dump(node.client))).toEqual(['0 a']);
+  expect(await kv(node, 'import a.rdb --match a')).toMatchObject({ exit: 0, listed: '' });
+});

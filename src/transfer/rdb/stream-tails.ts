@@ -1,0 +1,66 @@
+/**
+ * What follows the entries of each stream in a file: its counters, groups and pending entries.
+ *
+ * An import needs them before the entries. So a second reader goes ahead, as far as it is asked.
+ */
+import type { Counters, StreamId } from '../../core/rdb/parts.ts';
+import { FileFault } from '../files/records.ts';
+import { idText, type PendingEntry, type StreamHead } from '../parts.ts';
+import type { RdbFile } from './rdb-file.ts';
+
+export type Pending = PendingEntry & { readonly number: StreamId };
+
+export interface Tail {
+  readonly head: StreamHead;
+  /** The highest id comes first. */
+  readonly pending: Pending[];
+}
+
+export class StreamTails {
+  readonly #tails: AsyncGenerator<Tail>;
+
+  constructor(file: RdbFile) {
+    this.#tails = tailsIn(file);
+  }
+
+  /** Call it once for each stream. */
+  async next(): Promise<Tail> {
+    const next = await this.#tails.next();
+    if (next.done === true) throw new FileFault('it has changed while it was read');
+    return next.value;
+  }
+
+  async close(): Promise<void> {
+    await this.#tails.return(undefined);
+  }
+}
+
+async function* tailsIn(file: RdbFile): AsyncGenerator<Tail> {
+  let counters: Counters | null = null;
+  let groups: (StreamHead['groups'][number] & { consumers: Uint8Array[] })[] = [];
+  let pending: Pending[] = [];
+  for await (const { events } of file.batches()) {
+    for (const event of events) {
+      if (event.kind === 'counters') counters = event;
+      else if (event.kind === 'group') {
+        const entriesRead = event.entriesRead < 0n ? null : `${event.entriesRead}`;
+        groups.push({ name: event.name, lastId: idText(event.lastId), entriesRead, consumers: [] });
+      } else if (event.kind === 'consumer') groups.at(-1)!.consumers.push(event.name);
+      else if (event.kind === 'pending') {
+        const { id: number, consumer, timeMs: deliveredAt } = event;
+        const [id, group, deliveries] = [
+          idText(number),
+          groups.at(-1)!.name,
+          `${event.deliveries}`,
+        ];
+        pending.push({ number, id, group, consumer, deliveredAt, isByCluster: true, deliveries });
+      } else if (event.kind === 'end' && counters !== null) {
+        const { lastId, deletedId, added } = counters;
+        const ids = { lastId: idText(lastId), maxDeletedId: idText(deletedId) };
+        pending.sort((left, right) => Number(right.number - left.number));
+        yield { head: { ...ids, entriesAdded: `${added}`, groups }, pending };
+        [counters, groups, pending] = [null, [], []];
+      }
+    }
+  }
+}

@@ -1,0 +1,107 @@
+/**
+ * Writes a cluster's keys as an RDB file that Redis 7.2 and Valkey load.
+ *
+ * It reads a snapshot of each group, as a backup does, and holds one group at a time in memory.
+ */
+import {
+  etcdItemsOf,
+  type Item,
+  itemsOf,
+  type KeyFilter,
+  librariesOf,
+} from '../../backup/contents.ts';
+import { patiently, type Taking } from '../../backup/full.ts';
+import { Replica } from '../../backup/replica.ts';
+import { storedValueOf } from '../../core/commands/dump/stored-value.ts';
+import { FileWriter } from '../../core/rdb/file.ts';
+import type { Job } from '../../core/rdb/format.ts';
+import { RdbOutput } from '../../core/rdb/output.ts';
+import type { Value } from '../../core/rdb/writer.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
+import { countText } from '../../terminal/progress.ts';
+import { printable } from '../../terminal/quoting.ts';
+import type { Write } from '../files/output-file.ts';
+import { Pauses } from './pauses.ts';
+
+export class RdbExport {
+  exported = 0;
+  leased = 0;
+  /** The lines about what the file lacks, or a server cannot read. */
+  listed = 0;
+  readonly #taking: Taking;
+  readonly #wants: KeyFilter | null;
+  readonly #pauses = new Pauses();
+  #chunks: Uint8Array[] = [];
+  readonly #file = new FileWriter(
+    new RdbOutput(this.#pauses, (source, at, count) => {
+      this.#chunks.push(new Uint8Array(source.subarray(at, at + count)));
+    }),
+  );
+
+  /** `wants` is null for everything. */
+  constructor(taking: Taking, wants: KeyFilter | null) {
+    this.#taking = taking;
+    this.#wants = wants;
+  }
+
+  async run(write: Write): Promise<void> {
+    const { source, progress } = this.#taking;
+    for (let group = 0; group < source.groups; group++) {
+      const job = await patiently(this.#taking, async (snapshotOf) => {
+        const { pieces, time } = await snapshotOf(group);
+        const { state } = await Replica.load(pieces, group, "a node's snapshot");
+        return this.#writeGroup(state, Math.max(time, state.logTime));
+      });
+      while (this.#pauses.advance(job).done !== true) {
+        await this.#flush(write);
+        progress.show(`exported ${this.exported} keys`, 0, 0);
+      }
+    }
+    this.#file.end();
+    await this.#flush(write);
+  }
+
+  *#writeGroup(state: StoreState, time: number): Job {
+    if (this.#wants === null) yield* this.#writeRest(state);
+    for (const item of itemsOf(state, time, this.#wants ?? (() => true))) {
+      if (item.isLeased) this.leased++;
+      else yield* this.#writeKey(item);
+    }
+  }
+
+  /** What is no key of a database. */
+  *#writeRest(state: StoreState): Job {
+    // The other groups only have copies.
+    const libraries = state.config.group === CATALOG_GROUP ? librariesOf(state) : [];
+    for (const source of libraries) yield* this.#file.library(source);
+    let count = 0;
+    for (const _ of etcdItemsOf(state)) count++;
+    if (count > 0) this.#list(0, '*', 'etcd', `${countText(count, 'key')} left out`);
+  }
+
+  *#writeKey({ database, key: name, expiresAt: expiresAtMs, value: stored }: Item): Job {
+    let value: Value =
+      stored instanceof Uint8Array ? { type: 'string', value: stored } : storedValueOf(stored);
+    if (value.type === 'hash' && value.hasTimes) {
+      this.#list(database, printable(name), 'hash', 'its fields no longer expire');
+      value = { ...value, hasTimes: false };
+    }
+    if (!(yield* this.#file.key({ database, name, expiresAtMs }, value))) {
+      this.#list(database, printable(name), 'stream', 'Valkey 9.1 and Redis 8.8 cannot read it');
+    }
+    this.exported++;
+  }
+
+  #list(database: number, ...cells: string[]): void {
+    if (database !== 0) cells.push(`database ${database}`);
+    this.#taking.progress.print(cells.join('\t'));
+    this.listed++;
+  }
+
+  #flush(write: Write): Promise<void> {
+    const bytes = Buffer.concat(this.#chunks);
+    this.#chunks = [];
+    return write(bytes);
+  }
+}

@@ -122,12 +122,18 @@ function without(names: RegExp, tree: Tree): Tree {
 
 /** It is equal on two servers if the key is. `ignored` names further fields of XINFO. */
 export async function contentOf(server: RespConnection, key: string, ignored = /^\0$/) {
-  const ask = async (...command: string[]) => treeOf(await server.call(...command));
+  const send = async (command: string[]) => treeOf((await server.pipeline([command]))[0]!);
+  const ask = (...command: string[]) => send(command);
   const all = async (...command: string[]) => (await ask(...command)) as string[];
   const type = await ask('TYPE', key);
   const content: Record<string, () => Promise<unknown>> = {
     string: () => ask('GET', key),
-    list: () => ask('LRANGE', key, '0', '-1'),
+    // The largest elements do not fit one reply together.
+    list: async () => [
+      await ask('LINDEX', key, '0'),
+      await ask('LINDEX', key, '1'),
+      await ask('LRANGE', key, '2', '-1'),
+    ],
     set: async () => (await all('SMEMBERS', key)).sort(),
     zset: async () =>
       (await all('ZRANGE', key, '0', '-1', 'WITHSCORES')).map((it, at) =>
@@ -135,11 +141,11 @@ export async function contentOf(server: RespConnection, key: string, ignored = /
       ),
     hash: async () => {
       const names = (await all('HKEYS', key)).sort();
-      const times = await ask('HPEXPIRETIME', key, 'FIELDS', `${names.length}`, ...names);
+      const times = await send(['HPEXPIRETIME', key, 'FIELDS', `${names.length}`, ...names]);
       // A server without the command has no expiring fields.
       return [
         names,
-        await ask('HMGET', key, ...names),
+        await send(['HMGET', key, ...names]),
         Array.isArray(times) ? times : names.map(() => '-1'),
       ];
     },

@@ -2,8 +2,8 @@
  * Frees history. A compaction only sets a floor. Entries then sweep the versions below it, in order.
  *
  * 1. Sweeping a version frees the one before it. A delete also frees itself, and its key's head.
- * 2. The compacted revision itself is not swept. So a watch from there gets its deletes, and
- *    previous values.
+ * 2. The compacted revision itself is not swept. So a watch from there gets its deletes, and a
+ *    watcher that lags still gets previous values.
  * 3. History counts towards the quota. When room is short, the store compacts the older half, again
  *    and again if need be. The last step passes even the present revision: it may have deleted all.
  */

@@ -51,10 +51,11 @@ export function* walkKeys(
     while (isFound && version.revision > revision && !isDue(run)) {
       isFound = version.loadPrevious(version);
     }
-    const rest = isDue(run) ? { key: successorOf(version.key()), end: range.end } : null;
-    if (isFound && version.revision > revision) isFound = yield* goBack(run, revision);
+    let rest = isFound && version.revision > revision ? restAfter(names.name, range) : null;
+    if (rest !== null) isFound = yield* goBack(run, revision);
     if (isFound && !version.isDelete && !visit(version)) return false;
-    if (rest === null) continue;
+    if (rest === null && !isDue(run)) continue;
+    rest ??= restAfter(names.name, range);
     yield;
     names = new MergedNames(space, rest, revision);
   }
@@ -74,10 +75,11 @@ function* goBack(run: Run, revision: number): Steps<boolean> {
   return false;
 }
 
-function successorOf(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
+/** The next possible key is that of the cell, without its list and with a zero. */
+function restAfter({ source, at, bytes }: Span, { end }: KeyRange): KeyRange {
+  const key = new Uint8Array(bytes);
+  key.set(source.subarray(at + 1, at + bytes));
+  return { key, end };
 }
 
 /** The names that may have existed at a revision: those that exist, and those deleted since. */

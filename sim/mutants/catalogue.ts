@@ -6,6 +6,7 @@ import { CLIENT_MUTANTS } from './clients.ts';
 import { COLLECTION_MUTANTS } from './collections.ts';
 import { DIRECT_READ_MUTANTS } from './direct-reads.ts';
 import { ELECTION_MUTANTS } from './election.ts';
+import { ETCD_MUTANTS } from './etcd.ts';
 import { MEMBER_MUTANTS } from './members.ts';
 import { MEMBERSHIP_MUTANTS } from './membership.ts';
 import type { Mutant } from './mutant.ts';
@@ -39,6 +40,7 @@ const BUGS: readonly Mutant[] = [
   ...PUBSUB_MUTANTS,
   ...WAITER_MUTANTS,
   ...WATCH_MUTANTS,
+  ...ETCD_MUTANTS,
   ...ROUTING_MUTANTS,
   ...SCRIPT_MUTANTS,
   ...COLLECTION_MUTANTS,

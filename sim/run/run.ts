@@ -28,6 +28,7 @@ import { drawRunConfig, type RunConfig, type RunOverrides } from './config.ts';
 import { abandon, drawCore, healNode } from './core.ts';
 import { DiskDamage } from './damage-faults.ts';
 import { EdgeCaseCommands } from './edge-case-commands.ts';
+import { EtcdClients } from './etcd/clients.ts';
 import { ExpiringKeys } from './expiring-keys.ts';
 import { HeavyClients } from './heavy-clients.ts';
 import { IsolatedReader } from './isolated-reader.ts';
@@ -141,6 +142,7 @@ class Run {
   readonly #pubsub: PubSubClients;
   readonly #queues: QueueClients;
   readonly #watches: WatchClients;
+  readonly #etcd: EtcdClients;
   readonly #spanning: SpanningClient;
   readonly #users: UserClients;
   readonly #malformed: MalformedClients;
@@ -181,6 +183,7 @@ class Run {
     this.#pubsub = new PubSubClients(this.#scenario);
     this.#queues = new QueueClients(this.#scenario);
     this.#watches = new WatchClients(this.#scenario);
+    this.#etcd = new EtcdClients(this.#scenario);
     this.#spanning = new SpanningClient(this.#scenario, 's0');
     this.#users = new UserClients(this.#cluster, this.#scenario.reachable);
     const { connectionsMax } = config.node.limits;
@@ -305,6 +308,7 @@ class Run {
     this.#pubsub.start();
     this.#queues.start();
     this.#watches.start();
+    this.#etcd.start();
     this.#spanning.start();
     this.#users.start();
     this.#malformed.start(this.#config.workload.rudeMs);
@@ -325,6 +329,7 @@ class Run {
     this.#pubsub.finish(this.#stall === null);
     this.#queues.finish(this.#stall === null);
     this.#watches.finish(this.#stall === null);
+    this.#etcd.finish(this.#stall === null);
     if (this.#stall === null) this.#scenario.checkTransactions();
     // They need every node to hold every key.
     if (this.#cluster.lost.size === 0 && !isRing(this.#cluster)) runFinalScenarios(this.#scenario);
@@ -363,6 +368,7 @@ class Run {
     this.#pubsub.end();
     this.#queues.end();
     this.#watches.end();
+    this.#etcd.end();
     this.#spanning.end();
     this.#users.end();
     this.#malformed.end();

@@ -29,6 +29,7 @@ const isWaiting = ({ resp }: ProtocolState, slot: number): boolean =>
 export function checkRequestsTracked({
   config,
   connections,
+  etcd,
   served,
   routes,
   heldPublishes,
@@ -39,7 +40,7 @@ export function checkRequestsTracked({
 }: NodeState): void {
   // A paused job holds its requests where they cannot be counted.
   if (phase !== 'serving' || pausedJob !== null) return;
-  let open = served.unanswered + waiters.requests.open;
+  let open = served.unanswered + waiters.requests.open + (etcd?.writes.open ?? 0);
   for (const { slots, protocol, isClosing, unsent, isThrottled } of connections.all()) {
     for (let slot = slots.head; slot < slots.tail; slot++) {
       if (slots.isOpen(slot) && !isWaiting(protocol, slot)) open++;

@@ -16,9 +16,9 @@ import { RandomRequests } from './random-requests.ts';
 
 const ETCD_EVENT = eventKind('etcd');
 /** Mean intervals between the steps of these clients. 0: the run has none. */
-const INTERVALS_MS = [0, 0, 20, 80];
+const INTERVALS_MS = [0, 0, 8, 30];
 const CLIENTS = 3;
-const STEPS_MAX = 600;
+const STEPS_MAX = 1000;
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), prevKv: true, filters: [] };
 
 interface Client {

@@ -56,6 +56,11 @@ export class Writes implements Requester {
     this.#node = node;
   }
 
+  /** Those that have no result yet. */
+  get open(): number {
+    return this.#sent.size;
+  }
+
   get hasUnsent(): boolean {
     return this.#unsent.length > 0;
   }

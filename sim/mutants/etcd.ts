@@ -1,0 +1,56 @@
+/** Bugs that other servers of etcd's API have had, or that break its promises in the same way. */
+import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+
+const rows: readonly MutantRow[] = [
+  {
+    id: 'ETCD1',
+    tier: 2,
+    violates: [],
+    also: ['watch'],
+    note: 'progress on request does not wait for the watchers that are behind',
+    edits: [{ file: 'src/node/etcd/progress.ts', find: 'stream.behind > 0 || ', replace: '' }],
+  },
+  {
+    id: 'ETCD2',
+    tier: 2,
+    violates: [],
+    also: ['watch'],
+    note: 'a response ends at a size, even within a revision',
+    edits: [
+      {
+        file: 'src/node/etcd/watch-streams.ts',
+        find: 'watch.allowsFragments && at < batch.length',
+        replace: 'at < batch.length',
+      },
+      {
+        file: 'src/node/etcd/watch-streams.ts',
+        find: 'bytes <= REQUEST_BYTES_MAX || at === from',
+        replace: 'bytes <= 1000 || at === from',
+      },
+    ],
+  },
+  {
+    id: 'ETCD3',
+    tier: 2,
+    violates: ['LIN'],
+    also: ['watch'],
+    note: 'a follower answers a write before it has applied it',
+    edits: [{ file: 'src/node/etcd/writes.ts', find: 'this.#isApplied(write);', replace: 'true;' }],
+  },
+  {
+    id: 'ETCD4',
+    tier: 2,
+    violates: ['SMS'],
+    also: ['watch'],
+    note: 'a compaction sweeps its own revision, so a watch from there misses deletes',
+    edits: [
+      {
+        file: 'src/core/store/etcd/compaction.ts',
+        find: 'sweptRevision < compacted',
+        replace: 'sweptRevision <= compacted',
+      },
+    ],
+  },
+];
+
+export const ETCD_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

@@ -1,0 +1,81 @@
+import { expect, test } from 'vitest';
+import { HOST } from '../../runtime/testing/ports.ts';
+import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
+import { planAt, planLatest } from '../timeline.ts';
+import { verifyArchive } from '../verify.ts';
+
+interface Reply {
+  readonly header: { readonly revision: string };
+  readonly kvs?: readonly { readonly key: string; readonly lease?: string }[];
+  readonly message?: string;
+}
+
+/** A call through the gateway. */
+async function ask({ members }: LoneNode, path: string, body: object): Promise<Reply> {
+  const url = `http://${HOST}:${members[0]!.listeners.ports.port}/v3/${path}`;
+  const response = await fetch(url, { method: 'POST', body: JSON.stringify(body) });
+  return (await response.json()) as Reply;
+}
+
+const ALL = { key: btoa('\0'), range_end: btoa('\0') };
+const list = (node: LoneNode, more = {}) => ask(node, 'kv/range', { ...ALL, ...more });
+const put = (node: LoneNode, key: string, value = 'v', more = {}) =>
+  ask(node, 'kv/put', { key: btoa(key), value: btoa(value), ...more });
+
+test.each([1, 4])("etcd's keys come back with their numbers, in %d groups", async (groupCount) => {
+  const [source, target] = [await LoneNode.boot(), await LoneNode.boot({ groupCount })];
+  await ask(source, 'lease/grant', { ID: 7, TTL: 600 });
+  await put(source, 'leased', 'v', { lease: 7 });
+  for (const key of ['a', 'b', 'a', 'gone', 'c', 'd']) await put(source, key, key.repeat(100_000));
+  await ask(source, 'kv/deleterange', { key: btoa('gone') });
+  await source.run('SET a redis');
+  const [before, plan] = [await list(source), await source.backUp()];
+  expect(plan.archive.fulls[0]!.manifest.groups[0]!.keys).toBe(6);
+  expect(await target.restore(plan)).toMatchObject({ keys: 5, leased: 1 });
+  const after = await list(target);
+  expect(after.kvs).toEqual(before.kvs!.filter(({ lease }) => lease === undefined));
+  const revision = Number(after.header.revision);
+  expect(revision).toBeGreaterThan(2 ** 40);
+  expect((await list(target, { revision: revision - 1 })).message).toMatch(/has been compacted/);
+  await put(target, 'a');
+  expect((await list(target, { revision })).kvs).toEqual(after.kvs);
+  const [changed] = (await list(target)).kvs!;
+  expect(changed).toMatchObject({
+    create_revision: '3',
+    mod_revision: `${revision + 1}`,
+    version: '3',
+  });
+});
+
+test('an archive verifies, and gives the keys of an earlier moment', async () => {
+  const [source, target, place] = [await LoneNode.boot(), await LoneNode.boot(), new MemoryPlace()];
+  const { stop, untilStored } = await source.follow(place);
+  await put(source, 'a', 'first');
+  await untilStored();
+  const [before, moment] = [await list(source), planLatest(await archiveIn(place)).groups[0]!.time];
+  const { store } = source.members[0]!.daemon.node.state.groups[0]!;
+  while (store.logTime <= moment) await source.run('SET tick 1');
+  await put(source, 'a', 'second');
+  await stop();
+  const archive = await archiveIn(place);
+  expect(await verifyArchive(archive, new Transcript())).toEqual([]);
+  await target.restore(planAt(archive, moment, null));
+  expect((await list(target)).kvs).toEqual(before.kvs);
+});
+
+test("a cluster with etcd's keys is not empty, and a new attempt drops those of the last", async () => {
+  const [source, target] = [await LoneNode.boot(), await LoneNode.boot()];
+  await source.run('SET a 1');
+  const plan = await source.backUp();
+  await put(target, 'own');
+  await expect(target.restore(plan)).rejects.toMatchObject({ code: 'CLUSTER_NOT_EMPTY' });
+  await ask(target, 'kv/deleterange', ALL);
+  await target.run('BACKUP BEGIN 0 first 9', 'BACKUP ETCDBEGIN 0 first 9');
+  await target.run('BACKUP ETCDFILL 0 first key value 2 3 2');
+  await expect(target.run('BACKUP ETCDFILL 0 first key value 2 3 2')).rejects.toThrow(/twice/);
+  await expect(target.run('BACKUP ETCDFILL 0 other more value 2 3 2')).rejects.toThrow(/RESTORING/);
+  for (const reply of [await list(target), await put(target, 'a')])
+    expect(reply.message).toMatch(/restored/);
+  await target.restore(plan);
+  expect((await list(target)).kvs).toBeUndefined();
+});

@@ -6,6 +6,7 @@
  */
 import { ETCD_ERROR, type EtcdError } from '../../core/etcd/errors.ts';
 import type { Call, CallEvent } from '../../core/protocol/grpc/call.ts';
+import { CALL_WORK } from '../../core/protocol/http/state.ts';
 import { LEVEL_5 } from '../../core/settings.ts';
 import { etcdSpace } from '../../core/store/etcd/space.ts';
 import { isTied } from '../group.ts';
@@ -110,8 +111,10 @@ function endWait({ etcd }: EtcdNode, call: Call, { bytes }: WaitingCall): void {
   etcd.waitingBytes -= bytes;
 }
 
+/** The calls that start use what the turn's new requests have left of its budget, but one always may. */
 export function reviewWaiting(node: EtcdNode): void {
   const { etcd, now, config } = node;
+  const { budget } = node.connections.intake;
   for (const [call, waiting] of etcd.waiting) {
     const { since, events } = waiting;
     if (call.isOpen && !tryStart(node, events[0]!)) {
@@ -120,6 +123,10 @@ export function reviewWaiting(node: EtcdNode): void {
     }
     endWait(node, call, waiting);
     for (const event of events.slice(1)) takeEvent(node, event);
+    budget.spent += CALL_WORK * events.length + waiting.bytes;
+    if (!budget.isSpent) continue;
+    etcd.reviewAt = now;
+    return;
   }
 }
 

@@ -43,6 +43,10 @@ const DATA: Word[][] = [
   ['SADD', BINARY, '3', '-1'],
   words('ZADD zset -inf low inf high 0.1 tenth 1e300 far'),
   words('PEXPIREAT hash 4000000000123'),
+  words('GEOADD places 13.361389 38.115556 Palermo 15.087269 37.502669 Catania'),
+  ['PFADD', 'sparse', ...times(100, String)],
+  ['PFADD', 'dense', ...times(LARGE, String)],
+  words('PFCOUNT dense'),
   ...stream('stream', 20),
   ...stream('holes', 20),
   words('XDEL holes 6-1 15-1 20-1'),
@@ -59,6 +63,12 @@ const DATA: Word[][] = [
   words('PEXPIREAT large:zset 4000000000456'),
   words('PEXPIREAT large:}set{ 4000000000789'),
 ];
+
+/** The copies of counters and places go on as in Redis. */
+const AFTERWARDS = [
+  ...['PFCOUNT dense', 'PFADD dense a b c d e f', 'PFADD sparse a', 'PFCOUNT sparse dense'],
+  ...['GET sparse', 'GET dense', 'GEOSEARCH places FROMLONLAT 15 37 BYRADIUS 200 KM WITHDIST'],
+].map(words);
 
 type Tree = string | null | Tree[];
 
@@ -82,6 +92,7 @@ async function contentOf(server: RespConnection, key: string): Promise<unknown> 
       const pairs = all.flatMap((field, at) => (at % 2 === 0 ? `${field}=${all[at + 1]}` : []));
       return pairs.length > 100 ? pairs.sort() : pairs;
     },
+    string: () => ask('GET', key),
     list: () => ask('LRANGE', key, '0', '-1'),
     set: async () => ((await ask('SMEMBERS', key)) as string[]).sort(),
     zset: () => ask('ZRANGE', key, '0', '-1', 'WITHSCORES'),
@@ -114,6 +125,8 @@ export const importCollections = (cluster: Cluster): Promise<string> =>
         for (const key of keys) {
           assert.deepEqual(await contentOf(ours, key), await contentOf(redis, key));
         }
+        const [wanted, got] = await Promise.all([redis, ours].map((it) => it.pipeline(AFTERWARDS)));
+        assert.deepEqual(got!.map(treeOf), wanted!.map(treeOf));
         const old9 = await ours.call(
           ...words(`XPENDING stream workers IDLE ${HOUR_MS - 60_000} - + 9`),
         );

@@ -78,7 +78,9 @@ export interface KeySpace {
   write(key: StringKey, offset: number, bytes: Uint8Array): void;
   /** Sets the value and removes the expiry. `value` must not change afterwards. */
   replace(key: StringKey, value: Uint8Array): void;
-  /** The same for a string or a missing key, but it keeps the expiry. */
+  /** Memory with any contents, for a new value. It lasts until the request ends. */
+  allocate(length: number): Uint8Array;
+  /** As `replace`, for a string or a missing key, but it keeps the expiry. */
   update(key: StringKey, value: Uint8Array): void;
   remove(key: StringKey): void;
   /** Exchanges the keys of two databases. False: one has a lease, and nothing has changed. */

@@ -25,16 +25,20 @@ export function compareSpans(left: Span, right: Span): number {
 export class Sorter {
   count = 0;
   /** By row, which is the order of adding. */
-  scores = new Float64Array(ROWS_FIRST);
+  scores: Float64Array;
   /** After `sort`: the rows by score, and then by member. */
   order = new Int32Array(0);
   /** Where each row's member starts, and where the last one ends. */
-  #starts = new Int32Array(ROWS_FIRST + 1);
-  #bytes = new Uint8Array(8 * ROWS_FIRST);
+  #starts: Int32Array;
+  #bytes: Uint8Array;
   #index: KeyIndex | null = null;
   readonly #keys: KeySpace;
 
-  constructor(keys: KeySpace) {
+  /** It starts with room for so many rows and bytes. Each growth costs more than sorting a few rows. */
+  constructor(keys: KeySpace, rows = ROWS_FIRST, bytes = 8 * ROWS_FIRST) {
+    this.scores = new Float64Array(rows);
+    this.#starts = new Int32Array(rows + 1);
+    this.#bytes = new Uint8Array(bytes);
     this.#keys = keys;
   }
 

@@ -17,14 +17,18 @@ export const DISTANCE_WORK = WORK.KEY / 2;
 const metersNorth = (from: number, to: number): number =>
   EARTH_RADIUS_METERS * Math.abs(to * DEGREE - from * DEGREE);
 
-/** The haversine formula. `east` is in radians, and the latitudes in degrees. */
-function meters(east: number, from: number, to: number): number {
-  if (east === 0) return metersNorth(from, to);
+/** The haversine of a distance. `east` is in radians, and the latitudes in degrees. */
+function haversine(east: number, from: number, to: number, cosineOfFrom: number): number {
   const across = sine(east / 2);
   const up = sine((to * DEGREE - from * DEGREE) / 2);
-  const square = up * up + cosine(from * DEGREE) * cosine(to * DEGREE) * across * across;
-  return 2 * EARTH_RADIUS_METERS * arcSine(squareRoot(Math.min(square, 1)));
+  return up * up + cosineOfFrom * cosine(to * DEGREE) * across * across;
 }
+
+const metersOf = (haversine: number): number =>
+  2 * EARTH_RADIUS_METERS * arcSine(squareRoot(Math.min(haversine, 1)));
+
+const meters = (east: number, from: number, to: number): number =>
+  east === 0 ? metersNorth(from, to) : metersOf(haversine(east, from, to, cosine(from * DEGREE)));
 
 const radiansEast = (from: Position, to: Position): number =>
   to.longitude * DEGREE - from.longitude * DEGREE;
@@ -74,17 +78,28 @@ export class Circle implements Area {
   readonly bounds: Bounds;
   readonly reachMeters: number;
   readonly work = DISTANCE_WORK;
+  readonly #cosine: number;
+  /** A position with a larger haversine is outside. That spares it the root and the arc sine. */
+  readonly #haversineMax: number;
 
   constructor(center: Position, radiusMeters: number) {
     this.center = center;
     this.bounds = boundsAround(center, radiusMeters, radiusMeters);
     this.reachMeters = radiusMeters;
+    this.#cosine = cosine(center.latitude * DEGREE);
+    // An angle is at least its sine.
+    const halfAngle = radiusMeters / (2 * EARTH_RADIUS_METERS);
+    this.#haversineMax = SLACK * halfAngle * halfAngle;
   }
 
   distanceIfInside(position: Position): number {
     const { center, reachMeters } = this;
-    if (metersNorth(center.latitude, position.latitude) > SLACK * reachMeters) return OUTSIDE;
-    const distance = metersBetween(center, position);
+    const north = metersNorth(center.latitude, position.latitude);
+    if (north > SLACK * reachMeters) return OUTSIDE;
+    const east = radiansEast(center, position);
+    const found = haversine(east, center.latitude, position.latitude, this.#cosine);
+    if (found > this.#haversineMax) return OUTSIDE;
+    const distance = east === 0 ? north : metersOf(found);
     return distance > reachMeters ? OUTSIDE : distance;
   }
 }

@@ -30,6 +30,7 @@ import { UNIT_SYNTAX, writeDistance, writePosition } from './words.ts';
 
 /** So much work on a member counts as one byte for the request's limit. */
 const WORK_PER_BYTE = 16;
+const USUAL_MATCHES = 64;
 
 class Matches {
   /** Their members and distances. For DESC those are negative. */
@@ -40,7 +41,7 @@ class Matches {
   readonly #keys: KeySpace;
 
   constructor(query: Query, keys: KeySpace) {
-    this.sorter = new Sorter(keys);
+    this.sorter = new Sorter(keys, USUAL_MATCHES, 32 * USUAL_MATCHES);
     this.#query = query;
     this.#keys = keys;
   }

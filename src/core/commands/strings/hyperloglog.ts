@@ -27,9 +27,9 @@ const SEARCHED_PER_BYTE = 16;
 /** The key's sketch, or the text of an error. That of a missing key is empty. */
 function sketchOf(keys: KeySpace, key: StringKey | null): Sketch | string {
   if (key === null) return WRONG_TYPE_TEXT;
-  if (!key.exists) return new Sketch();
+  if (!key.exists) return new Sketch(keys);
   const bytes = keys.bytes(key);
-  return isSketch(bytes) ? new Sketch(bytes) : NO_SKETCH;
+  return isSketch(bytes) ? new Sketch(keys, bytes) : NO_SKETCH;
 }
 
 /** As `Sketch.raise`, and it counts the work. */

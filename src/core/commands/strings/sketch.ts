@@ -6,8 +6,10 @@
  * runs of equal registers, and becomes dense when it grows. The same additions give the same bytes
  * as in Redis, so a value can move between the two at any time.
  */
+import { getU32 } from '../../../base/bytes.ts';
 import { asciiBytes } from '../../../base/text.ts';
 import { squareRoot } from '../../../base/trigonometry.ts';
+import type { KeySpace } from '../key-space.ts';
 
 export const INDEX_BITS = 14;
 export const REGISTERS = 1 << INDEX_BITS;
@@ -15,6 +17,7 @@ export const REGISTERS = 1 << INDEX_BITS;
 export const RANK_MAX = 65 - INDEX_BITS;
 
 const MAGIC = asciiBytes('HYLL');
+const MAGIC_WORD = getU32(MAGIC, 0);
 const FORM_AT = 4;
 const [DENSE, SPARSE] = [0, 1] as const;
 /** Redis keeps the last estimate here. Its highest bit says that it is out of date. */
@@ -62,9 +65,11 @@ function pushRun(runs: number[], rank: number, length: number): void {
 /** Whether the value is meant to be a HyperLogLog. Its runs may still be damaged. */
 export function isSketch(bytes: Uint8Array): boolean {
   if (bytes.length < HEAD_BYTES) return false;
-  for (let at = 0; at < MAGIC.length; at++) if (bytes[at] !== MAGIC[at]) return false;
+  if (getU32(bytes, 0) !== MAGIC_WORD) return false;
   return bytes[FORM_AT] === SPARSE || (bytes[FORM_AT] === DENSE && bytes.length === DENSE_BYTES);
 }
+
+type Memory = Pick<KeySpace, 'allocate'>;
 
 /** It copies its value before the first change. A method that returns false has found damage. */
 export class Sketch {
@@ -72,9 +77,11 @@ export class Sketch {
   /** The value is the first `size` bytes. A copy has room to grow. */
   size: number;
   #bytes: Uint8Array;
+  readonly #memory: Memory;
 
   /** `bytes` passes `isSketch`. */
-  constructor(bytes: Uint8Array = EMPTY) {
+  constructor(memory: Memory, bytes: Uint8Array = EMPTY) {
+    this.#memory = memory;
     this.#bytes = bytes;
     this.size = bytes.length;
   }
@@ -152,7 +159,7 @@ export class Sketch {
   /** Makes the bytes a copy with room for `size`. */
   #own(size: number): void {
     if (this.isChanged && size <= this.#bytes.length) return;
-    const copy = new Uint8Array(Math.max(this.size, this.isChanged ? 2 * size : size));
+    const copy = this.#memory.allocate(Math.max(this.size, this.isChanged ? 2 * size : size));
     copy.set(this.isChanged ? this.#bytes.subarray(0, this.size) : this.#bytes);
     this.#bytes = copy;
     this.isChanged = true;

@@ -34,6 +34,8 @@ import { spareBytes } from './margin.ts';
 import { swapDatabases } from './swap.ts';
 
 const NONE = new Uint8Array(0);
+/** Enough for a dense HyperLogLog. */
+const SPARE_BYTES = 16 * 1024;
 
 /** Random numbers are a Weyl sequence through an integer mixer, as in SplitMix. */
 const WEYL_STEP = 0x9e37_79b9;
@@ -78,6 +80,9 @@ export class StoreCall implements ScriptCall, KeySpace {
   #reply = this.out;
   #replyFrom = 0;
   #replyCounted = 0;
+  /** The first `allocate` of each request gets it. A new array would cost more than filling it. */
+  #spare = NONE;
+  #isSpareFree = false;
   readonly #draft: Draft;
 
   constructor(args: Arguments, draft: Draft) {
@@ -123,6 +128,7 @@ export class StoreCall implements ScriptCall, KeySpace {
     this.#random = seed | 0;
     this.#choice = seed | 0;
     this.skipsRest = false;
+    this.#isSpareFree = true;
   }
 
   /** Runs a command with the words in `args`, or returns its job. */
@@ -265,6 +271,13 @@ export class StoreCall implements ScriptCall, KeySpace {
   replace(key: StringKey, value: Uint8Array): void {
     this.#draft.setValue(key as DraftKey, value, 0, value.length);
     (key as DraftKey).deadline = NO_DEADLINE;
+  }
+
+  allocate(length: number): Uint8Array {
+    if (!this.#isSpareFree || length > SPARE_BYTES) return new Uint8Array(length);
+    if (this.#spare === NONE) this.#spare = new Uint8Array(SPARE_BYTES);
+    this.#isSpareFree = false;
+    return this.#spare.subarray(0, length);
   }
 
   update(key: StringKey, value: Uint8Array): void {

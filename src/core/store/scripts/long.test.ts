@@ -97,11 +97,14 @@ test('neither the ends of turns, nor other scripts, nor a restore change what a 
 });
 
 test('KEYS lists more than a page', () => {
-  const replica = Replica.formed({}, CONFIG);
+  const replica = Replica.formed({ scriptBudget: 3_000_000 }, CONFIG);
   const names = Array.from({ length: 300 }, (_, n) => `${n}`.padEnd(5_000));
   replica.one(call(['MSET', ...names.flatMap((name) => [name, '1'])]));
   const replies = replica.one(call(evalOf("return #redis.call('keys', '*')"), ['KEYS', '*']));
   expect(repliesOf(replies)).toBe(':300 -ERR too many keys for KEYS. Use SCAN.');
+  const either = "local n = #redis.call('keys', '*') while ARGV[1] do end return n";
+  const [stopped, again] = replica.run([call(evalOf(either, 'endless')), call(evalOf(either))]);
+  expect([stopped!.status, repliesOf(again!)]).toEqual([STATUS.SCRIPT_WORK_LIMIT, ':300']);
 });
 
 test('a SCAN between many writes gives the pages that it gives outside a script', () => {

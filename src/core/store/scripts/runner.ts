@@ -220,12 +220,13 @@ export class ScriptRunner implements Scripts {
     const { spent, limit } = budget;
     const { fuel } = this.#host;
     const hasRunAway = runaways.size > 0 && runaways.has(this.#name);
-    const mayBeLong = settings!.featureLevel >= LEVEL_5 && !hasRunAway;
-    fuel.begin(settings!.scriptBudget, this.#fuelUsed, mayBeLong);
+    const isAtLongLevel = settings!.featureLevel >= LEVEL_5;
+    fuel.begin(settings!.scriptBudget, this.#fuelUsed, isAtLongLevel && !hasRunAway);
     this.#run.fuel = fuel.granted;
     budget.spent = 0;
     call.isInScript = true;
-    draft.isInLongScript = mayBeLong;
+    // Also after it has run away, so that its commands give the same replies.
+    draft.isInLongScript = isAtLongLevel;
     this.#endSlice(config.scripts.engine.run(this.#run, this.#host, out), 0);
     budget.spent += spent;
     budget.limit = limit;

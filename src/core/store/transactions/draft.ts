@@ -110,7 +110,7 @@ export class Draft {
   /** The first `changedCount` are the changed keys, in the order of their first change. */
   readonly changed: DraftKey[] = [];
   changedCount = 0;
-  /** A long script runs. Its fuel bounds its listings, so they count no `workBytes`. */
+  /** A script of level 5 or later runs. Its fuel bounds its listings, so they count no `workBytes`. */
   isInLongScript = false;
   /** Its listings make and use it. */
   changeBuckets: ChangeBuckets | null = null;

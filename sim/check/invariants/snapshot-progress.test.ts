@@ -97,6 +97,7 @@ describe('agreement within a node', () => {
     raft: { isQuarantined: false },
     rebuild: null,
     install: { incoming: null },
+    store: { paused: null },
     files: { own: IDLE, incoming: IDLE, load: null },
   };
 
@@ -115,7 +116,8 @@ describe('agreement within a node', () => {
     expect(() => runCheck({ rebuild: {} })).toThrow('rebuilds without quarantine');
   });
 
-  test('a snapshot that is to be installed is being loaded', () => {
+  test('a snapshot that is to be installed is being loaded, or waits for a paused job', () => {
+    runCheck({ install: { incoming: {} }, store: { paused: {} } });
     runCheck({ install: { incoming: {} }, files: { ...SOUND.files, load: {} } });
     expect(() => runCheck({ install: { incoming: {} } })).toThrow('is not being loaded');
   });

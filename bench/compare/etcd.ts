@@ -94,6 +94,10 @@ class EtcdNodes {
       .join(',');
   }
 
+  get pids(): number[] {
+    return this.#daemons.map(({ pid }) => pid);
+  }
+
   cpuTicks(): number {
     return this.#ticksBefore + this.#daemons.reduce((sum, each) => sum + each.cpuTicks(), 0);
   }

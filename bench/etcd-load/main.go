@@ -117,6 +117,29 @@ func load(p *plan) (finding, error) {
 	return sum(requesters, time.Since(began).Seconds(), cpuSeconds()-cpu), nil
 }
 
+// Lists all keys in one call, or else compacts all history.
+func once(p *plan, isList bool) (finding, error) {
+	client, err := clientv3.New(clientv3.Config{Endpoints: p.endpoints, DialTimeout: 10 * time.Second})
+	if err != nil {
+		return finding{}, err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	began := time.Now()
+	var options []clientv3.OpOption
+	if isList {
+		options = append(options, clientv3.WithPrefix())
+	}
+	got, err := client.Get(ctx, "key:", options...)
+	if err == nil && !isList {
+		_, err = client.Compact(ctx, got.Header.Revision)
+	} else if err == nil && int64(len(got.Kvs)) != p.keys {
+		err = fmt.Errorf("the list has %d keys, not %d", len(got.Kvs), p.keys)
+	}
+	return finding{Ops: 1, Seconds: time.Since(began).Seconds()}, err
+}
+
 func sum(requesters []*requester, seconds, cpu float64) finding {
 	var micros []int64
 	found := finding{Seconds: seconds, ClientCPUSeconds: cpu}
@@ -146,7 +169,7 @@ func cpuSeconds() float64 {
 
 func main() {
 	endpoints := flag.String("endpoints", "", "HOST:PORT, or several with commas")
-	operation := flag.String("op", "put", "put or get, or fill: every key once")
+	operation := flag.String("op", "put", "put or get, or fill: every key once, or list or compact: one call")
 	connections := flag.Int("connections", 8, "connections")
 	pipeline := flag.Int("pipeline", 64, "requests in flight on each")
 	operations := flag.Int64("ops", 20_000, "total number of requests")
@@ -166,7 +189,11 @@ func main() {
 	if p.isFilling {
 		p.operations = p.keys
 	}
-	found, err := load(p)
+	run := load
+	if *operation == "list" || *operation == "compact" {
+		run = func(p *plan) (finding, error) { return once(p, *operation == "list") }
+	}
+	found, err := run(p)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

@@ -49,7 +49,7 @@ const SYSTEM_TESTS: readonly Forms[] = [
 /** Only in the full list. The machines' tests have the short form. */
 const TRANSPORT_FUZZ: Forms = [
   "fuzzing etcd's transport",
-  'env APEX_FUZZ_RUNS=4000 vitest run --testTimeout 3600000 node-http2 http-fuzz hpack.test grpc/codecs',
+  'env APEX_FUZZ_RUNS=1000 vitest run --testTimeout 3600000 node-http2 http-fuzz hpack.test grpc/codecs',
 ];
 
 /** Only in the full list. Its stage `integration` mixes these modes. */

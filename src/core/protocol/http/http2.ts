@@ -39,7 +39,7 @@ import { encodeHeaders, HeaderDecoder, type HeaderField, TABLE_BYTES_MAX } from 
 import { HEADER_BYTES_MAX, IDLE_FRAMES_MAX, PERIOD_MS, RESETS_MAX, STREAMS_MAX } from './limits.ts';
 import type { Dialect, HttpState } from './state.ts';
 import { Stream } from './stream.ts';
-import { STREAM_WINDOW_BYTES, Streams, statusBlock } from './streams.ts';
+import { STREAM_WINDOW_BYTES, Streams, statusBlock } from './stream-table.ts';
 
 /** The node slows a client by not reading. So this window need only be large enough. */
 const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;

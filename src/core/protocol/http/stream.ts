@@ -18,7 +18,7 @@ import { ByteQueue, putBytes } from './bytes.ts';
 import { FRAME, kindOf, PAYLOAD_BYTES_MAX, PREFIX_BYTES, putHead, putPrefix } from './frames.ts';
 import type { RequestHead } from './headers.ts';
 import { MESSAGE_BYTES_MAX, STREAM_QUEUE_BYTES_MAX } from './limits.ts';
-import type { Streams } from './streams.ts';
+import type { Streams } from './stream-table.ts';
 
 const DATA = kindOf(FRAME.DATA);
 /** About what a stream takes on the heap. */

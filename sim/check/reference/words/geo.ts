@@ -1,5 +1,6 @@
 /**
- * The geo commands. A search tests every member, so it checks the real store's choice of tiles.
+ * The geo commands. A search tests every member, so it checks the real store's choice of tiles. Only
+ * near the edges of the map does it follow Redis' tiles, which miss some members there.
  *
  * It shares sines and digits with the real store; tests compare those with Redis. It does not know the
  * order of tiles, so workloads always ask for an order, and never for ANY.
@@ -56,11 +57,18 @@ function digitsOf(point: Point, limits: Point): string {
   return [...column!].map((digit, at) => digit + row![at]).join('');
 }
 
-function pointOf(score: number): Point {
+/** The column and the row. They may lie beyond the map. */
+function linesOf(score: number): number[] {
   const bits = score >= 2 ** 64 ? 0n : BigInt(Math.trunc(Math.max(score, -(2 ** 63))));
   const digits = [...BigInt.asUintN(64, bits).toString(2).padStart(64, '0')];
-  return LIMITS.map((max, axis) => {
-    const line = Number.parseInt(digits.filter((_, at) => at % 2 === axis).join(''), 2);
+  return [0, 1].map((axis) =>
+    Number.parseInt(digits.filter((_, at) => at % 2 === axis).join(''), 2),
+  );
+}
+
+function pointOf(score: number): Point {
+  return linesOf(score).map((line, axis) => {
+    const max = LIMITS[axis]!;
     const edge = (at: number): number => ((at % 2 ** 32) / LINES) * (2 * max) - max;
     return Math.min(max, (edge(line) + edge(line + 1)) / 2);
   }) as [number, number];
@@ -124,6 +132,45 @@ interface Shape {
   readonly center: Point;
   readonly unit: number;
   holds(point: Point): boolean;
+  reads(score: number): boolean;
+}
+
+const isOnMap = (score: number): boolean => score >= 0 && score < LINES * LINES;
+
+/** Whether Redis reads a score, in a search that reaches so many meters. */
+function tilesAround(center: Point, side: number, up: number, reach: number): Shape['reads'] {
+  const north = Math.abs(center[1]);
+  if (north < 60 && Math.abs(center[0]) < 150) return isOnMap;
+  const tall = up / EARTH / (PI / 180);
+  const spans = [side / EARTH / cosine((north + tall) * (PI / 180)) / (PI / 180), tall];
+  let bits = reach === 0 ? 26 : -1 - Number(north > 66) - Number(north > 80);
+  while (
+    bits < 26 &&
+    reach * 2 ** (bits + 1 + Number(north > 66) + Number(north > 80)) < 20037726.37
+  )
+    bits++;
+  bits = Math.max(1, bits);
+  const axes = () =>
+    LIMITS.map((max, axis) => {
+      const [count, low, high] = [
+        2 ** bits,
+        center[axis]! - spans[axis]!,
+        center[axis]! + spans[axis]!,
+      ];
+      const own = Math.floor(((center[axis]! + max) / (2 * max)) * count);
+      const edge = (line: number): number => (line / count) * (2 * max) - max;
+      const [before, after] = [(own + count - 1) % count, (own + 1) % count];
+      const lines = [own];
+      if (bits === 1 || edge(own) >= low) lines.push(before);
+      if (bits === 1 || edge(own + 1) <= high) lines.push(after);
+      return { lines, isShort: edge(before) > low || edge(after + 1) < high };
+    });
+  if (bits > 1 && axes().some(({ isShort }) => isShort)) bits--;
+  const read = axes();
+  return (score) =>
+    score >= 0 &&
+    score < 2 ** 64 &&
+    linesOf(score).every((line, axis) => read[axis]!.lines.includes(line >>> (26 - bits)));
 }
 
 function polygonIn(words: string[]): Shape {
@@ -147,7 +194,7 @@ function polygonIn(words: string[]): Shape {
     });
     return crossed.length % 2 === 1;
   };
-  return { center: center as [number, number], unit: 1, holds };
+  return { center: center as [number, number], unit: 1, holds, reads: isOnMap };
 }
 
 function sizesIn(words: string[], ...names: string[]): { meters: number[]; unit: number } {
@@ -166,7 +213,9 @@ function around(center: Point, { meters, unit }: ReturnType<typeof sizesIn>): Sh
       ? distance(center, point) <= width
       : distance([0, point[1]], [0, center[1]]) <= height / 2 &&
         distance(point, [center[0], point[1]]) <= width / 2;
-  return { center, unit, holds };
+  const [side, up] = height === undefined ? [width, width] : [width / 2, height / 2];
+  const reach = height === undefined ? width : squareRoot(side * side + up * up);
+  return { center, unit, holds, reads: tilesAround(center, side, up, reach) };
 }
 
 /** For the options that place a search: how many words must follow, and which others they exclude. */
@@ -219,12 +268,10 @@ function queryIn(command: string, zset: SortedSet, words: string[]) {
 function search(draft: Draft, command: string, [key, ...words]: string[], into?: string): Reply {
   const zset = zsetAt(draft, key!);
   const query = queryIn(command, zset, words);
-  const { center, unit, holds, options } = query;
+  const { center, unit, holds, reads, options } = query;
   const sign = options.has('DESC') ? -1 : 1;
-  // As in Redis, a search from exactly 180° does not look across the date line.
-  const isSeen = (point: Point): boolean => holds(point) && (center[0] < 180 || point[0] > 0);
   const found = zset.members
-    .filter(([, score]) => score >= 0 && score < LINES * LINES && isSeen(pointOf(score)))
+    .filter(([, score]) => reads(score) && holds(pointOf(score)))
     .map(([member, score]) => ({ member, score, meters: distance(center, pointOf(score)) }))
     .sort((a, b) => sign * (a.meters - b.meters) || compareTexts(a.member, b.member))
     .slice(0, Number(options.get('COUNT') ?? zset.size));

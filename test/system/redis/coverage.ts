@@ -9,11 +9,11 @@ const OPTION = /^[a-z$*=~]{1,12}$/i;
 const UNCOMPARED = ['XGROUP HELP', 'XINFO HELP', 'PFDEBUG', 'PFSELFTEST'];
 
 /** A map of either protocol. */
-const entriesOf = (map: RespReply | undefined): [string, RespReply][] =>
+export const entriesOf = (map: RespReply | undefined): [string, RespReply][] =>
   map?.items.flatMap((item, at) => (at % 2 === 0 ? [[textOf(item)!, map.items[at + 1]!]] : [])) ??
   [];
 
-const field = (map: RespReply, name: string): RespReply | undefined =>
+export const field = (map: RespReply, name: string): RespReply | undefined =>
   entriesOf(map).find(([key]) => key === name)?.[1];
 
 function optionsOf(described: RespReply): string[] {

@@ -3,7 +3,7 @@
  *
  *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-collections] [import-setups]
  *                              [lua] [exporter] [haproxy] [logins] [programs] [changes] [mixed] [valkey]
- *                              [import-fields] [dumps] [rdb-files]
+ *                              [import-fields] [dumps] [rdb-files] [missing]
  *                              [--seed N] [--commands N] [--level N] [--nodes 1|3]
  *
  * The differential test sends that many commands at the given level. Without one it sends them at
@@ -33,6 +33,7 @@ import { importFromSetups } from './import-setups.ts';
 import { install } from './install.ts';
 import { logins } from './logins.ts';
 import { luaDifferential } from './lua.ts';
+import { missingCommands } from './missing-commands.ts';
 import { mixedDifferential } from './mixed.ts';
 import { programs } from './programs.ts';
 import { pubSubDifferential } from './pubsub-differential.ts';
@@ -118,6 +119,7 @@ const PARTS = new Map<string, () => Promise<string>>([
   ['changes', () => shared().then((it) => changesDifferential(it, seed, commands / PER_CHANGE))],
   ['lua', () => shared().then((it) => luaDifferential(it, seed, commands * SCRIPTS_PER_COMMAND))],
   ['mixed', mixed],
+  ['missing', () => shared().then(missingCommands)],
   ['dumps', () => shared().then((it) => dumps(it, seed, commands / PER_DUMP))],
   ['rdb-files', () => shared().then((it) => rdbFiles(it, folder, seed, commands / PER_FILE_KEY))],
   ['import', () => shared().then(importFromRedis)],
@@ -147,6 +149,7 @@ const USE_REFERENCE = [
   'changes',
   'lua',
   'mixed',
+  'missing',
   'dumps',
   'rdb-files',
 ];

@@ -59,10 +59,13 @@ export class Logins {
     }
     const token = this.#tokens.get(call.token) ?? this.#open(node, call);
     const user = token === null || node.wall >= token.endsAt ? null : users.ofLogin(token);
-    if (user === null) return ETCD_ERROR.INVALID_AUTH_TOKEN;
-    const { hash } = token!;
-    if (hash === null) return null;
-    return user.isOpen || user.passwords.includes(hash) ? user : ETCD_ERROR.INVALID_AUTH_TOKEN;
+    if (user !== null) {
+      const { hash } = token!;
+      if (hash === null) return null;
+      if (user.isOpen || user.passwords.includes(hash)) return user;
+    }
+    gate.report(call.login, 'login-missing', call.method.name);
+    return ETCD_ERROR.INVALID_AUTH_TOKEN;
   }
 
   /** Rule 1. Null: it is not valid. */

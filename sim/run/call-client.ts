@@ -16,6 +16,7 @@ import { violate } from '../check/online/violate.ts';
 import type { Answer } from '../check/reference/answer.ts';
 import { textIn } from '../check/reference/commands.ts';
 import type { Stream } from '../world/streams.ts';
+import { FIELD_CALLS } from './calls/hashes.ts';
 import { TYPE_CALLS } from './calls/index.ts';
 import { noteTokens } from './calls/leases.ts';
 import { CheckedKeys, checkRefusalOf, drawDatabase } from './checked-keys.ts';
@@ -41,6 +42,8 @@ const LIBRARY_PERMILLE = 80;
 const RANGING_PERMILLE = 300;
 const ACKNOWLEDGING_PERMILLE = 100;
 /** In some runs it sends often, and mostly to large collections, so that their trees grow and split. */
+/** Of the clients that have no other favourite. */
+const FIELDS_PERMILLE = 700;
 const GROWING_PERMILLE = 400;
 const GROWING_MS = 50;
 
@@ -85,13 +88,22 @@ export class CallClient {
     if (this.#wantsIndex) this.#favourite = RANGE_CALLS;
     else if (this.#isGrowing) this.#favourite = this.#stream.pick(GROWING_CALLS);
     else this.#favourite = this.#stream.permille(600) ? this.#stream.pick(TYPE_CALLS) : null;
+    const hasFields = cluster.config.node.settings.featureLevel >= LEVEL_5;
+    if (
+      hasFields &&
+      this.#favourite === null &&
+      cluster.world.streams.stream('fields').permille(FIELDS_PERMILLE)
+    ) {
+      this.#favourite = FIELD_CALLS;
+    }
     this.#keys = new CheckedKeys(name, cluster, this.#stream);
     this.#pipeline = new Pipeline(options, this.#stream, () => this.#next());
   }
 
   /** Sends about every `meanMs`. 0: never. */
   start(meanMs: number): void {
-    const isBusy = this.#isGrowing || this.#favourite === RANGE_CALLS;
+    const isBusy =
+      this.#isGrowing || this.#favourite === RANGE_CALLS || this.#favourite === FIELD_CALLS;
     this.#pipeline.start(isBusy && meanMs > 0 ? GROWING_MS : meanMs);
   }
 

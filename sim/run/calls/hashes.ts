@@ -56,3 +56,16 @@ export const HASH_CALLS: TypeCalls = {
     'only-keys': ['NOVALUES', 'NoScores'],
   },
 };
+
+/** The favourites of a client whose fields expire all the time, often several at once. */
+export const FIELD_CALLS: Pick<TypeCalls, 'templates'> = {
+  templates: [
+    ...Array<string[]>(4)
+      .fill(HASH_CALLS.templates.filter((it) => it.includes('field-ms')))
+      .flat(),
+    ...HASH_CALLS.templates.filter((it) => !/^HEXPIRE|AT /.test(it)),
+    'COPY key:h key:h REPLACE',
+    'RENAME key:h key:h',
+    'PEXPIRE key:h field-ms',
+  ],
+};

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { REPLIES_AT } from '../../../../sim/check/reference/command-list.ts';
 import { RIGHTS } from '../../../../sim/check/reference/scripts/family.ts';
 import { ReferenceStore } from '../../../../sim/check/reference/store.ts';
-import { HASH_CALLS } from '../../../../sim/run/calls/hashes.ts';
+import { FIELD_CALLS, HASH_CALLS } from '../../../../sim/run/calls/hashes.ts';
 import { LEASE_CALLS, noteTokens } from '../../../../sim/run/calls/leases.ts';
 import { STREAM_CALLS } from '../../../../sim/run/calls/streams.ts';
 import { ZSET_CALLS } from '../../../../sim/run/calls/zsets.ts';
@@ -25,7 +25,10 @@ const TAKING_FIELDS = {
 test.each([
   { favourite: TAKING_FIELDS, level: 4, wanted: [/^-ERR Unknown Redis command called/m] },
   { favourite: TAKING_FIELDS, wanted: [/^-ERR numfields should/m] },
-  { favourite: HASH_CALLS, wanted: [/^\*\d{3}/m, /^-ERR invalid expire time in 'h/m] },
+  {
+    favourite: { ...HASH_CALLS, ...FIELD_CALLS },
+    wanted: [/^\*\d{3}/m, /^-ERR invalid expire time in 'h/m],
+  },
   { favourite: ZSET_CALLS, wanted: [/^\*\d{3}/m, /^,-inf/m] },
   { favourite: STREAM_CALLS, wanted: [/^-BUSYGROUP/m, /pel-count\r\n:[1-9]/] },
   { favourite: LEASE_CALLS, wanted: [/^-NOLEASE Not run/m, /keys\r\n:[1-9]/] },

@@ -43,7 +43,7 @@ const rows: readonly MutantRow[] = [
   },
   {
     id: 'FIELD1',
-    tier: 1,
+    tier: 2,
     violates: ['SMS', 'LIN'],
     note: 'commands see a field that has expired, until an entry removes it',
     edits: [
@@ -51,6 +51,19 @@ const rows: readonly MutantRow[] = [
         file: 'src/core/commands/collections/expiring-fields.ts',
         find: 'return this.expiredCount > 0 && this.deadlineOf(field) < this.times.logTime;',
         replace: 'return false;',
+      },
+    ],
+  },
+  {
+    id: 'FIELD2',
+    tier: 1,
+    violates: ['SMS', 'LIN'],
+    note: 'an entry removes expired fields, but leaves the hash its old revision',
+    edits: [
+      {
+        file: 'src/core/store/expire-fields.ts',
+        find: 'draft.revision = state.revision;',
+        replace: 'draft.revision = state.scratch.record.revision;',
       },
     ],
   },

@@ -64,6 +64,7 @@ export const FIELD_CALLS: Pick<TypeCalls, 'templates'> = {
       .fill(HASH_CALLS.templates.filter((it) => it.includes('field-ms')))
       .flat(),
     ...HASH_CALLS.templates.filter((it) => !/^HEXPIRE|AT /.test(it)),
+    ...Array<string>(4).fill(`HSETEX key:h PX field-ms FIELDS 7${' member 1'.repeat(7)}`),
     'COPY key:h key:h REPLACE',
     'RENAME key:h key:h',
     'PEXPIRE key:h field-ms',

@@ -12,7 +12,7 @@ function run(seed: string, safetyMs: number | null, clients: number | null = nul
 }
 
 test('quiet runs end by time, busy ones by their events', () => {
-  const isBusy = [run('338', null, 0), run('11', null)].map(({ config, safetyMs, events }) => {
+  const isBusy = [run('199', null, 0), run('11', null)].map(({ config, safetyMs, events }) => {
     if (safetyMs === config.safetyMs) return false;
     expect(safetyMs % SLICE_MS).toBe(0);
     expect(safetyMs).toBeLessThan(config.safetyMs);

@@ -38,11 +38,11 @@ export const referenceValkey = (): string => reference('Valkey', '9.1');
 export const connect = (address: Address): RespConnection =>
   new RespConnection(address, { timeoutMs: PATIENCE_MS });
 
-export async function withRedis(
+export async function withRedis<Result>(
   flags: readonly string[],
-  use: (address: Address) => Promise<string>,
+  use: (address: Address) => Promise<Result>,
   program = 'redis-server',
-): Promise<string> {
+): Promise<Result> {
   const address = { host: HOST, port: await freePort(new Set()) };
   const args = ['--bind', HOST, '--port', `${address.port}`, '--save', '', ...flags];
   const server = spawn(program, args, { stdio: 'ignore' });

@@ -31,7 +31,7 @@ test('HELP with a name shows all options, or a suggestion', () => {
 test.each([
   ['getd', ['GETDEL ']],
   ['pi', ['PING ']],
-  ['help mse', ['MSET ', 'MSETNX ']],
+  ['help mse', ['MSET ', 'MSETNX ', 'MSETEX ']],
   ['set k v if', ['IFEQ ', 'IFNE ', 'IFREV ']],
   ['scan 0 m', ['MATCH ']],
   ['GET k s', ['STALE ']],

@@ -4,6 +4,7 @@ import http from 'node:http';
 import https from 'node:https';
 import type { Failure } from '../base/errors.ts';
 import { fieldsIn } from '../base/json.ts';
+import { GATEWAY_SERVER } from '../core/protocol/http/responses.ts';
 import { readAddress } from '../core/roster/record.ts';
 import { type Access, ANONYMOUS, basicOf, isDenial, tlsFailureOf, tlsOptionsOf } from './access.ts';
 import type { Address } from './address.ts';
@@ -86,7 +87,13 @@ export function httpAsk(
         wasSent = true;
       });
     });
-    request.on('response', (response) => readWhole(response).then(resolve, failed));
+    request.on('response', (response) => {
+      if (response.headers.server !== GATEWAY_SERVER) readWhole(response).then(resolve, failed);
+      else {
+        resolve({ reason: 'this is a client port, not the HTTP port', wasSent: false });
+        request.destroy();
+      }
+    });
     request.on('error', failed).end(body);
   });
 }

@@ -34,7 +34,7 @@ function setUp(serve: (event: CallEvent) => void = () => {}) {
 
 const post = (path: string, body: string, headers = ''): string =>
   `POST ${path} HTTP/1.1\r\nHost: node\r\n${headers}Content-Length: ${body.length}\r\n\r\n${body}`;
-const HEAD = 'HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n';
+const HEAD = 'HTTP/1.1 200 OK\r\nServer: apex-kv-gateway\r\nContent-Type: application/json\r\n';
 const single = (body: string): string => `${HEAD}Content-Length: ${body.length}\r\n\r\n${body}`;
 const bodyOf = (response: string) => JSON.parse(response.slice(response.indexOf('\r\n\r\n')));
 const TTL = '/v3/lease/timetolive';

@@ -9,6 +9,9 @@ export interface Response {
   readonly body: string;
 }
 
+/** Both ports have `/readyz`. This tells a tool that it was given the client port. */
+export const GATEWAY_SERVER = 'apex-kv-gateway';
+
 /** By gRPC's code, as in etcd's gateway. */
 const STATUSES = [
   200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401,
@@ -40,6 +43,7 @@ export function headText(
 ): string {
   const lines = [
     `HTTP/1.1 ${status} ${REASONS[status]}`,
+    `Server: ${GATEWAY_SERVER}`,
     `Content-Type: ${type === 'json' ? 'application/json' : 'text/plain'}`,
     length,
     isLast ? 'Connection: close' : '',

@@ -110,7 +110,8 @@ describe('limits', () => {
 
 describe('invalid frames', () => {
   test("a first byte other than 0xa9 selects Redis' protocol for good", () => {
-    for (const first of ['*', 'P', '\0']) {
+    // G and P may begin a request of HTTP, so the end of their line decides.
+    for (const first of ['*', 'S', '\0']) {
       expect(feed([text(first), request({})])).toMatchObject({
         rows: [],
         closes: [],

@@ -81,9 +81,9 @@ describe('plain replies match the original protocol byte for byte', () => {
 });
 
 describe('every status', () => {
-  // Two of them never reach a client.
+  // These never reach a client of this protocol.
   const statuses = Object.entries(STATUS)
-    .filter(([name]) => name !== 'SKIPPED' && name !== 'EXPIRY_PENDING')
+    .filter(([name]) => !['SKIPPED', 'EXPIRY_PENDING', 'ETCD_ERROR'].includes(name))
     .map(([name, status]) => [name === 'RESULTS_FULL' ? 'OVERLOADED' : name, status] as const);
 
   test.each(statuses)('%s has a plain reply', (name, status) => {

@@ -2,10 +2,10 @@
 import type { NodeId } from '../../../src/base/units.ts';
 import { GRPC } from '../../../src/core/etcd/errors.ts';
 import { KIND } from '../../../src/core/etcd/requests.ts';
+import { GrpcClient, type GrpcEvent } from '../../../src/core/protocol/grpc/client.ts';
 import type { Draft, Message } from '../../../src/core/protocol/grpc/messages.ts';
 import { METHOD } from '../../../src/core/protocol/grpc/methods.ts';
 import { decodeMessage, encodeMessage } from '../../../src/core/protocol/grpc/objects.ts';
-import { GrpcClient, type GrpcEvent } from '../../../src/core/protocol/testing/grpc-client.ts';
 import type { EtcdReplies, EtcdRequest, SentRequest } from '../../check/etcd-replies.ts';
 import type { EtcdWatchCheck } from '../../check/etcd-watches.ts';
 import { violate } from '../../check/online/violate.ts';

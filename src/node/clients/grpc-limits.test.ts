@@ -5,6 +5,7 @@ import { millis } from '../../base/units.ts';
 import { Arena } from '../../core/arena.ts';
 import { ETCD_ERROR, GRPC } from '../../core/etcd/errors.ts';
 import { type Call, type CallEvent, OK } from '../../core/protocol/grpc/call.ts';
+import { GrpcClient, type GrpcEvent, REFUSED } from '../../core/protocol/grpc/client.ts';
 import { METHOD, type Method } from '../../core/protocol/grpc/methods.ts';
 import { putBytes } from '../../core/protocol/http/bytes.ts';
 import { FAULT, FLAG, FRAME, kindOf, putHead } from '../../core/protocol/http/frames.ts';
@@ -15,7 +16,6 @@ import {
   RESETS_MAX,
   STREAMS_MAX,
 } from '../../core/protocol/http/limits.ts';
-import { GrpcClient, type GrpcEvent, REFUSED } from '../../core/protocol/testing/grpc-client.ts';
 import type { ConnectionLimits } from '../config.ts';
 import { echo, HttpBench } from './testing/http-bench.ts';
 

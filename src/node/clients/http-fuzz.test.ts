@@ -6,9 +6,9 @@ import { expect, test } from 'vitest';
 import { concatBytes, fromHex } from '../../base/bytes.ts';
 import { encodeUtf8 } from '../../base/text.ts';
 import { type Call, OK } from '../../core/protocol/grpc/call.ts';
+import { GrpcClient } from '../../core/protocol/grpc/client.ts';
 import { METHOD, METHODS } from '../../core/protocol/grpc/methods.ts';
 import { decodeMessage } from '../../core/protocol/grpc/objects.ts';
-import { GrpcClient } from '../../core/protocol/testing/grpc-client.ts';
 import { Mutator } from '../../core/protocol/testing/mutator.ts';
 import { HttpBench } from './testing/http-bench.ts';
 

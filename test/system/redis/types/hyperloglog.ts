@@ -26,7 +26,8 @@ function forged(draw: RandomCommands): string {
     // Almost all registers, or all, have the highest rank.
     () => dense + bytes(draw.pick([0, 3]), 256).padEnd(DENSE_BODY_BYTES, '\xf3\x3c\xcf'),
     () => `${SPARSE_HEAD}${draw.pick(['', '\x7f\xfe', '\x7f\xff\x80', '\x7f\xfb\x83'])}`,
-    () => SPARSE_HEAD + bytes(2 * draw.below(4), 128),
+    // The last run is whole. Redis would read the rest of a cut one from beyond the value.
+    () => `${SPARSE_HEAD}${bytes(2 * draw.below(4), 128)}\0`,
     () => `HYLL${bytes(1, 4)}${bytes(draw.below(12), 1)}`,
   ])();
 }

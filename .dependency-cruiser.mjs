@@ -222,7 +222,7 @@ export default {
     mustNotImport(
       'product-knows-no-test-code',
       'The package leaves out the folders named testing.',
-      { path: '^src/', pathNot: [TEST, '/testing/'] },
+      { path: '^(src|sim)/', pathNot: [TEST, '/testing/', '^sim/conformance/'] },
       { path: '^src/.*/testing/' },
     ),
     mustNotImport(

@@ -88,7 +88,8 @@ export function httpAsk(
       });
     });
     request.on('response', (response) => {
-      if (response.headers.server !== GATEWAY_SERVER) readWhole(response).then(resolve, failed);
+      const { server } = response.headers;
+      if (server !== GATEWAY_SERVER) readWhole(response).then(resolve, failed);
       else {
         resolve({ reason: 'this is a client port, not the HTTP port', wasSent: false });
         request.destroy();

@@ -36,7 +36,7 @@ async function contentOf(server: RespConnection, key: string): Promise<unknown> 
 
 /** `older` is at feature level 4. */
 export function importFields(cluster: Cluster, older: Cluster): Promise<string> {
-  const compare: Parameters<typeof withRedis>[1] = async (address) => {
+  const compare: Parameters<typeof withRedis<string>>[1] = async (address) => {
     const [valkey, ours] = [connect(address), connect(cluster.address(1))];
     try {
       assert.deepEqual(

@@ -222,7 +222,7 @@ test('a token ends with its password, and a stream with a change of its user', (
   const app = logIn('app', 'one');
   const { token } = app.headers;
   const watch = app.watch(under('/app/'));
-  // Whoever has the hash can seal a token, but not with the right password.
+  // A holder of the hash can seal a token, but not with the right password.
   for (const other of [token!.replace('app', 'admin'), token!.replace(/one$/, 'guess')]) {
     app.headers.token = other;
     expect(app.start('Status', {}).end()).toBe(INVALID_AUTH_TOKEN.text);

@@ -57,7 +57,7 @@ function start(node: EtcdNode, { call }: Caller, request: Request, bytes: Uint8A
 
 function allows(user: User, request: Request): boolean {
   if (request.kind === KIND.COMPACT) return allowsAllKeys(user, ACCESS.WRITE);
-  // Whoever knows a lease's id can renew it.
+  // Any user who knows a lease's id can renew it.
   if (request.kind === KIND.LEASES) return allowsAllKeys(user, ACCESS.READ);
   if (request.kind > KIND.TXN) return user.etcdKeys.length > 0;
   return everyRange(request, (key, end, isWritten) =>

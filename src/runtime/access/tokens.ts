@@ -4,7 +4,7 @@
  *
  * Its key comes from the password's stored hash and the token's claims. So every node can open it,
  * its holder cannot change the claims, and it ends with the password. A node then checks the content
- * like a password. Whoever reads the hashes in a backup therefore cannot make a token.
+ * like a password. A reader of the hashes in a backup therefore cannot make a token.
  */
 import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
 import { attempt } from '../../base/attempt.ts';

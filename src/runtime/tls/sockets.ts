@@ -128,7 +128,7 @@ export class TlsSockets {
 }
 
 /**
- * Whoever also offers HTTP/1.1 wants the JSON gateway. Node ends a handshake in which nothing is
+ * A client that also offers HTTP/1.1 wants the JSON gateway. Node ends a handshake in which nothing is
  * chosen, so a client with other protocols gets its first.
  */
 function chooseProtocol({ protocols }: { protocols: string[] }): string | undefined {

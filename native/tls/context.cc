@@ -11,7 +11,7 @@ namespace {
 // Without this OpenSSL would ask for the password of an encrypted key on the terminal.
 int no_password(char*, int, int, void*) { return -1; }
 
-// ALPN, which gRPC's clients require. A client that also offers HTTP/1.1 wants the JSON gateway. A client
+// ALPN, which gRPC requires. A client that also offers HTTP/1.1 wants the JSON gateway. A client
 // with other protocols gets no choice, and may go on. OpenSSL has checked the list's lengths.
 int choose_protocol(Ssl*, const uint8_t** chosen, uint8_t* chosen_bytes, const uint8_t* offered,
                     unsigned offered_bytes, void*) {

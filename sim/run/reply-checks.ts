@@ -1,7 +1,8 @@
 /** Replies that a simulated client must never get, whatever the faults. */
 
 import { equalBytes } from '../../src/base/bytes.ts';
-import { type ErrorCode, errorRow, isErrorCode, type Outcome } from '../../src/base/errors.ts';
+import type { Outcome } from '../../src/base/error-rows/row.ts';
+import { type ErrorCode, errorRow, isErrorCode } from '../../src/base/errors.ts';
 import type { RequestView } from '../../src/core/protocol/client.ts';
 import { FLAG, REQUEST } from '../../src/core/protocol/wire.ts';
 import { violate } from '../check/online/violate.ts';

@@ -1,6 +1,6 @@
 /** A scripted client: one connection to one node. It keeps every reply. */
 
-import type { Outcome } from '../../src/base/errors.ts';
+import type { Outcome } from '../../src/base/error-rows/row.ts';
 import { asciiBytes, decodeUtf8 } from '../../src/base/text.ts';
 import type { NodeId } from '../../src/base/units.ts';
 import { newRequestView, type RequestView, writeRequest } from '../../src/core/protocol/client.ts';

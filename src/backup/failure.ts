@@ -1,4 +1,5 @@
-import { type ErrorCode, EXIT } from '../base/errors.ts';
+import type { ErrorCode } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import { CommandError } from '../client/access.ts';
 import { printFailure } from '../terminal/output.ts';
 import type { Progress } from '../terminal/progress.ts';

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { ERROR_CODES, EXIT, errorRow, failure, isErrorCode } from './errors.ts';
+import { ERROR_CODES, errorRow, failure, isErrorCode } from './errors.ts';
+import { EXIT } from './exit.ts';
 
 const PAGE = new URL('../../docs/errors.md', import.meta.url);
 

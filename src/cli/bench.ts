@@ -6,7 +6,8 @@
  */
 import { availableParallelism } from 'node:os';
 import { type Command, Option } from 'commander';
-import { EXIT, type ExitStatus, errorRow, type Failure, failure } from '../base/errors.ts';
+import { errorRow, type Failure, failure } from '../base/errors.ts';
+import { EXIT, type ExitStatus } from '../base/exit.ts';
 import { type Access, isDenial } from '../client/access.ts';
 import type { Address } from '../client/address.ts';
 import { ConnectionLost } from '../client/resp-connection.ts';

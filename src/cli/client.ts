@@ -6,7 +6,7 @@
 import { isatty } from 'node:tty';
 import { type Command, Option } from 'commander';
 import type { ApexError } from '../../clients/js/apex_kv.mjs';
-import { EXIT } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import { AccessError, isDenial } from '../client/access.ts';
 import { type Address, addressText, parseAddresses } from '../client/address.ts';
 import { routesOf } from '../client/endpoints.ts';

@@ -2,7 +2,7 @@
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { EXIT } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import * as config from './config.ts';
 import { newProgram, runProgram } from './program.ts';
 

@@ -1,6 +1,6 @@
 /** `kv doctor`: checks a cluster that runs, or a machine before it joins. Errors exit with 9. */
 import { type Command, Option } from 'commander';
-import { EXIT } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import type { Address } from '../client/address.ts';
 import { exitOnClosedStdout, printFailure } from '../terminal/output.ts';
 import { examineCluster, judgeCluster } from './doctor/cluster.ts';

@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import type { KeyFilter } from '../backup/contents.ts';
 import { runAction } from '../backup/failure.ts';
 import { Source } from '../backup/source.ts';
-import { EXIT } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import { Glob } from '../base/glob.ts';
 import type { Address } from '../client/address.ts';
 import { escapePattern } from '../core/access/rights.ts';

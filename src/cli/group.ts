@@ -1,7 +1,8 @@
 /** `kv group`: shows where the groups live, waits for their moves, and pauses healing. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { EXIT, failure } from '../base/errors.ts';
+import { failure } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import { troublesOf } from '../runtime/groups/troubles.ts';
 import type { GroupsView } from '../runtime/groups/types.ts';
 import type { OutputForm } from '../terminal/output.ts';

@@ -7,7 +7,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { EXIT, errorRow, type Failure, failure } from '../base/errors.ts';
+import { errorRow, type Failure, failure } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import { type Access, ANONYMOUS } from '../client/access.ts';
 import { type Address, addressText, parseAddresses } from '../client/address.ts';
 import { denialIn, httpGet, readinessIn } from '../client/http.ts';

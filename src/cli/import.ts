@@ -7,7 +7,7 @@
 import type { FileHandle } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { attempt } from '../base/attempt.ts';
-import { EXIT } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import type { Address } from '../client/address.ts';
 import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import { countText, type Progress } from '../terminal/progress.ts';

@@ -1,6 +1,6 @@
 /** `kv man`: prints the manual page, made from the same descriptions as `--help`. */
 import type { Command } from 'commander';
-import { EXIT } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import { SERVICE, VERSION } from './version.ts';
 
 export function register(program: Command): void {

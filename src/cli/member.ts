@@ -1,6 +1,6 @@
 /** `kv member`: lists, adds, removes and moves members, and moves the leadership. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { EXIT } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import { readAddress, readId, writeAddress } from '../core/roster/record.ts';
 import type { MemberPlan, MemberRequest } from '../runtime/api/membership/types.ts';
 import { printableJson } from '../terminal/quoting.ts';

@@ -1,6 +1,6 @@
 /** The `kv` program: registers commands and handles usage errors. */
 import { Command, CommanderError } from 'commander';
-import { EXIT } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import { AccessError } from '../client/access.ts';
 import { printFailure } from '../terminal/output.ts';
 import { withCommand } from './command-aliases.ts';

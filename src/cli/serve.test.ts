@@ -7,7 +7,7 @@ import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { EXIT } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import { encodeUtf8 } from '../base/text.ts';
 import type { NodeId } from '../base/units.ts';
 import { newRequestView, type RequestView, writeRequest } from '../core/protocol/client.ts';

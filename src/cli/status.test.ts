@@ -1,7 +1,7 @@
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { EXIT } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import type { Address } from '../client/address.ts';
 import { httpGet, readinessIn, readMetric, readReadiness } from '../client/http.ts';
 import { FEATURE_LEVEL_MAX } from '../core/settings.ts';

@@ -5,7 +5,8 @@
  * Their data comes from their /readyz?verbose, /health, /metrics and /api/v1/config.
  */
 import type { Command } from 'commander';
-import { EXIT, type Failure } from '../base/errors.ts';
+import type { Failure } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import type { Access } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import {

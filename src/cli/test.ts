@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
-import { EXIT, type ExitStatus } from '../base/errors.ts';
+import { EXIT, type ExitStatus } from '../base/exit.ts';
 import { integerWithin } from './options/arguments.ts';
 import type { Check } from './self-test/check.ts';
 import { SIMULATOR } from './sim.ts';

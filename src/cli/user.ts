@@ -1,6 +1,6 @@
 /** `kv user`: adds, changes and lists users, through the ACL commands. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { EXIT } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import { AccessError } from '../client/access.ts';
 import { DEFAULT_USER, isUserName } from '../core/access/record.ts';
 import { RIGHT } from '../core/access/rights.ts';

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { type Command, InvalidArgumentError } from 'commander';
-import { EXIT } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import type { Change } from '../core/protocol/resp/watch-pushes.ts';
 import { readCursor } from '../core/protocol/resp/watching.ts';
 import { exitOnClosedStdout, note, printFailure } from '../terminal/output.ts';

@@ -1,6 +1,7 @@
 /** Output helpers: tables, colours, errors and closed pipes. */
 import { once } from 'node:events';
-import { type ExitStatus, errorRow, type Failure } from '../base/errors.ts';
+import { errorRow, type Failure } from '../base/errors.ts';
+import type { ExitStatus } from '../base/exit.ts';
 import { escapeControls, printableJson } from './quoting.ts';
 
 export type OutputForm = 'table' | 'json' | 'jsonl' | 'raw';

@@ -1,6 +1,6 @@
 /** Sends reads to a cluster in Redis' protocol. After a passing failure it tries the next address. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { EXIT } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import { type Access, AccessError } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { allEndpointsOf } from '../client/endpoints.ts';

@@ -1,4 +1,4 @@
-import { EXIT, type ExitStatus } from '../base/errors.ts';
+import { EXIT, type ExitStatus } from '../base/exit.ts';
 import { exitOnClosedStdout } from '../terminal/output.ts';
 import { Progress } from '../terminal/progress.ts';
 

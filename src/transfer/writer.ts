@@ -13,7 +13,8 @@ import {
   type Reply,
   ResultLostError,
 } from '../../clients/js/apex_kv.mjs';
-import { EXIT, errorRow, isErrorCode } from '../base/errors.ts';
+import { errorRow, isErrorCode } from '../base/errors.ts';
+import { EXIT } from '../base/exit.ts';
 import { type Access, AccessError, clientOptionsOf } from '../client/access.ts';
 import type { Address } from '../client/address.ts';
 import { routesOf } from '../client/endpoints.ts';

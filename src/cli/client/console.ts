@@ -1,6 +1,6 @@
 /** The prompt without a terminal, for the dashboard. It never reads files, and bounds its output. */
 
-import { EXIT } from '../../base/errors.ts';
+import { EXIT } from '../../base/exit.ts';
 import type { Link } from '../../client/link.ts';
 import type { ConsoleOutput } from '../../runtime/api/types.ts';
 import { toByteString } from '../../terminal/quoting.ts';

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { describe, expect, test } from 'vitest';
-import { EXIT } from '../../base/errors.ts';
+import { EXIT } from '../../base/exit.ts';
 import { encodeUtf8 } from '../../base/text.ts';
 import { parseLine } from './grammar.ts';
 import { type Form, Printer } from './printer.ts';

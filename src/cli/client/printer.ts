@@ -8,7 +8,7 @@
  *   json     one object; an array for a script
  */
 import type { Writable } from 'node:stream';
-import { EXIT, type ExitStatus } from '../../base/errors.ts';
+import { EXIT, type ExitStatus } from '../../base/exit.ts';
 import { printableJson } from '../../terminal/quoting.ts';
 import type { KeySink } from './interpreter.ts';
 import {

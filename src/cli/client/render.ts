@@ -6,7 +6,8 @@
  * 2. The raw format is the value alone, without a newline. Only items of a list end with one.
  */
 import { ApexError, type Metrics } from '../../../clients/js/apex_kv.mjs';
-import { EXIT, type ExitStatus, errorRow, isErrorCode } from '../../base/errors.ts';
+import { errorRow, isErrorCode } from '../../base/errors.ts';
+import { EXIT, type ExitStatus } from '../../base/exit.ts';
 import { decodeUtf8, isUtf8 } from '../../base/text.ts';
 import { jsonField } from '../../client/json-field.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';

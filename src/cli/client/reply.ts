@@ -1,6 +1,7 @@
 /** What a command answers, before it is rendered. */
 import { ApexError, type Metrics } from '../../../clients/js/apex_kv.mjs';
-import { type ErrorCode, errorRow, isErrorCode, type Outcome } from '../../base/errors.ts';
+import type { Outcome } from '../../base/error-rows/row.ts';
+import { type ErrorCode, errorRow, isErrorCode } from '../../base/errors.ts';
 import { encodeUtf8 } from '../../base/text.ts';
 import type { RawReply, Row } from './connect.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { EXIT } from '../../base/errors.ts';
+import { EXIT } from '../../base/exit.ts';
 import type { NodeId } from '../../base/units.ts';
 import type { Address } from '../../client/address.ts';
 import { IDS_MAX } from '../../core/formation/codec.ts';

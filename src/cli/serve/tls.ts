@@ -1,7 +1,8 @@
 /** The TLS flags of `kv serve`. */
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { EXIT, type Failure } from '../../base/errors.ts';
+import type { Failure } from '../../base/errors.ts';
+import { EXIT } from '../../base/exit.ts';
 import type { DaemonLog } from '../../runtime/log/log.ts';
 import { NodeTls, TLS_MODES, type TlsMode } from '../../runtime/tls/node-tls.ts';
 import type { TlsFiles } from '../../runtime/tls/set.ts';

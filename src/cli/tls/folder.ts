@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { EXIT } from '../../base/errors.ts';
+import { EXIT } from '../../base/exit.ts';
 import {
   type Authority,
   hostsOf,

@@ -8,7 +8,7 @@
  */
 import { getU16BE, getU32BE, getU64BE } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
-import type { Outcome } from '../../base/errors.ts';
+import type { Outcome } from '../../base/error-rows/row.ts';
 import { decodeUtf8 } from '../../base/text.ts';
 import { STATUS } from '../types.ts';
 import { emptyGather, gatherUpTo, newGather } from './gather.ts';

@@ -13,7 +13,8 @@
  * 3. Results allocate nothing. Failures, redirects and WELCOME are rare and may allocate.
  */
 import { putU16BE, putU32BE, putU64BE } from '../../base/bytes.ts';
-import { ERROR_CODES, type ErrorCode, errorRow, type Outcome } from '../../base/errors.ts';
+import type { Outcome } from '../../base/error-rows/row.ts';
+import { ERROR_CODES, type ErrorCode, errorRow } from '../../base/errors.ts';
 import { encodeUtf8 } from '../../base/text.ts';
 import { statusCode } from '../commands/failures.ts';
 import type { Headroom, ResultLane } from '../results.ts';

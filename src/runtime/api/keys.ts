@@ -13,7 +13,8 @@ import {
   type Condition,
   type PutExpiry,
 } from '../../../clients/js/apex_kv.mjs';
-import { EXIT, type ExitStatus, errorRow, isErrorCode } from '../../base/errors.ts';
+import { errorRow, isErrorCode } from '../../base/errors.ts';
+import { EXIT, type ExitStatus } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
 import type { Link } from '../../client/link.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';

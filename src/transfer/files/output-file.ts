@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs';
 import { type FileHandle, open, realpath, rename, stat } from 'node:fs/promises';
 import { constants } from 'node:os';
-import { EXIT } from '../../base/errors.ts';
+import { EXIT } from '../../base/exit.ts';
 import { writeStdout } from '../../terminal/output.ts';
 import { TransferFailure } from '../failure.ts';
 

@@ -1,5 +1,5 @@
 /** Writes the keys of a cluster as JSON lines or as CSV. */
-import { EXIT } from '../../base/errors.ts';
+import { EXIT } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
 import { latin1 } from '../../core/commands/arguments.ts';

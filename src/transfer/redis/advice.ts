@@ -1,5 +1,5 @@
 /** Turns Redis' refusals and failed connections into a message with a remedy. */
-import { EXIT } from '../../base/errors.ts';
+import { EXIT } from '../../base/exit.ts';
 import type { ConnectionLost } from '../../client/resp-connection.ts';
 import { TransferFailure } from '../failure.ts';
 

@@ -1,5 +1,5 @@
 /** Decides which of Redis' databases an import copies, and names what it leaves. */
-import { EXIT } from '../../base/errors.ts';
+import { EXIT } from '../../base/exit.ts';
 import { DATABASES } from '../../core/types.ts';
 import { TransferFailure } from '../failure.ts';
 

@@ -1,6 +1,6 @@
 /** The cluster as the target of an import. */
 import type { Expiry as WrittenExpiry } from '../../../clients/js/apex_kv.mjs';
-import { EXIT } from '../../base/errors.ts';
+import { EXIT } from '../../base/exit.ts';
 import type { Access } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { PATIENT } from '../../../clients/conformance/runner/corpus.ts';
 import { until } from '../../../clients/conformance/runner/script.ts';
 import { ApexClient } from '../../../clients/js/apex_kv.mjs';
-import { EXIT } from '../../../src/base/errors.ts';
+import { EXIT } from '../../../src/base/exit.ts';
 import { addressText } from '../../../src/client/address.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
 import { lockExamples } from './lock-examples.ts';

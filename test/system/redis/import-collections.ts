@@ -1,6 +1,6 @@
 /** Runs `kv import` on small and large collections of a real Redis 7.2, and compares both sides. */
 import assert from 'node:assert/strict';
-import { EXIT } from '../../../src/base/errors.ts';
+import { EXIT } from '../../../src/base/exit.ts';
 import { type Address, addressText } from '../../../src/client/address.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { type RespReply, textOf, type Word } from '../../../src/core/protocol/resp/client.ts';

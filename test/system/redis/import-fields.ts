@@ -1,6 +1,6 @@
 /** Runs `kv import` on hashes of a real Valkey 9.1 whose fields expire. */
 import assert from 'node:assert/strict';
-import { EXIT } from '../../../src/base/errors.ts';
+import { EXIT } from '../../../src/base/exit.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import type { Cluster } from '../harness/cluster.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { EXIT } from '../../../src/base/errors.ts';
+import { EXIT } from '../../../src/base/exit.ts';
 import { type Address, addressText } from '../../../src/client/address.ts';
 import { textOf, type Word } from '../../../src/core/protocol/resp/client.ts';
 import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';

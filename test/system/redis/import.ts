@@ -1,6 +1,6 @@
 /** Runs `kv import` against a real redis-server that has a password and keys of many kinds. */
 import assert from 'node:assert/strict';
-import { EXIT } from '../../../src/base/errors.ts';
+import { EXIT } from '../../../src/base/exit.ts';
 import { type Address, addressText } from '../../../src/client/address.ts';
 import { textOf, type Word } from '../../../src/core/protocol/resp/client.ts';
 import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';

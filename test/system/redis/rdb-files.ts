@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict';
 import { copyFileSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { EXIT } from '../../../src/base/errors.ts';
+import { EXIT } from '../../../src/base/exit.ts';
 import { addressText } from '../../../src/client/address.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';

@@ -1,0 +1,239 @@
+/** The errors that a program gets for its requests. */
+import { EXIT } from '../exit.ts';
+import { applied, notApplied, unknown } from './row.ts';
+
+/** No node can serve the request, or its reply is lost. */
+export const AVAILABILITY = {
+  NOT_LEADER: notApplied(
+    EXIT.UNAVAILABLE,
+    'This node is not the leader of the group and was asked not to forward.',
+    'Follow the redirect, or let the node forward.',
+  ),
+  NO_LEADER: notApplied(
+    EXIT.UNAVAILABLE,
+    'This node knows no leader of the group: an election is in progress or the quorum is lost.',
+    'Retry after a pause. If the error persists, check how many nodes are up with `kv status`.',
+  ),
+  QUORUM_LOST: notApplied(
+    EXIT.UNAVAILABLE,
+    'A quorum of the stores that hold the data is missing. The cluster serves no requests and discards no data.',
+    'Start one of the nodes named in the message on its original directory. Do not empty any directory, and do not restart the nodes that run. If those are destroyed, `kv recover` makes a backup from the rest.',
+  ),
+  UNAVAILABLE: notApplied(
+    EXIT.UNAVAILABLE,
+    'The node is not serving: it lost its leader or quorum, is starting, joining or stopping, or was removed.',
+    'Try another node, or retry when `/readyz` returns 200.',
+  ),
+  UNCERTAIN: unknown(
+    EXIT.OUTCOME_UNKNOWN,
+    'The request timed out, or lost its leader or its connection while in flight.',
+    'Read the key before you retry. A retry within a session is applied at most once.',
+  ),
+  OVERLOADED: notApplied(
+    EXIT.OVERLOADED,
+    'A queue on the request path is full or stalled.',
+    'Retry after the suggested pause and keep fewer requests in flight.',
+  ),
+  CLOCK_SKEW: notApplied(
+    EXIT.CLUSTER_UNHEALTHY,
+    "This node's clock is far from the median of the voters' clocks, so it does not campaign.",
+    'Repair time synchronisation on the machine; the node recovers by itself.',
+  ),
+  STATE_DIVERGED: notApplied(
+    EXIT.CLUSTER_UNHEALTHY,
+    'Replicas differ at the same index. Either this one is in the minority and is rebuilding its state, or there is no majority.',
+    'Try another node. If all return this error, keep all data directories and compare the nodes at the reported index.',
+  ),
+} as const;
+
+/** The request is invalid or exceeds a limit. */
+export const REQUESTS = {
+  NOT_FOUND: notApplied(EXIT.NOT_FOUND, 'The key does not exist.', 'No action is needed.'),
+  CONDITION_FAILED: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'The current value is not the expected one, or the key unexpectedly exists or is missing.',
+    'Read the current value, then decide whether to retry.',
+  ),
+  NOT_AN_INTEGER: notApplied(
+    EXIT.ERROR,
+    'The value, or the amount to add, is not a decimal 64-bit integer.',
+    'Set the key to an integer first.',
+  ),
+  WRONG_TYPE: notApplied(
+    EXIT.ERROR,
+    'The key holds another type of value than the operation needs.',
+    'Check the key with TYPE, and use the commands of that type or another key.',
+  ),
+  NO_INDEX: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'No index of this database covers the prefix, so its keys have no order. RANGE calls it NOINDEX.',
+    'Add one with `kv index add PREFIX`, or list the keys with SCAN.',
+  ),
+  INDEX_BUILDING: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'The index that covers the prefix is still being built. RANGE calls it BUILDING.',
+    'Retry when it is complete. `kv index add PREFIX` waits for that.',
+  ),
+  NOT_A_FLOAT: notApplied(
+    EXIT.ERROR,
+    'The value, or the amount to add, is not a decimal number.',
+    'Set the key to a number first.',
+  ),
+  OUT_OF_RANGE: notApplied(
+    EXIT.ERROR,
+    'The result would not fit a signed 64-bit integer or would be infinite, or a number in the request is out of range.',
+    'Use a smaller number.',
+  ),
+  KEY_TOO_LARGE: notApplied(
+    EXIT.ERROR,
+    'The key is longer than 64 KiB.',
+    'Use a shorter key: a hash of the long one, for example.',
+  ),
+  VALUE_TOO_LARGE: notApplied(
+    EXIT.ERROR,
+    'The value is, or would become, longer than 8 MiB.',
+    'Split it over several keys.',
+  ),
+  TRANSACTION_TOO_LARGE: notApplied(
+    EXIT.ERROR,
+    'The request exceeds 16 MiB, its result 15 MiB, or the data that it writes or lists 128 MiB.',
+    'Split it into several requests.',
+  ),
+  SCRIPT_WORK_LIMIT: notApplied(
+    EXIT.ERROR,
+    'A script exceeded its budget of work. The request changed nothing.',
+    'Check for an endless loop, and do less in one script. Or raise the budget with `kv config set script-budget`.',
+  ),
+  SCRIPT_MEMORY_LIMIT: notApplied(
+    EXIT.ERROR,
+    'A script needed too much memory or nested too deeply. The request changed nothing.',
+    'Keep less data in the script, and check its recursion.',
+  ),
+  FEATURE_LEVEL_TOO_LOW: notApplied(
+    EXIT.ERROR,
+    'The cluster runs at a feature level that lacks this. Expiry and transactions need 3; databases, bitmaps and generic calls need 4; HGETDEL needs 5.',
+    'Upgrade every node, then run `kv config set feature-level 5`.',
+  ),
+  CROSSSLOT: notApplied(
+    EXIT.ERROR,
+    'The keys of one command belong to different groups.',
+    'Give them a common part in braces, `{user1}.name`, or send one command for each.',
+  ),
+  MALFORMED: notApplied(
+    EXIT.ERROR,
+    'The command is known, but its arguments are not valid in this version.',
+    "Check them against the command's documentation, or upgrade the older side.",
+  ),
+  BAD_FRAME: notApplied(
+    EXIT.ERROR,
+    'The bytes on the connection are not a frame: wrong magic, or a length beyond the limit.',
+    'Check that the client speaks this protocol; the connection is closed.',
+  ),
+  UNKNOWN_COMMAND: notApplied(
+    EXIT.ERROR,
+    'The command does not exist in this version.',
+    'Check its spelling and the version of the server.',
+  ),
+  QUOTA_EXCEEDED: notApplied(
+    EXIT.OVERLOADED,
+    'The command would raise the logical bytes of the group past its quota.',
+    'Delete keys, let them expire, or raise the quota with `kv config set quota`.',
+  ),
+  DISK_FULL: notApplied(
+    EXIT.OVERLOADED,
+    'Too few nodes have enough free disk space to form a quorum. If only the leader is low, this lasts a few seconds, until it transfers leadership.',
+    'Free or add disk space on the nodes that `kv status` names; deletes still work.',
+  ),
+  BAD_SETTING: notApplied(
+    EXIT.USAGE,
+    'A setting does not exist, cannot be changed after formation, or has a value out of range.',
+    'See `kv config get` for the settings and their values.',
+  ),
+} as const;
+
+/** Watchers and cursors. */
+export const WATCHES = {
+  COMPACTED: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    "The node's history of changes no longer reaches back to the watch's cursor.",
+    'Read the keys again, and watch from there. If that happens often, raise `--watch-history`.',
+  ),
+  BAD_CURSOR: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    "The watch's cursor is malformed, from another cluster, or ahead of this one.",
+    'Read the keys again, and watch from there.',
+  ),
+  WATCH_DISABLED: notApplied(
+    EXIT.ERROR,
+    'The node keeps no history of changes, which watches and client tracking need.',
+    'Restart it with a `--watch-history` above 0.',
+  ),
+} as const;
+
+/** Exactly-once sessions. */
+export const SESSIONS = {
+  SESSION_EXPIRED: unknown(
+    EXIT.OUTCOME_UNKNOWN,
+    'The session is unknown or has ended. An earlier attempt may have been applied.',
+    'Open a new session. Read the keys before you retry the commands that were in flight.',
+  ),
+  SEQUENCE_BELOW_FLOOR: unknown(
+    EXIT.OUTCOME_UNKNOWN,
+    'The client already acknowledged this sequence number, so it is never applied again.',
+    'Do not reuse sequence numbers. Use the first reply.',
+  ),
+  SEQUENCE_BEYOND_WINDOW: notApplied(
+    EXIT.ERROR,
+    'More than 1,024 sequences of the session would be in flight.',
+    'Wait for replies, and raise the lowest unacknowledged sequence.',
+  ),
+  SESSIONS_FULL: notApplied(
+    EXIT.OVERLOADED,
+    'The group holds as many sessions as its settings allow and none may be evicted.',
+    'Close sessions that are not used, or share one between requests.',
+  ),
+  APPLIED_RESULT_DROPPED: applied(
+    EXIT.ERROR,
+    'This attempt or an earlier one was applied, but the result was too large to keep or forward.',
+    'Read the key; do not repeat the command.',
+  ),
+  CONDITION_FAILED_VALUE_DROPPED: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'An earlier attempt found an unexpected value, which was too large to keep for this retry.',
+    'Read the current value, decide again, and send a new command.',
+  ),
+} as const;
+
+/** TLS, logins and rights. */
+export const SECURITY = {
+  AUTH_REQUIRED: notApplied(
+    EXIT.NOT_AUTHORISED,
+    'The cluster has turned anonymous access off, and the connection has not logged in.',
+    'Give a user and a password, or a client certificate.',
+  ),
+  AUTH_FAILED: notApplied(
+    EXIT.NOT_AUTHORISED,
+    'The password is wrong, or the user does not exist or is disabled. Spaces in a password file count.',
+    'Check the name and the password. An admin sets a new one with `kv user passwd`.',
+  ),
+  FORBIDDEN: notApplied(
+    EXIT.NOT_AUTHORISED,
+    'The user lacks the right for a key, a channel or a command.',
+    'An admin gives the right with `kv user grant`.',
+  ),
+  TLS_REQUIRED: notApplied(
+    EXIT.NOT_AUTHORISED,
+    'The node runs with `--tls require`, and the connection is not encrypted.',
+    "Connect with TLS, and give the cluster's authority with `--tls-ca`.",
+  ),
+  TLS_FAILED: notApplied(
+    EXIT.NOT_AUTHORISED,
+    "The TLS handshake failed: one side does not trust the other's certificate, or does not speak TLS.",
+    "Check the authority, the certificate's names and dates, and the node's `--tls`.",
+  ),
+  BAD_CERTIFICATE: notApplied(
+    EXIT.USAGE,
+    'A certificate, key or authority file cannot be used. The message names the file and the cause.',
+    'Correct the file, or make a new one with `kv tls issue`.',
+  ),
+} as const;

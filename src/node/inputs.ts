@@ -99,7 +99,7 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       node.connections.closed(event.connection);
       break;
     case 'drained':
-      node.connections.drained(event.connection, node.now);
+      node.connections.flow.drained(event.connection, node.now);
       break;
     case 'reads-waiting':
       noteWaitingReads(node, event);

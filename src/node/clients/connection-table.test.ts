@@ -69,11 +69,11 @@ test('a slow client stays open while it reads; a client that stops reading is cl
   const { connections, unsent, closed } = bench(1, 2);
   for (const id of [1, 2]) {
     unsent.set(id, 900);
-    connections.drained(id, millis(100));
+    connections.flow.drained(id, millis(100));
   }
   for (let now = 200; now <= 3_000; now += 100) {
     unsent.set(1, unsent.get(1)! - 10);
-    connections.closeSlowReaders(millis(now));
+    connections.flow.closeSlowReaders(millis(now));
   }
   expect(closed).toEqual([2]);
 });
@@ -157,7 +157,7 @@ test('a half-closed client stays until it has read its replies, or stops reading
   for (let now = 100; now <= 3_000; now += 100) {
     expect(closed).not.toContain(steady);
     unsent.set(steady, unsent.get(steady)! - 1);
-    connections.closeSlowReaders(millis(now));
+    connections.flow.closeSlowReaders(millis(now));
     connections.flush(millis(now));
   }
   expect([closed, connections.count]).toEqual([[idle, stalled, steady], 0]);
@@ -169,7 +169,7 @@ test('after large replies a half-closed client stays until the port has counted 
   connections.halfClosed(1);
   connections.flush(millis(0));
   expect(closed).toEqual([]);
-  connections.closeSlowReaders(millis(100));
+  connections.flow.closeSlowReaders(millis(100));
   connections.flush(millis(100));
   expect(closed).toEqual([1]);
 });

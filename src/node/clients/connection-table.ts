@@ -5,14 +5,11 @@
  * 2. When a request ends as unknown, so do the connection's later writes that were already proposed
  *    or forwarded. Its other later requests are refused, so nothing overtakes a lost write. Those of
  *    other groups go on.
- * 3. The number of connections is limited. Reading from one pauses at its limit of requests in
- *    flight, of unparsed input (intake.ts) or of unsent bytes. A client that reads nothing for too long is closed.
- * 4. The total of unsent bytes is limited too. Above it, the connections with the most are closed,
- *    even if their clients are still reading.
- * 5. A client that half-closes is closed once it has read all its replies, or stops reading.
- * 6. A monitor or a subscriber cannot slow its source down, so it is closed at its limit of unsent
+ * 3. The number of connections is limited. flow-control.ts limits what each may hold.
+ * 4. A client that half-closes is closed once it has read all its replies, or stops reading.
+ * 5. A monitor or a subscriber cannot slow its source down, so it is closed at its limit of unsent
  *    bytes.
- * 7. Each client that the node closes is reported once, with the cause.
+ * 6. Each client that the node closes is reported once, with the cause.
  */
 
 import type { ErrorCode } from '../../base/errors.ts';
@@ -41,10 +38,10 @@ import {
   isFinished,
   newConnection,
   noteHeard,
-  noteReading,
   noteReplies,
   unsentLimit,
 } from './connection.ts';
+import { FlowControl } from './flow-control.ts';
 import { HttpConnections } from './http-connections.ts';
 import { Intake } from './intake.ts';
 import { type LoanOptions, Loans } from './loans.ts';
@@ -69,6 +66,7 @@ export class Connections {
   readonly logins: Logins;
   readonly loans: Loans;
   readonly http: HttpConnections;
+  readonly flow: FlowControl;
   readonly #activity: Activity;
   readonly #native: NativeCommands;
   readonly #local: LocalAnswers;
@@ -87,8 +85,6 @@ export class Connections {
   readonly #awaitingSilence = new Set<Connection>();
   /** The earliest time at which one of them may have been silent for long enough. */
   silenceDeadline = Number.POSITIVE_INFINITY;
-  /** Sum of `unsent` over all connections. */
-  #unsent = 0;
   slowReadersClosed = 0;
   /** Connections closed because of the total limit on unsent bytes. */
   evicted = 0;
@@ -109,6 +105,7 @@ export class Connections {
     this.logins = new Logins(this, options.access);
     this.loans = new Loans(this, options.reader ?? null);
     this.http = new HttpConnections(this, options.net, options.limits);
+    this.flow = new FlowControl(this, options.net, options.limits);
     this.#local = options.local;
     this.#activity = this.out.call.activity;
     this.#native = new NativeCommands(this.#activity, this.out.requests);
@@ -144,7 +141,7 @@ export class Connections {
 
   /** Unsent bytes of all connections, as last measured. */
   get unsentBytes(): number {
-    return this.#unsent;
+    return this.flow.unsentBytes;
   }
 
   /** Bytes of large requests that are only partly received. */
@@ -167,7 +164,7 @@ export class Connections {
     const connection = this.#rows.get(id);
     this.#lastFound = null;
     if (connection === undefined) return;
-    this.#unsent -= connection.unsent;
+    this.flow.unsentBytes -= connection.unsent;
     this.#partial.forget(connection);
     this.intake.forget(connection);
     this.loans.forget(connection);
@@ -187,7 +184,7 @@ export class Connections {
     if (this.#rows.has(id)) this.abort(id, cause, this.#net.unsentBytes(id) > 0);
   }
 
-  /** Rule 7. The node's own connections have no address. */
+  /** Rule 6. The node's own connections have no address. */
   #report({ isClosing, address, protocol }: Connection, cause: CloseCause): void {
     if (isClosing || address === '' || protocol.mode === 'peer') return;
     const [name, user] = [protocol.resp?.name ?? '', protocol.login.user?.name ?? ''];
@@ -229,7 +226,7 @@ export class Connections {
     this.#activity.counts.bytesIn += bytes.length;
     noteHeard(connection, now);
     this.intake.receive(connection, bytes, now);
-    if (isBacklogged(connection)) this.#pause(connection);
+    if (isBacklogged(connection)) this.flow.pause(connection);
   }
 
   beginTurn(now: Millis): void {
@@ -283,7 +280,7 @@ export class Connections {
     connection.lastCommand = tag & TAG.NUMBER;
     this.loans.note(connection, at);
     if ((tag & TAG.TRACED) !== 0) slots.trace[at] = requests.takeTrace(row);
-    if (slots.pending >= this.#limits.pipelineMax) this.#pause(connection);
+    if (slots.pending >= this.#limits.pipelineMax) this.flow.pause(connection);
     return slot;
   }
 
@@ -417,19 +414,19 @@ export class Connections {
       this.#activity.counts.bytesOut += sentBytes;
       noteReplies(connection, sentBytes, now);
       this.intake.settle(connection);
-      this.#applyBackPressure(connection, now);
+      this.flow.update(connection, now);
       if (isFinished(connection, now)) connection.isClosing = true;
       if (connection.isClosing && connection.slots.pending === 0 && http?.isBusy !== true) {
         this.#delete(connection.id);
         this.#net.close(connection.id, false);
       } else this.loans.offer(connection);
-      if (this.#unsent > this.#limits.unsentTotalBytesMax) this.#evict();
+      if (this.flow.unsentBytes > this.#limits.unsentTotalBytesMax) this.flow.evict();
     }
     clearList(this.#dirty);
     if (this.http.queuedBytes > 0) this.http.evict();
   }
 
-  /** Sends what no request has asked for. False: the caller must close the connection (rule 6). */
+  /** Sends what no request has asked for. False: the caller must close the connection (rule 5). */
   push(id: ConnectionId, pieces: readonly Uint8Array[]): boolean {
     const connection = this.#rows.get(id)!;
     const limit = connection.isHalfClosed
@@ -451,28 +448,6 @@ export class Connections {
   /** A Redis client has been pushed the reply that it waited for. */
   unblock(id: ConnectionId): void {
     this.#rows.get(id)!.protocol.resp!.flow = 'answered';
-  }
-
-  /** Measures again, since clients may have read meanwhile, then closes the largest (rule 4). */
-  #evict(): void {
-    for (const connection of this.#rows.values()) this.#measureUnsent(connection);
-    while (this.#unsent > this.#limits.unsentTotalBytesMax) {
-      let worst: Connection | null = null;
-      for (const connection of this.#rows.values()) {
-        if (worst === null || connection.unsent > worst.unsent) worst = connection;
-      }
-      this.evicted++;
-      this.abort(worst!.id, 'unsent-total');
-    }
-  }
-
-  /** Updates `connection.unsent`. Returns only the part that is queued in the port. */
-  #measureUnsent(connection: Connection): number {
-    const unsent = this.#net.unsentBytes(connection.id);
-    const total = unsent + connection.slots.keptBytes;
-    this.#unsent += total - connection.unsent;
-    connection.unsent = total;
-    return unsent;
   }
 
   #writeReplies(connection: Connection, now: Millis): void {
@@ -515,72 +490,5 @@ export class Connections {
     for (const connection of this.#awaitingSilence) this.markDirty(connection);
     this.#awaitingSilence.clear();
     this.silenceDeadline = Number.POSITIVE_INFINITY;
-  }
-
-  #applyBackPressure(connection: Connection, now: Millis): void {
-    const unsent = this.#measureUnsent(connection);
-    const { pipelineMax } = this.#limits;
-    const unsentBytesMax = unsentLimit(connection, this.#limits);
-    const isFull =
-      connection.isThrottled ||
-      isBacklogged(connection) ||
-      connection.slots.pending >= pipelineMax ||
-      connection.unsent >= unsentBytesMax;
-    if (isFull) this.#pause(connection);
-    else if (connection.isPaused) {
-      connection.isPaused = false;
-      noteHeard(connection, now);
-      this.#net.resume(connection.id);
-    }
-    if (unsent < unsentBytesMax) connection.stuckSince = 0;
-    else if (connection.stuckSince === 0) connection.stuckSince = now;
-    if (connection.unsent === 0) connection.isWritingFirst = false;
-    this.intake.offer(connection);
-  }
-
-  #pause(connection: Connection): void {
-    if (connection.isPaused) return;
-    connection.isPaused = true;
-    this.#net.pause(connection.id);
-  }
-
-  /** Stops reading from the connection until `unthrottle`. */
-  throttle(connection: Connection, now: Millis): void {
-    if (connection.isThrottled) return;
-    connection.isThrottled = true;
-    this.#applyBackPressure(connection, now);
-  }
-
-  unthrottle(connection: Connection, now: Millis): void {
-    connection.isThrottled = false;
-    if (this.#rows.get(connection.id) === connection) this.#applyBackPressure(connection, now);
-  }
-
-  /** The client has read all unsent bytes. */
-  drained(id: ConnectionId, now: Millis): void {
-    const connection = this.find(id);
-    if (connection === null) return;
-    this.#applyBackPressure(connection, now);
-    connection.protocol.http?.markReady();
-  }
-
-  /** Closes clients that have read nothing for too long. The next flush checks the half-closed. */
-  closeSlowReaders(now: Millis): void {
-    for (const connection of this.#rows.values()) {
-      if (connection.isHalfClosed) this.markDirty(connection);
-      if (connection.protocol.http !== null) this.http.sweep(connection, now);
-      if (connection.unsent > 0 && isResumable(connection.protocol)) {
-        this.#measureUnsent(connection);
-        noteReading(connection, this.#limits);
-        this.markDirty(connection);
-      }
-      if (connection.stuckSince === 0) continue;
-      const unsent = this.#measureUnsent(connection);
-      if (unsent < connection.unsentBefore) connection.stuckSince = now;
-      connection.unsentBefore = unsent;
-      if (now - connection.stuckSince < this.#limits.slowReaderMs) continue;
-      this.slowReadersClosed++;
-      this.abort(connection.id, 'slow-reader');
-    }
   }
 }

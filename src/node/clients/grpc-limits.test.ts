@@ -120,7 +120,7 @@ test('a large response takes many turns, waits for the port, and lets a small on
   socket.unsentBytes = MIB;
   expect([bench.settle(), socket.received]).toEqual([1, []]);
   socket.unsentBytes = 0;
-  bench.connections.drained(socket.id, bench.now);
+  bench.connections.flow.drained(socket.id, bench.now);
   expect(talk()).toMatchObject([{ id: large, bytes: { length: 3 * MIB } }, { code: GRPC.OK }]);
 });
 

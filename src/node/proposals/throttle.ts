@@ -181,7 +181,7 @@ function addWaiting({ throttle, connections, now }: NodeState, writer: Writer): 
     throttle.areFollowersWaiting = true;
   } else {
     if (connection.isThrottled || connections.find(connection.id) !== connection) return;
-    connections.throttle(connection, now);
+    connections.flow.throttle(connection, now);
   }
   throttle.waiting.push(writer);
 }
@@ -205,7 +205,7 @@ function releaseWriters(node: NodeState, isPaused: boolean, rate: number): void 
       break;
     }
     if (connection === null) throttle.areFollowersWaiting = false;
-    else connections.unthrottle(connection, now);
+    else connections.flow.unthrottle(connection, now);
     count++;
   }
   if (count > 0) waiting.splice(0, count);
@@ -216,7 +216,7 @@ function releaseWriters(node: NodeState, isPaused: boolean, rate: number): void 
 
 export function endThrottle({ throttle, connections, now }: NodeState): void {
   for (const { connection } of throttle.waiting) {
-    if (connection !== null) connections.unthrottle(connection, now);
+    if (connection !== null) connections.flow.unthrottle(connection, now);
   }
   clearList(throttle.waiting);
   throttle.isOn = false;

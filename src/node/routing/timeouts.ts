@@ -26,7 +26,7 @@ export function expireRequests(node: NodeState): void {
   node.connections.loans.expire(before);
   node.connections.loans.count();
   node.served.forgetSilent(node.now - node.config.forwardIdleMs);
-  node.connections.closeSlowReaders(node.now);
+  node.connections.flow.closeSlowReaders(node.now);
 }
 
 /** Only a node with clients wakes up for the sweep. */

@@ -156,10 +156,16 @@ describe('placement', () => {
 
   test('every group copies the settings of the catalog', () => {
     const scenario = start({ nodes: 4 });
-    const value = encodeChanges([{ name: 'quotaBytes', value: 123_456 }]);
+    const value = encodeChanges([
+      { name: 'quotaBytes', value: 123_456 },
+      { name: 'maxmemoryPrefixes', value: ['a', 'b'] },
+    ]);
     scenario.proposeAtLeader([encodeCommand({ operation: OPERATION.SETTINGS, value })]);
     const hasIt = () =>
-      scenario.replicas().every(({ store }) => store.settings!.quotaBytes === 123_456);
+      scenario
+        .replicas()
+        .map(({ store }) => store.settings!)
+        .every((it) => it.quotaBytes === 123_456 && it.named.maxmemoryPrefixes.join() === 'a,b');
     expect(scenario.wait(hasIt, LIMIT)).toBe(true);
   });
 

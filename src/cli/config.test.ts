@@ -3,6 +3,7 @@ import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { EXIT } from '../base/exit.ts';
+import { NAMED_KEYS, NAMED_SETTINGS } from '../core/named-settings.ts';
 import * as config from './config.ts';
 import { newProgram, runProgram } from './program.ts';
 
@@ -50,6 +51,10 @@ const set = (...words: readonly string[]): Promise<number | null> =>
 const setQuota = (...nodes: readonly string[]): Promise<number | null> =>
   set('quota', '1GiB', '--http', nodes.join());
 
+const NAMED = NAMED_KEYS.map((key) => NAMED_SETTINGS[key]).flatMap((it) =>
+  it.isFixed ? [] : it.name,
+);
+
 const takes: http.RequestListener = (_, response) => void response.end('{"quota":1073741824}');
 
 test('an unanswered change is uncertain and is not sent to another node', async () => {
@@ -76,9 +81,12 @@ test('the Host header is always localhost', async () => {
 test.each([
   [['quota', '1.5'], 'a quota is a size, like 1.5GiB, or a whole number of bytes'],
   [['durability', 'high'], 'durability is one of unsafe, durable, strict'],
+  [['cluster-mode', 'yes'], 'it is one of off, on'],
+  [['maxmemory', '1.5'], 'it is a size, like 512MiB, or a whole number of bytes'],
   [
     ['size', '1GiB'],
-    'the settings are quota, durability, script-budget, read-leases, feature-level, replicas, heal-after and healing',
+    'the settings are quota, durability, script-budget, read-leases, feature-level, replicas, heal-after and healing, ' +
+      `and from level 5 on ${NAMED.join(', ')}`,
   ],
 ])('%j is refused with the valid choices', async (words, help) => {
   await set(...words);

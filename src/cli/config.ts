@@ -23,6 +23,14 @@ import {
   leaderIn,
   readMetric,
 } from '../client/http.ts';
+import {
+  NAMED_KEYS,
+  NAMED_SETTINGS,
+  type NamedKey,
+  namedText,
+  readNamed,
+  size,
+} from '../core/named-settings.ts';
 import { REPLICAS_MAX } from '../core/placement/record.ts';
 import { DURABILITIES, FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import { column, formOf, type OutputForm, printFailure, textIn } from '../terminal/output.ts';
@@ -37,16 +45,19 @@ const PATH = '/api/v1/config';
 const HEADERS = headersOf('config');
 
 /** Its name in JSON, how to read a value (null: it is none), and what a value looks like. */
-type Setting = readonly [
-  json: string,
-  read: (text: string) => number | string | null,
-  help: string,
-];
+type Setting = readonly [json: string, read: (text: string) => unknown, help: string];
 
 const oneOf =
   (...words: string[]) =>
   (text: string) =>
     words.includes(text) ? text : null;
+
+function namedRow(key: NamedKey): [string, Setting] {
+  const { name, kind } = NAMED_SETTINGS[key];
+  const read = (text: string) =>
+    readNamed(key, kind === size && text !== '0' ? `${parseSize(text)}` : text)?.value ?? null;
+  return [name, [key, read, `it is ${kind.help}`]];
+}
 
 // biome-ignore format: a table
 const SETTINGS = new Map<string, Setting>([
@@ -59,10 +70,14 @@ const SETTINGS = new Map<string, Setting>([
   ['heal-after', ['healAfterMs', parseHealAfter, `heal-after is ${HEAL_AFTER_HELP}`]],
   ['healing', ['healing', oneOf('on', 'paused'), 'healing is on or paused']],
   ['groups', ['groups', () => null, 'the number of groups is fixed; restore a backup into a new cluster with --groups']],
+  ...NAMED_KEYS.map(namedRow),
 ]);
 
-const KNOWN =
-  'the settings are quota, durability, script-budget, read-leases, feature-level, replicas, heal-after and healing';
+const NAMED = NAMED_KEYS.map((key) => NAMED_SETTINGS[key])
+  .filter(({ isFixed }) => !isFixed)
+  .map(({ name }) => name)
+  .join(', ');
+const KNOWN = `the settings are quota, durability, script-budget, read-leases, feature-level, replicas, heal-after and healing, and from level 5 on ${NAMED}`;
 
 interface ConfigFlags extends AccessFlags {
   readonly timeout: number;
@@ -92,7 +107,7 @@ export function register(program: Command): void {
     .description('change one setting')
     .argument(
       '<setting>',
-      `quota (a size, like 2GiB), durability (unsafe, durable, strict), script-budget (steps, like 20M), read-leases (on, off) or feature-level (up to ${FEATURE_LEVEL_MAX}; it cannot go back); with several groups also replicas (1 to ${REPLICAS_MAX}), heal-after (a duration, like 10m) or healing (on, paused)`,
+      `quota (a size, like 2GiB), durability (unsafe, durable, strict), script-budget (steps, like 20M), read-leases (on, off) or feature-level (up to ${FEATURE_LEVEL_MAX}; it cannot go back); with several groups also replicas (1 to ${REPLICAS_MAX}), heal-after (a duration, like 10m) or healing (on, paused); from level 5 on ${NAMED}`,
     )
     .argument('<value>', 'the new value')
     .option('--force', 'allow a quota below the stored size');
@@ -181,7 +196,7 @@ function bodyOf({ status, body }: HttpResponse): Fields | null {
 
 export function settingsText(settings: Record<string, unknown>, form: OutputForm): string {
   if (form === 'json' || form === 'jsonl') return `${JSON.stringify(settings)}\n`;
-  const rows = Object.entries(settings).map(([name, value]) => [name, `${value}`]);
+  const rows = Object.entries(settings).map(([name, value]) => [name, namedText(value)]);
   return textIn(form, { columns: [column('SETTING'), column('VALUE')], rows, items: [] });
 }
 

@@ -16,6 +16,7 @@ import { type Access, clientOptionsOf } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { endpointsOf, routesOf } from '../client/endpoints.ts';
 import { denialIn, HTTP_HINT, headersOf, httpAsk, leaderIn } from '../client/http.ts';
+import { namedText } from '../core/named-settings.ts';
 import { countText, leasedText, type Progress, sizeText } from '../terminal/progress.ts';
 import {
   chooseArchive,
@@ -160,7 +161,7 @@ function reportWhole(report: WholeReport | null, isDryRun: boolean, progress: Pr
   const notify = notifications === '' ? {} : { 'notify-keyspace-events': notifications };
   if (leased > 0) progress.say(leasedText(leased));
   for (const [name, value] of Object.entries({ ...report.settings, ...notify })) {
-    const text = name === 'quota' ? sizeText(value as number) : value;
+    const text = name === 'quota' ? sizeText(value as number) : namedText(value);
     progress.print(`${isDryRun ? 'would set' : 'set'} ${name} to ${text}`);
   }
   const code = libraries === 0 ? '' : `, ${countText(libraries, 'library', 'libraries')}`;

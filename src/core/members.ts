@@ -98,6 +98,13 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
   return bytes;
 }
 
+/** Where the configuration at `at` ends by its counts, and at most `end`. */
+export function configurationEnd(bytes: Uint8Array, at: number, end: number): number {
+  if (end - at < HEAD_BYTES) return end;
+  const count = getU16(bytes, at) + getU16(bytes, at + 2) + getU16(bytes, at + 4);
+  return Math.min(end, at + HEAD_BYTES + count * MEMBER_BYTES);
+}
+
 /** The configuration that fills bytes [at, end) exactly, or null. */
 export function decodeConfiguration(
   bytes: Uint8Array,

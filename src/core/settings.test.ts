@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { concatBytes, fromHex, putU32, putU64, toHex } from '../base/bytes.ts';
 import { type ClusterId, nodeId, type StoreId } from '../base/units.ts';
+import { NAMED_BEFORE, USUAL_NAMED } from './named-settings.ts';
 import {
   changeSettings,
   checkChanges,
@@ -15,6 +16,7 @@ import {
   encodeFormation,
   encodeSettings,
   type Formation,
+  type NumberChange,
   SETTING_FIELD,
   type SettingChange,
   type SettingName,
@@ -44,21 +46,23 @@ const hexDigits = (size: number): fc.Arbitrary<string> =>
   fc.uint8Array({ minLength: size, maxLength: size }).map(toHex);
 const safe = (min: number): fc.Arbitrary<number> =>
   fc.integer({ min, max: Number.MAX_SAFE_INTEGER });
-const anySettings: fc.Arbitrary<Settings> = fc.record({
-  clusterId: hexDigits(16).map((text) => text as ClusterId),
-  groupCount: fc.integer({ min: 1, max: 256 }),
-  durability: fc.constantFrom(...DURABILITIES),
-  quotaBytes: safe(1),
-  tableSeed: hexDigits(8),
-  sessionsMax: fc.integer({ min: 1, max: 1 << 20 }),
-  sessionIdleMs: safe(1),
-  sessionResultBytesMax: safe(4096),
-  featureLevel: fc.nat(0x7fff),
-  scriptBudget: fc.constant(DEFAULT_SETTINGS.scriptBudget),
-  readLeases: fc.constant(false),
-  awaitsRestore: fc.constant(false),
-});
-const anyChange: fc.Arbitrary<SettingChange> = fc.oneof(
+const anySettings: fc.Arbitrary<Settings> = fc
+  .record({
+    clusterId: hexDigits(16).map((text) => text as ClusterId),
+    groupCount: fc.integer({ min: 1, max: 256 }),
+    durability: fc.constantFrom(...DURABILITIES),
+    quotaBytes: safe(1),
+    tableSeed: hexDigits(8),
+    sessionsMax: fc.integer({ min: 1, max: 1 << 20 }),
+    sessionIdleMs: safe(1),
+    sessionResultBytesMax: safe(4096),
+    featureLevel: fc.nat(0x7fff),
+    scriptBudget: fc.constant(DEFAULT_SETTINGS.scriptBudget),
+    readLeases: fc.constant(false),
+    awaitsRestore: fc.constant(false),
+  })
+  .map((it) => ({ ...it, named: it.featureLevel < 5 ? NAMED_BEFORE : USUAL_NAMED }));
+const anyChange: fc.Arbitrary<NumberChange> = fc.oneof(
   fc.record({ name: fc.constant<SettingName>('durability'), value: fc.nat(2) }),
   fc.record({ name: fc.constant<SettingName>('featureLevel'), value: fc.nat(0x7fff) }),
   fc.record({

@@ -25,6 +25,8 @@
  *    leases, which are the highest bit of the durability's byte.
  * 6. `awaitsRestore` needs level 5 and never changes. It is bit 15 of the level, so that earlier
  *    versions find such data too new, and not damaged (ADR 0047).
+ * 7. The other settings of level 5 are rows of named-settings.ts. They come last, so that earlier
+ *    versions still find the level in the 64 bytes.
  *
  * Decoders return null for invalid input. User errors are Failures. The CLI parses human-readable
  * sizes and durations.
@@ -45,7 +47,22 @@ import {
 import { type Failure, failure } from '../base/errors.ts';
 import { hashToHex } from '../base/hash.ts';
 import type { ClusterId } from '../base/units.ts';
-import { decodeConfiguration, encodeConfiguration } from './members.ts';
+import { configurationEnd, decodeConfiguration, encodeConfiguration } from './members.ts';
+import {
+  changeNamed,
+  decodeNamed,
+  decodeNamedChanges,
+  encodeNamed,
+  encodeNamedChange,
+  isNamedKey,
+  NAMED_BEFORE,
+  NAMED_FIELD_MIN,
+  NAMED_SETTINGS,
+  type NamedChange,
+  namedChangeOf,
+  namedChanges,
+  USUAL_NAMED,
+} from './named-settings.ts';
 import {
   type Configuration,
   type Durability,
@@ -75,10 +92,18 @@ export const SETTING_FIELD = {
 export type SettingName = keyof typeof SETTING_FIELD;
 
 /** For durability, `value` is an index into DURABILITIES. For read leases it is 0 or 1. */
-export interface SettingChange {
+export interface NumberChange {
   readonly name: SettingName;
   readonly value: number;
 }
+
+export type SettingChange = NumberChange | NamedChange;
+
+const isNamed = (change: SettingChange): change is NamedChange => isNamedKey(change.name);
+
+/** The value that `changes` give a setting, or null. */
+export const numberIn = (changes: readonly SettingChange[], name: SettingName): number | null =>
+  changes.find((change): change is NumberChange => change.name === name)?.value ?? null;
 
 /** The content of entry 1: the initial settings and members. */
 export interface Formation {
@@ -122,6 +147,7 @@ export const DEFAULT_SETTINGS: Omit<Settings, 'clusterId' | 'tableSeed'> = {
   scriptBudget: SCRIPT_BUDGET_DEFAULT,
   readLeases: false,
   awaitsRestore: false,
+  named: USUAL_NAMED,
 };
 
 /**
@@ -158,6 +184,13 @@ export function settingValue(settings: Settings, name: SettingName): number {
   return name === 'durability' ? DURABILITIES.indexOf(settings.durability) : Number(settings[name]);
 }
 
+/** What turns `from` into `to`, as far as changes can name it. */
+export function changesBetween(from: Settings, to: Settings): SettingChange[] {
+  const names = CHANGEABLE.filter((name) => settingValue(from, name) !== settingValue(to, name));
+  const numbers = names.map((name) => ({ name, value: settingValue(to, name) }));
+  return [...numbers, ...namedChanges(from.named, to.named)];
+}
+
 /** Returns the first problem with `settings`, or null. */
 export function checkSettings(settings: Settings): Failure | null {
   if (!/^[0-9a-f]{32}$/.test(settings.clusterId)) return badSetting('clusterId: not 32 hex digits');
@@ -187,7 +220,13 @@ export function checkChanges(
   settings: Settings,
   changes: readonly SettingChange[],
 ): Failure | null {
-  for (const { name, value } of changes) {
+  for (const change of changes) {
+    if (isNamed(change)) {
+      const problem = checkNamed(settings, change);
+      if (problem !== null) return problem;
+      continue;
+    }
+    const { name, value } = change;
     const problem = checkBounds(name, value) ?? checkLevel(settings, name);
     if (problem !== null) return problem;
     if (name === 'featureLevel' && value < settings.featureLevel) {
@@ -195,6 +234,15 @@ export function checkChanges(
     }
   }
   return null;
+}
+
+function checkNamed({ featureLevel }: Settings, change: NamedChange): Failure | null {
+  const { name, kind, isFixed } = NAMED_SETTINGS[change.name];
+  if (isFixed) return badSetting(`${name} is fixed when a cluster forms`);
+  if (namedChangeOf(change.name, change.value) === null)
+    return badSetting(`${name} is ${kind.help}`);
+  if (featureLevel >= LEVEL_5) return null;
+  return badSetting(`${name}: raise the feature level to ${LEVEL_5} first`);
 }
 
 /** Returns a failure if the quota is too large to request, or null. */
@@ -206,7 +254,8 @@ export function checkQuota(quotaBytes: number): Failure | null {
 /** Returns `settings` with `changes` applied. They must have passed `checkChanges`. */
 export function changeSettings(settings: Settings, changes: readonly SettingChange[]): Settings {
   assert(checkChanges(settings, changes) === null, 'internal', 'settings change not checked');
-  const values = new Map(changes.map(({ name, value }) => [name, value]));
+  const numbers = changes.filter((change): change is NumberChange => !isNamed(change));
+  const values = new Map(numbers.map(({ name, value }) => [name, value]));
   const after = (name: SettingName): number => values.get(name) ?? settingValue(settings, name);
   return {
     clusterId: settings.clusterId,
@@ -221,6 +270,7 @@ export function changeSettings(settings: Settings, changes: readonly SettingChan
     scriptBudget: after('scriptBudget'),
     readLeases: after('readLeases') === 1,
     awaitsRestore: settings.awaitsRestore,
+    named: changeNamed(settings.named, changes.filter(isNamed)),
   };
 }
 
@@ -265,6 +315,7 @@ export function decodeSettings(bytes: Uint8Array, at: number, end: number): Sett
   if (!isSafeU64(bytes, at + 32) || !isSafeU64(bytes, at + 48) || !isSafeU64(bytes, at + 56)) {
     return null;
   }
+  const featureLevel = getU32(bytes, at + 44) & ~AWAITS_RESTORE_BIT;
   const settings: Settings = {
     clusterId: toHex(bytes.subarray(at, at + 16)) as ClusterId,
     groupCount: getU32(bytes, at + 24),
@@ -274,25 +325,50 @@ export function decodeSettings(bytes: Uint8Array, at: number, end: number): Sett
     sessionsMax: getU32(bytes, at + 40),
     sessionIdleMs: getU64(bytes, at + 48),
     sessionResultBytesMax: getU64(bytes, at + 56),
-    featureLevel: getU32(bytes, at + 44) & ~AWAITS_RESTORE_BIT,
+    featureLevel,
     scriptBudget: scriptBudget === 0 ? SCRIPT_BUDGET_DEFAULT : scriptBudget,
     readLeases: (bytes[at + 28]! & READ_LEASES_BIT) !== 0,
     awaitsRestore: (getU32(bytes, at + 44) & AWAITS_RESTORE_BIT) !== 0,
+    named: featureLevel < LEVEL_5 ? NAMED_BEFORE : USUAL_NAMED,
   };
   return checkSettings(settings) === null ? settings : null;
 }
 
+/** The named settings, which the 64 bytes leave out. Usually there are no bytes. */
+export const encodeTail = ({ featureLevel, named }: Settings): Uint8Array =>
+  featureLevel < LEVEL_5 ? new Uint8Array(0) : encodeNamed(named);
+
+/** Completes what `decodeSettings` gave with the tail that fills bytes [at, end), or returns null. */
+export function withTail(
+  settings: Settings,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+): Settings | null {
+  if (at === end) return settings;
+  const named = settings.featureLevel < LEVEL_5 ? null : decodeNamed(bytes, at, end);
+  return named === null ? null : { ...settings, named };
+}
+
+const fieldOf = (change: SettingChange): number =>
+  isNamed(change) ? NAMED_SETTINGS[change.name].field : SETTING_FIELD[change.name];
+
 /** The value of a SETTINGS command. Each setting at most once; at least one. */
 export function encodeChanges(changes: readonly SettingChange[]): Uint8Array {
   assert(changes.length > 0, 'internal', 'no change');
-  const sorted = [...changes].sort((a, b) => SETTING_FIELD[a.name] - SETTING_FIELD[b.name]);
-  const bytes = new Uint8Array(sorted.length * CHANGE_BYTES);
-  sorted.forEach(({ name, value }, slot) => {
-    assert(slot === 0 || sorted[slot - 1]!.name !== name, 'internal', 'a setting changed twice');
-    assert(checkBounds(name, value) === null, 'internal', 'setting out of bounds');
-    putU16(bytes, slot * CHANGE_BYTES, SETTING_FIELD[name]);
-    putU64(bytes, slot * CHANGE_BYTES + 8, value);
+  const sorted = [...changes].sort((a, b) => fieldOf(a) - fieldOf(b));
+  const rows = sorted.map((change, slot) => {
+    assert(sorted[slot - 1]?.name !== change.name, 'internal', 'a setting changed twice');
+    return isNamed(change) ? encodeNamedChange(change) : encodeChange(change);
   });
+  return concatBytes(rows);
+}
+
+function encodeChange({ name, value }: NumberChange): Uint8Array {
+  assert(checkBounds(name, value) === null, 'internal', 'setting out of bounds');
+  const bytes = new Uint8Array(CHANGE_BYTES);
+  putU16(bytes, 0, SETTING_FIELD[name]);
+  putU64(bytes, 8, value);
   return bytes;
 }
 
@@ -302,11 +378,16 @@ export function decodeChanges(
   at: number,
   end: number,
 ): readonly SettingChange[] | null {
-  if (end <= at || (end - at) % CHANGE_BYTES !== 0) return null;
+  if (end <= at) return null;
   const changes: SettingChange[] = [];
   let fieldBefore = 0;
   for (let cursor = at; cursor < end; cursor += CHANGE_BYTES) {
+    if (end - cursor < CHANGE_BYTES) return null;
     const field = getU16(bytes, cursor);
+    if (field >= NAMED_FIELD_MIN) {
+      const named = decodeNamedChanges(bytes, cursor, end);
+      return named === null ? null : [...changes, ...named];
+    }
     const change = field > fieldBefore ? decodeChange(bytes, cursor) : null;
     if (change === null) return null;
     changes.push(change);
@@ -326,15 +407,21 @@ function decodeChange(bytes: Uint8Array, at: number): SettingChange | null {
 /** The body of entry 1: a multiple of 8 bytes. */
 export function encodeFormation({ settings, configuration }: Formation): Uint8Array {
   assert(hasOnlyVoters(configuration), 'internal', 'a cluster forms of voters only');
-  return concatBytes([encodeSettings(settings), encodeConfiguration(configuration)]);
+  return concatBytes([
+    encodeSettings(settings),
+    encodeConfiguration(configuration),
+    encodeTail(settings),
+  ]);
 }
 
 /** The formation that fills bytes [at, end) exactly, or null. */
 export function decodeFormation(bytes: Uint8Array, at: number, end: number): Formation | null {
-  const settings = decodeSettings(bytes, at, end);
-  if (settings === null) return null;
-  const configuration = decodeConfiguration(bytes, at + SETTINGS_BYTES, end);
-  if (configuration === null || !hasOnlyVoters(configuration)) return null;
+  const first = decodeSettings(bytes, at, end);
+  if (first === null) return null;
+  const tailAt = configurationEnd(bytes, at + SETTINGS_BYTES, end);
+  const configuration = decodeConfiguration(bytes, at + SETTINGS_BYTES, tailAt);
+  const settings = withTail(first, bytes, tailAt, end);
+  if (settings === null || configuration === null || !hasOnlyVoters(configuration)) return null;
   return { settings, configuration };
 }
 

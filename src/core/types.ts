@@ -4,6 +4,7 @@
  * Entries and commands are passed as bytes. See entry.ts and command.ts for their layouts.
  */
 import type { ClusterId, GroupId, LogIndex, NodeId, StoreId, Term } from '../base/units.ts';
+import type { NamedSettings } from './named-settings.ts';
 
 /** A voter or learner: a node together with the store that votes. A wiped node is another member. */
 export interface Member {
@@ -63,6 +64,8 @@ export interface Settings {
   readonly readLeases: boolean;
   /** The cluster formed closed: a group refuses clients until its first restore ends. */
   readonly awaitsRestore: boolean;
+  /** Those of feature level 5. It stays the same object until one of them changes. */
+  readonly named: NamedSettings;
 }
 
 /** One WAL record. Recovery must return records in write order. */

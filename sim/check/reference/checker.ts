@@ -16,6 +16,7 @@ import {
   type EntryHeader,
   readEntryHeader,
 } from '../../../src/core/entry.ts';
+import { namedChecksum } from '../../../src/core/named-settings.ts';
 import { decodeFormation } from '../../../src/core/settings.ts';
 import type { Session } from '../../../src/core/store/sessions/sessions.ts';
 import type { StoreState } from '../../../src/core/store/state.ts';
@@ -115,7 +116,12 @@ export class ReferenceChecker {
     const bytes = new Uint8Array(statusesAt + statuses.length);
     putU32(bytes, 0, this.#chain.low);
     putU32(bytes, 4, this.#chain.high);
-    putU32(bytes, 8, header.headerCrc);
+    const hasNamed = store !== null && store.settings.featureLevel >= LEVEL.FIVE;
+    putU32(
+      bytes,
+      8,
+      (header.headerCrc ^ (hasNamed ? namedChecksum(store.settings.named) : 0)) >>> 0,
+    );
     putU32(bytes, 12, header.count);
     putU64(bytes, 16, store?.revision ?? 0);
     putU64(bytes, 24, (store?.keys.size ?? 0) + (rest?.pages ?? 0));

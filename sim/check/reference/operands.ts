@@ -2,7 +2,14 @@
  * Validates flags, operands and settings, following docs/formats/entry.md. It does not
  * call the real store's validation, because a shared bug would go unnoticed.
  */
+
 import { COMMAND_FLAG } from '../../../src/core/command.ts';
+import {
+  changeNamed,
+  decodeNamedChanges,
+  NAMED_FIELD_MIN,
+  NAMED_SETTINGS,
+} from '../../../src/core/named-settings.ts';
 import { OPERATION, type Settings } from '../../../src/core/types.ts';
 import { bytesOf, type TextCommand } from './commands.ts';
 import { DATABASES } from './key-space.ts';
@@ -83,10 +90,17 @@ const ROW_BYTES = 16;
 export function settingsAfter(before: Settings, value: string): Settings | null {
   const { buffer, byteLength } = bytesOf(value);
   const view = new DataView(buffer);
-  if (byteLength === 0 || byteLength % ROW_BYTES !== 0) return null;
+  if (byteLength === 0) return null;
   let after = before;
   let last = 0;
   for (let at = 0; at < byteLength; at += ROW_BYTES) {
+    if (byteLength - at < ROW_BYTES) return null;
+    if (view.getUint16(at, true) >= NAMED_FIELD_MIN) {
+      const changes = decodeNamedChanges(new Uint8Array(buffer), at, byteLength);
+      if (changes === null || before.featureLevel < LEVEL.FIVE) return null;
+      if (changes.some(({ name }) => NAMED_SETTINGS[name].isFixed)) return null;
+      return { ...after, named: changeNamed(after.named, changes) };
+    }
     // Read the field number and its six zero padding bytes as one number.
     const number = Number(view.getBigUint64(at, true));
     const field = FIELDS[number] ?? null;

@@ -33,6 +33,8 @@ export interface GroupStatus {
   readonly quota: number;
   readonly durability: Durability;
   readonly scriptBudget: number;
+  /** The named settings as JSON, from feature level 5 on. */
+  readonly named?: string;
 }
 
 export class Target {

@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { dump, EVERY_TYPE } from '../../cli/testing/every-type.ts';
+import { USUAL_NAMED } from '../../core/named-settings.ts';
 import { groupCountFor } from '../../core/router/ring.ts';
 import { restoreWarnings } from '../../runtime/backup/warnings.ts';
 import { openDataDirectory } from '../../runtime/disk/data-directory.ts';
@@ -127,6 +128,17 @@ test('a setting comes from the backup only where the cluster has the default', a
   const changeSettings = vi.fn(async () => {});
   await target.restore(await source.backUp(), { changeSettings });
   expect(changeSettings.mock.calls).toEqual([[{ scriptBudget: 200_000 }]]);
+});
+
+test('so does a named setting', async () => {
+  const maxmemoryPrefixes = ['größe:', 'a b'];
+  const source = await LoneNode.boot({
+    named: { ...USUAL_NAMED, maxmemory: 5e6, maxmemoryPrefixes },
+  });
+  const target = await LoneNode.boot({ named: { ...USUAL_NAMED, maxmemory: 9e6 } });
+  const changeSettings = vi.fn(async () => {});
+  await target.restore(await source.backUp(), { changeSettings });
+  expect(changeSettings.mock.calls).toEqual([[{ maxmemoryPrefixes }]]);
 });
 
 const MIB = 1024 * 1024;

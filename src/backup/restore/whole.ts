@@ -6,8 +6,16 @@
  * Only one group of the backup is in memory at a time. Nothing is written before the first is.
  */
 import { randomBytes } from 'node:crypto';
+import {
+  isSameValue,
+  NAMED_SETTINGS,
+  type NamedChange,
+  type NamedSettings,
+  namedChanges,
+  USUAL_NAMED,
+} from '../../core/named-settings.ts';
 import { keyRing } from '../../core/router/ring.ts';
-import { DEFAULT_SETTINGS } from '../../core/settings.ts';
+import { DEFAULT_SETTINGS, LEVEL_5 } from '../../core/settings.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP, type Settings } from '../../core/types.ts';
@@ -37,7 +45,9 @@ const REVISIONS_PER_MS = 2048;
 /** The skew that a cluster tolerates among its own nodes. */
 const CLOCK_ERROR_MS = 5000;
 
-export type SettingsChange = Partial<Pick<GroupStatus, 'quota' | 'durability' | 'scriptBudget'>>;
+export type SettingsChange = Partial<
+  Pick<GroupStatus, 'quota' | 'durability' | 'scriptBudget'> & NamedSettings
+>;
 
 export interface WholeJob extends Job {
   readonly trustsClock: boolean;
@@ -286,5 +296,16 @@ function changeOf(status: GroupStatus, old: Settings, quota: number): SettingsCh
     ['scriptBudget', DEFAULT_SETTINGS.scriptBudget, old.scriptBudget],
   ] as const;
   const changed = rows.filter(([name, usual, value]) => status[name] === usual && value !== usual);
-  return Object.fromEntries(changed.map(([name, , value]) => [name, value]));
+  return Object.fromEntries([
+    ...changed.map(([name, , value]) => [name, value]),
+    ...namedToTake(status, old).map(({ name, value }) => [name, value]),
+  ]);
+}
+
+function namedToTake(status: GroupStatus, old: Settings): NamedChange[] {
+  if (status.named === undefined || old.featureLevel < LEVEL_5) return [];
+  const own = JSON.parse(status.named) as NamedSettings;
+  return namedChanges(USUAL_NAMED, old.named).filter(
+    ({ name }) => !NAMED_SETTINGS[name].isFixed && isSameValue(own[name], USUAL_NAMED[name]),
+  );
 }

@@ -33,7 +33,12 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
     advertised:
       flags.advertise === null ? null : addressText({ host: flags.advertise, port: flags.port }),
     server: `apex-kv/${version}`,
-    settings: { ...DEFAULT_SETTINGS, quotaBytes: defaultQuotaBytes(flags.groups), ...settings },
+    settings: {
+      ...DEFAULT_SETTINGS,
+      quotaBytes: defaultQuotaBytes(flags.groups),
+      ...settings,
+      named: { ...DEFAULT_SETTINGS.named, ...settings.named },
+    },
     zone: zone ?? NODE_DEFAULTS.zone,
     replicas: replicas ?? NODE_DEFAULTS.replicas,
     healAfterMs: healAfterMs ?? NODE_DEFAULTS.healAfterMs,

@@ -4,7 +4,7 @@
  * The group's record `restore` is `filling ATTEMPT`, and `done ATTEMPT` after the end. While it is
  * filling, the store runs only that attempt's requests (store/restore.ts).
  */
-import { asciiBytes } from '../../base/text.ts';
+import { asciiBytes, encodeUtf8 } from '../../base/text.ts';
 import { ETCD_KEY_BYTES_MAX, REQUEST_BYTES_MAX } from '../etcd/checks.ts';
 import { COMMANDS_LEVEL, LEVEL_5 } from '../settings.ts';
 import type { Settings } from '../types.ts';
@@ -61,7 +61,7 @@ function* status(_: Arguments, keys: KeySpace, out: RespWriter): Job {
   const { group } = keys;
   const { clusterId, groupCount, quotaBytes, durability, scriptBudget } = group.settings;
   const count = yield* group.countKeys();
-  const fields = [
+  const fields: [string, string | number][] = [
     ['cluster', clusterId],
     ['groups', groupCount],
     ['restore', recordIn(keys)],
@@ -70,7 +70,10 @@ function* status(_: Arguments, keys: KeySpace, out: RespWriter): Job {
     ['quota', quotaBytes],
     ['durability', durability],
     ['scriptBudget', scriptBudget],
-  ] as const;
+  ];
+  if (keys.level >= LEVEL_5) {
+    fields.push(['named', latin1(encodeUtf8(JSON.stringify(group.settings.named)))]);
+  }
   out.map(fields.length);
   for (const [name, value] of fields) {
     out.string(name);

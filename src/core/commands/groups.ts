@@ -5,7 +5,7 @@ import {
   readPlacement,
   writePlacement,
 } from '../placement/record.ts';
-import { COMMANDS_LEVEL } from '../settings.ts';
+import { COMMANDS_LEVEL, encodeTail, LEVEL_5 } from '../settings.ts';
 import { latin1, latin1Bytes } from './arguments.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from './row.ts';
 
@@ -38,7 +38,11 @@ const place: Run = (args, keys, out) => {
   const key = keys.catalog(PLACEMENT_RECORD);
   keys.charge(TEXT_WORK * after!.length);
   if (latin1(keys.bytes(key)) !== expected) return out.error('ERR the placement has changed');
-  if (readPlacement(after!) === null) return out.error('ERR the placement is malformed');
+  const record = readPlacement(after!);
+  const founded = keys.level < LEVEL_5 ? record?.founding?.settings : undefined;
+  if (record === null || (founded !== undefined && encodeTail(founded).length > 0)) {
+    return out.error('ERR the placement is malformed');
+  }
   keys.replace(key, latin1Bytes(after!));
   out.raw('+OK\r\n');
 };

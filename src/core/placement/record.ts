@@ -13,7 +13,14 @@
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { asciiBytes } from '../../base/text.ts';
 import type { GroupId, NodeId, StoreId } from '../../base/units.ts';
-import { decodeSettings, encodeSettings, GROUPS_MAX, SETTINGS_BYTES } from '../settings.ts';
+import {
+  decodeSettings,
+  encodeSettings,
+  encodeTail,
+  GROUPS_MAX,
+  SETTINGS_BYTES,
+  withTail,
+} from '../settings.ts';
 import type { Member, Settings } from '../types.ts';
 
 export const PLACEMENT_RECORD = asciiBytes('placement');
@@ -91,7 +98,8 @@ export function writePlacement(placement: Placement): string {
   if (move !== null) lines.push(`move ${move.group} ${move.from} ${move.to} ${move.reason}`);
   if (founding !== null) {
     const members = founding.members.map(({ id, store }) => `${id}:${store}`);
-    lines.push(`founding ${toHex(encodeSettings(founding.settings))} ${members.join()}`);
+    const hex = toHex(encodeSettings(founding.settings)) + toHex(encodeTail(founding.settings));
+    lines.push(`founding ${hex} ${members.join()}`);
   }
   return lines.join('\n');
 }
@@ -102,7 +110,7 @@ const ZONE_LINE = new RegExp(`^zone (${ID}) (\\S+)$`);
 const GROUP_LINE = new RegExp(`^group \\d+ (${ID}(?:,${ID})*)$`);
 const MOVE_LINE = new RegExp(`^move (\\d+) (0|${ID}) (0|${ID}) (${REASONS.join('|')})$`);
 const FOUNDING_LINE = new RegExp(
-  `^founding ([0-9a-f]{${2 * SETTINGS_BYTES}}) (${MEMBER}(?:,${MEMBER})*)$`,
+  `^founding ((?:[0-9a-f]{2}){${SETTINGS_BYTES},}) (${MEMBER}(?:,${MEMBER})*)$`,
 );
 
 /** Null: the text is not what `writePlacement` makes of a valid record. */
@@ -134,7 +142,9 @@ const moveOf = ([group, from, to, reason]: string[]): Move => ({
 });
 
 function foundingOf([hex, list]: string[]): Founding | null {
-  const settings = decodeSettings(fromHex(hex!), 0, SETTINGS_BYTES);
+  const bytes = fromHex(hex!);
+  const first = decodeSettings(bytes, 0, SETTINGS_BYTES);
+  const settings = first && withTail(first, bytes, SETTINGS_BYTES, bytes.length);
   const members = list!.split(',').map((word) => {
     const [id, store] = word.split(':');
     return { id: Number(id) as NodeId, store: store as StoreId };

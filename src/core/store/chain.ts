@@ -8,11 +8,14 @@
  *    from feature level 4 on:        40  u64 digest of all records
  *    then one outcome byte per command
  *
+ * From level 5 on, the CRC is XORed with that of the named settings, which is 0 for the usual ones.
  * Below level 4 the chain covers only the outcomes of commands and the size of their effects.
  */
 import { putU32, putU64 } from '../../base/bytes.ts';
 import type { EntryHeader } from '../entry.ts';
+import { namedChecksum } from '../named-settings.ts';
 import type { ResultLane } from '../results.ts';
+import { LEVEL_5 } from '../settings.ts';
 import { isAtCommandsLevel } from './databases.ts';
 import { liveKeys, logicalBytes, recordsDigest, type StoreState } from './state.ts';
 
@@ -26,14 +29,19 @@ export function advanceChain(
   lane: ResultLane,
   firstRow: number,
 ): void {
-  const { scratch } = state;
+  const { scratch, settings } = state;
+  if (settings !== scratch.chainSettings) {
+    scratch.chainSettings = settings;
+    const hasNamed = settings !== null && settings.featureLevel >= LEVEL_5;
+    scratch.chainSettingsCrc = hasNamed ? namedChecksum(settings.named) | 0 : 0;
+  }
   const outcomesAt = HEAD_BYTES + (isAtCommandsLevel(state) ? DIGEST_BYTES : 0);
   const size = outcomesAt + lane.count - firstRow;
   if (scratch.chainBytes.length < size) scratch.chainBytes = new Uint8Array(size * 2);
   const bytes = scratch.chainBytes;
   putU32(bytes, 0, state.chainLow);
   putU32(bytes, 4, state.chainHigh);
-  putU32(bytes, 8, header.headerCrc);
+  putU32(bytes, 8, (header.headerCrc ^ scratch.chainSettingsCrc) >>> 0);
   putU32(bytes, 12, header.count);
   putU64(bytes, 16, state.revision);
   putU64(bytes, 24, liveKeys(state));

@@ -1,5 +1,6 @@
 /** What single commands do and refuse, by the rules at the head of commands.ts. */
 import { describe, expect, test } from 'vitest';
+import { NAMED_BEFORE } from '../named-settings.ts';
 import { encodeChanges } from '../settings.ts';
 import { KEY_BYTES_MAX, OPERATION, STATUS, VALUE_BYTES_MAX } from '../types.ts';
 import {
@@ -200,6 +201,6 @@ describe('an invalid command', () => {
     const command = { operation: OPERATION.SETTINGS };
     expect(replica.one({ ...command, value: change(2) }).status).toBe(STATUS.MALFORMED);
     expect(replica.one({ ...command, value: change(4) }).status).toBe(STATUS.OK);
-    expect(replica.state.settings).toEqual({ ...SETTINGS, featureLevel: 4 });
+    expect(replica.state.settings).toEqual({ ...SETTINGS, featureLevel: 4, named: NAMED_BEFORE });
   });
 });

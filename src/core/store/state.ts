@@ -201,6 +201,9 @@ export interface Scratch {
   readonly chainHash: Wyhash;
   readonly chainDigest: Sum;
   chainBytes: Uint8Array;
+  /** The settings for which `chainSettingsCrc` was computed. */
+  chainSettings: Settings | null;
+  chainSettingsCrc: number;
   readonly transaction: TxContext;
 }
 
@@ -358,6 +361,8 @@ function newScratch(budget: Budget): Scratch {
     chainHash: new Wyhash(0, 0),
     chainDigest: new Sum(),
     chainBytes: new Uint8Array(256),
+    chainSettings: null,
+    chainSettingsCrc: 0,
     transaction: newTxContext(budget),
   };
 }

@@ -12,6 +12,7 @@ import { encodeStatus, IDS_MAX, STATUS_TYPE } from '../../core/formation/codec.t
 import type { FormationEvent, Status } from '../../core/formation/state.ts';
 import { formation } from '../../core/formation/step.ts';
 import { allMembers } from '../../core/members.ts';
+import { NAMED_SETTINGS, namedChanges, USUAL_NAMED } from '../../core/named-settings.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
@@ -56,9 +57,13 @@ export function stepFormation(node: NodeState, event: FormationEvent): void {
   if (out.form.length > 0 && mayForm && knowLevel(node, out.form)) bootstrap(node, out.form);
 }
 
-/** Several groups need the level of the catalog. A cluster that must be closed never forms open. */
-export const levelToForm = ({ config: { settings } }: NodeState): number =>
-  settings.awaitsRestore ? LEVEL_5 : settings.groupCount > 1 ? COMMANDS_LEVEL : 0;
+/** Several groups need the level of the catalog. What cannot be set later is never left out. */
+export function levelToForm({ config: { settings } }: NodeState): number {
+  const named = namedChanges(USUAL_NAMED, settings.named);
+  if (settings.awaitsRestore || named.some(({ name }) => NAMED_SETTINGS[name].isFixed))
+    return LEVEL_5;
+  return settings.groupCount > 1 ? COMMANDS_LEVEL : 0;
+}
 
 const knowLevel = (node: NodeState, members: readonly Member[]): boolean =>
   members.every((member) => (levelKnownBy(node, member) ?? 0) >= levelToForm(node));

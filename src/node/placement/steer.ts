@@ -14,14 +14,7 @@ import { allMembers, includesMember } from '../../core/members.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { isChangePending } from '../../core/raft/membership.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import {
-  checkChanges,
-  encodeChanges,
-  LEVEL_5,
-  SETTING_FIELD,
-  type SettingName,
-  settingValue,
-} from '../../core/settings.ts';
+import { changesBetween, checkChanges, encodeChanges, LEVEL_5 } from '../../core/settings.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import {
   adoptedRevision,
@@ -101,15 +94,13 @@ function swapVoters(node: NodeState, group: Group, ids: readonly number[]): void
   reconfigure(node, group, { voters: next, learners: rest });
 }
 
-const SETTING_NAMES = Object.keys(SETTING_FIELD) as readonly SettingName[];
-
 /** It does not ask the members for their levels: the catalog's leader has, and one may be dead by now. */
 function copySettings(node: NodeState, group: Group, wanted: Settings): void {
   const { settings } = group.store;
   if (settings === null || !mayProposeOwn(group)) return;
-  const changes = SETTING_NAMES.map((name) => ({ name, value: settingValue(wanted, name) }))
-    .filter(({ name, value }) => value !== settingValue(settings, name))
-    .filter((change) => checkChanges(settings, [change]) === null);
+  const changes = changesBetween(settings, wanted).filter(
+    (change) => checkChanges(settings, [change]) === null,
+  );
   if (changes.length === 0) return;
   const value = encodeChanges(changes);
   proposeOwn(node, group, encodeCommand({ operation: OPERATION.SETTINGS, value }));

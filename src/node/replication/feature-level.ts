@@ -20,6 +20,7 @@ import {
   decodeChanges,
   decodeFormation,
   FEATURE_LEVEL_MAX,
+  numberIn,
 } from '../../core/settings.ts';
 import { isCommandList, type Member, OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
@@ -46,7 +47,7 @@ export function levelSetBy(entry: Uint8Array): number {
   const view = newCommandView();
   if (!readCommand(entry, ENTRY_HEADER_BYTES, entry.length, view)) return 0;
   const changes = decodeChanges(entry, view.valueAt, view.valueAt + view.valueBytes) ?? [];
-  return changes.find(({ name }) => name === 'featureLevel')?.value ?? 0;
+  return numberIn(changes, 'featureLevel') ?? 0;
 }
 
 /** Null: the member has sent no frame since this node started. */

@@ -1,6 +1,7 @@
 /** /api/v1/groups, and what a change of settings needs from a cluster of several groups. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Failure, failure } from '../../base/errors.ts';
+import { isNamedKey, isSameValue } from '../../core/named-settings.ts';
 import { changePolicy } from '../../core/placement/record.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { isCommitHeld } from '../../core/raft/commit.ts';
@@ -33,7 +34,10 @@ export function settingsInForce({ raft, store: { settings } }: Group): Settings 
 }
 
 export const includesChanges = (settings: Settings, changes: readonly SettingChange[]): boolean =>
-  changes.every(({ name, value }) => settingValue(settings, name) === value);
+  changes.every(({ name, value }) =>
+    // A node of an earlier version reports no named settings.
+    isSameValue(isNamedKey(name) ? settings.named?.[name] : settingValue(settings, name), value),
+  );
 
 export class GroupRoutes {
   readonly #node: NodeState;

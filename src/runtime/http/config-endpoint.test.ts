@@ -54,6 +54,12 @@ test('a change at the leader applies everywhere and returns the new settings', a
   expect((await ask(follower(), 'GET')).body.durability).toBe('strict');
 });
 
+test('so does a change of named settings', async () => {
+  const named = { maxmemoryPrefixes: ['cache:'], clusterMode: 'on' };
+  const changed = await ask(leader(), 'POST', { headers: OURS, body: JSON.stringify(named) });
+  expect(changed).toMatchObject({ status: 200, body: { ...named, clientList: 'cluster' } });
+});
+
 test('a follower names the leader', async () => {
   const body = JSON.stringify({ quota: 6_000_000 });
   const answer = await ask(follower(), 'POST', { headers: OURS, body });
@@ -66,6 +72,8 @@ test.each([
   ['{"quota":"much"}'],
   ['{"durability":"none"}'],
   ['{"clusterId":1}'],
+  ['{"clusterMode":true}'],
+  ['{"maxmemoryPrefixes":"a"}'],
   ['{}'],
   ['quota=1'],
 ])('%.30s is rejected', async (body) => {

@@ -3,7 +3,8 @@
  *
  * 1. GET returns the settings in force on this node.
  * 2. POST {"quota": bytes, "durability": "…", "featureLevel": n, "scriptBudget": n,
- *    "readLeases": "on" or "off"}, any of them, proposes a change at the leader and replies when it is in force there. Errors: 400 BAD_SETTING, 503 with the leader's id if this
+ *    "readLeases": "on" or "off"}, any of them or of core/named-settings.ts, proposes a change at
+ *    the leader and replies when it is in force there. Errors: 400 BAD_SETTING, 503 with the leader's id if this
  *    node is not the leader, 504 UNCERTAIN if the proposal was not applied in time. Matching
  *    settings prove nothing, because an earlier change may still be in the log. So the proposal
  *    must be applied in the term in which it was made.
@@ -22,6 +23,7 @@ import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { fieldsIn } from '../../base/json.ts';
 import { NOBODY, type Term } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
+import { isNamedKey, type NamedChange } from '../../core/named-settings.ts';
 import { changePolicy, DEFAULT_POLICY, type Policy } from '../../core/placement/record.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { lastIndex } from '../../core/raft/log.ts';
@@ -31,6 +33,8 @@ import {
   checkQuota,
   DURABILITIES,
   encodeChanges,
+  LEVEL_5,
+  numberIn,
   type SettingChange,
 } from '../../core/settings.ts';
 import { type Durability, OPERATION, type Settings } from '../../core/types.ts';
@@ -130,6 +134,7 @@ const settingsJson = ({ quotaBytes, durability, groupCount, ...rest }: Settings)
   featureLevel: rest.featureLevel,
   scriptBudget: rest.scriptBudget,
   readLeases: rest.readLeases ? 'on' : 'off',
+  ...(rest.featureLevel >= LEVEL_5 ? rest.named : {}),
 });
 
 function refusal(status: number, code: ErrorCode, detail: string): Answer {
@@ -161,6 +166,8 @@ function readChanges(body: string): Changes | Failure {
 }
 
 function changeOf(name: string, value: unknown): SettingChange | null {
+  // `checkChanges` says what is wrong with the value.
+  if (isNamedKey(name)) return { name, value } as NamedChange;
   if (name === 'quota' && typeof value === 'number') return { name: 'quotaBytes', value };
   const isNumber = name === 'featureLevel' || name === 'scriptBudget';
   if (isNumber && typeof value === 'number') return { name, value };
@@ -184,12 +191,10 @@ async function change(
     const { code, detail } = unformedFailure(group);
     return refusal(503, code, detail);
   }
-  const quota = changes.find(({ name }) => name === 'quotaBytes');
-  const level = changes.find(({ name }) => name === 'featureLevel');
   const problem =
     checkChanges(settings, changes) ??
-    checkQuota(quota?.value ?? 0) ??
-    checkLevel(node, group, level?.value ?? 0) ??
+    checkQuota(numberIn(changes, 'quotaBytes') ?? 0) ??
+    checkLevel(node, group, numberIn(changes, 'featureLevel') ?? 0) ??
     checkPolicy(node, policy);
   if (problem !== null) return refusal(400, problem.code, problem.detail);
   if (changes.length === 0) proposed();

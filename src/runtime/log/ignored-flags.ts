@@ -1,11 +1,18 @@
 /** The flags of `kv serve` that have no effect, because the cluster has decided otherwise. */
+import {
+  NAMED_SETTINGS,
+  type NamedSettings,
+  namedChanges,
+  namedText,
+} from '../../core/named-settings.ts';
 import type { Policy } from '../../core/placement/record.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import type { Settings } from '../../core/types.ts';
 import { durationText } from '../groups/texts.ts';
 
 /** What flags name. */
-export interface Asked extends Partial<Settings> {
+export interface Asked extends Partial<Omit<Settings, 'named'>> {
+  readonly named?: Partial<NamedSettings>;
   readonly replicas?: number;
   readonly healAfterMs?: number;
   readonly zone?: string;
@@ -20,10 +27,14 @@ const GROUP_FLAGS = {
 /** `policy` null: there is one group, or its record is not known yet. */
 export function ignoredFlags(asked: Asked, settings: Settings, policy: Policy | null): string[] {
   const { replicas, healAfterMs, zone, groupCount = settings.groupCount, ...all } = asked;
-  const { awaitsRestore, ...rest } = all;
+  const { awaitsRestore, named, ...rest } = all;
   const notes = (Object.keys(rest) as (keyof typeof rest)[])
     .filter((name) => rest[name] !== settings[name])
     .map((name) => `${name} is ${settings[name]}, not ${rest[name]} as asked`);
+  for (const { name, value } of namedChanges(settings.named, { ...settings.named, ...named })) {
+    const [is, wanted] = [settings.named[name], value].map(namedText);
+    notes.push(`${NAMED_SETTINGS[name].name} is "${is}", not "${wanted}" as asked`);
+  }
   if (awaitsRestore === true && !settings.awaitsRestore) {
     notes.push(
       '--await-restore has no effect, because the node with the lowest id formed the cluster without it',

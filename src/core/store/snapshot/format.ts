@@ -17,15 +17,17 @@
 import { align8, getU32, getU64, isSafeU64, putU16, putU32, putU64 } from '../../../base/bytes.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import type { GroupId, LogIndex, Term } from '../../../base/units.ts';
-import { decodeConfiguration, encodeConfiguration } from '../../members.ts';
+import { configurationEnd, decodeConfiguration, encodeConfiguration } from '../../members.ts';
 import {
   COMMANDS_LEVEL,
   decodeSettings,
   encodeSettings,
+  encodeTail,
   FEATURE_LEVEL_MAX,
   LEVEL_5,
   SESSIONS_LEVEL,
   SETTINGS_BYTES,
+  withTail,
 } from '../../settings.ts';
 import { type Configuration, type Settings, type SnapshotMeta, TABLES } from '../../types.ts';
 
@@ -139,7 +141,8 @@ function configurationAt({ featureLevel }: Settings, etcdRecords: number): numbe
 export function encodeHead(head: SnapshotHead): Uint8Array {
   const configuration = encodeConfiguration(head.meta.configuration);
   const configurationOffset = configurationAt(head.settings, head.etcdRecords);
-  const bytes = new Uint8Array(configurationOffset + configuration.length);
+  const tail = encodeTail(head.settings);
+  const bytes = new Uint8Array(configurationOffset + configuration.length + tail.length);
   putU64(bytes, 0, head.meta.index);
   putU64(bytes, 8, head.meta.term);
   putU64(bytes, LOG_TIME_AT, head.logTime);
@@ -168,6 +171,7 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
   }
   if (head.etcdRecords > 0) putU64(bytes, ETCD_KEYS_AT, head.etcdKeys);
   bytes.set(configuration, configurationOffset);
+  bytes.set(tail, configurationOffset + configuration.length);
   return bytes;
 }
 
@@ -187,12 +191,14 @@ export function decodeHead(
   if (end - at < HEAD_BYTES + SETTINGS_BYTES || !areSafe(bytes, at, [0, 8, 16, 24, 40, 48, 56])) {
     return null;
   }
-  const settings = decodeSettings(bytes, at + HEAD_BYTES, end);
-  if (settings === null) return null;
-  const etcdRecords = settings.featureLevel >= LEVEL_5 ? getU32(bytes, at + ETCD_RECORDS_AT) : 0;
-  const configurationOffset = configurationAt(settings, etcdRecords);
-  const configuration = decodeConfiguration(bytes, at + configurationOffset, end);
-  if (configuration === null) return null;
+  const first = decodeSettings(bytes, at + HEAD_BYTES, end);
+  if (first === null) return null;
+  const etcdRecords = first.featureLevel >= LEVEL_5 ? getU32(bytes, at + ETCD_RECORDS_AT) : 0;
+  const configurationOffset = configurationAt(first, etcdRecords);
+  const tailAt = configurationEnd(bytes, at + configurationOffset, end);
+  const configuration = decodeConfiguration(bytes, at + configurationOffset, tailAt);
+  const settings = withTail(first, bytes, tailAt, end);
+  if (configuration === null || settings === null) return null;
   const timeAt = at + (configurationOffset > SESSION_TIME_AT ? SESSION_TIME_AT : LOG_TIME_AT);
   if (!isSafeU64(bytes, timeAt)) return null;
   const hasDatabases = configurationOffset > CLOCK_OFFSET_AT;

@@ -17,7 +17,7 @@ import type {
 import { encodeCommand } from '../../command.ts';
 import { ENTRY_KIND, type EntryKind, encodeEntry } from '../../entry.ts';
 import { encodeConfiguration } from '../../members.ts';
-import { DEFAULT_SETTINGS, encodeFormation } from '../../settings.ts';
+import { DEFAULT_SETTINGS, encodeFormation, encodeTail } from '../../settings.ts';
 import { EXPIRY, TX } from '../../transaction.ts';
 import {
   decodePage,
@@ -316,7 +316,7 @@ export function dump(state: StoreState): string[] {
     `index ${state.appliedIndex} term ${state.appliedTerm} time ${state.logTime}`,
     `revision ${state.revision} chain ${state.chainHigh} ${state.chainLow}`,
     `keys ${state.table.keys} logical ${state.table.logicalBytes}`,
-    `settings ${JSON.stringify(state.settings)} ${JSON.stringify(state.configuration)}`,
+    `settings ${JSON.stringify(state.settings && { ...state.settings, named: undefined })}${state.settings === null ? '' : toHex(encodeTail(state.settings))} ${JSON.stringify(state.configuration)}`,
   ];
   const record = newRecordView();
   const iterator = new TableIterator(state.table);

@@ -1,13 +1,13 @@
 /** `kv restore`: fills an empty cluster from a backup, or brings some keys back into a running one. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { ApexClient } from '../../clients/js/apex_kv.mjs';
 import { type Archive, isCold } from '../backup/archive.ts';
 import { BackupError, expecting, runAction } from '../backup/failure.ts';
 import { findArchives } from '../backup/finding.ts';
 import { shortId } from '../backup/manifest.ts';
 import { locate, type PlaceFlags } from '../backup/places/place.ts';
-import { type MatchReport, restoreMatching } from '../backup/restore/match.ts';
+import { type MatchReport, type Move, restoreMatching } from '../backup/restore/match.ts';
 import { Target } from '../backup/restore/target.ts';
 import { restoreWhole, type SettingsChange, type WholeReport } from '../backup/restore/whole.ts';
 import { type Moment, timeText } from '../backup/time.ts';
@@ -16,6 +16,7 @@ import { type Access, clientOptionsOf } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { endpointsOf, routesOf } from '../client/endpoints.ts';
 import { denialIn, HTTP_HINT, headersOf, httpAsk, leaderIn } from '../client/http.ts';
+import { escapePattern } from '../core/access/rights.ts';
 import { namedText } from '../core/named-settings.ts';
 import { countText, leasedText, type Progress, sizeText } from '../terminal/progress.ts';
 import {
@@ -39,7 +40,10 @@ interface Flags extends ClusterFlags, PlaceFlags {
   readonly occurrence?: number;
   readonly cluster?: string;
   readonly match?: string;
+  readonly prefix?: string;
   readonly db?: number;
+  readonly toPrefix?: string;
+  readonly toDb?: number;
   readonly overwrite?: true;
   readonly dryRun?: true;
   readonly keepUsers?: true;
@@ -61,8 +65,11 @@ export function register(program: Command): void {
       '--match <pattern>',
       'only the keys that match this Redis pattern, into a running cluster',
     )
-    .option('--db <number>', 'with --match: only in this database', databaseNumber)
-    .option('--overwrite', 'with --match: replace keys that have another value')
+    .addOption(new Option('--prefix <text>', 'or only the keys that start so').conflicts('match'))
+    .option('--db <number>', 'for some keys: only those of this database', databaseNumber)
+    .option('--to-prefix <text>', 'for some keys: in place of --prefix, or before each name')
+    .option('--to-db <number>', 'for some keys of one --db: into this database', databaseNumber)
+    .option('--overwrite', 'for some keys: replace those that have another value')
     .option('--dry-run', 'show what would change, and write nothing')
     .option('--keep-users', "leave the cluster's users as they are")
     .option('--trust-clock', "restore although the cluster's clock is before the backup's end")
@@ -70,15 +77,22 @@ export function register(program: Command): void {
     .addOption(nodesOption())
     .option('--http <addresses>', 'for settings, if not at the client ports + 2000', addresses)
     .addOption(timeoutOption(TIMEOUT_MS));
-  withPlaceFlags(withAccess(command)).action((place: string, flags: Flags) => {
-    const { at, occurrence, match, db, overwrite, keepUsers, trustClock } = flags;
+  withPlaceFlags(withAccess(command)).action((place: string, given: Flags) => {
+    const { prefix } = given;
+    const flags = prefix === undefined ? given : { ...given, match: `${escapePattern(prefix)}*` };
+    const { at, occurrence, match, db, toPrefix, toDb, overwrite, keepUsers, trustClock } = flags;
     if (occurrence !== undefined && at === undefined)
       command.error('error: --occurrence needs --at');
-    if (match === undefined && (overwrite || db !== undefined)) {
-      command.error('error: --overwrite and --db need --match');
+    if (match === undefined && [overwrite, db, toPrefix, toDb].some((it) => it !== undefined)) {
+      command.error('error: --overwrite, --db, --to-prefix and --to-db need --match or --prefix');
+    }
+    if (toDb !== undefined && db === undefined) {
+      command.error('error: --to-db needs --db, because two databases may have the same key');
     }
     if (match !== undefined && (keepUsers || trustClock)) {
-      command.error('error: --keep-users and --trust-clock have no effect with --match');
+      command.error(
+        'error: --keep-users and --trust-clock have no effect with --match or --prefix',
+      );
     }
     const http = () => flags.http ?? flags.nodes.map((node) => httpAddressOrExit(node, command));
     return runAction((progress) => restore(place, flags, http, progress));
@@ -117,7 +131,7 @@ async function restore(
       const [pattern, database] = [Buffer.from(match), flags.db ?? null];
       const overwrites = flags.overwrite === true;
       reportMatch(
-        await restoreMatching({ ...job, pattern, database, overwrites }),
+        await restoreMatching({ ...job, pattern, database, overwrites, move: moveOf(flags) }),
         flags,
         progress,
       );
@@ -125,6 +139,12 @@ async function restore(
   } finally {
     await client.close();
   }
+}
+
+function moveOf({ prefix = '', toPrefix = prefix, toDb }: Flags): Move | null {
+  if (toPrefix === prefix && toDb === undefined) return null;
+  const cutBytes = Buffer.byteLength(prefix);
+  return { prefix: Buffer.from(toPrefix), cutBytes, database: toDb ?? null };
 }
 
 /** `follow` may already archive the new, empty cluster. Only --match wants the target's own. */

@@ -61,7 +61,7 @@ test.each([
 test('a restore of some keys', async () => {
   const [plan, target] = [await (await filledNode()).backUp(), await LoneNode.boot({ quotaBytes })];
   const [progress, pattern] = [new Transcript(), Buffer.from('*')];
-  const choices = { pattern, database: null, overwrites: false, isDryRun: false };
+  const choices = { pattern, database: null, overwrites: false, isDryRun: false, move: null };
   const job = { plan, progress, target: new Target(target.client), ...choices };
   await expect(restoreMatching(job)).rejects.toThrow('the quota is used up');
   const stored = await target.run('DBSIZE');

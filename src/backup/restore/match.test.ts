@@ -1,5 +1,10 @@
-import { expect, test } from 'vitest';
+import { join } from 'node:path';
+import { expect, test, vi } from 'vitest';
+import { newProgram, runProgram } from '../../cli/program.ts';
+import * as restoring from '../../cli/restore.ts';
 import { dump, EVERY_TYPE, FAR } from '../../cli/testing/every-type.ts';
+import { HOST } from '../../runtime/testing/ports.ts';
+import { Folder } from '../places/folder.ts';
 import { LoneNode, Transcript } from '../testing/backup-stage.ts';
 import { type MatchJob, restoreMatching } from './match.ts';
 import { Target } from './target.ts';
@@ -11,8 +16,9 @@ async function start(...lines: Parameters<LoneNode['run']>) {
   await node.run(...lines);
   const [plan, before, progress] = [await node.backUp(), await dump(node.client), new Transcript()];
   const job = { plan, progress, target: new Target(node.client), pattern: Buffer.from('*') };
+  const choices = { database: null, overwrites: false, isDryRun: false, move: null };
   const restore = (given: Partial<MatchJob> = {}) =>
-    restoreMatching({ ...job, database: null, overwrites: false, isDryRun: false, ...given });
+    restoreMatching({ ...job, ...choices, ...given });
   return { node, before, progress, restore };
 }
 
@@ -24,6 +30,30 @@ test('missing keys of every type come back, and count as equal the next time', a
   expect(await restore()).toEqual({ ...NONE, restored: 9, equal: 3 });
   expect(await restore()).toEqual({ ...NONE, equal: 12 });
   expect(await dump(node.client)).toEqual(before);
+});
+
+test('keys go under another prefix or database, and the present ones stay', async () => {
+  const node = await LoneNode.boot({ groupCount: 3 });
+  await node.run(`SET é[1]a old PXAT ${FAR}`, 'HSET é[1]b f old', 'SET é1c other');
+  const folder = join(node.directory, 'backups');
+  await node.backUp(new Folder(folder));
+  // A dump shows names as Latin-1.
+  const { '0 Ã©[1]a': a, '0 Ã©[1]b': b, '0 Ã©1c': c } = await dump(node.client);
+  await node.run('SET é[1]a new', 'DEL é[1]b');
+  const present = await dump(node.client);
+  const nodes = `--nodes=${HOST}:${node.members[0]!.listeners.ports.port}`;
+  const quiet = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  for (const flags of [
+    '--prefix é[1] --to-prefix old:',
+    '--match *c --to-prefix old:',
+    '--prefix é[1] --db 0 --to-db 15',
+  ]) {
+    await runProgram(newProgram([restoring]), ['restore', folder, nodes, ...flags.split(' ')]);
+  }
+  quiet.mockRestore();
+  const copies = { '0 old:a': a, '0 old:b': b, '0 old:Ã©1c': c, '15 Ã©[1]a': a, '15 Ã©[1]b': b };
+  expect(a).toContain('old');
+  expect(await dump(node.client)).toEqual({ ...present, ...copies });
 });
 
 test('fields come back with their expiry, and another expiry is a conflict', async () => {
@@ -51,7 +81,7 @@ test('a lease and its keys do not come back', async () => {
   await node.run('SET plain 1');
   const job = { plan: await node.backUp(), progress: new Transcript(), pattern: Buffer.from('*') };
   await node.run('FLUSHALL');
-  const choices = { database: null, overwrites: true, isDryRun: false };
+  const choices = { database: null, overwrites: true, isDryRun: false, move: null };
   const report = await restoreMatching({ ...job, ...choices, target: new Target(node.client) });
   expect(report).toEqual({ ...NONE, restored: 1, leased: 2 });
   expect(await node.run('KEYS *')).toEqual(['plain']);

@@ -1,4 +1,5 @@
 /** Restores the keys that match a pattern into a cluster that serves. It deletes nothing. */
+import { concatBytes } from '../../base/bytes.ts';
 import { Glob } from '../../base/glob.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
@@ -22,6 +23,16 @@ export interface MatchJob extends Job {
   /** Null: all. */
   readonly database: number | null;
   readonly overwrites: boolean;
+  /** Null: each key keeps its name and its database. */
+  readonly move: Move | null;
+}
+
+export interface Move {
+  /** It replaces the first `cutBytes` of each name. */
+  readonly prefix: Uint8Array;
+  readonly cutBytes: number;
+  /** Null: each key's own. */
+  readonly database: number | null;
 }
 
 export async function restoreMatching(job: MatchJob): Promise<MatchReport> {
@@ -46,7 +57,8 @@ async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
     const { state } = await replicaAt(plan.archive, group, progress);
     let [done, total] = [0, 0];
     for (const _ of itemsOf(state, group.time, wants)) total++;
-    for (const item of itemsOf(state, group.time, wants)) {
+    for (const stored of itemsOf(state, group.time, wants)) {
+      const item = job.move === null ? stored : moved(stored, job.move);
       await window.add(Math.max(KEY_WEIGHT, item.bytes), async () => {
         const verdict = await restoreItem(job, item);
         const isChange = verdict === 'restored' || verdict === 'overwritten';
@@ -63,6 +75,12 @@ async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
     await window.drain();
   }
 }
+
+const moved = (item: Item, { prefix, cutBytes, database }: Move): Item => ({
+  ...item,
+  key: concatBytes([prefix, item.key.subarray(cutBytes)]),
+  database: database ?? item.database,
+});
 
 async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {
   const { target, overwrites, isDryRun } = job;

@@ -101,24 +101,38 @@ export function expiryOf({ leaseClock, clockOffset }: StoreState, record: Record
 
 /** The keys that exist at log time `time`, by database. */
 export function* itemsOf(state: StoreState, time: number, wants: KeyFilter): Generator<Item> {
-  const opened = opener(state, time);
   for (const table of state.tables.filter(({ database }) => database < DATABASES)) {
     const { database } = table;
-    const isLeased = leasedAmong(state, recordsOf(table));
-    for (const record of recordsOf(table)) {
-      const { bytes, keyAt, keyBytes, valueAt, valueBytes } = record;
-      const deadline = state.leaseClock.deadlineOf(record);
-      if (hasPassed(deadline, time) || !wants(database, bytes, keyAt, keyAt + keyBytes)) continue;
-      yield {
-        database,
-        key: bytes.subarray(keyAt, keyAt + keyBytes),
-        value: record.isTyped ? opened(record) : bytes.subarray(valueAt, valueAt + valueBytes),
-        expiresAt: expiryOf(state, record),
-        endsAt: deadline === NO_DEADLINE ? null : deadline - state.clockOffset,
-        bytes: logicalBytesOf(record),
-        isLeased: isLeased(record),
-      };
-    }
+    yield* itemsAmong({ state, database, records: () => recordsOf(table) }, time, wants);
+  }
+}
+
+interface Database {
+  readonly state: StoreState;
+  readonly database: number;
+  readonly records: () => Iterable<RecordView>;
+}
+
+export function* itemsAmong(
+  { state, database, records }: Database,
+  time: number,
+  wants: KeyFilter,
+): Generator<Item> {
+  const opened = opener(state, time);
+  const isLeased = leasedAmong(state, records());
+  for (const record of records()) {
+    const { bytes, keyAt, keyBytes, valueAt, valueBytes } = record;
+    const deadline = state.leaseClock.deadlineOf(record);
+    if (hasPassed(deadline, time) || !wants(database, bytes, keyAt, keyAt + keyBytes)) continue;
+    yield {
+      database,
+      key: bytes.subarray(keyAt, keyAt + keyBytes),
+      value: record.isTyped ? opened(record) : bytes.subarray(valueAt, valueAt + valueBytes),
+      expiresAt: expiryOf(state, record),
+      endsAt: deadline === NO_DEADLINE ? null : deadline - state.clockOffset,
+      bytes: logicalBytesOf(record),
+      isLeased: isLeased(record),
+    };
   }
 }
 

@@ -12,7 +12,7 @@ import { ClusterConnection } from '../transfer/connection.ts';
 import { notesOn, runTransfer, usage } from '../transfer/failure.ts';
 import { CsvWriter } from '../transfer/files/csv.ts';
 import { type Format, formatOfName } from '../transfer/files/from-file.ts';
-import { type Write, withOutput } from '../transfer/files/output-file.ts';
+import { type Write, withOutput, withScratch } from '../transfer/files/output-file.ts';
 import { FileExport } from '../transfer/files/to-file.ts';
 import { RdbExport } from '../transfer/rdb/to-rdb.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
@@ -68,7 +68,7 @@ async function exportRdb(path: string, command: Command, progress: Progress): Pr
     { source, progress, patienceMs: flags.timeout },
     takesAll ? null : wants,
   );
-  await withOutput(path, (write) => copy.run(write));
+  await withOutput(path, (write) => withScratch(path, (scratch) => copy.run(write, scratch)));
   if (copy.leased > 0) progress.say(leasedText(copy.leased));
   const listed = copy.listed === 0 ? '' : `; listed ${countText(copy.listed, 'problem')}`;
   progress.say(`exported ${countText(copy.exported, 'key')}${listed}`);

@@ -1,7 +1,6 @@
 /** Where an import comes from: a file that can be read more than once. */
-import { type FileHandle, open, rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { makeTemporaryFolder } from '../../runtime/disk/temporary-folder.ts';
+import { type FileHandle, open } from 'node:fs/promises';
+import { openScratchFile } from './scratch-file.ts';
 
 /** `-` is standard input. */
 export async function openInput(path: string): Promise<FileHandle> {
@@ -11,11 +10,9 @@ export async function openInput(path: string): Promise<FileHandle> {
   return await copyOf(handle.createReadStream()).finally(() => handle.close());
 }
 
-/** A pipe can be read only once. The copy has no name, so nothing is left of it. */
+/** A pipe can be read only once. */
 async function copyOf(pipe: AsyncIterable<Uint8Array>): Promise<FileHandle> {
-  const folder = makeTemporaryFolder('apex-kv-import-');
-  const handle = await open(join(folder, 'input'), 'w+', 0o600);
-  await rm(folder, { recursive: true });
+  const handle = await openScratchFile();
   try {
     for await (const chunk of pipe) await handle.appendFile(chunk);
     return handle;

@@ -2,24 +2,49 @@
 import { rmSync } from 'node:fs';
 import { type FileHandle, open, realpath, rename, stat } from 'node:fs/promises';
 import { constants } from 'node:os';
+import { dirname } from 'node:path';
 import { EXIT } from '../../base/exit.ts';
 import { writeStdout } from '../../terminal/output.ts';
 import { TransferFailure } from '../failure.ts';
+import { openScratchFile } from './scratch-file.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 export type Write = (text: string | Uint8Array) => Promise<void>;
 
+const failing =
+  (what: string) =>
+  (error: NodeJS.ErrnoException): never => {
+    const cause = error.message.replace(/, \w+( '.*)?$/, '');
+    throw new TransferFailure(EXIT.ERROR, `cannot write ${what}: ${cause}.`);
+  };
+
+const isSpecial = async (path: string): Promise<boolean> =>
+  (await stat(path).catch(() => null))?.isFile() === false;
+
+/** The scratch file lies beside the output if it can, because TMPDIR is often in memory. */
+export async function withScratch(path: string, use: (scratch: FileHandle) => Promise<void>) {
+  const isBeside = !(await isSpecial(path));
+  const fail = failing(`a scratch file ${isBeside ? `beside ${path}` : 'in TMPDIR'}`);
+  const folder = dirname(await realpath(path).catch(() => path));
+  const scratch = await openScratchFile(isBeside ? [folder] : undefined).catch(fail);
+  try {
+    await use(scratch).catch((error) => {
+      if (error.syscall === 'write') fail(error);
+      throw error;
+    });
+  } finally {
+    await scratch.close();
+  }
+}
+
 /** `-` is standard output. */
 export async function withOutput(path: string, fill: (write: Write) => Promise<void>) {
   if (path === '-') return await fill(writeStdout);
-  const fail = (error: NodeJS.ErrnoException): never => {
-    const cause = error.message.replace(/, \w+( '.*)?$/, '');
-    throw new TransferFailure(EXIT.ERROR, `cannot write ${path}: ${cause}.`);
-  };
+  const fail = failing(path);
   const writing = (handle: FileHandle) => fill((text) => handle.appendFile(text).catch(fail));
   // A pipe or a device cannot be replaced.
-  if ((await stat(path).catch(() => null))?.isFile() === false) {
+  if (await isSpecial(path)) {
     const handle = await open(path, 'w').catch(fail);
     return await writing(handle).finally(() => handle.close());
   }

@@ -46,6 +46,9 @@ test('every type goes out of three groups and comes back, also gzipped', async (
   await node.client.callAll(numbers.map((at) => ['XADD', 'log', at, 'n', at]));
   await node.run('XGROUP CREATE log g 0', 'XREADGROUP GROUP g c STREAMS log >');
   await node.run('XDEL log 1000 1001 1002 2500');
+  // These have blobs, and their order depends on the cluster's seed.
+  const long = numbers.slice(0, 600).flatMap((at) => [at, `${at}`.repeat(at)]);
+  await node.run(['HSET', 'wide', ...long], ['ZADD', 'ranks', ...long], ['SADD', 'many', ...long]);
   await node.run(['FUNCTION', 'LOAD', LIBRARY]);
   const before = await dump(node.client);
   const count = Object.keys(before).length;
@@ -68,7 +71,8 @@ test('every type goes out of three groups and comes back, also gzipped', async (
 
 test('an export lists what a server cannot hold or read', async () => {
   const node = await LoneNode.boot();
-  await node.run('HSETEX h EX 9999 FIELDS 1 f v');
+  const fields = Array.from({ length: 600 }, (_, at) => [`f${at}`, at]).flat();
+  await node.run(['HSETEX', 'h', 'EX', 9999, 'FIELDS', 600, ...fields]);
   await node.client.call(['XADD', 'x', '1-1', 'f', 'v'.repeat(16_378)], { db: 2 });
   expect(await kv(node, 'export a.rdb')).toEqual({
     exit: 1,
@@ -77,7 +81,8 @@ test('an export lists what a server cannot hold or read', async () => {
     said: 'exported 2 keys; listed 2 problems\n',
   });
   expect((await kv(node, 'import a.rdb')).exit).toBe(0);
-  expect(await node.run('HTTL h FIELDS 1 f')).toEqual([-1]);
+  expect(await node.run('HTTL h FIELDS 1 f7')).toEqual([-1]);
+  expect(await node.run('HLEN h')).toBe(600);
 });
 
 test('a faulty file is named with its place, and nothing is written', async () => {

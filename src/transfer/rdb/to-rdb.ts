@@ -1,23 +1,17 @@
 /**
  * Writes a cluster's keys as an RDB file that Redis 7.2 and Valkey load.
  *
- * It reads a snapshot of each group, as a backup does, and holds one group at a time in memory.
+ * It reads a snapshot of each group, as a backup does, and keeps one at a time in a scratch file.
  */
-import {
-  etcdItemsOf,
-  type Item,
-  itemsOf,
-  type KeyFilter,
-  librariesOf,
-} from '../../backup/contents.ts';
+import type { FileHandle } from 'node:fs/promises';
+import type { Item, KeyFilter } from '../../backup/contents.ts';
 import { patiently, type Taking } from '../../backup/full.ts';
-import { Replica } from '../../backup/replica.ts';
+import { SpooledSnapshot } from '../../backup/spooled-snapshot.ts';
 import { storedValueOf } from '../../core/commands/dump/stored-value.ts';
 import { FileWriter } from '../../core/rdb/file.ts';
 import type { Job } from '../../core/rdb/format.ts';
 import { RdbOutput } from '../../core/rdb/output.ts';
 import type { Value } from '../../core/rdb/writer.ts';
-import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
@@ -45,13 +39,13 @@ export class RdbExport {
     this.#wants = wants;
   }
 
-  async run(write: Write): Promise<void> {
+  async run(write: Write, scratch: FileHandle): Promise<void> {
     const { source, progress } = this.#taking;
     for (let group = 0; group < source.groups; group++) {
       const job = await patiently(this.#taking, async (snapshotOf) => {
         const { pieces, time } = await snapshotOf(group);
-        const { state } = await Replica.load(pieces, group, "a node's snapshot");
-        return this.#writeGroup(state, Math.max(time, state.logTime));
+        const snapshot = await SpooledSnapshot.of(pieces, group, scratch);
+        return this.#writeGroup(snapshot, Math.max(time, snapshot.head.logTime));
       });
       while (this.#pauses.advance(job).done !== true) {
         await this.#flush(write);
@@ -62,22 +56,21 @@ export class RdbExport {
     await this.#flush(write);
   }
 
-  *#writeGroup(state: StoreState, time: number): Job {
-    if (this.#wants === null) yield* this.#writeRest(state);
-    for (const item of itemsOf(state, time, this.#wants ?? (() => true))) {
+  *#writeGroup(snapshot: SpooledSnapshot, time: number): Job {
+    if (this.#wants === null) yield* this.#writeRest(snapshot);
+    for (const item of snapshot.items(time, this.#wants ?? (() => true))) {
       if (item.isLeased) this.leased++;
       else yield* this.#writeKey(item);
     }
   }
 
   /** What is no key of a database. */
-  *#writeRest(state: StoreState): Job {
-    // The other groups only have copies.
-    const libraries = state.config.group === CATALOG_GROUP ? librariesOf(state) : [];
-    for (const source of libraries) yield* this.#file.library(source);
-    let count = 0;
-    for (const _ of etcdItemsOf(state)) count++;
-    if (count > 0) this.#list(0, '*', 'etcd', `${countText(count, 'key')} left out`);
+  *#writeRest(snapshot: SpooledSnapshot): Job {
+    const { meta, etcdKeys } = snapshot.head;
+    // The other groups only have copies of the libraries.
+    if (meta.group !== CATALOG_GROUP) return;
+    for (const source of snapshot.libraries()) yield* this.#file.library(source);
+    if (etcdKeys > 0) this.#list(0, '*', 'etcd', `${countText(etcdKeys, 'key')} left out`);
   }
 
   *#writeKey({ database, key: name, expiresAt: expiresAtMs, value: stored }: Item): Job {

@@ -41,55 +41,85 @@ export const textOf = ({ value }: RespReply): string | null =>
   value === null ? null : latin1(value);
 
 const KINDS = '+-:,#(_$=*~%>';
+const LINE_KINDS = '+-:,#(';
 const DEPTH_MAX = 32;
 
+/** The length in an item's first line. -1: it has none. */
+const sizeIn = (kind: string, line: Uint8Array): number =>
+  LINE_KINDS.includes(kind) || kind === '_' ? -1 : Number(latin1(line));
+
+const isBulk = (kind: string): boolean => kind === '$' || kind === '=';
+
+const itemsOf = (kind: string, size: number): number =>
+  isBulk(kind) ? 0 : size * (kind === '%' ? 2 : 1);
+
+/** The reply at `at` is complete and valid. */
+function parseReply(source: Uint8Array, at: number): RespReply {
+  const kind = String.fromCharCode(source[at]!);
+  let end = source.indexOf(10, at) + 1;
+  const line = source.subarray(at + 1, end - 2);
+  const size = sizeIn(kind, line);
+  let value = LINE_KINDS.includes(kind) ? line : null;
+  if (size >= 0 && isBulk(kind)) {
+    value = source.subarray(end, end + size);
+    end += size + 2;
+  }
+  const items: RespReply[] = [];
+  for (let left = itemsOf(kind, size); left > 0; left--) {
+    const item = parseReply(source, end);
+    items.push(item);
+    end += item.bytes.length;
+  }
+  return { kind, bytes: source.subarray(at, end), value, items };
+}
+
+/** It looks at each item of a long reply once while it arrives, and parses the reply at its end. */
 export class RespReader {
   /** The bytes are not RESP. No more replies follow. */
   isBroken = false;
   readonly #tail = newGather();
+  /** Where the next item starts. */
+  #at = 0;
+  /** How many items each open array still lacks, the outermost first. */
+  readonly #lacking: number[] = [];
 
   /** Returns the replies that `bytes` complete. They own their bytes. */
   receive(bytes: Uint8Array): RespReply[] {
     appendGather(this.#tail, bytes);
     const source = this.#tail.bytes.subarray(0, this.#tail.used);
     const replies: RespReply[] = [];
-    let at = 0;
-    for (let found = this.#read(source, 0, 0); found !== null; found = this.#read(source, at, 0)) {
-      replies.push(this.#read(found.bytes.slice(), 0, 0)!);
-      at += found.bytes.length;
+    let start = 0;
+    while (this.#passItem(source)) {
+      if (this.#lacking.length > 0) continue;
+      replies.push(parseReply(source.slice(start, this.#at), 0));
+      start = this.#at;
     }
-    dropGathered(this.#tail, at);
+    dropGathered(this.#tail, start);
+    this.#at -= start;
     return replies;
   }
 
-  /** Null: incomplete or broken. */
-  #read(source: Uint8Array, at: number, depth: number): RespReply | null {
-    if (at === source.length || this.isBroken) return null;
+  /** Passes a value, or the head of an array. False: it is incomplete or broken. */
+  #passItem(source: Uint8Array): boolean {
+    const at = this.#at;
+    const lacking = this.#lacking;
+    if (at === source.length || this.isBroken) return false;
     const kind = String.fromCharCode(source[at]!);
-    if (!KINDS.includes(kind) || depth > DEPTH_MAX) return this.#break();
+    if (!KINDS.includes(kind) || lacking.length > DEPTH_MAX) return this.#break();
     let end = source.indexOf(10, at) + 1;
-    if (end === 0) return null;
-    const line = source.subarray(at + 1, end - 2);
-    const items: RespReply[] = [];
-    let value = '+-:,#('.includes(kind) ? line : null;
-    const size = value !== null || kind === '_' ? -1 : Number(latin1(line));
+    if (end === 0) return false;
+    const size = sizeIn(kind, source.subarray(at + 1, end - 2));
     if (!Number.isSafeInteger(size)) return this.#break();
-    if (size >= 0 && (kind === '$' || kind === '=')) {
-      value = source.subarray(end, end + size);
-      end += size + 2;
-      if (end > source.length) return null;
-    }
-    for (let left = value === null ? size * (kind === '%' ? 2 : 1) : 0; left > 0; left--) {
-      const item = this.#read(source, end, depth + 1);
-      if (item === null) return null;
-      items.push(item);
-      end += item.bytes.length;
-    }
-    return { kind, bytes: source.subarray(at, end), value, items };
+    if (size >= 0 && isBulk(kind)) end += size + 2;
+    if (end > source.length) return false;
+    this.#at = end;
+    if (itemsOf(kind, size) > 0) lacking.push(itemsOf(kind, size));
+    else while (lacking.length > 0 && --lacking[lacking.length - 1]! === 0) lacking.pop();
+    return true;
   }
 
-  #break(): null {
+  #break(): false {
     this.isBroken = true;
-    return null;
+    return false;
   }
 }

@@ -2,6 +2,8 @@
  * MurmurHash64A (Austin Appleby, public domain), in halves of 32 bits. Redis' HyperLogLog uses it.
  * It has no secret, so it must not place keys in a table.
  */
+import { getU32 } from './bytes.ts';
+
 const FACTOR_HIGH = 0xc6a4_a793 | 0;
 const FACTOR_LOW = 0x5bd1_e995;
 const TWO_32 = 0x1_0000_0000;
@@ -16,8 +18,9 @@ function productHigh(high: number, low: number): number {
 
 /** The bytes [from, to), at most four, in little-endian order. */
 function halfIn(bytes: Uint8Array, from: number, to: number): number {
+  if (from + 4 <= to) return getU32(bytes, from) | 0;
   let half = 0;
-  for (let at = Math.min(to, from + 4) - 1; at >= from; at--) half = (half << 8) | bytes[at]!;
+  for (let at = to - 1; at >= from; at--) half = (half << 8) | bytes[at]!;
   return half;
 }
 

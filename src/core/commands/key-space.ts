@@ -72,6 +72,8 @@ export interface KeySpace {
   bytes(key: StringKey): Uint8Array;
   /** Like `bytes`, but only those in [from, to). It costs nothing for the others. */
   range(key: StringKey, from: number, to: number): Uint8Array;
+  /** One byte that the value has. */
+  byteAt(key: StringKey, offset: number): number;
   /** Starts a change that keeps the expiry. Pads the value with zeros to at least `length` bytes. */
   edit(key: StringKey, length: number): void;
   /** Overwrites a part of the value. The same command must have called `edit`. */

@@ -12,9 +12,27 @@ import type { Job } from '../collections/collection.ts';
 import { emits } from '../events.ts';
 import type { KeySpace, StringKey } from '../key-space.ts';
 import { WRONG_TYPE_TEXT } from '../replies.ts';
-import { ALL_KEYS, BLIND, commands, EXPANDS, GROWS, ONE_KEY, READS, type Run } from '../row.ts';
+import {
+  ALL_KEYS,
+  BLIND,
+  commands,
+  EXPANDS,
+  GROWS,
+  ONE_KEY,
+  READS,
+  type Run,
+  SHALLOW,
+} from '../row.ts';
 import type { RespWriter } from '../writer.ts';
-import { estimate, INDEX_BITS, isSketch, RANK_MAX, REGISTERS, Sketch } from './sketch.ts';
+import {
+  denseRank,
+  estimate,
+  INDEX_BITS,
+  isSketch,
+  RANK_MAX,
+  REGISTERS,
+  Sketch,
+} from './sketch.ts';
 
 const NO_SKETCH = 'WRONGTYPE Key is not a valid HyperLogLog string value.';
 const DAMAGED = 'INVALIDOBJ Corrupted HLL object detected';
@@ -43,7 +61,8 @@ function raise(keys: KeySpace, sketch: Sketch, index: number, rank: number): boo
 
 const trailingZeros = (bits: number): number => 31 - Math.clz32(bits & -bits);
 
-function addWord(keys: KeySpace, sketch: Sketch, args: Arguments, word: number): boolean {
+/** The register that the word chooses, with its rank above INDEX_BITS. */
+function placeOf(keys: KeySpace, args: Arguments, word: number): number {
   const at = args.at[word]!;
   keys.spend(WORK.CELL + 2 * args.bytes[word]!);
   HASH.hash(args.source, at, at + args.bytes[word]!);
@@ -51,8 +70,11 @@ function addWord(keys: KeySpace, sketch: Sketch, args: Arguments, word: number):
   let rank = RANK_MAX;
   if (low >>> INDEX_BITS !== 0) rank = 1 + trailingZeros(low >>> INDEX_BITS);
   else if (high !== 0) rank = 33 - INDEX_BITS + trailingZeros(high);
-  return raise(keys, sketch, low & (REGISTERS - 1), rank);
+  return (rank << INDEX_BITS) | (low & (REGISTERS - 1));
 }
+
+const add = (keys: KeySpace, sketch: Sketch, place: number): boolean =>
+  raise(keys, sketch, place & (REGISTERS - 1), place >> INDEX_BITS);
 
 function store(keys: KeySpace, key: StringKey, sketch: Sketch): void {
   keys.spend(sketch.size);
@@ -67,7 +89,7 @@ function endAdding(keys: KeySpace, key: StringKey, sketch: Sketch, out: RespWrit
 
 function* addMany(args: Arguments, keys: KeySpace, out: RespWriter, sketch: Sketch): Job {
   for (let word = 2; word < args.count; word++) {
-    if (!addWord(keys, sketch, args, word)) return out.error(DAMAGED);
+    if (!add(keys, sketch, placeOf(keys, args, word))) return out.error(DAMAGED);
     if (keys.isDue) yield;
   }
   endAdding(keys, keys.anyKey(args, 1), sketch, out);
@@ -75,10 +97,14 @@ function* addMany(args: Arguments, keys: KeySpace, out: RespWriter, sketch: Sket
 
 const pfadd: Run = (args, keys, out) => {
   const key = keys.string(args, 1);
+  const place = args.count === 3 ? placeOf(keys, args, 2) : 0;
+  // Few additions change a large count.
+  const rank = place === 0 || key === null ? -1 : denseRank(keys, key, place & (REGISTERS - 1));
+  if (rank >= place >> INDEX_BITS) return out.integer(0);
   const sketch = sketchOf(keys, key);
   if (typeof sketch === 'string') return out.error(sketch);
-  if (args.count !== 3) return addMany(args, keys, out, sketch);
-  return addWord(keys, sketch, args, 2) ? endAdding(keys, key!, sketch, out) : out.error(DAMAGED);
+  if (place === 0) return addMany(args, keys, out, sketch);
+  return add(keys, sketch, place) ? endAdding(keys, key!, sketch, out) : out.error(DAMAGED);
 };
 
 /** The highest registers of several sketches. */
@@ -137,12 +163,14 @@ function* pfmerge(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   out.raw('+OK\r\n');
 }
 
+/** A value of 12 KiB at most is not worth following in the estimate of a request's work. */
+const staysSmall = (): number => 0;
 const ADDS = emits('$', 'pfadd');
 
 // biome-ignore format: a table
 export const HYPERLOGLOG_COMMANDS = commands('hyperloglog', LEVEL_5, [
-  ['PFADD key [element ...]', -2, GROWS | BLIND, ONE_KEY, pfadd,
-    'Adds elements to a HyperLogLog', { events: ADDS }],
+  ['PFADD key [element ...]', -2, GROWS | BLIND | SHALLOW, ONE_KEY, pfadd,
+    'Adds elements to a HyperLogLog', { events: ADDS, reach: staysSmall }],
   ['PFCOUNT key [key ...]', -2, READS, ALL_KEYS, pfcount,
     'Estimates how many distinct elements the HyperLogLogs have together'],
   ['PFMERGE destkey [sourcekey ...]', -2, GROWS | EXPANDS, ALL_KEYS, pfmerge,

@@ -9,7 +9,7 @@
 import { getU32 } from '../../../base/bytes.ts';
 import { asciiBytes } from '../../../base/text.ts';
 import { squareRoot } from '../../../base/trigonometry.ts';
-import type { KeySpace } from '../key-space.ts';
+import type { KeySpace, StringKey } from '../key-space.ts';
 
 export const INDEX_BITS = 14;
 export const REGISTERS = 1 << INDEX_BITS;
@@ -44,6 +44,7 @@ const SPARSE_RANK_MAX = 32;
 /** After a change, Redis tries so many times to join a run with the next. */
 const JOINS_MAX = 5;
 
+const DENSE_HEAD = Uint8Array.of(...MAGIC, DENSE);
 const EMPTY = Uint8Array.of(...MAGIC, SPARSE, ...new Uint8Array(11), 0x7f, 0xff);
 
 const rankOf = (first: number): number => (first < RANKED ? 0 : ((first >> 2) & 0x1f) + 1);
@@ -67,6 +68,16 @@ export function isSketch(bytes: Uint8Array): boolean {
   if (bytes.length < HEAD_BYTES) return false;
   if (getU32(bytes, 0) !== MAGIC_WORD) return false;
   return bytes[FORM_AT] === SPARSE || (bytes[FORM_AT] === DENSE && bytes.length === DENSE_BYTES);
+}
+
+/** A register of a dense value, read in place. -1: the value is of another kind. */
+export function denseRank(keys: KeySpace, key: StringKey, index: number): number {
+  if (keys.length(key) !== DENSE_BYTES) return -1;
+  for (let at = 0; at <= FORM_AT; at++) if (keys.byteAt(key, at) !== DENSE_HEAD[at]) return -1;
+  const at = HEAD_BYTES + ((6 * index) >> 3);
+  const shift = (6 * index) & 7;
+  const pair = keys.byteAt(key, at) | (shift > 2 ? keys.byteAt(key, at + 1) << 8 : 0);
+  return (pair >> shift) & 0x3f;
 }
 
 type Memory = Pick<KeySpace, 'allocate'>;

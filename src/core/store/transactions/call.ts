@@ -260,6 +260,11 @@ export class StoreCall implements ScriptCall, KeySpace {
     return readRange(key as DraftKey, from, to);
   }
 
+  byteAt(key: StringKey, offset: number): number {
+    const { edits, value, valueAt } = key as DraftKey;
+    return edits === null ? value[valueAt + offset]! : edits.read(offset, offset + 1)[0]!;
+  }
+
   edit(key: StringKey, length: number): void {
     beginEdit(this.#draft, key as DraftKey, length, 0);
   }

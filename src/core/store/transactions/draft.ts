@@ -209,7 +209,7 @@ export class Draft {
     if (this.#index.count !== 1) return false;
     const key = this.#keys[0]!;
     if (!key.exists || !key.isInSlab || key.type === TYPE.LEASE) return false;
-    if (this.#collections?.hold(key) !== true) return false;
+    if (key.type !== TYPE.STRING && this.#collections?.hold(key) !== true) return false;
     key.isCarried = true;
     key.isChanged = false;
     key.storedBytes = key.logicalBytes;

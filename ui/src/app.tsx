@@ -119,13 +119,19 @@ function Sidebar({ current, state }: { current: Page; state: Live }) {
   const { view, isLost } = state;
   const who = useShared(me);
   const verdict = view === null || isLost || who === 'nobody' ? null : verdictOf(view);
+  const links = useRef<HTMLElement>(null);
+  // On a phone the links do not all fit.
+  useEffect(() => {
+    const shown = links.current?.querySelector('[aria-current=page]');
+    shown?.scrollIntoView({ block: 'nearest', inline: 'center' });
+  }, [current]);
   return (
     <header class="sidebar">
       <a class="brand" href={linkTo('overview')}>
         <img src={logo} alt="" width="28" height="28" />
         APEX-KV
       </a>
-      <nav aria-label="Pages">
+      <nav ref={links} aria-label="Pages">
         {PAGES.map(({ name, title }) => (
           <a key={name} href={linkTo(name)} aria-current={title === current.title && 'page'}>
             <Icon name={name} />

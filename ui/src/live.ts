@@ -63,9 +63,13 @@ export async function follow(): Promise<never> {
       if (view.nodes.some(({ node, state }) => node === home && state === 'up')) url = HOME_URL;
     }
     await new Promise((resolve) => setTimeout(resolve, view === null ? RETRY_MS : PAUSE_MS));
-    while (document.hidden) {
-      await new Promise((resolve) => addEventListener('visibilitychange', resolve, { once: true }));
-    }
+    await untilVisible();
+  }
+}
+
+export async function untilVisible(): Promise<void> {
+  while (document.hidden) {
+    await new Promise((resolve) => addEventListener('visibilitychange', resolve, { once: true }));
   }
 }
 

@@ -1,0 +1,45 @@
+/** The answer of a route, for as long as a component shows it. A hidden tab asks nothing. */
+import { useEffect, useState } from 'preact/hooks';
+import type { ErrorBody } from '../../src/runtime/api/types.ts';
+import { callJson, errorBodyOf } from './api.ts';
+import { untilVisible } from './live.ts';
+
+/** Asking again would only add refusals to the nodes' logs. */
+const FINAL = ['FORBIDDEN', 'HTTP_FORBIDDEN', 'MALFORMED'];
+
+interface Answered<Body> {
+  readonly path: string | null;
+  /** The last good answer. Null: there was none yet. */
+  readonly body: Body | null;
+  readonly error: ErrorBody | null;
+}
+
+/** `path` null: it does not ask. `everyMs` null: it asks once, and again after `reload`. */
+export function useAnswer<Body>(path: string | null, everyMs: number | null) {
+  const nothing: Answered<Body> = { path, body: null, error: null };
+  const [answered, setAnswered] = useState(nothing);
+  const [reloads, setReloads] = useState(0);
+  useEffect(() => {
+    if (path === null) return;
+    let isWanted = true;
+    const ask = async (): Promise<void> => {
+      await untilVisible();
+      if (!isWanted) return;
+      try {
+        const body = await callJson<Body>(path);
+        if (isWanted) setAnswered({ path, body, error: null });
+      } catch (failure) {
+        const error = errorBodyOf(failure);
+        if (isWanted) setAnswered((old) => ({ ...(old.path === path ? old : nothing), error }));
+        if (FINAL.includes(error.code)) return;
+      }
+      if (everyMs !== null) setTimeout(ask, everyMs);
+    };
+    void ask();
+    return () => {
+      isWanted = false;
+    };
+  }, [path, everyMs, reloads]);
+  const { body, error } = answered.path === path ? answered : nothing;
+  return { body, error, reload: () => setReloads((count) => count + 1) };
+}

@@ -26,7 +26,7 @@ export const NODE_ORDER = [
   ...['charts', 'metrics', 'raft-trace', 'clients', 'requests', 'spreading'],
   ...['replication', 'storage', 'feeds', 'reads', 'proposals', 'leadership', 'forwarding'],
   ...['repair', 'snapshots', 'replicas', 'membership', 'placement'],
-  ...['pubsub', 'watch', 'waiters', 'etcd', 'routing', 'direct', 'lifecycle'],
+  ...['pubsub', 'directory', 'watch', 'waiters', 'etcd', 'routing', 'direct', 'lifecycle'],
 ];
 /** The folders that keep the node and its replicas running. */
 const UPKEEP = nodeFolders(

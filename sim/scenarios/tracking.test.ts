@@ -1,6 +1,8 @@
 /** Client tracking and keyspace notifications for writes at other nodes. */
+
 import { expect, test } from 'vitest';
 import { type RespReply, textOf } from '../../src/core/protocol/resp/client.ts';
+import { CLIENT_IDS_PER_NODE } from '../../src/core/protocol/resp/directory.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { FAMILY } from '../check/reference/scripts/family.ts';
 import type { NodeKnobs } from '../run/config.ts';
@@ -110,7 +112,7 @@ test("a change that the node sees before a script's reply is not missed", () => 
   const { trackers } = scenario.state(one).watch;
   const reader = new ScriptedRedisClient(scenario, one);
   const id = Number(reader.ask('CLIENT ID', 'HELLO 3', 'CLIENT TRACKING ON')[0]!.slice(1, -2));
-  const { protocol, slots } = scenario.state(one).connections.find(id)!;
+  const { protocol, slots } = scenario.state(one).connections.find(id % CLIENT_IDS_PER_NODE)!;
   const writer = new ScriptedRedisClient(scenario, one);
   writer.ask('SET before 1');
   scenario.converge();

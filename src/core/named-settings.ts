@@ -102,6 +102,7 @@ const ROWS = {
   maxmemoryDatabases: { field: 259, name: 'maxmemory-databases', kind: integers(0, 15), usual: [] },
   clusterMode: { field: 260, name: 'cluster-mode', kind: choice('off', 'on'), usual: 'off' },
   clientList: { field: 261, name: 'client-list', kind: choice('cluster', 'node'), usual: 'cluster', before: 'node' },
+  sentinelNames: { field: 269, name: 'sentinel-names', kind: texts(16), usual: [] },
 } as const satisfies Record<string, Row>;
 
 export type NamedKey = keyof typeof ROWS;

@@ -37,6 +37,7 @@ import { queueFreeBytes } from '../core/wal/state.ts';
 import { runAdminRequest } from './admin.ts';
 import type { NodeEvent } from './contract.ts';
 import { noteWaitingReads } from './direct/tickets.ts';
+import { receiveDirectory } from './directory/step.ts';
 import { receiveAskForCommits } from './feeds/released-peers.ts';
 import { receiveFeed } from './feeds/step.ts';
 import { receiveForward } from './forwarding/follower.ts';
@@ -247,6 +248,9 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
         break;
       case CHANNEL.PUBSUB:
         receivePubSub(node, view, from);
+        break;
+      case CHANNEL.DIRECTORY:
+        receiveDirectory(node, view, from);
         break;
       case CHANNEL.REPAIR:
         receiveRepair(node, view, from);

@@ -23,6 +23,8 @@ import type { NodeDriver, NodeEvent, NodePorts, StepObserver } from './contract.
 import { DirectReads } from './direct/state.ts';
 import { countDirectReads } from './direct/step.ts';
 import { waitMsOf } from './direct/tickets.ts';
+import { newDirectory } from './directory/state.ts';
+import { directoryServer } from './directory/step.ts';
 import { Feeds } from './feeds/state.ts';
 import { ServedStreams } from './forwarding/leader.ts';
 import { newDiskProgress } from './leadership/stalled-disk.ts';
@@ -118,6 +120,7 @@ export class Node implements NodeDriver {
           level: () => knownLevel(state),
           offeredLevel: () => offeredLevel(state),
           members: () => listMembers(state),
+          directory: directoryServer(() => state),
           pubsub: pubSubServer(() => state),
           watching: watchingServer(() => state),
           groups: () => (state.ring?.groups ?? 1) - 1,
@@ -129,6 +132,7 @@ export class Node implements NodeDriver {
       roster,
       memberWatch: newMemberWatch(),
       pubsub,
+      directory: newDirectory(),
       waiters,
       watch: new WatchState(feeds.history, config, nonce),
       feeds,

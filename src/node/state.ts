@@ -21,6 +21,7 @@ import type { Connections } from './clients/connection-table.ts';
 import type { NodeConfig } from './config.ts';
 import type { NodeEvent, NodePorts, StepObserver } from './contract.ts';
 import type { DirectReads } from './direct/state.ts';
+import type { DirectoryState } from './directory/state.ts';
 import type { Etcd } from './etcd/state.ts';
 import type { Feeds } from './feeds/state.ts';
 import type { ServedStreams } from './forwarding/leader.ts';
@@ -147,6 +148,7 @@ export interface NodeState {
   readonly roster: Roster;
   readonly memberWatch: MemberWatch;
   readonly pubsub: PubSubState;
+  readonly directory: DirectoryState;
   readonly waiters: Waiters;
   readonly watch: WatchState;
   readonly feeds: Feeds;

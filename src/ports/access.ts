@@ -13,6 +13,7 @@ export type CloseCause =
   | 'missed-messages'
   | 'wait-ended'
   | 'removed'
+  | 'cut-off'
   | 'stopping';
 
 export interface ClosedClient {

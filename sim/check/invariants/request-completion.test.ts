@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
+import { newDirectory } from '../../../src/node/directory/state.ts';
 import { Rows } from '../../../src/node/requests/batch.ts';
 import type { Requester } from '../../../src/node/requests/requester.ts';
 import { ScriptCosts } from '../../../src/node/requests/script-costs.ts';
@@ -30,6 +31,7 @@ describe('open requests', () => {
       served: { unanswered: 1 },
       waiters: { requests: { open: 0 } },
       pausedJob: null,
+      directory: newDirectory(),
       heldPublishes: { byConnection: new Map() },
       routes: [{ replica: group, routing: { parked, stream: null } }],
     } as unknown as NodeState;

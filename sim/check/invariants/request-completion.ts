@@ -1,7 +1,7 @@
 /**
  * liveness: every request gets a reply in time, even if the reply is "outcome unknown".
  *
- * 1. Every open request is in a queue of its group or was forwarded.
+ * 1. Every open request is in a queue of its group, was forwarded, or waits in the directory.
  * 2. A request may wait for a leader, and then for an entry or a forwarded reply. The total wait is
  *    bounded (src/node/routing/timeouts.ts). Time in which the process was paused does not count.
  * 3. Each single wait is bounded too. Pauses count here, because the first turn after a pause
@@ -29,6 +29,7 @@ const isWaiting = ({ resp }: ProtocolState, slot: number): boolean =>
 export function checkRequestsTracked({
   config,
   connections,
+  directory,
   etcd,
   served,
   routes,
@@ -53,7 +54,14 @@ export function checkRequestsTracked({
   }
   if (open === 0) return;
   const publishes = [...heldPublishes.byConnection.values()].flat();
-  const held = countHeld(routes) + publishes.filter((it) => it.requester.isOpen(it.slot)).length;
+  const polled = [
+    ...directory.polls.flatMap((it) => it.held),
+    ...directory.answered.map((it) => it.held),
+  ].filter((it) => connections.find(it.connection)?.slots.isOpen(it.slot));
+  const held =
+    countHeld(routes) +
+    polled.length +
+    publishes.filter((it) => it.requester.isOpen(it.slot)).length;
   if (held === open) return;
   violate('liveness', `of ${open} open requests, node ${config.id} will answer ${held}`);
 }

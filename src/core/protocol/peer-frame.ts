@@ -52,6 +52,7 @@ export const CHANNEL = {
   WAITERS: 9,
   PLACEMENT: 10,
   FEED: 11,
+  DIRECTORY: 12,
 } as const;
 
 /** The sender's catalog has users. It is never set below feature level 4. */

@@ -1,14 +1,16 @@
 /** The connections as the command CLIENT sees them. */
 import type { Millis } from '../../base/units.ts';
+import { CLIENT_IDS_PER_NODE } from '../../core/protocol/resp/directory.ts';
 import type { ClientStatus, Clients } from '../../core/protocol/resp/server.ts';
 import type { NetPort } from '../../ports/net.ts';
 import type { Connection } from './connection.ts';
 import type { Connections } from './connection-table.ts';
 
-export function clientsOf(table: Connections, net: NetPort): Clients {
+export function clientsOf(table: Connections, net: NetPort, nodeId: number): Clients {
   const statusOf = (connection: Connection) =>
     clientStatus(connection, table.flushedAt, net.unsentBytes(connection.id));
   return {
+    idOffset: nodeId * CLIENT_IDS_PER_NODE,
     list: () => [...table.all()].filter(({ protocol }) => protocol.mode !== 'peer').map(statusOf),
     status(id) {
       const connection = table.find(id);

@@ -100,7 +100,7 @@ export class Connections {
     readonly estimate: Estimate;
     readonly reader?: LoanOptions | null;
   }) {
-    this.out = new ProtocolOut(options.local, clientsOf(this, options.net));
+    this.out = new ProtocolOut(options.local, clientsOf(this, options.net, options.nodeId));
     this.out.estimate = options.estimate;
     this.logins = new Logins(this, options.access);
     this.loans = new Loans(this, options.reader ?? null);

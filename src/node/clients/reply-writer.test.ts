@@ -53,6 +53,7 @@ class Fixture {
       status: () => expect.unreachable(),
       level: () => 0,
       offeredLevel: () => 4,
+      directory: NO_SERVER.directory,
       pubsub: NO_SERVER.pubsub,
       watching: NO_SERVER.watching,
     };

@@ -7,10 +7,12 @@
 
 import type { Failure } from '../../base/errors.ts';
 import { type GroupId, NOBODY } from '../../base/units.ts';
+import type { AskingReply } from '../../core/protocol/resp/directory.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import { SEVERAL } from '../clients/slots.ts';
+import { hold } from '../directory/polls.ts';
 import { endStaleStreams } from '../forwarding/follower.ts';
 import { execute, hasLeader } from '../forwarding/to-leader.ts';
 import { type Group, isLeading, isTied } from '../group.ts';
@@ -61,12 +63,15 @@ function routeRow(
   request: RoutedRequest,
 ): void {
   const { requests } = node.connections.out;
+  // The slot takes the reply out of the row.
+  const reply: AskingReply | null = requests.reply[row] ?? null;
   const slot = node.connections.openSlot(connection, row);
   const error = requests.error[row] ?? null;
   if (error !== null) {
     refuseOne(node, connection.requester, slot, error);
   } else if (requests.operation[row] === 0) {
-    node.connections.answerLocally(connection, slot);
+    if (reply?.asks === undefined) node.connections.answerLocally(connection, slot);
+    else hold(node, connection, slot, reply.asks);
   } else {
     request.requester = connection.requester;
     request.slot = slot;

@@ -5,6 +5,7 @@
  * write may still be applied. Its outcome is unknown, and the node does not retry it.
  */
 import { millis } from '../../base/units.ts';
+import { sweepDirectory } from '../directory/step.ts';
 import { expireForwards } from '../forwarding/follower.ts';
 import type { Group } from '../group.ts';
 import { refuseBlockedReads } from '../reads/blocked-reads.ts';
@@ -23,6 +24,7 @@ export function expireRequests(node: NodeState): void {
   for (const group of node.groups) expireGroup(node, group, before);
   for (const route of node.routes) expireParked(node, route, before);
   expireForwards(node, before);
+  sweepDirectory(node);
   node.connections.loans.expire(before);
   node.connections.loans.count();
   node.served.forgetSilent(node.now - node.config.forwardIdleMs);

@@ -78,7 +78,8 @@ function send(node: WatchNode, tracker: Tracker): number {
   if (!isBroken) return pushKeys(node, resp, keys, redirect !== 0);
   tracking.isRedirectBroken = true;
   if (!tracker.observer.isResp3) return 0;
-  node.watch.out.raw(`>2\r\n$21\r\ntracking-redir-broken\r\n:${redirect}\r\n`);
+  const id = connections.out.call.activity.clients.idOffset + redirect;
+  node.watch.out.raw(`>2\r\n$21\r\ntracking-redir-broken\r\n:${id}\r\n`);
   return push(node, own.id);
 }
 

@@ -39,6 +39,7 @@ const CLOSE_TEXTS: Readonly<Record<CloseCause, string>> = {
   'missed-messages': 'this node cannot give it all messages or changes',
   'wait-ended': 'this node cannot go on with its blocking command',
   removed: 'this node was removed from the cluster',
+  'cut-off': 'this node has no leader, and a client of Sentinel or Cluster can find another',
   stopping: 'this node is stopping',
 };
 

@@ -1,18 +1,9 @@
 /** Turns read leases on or off, and counts the reads that used one. */
-import { type Cluster, until } from '../harness/cluster.ts';
+import type { Cluster } from '../harness/cluster.ts';
+import { changeSettings } from '../harness/settings.ts';
 
-const SET_WITHIN_MS = 30_000;
-
-export async function setReadLeases(cluster: Cluster, isOn: boolean): Promise<void> {
-  const body = JSON.stringify({ readLeases: isOn ? 'on' : 'off' });
-  await until('the setting read-leases', SET_WITHIN_MS, async () => {
-    const url = `http://${cluster.httpAddress(await cluster.untilLeader())}/api/v1/config`;
-    const request = { method: 'POST', headers: { 'x-apex-kv': 'config' }, body };
-    const answer = await fetch(url, request).catch(() => null);
-    await answer?.arrayBuffer();
-    return answer?.ok === true;
-  });
-}
+export const setReadLeases = (cluster: Cluster, isOn: boolean): Promise<void> =>
+  changeSettings(cluster, { readLeases: isOn ? 'on' : 'off' });
 
 export const leaseReads = (cluster: Cluster): Promise<number> =>
   sumOf(cluster, 'apex_lease_reads_total', cluster.ids);

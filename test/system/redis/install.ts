@@ -20,6 +20,7 @@ export interface Installed {
   readonly goWriter: string;
   readonly goCounter: string;
   readonly goLogin: string;
+  readonly goFailover: string;
 }
 
 let installed: Promise<Installed> | undefined;
@@ -42,5 +43,6 @@ async function installAll(python: string, go: string): Promise<Installed> {
     goWriter: `${go}redis-clients`,
     goCounter: `${go}counter`,
     goLogin: `${go}login`,
+    goFailover: `${go}failover`,
   };
 }

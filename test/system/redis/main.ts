@@ -3,11 +3,12 @@
  *
  *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-collections] [import-setups]
  *                              [lua] [exporter] [haproxy] [logins] [programs] [changes] [mixed] [valkey]
- *                              [import-fields] [dumps] [rdb-files] [missing]
- *                              [--seed N] [--commands N] [--level N] [--nodes 1|3]
+ *                              [import-fields] [dumps] [rdb-files] [missing] [failover]
+ *                              [--seed N] [--commands N] [--level N] [--nodes 1|3] [--groups N]
  *
  * The differential test sends that many commands at the given level. Without one it sends them at
  * the highest level, and half as many at each released one. One node runs it much faster than three.
+ * Only `failover` takes the number of groups.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -25,6 +26,7 @@ import { changesDifferential } from './changes-differential.ts';
 import { differential } from './differential.ts';
 import { dumps } from './dumps.ts';
 import { exporter } from './exporter.ts';
+import { failover } from './failover.ts';
 import { behindHaproxy } from './haproxy.ts';
 import { importFromRedis } from './import.ts';
 import { importBelowLevel, importCollections } from './import-collections.ts';
@@ -46,6 +48,7 @@ const { values, positionals } = parseArgs({
     commands: { type: 'string', default: '40000' },
     level: { type: 'string' },
     nodes: { type: 'string', default: '3' },
+    groups: { type: 'string', default: '1' },
   },
 });
 
@@ -128,10 +131,11 @@ const PARTS = new Map<string, () => Promise<string>>([
   ['haproxy', () => behindHaproxy(folder)],
   ['logins', () => logins(folder)],
   ['programs', () => programs(folder)],
+  ['failover', () => failover(folder, Number(values.groups))],
 ]);
 
 /** These run beside the other parts. */
-const WITH_OWN_CLUSTER = ['haproxy', 'logins', 'programs'];
+const WITH_OWN_CLUSTER = ['haproxy', 'logins', 'programs', 'failover'];
 
 const names = positionals.length > 0 ? positionals : [...PARTS.keys()];
 if (!names.every((name) => PARTS.has(name))) {

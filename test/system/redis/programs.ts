@@ -30,14 +30,19 @@ const LIBRARIES = [
 ];
 const ACKS_MIN = 20;
 
-class Writer {
+export class Writer {
   readonly prefix: string;
   readonly acknowledged: string[] = [];
   readonly #child: ChildProcess;
   readonly #closed: Promise<unknown>;
   #said = '';
 
-  constructor([program, ...args]: CommandLine, port: number, prefix: string, python: string) {
+  constructor(
+    [program, ...args]: CommandLine,
+    port: number | string,
+    prefix: string,
+    python: string,
+  ) {
     this.prefix = prefix;
     const env = { ...process.env, PYTHONPATH: python };
     this.#child = spawn(program, [...args, `${port}`, prefix], { cwd: CLIENTS, env });
@@ -156,7 +161,10 @@ async function countThrough(cluster: Cluster, program: string, signal: NodeJS.Si
   }
 }
 
-async function checkWrites(cluster: Cluster, { prefix, acknowledged }: Writer): Promise<void> {
+export async function checkWrites(
+  cluster: Cluster,
+  { prefix, acknowledged }: Writer,
+): Promise<void> {
   for (const id of cluster.ids) {
     const connection = connect(cluster.address(id));
     const { items } = await connection.call('MGET', ...acknowledged.map((n) => `${prefix}:${n}`));

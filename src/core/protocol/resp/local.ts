@@ -1,5 +1,5 @@
 /** The rows of commands that a node answers by itself. */
-import type { Arguments } from '../../commands/arguments.ts';
+import { type Arguments, QUOTED_BYTES_MAX } from '../../commands/arguments.ts';
 import { isRetriedByClients } from '../../commands/failures.ts';
 import { error, type Reply, refusal } from '../../commands/replies.ts';
 import { COMMAND, type Command, translated } from '../../commands/row.ts';
@@ -37,4 +37,12 @@ export function refuse(call: Call, { code, text }: Refusal): Reply {
 export function wrongSubcommand(args: Arguments, parent: string): Reply {
   const cause = `unknown subcommand or wrong number of arguments for '${args.quoted(1)}'`;
   return error(`ERR ${cause}. Try ${parent} HELP.`);
+}
+
+export function unknownCommand(args: Arguments): Reply {
+  let words = '';
+  for (let word = 1; word < args.count && words.length < QUOTED_BYTES_MAX; word++) {
+    words += `'${args.quoted(word, QUOTED_BYTES_MAX - words.length)}' `;
+  }
+  return error(`ERR unknown command '${args.quoted(0)}', with args beginning with: ${words}`);
 }

@@ -1,6 +1,7 @@
 /** What the commands that a node answers can ask it. */
 import type { ProcessFacts } from '../../process-facts.ts';
 import { FEATURE_LEVEL_MAX } from '../../settings.ts';
+import { type Directory, NO_DIRECTORY } from './directory.ts';
 import { NO_PUBSUB, type PubSub } from './pubsub.ts';
 import type { RespState } from './state.ts';
 import { NO_WATCHING, type Watching } from './watching.ts';
@@ -12,6 +13,7 @@ export interface Server {
   offeredLevel(): number;
   status(): ServerStatus;
   members(): readonly ListedMember[];
+  readonly directory: Directory;
   readonly pubsub: PubSub;
   readonly watching: Watching;
 }
@@ -25,6 +27,8 @@ export interface ListedMember {
 
 /** The node's client connections. */
 export interface Clients {
+  /** The ids here number one node's connections. Clients see them plus this (directory.ts). */
+  readonly idOffset: number;
   /** Oldest first. */
   list(): ClientStatus[];
   status(id: number): ClientStatus | null;
@@ -108,6 +112,7 @@ export interface ServerStatus {
 
 /** These two are for a protocol machine that runs without a node, as in the self-test. */
 export const NO_CLIENTS: Clients = {
+  idOffset: 0,
   list: () => [],
   status: () => null,
   updateCounts: () => {},
@@ -119,6 +124,7 @@ export const NO_SERVER: Server = {
   level: () => 0,
   offeredLevel: () => FEATURE_LEVEL_MAX,
   members: () => [],
+  directory: NO_DIRECTORY,
   pubsub: NO_PUBSUB,
   watching: NO_WATCHING,
   status: () => ({

@@ -1,5 +1,5 @@
 /** The table of all commands: those on keys, and those that a node answers. */
-import { type Arguments, QUOTED_BYTES_MAX } from '../../commands/arguments.ts';
+import type { Arguments } from '../../commands/arguments.ts';
 import { type CommandIndex, hasArity, indexByLevel } from '../../commands/lookup.ts';
 import { error, type Reply, refusal, wrongArity } from '../../commands/replies.ts';
 import { COMMAND, hasFlag, hasKeys } from '../../commands/row.ts';
@@ -8,12 +8,14 @@ import { FEATURE_LEVEL_MAX } from '../../settings.ts';
 import { ACL_COMMANDS } from './commands/acl.ts';
 import { CHANGES_COMMANDS } from './commands/changes.ts';
 import { CLIENT_COMMANDS } from './commands/clients.ts';
+import { CLUSTER_COMMANDS } from './commands/cluster.ts';
 import { describingCommands } from './commands/command.ts';
 import { CONFIG_COMMANDS } from './commands/config.ts';
 import { CONNECTION_COMMANDS } from './commands/connection.ts';
 import { LATENCY_COMMANDS } from './commands/latency.ts';
 import { LOCAL_MEMBER_COMMANDS } from './commands/members.ts';
 import { MULTI_COMMANDS } from './commands/multi.ts';
+import { SENTINEL_COMMANDS } from './commands/sentinel.ts';
 import {
   EARLIER_COMMANDS,
   LOCAL_SCRIPT_COMMANDS,
@@ -24,7 +26,7 @@ import { SLOWLOG_COMMANDS } from './commands/slowlog.ts';
 import { SUBSCRIBE_COMMANDS } from './commands/subscribe.ts';
 import { TRACKING_COMMANDS } from './commands/tracking.ts';
 import { helpCommands } from './help.ts';
-import type { Answer, AnyCommand } from './local.ts';
+import { type Answer, type AnyCommand, unknownCommand } from './local.ts';
 
 export const COMMANDS: readonly AnyCommand[] = [
   ...STORE_COMMANDS,
@@ -35,6 +37,8 @@ export const COMMANDS: readonly AnyCommand[] = [
   ...CHANGES_COMMANDS,
   ...SERVER_COMMANDS,
   ...REPORT_COMMANDS,
+  ...CLUSTER_COMMANDS,
+  ...SENTINEL_COMMANDS,
   ...LOCAL_SCRIPT_COMMANDS,
   ...CONFIG_COMMANDS,
   ...SLOWLOG_COMMANDS,
@@ -79,12 +83,4 @@ function faultOf(command: AnyCommand, args: Arguments): Reply | null {
   if (!hasArity(command, args)) return wrongArity(command.name);
   const isTooLong = args.count > KEYLESS_WORDS_MAX && !hasKeys(command);
   return isTooLong ? refusal('TRANSACTION_TOO_LARGE') : null;
-}
-
-function unknownCommand(args: Arguments): Reply {
-  let words = '';
-  for (let word = 1; word < args.count && words.length < QUOTED_BYTES_MAX; word++) {
-    words += `'${args.quoted(word, QUOTED_BYTES_MAX - words.length)}' `;
-  }
-  return error(`ERR unknown command '${args.quoted(0)}', with args beginning with: ${words}`);
 }

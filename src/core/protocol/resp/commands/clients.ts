@@ -1,4 +1,4 @@
-/** The commands that list, close and watch this node's clients. */
+/** The commands that list, close and watch clients. LIST and KILL ID may ask other nodes. */
 
 import { mayMonitor } from '../../../access/check.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
@@ -11,13 +11,28 @@ import {
   SYNTAX_ERROR,
 } from '../../../commands/replies.ts';
 import { CONNECTION, LOCAL, NO_KEY, SLOW } from '../../../commands/row.ts';
+import { LEVEL_5 } from '../../../settings.ts';
 import type { Activity } from '../activity/activity.ts';
+import {
+  ALL_NODES,
+  type Answers,
+  type AskingReply,
+  nodeOfClient,
+  type Question,
+} from '../directory.ts';
 import { ADMIN, type Answer, inOrder, localCommands, REVEALS, wrongSubcommand } from '../local.ts';
 import { TOPIC } from '../pubsub.ts';
-import type { ClientStatus } from '../server.ts';
+import type { ClientStatus, Clients } from '../server.ts';
 import type { Call } from '../state.ts';
+import type { Tracking } from '../watching.ts';
 
 type Filter = (client: ClientStatus) => boolean;
+
+/** What LIST can select by. `id` is the one that clients see. */
+type ListFilter = (id: number, isSubscriber: boolean) => boolean;
+
+const NODE_ID_MAX = 0xffff;
+const ID_AND_FLAGS = /^id=(\d+) .*? flags=(\S+)/;
 
 const NOTHING: Reply = () => {};
 
@@ -37,12 +52,18 @@ function flagsOf({ id, resp, isClosing }: ClientStatus, { monitors }: Activity):
   return flags.join('') || 'N';
 }
 
+/** -1: tracking is off. 0: it is not redirected. */
+export function redirectOf(tracking: Tracking | null, { idOffset }: Clients): number {
+  if (tracking === null) return -1;
+  return tracking.redirect === 0 ? 0 : idOffset + tracking.redirect;
+}
+
 /** Redis' fields in Redis' order, without those that describe its sockets and buffers. */
 function describe(client: ClientStatus, activity: Activity): string {
   const { resp, etcd } = client;
   const method = etcd?.method ? `etcd|${etcd.method.toLowerCase()}` : null;
   const fields = {
-    id: client.id,
+    id: activity.clients.idOffset + client.id,
     addr: client.address,
     name: resp?.name ?? '',
     age: Math.floor(client.ageMs / 1000),
@@ -60,7 +81,7 @@ function describe(client: ClientStatus, activity: Activity): string {
     'tot-mem': client.unparsedBytes + (resp?.queue?.bytes ?? 0) + client.unsentBytes,
     cmd: method ?? (activity.counts.commands[client.lastCommand]!.name || 'NULL'),
     user: client.user,
-    redir: resp?.tracking?.redirect ?? -1,
+    redir: redirectOf(resp?.tracking ?? null, activity.clients),
     resp: resp === null ? 0 : 2 + Number(resp.isResp3),
     'lib-name': resp?.libraryName ?? etcd?.protocol ?? '',
     'lib-ver': resp?.libraryVersion ?? '',
@@ -75,30 +96,95 @@ const totalsOf = ({ bytesIn, bytesOut, requests }: ClientStatus): string =>
   `tot-net-in=${bytesIn} tot-net-out=${bytesOut} tot-cmds=${requests}`;
 
 /** No client is a master or a replica. */
-function typeFilter(args: Arguments, word: number): Filter | string {
+function typeFilter(args: Arguments, word: number): ListFilter | string {
   const type = args.oneOf(word, ['NORMAL', 'MASTER', 'REPLICA', 'SLAVE', 'PUBSUB']);
   if (type === null) return `ERR Unknown client type '${args.quoted(word)}'`;
-  return ({ resp }) => type === (resp?.subscriptions ? 'PUBSUB' : 'NORMAL');
+  return (_, isSubscriber) => type === (isSubscriber ? 'PUBSUB' : 'NORMAL');
 }
 
 /** A string is an error. */
-function listFilter(args: Arguments): Filter | string {
-  if (args.count === 2) return () => true;
-  if (args.count === 4 && args.is(2, 'TYPE')) return typeFilter(args, 3);
-  if (args.count === 3 || !args.is(2, 'ID')) return 'ERR syntax error';
+function listFilter(args: Arguments, from: number): ListFilter | string {
+  if (args.count === from) return () => true;
+  if (args.count === from + 2 && args.is(from, 'TYPE')) return typeFilter(args, from + 1);
+  if (args.count === from + 1 || !args.is(from, 'ID')) return 'ERR syntax error';
   const ids = new Set<number | null>();
-  for (let word = 3; word < args.count; word++) ids.add(args.integer(word));
-  return ids.has(null) ? 'ERR Invalid client ID' : ({ id }) => ids.has(id);
+  for (let word = from + 1; word < args.count; word++) ids.add(args.integer(word));
+  return ids.has(null) ? 'ERR Invalid client ID' : (id) => ids.has(id);
+}
+
+/** This node's lines of CLIENT LIST, without their ends. */
+export function clientLines(activity: Activity, filter: ListFilter): string[] {
+  const { clients } = activity;
+  clients.updateCounts();
+  return clients
+    .list()
+    .filter(({ id, resp }) => filter(clients.idOffset + id, Boolean(resp?.subscriptions)))
+    .map((one) => `${describe(one, activity)} ${totalsOf(one)}`);
+}
+
+function filterLines(text: string, filter: ListFilter): string[] {
+  return text.split('\n').filter((line) => {
+    const [, id, flags] = ID_AND_FLAGS.exec(line) ?? [];
+    return flags !== undefined && filter(Number(id), flags.includes('P'));
+  });
+}
+
+const coversCluster = ({ server }: Call): boolean =>
+  server.directory.named().clientList === 'cluster';
+
+const NO_ANSWERS: Answers = new Map();
+
+/** EXEC cannot wait for other nodes. There, a list of all nodes has only this one. */
+function asking(question: Question, reply: (answers: Answers) => Reply): AskingReply {
+  const inExec: Reply = (out, rows) =>
+    question.node === ALL_NODES
+      ? reply(NO_ANSWERS)(out, rows)
+      : out.error('ERR another node cannot be asked inside a transaction');
+  return Object.assign(inExec, { asks: { question, reply } });
+}
+
+const silent = (node: number): Reply => error(`ERR node ${node} does not answer. Try again later.`);
+
+/** `node`: an id or ALL_NODES. Only the latter leaves out a node that does not answer. */
+function listOfNodes({ activity }: Call, node: number, filter: ListFilter): Reply {
+  const own = nodeOfClient(activity.clients.idOffset);
+  const reply = (answers: Answers): Reply => {
+    if (answers.get(node) === null) return silent(node);
+    return (out) => {
+      const lists = [...answers].map(([id, text]) => ({
+        id,
+        lines: filterLines(text ?? '', filter),
+      }));
+      if (node === own || node === ALL_NODES)
+        lists.push({ id: own, lines: clientLines(activity, filter) });
+      lists.sort((left, right) => left.id - right.id);
+      out.verbatim(
+        lists.flatMap(({ id, lines }) => lines.map((it) => `${it} node=${id}\n`)).join(''),
+      );
+    };
+  };
+  return node === own ? reply(NO_ANSWERS) : asking({ node, victim: 0 }, reply);
+}
+
+/** Null: the word names no node. */
+function nodeIn({ args, activity }: Call, word: number): number | null {
+  if (args.is(word, 'ALL')) return ALL_NODES;
+  if (args.is(word, 'THIS')) return nodeOfClient(activity.clients.idOffset);
+  const id = args.integer(word) ?? 0;
+  return id >= 1 && id <= NODE_ID_MAX ? id : null;
 }
 
 const list: Answer = (call) => {
-  const { activity } = call;
-  const filter = listFilter(call.args);
+  const { args, activity, server } = call;
+  const namesNode = args.count >= 4 && args.is(2, 'NODE') && server.offeredLevel() >= LEVEL_5;
+  const node = namesNode ? nodeIn(call, 3) : ALL_NODES;
+  if (node === null) return error("ERR NODE takes a node's id, THIS or ALL");
+  const filter = listFilter(args, namesNode ? 4 : 2);
   if (typeof filter === 'string') return error(filter);
+  if (namesNode || coversCluster(call)) return inOrder(call, listOfNodes(call, node, filter));
   return inOrder(call, (out) => {
-    activity.clients.updateCounts();
-    const clients = activity.clients.list().filter(filter);
-    out.verbatim(clients.map((one) => `${describe(one, activity)} ${totalsOf(one)}\n`).join(''));
+    const lines = clientLines(activity, filter);
+    out.verbatim(lines.map((line) => `${line}\n`).join(''));
   });
 };
 
@@ -112,15 +198,20 @@ const info: Answer = (call, { connection }) => {
 };
 
 /** The filter that starts at `word`. A string is an error. */
-function killFilter({ args, gate }: Call, word: number): Filter | string {
+function killFilter({ args, gate, activity }: Call, word: number): Filter | string {
   const value = args.quoted(word + 1);
   switch (args.oneOf(word, ['ID', 'TYPE', 'ADDR', 'LADDR', 'USER'])) {
     case 'ID': {
       const wanted = args.integer(word + 1) ?? 0;
-      return wanted > 0 ? ({ id }) => id === wanted : 'ERR client-id should be greater than 0';
+      if (wanted <= 0) return 'ERR client-id should be greater than 0';
+      return ({ id }) => activity.clients.idOffset + id === wanted;
     }
-    case 'TYPE':
-      return typeFilter(args, word + 1);
+    case 'TYPE': {
+      const filter = typeFilter(args, word + 1);
+      return typeof filter === 'string'
+        ? filter
+        : ({ id, resp }) => filter(id, Boolean(resp?.subscriptions));
+    }
     case 'ADDR':
       return ({ address }) => address === value;
     case 'LADDR':
@@ -139,6 +230,14 @@ function killAll({ clients }: Activity, filter: Filter, caller: number): number 
   return found.length;
 }
 
+function killElsewhere(victim: number): Reply {
+  const node = nodeOfClient(victim);
+  return asking({ node, victim }, (answers) => {
+    const count = answers.get(node);
+    return count === null ? silent(node) : (out) => out.integer(Number(count === '1'));
+  });
+}
+
 const kill: Answer = (call, { connection }) => {
   const { args, activity } = call;
   if (args.count === 3) {
@@ -150,6 +249,7 @@ const kill: Answer = (call, { connection }) => {
   }
   // As in Redis, the last filter of a kind counts.
   const filters = new Map<string, Filter>([['SKIPME', ({ id }) => id !== connection]]);
+  let victim = 0;
   for (let word = 2; word < args.count; word += 2) {
     if (word + 1 === args.count) return SYNTAX_ERROR;
     const skips = args.is(word, 'SKIPME') ? args.oneOf(word + 1, ['YES', 'NO']) : null;
@@ -157,6 +257,13 @@ const kill: Answer = (call, { connection }) => {
     const filter = skips === null ? killFilter(call, word) : skipMe;
     if (typeof filter === 'string') return error(filter);
     filters.set(args.text(word).toUpperCase(), filter);
+    if (args.is(word, 'ID')) victim = args.integer(word + 1)!;
+  }
+  const node = nodeOfClient(victim);
+  const isElsewhere = node > 0 && node !== nodeOfClient(activity.clients.idOffset);
+  // SKIPME is always among the filters.
+  if (isElsewhere && filters.size === 2 && coversCluster(call)) {
+    return inOrder(call, killElsewhere(victim));
   }
   const matchesAll: Filter = (client) => [...filters.values()].every((test) => test(client));
   return inOrder(call, (out) => out.integer(killAll(activity, matchesAll, connection)));
@@ -170,7 +277,7 @@ const unblock: Answer = (call) => {
   const id = args.integer(2);
   if (id === null) return NOT_AN_INTEGER;
   return inOrder(call, (out) => {
-    const waiting = activity.clients.status(id)?.resp?.waiting;
+    const waiting = activity.clients.status(id - activity.clients.idOffset)?.resp?.waiting;
     out.integer(Number(waiting?.unblock(reason === 'ERROR') ?? false));
   });
 };
@@ -198,11 +305,11 @@ const monitor: Answer = (call, { connection, login }) => {
 // biome-ignore format: a table
 export const CLIENT_COMMANDS = [
   ...localCommands('connection', [
-    ['CLIENT|LIST [TYPE type | ID id [id ...]]', -2, LOCAL | ADMIN | SLOW, NO_KEY, list,
-      "Describes this node's clients"],
+    ['CLIENT|LIST [NODE node] [TYPE type | ID id [id ...]]', -2, LOCAL | ADMIN | SLOW, NO_KEY, list,
+      "Describes the clients of all nodes, or of one"],
     ['CLIENT|INFO', 2, LOCAL, NO_KEY, info, 'Describes the connection'],
     ['CLIENT|KILL [address] [ID id] [ADDR address] [TYPE type] [USER username] [SKIPME <YES | NO>]',
-      -3, LOCAL | ADMIN, NO_KEY, kill, 'Closes connections of this node'],
+      -3, LOCAL | ADMIN, NO_KEY, kill, 'Closes connections of this node, or by ID of any node'],
     ['CLIENT|UNBLOCK id [TIMEOUT | ERROR]', -3, LOCAL | ADMIN, NO_KEY, unblock,
       "Ends the blocking command of one of this node's clients"],
     ['CLIENT|REPLY <ON | OFF | SKIP>', 3, CONNECTION, NO_KEY, reply,

@@ -16,6 +16,7 @@ import {
 import { COMMAND, CONNECTION, CONTROL, LOCAL, NO_KEY } from '../../../commands/row.ts';
 import { type Answer, BEFORE_LOGIN, inOrder, localCommands, SECRET, WAIT } from '../local.ts';
 import type { Call, RespState } from '../state.ts';
+import { isClusterMode } from './cluster.ts';
 import { isInSubscribedMode } from './subscribe.ts';
 
 /** Programs choose commands by the version. This one promises none that are missing here. */
@@ -113,11 +114,12 @@ const hello: Answer = (call, state) => {
   const named = nameWord > 0 ? setName(state, args, nameWord) : OK;
   if (named !== OK) return named;
   state.isResp3 = version === 3;
-  return welcome(version, state.connection);
+  const mode = isClusterMode(call.server) ? 'cluster' : 'standalone';
+  return welcome(version, call.activity.clients.idOffset + state.connection, mode);
 };
 
 const welcome =
-  (version: number, id: number): Reply =>
+  (version: number, id: number, mode: string): Reply =>
   (out) => {
     // Inside EXEC, the version changes in the middle of a reply.
     out.isResp3 = version === 3;
@@ -126,7 +128,7 @@ const welcome =
     out.integer(version);
     out.string('id');
     out.integer(id);
-    for (const text of ['mode', 'standalone', 'role', 'master', 'modules']) out.string(text);
+    for (const text of ['mode', mode, 'role', 'master', 'modules']) out.string(text);
     out.array(0);
   };
 
@@ -168,7 +170,8 @@ const reset: Answer = (call, state) => {
   });
 };
 
-const id: Answer = (_, { connection }) => literal(`:${connection}\r\n`);
+const id: Answer = ({ activity }, { connection }) =>
+  literal(`:${activity.clients.idOffset + connection}\r\n`);
 const getname: Answer = (_, { name }) => (name === '' ? NULL : (out) => out.string(name));
 const setname: Answer = ({ args }, state) => setName(state, args, 2);
 
@@ -199,7 +202,7 @@ export const CONNECTION_COMMANDS = localCommands('connection', [
   ['SELECT database', 2, CONNECTION | COMMAND.SWITCHES, NO_KEY, select, 'Selects a database, 0 to 15'],
   ['QUIT', -1, CONTROL | BEFORE_LOGIN | COMMAND.WHILE_SUBSCRIBED, NO_KEY, quit, 'Closes the connection'],
   ['RESET', 1, CONTROL | BEFORE_LOGIN | COMMAND.WHILE_SUBSCRIBED, NO_KEY, reset, 'Makes the connection like a new one'],
-  ['CLIENT|ID', 2, CONNECTION, NO_KEY, id, "Returns the connection's number"],
+  ['CLIENT|ID', 2, CONNECTION, NO_KEY, id, "Returns the connection's id, which is unique in the cluster"],
   ['CLIENT|GETNAME', 2, CONNECTION, NO_KEY, getname, "Returns the connection's name"],
   ['CLIENT|SETNAME name', 3, CONNECTION, NO_KEY, setname, 'Names the connection'],
   ['CLIENT|SETINFO <LIB-NAME | LIB-VER> value', 4, CONNECTION, NO_KEY, setinfo,

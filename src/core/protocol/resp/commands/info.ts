@@ -1,5 +1,5 @@
 /**
- * INFO. A node with a quorum describes itself as a standalone Redis master, because clients may send
+ * INFO. A node with a quorum describes itself as a Redis master, because clients may send
  * it any command. Figures that we do not have are left out.
  */
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
@@ -14,6 +14,7 @@ import type { Answer } from '../local.ts';
 import { TOPIC } from '../pubsub.ts';
 import type { DatabaseStatus, ServerStatus } from '../server.ts';
 import type { Call } from '../state.ts';
+import { isClusterMode } from './cluster.ts';
 import { REDIS_VERSION } from './connection.ts';
 
 type Fields = Readonly<Record<string, string | number>>;
@@ -40,13 +41,17 @@ function processFields(facts: ProcessFacts | null): Readonly<Record<string, Fiel
   };
 }
 
-function sectionsOf(status: ServerStatus, counts: Counts): Readonly<Record<string, Fields>> {
+function sectionsOf(
+  status: ServerStatus,
+  counts: Counts,
+  isCluster: boolean,
+): Readonly<Record<string, Fields>> {
   const { storeBytes } = status;
   const { Server, Memory, CPU } = processFields(status.process());
   return {
     Server: {
       redis_version: REDIS_VERSION,
-      redis_mode: 'standalone',
+      redis_mode: isCluster ? 'cluster' : 'standalone',
       arch_bits: 64,
       ...Server,
       server_time_usec: status.wallMs * 1000,
@@ -81,7 +86,7 @@ function sectionsOf(status: ServerStatus, counts: Counts): Readonly<Record<strin
     Errorstats: Object.fromEntries(
       [...counts.errors].sort().map(([word, count]) => [`errorstat_${word}`, `count=${count}`]),
     ),
-    Cluster: { cluster_enabled: 0 },
+    Cluster: { cluster_enabled: Number(isCluster) },
     Keyspace: keyspaceOf(status.databases),
   };
 }
@@ -167,7 +172,8 @@ export const info: Answer = (call) => {
       status = { ...status, databases };
     }
     const texts: string[] = [];
-    for (const [title, fields] of Object.entries(sectionsOf(status, activity.counts))) {
+    const sections = sectionsOf(status, activity.counts, isClusterMode(server));
+    for (const [title, fields] of Object.entries(sections)) {
       const isDefault = wantsDefault && title !== 'Commandstats';
       if (!wantsAll && !isDefault && !wanted.has(title.toLowerCase())) continue;
       const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);

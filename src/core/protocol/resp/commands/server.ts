@@ -4,6 +4,7 @@ import { EMPTY_ARRAY, error, NOT_AN_INTEGER, OK, type Reply } from '../../../com
 import { LOCAL, NO_KEY, translated } from '../../../commands/row.ts';
 import { LEVEL_5 } from '../../../settings.ts';
 import { type Answer, localCommands } from '../local.ts';
+import { NO_CLUSTER } from './cluster.ts';
 import { info } from './info.ts';
 
 const NO_SYNC = 'ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.';
@@ -79,8 +80,6 @@ const memoryStats: Answer =
     }
   };
 
-const cluster: Answer = () => error('ERR This instance has cluster support disabled');
-
 const functionFlush: Answer = ({ args }) => {
   const fault = flushFault(args);
   return fault === null ? OK : error(fault);
@@ -104,8 +103,8 @@ export const SERVER_COMMANDS = localCommands('server', [
   ['TIME', 1, LOCAL, NO_KEY, time, "Returns the node's clock"],
   ['WAIT replicas timeout', 3, LOCAL, NO_KEY, wait,
     'Counts the followers that have every acknowledged write'],
-  ['CLUSTER subcommand [argument ...]', -2, LOCAL, NO_KEY, cluster,
-    'Reports that this is not a Redis Cluster'],
+  ['CLUSTER subcommand [argument ...]', -2, LOCAL, NO_KEY, () => NO_CLUSTER,
+    'Fails without the setting cluster-mode'],
   ['MODULE|LIST', 2, LOCAL, NO_KEY, () => EMPTY_ARRAY, 'Returns no modules'],
 ]);
 

@@ -24,6 +24,7 @@ import { type Answer, type AnyCommand, localCommands } from '../local.ts';
 import type { Call, Queue, RespState } from '../state.ts';
 import { PREFIX_BYTES_MAX, type Tracking } from '../watching.ts';
 import { LONG_PREFIX } from './changes.ts';
+import { redirectOf } from './clients.ts';
 
 /** Each is compared with all others. */
 const PREFIXES_MAX = 1024;
@@ -49,10 +50,11 @@ function readOptions({ args, activity }: Call, { connection }: RespState): Optio
       if (options.redirect !== 0) {
         return error('ERR A client can only redirect to a single other client');
       }
-      const id = args.integer(++word);
-      if (id === null) return NOT_AN_INTEGER;
-      // To a user, the connections of other users do not exist.
+      const shown = args.integer(++word);
+      if (shown === null) return NOT_AN_INTEGER;
       const { clients } = activity;
+      const id = shown - clients.idOffset;
+      // To a user, the connections of other users do not exist.
       if (id <= 0 || clients.status(id)?.user !== clients.status(connection)?.user) {
         return error('ERR The client ID you want redirect to does not exist');
       }
@@ -139,7 +141,8 @@ const caching: Answer = ({ args }, { tracking: own }) => {
   return OK;
 };
 
-const getredir: Answer = (_, state) => literal(`:${state.tracking?.redirect ?? -1}\r\n`);
+const getredir: Answer = ({ activity }, { tracking }) =>
+  literal(`:${redirectOf(tracking, activity.clients)}\r\n`);
 
 function flagsOf(own: Tracking | null): string[] {
   if (own === null) return ['off'];
@@ -162,7 +165,7 @@ const trackinginfo: Answer = (call, { tracking: own }) => {
     out.string('flags');
     out.set(flags.length);
     for (const text of [...flags, 'redirect']) out.string(text);
-    out.integer(own?.redirect ?? -1);
+    out.integer(redirectOf(own, call.activity.clients));
     out.string('prefixes');
     out.array(prefixes.length);
     for (const prefix of prefixes) out.string(prefix);

@@ -1,0 +1,148 @@
+/**
+ * With the setting cluster-mode, the cluster looks like a Redis Cluster of one shard (ADR 0069). So a
+ * client that asks every master sees each key once. Any node serves any key, and none says MOVED.
+ */
+import { error, literal, OK, type Reply, refusal } from '../../../commands/replies.ts';
+import { CONNECTION, LOCAL, NO_KEY, translated } from '../../../commands/row.ts';
+import type { RespWriter } from '../../../commands/writer.ts';
+import { LEVEL_5 } from '../../../settings.ts';
+import { KEY_BYTES_MAX } from '../../../types.ts';
+import type { Place, Topology } from '../directory.ts';
+import { type Answer, inOrder, refuse } from '../local.ts';
+import type { Server } from '../server.ts';
+
+const SLOTS = 16_384;
+const OPENING_BRACE = 0x7b;
+const CLOSING_BRACE = 0x7d;
+
+/** Clients that can do both compare this text. */
+export const NO_CLUSTER: Reply = error('ERR This instance has cluster support disabled');
+
+export const isClusterMode = ({ directory }: Server): boolean =>
+  directory.named().clusterMode === 'on';
+
+/** CRC-16/XMODEM of the key, or of its tag. It says nothing about the key's group. */
+export function slotOf(key: Uint8Array): number {
+  const opening = key.indexOf(OPENING_BRACE);
+  const closing = opening < 0 ? -1 : key.indexOf(CLOSING_BRACE, opening);
+  let crc = 0;
+  for (const byte of closing > opening + 1 ? key.subarray(opening + 1, closing) : key) {
+    crc ^= byte << 8;
+    for (let bit = 0; bit < 8; bit++) crc = ((crc << 1) ^ (crc & 0x8000 ? 0x1021 : 0)) & 0xffff;
+  }
+  return crc % SLOTS;
+}
+
+const inClusterMode =
+  (answer: Answer): Answer =>
+  (call, state) =>
+    isClusterMode(call.server) ? answer(call, state) : NO_CLUSTER;
+
+/** A node without a master refuses, so that the client asks another. */
+const describing = (write: (out: RespWriter, topology: Topology, master: Place) => void): Answer =>
+  inClusterMode((call) => {
+    const topology = call.server.directory.topology();
+    const { master } = topology;
+    if (master === null) return refuse(call, { code: 'NO_LEADER', text: null });
+    return inOrder(call, (out) => write(out, topology, master));
+  });
+
+const slots = describing((out, { replicas }, master) => {
+  const places = [master, ...replicas.filter(({ isUp }) => isUp)];
+  out.array(1);
+  out.array(2 + places.length);
+  out.integer(0);
+  out.integer(SLOTS - 1);
+  for (const { host, port, name } of places) {
+    out.array(4);
+    out.string(host);
+    out.integer(port);
+    out.string(name);
+    out.map(0);
+  }
+});
+
+const shards = describing((out, { replicas, offset }, master) => {
+  out.array(1);
+  out.map(2);
+  out.string('slots');
+  out.array(2);
+  out.integer(0);
+  out.integer(SLOTS - 1);
+  out.string('nodes');
+  out.array(1 + replicas.length);
+  for (const place of [master, ...replicas]) {
+    const fields = Object.entries({
+      id: place.name,
+      port: place.port,
+      ip: place.host,
+      endpoint: place.host,
+      role: place === master ? 'master' : 'replica',
+      'replication-offset': offset,
+      health: place.isUp ? 'online' : 'fail',
+    });
+    out.map(fields.length);
+    for (const [name, value] of fields) {
+      out.string(name);
+      if (typeof value === 'number') out.integer(value);
+      else out.string(value);
+    }
+  }
+});
+
+const nodes = describing((out, { self, replicas, epoch }, master) => {
+  const lines = [master, ...replicas].map((place) => {
+    const { id, name, host, port, isUp } = place;
+    const role = place === master ? 'master' : 'slave';
+    const flags = `${id === self.id ? 'myself,' : ''}${role}${isUp ? '' : ',fail'}`;
+    const [follows, range] = place === master ? ['-', ` 0-${SLOTS - 1}`] : [master.name, ''];
+    const link = isUp ? 'connected' : 'disconnected';
+    return `${name} ${host}:${port}@${port} ${flags} ${follows} 0 0 ${epoch} ${link}${range}\n`;
+  });
+  out.verbatim(lines.join(''));
+});
+
+const info = inClusterMode(({ server }) => (out) => {
+  const { master, replicas, epoch } = server.directory.topology();
+  const served = master === null ? 0 : SLOTS;
+  const fields = Object.entries({
+    state: master === null ? 'fail' : 'ok',
+    slots_assigned: SLOTS,
+    slots_ok: served,
+    slots_pfail: 0,
+    slots_fail: SLOTS - served,
+    known_nodes: replicas.length + Number(master !== null),
+    size: 1,
+    current_epoch: epoch,
+    my_epoch: epoch,
+  });
+  out.verbatim(fields.map(([name, value]) => `cluster_${name}:${value}\r\n`).join(''));
+});
+
+const keySlot = inClusterMode(({ args }) =>
+  args.bytes[2]! > KEY_BYTES_MAX
+    ? refusal('KEY_TOO_LARGE')
+    : literal(`:${slotOf(args.view(2))}\r\n`),
+);
+const myId = inClusterMode(
+  ({ server }) =>
+    (out) =>
+      out.string(server.directory.topology().self.name),
+);
+const accept = inClusterMode(() => OK);
+
+// biome-ignore format: a table
+export const CLUSTER_COMMANDS = [
+  ...translated<Answer>('server', LEVEL_5, [
+    ['CLUSTER|SLOTS', 2, LOCAL, NO_KEY, slots, 'Gives all slots to one node, with the others as replicas'],
+    ['CLUSTER|SHARDS', 2, LOCAL, NO_KEY, shards, 'Describes the same as one shard'],
+    ['CLUSTER|NODES', 2, LOCAL, NO_KEY, nodes, 'Describes the same with a line for each node'],
+    ['CLUSTER|INFO', 2, LOCAL, NO_KEY, info, 'Says whether this node knows a master'],
+    ['CLUSTER|KEYSLOT name', 3, LOCAL, NO_KEY, keySlot, 'Returns the slot that a key has in Redis'],
+    ['CLUSTER|MYID', 2, LOCAL, NO_KEY, myId, "Returns this node's name"],
+  ]),
+  ...translated<Answer>('connection', LEVEL_5, [
+    ['READONLY', 1, CONNECTION, NO_KEY, accept, 'Succeeds in cluster mode: every node serves reads'],
+    ['READWRITE', 1, CONNECTION, NO_KEY, accept, 'Succeeds in cluster mode: every node serves writes'],
+  ]),
+];

@@ -1,0 +1,65 @@
+/** What commands ask about the cluster's other nodes. node/directory answers it. */
+import type { Reply } from '../../commands/replies.ts';
+import { type NamedSettings, USUAL_NAMED } from '../../named-settings.ts';
+
+/** A client's id is its node's id times this, plus the number of its connection. */
+export const CLIENT_IDS_PER_NODE = 100_000_000_000;
+
+export const nodeOfClient = (id: number): number => Math.floor(id / CLIENT_IDS_PER_NODE);
+
+/** A node as clients reach it. */
+export interface Place {
+  readonly id: number;
+  /** An IPv6 address has no brackets. */
+  readonly host: string;
+  readonly port: number;
+  /** 40 hex digits, like the name of a node of Redis. */
+  readonly name: string;
+  readonly isUp: boolean;
+}
+
+/** The cluster as one master and its replicas. */
+export interface Topology {
+  readonly self: Place;
+  /** Null: this node cannot name one that serves, so the client should ask another. */
+  readonly master: Place | null;
+  /** All other members, by id. */
+  readonly replicas: readonly Place[];
+  /** The term of group 0, and what this node has applied of it. */
+  readonly epoch: number;
+  readonly offset: number;
+}
+
+export interface Directory {
+  named(): NamedSettings;
+  topology(): Topology;
+  /** A client of Sentinel uses this name, so it must hear when the master changes. */
+  noteService(name: string): void;
+}
+
+export const ALL_NODES = 0;
+
+/** For other nodes: list your clients, or close one. */
+export interface Question {
+  /** An id, or ALL_NODES. */
+  readonly node: number;
+  /** The client to close. 0: the question asks for the list. */
+  readonly victim: number;
+}
+
+/** By node: its text, or null if it has not answered in time. */
+export type Answers = ReadonlyMap<number, string | null>;
+
+/** The node holds it back until others have answered. Inside EXEC it runs as it is. */
+export interface AskingReply extends Reply {
+  readonly asks?: { readonly question: Question; readonly reply: (answers: Answers) => Reply };
+}
+
+const NOWHERE: Place = { id: 0, host: '', port: 0, name: '', isUp: false };
+
+/** For a protocol machine that runs without a node. */
+export const NO_DIRECTORY: Directory = {
+  named: () => USUAL_NAMED,
+  topology: () => ({ self: NOWHERE, master: null, replicas: [], epoch: 0, offset: 0 }),
+  noteService: () => {},
+};

@@ -1,0 +1,54 @@
+/**
+ * The directory tells Redis clients about the other nodes: where they are, which one is the master,
+ * and who is connected there (ADR 0069). None of it is replicated, and nothing else depends on it.
+ *
+ *   topology.ts: master and replicas      cards.ts: what each node tells the others of itself
+ *   polls.ts: CLIENT LIST and KILL        step.ts: messages, timers, and a change of the master
+ */
+import type { NodeId } from '../../base/units.ts';
+import type { Answers, AskingReply, Place, Question } from '../../core/protocol/resp/directory.ts';
+import type { ConnectionId } from '../../ports/net.ts';
+
+/** A request whose reply waits for other nodes. */
+export interface Held {
+  readonly connection: ConnectionId;
+  readonly slot: number;
+  readonly reply: NonNullable<AskingReply['asks']>['reply'];
+}
+
+export interface Poll {
+  readonly question: Question;
+  readonly held: Held[];
+  /** Null for each node that is still awaited. */
+  readonly answers: Map<number, string | null>;
+  /** Null: it waits for an earlier poll with the same question. */
+  sent: { readonly number: number; readonly until: number } | null;
+}
+
+export interface DirectoryState {
+  /** What peers advertise, and when they last said so. */
+  readonly addresses: Map<NodeId, { readonly address: string; at: number }>;
+  /** Names of Sentinel's services, the oldest first: those asked for here, and on any node. */
+  readonly ownServices: Set<string>;
+  readonly services: Set<string>;
+  nextCardAt: number;
+  /** The last leader that this node has known. */
+  announced: Place | null;
+  wasCutOff: boolean;
+  polls: Poll[];
+  pollsSent: number;
+  /** They have their answers, and wait for a turn with room for the reply. */
+  readonly answered: { readonly held: Held; readonly answers: Answers }[];
+}
+
+export const newDirectory = (): DirectoryState => ({
+  addresses: new Map(),
+  ownServices: new Set(),
+  services: new Set(),
+  nextCardAt: 0,
+  announced: null,
+  wasCutOff: true,
+  polls: [],
+  pollsSent: 0,
+  answered: [],
+});

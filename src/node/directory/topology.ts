@@ -1,0 +1,63 @@
+/**
+ * The cluster as clients of Sentinel and of Redis Cluster see it.
+ *
+ * 1. The master is the leader of group 0. All nodes agree on it, and it has a quorum.
+ * 2. During an election a node names itself. It holds requests until there is a leader, while a
+ *    client that was sent to the dead one would use up its retries.
+ * 3. A node that is cut off names none.
+ */
+import { NOBODY, type NodeId } from '../../base/units.ts';
+import { NAMED_BEFORE, type NamedSettings } from '../../core/named-settings.ts';
+import type { Place, Topology } from '../../core/protocol/resp/directory.ts';
+import { clientAddressOf } from '../../core/roster/record.ts';
+import { isLive } from '../../core/swim/state.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
+import { listMembers } from '../membership/changes.ts';
+import { isCutOff } from '../metrics/leader-contact.ts';
+import { redirectAddress } from '../requests/redirect-address.ts';
+import { findGroup, type NodeState } from '../state.ts';
+
+export const namedOf = (node: NodeState): NamedSettings =>
+  findGroup(node, CATALOG_GROUP)?.store.settings?.named ?? NAMED_BEFORE;
+
+/** NOBODY also if its link has broken, which shows a crash long before an election does. */
+export function reachableLeader(node: NodeState): NodeId {
+  const leader = findGroup(node, CATALOG_GROUP)?.raft.leader ?? NOBODY;
+  return leader === node.config.id || node.memberWatch.linksUp.has(leader) ? leader : NOBODY;
+}
+
+function addressOf(node: NodeState, id: NodeId): string {
+  const { config, roster, directory } = node;
+  if (id === config.id) return config.advertised ?? clientAddressOf(roster.addressOf(id) ?? '');
+  return directory.addresses.get(id)?.address ?? redirectAddress(node, id) ?? '';
+}
+
+function isUp(node: NodeState, id: NodeId): boolean {
+  if (id === node.config.id || id === reachableLeader(node)) return true;
+  return node.memberWatch.linksUp.has(id) && isLive(node.swim?.members.get(id)?.state ?? 'alive');
+}
+
+export function placeOf(node: NodeState, id: NodeId): Place {
+  const [, host = '', port = 0] = /^\[?(.*?)\]?:(\d+)$/.exec(addressOf(node, id)) ?? [];
+  const name = `${node.cluster ?? ''}${id.toString(16).padStart(8, '0')}`.padStart(40, '0');
+  return { id, host, port: Number(port), name, isUp: isUp(node, id) };
+}
+
+function masterOf(node: NodeState): NodeId {
+  if (isCutOff(node)) return NOBODY;
+  const leader = reachableLeader(node);
+  return leader === NOBODY && node.stopping === null ? node.config.id : leader;
+}
+
+export function topologyOf(node: NodeState): Topology {
+  const group = findGroup(node, CATALOG_GROUP);
+  const master = masterOf(node);
+  const others = listMembers(node).filter(({ id, state }) => state === 'active' && id !== master);
+  return {
+    self: placeOf(node, node.config.id),
+    master: master === NOBODY ? null : placeOf(node, master),
+    replicas: others.map(({ id }) => placeOf(node, id as NodeId)),
+    epoch: group?.raft.currentTerm ?? 0,
+    offset: group?.store.appliedIndex ?? 0,
+  };
+}

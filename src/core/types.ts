@@ -192,6 +192,8 @@ export const STATUS = {
   DISK_FULL: 42,
   /** The group is closed by a restore, and the request is not one of that restore. */
   RESTORING: 43,
+  /** The group follows another server, and the write is not one of its importer. */
+  READ_ONLY: 44,
   /** A write of etcd's API was refused. The value tells why. */
   ETCD_ERROR: 48,
 } as const;

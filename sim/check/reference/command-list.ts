@@ -134,8 +134,11 @@ export function runCommandList(draft: Draft, list: TextCommandList): Answer {
   if (failed >= 0) return answer(STATUS.CONDITION_FAILED, revisions[failed], bigEndian(failed, 4));
   const replies = commands.map(({ database, protocol, words }) => {
     draft.database = database;
-    return replyTo(draft, words, protocol);
+    const reply = replyTo(draft, words, protocol);
+    draft.skipsRest ||= draft.isStrict && reply.startsWith('-');
+    return reply;
   });
+  if (draft.isStrict && draft.skipsRest) draft.undo();
   if (asksForKeys) replies.push(encode(draft.readKeys, 2));
   draft.request.hasMargin ||= commands.every(({ words }) => rowOf(words)!.access !== 'write');
   const isTouched = conditions.some(

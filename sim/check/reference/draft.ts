@@ -24,6 +24,8 @@ export interface Before {
   readonly keys: KeySpace;
   readonly etcd: { readonly isEmpty: boolean };
   readonly time: number;
+  /** The time by which deadlines are judged. */
+  readonly expiryTime: number;
   readonly revision: number;
   readonly clockOffset: number;
   readonly group: number;
@@ -44,6 +46,8 @@ export class Draft {
   isInScript = false;
   /** A guard has failed. */
   skipsRest = false;
+  /** An error reply undoes the request. */
+  isStrict = false;
   /** The leases that have left their keys. */
   readonly ended: { readonly database: number; readonly old: StoredKey }[] = [];
   /** The revision of every changed key. */
@@ -77,8 +81,9 @@ export class Draft {
     return keys.databases.slice(0, DATABASES).every(({ size }) => size === 0) && etcd.isEmpty;
   }
 
+  /** The time by which deadlines are judged. */
   get time(): number {
-    return this.#before.time;
+    return this.#before.expiryTime;
   }
 
   get clockMs(): number {
@@ -123,7 +128,7 @@ export class Draft {
   /** Null if the key is missing or has expired. */
   find(key: string, database = this.database): StoredKey | null {
     const stored = this.#before.keys.databases[database]!.get(key);
-    return stored === undefined || endOf(stored) < this.#before.time ? null : stored;
+    return stored === undefined || endOf(stored) < this.time ? null : stored;
   }
 
   /** The value of a key that can only hold a string. */
@@ -172,7 +177,7 @@ export class Draft {
   /** A deadline that is not in the future deletes the key. Returns whether anything changed. */
   putUntil(key: string, value: Value, deadline: number): boolean {
     this.#written.push({ database: this.database, key });
-    if (deadline <= this.#before.time) return this.remove(key);
+    if (deadline <= this.time) return this.remove(key);
     this.put(key, value, deadline);
     return true;
   }
@@ -212,7 +217,7 @@ export class Draft {
 
   /** The remaining time, as the options GT and LT compare it. */
   remaining(deadline: number, isInSeconds: boolean): number {
-    const ms = deadline - this.#before.time;
+    const ms = deadline - this.time;
     if (ms <= 0) return -1;
     return isInSeconds && ms !== NEVER ? Number((BigInt(ms) + 500n) / 1000n) : ms;
   }

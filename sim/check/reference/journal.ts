@@ -35,7 +35,7 @@ export class Journal {
       this.#revisions.set(store.revision + 1, noted);
       const name = `${place.database} ${place.key}`;
       const { old } = noted.keys.get(name) ?? { old: before };
-      const wasExpired = old !== null && (isExpiry || endOf(old) < store.time);
+      const wasExpired = old !== null && (isExpiry || endOf(old) < store.expiryTime);
       if (old === stored) noted.keys.delete(name);
       else noted.keys.set(name, { ...place, old, stored, wasExpired });
       noted.sizes[place.database] = store.keys.databases[place.database]!.size;

@@ -52,7 +52,7 @@ function checkOpen(state: StoreState, reference: ReferenceStore): void {
   const used = [...databases.keys()].filter((database) => databases[database]!.size > 0);
   const database = used[(state.appliedIndex >>> 1) % used.length] ?? 0;
   const keys = databases[database]!;
-  const { time } = reference;
+  const time = reference.expiryTime;
   const isPresent = (stored: StoredKey): boolean => endOf(stored) >= time;
   const asked = [...keys.keys()].slice(0, KEYS_MAX);
   const gets = [...asked, ABSENT].map((key) =>

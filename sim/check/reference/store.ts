@@ -35,6 +35,7 @@ import { runTransaction } from './transaction.ts';
 import { transactionOf } from './transaction-payload.ts';
 import { type Calculated, integerSum, overwritten } from './values.ts';
 import { attemptIn, refusalOf } from './words/backup.ts';
+import { fenceRefusalOf, isFollowing } from './words/follow.ts';
 import type { HashValue } from './words/hash-value.ts';
 
 const RESULT_BYTES_MAX = 15 * 1024 * 1024;
@@ -43,6 +44,7 @@ const LEASE_STEP_MS_MAX = 2000;
 const ABSENT = 0xffff_ffff;
 const MALFORMED = answer(STATUS.MALFORMED);
 const RESTORING = answer(STATUS.RESTORING);
+const READ_ONLY = answer(STATUS.READ_ONLY);
 
 interface Stamped {
   readonly term: number;
@@ -87,7 +89,7 @@ export class ReferenceStore {
     if (this.#isNew(term)) this.#isTermFresh = this.settings.featureLevel >= LEVEL.FIVE;
     this.#term = term;
     this.time = stamp;
-    const due = this.keys.expired(stamp);
+    const due = this.keys.expired(this.expiryTime);
     let left = this.#expiredPerEntryMax;
     for (const place of due)
       if (left > 0) left -= this.#expireFields(place, left) || this.#expire(place);
@@ -156,6 +158,14 @@ export class ReferenceStore {
     return attemptIn(this.keys) !== null;
   }
 
+  get isFollowing(): boolean {
+    return isFollowing(this.keys);
+  }
+
+  get expiryTime(): number {
+    return this.isFollowing ? 0 : this.time;
+  }
+
   /** The result of a GET at the current log time. */
   get(key: string, database = 0): Answer {
     if (this.isRestoring) return RESTORING;
@@ -211,6 +221,7 @@ export class ReferenceStore {
     switch (operation) {
       case OPERATION.TRANSACTION: {
         if (this.isRestoring) return RESTORING;
+        if (this.isFollowing) return READ_ONLY;
         const transaction = transactionOf(value);
         if (transaction === null) return MALFORMED;
         return this.#write(command, (draft) => runTransaction(draft, transaction));
@@ -219,7 +230,7 @@ export class ReferenceStore {
         const list = commandListOf(value, this.settings.featureLevel);
         if (list === null) return MALFORMED;
         const lines = list.commands.map(({ words }) => words);
-        const refusal = refusalOf(this.keys, lines);
+        const refusal = refusalOf(this.keys, lines) ?? fenceRefusalOf(this.keys, lines, mayWrite);
         if (refusal !== null) return answer(refusal);
         return this.#write(command, (draft) => runCommandList(draft, list));
       }
@@ -240,6 +251,7 @@ export class ReferenceStore {
         return MALFORMED;
       default:
         if (this.isRestoring) return RESTORING;
+        if (this.isFollowing) return READ_ONLY;
         if (operation === OPERATION.COMPARE_AND_SWAP && splitSwap(value) === null) return MALFORMED;
         this.#removeIfExpired(command);
         return this.#write(command, (draft) => runOnKey(draft, command));

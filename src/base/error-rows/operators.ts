@@ -147,6 +147,11 @@ export const NODES = {
 
 /** Backup and restore. */
 export const BACKUPS = {
+  READ_ONLY: notApplied(
+    EXIT.UNAVAILABLE,
+    'The cluster follows another server, and takes no other writes.',
+    'Write to that server, or cut over with `kv import --cut-over`.',
+  ),
   RESTORING: notApplied(
     EXIT.UNAVAILABLE,
     'A restore is awaited, is filling the cluster, or was interrupted. Clients are refused until one ends.',

@@ -28,6 +28,8 @@ export interface WholeGroup {
   /** The stored keys of all databases that have not expired, and etcd's. */
   countKeys(): Generator<void, number, void>;
   flushAll(): void;
+  /** If this command or a later one of the request fails, the request changes nothing. */
+  undoOnError(): void;
   /** The request's revision becomes higher than this. */
   raiseRevision(floor: number): void;
   /** Both act on etcd's keys at once, not on the draft. They return why they cannot, or null. */
@@ -52,7 +54,7 @@ function setRecord(keys: KeySpace, record: string): void {
   keys.replace(keys.catalog(RESTORE_RECORD), latin1Bytes(record));
 }
 
-const inGroup =
+export const inGroup =
   (run: Run): Run =>
   (args, keys, out) =>
     args.integer(2) === keys.group.id ? run(args, keys, out) : out.error('ERR no such group');

@@ -40,7 +40,7 @@ export const COMMAND = {
   CATALOG: 1 << 20,
   /** It runs other commands, so its log entry carries the caller's rights. Replicated. */
   SCRIPT: 1 << 21,
-  /** It is a step of a restore, and runs in the group that word 2 names. Replicated. */
+  /** It is a step of a restore or a move, and runs in the group that word 2 names. Replicated. */
   RESTORES: 1 << 27,
   /** With RESTORES: other commands may follow it, and write to the group that is being restored. */
   FILLS: 1 << 29,
@@ -240,6 +240,11 @@ export interface Traits {
    * `keeps` that in word 1 while there is room, or `clears` all.
    */
   readonly scriptCache: 'pins' | 'keeps' | 'clears' | null;
+  /**
+   * With RESTORES: it runs in a group that refuses writes (store/fence.ts). The commands after it act
+   * on that group alone.
+   */
+  readonly passesFence: boolean;
   /** The record of the catalog that it may change, for those that a node guards. */
   readonly record: 'users' | 'members' | 'group-settings' | 'placement' | null;
 }
@@ -267,6 +272,7 @@ const USUAL: Traits = {
   keysAtLevel4: null,
   side: null,
   scriptCache: null,
+  passesFence: false,
   record: null,
 };
 

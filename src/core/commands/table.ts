@@ -11,6 +11,7 @@ import { SET_TYPE_COMMANDS } from './collections/sets.ts';
 import { SORT_COMMANDS } from './collections/sort.ts';
 import { DUMP_COMMANDS } from './dump/table.ts';
 import { EXPIRY_COMMANDS } from './expiry.ts';
+import { FOLLOW_COMMANDS } from './follow.ts';
 import { FUNCTION_COMMANDS } from './functions/table.ts';
 import { GEO_MEMBER_COMMANDS } from './geo/members.ts';
 import { GEO_SEARCH_COMMANDS } from './geo/search.ts';
@@ -68,6 +69,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...MEMBER_COMMANDS,
   ...GROUP_COMMANDS,
   ...BACKUP_COMMANDS,
+  ...FOLLOW_COMMANDS,
   ...NOTIFICATION_COMMANDS,
   ...SCRIPT_COMMANDS,
   ...FUNCTION_COMMANDS,

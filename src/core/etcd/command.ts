@@ -59,6 +59,8 @@ export function errorOfResult(status: number, value: Uint8Array): EtcdError | nu
       return ETCD_ERROR.RESULT_DROPPED;
     case STATUS.RESTORING:
       return ETCD_ERROR.RESTORING;
+    case STATUS.READ_ONLY:
+      return ETCD_ERROR.READ_ONLY;
     default:
       return ETCD_ERROR.NOT_CAPABLE;
   }

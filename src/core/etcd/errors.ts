@@ -64,6 +64,7 @@ export const ETCD_ERROR = {
     'the request took effect, but its reply is too large; read the keys separately',
   ),
   RESTORING: ours(GRPC.UNAVAILABLE, 'the cluster is being restored; wait until that ends'),
+  READ_ONLY: ours(GRPC.FAILED_PRECONDITION, 'the cluster follows another server; cut over first'),
   STREAM_ORDER: {
     code: GRPC.UNIMPLEMENTED,
     text: 'RangeStream does not support custom sort orders',

@@ -95,7 +95,7 @@ export function applyEntry(
   state.budget.spent += WORK.KEY + entry.length;
   reportTo(state, out);
   advanceTime(state, header);
-  const expired = removeExpiredKeys(state, 0);
+  const expired = state.fence.holdsExpiry ? 0 : removeExpiredKeys(state, 0);
   expireSessions(state);
   dropSilentValues(state);
   if (header.kind === ENTRY_KIND.CONFIGURATION) applyConfiguration(state, entry);
@@ -175,6 +175,7 @@ function advanceTime(state: StoreState, { stamp, term }: EntryHeader): void {
   state.logTime = stamp;
   if (hasLeaseClock(state)) state.leaseClock.advance(elapsed, term !== state.appliedTerm);
   setEntryTime(state.scratch.transaction, stamp);
+  if (state.fence.holdsExpiry) state.scratch.transaction.logTime = 0;
   if (settings === null || settings.featureLevel < SESSIONS_LEVEL) {
     sessions.time = stamp;
   } else {

@@ -15,6 +15,7 @@ import { CHANGE, type ChangedKey } from './change-lane.ts';
 import { dropTree } from './collections/garbage.ts';
 import { rootsOfTyped } from './collections/typed-value.ts';
 import { newTable } from './databases.ts';
+import { loadFence } from './fence.ts';
 import { isReporting, reportRemoval, reportWrite } from './reports.ts';
 import type { Session } from './sessions/sessions.ts';
 import type { StoreState } from './state.ts';
@@ -206,6 +207,7 @@ export function replaceTables(state: StoreState, tables: Table[]): void {
   state.tables = tables;
   state.table = tables[0]!;
   state.indexes.load();
+  loadFence(state);
 }
 
 /** Queues a table to be freed incrementally. */

@@ -63,7 +63,9 @@ export function execute(
   if (isHolding && view.operation !== OPERATION.COMMANDS) releaseKey(state);
   if (!isWellFormed(view)) pushStatus(lane, STATUS.MALFORMED);
   else if (isRestoring(state) && usesDatabase(view.operation)) pushStatus(lane, STATUS.RESTORING);
-  else if (view.database === 0 || !usesDatabase(view.operation) || !isAtCommandsLevel(state)) {
+  else if (state.fence.refusesWrites && usesDatabase(view.operation)) {
+    pushStatus(lane, STATUS.READ_ONLY);
+  } else if (view.database === 0 || !usesDatabase(view.operation) || !isAtCommandsLevel(state)) {
     executeSelected(state, bytes, view, lane);
   } else if (view.database >= DATABASES) pushStatus(lane, STATUS.MALFORMED);
   else {

@@ -50,7 +50,8 @@ export function expiringKeys({ tables }: StoreState): number {
 }
 
 /** The same for the records whose deadline has passed at `time`, up to `most`. */
-export function countExpired({ tables }: StoreState, time: number, most: number): number {
+export function countExpired({ tables, fence }: StoreState, time: number, most: number): number {
+  if (fence.holdsExpiry) return 0;
   let expired = 0;
   for (const table of tables) {
     expired += table.expiredFields + table.countExpired(time, most - expired);

@@ -157,6 +157,10 @@ export function beginReads(
     const now = Math.max(transaction.now, times.sentAt);
     state.leaseClock.lookAhead({ logTime: state.logTime, now }, times.term > state.appliedTerm);
   }
+  if (state.fence.holdsExpiry) {
+    transaction.logTime = 0;
+    transaction.sentAt = 0;
+  }
   continueReads(state, new ReadCursor(batch), lane);
 }
 

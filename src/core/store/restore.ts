@@ -53,13 +53,19 @@ function readRestore(state: StoreState): void {
 /** The status that refuses the payload in [at, end), which `list` has validated, or OK. */
 export function admitWords(state: StoreState, list: ListReader, at: number, end: number): number {
   if ((list.flags & COMMAND.RESTORES) === 0) {
-    return (list.flags & COMMAND.CATALOG) === 0 && isRestoring(state)
-      ? STATUS.RESTORING
-      : STATUS.OK;
+    if ((list.flags & COMMAND.CATALOG) !== 0) return STATUS.OK;
+    if (isRestoring(state)) return STATUS.RESTORING;
+    const isRefused = state.fence.refusesWrites && (list.flags & COMMAND.WRITES) !== 0;
+    return isRefused ? STATUS.READ_ONLY : STATUS.OK;
   }
   list.begin(list.bytes, at, end);
   list.skipConditions();
-  if (!hasFlag(list.next(), COMMAND.FILLS)) return list.commands > 1 ? STATUS.MALFORMED : STATUS.OK;
+  const first = list.next();
+  const leads = hasFlag(first, COMMAND.FILLS);
+  if (!leads && list.commands > 1) return STATUS.MALFORMED;
+  if (first.passesFence) return isRestoring(state) ? STATUS.RESTORING : STATUS.OK;
+  if (state.fence.refusesWrites) return STATUS.READ_ONLY;
+  if (!leads) return STATUS.OK;
   const isCurrent = isRestoring(state) && state.restore.attempt === attemptIn(list.args);
   return isCurrent ? STATUS.OK : STATUS.RESTORING;
 }
@@ -100,6 +106,10 @@ export class DraftGroup implements WholeGroup {
 
   flushAll(): void {
     this.#draft.flushAll();
+  }
+
+  undoOnError(): void {
+    this.#state.scratch.transaction.progress.isStrict = true;
   }
 
   raiseRevision(floor: number): void {

@@ -21,6 +21,7 @@ import { Pages } from './collections/page-table.ts';
 import { Sum } from './digest.ts';
 import { EndedLeases } from './ended-leases.ts';
 import type { EtcdSpace } from './etcd/space.ts';
+import type { Fence } from './fence.ts';
 import type { History } from './history.ts';
 import { KeyIndexes } from './indexes/key-indexes.ts';
 import { LeaseClock } from './lease-clock.ts';
@@ -170,6 +171,7 @@ export interface StoreState {
   /** Advances whenever the catalog may have changed. */
   catalogChanges: number;
   readonly restore: RestoreView;
+  readonly fence: Fence;
   /** Snapshots begun so far. */
   snapshotCount: number;
   /** The snapshot was abandoned since the last slice. */
@@ -323,6 +325,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     expiredKeys: 0,
     catalogChanges: 0,
     restore: { changes: 0, attempt: null },
+    fence: { refusesWrites: false, holdsExpiry: false },
     snapshotCount: 0,
     snapshotAbandoned: false,
     loading: null,
@@ -407,7 +410,8 @@ export function storedBytes({ tables }: Tables): number {
 }
 
 /** The earliest deadline of a key or lease: once the stamp is past it, an entry would remove something. */
-export function earliestDeadline({ tables, etcd, leaseClock }: StoreState): number {
+export function earliestDeadline({ tables, etcd, leaseClock, fence }: StoreState): number {
+  if (fence.holdsExpiry) return Number.POSITIVE_INFINITY;
   let earliest =
     etcd === null ? Number.POSITIVE_INFINITY : leaseClock.inLogTime(etcd.leaseDeadline);
   for (const table of tables) earliest = Math.min(earliest, table.earliestDeadline());

@@ -113,6 +113,6 @@ function copyLibraries(node: NodeState, group: Group, catalog: Group): void {
   // A paused job may have stored only a part of its change.
   if (!hasLevel || node.pausedJob !== null || !mayProposeOwn(group)) return;
   const revision = librariesRevision(catalog.store);
-  if (revision <= adoptedRevision(store) || isRestoring(store)) return;
+  if (revision <= adoptedRevision(store) || isRestoring(store) || store.fence.refusesWrites) return;
   proposeOwn(node, group, commandToAdopt(revision, storedLibraries(catalog.store)));
 }

@@ -92,6 +92,8 @@ export class Summary {
   readonly #estimator = new Estimator();
   #source: Uint8Array = NO_BYTES;
   #ring: Ring | null = null;
+  /** An earlier command has named the only group that the later ones act on. */
+  #isConfined = false;
 
   /** The words of `command`, and the protocol of its reply. */
   get args(): Arguments {
@@ -194,6 +196,7 @@ export class Summary {
     this.#ring = ring;
     if (ring === null) return;
     this.keys.begin(NO_BYTES);
+    this.#isConfined = false;
     this.watched = 0;
     this.owner = NO_OWNER;
     this.fallback = CATALOG_GROUP;
@@ -298,6 +301,8 @@ export class Summary {
     this.growth += KEY_OVERHEAD_BYTES * (args.count >>> 1);
     if ((flags & COMMAND.EXPANDS) !== 0) this.growth += VALUE_BYTES_MAX;
     if (this.#ring === null) return;
+    if (this.#isConfined) return void someKey(command, args, this.#noteWord);
+    this.#isConfined = command.passesFence;
     if (command.scriptCache !== null) this.#noteScript(command, args);
     if (command.split === 'to-all' && command.merge === 'sum') this.counting++;
     if (this.#spansGroups(command, args)) this.spanning++;

@@ -166,18 +166,18 @@ const restore: Run = (draft, key, timeWord, payload, ...rest) => {
     throw new ErrorReply('BUSYKEY Target key name already exists.');
   }
   const time = integer(timeWord);
+  // A group that follows another server judges no time as past.
+  const now = draft.time === 0 ? -1 : draft.clockMs;
   if (time < 0n) fail('Invalid TTL value, must be >= 0');
   const read = partsOf(bytesOf(payload)) ?? fail('DUMP payload version or checksum are wrong');
   if (typeof read === 'string' || read.parts.length === 0) fail(BAD_FORMAT);
   const { type } = read;
-  const parts = read.parts.filter(
-    (it) => it.kind !== 'field' || (it.expiresAtMs ?? NEVER) > draft.clockMs,
-  );
+  const parts = read.parts.filter((it) => it.kind !== 'field' || (it.expiresAtMs ?? NEVER) > now);
   const names = new Set(parts.map(wordOf));
   if (type !== 'list' && type !== 'stream' && names.size < parts.length) fail(BAD_FORMAT);
   const isAbsolute = options.has('ABSTTL');
   draft.remove(key);
-  if (time > 0n && isAbsolute && time <= draft.clockMs) return OK;
+  if (time > 0n && isAbsolute && time <= now) return OK;
   fill(draft, key, type, parts);
   const stored = draft.find(key);
   if (time > 0n && stored !== null) draft.put(key, stored.value, draft.deadline(time, isAbsolute));

@@ -14,6 +14,7 @@ import { BITMAP_ROWS } from './bitmaps.ts';
 import { DUMP_ROWS } from './dump.ts';
 import { EXPIRY_ROWS } from './expiry.ts';
 import { FIELD_EXPIRY_ROWS } from './field-expiry.ts';
+import { FOLLOW_ROWS } from './follow.ts';
 import { GEO_ROWS } from './geo.ts';
 import { GROUP_ROWS } from './groups.ts';
 import { HASH_ROWS } from './hashes.ts';
@@ -80,6 +81,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...MEMBER_ROWS,
     ...GROUP_ROWS,
     ...BACKUP_ROWS,
+    ...FOLLOW_ROWS,
     ...NOTIFICATION_ROWS,
   }).map(([name, [arity, access, run, level = LEVEL.COMMANDS]]) => [
     name,

@@ -51,7 +51,7 @@ function readMs(args: Arguments, { word, unit }: Time): number | string {
 const deadlineIn = (fields: ExpiringFields, { expiry }: TimeUnit, ms: number): number =>
   expiry === EXPIRY.AT
     ? fields.deadlineAt(ms)
-    : Math.min(fields.times.logTime + ms, Number.MAX_SAFE_INTEGER);
+    : Math.min(fields.times.now + ms, Number.MAX_SAFE_INTEGER);
 
 const isPast = ({ times }: ExpiringFields, deadline: number): boolean => deadline <= times.logTime;
 

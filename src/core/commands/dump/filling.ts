@@ -40,7 +40,8 @@ export class Filling {
   };
 
   #addField({ name, value, expiresAtMs }: Field): void {
-    if (expiresAtMs !== null && expiresAtMs <= this.#keys.clockMs) return;
+    const keys = this.#keys;
+    if (expiresAtMs !== null && expiresAtMs <= keys.clockMs && !keys.holdsExpiry) return;
     expect(this.collection.cells.add(spanOf(name), spanOf(value)), TWICE);
     if (expiresAtMs !== null) this.collection.withDeadlines().expireAt(spanOf(name), expiresAtMs);
   }

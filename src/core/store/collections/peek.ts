@@ -20,7 +20,8 @@ export function peekCollection(state: StoreState, database: number, key: Span): 
   if (table?.locate(key.source, key.at, key.at + key.bytes) !== true) return null;
   const record = newRecordView();
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
-  if (hasPassed(state.leaseClock.deadlineOf(record), state.logTime)) return null;
+  const time = state.fence.holdsExpiry ? 0 : state.logTime;
+  if (hasPassed(state.leaseClock.deadlineOf(record), time)) return null;
   const { bytes, valueAt, valueBytes } = record;
   if (!record.isTyped) return { type: TYPE.STRING, count: 0, bytes: valueBytes };
   const count = countOfTyped(bytes, valueAt);

@@ -51,7 +51,7 @@ export class StoreCall implements ScriptCall, KeySpace {
   isInScript = false;
   /** A script's command has the flag PAGED. */
   isPaged = false;
-  /** A guard has failed. */
+  /** A guard has failed, or any command of a strict request. */
   skipsRest = false;
   clockMs = 0;
   level = 0;
@@ -112,6 +112,10 @@ export class StoreCall implements ScriptCall, KeySpace {
 
   get isOnlyGroup(): boolean {
     return this.state.settings!.groupCount === 1;
+  }
+
+  get holdsExpiry(): boolean {
+    return this.state.fence.holdsExpiry;
   }
 
   get mayReadAll(): boolean {
@@ -307,7 +311,7 @@ export class StoreCall implements ScriptCall, KeySpace {
   }
 
   expireIn(key: StringKey, ms: number): void {
-    const deadline = Math.min(this.#draft.logTime + ms, Number.MAX_SAFE_INTEGER);
+    const deadline = Math.min(this.#draft.now + ms, Number.MAX_SAFE_INTEGER);
     this.#draft.setDeadline(key as DraftKey, deadline);
   }
 

@@ -16,6 +16,7 @@ import {
   takeRecord,
 } from '../changes.ts';
 import { select } from '../databases.ts';
+import { loadFence } from '../fence.ts';
 import type { StoreState } from '../state.ts';
 import type { TxContext } from './context.ts';
 import type { Draft, DraftKey } from './draft.ts';
@@ -118,7 +119,10 @@ function commitKeys(state: StoreState, draft: Draft): boolean {
   while (draft.committedCount < draft.changedCount) {
     const key = draft.changed[draft.committedCount++]!;
     commitKey(state, draft, key);
-    if (key.database === CATALOG) state.indexes.follow();
+    if (key.database === CATALOG) {
+      state.indexes.follow();
+      loadFence(state);
+    }
     if (state.budget.isSpent) break;
   }
   return draft.committedCount === draft.changedCount;

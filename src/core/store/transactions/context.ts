@@ -31,7 +31,7 @@ export interface TxContext {
   readonly runaways: Set<string>;
   /** The time that TTL counts from. Between entries it is later than log time. */
   now: number;
-  /** As in ReadTimes. */
+  /** As in ReadTimes. Both are 0 while the fence holds back expiry. */
   logTime: number;
   sentAt: number;
 }

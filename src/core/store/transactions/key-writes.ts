@@ -80,11 +80,11 @@ function set(context: TxContext, key: DraftKey): void {
 }
 
 /** A relative time counts from the entry's stamp, which is the same on every replica. */
-function deadlineOf({ command, draft }: TxContext): number {
+function deadlineOf({ command, draft, now }: TxContext): number {
   const { expiry, number } = command;
   if (expiry === EXPIRY.NONE) return NO_DEADLINE;
   if (expiry === EXPIRY.AT) return Math.min(number + draft.clockOffset, Number.MAX_SAFE_INTEGER);
-  return draft.logTime + Math.min(number, Number.MAX_SAFE_INTEGER - draft.logTime);
+  return now + Math.min(number, Number.MAX_SAFE_INTEGER - now);
 }
 
 function expireIf(context: TxContext, key: DraftKey, isAllowed: boolean, deadline: number): void {

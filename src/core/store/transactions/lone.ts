@@ -39,6 +39,7 @@ export function tryLone(
   const refused = view.operation === OPERATION.READ_COMMANDS ? SPECIAL | COMMAND.WRITES : SPECIAL;
   if (command === null || (command.flags & refused) !== 0) return false;
   if (command.level > state.settings!.featureLevel || isRestoring(state)) return false;
+  if (state.fence.refusesWrites && (command.flags & COMMAND.WRITES) !== 0) return false;
   const isShort = isOnOneKey(command) && state.notifier === null;
   if (draft.held !== null) {
     if (isShort && claimKey(draft.held, list)) draft.held = null;

@@ -25,6 +25,10 @@ export class Progress {
   /** All commands so far that write have the flag FREES. */
   onlyFrees = false;
   commandsLeft = 0;
+  /** An error reply ends the request, and undoes it. */
+  isStrict = false;
+  /** Where the reply of the running command starts. */
+  replyAt = 0;
   /** Writes the reply of the command whose steps are running. */
   reply: Reply | null = null;
   /** The command that has paused, if it has no steps. */
@@ -37,6 +41,7 @@ export class Progress {
     this.skipped = 0;
     this.isWords = isWords;
     this.mustNotGrow = false;
+    this.isStrict = false;
     this.onlyFrees = isWords;
   }
 }

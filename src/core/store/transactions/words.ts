@@ -33,6 +33,7 @@ import {
 } from './run.ts';
 
 const NONE = new Uint8Array(0);
+const MINUS = 0x2d;
 
 /** Starts the COMMANDS or READ_COMMANDS that `view` describes. Unless it pauses, its result is pushed. */
 export function runWords(
@@ -123,6 +124,11 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
   if (progress.phase !== PHASE.COMMIT) {
     const run = runCommands(context);
     if (run === RUN.PAUSED) return false;
+    if (progress.isStrict && context.call.skipsRest && run === RUN.DONE) {
+      draft.isChanged = false;
+      pushReplies(context, lane);
+      return true;
+    }
     draft.hasMargin ||= progress.onlyFrees;
     if (!mayCommit(state, run, lane)) return true;
   }
@@ -157,6 +163,7 @@ function runCommands(context: TxContext): number {
   for (; progress.commandsLeft > 0; progress.commandsLeft--) {
     if (progress.reply === null && progress.job === null) {
       if (budget.isSpent) return RUN.PAUSED;
+      progress.replyAt = out.arena.used - out.arena.start;
       beginCommand(context);
       if (call.payload.used > TX_BYTES_MAX) return RUN.TOO_LARGE;
     }
@@ -173,6 +180,9 @@ function runCommands(context: TxContext): number {
       progress.reply = null;
     }
     if (!endCommand(context)) return RUN.TOO_LARGE;
+    if (progress.isStrict) {
+      call.skipsRest ||= out.arena.bytes[out.arena.start + progress.replyAt] === MINUS;
+    }
   }
   if (call.readKeys === null) return RUN.DONE;
   call.readKeys.write(out);

@@ -1,0 +1,131 @@
+/**
+ * The commands with which `kv import --follow` keeps a group equal to another server (ADR 0073).
+ * Word 2 of each is the group.
+ *
+ * The group's record `follow` has the phase, the importer's attempt, the number of changes that this
+ * attempt has applied, and the position in the source. The store does not look into the position.
+ */
+import { asciiBytes } from '../../base/text.ts';
+import { LEVEL_5 } from '../settings.ts';
+import { latin1, latin1Bytes } from './arguments.ts';
+import { attemptIn, inGroup } from './backup.ts';
+import type { KeySpace } from './key-space.ts';
+import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SHALLOW } from './row.ts';
+
+export const FOLLOW_RECORD = asciiBytes('follow');
+export const POSITION_BYTES_MAX = 64 * 1024;
+
+/** What each phase does to the group (store/fence.ts). */
+export const PHASES = {
+  none: { refusesWrites: false, holdsExpiry: false },
+  following: { refusesWrites: true, holdsExpiry: true },
+  ended: { refusesWrites: false, holdsExpiry: false },
+} as const;
+
+export interface FollowRecord {
+  readonly phase: keyof typeof PHASES;
+  readonly attempt: string;
+  readonly count: number;
+  readonly position: string;
+}
+
+/** The errors of FOLLOW APPLY. None has changed anything. */
+export const NOT_APPLIED = {
+  OTHER_ATTEMPT: 'ERR this attempt is not the current one',
+  REPEATED: 'ERR these changes are applied already',
+  EARLY: 'ERR earlier changes are missing',
+} as const;
+
+/** No bytes: the group has never followed. */
+export function readFollowRecord(bytes: Uint8Array): FollowRecord {
+  if (bytes.length === 0) return { phase: 'none', attempt: '', count: 0, position: '' };
+  const [phase, attempt, count, ...rest] = latin1(bytes).split(' ');
+  return {
+    phase: phase as FollowRecord['phase'],
+    attempt: attempt!,
+    count: Number(count),
+    position: rest.join(' '),
+  };
+}
+
+const recordIn = (keys: KeySpace): FollowRecord =>
+  readFollowRecord(keys.bytes(keys.catalog(FOLLOW_RECORD)));
+
+function setRecord(keys: KeySpace, { phase, attempt, count, position }: FollowRecord): void {
+  const text = `${phase} ${attempt} ${count} ${position}`;
+  keys.replace(keys.catalog(FOLLOW_RECORD), latin1Bytes(text));
+}
+
+const status: Run = (_, keys, out) => {
+  const { group } = keys;
+  const fields = Object.entries({
+    ...recordIn(keys),
+    empty: Number(group.isEmpty),
+    groups: group.settings.groupCount,
+    quota: group.settings.quotaBytes,
+    time: Math.floor(keys.clockMs),
+  });
+  out.map(fields.length);
+  for (const [name, value] of fields) {
+    out.string(name);
+    if (typeof value === 'string') out.string(value);
+    else out.integer(value);
+  }
+};
+
+/** A new attempt keeps the keys and the position of the one before, and locks that one out. */
+const begin: Run = (args, keys, out) => {
+  const attempt = attemptIn(args);
+  if (!/^\w{1,64}$/.test(attempt)) return out.error('ERR an attempt has 1 to 64 letters or digits');
+  const record = recordIn(keys);
+  if (record.attempt !== attempt) {
+    const isFollowing = record.phase === 'following';
+    if (!isFollowing && !keys.group.isEmpty) {
+      return out.error('ERR CLUSTER_NOT_EMPTY the group holds keys');
+    }
+    const position = isFollowing ? record.position : '';
+    setRecord(keys, { phase: 'following', attempt, count: 0, position });
+  }
+  out.raw('+OK\r\n');
+};
+
+const apply: Run = (args, keys, out) => {
+  keys.group.undoOnError();
+  const [from, to] = [args.integer(4) ?? -1, args.integer(5) ?? -1];
+  if (from < 0 || to <= from || args.bytes[6]! > POSITION_BYTES_MAX) {
+    return out.error('ERR the numbers or the position are out of range');
+  }
+  const record = recordIn(keys);
+  if (record.phase !== 'following' || record.attempt !== attemptIn(args)) {
+    return out.error(NOT_APPLIED.OTHER_ATTEMPT);
+  }
+  if (from < record.count) return out.error(NOT_APPLIED.REPEATED);
+  if (from > record.count) return out.error(NOT_APPLIED.EARLY);
+  setRecord(keys, { ...record, count: to, position: args.text(6) });
+  out.raw('+OK\r\n');
+};
+
+/** It names the attempt, so it fails if another importer has begun since its sender looked. */
+const end: Run = (args, keys, out) => {
+  const record = recordIn(keys);
+  if (record.phase === 'none' || record.attempt !== attemptIn(args)) {
+    return out.error(NOT_APPLIED.OTHER_ATTEMPT);
+  }
+  if (record.phase === 'following') setRecord(keys, { ...record, phase: 'ended' });
+  out.raw('+OK\r\n');
+};
+
+const FLAGS = COMMAND.ADMIN | COMMAND.RESTORES | SHALLOW;
+const TRAITS = { passesFence: true };
+
+// biome-ignore format: a table
+export const FOLLOW_COMMANDS = commands('server', LEVEL_5, [
+  ['FOLLOW|STATUS group', 3, FLAGS | READS, NO_KEY, inGroup(status),
+    'Tells whether a group follows another server, and how far it has come', TRAITS],
+  ['FOLLOW|BEGIN group attempt', 4, FLAGS | FREES, NO_KEY, inGroup(begin),
+    'Closes an empty group to other writers, and holds back its expiry', TRAITS],
+  ['FOLLOW|APPLY group attempt from to position', 7, FLAGS | FREES | COMMAND.FILLS, NO_KEY, inGroup(apply),
+    'Runs the rest of its transaction once and as a whole, and stores the position', TRAITS],
+  ['FOLLOW|END group attempt', 4, FLAGS | FREES, NO_KEY, inGroup(end),
+    'Cuts over: the group takes writes again, and its keys expire', TRAITS],
+]);

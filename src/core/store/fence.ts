@@ -1,0 +1,30 @@
+/**
+ * A group that follows another server refuses other writers, and removes no key by itself (ADR 0073).
+ *
+ * The source may have renewed a key whose time is up here. So only its commands remove keys. Until
+ * the cut-over, deadlines are judged at time 0, and a time to live still counts from log time.
+ *
+ * The fence repeats the catalog's record in plain fields, so that asking it costs no call.
+ */
+import { FOLLOW_RECORD, PHASES, readFollowRecord } from '../commands/follow.ts';
+import { readCatalog } from './catalog.ts';
+import type { StoreState } from './state.ts';
+
+const NONE = new Uint8Array(0);
+
+export interface Fence {
+  refusesWrites: boolean;
+  holdsExpiry: boolean;
+}
+
+/** Call it when the catalog has changed. It holds for the entry's next command already. */
+export function loadFence(state: StoreState): void {
+  const { fence, scratch } = state;
+  const record = readFollowRecord(readCatalog(state, FOLLOW_RECORD)?.value ?? NONE);
+  const { refusesWrites, holdsExpiry } = PHASES[record.phase];
+  if (holdsExpiry !== fence.holdsExpiry) {
+    scratch.transaction.logTime = holdsExpiry ? 0 : state.logTime;
+  }
+  fence.refusesWrites = refusesWrites;
+  fence.holdsExpiry = holdsExpiry;
+}

@@ -31,6 +31,7 @@ const SYSTEM_TESTS: readonly Forms[] = [
   ['logins', 'node test/system/handshakes/logins.ts', '--nets node,native --count 200'],
   ['groups', 'node test/system/groups/main.ts', '--short'],
   ['backup', 'node test/system/backup/main.ts', '--short'],
+  ['moving', 'node test/system/moving/main.ts', '--short'],
   ['doctor', 'node test/system/doctor/main.ts'],
   ['redis', 'node scripts/redis/main.ts', '--commands 10000', '--commands 400000'],
   [

@@ -27,6 +27,7 @@ import { RedisImport } from '../transfer/redis/from-redis.ts';
 import { Source } from '../transfer/redis/source.ts';
 import { Target } from '../transfer/redis/target.ts';
 import { parseRedisUrl, URL_FORM } from '../transfer/redis/url.ts';
+import { addLiveFlags, type LiveFlags, runStep, stepOf } from './import/live.ts';
 import { addTlsFlags, NEED_TLS, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
 import {
   ACCESS_HEADING,
@@ -39,7 +40,7 @@ import { addresses, databaseNumber, timeoutOption, valueParser } from './options
 
 const TIMEOUT_MS = 30_000;
 
-interface ImportFlags extends TlsFlags, Omit<AccessFlags, 'tls'> {
+interface ImportFlags extends TlsFlags, LiveFlags, Omit<AccessFlags, 'tls'> {
   readonly toTls?: true;
   readonly to: readonly Address[];
   readonly nodes?: readonly Address[];
@@ -65,7 +66,7 @@ export function register(program: Command): void {
     .addHelpText('after', "\nREDISCLI_AUTH may hold Redis' password.");
   // With a URL, --tls is redis-cli's flag, for the source.
   const toTls = new Option('--to-tls', 'connect to the cluster with TLS (env: APEX_TLS)');
-  addTlsFlags(command).addOption(toTls.helpGroup(ACCESS_HEADING));
+  addTlsFlags(addLiveFlags(command)).addOption(toTls.helpGroup(ACCESS_HEADING));
   withAccess(command, ['tls']).action((source: string, flags: ImportFlags) => {
     const from = source.includes('://') ? fromRedis : fromFile;
     return runTransfer((progress) => from(source, flags, progress));
@@ -82,11 +83,18 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
   if (url === null) throw usage(`the source must be ${URL_FORM}.`);
   if (flags.dryRun || flags.encoding) throw usage('--dry-run and --encoding are only for a file.');
   const access = await accessOf({ ...flags, tls: flags.toTls });
-  const source = new Source(url, tlsOptionsOf(flags, url.usesTls), flags.timeout);
+  const tls = tlsOptionsOf(flags, url.usesTls);
+  const { REDISCLI_AUTH = '' } = process.env;
+  const step = stepOf(flags, text);
+  if (step !== null) {
+    const redis = { url, tls, timeoutMs: flags.timeout, password: REDISCLI_AUTH };
+    const to = flags.nodes ?? flags.to;
+    return await runStep(step, { redis, to, access, isForced: flags.force === true }, progress);
+  }
+  const source = new Source(url, tls, flags.timeout);
   let target: Target | null = null;
   let copy: RedisImport | null = null;
   try {
-    const { REDISCLI_AUTH = '' } = process.env;
     const survey = await source.open(REDISCLI_AUTH);
     target = await Target.open(flags.nodes ?? flags.to, flags.timeout, access);
     copy = new RedisImport(source, target, progress);
@@ -105,6 +113,7 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
 const repeatable = (error: unknown): string => `${unsureText(error)}; it is safe to import again`;
 
 async function fromFile(path: string, flags: ImportFlags, progress: Progress): Promise<number> {
+  stepOf(flags, path);
   const stray = NEED_TLS.find((name) => flags[name] !== undefined);
   if (stray !== undefined)
     throw usage(`--${stray} is only for Redis. See --tls-ca for the cluster.`);

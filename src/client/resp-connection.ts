@@ -33,7 +33,7 @@ export class ConnectionLost extends Error {
   }
 }
 
-function dial({ host, port }: Address, secure: tls.ConnectionOptions | null): net.Socket {
+export function dial({ host, port }: Address, secure: tls.ConnectionOptions | null): net.Socket {
   const name = net.isIP(host) === 0 ? { servername: host } : {};
   const socket =
     secure === null ? net.connect({ host, port }) : tls.connect({ host, port, ...name, ...secure });

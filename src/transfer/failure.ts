@@ -14,6 +14,10 @@ export class TransferFailure extends Error {
 
 export const usage = (message: string): TransferFailure => new TransferFailure(EXIT.USAGE, message);
 
+/** A server is unavailable, so trying again may help. */
+export const isPassing = (error: unknown): boolean =>
+  error instanceof TransferFailure && error.exit === EXIT.UNAVAILABLE;
+
 /** Runs a command that returns its exit status, and prints its failure. */
 export async function runTransfer(run: (progress: Progress) => Promise<number>): Promise<void> {
   exitOnClosedStdout(EXIT.ERROR);
@@ -42,6 +46,5 @@ export function notesOn(progress: Progress): (topic: string, text: string) => vo
 
 /** What to add to a count of written keys. Writes that got no answer may have been applied. */
 export function unsureText(error: unknown): string {
-  const isUnsure = error instanceof TransferFailure && error.exit === EXIT.UNAVAILABLE;
-  return isUnsure ? ' for certain' : '';
+  return isPassing(error) ? ' for certain' : '';
 }

@@ -231,7 +231,7 @@ function stagedKeyOf(key: Uint8Array): Uint8Array | null {
   return staged.length <= KEY_BYTES_MAX ? Buffer.from(staged, 'latin1') : null;
 }
 
-function throwFailure(error: unknown): never {
+export function throwFailure(error: unknown): never {
   if (!(error instanceof ApexError)) throw error;
   const { code, detail } = error;
   const refusal = (cause: string): string => `the cluster refused a write: ${cause}`;

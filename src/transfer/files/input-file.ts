@@ -11,7 +11,7 @@ export async function openInput(path: string): Promise<FileHandle> {
 }
 
 /** A pipe can be read only once. */
-async function copyOf(pipe: AsyncIterable<Uint8Array>): Promise<FileHandle> {
+export async function copyOf(pipe: AsyncIterable<Uint8Array>): Promise<FileHandle> {
   const handle = await openScratchFile();
   try {
     for await (const chunk of pipe) await handle.appendFile(chunk);

@@ -18,6 +18,8 @@ export class Source {
   readonly #url: RedisUrl;
   readonly #connection: RespConnection;
   readonly #usesTls: boolean;
+  /** The AUTH that Redis has accepted, if any. */
+  login: readonly Word[] | null = null;
   #hasAnswered = false;
   #database = 0;
   /** Redis 7 also tells the exact expiry. A user may have the right to only one of the two. */
@@ -31,11 +33,11 @@ export class Source {
 
   async open(fallbackPassword: string): Promise<Survey> {
     const { database } = this.#url;
-    const notes = await this.#logIn(encodeUtf8(fallbackPassword));
+    const notes = await this.logIn(fallbackPassword);
     await this.select(database ?? 0);
-    const [size] = await this.#ask([['DBSIZE']]);
+    const [size] = await this.ask([['DBSIZE']]);
     const probes = [['PEXPIRETIME', ''], ['PTTL', ''], ['INFO'], ['HELLO', '2']];
-    const [exact, remaining, info, hello] = await this.#send(probes);
+    const [exact, remaining, info, hello] = await this.send(probes);
     this.#tells = { exact: mayRun(exact!), remaining: mayRun(remaining!) || !mayRun(exact!) };
     if (!this.#tells.remaining) {
       notes.push("could not check Redis' clock, and assumed this machine's: the user lacks +pttl");
@@ -51,28 +53,28 @@ export class Source {
 
   async select(database: number): Promise<void> {
     const error = database === this.#database ? null : await this.#trySelect(database);
-    if (error !== null) throw refusalOf(this.#name, 'SELECT', error);
+    if (error !== null) throw refusalOf(this.name, 'SELECT', error);
   }
 
   /** `key` has an expiry. Null: Redis does not tell. */
   readClock(key: Uint8Array): Promise<Reading | null> {
     const { exact, remaining } = this.#tells;
-    if (exact && remaining) return clockByKey((commands) => this.#ask(commands), key);
-    return clockByTime((commands) => this.#send(commands));
+    if (exact && remaining) return clockByKey((commands) => this.ask(commands), key);
+    return clockByTime((commands) => this.send(commands));
   }
 
   /** The field has an expiry. Null: Redis does not tell. */
   async readFieldClock(key: Uint8Array, field: Uint8Array): Promise<Reading | null> {
-    const send = this.#send.bind(this);
+    const send = this.send.bind(this);
     return (await clockByField(send, key, field)) ?? (await clockByTime(send));
   }
 
   /** It reads the selected database. */
   reader(options: Omit<ReaderOptions, 'tells'>): KeyReader {
     const server = {
-      send: this.#send.bind(this),
+      send: this.send.bind(this),
       refusalOf: (command: string, reply: RespReply) =>
-        refusalOf(this.#name, command, textOf(reply)!),
+        refusalOf(this.name, command, textOf(reply)!),
     };
     return new KeyReader(server, { ...options, tells: this.#tells });
   }
@@ -83,7 +85,7 @@ export class Source {
 
   /** Returns Redis' error, or null. */
   async #trySelect(database: number): Promise<string | null> {
-    const [reply] = await this.#send([['SELECT', `${database}`]]);
+    const [reply] = await this.send([['SELECT', `${database}`]]);
     if (reply!.kind === '-') return textOf(reply!)!;
     this.#database = database;
     return null;
@@ -95,7 +97,7 @@ export class Source {
     for (let index = 1; index < PROBED_DATABASES_MAX; index++) {
       const error = await this.#trySelect(index);
       if (error !== null) return index > 1 || /out of range/.test(error) ? found : null;
-      const [size] = await this.#ask([['DBSIZE']]);
+      const [size] = await this.ask([['DBSIZE']]);
       const keys = Number(textOf(size!));
       if (keys > 0) found.push({ index, keys });
     }
@@ -103,44 +105,48 @@ export class Source {
   }
 
   /** Returns a note if Redis refuses the URL's only word, but needs no login. */
-  async #logIn(fallback: Uint8Array): Promise<string[]> {
+  async logIn(fallbackPassword: string): Promise<string[]> {
+    const fallback = encodeUtf8(fallbackPassword);
     const { user, password } = this.#url;
     const secret = password || fallback;
     if (!user && secret.length === 0) return [];
-    const [reply] = await this.#send([user ? ['AUTH', user, secret] : ['AUTH', secret]]);
+    this.login = user ? ['AUTH', user, secret] : ['AUTH', secret];
+    const [reply] = await this.send([this.login]);
     if (reply!.kind !== '-') return [];
     if (user === null && password !== '' && fallback.length > 0) {
       // The word before the @ is no password, so it is the user of REDISCLI_AUTH.
-      await this.#ask([['AUTH', password, fallback]]);
+      this.login = ['AUTH', password, fallback];
+      await this.ask([this.login]);
       return [];
     }
     const isOneWord = fallback.length === 0 && (user === null || password === '');
-    if (isOneWord && (await this.#send([['DBSIZE']]))[0]!.kind === ':') {
+    if (isOneWord && (await this.send([['DBSIZE']]))[0]!.kind === ':') {
+      this.login = null;
       return ['Redis refused the login in the URL; reading as its default user'];
     }
-    throw refusalOf(this.#name, 'AUTH', textOf(reply!)!);
+    throw refusalOf(this.name, 'AUTH', textOf(reply!)!);
   }
 
   /** Any error ends the import. */
-  async #ask(commands: readonly (readonly Word[])[]): Promise<RespReply[]> {
-    const replies = await this.#send(commands);
+  async ask(commands: readonly (readonly Word[])[]): Promise<RespReply[]> {
+    const replies = await this.send(commands);
     const at = replies.findIndex(({ kind }) => kind === '-');
-    if (at >= 0) throw refusalOf(this.#name, `${commands[at]![0]}`, textOf(replies[at]!)!);
+    if (at >= 0) throw refusalOf(this.name, `${commands[at]![0]}`, textOf(replies[at]!)!);
     return replies;
   }
 
-  async #send(commands: readonly (readonly Word[])[]): Promise<RespReply[]> {
+  async send(commands: readonly (readonly Word[])[]): Promise<RespReply[]> {
     try {
       const replies = await this.#connection.pipeline(commands);
       this.#hasAnswered = true;
       return replies;
     } catch (error) {
       if (!(error instanceof ConnectionLost)) throw error;
-      throw lossOf(this.#name, error, { usesTls: this.#usesTls, hasAnswered: this.#hasAnswered });
+      throw lossOf(this.name, error, { usesTls: this.#usesTls, hasAnswered: this.#hasAnswered });
     }
   }
 
-  get #name(): string {
+  get name(): string {
     return `Redis at ${addressText(this.#url.address)}`;
   }
 }

@@ -35,6 +35,9 @@ export const referenceRedis = (): string => reference('Redis', '7.2');
 /** For the commands that Redis 7.2 lacks. */
 export const referenceValkey = (): string => reference('Valkey', '9.1');
 
+/** The oldest that an import follows. */
+export const oldRedis = (): string => reference('Redis', '6.2');
+
 export const connect = (address: Address): RespConnection =>
   new RespConnection(address, { timeoutMs: PATIENCE_MS });
 

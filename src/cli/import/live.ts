@@ -1,0 +1,136 @@
+/** The steps of a move from a live Redis: check, follow, compare and cut over (docs/moving.md). */
+import { type Command, Option } from 'commander';
+import { EXIT } from '../../base/exit.ts';
+import type { Access } from '../../client/access.ts';
+import type { Address } from '../../client/address.ts';
+import { countText, type Progress } from '../../terminal/progress.ts';
+import { ClusterConnection } from '../../transfer/connection.ts';
+import { TransferFailure, usage } from '../../transfer/failure.ts';
+import { Comparison } from '../../transfer/follow/compare.ts';
+import { cutOver } from '../../transfer/follow/cut-over.ts';
+import { Fence } from '../../transfer/follow/fence.ts';
+import type { Origin } from '../../transfer/follow/origin.ts';
+import { RedisCheck } from '../../transfer/redis/check.ts';
+import { followRedis } from '../../transfer/redis/follower.ts';
+import { type RedisAccess, RedisOrigin } from '../../transfer/redis/origin.ts';
+
+const STEPS = {
+  check: ['--check', 'only tell what a move from this Redis would bring along, and what not'],
+  follow: ['--follow', 'copy Redis into an empty cluster, and then its changes until the cut-over'],
+  compare: ['--compare', 'list the keys that differ; writers may run'],
+  cutOver: ['--cut-over', 'wait until nothing is left to follow, and open the cluster to writers'],
+} as const;
+
+type Step = keyof typeof STEPS;
+
+export type LiveFlags = { readonly [Name in Step | 'force']?: true };
+
+const NAMES = Object.keys(STEPS) as Step[];
+/** A move takes all keys as they are. */
+const OF_COPIES = ['db', 'match', 'encoding', 'dryRun'];
+
+export function addLiveFlags(command: Command): Command {
+  for (const name of NAMES) {
+    const others = NAMES.filter((other) => other !== name);
+    const [flag, text] = STEPS[name];
+    command.addOption(new Option(flag, text).conflicts([...others, ...OF_COPIES]));
+  }
+  return command.option(
+    '--force',
+    'with --cut-over: open the cluster now, without asking the source',
+  );
+}
+
+/** Null: the flags ask for a plain copy. */
+export function stepOf(flags: LiveFlags, source: string): Step | null {
+  const step = NAMES.find((name) => flags[name]) ?? null;
+  if (flags.force && step !== 'cutOver') throw usage('--force is only for --cut-over.');
+  if (step !== null && !source.includes('://'))
+    throw usage(`${STEPS[step][0]} needs a URL, not a file.`);
+  return step;
+}
+
+export interface Move {
+  readonly redis: RedisAccess;
+  readonly to: readonly Address[];
+  readonly access: Access;
+  readonly isForced: boolean;
+}
+
+export async function runStep(step: Step, move: Move, progress: Progress): Promise<number> {
+  const { redis, to, access } = move;
+  if (redis.url.database !== null && redis.url.database !== 0) {
+    throw usage(`${STEPS[step][0]} takes all databases. Remove the number from the URL.`);
+  }
+  const origin = new RedisOrigin({ ...redis, url: { ...redis.url, database: null } });
+  const connection = new ClusterConnection(to, redis.timeoutMs, access);
+  let fence: Fence | null = null;
+  try {
+    if (step === 'check') return await check(origin, progress);
+    await connection.open('--to');
+    if (step !== 'compare') connection.close();
+    fence = await Fence.open(to, redis.timeoutMs, access);
+    if (step === 'follow') return await follow(origin, fence, progress);
+    if (step === 'cutOver') return await open(move.isForced ? null : origin, fence, move, progress);
+    return await compare(
+      new Comparison({ origin, fence, connection }, progress, redis.timeoutMs),
+      progress,
+    );
+  } finally {
+    origin.close();
+    connection.close();
+    await fence?.close();
+  }
+}
+
+async function check(origin: RedisOrigin, progress: Progress): Promise<number> {
+  const check = new RedisCheck(origin, progress);
+  await check.run();
+  const { obstacles } = check;
+  progress.say(
+    obstacles === 0 ? 'all keys can move' : `${countText(obstacles, 'thing')} cannot move`,
+  );
+  return obstacles === 0 ? EXIT.OK : EXIT.ERROR;
+}
+
+async function follow(origin: RedisOrigin, fence: Fence, progress: Progress): Promise<number> {
+  try {
+    await followRedis(origin, fence, progress);
+  } catch (error) {
+    const isFailure = error instanceof TransferFailure && error.exit !== EXIT.UNAVAILABLE;
+    const status = isFailure ? await fence.status(0).catch(() => null) : null;
+    if (status?.phase === 'following') {
+      progress.say(
+        'the cluster stays closed to writers; go on with --follow, or give up with --cut-over --force',
+      );
+    }
+    throw error;
+  }
+  progress.say('the cluster was cut over');
+  return EXIT.OK;
+}
+
+async function compare(comparison: Comparison, progress: Progress): Promise<number> {
+  await comparison.run();
+  const { keys, differing, undecided } = comparison;
+  const busy = undecided === 0 ? '' : `; ${undecided} kept changing, and could not be compared`;
+  progress.say(
+    `compared ${countText(keys, 'key')}; ${differing} differ${differing === 1 ? 's' : ''}${busy}`,
+  );
+  return differing === 0 ? EXIT.OK : EXIT.ERROR;
+}
+
+async function open(origin: Origin | null, fence: Fence, move: Move, progress: Progress) {
+  const wasQuiet = await cutOver(fence, origin, progress, move.redis.timeoutMs);
+  if (!wasQuiet) {
+    const message = 'the cluster is open, but the source took a write during the cut-over.';
+    throw new TransferFailure(
+      EXIT.ERROR,
+      `${message} Stop that writer, and find its keys with --compare.`,
+    );
+  }
+  if (origin === null)
+    progress.say('note: the cluster may lack changes of the source, or a part of its keys');
+  progress.say('cut over: the cluster takes writes, and clients may change to its address now');
+  return EXIT.OK;
+}

@@ -1,0 +1,60 @@
+/** What the importer must know about single commands in the stream that Redis sends to a replica. */
+import { Arguments } from '../arguments.ts';
+import type { Command } from '../row.ts';
+
+/** A command that has changed the source. */
+export interface Change {
+  readonly args: Arguments;
+  readonly command: Command;
+  readonly database: number;
+}
+
+const CONTROLS = ['SELECT', 'MULTI', 'EXEC', 'PING', 'REPLCONF'] as const;
+/** Options of SET in later servers. */
+const CONDITIONS = ['IFEQ', 'IFNE', 'IFDEQ', 'IFDNE'] as const;
+/** The word of the key whose expiry these commands may set. */
+const EXPIRING_WORDS = new Map([
+  ...['expire', 'pexpire', 'setex', 'psetex', 'getex', 'restore', 'move'].map(
+    (it) => [it, 1] as const,
+  ),
+  ...['rename', 'renamenx', 'copy'].map((it) => [it, 2] as const),
+]);
+
+/** The commands of the stream that change no key. */
+export const controlOf = (args: Arguments) => args.oneOf(0, CONTROLS);
+
+export const isDeletion = ({ command }: Change): boolean =>
+  ['del', 'unlink'].includes(command.name);
+
+/** The key has come from another master of a Redis Cluster. */
+export const isMigration = ({ command }: Change): boolean => command.name === 'restore-asking';
+
+export const wordsOf = (args: Arguments): Uint8Array[] =>
+  Array.from({ length: args.count }, (_, word) => args.view(word));
+
+/** The first of these options after two operands. 0: there is none. */
+function optionAt(args: Arguments, names: readonly string[]): number {
+  for (let word = 3; word < args.count; word++) if (args.oneOf(word, names) !== null) return word;
+  return 0;
+}
+
+/** The stream has a SET only if its condition held. */
+export function withoutCondition(args: Arguments, command: Command): Arguments {
+  const at = args.count > 4 && command.name === 'set' ? optionAt(args, CONDITIONS) : 0;
+  if (at === 0) return args;
+  return Arguments.of(wordsOf(args).filter((_, word) => word !== at && word !== at + 1));
+}
+
+/** The database of the key that it writes last. */
+export function targetDatabaseOf({ command, args, database }: Change): number {
+  if (command.name === 'move') return args.integer(2)!;
+  const at = command.name === 'copy' ? optionAt(args, ['DB']) : 0;
+  return at === 0 ? database : args.integer(at + 1)!;
+}
+
+/** The key that gets a time to live, or that of another key. Null: none does. */
+export function expiringKeyOf({ command, args }: Change): Uint8Array | null {
+  const isTimedSet = command.name === 'set' && optionAt(args, ['EX', 'PX']) > 0;
+  const word = isTimedSet ? 1 : EXPIRING_WORDS.get(command.name);
+  return word === undefined ? null : args.view(word);
+}

@@ -1,0 +1,158 @@
+/**
+ * Compares every key of a source with the cluster, while writers run.
+ *
+ * A key that looks different may only be on its way. So it is read again in rounds: in the source,
+ * in the cluster once that has caught up, and in the source again. One match clears it. It differs
+ * only if neither side has changed in any round.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { EXIT } from '../../base/exit.ts';
+import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
+import { DATABASES } from '../../core/types.ts';
+import type { Progress } from '../../terminal/progress.ts';
+import { printable } from '../../terminal/quoting.ts';
+import type { ClusterConnection } from '../connection.ts';
+import { notesOn, TransferFailure } from '../failure.ts';
+import { valuesOf } from '../pages.ts';
+import { KeyReader } from '../reader.ts';
+import { lagText } from './cut-over.ts';
+import { addDigests, type Digests, differenceOf, digestsOf } from './digests.ts';
+import type { Fence } from './fence.ts';
+import { bytesBehind, type Origin, type OriginKeys } from './origin.ts';
+
+const ROUNDS = 6;
+const SUSPECTS_MAX = 1000;
+const POLL_MS = 20;
+
+export interface Sides {
+  readonly origin: Origin;
+  readonly fence: Fence;
+  readonly connection: ClusterConnection;
+}
+
+export class Comparison {
+  keys = 0;
+  differing = 0;
+  /** Keys that never matched, but kept changing. */
+  undecided = 0;
+  readonly #sides: Sides;
+  readonly #progress: Progress;
+  readonly #timeoutMs: number;
+  readonly #reader: KeyReader;
+  readonly #suspects = new Set<string>();
+
+  constructor(sides: Sides, progress: Progress, timeoutMs: number) {
+    this.#sides = sides;
+    this.#progress = progress;
+    this.#timeoutMs = timeoutMs;
+    const note = notesOn(progress);
+    this.#reader = new KeyReader(
+      { send: (commands) => sides.connection.send(commands), refusalOf },
+      {
+        tells: { remaining: true, exact: true },
+        whyNoCollections: async () => null,
+        note: (text) => note(text, text),
+      },
+    );
+  }
+
+  /** Prints each key that differs. */
+  async run(): Promise<void> {
+    const { origin, connection } = this.#sides;
+    await this.#catchUp();
+    for await (const source of origin.keys()) {
+      for (let database = 0; database < DATABASES; database++) {
+        connection.database = database;
+        const total = source.databases.find(({ index }) => index === database)?.keys ?? 0;
+        if (total === 0 && textOf(await this.#ask('DBSIZE')) === '0') continue;
+        await source.select(database);
+        await this.#compareSource(source, total);
+        await this.#findSurplus(source);
+        await this.#settle(source);
+      }
+    }
+  }
+
+  async #compareSource(source: OriginKeys, total: number): Promise<void> {
+    const before = this.keys;
+    for await (const batch of source.reader.batches(latin1Bytes('*'))) {
+      const wanted: Digests = new Map();
+      await addDigests(wanted, source.reader, batch);
+      const got = await digestsOf(this.#reader, wanted.keys());
+      for (const [key, digest] of wanted) {
+        if (differenceOf(digest, got.get(key)) !== null) this.#suspects.add(key);
+      }
+      this.keys += wanted.size;
+      if (this.#suspects.size >= SUSPECTS_MAX) await this.#settle(source);
+      this.#progress.show('comparing', this.keys - before, total);
+    }
+  }
+
+  async #findSurplus(source: OriginKeys): Promise<void> {
+    let cursor = '0';
+    do {
+      const { items } = await this.#ask('SCAN', cursor, 'COUNT', `${SUSPECTS_MAX}`);
+      cursor = textOf(items[0]!)!;
+      for (const key of await source.missing(valuesOf(items[1]!))) this.#suspects.add(latin1(key));
+      if (this.#suspects.size >= SUSPECTS_MAX) await this.#settle(source);
+      this.#progress.show('looking for keys that only the cluster has', 0, 0);
+    } while (cursor !== '0');
+  }
+
+  async #settle({ reader }: OriginKeys): Promise<void> {
+    const suspects = this.#suspects;
+    if (suspects.size === 0) return;
+    const changing = new Set<string>();
+    let wanted = await digestsOf(reader, suspects);
+    let got: Digests | null = null;
+    for (let round = 0; round < ROUNDS && suspects.size > 0; round++) {
+      await this.#catchUp();
+      const [wantedBefore, gotBefore] = [wanted, got];
+      got = await digestsOf(this.#reader, suspects);
+      wanted = await digestsOf(reader, suspects);
+      for (const key of suspects) {
+        const isSame = (one: Digests, other: Digests): boolean =>
+          differenceOf(one.get(key), other.get(key)) === null;
+        if (isSame(wantedBefore, got) || isSame(wanted, got)) suspects.delete(key);
+        else if (!isSame(wantedBefore, wanted) || !isSame(gotBefore ?? got, got)) changing.add(key);
+      }
+    }
+    for (const key of suspects) {
+      if (changing.has(key)) this.undecided++;
+      else this.#report(key, differenceOf(wanted.get(key), got!.get(key))!);
+    }
+    suspects.clear();
+  }
+
+  #report(key: string, difference: string): void {
+    const { database } = this.#sides.connection;
+    const place = database === 0 ? [] : [`database ${database}`];
+    this.differing++;
+    this.#progress.print([printable(latin1Bytes(key)), difference, ...place].join('\t'));
+  }
+
+  /** Waits until a cluster that follows has all that the source has now. */
+  async #catchUp(): Promise<void> {
+    const { origin, fence } = this.#sides;
+    let tips = await origin.tips();
+    for (const endAt = performance.now() + this.#timeoutMs; ; await sleep(POLL_MS)) {
+      const statuses = await fence.statuses();
+      const behind = bytesBehind(statuses, tips);
+      if (behind === 0 || statuses.some(({ phase }) => phase !== 'following')) return;
+      if (performance.now() > endAt) {
+        throw new TransferFailure(EXIT.UNAVAILABLE, `cannot compare: ${lagText(behind)}.`);
+      }
+      if (behind === null) tips = await origin.tips();
+    }
+  }
+
+  async #ask(...words: string[]): Promise<RespReply> {
+    const [reply] = await this.#sides.connection.send([words]);
+    if (reply!.kind === '-') throw refusalOf(words[0]!, reply!);
+    return reply!;
+  }
+}
+
+const refusalOf = (command: string, reply: RespReply): TransferFailure =>
+  new TransferFailure(EXIT.ERROR, `the cluster refused ${command}: ${textOf(reply)}`);

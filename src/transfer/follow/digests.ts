@@ -1,0 +1,118 @@
+/** Short forms of keys, which are equal if a client cannot tell the keys apart. */
+import { createHash } from 'node:crypto';
+import { latin1 } from '../../core/commands/arguments.ts';
+import { KeyChanged } from '../pages.ts';
+import type { Part, StreamPart } from '../parts.ts';
+import { type Batch, CHANGED, type Expiry, type KeyReader } from '../reader.ts';
+
+/** Redis before 7 tells only the remaining time. */
+const REMAINING_TOLERANCE_MS = 2000;
+const EXPIRY_MAX = BigInt(Number.MAX_SAFE_INTEGER);
+/** The header of a HyperLogLog ends with a count that a read may update. */
+const SKETCH = { MAGIC: 'HYLL', CACHE_AT: 8, HEADER_BYTES: 16 };
+
+export interface Digest {
+  readonly type: string;
+  readonly value: string;
+  readonly expiry: Expiry | null;
+}
+
+/** By key, with one character for each byte. */
+export type Digests = Map<string, Digest>;
+
+/** How the second differs. Null: not at all. */
+export function differenceOf(wanted: Digest | undefined, got: Digest | undefined): string | null {
+  if (wanted === undefined) return got === undefined ? null : 'only in the cluster';
+  if (got === undefined) return 'missing in the cluster';
+  if (wanted.type !== got.type) return 'another type';
+  if (wanted.value !== got.value) return 'another value';
+  return isSameExpiry(wanted.expiry, got.expiry) ? null : 'another expiry';
+}
+
+function isSameExpiry(one: Expiry | null, other: Expiry | null): boolean {
+  if (one === null || other === null) return one === other;
+  const clamped = (ms: bigint): bigint => (ms < EXPIRY_MAX ? ms : EXPIRY_MAX);
+  if (one.at !== null && other.at !== null) return clamped(one.at) === clamped(other.at);
+  const endOf = ({ leftMs, readAt }: Expiry): number =>
+    Math.min(Number(leftMs) + readAt + performance.timeOrigin, Number.MAX_SAFE_INTEGER);
+  return Math.abs(endOf(one) - endOf(other)) <= REMAINING_TOLERANCE_MS;
+}
+
+export async function digestsOf(reader: KeyReader, keys: Iterable<string>): Promise<Digests> {
+  const digests: Digests = new Map();
+  const names = [...keys].map((key) => Buffer.from(key, 'latin1'));
+  for await (const batch of reader.batchesOf(names)) await addDigests(digests, reader, batch);
+  return digests;
+}
+
+export async function addDigests(digests: Digests, reader: KeyReader, batch: Batch): Promise<void> {
+  for (const { key, parts, expiry } of batch.items) {
+    const sum = new Sum();
+    for (const part of parts) sum.add(part);
+    digests.set(latin1(key), { type: parts[0]!.type, value: sum.end(), expiry });
+  }
+  const unread = (key: Uint8Array, type: string, reason: string): void => {
+    // A key that was changing equals nothing.
+    const value = reason === CHANGED ? `${performance.now()}` : reason;
+    digests.set(latin1(key), { type, value, expiry: null });
+  };
+  for (const { key, type, reason } of batch.skipped) unread(key, type, reason);
+  for (const { key, type, parts } of batch.large) {
+    const sum = new Sum();
+    try {
+      for await (const part of parts) sum.add(part);
+      const expiry = await reader.expiryOf(key);
+      if (expiry !== 'gone') digests.set(latin1(key), { type, value: sum.end(), expiry });
+    } catch (error) {
+      if (!(error instanceof KeyChanged)) throw error;
+      unread(key, type, CHANGED);
+    }
+  }
+}
+
+/** Adds up the hashes of a value's items. So their order and their pages do not matter. */
+class Sum {
+  #sum = 0n;
+  #rank = 0;
+
+  add(part: Part): void {
+    if (part.type === 'string') this.#item(...withoutCache(part.value));
+    else if (part.type === 'stream') this.#addStream(part);
+    else if (part.type === 'list') for (const it of part.elements) this.#item(this.#rank++, it);
+    else if (part.type === 'set') for (const member of part.elements) this.#item(member);
+    else {
+      for (let at = 0; at < part.elements.length; at += 2) {
+        const [name, value] = [part.elements[at]!, part.elements[at + 1]!];
+        if (part.type === 'hash') this.#item(name, value, part.expiresAt?.[at / 2] ?? null);
+        else this.#item(name, Number(latin1(value).replace('inf', 'Infinity')));
+      }
+    }
+  }
+
+  end(): string {
+    return this.#sum.toString(36);
+  }
+
+  /** It leaves out idle times and counters, which Redis does not replicate exactly. */
+  #addStream({ head, entries, pending }: StreamPart): void {
+    if (head !== null) this.#item('last', head.lastId);
+    for (const { name, lastId } of head?.groups ?? []) this.#item('group', name, lastId);
+    for (const { id, fields } of entries) this.#item('entry', id, ...fields);
+    for (const { id, group, consumer } of pending) this.#item('pending', id, group, consumer);
+  }
+
+  #item(...words: readonly (Uint8Array | string | number | null)[]): void {
+    const hash = createHash('sha256');
+    for (const word of words) {
+      const bytes = word instanceof Uint8Array ? word : `${word}`;
+      hash.update(`${bytes.length}:`).update(bytes);
+    }
+    this.#sum += hash.digest().readBigUInt64BE();
+  }
+}
+
+function withoutCache(value: Uint8Array): Uint8Array[] {
+  const { MAGIC, CACHE_AT, HEADER_BYTES } = SKETCH;
+  const isSketch = value.length >= HEADER_BYTES && latin1(value.subarray(0, 4)) === MAGIC;
+  return isSketch ? [value.subarray(0, CACHE_AT), value.subarray(HEADER_BYTES)] : [value];
+}

@@ -1,0 +1,158 @@
+/** The cluster that follows a source, as the FOLLOW commands show and change it (ADR 0073). */
+import { randomBytes } from 'node:crypto';
+import type { Result } from '../../../clients/js/apex_kv.js';
+import { ApexError } from '../../../clients/js/apex_kv.mjs';
+import { Pool } from '../../../clients/js/src/pool.js';
+import { COMMAND } from '../../../clients/js/src/requests.js';
+import { EXIT } from '../../base/exit.ts';
+import { type Access, clientOptionsOf } from '../../client/access.ts';
+import type { Address } from '../../client/address.ts';
+import { routesOf } from '../../client/endpoints.ts';
+import { accessErrorOf } from '../../client/resp-login.ts';
+import type { FollowRecord } from '../../core/commands/follow.ts';
+import { encodeCommandList } from '../../core/commands/payload.ts';
+import { RespReader, type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
+import { keyRing, type Ring } from '../../core/router/ring.ts';
+import { TransferFailure } from '../failure.ts';
+import { throwFailure } from '../writer.ts';
+import { type Marks, marksIn } from './marks.ts';
+
+/** After these the outcome is unknown. Every request here can be repeated. */
+const REPEATED_AFTER = ['SESSION_EXPIRED', 'APPLIED_RESULT_DROPPED'];
+const ATTEMPTS_MAX = 3;
+const PAYLOAD_BYTES_MAX = 16 * 1024 * 1024 - 64;
+const NEEDS_LEVEL = 'this needs feature level 5. Upgrade, and run `kv config set feature-level 5`.';
+
+export interface GroupStatus extends Pick<FollowRecord, 'phase' | 'attempt'> {
+  readonly group: number;
+  readonly marks: Marks;
+  readonly isEmpty: boolean;
+  /** By the cluster's clocks. */
+  readonly time: number;
+}
+
+/** A request exceeds a limit of one transaction. Its halves may fit. */
+export class TooLarge extends TransferFailure {
+  constructor(detail: string) {
+    super(EXIT.ERROR, `a change in the source is too large for the cluster: ${detail}`);
+  }
+}
+
+export const repliesIn = ({ value }: Result): RespReply[] => new RespReader().receive(value);
+
+export const randomName = (): string => randomBytes(6).toString('hex');
+
+export class Fence {
+  ring: Ring = keyRing(1);
+  readonly #pool: InstanceType<typeof Pool>;
+
+  private constructor(pool: InstanceType<typeof Pool>) {
+    this.#pool = pool;
+  }
+
+  /** `timeoutMs`: how long the cluster may be unavailable. */
+  static async open(to: readonly Address[], timeoutMs: number, given: Access): Promise<Fence> {
+    const { addresses, access } = await routesOf(to, given);
+    const waits = { timeoutMs, stallTimeoutMs: Math.ceil(timeoutMs / 3) };
+    // The client's own methods would encode each word again, and take one database for all commands.
+    const fence = new Fence(new Pool(addresses, { ...clientOptionsOf(access), ...waits }));
+    try {
+      const fields = await fence.#fieldsOf(0);
+      fence.ring = keyRing(Number(fields.get('groups')));
+      return fence;
+    } catch (error) {
+      await fence.close();
+      throw error;
+    }
+  }
+
+  /** With several, the first has no keys. */
+  get groups(): number[] {
+    return Array.from({ length: this.ring.groups }, (_, group) => group);
+  }
+
+  statuses(): Promise<GroupStatus[]> {
+    return Promise.all(this.groups.map((group) => this.status(group)));
+  }
+
+  async status(group: number): Promise<GroupStatus> {
+    const fields = await this.#fieldsOf(group);
+    return {
+      group,
+      phase: fields.get('phase') as GroupStatus['phase'],
+      attempt: fields.get('attempt')!,
+      marks: marksIn(fields.get('position')!),
+      isEmpty: fields.get('empty') === '1',
+      time: Number(fields.get('time')),
+    };
+  }
+
+  /**
+   * Closes an empty cluster to other writers, or takes over from an earlier attempt. The names of an
+   * importer's attempts start with its own.
+   */
+  async begin(importer: string): Promise<GroupStatus[]> {
+    const before = await this.statuses();
+    const following = before.filter(({ phase }) => phase === 'following');
+    const isHalfOpen = ({ phase, attempt }: GroupStatus): boolean =>
+      phase === 'ended' && following.some((other) => other.attempt === attempt);
+    if (before.some(isHalfOpen)) {
+      throw new TransferFailure(EXIT.ERROR, 'a cut-over has begun. End it with --cut-over.');
+    }
+    if (before.some(({ phase, isEmpty }) => phase !== 'following' && !isEmpty)) {
+      const remedy = 'Use a new cluster, or empty this one with FLUSHALL.';
+      throw new TransferFailure(EXIT.ERROR, `the cluster holds keys already. ${remedy}`);
+    }
+    const attempt = `${importer}_${randomName()}`;
+    for (const group of this.groups) await this.demand(['FOLLOW', 'BEGIN', `${group}`, attempt]);
+    return await this.statuses();
+  }
+
+  /** The cut-over. It fails if another importer has begun since `seen` was read. */
+  async end(seen?: readonly GroupStatus[]): Promise<void> {
+    const closed = (seen ?? (await this.statuses())).filter(({ phase }) => phase === 'following');
+    await Promise.all(
+      closed.map(({ group, attempt }) => this.demand(['FOLLOW', 'END', `${group}`, attempt])),
+    );
+  }
+
+  /** An error reply throws. */
+  async demand(words: readonly Word[], database = 0): Promise<RespReply> {
+    const [reply] = repliesIn(
+      await this.call(encodeCommandList([{ words, database, protocol: 2 }])),
+    );
+    if (reply!.kind !== '-') return reply!;
+    const text = textOf(reply!)!;
+    if (/^ERR unknown command/.test(text)) throw new TransferFailure(EXIT.ERROR, NEEDS_LEVEL);
+    const message = `the cluster refused ${words[0]}: ${text}`;
+    throw accessErrorOf(reply!) ?? new TransferFailure(EXIT.ERROR, message);
+  }
+
+  /** Sends an encoded list of commands. Throws TransferFailure or AccessError. */
+  async call(bytes: Uint8Array): Promise<Result> {
+    if (bytes.length > PAYLOAD_BYTES_MAX) throw new TooLarge('it exceeds 16 MiB.');
+    const payload = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    const request = { command: COMMAND.CALL, payload, isWrite: true, key: null };
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return (await this.#pool.call('callAll', request, undefined)) as Result;
+      } catch (error) {
+        const { code, detail } = error instanceof ApexError ? error : { code: '', detail: '' };
+        if (code === 'TRANSACTION_TOO_LARGE') throw new TooLarge(detail);
+        if (code === 'FEATURE_LEVEL_TOO_LOW') throw new TransferFailure(EXIT.ERROR, NEEDS_LEVEL);
+        if (!REPEATED_AFTER.includes(code) || attempt === ATTEMPTS_MAX) throwFailure(error);
+      }
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#pool.close();
+  }
+
+  async #fieldsOf(group: number): Promise<Map<string, string>> {
+    const texts = (await this.demand(['FOLLOW', 'STATUS', `${group}`])).items.map(
+      (it) => textOf(it)!,
+    );
+    return new Map(texts.flatMap((name, at) => (at % 2 === 0 ? [[name, texts[at + 1]!]] : [])));
+  }
+}

@@ -1,0 +1,46 @@
+/** Places in the histories that a cluster follows. Each group stores its own with its data. */
+
+export interface Mark {
+  /** One of several streams that are independent of each other, such as a master of a Redis Cluster. */
+  readonly source: string;
+  /** Names the history that the offset counts in. For Redis it is the replication id. */
+  readonly history: string;
+  /** It grows with every change. */
+  readonly offset: number;
+  /** The database that the stream has selected here. */
+  readonly database: number;
+}
+
+/** The latest mark of each source. */
+export type Marks = ReadonlyMap<string, Mark>;
+
+type Row = [source: string, history: string, offset: number, database: number];
+
+export function positionOf(marks: Marks): string {
+  const rows = [...marks.values()].map(
+    (it): Row => [it.source, it.history, it.offset, it.database],
+  );
+  return rows.length === 0 ? '' : JSON.stringify(rows);
+}
+
+export function marksIn(position: string): Map<string, Mark> {
+  const rows: Row[] = position === '' ? [] : JSON.parse(position);
+  return new Map(
+    rows.map(([source, history, offset, database]) => [
+      source,
+      { source, history, offset, database },
+    ]),
+  );
+}
+
+export interface Span {
+  readonly lowest: Mark;
+  readonly highest: Mark;
+}
+
+/** How far the groups have come. Null: one lacks the source's snapshot. */
+export function spanOf(groups: readonly { readonly marks: Marks }[], source: string): Span | null {
+  const all = groups.flatMap(({ marks }) => marks.get(source) ?? []);
+  all.sort((left, right) => left.offset - right.offset);
+  return all.length < groups.length ? null : { lowest: all[0]!, highest: all.at(-1)! };
+}

@@ -1,0 +1,70 @@
+/** Writes an RDB file to a cluster that follows. Later commands may still need its overdue keys. */
+import { EXIT } from '../../base/exit.ts';
+import type { Words } from '../../core/commands/replayed/effects.ts';
+import { countText, type Progress } from '../../terminal/progress.ts';
+import { CollectionCommands, type Template } from '../commands.ts';
+import { TransferFailure } from '../failure.ts';
+import type { KeyRecord } from '../files/records.ts';
+import { RdbRecords } from '../rdb/from-rdb.ts';
+import type { RdbFile } from '../rdb/rdb-file.ts';
+import { argumentsOf, type CommandSink } from './sink.ts';
+
+/** Returns the number of keys. It lists those that a cluster cannot hold, and then throws. */
+export async function loadSnapshot(
+  sink: CommandSink,
+  file: RdbFile,
+  progress: Progress,
+  withLibraries = true,
+): Promise<number> {
+  const records = new RdbRecords(file, progress);
+  const pass = { label: 'copying the snapshot', note: () => {}, wants: null, isLast: true };
+  const write = (group: number, words: Words, database: number): void => {
+    sink.beginUnit(null);
+    sink.add(group, argumentsOf(words), database);
+    sink.endUnit();
+  };
+  let collection = new CollectionCommands();
+  let keys = 0;
+  for await (const record of records.records(pass)) {
+    const { key, db, end } = record;
+    const group = sink.fence.ring.ownerOf(key, 0, key.length);
+    for (const template of commandsOf(record, collection)) {
+      write(
+        group,
+        template.map((word) => word ?? key),
+        db,
+      );
+      if (sink.isFull) await sink.room();
+    }
+    if (end !== 'more') collection = new CollectionCommands();
+    if (end === 'last') keys++;
+  }
+  if (records.skipped > 0) {
+    const remedy = 'Later commands would need them. Remove them from the source, and start again.';
+    const message = `a cluster cannot hold ${countText(records.skipped, 'item')} of the snapshot.`;
+    throw new TransferFailure(EXIT.ERROR, `${message} ${remedy}`);
+  }
+  for (const source of withLibraries ? records.libraries : []) {
+    for (const group of sink.fence.groups) write(group, ['FUNCTION', 'LOAD', 'REPLACE', source], 0);
+    await sink.room();
+  }
+  sink.flush();
+  return keys;
+}
+
+function* commandsOf(
+  { part, expiresAt, end }: KeyRecord,
+  collection: CollectionCommands,
+): Generator<Template> {
+  // Time 0 would be past even here.
+  const at = expiresAt === null ? null : Math.max(1, expiresAt);
+  if (end === 'gone') yield ['DEL', null];
+  else if (part.type === 'string')
+    yield ['SET', null, part.value, ...(at === null ? [] : ['PXAT', at])];
+  else {
+    yield* collection.of(part);
+    if (end === 'more') return;
+    yield* collection.last();
+    if (at !== null) yield ['PEXPIREAT', null, at];
+  }
+}

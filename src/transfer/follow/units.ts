@@ -1,0 +1,197 @@
+/**
+ * Cuts a stream of Redis commands into units: single commands, and transactions. A replica gets such
+ * a stream from its master, and an append-only file holds one.
+ */
+import { Arguments, COMMAND_WORDS_MAX } from '../../core/commands/arguments.ts';
+import {
+  type Change,
+  controlOf,
+  withoutCondition,
+} from '../../core/commands/replayed/stream-words.ts';
+import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
+import { hasLongKey, storeCommand } from '../../core/commands/table.ts';
+import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
+import { printable } from '../../terminal/quoting.ts';
+import type { Mark } from './marks.ts';
+
+const [ARRAY, BULK, COMMENT, CR, LF, ZERO] = [0x2a, 0x24, 0x23, 0x0d, 0x0a, 0x30];
+const DIGITS_MAX = 10;
+const COMMENT_BYTES_MAX = 1024;
+/** It bounds the memory. One group takes much less. */
+const UNIT_BYTES_MAX = 256 * 1024 * 1024;
+const WORD_BYTES_SHOWN = 60;
+const REFUSED = COMMAND.ADMIN | COMMAND.CATALOG;
+
+export interface Unit {
+  /** It may be empty, and then only moves the mark. */
+  readonly changes: Change[];
+  /** Its end. */
+  readonly mark: Mark;
+}
+
+/** The stream is damaged, or has a command that a cluster cannot carry out. */
+export class StreamFault extends Error {
+  readonly offset: number;
+
+  constructor(message: string, offset: number) {
+    super(message);
+    this.offset = offset;
+  }
+}
+
+/** Its name and first word, for a message. */
+export const commandText = (args: Arguments): string =>
+  [0, 1]
+    .slice(0, args.count)
+    .map((word) => printable(args.view(word).subarray(0, WORD_BYTES_SHOWN)))
+    .join(' ');
+
+export class UnitReader {
+  /** The end of the last whole unit. */
+  mark: Mark;
+  readonly #args = new Arguments();
+  /** The start of the next command, and its bytes so far. */
+  #offset: number;
+  #pieces: Uint8Array[] = [];
+  #bytes = 0;
+  /** Reading it again is pointless until it has this many. */
+  #bytesNeeded = 0;
+  #database: number;
+  /** Null: outside MULTI. */
+  #queued: Change[] | null = null;
+  /** What `#number` has read. */
+  #value = 0;
+
+  constructor(start: Mark) {
+    this.mark = start;
+    this.#offset = start.offset;
+    this.#database = start.database;
+  }
+
+  /** No command or transaction is incomplete. */
+  get isAtBoundary(): boolean {
+    return this.#bytes === 0 && this.#queued === null;
+  }
+
+  /** The words of a unit are valid until the next one is read. Throws StreamFault. */
+  *units(chunk: Uint8Array): Generator<Unit> {
+    this.#pieces.push(chunk);
+    this.#bytes += chunk.length;
+    if (this.#bytes < this.#bytesNeeded) return;
+    const whole = this.#pieces.length === 1 ? chunk : Buffer.concat(this.#pieces);
+    // A view of a Buffer costs much more than one of a plain array.
+    const source = new Uint8Array(whole.buffer, whole.byteOffset, whole.length);
+    let at = 0;
+    for (let end = this.#read(source, at); end > 0; end = this.#read(source, at)) {
+      const changes = this.#take();
+      this.#offset += end - at;
+      at = end;
+      if (changes === null) continue;
+      const { source: name, history } = this.mark;
+      this.mark = { source: name, history, offset: this.#offset, database: this.#database };
+      yield { changes, mark: this.mark };
+    }
+    this.#bytes = source.length - at;
+    this.#pieces = this.#bytes === 0 ? [] : [source.subarray(at)];
+  }
+
+  /** Reads the words at `from`, and returns their end. 0: they are incomplete. */
+  #read(source: Uint8Array, from: number): number {
+    const args = this.#args;
+    args.begin(source);
+    this.#bytesNeeded = 0;
+    if (source[from] === COMMENT) return this.#skipComment(source, from);
+    let at = this.#number(source, from, ARRAY);
+    const words = this.#value;
+    if (at === 0) return 0;
+    if (words === 0) throw this.#fault('a command has no words');
+    if (words > COMMAND_WORDS_MAX) throw this.#fault('a command has over a million words');
+    while (args.count < words) {
+      at = this.#number(source, at, BULK);
+      if (at === 0) return 0;
+      const bytes = this.#value;
+      const end = at + bytes + 2;
+      if (bytes > VALUE_BYTES_MAX) throw this.#fault(`${commandText(args)} has a value over 8 MiB`);
+      if (this.#offset + end - from - this.mark.offset > UNIT_BYTES_MAX) {
+        throw this.#fault('a transaction has over 256 MiB');
+      }
+      if (end > source.length) {
+        this.#bytesNeeded = end - from;
+        return 0;
+      }
+      if (source[end - 2] !== CR || source[end - 1] !== LF) throw this.#damage();
+      args.push(at, bytes);
+      at = end;
+    }
+    return at;
+  }
+
+  /** Reads a line such as `$5`, and returns its end. 0: it is incomplete. */
+  #number(source: Uint8Array, from: number, first: number): number {
+    if (from >= source.length) return 0;
+    if (source[from] !== first) throw this.#damage();
+    let value = 0;
+    for (let at = from + 1; at + 1 < source.length; at++) {
+      const digit = source[at]! - ZERO;
+      if (digit >= 0 && digit <= 9 && at - from <= DIGITS_MAX) value = 10 * value + digit;
+      else if (at > from + 1 && source[at] === CR && source[at + 1] === LF) {
+        this.#value = value;
+        return at + 2;
+      } else throw this.#damage();
+    }
+    return 0;
+  }
+
+  /** An append-only file may have lines with timestamps. */
+  #skipComment(source: Uint8Array, from: number): number {
+    const end = source.indexOf(LF, from) + 1;
+    if ((end || source.length) - from > COMMENT_BYTES_MAX) throw this.#damage();
+    return end;
+  }
+
+  /** The changes of the unit that these words end. Null: a transaction goes on. */
+  #take(): Change[] | null {
+    const args = this.#args;
+    const queued = this.#queued;
+    const command = args.count === 0 ? null : storeCommand(args);
+    if (command !== null) {
+      const isChange = hasFlag(command, COMMAND.WRITES) && !hasFlag(command, COMMAND.PUBLISHES);
+      if (isChange && queued === null) return [this.#changeOf(args, command)];
+      if (isChange) queued!.push(this.#changeOf(args.copy(), command));
+    } else if (args.count > 0) {
+      const control = controlOf(args);
+      if (control === null) throw this.#unknown();
+      if (control === (queued === null ? 'EXEC' : 'MULTI'))
+        throw this.#fault(`${control} is out of place`);
+      if (control === 'SELECT') this.#database = (args.count === 2 ? args.integer(1) : null) ?? -1;
+      else if (control === 'MULTI') this.#queued = [];
+      else if (control === 'EXEC') {
+        this.#queued = null;
+        return queued;
+      }
+    }
+    return this.#queued === null ? [] : null;
+  }
+
+  #changeOf(args: Arguments, command: Command): Change {
+    const database = this.#database;
+    if (hasFlag(command, REFUSED)) throw this.#unknown();
+    if (hasLongKey(command, args)) throw this.#fault(`${commandText(args)} has a key over 64 KiB`);
+    if (database < 0 || database >= DATABASES) {
+      throw this.#fault(`${commandText(args)} is in database ${database}, but the last here is 15`);
+    }
+    return { args: withoutCondition(args, command), command, database };
+  }
+
+  #unknown(): StreamFault {
+    return this.#fault(`a cluster cannot carry out the command ${commandText(this.#args)}`);
+  }
+
+  #damage(): StreamFault {
+    return this.#fault("this is no command in Redis' protocol");
+  }
+
+  #fault(message: string): StreamFault {
+    return new StreamFault(message.trim(), this.#offset);
+  }
+}

@@ -1,0 +1,240 @@
+/** Reads a live Redis, and tells what a move would bring along and what it would not. */
+import { EXIT } from '../../base/exit.ts';
+import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { CELL_OVERHEAD_BYTES } from '../../core/commands/collections/collection.ts';
+import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
+import { COMMANDS } from '../../core/protocol/resp/table.ts';
+import { DATABASES, KEY_OVERHEAD_BYTES } from '../../core/types.ts';
+import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
+import { escapeControls, printable } from '../../terminal/quoting.ts';
+import { TransferFailure } from '../failure.ts';
+import { KeyChanged } from '../pages.ts';
+import { bytesIn, type Part, whyTooLarge } from '../parts.ts';
+import { type Batch, CHANGED } from '../reader.ts';
+import { type Info, infoIn, type RedisOrigin } from './origin.ts';
+import { psyncRefusalOf } from './replica-link.ts';
+import type { Source } from './source.ts';
+
+const MIB = 1024 * 1024;
+/** Room for growth, and for the error of the estimate. */
+const QUOTA_FACTOR = 1.5;
+const BACKLOG_BYTES_WANTED = 64 * MIB;
+/** A stream's id, or a pending entry with its place in the consumer's list. */
+const STREAM_BYTES = { ENTRY: 16, WORD: 1, PENDING: 118 };
+const SCORE_BYTES = 8;
+const OURS = new Set(COMMANDS.flatMap(({ name }) => [name, name.split('|')[0]!]));
+/** Only operators and other servers send these. */
+const OF_OPERATORS =
+  /^(p?sync|replconf|replicaof|slaveof|failover|(bg|last)?save|bgrewriteaof|debug|shutdown|migrate|(cluster|module|config|memory|latency|acl)(\|.*)?)$/;
+/** What Redis and Valkey bring along. */
+const BUILT_IN_MODULES = ['lua', 'vectorset'];
+
+export class RedisCheck {
+  /** Keys, modules and commands that would not work after a move. */
+  obstacles = 0;
+  readonly #origin: RedisOrigin;
+  readonly #progress: Progress;
+  readonly #types = new Map<string, { keys: number; bytes: number }>();
+  /** By topic. The masters of a Redis Cluster mostly say the same. */
+  readonly #lines = new Map<string, Set<string>>();
+  #expiring = 0;
+
+  constructor(origin: RedisOrigin, progress: Progress) {
+    this.#origin = origin;
+    this.#progress = progress;
+  }
+
+  async run(): Promise<void> {
+    const origin = this.#origin;
+    // Without the right to INFO, it still tells about the server in the URL.
+    const masters = await origin.masters().catch((error) => {
+      if (!(error instanceof TransferFailure) || error.exit === EXIT.UNAVAILABLE) throw error;
+      return [origin.access.url];
+    });
+    for (const { address } of masters) {
+      const source = origin.connect(address);
+      await this.#checkMaster(source).finally(() => source.close());
+    }
+    this.#summarize();
+    for (const [topic, lines] of this.#lines) {
+      for (const line of lines) this.#progress.print(`${topic.padEnd(10)}${escapeControls(line)}`);
+    }
+  }
+
+  #add(topic: string, line: string, isObstacle = false): void {
+    const lines = this.#lines.get(topic) ?? new Set();
+    if (isObstacle && !lines.has(line)) this.obstacles++;
+    this.#lines.set(topic, lines.add(line));
+  }
+
+  async #checkMaster(source: Source): Promise<void> {
+    const { first, others } = await source.open(this.#origin.access.password);
+    const info = infoIn((await source.send([['INFO', 'all']]))[0]!);
+    const version = info.has('valkey_version')
+      ? `Valkey ${info.get('valkey_version')}`
+      : `version ${info.get('redis_version') ?? 'unknown'}`;
+    this.#add('server', `${source.name}, ${version}`);
+    this.#lines.set('moves', this.#lines.get('moves') ?? new Set());
+    await this.#checkLibraries(source);
+    await this.#checkUse(source, info);
+    await this.#checkSettings(source);
+    const refusal = await psyncRefusalOf(source);
+    this.#add('follow', refusal?.message ?? 'Redis offers PSYNC, which --follow needs');
+    for (const { index, keys } of [first, ...others]) {
+      if (index >= DATABASES) {
+        this.#add(
+          'stays',
+          `${countText(keys, 'key')} of database ${index}; the last here is 15`,
+          true,
+        );
+      } else if (keys > 0) await this.#checkKeys(source, index, keys);
+    }
+  }
+
+  async #checkLibraries(source: Source): Promise<void> {
+    const [libraries, modules] = await source.send([
+      ['FUNCTION', 'LIST'],
+      ['MODULE', 'LIST'],
+    ]);
+    for (const name of libraries!.items.map(nameIn))
+      this.#add('moves', `the library ${name}, with --follow or in an RDB file`);
+    for (const name of modules!.items.map(nameIn)) {
+      if (!BUILT_IN_MODULES.includes(name)) this.#add('stays', `the module ${name}`, true);
+    }
+    if (modules!.kind === '-') this.#add('unknown', 'modules: Redis refused MODULE LIST');
+  }
+
+  async #checkUse(source: Source, info: Info): Promise<void> {
+    for (const [field, value] of info) {
+      const name = /^cmdstat_(.*)/.exec(field)?.[1];
+      const calls = Number(/^calls=(\d+)/.exec(value)?.[1]);
+      if (name === undefined || calls === 0 || OURS.has(name) || OF_OPERATORS.test(name)) continue;
+      const command = name.toUpperCase().replace('|', ' ');
+      this.#add('stays', `the command ${command}, with ${countText(calls, 'call')}`, true);
+    }
+    if (info.size === 0) this.#add('unknown', 'the commands in use: Redis refused INFO');
+    if (Number(info.get('number_of_cached_scripts')) > 0) {
+      this.#add('stays', 'loaded scripts; clients load them again after NOSCRIPT');
+    }
+    const [users] = await source.send([['ACL', 'LIST']]);
+    if (users!.kind === '-') this.#add('unknown', 'users: Redis refused ACL LIST');
+    for (const rules of users!.items.map((item) => textOf(item)!)) {
+      if (/^user default on .*nopass/.test(rules)) continue;
+      this.#add(
+        'stays',
+        `the user ${rules.split(' ')[1]}; create it with \`kv user\` or ACL SETUSER`,
+      );
+    }
+  }
+
+  async #checkSettings(source: Source): Promise<void> {
+    const names = ['maxmemory', 'maxmemory-policy', 'notify-keyspace-events', 'repl-backlog-size'];
+    const replies = await source.send(names.map((name) => ['CONFIG', 'GET', name]));
+    if (replies[0]!.kind === '-') return this.#add('unknown', 'settings: Redis refused CONFIG GET');
+    const [memory, policy, events, backlog] = replies.map(
+      ({ items }) => items[1] && textOf(items[1]),
+    );
+    if (Number(memory) > 0 && policy !== 'noeviction') {
+      this.#add('settings', `CONFIG SET maxmemory ${memory} maxmemory-policy ${policy}`);
+    }
+    if (events) this.#add('settings', `CONFIG SET notify-keyspace-events ${events}`);
+    if (Number(backlog) < BACKLOG_BYTES_WANTED) {
+      const risk = 'after a longer break, --follow copies everything again';
+      this.#add(
+        'follow',
+        `raise Redis' repl-backlog-size from ${sizeText(Number(backlog))}: ${risk}`,
+      );
+    }
+  }
+
+  async #checkKeys(source: Source, database: number, total: number): Promise<void> {
+    await source.select(database);
+    const reader = source.reader({ whyNoCollections: async () => null, note: () => {} });
+    let done = 0;
+    for await (const batch of reader.batches(latin1Bytes('*'))) {
+      await this.#checkBatch(batch, database);
+      for (const { key } of batch.large) {
+        const expiry = await reader.expiryOf(key);
+        if (expiry !== null && expiry !== 'gone') this.#expiring++;
+      }
+      done += batch.items.length + batch.large.length + batch.skipped.length;
+      this.#progress.show(`reading database ${database}`, done, total);
+    }
+  }
+
+  async #checkBatch({ items, large, skipped }: Batch, database: number): Promise<void> {
+    for (const { key, parts, expiry } of items) {
+      const bytes = parts.reduce((sum, part) => sum + quotaBytesOf(part), 0);
+      this.#count(key, isSketch(parts[0]!) ? 'HyperLogLog' : parts[0]!.type, bytes);
+      if (expiry !== null) this.#expiring++;
+    }
+    const left = skipped.filter(({ reason }) => reason !== CHANGED);
+    for (const { key, type, parts } of large) {
+      let [bytes, reason] = [0, null as string | null];
+      try {
+        for await (const part of parts) {
+          bytes += quotaBytesOf(part);
+          reason ??= whyTooLarge(key, part);
+        }
+      } catch (error) {
+        if (!(error instanceof KeyChanged)) throw error;
+      }
+      if (reason === null) this.#count(key, type, bytes);
+      else left.push({ key, type, reason });
+    }
+    // There may be any number of these, so they are not kept.
+    for (const { key, type, reason } of left) {
+      const place = database === 0 ? '' : ` in database ${database}`;
+      this.#progress.print(
+        `${'stays'.padEnd(10)}the ${type} ${printable(key.subarray(0, 256))}${place}: ${reason}`,
+      );
+      this.obstacles++;
+    }
+  }
+
+  #count(key: Uint8Array, type: string, valueBytes: number): void {
+    const { keys, bytes } = this.#types.get(type) ?? { keys: 0, bytes: 0 };
+    const added = KEY_OVERHEAD_BYTES + key.length + valueBytes;
+    this.#types.set(type, { keys: keys + 1, bytes: bytes + added });
+  }
+
+  #summarize(): void {
+    const types = [...this.#types].sort(([, left], [, right]) => right.bytes - left.bytes);
+    for (const [type, { keys, bytes }] of types) {
+      this.#add('moves', `${countText(keys, 'key')} of the type ${type}, ${sizeText(bytes)}`);
+    }
+    if (this.#expiring > 0) this.#add('moves', `the expiry of ${countText(this.#expiring, 'key')}`);
+    const bytes = types.reduce((sum, [, type]) => sum + type.bytes, 0);
+    const wanted = Math.max(1, Math.ceil((QUOTA_FACTOR * bytes) / MIB));
+    this.#add(
+      'quota',
+      `the keys need about ${sizeText(bytes)}; give all groups together ${wanted} MiB or more`,
+    );
+  }
+}
+
+/** A library or a module is a list of names and values, and its own name comes first. */
+const nameIn = ({ items }: RespReply): string => textOf(items[1]!)!;
+
+const isSketch = (part: Part): boolean =>
+  part.type === 'string' && latin1(part.value.subarray(0, 4)) === 'HYLL';
+
+/** About what the part counts towards the quota (docs/formats/collections.md). */
+function quotaBytesOf(part: Part): number {
+  if (part.type === 'string') return part.value.length;
+  if (part.type === 'stream') {
+    const { ENTRY, WORD, PENDING } = STREAM_BYTES;
+    return part.entries.reduce(
+      (sum, { fields }) =>
+        sum + CELL_OVERHEAD_BYTES + ENTRY + bytesIn(fields) + WORD * fields.length,
+      PENDING * part.pending.length,
+    );
+  }
+  const { type, elements } = part;
+  if (type === 'zset') {
+    // A member has a cell in each of two sequences.
+    const members = elements.filter((_, at) => at % 2 === 0);
+    return 2 * (bytesIn(members) + members.length * (CELL_OVERHEAD_BYTES + SCORE_BYTES));
+  }
+  return bytesIn(elements) + (CELL_OVERHEAD_BYTES * elements.length) / (type === 'hash' ? 2 : 1);
+}

@@ -1,0 +1,278 @@
+/**
+ * Keeps a cluster equal to a live Redis, until the cut-over (ADR 0073).
+ *
+ * An attempt goes on from the marks that the groups have stored, or else copies a snapshot of every
+ * master. A broken link is dialled again within the attempt. Any other outage begins the next one.
+ */
+import type { FileHandle } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { EXIT } from '../../base/exit.ts';
+import { addressText } from '../../client/address.ts';
+import { type Change, isMigration } from '../../core/commands/replayed/stream-words.ts';
+import { hasFlag, SPANS_KEYS } from '../../core/commands/row.ts';
+import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
+import { isPassing, TransferFailure } from '../failure.ts';
+import { FileFault } from '../files/records.ts';
+import { CommandStream, type Filter } from '../follow/command-stream.ts';
+import type { Fence } from '../follow/fence.ts';
+import { Lag } from '../follow/lag.ts';
+import { Overtaken } from '../follow/lane.ts';
+import type { Mark } from '../follow/marks.ts';
+import { CommandSink } from '../follow/sink.ts';
+import { loadSnapshot } from '../follow/snapshot.ts';
+import { StreamFault, type Unit } from '../follow/units.ts';
+import { RdbFile } from '../rdb/rdb-file.ts';
+import { aheadMs, clockByTime } from './clocks.ts';
+import { withExactTimes } from './old-expiry.ts';
+import type { Master, RedisOrigin } from './origin.ts';
+import { LinkLost, psyncRefusalOf, ReplicaLink } from './replica-link.ts';
+
+const TICK_MS = 100;
+const WATCH_MS = 500;
+const RETRY_MS = 250;
+
+/** The attempt cannot go on, but the next one can. */
+class StartOver extends Error {
+  /** Even if Redis could go on from the stored marks. */
+  readonly needsSnapshot: boolean;
+
+  constructor(reason: string, needsSnapshot = false) {
+    super(reason);
+    this.needsSnapshot = needsSnapshot;
+  }
+}
+
+/** Returns after the cut-over. It outlasts outages of either side, once it has begun. */
+export async function followRedis(origin: RedisOrigin, fence: Fence, progress: Progress) {
+  await checkSource(origin, fence, progress);
+  let [sink, needsSnapshot] = [null as CommandSink | null, false];
+  for (let said = ''; ; await sleep(RETRY_MS)) {
+    let attempt: Attempt | null = null;
+    try {
+      if (sink !== null && !(await isOurs(fence, sink))) return;
+      const masters = await origin.masters();
+      sink = await CommandSink.begin(fence, sink?.importer);
+      attempt = new Attempt(origin, sink, progress);
+      await attempt.run(masters, needsSnapshot);
+    } catch (error) {
+      if (error instanceof Overtaken) continue;
+      if (!(error instanceof StartOver) && (sink === null || !isPassing(error))) throw error;
+      if (attempt !== null) needsSnapshot = error instanceof StartOver && error.needsSnapshot;
+      const { message } = error as Error;
+      if (message !== said || attempt !== null) progress.say(`note: ${message} Trying again.`);
+      said = message;
+    } finally {
+      attempt?.close();
+    }
+  }
+}
+
+/** False: there was a cut-over. */
+async function isOurs(fence: Fence, { importer }: CommandSink): Promise<boolean> {
+  const statuses = await fence.statuses();
+  if (statuses.some(({ phase }) => phase === 'ended')) return false;
+  if (statuses.every(({ attempt }) => attempt.startsWith(importer))) return true;
+  throw new TransferFailure(EXIT.ERROR, 'another importer has taken over.');
+}
+
+/** What can be known before the cluster is closed. */
+async function checkSource(origin: RedisOrigin, fence: Fence, progress: Progress): Promise<void> {
+  const { address } = origin.access.url;
+  const refusal = await origin.using(address, psyncRefusalOf);
+  if (refusal !== null) throw refusal;
+  const redis = await origin.using(address, (source) => clockByTime((it) => source.send(it)));
+  const sentAt = performance.now();
+  const { time } = await fence.status(0);
+  const cluster = { lowMs: time - performance.now(), highMs: time - sentAt };
+  const ms = redis === null ? 0 : aheadMs({ cluster, redis });
+  if (ms === 0) return;
+  const effect = `after the cut-over, keys expire that much ${ms > 0 ? 'earlier' : 'later'}`;
+  progress.say(
+    `note: the two sides' clocks differ by ${Math.round(Math.abs(ms) / 1000)} s; ${effect}`,
+  );
+}
+
+class Attempt {
+  readonly #origin: RedisOrigin;
+  readonly #sink: CommandSink;
+  readonly #progress: Progress;
+  /** By source. */
+  readonly #links = new Map<string, ReplicaLink>();
+  readonly #files: FileHandle[] = [];
+  #masters: readonly Master[] = [];
+  #isClosed = false;
+
+  constructor(origin: RedisOrigin, sink: CommandSink, progress: Progress) {
+    this.#origin = origin;
+    this.#sink = sink;
+    this.#progress = progress;
+  }
+
+  /** It ends only by throwing. */
+  async run(masters: readonly Master[], needsSnapshot: boolean): Promise<void> {
+    this.#masters = masters;
+    await Promise.race([this.#tick(), this.#follow(needsSnapshot)]);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const link of this.#links.values()) link.close();
+    for (const file of this.#files.splice(0)) void file.close();
+  }
+
+  async #follow(needsSnapshot: boolean): Promise<void> {
+    const resumed = needsSnapshot ? null : await this.#resume();
+    if (resumed !== null) this.#progress.say('going on from the stored position');
+    const starts = resumed ?? (await this.#copy());
+    const streams = this.#masters.map((master, at) => this.#stream(master, starts[at]!));
+    await Promise.race([this.#watch(), ...streams]);
+  }
+
+  /** Null: some master cannot go on. */
+  async #resume(): Promise<Mark[] | null> {
+    const spans = this.#masters.map(({ source }) => this.#sink.spanOf(source));
+    if (spans.includes(null) || this.#sink.sources.size !== spans.length) return null;
+    for (const [at, master] of this.#masters.entries()) {
+      const { lowest, highest } = spans[at]!;
+      // A new master may have the lowest mark, and lack changes that another group has applied.
+      for (const mark of new Set([highest, lowest.offset < highest.offset ? lowest : highest])) {
+        if (!(await this.#dial(master, mark)).isFull) continue;
+        const remedy = 'If it has not restarted, raise its repl-backlog-size.';
+        const server = `Redis at ${addressText(master.address)}`;
+        this.#progress.say(`note: ${server} cannot go on from the stored position. ${remedy}`);
+        return null;
+      }
+    }
+    return spans.map((span) => span!.lowest);
+  }
+
+  async #copy(): Promise<Mark[]> {
+    const progress = this.#progress;
+    progress.say(`asking for a snapshot of ${countText(this.#masters.length, 'master')}`);
+    const receive = async (master: Master) => {
+      const known = this.#links.get(master.source);
+      const link = known?.isFull ? known : await this.#dial(master, null);
+      const handle = await link.snapshot((bytes, total) => {
+        const label = `receiving the snapshot${total === 0 ? `: ${sizeText(bytes)}` : ''}`;
+        progress.show(label, bytes, total, sizeText);
+      });
+      this.#files.push(handle);
+      const mark = {
+        source: master.source,
+        history: link.history,
+        offset: link.offset,
+        database: 0,
+      };
+      return { handle, mark };
+    };
+    const snapshots = await Promise.all(this.#masters.map(receive));
+    await this.#sink.reset();
+    let keys = 0;
+    for (const [at, { handle }] of snapshots.entries()) {
+      const file = await RdbFile.of(handle);
+      if (file === null) throw new TransferFailure(EXIT.ERROR, "Redis' snapshot is no RDB file.");
+      keys += await loadSnapshot(this.#sink, file, progress, at === 0).catch(throwFault);
+      await handle.close();
+    }
+    progress.say(`copied ${countText(keys, 'key')}; following the changes`);
+    return snapshots.map(({ mark }) => mark);
+  }
+
+  async #stream(first: Master, start: Mark): Promise<void> {
+    for (let [master, mark] = [first, start]; ; ) {
+      const link = this.#links.get(master.source)!;
+      const from = { ...mark, history: link.history };
+      const stream = new CommandStream(this.#sink, from, this.#filterFor(master));
+      try {
+        for await (const chunk of link.commands()) await stream.feed(chunk);
+      } catch (error) {
+        if (!(error instanceof LinkLost) || this.#isClosed) throwFault(error);
+        this.#progress.say(`note: ${(error as Error).message} Trying again.`);
+      }
+      mark = stream.mark;
+      master = await this.#redial(mark);
+    }
+  }
+
+  async #redial(mark: Mark): Promise<Master> {
+    for (; ; await sleep(RETRY_MS)) {
+      try {
+        const masters = await this.#origin.masters();
+        this.#demandSame(masters);
+        const master = masters.find(({ source }) => source === mark.source)!;
+        if ((await this.#dial(master, mark)).isFull) throw new StartOver('Redis cannot go on.');
+        this.#progress.say(`going on with Redis at ${addressText(master.address)}`);
+        return master;
+      } catch (error) {
+        if (!isPassing(error) || this.#isClosed) throw error;
+      }
+    }
+  }
+
+  async #dial({ source, address }: Master, from: Mark | null): Promise<ReplicaLink> {
+    this.#links.get(source)?.close();
+    const link = await ReplicaLink.open(this.#origin, address, from);
+    this.#links.set(source, link);
+    if (this.#isClosed) link.close();
+    return link;
+  }
+
+  #filterFor({ source, address, isInCluster, isOld }: Master): Filter {
+    const hasLibraries = source === this.#masters[0]!.source;
+    return (all) => {
+      const units = isInCluster ? ofOneMaster(all, hasLibraries) : all;
+      return isOld ? this.#origin.using(address, (redis) => withExactTimes(units, redis)) : units;
+    };
+  }
+
+  #demandSame(sources: readonly { readonly source: string }[]): void {
+    const [now, before] = [sources, this.#masters].map((all) => all.map((it) => it.source).join());
+    if (now !== before) throw new StartOver('slots have moved in the Redis Cluster.');
+  }
+
+  /** Groups without changes learn the position, and Redis learns what is stored. */
+  async #tick(): Promise<void> {
+    for (; !this.#isClosed; await sleep(TICK_MS)) {
+      this.#sink.advance();
+      for (const [source, link] of this.#links) {
+        const stored = this.#sink.spanOf(source)?.lowest;
+        link.acknowledge(stored?.history === link.history ? stored.offset : 0);
+      }
+    }
+  }
+
+  /** Shows the lag. Without changes, nothing else would tell of a cut-over. */
+  async #watch(): Promise<void> {
+    const lag = new Lag(this.#progress);
+    for (; !this.#isClosed; await sleep(WATCH_MS)) {
+      const { phase, attempt } = await this.#sink.fence.status(0);
+      if (phase !== 'following' || attempt !== this.#sink.attempt) throw new Overtaken();
+      const tips = await this.#origin
+        .tips()
+        .catch((error) => (isPassing(error) ? null : Promise.reject(error)));
+      if (tips !== null) this.#demandSame(tips);
+      if (!this.#isClosed) lag.show(this.#sink.stored, tips);
+    }
+  }
+}
+
+/** In a Redis Cluster, a command without keys concerns only the slots of its master. */
+function* ofOneMaster(units: Iterable<Unit>, hasLibraries: boolean): Generator<Unit> {
+  for (const unit of units) {
+    for (const change of unit.changes) {
+      if (hasFlag(change.command, SPANS_KEYS)) throw new StartOver('a master was emptied.', true);
+      if (!isMigration(change)) continue;
+      const message = 'slots are moving in the Redis Cluster. Start again when that has ended.';
+      throw new TransferFailure(EXIT.ERROR, message);
+    }
+    const isKept = ({ command }: Change) => command.scope !== 'libraries';
+    yield hasLibraries ? unit : { changes: unit.changes.filter(isKept), mark: unit.mark };
+  }
+}
+
+function throwFault(error: unknown): never {
+  if (!(error instanceof StreamFault || error instanceof FileFault)) throw error;
+  const place =
+    error instanceof FileFault ? `byte ${error.line} of its snapshot` : `offset ${error.offset}`;
+  throw new TransferFailure(EXIT.ERROR, `cannot follow Redis at ${place}: ${error.message}.`);
+}

@@ -1,0 +1,189 @@
+/** Finds the masters behind a Redis URL, also after a failover, and asks them how far they are. */
+import type { ConnectionOptions } from 'node:tls';
+import { EXIT } from '../../base/exit.ts';
+import { sha1Hex } from '../../base/sha1.ts';
+import { type Address, addressText } from '../../client/address.ts';
+import { latin1Bytes } from '../../core/commands/arguments.ts';
+import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
+import type { Commands } from '../connection.ts';
+import { isPassing, TransferFailure } from '../failure.ts';
+import type { Origin, OriginKeys, Tip } from '../follow/origin.ts';
+import { Source } from './source.ts';
+import type { RedisUrl } from './url.ts';
+
+/** How many replicas may lie between the URL and its master. */
+const HOPS_MAX = 4;
+
+export interface RedisAccess {
+  readonly url: RedisUrl;
+  readonly tls: ConnectionOptions | null;
+  readonly timeoutMs: number;
+  /** For a URL without one. */
+  readonly password: string;
+}
+
+export interface Master {
+  /** In a Redis Cluster it names the slots. So it outlasts a failover, but not a move of slots. */
+  readonly source: string;
+  readonly address: Address;
+  readonly isInCluster: boolean;
+  /** Before Redis 7, the stream has times to live instead of absolute times. */
+  readonly isOld: boolean;
+}
+
+export type Info = ReadonlyMap<string, string>;
+
+export function infoIn(reply: RespReply): Info {
+  const lines = reply.kind === '-' ? [] : textOf(reply)!.matchAll(/^([^#:\r\n]+):([^\r\n]*)/gm);
+  return new Map([...lines].map(([, name, value]) => [name!, value!]));
+}
+
+interface Line {
+  source: Source | null;
+  /** A connection takes one pipeline at a time. */
+  latest: Promise<unknown>;
+}
+
+export class RedisOrigin implements Origin {
+  readonly name = 'Redis';
+  readonly access: RedisAccess;
+  /** Where to ask for the masters, in this order. */
+  #known: readonly Address[];
+  readonly #lines = new Map<string, Line>();
+
+  constructor(access: RedisAccess) {
+    this.access = access;
+    this.#known = [access.url.address];
+  }
+
+  /** It is not logged in yet. */
+  connect(address: Address): Source {
+    const { url, tls, timeoutMs } = this.access;
+    return new Source({ ...url, address }, tls, timeoutMs);
+  }
+
+  /** Runs `use` with a connection that is logged in and kept. */
+  using<Result>(address: Address, use: (source: Source) => Promise<Result>): Promise<Result> {
+    const line = this.#lines.get(addressText(address)) ?? {
+      source: null,
+      latest: Promise.resolve(),
+    };
+    this.#lines.set(addressText(address), line);
+    const result = line.latest.then(async () => {
+      if (line.source === null) {
+        line.source = this.connect(address);
+        await line.source.logIn(this.access.password);
+      }
+      return await use(line.source);
+    });
+    line.latest = result.catch(() => {
+      line.source?.close();
+      line.source = null;
+    });
+    return result;
+  }
+
+  /** In the order of their slots. */
+  async masters(): Promise<Master[]> {
+    let failure: unknown = null;
+    for (const address of this.#known) {
+      try {
+        return await this.#mastersBy(address, HOPS_MAX);
+      } catch (error) {
+        if (!isPassing(error)) throw error;
+        failure ??= error;
+      }
+    }
+    throw failure;
+  }
+
+  async tips(): Promise<Tip[]> {
+    const tipOf = async ({ source, address }: Master): Promise<Tip> => {
+      const info = infoIn(await this.#ask(address, ['INFO']));
+      // A save resets the count of changes.
+      const writes = ['rdb_last_save_time', 'rdb_changes_since_last_save'].map((it) =>
+        info.get(it),
+      );
+      const offset = Number(info.get('master_repl_offset'));
+      return { source, history: info.get('master_replid')!, offset, writes: writes.join(' ') };
+    };
+    return await Promise.all((await this.masters()).map(tipOf));
+  }
+
+  async *keys(): AsyncGenerator<OriginKeys> {
+    for (const { address } of await this.masters()) {
+      const source = this.connect(address);
+      try {
+        const { first, others } = await source.open(this.access.password);
+        yield {
+          databases: [first, ...others],
+          reader: source.reader({ whyNoCollections: async () => null, note: () => {} }),
+          select: (database) => source.select(database),
+          // Another master of a Redis Cluster answers with MOVED.
+          missing: async (keys) => {
+            const replies = await source.send(keys.map((key) => ['EXISTS', key]));
+            return keys.filter((_, at) => textOf(replies[at]!) === '0');
+          },
+        };
+      } finally {
+        source.close();
+      }
+    }
+  }
+
+  close(): void {
+    for (const { source } of this.#lines.values()) source?.close();
+  }
+
+  async #ask(address: Address, words: Commands[number]): Promise<RespReply> {
+    return (await this.using(address, (source) => source.ask([words])))[0]!;
+  }
+
+  async #mastersBy(address: Address, hops: number): Promise<Master[]> {
+    const info = infoIn(await this.#ask(address, ['INFO']));
+    const isOld = Number.parseInt(info.get('redis_version') ?? '7', 10) < 7;
+    if (info.get('cluster_enabled') === '1') return await this.#clusterMasters(address, isOld);
+    if (info.get('role') !== 'master') {
+      const master = { host: info.get('master_host'), port: Number(info.get('master_port')) };
+      if (hops > 0 && master.host) return await this.#mastersBy(master as Address, hops - 1);
+      const message = `Redis at ${addressText(address)} is no master, and leads to none.`;
+      throw new TransferFailure(EXIT.UNAVAILABLE, message);
+    }
+    const replicas = [...info].flatMap(([name, value]) => {
+      const [, host, port] =
+        (/^slave\d+$/.test(name) && /^ip=([^,]+),port=(\d+)/.exec(value)) || [];
+      return Number(port) > 0 ? [{ host: host!, port: Number(port) }] : [];
+    });
+    this.#remember([address, ...replicas]);
+    return [{ source: 'redis', address, isInCluster: false, isOld }];
+  }
+
+  async #clusterMasters(asked: Address, isOld: boolean): Promise<Master[]> {
+    const numberOf = (reply: RespReply | undefined): number => Number(textOf(reply!));
+    const ranges = (await this.#ask(asked, ['CLUSTER', 'SLOTS'])).items
+      .map(({ items: [first, last, ...nodes] }) => ({
+        first: numberOf(first),
+        last: numberOf(last),
+        nodes: nodes.map(({ items }) => ({
+          host: textOf(items[0]!) || asked.host,
+          port: numberOf(items[1]),
+        })),
+      }))
+      .sort((left, right) => left.first - right.first);
+    if (ranges.length === 0) {
+      throw new TransferFailure(EXIT.UNAVAILABLE, 'no node of the Redis Cluster has slots.');
+    }
+    this.#remember([asked, ...ranges.flatMap(({ nodes }) => nodes)]);
+    const byMaster = Map.groupBy(ranges, ({ nodes }) => addressText(nodes[0]!));
+    return [...byMaster.values()].map((own) => {
+      const slots = own.map(({ first, last }) => `${first}-${last}`).join();
+      const source = sha1Hex(latin1Bytes(slots)).slice(0, 12);
+      return { source, address: own[0]!.nodes[0]!, isInCluster: true, isOld };
+    });
+  }
+
+  #remember(addresses: readonly Address[]): void {
+    const all = [...addresses, this.access.url.address];
+    this.#known = [...new Map(all.map((address) => [addressText(address), address])).values()];
+  }
+}

@@ -1,0 +1,118 @@
+/** Runs the steps of docs/moving.md against a cluster, as the manual spells them. */
+import assert from 'node:assert/strict';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Address, addressText } from '../../../src/client/address.ts';
+import { Cluster, until } from '../harness/cluster.ts';
+import { LAUNCHER } from '../harness/node-process.ts';
+import { PATIENCE_MS } from '../harness/redis-server.ts';
+import { demand } from '../harness/verdict.ts';
+import { type CommandLine, type Ran, run } from '../redis/run.ts';
+
+const MANUAL = readFileSync(new URL('../../../docs/moving.md', import.meta.url), 'utf8');
+/** Clusters boot side by side. */
+const TAKEN = new Set<number>();
+
+export type Step = '--check' | '--follow' | '--compare' | '--cut-over';
+
+export interface Shape {
+  readonly size: number;
+  readonly groups: number;
+}
+
+export async function withCluster<Result>(
+  parent: string,
+  { size, groups }: Shape,
+  use: (cluster: Cluster) => Promise<Result>,
+): Promise<Result> {
+  const folder = mkdtempSync(join(parent, 'cluster-'));
+  const own = ['--wal-dir', folder, '--groups', `${groups}`];
+  const argsOf = (flags: readonly string[]) => ['serve', ...flags, ...own];
+  const cluster = await Cluster.boot({ name: 'moving', folder, size, argsOf, taken: TAKEN }, false);
+  return await use(cluster).finally(() => cluster.close());
+}
+
+export class Move implements Disposable {
+  /** What all runs of the importer have said. */
+  said = '';
+  readonly #url: string;
+  readonly #to: string;
+  #importer: ChildProcess | null = null;
+  #ended: Promise<unknown[]> = Promise.resolve([]);
+
+  /** `source` is the address of a Redis, or a URL. */
+  constructor(source: Address | string, cluster: Cluster) {
+    this.#url = typeof source === 'string' ? source : `redis://${addressText(source)}`;
+    this.#to = cluster.ids.map((id) => addressText(cluster.address(id))).join(',');
+  }
+
+  try(step: Step, ...more: string[]): Promise<Ran> {
+    return run([...this.#lineOf(step), ...more]);
+  }
+
+  /** Demands status 0, and returns all output. */
+  async step(step: Step): Promise<string> {
+    const { status, stdout, stderr } = await this.try(step);
+    assert.equal(status, 0, `${step}: ${stdout}${stderr}\nThe importer said:\n${this.said}`);
+    return stdout + stderr;
+  }
+
+  /** Starts the importer, and waits until it has caught up. */
+  async follow(): Promise<void> {
+    const [program, ...args] = this.#lineOf('--follow');
+    const from = this.said.length;
+    this.#importer = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+    this.#ended = once(this.#importer, 'close');
+    for (const stream of [this.#importer.stdout!, this.#importer.stderr!]) {
+      stream.setEncoding('utf8').on('data', (text) => {
+        this.said += text;
+      });
+    }
+    await this.untilSaid(/caught up/, from);
+  }
+
+  async untilSaid(pattern: RegExp, from = 0): Promise<void> {
+    await until(`the importer says ${pattern}`, PATIENCE_MS, async () => {
+      if (pattern.test(this.said.slice(from))) return true;
+      demand(this.#importer!.exitCode === null, `the importer has ended:\n${this.said}`);
+      return false;
+    });
+  }
+
+  get snapshots(): number {
+    return this.said.match(/^copied /gm)?.length ?? 0;
+  }
+
+  async kill(): Promise<void> {
+    demand(this.#importer!.exitCode === null, `the importer has ended:\n${this.said}`);
+    this.#importer!.kill('SIGKILL');
+    await this.#ended;
+  }
+
+  /** The importer's exit status, once it has ended by itself. */
+  async ended(): Promise<unknown> {
+    await until('the importer ends', PATIENCE_MS, async () => this.#importer!.exitCode !== null);
+    return (await this.#ended)[0];
+  }
+
+  async cutOver(): Promise<void> {
+    assert.match(await this.step('--cut-over'), /clients may change to its address/);
+    assert.equal(await this.ended(), 0, this.said);
+  }
+
+  [Symbol.dispose](): void {
+    this.#importer?.kill('SIGKILL');
+  }
+
+  #lineOf(step: Step): CommandLine {
+    const line = new RegExp(`^\\$ kv (import redis://old:6379 .*${step})$`, 'm').exec(MANUAL)?.[1];
+    demand(line !== undefined, `docs/moving.md has no step ${step}`);
+    const own = new Map([
+      ['redis://old:6379', this.#url],
+      ['new:7001', this.#to],
+    ]);
+    return [LAUNCHER, ...line.split(' ').map((word) => own.get(word) ?? word)];
+  }
+}

@@ -1,0 +1,102 @@
+/** What a move says when it cannot go on, and what the check and the comparison find. */
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { EXIT } from '../../../src/base/exit.ts';
+import { type Address, addressText } from '../../../src/client/address.ts';
+import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';
+import type { Cluster } from '../harness/cluster.ts';
+import { connect } from '../harness/redis-server.ts';
+import type { Ran } from '../redis/run.ts';
+import { ask, withMaster } from './following.ts';
+import { Move, withCluster } from './move.ts';
+
+const LIBRARY = "#!lua name=tools\nredis.register_function('one', function() return 1 end)";
+
+function demandEnd({ status, stdout, stderr }: Ran, wanted: number, ...patterns: RegExp[]): void {
+  for (const pattern of patterns) assert.match(stdout + stderr, pattern);
+  assert.equal(status, wanted, stdout + stderr);
+}
+
+export const refusals = (folder: string): Promise<string> =>
+  withMaster(folder, { flags: ['--notify-keyspace-events', 'KA'] }, (redis) =>
+    withCluster(folder, { size: 1, groups: 1 }, async (cluster) => {
+      await beforeFollowing(redis, cluster);
+      await whileFollowing(redis, cluster);
+      return 'the check, the comparison and the cut-over name what is wrong';
+    }),
+  );
+
+async function beforeFollowing(redis: Address, cluster: Cluster): Promise<void> {
+  const node = cluster.address(1);
+  const connection = connect(redis);
+  await connection.pipeline([
+    ['SET', 'video', new Uint8Array(VALUE_BYTES_MAX + 1)],
+    ['PFADD', 'visitors', 'ada'],
+    ['HSET', 'user', 'name', 'Ada'],
+    ['SET', 'counter', '0', 'EX', '3600'],
+    ['FUNCTION', 'LOAD', LIBRARY],
+    ['ACL', 'SETUSER', 'app', 'on', '>secret', '~*', '+@all', '-psync'],
+    ['LOLWUT'],
+    ['PFDEBUG', 'ENCODING', 'visitors'],
+  ]);
+  connection.close();
+  const move = new Move(redis, cluster);
+  const limited = new Move(`redis://app:secret@${addressText(redis)}`, cluster);
+  const [checked, forbidden] = await Promise.all([move.try('--check'), limited.try('--follow')]);
+  demandEnd(
+    checked,
+    EXIT.ERROR,
+    /^stays +the string video: value over 8 MiB$/m,
+    /^stays +the command PFDEBUG, with 1 call$/m,
+    /^stays +the user app;/m,
+    /^moves +1 key of the type HyperLogLog/m,
+    /^moves +the library tools/m,
+    /^settings +CONFIG SET notify-keyspace-events AK$/m,
+    /^quota +the keys need about \d+ B/m,
+  );
+  assert.doesNotMatch(checked.stdout, /secret|#[0-9a-f]{64}/);
+  demandEnd(forbidden, EXIT.NOT_AUTHORISED, /refused PSYNC.*kv import URL.*kv import dump\.rdb/);
+  assert.equal(await ask(node, 'SET', 'old', '1'), 'OK');
+  demandEnd(await move.try('--follow'), EXIT.ERROR, /the cluster holds keys already/);
+  await ask(node, 'DEL', 'old');
+  demandEnd(
+    await move.try('--follow'),
+    EXIT.ERROR,
+    /^video\tstring\tvalue over 8 MiB$/m,
+    /stays closed/,
+  );
+  await ask(redis, 'DEL', 'video');
+}
+
+async function whileFollowing(redis: Address, cluster: Cluster): Promise<void> {
+  const node = cluster.address(1);
+  using move = new Move(redis, cluster);
+  await move.follow();
+  assert.equal(await ask(node, 'FCALL_RO', 'missing', '0'), 'ERR Function not found');
+  let isWriting = true;
+  const writing = (async () => {
+    for (; isWriting; await sleep(5)) await ask(redis, 'INCR', 'counter');
+  })();
+  const early = await move.try('--cut-over', '--timeout', '2s');
+  isWriting = false;
+  await writing;
+  demandEnd(early, EXIT.UNAVAILABLE, /no cut-over: Redis still takes writes/);
+  // The command is short, but its result is too long. Its position must not be stored.
+  await ask(redis, 'SETRANGE', 'grown', `${VALUE_BYTES_MAX}`, 'x');
+  assert.equal(await move.ended(), EXIT.ERROR);
+  assert.match(move.said, /refused a change of the source, SETRANGE grown: ERR string exceeds/);
+  demandEnd(await move.try('--follow'), EXIT.ERROR, /going on from.*SETRANGE grown/s);
+  demandEnd(await move.try('--cut-over', '--force'), EXIT.OK, /may lack changes/);
+  assert.equal(await ask(node, 'FCALL', 'one', '0'), '1');
+  await ask(node, 'SET', 'surplus', '1');
+  await ask(node, 'HSET', 'user', 'name', 'Bob');
+  await ask(node, 'PERSIST', 'counter');
+  const compared = await move.try('--compare');
+  demandEnd(compared, EXIT.ERROR, /compared 4 keys; 4 differ/);
+  assert.deepEqual(compared.stdout.trimEnd().split('\n').sort(), [
+    'counter\tanother expiry',
+    'grown\tmissing in the cluster',
+    'surplus\tonly in the cluster',
+    'user\tanother value',
+  ]);
+}

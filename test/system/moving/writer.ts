@@ -1,0 +1,123 @@
+/**
+ * Writes to Redis until it is stopped: the differential test's random commands, and beside them keys
+ * that show a change that ran twice, or a key that expired before Redis had deleted it.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Address } from '../../../src/client/address.ts';
+import { FEATURE_LEVEL_MAX } from '../../../src/core/settings.ts';
+import { until } from '../harness/cluster.ts';
+import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
+import { RandomCommands, type Words } from '../redis/random-commands.ts';
+
+const PIPELINE = 40;
+const PAUSE_MS = 10;
+const SHORT_MS_MAX = 60;
+/** Far less than a restart of the importer takes. */
+const RENEWED_MS = 200;
+/** The random commands do not use it. */
+const OWN_DATABASE = '7';
+const SCRIPT = `
+  local n = redis.call('INCR', KEYS[1])
+  redis.call('RPUSH', KEYS[2], n)
+  redis.call('LTRIM', KEYS[2], -50, -1)
+  redis.call('PEXPIRE', KEYS[2], 3600000 + n)`;
+
+export interface WriterPlan {
+  readonly seed: number;
+  /** Also draw what only Valkey has. */
+  readonly isValkey: boolean;
+  /** Leave out what would stop a move to several groups. */
+  readonly isForGroups: boolean;
+  readonly isCluster: boolean;
+}
+
+export class Writer {
+  sent = 0;
+  readonly #plan: WriterPlan;
+  readonly #draws: RandomCommands[];
+  #running: Promise<void> | null = null;
+  #isWanted = false;
+
+  constructor(plan: WriterPlan) {
+    this.#plan = plan;
+    const references = plan.isValkey ? (['Redis', 'Valkey'] as const) : (['Redis'] as const);
+    this.#draws = references.map((it) => new RandomCommands(plan.seed, FEATURE_LEVEL_MAX, it));
+  }
+
+  /** Every master gets every command. In a Redis Cluster all but one refuse it. */
+  start(masters: readonly Address[]): void {
+    this.#isWanted = true;
+    this.#running = this.#write(masters);
+    // `stop` and `more` report it.
+    this.#running.catch(() => {});
+  }
+
+  async more(commands: number): Promise<void> {
+    const wanted = this.sent + commands;
+    const sending = until('more commands', PATIENCE_MS, async () => this.sent >= wanted);
+    await Promise.race([sending, this.#running]);
+  }
+
+  async stop(): Promise<void> {
+    this.#isWanted = false;
+    await this.#running;
+  }
+
+  async #write(masters: readonly Address[]): Promise<void> {
+    const connections = masters.map(connect);
+    const send = (commands: Words[]) => Promise.all(connections.map((it) => it.pipeline(commands)));
+    try {
+      for (; this.#isWanted; await sleep(PAUSE_MS)) {
+        const commands = [...this.#random(), ['DISCARD'], ['UNWATCH'], ...this.#own()];
+        await send(commands);
+        this.sent += commands.length;
+      }
+      // No key may expire while the two sides are read.
+      await send([
+        ['SELECT', OWN_DATABASE],
+        ['PERSIST', 'own:renewed'],
+      ]);
+      await sleep(2 * SHORT_MS_MAX);
+    } finally {
+      for (const connection of connections) connection.close();
+    }
+  }
+
+  #random(): Words[] {
+    const { isForGroups, isCluster } = this.#plan;
+    const [first] = this.#draws;
+    const commands = Array.from({ length: PIPELINE }, () => {
+      const draw = first!.pick(this.#draws);
+      return isForGroups ? draw.change() : draw.any();
+    });
+    const unwanted = [
+      // It would hide what has gone wrong before.
+      'flushall',
+      ...(isCluster ? ['flushdb', 'script'] : []),
+      ...(isForGroups ? ['multi', 'sort', 'fcall'] : []),
+    ];
+    const isWanted = (words: Words) => !words.some((it) => unwanted.includes(it.toLowerCase()));
+    return [first!.select(), ...commands.filter((all) => all.every(isWanted)).flat()];
+  }
+
+  #own(): Words[] {
+    const [draw] = this.#draws;
+    const n = draw!.below(20);
+    return [
+      ['SELECT', OWN_DATABASE],
+      ['INCR', `own:counter:${n}`],
+      ['EVAL', SCRIPT, '2', `own:{${n}}:count`, `own:{${n}}:list`],
+      ...[
+        ['MULTI'],
+        ['APPEND', `own:{${n}}:text`, 'x'],
+        ['HINCRBY', `own:{${n}}:hash`, 'f', '1'],
+        ['EXEC'],
+      ],
+      ['INCR', 'own:renewed'],
+      ['PEXPIRE', 'own:renewed', `${RENEWED_MS}`],
+      ['SET', `own:short:${n}`, 'x', 'PX', `${1 + draw!.below(SHORT_MS_MAX)}`],
+      ['SET', `own:kept:${this.sent % 500}`, 'x', 'PX', `${SHORT_MS_MAX}`],
+      ['EXPIRE', `own:kept:${this.sent % 500}`, '7200'],
+    ];
+  }
+}

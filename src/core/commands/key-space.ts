@@ -58,8 +58,8 @@ export interface KeySpace {
   hashOf(bytes: Span): number;
   /** The time by the clocks in milliseconds. In a write it comes from the entry's stamp. */
   readonly clockMs: number;
-  /** The group follows another server, so a time in the past removes nothing. */
-  readonly holdsExpiry: boolean;
+  /** Only an importer writes, to one group at a time, and a time in the past removes nothing. */
+  readonly isFollowing: boolean;
   /** A record of the catalog. `name` must not change. */
   catalog(name: Uint8Array): StringKey;
   readonly scripts: Scripts;

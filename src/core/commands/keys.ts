@@ -111,7 +111,8 @@ const flush =
 
 const swapdb: Run = function* (args, keys, out): Job {
   // Groups commit one by one, and clients must never see half of a swap.
-  if (!keys.isOnlyGroup) return out.error('ERR SWAPDB is not allowed with several groups');
+  if (!keys.isOnlyGroup && !keys.isFollowing)
+    return out.error('ERR SWAPDB is not allowed with several groups');
   const [one, other] = [args.integer(1), args.integer(2)];
   if (one === null || one !== (one | 0)) return out.error('ERR invalid first DB index');
   if (other === null || other !== (other | 0)) return out.error('ERR invalid second DB index');

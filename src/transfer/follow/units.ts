@@ -4,9 +4,9 @@
  */
 import { Arguments, COMMAND_WORDS_MAX } from '../../core/commands/arguments.ts';
 import {
+  asReplicaRuns,
   type Change,
   controlOf,
-  withoutCondition,
 } from '../../core/commands/replayed/stream-words.ts';
 import { COMMAND, type Command, hasFlag } from '../../core/commands/row.ts';
 import { hasLongKey, storeCommand } from '../../core/commands/table.ts';
@@ -180,7 +180,7 @@ export class UnitReader {
     if (database < 0 || database >= DATABASES) {
       throw this.#fault(`${commandText(args)} is in database ${database}, but the last here is 15`);
     }
-    return { args: withoutCondition(args, command), command, database };
+    return { args: asReplicaRuns(args, command), command, database };
   }
 
   #unknown(): StreamFault {

@@ -41,7 +41,7 @@ export class Filling {
 
   #addField({ name, value, expiresAtMs }: Field): void {
     const keys = this.#keys;
-    if (expiresAtMs !== null && expiresAtMs <= keys.clockMs && !keys.holdsExpiry) return;
+    if (expiresAtMs !== null && expiresAtMs <= keys.clockMs && !keys.isFollowing) return;
     expect(this.collection.cells.add(spanOf(name), spanOf(value)), TWICE);
     if (expiresAtMs !== null) this.collection.withDeadlines().expireAt(spanOf(name), expiresAtMs);
   }

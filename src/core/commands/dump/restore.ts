@@ -59,7 +59,7 @@ export function* restore(args: Arguments, keys: KeySpace, out: RespWriter): Job 
   const value = yield* decode(args.view(3), keys);
   if (typeof value === 'string') return out.error(value);
   const ms = options.isAbsolute ? time - keys.clockMs : time;
-  if (time > 0 && ms <= 0 && !keys.holdsExpiry) keys.remove(key);
+  if (time > 0 && ms <= 0 && !keys.isFollowing) keys.remove(key);
   else {
     if (value instanceof Uint8Array) keys.replace(key, value);
     else keys.assign(args, 1, value);

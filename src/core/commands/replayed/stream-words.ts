@@ -38,11 +38,25 @@ function optionAt(args: Arguments, names: readonly string[]): number {
   return 0;
 }
 
-/** The stream has a SET only if its condition held. */
-export function withoutCondition(args: Arguments, command: Command): Arguments {
-  const at = args.count > 4 && command.name === 'set' ? optionAt(args, CONDITIONS) : 0;
+/** The words without an option that a replica ignores. */
+export function asReplicaRuns(args: Arguments, { name }: Command): Arguments {
+  let at = 0;
+  // The stream has a SET only if its condition held.
+  if (name === 'set') at = optionAt(args, CONDITIONS);
+  else if (name === 'xadd' || name === 'xtrim') at = limitAt(args);
   if (at === 0) return args;
   return Arguments.of(wordsOf(args).filter((_, word) => word !== at && word !== at + 1));
+}
+
+/** Redis makes an approximate trim exact, but leaves its LIMIT. 0: there is none. */
+function limitAt(args: Arguments): number {
+  for (let word = 2; word < args.count; word++) {
+    const option = args.oneOf(word, ['LIMIT', 'NOMKSTREAM', 'MAXLEN', 'MINID']);
+    if (option === 'LIMIT') return word;
+    if (option === null) break;
+    if (option !== 'NOMKSTREAM') word += args.oneOf(word + 1, ['=', '~']) === null ? 1 : 2;
+  }
+  return 0;
 }
 
 /** The database of the key that it writes last. */

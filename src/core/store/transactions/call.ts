@@ -114,7 +114,7 @@ export class StoreCall implements ScriptCall, KeySpace {
     return this.state.settings!.groupCount === 1;
   }
 
-  get holdsExpiry(): boolean {
+  get isFollowing(): boolean {
     return this.state.fence.holdsExpiry;
   }
 

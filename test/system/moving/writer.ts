@@ -22,6 +22,10 @@ const SCRIPT = `
   redis.call('LTRIM', KEYS[2], -50, -1)
   redis.call('PEXPIRE', KEYS[2], 3600000 + n)`;
 
+/** Valkey 9.1 rewrites only the last of them, and so sends its replicas a syntax error. */
+const repeatsTime = (words: Words): boolean =>
+  words.filter((word) => /^[ep]x(at)?$/i.test(word)).length > 1;
+
 export interface WriterPlan {
   readonly seed: number;
   /** Also draw what only Valkey has. */
@@ -93,10 +97,13 @@ export class Writer {
     const unwanted = [
       // It would hide what has gone wrong before.
       'flushall',
+      // They change nothing, and Redis 6.2 crashes on some counts.
+      ...['srandmember', 'hrandfield', 'zrandmember'],
       ...(isCluster ? ['flushdb', 'script'] : []),
       ...(isForGroups ? ['multi', 'sort', 'fcall'] : []),
     ];
-    const isWanted = (words: Words) => !words.some((it) => unwanted.includes(it.toLowerCase()));
+    const isWanted = (words: Words) =>
+      !words.some((it) => unwanted.includes(it.toLowerCase())) && !repeatsTime(words);
     return [first!.select(), ...commands.filter((all) => all.every(isWanted)).flat()];
   }
 

@@ -20,14 +20,14 @@ const LONG = [
   'src/core/wal/recovery/crash.test.ts',
   'sim/budgets/{disk,log-bound}.test.ts',
   'sim/run/safety.test.ts',
-  'sim/scenarios/{crash-points,discard-approval,full-disk,large-state,lease-time}.test.ts',
+  'sim/scenarios/{audit,crash-points,discard-approval,full-disk,large-state,lease-time}.test.ts',
   'sim/scenarios/{member-changes,permanent-node-loss,slow-snapshots}.test.ts',
   'sim/scenarios/{state-divergence,store-replacement}.test.ts',
 ];
 
 /** The slowest tests with real sockets and processes. Only `npm run ci` runs them. */
 const SLOW = [
-  'src/**/{whole,upkeep}.test.ts',
+  'src/**/{before,whole,upkeep}.test.ts',
   'src/runtime/native/daemon.test.ts',
   'src/runtime/peers/diagnosis.test.ts',
   'sim/conformance/net.test.ts',

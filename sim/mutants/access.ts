@@ -1,4 +1,4 @@
-/** Bugs that let a revoked right live on. */
+/** Bugs that let a revoked right live on, or an action go unrecorded. */
 import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
 
 const rows: readonly MutantRow[] = [
@@ -23,6 +23,20 @@ const rows: readonly MutantRow[] = [
     also: ['access'],
     note: 'a node keeps its users when it loads a snapshot',
     edits: [{ file: 'src/core/store/changes.ts', find: 'state.catalogChanges++;', replace: '' }],
+  },
+  {
+    id: 'AUDIT1',
+    tier: 'directed',
+    violates: [],
+    also: ['state-machine-safety'],
+    note: 'a flush leaves no record in the audit trail',
+    edits: [
+      {
+        file: 'src/core/store/transactions/run.ts',
+        find: 'noteFlush(context, isOfAll ? null : draft.database);',
+        replace: '',
+      },
+    ],
   },
 ];
 

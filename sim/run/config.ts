@@ -2,13 +2,14 @@
  * A run's configuration, drawn from its seed: the world, the nodes, the workload and the nemesis.
  * The nodes' limits are small, so that runs reach them.
  */
+
 import { groupId, type NodeId, nodeId } from '../../src/base/units.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
 import { COMMANDS_LEVEL, DEFAULT_SETTINGS, TRANSACTIONS_LEVEL } from '../../src/core/settings.ts';
 import type { Durability } from '../../src/core/types.ts';
 import { WAL_SIZES } from '../../src/core/wal/state.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../src/node/config.ts';
-import { calmWorldConfig, drawWorldConfig, type WorldConfig } from '../world/config.ts';
+import { calmWorldConfig, drawWorldConfig, type WorldConfig, withTrail } from '../world/config.ts';
 import type { Stream, Streams } from '../world/streams.ts';
 import { isOldSeed } from './old-seeds.ts';
 import { SCRIPT_BUDGETS } from './random-scripts.ts';
@@ -134,6 +135,8 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   const isUniform = stream.fork().permille(UNIFORM_PERMILLE) && size >= 3;
   const safetyEventsMax = stream.fork().pick(SAFETY_EVENTS);
   const { turnWorkMax, openWorkMax } = drawBudgets(stream.fork());
+  const drawnWorld = isUniform ? uniformWorld() : world;
+  const keepsTrail = streams.stream('trail').permille(TRAIL_PERMILLE);
   const config: RunConfig = {
     nodes: size,
     founders: null,
@@ -142,7 +145,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
     safetyMs: schedule.safetyMs ?? safetyMs,
     safetyEventsMax: schedule.safetyMs === null ? safetyEventsMax : null,
     livenessMsMax: 60_000,
-    world: isUniform ? uniformWorld() : world,
+    world: keepsTrail ? withTrail(drawnWorld) : drawnWorld,
     node: {
       ...node,
       ...sizes,
@@ -164,6 +167,8 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   return overrides.faults === null ? whole : restrict(whole, overrides.faults);
 }
 
+/** Authors make commands longer, so the other seeds also have entries without them. */
+const TRAIL_PERMILLE = 300;
 const OPERATOR_PERMILLE = 280;
 const RING_OPERATOR_PERMILLE = 500;
 /** The other seeds that would have four groups get twelve. */

@@ -8,7 +8,7 @@ import {
   type WorkloadConfig,
 } from '../run/config.ts';
 import { NO_OVERRIDES } from '../run/run.ts';
-import { calmWorldConfig } from '../world/config.ts';
+import { calmWorldConfig, withTrail } from '../world/config.ts';
 import { Streams } from '../world/streams.ts';
 import { Scenario } from './scenario.ts';
 
@@ -32,6 +32,12 @@ export function startGrowing(
   zones = 0,
 ): Scenario {
   return start({ ...configOf(nodes, knobs, {}), founders, zones }, '1');
+}
+
+/** Nodes that name the authors of commands, and no random clients. */
+export function startWithTrail(nodes: number, knobs: Partial<NodeKnobs> = {}): Scenario {
+  const config = configOf(nodes, knobs, { clients: 0 });
+  return start({ ...config, world: withTrail(config.world) }, '1');
 }
 
 function start(config: RunConfig, seed: string): Scenario {

@@ -90,6 +90,8 @@ export interface ProcessKnobs {
   /** How late a deadline is noticed. */
   timerLateness: Delay;
   memoryBytesMax: number;
+  /** Its node names the authors of commands, so that the audit trail gets records. */
+  keepsTrail?: boolean;
   /** Crashes of only the process. Unsynced data stays visible in the page cache. */
   processCrashPermille: number;
   /** Peer frames and datagrams that wait for a paused node; more are lost. */
@@ -343,3 +345,8 @@ export function calmPath(knobs: PathKnobs): void {
   knobs.replayPermille = 0;
   knobs.reorderPermille = 0;
 }
+
+export const withTrail = (world: WorldConfig): WorldConfig => ({
+  ...world,
+  process: { ...world.process, keepsTrail: true },
+});

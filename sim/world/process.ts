@@ -385,6 +385,7 @@ export class SimulatedProcess {
       access: {
         ...NO_ACCESS,
         ...TOKENS,
+        audited: knobs.keepsTrail === true ? () => {} : null,
         checkPasswords: (job) => {
           const { scheduler, timingStream } = this.options;
           const answer = answerTo(job);

@@ -183,8 +183,8 @@ async function replayFiles(replica: Replica, job: Replay, end: number): Promise<
   }
 }
 
-/** A group as it was at the plan's time. If a snapshot is damaged, it starts from an older one. */
-export async function replicaAt(archive: Archive, plan: GroupPlan, progress: Progress) {
+/** The plan's newest snapshot that is not damaged. */
+export async function loadBase(plan: GroupPlan, progress: Progress): Promise<Replica> {
   let replica: Replica | BackupError | null = null;
   for (const base of plan.bases) {
     if (replica !== null) progress.say(`note: ${replica.detail}; trying an older snapshot`);
@@ -194,7 +194,12 @@ export async function replicaAt(archive: Archive, plan: GroupPlan, progress: Pro
     if (replica instanceof Replica) break;
   }
   if (!(replica instanceof Replica)) throw replica;
-  const loaded = replica;
+  return replica;
+}
+
+/** A group as it was at the plan's time. */
+export async function replicaAt(archive: Archive, plan: GroupPlan, progress: Progress) {
+  const loaded = await loadBase(plan, progress);
   const apply = (entry: Uint8Array, time: number): boolean => {
     if (time <= plan.time) loaded.apply(entry);
     return time <= plan.time;

@@ -64,6 +64,8 @@ export interface GroupPlan {
   readonly logs: readonly LogFile[];
   /** The log time to stop at. */
   readonly time: number;
+  /** In its place: the revision to stop before (before.ts). */
+  readonly before?: number;
 }
 
 export interface Plan {

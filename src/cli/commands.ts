@@ -22,6 +22,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['export', () => import('./export.ts')],
   ['tls', () => import('./tls.ts')],
   ['user', () => import('./user.ts')],
+  ['audit', () => import('./audit.ts')],
   ['member', () => import('./member.ts')],
   ['group', () => import('./group.ts')],
   ['status', () => import('./status.ts')],

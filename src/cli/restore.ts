@@ -1,8 +1,10 @@
 /** `kv restore`: fills an empty cluster from a backup, or brings some keys back into a running one. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ApexClient } from '../../clients/js/apex_kv.mjs';
 import { type Archive, isCold } from '../backup/archive.ts';
+import { parseRevisions, planBefore } from '../backup/before.ts';
 import { BackupError, expecting, runAction } from '../backup/failure.ts';
 import { findArchives } from '../backup/finding.ts';
 import { shortId } from '../backup/manifest.ts';
@@ -16,6 +18,8 @@ import { type Access, clientOptionsOf } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { endpointsOf, routesOf } from '../client/endpoints.ts';
 import { denialIn, HTTP_HINT, headersOf, httpAsk, leaderIn } from '../client/http.ts';
+import { revisionsText } from '../client/trail.ts';
+import type { GroupRevision } from '../client/trail-types.ts';
 import { escapePattern } from '../core/access/rights.ts';
 import { namedText } from '../core/named-settings.ts';
 import { countText, leasedText, type Progress, sizeText } from '../terminal/progress.ts';
@@ -37,6 +41,7 @@ const RETRY_AFTER_MS = 250;
 interface Flags extends ClusterFlags, PlaceFlags {
   readonly http?: readonly Address[];
   readonly at?: Moment;
+  readonly before?: readonly GroupRevision[];
   readonly occurrence?: number;
   readonly cluster?: string;
   readonly match?: string;
@@ -66,6 +71,11 @@ export function register(program: Command): void {
       'only the keys that match this Redis pattern, into a running cluster',
     )
     .addOption(new Option('--prefix <text>', 'or only the keys that start so').conflicts('match'))
+    .addOption(
+      new Option('--before <revisions>', 'for some keys: as before a record of `kv audit`')
+        .argParser(revisions)
+        .conflicts('at'),
+    )
     .option('--db <number>', 'for some keys: only those of this database', databaseNumber)
     .option('--to-prefix <text>', 'for some keys: in place of --prefix, or before each name')
     .option('--to-db <number>', 'for some keys of one --db: into this database', databaseNumber)
@@ -86,6 +96,9 @@ export function register(program: Command): void {
     if (match === undefined && [overwrite, db, toPrefix, toDb].some((it) => it !== undefined)) {
       command.error('error: --overwrite, --db, --to-prefix and --to-db need --match or --prefix');
     }
+    if (match === undefined && flags.before !== undefined) {
+      command.error('error: --before needs --match or --prefix');
+    }
     if (toDb !== undefined && db === undefined) {
       command.error('error: --to-db needs --db, because two databases may have the same key');
     }
@@ -97,6 +110,12 @@ export function register(program: Command): void {
     const http = () => flags.http ?? flags.nodes.map((node) => httpAddressOrExit(node, command));
     return runAction((progress) => restore(place, flags, http, progress));
   });
+}
+
+function revisions(text: string): GroupRevision[] {
+  const parsed = parseRevisions(text);
+  if (parsed !== null) return parsed;
+  throw new InvalidArgumentError('Expected a revision, or GROUP:REVISION with commas.');
 }
 
 async function restore(
@@ -114,7 +133,11 @@ async function restore(
     const target = new Target(client);
     const plan = await planOf(archives, flags, target, progress);
     const job = { plan, target, progress, isDryRun: flags.dryRun === true };
-    progress.say(`reading cluster ${plan.archive.id} as of ${timeText(plan.time)}`);
+    const { before } = flags;
+    const when = before
+      ? `before revision ${revisionsText(before)}`
+      : `as of ${timeText(plan.time)}`;
+    progress.say(`reading cluster ${plan.archive.id} ${when}`);
     if (match === undefined) {
       const changeSettings = (change: SettingsChange) =>
         configure(http(), access, change, timeoutMs);
@@ -130,6 +153,10 @@ async function restore(
     } else {
       const [pattern, database] = [Buffer.from(match), flags.db ?? null];
       const overwrites = flags.overwrite === true;
+      const words = ['RESTORE', match, 'FROM', plan.archive.id, ...when.split(' ')];
+      if (!job.isDryRun && !(await target.note(words))) {
+        progress.say('note: without the right admin, this restore is not in the audit trail');
+      }
       reportMatch(
         await restoreMatching({ ...job, pattern, database, overwrites, move: moveOf(flags) }),
         flags,
@@ -163,6 +190,7 @@ async function planOf(
     flags.match === undefined
       ? chooseArchive(archives, (it) => !isOwn(it), hasTime)
       : chooseArchive(archives, hasTime, isOwn);
+  if (flags.before !== undefined) return planBefore(archive, flags.before);
   const plan = ms === null ? planLatest(archive) : planAt(archive, ms, flags.occurrence ?? null);
   for (const { name } of archive.unreadable.filter(isCold)) {
     progress.say(`note: passing over ${archive.place.pathOf(name)}, which is in cold storage`);
@@ -191,14 +219,14 @@ function reportWhole(report: WholeReport | null, isDryRun: boolean, progress: Pr
   );
 }
 
-function reportMatch(report: MatchReport, { dryRun, at }: Flags, progress: Progress): void {
+function reportMatch(report: MatchReport, { dryRun, at, before }: Flags, progress: Progress): void {
   const { restored, overwritten, equal, conflict, expired, leased } = report;
   if (leased > 0) progress.say(leasedText(leased));
   const [verb, other] = dryRun ? ['would restore', 'overwrite'] : ['restored', 'overwrote'];
   const left = `${equal} equal, ${conflict} in conflict, ${expired} expired`;
   progress.say(`${verb} ${countText(restored, 'key')} and ${other} ${overwritten}; ${left}`);
   if (restored + overwritten + equal + conflict + expired + leased === 0) {
-    const advice = at === undefined ? '; name a time before the mistake with --at' : '';
+    const advice = (at ?? before) === undefined ? '; name a time before the mistake with --at' : '';
     throw new BackupError('BACKUP_NOT_FOUND', `no key matched the pattern at that time${advice}`);
   }
   if (conflict === 0 || dryRun) return;

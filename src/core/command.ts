@@ -22,6 +22,8 @@ export const COMMAND_FLAG = {
   SESSION: 1,
   /** A leader that is short of disk space sets it on scripts. They fail if they add data. */
   NO_GROWTH: 2,
+  /** From feature level 5 on: the key says who sent it, for the audit trail (commands/audit). */
+  AUTHOR: 4,
 } as const;
 
 /** The key of COMMANDS is empty, or a label by which its sender finds it in the log. */
@@ -192,6 +194,22 @@ export function encodeCommand(command: {
   bytes.set(key, view.keyAt);
   bytes.set(value, view.valueAt);
   return bytes;
+}
+
+/** A copy of a valid command that has no key of its own. An empty author removes the one it had. */
+export function withAuthor(command: Uint8Array, author: Uint8Array): Uint8Array {
+  const view = newCommandView();
+  readCommand(command, 0, command.length, view);
+  return rewritten(view, author, command.subarray(view.valueAt, view.valueAt + view.valueBytes));
+}
+
+/** A command with the operation, flags, database and session of `head`. */
+export function rewritten(head: CommandView, author: Uint8Array, value: Uint8Array): Uint8Array {
+  const { AUTHOR, SESSION } = COMMAND_FLAG;
+  const { operation, database } = head;
+  const flags = author.length > 0 ? head.flags | AUTHOR : head.flags & ~AUTHOR;
+  const fields = (flags & SESSION) === 0 ? { operation, database } : head;
+  return encodeCommand({ ...fields, flags, key: author, value });
 }
 
 /** The value of a COMPARE_AND_SWAP. `expected === null`: the key must not exist. */

@@ -39,6 +39,8 @@ export class TxReader {
   valueBytes = 0;
   expectedAt = 0;
   expectedBytes = 0;
+  /** After `validate`: it has a FLUSH. */
+  hasFlush = false;
   #at = 0;
   #end = 0;
 
@@ -91,9 +93,11 @@ export class TxReader {
     if (end - at < TX_HEAD_BYTES) return 'MALFORMED';
     this.begin(bytes, at, end);
     const count = this.conditions + this.commands;
+    this.hasFlush = false;
     for (let position = 0; position < count; position++) {
       if (!this.next() || !hasValidFields(this)) return 'MALFORMED';
       if (isWriting(this.operation) && !mayWrite) return 'MALFORMED';
+      this.hasFlush ||= this.operation === TX.FLUSH;
       const isCheck = this.operation === TX.CHECK;
       if (position < this.conditions && (!isCheck || this.number !== 0)) return 'MALFORMED';
       if (isCheck && this.number >= count - position) return 'MALFORMED';

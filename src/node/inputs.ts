@@ -84,6 +84,9 @@ function takeInput(node: NodeState, event: NodeEvent): void {
     case 'identified':
       node.connections.logins.identify(event.connection, event.user);
       break;
+    case 'acts-for':
+      node.connections.logins.actFor(event.connection, event);
+      break;
     case 'passwords':
       if (node.etcd?.logins.takeAnswer(event.connection, event.answer) === true) break;
       node.connections.logins.answer(event.connection, event.answer);

@@ -178,6 +178,10 @@ export class Node implements NodeDriver {
     logins.load(config.firstUsers, 0);
     logins.users.isKnown = false;
     logins.gate.checkMembers = (login, words) => prepareMemberChange(state, login, words);
+    if (ports.access.audited !== null) {
+      const addressOf = (id: number): string => logins.addressOf(id);
+      logins.gate.authors.host = { node: config.id, wall: () => state.wall, addressOf };
+    }
     startIdentity(state);
   }
 

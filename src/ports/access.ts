@@ -1,5 +1,7 @@
 /** The access port: passwords and tokens, and the log of refusals and closed clients. Types only. */
+
 import type { AccessEvent, PasswordAnswer, PasswordJob, Secret } from '../core/access/events.ts';
+import type { TrailRecord } from '../core/commands/audit/record.ts';
 
 /** Why a node closes a client's connection. */
 export type CloseCause =
@@ -36,6 +38,8 @@ export interface AccessPort {
   closed(client: ClosedClient): void;
   /** This node has applied a change of these users. */
   usersChanged(names: readonly string[]): void;
+  /** This node has applied a record of the audit trail. Null: the host wants no trail. */
+  readonly audited: ((group: number, record: TrailRecord) => void) | null;
   /** For INFO. Peers need no login, so users mean little unless TLS or loopback keeps strangers out. */
   arePeersProtected(): boolean;
 }

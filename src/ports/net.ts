@@ -42,6 +42,16 @@ export type NetEvent =
   | { readonly kind: 'secured'; readonly connection: ConnectionId }
   /** The client's certificate names a user. It comes before the first `received`. */
   | { readonly kind: 'identified'; readonly connection: ConnectionId; readonly user: string }
+  /**
+   * A connection from inside the process acts for a caller at this address. With a user it has all
+   * rights, and the audit trail names that user. It comes before the first `received`.
+   */
+  | {
+      readonly kind: 'acts-for';
+      readonly connection: ConnectionId;
+      readonly address: string;
+      readonly user: string | null;
+    }
   /** The port owns the bytes. They are valid until the end of the turn that receives them. */
   | { readonly kind: 'received'; readonly connection: ConnectionId; readonly bytes: Uint8Array }
   /**

@@ -315,7 +315,7 @@ export class Daemon {
       browsers: this.#options.browsers,
       log,
       access: this.access,
-      openLocal: (user) => this.#local.open(user),
+      openLocal: (user, behalf) => this.#local.open(user, behalf),
       freeBytes: () => this.#disk.freeBytes(),
       ask: (request) => this.#loop.accept({ kind: 'admin', request }),
       moving: () => this.net.peers.moving,

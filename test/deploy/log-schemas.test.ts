@@ -2,6 +2,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Ajv } from 'ajv';
 import { expect, test } from 'vitest';
+import { Audit } from '../../src/runtime/access/audit.ts';
+import { SYSTEM_CLOCK } from '../../src/runtime/clock.ts';
 import type { LogFormat } from '../../src/runtime/log/formats.ts';
 import { DaemonLog } from '../../src/runtime/log/log.ts';
 import { kv, ROOT, startNode } from './node.ts';
@@ -26,16 +28,31 @@ function errorLine(format: LogFormat, err: unknown): string {
   return written;
 }
 
+function auditLine(format: LogFormat): string {
+  let written = '';
+  const source = { format, debug: false, service: 'apex-kv', version: '1.2.3', node: 1 };
+  const write = (line: string) => {
+    written = line.trimEnd();
+  };
+  const log = DaemonLog.to({ write }, source);
+  const author = { node: 2, id: '-', address: '10.0.0.9:1', user: 'app' };
+  const action = { kind: 'flush', database: null, words: ['FLUSHALL'] } as const;
+  new Audit(log, SYSTEM_CLOCK).audited(0, { ...author, ...action, time: Date.now(), revision: 7 });
+  return written;
+}
+
 test.each(['json', 'ecs', 'datadog'] as const)('%s: every line fits the schema', async (format) => {
   const schema = readFileSync(join(ROOT, `deploy/logs/${format}.schema.json`), 'utf8');
   const validate = new Ajv().compile(JSON.parse(schema));
-  for (const line of [...(await capture(format)), errorLine(format, new Error('two\nlines'))]) {
+  const made = [errorLine(format, new Error('two\nlines')), auditLine(format)];
+  for (const line of [...(await capture(format)), ...made]) {
     const fields = JSON.parse(line);
     validate(fields);
     expect(validate.errors, line).toBeNull();
     // Parsing hides a repeated key, and Elasticsearch refuses it.
     expect(JSON.stringify(fields)).toBe(line);
   }
+  expect(validate(JSON.parse(auditLine(format).replace('"revision"', '"other"')))).toBe(false);
   expect(validate(JSON.parse(errorLine(format === 'ecs' ? 'json' : 'ecs', null)))).toBe(false);
 });
 

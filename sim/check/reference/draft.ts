@@ -2,6 +2,8 @@
  * The keys as one transaction or one list of commands sees them. It changes the key space at once,
  * and can undo that. The real store works the other way round.
  */
+
+import type { Settings } from '../../../src/core/types.ts';
 import { bytesOf } from './commands.ts';
 import { matchesGlob } from './glob.ts';
 import { scanned, startOf } from './indexes.ts';
@@ -15,6 +17,7 @@ import {
   type Value,
 } from './key-space.ts';
 import { Lease } from './lease.ts';
+import type { Action } from './trail.ts';
 
 const PAGE_KEYS_MAX = 65_536;
 const PAGE_BYTES_MAX = 1024 * 1024;
@@ -29,7 +32,7 @@ export interface Before {
   readonly revision: number;
   readonly clockOffset: number;
   readonly group: number;
-  readonly settings: { readonly featureLevel: number; readonly quotaBytes: number };
+  readonly settings: Pick<Settings, 'featureLevel' | 'quotaBytes' | 'groupCount'>;
   /** Null: there is only one group. */
   readonly owns: ((key: string) => boolean) | null;
 }
@@ -56,6 +59,8 @@ export class Draft {
   readonly request = { rights: '', hasMargin: false, libraryBytes: 0 };
   /** Each key of each command of a script that cannot write. */
   readonly readKeys: string[] = [];
+  /** For the audit trail. */
+  readonly actions: Action[] = [];
   readonly #before: Before;
   readonly #now: number;
   #draws = 0;
@@ -92,6 +97,10 @@ export class Draft {
 
   get group(): number {
     return this.#before.group;
+  }
+
+  get groupCount(): number {
+    return this.#before.settings.groupCount;
   }
 
   get level(): number {

@@ -34,6 +34,10 @@ export type Value = string | Model;
 export const quotaOf = (key: string, value: Value): number =>
   key.length + (typeof value === 'string' ? value.length : value.bytes) + KEY_OVERHEAD;
 
+/** The audit trail counts nothing. */
+const countedOf = (database: number, key: string, value: Value): number =>
+  database === CATALOG && key.startsWith('@') ? 0 : quotaOf(key, value);
+
 export const typeOf = (value: Value): string => (typeof value === 'string' ? 'string' : value.type);
 
 export interface StoredKey {
@@ -93,7 +97,7 @@ export class KeySpace {
   bytesIn(database: number): number {
     let bytes = 0;
     for (const [key, { value }] of this.#databases[database]!) {
-      bytes += quotaOf(key, value);
+      bytes += countedOf(database, key, value);
     }
     return bytes;
   }
@@ -105,7 +109,7 @@ export class KeySpace {
     if (old !== null) {
       keys.delete(key);
       this.size--;
-      this.logicalBytes -= quotaOf(key, old.value);
+      this.logicalBytes -= countedOf(database, key, old.value);
       if (!this.collections.delete(old)) this.digest.subtract(this.#elements.get(old)!);
       this.#elements.delete(old);
     }
@@ -115,7 +119,7 @@ export class KeySpace {
       this.size++;
       // An index has pages too.
       this.hasHadCollections ||= database === CATALOG && key === INDEXES_RECORD;
-      this.logicalBytes += quotaOf(key, value);
+      this.logicalBytes += countedOf(database, key, value);
       if (typeof value === 'string') {
         const element = this.#elementOf(database, key, value, stored);
         this.digest.add(element);

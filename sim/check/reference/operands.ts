@@ -3,15 +3,17 @@
  * call the real store's validation, because a shared bug would go unnoticed.
  */
 
+import { encodeUtf8 } from '../../../src/base/text.ts';
 import { COMMAND_FLAG } from '../../../src/core/command.ts';
 import {
   changeNamed,
   decodeNamedChanges,
   NAMED_FIELD_MIN,
   NAMED_SETTINGS,
+  namedText,
 } from '../../../src/core/named-settings.ts';
 import { OPERATION, type Settings } from '../../../src/core/types.ts';
-import { bytesOf, type TextCommand } from './commands.ts';
+import { bytesOf, type TextCommand, textIn } from './commands.ts';
 import { DATABASES } from './key-space.ts';
 
 /** The feature levels that change how the log is applied. */
@@ -51,10 +53,21 @@ const RULES = new Map<number, Rule>([
   [OPERATION.CLOCK, { ...VALUE, mayHaveSession: false, level: LEVEL.COMMANDS }],
 ]);
 
+const WITH_AUTHOR: readonly number[] = [
+  OPERATION.TRANSACTION,
+  OPERATION.COMMANDS,
+  OPERATION.SETTINGS,
+];
+
 export function isValidCommand(command: TextCommand, settings: Settings): boolean {
   const { operation, flags, key, value } = command;
   const rule = RULES.get(operation);
   if (rule === undefined || settings.featureLevel < rule.level) return false;
+  if ((flags & COMMAND_FLAG.AUTHOR) !== 0) {
+    const mayHave = WITH_AUTHOR.includes(operation) && settings.featureLevel >= LEVEL.FIVE;
+    const rest = { ...command, flags: flags & ~COMMAND_FLAG.AUTHOR, key: '' };
+    return mayHave && key.length > 0 && key.length <= 512 && isValidCommand(rest, settings);
+  }
   const isLabel =
     (operation === OPERATION.COMMANDS || operation === OPERATION.ETCD) && key.length === 16;
   if (!isLabel && key.length > (rule.hasKey ? KEY_BYTES_MAX : 0)) return false;
@@ -86,8 +99,12 @@ const FIELDS = [
 ] as const;
 const ROW_BYTES = 16;
 
-/** The settings after a SETTINGS command with this value, or null if it is invalid. */
-export function settingsAfter(before: Settings, value: string): Settings | null {
+/** The settings after a SETTINGS command with this value, or null if it is invalid. `words` gets each name and value. */
+export function settingsAfter(
+  before: Settings,
+  value: string,
+  words: string[] = [],
+): Settings | null {
   const { buffer, byteLength } = bytesOf(value);
   const view = new DataView(buffer);
   if (byteLength === 0) return null;
@@ -99,6 +116,10 @@ export function settingsAfter(before: Settings, value: string): Settings | null 
       const changes = decodeNamedChanges(new Uint8Array(buffer), at, byteLength);
       if (changes === null || before.featureLevel < LEVEL.FIVE) return null;
       if (changes.some(({ name }) => NAMED_SETTINGS[name].isFixed)) return null;
+      for (const { name, value: set } of changes) {
+        const text = encodeUtf8(namedText(set));
+        words.push(NAMED_SETTINGS[name].name, textIn(text, 0, text.length));
+      }
       return { ...after, named: changeNamed(after.named, changes) };
     }
     // Read the field number and its six zero padding bytes as one number.
@@ -112,6 +133,8 @@ export function settingsAfter(before: Settings, value: string): Settings | null 
     const setting = field.name === 'durability' ? DURABILITIES[amount] : amount;
     if (field.name === 'readLeases' && before.featureLevel < LEVEL.COMMANDS) return null;
     after = { ...after, [field.name]: field.name === 'readLeases' ? amount === 1 : setting };
+    const name = field.name.replace('quotaBytes', 'quota').replace(/[A-Z]/g, '-$&');
+    words.push(name.toLowerCase(), `${after[field.name]}`);
     last = number;
   }
   return after;

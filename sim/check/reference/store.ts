@@ -8,6 +8,7 @@
  * A new Redis command belongs in words/table.ts. A new operation needs a row in `RULES` of
  * operands.ts and a case in `#run`. src/core/store/testing/plan.ts generates it for the property tests.
  */
+
 import { COMMAND_FLAG } from '../../../src/core/command.ts';
 import { keyRing } from '../../../src/core/router/ring.ts';
 import { OPERATION, type Settings, STATUS } from '../../../src/core/types.ts';
@@ -31,6 +32,7 @@ import { databaseOf, isValidCommand, LEVEL, settingsAfter } from './operands.ts'
 import { Stopped } from './scripts/family.ts';
 import { SCRIPTS } from './scripts/library.ts';
 import { ReferenceSessions } from './sessions.ts';
+import { record } from './trail.ts';
 import { runTransaction } from './transaction.ts';
 import { transactionOf } from './transaction-payload.ts';
 import { type Calculated, integerSum, overwritten } from './values.ts';
@@ -244,7 +246,7 @@ export class ReferenceStore {
       case OPERATION.ETCD:
         return this.group === 0 && command.database === 0 ? this.etcd.apply(value) : MALFORMED;
       case OPERATION.SETTINGS:
-        return this.#changeSettings(value);
+        return this.#changeSettings(command);
       case OPERATION.CLOCK:
         return this.#setClock(value);
       case OPERATION.CLOSE_SESSION:
@@ -264,7 +266,9 @@ export class ReferenceStore {
     const mayGrow = (command.flags & COMMAND_FLAG.NO_GROWTH) === 0;
     const result = this.#withinLimits(draft, () => run(draft), mayGrow);
     for (const { database, old } of draft.ended) this.#release(database, old);
-    if (draft.isChanged) this.revision = draft.revision;
+    if (!draft.isChanged) return result;
+    this.revision = draft.revision;
+    record(this, command, draft.actions);
     return result;
   }
 
@@ -327,11 +331,14 @@ export class ReferenceStore {
     return id;
   }
 
-  #changeSettings(value: string): Answer {
-    const settings = settingsAfter(this.settings, value);
+  #changeSettings(command: TextCommand): Answer {
+    const words = ['SET'];
+    const settings = settingsAfter(this.settings, command.value, words);
     if (settings === null) return MALFORMED;
     this.settings = settings;
-    return answer(STATUS.OK, ++this.revision);
+    this.revision++;
+    record(this, command, [['settings', null, words]]);
+    return answer(STATUS.OK, this.revision);
   }
 
   #setClock(value: string): Answer {

@@ -3,11 +3,13 @@
  *
  * It does not count a transaction's work, since no simulated one comes near that limit.
  */
+
 import { CONDITION, EXPIRY, TX, TX_FLAG } from '../../../src/core/transaction.ts';
 import { STATUS } from '../../../src/core/types.ts';
 import { type Answer, answer } from './answer.ts';
 import type { Draft } from './draft.ts';
 import { NEVER, type StoredKey } from './key-space.ts';
+import { noteFlush } from './trail.ts';
 import type { TextTransaction, TextTxCommand } from './transaction-payload.ts';
 import { bigEndian, floatSum, integerSum, overwritten, rangeOf } from './values.ts';
 
@@ -84,6 +86,7 @@ function execute(draft: Draft, command: TextTxCommand): string {
     }
     case TX.FLUSH:
       draft.flush(key === ALL_DATABASES ? 'all' : 'database');
+      noteFlush(draft.actions, key === ALL_DATABASES ? null : draft.database);
       return done(draft, draft.isChanged);
     case TX.SET:
       if (command.expiry !== EXPIRY.KEEP) {

@@ -1,9 +1,11 @@
 /** Restores the keys that match a pattern into a cluster that serves. It deletes nothing. */
+
 import { concatBytes } from '../../base/bytes.ts';
 import { Glob } from '../../base/glob.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { unsureText } from '../../transfer/failure.ts';
+import { replicaBefore } from '../before.ts';
 import { type Item, itemsOf, type KeyFilter } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { replicaAt } from '../replica.ts';
@@ -54,10 +56,12 @@ async function restoreAll(job: MatchJob, report: MatchReport): Promise<void> {
   const wants: KeyFilter = (own, ...key) => (database ?? own) === own && glob.matches(...key);
   const window = new Window(BYTES_AT_ONCE);
   for (const group of plan.groups) {
-    const { state } = await replicaAt(plan.archive, group, progress);
+    const isByTime = group.before === undefined;
+    const { state } = await (isByTime ? replicaAt : replicaBefore)(plan.archive, group, progress);
+    const time = isByTime ? group.time : state.logTime;
     let [done, total] = [0, 0];
-    for (const _ of itemsOf(state, group.time, wants)) total++;
-    for (const stored of itemsOf(state, group.time, wants)) {
+    for (const _ of itemsOf(state, time, wants)) total++;
+    for (const stored of itemsOf(state, time, wants)) {
       const item = job.move === null ? stored : moved(stored, job.move);
       await window.add(Math.max(KEY_WEIGHT, item.bytes), async () => {
         const verdict = await restoreItem(job, item);

@@ -9,7 +9,7 @@ import { isErrorCode } from '../../base/errors.ts';
 import type { Durability } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { type Destination, Upload } from '../../transfer/writer.ts';
-import { BackupError } from '../failure.ts';
+import { BackupError, expecting } from '../failure.ts';
 import type { Plan } from '../timeline.ts';
 
 export type Words = readonly Word[];
@@ -47,6 +47,15 @@ export class Target {
   async status(group: number): Promise<GroupStatus> {
     const fields = await this.#client.call(['BACKUP', 'STATUS', group]).catch(asBackupError);
     return Object.fromEntries(fields as Map<string, unknown>) as unknown as GroupStatus;
+  }
+
+  /** Adds a record to the audit trail. False: the user may not. A cluster below level 5 has no trail. */
+  async note(words: Words): Promise<boolean> {
+    const reply = await this.#client
+      .call(['AUDIT', 'NOTE', 'restore', ...words])
+      .catch(asBackupError)
+      .catch(expecting('FORBIDDEN', 'WRONG_VERSION', 'FEATURE_LEVEL_TOO_LOW'));
+    return !(reply instanceof BackupError && reply.code === 'FORBIDDEN');
   }
 
   /** Its methods throw TransferFailure or AccessError. */

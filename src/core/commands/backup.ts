@@ -4,11 +4,13 @@
  * The group's record `restore` is `filling ATTEMPT`, and `done ATTEMPT` after the end. While it is
  * filling, the store runs only that attempt's requests (store/restore.ts).
  */
+
 import { asciiBytes, encodeUtf8 } from '../../base/text.ts';
 import { ETCD_KEY_BYTES_MAX, REQUEST_BYTES_MAX } from '../etcd/checks.ts';
 import { COMMANDS_LEVEL, LEVEL_5 } from '../settings.ts';
 import type { Settings } from '../types.ts';
 import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
+import { auditAttempt } from './audit/actions.ts';
 import type { Job } from './collections/collection.ts';
 import type { KeySpace } from './key-space.ts';
 import { CHANGES, COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from './row.ts';
@@ -30,6 +32,8 @@ export interface WholeGroup {
   flushAll(): void;
   /** If this command or a later one of the request fails, the request changes nothing. */
   undoOnError(): void;
+  /** The request gets a revision, although it changes no key. */
+  takeRevision(): void;
   /** The request's revision becomes higher than this. */
   raiseRevision(floor: number): void;
   /** Both act on etcd's keys at once, not on the draft. They return why they cannot, or null. */
@@ -145,6 +149,7 @@ const end: Run = (args, keys, out) => {
   out.raw('+OK\r\n');
 };
 
+const auditRestore = auditAttempt('restore');
 const FLAGS = COMMAND.ADMIN | COMMAND.RESTORES;
 
 // biome-ignore format: a table
@@ -152,13 +157,13 @@ const LEVEL_4_ROWS = commands('server', COMMANDS_LEVEL, [
   ['BACKUP|STATUS group', 3, FLAGS | FREES | SLOW, NO_KEY, inGroup(status),
     'Describes a group as the target of a restore'],
   ['BACKUP|BEGIN group attempt revision', 5, FLAGS | FREES, NO_KEY, inGroup(begin),
-    'Closes an empty group to clients, and raises its revision'],
+    'Closes an empty group to clients, and raises its revision', { audit: auditRestore }],
   ['BACKUP|FILL group attempt', 4, FLAGS | FREES | COMMAND.FILLS, NO_KEY, inGroup(fill),
     'Lets the rest of its transaction write to a closed group'],
   ['BACKUP|SCRIPT group script', 4, FLAGS | CHANGES | SLOW, NO_KEY, inGroup(script),
     'Loads a script as EVAL does, without running it'],
   ['BACKUP|END group attempt [users]', -4, FLAGS | FREES | SLOW | COMMAND.SECRET, NO_KEY, inGroup(end),
-    'Sets the restored users, and opens the group again', { record: 'users' }],
+    'Sets the restored users, and opens the group again', { record: 'users', audit: auditRestore }],
 ]);
 
 // biome-ignore format: a table

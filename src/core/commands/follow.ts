@@ -5,9 +5,11 @@
  * The group's record `follow` has the phase, the importer's attempt, the number of changes that this
  * attempt has applied, and the position in the source. The store does not look into the position.
  */
+
 import { asciiBytes } from '../../base/text.ts';
 import { LEVEL_5 } from '../settings.ts';
 import { latin1, latin1Bytes } from './arguments.ts';
+import { auditAttempt } from './audit/actions.ts';
 import { attemptIn, inGroup } from './backup.ts';
 import type { KeySpace } from './key-space.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SHALLOW } from './row.ts';
@@ -117,15 +119,16 @@ const end: Run = (args, keys, out) => {
 
 const FLAGS = COMMAND.ADMIN | COMMAND.RESTORES | SHALLOW;
 const TRAITS = { passesFence: true };
+const AUDITED = { ...TRAITS, audit: auditAttempt('cutover') };
 
 // biome-ignore format: a table
 export const FOLLOW_COMMANDS = commands('server', LEVEL_5, [
   ['FOLLOW|STATUS group', 3, FLAGS | READS, NO_KEY, inGroup(status),
     'Tells whether a group follows another server, and how far it has come', TRAITS],
   ['FOLLOW|BEGIN group attempt', 4, FLAGS | FREES, NO_KEY, inGroup(begin),
-    'Closes an empty group to other writers, and holds back its expiry', TRAITS],
+    'Closes an empty group to other writers, and holds back its expiry', AUDITED],
   ['FOLLOW|APPLY group attempt from to position', 7, FLAGS | FREES | COMMAND.FILLS, NO_KEY, inGroup(apply),
     'Runs the rest of its transaction once and as a whole, and stores the position', TRAITS],
   ['FOLLOW|END group attempt', 4, FLAGS | FREES, NO_KEY, inGroup(end),
-    'Cuts over: the group takes writes again, and its keys expire', TRAITS],
+    'Cuts over: the group takes writes again, and its keys expire', AUDITED],
 ]);

@@ -1,4 +1,5 @@
 /** The GROUPS commands, which change the catalog's record of placement (ADR 0036). */
+
 import {
   changePolicy,
   PLACEMENT_RECORD,
@@ -7,6 +8,7 @@ import {
 } from '../placement/record.ts';
 import { COMMANDS_LEVEL, encodeTail, LEVEL_5 } from '../settings.ts';
 import { latin1, latin1Bytes } from './arguments.ts';
+import { audited } from './audit/actions.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from './row.ts';
 
 const WORD_BYTES_MAX = 64;
@@ -52,7 +54,7 @@ const FLAGS = COMMAND.ADMIN | COMMAND.CATALOG | SLOW | FREES;
 // biome-ignore format: a table
 export const GROUP_COMMANDS = commands('server', COMMANDS_LEVEL, [
   ['GROUPS|SET name value', 4, FLAGS, NO_KEY, set,
-    'Sets replicas, heal-after (in milliseconds), or healing (on or paused)', { record: 'group-settings' }],
+    'Sets replicas, heal-after (in milliseconds), or healing (on or paused)', { record: 'group-settings', audit: audited('settings') }],
   ['GROUPS|PLACE before after', 4, FLAGS, NO_KEY, place,
     'Replaces the record of placement; only a leader may send it', { record: 'placement' }],
 ]);

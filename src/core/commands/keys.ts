@@ -101,11 +101,14 @@ const copy: Translate = (call) => {
 export const hasFlushSyntax = (args: Arguments, word: number): boolean =>
   args.count === word || (args.count === word + 1 && args.oneOf(word, ['SYNC', 'ASYNC']) !== null);
 
+/** Their step tells the audit trail, because scripts and native transactions have it too. */
+const FLUSHES = FREES | SPANS_KEYS | COMMAND.AUDITED;
+
 const flush =
   (key?: Uint8Array): Translate =>
   ({ args, payload }) => {
     if (!hasFlushSyntax(args, 1)) return SYNTAX_ERROR;
-    payload.addWithKey(TX.FLUSH, key);
+    payload.addWithKey(TX.FLUSH, key).hasFlush = true;
     return OK;
   };
 
@@ -167,9 +170,9 @@ export const KEY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
   ['RENAMENX key newkey', 3, CHANGES | SHALLOW, TWO_KEYS, renamenx, 'Renames a key if the new name is free'],
   ['COPY source destination [DB database] [REPLACE]', -3, GROWS | EXPANDS | COMMAND.MOVES, TWO_KEYS, copy,
     'Copies a value and its expiry to another key', { cost: 'copy' }],
-  ['FLUSHDB [ASYNC | SYNC]', -1, FREES | SPANS_KEYS, NO_KEY, flush(),
+  ['FLUSHDB [ASYNC | SYNC]', -1, FLUSHES, NO_KEY, flush(),
     'Deletes all keys of the database', { split: 'to-all', scope: 'database' }],
-  ['FLUSHALL [ASYNC | SYNC]', -1, FREES | SPANS_KEYS, NO_KEY, flush(ALL_DATABASES),
+  ['FLUSHALL [ASYNC | SYNC]', -1, FLUSHES, NO_KEY, flush(ALL_DATABASES),
     'Deletes all keys of all databases', { split: 'to-all' }],
   ['OBJECT|ENCODING key', 3, READS, SECOND_WORD, encoding,
     'Names the encoding that Redis would use'],

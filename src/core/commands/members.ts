@@ -2,10 +2,12 @@
  * The MEMBER commands that change the catalog's record of members (ADR 0034). Until there is a
  * record, the node that receives one appends `FROM` and the members that its flags name.
  */
+
 import { applyChange, CHANGE_WORDS_MAX, readChange } from '../roster/change.ts';
 import { MEMBERS_RECORD, readRecord, writeRecord } from '../roster/record.ts';
 import { COMMANDS_LEVEL } from '../settings.ts';
 import { latin1, latin1Bytes } from './arguments.ts';
+import { auditMembers } from './audit/actions.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from './row.ts';
 
 const WORD_BYTES_MAX = 64 * 1024;
@@ -33,13 +35,14 @@ const change: Run = (args, keys, out) => {
 };
 
 const FLAGS = COMMAND.ADMIN | COMMAND.CATALOG | SLOW | FREES;
+const CHANGE = { record: 'members', audit: auditMembers } as const;
 
 // biome-ignore format: a table
 export const MEMBER_COMMANDS = commands('server', COMMANDS_LEVEL, [
   ['MEMBER|ADD id address [LEARNER] [id address [LEARNER] ...]', -4, FLAGS, NO_KEY, change,
-    'Adds members, or changes whether they vote', { record: 'members' }],
-  ['MEMBER|REMOVE id [id ...]', -3, FLAGS, NO_KEY, change, 'Removes members', { record: 'members' }],
-  ['MEMBER|MOVE id address', -4, FLAGS, NO_KEY, change, 'Gives a member another address', { record: 'members' }],
+    'Adds members, or changes whether they vote', CHANGE],
+  ['MEMBER|REMOVE id [id ...]', -3, FLAGS, NO_KEY, change, 'Removes members', CHANGE],
+  ['MEMBER|MOVE id address', -4, FLAGS, NO_KEY, change, 'Gives a member another address', CHANGE],
   ['MEMBER|FORGET id [store ...]', -3, FLAGS, NO_KEY, change,
     'Ends a removal; only a leader may send it', { record: 'members' }],
 ]);

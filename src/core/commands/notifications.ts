@@ -1,6 +1,8 @@
 /** Redis' setting notify-keyspace-events. It is a record of the catalog, so it holds on all nodes. */
+
 import { COMMANDS_LEVEL } from '../settings.ts';
 import { latin1, latin1Bytes } from './arguments.ts';
+import { audited } from './audit/actions.ts';
 import { CLASS_LETTERS, classOfLetter } from './events.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run } from './row.ts';
 
@@ -46,7 +48,7 @@ const ADMIN = COMMAND.ADMIN | COMMAND.CATALOG;
 // biome-ignore format: a table
 export const NOTIFICATION_COMMANDS = commands('server', COMMANDS_LEVEL, [
   ['NOTIFICATIONS|SET classes', 3, ADMIN | FREES, NO_KEY, set,
-    'Chooses the keyspace notifications of all nodes'],
+    'Chooses the keyspace notifications of all nodes', { audit: audited('settings') }],
   ['NOTIFICATIONS|GET', 2, ADMIN | READS, NO_KEY, get,
     'Returns the classes of keyspace notifications'],
 ]);

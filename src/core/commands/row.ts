@@ -8,6 +8,7 @@
  * its arity, its keys and the flags marked "replicated". test/released-levels holds that.
  */
 import type { Arguments } from './arguments.ts';
+import type { Audit } from './audit/actions.ts';
 import type { Collection, Job } from './collections/collection.ts';
 import type { Events } from './events.ts';
 import type { KeySpace } from './key-space.ts';
@@ -66,6 +67,8 @@ export const COMMAND = {
   BEFORE_LOGIN: 1 << 16,
   /** It shows what other clients send, so it needs the right to read every key and channel. */
   REVEALS: 1 << 17,
+  /** It may leave a record in the audit trail. A row with the trait `audit` has it by itself. */
+  AUDITED: 1 << 30,
 
   // What it costs. A node estimates that to decide how much input one turn takes (ADR 0026). Without
   // these flags, a command costs as much as the stored values of its keys.
@@ -106,6 +109,8 @@ export const CONNECTION = LOCAL | COMMAND.CONNECTION;
 export const CONTROL = CONNECTION | COMMAND.CONTROL;
 /** A request with one of these flags carries the caller's rights. */
 export const CARRIES_RIGHTS = COMMAND.SCRIPT | COMMAND.USES_RIGHTS;
+/** A write with one of these flags carries its author. */
+export const CARRIES_AUTHOR = COMMAND.SCRIPT | COMMAND.AUDITED;
 
 /** An option that keys follow. */
 export interface Keyword {
@@ -198,8 +203,9 @@ export interface Traits {
    * - `to-all`: each group gets the whole command.
    * - `by-prefix`: the same, unless the prefix in word 1 has a tag, and so lies in one group.
    * - `by-cursor`: the cursor in word 1 goes through one group after the other.
+   * - `by-group`: with CATALOG, it runs in the group that word 2 names.
    */
-  readonly split: 'by-key' | 'to-all' | 'by-prefix' | 'by-cursor' | null;
+  readonly split: 'by-key' | 'to-all' | 'by-prefix' | 'by-cursor' | 'by-group' | null;
   /**
    * How the replies of those parts become one. `latest` takes any. `sum` adds integers, `join` puts
    * arrays end to end, and `in-key-order` orders their items as the keys were given. The others
@@ -247,6 +253,8 @@ export interface Traits {
   readonly passesFence: boolean;
   /** The record of the catalog that it may change, for those that a node guards. */
   readonly record: 'users' | 'members' | 'group-settings' | 'placement' | null;
+  /** What the audit trail records when it succeeds. Such a command is not for scripts. Replicated. */
+  readonly audit: Audit | null;
 }
 
 type Scope =
@@ -274,6 +282,7 @@ const USUAL: Traits = {
   scriptCache: null,
   passesFence: false,
   record: null,
+  audit: null,
 };
 
 const COLLECTION_GROUPS = ['hash', 'list', 'set', 'sorted-set', 'stream', 'geo'];
@@ -315,7 +324,8 @@ function fieldsOf(group: string, [usage, arity, flags, keys, , summary, traits]:
   const [name, ...syntax] = usage.split(' ');
   const other = group === 'scripting' ? 'script' : 'values';
   const cost: Traits['cost'] = COLLECTION_GROUPS.includes(group) ? 'cells' : other;
-  const fields = { arity, flags, keys, summary, group, ...USUAL, cost, ...traits };
+  const all = traits?.audit ? flags | COMMAND.AUDITED : flags;
+  const fields = { arity, flags: all, keys, summary, group, ...USUAL, cost, ...traits };
   return { name: name!.toLowerCase(), syntax: syntax.join(' '), ...fields };
 }
 

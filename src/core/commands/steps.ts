@@ -25,6 +25,7 @@ export class Payload {
   count = 0;
   writes = false;
   hasLongKey = false;
+  hasFlush = false;
   #commandAt = 0;
   #view = new DataView(this.bytes.buffer);
   readonly #copier = new Copier();
@@ -36,6 +37,7 @@ export class Payload {
     this.count = 0;
     this.writes = false;
     this.hasLongKey = false;
+    this.hasFlush = false;
   }
 
   /** Goes on in a new buffer. The old one lives as long as something refers to its steps. */

@@ -1,6 +1,7 @@
 /** The commands on keys, which apply can run. protocol/resp/table.ts adds those that a node answers. */
 import { KEY_BYTES_MAX } from '../types.ts';
 import type { Arguments } from './arguments.ts';
+import { AUDIT_COMMANDS } from './audit/table.ts';
 import { BACKUP_COMMANDS } from './backup.ts';
 import { BLOCKING_COMMANDS } from './collections/blocking.ts';
 import { FIELD_EXPIRY_COMMANDS } from './collections/field-expiry.ts';
@@ -70,6 +71,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...GROUP_COMMANDS,
   ...BACKUP_COMMANDS,
   ...FOLLOW_COMMANDS,
+  ...AUDIT_COMMANDS,
   ...NOTIFICATION_COMMANDS,
   ...SCRIPT_COMMANDS,
   ...FUNCTION_COMMANDS,

@@ -2,6 +2,7 @@
  * The ACL commands that read and change the catalog's users. The node that receives SETUSER has
  * replaced its passwords by hashes (protocol/logins.ts).
  */
+
 import {
   DEFAULT_USER,
   isUserName,
@@ -27,6 +28,7 @@ import {
 } from '../access/rules.ts';
 import { COMMANDS_LEVEL, LEVEL_5 } from '../settings.ts';
 import { latin1, latin1Bytes } from './arguments.ts';
+import { auditUsers } from './audit/actions.ts';
 import type { KeySpace } from './key-space.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SLOW } from './row.ts';
 
@@ -149,12 +151,13 @@ const getuser: Run = (args, keys, out) => {
 };
 
 const ADMIN = COMMAND.ADMIN | COMMAND.CATALOG | SLOW;
+const CHANGE = { record: 'users', audit: auditUsers } as const;
 
 // biome-ignore format: a table
 export const USER_COMMANDS = commands('server', COMMANDS_LEVEL, [
   ['ACL|SETUSER username [rule ...]', -3, ADMIN | FREES | COMMAND.SECRET, NO_KEY, setuser,
-    'Creates or changes a user', { record: 'users' }],
-  ['ACL|DELUSER username [username ...]', -3, ADMIN | FREES, NO_KEY, deluser, 'Removes users', { record: 'users' }],
+    'Creates or changes a user', CHANGE],
+  ['ACL|DELUSER username [username ...]', -3, ADMIN | FREES, NO_KEY, deluser, 'Removes users', CHANGE],
   ['ACL|GETUSER username', 3, ADMIN | READS, NO_KEY, getuser, "Returns a user's rules"],
   ['ACL|LIST', 2, ADMIN | READS, NO_KEY, listing(asRules), 'Returns the rules of all users'],
   ['ACL|USERS', 2, ADMIN | READS, NO_KEY, listing(nameIn), 'Returns the names of all users'],

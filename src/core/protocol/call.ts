@@ -1,10 +1,12 @@
 /** Turns a native client's CALL into a row of the outbox. See docs/protocol/commands.md. */
+
 import type { ErrorCode } from '../../base/errors.ts';
 import { ACCESS } from '../access/rights.ts';
 import { Arguments } from '../commands/arguments.ts';
 import { error, REPLIES, type Reply } from '../commands/replies.ts';
-import { CARRIES_RIGHTS, COMMAND, hasFlag } from '../commands/row.ts';
+import { CARRIES_AUTHOR, CARRIES_RIGHTS, COMMAND, hasFlag } from '../commands/row.ts';
 import { TX_BYTES_MAX } from '../transaction.ts';
+import { signLast } from './authors.ts';
 import type { Login, Refusal } from './logins.ts';
 import { waitWithFrame } from './native-rights.ts';
 import type { ProtocolOut } from './requests.ts';
@@ -17,6 +19,7 @@ import { FLAG, REQUEST, SESSION_PREFIX_BYTES } from './wire.ts';
 export function pushCall(login: Login, out: ProtocolOut): void {
   const { frame, requests } = out;
   const list = out.call.listReader;
+  const rows = requests.count;
   const end = frame.valueAt + frame.valueBytes;
   const fault = list.validate(frame.source, frame.valueAt, end, out.call.server.offeredLevel());
   const isWrite = (list.flags & COMMAND.WRITES) !== 0;
@@ -40,6 +43,8 @@ export function pushCall(login: Login, out: ProtocolOut): void {
       if (frame.valueBytes <= TX_BYTES_MAX) pushList(login, out);
       else requests.pushError(login.connection, frame, 'TRANSACTION_TOO_LARGE');
     }
+    if (isWrite && (list.flags & CARRIES_AUTHOR) !== 0 && requests.count > rows)
+      signLast(out, login);
   }
   list.end();
 }

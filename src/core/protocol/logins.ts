@@ -6,15 +6,18 @@
  *    has no row. Then the request runs again from its start, with the answer.
  * 3. While the node does not know its users, it gives no verdict, but UNAVAILABLE.
  */
+
 import type { ErrorCode } from '../../base/errors.ts';
 import { type Denial, denialOf, denialText } from '../access/check.ts';
 import type { AccessEvent, PasswordAnswer, PasswordJob, Secret } from '../access/events.ts';
 import { DEFAULT_USER, isUserName } from '../access/record.ts';
 import { applyRule, newAccount, PASSWORDS_MAX } from '../access/rules.ts';
-import { type Identity, LOCAL_ADMIN, newIdentity, Users } from '../access/users.ts';
+import { type Identity, LOCAL_ADMIN, newIdentity, type User, Users } from '../access/users.ts';
 import { Arguments, latin1, latin1Bytes } from '../commands/arguments.ts';
+import { redacted } from '../commands/audit/actions.ts';
 import { COMMAND, type Command, hasFlag, type Traits } from '../commands/row.ts';
 import { BAD_USER_NAME, ruleError, USER_WORDS_MAX } from '../commands/users.ts';
+import { Authors, type Behalf } from './authors.ts';
 
 export const PASSWORD_BYTES_MAX = 1024;
 /** A turn reports no more refusals than this. The rest is counted. */
@@ -26,6 +29,10 @@ export interface Login extends Identity {
   /** The connection uses TLS. */
   isEncrypted: boolean;
   wait: Wait | null;
+  behalf: Behalf | null;
+  /** The author of its scripts, and the user that this names (authors.ts). */
+  scriptAuthor: Uint8Array | null;
+  scriptUser: User | null;
 }
 
 export interface Wait {
@@ -40,6 +47,9 @@ export const newLogin = (connection: number): Login => ({
   connection,
   isEncrypted: false,
   wait: null,
+  behalf: null,
+  scriptAuthor: null,
+  scriptUser: null,
   ...newIdentity(),
 });
 
@@ -60,6 +70,7 @@ const NO_LOGIN: Refusal = { code: 'AUTH_REQUIRED', text: null };
 /** All connections of a node share one. The node takes its jobs and events in every turn. */
 export class Gate {
   readonly users = new Users();
+  readonly authors = new Authors();
   readonly jobs: PasswordJob[] = [];
   readonly events: AccessEvent[] = [];
   /** Since the start, by kind. */
@@ -157,8 +168,7 @@ export class Gate {
     const logged =
       record === null || record === 'users' ? words : this.checkMembers(login, { words, record });
     if ('code' in logged) return logged;
-    const shown = words.map((word) => (/^[#!]/.test(word) ? `${word[0]}(redacted)` : word));
-    this.report(login, 'change-requested', shown.join(' '));
+    this.report(login, 'change-requested', words.map(redacted).join(' '));
     return Arguments.of(logged.map(latin1Bytes));
   }
 

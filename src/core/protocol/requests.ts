@@ -19,7 +19,9 @@ import {
   COMMAND_FLAG,
   commandSize,
   DATABASE_AT,
+  FLAGS_AT,
   newCommandView,
+  readCommand,
   writeCommandHead,
   writePlainCommandHead,
 } from '../command.ts';
@@ -97,17 +99,38 @@ export class RequestLane {
     } else this.#appendPlain(index, frame);
   }
 
-  /** Adds a row for a CALL or READ_CALL of these words, as `lone` encodes them. */
-  pushWords(connection: number, frame: Frame, args: Arguments): void {
+  /** Adds a row for a CALL or READ_CALL of these words, as `lone` encodes them. It may have an author. */
+  pushWords(connection: number, frame: Frame, args: Arguments, author: Uint8Array | null): void {
     const index = this.#newRow(connection, frame);
     const { operation } = commandRow(frame.command)!;
     const valueBytes = this.lone.sizeOf(args);
-    const size = commandSize(0, 0, valueBytes);
+    const keyBytes = author === null ? 0 : author.length;
+    const size = commandSize(0, keyBytes, valueBytes);
     const at = this.#reserve(size);
-    const to = writePlainCommandHead(this.#commandsView, at, operation, 0, valueBytes);
-    this.lone.write(this.commands, this.#commandsView, to, args);
+    const to = writePlainCommandHead(this.#commandsView, at, operation, keyBytes, valueBytes);
+    if (keyBytes > 0) {
+      this.commands[at + FLAGS_AT] = COMMAND_FLAG.AUTHOR;
+      this.commands.set(author!, to);
+    }
+    this.lone.write(this.commands, this.#commandsView, to + keyBytes, args);
     this.operation[index] = operation;
     this.bytes[index] = size;
+  }
+
+  /** Gives the last row's command an author. */
+  signLast(author: Uint8Array): void {
+    const row = this.count - 1;
+    const at = this.at[row]!;
+    const view = this.#view;
+    readCommand(this.commands, at, this.commandBytes, view);
+    const { keyAt, valueAt, valueBytes } = view;
+    view.flags |= COMMAND_FLAG.AUTHOR;
+    view.keyBytes = author.length;
+    this.#reserve(commandSize(view.flags, author.length, valueBytes) - view.size);
+    this.commands.copyWithin(keyAt + author.length, valueAt, valueAt + valueBytes);
+    writeCommandHead(this.commands, at, view);
+    this.commands.set(author, keyAt);
+    this.bytes[row] = view.size;
   }
 
   /** Adds an error row. Uses only the frame's header. */

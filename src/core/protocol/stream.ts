@@ -7,7 +7,9 @@
  *    when it lacks buffer space.
  * 3. A refused payload is skipped, not buffered.
  */
+
 import { assert } from '../../base/assert.ts';
+import { signLast } from './authors.ts';
 import { pushCall } from './call.ts';
 import { isOversized, readFrameHeader, readPayload } from './frame.ts';
 import { emptyGather, gatherUpTo, takeGathered } from './gather.ts';
@@ -140,6 +142,8 @@ function consumeClient(state: ProtocolState, out: ProtocolOut): number {
   else if (frame.command === REQUEST.AUTH) pushAuth(state.login, out);
   else if (state.login.rights.isAll) out.requests.push(state.connection, frame);
   else pushChecked(state.login, out);
+  const isTransaction = verdict === null && frame.command === REQUEST.TRANSACTION;
+  if (isTransaction && frame.transaction.hasFlush) signLast(out, state.login);
   state.greeted = true;
   out.charge();
   return FRAME_HEADER_BYTES + frame.payloadBytes;

@@ -16,6 +16,7 @@
  *    could skip the entry after a crash.
  * 5. It pauses when the budget is spent, between commands or inside a transaction (step.ts).
  */
+
 import { assert } from '../../base/assert.ts';
 import { WORK } from '../budget.ts';
 import { COMMAND_FLAG, type CommandView, readCommand } from '../command.ts';
@@ -55,6 +56,7 @@ import { LOOK_AHEAD_KEYS } from './table/look-ahead.ts';
 import { prefetchKeys } from './table/prefetch.ts';
 import { compactSome, freeSome } from './table/reclaim.ts';
 import { hasPassed } from './table/record.ts';
+import { recordActions } from './trail.ts';
 import { endBatch, setEntryTime } from './transactions/context.ts';
 import { releaseKey } from './transactions/held-key.ts';
 import { PHASE } from './transactions/progress.ts';
@@ -268,6 +270,7 @@ function resumeCommand(state: StoreState, run: EntryRun, lane: ResultLane): bool
 
 function endCommand(state: StoreState, run: EntryRun, lane: ResultLane): void {
   state.budget.spent += WORK.KEY + lane.valueBytes[lane.count - 1]!;
+  if (state.scratch.transaction.actions.length > 0) recordActions(state, run.entry, lane);
   run.at += state.scratch.command.size;
   run.ordinal++;
   if (!state.slab.isFragmented()) return;

@@ -6,7 +6,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
-import { KEY_OVERHEAD_BYTES, PAGES } from '../types.ts';
+import { CATALOG, KEY_OVERHEAD_BYTES, PAGES, TRAIL_MARK } from '../types.ts';
 import { checkTrees } from './collections/check.ts';
 import { checkFieldDeadlines } from './collections/check-deadlines.ts';
 import { Sum } from './digest.ts';
@@ -108,7 +108,8 @@ function checkTableCounters(table: Table): void {
   assert(leases === table.expiringLeases, 'internal', 'leases miscounted');
   assert(keys === table.keys, 'internal', 'keys miscounted');
   assert(expiringKeys + leases === table.expiringKeys, 'internal', 'deadlines miscounted');
-  const least = table.database === PAGES ? 0 : keys * KEY_OVERHEAD_BYTES;
+  const least =
+    table.database === PAGES || table.database === CATALOG ? 0 : keys * KEY_OVERHEAD_BYTES;
   assert(table.logicalBytes >= least, 'internal', 'logical bytes too few');
 }
 
@@ -127,7 +128,8 @@ function checkShard(state: StoreState, table: Table, index: number): number {
     const revisionMax =
       table.database >= PAGES ? state.appliedIndex + Number(state.paused !== null) : state.revision;
     assert(record.revision <= revisionMax, 'state-machine-safety', 'record revision too high');
-    if (table.database !== PAGES) logicalBytes += logicalBytesOf(record);
+    const isOfTrail = table.database === CATALOG && record.bytes[record.keyAt] === TRAIL_MARK;
+    if (table.database !== PAGES && !isOfTrail) logicalBytes += logicalBytesOf(record);
     if (record.deadline !== NO_DEADLINE) {
       deadlines++;
       assert(

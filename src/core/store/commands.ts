@@ -13,11 +13,12 @@
  * INCREMENT and APPEND keep the deadline. PUT and COMPARE_AND_SWAP clear it. Only PUT and DELETE
  * accept a key that holds a collection.
  */
+
 import { assert } from '../../base/assert.ts';
 import { getU32, getU64, isSafeU64 } from '../../base/bytes.ts';
 import { equalRanges } from '../../base/copy.ts';
 import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../base/text.ts';
-import { ABSENT, type CommandView } from '../command.ts';
+import { ABSENT, COMMAND_FLAG, type CommandView } from '../command.ts';
 import type { ResultLane } from '../results.ts';
 import {
   changeSettings,
@@ -44,6 +45,7 @@ import type { Session } from './sessions/sessions.ts';
 import { logicalBytes, type StoreState } from './state.ts';
 import { hasPassed, isLarge, NO_DEADLINE, readRecord } from './table/record.ts';
 import { logicalBytesOf } from './table/table.ts';
+import { noteSettings } from './trail.ts';
 import { releaseKey } from './transactions/held-key.ts';
 import { tryLone } from './transactions/lone.ts';
 import { runTransaction } from './transactions/run.ts';
@@ -61,7 +63,9 @@ export function execute(
 ): void {
   const isHolding = state.scratch.transaction.draft.held !== null;
   if (isHolding && view.operation !== OPERATION.COMMANDS) releaseKey(state);
-  if (!isWellFormed(view)) pushStatus(lane, STATUS.MALFORMED);
+  const isEarly =
+    (view.flags & COMMAND_FLAG.AUTHOR) !== 0 && state.settings!.featureLevel < LEVEL_5;
+  if (isEarly || !isWellFormed(view)) pushStatus(lane, STATUS.MALFORMED);
   else if (isRestoring(state) && usesDatabase(view.operation)) pushStatus(lane, STATUS.RESTORING);
   else if (state.fence.refusesWrites && usesDatabase(view.operation)) {
     pushStatus(lane, STATUS.READ_ONLY);
@@ -267,6 +271,7 @@ function applySettings(
     return;
   }
   state.settings = changeSettings(state.settings!, changes);
+  noteSettings(state, changes);
   lane.push(STATUS.OK, nextRevision(state), NONE, 0, 0);
 }
 

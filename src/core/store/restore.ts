@@ -112,6 +112,10 @@ export class DraftGroup implements WholeGroup {
     this.#state.scratch.transaction.progress.isStrict = true;
   }
 
+  takeRevision(): void {
+    this.#draft.isChanged = true;
+  }
+
   raiseRevision(floor: number): void {
     this.#draft.revision = Math.max(this.#draft.revision, floor + 1);
   }

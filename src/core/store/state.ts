@@ -11,6 +11,7 @@ import type { LogIndex, Term } from '../../base/units.ts';
 import { Budget } from '../budget.ts';
 import { type CommandView, newCommandView } from '../command.ts';
 import type { Arguments } from '../commands/arguments.ts';
+import type { TrailRecord } from '../commands/audit/record.ts';
 import type { Published } from '../commands/publish.ts';
 import { type Headroom, ResultLane } from '../results.ts';
 import type { ScriptEngine } from '../script-engine.ts';
@@ -53,6 +54,8 @@ export interface StoreConfig {
   /** Bytes of pre-images that a snapshot may buffer between slices. */
   readonly preimageBytesMax: number;
   readonly scripts: ScriptServices;
+  /** Hears of each record that apply adds to the audit trail. */
+  readonly audited?: (group: number, record: TrailRecord) => void;
 }
 
 /** Only the engine and the ring affect a result. */

@@ -3,10 +3,12 @@
  *
  * An unsupported flag or operand makes the command MALFORMED. Ignoring it would mislead the client.
  */
+
 import { COMMAND_FLAG, type CommandView, LABEL_BYTES } from '../command.ts';
+import { AUTHOR_BYTES_MAX } from '../commands/audit/record.ts';
 import { KEY_BYTES_MAX, OPERATION } from '../types.ts';
 
-const { SESSION, NO_GROWTH } = COMMAND_FLAG;
+const { SESSION, NO_GROWTH, AUTHOR } = COMMAND_FLAG;
 const UNKNOWN = -1;
 
 /** The flags that each operation allows; UNKNOWN if the operation is not a write. */
@@ -19,13 +21,13 @@ function flagsAllowed(): Int16Array {
   table[OPERATION.COMPARE_AND_SWAP] = SESSION;
   table[OPERATION.INCREMENT] = SESSION;
   table[OPERATION.APPEND] = SESSION;
-  table[OPERATION.TRANSACTION] = SESSION;
-  table[OPERATION.COMMANDS] = SESSION | NO_GROWTH;
+  table[OPERATION.TRANSACTION] = SESSION | AUTHOR;
+  table[OPERATION.COMMANDS] = SESSION | NO_GROWTH | AUTHOR;
   table[OPERATION.CLOCK] = 0;
   table[OPERATION.ETCD] = 0;
   table[OPERATION.OPEN_SESSION] = 0;
   table[OPERATION.CLOSE_SESSION] = SESSION;
-  table[OPERATION.SETTINGS] = SESSION;
+  table[OPERATION.SETTINGS] = SESSION | AUTHOR;
   return table;
 }
 
@@ -36,6 +38,7 @@ export const usesDatabase = (operation: number): boolean => operation <= OPERATI
 export function isWellFormed({ operation, flags, keyBytes, valueBytes }: CommandView): boolean {
   const allowed = FLAGS_ALLOWED[operation]!;
   if (allowed === UNKNOWN || (flags & ~allowed) !== 0 || keyBytes > KEY_BYTES_MAX) return false;
+  if ((flags & AUTHOR) !== 0) return keyBytes > 0 && keyBytes <= AUTHOR_BYTES_MAX;
   switch (operation) {
     case OPERATION.DELETE:
       return valueBytes === 0;

@@ -1,7 +1,8 @@
 /** Keeps each connection's user current, and passes passwords and refusals to the host. */
 import { clearList } from '../../base/lists.ts';
 import type { PasswordAnswer } from '../../core/access/events.ts';
-import type { Users } from '../../core/access/users.ts';
+import { LOCAL_ADMIN, type Users } from '../../core/access/users.ts';
+import type { Behalf } from '../../core/protocol/authors.ts';
 import type { Gate } from '../../core/protocol/logins.ts';
 import type { AccessPort } from '../../ports/access.ts';
 import type { ConnectionId } from '../../ports/net.ts';
@@ -16,6 +17,7 @@ export const NO_ACCESS: AccessPort = {
   report() {},
   closed() {},
   usersChanged() {},
+  audited: null,
   arePeersProtected: () => true,
 };
 
@@ -43,6 +45,16 @@ export class Logins {
     if (login === undefined) return;
     login.proof = 'certificate';
     login.name = name;
+    this.users.resolve(login);
+  }
+
+  actFor(id: ConnectionId, { address, user }: Behalf): void {
+    const login = this.#connections.find(id)?.protocol.login;
+    if (login === undefined) return;
+    login.behalf = { address, user };
+    if (user === null) return;
+    login.proof = 'password';
+    login.name = LOCAL_ADMIN;
     this.users.resolve(login);
   }
 
@@ -78,13 +90,14 @@ export class Logins {
   flush(): void {
     const { jobs, events } = this.gate;
     if (jobs.length + events.length === 0) return;
-    for (const job of jobs) this.#port.checkPasswords(job, this.#addressOf(job.connection));
-    for (const event of events) this.#port.report(event, this.#addressOf(event.connection));
+    for (const job of jobs) this.#port.checkPasswords(job, this.addressOf(job.connection));
+    for (const event of events) this.#port.report(event, this.addressOf(event.connection));
     clearList(jobs);
     clearList(events);
   }
 
-  #addressOf(id: ConnectionId): string {
-    return this.#connections.find(id)?.address ?? '';
+  addressOf(id: ConnectionId): string {
+    const connection = this.#connections.find(id);
+    return connection?.protocol.login.behalf?.address ?? connection?.address ?? '';
   }
 }

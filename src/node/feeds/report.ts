@@ -1,6 +1,6 @@
 /** What one entry means to a node without the log, and its bytes (docs/protocol/feed.md). */
 import { getU32, getU64 } from '../../base/bytes.ts';
-import { LABEL_BYTES, newCommandView, readCommand } from '../../core/command.ts';
+import { COMMAND_FLAG, LABEL_BYTES, newCommandView, readCommand } from '../../core/command.ts';
 import type { Published } from '../../core/commands/publish.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryCount, entryKind } from '../../core/entry.ts';
 import { encodeFields, type Field, FieldReader } from '../../core/forward/fields.ts';
@@ -138,6 +138,7 @@ export function forEachLabel(
   for (let row = first; row < end && readCommand(entry, at, entry.length, view); row++) {
     at += view.size;
     if (view.operation !== OPERATION.COMMANDS || view.keyBytes !== LABEL_BYTES) continue;
+    if ((view.flags & COMMAND_FLAG.AUTHOR) !== 0) continue;
     const { keyAt } = view;
     const [node, nonce] = [getU32(entry, keyAt), getU32(entry, keyAt + 4)];
     visit({ node, nonce, number: getU64(entry, keyAt + 8) }, row);

@@ -16,6 +16,7 @@
  */
 
 import { type Millis, ZERO_INDEX } from '../../base/units.ts';
+import { COMMAND_FLAG, FLAGS_AT } from '../../core/command.ts';
 import {
   BUSY_NONCE,
   CREDIT_NONCE,
@@ -36,6 +37,7 @@ import type { Member } from '../../core/types.ts';
 import { receiveAnswer } from '../feeds/barrier.ts';
 import { receiveQuestion } from '../feeds/read-indexes.ts';
 import { receiveCredit, receivePause } from '../proposals/back-pressure.ts';
+import { forLeader } from '../replication/authors.ts';
 import { isUnknownTo } from '../replication/feature-level.ts';
 import { ReadBatchBuilder, type RoutedRequest } from '../requests/batch.ts';
 import { receiveLeaderAddress } from '../requests/redirect-address.ts';
@@ -92,7 +94,9 @@ function newStream(route: Route, leader: Member, nonce: number): ForwardStream {
   };
 }
 
-export function forward(node: NodeState, route: Route, leader: Member, request: RoutedRequest) {
+export function forward(node: NodeState, route: Route, leader: Member, given: RoutedRequest) {
+  const isSigned = (given.source[given.at + FLAGS_AT]! & COMMAND_FLAG.AUTHOR) !== 0;
+  const request = isSigned ? forLeader(node, leader, given) : given;
   if (isUnknownTo(node, leader, request)) {
     refuseOne(node, request.requester, request.slot, 'FEATURE_LEVEL_TOO_LOW');
     return;

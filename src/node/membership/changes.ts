@@ -116,12 +116,17 @@ export function replicaShortage(
 }
 
 /** A leader has one change of its own under way at a time. Returns whether it proposed this one. */
-export function proposeChange(node: NodeState, group: Group, change: MemberChange): boolean {
+export function proposeChange(
+  node: NodeState,
+  group: Group,
+  change: MemberChange,
+  author?: Uint8Array,
+): boolean {
   const record = currentRecord(node);
   const level = group.store.settings?.featureLevel ?? 0;
   if (!mayProposeOwn(group) || level < COMMANDS_LEVEL || typeof record === 'string') return false;
   if (typeof applyChange(record, change, 0) === 'string') return false;
-  return proposeWords(node, group, loggedWords(node, change, record));
+  return proposeWords(node, group, loggedWords(node, change, record), author);
 }
 
 /** The net has checked the caller's certificate, here or at the peer that passed the call on. */
@@ -134,7 +139,9 @@ export function admitCertified(node: NodeState, join: Join): void {
   const { id, address, role } = join;
   const change = { kind: 'add', members: [{ id, address, role }] } as const;
   const plan = planChange(record, change, { voters: [config.id], reachable: [config.id] });
-  if (roster.isBuried(join) || 'code' in plan || !proposeChange(node, group, change)) return;
+  if (roster.isBuried(join) || 'code' in plan) return;
+  const author = node.connections.logins.gate.authors.of(`node/${id}`, clientAddressOf(address));
+  if (!proposeChange(node, group, change, author)) return;
   const what = wordsOf(change).join(' ');
   const event = { kind: 'change-requested', connection: 0, user: `node/${id}`, what } as const;
   node.ports.access.report(event, clientAddressOf(address));

@@ -1,7 +1,10 @@
 /** Entries that a leader proposes by itself, from what it has applied: one at a time. */
+
 import { encodeCommand } from '../../core/command.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
+import { signed } from '../../core/protocol/authors.ts';
+import { LEVEL_5 } from '../../core/settings.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
@@ -25,7 +28,19 @@ export function proposeOwn(node: NodeState, group: Group, command: Uint8Array): 
   return outcome.kind === 'accepted';
 }
 
-export function proposeWords(node: NodeState, group: Group, words: readonly string[]): boolean {
+const NO_AUTHOR = new Uint8Array(0);
+
+/** The author, if the group's feature level has authors. */
+export const authorAt = ({ store }: Group, author: Uint8Array): Uint8Array =>
+  (store.settings?.featureLevel ?? 0) >= LEVEL_5 ? author : NO_AUTHOR;
+
+export function proposeWords(
+  node: NodeState,
+  group: Group,
+  words: readonly string[],
+  author: Uint8Array = NO_AUTHOR,
+): boolean {
   const value = encodeCommandList([{ words }]);
-  return proposeOwn(node, group, encodeCommand({ operation: OPERATION.COMMANDS, value }));
+  const fields = { operation: OPERATION.COMMANDS, value, ...signed(authorAt(group, author)) };
+  return proposeOwn(node, group, encodeCommand(fields));
 }

@@ -11,11 +11,13 @@ import { ENTRY_KIND } from '../../core/entry.ts';
 import { addOrigin } from '../../core/forward/origins.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Refusal } from '../../core/raft/out.ts';
+import { LEVEL_5 } from '../../core/settings.ts';
 import { ENTRY_BODY_BYTES_MAX, isRead, OPERATION } from '../../core/types.ts';
 import { confirmIndexQuestions } from '../feeds/read-indexes.ts';
 import { type Group, isTied } from '../group.ts';
 import { noteStage } from '../metrics/stages.ts';
 import { areReadsBlocked, takeUnblockedReads } from '../reads/blocked-reads.ts';
+import { forLowerLevel } from '../replication/authors.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import { startReadRound } from '../replication/read-round.ts';
@@ -51,7 +53,10 @@ const mayTryScripts = (node: NodeState, group: Group, request: RoutedRequest): b
   spaceRefusal(node, group, OPERATION.DELETE) === null &&
   levelRefusal(node, group, request) === null;
 
-export function appendToBatch(node: NodeState, group: Group, request: RoutedRequest): void {
+export function appendToBatch(node: NodeState, group: Group, given: RoutedRequest): void {
+  const isSigned = (given.source[given.at + FLAGS_AT]! & COMMAND_FLAG.AUTHOR) !== 0;
+  const isEarly = isSigned && (group.store.settings?.featureLevel ?? 0) < LEVEL_5;
+  const request = isEarly ? forLowerLevel(group, given) : given;
   const { source, at, bytes, requester, slot } = request;
   wake(node, group);
   if (isRead(request.operation)) {

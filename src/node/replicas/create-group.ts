@@ -7,7 +7,12 @@ import { newSnapshotsOut } from '../../core/snapshots/out.ts';
 import { defaultSnapshotsConfig, type SnapshotsState } from '../../core/snapshots/state.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
 import { hashes } from '../../core/state-hashes/step.ts';
-import { initStore, type ScriptServices, type StoreState } from '../../core/store/state.ts';
+import {
+  initStore,
+  type ScriptServices,
+  type StoreConfig,
+  type StoreState,
+} from '../../core/store/state.ts';
 import type { Configuration, RecoveredGroup } from '../../core/types.ts';
 import { guaranteedDurability } from '../../core/wal/queue.ts';
 import { usedBytes } from '../../core/wal/state.ts';
@@ -29,7 +34,8 @@ export function newStore(node: NodeState, group: GroupId): StoreState {
   const allocate = (bytes: number): Uint8Array => memory.allocate(bytes);
   const { keyLookup } = memory;
   const config = { group, allocate, keyLookup, regionBytes, expiredPerEntryMax, preimageBytesMax };
-  return initStore({ ...config, scripts: scriptServices(node, group) }, node.storeBudget);
+  const audited: StoreConfig['audited'] = (id, record) => node.ports.access.audited?.(id, record);
+  return initStore({ ...config, scripts: scriptServices(node, group), audited }, node.storeBudget);
 }
 
 /** Every replica runs the scripts of an entry, and only the leader logs their lines. */

@@ -21,7 +21,7 @@ import { equalBytes } from '../../base/bytes.ts';
 import { clearList } from '../../base/lists.ts';
 import type { GroupId } from '../../base/units.ts';
 import { WORK } from '../../core/budget.ts';
-import { encodeCommand, newCommandView, readCommand } from '../../core/command.ts';
+import { newCommandView, readCommand, rewritten } from '../../core/command.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
 import { CONDITION_KIND, CommandList } from '../../core/commands/payload.ts';
 import { ListReader } from '../../core/commands/payload-reader.ts';
@@ -173,8 +173,8 @@ export class Summary {
     const { flags } = list.next();
     for (const words of commands) copy.add(Arguments.of(words), flags, list.database, list.isResp3);
     copy.finish();
-    const fields = head.flags === 0 ? { operation: head.operation } : head;
-    return encodeCommand({ ...fields, value: copy.bytes.subarray(0, copy.used) });
+    const author = this.#source.subarray(head.keyAt, head.valueAt);
+    return rewritten(head, author, copy.bytes.subarray(0, copy.used));
   }
 
   /** Drops the references to requests, whose buffers may be large. */
@@ -333,7 +333,7 @@ export class Summary {
       // Other messages go through the catalog's group, which every node has. So they keep one order.
       if (!hasFlag(command, COMMAND.SHARDED) && !Ring.hasTag(args.view(1))) return;
       this.fallback = ring.ownerOf(args.source, args.at[1]!, args.at[1]! + args.bytes[1]!);
-    } else if (hasFlag(command, COMMAND.RESTORES)) {
+    } else if (hasFlag(command, COMMAND.RESTORES) || command.split === 'by-group') {
       const named = args.integer(2) ?? NO_OWNER;
       if (named >= 0 && named < ring.groups) this.#noteOwner(named as GroupId);
     }

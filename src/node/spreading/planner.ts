@@ -39,7 +39,7 @@ export class Planner {
     if (operation === OPERATION.CLOSE_SESSION) return this.sessions.close(node, request);
     const summary = node.summary.read(request, node.ring);
     const { flags, owner, commands, spanning } = summary;
-    if ((flags & COMMAND.CATALOG) !== 0) return CATALOG_GROUP;
+    if ((flags & COMMAND.CATALOG) !== 0) return owner < 0 ? CATALOG_GROUP : (owner as GroupId);
     this.publishes = (flags & COMMAND.PUBLISHES) !== 0;
     // A restore gives each group its scripts itself.
     this.mayLoadScripts = summary.scripts.count > 0 && (flags & COMMAND.RESTORES) === 0;

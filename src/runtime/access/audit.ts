@@ -1,16 +1,21 @@
-/** Logs failed logins, refusals, closed clients and changes of users. */
+/** Logs failed logins, refusals, closed clients, changes of users and the audit trail. */
+import { changeOf } from '../../client/trail.ts';
 import type { AccessEvent } from '../../core/access/events.ts';
+import type { TrailRecord } from '../../core/commands/audit/record.ts';
 import type { CloseCause, ClosedClient } from '../../ports/access.ts';
 import type { Clock } from '../clock.ts';
 import type { DaemonLog } from '../log/log.ts';
 
 /** Each kind of refusal gets at most this many lines in a period. The next line counts the rest. */
 const LINES_MAX = 20;
+/** The same for each kind of the audit trail. A FLUSHALL has a line for each group. */
+const APPLIED_LINES_MAX = 1000;
+/** How far the cluster's clocks may be behind this node's. */
+const SKEW_MS = 10_000;
 const PERIOD_MS = 10_000;
 const NAMES_SHOWN_MAX = 20;
 const NAME_BYTES_SHOWN_MAX = 100;
 
-type Kind = AccessEvent['kind'];
 export type Audited = Omit<AccessEvent, 'connection'>;
 
 function messageOf({ kind, user, what }: Audited): string {
@@ -46,10 +51,8 @@ const CLOSE_TEXTS: Readonly<Record<CloseCause, string>> = {
 export class Audit {
   readonly #log: DaemonLog;
   readonly #clock: Clock;
-  readonly #periods = new Map<
-    Kind | CloseCause,
-    { endsAt: number; lines: number; omitted: number }
-  >();
+  readonly #startedAt = Date.now();
+  readonly #periods = new Map<string, { endsAt: number; lines: number; omitted: number }>();
 
   constructor(log: DaemonLog, clock: Clock) {
     this.#log = log;
@@ -60,7 +63,7 @@ export class Audit {
     const { kind, user } = event;
     const line = { component: 'node', event: `access.${kind}`, user, address } as const;
     if (kind === 'change-requested') {
-      this.#log.info(line, messageOf(event));
+      this.#log.info({ ...line, change: event.what }, messageOf(event));
       return;
     }
     const omitted = this.#admit(kind);
@@ -78,6 +81,21 @@ export class Audit {
     );
   }
 
+  /** A node that starts applies its log again. It does not repeat the lines of old records. */
+  audited(group: number, record: TrailRecord): void {
+    const { kind, user, address, revision, database, time } = record;
+    if (time < this.#startedAt - SKEW_MS) return;
+    const omitted = this.#admit(`applied ${kind}`, APPLIED_LINES_MAX);
+    if (omitted === null) return;
+    const change = changeOf(record);
+    const line = { component: 'node', event: 'access.change-applied', user, address } as const;
+    const fields = { kind, change, database, group, revision, via: record.node, omitted };
+    this.#log.info(
+      { ...line, ...fields, appliedAt: new Date(time).toISOString() },
+      `user ${user} at ${address} has run: ${change}`,
+    );
+  }
+
   usersChanged(names: readonly string[]): void {
     const users = names.slice(0, NAMES_SHOWN_MAX).join(', ');
     const more =
@@ -89,12 +107,12 @@ export class Audit {
   }
 
   /** The number of lines that were left out before this one. Null: leave it out too. */
-  #admit(kind: Kind | CloseCause): number | null {
+  #admit(kind: string, linesMax = LINES_MAX): number | null {
     const now = this.#clock.now();
     const period = this.#periods.get(kind) ?? { endsAt: 0, lines: 0, omitted: 0 };
     this.#periods.set(kind, period);
     if (now >= period.endsAt) Object.assign(period, { endsAt: now + PERIOD_MS, lines: 0 });
-    if (++period.lines > LINES_MAX) {
+    if (++period.lines > linesMax) {
       period.omitted++;
       return null;
     }

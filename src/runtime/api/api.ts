@@ -1,6 +1,9 @@
 /** The routes of the dashboard and its API. docs/api.md describes them. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { BackupNotes } from '../audit/backups.ts';
+import { auditRoutes } from '../audit/routes.ts';
+import { TrailWriter } from '../audit/trail.ts';
 import { BackupRoutes } from '../backup/routes.ts';
 import type { Clock } from '../clock.ts';
 import { DoctorRoutes, type DoctorSources } from '../doctor/routes.ts';
@@ -118,6 +121,7 @@ export class Api {
     this.groups = new GroupRoutes(node, members, this.#links);
     const featureLevel = (): number => settingsOf(node)?.featureLevel ?? 0;
     const keys = new Keys(featureLevel);
+    const trail = new TrailWriter(sources);
     this.#routes = [
       ...this.#pageRoutes(),
       ...this.#clusterRoutes(),
@@ -125,9 +129,10 @@ export class Api {
       ...new MemberRoutes(sources, members, this.#links).routes(),
       ...this.groups.routes(),
       ...new DoctorRoutes(sources, members).routes(),
-      ...new BackupRoutes(sources, members).routes(),
+      ...new BackupRoutes(sources, members, new BackupNotes(trail, sources)).routes(),
       ...keyRoutes(keys, this.#links),
       ...etcdRoutes(keys, this.#links),
+      ...auditRoutes({ node, clock: sources.clock, keys, links: this.#links, trail }),
       watchRoute(this.#watches, this.#links),
       consoleRoute(this.#consoles),
     ];

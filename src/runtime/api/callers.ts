@@ -21,7 +21,10 @@ export interface Caller {
   readonly id: string;
   /** Whether the proof still holds. */
   readonly isValid: () => boolean;
+  readonly address: string;
 }
+
+type Proof = Omit<Caller, 'address'>;
 
 /** Anyone can log in as a user without a password, so that proves nothing. */
 export const isProven = ({ proof, user }: Caller): boolean =>
@@ -29,6 +32,8 @@ export const isProven = ({ proof, user }: Caller): boolean =>
 
 export const addressOf = ({ socket }: IncomingMessage): string =>
   `${socket.remoteAddress ?? '?'}:${socket.remotePort ?? 0}`;
+
+export const hostOf = ({ address }: Caller): string => address.replace(/:\d+$/, '');
 
 const FAILURES = {
   AUTH_FAILED: failure('AUTH_FAILED', 'the user or the password is wrong'),
@@ -60,6 +65,13 @@ export class Callers {
    * an operator sees why no cluster forms, but nothing that `isPrivate`.
    */
   async identify(request: IncomingMessage, isPrivate = false): Promise<Caller | Failure> {
+    // A socket that has closed no longer knows it.
+    const address = addressOf(request);
+    const proof = await this.#prove(request, isPrivate);
+    return 'code' in proof ? proof : { ...proof, address };
+  }
+
+  async #prove(request: IncomingMessage, isPrivate: boolean): Promise<Proof | Failure> {
     const { [TOKEN_HEADER]: token, authorization = '' } = request.headers;
     const { hasUsers } = this;
     const needsUsers = hasUsers || isPrivate || token !== undefined;
@@ -85,7 +97,7 @@ export class Callers {
     request: IncomingMessage,
     name: string,
     password: Buffer,
-  ): Promise<Caller | Failure> {
+  ): Promise<Proof | Failure> {
     if (!isUserName(name)) return FAILURES.AUTH_FAILED;
     const user = await this.#access.logIn(name, password, addressOf(request));
     if (typeof user === 'string') return FAILURES[user];
@@ -99,20 +111,20 @@ export class Callers {
     this.#access.refused('forbidden', user.name, `${what} over HTTP`, addressOf(request));
   }
 
-  async #byToken(id: string): Promise<Caller | Failure> {
+  async #byToken(id: string): Promise<Proof | Failure> {
     await this.#logins.recover(id);
     const user = this.#logins.userOf(id);
     if (user === null) return failure('AUTH_REQUIRED', 'the login has ended');
     return { user, proof: 'token', id, isValid: () => this.#logins.userOf(id) !== null };
   }
 
-  #byCertificate(user: User): Caller | Failure {
+  #byCertificate(user: User): Proof | Failure {
     if (!user.isEnabled) return failure('AUTH_FAILED', `the user ${user.name} is disabled`);
     const isValid = (): boolean => this.#users.ofLogin(user) !== null;
     return { user, proof: 'certificate', id: `${user.name} ${user.created}`, isValid };
   }
 
-  #anonymous(): Caller | Failure {
+  #anonymous(): Proof | Failure {
     const user = this.#users.anonymous;
     if (user === null) return failure('AUTH_REQUIRED', 'this cluster needs a login');
     return { user, proof: 'none', id: '', isValid: () => this.#users.anonymous !== null };

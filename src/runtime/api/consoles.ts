@@ -78,7 +78,7 @@ export class Consoles {
     const session = given ?? randomUUID();
     const key = `${caller.id}\n${session}`;
     const interpreter =
-      given === null ? this.#grammar.open(this.#links.of(caller)) : this.#sessions.get(key);
+      given === null ? this.#grammar.open(this.#links.of(caller, true)) : this.#sessions.get(key);
     if (interpreter === undefined) return json(409, LOST);
     this.#sessions.delete(key);
     const stream = new ConsoleStream(response, caller, session, () => this.#keep(key, interpreter));

@@ -3,39 +3,42 @@ import type { Duplex } from 'node:stream';
 import { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import type { Link } from '../../client/link.ts';
 import { RespConnection } from '../../client/resp-connection.ts';
-import type { Caller } from './callers.ts';
+import type { Behalf } from '../../core/protocol/authors.ts';
+import { type Caller, hostOf } from './callers.ts';
 
 /** More than can have requests in progress. */
 const CLIENTS_MAX = 64;
 const STORE_TIMEOUT_MS = 8000;
 
 /** Opens a connection to this node. `user` null: anonymous. */
-export type OpenLocal = (user: string | null) => Duplex;
+export type OpenLocal = (user: string | null, behalf: Behalf | null) => Duplex;
 
 export class Links {
   readonly #open: OpenLocal;
   /** Least recently used first. */
-  readonly #clients = new Map<string | null, ApexClient>();
+  readonly #clients = new Map<string, ApexClient>();
   #isClosed = false;
 
   constructor(open: OpenLocal) {
     this.#open = open;
   }
 
-  of({ proof, user: { name } }: Caller): Link {
-    const user = proof === 'none' ? null : name;
-    const clientOf = (): ApexClient => this.#clientOf(user);
+  /** `mayBeAudited`: the client is one for the caller's host, so that the audit trail can name that. */
+  of(caller: Caller, mayBeAudited = false): Link {
+    const user = caller.proof === 'none' ? null : caller.user.name;
+    const clientOf = (): ApexClient => this.#clientOf(user, mayBeAudited ? hostOf(caller) : null);
     return {
       get client() {
         return clientOf();
       },
-      openResp: async () => new RespConnection(this.#open(user), { timeoutMs: STORE_TIMEOUT_MS }),
+      openResp: async () =>
+        new RespConnection(this.stream(caller), { timeoutMs: STORE_TIMEOUT_MS }),
     };
   }
 
   /** A new connection as the caller's user. */
-  stream({ proof, user }: Caller): Duplex {
-    return this.#open(proof === 'none' ? null : user.name);
+  stream({ proof, user, address }: Caller): Duplex {
+    return this.#open(proof === 'none' ? null : user.name, { address, user: null });
   }
 
   close(): void {
@@ -43,10 +46,12 @@ export class Links {
     for (const client of this.#clients.values()) void client.close();
   }
 
-  #clientOf(user: string | null): ApexClient {
-    const client = this.#clients.get(user) ?? this.#newClient(user);
-    this.#clients.delete(user);
-    this.#clients.set(user, client);
+  #clientOf(user: string | null, address: string | null): ApexClient {
+    const key = `${user ?? ''} ${address ?? ''}`;
+    const behalf = address === null ? null : { address, user: null };
+    const client = this.#clients.get(key) ?? this.#newClient(user, behalf);
+    this.#clients.delete(key);
+    this.#clients.set(key, client);
     if (this.#isClosed) void client.close();
     if (this.#clients.size > CLIENTS_MAX) {
       const [name, oldest] = this.#clients.entries().next().value!;
@@ -57,9 +62,9 @@ export class Links {
   }
 
   /** Its session retries a write exactly once across a change of leader. */
-  #newClient(user: string | null): ApexClient {
+  #newClient(user: string | null, behalf: Behalf | null): ApexClient {
     return new ApexClient('this-node:1', {
-      openStream: () => this.#open(user),
+      openStream: () => this.#open(user, behalf),
       environment: false,
       redirects: false,
       timeoutMs: STORE_TIMEOUT_MS,

@@ -3,6 +3,7 @@
  *
  * A node never keeps its log for a reader. It keeps only the snapshot file that it is sending.
  */
+
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -30,6 +31,7 @@ import {
 import type { Exchange, Route } from '../api/api.ts';
 import { addressOf, type Caller } from '../api/callers.ts';
 import type { Members } from '../api/members.ts';
+import type { BackupNotes } from '../audit/backups.ts';
 import { settingsOf } from '../groups/catalog.ts';
 import type { DaemonLog } from '../log/log.ts';
 import { streamLog } from './log-stream.ts';
@@ -61,8 +63,10 @@ export class BackupRoutes {
   readonly #readers = new Map<GroupId, number>();
 
   readonly #members: Members;
+  readonly #notes: BackupNotes;
 
-  constructor(sources: BackupSources, members: Members) {
+  constructor(sources: BackupSources, members: Members, notes: BackupNotes) {
+    this.#notes = notes;
     this.#sources = sources;
     this.#members = members;
   }
@@ -203,6 +207,7 @@ export class BackupRoutes {
     const { response } = exchange;
     const pin = { kind: 'pin', group: group.id, index: file.index } as const;
     ask({ ...pin, isPinned: true });
+    await this.#notes.record(caller, 'SNAPSHOT', group.id);
     this.#note(exchange, caller, `the snapshot of group ${group.id}`);
     response.writeHead(200, { ...STREAM_HEADERS, 'content-type': 'application/octet-stream' });
     const stream = createReadStream(join(directory, file.name), { highWaterMark: READ_BYTES });
@@ -218,6 +223,8 @@ export class BackupRoutes {
     if (after === null || term === null) {
       return refusal(400, 'MALFORMED', 'the query needs after and term');
     }
+    await this.#notes.record(caller, 'LOG', group.id);
+    if (exchange.response.destroyed) return null;
     const { raft, store } = group;
     if (after > store.appliedIndex) return unavailable('this node is behind');
     const ownTerm = termAt(raft.log, logIndex(after));

@@ -25,6 +25,7 @@ import { NOBODY, type Term } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
 import { isNamedKey, type NamedChange } from '../../core/named-settings.ts';
 import { changePolicy, DEFAULT_POLICY, type Policy } from '../../core/placement/record.ts';
+import { signed } from '../../core/protocol/authors.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
@@ -40,6 +41,7 @@ import {
 import { type Durability, OPERATION, type Settings } from '../../core/types.ts';
 import type { AdminRequest } from '../../node/contract.ts';
 import { type Group, isLeading } from '../../node/group.ts';
+import { authorAt } from '../../node/proposals/own-entries.ts';
 import { checkLevel } from '../../node/replication/feature-level.ts';
 import type { NodeState } from '../../node/state.ts';
 import { CHANGE_HEADER } from '../api/access.ts';
@@ -198,7 +200,8 @@ async function change(
     checkPolicy(node, policy);
   if (problem !== null) return refusal(400, problem.code, problem.detail);
   if (changes.length === 0) proposed();
-  const refused = changes.length === 0 ? null : await propose(endpoint, group, changes, proposed);
+  const refused =
+    changes.length === 0 ? null : await propose(endpoint, group, { changes, caller }, proposed);
   if (refused !== null) return refused;
   const failed = policy.length === 0 ? null : await groups.setPolicy(policy, caller);
   if (failed !== null) return refusal(STATUS_OF[failed.code] ?? 503, failed.code, failed.detail);
@@ -225,11 +228,13 @@ function checkPolicy(node: NodeState, changes: readonly PolicyChange[]): Failure
 async function propose(
   { node, ask }: ConfigEndpoint,
   group: Group,
-  changes: readonly SettingChange[],
+  { changes, caller }: { readonly changes: readonly SettingChange[]; readonly caller: Caller },
   proposed: () => void,
 ): Promise<Answer | null> {
   const value = encodeChanges(changes);
-  const command = encodeCommand({ operation: OPERATION.SETTINGS, key: new Uint8Array(0), value });
+  const author = node.connections.logins.gate.authors.of(caller.user.name, caller.address);
+  const fields = { operation: OPERATION.SETTINGS, value, ...signed(authorAt(group, author)) };
+  const command = encodeCommand(fields);
   const { raft } = group;
   const term = raft.currentTerm;
   const before = lastIndex(raft.log);

@@ -5,6 +5,7 @@
  * Their ids are negative, so they never meet the net's. No event is delivered during a turn.
  */
 import { Duplex } from 'node:stream';
+import type { Behalf } from '../../core/protocol/authors.ts';
 import { HTTP_ADDRESS } from '../../node/membership/changes.ts';
 import { ERRAND_ID } from '../../node/requests/requester.ts';
 import type { ConnectionId, NetEvent, NetPort } from '../../ports/net.ts';
@@ -85,7 +86,7 @@ export class LocalConnections {
   }
 
   /** `user` null: anonymous. */
-  open(user: string | null): LocalStream {
+  open(user: string | null, behalf: Behalf | null): LocalStream {
     const connection = --this.#lastId;
     const stream = new LocalStream(connection, this.#deliver);
     this.#streams.set(connection, stream);
@@ -95,6 +96,7 @@ export class LocalConnections {
     });
     this.#deliver({ kind: 'connected', connection, address: HTTP_ADDRESS });
     if (user !== null) this.#deliver({ kind: 'identified', connection, user });
+    if (behalf !== null) this.#deliver({ kind: 'acts-for', connection, ...behalf });
     return stream;
   }
 

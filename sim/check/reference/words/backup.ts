@@ -19,6 +19,11 @@ export function attemptIn(keys: KeySpace): string | null {
 export function refusalOf(keys: KeySpace, commands: readonly (readonly string[])[]): number | null {
   const attempt = attemptIn(keys);
   const has = (...names: string[]) => commands.some(([name]) => names.includes(upper(name)));
+  if (
+    !has('BACKUP') &&
+    commands.some(([name, verb]) => /^AUDIT (READ|NOTE)$/.test(upper(`${name} ${verb}`)))
+  )
+    return null;
   if (!has('BACKUP'))
     return attempt === null || has('ACL', 'MEMBER', 'GROUPS') ? null : STATUS.RESTORING;
   const [name, verb, , own] = commands[0]!;

@@ -30,6 +30,7 @@ export function fenceRefusalOf(
     return leads || commands.length === 1 ? null : STATUS.MALFORMED;
   }
   if (!isFollowing(keys) || has('ACL', 'MEMBER', 'GROUPS', 'NOTIFICATIONS')) return null;
+  if (commands.some((words) => upper(words.slice(0, 2).join(' ')) === 'AUDIT NOTE')) return null;
   return commands.some(mayWrite) ? STATUS.READ_ONLY : null;
 }
 

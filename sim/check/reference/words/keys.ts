@@ -1,7 +1,9 @@
 /** The commands that find, list, delete, move and describe keys. */
+
 import type { Draft } from '../draft.ts';
 import { DATABASES, type Place, quotaOf, typeOf } from '../key-space.ts';
 import { LEVEL } from '../operands.ts';
+import { noteFlush } from '../trail.ts';
 import { integerOf } from '../values.ts';
 import { databaseIn, fail, integer, OK, type Rows, type Run, SYNTAX, upper } from './row.ts';
 
@@ -59,6 +61,7 @@ const flush =
   (draft, mode = 'SYNC', ...rest) => {
     if (rest.length > 0 || !['SYNC', 'ASYNC'].includes(upper(mode))) fail(SYNTAX);
     draft.flush(scope);
+    noteFlush(draft.actions, scope === 'all' ? null : draft.database);
     return OK;
   };
 

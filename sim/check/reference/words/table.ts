@@ -5,10 +5,13 @@
  * To add a command, write its row in the file of its group, and a line in sim/run/random-calls.ts or
  * in sim/run/calls.
  */
+
 import type { Draft } from '../draft.ts';
 import { LEVEL } from '../operands.ts';
 import { functionRows } from '../scripts/functions.ts';
 import { type Find, scriptRows } from '../scripts/rows.ts';
+import { AUDITED } from '../trail.ts';
+import { AUDIT_ROWS } from './audit.ts';
 import { BACKUP_ROWS } from './backup.ts';
 import { BITMAP_ROWS } from './bitmaps.ts';
 import { DUMP_ROWS } from './dump.ts';
@@ -82,6 +85,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...GROUP_ROWS,
     ...BACKUP_ROWS,
     ...FOLLOW_ROWS,
+    ...AUDIT_ROWS,
     ...NOTIFICATION_ROWS,
   }).map(([name, [arity, access, run, level = LEVEL.COMMANDS]]) => [
     name,
@@ -102,7 +106,10 @@ export function replyTo(draft: Draft, words: readonly string[], protocol: number
   if (draft.skipsRest) return `-${SKIPPED}\r\n`;
   const { run, nameWords } = rowOf(words)!;
   try {
-    return encode(run(draft, ...words.slice(nameWords)), protocol);
+    const reply = encode(run(draft, ...words.slice(nameWords)), protocol);
+    const show = AUDITED.get(words.slice(0, nameWords).map(upper).join(' '));
+    if (show !== undefined) draft.actions.push(show(words.slice(nameWords), draft.database));
+    return reply;
   } catch (error) {
     if (!(error instanceof ErrorReply)) throw error;
     return `-${error.text.replace(/[\r\n]/g, ' ')}\r\n`;

@@ -1,8 +1,10 @@
 /** FCALL and FUNCTION. See ADR 0061. */
+
 import { WORK } from '../../budget.ts';
 import { LEVEL_5 } from '../../settings.ts';
 import { NAME_BYTES_MAX } from '../../shebang.ts';
 import { latin1 } from '../arguments.ts';
+import { audited, auditLoad } from '../audit/actions.ts';
 import { CHANGES, COMMAND, commands, FREES, NO_KEY, READS, type Run, SLOW } from '../row.ts';
 import { COUNTED_KEYS, keyCountFault, RUNS, RUNS_READ_ONLY, WORDS } from '../scripts.ts';
 import { adopt, flush, load, remove, restore } from './changes.ts';
@@ -25,6 +27,7 @@ const call =
 
 /** It may compile for as long as a script runs, and other groups follow it in a second step. */
 const CHANGE = { cost: 'values', scope: 'libraries' } as const;
+const SHOWS_NAME = { ...CHANGE, audit: audited('functions', 2) } as const;
 const REPORT = { cost: 'values' } as const;
 const INTERNAL = COMMAND.ADMIN | SLOW;
 
@@ -34,11 +37,11 @@ export const FUNCTION_COMMANDS = commands('scripting', LEVEL_5, [
   [`FCALL_RO function ${WORDS}`, -3, RUNS_READ_ONLY, COUNTED_KEYS, call(true),
     'Runs a function that has the flag no-writes'],
   ['FUNCTION|LOAD [REPLACE] script', -3, CHANGES | COMMAND.GROWS | SLOW, NO_KEY, load,
-    'Loads a library, and returns its name', CHANGE],
-  ['FUNCTION|DELETE library', 3, FREES | SLOW, NO_KEY, remove, 'Removes a library', CHANGE],
-  ['FUNCTION|FLUSH [ASYNC | SYNC]', -2, FREES | SLOW, NO_KEY, flush, 'Removes all libraries', CHANGE],
+    'Loads a library, and returns its name', { ...CHANGE, audit: auditLoad }],
+  ['FUNCTION|DELETE library', 3, FREES | SLOW, NO_KEY, remove, 'Removes a library', { ...CHANGE, audit: audited('functions') }],
+  ['FUNCTION|FLUSH [ASYNC | SYNC]', -2, FREES | SLOW, NO_KEY, flush, 'Removes all libraries', SHOWS_NAME],
   ['FUNCTION|RESTORE payload [FLUSH | APPEND | REPLACE]', -3, CHANGES | COMMAND.GROWS | SLOW, NO_KEY, restore,
-    'Loads the libraries of a dump', CHANGE],
+    'Loads the libraries of a dump', SHOWS_NAME],
   ['FUNCTION|LIST [LIBRARYNAME pattern] [WITHCODE]', -2, READS | SLOW, NO_KEY, list,
     'Describes the libraries and their functions', REPORT],
   ['FUNCTION|STATS', 2, READS | SLOW, NO_KEY, stats, 'Counts the libraries and functions', REPORT],

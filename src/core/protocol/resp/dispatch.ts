@@ -13,11 +13,12 @@ import { ACCESS, RIGHT } from '../../access/rights.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import { isPlainGetOrSet } from '../../commands/frequent.ts';
 import { error, OK, REPLIES, type Reply, refusal, VALUE } from '../../commands/replies.ts';
-import { CARRIES_RIGHTS, COMMAND, hasFlag, lastKey } from '../../commands/row.ts';
+import { CARRIES_AUTHOR, CARRIES_RIGHTS, COMMAND, hasFlag, lastKey } from '../../commands/row.ts';
 import { hasLongKey, storeCommand } from '../../commands/table.ts';
-import { COMMANDS_LEVEL } from '../../settings.ts';
+import { COMMANDS_LEVEL, LEVEL_5 } from '../../settings.ts';
 import { CONDITION, EXPIRY, TX, TX_BYTES_MAX, TX_COMMAND_BYTES } from '../../transaction.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
+import { signLast } from '../authors.ts';
 import type { ProtocolOut, RequestLane } from '../requests.ts';
 import { REQUEST } from '../wire.ts';
 import { type Shown, TAG } from './activity/activity.ts';
@@ -42,7 +43,13 @@ const STEPS_MAX = Math.floor(TX_BYTES_MAX / TX_COMMAND_BYTES);
 /** Such words hold neither too long a key nor too many. */
 const PLAIN_BYTES_MAX = KEY_BYTES_MAX;
 const NOT_PLAIN =
-  COMMAND.BLOCKS | COMMAND.CATALOG | COMMAND.PUBLISHES | COMMAND.LOCAL | COMMAND.PAGED;
+  COMMAND.BLOCKS |
+  COMMAND.CATALOG |
+  COMMAND.PUBLISHES |
+  COMMAND.LOCAL |
+  COMMAND.PAGED |
+  COMMAND.AUDITED;
+const WRITING_SCRIPT = COMMAND.SCRIPT | COMMAND.WRITES;
 
 const PLAIN_GET: Shown = { name: 'get', flags: 0 };
 const PLAIN_SET: Shown = { name: 'set', flags: 0 };
@@ -206,7 +213,8 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   if (hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX) return false;
   if (args.spanBytes > PLAIN_BYTES_MAX || call.gate.restricts(state.login)) return false;
   if (hasFlag(command, CARRIES_RIGHTS) && state.login.user!.encodedRights.length > 0) return false;
-  if (call.server.level() < Math.max(command.level, COMMANDS_LEVEL)) return false;
+  const level = call.server.level();
+  if (level < Math.max(command.level, COMMANDS_LEVEL)) return false;
   const { counts } = call.activity;
   const isAgain = counts.commands[state.lastCommand]!.name === command.name;
   observe(call, state, isAgain ? state.lastCommand : counts.numberOf(command.name), command);
@@ -214,7 +222,10 @@ function tryWords(state: RespState, out: ProtocolOut): boolean {
   frame.flags = state.isResp3 ? RESP_FLAG.RESP3 : 0;
   requests.lone.database = state.database;
   requests.lone.isResp3 = state.isResp3;
-  requests.pushWords(state.connection, frame, args);
+  const { login } = state;
+  const isSigned = (~command.flags & WRITING_SCRIPT) === 0 && level >= LEVEL_5;
+  if (isSigned && login.scriptUser !== login.user) call.gate.authors.renew(login);
+  requests.pushWords(state.connection, frame, args, isSigned ? login.scriptAuthor : null);
   describeRow(state, requests, REPLIES);
   call.lone = command;
   call.database = state.database;
@@ -255,6 +266,8 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
     frame.valueBytes = payload.used;
   }
   push(state, out, (list.flags & COMMAND.PUBLISHES) === 0 ? reply : withReceivers(out, reply));
+  const isCall = frame.command === REQUEST.CALL;
+  if (isCall ? (list.flags & CARRIES_AUTHOR) !== 0 : payload.hasFlush) signLast(out, state.login);
   if (call.failure !== null) out.requests.error[out.requests.count - 1] = call.failure;
 }
 

@@ -5,7 +5,7 @@
  * A digest element covers the hash, revision, deadline, both lengths and the value's CRC.
  */
 import { TYPE } from '../../commands/collections/collection.ts';
-import { KEY_OVERHEAD_BYTES, PAGES } from '../../types.ts';
+import { CATALOG, KEY_OVERHEAD_BYTES, PAGES, TRAIL_MARK } from '../../types.ts';
 import { EXPIRING, HAS_FIELD_DEADLINES, TYPED as TYPED_VALUE } from '../collections/typed-value.ts';
 import { Element } from '../digest.ts';
 import type { Blocks } from './blocks.ts';
@@ -76,6 +76,9 @@ export class RecordShare {
     this.element.end();
     this.storedBytes = keyBytes + valueBytes + KEY_OVERHEAD_BYTES;
     this.logicalBytes = this.#database === PAGES ? 0 : this.storedBytes;
+    if (this.#database === CATALOG && view.getUint8(at + HEAD_BYTES) === TRAIL_MARK) {
+      this.logicalBytes = 0;
+    }
     this.isTyped = isTyped;
     this.isLease = false;
     this.hasDeadline = hasDeadline;

@@ -1,6 +1,7 @@
 /** What the commands of a running transaction work with. One per store, reused. */
 
 import type { Budget } from '../../budget.ts';
+import type { Action } from '../../commands/audit/actions.ts';
 import { ListReader } from '../../commands/payload-reader.ts';
 import { TxReader } from '../../transaction-reader.ts';
 import { StoreCall } from './call.ts';
@@ -29,6 +30,8 @@ export interface TxContext {
   listing: Listing | null;
   /** The long scripts that have exceeded a limit in this entry or batch of reads (scripts/runner.ts). */
   readonly runaways: Set<string>;
+  /** What the running command has done that the audit trail records (trail.ts). */
+  readonly actions: Action[];
   /** The time that TTL counts from. Between entries it is later than log time. */
   now: number;
   /** As in ReadTimes. Both are 0 while the fence holds back expiry. */
@@ -52,6 +55,7 @@ export function newTxContext(budget: Budget): TxContext {
     isLogged: true,
     listing: null,
     runaways: new Set(),
+    actions: [],
     now: 0,
     logTime: 0,
     sentAt: 0,

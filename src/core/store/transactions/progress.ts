@@ -1,4 +1,5 @@
 /** Where a transaction stands, so that it can stop at the budget and go on in a later turn. */
+import type { Audit } from '../../commands/audit/actions.ts';
 import type { Job } from '../../commands/collections/collection.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { DraftKey } from './draft.ts';
@@ -33,6 +34,8 @@ export class Progress {
   reply: Reply | null = null;
   /** The command that has paused, if it has no steps. */
   job: Job | null = null;
+  /** The running command's trait. */
+  audit: Audit | null = null;
   readonly observed: DraftKey[] = [];
 
   begin(isWords: boolean): void {
@@ -43,5 +46,6 @@ export class Progress {
     this.mustNotGrow = false;
     this.isStrict = false;
     this.onlyFrees = isWords;
+    this.audit = null;
   }
 }

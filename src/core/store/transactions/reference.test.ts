@@ -189,7 +189,9 @@ test('the reference knows every command on keys, and the workload sends it', () 
   const names = onKeys.map(({ name }) => name.toUpperCase().replace('|', ' '));
   const known = [...ROWS.keys()].filter(
     (name) =>
-      !/^(ACL|MEMBER|GROUPS|BACKUP|FOLLOW|NOTIFICATIONS|INDEX) |^FUNCTION (OFFER|ADOPT)/.test(name),
+      !/^(ACL|AUDIT|MEMBER|GROUPS|BACKUP|FOLLOW|NOTIFICATIONS|INDEX) |^FUNCTION (OFFER|ADOPT)/.test(
+        name,
+      ),
   );
   expect(known.sort()).toEqual(names.sort());
   const freeing = onKeys.filter((row) => hasFlag(row, COMMAND.FREES)).length;

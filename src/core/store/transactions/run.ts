@@ -5,6 +5,7 @@
  *
  * The table changes only in the commit, which cannot fail. Every changed key gets one revision.
  */
+
 import { equalBytes, putU32BE } from '../../../base/bytes.ts';
 import { WORK } from '../../budget.ts';
 import type { CommandView } from '../../command.ts';
@@ -22,6 +23,7 @@ import type { TxReader } from '../../transaction-reader.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { isAtCommandsLevel } from '../databases.ts';
 import type { StoreState } from '../state.ts';
+import { noteFlush } from '../trail.ts';
 import type { StoreCall } from './call.ts';
 import { commit, endDraft, exceedsQuota, needsDiskSpace } from './commit.ts';
 import type { TxContext } from './context.ts';
@@ -191,11 +193,14 @@ function runOnGroup(context: TxContext): boolean {
       return scan(context);
     case TX.RANDOM_KEY:
       return randomKey(context);
-    default:
-      if (context.hasDatabases && namesAllDatabases(command)) draft.flushAll();
+    default: {
+      const isOfAll = context.hasDatabases && namesAllDatabases(command);
+      if (isOfAll) draft.flushAll();
       else draft.flush(draft.database);
+      noteFlush(context, isOfAll ? null : draft.database);
       rows.push(STATUS.OK, draft.isChanged ? draft.revision : 0);
       return true;
+    }
   }
 }
 

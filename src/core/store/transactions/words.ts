@@ -3,6 +3,7 @@
  *
  *   validate → conditions → each command on a draft → limits and quota → commit → one result row
  */
+
 import { putU32BE } from '../../../base/bytes.ts';
 import { clearList } from '../../../base/lists.ts';
 import { WORK } from '../../budget.ts';
@@ -19,6 +20,7 @@ import { admitWords, DraftGroup } from '../restore.ts';
 import { ReadKeys } from '../scripts/read-keys.ts';
 import { ScriptRunner } from '../scripts/runner.ts';
 import type { StoreState } from '../state.ts';
+import { noteCommand } from '../trail.ts';
 import { commit, endDraft } from './commit.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
@@ -179,6 +181,7 @@ function runCommands(context: TxContext): number {
       progress.reply(out, call.rows);
       progress.reply = null;
     }
+    if (progress.audit !== null) noteCommand(context);
     if (!endCommand(context)) return RUN.TOO_LARGE;
     if (progress.isStrict) {
       call.skipsRest ||= out.arena.bytes[out.arena.start + progress.replyAt] === MINUS;
@@ -205,6 +208,7 @@ export function beginCommand(context: TxContext): void {
   out.isResp3 = list.isResp3;
   budget.spent += WORK.KEY;
   if (hasFlag(command, COMMAND.WRITES)) progress.onlyFrees &&= hasFlag(command, COMMAND.FREES);
+  progress.audit = command.audit;
   if (call.skipsRest) out.error(SKIPPED_TEXT);
   else if (command.run !== null) progress.job = call.start(command.run, out);
   else progress.reply = beginSteps(context, command.translate!);

@@ -21,6 +21,7 @@ const KINDS = [
   'reads-waiting',
   'reads-returned',
   'secured',
+  'acts-for',
 ] as const satisfies NodeEvent['kind'][];
 
 const CODES = ['OK', 'EIO', 'ENOSPC', 'ENOENT'] as const satisfies DiskCode[];
@@ -57,6 +58,7 @@ export function writeEvent(writer: JournalWriter, event: NodeEvent): void {
       writer.number(event.connection).text(JSON.stringify(event.answer));
       break;
     case 'reads-waiting':
+    case 'acts-for':
     case 'reads-returned':
       writer.text(JSON.stringify(event));
       break;
@@ -93,6 +95,7 @@ export function readEvent(reader: JournalReader): NodeEvent {
     case 'passwords':
       return { kind, connection: reader.number(), answer: JSON.parse(reader.text()) };
     case 'reads-waiting':
+    case 'acts-for':
     case 'reads-returned':
       return JSON.parse(reader.text());
     case 'admin':

@@ -67,6 +67,10 @@ export function tappedPorts(ports: NodePorts, ask: Ask, digest: OutputDigest): N
       report: (event, address) => access.report(event, address),
       closed: (client) => access.closed(client),
       usersChanged: (names) => access.usersChanged(names),
+      audited:
+        ask(() => Number(access.audited !== null)) === 1
+          ? (group, record) => access.audited?.(group, record)
+          : null,
       arePeersProtected: () => ask(() => Number(access.arePeersProtected())) === 1,
     },
     scripts: {

@@ -1,0 +1,80 @@
+/** `kv audit`: who changed users, settings, members or functions, flushed, restored or took a backup. */
+import { type Command, Option } from 'commander';
+import { AccessError } from '../client/access.ts';
+import { addressText } from '../client/address.ts';
+import { ARCHIVE, readTrail, revisionsText } from '../client/trail.ts';
+import type { TrailEntry } from '../client/trail-types.ts';
+import { KINDS, type Kind } from '../core/commands/audit/actions.ts';
+import { RECORDS_MAX } from '../core/commands/audit/record.ts';
+import { column, exitOnClosedStdout, formOf, type OutputForm, textIn } from '../terminal/output.ts';
+import { escapeControls } from '../terminal/quoting.ts';
+import type { ClusterFlags } from './options/access-flags.ts';
+import { integerWithin, outputOption } from './options/arguments.ts';
+import { withClient, withCluster } from './range/cluster.ts';
+
+const COUNT_DEFAULT = 50;
+/** `kv restore` has no such options, or means something else by them. */
+const OWN_OPTIONS = ['kind', 'count', 'output', 'timeout', 'nodes'];
+
+interface Flags extends ClusterFlags {
+  readonly kind?: Kind;
+  readonly count: number;
+  readonly output?: OutputForm;
+}
+
+export function register(program: Command): void {
+  const count = integerWithin(1, KINDS.length * RECORDS_MAX);
+  const command = program
+    .command('audit')
+    .description('show who changed users, settings or members, flushed, or took a backup')
+    .addOption(new Option('--kind <kind>', 'only actions of this kind').choices(KINDS))
+    .option('--count <number>', 'how many of the latest actions', count, COUNT_DEFAULT)
+    .addOption(outputOption('table on a terminal, else raw'));
+  withCluster(command).action((flags: Flags) => show(flags, flagsToRepeat(command, flags)));
+}
+
+/** The flags with which the user has reached the cluster. The environment needs no repeating. */
+function flagsToRepeat(command: Command, { nodes }: Flags): string[] {
+  const isGiven = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
+  const access = command.options.flatMap((option) => {
+    const name = option.attributeName();
+    if (!isGiven(name) || OWN_OPTIONS.includes(name)) return [];
+    return option.required ? [option.long!, `${command.getOptionValue(name)}`] : [option.long!];
+  });
+  return [...(isGiven('nodes') ? ['--nodes', nodes.map(addressText).join(',')] : []), ...access];
+}
+
+const show = (flags: Flags, repeated: readonly string[]): Promise<void> =>
+  withClient(flags, async (client) => {
+    exitOnClosedStdout();
+    const { count, kind = null } = flags;
+    const trail = await readTrail(client, { count, kind, flags: repeated });
+    const entries = trail.entries.toReversed();
+    const form = formOf(flags.output);
+    const rows = entries.map((it) => [...cellsOf(it), ...(form === 'raw' ? [it.undo ?? ''] : [])]);
+    const items = entries.map((it) => ({ ...it, time: new Date(it.time).toISOString() }));
+    const text = textIn(form, { columns: COLUMNS, rows, items });
+    process.stdout.write(form === 'table' ? withUndo(text, entries) : text);
+    if (trail.hasMore && form === 'table') process.stderr.write('--count shows earlier actions\n');
+    if (trail.silentGroups.length === 0) return;
+    const groups = trail.silentGroups.join(', ');
+    throw new AccessError('UNAVAILABLE', `the records of these groups are missing: ${groups}`);
+  });
+
+const COLUMNS = ['TIME', 'USER', 'ADDRESS', 'KIND', 'REVISION', 'CHANGE'].map((it) => column(it));
+
+function cellsOf({ time, user, address, kind, revisions, change, database }: TrailEntry) {
+  const revision = revisionsText(revisions.slice(0, 2)) + (revisions.length > 2 ? ',...' : '');
+  const where = database === null ? '' : ` in database ${database}`;
+  return [new Date(time).toISOString(), user, address, kind, revision, change + where];
+}
+
+/** Puts each undo command under its row. */
+function withUndo(table: string, entries: readonly TrailEntry[]): string {
+  const lines = table.split('\n').map((line, at) => {
+    const undo = entries[at - 1]?.undo ?? null;
+    return undo === null ? line : `${line}\n  undo: ${escapeControls(undo)}`;
+  });
+  const hint = `\nFor ${ARCHIVE}, put the place that \`kv backup follow\` writes to.\n`;
+  return lines.join('\n') + (entries.some(({ undo }) => undo !== null) ? hint : '');
+}

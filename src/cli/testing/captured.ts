@@ -1,0 +1,18 @@
+/** Runs a command of `kv` in this process. */
+import { vi } from 'vitest';
+import { type CommandFile, newProgram, runProgram } from '../program.ts';
+
+/** Returns its exit status, and what it wrote to both streams. */
+export async function runCaptured(files: CommandFile[], args: readonly string[]) {
+  let text = '';
+  const spies = [process.stdout, process.stderr].map((stream) =>
+    vi.spyOn(stream, 'write').mockImplementation((piece) => {
+      text += piece;
+      return true;
+    }),
+  );
+  const status = await runProgram(newProgram(files), args).finally(() => {
+    for (const spy of spies) spy.mockRestore();
+  });
+  return { status: status ?? 0, text };
+}

@@ -1,0 +1,110 @@
+/**
+ * Writes the audit trail: records in the group's catalog, a ring for each kind (ADR 0070).
+ *
+ * 1. A running command notes its actions. When it has changed something and has an author, their
+ *    records are stored under its revision. So an action and its record exist together or not at all.
+ * 2. The records pass no draft. No limit can refuse them, and they count nothing for the quota.
+ */
+import { encodeUtf8 } from '../../base/text.ts';
+import { COMMAND_FLAG } from '../command.ts';
+import { latin1, latin1Bytes } from '../commands/arguments.ts';
+import { type Action, clipped, firstWords } from '../commands/audit/actions.ts';
+import {
+  counterName,
+  decodeAuthor,
+  encodeRecord,
+  RECORDS_MAX,
+  slotName,
+  type TrailRecord,
+} from '../commands/audit/record.ts';
+import { isNamedKey, NAMED_SETTINGS, namedText } from '../named-settings.ts';
+import type { ResultLane } from '../results.ts';
+import type { SettingChange } from '../settings.ts';
+import { CATALOG } from '../types.ts';
+import { readCatalog } from './catalog.ts';
+import { storeRecord } from './changes.ts';
+import { select } from './databases.ts';
+import type { StoreState } from './state.ts';
+import { NO_DEADLINE } from './table/record.ts';
+import type { TxContext } from './transactions/context.ts';
+import { releaseKey } from './transactions/held-key.ts';
+
+const NONE = new Uint8Array(0);
+const ERROR_REPLY = 0x2d;
+
+/** A script may flush any number of times. Each database gets one record. Null: all databases. */
+export function noteFlush({ actions }: TxContext, database: number | null): void {
+  if (actions.some((it) => it.kind === 'flush' && it.database === database)) return;
+  actions.push({ kind: 'flush', database, words: [database === null ? 'FLUSHALL' : 'FLUSHDB'] });
+}
+
+/** Call it when a command with the trait `audit` has written its reply. */
+export function noteCommand({ actions, call, list, progress }: TxContext): void {
+  const { audit, replyAt } = progress;
+  const { arena } = call.out;
+  progress.audit = null;
+  if (arena.bytes[arena.start + replyAt] === ERROR_REPLY) return;
+  const action = audit!(firstWords(list.args), list.database);
+  // The ring would not keep more.
+  const others =
+    actions.length < RECORDS_MAX ? [] : actions.filter((it) => it.kind === action.kind);
+  if (others.length >= RECORDS_MAX) actions.splice(actions.indexOf(others[0]!), 1);
+  actions.push(action);
+}
+
+/** Call it when the changes are in force. */
+export function noteSettings({ scratch, settings }: StoreState, changes: readonly SettingChange[]) {
+  const { actions } = scratch.transaction;
+  const words = changes.flatMap(({ name }) =>
+    isNamedKey(name)
+      ? [NAMED_SETTINGS[name].name, latin1(encodeUtf8(namedText(settings!.named[name])))]
+      : [name === 'quotaBytes' ? 'quota' : withDashes(name), `${settings![name]}`],
+  );
+  actions.push({ kind: 'settings', database: null, words: ['SET', ...words] });
+}
+
+const withDashes = (name: string): string => name.replace(/[A-Z]/g, (it) => `-${it.toLowerCase()}`);
+
+/** Rule 1. `scratch.command` describes the command in `entry`, and its result is the last row. */
+export function recordActions(state: StoreState, entry: Uint8Array, lane: ResultLane): void {
+  const { command, transaction } = state.scratch;
+  const actions: Action[] = transaction.actions.splice(0);
+  const revision = lane.revision[lane.count - 1]!;
+  if ((command.flags & COMMAND_FLAG.AUTHOR) === 0 || revision === 0) return;
+  const author = decodeAuthor(entry.subarray(command.keyAt, command.valueAt));
+  const time = Math.max(0, state.logTime - state.clockOffset);
+  const { notifier } = state;
+  state.notifier = null;
+  releaseKey(state);
+  for (const action of actions) {
+    append(state, { ...action, ...author, words: clipped(action.words), time, revision });
+  }
+  state.notifier = notifier;
+}
+
+function append(state: StoreState, record: TrailRecord): void {
+  const counter = counterName(record.kind);
+  const number = Number(latin1(readCatalog(state, counter)?.value ?? NONE));
+  put(state, slotName(record.kind, number), encodeRecord(record));
+  put(state, counter, latin1Bytes(`${number + 1}`));
+  state.config.audited?.(state.config.group, record);
+}
+
+function put(state: StoreState, name: Uint8Array, value: Uint8Array): void {
+  const { write } = state.scratch;
+  select(state, CATALOG);
+  state.table.locate(name, 0, name.length);
+  write.key = name;
+  write.keyAt = 0;
+  write.keyBytes = name.length;
+  write.head = value;
+  write.headAt = 0;
+  write.headBytes = value.length;
+  write.tail = NONE;
+  write.tailBytes = 0;
+  write.deadline = NO_DEADLINE;
+  write.revision = state.revision;
+  write.isTyped = false;
+  storeRecord(state);
+  select(state, 0);
+}

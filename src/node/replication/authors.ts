@@ -1,0 +1,45 @@
+/**
+ * Below feature level 5 no command has an author. A node that is not sure of the level adds one, and
+ * it is removed again on the way to a log that cannot take it.
+ */
+import type { LogIndex } from '../../base/units.ts';
+import { withAuthor } from '../../core/command.ts';
+import { entryAt } from '../../core/raft/log.ts';
+import { LEVEL_5 } from '../../core/settings.ts';
+import type { Member } from '../../core/types.ts';
+import type { Group } from '../group.ts';
+import { commandOf, type RoutedRequest } from '../requests/batch.ts';
+import type { NodeState } from '../state.ts';
+import { levelSetBy } from './feature-level.ts';
+
+/** A cache of `inheritsLevel`, by the state of a leadership. */
+const INHERITED = new WeakMap<object, boolean>();
+
+function withoutAuthor(request: RoutedRequest): RoutedRequest {
+  const source = withAuthor(commandOf(request), new Uint8Array(0));
+  return { ...request, source, at: 0, bytes: source.length };
+}
+
+/** At the leader, for a request with an author, if the applied level is lower. */
+export const forLowerLevel = (group: Group, request: RoutedRequest): RoutedRequest =>
+  inheritsLevel(group) ? request : withoutAuthor(request);
+
+/** Whether an entry of an earlier leader raises the level, and is yet to be applied. */
+function inheritsLevel({ raft: { leading, log }, store }: Group): boolean {
+  if (leading === null) return false;
+  let inherits = INHERITED.get(leading) ?? null;
+  if (inherits !== null) return inherits;
+  inherits = false;
+  const first = Math.max(store.appliedIndex, log.baseIndex) + 1;
+  for (let index = first; index < leading.noopIndex; index++) {
+    inherits ||= levelSetBy(entryAt(log, index as LogIndex)) >= LEVEL_5;
+  }
+  INHERITED.set(leading, inherits);
+  return inherits;
+}
+
+/** At a follower, for a request with an author. A leader of an older version would log it as it is. */
+export function forLeader(node: NodeState, leader: Member, request: RoutedRequest): RoutedRequest {
+  const level = node.levels.of(leader) ?? node.routes[0]!.replica?.store.settings?.featureLevel;
+  return (level ?? 0) >= LEVEL_5 ? request : withoutAuthor(request);
+}

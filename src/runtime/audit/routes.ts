@@ -1,0 +1,57 @@
+/** /api/v1/audit reads the audit trail, and /api/v1/delete-matching deletes by pattern. */
+import { readTrail } from '../../client/trail.ts';
+import { isKind, KINDS } from '../../core/commands/audit/actions.ts';
+import { RECORDS_MAX } from '../../core/commands/audit/record.ts';
+import { clientAddressOf } from '../../core/roster/record.ts';
+import type { NodeState } from '../../node/state.ts';
+import { type Answer, json, refusal } from '../api/answer.ts';
+import type { Exchange, Route } from '../api/api.ts';
+import type { Caller } from '../api/callers.ts';
+import type { Keys } from '../api/keys.ts';
+import type { Links } from '../api/links.ts';
+import type { Clock } from '../clock.ts';
+import { Deletions } from './deletion.ts';
+import type { TrailWriter } from './trail.ts';
+
+const COUNT_DEFAULT = 100;
+const COUNT_MAX = KINDS.length * RECORDS_MAX;
+/** An undo command names this many nodes at most. */
+const NODES_MAX = 3;
+
+interface Parts {
+  readonly node: NodeState;
+  readonly clock: Clock;
+  readonly keys: Keys;
+  readonly links: Links;
+  readonly trail: TrailWriter;
+}
+
+export function auditRoutes(parts: Parts): Route[] {
+  const { keys, links, trail, clock } = parts;
+  const deletions = new Deletions(trail, clock);
+  const remove: Route['answer'] = (exchange, caller) => {
+    const opened = { ...exchange, link: links.of(caller!), isAllowed: caller!.isValid };
+    return keys.inDatabase(opened, (_, db) => deletions.step(opened, db, caller!));
+  };
+  const read: Route['answer'] = (exchange, caller) =>
+    keys.guarded(() => listTrail(parts, exchange, caller!));
+  return [
+    { path: '/api/v1/audit', methods: ['GET', 'HEAD'], needs: 'keys', answer: read },
+    { path: '/api/v1/delete-matching', methods: ['POST'], needs: 'keys', answer: remove },
+  ];
+}
+
+async function listTrail({ node, links }: Parts, { query }: Exchange, caller: Caller) {
+  const kind = query.get('kind') || null;
+  const count = Number(query.get('count') ?? COUNT_DEFAULT);
+  if (kind !== null && !isKind(kind)) return malformed(`kind is one of ${KINDS.join(', ')}`);
+  if (!Number.isInteger(count) || count < 1 || count > COUNT_MAX) {
+    return malformed(`count is a number from 1 to ${COUNT_MAX}`);
+  }
+  const nodes = [...node.roster.addresses.values()].slice(0, NODES_MAX).map(clientAddressOf);
+  const login = caller.proof === 'none' ? [] : ['--user', caller.user.name];
+  const flags = ['--nodes', nodes.join(','), ...login];
+  return json(200, await readTrail(links.of(caller).client, { count, kind, flags }));
+}
+
+const malformed = (detail: string): Answer => refusal(400, 'MALFORMED', detail);

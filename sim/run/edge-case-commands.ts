@@ -15,7 +15,7 @@ import { EXPIRY, TX } from '../../src/core/transaction.ts';
 import { encodeTransaction } from '../../src/core/transaction-objects.ts';
 import { CATALOG_GROUP, OPERATION } from '../../src/core/types.ts';
 import type { Group } from '../../src/node/group.ts';
-import { RIGHTS } from '../check/reference/scripts/family.ts';
+import { NAMING_RIGHTS, RIGHTS } from '../check/reference/scripts/family.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import { drawDatabase } from './checked-keys.ts';
@@ -90,6 +90,8 @@ export class EdgeCaseCommands {
     const stream = world.streams.stream('scripts');
     const mix = scriptMixOf(config.node.settings);
     const meanMs = mix === NO_SCRIPTS ? 0 : stream.pick(SCRIPT_INTERVALS_MS);
+    const naming = world.streams.stream('command-rules');
+    const namingPermille = naming.pick([0, 0, 0, 400]);
     let left = SCRIPT_CALLS_MAX;
     recur({ scheduler: world.scheduler, kind: ROUGH_EVENT, stream, meanMs }, () => {
       if (this.isOver || left === 0) return 'over';
@@ -98,7 +100,8 @@ export class EdgeCaseCommands {
         left--;
         const prefix = stream.pick(['{a}', '{a}', '{b}']);
         const setting = { ...CALLS, prefix, wall, scripts: { ...mix, permille: 900 } };
-        const rights = stream.pick(['', '', ...RIGHTS.keys()]);
+        const usual = stream.pick(['', '', ...RIGHTS.keys()]);
+        const rights = naming.permille(namingPermille) ? NAMING_RIGHTS : usual;
         const value = encodeCall(drawCall(stream, setting, true), rights);
         return [encodeCommand({ operation: OPERATION.COMMANDS, value })];
       });

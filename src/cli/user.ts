@@ -3,8 +3,8 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../base/exit.ts';
 import { AccessError } from '../client/access.ts';
 import { DEFAULT_USER, isUserName } from '../core/access/record.ts';
-import { RIGHT } from '../core/access/rights.ts';
-import { type Account, PASSWORDS_MAX } from '../core/access/rules.ts';
+import { type Account, PASSWORDS_MAX, rightsOf } from '../core/access/rules.ts';
+import { mayRun } from '../core/protocol/resp/table.ts';
 import { exitOnClosedStdout, formOf, type OutputForm } from '../terminal/output.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
 import { outputOption, timeoutOption } from './options/arguments.ts';
@@ -16,6 +16,7 @@ import {
   grantRules,
   namesRights,
   revokeRules,
+  withExceptions,
   withGrants,
 } from './user/grants.ts';
 import { type Accounts, accountsText, readAccounts, remainsText } from './user/listing.ts';
@@ -51,7 +52,7 @@ export function register(program: Command): void {
       .description(description)
       .argument('<name>', "the user's name", userName)
       .action((target: string, flags: Flags) => change(target, flags, plan));
-  withGrants(withNewPassword(changing('add', 'add a user', add)));
+  withExceptions(withGrants(withNewPassword(changing('add', 'add a user', add))));
   withNewPassword(changing('passwd', "set a user's password", passwd))
     .addOption(
       new Option('--keep-old', 'the old one stays valid too, for a rotation').conflicts('password'),
@@ -64,7 +65,7 @@ export function register(program: Command): void {
         'password',
       ]),
     );
-  withGrants(changing('grant', 'give a user rights', grant));
+  withExceptions(withGrants(changing('grant', 'give a user rights', grant)));
   withForce(withGrants(changing('revoke', 'take rights from a user', revoke)));
   changing('enable', 'let a user log in again', () => ({ rules: ['on'], done: 'turned on' }));
   const disable = 'turn a user off; for default, that ends anonymous access';
@@ -182,8 +183,9 @@ function refuse(name: string, accounts: Accounts): never {
   throw new AccessError('BAD_FLAG', detail);
 }
 
-const isAdmin = ({ isEnabled, classes }: Account): boolean =>
-  isEnabled && (classes & RIGHT.ADMIN) !== 0;
+/** `kv user` needs both commands. */
+const isAdmin = (account: Account): boolean =>
+  account.isEnabled && ['acl|list', 'acl|setuser'].every((name) => mayRun(rightsOf(account), name));
 
 /** Refuses a change that locks the admins out, or that only seems to close the cluster. */
 async function guard(links: AdminLinks, all: Accounts, name: string, rules: Change['rules']) {

@@ -8,7 +8,7 @@ import { bytesOf } from './commands.ts';
 import type { Draft } from './draft.ts';
 import { DATABASES, firstDeadlineOf, type Place, VALUE_BYTES_MAX } from './key-space.ts';
 import { LEVEL } from './operands.ts';
-import { RIGHTS } from './scripts/family.ts';
+import { NAMING_RIGHTS, RIGHTS } from './scripts/family.ts';
 import { bigEndian } from './values.ts';
 import { encode, replyTo, rowOf } from './words/table.ts';
 
@@ -89,7 +89,7 @@ export function commandListOf(payload: string, level: number): TextCommandList |
   });
   const isValid =
     reader.at === payload.length &&
-    (rights === '' || RIGHTS.has(rights)) &&
+    (rights === '' || RIGHTS.has(rights) || (rights === NAMING_RIGHTS && level >= LEVEL.FIVE)) &&
     padding === 0 &&
     conditions.length + commands.length > 0 &&
     conditions.every(isValidCondition) &&

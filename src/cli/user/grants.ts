@@ -1,8 +1,10 @@
 /** The flags of `kv user` that name rights, as ACL rules. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { AccessError } from '../../client/access.ts';
-import { escapePattern, RIGHT } from '../../core/access/rights.ts';
-import { type Account, accountOf, applyRule, etcdRule } from '../../core/access/rules.ts';
+import { CATEGORY_NAMES, RIGHT } from '../../core/access/categories.ts';
+import { escapePattern } from '../../core/access/rights.ts';
+import { type Account, accountOf, applyRule, etcdRule, rightsOf } from '../../core/access/rules.ts';
+import { isCommandName } from '../../core/protocol/resp/table.ts';
 import { databaseNumber } from '../options/arguments.ts';
 
 export interface GrantFlags {
@@ -12,6 +14,8 @@ export interface GrantFlags {
   readonly channel?: readonly string[];
   readonly db?: number;
   readonly etcd?: true;
+  readonly command?: readonly string[];
+  readonly except?: readonly string[];
   readonly all?: true;
   readonly backup?: true;
   readonly admin?: true;
@@ -27,9 +31,29 @@ export const withGrants = (command: Command): Command =>
       new Option('--etcd', "those three on the keys of etcd's API instead").conflicts('db'),
     )
     .option('--channel <prefix>', 'publish and subscribe on such channels; repeatable', prefixes)
+    .option('--command <name>', "run a command, 'config|get' or a @category; repeatable", commands)
     .option('--all', 'every key and channel')
     .option('--backup', 'read every key, and take backups')
     .option('--admin', 'manage users, settings and nodes; granting it includes --all');
+
+export const withExceptions = (command: Command): Command =>
+  command.option('--except <name>', 'but not this command or @category; repeatable', commands);
+
+/** `config get` means the same as `config|get`. */
+function commands(text: string, earlier: readonly string[] = []): string[] {
+  const name = text.trim().toLowerCase().replace(/\s+/, '|');
+  const isCategory = name[0] === '@' && [...CATEGORY_NAMES, 'all'].includes(name.slice(1));
+  if (isCategory || isCommandName(name)) return [...earlier, name];
+  throw new InvalidArgumentError('Expected a command, or @ and a category that ACL CAT lists.');
+}
+
+/** The narrower rule comes later, and so wins. Of two equally narrow ones, the denial does. */
+function commandRulesOf(allowed: readonly string[] = [], denied: readonly string[] = []): string[] {
+  const narrowness = (rule: string): number =>
+    rule[1] === '@' ? Number(rule.slice(1) !== '@all') : 1 + rule.split('|').length;
+  const rules = [...allowed.map((name) => `+${name}`), ...denied.map((name) => `-${name}`)];
+  return rules.sort((one, other) => narrowness(one) - narrowness(other));
+}
 
 /** `app:*` means the same as `app:`. */
 function prefixes(text: string, earlier: readonly string[] = []): string[] {
@@ -71,7 +95,9 @@ export function firstRules(flags: GrantFlags): string[] {
 }
 
 /** Adds the commands that the new rights need. Scripts come with the first keys. */
-export function grantRules(flags: GrantFlags, { classes, keys }: Account): string[] {
+export function grantRules(flags: GrantFlags, account: Account): string[] {
+  const { keys, exceptions } = account;
+  const rights = rightsOf(account);
   const { read, write, readWrite, channel, all, backup, admin } = withoutEtcd(flags);
   const needs = [
     [read ?? readWrite ?? all ?? backup, RIGHT.READ, '+@read'],
@@ -81,10 +107,17 @@ export function grantRules(flags: GrantFlags, { classes, keys }: Account): strin
     [backup, RIGHT.BACKUP, '+@backup'],
     [admin, RIGHT.ADMIN, '+@all'],
   ] as const;
-  const lacking = needs.filter(([flag, right]) => flag !== undefined && (classes & right) === 0);
+  const lacking = needs.filter(([flag, right]) => flag !== undefined && !rights.has(right));
+  const added: string[] = lacking.map(([, , rule]) => rule);
+  // These are said again, or `--write` would bring back a FLUSHALL that was taken by name.
+  const kept = added.length === 0 ? [] : exceptions.filter((rule) => !isUndone(rule, added));
   const everything = (all ?? admin) === true ? ['~*', '&*'] : [];
-  return [...nameRules(flags), ...everything, ...lacking.map(([, , rule]) => rule)];
+  const named = commandRulesOf(flags.command, flags.except);
+  return [...nameRules(flags), ...everything, ...added, ...kept, ...named];
 }
+
+const isUndone = (rule: string, added: readonly string[]): boolean =>
+  added.includes('+@all') ? rule[1] === '@' : added.includes(`+${rule.slice(1)}`);
 
 /** The account as the rules leave it. */
 export function changedBy(rules: readonly string[], account: Account): Account {
@@ -97,8 +130,8 @@ export function changedBy(rules: readonly string[], account: Account): Account {
 export function revokeRules(flags: GrantFlags, account: Account): string[] {
   const etcdKeys = flags.all === true ? changedBy(namedRevokes(flags), account).etcdKeys : [];
   const rules = [...namedRevokes(flags), ...etcdKeys.map((grant) => `-${etcdRule(grant)}`)];
-  const { keys, classes } = changedBy(rules, account);
-  const losesAll = namesKeys(flags) && keys.length === 0 && (classes & RIGHT.ADMIN) === 0;
+  const after = rightsOf(changedBy(rules, account));
+  const losesAll = namesKeys(flags) && after.keys.length === 0 && !after.has(RIGHT.ADMIN);
   return losesAll ? [...rules, '-@scripting'] : rules;
 }
 
@@ -108,7 +141,9 @@ function namedRevokes(flags: GrantFlags): string[] {
     ...(flags.all === true ? ['resetkeys', 'resetchannels'] : []),
     ...(flags.backup === true ? ['-@backup'] : []),
     ...(flags.admin === true ? ['-@admin'] : []),
+    ...commandRulesOf([], flags.command),
   ];
 }
 
-export const namesRights = (flags: GrantFlags): boolean => namedRevokes(flags).length > 0;
+export const namesRights = (flags: GrantFlags): boolean =>
+  namedRevokes(flags).length > 0 || flags.except !== undefined;

@@ -1,15 +1,17 @@
 /** The users as ACL LIST has them, and as `kv user list` prints them. */
-import { ACCESS, EVERY_DATABASE, RIGHT } from '../../core/access/rights.ts';
+import { RIGHT } from '../../core/access/categories.ts';
+import { commandRules } from '../../core/access/command-rules.ts';
+import { ACCESS, EVERY_DATABASE } from '../../core/access/rights.ts';
 import {
   type Account,
   accountOf,
   channelRule,
-  commandRules,
   etcdRule,
   keyRule,
   rightsOf,
 } from '../../core/access/rules.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
+import { actsAsAdmin, mayRun } from '../../core/protocol/resp/table.ts';
 import { column, type OutputForm, textIn } from '../../terminal/output.ts';
 import { escapeControls } from '../../terminal/quoting.ts';
 import type { AdminLinks } from './cluster.ts';
@@ -29,17 +31,18 @@ export async function readAccounts(links: AdminLinks): Promise<Accounts> {
 const utf8 = (bytes: string): string => Buffer.from(bytes, 'latin1').toString();
 
 function rowOf([name, account]: readonly [string, Account]) {
-  const { isEnabled, isOpen, passwords, classes, keys, etcdKeys, channels } = account;
+  const { isEnabled, isOpen, passwords, keys, etcdKeys, channels } = account;
+  const rights = rightsOf(account);
   return {
     name,
     enabled: isEnabled,
     needsPassword: !isOpen,
     passwords: passwords.length,
-    admin: (classes & RIGHT.ADMIN) !== 0,
-    backup: (classes & RIGHT.BACKUP) !== 0,
+    admin: actsAsAdmin(rights),
+    backup: rights.has(RIGHT.BACKUP),
     keys: [...keys.map(keyRule), ...etcdKeys.map(etcdRule)].map(utf8),
     channels: channels.map((grant) => utf8(channelRule(grant))),
-    commands: commandRules(classes),
+    commands: commandRules(account),
   };
 }
 
@@ -72,7 +75,8 @@ export function remainsText(name: string, account: Account): string {
   if (held.length === 0) return `${name} has no keys or channels left\n`;
   const text = `${name} still has: ${held.join('; ')}; commands ${commands.join(' ')}\n`;
   const rights = rightsOf(account);
-  const mayFlush = rights.has(RIGHT.FLUSH) && rights.allowsKeys(ACCESS.WRITE, EVERY_DATABASE, '');
+  const mayFlush =
+    mayRun(rights, 'flushall') && rights.allowsKeys(ACCESS.WRITE, EVERY_DATABASE, '');
   if (!mayFlush) return text;
   return `${text}That allows FLUSHALL. To take all keys too: kv user revoke ${name} --all\n`;
 }

@@ -2,25 +2,23 @@
 import { type Arguments, latin1Bytes } from '../commands/arguments.ts';
 import { PATTERN_BYTES_MAX } from '../commands/publish.ts';
 import { COMMAND, type Command, hasFlag } from '../commands/row.ts';
-import { RIGHT, type Rights, splitPattern } from './rights.ts';
+import { type Rights, splitPattern } from './rights.ts';
 
 /** A pattern needs the right to every channel that it can match. */
 export function allowsName(rights: Rights, name: string, isPattern: boolean): boolean {
   if (rights.isAll) return true;
-  if (!rights.has(RIGHT.PUBSUB)) return false;
   const { start, rest } = isPattern ? splitPattern(name) : { start: name, rest: '' };
   if (rest !== '') return rights.allowsChannels(start);
   return rights.allowsChannel(latin1Bytes(start), 0, start.length);
 }
 
-/** For a command of the group `pubsub`. Ending a subscription needs no channel. */
-export function allowsChannelWords(
-  rights: Rights,
-  command: Command<unknown>,
-  args: Arguments,
-): boolean {
+/**
+ * For a command of the group `pubsub`: its first word that is a forbidden channel, or 0. Ending a
+ * subscription needs no channel.
+ */
+export function deniedChannel(rights: Rights, command: Command<unknown>, args: Arguments): number {
   const isPublishing = hasFlag(command, COMMAND.PUBLISHES);
-  if (!isPublishing && command.scope === null) return true;
+  if (!isPublishing && command.scope === null) return 0;
   const { source, at, bytes } = args;
   for (let word = 1; word < (isPublishing ? 2 : args.count); word++) {
     // The command itself refuses a pattern that is too long.
@@ -28,7 +26,7 @@ export function allowsChannelWords(
       command.scope === 'patterns'
         ? bytes[word]! > PATTERN_BYTES_MAX || allowsName(rights, args.text(word), true)
         : rights.allowsChannel(source, at[word]!, bytes[word]!);
-    if (!isAllowed) return false;
+    if (!isAllowed) return word;
   }
-  return true;
+  return 0;
 }

@@ -14,33 +14,28 @@ import {
   hasFlag,
   lastKey,
 } from '../commands/row.ts';
-import {
-  ALL_DATABASES,
-  CONDITION,
-  hasTarget,
-  isWriting,
-  PATTERN_BYTES_MAX,
-  TX,
-  usesKey,
-} from '../transaction.ts';
-import type { TxReader } from '../transaction-reader.ts';
-import { allowsChannelWords } from './channels.ts';
-import { ACCESS, EVERY_DATABASE, RIGHT, type Rights, splitPattern } from './rights.ts';
+import { STORE_COMMANDS } from '../commands/table.ts';
+import { PATTERN_BYTES_MAX } from '../transaction.ts';
+import { classOf, type Named, RIGHT } from './categories.ts';
+import { deniedChannel } from './channels.ts';
+import { ACCESS, EVERY_DATABASE, type Rights, splitPattern } from './rights.ts';
 
 export type Denial = 'command' | 'key' | 'listing' | 'channel';
 
+/** A denial for people to read. */
+export interface Denied {
+  readonly denial: Denial;
+  readonly command: string;
+  /** The forbidden key or channel, if it is known. */
+  readonly name: string | null;
+}
+
 type Row = Command<unknown>;
 
-/** The RIGHT bit that the command needs. 0: every user may run it. */
-export function classOf({ flags, group }: Pick<Row, 'flags' | 'group'>): number {
-  if ((flags & COMMAND.ADMIN) !== 0) return RIGHT.ADMIN;
-  if (group === 'pubsub') return RIGHT.PUBSUB;
-  if (group === 'scripting') return RIGHT.SCRIPTING;
-  const spansKeys = (flags & COMMAND.SPANS_KEYS) !== 0;
-  if ((flags & COMMAND.WRITES) !== 0) return spansKeys ? RIGHT.FLUSH : RIGHT.WRITE;
-  if ((flags & COMMAND.READS) === 0) return 0;
-  return (flags & COMMAND.PAGED) !== 0 ? RIGHT.KEYS : RIGHT.READ;
-}
+const SHOWN_BYTES_MAX = 256;
+
+export const shownName = (bytes: Uint8Array, at: number, length: number): string =>
+  latin1(bytes.subarray(at, at + Math.min(length, SHOWN_BYTES_MAX)));
 
 /** `args` has the right number of words. Null: it is allowed. */
 export function denialOf(
@@ -50,29 +45,47 @@ export function denialOf(
   database: number,
 ): Denial | null {
   if (rights.isAll) return null;
-  if (!rights.has(classOf(command))) return 'command';
+  if (!rights.allows(command)) return 'command';
   if (command.group === 'pubsub')
-    return allowsChannelWords(rights, command, args) ? null : 'channel';
+    return deniedChannel(rights, command, args) === 0 ? null : 'channel';
   if (hasFlag(command, COMMAND.REVEALS)) return rights.seesEverything ? null : 'listing';
-  if (!allowsKeys(rights, command, args, database)) return 'key';
+  if (deniedKey(rights, command, args, database) !== 0) return 'key';
   if (!allowsScope(rights, command, args, database)) return 'listing';
   return allowsOtherDatabases(rights, command, args) ? null : 'key';
 }
 
-function allowsKeys(rights: Rights, command: Row, args: Arguments, database: number): boolean {
+/** The same, with the name that is at fault. */
+export function explainDenial(
+  rights: Rights,
+  command: Row,
+  args: Arguments,
+  database: number,
+): Denied | null {
+  const denial = denialOf(rights, command, args, database);
+  if (denial === null) return null;
+  let word = denial === 'channel' ? deniedChannel(rights, command, args) : 0;
+  // Otherwise the last key is forbidden in the database that it goes to.
+  if (denial === 'key') word = deniedKey(rights, command, args, database) || lastKey(command, args);
+  const name = word === 0 ? null : shownName(args.source, args.at[word]!, args.bytes[word]!);
+  return { denial, command: command.name, name };
+}
+
+/** The first word that is a forbidden key, or 0. */
+function deniedKey(rights: Rights, command: Row, args: Arguments, database: number): number {
   const [first, , step] = command.keys;
   const access = accessOf(command, args);
   const { source, at, bytes } = args;
   const last = first === 0 ? -1 : lastKey(command, args);
   for (let word = first; word <= last; word += step) {
-    if (!rights.allowsKey(access, database, source, at[word]!, bytes[word]!)) return false;
+    if (!rights.allowsKey(access, database, source, at[word]!, bytes[word]!)) return word;
   }
   const before = beforeCounted(command, args);
-  for (let n = (countedKeys(command, args) ?? 0) - 1; n >= 0; n--) {
+  const counted = countedKeys(command, args) ?? 0;
+  for (let n = 0; n < counted; n++) {
     const word = before + 1 + n * (step || 1);
-    if (!rights.allowsKey(access, database, source, at[word]!, bytes[word]!)) return false;
+    if (!rights.allowsKey(access, database, source, at[word]!, bytes[word]!)) return word;
   }
-  return true;
+  return 0;
 }
 
 function accessOf(command: Row, args: Arguments): number {
@@ -127,47 +140,15 @@ export function allowsListing(rights: Rights, database: number, pattern: Uint8Ar
   return rights.allowsKeys(ACCESS.READ, database, start);
 }
 
-/** Checks the steps of a valid native transaction. The reader stands before the first. */
-export function denialOfSteps(rights: Rights, step: TxReader, database: number): Denial | null {
-  while (step.next()) {
-    const denial = usesKey(step.operation)
-      ? denialOfKeyStep(rights, step, database)
-      : denialOfGroupStep(rights, step, database);
-    if (denial !== null) return denial;
-  }
-  return null;
-}
-
-function denialOfKeyStep(rights: Rights, step: TxReader, database: number): Denial | null {
-  const { operation, condition, bytes } = step;
-  if (!rights.has(isWriting(operation) ? RIGHT.WRITE : RIGHT.READ)) return 'command';
-  const compares = condition === CONDITION.EQUALS || condition === CONDITION.DIFFERS;
-  const isBlind = (operation === TX.SET || operation === TX.DELETE) && !compares;
-  const access = isBlind ? ACCESS.WRITE : isWriting(operation) ? ACCESS.BOTH : ACCESS.READ;
-  if (!rights.allowsKey(access, database, bytes, step.keyAt, step.keyBytes)) return 'key';
-  if (!hasTarget(operation)) return null;
-  return rights.allowsKey(access, database, bytes, step.valueAt, step.valueBytes) ? null : 'key';
-}
-
-function denialOfGroupStep(rights: Rights, step: TxReader, database: number): Denial | null {
-  const { operation, bytes, valueAt, valueBytes } = step;
-  if (!rights.has(operation === TX.FLUSH ? RIGHT.FLUSH : RIGHT.READ)) return 'command';
-  if (operation === TX.COUNT) return null;
-  if (operation === TX.FLUSH) {
-    const reach = step.keyBytes === ALL_DATABASES.length ? EVERY_DATABASE : database;
-    return rights.allowsKeys(ACCESS.WRITE, reach, '') ? null : 'listing';
-  }
-  if (operation === TX.SCAN) {
-    const end = step.expectedAt + Math.min(step.expectedBytes, PATTERN_BYTES_MAX);
-    const prefix = latin1(bytes.subarray(step.expectedAt, end));
-    if (rights.allowsKeys(ACCESS.READ, database, prefix)) return null;
-  }
-  const pattern = bytes.subarray(valueAt, valueAt + valueBytes);
-  return allowsListing(rights, database, pattern) ? null : 'listing';
-}
+const MONITOR: Named = { name: 'monitor', flags: COMMAND.ADMIN, group: 'server' };
 
 export const mayMonitor = (rights: Rights): boolean =>
-  rights.has(RIGHT.ADMIN) && rights.seesEverything;
+  rights.allows(MONITOR) && rights.seesEverything;
+
+const READERS = STORE_COMMANDS.filter((row) => classOf(row) === RIGHT.READ);
+
+/** Whether some command lets the user read its keys. Only then may it hear of their changes. */
+export const mayRead = (rights: Rights): boolean => rights.isAll || rights.allowsSome(READERS);
 
 /** Redis' error for it. */
 export function denialText(denial: Denial, user: string, command: string): string {

@@ -1,9 +1,13 @@
 /** A caller's rights as they travel in an entry: its rules as text. */
 import { latin1, latin1Bytes } from '../commands/arguments.ts';
+import { COMMANDS_LEVEL, LEVEL_5 } from '../settings.ts';
+import { COMMAND_RULE_BYTES_MAX, COMMAND_RULES_MAX } from './command-rules.ts';
 import { ALL_RIGHTS, type Rights } from './rights.ts';
 import { accountOf, GRANTS_MAX, RULE_BYTES_MAX, rightsOf, rulesOfRights } from './rules.ts';
 
-export const RIGHTS_BYTES_MAX = (2 * GRANTS_MAX + 1) * (RULE_BYTES_MAX + 1);
+const LEVEL_4_BYTES_MAX = (2 * GRANTS_MAX + 1) * (RULE_BYTES_MAX + 1);
+export const RIGHTS_BYTES_MAX =
+  LEVEL_4_BYTES_MAX + COMMAND_RULES_MAX * (COMMAND_RULE_BYTES_MAX + 1);
 
 const KEPT_MAX = 64;
 
@@ -11,24 +15,32 @@ const KEPT_MAX = 64;
 export const encodeRights = (rights: Rights): Uint8Array =>
   latin1Bytes(rights.isAll ? '' : rulesOfRights(rights).join(' '));
 
+export interface Decoded {
+  readonly rights: Rights;
+  /** The lowest feature level that can read them. */
+  readonly level: number;
+}
+
+const EVERY_RIGHT: Decoded = { rights: ALL_RIGHTS, level: 0 };
+
 /** Remembers recent results, since most entries come from a few users. */
 export class RightsDecoder {
-  readonly #kept = new Map<string, Rights>();
+  readonly #kept = new Map<string, Decoded>();
   #lastText = '';
-  #last = ALL_RIGHTS;
+  #last = EVERY_RIGHT;
 
   /** Null: the bytes are not valid. */
-  decode(bytes: Uint8Array, at: number, length: number): Rights | null {
-    if (length === 0) return ALL_RIGHTS;
+  decode(bytes: Uint8Array, at: number, length: number): Decoded | null {
+    if (length === 0) return EVERY_RIGHT;
     if (this.#isLast(bytes, at, length)) return this.#last;
     const text = latin1(bytes.subarray(at, at + length));
-    const rights = this.#kept.get(text) ?? parse(text);
-    if (rights === null) return null;
+    const decoded = this.#kept.get(text) ?? parse(text);
+    if (decoded === null) return null;
     if (this.#kept.size === KEPT_MAX) this.#kept.clear();
-    this.#kept.set(text, rights);
+    this.#kept.set(text, decoded);
     this.#lastText = text;
-    this.#last = rights;
-    return rights;
+    this.#last = decoded;
+    return decoded;
   }
 
   #isLast(bytes: Uint8Array, at: number, length: number): boolean {
@@ -39,7 +51,10 @@ export class RightsDecoder {
   }
 }
 
-function parse(text: string): Rights | null {
-  const account = accountOf(text.split(' '));
-  return account === null ? null : rightsOf(account);
+function parse(text: string): Decoded | null {
+  const rules = text.split(' ');
+  const older = text.length <= LEVEL_4_BYTES_MAX ? accountOf(rules, false) : null;
+  const account = older ?? accountOf(rules);
+  if (account === null) return null;
+  return { rights: rightsOf(account), level: older === null ? LEVEL_5 : COMMANDS_LEVEL };
 }

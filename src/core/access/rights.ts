@@ -1,19 +1,6 @@
-/** What a user may do: classes of commands, keys and channels. Rights never change. */
-
-/** Every command that needs a right is in exactly one class. */
-export const RIGHT = {
-  READ: 1,
-  KEYS: 2,
-  WRITE: 4,
-  FLUSH: 8,
-  PUBSUB: 16,
-  SCRIPTING: 32,
-  ADMIN: 64,
-  /** No command has this class. It lets the user read every key. */
-  BACKUP: 128,
-} as const;
-
-export const ALL_COMMANDS = RIGHT.BACKUP - 1;
+/** What a user may do: commands, keys and channels. Rights never change. */
+import { ALL_COMMANDS, classOf, type Named, RIGHT } from './categories.ts';
+import { allowsCommand, type CommandRules, classesAfter } from './command-rules.ts';
 
 export const ACCESS = { READ: 1, WRITE: 2, BOTH: 3 } as const;
 export const EVERY_DATABASE = -1;
@@ -36,27 +23,56 @@ export const EVERYTHING: Grant = {
 };
 
 export class Rights {
-  /** RIGHT bits. */
+  /** As in CommandRules. To test a right, use `allows` or `has`. */
   readonly classes: number;
+  readonly exceptions: readonly string[];
   readonly keys: readonly Grant[];
   readonly channels: readonly Grant[];
   /** Nothing needs a check. */
   readonly isAll: boolean;
   /** The ACCESS bits that hold for every key. */
   readonly #everywhere: number;
+  readonly #held: number;
+  /** With exceptions: the answers of `allows` and `allowsSome` so far. */
+  readonly #verdicts = new Map<Named | readonly Named[], boolean>();
 
-  constructor(classes: number, keys: readonly Grant[], channels: readonly Grant[]) {
-    this.classes = classes;
+  constructor(commands: CommandRules, keys: readonly Grant[], channels: readonly Grant[]) {
+    this.classes = commands.classes;
+    this.exceptions = commands.exceptions;
+    this.#held = classesAfter(commands);
     this.keys = keys;
     this.channels = channels;
     const backup = this.has(RIGHT.BACKUP) ? ACCESS.READ : 0;
     this.#everywhere = backup | accessToPrefix(keys, EVERY_DATABASE, '');
     const hasAllNames = this.#everywhere === ACCESS.BOTH && this.allowsChannels('');
-    this.isAll = this.has(ALL_COMMANDS) && hasAllNames;
+    this.isAll = this.has(ALL_COMMANDS) && hasAllNames && this.exceptions.length === 0;
   }
 
+  /** For what is no command, such as an admin's routes. Rules about single commands do not count. */
   has(classes: number): boolean {
-    return (this.classes & classes) === classes;
+    return (this.#held & classes) === classes;
+  }
+
+  /** `command` must be a constant, because its verdict is kept. */
+  allows(command: Named): boolean {
+    if (this.exceptions.length === 0) return this.has(classOf(command));
+    return this.#verdicts.get(command) ?? this.#keep(command, allowsCommand(this, command));
+  }
+
+  /** So must the list. */
+  allowsSome(commands: readonly Named[]): boolean {
+    return (
+      this.#verdicts.get(commands) ??
+      this.#keep(
+        commands,
+        commands.some((command) => this.allows(command)),
+      )
+    );
+  }
+
+  #keep(question: Named | readonly Named[], verdict: boolean): boolean {
+    this.#verdicts.set(question, verdict);
+    return verdict;
   }
 
   allowsKey(access: number, database: number, bytes: Uint8Array, at: number, length: number) {
@@ -113,8 +129,12 @@ function accessToPrefix(grants: readonly Grant[], database: number, prefix: stri
   return access;
 }
 
-export const ALL_RIGHTS = new Rights(ALL_COMMANDS, [EVERYTHING], [EVERYTHING]);
-export const NO_RIGHTS = new Rights(0, [], []);
+export const ALL_RIGHTS = new Rights(
+  { classes: ALL_COMMANDS, exceptions: [] },
+  [EVERYTHING],
+  [EVERYTHING],
+);
+export const NO_RIGHTS = new Rights({ classes: 0, exceptions: [] }, [], []);
 
 /** The text with which every match of a Redis pattern starts, and the rest of the pattern. */
 export function splitPattern(pattern: string): { readonly start: string; readonly rest: string } {

@@ -1,17 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { latin1Bytes } from '../commands/arguments.ts';
+import { CATEGORY_NAMES } from './categories.ts';
+import { COMMAND_RULES_MAX } from './command-rules.ts';
 import { encodeRights, RightsDecoder } from './encoding.ts';
 import { ACCESS, ALL_RIGHTS } from './rights.ts';
-import {
-  accountOf,
-  applyRule,
-  CATEGORY_NAMES,
-  etcdRule,
-  newAccount,
-  rightsOf,
-  rulesOf,
-} from './rules.ts';
+import { accountOf, applyRule, etcdRule, newAccount, rightsOf, rulesOf } from './rules.ts';
 import { Users } from './users.ts';
 
 const rights = (rules: string) => rightsOf(accountOf(rules.split(' '))!);
@@ -19,7 +13,8 @@ const may = (rules: string, access: number, key: string, database = 0): boolean 
   rights(rules).allowsKey(access, database, latin1Bytes(`_${key}_`), 1, key.length);
 
 const RULES = [
-  ...CATEGORY_NAMES.flatMap((name) => [`+@${name}`, `-@${name}`]),
+  ...[...CATEGORY_NAMES, 'all'].flatMap((name) => [`+@${name}`, `-@${name}`]),
+  ...['+get', '-GET', '-ping', '+config', '-config|set'],
   ...['on', 'off', 'nopass', 'resetpass', 'allkeys', 'resetkeys', 'allchannels', 'reset'],
   ...['~a*', '~a', '%R~a*', '%W3~a*', '-%W~a*', '-~a', '~\\*\\\\*', '~\xff\xa0', '&c*', '-&c*'],
   ...['%RW:etcd~a*', '%R:etcd~a', '-%W:etcd~a*'],
@@ -33,7 +28,7 @@ test('the rules that describe a user make the same user, and so do encoded right
     expect(accountOf(rulesOf(account))).toEqual(account);
     const own = rightsOf(account);
     const bytes = encodeRights(own);
-    expect(decoder.decode(bytes, 0, bytes.length)).toEqual(own.isAll ? ALL_RIGHTS : own);
+    expect(decoder.decode(bytes, 0, bytes.length)?.rights).toEqual(own.isAll ? ALL_RIGHTS : own);
   });
   fc.assert(property, { seed: 1, numRuns: 3000 });
 });
@@ -69,6 +64,31 @@ test("below level 5, a rule about etcd's keys fails as it does in a release", ()
   expect(applyRule(newAccount(), '-%RW:etcd~*', false)).toContain('only by these categories');
 });
 
+test.each(['+get', '-ping', '-@connection', '+@hash', '-@slow', '+@nosuch'])(
+  'below level 5, %s fails as it does in a release',
+  (rule) => {
+    expect(applyRule(newAccount(), rule, false)).toBe(
+      'Commands are allowed only by these categories: ' +
+        '@read, @write, @pubsub, @scripting, @admin, @dangerous, @backup, @all',
+    );
+  },
+);
+
+test('rights need level 5 only if a release cannot read them', () => {
+  const levelOf = (text: string) =>
+    new RightsDecoder().decode(latin1Bytes(text), 0, text.length)?.level;
+  expect(['~a +@read +@connection', '+@all -get', '-get +@all'].map(levelOf)).toEqual([4, 5, 5]);
+});
+
+test('a user keeps one rule for each name, and a bounded number of them', () => {
+  const shown = (rules: string) => rulesOf(accountOf(rules.split(' '))!).join(' ');
+  expect(shown('+@all -get -@admin +@backup +GET')).toBe('off +@all -@admin +@backup +get');
+  expect(shown('+@read -get +@all +@connection')).toBe('off +@all');
+  const names = Array.from({ length: COMMAND_RULES_MAX }, (_, n) => `-c${n}`);
+  expect(applyRule(accountOf(names)!, '+c7')).toBeNull();
+  expect(applyRule(accountOf(names)!, '+get')).toContain('at most 256');
+});
+
 test.each([
   ['~a*b', 'one name, or a prefix'],
   ['~a?', 'one name, or a prefix'],
@@ -76,8 +96,8 @@ test.each([
   ['~a b', 'no spaces'],
   ['~a\nb', 'no spaces'],
   ['%R16~a', 'out of range'],
-  ['+get', 'only by these categories'],
-  ['-@connection', 'only by these categories'],
+  ['+select|0', 'Unknown command'],
+  ['-@nosuch', 'Unknown command or category'],
   ['(~a +@read)', 'Syntax error'],
   ['-~a', 'no such grant'],
   ['#abc', 'The hash must be'],

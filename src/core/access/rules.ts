@@ -3,14 +3,13 @@
  * docs/security.md lists them. Apply runs this code, so its results and errors are replicated.
  */
 import { DATABASES } from '../types.ts';
+import { applyCommandRule, type CommandRules, commandRules } from './command-rules.ts';
 import {
   ACCESS,
-  ALL_COMMANDS,
   EVERY_DATABASE,
   EVERYTHING,
   escapePattern,
   type Grant,
-  RIGHT,
   Rights,
   splitPattern,
 } from './rights.ts';
@@ -20,13 +19,12 @@ export const GRANTS_MAX = 128;
 export const RULE_BYTES_MAX = 512;
 
 /** A user while rules change it. */
-export interface Account {
+export interface Account extends CommandRules {
   isEnabled: boolean;
   /** Any password is right. */
   isOpen: boolean;
   /** Hashes, the oldest first. */
   passwords: string[];
-  classes: number;
   keys: Grant[];
   channels: Grant[];
   /** Keys of etcd's API, which are a space of their own. */
@@ -38,6 +36,7 @@ export const newAccount = (): Account => ({
   isOpen: false,
   passwords: [],
   classes: 0,
+  exceptions: [],
   keys: [],
   channels: [],
   etcdKeys: [],
@@ -49,21 +48,6 @@ const HASH_END = /^[A-Za-z0-9+/]{22}\$[A-Za-z0-9+/]{43}$/;
 
 export const isHash = (text: string): boolean =>
   text.startsWith(HASH_START) && HASH_END.test(text.slice(HASH_START.length));
-
-const CATEGORIES: ReadonlyMap<string, number> = new Map([
-  ['read', RIGHT.READ | RIGHT.KEYS],
-  ['write', RIGHT.WRITE | RIGHT.FLUSH],
-  ['pubsub', RIGHT.PUBSUB],
-  ['scripting', RIGHT.SCRIPTING],
-  ['admin', RIGHT.ADMIN],
-  ['dangerous', RIGHT.KEYS | RIGHT.FLUSH | RIGHT.ADMIN],
-  ['backup', RIGHT.BACKUP],
-  ['all', ALL_COMMANDS],
-]);
-/** Every user has these. */
-const GIVEN = ['+@connection', '+@transaction'];
-
-export const CATEGORY_NAMES: readonly string[] = [...CATEGORIES.keys()];
 
 const WORDS: ReadonlyMap<string, Partial<Account>> = new Map<string, Partial<Account>>([
   ['on', { isEnabled: true }],
@@ -85,9 +69,9 @@ const GRANT = /^(-?)(?:(&)|(?:%(R|W|RW|WR)(?:(\d{1,2})|(:etcd))?)?~)(.*)$/is;
 
 /**
  * Returns why the rule is refused, or null. It never changes one of the account's lists in place.
- * Below feature level 5 there are no rules about etcd's keys.
+ * Below feature level 5 there are no rules about etcd's keys or single commands, and few categories.
  */
-export function applyRule(account: Account, rule: string, knowsEtcd = true): string | null {
+export function applyRule(account: Account, rule: string, isLevel5 = true): string | null {
   if (rule.length > RULE_BYTES_MAX) return `A rule has at most ${RULE_BYTES_MAX} bytes`;
   const lower = rule.toLowerCase();
   const change = WORDS.get(lower);
@@ -95,23 +79,13 @@ export function applyRule(account: Account, rule: string, knowsEtcd = true): str
     Object.assign(account, change);
     return null;
   }
-  if (lower === 'allcommands') return applyCategory(account, '+@all');
-  if (lower === 'nocommands') return applyCategory(account, '-@all');
+  if (lower === 'allcommands') return applyCommandRule(account, '+@all', isLevel5);
+  if (lower === 'nocommands') return applyCommandRule(account, '-@all', isLevel5);
   if (rule[0] === '#' || rule[0] === '!') return applyHash(account, rule);
   const grant = GRANT.exec(rule);
-  if (grant !== null && (knowsEtcd || grant[5] === undefined)) return applyGrant(account, grant);
-  return rule[0] === '+' || rule[0] === '-' ? applyCategory(account, lower) : 'Syntax error';
-}
-
-function applyCategory(account: Account, rule: string): string | null {
-  if (GIVEN.includes(rule)) return null;
-  const classes = rule[1] === '@' ? CATEGORIES.get(rule.slice(2)) : undefined;
-  if (classes === undefined) {
-    return `Commands are allowed only by these categories: @${CATEGORY_NAMES.join(', @')}`;
-  }
-  if (rule === '-@all') account.classes = 0;
-  else account.classes = rule[0] === '+' ? account.classes | classes : account.classes & ~classes;
-  return null;
+  if (grant !== null && (isLevel5 || grant[5] === undefined)) return applyGrant(account, grant);
+  if (rule[0] !== '+' && rule[0] !== '-') return 'Syntax error';
+  return applyCommandRule(account, lower, isLevel5);
 }
 
 function applyHash(account: Account, rule: string): string | null {
@@ -152,15 +126,15 @@ function applyGrant(account: Account, parts: RegExpExecArray): string | null {
 }
 
 /** Null: a rule is not valid. */
-export function accountOf(rules: readonly string[], knowsEtcd = true): Account | null {
+export function accountOf(rules: readonly string[], isLevel5 = true): Account | null {
   const account = newAccount();
-  return rules.every((rule) => applyRule(account, rule, knowsEtcd) === null) ? account : null;
+  return rules.every((rule) => applyRule(account, rule, isLevel5) === null) ? account : null;
 }
 
-export const rightsOf = ({ classes, keys, channels }: Account): Rights =>
-  new Rights(classes, keys, channels);
+export const rightsOf = (account: Account): Rights =>
+  new Rights(account, account.keys, account.channels);
 
-type Held = Pick<Rights, 'classes' | 'keys' | 'channels'>;
+type Held = Pick<Rights, 'classes' | 'exceptions' | 'keys' | 'channels'>;
 
 const patternOf = ({ name, isPrefix }: Grant): string =>
   escapePattern(name) + (isPrefix ? '*' : '');
@@ -178,42 +152,10 @@ export const etcdRule = (grant: Grant): string =>
 
 export const channelRule = (grant: Grant): string => `&${patternOf(grant)}`;
 
-/** Rules that give exactly these classes. */
-export function commandRules(classes: number): string[] {
-  const rules: string[] = [];
-  const account = newAccount();
-  const add = (rule: string): void => {
-    rules.push(rule);
-    applyCategory(account, rule);
-  };
-  const isRich = (classes & RIGHT.READ) !== 0 && (classes & RIGHT.WRITE) !== 0;
-  add(isRich ? '+@all' : '-@all');
-  const settle = (name: string, bit: number): void => {
-    if ((account.classes & bit) !== (classes & bit)) add(`${classes & bit ? '+' : '-'}@${name}`);
-  };
-  const isAlone = (bit: number, plain: number): boolean => (classes & (bit | plain)) === bit;
-  const lacks = (bit: number, plain: number): boolean => (classes & (bit | plain)) === plain;
-  const pairs = [
-    ['read', RIGHT.KEYS, RIGHT.READ],
-    ['write', RIGHT.FLUSH, RIGHT.WRITE],
-  ] as const;
-  // Only a rule about `@dangerous` sets the two classes of a pair apart.
-  const adds = pairs.some(([, bit, plain]) => isAlone(bit, plain));
-  const removes = pairs.some(([, bit, plain]) => lacks(bit, plain));
-  for (const [name, , plain] of pairs) settle(name, plain);
-  if (adds || removes) add(adds ? '+@dangerous' : '-@dangerous');
-  for (const [name, bit, plain] of pairs) {
-    if (!isAlone(bit, plain) && !lacks(bit, plain)) settle(name, bit);
-  }
-  for (const name of ['pubsub', 'scripting', 'admin', 'backup'])
-    settle(name, CATEGORIES.get(name)!);
-  return rules;
-}
-
-export const rulesOfRights = ({ classes, keys, channels }: Held): string[] => [
-  ...keys.map(keyRule),
-  ...channels.map(channelRule),
-  ...commandRules(classes),
+export const rulesOfRights = (held: Held): string[] => [
+  ...held.keys.map(keyRule),
+  ...held.channels.map(channelRule),
+  ...commandRules(held),
 ];
 
 export const rulesOf = (account: Account): string[] => [

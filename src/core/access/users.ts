@@ -1,7 +1,9 @@
 /** A node's view of the users, and who a connection is. */
+
+import { RIGHT } from './categories.ts';
 import { encodeRights } from './encoding.ts';
 import { DEFAULT_USER, linesOf, readLine } from './record.ts';
-import { ALL_RIGHTS, EVERYTHING, type Grant, NO_RIGHTS, RIGHT, type Rights } from './rights.ts';
+import { ALL_RIGHTS, EVERYTHING, type Grant, NO_RIGHTS, type Rights } from './rights.ts';
 import { accountOf, rightsOf } from './rules.ts';
 
 /** It proves itself with the secret in a node's data directory. No user can have this name. */

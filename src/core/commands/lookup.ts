@@ -35,10 +35,12 @@ function codeOf(source: Uint8Array, at: number, bytes: number): number {
 const bucketOf = (code: number): number => Math.imul(code, 0x9e37_79b1) >>> (32 - BUCKET_BITS);
 
 export class CommandIndex<Translator> {
+  readonly commands: readonly Command<Translator>[];
   readonly entries: Entry<Translator>[] = [];
   readonly #buckets: (Entry<Translator> | null)[] = new Array(1 << BUCKET_BITS).fill(null);
 
   constructor(commands: readonly Command<Translator>[]) {
+    this.commands = commands;
     for (const command of commands) {
       const [word, subword] = command.name.toUpperCase().split('|') as [string, string?];
       const entry = this.entries.find((known) => known.word === word) ?? this.#add(word);

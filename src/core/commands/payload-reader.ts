@@ -39,7 +39,7 @@ export class ListReader {
   isResp3 = false;
   /** After `validate`: the COMMAND bits of all commands. */
   flags = 0;
-  /** After `validate`: the highest feature level that a command needs. */
+  /** After `validate`: the highest feature level that a command or the rights need. */
   level = 0;
   /** After `validate`: the keys that its scripts read are wanted. */
   asksForReadKeys = false;
@@ -185,11 +185,11 @@ export class ListReader {
     if (end - at <= LIST_HEAD_BYTES) return 'MALFORMED';
     this.begin(bytes, at, end);
     if (this.#at >= end || this.rightsBytes > RIGHTS_BYTES_MAX) return 'MALFORMED';
-    const rights = this.#decoder.decode(bytes, at + LIST_HEAD_BYTES, this.rightsBytes);
-    if (rights === null) return 'MALFORMED';
-    this.rights = rights;
+    const decoded = this.#decoder.decode(bytes, at + LIST_HEAD_BYTES, this.rightsBytes);
+    if (decoded === null || decoded.level > levelMax) return 'MALFORMED';
+    this.rights = decoded.rights;
     this.flags = 0;
-    this.level = 0;
+    this.level = decoded.level;
     this.asksForReadKeys = false;
     for (let left = this.conditions; left > 0; left--) {
       if (!this.nextCondition()) return 'MALFORMED';

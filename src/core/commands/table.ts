@@ -88,6 +88,11 @@ export function storeCommand(args: Arguments): Command | null {
   return command !== null && hasArity(command, args) ? command : null;
 }
 
+const BY_NAME = new Map(STORE_COMMANDS.map((command) => [command.name, command]));
+
+/** The row must exist. */
+export const storeCommandNamed = (name: string): Command => BY_NAME.get(name)!;
+
 const isLong = (args: Arguments, word: number): boolean => args.bytes[word]! > KEY_BYTES_MAX;
 
 export const hasLongKey = (command: Command<unknown>, args: Arguments): boolean =>

@@ -3,6 +3,7 @@
  * replaced its passwords by hashes (protocol/logins.ts).
  */
 
+import { commandRules } from '../access/command-rules.ts';
 import {
   DEFAULT_USER,
   isUserName,
@@ -19,7 +20,6 @@ import {
   accountOf,
   applyRule,
   channelRule,
-  commandRules,
   etcdRule,
   keyRule,
   newAccount,
@@ -144,7 +144,7 @@ const getuser: Run = (args, keys, out) => {
   writeAll([...flagsOf(account), 'passwords']);
   out.array(account.passwords.length);
   writeAll(account.passwords);
-  writeAll(['commands', commandRules(account.classes).join(' ')]);
+  writeAll(['commands', commandRules(account).join(' ')]);
   writeAll(['keys', [...account.keys.map(keyRule), ...account.etcdKeys.map(etcdRule)].join(' ')]);
   writeAll(['channels', account.channels.map(channelRule).join(' '), 'selectors']);
   out.array(0);

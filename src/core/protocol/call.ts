@@ -1,6 +1,7 @@
 /** Turns a native client's CALL into a row of the outbox. See docs/protocol/commands.md. */
 
 import type { ErrorCode } from '../../base/errors.ts';
+import { shownName } from '../access/check.ts';
 import { ACCESS } from '../access/rights.ts';
 import { Arguments } from '../commands/arguments.ts';
 import { error, REPLIES, type Reply } from '../commands/replies.ts';
@@ -64,7 +65,8 @@ function checkList(login: Login, { frame, call }: ProtocolOut): Refusal | null {
     list.nextCondition();
     const { database, bytes, keyAt, keyBytes } = list;
     if (!login.rights.allowsKey(ACCESS.READ, database, bytes, keyAt, keyBytes)) {
-      return gate.judge(login, 'key', 'watch');
+      const name = shownName(bytes, keyAt, keyBytes);
+      return gate.judge(login, { denial: 'key', command: 'watch', name }, 'watch');
     }
   }
   for (let left = list.commands; left > 0; left--) {

@@ -8,9 +8,11 @@
  */
 
 import type { ErrorCode } from '../../base/errors.ts';
-import { type Denial, denialOf, denialText } from '../access/check.ts';
+import { type Denied, denialText, explainDenial } from '../access/check.ts';
+import { commandIn, UNKNOWN_NAME } from '../access/command-rules.ts';
 import type { AccessEvent, PasswordAnswer, PasswordJob, Secret } from '../access/events.ts';
 import { DEFAULT_USER, isUserName } from '../access/record.ts';
+import { RefusalLog } from '../access/refusal-log.ts';
 import { applyRule, newAccount, PASSWORDS_MAX } from '../access/rules.ts';
 import { type Identity, LOCAL_ADMIN, newIdentity, type User, Users } from '../access/users.ts';
 import { Arguments, latin1, latin1Bytes } from '../commands/arguments.ts';
@@ -23,6 +25,7 @@ export const PASSWORD_BYTES_MAX = 1024;
 /** A turn reports no more refusals than this. The rest is counted. */
 const EVENTS_MAX = 64;
 const NAME_BYTES_MAX = 256;
+const UNKNOWN_USER = '(unknown)';
 
 export interface Login extends Identity {
   readonly connection: number;
@@ -67,10 +70,18 @@ export interface Refusal {
 const UNKNOWN: Refusal = { code: 'UNAVAILABLE', text: null };
 const NO_LOGIN: Refusal = { code: 'AUTH_REQUIRED', text: null };
 
+/** What the check of a rule asks the node. */
+export interface Vocabulary {
+  isLevel5(): boolean;
+  /** Whether a rule can name this command or subcommand. */
+  has(name: string): boolean;
+}
+
 /** All connections of a node share one. The node takes its jobs and events in every turn. */
 export class Gate {
   readonly users = new Users();
   readonly authors = new Authors();
+  readonly refusals = new RefusalLog();
   readonly jobs: PasswordJob[] = [];
   readonly events: AccessEvent[] = [];
   /** Since the start, by kind. */
@@ -88,6 +99,11 @@ export class Gate {
     UNKNOWN;
   /** The job of the request that has just returned 'wait'. */
   #asked: PasswordJob | null = null;
+  readonly #vocabulary: Vocabulary;
+
+  constructor(vocabulary: Vocabulary) {
+    this.#vocabulary = vocabulary;
+  }
 
   /** False: `check` and the like would allow everything. */
   restricts({ rights }: Login): boolean {
@@ -100,17 +116,32 @@ export class Gate {
     // Requests for the store are refused when they are routed.
     const isLocalAdmin = (~command.flags & (COMMAND.ADMIN | COMMAND.LOCAL)) === 0;
     if (isLocalAdmin && !this.users.isKnown && login.name !== LOCAL_ADMIN) return UNKNOWN;
-    return this.judge(login, denialOf(login.rights, command, args, database), command.name);
+    return this.judge(login, explainDenial(login.rights, command, args, database), command.name);
   }
 
   /** Turns the result of a check into a refusal, and reports it. */
-  judge(login: Login, denial: Denial | null, command: string): Refusal | null {
+  judge(login: Login, denied: Denied | null, what: string): Refusal | null {
     const { user } = login;
-    if (user !== null && denial === null) return null;
+    if (user !== null && denied === null) return null;
     if (!this.users.isKnown) return UNKNOWN;
-    this.report(login, user === null ? 'login-missing' : 'forbidden', command);
-    if (user === null) return NO_LOGIN;
-    return { code: 'FORBIDDEN', text: denialText(denial!, user.name, command) };
+    if (user === null) {
+      this.report(login, 'login-missing', what);
+      return NO_LOGIN;
+    }
+    this.forbid(login, denied!);
+    return { code: 'FORBIDDEN', text: denialText(denied!.denial, user.name, denied!.command) };
+  }
+
+  /** Reports a missing right, also to ACL LOG. */
+  forbid(login: Login, denied: Denied, user = login.user?.name ?? login.name): void {
+    this.report(login, 'forbidden', denied.command, user);
+    this.refusals.addDenied(denied, user, login.connection);
+  }
+
+  /** `user` is null if there is no such user. That name may be a password in the wrong place. */
+  failLogin(login: Login, user: string | null): void {
+    this.report(login, 'login-failed', 'auth', user ?? UNKNOWN_USER);
+    this.refusals.addLogin(user ?? UNKNOWN_USER, login.connection);
   }
 
   report(login: Login, kind: AccessEvent['kind'], what: string, name?: string): void {
@@ -136,8 +167,7 @@ export class Gate {
     const answer = user?.isOpen === true ? [''] : this.#ask(login, true, name, secrets);
     if (answer === 'wait' || answer === null) return answer ?? 'OVERLOADED';
     if (user === null || answer.length === 0) {
-      // A name that is no user may be a password in the wrong place.
-      this.report(login, 'login-failed', 'auth', found?.name ?? '(unknown)');
+      this.failLogin(login, found?.name ?? null);
       return 'AUTH_FAILED';
     }
     login.proof = 'password';
@@ -188,7 +218,7 @@ export class Gate {
     for (let word = 3; word < words.length; word++) {
       const rule = words[word]!;
       if (isSecretRule(rule)) places.push(word);
-      const cause = faultOf(rule);
+      const cause = faultOf(rule, this.#vocabulary);
       if (cause !== null) return malformed(ruleError(rule, word - 2, cause));
     }
     if (places.length === 0) return null;
@@ -226,9 +256,13 @@ const secretOf = (rule: string): Secret => ({
 });
 
 /** Removals depend on the user, so apply checks only those. */
-function faultOf(rule: string): string | null {
-  if (!isSecretRule(rule))
-    return applyRule(newAccount(), rule.replace(/^-(?=[~%&])/, '').replace(/^!/, '#'));
+function faultOf(rule: string, vocabulary: Vocabulary): string | null {
+  if (!isSecretRule(rule)) {
+    const adding = rule.replace(/^-(?=[~%&])/, '').replace(/^!/, '#');
+    const name = commandIn(rule);
+    const unknown = name === null || vocabulary.has(name) ? null : UNKNOWN_NAME;
+    return applyRule(newAccount(), adding, vocabulary.isLevel5()) ?? unknown;
+  }
   if (rule.length > PASSWORD_BYTES_MAX + 1)
     return `A password has at most ${PASSWORD_BYTES_MAX} bytes`;
   return null;

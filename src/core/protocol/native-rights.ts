@@ -1,35 +1,52 @@
 /** Logins and rights for a native client's frames, apart from a CALL (call.ts). */
-import { type Denial, denialOfSteps } from '../access/check.ts';
-import { ACCESS, RIGHT, type Rights } from '../access/rights.ts';
+import type { Named } from '../access/categories.ts';
+import { type Denied, shownName } from '../access/check.ts';
+import { ACCESS, type Rights } from '../access/rights.ts';
+import { deniedStep } from '../access/steps.ts';
+import { LOCAL } from '../commands/row.ts';
+import { storeCommandNamed as named } from '../commands/table.ts';
 import type { Frame } from './frame.ts';
 import type { Login } from './logins.ts';
 import type { ProtocolOut } from './requests.ts';
 import { commandRow, FIELD, FRAME_HEADER_BYTES, REQUEST } from './wire.ts';
 
+/** The command that each request counts as. */
+const COMMANDS: ReadonlyMap<number, Named> = new Map<number, Named>([
+  [REQUEST.GET, named('get')],
+  [REQUEST.PUT, named('set')],
+  [REQUEST.DEL, named('del')],
+  [REQUEST.COMPARE_AND_SWAP, named('set')],
+  [REQUEST.INCREMENT, named('incrby')],
+  [REQUEST.APPEND, named('append')],
+  [REQUEST.METRICS, { name: 'info', flags: LOCAL, group: 'server' }],
+]);
+
 /** Adds the row of a complete frame, or its refusal. */
 export function pushChecked(login: Login, { frame, requests, call }: ProtocolOut): void {
   const { name, fields } = commandRow(frame.command)!;
-  const denial = denialOfFrame(login.rights, frame, fields);
-  const isAllowed = frame.command === REQUEST.PING || (denial === null && login.user !== null);
+  const denied = deniedFrame(login.rights, frame, fields);
+  const isAllowed = frame.command === REQUEST.PING || (denied === null && login.user !== null);
   if (isAllowed) requests.push(login.connection, frame);
   else {
-    const { code } = call.gate.judge(login, denial, name.toLowerCase())!;
+    const { code } = call.gate.judge(login, denied, name.toLowerCase())!;
     requests.pushError(login.connection, frame, code);
   }
 }
 
-function denialOfFrame(rights: Rights, frame: Frame, fields: number): Denial | null {
-  const { command, source, database, transaction, valueAt } = frame;
+function deniedFrame(rights: Rights, frame: Frame, fields: number): Denied | null {
+  const { command, source, database, transaction, keyAt, keyBytes, valueAt } = frame;
   if ((fields & FIELD.TRANSACTION) !== 0) {
     transaction.begin(source, valueAt, valueAt + frame.valueBytes);
-    return denialOfSteps(rights, transaction, database);
+    return deniedStep(rights, transaction, database);
   }
+  const row = COMMANDS.get(command);
+  if (row === undefined) return null;
+  if (!rights.allows(row)) return { denial: 'command', command: row.name, name: null };
   if ((fields & FIELD.KEY) === 0) return null;
-  const isRead = command === REQUEST.GET;
-  if (!rights.has(isRead ? RIGHT.READ : RIGHT.WRITE)) return 'command';
   const isBlind = command === REQUEST.PUT || command === REQUEST.DEL;
-  const access = isRead ? ACCESS.READ : isBlind ? ACCESS.WRITE : ACCESS.BOTH;
-  return rights.allowsKey(access, database, source, frame.keyAt, frame.keyBytes) ? null : 'key';
+  const access = command === REQUEST.GET ? ACCESS.READ : isBlind ? ACCESS.WRITE : ACCESS.BOTH;
+  if (rights.allowsKey(access, database, source, keyAt, keyBytes)) return null;
+  return { denial: 'key', command: row.name, name: shownName(source, keyAt, keyBytes) };
 }
 
 /** A connection whose login has failed is nobody, so requests that it pipelined do not run. */

@@ -29,6 +29,7 @@ import type { Arguments } from '../commands/arguments.ts';
 import { LoneWriter } from '../commands/payload.ts';
 import type { Reply } from '../commands/replies.ts';
 import { RespWriter } from '../commands/writer.ts';
+import { LEVEL_5 } from '../settings.ts';
 import { EXPECT_ABSENT, type Frame, newFrame } from './frame.ts';
 import type { CallEvent } from './grpc/call.ts';
 import type { HttpState } from './http/state.ts';
@@ -37,6 +38,7 @@ import { Activity } from './resp/activity/activity.ts';
 import type { Trace } from './resp/activity/slow-log.ts';
 import { type Clients, NO_CLIENTS, NO_SERVER, type Server } from './resp/server.ts';
 import { Call } from './resp/state.ts';
+import { isCommandName } from './resp/table.ts';
 import { commandRow, FIELD, FLAG } from './wire.ts';
 
 const ROWS_FIRST = 256;
@@ -304,7 +306,8 @@ export class ProtocolOut {
 
   constructor(server: Server = NO_SERVER, clients: Clients = NO_CLIENTS) {
     const activity = new Activity(clients);
-    this.call = new Call({ server, activity, gate: new Gate(), ignoredSettings: new Map() });
+    const gate = new Gate({ isLevel5: () => server.offeredLevel() >= LEVEL_5, has: isCommandName });
+    this.call = new Call({ server, activity, gate, ignoredSettings: new Map() });
   }
 
   /** Call it after each request, and after other input that was consumed. */

@@ -109,7 +109,7 @@ export class Connections {
     this.#local = options.local;
     this.#activity = this.out.call.activity;
     this.#native = new NativeCommands(this.#activity, this.out.requests);
-    const counter = new ReplyCounter(this.#activity, options.local);
+    const counter = new ReplyCounter(this.#activity, options.local, this.logins.gate.refusals);
     this.stages = counter.stages;
     this.#net = options.net;
     this.#access = options.access;

@@ -2,16 +2,17 @@
  * Lends connections to the reader (ports/reader.ts), and counts what it has answered.
  *
  * 1. Only a connection that has sent a GET or MGET is lent, so other loads pay nothing.
- * 2. It must be *plain*: logged in, allowed to read, and in no mode that changes a read or its reply.
+ * 2. It must be *plain*: logged in, allowed to send both, and in no mode that changes a read or its reply.
  * 3. It must be *idle*: all its input is parsed and answered, and its entries are applied here. An
  *    UNCERTAIN write is answered, but may still come.
  * 4. A read that returns to the core keeps the time of its arrival, and so its deadline.
  */
 import type { Millis } from '../../base/units.ts';
-import { RIGHT, type Rights } from '../../core/access/rights.ts';
+import type { Rights } from '../../core/access/rights.ts';
 import { TAG } from '../../core/protocol/resp/activity/activity.ts';
 import { COUNTED, type Counts } from '../../core/protocol/resp/activity/counts.ts';
 import type { RespState } from '../../core/protocol/resp/state.ts';
+import { mayRun } from '../../core/protocol/resp/table.ts';
 import { REQUEST } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { LoanCounts, ReadCounts, ReaderEvent, ReaderPort, Terms } from '../../ports/reader.ts';
@@ -204,7 +205,11 @@ function isReadersKind({ slots, protocol }: Connection, at: number): boolean {
 }
 
 function isPlain({ protocol: { mode, login, resp } }: Connection): boolean {
-  if (login.user === null || login.wait !== null || !login.rights.has(RIGHT.READ)) return false;
+  if (login.user === null || login.wait !== null) return false;
+  const { rights } = login;
+  if (!rights.isAll && !(mayRun(rights, 'get') && (resp === null || mayRun(rights, 'mget')))) {
+    return false;
+  }
   return mode === 'frames' || (mode === 'resp' && isPlainResp(resp!));
 }
 

@@ -1,9 +1,11 @@
 /** Keeps each connection's user current, and passes passwords and refusals to the host. */
 import { clearList } from '../../base/lists.ts';
 import type { PasswordAnswer } from '../../core/access/events.ts';
+import type { Witness } from '../../core/access/refusal-log.ts';
 import { LOCAL_ADMIN, type Users } from '../../core/access/users.ts';
 import type { Behalf } from '../../core/protocol/authors.ts';
 import type { Gate } from '../../core/protocol/logins.ts';
+import { describe } from '../../core/protocol/resp/commands/clients.ts';
 import type { AccessPort } from '../../ports/access.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import type { Connection } from './connection.ts';
@@ -32,6 +34,19 @@ export class Logins {
     this.#port = port;
     this.gate = connections.out.call.gate;
     this.users = this.gate.users;
+  }
+
+  /** What ACL LOG needs to know of the clients. */
+  witness(wallMs: () => number): Witness {
+    const { activity } = this.#connections.out.call;
+    return {
+      wallMs,
+      isInMulti: (id) => Boolean(this.#connections.find(id)?.protocol.resp?.queue),
+      describe(id) {
+        const client = activity.clients.status(id);
+        return client === null ? '' : describe(client, activity);
+      },
+    };
   }
 
   secure(id: ConnectionId): void {

@@ -1,6 +1,7 @@
 /** Counts each reply for INFO, and adds slow requests to the slow log. */
 import { getU32BE } from '../../base/bytes.ts';
 import { errorRow } from '../../base/errors.ts';
+import type { RefusalLog } from '../../core/access/refusal-log.ts';
 import { statusCode } from '../../core/commands/failures.ts';
 import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
 import { type Activity, TAG } from '../../core/protocol/resp/activity/activity.ts';
@@ -15,13 +16,15 @@ import { SLOT, type Slots } from './slots.ts';
 
 export class ReplyCounter {
   readonly stages = new SlowStages();
+  readonly refusals: RefusalLog;
   readonly #activity: Activity;
   readonly #counts: Counts;
   readonly #server: Server;
   readonly #rows = new Rows();
   #wall = { turnAt: -1, ms: 0 };
 
-  constructor(activity: Activity, server: Server) {
+  constructor(activity: Activity, server: Server, refusals: RefusalLog) {
+    this.refusals = refusals;
     this.#activity = activity;
     this.#counts = activity.counts;
     this.#server = server;

@@ -142,7 +142,10 @@ export class ReplyWriter {
     const from = arena.start + before;
     // Only the last page of KEYS has a reply.
     if (from === arena.used) return;
-    this.#counter.count(connection, at, errorWord(arena.bytes, from));
+    const error = errorWord(arena.bytes, from);
+    this.#counter.count(connection, at, error);
+    if (error === 'ERR')
+      this.#counter.refusals.addFromReply(arena.bytes, from, connection.protocol.login);
     if ((slots.tag[at]! & TAG.SILENT) !== 0) arena.used = from;
   }
 
@@ -179,7 +182,10 @@ export class ReplyWriter {
     reply.valueBytes = lane.valueBytes[row]!;
     if (isCall(reply.command)) this.#takeReplies(slots, at);
     this.#note(slots, at);
-    this.#counter.count(connection, at, resultError(slots, at));
+    const error = resultError(slots, at);
+    this.#counter.count(connection, at, error);
+    if (error === 'ERR')
+      this.#counter.refusals.addFromReply(reply.source, reply.valueAt, connection.protocol.login);
     writeResult(this.#writer, reply);
   }
 

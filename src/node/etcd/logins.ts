@@ -113,7 +113,7 @@ export class Logins {
         ];
         answer(node, call, { revision: storeOf(node).etcd?.revision ?? 0, parts });
       } else {
-        gate.report(call.login, 'login-failed', 'auth', found?.name ?? '(unknown)');
+        gate.failLogin(call.login, found?.name ?? null);
         answer(node, call, ETCD_ERROR.AUTH_FAILED);
       }
     };
@@ -148,7 +148,8 @@ function newToken(node: NodeState, { name, created }: User, hash: string, secret
 
 /** Logs that the caller lacks a right. An anonymous client logs in when it gets USER_EMPTY. */
 export function deny({ connections }: NodeState, { call, user }: Caller): EtcdError {
-  connections.logins.gate.report(call.login, 'forbidden', call.method.name, user.name);
+  const command = `etcd|${call.method.name.toLowerCase()}`;
+  connections.logins.gate.forbid(call.login, { denial: 'listing', command, name: null }, user.name);
   const isAnonymous = call.token === '' && call.login.proof === 'none';
   return isAnonymous ? ETCD_ERROR.USER_EMPTY : ETCD_ERROR.PERMISSION_DENIED;
 }

@@ -59,7 +59,11 @@ export function prepareMemberChange(
   const isProven = proof === 'certificate' || (proof === 'password' && user?.isOpen === false);
   const address = node.connections.find(connection)?.address ?? '';
   if (!isProven && address !== HTTP_ADDRESS && !isLoopbackAddress(address)) {
-    node.connections.logins.gate.report(login, 'forbidden', 'member');
+    node.connections.logins.gate.forbid(login, {
+      denial: 'command',
+      command: 'member',
+      name: null,
+    });
     return { code: 'FORBIDDEN', text: 'NOPERM Without a login, members change only on loopback' };
   }
   if (changed === 'group-settings') return words;

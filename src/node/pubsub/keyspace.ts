@@ -1,5 +1,6 @@
 /** The subscriptions that keyspace notifications can reach. Without one, the stores make none. */
-import { ACCESS, RIGHT, type Rights, splitPattern } from '../../core/access/rights.ts';
+import { mayRead } from '../../core/access/check.ts';
+import { ACCESS, type Rights, splitPattern } from '../../core/access/rights.ts';
 import type { Published } from '../../core/commands/publish.ts';
 import { TOPIC } from '../../core/protocol/resp/pubsub.ts';
 import type { Topic } from './topics.ts';
@@ -16,5 +17,5 @@ export function mayGetNotifications({ kind, name }: Topic): boolean {
 export function maySee(rights: Rights, { about }: Published): boolean {
   if (about === null || rights.isAll) return true;
   const { database, key } = about;
-  return rights.has(RIGHT.READ) && rights.allowsKey(ACCESS.READ, database, key, 0, key.length);
+  return mayRead(rights) && rights.allowsKey(ACCESS.READ, database, key, 0, key.length);
 }

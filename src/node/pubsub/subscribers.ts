@@ -11,8 +11,12 @@ import {
   type TopicKind,
   writeConfirmation,
 } from '../../core/protocol/resp/pubsub.ts';
+import { mayRun } from '../../core/protocol/resp/table.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import { bytesOf, type Topic, Topics } from './topics.ts';
+
+/** By TOPIC. */
+const SUBSCRIBING = ['subscribe', 'psubscribe', 'ssubscribe'] as const;
 
 /** One connection may use this part of the node's memory for subscriptions. */
 const CONNECTIONS_AT_LIMIT = 4;
@@ -138,8 +142,9 @@ export class Subscribers {
     if (rights === subscriber.rights) return;
     subscriber.rights = rights;
     for (const kind of rights.isAll ? [] : TOPIC_KINDS) {
+      const maySubscribe = mayRun(rights, SUBSCRIBING[kind]);
       for (const name of subscriber.names[kind]!) {
-        if (allowsName(rights, name, kind === TOPIC.PATTERN)) continue;
+        if (maySubscribe && allowsName(rights, name, kind === TOPIC.PATTERN)) continue;
         this.close(subscriber, 'rights');
         return;
       }

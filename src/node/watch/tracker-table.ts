@@ -7,7 +7,8 @@
  * 3. A script's keys are registered with its reply. One that has changed since the script was sent
  *    is invalidated at once.
  */
-import { ACCESS, RIGHT } from '../../core/access/rights.ts';
+import { mayRead } from '../../core/access/check.ts';
+import { ACCESS } from '../../core/access/rights.ts';
 import { type Budget, WORK } from '../../core/budget.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import type { Observer } from '../../core/protocol/resp/watching.ts';
@@ -201,7 +202,7 @@ export class Trackers {
     const { database, bytes, keyAt, keyBytes, revision } = this.#record;
     const { rights } = tracker.observer.login;
     this.#work += INVALIDATION_WORK;
-    if (!rights.has(RIGHT.READ)) return false;
+    if (!mayRead(rights)) return false;
     if (!rights.allowsKey(ACCESS.READ, database, bytes, keyAt, keyBytes)) return false;
     this.#key ??= latin1(this.#record.key);
     this.#invalidate(tracker, this.#key, revision);

@@ -1,5 +1,5 @@
 /** The daemon's access port, and logins over HTTP with the same passwords. */
-import type { AccessEvent, PasswordJob } from '../../core/access/events.ts';
+import type { PasswordJob } from '../../core/access/events.ts';
 import { LOCAL_ADMIN, type User } from '../../core/access/users.ts';
 import { type Gate, PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';
 import type { AccessPort, PasswordEvent } from '../../ports/access.ts';
@@ -45,9 +45,13 @@ export class AccessHost extends Audit implements AccessPort {
   }
 
   /** Counts and logs a refusal that did not pass through the node. */
-  refused(kind: AccessEvent['kind'], user: string, what: string, address: string): void {
-    this.#options.gate().counts[kind]++;
+  refused(kind: 'login-failed' | 'forbidden', user: string, what: string, address: string): void {
+    const { counts, refusals } = this.#options.gate();
+    counts[kind]++;
     this.report({ kind, user, what }, address);
+    const client = `addr=${address} lib-name=http`;
+    if (kind === 'login-failed') refusals.addLogin(user, client);
+    else refusals.add({ reason: 'command', context: 'toplevel', object: what, user }, client);
   }
 
   /** A login outside the node's protocols. It is slowed and logged in the same way. */

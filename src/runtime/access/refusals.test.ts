@@ -157,6 +157,43 @@ describe.each(TLS_NETS.slice(0, 2))('on the $name net', ({ open }) => {
     expect((await client.scan({ pattern: 'app:*' }).next()).done).toBe(false);
   });
 
+  test('a denied command in a native operation, a step or a CALL, and only that one', async () => {
+    const client = library({ user: 'named', password: 'pw' });
+    const key = 'named';
+    const calls = {
+      get: () => client.get(key),
+      set: () => client.compareAndSwap(key, '1', '2'),
+      del: () => client.delete(key),
+      incrby: () => client.increment(key, 1),
+      append: () => client.append(key, '1'),
+      expire: () => client.transaction([], [{ op: 'expire', key, ttlMs: 60_000 }]),
+      scan: () => client.scan().next(),
+      dbsize: () => client.count(),
+      hlen: () => client.call(['HLEN', 'no-hash']),
+    };
+    for (const [name, call] of Object.entries(calls)) {
+      await admin(`ACL SETUSER named on nopass ~* &* +@all -${name}`);
+      await expect(call(), name).rejects.toMatchObject({ code: 'FORBIDDEN' });
+      await admin(`ACL SETUSER named -@all +${name}`);
+      await call();
+    }
+    await admin('ACL SETUSER named +@all -flushall');
+    const flush = client.transaction([], [{ op: 'flushAll' }]);
+    await expect(flush).rejects.toMatchObject({ code: 'FORBIDDEN' });
+    const script = client.call(['EVAL', "return redis.call('flushall')", '0']);
+    await expect(script).rejects.toThrow('ACL failure in script');
+    expect(await admin('ACL LOG 2')).toMatch(/lua\r\n.*flushall.*toplevel\r\n.*flushall/s);
+  });
+
+  test('a denied MGET on a connection whose GETs the helper could answer', async () => {
+    await admin('ACL SETUSER getter on nopass ~* +get');
+    const ask = await logIn('getter');
+    for (let n = 0; n < 20; n++) {
+      expect([await ask('GET none'), await ask('GET none')]).toEqual(['$-1', '$-1']);
+      expect(await ask('MGET none')).toMatch(/^-NOPERM .* 'mget' command/);
+    }
+  });
+
   test('what would show or change keys without naming them', async () => {
     await admin('ACL SETUSER half on nopass ~app:* %RW2~* +@all');
     const ask = await logIn('half');
@@ -227,6 +264,7 @@ describe.each(TLS_NETS.slice(0, 2))('on the $name net', ({ open }) => {
     await logIn('app', 'very-secret');
     await library({ user: 'app', password: 'very-secret' }).get('app:k');
     replies.push(await admin('SLOWLOG GET -1'), await admin('ACL LIST'));
+    expect(await admin('ACL LOG 128')).not.toContain('very-secret');
     expect(replies[0]).toMatch(/^-ERR Error in ACL SETUSER modifier 1: Syntax error/);
     await log.says('access.change-requested', 'user admin asks for: ACL SETUSER app #(redacted)');
     expect(JSON.stringify([replies, log.lines])).not.toContain('very-secret');

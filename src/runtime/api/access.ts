@@ -1,7 +1,9 @@
 /** Who may use which route. callers.ts finds the user, and origins.ts has the rules for browsers. */
 import type { IncomingMessage } from 'node:http';
 import type { Failure } from '../../base/errors.ts';
-import { ACCESS, EVERY_DATABASE, RIGHT, type Rights } from '../../core/access/rights.ts';
+import { RIGHT } from '../../core/access/categories.ts';
+import { ACCESS, EVERY_DATABASE, type Rights } from '../../core/access/rights.ts';
+import { mayRun } from '../../core/protocol/resp/table.ts';
 import { securityOf } from '../tls/http.ts';
 import { type Answer, refusal, withHeaders } from './answer.ts';
 import { type Caller, type Callers, isProven } from './callers.ts';
@@ -21,7 +23,7 @@ export interface Rule {
    * user       any user, so `default` while it is on
    * keys       the same, from an allowed origin; the node then checks the user's rights
    * logs       an admin who may see all keys and channels, from an allowed origin
-   * settings   an admin
+   * settings   an admin who may run CONFIG SET
    * members    an admin, from an allowed origin
    * backup     a user with the right backup, or an admin who may read all keys, from an allowed origin
    * peer       only another node
@@ -68,6 +70,10 @@ export class Gate {
       if (mayBackUp(rights)) return caller;
       this.#callers.forbid(request, caller, needs);
       return refusal(403, 'FORBIDDEN', `backups need the right backup, which ${name} lacks`);
+    }
+    if (needs === 'settings' && rights.has(RIGHT.ADMIN) && !mayRun(rights, 'config|set')) {
+      this.#callers.forbid(request, caller, needs);
+      return refusal(403, 'FORBIDDEN', `settings need the command config|set, which ${name} lacks`);
     }
     if (rights.has(RIGHT.ADMIN) && (needs !== 'logs' || rights.seesEverything)) return caller;
     this.#callers.forbid(request, caller, needs);

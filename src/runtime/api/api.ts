@@ -249,6 +249,7 @@ function keyRoutes(keys: Keys, links: Links): Route[] {
   const opened = (exchange: Exchange, caller: Caller | null): KeyExchange => ({
     ...exchange,
     link: links.of(caller!),
+    rights: caller!.user.rights,
     isAllowed: caller!.isValid,
   });
   const by =

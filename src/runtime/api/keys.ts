@@ -17,6 +17,8 @@ import { errorRow, isErrorCode } from '../../base/errors.ts';
 import { EXIT, type ExitStatus } from '../../base/exit.ts';
 import { AccessError } from '../../client/access.ts';
 import type { Link } from '../../client/link.ts';
+import type { Rights } from '../../core/access/rights.ts';
+import { mayRun } from '../../core/protocol/resp/table.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { type Answer, json, LOGIN_ENDED, MISSING, refusal, withHeaders } from './answer.ts';
@@ -45,6 +47,7 @@ const STATUS_OF_EXIT: ReadonlyMap<ExitStatus, number> = new Map([
 
 export interface KeyExchange extends Exchange {
   readonly link: Link;
+  readonly rights: Rights;
   /** Whether the caller's login still holds. An upload may take long. */
   readonly isAllowed: () => boolean;
 }
@@ -91,12 +94,12 @@ export class Keys {
 }
 
 export async function oneKey(exchange: KeyExchange, db: number): Promise<Answer> {
-  const { request, rest, search, link } = exchange;
+  const { request, rest, search } = exchange;
   // Browsers and curl remove `.` and `..` from a path, so a key may also be a parameter.
   const key = rest === '' ? bytesParameter(search, 'key') : decodeKey(rest);
   if (key === null) return refusal(400, 'MALFORMED', 'name a key, or list keys at /api/v1/keys');
   const isReading = request.method === 'GET' || request.method === 'HEAD';
-  return await (isReading ? read(db, key, link) : change(db, key, exchange));
+  return await (isReading ? read(db, key, exchange) : change(db, key, exchange));
 }
 
 export async function listKeys({ query, search, link }: KeyExchange, db: number): Promise<Answer> {
@@ -109,15 +112,10 @@ export async function listKeys({ query, search, link }: KeyExchange, db: number)
   return json(200, { keys: page.keys.map(encodeKey), cursor: next } satisfies KeyPage);
 }
 
-async function read(db: number, key: Uint8Array, link: Link): Promise<Answer> {
-  const { results } = await link.client.transaction(
-    [],
-    [
-      { op: 'get', key },
-      { op: 'ttl', key },
-    ],
-    { db },
-  );
+async function read(db: number, key: Uint8Array, { link, rights }: KeyExchange): Promise<Answer> {
+  const reads: Command[] = [{ op: 'get', key }];
+  if (mayRun(rights, 'ttl')) reads.push({ op: 'ttl', key });
+  const { results } = await link.client.transaction([], reads, { db });
   const [entry, ttl] = results;
   if (entry?.type) return refusal(409, 'WRONG_TYPE', `the key holds a ${entry.type}`);
   if (!entry?.value) return MISSING;

@@ -1,7 +1,8 @@
 /** /api/v1/login for the dashboard, and /api/v1/peer/, where nodes share logins. */
 
 import { type Fields, fieldsIn } from '../../base/json.ts';
-import { EVERY_DATABASE, RIGHT } from '../../core/access/rights.ts';
+import { RIGHT } from '../../core/access/categories.ts';
+import { EVERY_DATABASE } from '../../core/access/rights.ts';
 import type { User } from '../../core/access/users.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import type { DaemonLog } from '../log/log.ts';

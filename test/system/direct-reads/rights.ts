@@ -19,6 +19,7 @@ const GRANT = ['ACL', 'SETUSER', 'shop', 'reset', 'on', 'nopass', '~shop:*', '+@
 const REVOCATIONS = [
   ['ACL', 'SETUSER', 'shop', 'resetkeys', '~other:*'],
   ['ACL', 'SETUSER', 'shop', '-@read'],
+  ['ACL', 'SETUSER', 'shop', '-get'],
   ['ACL', 'SETUSER', 'shop', 'off'],
   ['ACL', 'DELUSER', 'shop'],
 ];

@@ -3,7 +3,7 @@
  *
  *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-collections] [import-setups]
  *                              [lua] [exporter] [haproxy] [logins] [programs] [changes] [mixed] [valkey]
- *                              [import-fields] [dumps] [rdb-files] [missing] [failover]
+ *                              [import-fields] [dumps] [rdb-files] [missing] [failover] [rights]
  *                              [--seed N] [--commands N] [--level N] [--nodes 1|3] [--groups N]
  *
  * The differential test sends that many commands at the given level. Without one it sends them at
@@ -40,6 +40,7 @@ import { mixedDifferential } from './mixed.ts';
 import { programs } from './programs.ts';
 import { pubSubDifferential } from './pubsub-differential.ts';
 import { rdbFiles } from './rdb-files.ts';
+import { rightsDifferential } from './rights.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -122,6 +123,7 @@ const PARTS = new Map<string, () => Promise<string>>([
   ['changes', () => shared().then((it) => changesDifferential(it, seed, commands / PER_CHANGE))],
   ['lua', () => shared().then((it) => luaDifferential(it, seed, commands * SCRIPTS_PER_COMMAND))],
   ['mixed', mixed],
+  ['rights', () => shared().then((it) => rightsDifferential(it, seed, commands))],
   ['missing', () => shared().then(missingCommands)],
   ['dumps', () => shared().then((it) => dumps(it, seed, commands / PER_DUMP))],
   ['rdb-files', () => shared().then((it) => rdbFiles(it, folder, seed, commands / PER_FILE_KEY))],
@@ -154,6 +156,7 @@ const USE_REFERENCE = [
   'lua',
   'mixed',
   'missing',
+  'rights',
   'dumps',
   'rdb-files',
 ];

@@ -153,3 +153,12 @@ export const RIGHTS: ReadonlyMap<string, 'keys' | 'writes'> = new Map([
   ['~{a}0 ~{a}1 ~{k}0 ~{k}1 +@all', 'keys'],
   ['~* +@read +@scripting', 'writes'],
 ]);
+
+/** Rights with rules about single commands, which need feature level 5. SPIN needs TIME. */
+export const NAMING_RIGHTS = '~* &* +@all -@hash +hget -set -del -echo -pubsub +pubsub|numpat';
+
+/** `name` is in lower case, and a subcommand is `pubsub|numsub`. */
+export function isDeniedByName(name: string): boolean {
+  if (name === 'hget' || name === 'pubsub|numpat') return false;
+  return /^(h|pubsub\|)/.test(name) || ['set', 'del', 'echo'].includes(name);
+}

@@ -14,7 +14,7 @@ import {
   upper,
 } from '../words/row.ts';
 import { aboutNodes } from './about-nodes.ts';
-import { FAMILY, type Known, Returned, RIGHTS } from './family.ts';
+import { FAMILY, isDeniedByName, type Known, NAMING_RIGHTS, Returned, RIGHTS } from './family.ts';
 import { flushScripts, keep, sourceOf } from './library.ts';
 
 /** A command on keys, as the table of the reference has it. */
@@ -61,7 +61,14 @@ function compiled(draft: Draft, source: string): Known {
   return known;
 }
 
+function checkName(draft: Draft, name: string): void {
+  if (draft.request.rights === NAMING_RIGHTS && isDeniedByName(name)) {
+    fail(`ACL failure in script: No permissions to run the '${name}' command`);
+  }
+}
+
 function checkAllowed(draft: Draft, { name, isWrite }: Found, words: readonly string[]): void {
+  checkName(draft, name.toLowerCase());
   const keys = keysIn(words, draft.level);
   const isOnAll = ON_ALL_KEYS.includes(name);
   const forbidden = RIGHTS.get(draft.request.rights);
@@ -103,6 +110,7 @@ function caller(draft: Draft, find: Find, isReadOnly: boolean) {
       const isDenied = words[0] === 'PUBSUB' && RIGHTS.get(draft.request.rights) === 'writes';
       const name = `pubsub|${words[1]!.toLowerCase()}`;
       if (isDenied) fail(`ACL failure in script: No permissions to run the '${name}' command`);
+      if (words[0] === 'PUBSUB') checkName(draft, name);
       return about;
     }
     const found = find(words, draft.level);

@@ -9,12 +9,12 @@
  * 4. Plain GET and SET skip the table. Most other commands on keys go straight into their row.
  */
 
-import { ACCESS, RIGHT } from '../../access/rights.ts';
+import { ACCESS } from '../../access/rights.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import { isPlainGetOrSet } from '../../commands/frequent.ts';
 import { error, OK, REPLIES, type Reply, refusal, VALUE } from '../../commands/replies.ts';
 import { CARRIES_AUTHOR, CARRIES_RIGHTS, COMMAND, hasFlag, lastKey } from '../../commands/row.ts';
-import { hasLongKey, storeCommand } from '../../commands/table.ts';
+import { hasLongKey, storeCommand, storeCommandNamed } from '../../commands/table.ts';
 import { COMMANDS_LEVEL, LEVEL_5 } from '../../settings.ts';
 import { CONDITION, EXPIRY, TX, TX_BYTES_MAX, TX_COMMAND_BYTES } from '../../transaction.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
@@ -51,6 +51,8 @@ const NOT_PLAIN =
   COMMAND.AUDITED;
 const WRITING_SCRIPT = COMMAND.SCRIPT | COMMAND.WRITES;
 
+const GET = storeCommandNamed('get');
+const SET = storeCommandNamed('set');
 const PLAIN_GET: Shown = { name: 'get', flags: 0 };
 const PLAIN_SET: Shown = { name: 'set', flags: 0 };
 
@@ -188,7 +190,7 @@ function tryGetOrSet(state: RespState, out: ProtocolOut): boolean {
   const { rights } = state.login;
   if (!rights.isAll) {
     const access = isGet ? ACCESS.READ : ACCESS.WRITE;
-    if (!rights.has(isGet ? RIGHT.READ : RIGHT.WRITE)) return false;
+    if (!rights.allows(isGet ? GET : SET)) return false;
     if (!rights.allowsKey(access, state.database, source, at[1]!, bytes[1]!)) return false;
   }
   frame.command = isGet ? REQUEST.GET : REQUEST.PUT;

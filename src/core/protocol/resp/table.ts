@@ -1,11 +1,15 @@
 /** The table of all commands: those on keys, and those that a node answers. */
+
+import { parentOf, RIGHT } from '../../access/categories.ts';
+import type { Rights } from '../../access/rights.ts';
 import type { Arguments } from '../../commands/arguments.ts';
 import { type CommandIndex, hasArity, indexByLevel } from '../../commands/lookup.ts';
 import { error, type Reply, refusal, wrongArity } from '../../commands/replies.ts';
 import { COMMAND, hasFlag, hasKeys } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
 import { FEATURE_LEVEL_MAX } from '../../settings.ts';
-import { ACL_COMMANDS } from './commands/acl.ts';
+import { ABSENT_COMMANDS } from './absent.ts';
+import { ACL_COMMANDS, aclCommandsOfLevel5, EARLIER_ACL_COMMANDS } from './commands/acl.ts';
 import { CHANGES_COMMANDS } from './commands/changes.ts';
 import { CLIENT_COMMANDS } from './commands/clients.ts';
 import { CLUSTER_COMMANDS } from './commands/cluster.ts';
@@ -45,14 +49,30 @@ export const COMMANDS: readonly AnyCommand[] = [
   ...LATENCY_COMMANDS,
   ...SUBSCRIBE_COMMANDS,
   ...ACL_COMMANDS,
+  ...aclCommandsOfLevel5(() => indexAt(FEATURE_LEVEL_MAX)),
   ...LOCAL_MEMBER_COMMANDS,
   ...describingCommands((level) => indexAt(level)),
 ];
 
 const indexAt: (level: number) => CommandIndex<Answer> = indexByLevel(
-  [...COMMANDS, ...EARLIER_COMMANDS],
+  [...COMMANDS, ...EARLIER_COMMANDS, ...EARLIER_ACL_COMMANDS],
   helpCommands,
 );
+
+const BY_NAME = new Map(indexAt(FEATURE_LEVEL_MAX).commands.map((row) => [row.name, row]));
+const NAMES = new Set(
+  [...BY_NAME.keys(), ...ABSENT_COMMANDS].flatMap((name) => [name, parentOf(name)]),
+);
+
+/** Whether a rule can name it. */
+export const isCommandName = (name: string): boolean => NAMES.has(name);
+
+/** For what does a command's job in another way. The row must exist. */
+export const mayRun = (rights: Rights, name: string): boolean => rights.allows(BY_NAME.get(name)!);
+
+/** For lists of users. One who may change users can give itself every right. */
+export const actsAsAdmin = (rights: Rights): boolean =>
+  rights.has(RIGHT.ADMIN) || mayRun(rights, 'acl|setuser');
 
 /** A command without keys, such as CONFIG GET, goes through all its words in one turn. */
 const KEYLESS_WORDS_MAX = 65_536;

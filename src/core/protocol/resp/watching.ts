@@ -1,6 +1,8 @@
 /** What CHANGES and CLIENT TRACKING ask of the node (node/watch), and cursors as text. */
-import { ACCESS, RIGHT, type Rights } from '../../access/rights.ts';
+import type { Named } from '../../access/categories.ts';
+import { ACCESS, type Rights } from '../../access/rights.ts';
 import { latin1Bytes } from '../../commands/arguments.ts';
+import { READS } from '../../commands/row.ts';
 import { GROUPS_MAX } from '../../settings.ts';
 
 export const WATCH_ID_BYTES_MAX = 64;
@@ -39,8 +41,10 @@ export interface WatchRequest extends Scope {
   readonly hasValues: boolean;
 }
 
+const WATCH: Named = { name: 'changes|watch', flags: READS, group: 'generic' };
+
 export function allowsScope(rights: Rights, { database, name, isPrefix }: Scope): boolean {
-  if (!rights.has(RIGHT.READ)) return false;
+  if (!rights.allows(WATCH)) return false;
   if (isPrefix) return rights.allowsKeys(ACCESS.READ, database, name);
   return rights.allowsKey(ACCESS.READ, database, latin1Bytes(name), 0, name.length);
 }

@@ -75,9 +75,9 @@ const CALLABLE: readonly Callable[] = [
   ...translated<Translate>('connection', 0, [
     ['PING', -1, LOCAL, NO_KEY, ping, ''],
     ['ECHO', 2, LOCAL, NO_KEY, echo, ''],
-    ['TIME', 1, LOCAL, NO_KEY, time, ''],
     ['SELECT', 2, LOCAL, NO_KEY, select, ''],
   ]),
+  ...translated<Translate>('server', 0, [['TIME', 1, LOCAL, NO_KEY, time, '']]),
 ];
 
 const indexAt = indexByLevel(CALLABLE, releasedRows);

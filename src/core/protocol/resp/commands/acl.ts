@@ -1,10 +1,29 @@
 /** The ACL commands that a node answers. Those on the users are in commands/users.ts. */
+import { CATEGORY_NAMES, CLASS_CATEGORIES, rulingCategories } from '../../../access/categories.ts';
+import { type Denied, explainDenial } from '../../../access/check.ts';
+import type { RefusalEntry } from '../../../access/refusal-log.ts';
 import { EVERY_DATABASE } from '../../../access/rights.ts';
-import { CATEGORY_NAMES } from '../../../access/rules.ts';
-import { error, OK } from '../../../commands/replies.ts';
-import { LOCAL, NO_KEY } from '../../../commands/row.ts';
-import { ADMIN, type Answer, localCommands } from '../local.ts';
+import { Arguments } from '../../../commands/arguments.ts';
+import { type CommandIndex, hasArity } from '../../../commands/lookup.ts';
+import { error, NOT_AN_INTEGER, OK, type Reply, wrongArity } from '../../../commands/replies.ts';
+import { hasFlag, LOCAL, NO_KEY, SLOW, translated } from '../../../commands/row.ts';
+import type { RespWriter } from '../../../commands/writer.ts';
+import { LEVEL_5 } from '../../../settings.ts';
+import {
+  ADMIN,
+  type Answer,
+  type AnyCommand,
+  BEFORE_LOGIN,
+  inOrder,
+  localCommands,
+  REVEALS,
+  SECRET,
+  wrongSubcommand,
+} from '../local.ts';
 
+type IndexOf = () => CommandIndex<Answer>;
+
+const LOG_COUNT_DEFAULT = 10;
 const NO_LOGIN = error('NOAUTH Authentication required.');
 
 const whoami: Answer = (_, { login: { user } }) =>
@@ -26,15 +45,108 @@ const readable: Answer = (_, { login: { user } }) => {
   };
 };
 
-const categories: Answer = () => (out) => {
-  out.array(CATEGORY_NAMES.length);
-  for (const name of CATEGORY_NAMES) out.string(name);
+const listOf =
+  (names: readonly string[]): Reply =>
+  (out) => {
+    out.array(names.length);
+    for (const name of names) out.string(name);
+  };
+
+const categories =
+  (index: IndexOf): Answer =>
+  ({ args }) => {
+    if (args.count === 2) return listOf(CATEGORY_NAMES);
+    if (args.count > 3) return wrongSubcommand(args, 'ACL');
+    const category = args.quoted(2).toLowerCase();
+    if (!CATEGORY_NAMES.includes(category))
+      return error(`ERR Unknown category '${args.quoted(2)}'`);
+    const rows = index().commands.filter((row) => rulingCategories(row).includes(category));
+    return listOf(rows.map(({ name }) => name));
+  };
+
+function lackedRight({ denial, command, name }: Denied): string {
+  if (denial === 'command') return `run the '${command}' command`;
+  if (denial === 'listing') return `access all the keys that '${command}' can reach`;
+  return `access the '${name}' ${denial}`;
+}
+
+const dryRun =
+  (index: IndexOf): Answer =>
+  ({ args, gate }, { database }) => {
+    const user = gate.users.find(args.quoted(2, 256));
+    if (user === null) return error(`ERR User '${args.quoted(2)}' not found`);
+    const words = Arguments.of(Array.from({ length: args.count - 3 }, (_, n) => args.view(n + 3)));
+    const command = index().find(words);
+    if (command === null) {
+      const lacksSubcommand = words.count === 1 && index().entry(words, 0) !== null;
+      if (lacksSubcommand) return wrongArity(words.quoted(0).toLowerCase());
+      return error(`ERR Command '${words.quoted(0)}' not found`);
+    }
+    if (!hasArity(command, words)) return wrongArity(command.name);
+    const denied = explainDenial(user.rights, command, words, database);
+    if (denied === null || hasFlag(command, BEFORE_LOGIN)) return OK;
+    return (out) => out.string(`User ${user.name} has no permissions to ${lackedRight(denied)}`);
+  };
+
+function writeRefusal(out: RespWriter, entry: RefusalEntry, wallMs: number): void {
+  const { reason, context, object, user: username } = entry;
+  const writeNumber = (name: string, value: number): void => {
+    out.string(name);
+    out.integer(Math.floor(value));
+  };
+  out.map(10);
+  writeNumber('count', entry.count);
+  for (const text of Object.entries({ reason, context, object, username }).flat()) out.string(text);
+  out.string('age-seconds');
+  out.double(`${Math.max(0, Math.round(wallMs - entry.updatedMs)) / 1000}`);
+  out.string('client-info');
+  out.string(entry.client);
+  writeNumber('entry-id', entry.id);
+  writeNumber('timestamp-created', entry.createdMs);
+  writeNumber('timestamp-last-updated', entry.updatedMs);
+}
+
+const log: Answer = (call) => {
+  const { args } = call;
+  const { entries, witness } = call.gate.refusals;
+  if (args.count > 3) return wrongSubcommand(args, 'ACL');
+  if (args.count === 3 && args.is(2, 'RESET')) {
+    return inOrder(call, (out, rows) => {
+      entries.length = 0;
+      OK(out, rows);
+    });
+  }
+  const count = args.count === 3 ? args.integer(2) : LOG_COUNT_DEFAULT;
+  if (count === null) return NOT_AN_INTEGER;
+  return inOrder(call, (out) => {
+    const newest = entries.slice(Math.max(0, entries.length - count)).reverse();
+    out.array(newest.length);
+    for (const entry of newest) writeRefusal(out, entry, witness.wallMs());
+  });
 };
 
 // biome-ignore format: a table
 export const ACL_COMMANDS = localCommands('server', [
   ['ACL|WHOAMI', 2, LOCAL, NO_KEY, whoami, "Returns the connection's user"],
   ['ACL|READABLE', 2, LOCAL, NO_KEY, readable, 'Lists the keys and prefixes that the user may read'],
-  ['ACL|CAT', 2, LOCAL, NO_KEY, categories, 'Lists the categories that rules can name'],
   ['ACL|SAVE', 2, LOCAL | ADMIN, NO_KEY, () => OK, 'Succeeds: users are always saved'],
+]);
+
+/** `index` is asked only when a command runs, because it holds these rows too. */
+// biome-ignore format: a table
+export const aclCommandsOfLevel5 = (index: IndexOf): readonly AnyCommand[] =>
+  translated<Answer>('server', LEVEL_5, [
+    ['ACL|CAT [category]', -2, LOCAL | SLOW, NO_KEY, categories(index),
+      'Lists the categories, or the commands that a rule about one reaches'],
+    ['ACL|DRYRUN username command [argument ...]', -4, LOCAL | ADMIN | SECRET, NO_KEY, dryRun(index),
+      'Says whether a user may run a command'],
+    ['ACL|LOG [count | RESET]', -2, LOCAL | ADMIN | REVEALS | SLOW, NO_KEY, log,
+      'Returns the newest logins and commands that this node has refused'],
+  ]);
+
+/** As feature level 4 has it. */
+// biome-ignore format: a table
+export const EARLIER_ACL_COMMANDS = localCommands('server', [
+  ['ACL|CAT', 2, LOCAL, NO_KEY, () => listOf([...CLASS_CATEGORIES.keys()]),
+    'Lists the categories that rules can name'],
 ]);

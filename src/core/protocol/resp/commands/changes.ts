@@ -47,7 +47,8 @@ const watch: Answer = (call, state) => {
   const { gate, server } = call;
   if (!allowsScope(state.login.rights, request)) {
     const denial = request.isPrefix ? 'listing' : 'key';
-    return refuse(call, gate.judge(state.login, denial, 'changes|watch')!);
+    const command = 'changes|watch';
+    return refuse(call, gate.judge(state.login, { denial, command, name: null }, command)!);
   }
   // It begins once the earlier replies are written.
   return (out, rows) => (server.watching.watch(state, request) ? OK : ID_IN_USE)(out, rows);

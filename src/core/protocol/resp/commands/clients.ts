@@ -59,7 +59,7 @@ export function redirectOf(tracking: Tracking | null, { idOffset }: Clients): nu
 }
 
 /** Redis' fields in Redis' order, without those that describe its sockets and buffers. */
-function describe(client: ClientStatus, activity: Activity): string {
+export function describe(client: ClientStatus, activity: Activity): string {
   const { resp, etcd } = client;
   const method = etcd?.method ? `etcd|${etcd.method.toLowerCase()}` : null;
   const fields = {

@@ -1,5 +1,6 @@
 /** COMMAND describes the table. All that it says is derived from the rows. */
 import { Glob } from '../../../../base/glob.ts';
+import { categoriesOf, isFast } from '../../../access/categories.ts';
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { type CommandIndex, type Entry, hasArity } from '../../../commands/lookup.ts';
 import { error, SYNTAX_ERROR } from '../../../commands/replies.ts';
@@ -26,16 +27,6 @@ type Described = Omit<AnyCommand, 'level' | 'translate' | 'run' | keyof Traits>;
 /** Bounds the reply. Later names are ignored. */
 const NAMED_MAX = 1024;
 
-/** The ACL categories that are not called like their group. */
-const GROUP_CATEGORIES: Readonly<Record<string, string | null>> = {
-  generic: 'keyspace',
-  index: 'keyspace',
-  lease: 'keyspace',
-  transactions: 'transaction',
-  'sorted-set': 'sortedset',
-  server: null,
-};
-
 const everyEntry = ({ entries }: Index): Entry<Answer>[] =>
   entries.flatMap((entry) => [entry, ...entry.subcommands]);
 
@@ -57,13 +48,6 @@ function named(index: Index, args: Arguments): (Entry<Answer> | null)[] {
 const namesOf = (facts: Readonly<Record<string, unknown>>): string[] =>
   Object.keys(facts).filter((name) => facts[name]);
 
-/** Its words are few, and name at most one key. */
-const isFast = ({ flags, arity, keys, group }: Described): boolean =>
-  group !== 'scripting' &&
-  (flags & (ADMIN | COMMAND.SPANS_KEYS | COMMAND.EXPANDS | COMMAND.BLOCKS)) === 0 &&
-  arity > 0 &&
-  keys[0] === keys[1];
-
 /** PUBLISH goes through the log, but Redis does not call it a write. */
 const shownFlags = ({ flags }: Described): number =>
   (flags & COMMAND.PUBLISHES) === 0 ? flags : flags & ~COMMAND.WRITES;
@@ -84,27 +68,6 @@ function flagsOf(command: Described): string[] {
     no_mandatory_keys: flags & COMMAND.SCRIPT,
     movablekeys: command.keys.length > 3,
   });
-}
-
-function categoriesOf(command: Described): string[] {
-  const { group, arity } = command;
-  if (group === 'scripting') return ['@slow', '@scripting'];
-  const flags = shownFlags(command);
-  const own = group in GROUP_CATEGORIES ? GROUP_CATEGORIES[group]! : group;
-  const spansKeys = (flags & COMMAND.SPANS_KEYS) !== 0;
-  const categories = namesOf({
-    keyspace: spansKeys || own === 'keyspace',
-    read: flags & COMMAND.READS,
-    write: flags & COMMAND.WRITES,
-    ...(own === null || own === 'keyspace' ? {} : { [own]: true }),
-    admin: flags & ADMIN,
-    fast: isFast(command),
-    slow: !isFast(command),
-    blocking: flags & COMMAND.BLOCKS,
-    // It changes all keys, or reads them without a count: FLUSHDB, FLUSHALL and KEYS.
-    dangerous: flags & ADMIN || (spansKeys && (flags & COMMAND.WRITES || arity > 1)),
-  });
-  return categories.map((name) => `@${name}`);
 }
 
 /** A row does not tell its keys apart, so each gets the most that the command may do. */
@@ -161,7 +124,10 @@ function writeInfo(out: RespWriter, entry: Entry<Answer>): void {
   out.integer(command.arity);
   writeStatuses(out, flagsOf(command));
   for (let n = 0; n < 3; n++) out.integer(command.keys[0] === 0 ? 0 : (command.keys[n] as number));
-  writeStatuses(out, categoriesOf(command));
+  writeStatuses(
+    out,
+    categoriesOf(command).map((name) => `@${name}`),
+  );
   // Tips are for clients of a Redis Cluster.
   out.set(0);
   writeKeySpecifications(out, command);
@@ -212,7 +178,7 @@ function listFilter(args: Arguments): ((command: Described) => boolean) | null {
   if (args.count !== 5 || !args.is(2, 'FILTERBY')) return null;
   const value = args.quoted(4).toLowerCase();
   if (args.is(3, 'MODULE')) return () => false;
-  if (args.is(3, 'ACLCAT')) return (command) => categoriesOf(command).includes(`@${value}`);
+  if (args.is(3, 'ACLCAT')) return (command) => categoriesOf(command).includes(value);
   if (!args.is(3, 'PATTERN')) return null;
   const glob = new Glob(latin1Bytes(value));
   return ({ name }) => glob.matches(latin1Bytes(name), 0, name.length);

@@ -27,7 +27,8 @@ export function startListing(call: Call, state: RespState): Reply {
 export function continueListing(call: Call, state: RespState, listing: Listing): Reply {
   if (!allowsListing(state.login.rights, state.database, listing.pattern)) {
     state.listing = null;
-    return refuse(call, call.gate.judge(state.login, 'listing', 'keys')!);
+    const denied = { denial: 'listing', command: 'keys', name: null } as const;
+    return refuse(call, call.gate.judge(state.login, denied, 'keys')!);
   }
   addScan(call, listing.cursor, LISTING_PAGE_KEYS, listing.pattern);
   call.blocks = true;

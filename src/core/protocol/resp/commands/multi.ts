@@ -128,11 +128,12 @@ const exec: Answer = (call, state) => {
   if (watched?.isBroken === true) return WATCH_FAILED;
   call.blocks = queue.hasLocal;
   call.isExec = true;
-  return counted(call, queue, sendQueue(call, queue, watched));
+  return counted(call, state, queue, sendQueue(call, queue, watched));
 };
 
 /** Counts the queued commands and their errors, if they ran. */
-function counted({ activity: { counts } }: Call, { numbers }: Queue, reply: Reply): Reply {
+function counted(call: Call, { login }: RespState, { numbers }: Queue, reply: Reply): Reply {
+  const { counts } = call.activity;
   return (out, rows) => {
     const { arena } = out;
     const before = arena.pendingBytes;
@@ -147,6 +148,7 @@ function counted({ activity: { counts } }: Call, { numbers }: Queue, reply: Repl
       counts.commands[number]!.calls++;
       const word = errorWord(arena.bytes, written.at);
       if (word !== null) counts.noteError(number, word, false);
+      if (word === 'ERR') call.gate.refusals.addFromReply(arena.bytes, written.at, login);
       written.skipReply();
     }
   };

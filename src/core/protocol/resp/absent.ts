@@ -1,0 +1,28 @@
+/**
+ * Commands of Redis 7.2 that may be missing here. An ACL file often denies them, so a rule can name
+ * them. Any other unknown name is refused, because a mistyped denial would protect nothing.
+ */
+const COMMANDS =
+  'asking bgrewriteaof bgsave debug failover lastsave lolwut migrate pfdebug pfselftest psync ' +
+  'replconf replicaof save shutdown slaveof sync';
+
+const SUBCOMMANDS = {
+  acl: 'genpass load',
+  client: 'no-touch pause unpause',
+  cluster:
+    'addslots addslotsrange bumpepoch count-failure-reports countkeysinslot delslots ' +
+    'delslotsrange failover flushslots forget getkeysinslot links meet ' +
+    'myshardid replicas replicate reset saveconfig set-config-epoch setslot slaves',
+  config: 'rewrite',
+  memory: 'doctor malloc-stats purge',
+  module: 'load loadex unload',
+  object: 'idletime',
+  script: 'debug',
+};
+
+export const ABSENT_COMMANDS: readonly string[] = [
+  ...COMMANDS.split(' '),
+  ...Object.entries(SUBCOMMANDS).flatMap(([parent, names]) =>
+    names.split(' ').map((name) => `${parent}|${name}`),
+  ),
+];

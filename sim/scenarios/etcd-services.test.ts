@@ -217,13 +217,67 @@ test("a user has only the keys that were granted for etcd's API", () => {
   );
 });
 
+test('a user needs the right to write all keys of a lease that it renews or puts a key on', () => {
+  const { logIn } = startClosed();
+  const [admin, app] = [logIn('admin', 'pw'), logIn('app', 'one')];
+  const [own, shared, hidden] = [1n, 2n, 3n].map(
+    (id) => app.ask('LeaseGrant', { id, ttl: 600 }).id,
+  ) as [bigint, bigint, bigint];
+  admin.put('/shared', '', shared);
+  admin.put('/hidden', '', hidden);
+  const put = (lease: bigint, key = '/app/a') => ({ key: bytes(key), value: bytes('v'), lease });
+  const refused = [
+    app.start('Put', put(shared)),
+    app.start('Txn', {
+      success: [{ requestPut: put(own) }],
+      failure: [{ requestTxn: { success: [{ requestPut: put(shared, '/app/b') }] } }],
+    }),
+    app.start('LeaseKeepAlive', { id: shared }),
+    app.start('LeaseTimeToLive', { id: hidden, keys: true }),
+    app.start('Lock', { name: bytes('/app/lock'), lease: shared }),
+  ];
+  for (const call of refused) expect(call.end(), call.name).toBe(PERMISSION_DENIED.text);
+  expect(admin.list('/app/')).toEqual([]);
+  for (const key of ['/app/a', '/app/b']) app.ask('Put', put(own, key));
+  expect(admin.list('/app/')).toEqual(['/app/a=v', '/app/b=v']);
+  expect(app.start('LeaseKeepAlive', { id: own }).next().ttl).toBe(600);
+  expect(app.ask('LeaseTimeToLive', { id: shared, keys: true }).keys.map(latin1)).toEqual([
+    '/shared',
+  ]);
+  expect(app.ask('LeaseTimeToLive', { id: hidden }).grantedTtl).toBe(600);
+  expect(app.start('Put', put(9n)).end()).toBe(ETCD_ERROR.LEASE_NOT_FOUND.text);
+});
+
+test('a token outlasts a restart of each node in turn, but not of all at once', () => {
+  const { scenario, at, logIn } = startClosed();
+  const { token } = logIn('app', 'one').headers;
+  const answerAt = (node: number): string => {
+    const client = at(node);
+    client.headers.token = token!;
+    return client.start('Status', {}).end();
+  };
+  const restart = (nodes: readonly number[]): void => {
+    for (const node of nodes) scenario.kill(node);
+    for (const node of nodes) scenario.start(node);
+    scenario.converge();
+  };
+  for (const node of scenario.world.nodes) {
+    restart([node]);
+    expect(answerAt(node)).toBe('');
+  }
+  restart(scenario.world.nodes);
+  expect(answerAt(1)).toBe(INVALID_AUTH_TOKEN.text);
+});
+
 test('a token ends with its password, and a stream with a change of its user', () => {
   const { change, logIn } = startClosed();
   const app = logIn('app', 'one');
   const { token } = app.headers;
   const watch = app.watch(under('/app/'));
-  // A holder of the hash can seal a token, but not with the right password.
-  for (const other of [token!.replace('app', 'admin'), token!.replace(/one$/, 'guess')]) {
+  // A reader of a backup has the hash, but no node's key.
+  const withOwnKey = token!.replace(/:[0-9a-f]{64}/, `:${'0'.repeat(64)}`);
+  const withUnknownKey = token!.replace(/:[0-9a-f]{16}:/g, `:${'0'.repeat(16)}:`);
+  for (const other of [token!.replace('app', 'admin'), withOwnKey, withUnknownKey]) {
     app.headers.token = other;
     expect(app.start('Status', {}).end()).toBe(INVALID_AUTH_TOKEN.text);
   }

@@ -9,12 +9,9 @@ export function hashOf(password: string): string {
 }
 
 /** Tokens without cryptography. */
-export const TOKENS: Pick<AccessPort, 'sealToken' | 'openToken'> = {
-  sealToken: (claims, hash, { text }) => `${claims}${hash}${text}`,
-  openToken: (claims, hash, sealed) =>
-    sealed.startsWith(claims + hash)
-      ? { text: sealed.slice(claims.length + hash.length), isDigest: false }
-      : null,
+export const TOKENS: Pick<AccessPort, 'signToken' | 'isTokenSigned'> = {
+  signToken: (secret, text) => `${secret}${text}`,
+  isTokenSigned: (secret, text, signature) => signature === `${secret}${text}`,
 };
 
 export function answerTo({ isLogin, hashes, secrets }: PasswordJob): PasswordAnswer {

@@ -228,6 +228,9 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
       case CHANNEL.RAFT:
         receiveRaft(node, view, from);
         break;
+      case CHANNEL.TOKEN_KEYS:
+        node.tokenKeys.receive(node, view, from);
+        break;
       case CHANNEL.SNAPSHOT:
         if (group !== null) receiveSnapshotMessage(node, group, view, from);
         break;

@@ -25,6 +25,7 @@ import { countDirectReads } from './direct/step.ts';
 import { waitMsOf } from './direct/tickets.ts';
 import { newDirectory } from './directory/state.ts';
 import { directoryServer } from './directory/step.ts';
+import { TokenKeys } from './etcd/token-keys.ts';
 import { Feeds } from './feeds/state.ts';
 import { ServedStreams } from './forwarding/leader.ts';
 import { newDiskProgress } from './leadership/stalled-disk.ts';
@@ -137,6 +138,7 @@ export class Node implements NodeDriver {
       watch: new WatchState(feeds.history, config, nonce),
       feeds,
       etcd: null,
+      tokenKeys: new TokenKeys(),
       summary,
       planner: new Planner(),
       heldPublishes: new HeldPublishes(),

@@ -23,6 +23,7 @@ import type { NodeEvent, NodePorts, StepObserver } from './contract.ts';
 import type { DirectReads } from './direct/state.ts';
 import type { DirectoryState } from './directory/state.ts';
 import type { Etcd } from './etcd/state.ts';
+import type { TokenKeys } from './etcd/token-keys.ts';
 import type { Feeds } from './feeds/state.ts';
 import type { ServedStreams } from './forwarding/leader.ts';
 import type { Group } from './group.ts';
@@ -154,6 +155,7 @@ export interface NodeState {
   readonly feeds: Feeds;
   /** Null until the first call of etcd's API. */
   etcd: Etcd | null;
+  readonly tokenKeys: TokenKeys;
   /** Of the request that was read last. */
   readonly summary: Summary;
   readonly planner: Planner;

@@ -1,6 +1,6 @@
 /** The access port: passwords and tokens, and the log of refusals and closed clients. Types only. */
 
-import type { AccessEvent, PasswordAnswer, PasswordJob, Secret } from '../core/access/events.ts';
+import type { AccessEvent, PasswordAnswer, PasswordJob } from '../core/access/events.ts';
 import type { TrailRecord } from '../core/commands/audit/record.ts';
 
 /** Why a node closes a client's connection. */
@@ -29,10 +29,9 @@ export interface ClosedClient {
 export interface AccessPort {
   /** The answer comes as a PasswordEvent, exactly once. `address` is the client's. */
   checkPasswords(job: PasswordJob, address: string): void;
-  /** The secret part of a token for etcd's clients. `hash` is the one that the password matches. */
-  sealToken(claims: string, hash: string, password: Secret): string;
-  /** What `sealToken` was given, as a password job takes it. Null: it was not for these claims and hash. */
-  openToken(claims: string, hash: string, sealed: string): Secret | null;
+  /** The signature of a token for etcd's clients. `secret` is a random key in hexadecimal. */
+  signToken(secret: string, text: string): string;
+  isTokenSigned(secret: string, text: string, signature: string): boolean;
   report(event: AccessEvent, address: string): void;
   /** The node closes a connection, and the client has not asked for that. */
   closed(client: ClosedClient): void;

@@ -53,6 +53,7 @@ export const CHANNEL = {
   PLACEMENT: 10,
   FEED: 11,
   DIRECTORY: 12,
+  TOKEN_KEYS: 15,
 } as const;
 
 /** The sender's catalog has users. It is never set below feature level 4. */

@@ -14,8 +14,8 @@ import type { Connections } from './connection-table.ts';
 /** The port of a host that checks no passwords, for tests and benchmarks. */
 export const NO_ACCESS: AccessPort = {
   checkPasswords() {},
-  sealToken: () => '',
-  openToken: () => null,
+  signToken: () => '',
+  isTokenSigned: () => false,
   report() {},
   closed() {},
   usersChanged() {},

@@ -1,10 +1,10 @@
 /**
  * Authenticate, and who a call's token names.
  *
- *   token = name : the revision that created the user : its end : a secret that the host has sealed
+ *   token = name : the revision that created the user : its end : a key's id : a signature
  *
- * 1. No node stores a token. The host opens the secret with the user's password hash, and checks it
- *    like a password (ADR 0067). The node remembers the verdict.
+ * 1. No node needs to store a token. The signature covers the other fields and the password's stored
+ *    hash, under a random key (token-keys.ts). So it tells nothing about the password.
  * 2. A token ends after 12 hours, and when its user or its password goes. Clients then log in again.
  * 3. A cluster without users ignores tokens, as etcd does.
  */
@@ -20,24 +20,24 @@ import { PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';
 import type { NodeState } from '../state.ts';
 import { answer } from './replies.ts';
 import { type Caller, type EtcdNode, storeOf } from './state.ts';
+import { TOKEN_LIFETIME_MS } from './token-keys.ts';
 
-const LIFETIME_MS = 12 * 3_600_000;
 const TOKENS_MAX = 16_384;
 const CHECKS_MAX = 4096;
 /** A password job names a connection. Ours count down from here, where no connection is. */
 const FIRST_CHECK = -(2 ** 48);
-const TOKEN = /^(([^:]{1,128}):(\d{1,16}):(\d{1,16})):(.{0,512})$/;
+const TOKEN = /^(([^:]{1,128}):(\d{1,16}):(\d{1,16}):([0-9a-f]{16})):(.{0,512})$/;
 
 interface Token {
   readonly name: string;
   readonly created: number;
   readonly endsAt: number;
-  /** The hash that its secret matches. Empty: none does. Null: the host is checking it. */
-  hash: string | null;
+  /** The hash that it was signed with. Empty: its user needs no password. */
+  readonly hash: string;
 }
 
 export class Logins {
-  /** Oldest first. */
+  /** Those whose signature was right, the oldest first. */
   readonly #tokens = new Map<string, Token>();
   readonly #checks = new Map<number, (answer: PasswordAnswer) => void>();
   #next = FIRST_CHECK;
@@ -58,37 +58,30 @@ export class Logins {
       return call.login.user ?? ETCD_ERROR.USER_EMPTY;
     }
     const token = this.#tokens.get(call.token) ?? this.#open(node, call);
+    if (token === 'wait') return null;
     const user = token === null || node.wall >= token.endsAt ? null : users.ofLogin(token);
-    if (user !== null) {
-      const { hash } = token!;
-      if (hash === null) return null;
-      if (user.isOpen || user.passwords.includes(hash)) return user;
-    }
+    if (user !== null && (user.isOpen || user.passwords.includes(token!.hash))) return user;
     gate.report(call.login, 'login-missing', call.method.name);
     return ETCD_ERROR.INVALID_AUTH_TOKEN;
   }
 
   /** Rule 1. Null: it is not valid. */
-  #open(node: EtcdNode, call: Call): Token | null {
-    const [, claims = '', name = '', created, endsAt, sealed = ''] = TOKEN.exec(call.token) ?? [];
-    const token: Token = { name, created: Number(created), endsAt: Number(endsAt), hash: '' };
-    const user = isUserName(name) ? node.connections.logins.users.ofLogin(token) : null;
-    if (user === null || user.isOpen) return user && token;
-    for (const hash of user.passwords) {
-      const secret = node.ports.access.openToken(`${node.cluster}:${claims}`, hash, sealed);
-      if (secret === null) continue;
-      const text = call.token;
-      token.hash = null;
-      this.#tokens.set(text, token);
-      if (this.#tokens.size > TOKENS_MAX) this.#tokens.delete(this.#tokens.keys().next().value!);
-      this.#check(node, call, { name, user, secret }, (verdict) => {
-        if (verdict === null) this.#tokens.delete(text);
-        else token.hash = verdict[0] ?? '';
-        node.etcd.reviewAt = verdict === null ? node.etcd.reviewAt : 0;
-      });
-      return token;
-    }
-    return null;
+  #open(node: EtcdNode, call: Call): Token | 'wait' | null {
+    const [, claims = '', name = '', created, endsAt, keyId = '', signature = ''] =
+      TOKEN.exec(call.token) ?? [];
+    const claimed: Token = { name, created: Number(created), endsAt: Number(endsAt), hash: '' };
+    const user = isUserName(name) ? node.connections.logins.users.ofLogin(claimed) : null;
+    if (user === null || user.isOpen) return user && claimed;
+    const key = node.wall < claimed.endsAt ? node.tokenKeys.find(node, keyId) : null;
+    if (key === null || key === 'wait') return key;
+    const hash = user.passwords.find((each) =>
+      node.ports.access.isTokenSigned(key.secret, `${claims}:${each}`, signature),
+    );
+    if (hash === undefined) return null;
+    const token = { ...claimed, hash };
+    this.#tokens.set(call.token, token);
+    if (this.#tokens.size > TOKENS_MAX) this.#tokens.delete(this.#tokens.keys().next().value!);
+    return token;
   }
 
   authenticate(node: EtcdNode, call: Call, message: Uint8Array): void {
@@ -108,7 +101,7 @@ export class Logins {
       else if (user !== null && verdict.length > 0) {
         const parts = [
           encodeMessage('AuthenticateResponse', {
-            token: newToken(node, user, verdict[0]!, secret),
+            token: newToken(node, user, verdict[0]!),
           }),
         ];
         answer(node, call, { revision: storeOf(node).etcd?.revision ?? 0, parts });
@@ -139,11 +132,10 @@ export class Logins {
   }
 }
 
-function newToken(node: NodeState, { name, created }: User, hash: string, secret: Secret): string {
-  const claims = `${name}:${created}:${Math.floor(node.wall) + LIFETIME_MS}`;
-  const sealed =
-    hash === '' ? '' : node.ports.access.sealToken(`${node.cluster}:${claims}`, hash, secret);
-  return `${claims}:${sealed}`;
+function newToken(node: NodeState, { name, created }: User, hash: string): string {
+  const { id, secret } = node.tokenKeys.own(node);
+  const claims = `${name}:${created}:${Math.floor(node.wall) + TOKEN_LIFETIME_MS}:${id}`;
+  return `${claims}:${node.ports.access.signToken(secret, `${claims}:${hash}`)}`;
 }
 
 /** Logs that the caller lacks a right. An anonymous client logs in when it gets USER_EMPTY. */

@@ -9,18 +9,20 @@ import {
   isSerializable,
   isWrite,
 } from '../../core/etcd/checks.ts';
-import type { EtcdError } from '../../core/etcd/errors.ts';
+import { ETCD_ERROR, type EtcdError } from '../../core/etcd/errors.ts';
 import { ProtoWriter } from '../../core/etcd/protobuf.ts';
-import { KIND, type LeaseRequest, type Range, type Request } from '../../core/etcd/requests.ts';
+import { KIND, type Range, type Request } from '../../core/etcd/requests.ts';
 import { OK } from '../../core/protocol/grpc/call.ts';
 import { decodeMessage } from '../../core/protocol/grpc/objects.ts';
 import { noteWrite } from '../proposals/throttle.ts';
 import { deny } from './logins.ts';
 import { bytesIn, endStream, openStream } from './replies.ts';
 import { allowsAllKeys, allowsRange } from './rights.ts';
-import type { Caller, Done, EtcdNode, Stream } from './state.ts';
+import type { Caller, Done, EtcdNode, Outcome, Stream } from './state.ts';
 
 const NONE = new Uint8Array(0);
+/** The memory of a read of one lease's keys, before it runs. */
+const CHECK_BYTES = 512;
 
 /** `message` is copied. */
 export function submit(
@@ -35,12 +37,11 @@ export function submit(
   if ('code' in request) done(request);
   else if (allowsAllKeys(caller.user)) start(node, caller, request, bytes, done);
   else if (!allows(caller.user, request)) done(deny(node, caller));
-  else if (!usesLeasedKeys(request)) start(node, caller, request, bytes, done);
-  else {
-    checkLeasedKeys(node, caller, request, (error) =>
-      error === null ? start(node, caller, request, bytes, done) : done(error),
+  else if (request.kind === KIND.LEASE_TIME_TO_LIVE && request.wantsKeys) {
+    start(node, caller, request, bytes, (outcome) =>
+      done(errorInLease(node, caller, outcome, ACCESS.READ) ?? outcome),
     );
-  }
+  } else startWithLeases(node, caller, request, bytes, done);
 }
 
 function start(node: EtcdNode, { call }: Caller, request: Request, bytes: Uint8Array, done: Done) {
@@ -57,7 +58,6 @@ function start(node: EtcdNode, { call }: Caller, request: Request, bytes: Uint8A
 
 function allows(user: User, request: Request): boolean {
   if (request.kind === KIND.COMPACT) return allowsAllKeys(user, ACCESS.WRITE);
-  // Any user who knows a lease's id can renew it.
   if (request.kind === KIND.LEASES) return allowsAllKeys(user, ACCESS.READ);
   if (request.kind > KIND.TXN) return user.etcdKeys.length > 0;
   return everyRange(request, (key, end, isWritten) =>
@@ -65,25 +65,64 @@ function allows(user: User, request: Request): boolean {
   );
 }
 
-const usesLeasedKeys = (request: Request): request is LeaseRequest =>
-  request.kind === KIND.LEASE_REVOKE ||
-  (request.kind === KIND.LEASE_TIME_TO_LIVE && request.wantsKeys);
+/** The leases that it revokes, renews or may put a key on. */
+function leasesIn(request: Request): bigint[] {
+  if (request.kind === KIND.TXN) return [...request.success, ...request.failure].flatMap(leasesIn);
+  if (request.kind === KIND.PUT) return request.lease === 0n ? [] : [request.lease];
+  return request.kind === KIND.LEASE_REVOKE || request.kind === KIND.LEASE_RENEW
+    ? [request.id]
+    : [];
+}
 
-/** Revoking a lease deletes its keys, and asking for them shows their names. */
-function checkLeasedKeys(
+/** `outcome` lists a lease's keys. Null: the caller has the right to them all. */
+function errorInLease(node: EtcdNode, caller: Caller, outcome: Outcome, access: number) {
+  if ('code' in outcome) return outcome;
+  const { keys } = decodeMessage('LeaseTimeToLiveResponse', concatBytes(outcome.parts))!;
+  const isAllowed = keys.every((key) => allowsRange(caller.user, access, { key, end: NONE }));
+  return isAllowed ? null : deny(node, caller);
+}
+
+/**
+ * Whoever uses a lease decides when its keys go, so it needs the right to write them all. The keys
+ * are read first. For a renewal that read may be stale, as in etcd, so it adds no round trip.
+ */
+function startWithLeases(
   node: EtcdNode,
   caller: Caller,
-  lease: LeaseRequest,
-  checked: (error: EtcdError | null) => void,
+  request: Request,
+  bytes: Uint8Array,
+  done: Done,
 ): void {
-  const access = lease.kind === KIND.LEASE_REVOKE ? ACCESS.WRITE : ACCESS.READ;
-  const request = { ...lease, kind: KIND.LEASE_TIME_TO_LIVE, wantsKeys: true };
-  start(node, caller, request, NONE, (outcome) => {
-    if ('code' in outcome) return checked(outcome);
-    const { keys } = decodeMessage('LeaseTimeToLiveResponse', concatBytes(outcome.parts))!;
-    const isAllowed = keys.every((key) => allowsRange(caller.user, access, { key, end: NONE }));
-    checked(isAllowed ? null : deny(node, caller));
-  });
+  const { etcd, config } = node;
+  const ids = new Set(leasesIn(request));
+  const heldBytes = bytes.length + CHECK_BYTES * ids.size;
+  if (ids.size === 0) start(node, caller, request, bytes, done);
+  else if (etcd.checkedBytes > config.waitingBytesMax) done(ETCD_ERROR.TOO_MANY_REQUESTS);
+  else {
+    // A Put's message has not been copied yet. Of its request, only the kind is used later.
+    const kept = request.kind === KIND.PUT ? new Uint8Array(bytes) : bytes;
+    let left = ids.size;
+    let error: EtcdError | null = null;
+    const checked: Done = (outcome) => {
+      error ??= errorInLease(node, caller, outcome, ACCESS.WRITE);
+      if (--left > 0) return;
+      etcd.checkedBytes -= heldBytes;
+      if (error === null) start(node, caller, request, kept, done);
+      else done(error);
+    };
+    etcd.checkedBytes += heldBytes;
+    for (const id of ids) {
+      const listing = { kind: KIND.LEASE_TIME_TO_LIVE, id, ttlSeconds: 0, wantsKeys: true };
+      const read = {
+        call: caller.call,
+        request: listing,
+        done: checked,
+        sendPart: null,
+        job: null,
+      };
+      etcd.reads.add(read, request.kind === KIND.LEASE_RENEW);
+    }
+  }
 }
 
 /** RangeStream. Only its last message has a header. */

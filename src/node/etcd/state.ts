@@ -42,6 +42,8 @@ export interface Etcd {
   /** Calls that cannot be judged yet, oldest first, and the bytes of their messages. */
   readonly waiting: Map<Call, WaitingCall>;
   waitingBytes: number;
+  /** Of the writes that wait for the check of their leases' keys. */
+  checkedBytes: number;
   readonly streams: Set<Stream>;
   /** When waiting calls and streams are looked at again, and the users' revision at the last time. */
   reviewAt: number;

@@ -23,6 +23,7 @@ const newEtcd = (node: NodeState): Etcd => ({
   progress: new Progress(),
   waiting: new Map(),
   waitingBytes: 0,
+  checkedBytes: 0,
   streams: new Set(),
   reviewAt: 0,
   usersRevision: 0,

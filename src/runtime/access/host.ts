@@ -8,7 +8,7 @@ import type { DaemonLog } from '../log/log.ts';
 import { Audit } from './audit.ts';
 import { writeLocalSecret } from './local-secret.ts';
 import { Passwords } from './passwords.ts';
-import { openToken, sealToken } from './tokens.ts';
+import { isTokenSigned, signToken } from './tokens.ts';
 
 export interface AccessOptions {
   readonly directory: string;
@@ -23,8 +23,8 @@ export type LoginFailure = 'AUTH_FAILED' | 'OVERLOADED' | 'UNAVAILABLE';
 
 export class AccessHost extends Audit implements AccessPort {
   readonly passwords: Passwords;
-  readonly sealToken = sealToken;
-  readonly openToken = openToken;
+  readonly signToken = signToken;
+  readonly isTokenSigned = isTokenSigned;
   readonly #options: AccessOptions;
 
   constructor(options: AccessOptions) {

@@ -1,19 +1,20 @@
 import { expect, test } from 'vitest';
-import { digestOf } from './hashes.ts';
-import { openToken, sealToken } from './tokens.ts';
+import { isTokenSigned, signToken } from './tokens.ts';
 
-const PASSWORD = { text: 'swordfish', isDigest: false };
-const SEALED = sealToken('app:7', 'hash', PASSWORD);
+const SECRET = '0b'.repeat(20);
+const SIGNATURE = signToken(SECRET, 'Hi There');
 
-test('a token opens with the claims and the hash that sealed it', () => {
-  expect(digestOf(openToken('app:7', 'hash', SEALED)!)).toEqual(digestOf(PASSWORD));
+test('a signature is the HMAC-SHA256 of RFC 4231', () => {
+  expect(Buffer.from(SIGNATURE, 'base64url').toString('hex')).toBe(
+    'b0344c61d8db38535ca8afceaf0bf12b881dc200c9833da726e9376c2e32cff7',
+  );
+  expect(isTokenSigned(SECRET, 'Hi There', SIGNATURE)).toBe(true);
 });
 
-test('with other claims, another hash or a changed byte it does not', () => {
-  const changed = `${SEALED[0] === 'A' ? 'B' : 'A'}${SEALED.slice(1)}`;
-  expect(openToken('app:8', 'hash', SEALED)).toBeNull();
-  expect(openToken('app:7', 'other', SEALED)).toBeNull();
-  for (const sealed of [changed, SEALED.slice(4), '']) {
-    expect(openToken('app:7', 'hash', sealed)).toBeNull();
+test('it fails with another key, another text or a changed byte', () => {
+  expect(isTokenSigned('0c'.repeat(20), 'Hi There', SIGNATURE)).toBe(false);
+  expect(isTokenSigned(SECRET, 'Hi there', SIGNATURE)).toBe(false);
+  for (const signature of [`A${SIGNATURE.slice(1)}`, SIGNATURE.slice(4), '']) {
+    expect(isTokenSigned(SECRET, 'Hi There', signature)).toBe(false);
   }
 });

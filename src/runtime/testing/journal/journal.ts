@@ -62,8 +62,8 @@ export function tappedPorts(ports: NodePorts, ask: Ask, digest: OutputDigest): N
       ask(() => (ports.reader ? 1 : 0)) === 1 ? tappedReader(ports.reader!, ask, digest) : null,
     access: {
       checkPasswords: (job, address) => access.checkPasswords(job, address),
-      sealToken: (...given) => ask(() => ({ text: access.sealToken(...given) })).text,
-      openToken: (...given) => ask(() => access.openToken(...given)),
+      signToken: (...given) => ask(() => ({ text: access.signToken(...given) })).text,
+      isTokenSigned: (...given) => ask(() => Number(access.isTokenSigned(...given))) === 1,
       report: (event, address) => access.report(event, address),
       closed: (client) => access.closed(client),
       usersChanged: (names) => access.usersChanged(names),

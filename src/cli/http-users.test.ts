@@ -62,6 +62,7 @@ const FIGURES = ['status', 'cluster', 'history', 'cluster/history', 'config']
 describe('without a login', () => {
   test('only the health routes answer', async () => {
     const others = ['events', 'kv/app:a', 'keys', 'databases', 'console', 'logs', 'cluster/logs'];
+    others.push('users', 'users/commands', 'refusals', 'cluster/refusals');
     const lines = [...FIGURES, ...others.map((name) => `GET /api/v1/${name}`)];
     for (const line of [...lines, 'POST /api/v1/config', 'PUT /api/v1/kv/app:a']) {
       expect([line, await statusOf(line, CHANGE)]).toEqual([line, 401]);
@@ -90,6 +91,27 @@ describe('without a login', () => {
 });
 
 describe('a restricted user', () => {
+  test('runs only its commands, and sees only its own rights', async () => {
+    const asAdmin = (body: string) => ask('POST /api/v1/console', CHANGE, { as: admin, body });
+    await asAdmin('ACL SETUSER few on >pw ~* &* +get +set');
+    const few = { ...CHANGE, authorization: basicOf({ user: 'few', password: 'pw' }) };
+    const lines = ['PUT kv/few', 'GET kv/few', 'DELETE kv/few', 'GET keys', 'GET refusals'];
+    lines.push('GET users/commands', 'GET users/commands?user=app');
+    const statuses = [];
+    for (const line of lines) statuses.push(await statusOf(line.replace(' ', ' /api/v1/'), few));
+    expect(statuses).toEqual([200, 200, 403, 403, 403, 200, 403]);
+    const { users } = JSON.parse((await ask('GET /api/v1/users', few)).text);
+    expect(users).toMatchObject([{ name: 'few', commands: ['-@all', '+get', '+set'] }]);
+    expect((await ask('GET /api/v1/users', {}, { as: admin })).text).not.toContain('scrypt');
+    await until(async () => {
+      const { text } = await ask('GET /api/v1/cluster/refusals', {}, { as: admin, node: 2 });
+      return /"node":1,[^}]*"object":"del","user":"few"/.test(text);
+    });
+    await asAdmin('ACL SETUSER few +@all -config|set');
+    expect(await statusOf('POST /api/v1/config', few, { body: '{}' })).toBe(403);
+    await asAdmin('ACL DELUSER few');
+  });
+
   test('reads figures, but no logs, and changes no setting', async () => {
     for (const line of FIGURES) expect([line, await statusOf(line, APP)]).toEqual([line, 200]);
     for (const line of ['GET /api/v1/logs', 'GET /api/v1/cluster/logs', 'POST /api/v1/config']) {

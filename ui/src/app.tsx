@@ -22,6 +22,7 @@ import { linkTo, route } from './route.ts';
 import { useShared } from './shared-value.ts';
 import { SimulatorPage } from './simulator/page.tsx';
 import { theme, toggleTheme } from './theme.ts';
+import { UsersPage } from './users/page.tsx';
 import { verdictOf } from './verdict.ts';
 
 interface Page {
@@ -57,6 +58,12 @@ const PAGES: readonly Page[] = [
     title: 'Latency',
     about: 'How long requests take, and where',
     Body: LatencyPage,
+  },
+  {
+    name: 'users',
+    title: 'Users',
+    about: 'Who may do what, and what was refused',
+    Body: UsersPage,
   },
   { name: 'logs', title: 'Logs', about: 'The last lines of every node', Body: LogsPage },
   {

@@ -6,6 +6,7 @@ import './styles/pages.css';
 import './styles/keys.css';
 import './styles/collections.css';
 import './styles/console.css';
+import './styles/users.css';
 import './styles/simulator.css';
 import { render } from 'preact';
 import { App } from './app.tsx';

@@ -12,6 +12,7 @@ import { loginTests } from './login.ts';
 import { memberTests } from './members.ts';
 import { proxyTests } from './proxy.ts';
 import { simulatorTests } from './simulator.ts';
+import { userTests } from './users.ts';
 
 const site = await Site.open();
 after(() => site.close());
@@ -31,6 +32,7 @@ suite('clusters', { concurrency: 2 }, () => {
   });
 });
 suite('console', () => consoleTests(site));
+suite('users', () => userTests(site));
 suite('etcd', () => etcdTests(site));
 suite('collections', () => collectionTests(site));
 suite('live changes', () => changeTests(site));

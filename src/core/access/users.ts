@@ -77,6 +77,11 @@ export class Users {
     return [...names].filter((name) => before.get(name) !== this.#byName.get(name));
   }
 
+  /** In the order of their names. */
+  get all(): User[] {
+    return [...this.#byName.values()];
+  }
+
   find(name: string): User | null {
     return name === LOCAL_ADMIN ? LOCAL_USER : (this.#byName.get(name) ?? null);
   }

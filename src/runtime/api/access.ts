@@ -23,12 +23,22 @@ export interface Rule {
    * user       any user, so `default` while it is on
    * keys       the same, from an allowed origin; the node then checks the user's rights
    * logs       an admin who may see all keys and channels, from an allowed origin
+   * refusals   a user who may run ACL LOG, from an allowed origin
    * settings   an admin who may run CONFIG SET
    * members    an admin, from an allowed origin
    * backup     a user with the right backup, or an admin who may read all keys, from an allowed origin
    * peer       only another node
    */
-  readonly needs: 'nothing' | 'user' | 'keys' | 'logs' | 'settings' | 'members' | 'backup' | 'peer';
+  readonly needs:
+    | 'nothing'
+    | 'user'
+    | 'keys'
+    | 'logs'
+    | 'refusals'
+    | 'settings'
+    | 'members'
+    | 'backup'
+    | 'peer';
   /** Other nodes and their dashboards may use it too. */
   readonly isShared?: boolean;
 }
@@ -47,7 +57,7 @@ export class Gate {
   /** The caller or the refusal. Null: it may go on without a user. */
   async admit(request: IncomingMessage, rule: Rule): Promise<Caller | Answer | null> {
     if (rule.needs === 'nothing') return null;
-    if (rule.needs === 'peer' || rule.needs === 'logs') {
+    if (rule.needs === 'peer' || rule.needs === 'logs' || rule.needs === 'refusals') {
       if (await this.#members.isPeer(request.headers)) return null;
       return rule.needs === 'peer' ? ONLY_PEERS : await this.admitUser(request, rule);
     }
@@ -70,6 +80,15 @@ export class Gate {
       if (mayBackUp(rights)) return caller;
       this.#callers.forbid(request, caller, needs);
       return refusal(403, 'FORBIDDEN', `backups need the right backup, which ${name} lacks`);
+    }
+    if (needs === 'refusals') {
+      if (maySeeRefusals(rights)) return caller;
+      this.#callers.forbid(request, caller, needs);
+      return refusal(
+        403,
+        'FORBIDDEN',
+        `refusals need the right to run ACL LOG, which ${name} lacks`,
+      );
     }
     if (needs === 'settings' && rights.has(RIGHT.ADMIN) && !mayRun(rights, 'config|set')) {
       this.#callers.forbid(request, caller, needs);
@@ -109,6 +128,9 @@ const SUBJECTS: Partial<Record<Rule['needs'], string>> = {
 export const mayBackUp = (rights: Rights): boolean =>
   rights.has(RIGHT.BACKUP) ||
   (rights.has(RIGHT.ADMIN) && rights.allowsKeys(ACCESS.READ, EVERY_DATABASE, ''));
+
+export const maySeeRefusals = (rights: Rights): boolean =>
+  mayRun(rights, 'acl|log') && rights.seesEverything;
 
 const ONLY_PEERS = refusal(403, 'FORBIDDEN', 'only the nodes of this cluster may use this route');
 

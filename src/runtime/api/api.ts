@@ -40,6 +40,7 @@ import {
   type NodeStatus,
   TOKEN_HEADER,
 } from './types.ts';
+import { userRoutes } from './users/routes.ts';
 import { Watches } from './watches.ts';
 
 /** How browsers reach the nodes. */
@@ -130,6 +131,7 @@ export class Api {
       ...this.groups.routes(),
       ...new DoctorRoutes(sources, members).routes(),
       ...new BackupRoutes(sources, members, new BackupNotes(trail, sources)).routes(),
+      ...userRoutes(node, members),
       ...keyRoutes(keys, this.#links),
       ...etcdRoutes(keys, this.#links),
       ...auditRoutes({ node, clock: sources.clock, keys, links: this.#links, trail }),
@@ -249,13 +251,14 @@ function keyRoutes(keys: Keys, links: Links): Route[] {
   const opened = (exchange: Exchange, caller: Caller | null): KeyExchange => ({
     ...exchange,
     link: links.of(caller!),
-    rights: caller!.user.rights,
     isAllowed: caller!.isValid,
   });
   const by =
     (work: InDatabase): Route['answer'] =>
     (...args) =>
       keys.inDatabase(opened(...args), work);
+  const one: Route['answer'] = (exchange, caller) =>
+    by((own, db) => oneKey(own, db, caller!.user.rights))(exchange, caller);
   return [
     { ...DATA, path: '/api/v1/databases', answer: (...args) => keys.count(opened(...args)) },
     { ...DATA, path: '/api/v1/keys', answer: by(listKeys) },
@@ -264,7 +267,7 @@ function keyRoutes(keys: Keys, links: Links): Route[] {
     { ...DATA, path: '/api/v1/range', answer: by(range) },
     { ...DATA, path: '/api/v1/branches', answer: by(branches) },
     { ...DATA, path: '/api/v1/indexes', methods, answer: by(indexes) },
-    { ...DATA, path: '/api/v1/kv/*', methods, answer: by(oneKey) },
+    { ...DATA, path: '/api/v1/kv/*', methods, answer: one },
   ];
 }
 

@@ -47,7 +47,6 @@ const STATUS_OF_EXIT: ReadonlyMap<ExitStatus, number> = new Map([
 
 export interface KeyExchange extends Exchange {
   readonly link: Link;
-  readonly rights: Rights;
   /** Whether the caller's login still holds. An upload may take long. */
   readonly isAllowed: () => boolean;
 }
@@ -93,13 +92,13 @@ export class Keys {
   }
 }
 
-export async function oneKey(exchange: KeyExchange, db: number): Promise<Answer> {
-  const { request, rest, search } = exchange;
+export async function oneKey(exchange: KeyExchange, db: number, rights: Rights): Promise<Answer> {
+  const { request, rest, search, link } = exchange;
   // Browsers and curl remove `.` and `..` from a path, so a key may also be a parameter.
   const key = rest === '' ? bytesParameter(search, 'key') : decodeKey(rest);
   if (key === null) return refusal(400, 'MALFORMED', 'name a key, or list keys at /api/v1/keys');
   const isReading = request.method === 'GET' || request.method === 'HEAD';
-  return await (isReading ? read(db, key, exchange) : change(db, key, exchange));
+  return await (isReading ? read(db, key, link, rights) : change(db, key, exchange));
 }
 
 export async function listKeys({ query, search, link }: KeyExchange, db: number): Promise<Answer> {
@@ -112,7 +111,7 @@ export async function listKeys({ query, search, link }: KeyExchange, db: number)
   return json(200, { keys: page.keys.map(encodeKey), cursor: next } satisfies KeyPage);
 }
 
-async function read(db: number, key: Uint8Array, { link, rights }: KeyExchange): Promise<Answer> {
+async function read(db: number, key: Uint8Array, link: Link, rights: Rights): Promise<Answer> {
   const reads: Command[] = [{ op: 'get', key }];
   if (mayRun(rights, 'ttl')) reads.push({ op: 'ttl', key });
   const { results } = await link.client.transaction([], reads, { db });

@@ -34,7 +34,7 @@ Reason objection_to(const base::Record& record, double horizon) {
 
 }  // namespace
 
-Answered Replies::answer(const Shared& shared, const Terms& terms, const Reads& reads) {
+Answered Replies::answer(Shared& shared, const Terms& terms, const Reads& reads) {
   const base::Regions regions = find(shared.tables[reads.database], reads);
   const uint32_t* address = addresses_.data();
   Answered done;
@@ -67,6 +67,9 @@ Answered Replies::answer(const Shared& shared, const Terms& terms, const Reads& 
     done.misses += read.keys - hits;
     done.bytes_in += read.bytes;
     done.bytes_out += size_ - start;
+  }
+  if (shared.found.is_wanted.load(std::memory_order_relaxed) != 0) {
+    shared.found.add(reads.database, high_.data(), addresses_.data(), done.hits + done.misses);
   }
   return done;
 }

@@ -32,7 +32,7 @@ class Replies final {
   void clear() { size_ = 0; }
 
   // Appends replies, up to the first read that is the core's. The caller has entered the gate.
-  Answered answer(const Shared& shared, const Terms& terms, const Reads& reads);
+  Answered answer(Shared& shared, const Terms& terms, const Reads& reads);
 
  private:
   base::Regions find(const Table& table, const Reads& reads);

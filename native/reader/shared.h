@@ -39,6 +39,21 @@ struct Table {
   double seed_low;
 };
 
+inline constexpr uint32_t kFoundKeys = 32 * 1024;
+
+// The keys that reads have found. The reader never waits for the core: it overwrites the oldest.
+struct FoundKeys {
+  // The core sets it at any time.
+  std::atomic<uint32_t> is_wanted{0};
+  // Keys so far, modulo 2^32. Raising it publishes them.
+  std::atomic<uint32_t> count{0};
+  // For each key: the upper half of its hash, and its database.
+  std::atomic<uint32_t> ring[2 * kFoundKeys] = {};
+
+  // Adds those of the keys whose address is not 0.
+  void add(uint32_t database, const uint32_t* high, const uint32_t* addresses, size_t keys);
+};
+
 struct Shared {
   std::atomic<uint32_t> gate{kClosed};
   // A loan of another epoch is void.
@@ -54,6 +69,7 @@ struct Shared {
   double ticket = 0;
   double horizon = 0;
   Table tables[kDatabases] = {};
+  FoundKeys found;
 
   // Returns the gate's bits. With kClosed it has not entered, and has set kWaiting.
   uint32_t enter();

@@ -107,6 +107,7 @@ export class SimulatedReader implements ReaderPort {
   #lastNumber = 0;
   #wakeAtUs = NEVER as number;
   #uncounted: DirectRead[] = [];
+  #found: number[] | null = null;
   /** The reads that it has answered. */
   reads = 0;
 
@@ -152,6 +153,15 @@ export class SimulatedReader implements ReaderPort {
   takeCounts(): ReadCounts | null {
     this.interleave();
     return this.#uncounted.length === 0 ? null : countsOf(this.#uncounted.splice(0));
+  }
+
+  noteFoundKeys(isWanted: boolean): void {
+    this.#found = isWanted ? [] : null;
+  }
+
+  takeFoundKeys(): number[] | null {
+    this.interleave();
+    return this.#found === null || this.#found.length === 0 ? null : this.#found.splice(0);
   }
 
   isRunning(): boolean {
@@ -298,6 +308,10 @@ export class SimulatedReader implements ReaderPort {
     answered?.(read);
     net.send(connection, reply);
     this.#uncounted.push(read);
+    for (const [at, key] of request.keys.entries()) {
+      if (records[at] === null) continue;
+      this.#found?.push(hashOf(tables[request.database]!, key).high | 0, request.database);
+    }
     this.reads++;
     reads.shift();
     loan.input = loan.input.subarray(request.bytes);
@@ -337,11 +351,16 @@ function isGranted({ keys, database }: ReadRequest, { grants }: Terms): boolean 
 
 const word = (): Uint32Array => new Uint32Array(1);
 
-function findRecord(table: ReadTable | null, key: Uint8Array): RecordView | null {
-  if (table === null) return null;
-  const { layout, seedHigh, seedLow } = table;
+function hashOf({ seedHigh, seedLow }: ReadTable, key: Uint8Array): Wyhash {
   const hash = new Wyhash(seedHigh, seedLow);
   hash.hash(key, 0, key.length);
+  return hash;
+}
+
+function findRecord(table: ReadTable | null, key: Uint8Array): RecordView | null {
+  if (table === null) return null;
+  const { layout } = table;
+  const hash = hashOf(table, key);
   const found = { high: Uint32Array.of(hash.high), low: word(), slot: word(), address: word() };
   findInMap(layout, key, found, 0);
   const address = found.address[0]!;

@@ -74,6 +74,13 @@ export interface ReaderPort {
   withdraw(): void;
   /** Covers every reply since the last call. Null: there was none. */
   takeCounts(): ReadCounts | null;
+  /** Whether it remembers the keys that it finds. At first it does not. */
+  noteFoundKeys(isWanted: boolean): void;
+  /**
+   * Those since the last call, each as the upper half of its hash and its database. Of very many it
+   * has only the latest. Null: there was none.
+   */
+  takeFoundKeys(): ArrayLike<number> | null;
 }
 
 /** Why the reader has left a read to the core. */

@@ -29,6 +29,10 @@ import type { NativePoller } from './poller.ts';
 const WORD = { GATE: 0, EPOCH: 1, HAS_COUNTS: 2, IS_LEADER: 3 } as const;
 const NUMBER = { ORIGIN: 2, END: 3, WALL_OFFSET: 4, TICKET: 5, HORIZON: 6, TABLES: 7 } as const;
 const TABLE_NUMBERS = 7;
+/** The found keys follow the tables, as 32-bit words. */
+const FOUND_AT = NUMBER.TABLES + DATABASES * TABLE_NUMBERS;
+const FOUND = { IS_WANTED: 0, COUNT: 1, RING: 2 } as const;
+const FOUND_KEYS = 32 * 1024;
 const GATE = { CLOSED: 1, READING: 2, PERMIT: 4, WAITING: 8 } as const;
 
 /** native/reader/request.h has the same orders. Its reasons count from 1. */
@@ -64,9 +68,9 @@ export interface NativeReaderOptions {
 export class NativeReader implements ReaderPort {
   readonly #options: NativeReaderOptions;
   readonly #poller: NativePoller;
-  readonly #numbers = new Float64Array(
-    new SharedArrayBuffer((NUMBER.TABLES + DATABASES * TABLE_NUMBERS) * 8),
-  );
+  readonly #numbers = new Float64Array(new SharedArrayBuffer((FOUND_AT + 1 + FOUND_KEYS) * 8));
+  readonly #found = new Int32Array(this.#numbers.buffer, FOUND_AT * 8);
+  #foundTaken = 0;
   readonly #words = new Int32Array(this.#numbers.buffer);
   /** By database. A layout's `regionPlaces` may be replaced at any time. */
   readonly #tables = new Array<ReadTable | null>(DATABASES).fill(null);
@@ -142,6 +146,25 @@ export class NativeReader implements ReaderPort {
     if (Atomics.load(this.#words, WORD.HAS_COUNTS) === 0) return null;
     const numbers = this.#poller.takeReadCounts();
     return numbers && decodeCounts(numbers);
+  }
+
+  noteFoundKeys(isWanted: boolean): void {
+    Atomics.store(this.#found, FOUND.IS_WANTED, Number(isWanted));
+    this.#foundTaken = Atomics.load(this.#found, FOUND.COUNT);
+  }
+
+  /** The reader may overwrite a key meanwhile. That only spoils one count. */
+  takeFoundKeys(): Int32Array | null {
+    const count = Atomics.load(this.#found, FOUND.COUNT);
+    const keys = Math.min((count - this.#foundTaken) >>> 0, FOUND_KEYS);
+    this.#foundTaken = count;
+    if (keys === 0) return null;
+    const first = FOUND.RING + 2 * ((count - keys) & (FOUND_KEYS - 1));
+    const older = this.#found.subarray(first, first + 2 * keys);
+    const taken = new Int32Array(2 * keys);
+    taken.set(older);
+    taken.set(this.#found.subarray(FOUND.RING, FOUND.RING + 2 * keys - older.length), older.length);
+    return taken;
   }
 
   /** The poller's record READS_WAITING. */

@@ -141,6 +141,8 @@ function tappedReader(reader: ReaderPort, ask: Ask, digest: OutputDigest): Reade
     closeGate: noted('closeGate'),
     withdraw: noted('withdraw'),
     takeCounts: () => ask(() => reader.takeCounts()),
+    noteFoundKeys: (isWanted) => reader.noteFoundKeys(isWanted),
+    takeFoundKeys: () => ask(() => Array.from(reader.takeFoundKeys() ?? [])),
     lend(connection, consumedBytes, terms) {
       digest.note(`lend ${JSON.stringify(terms)}`, [connection, consumedBytes], []);
       reader.lend(connection, consumedBytes, terms);

@@ -94,6 +94,8 @@ function silentPorts(): NodePorts {
       publish: nothing,
       withdraw: nothing,
       takeCounts: () => null,
+      noteFoundKeys: nothing,
+      takeFoundKeys: () => null,
     },
     entropy: { word: none },
     access: NO_ACCESS,

@@ -5,7 +5,9 @@ import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { type Mix, parseMix } from '../src/cli/bench/plan.ts';
+import { CACHE_PARTS, runCache } from './cache/run.ts';
 import { compare, PEER_NAMES, type PeerName } from './compare/compare.ts';
+import { redisMissing } from './compare/redis.ts';
 import { compareJson, compareTable } from './compare/report.ts';
 import { runCost } from './cost/command.ts';
 import { COST_LOADS } from './cost/loads.ts';
@@ -257,6 +259,23 @@ program
     const table = `${machineLine(machine)}\n${valkeyTable(rows)}`;
     print(json, table, JSON.stringify({ bench: 'valkey', machine, rows }));
     process.exitCode = rows.some(isMissed) ? 1 : 0;
+  });
+
+program
+  .command('cache')
+  .description("eviction: hit ratios beside Valkey's, and the SET rate of a full cache")
+  .option('--only <list>', CACHE_PARTS.join(', '), namesFrom(CACHE_PARTS), [...CACHE_PARTS])
+  .option('--keys <n>', 'hits: the keys that fit', integer(1000, 1_000_000), 10_000)
+  .option('--ops <n>', 'rates: requests in a run', integer(1000, 5_000_000), 300_000)
+  .option('--rounds <n>', 'rates: rounds', integer(1, 1000), 5)
+  .option('--server <program>', 'with its benchmark program beside it', 'valkey-server')
+  .option('--json', 'print one JSON object as the last line', false)
+  .action(async ({ json, ...plan }) => {
+    const missing = redisMissing(plan.server);
+    if (missing !== null) return program.error(missing);
+    const { text, isPassed, ...found } = await runCache(plan);
+    print(json, text, JSON.stringify({ bench: 'cache', ...found }));
+    process.exitCode = isPassed ? 0 : 1;
   });
 
 const COST_NAMES = COST_LOADS.map(({ name }) => name);

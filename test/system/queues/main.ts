@@ -1,6 +1,6 @@
 /**
  * Tests blocking commands on three real nodes:
- * `node test/system/queues/main.ts [replies] [idle] [quota] [moves] [jobs]`.
+ * `node test/system/queues/main.ts [replies] [idle] [quota] [moves] [jobs] [cache]`.
  *
  *   --short   2 kills of the leader instead of 20, a fiftieth of the work, and 2 idle seconds of 60
  *
@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Cluster } from '../harness/cluster.ts';
 import { CheckFailed } from '../harness/verdict.ts';
+import { cache } from './cache.ts';
 import { idle } from './idle.ts';
 import { jobs } from './jobs.ts';
 import { moves } from './moves.ts';
@@ -24,12 +25,17 @@ const { values, positionals } = parseArgs({
 });
 const [kills, share, seconds] = values.short ? [2, 50, 2] : [20, 1, 60];
 
+const CACHE_PLAN = values.short
+  ? { quotaMib: 4, jobs: 200, kills: 1 }
+  : { quotaMib: 64, jobs: 5_000, kills: 5 };
+
 const PARTS = new Map<string, (cluster: Cluster) => Promise<string>>([
   ['replies', replies],
   ['idle', (cluster) => idle(cluster, seconds)],
   ['quota', quota],
   ['moves', (cluster) => moves(cluster, 100_000 / share, kills)],
   ['jobs', (cluster) => jobs(cluster, 20_000 / share, kills)],
+  ['cache', (cluster) => cache(cluster, CACHE_PLAN)],
 ]);
 
 const names = positionals.length > 0 ? positionals : [...PARTS.keys()];

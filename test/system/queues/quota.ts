@@ -10,7 +10,7 @@ import { insist, isUnavailable } from '../scripts/agreement.ts';
 
 const ELEMENT_BYTES = [100_000, 3000, 0];
 
-async function setQuota(cluster: Cluster, size: string): Promise<void> {
+export async function setQuota(cluster: Cluster, size: string): Promise<void> {
   const http = cluster.ids.map((id) => cluster.httpAddress(id)).join(',');
   await until(`the quota is ${size}`, PATIENCE_MS, async () => {
     return (await run([LAUNCHER, 'config', 'set', 'quota', size, '--http', http])).status === 0;

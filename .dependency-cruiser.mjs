@@ -24,7 +24,7 @@ const nodeFolders = (...names) => `^src/node/(${names.join('|')})/`;
 /** The folders of src/node. Each imports values only from those before it. */
 export const NODE_ORDER = [
   ...['charts', 'metrics', 'raft-trace', 'clients', 'requests', 'spreading'],
-  ...['replication', 'storage', 'feeds', 'reads', 'proposals', 'leadership', 'forwarding'],
+  ...['replication', 'storage', 'feeds', 'reads', 'cache', 'proposals', 'leadership', 'forwarding'],
   ...['repair', 'snapshots', 'replicas', 'membership', 'placement'],
   ...['pubsub', 'directory', 'watch', 'waiters', 'etcd', 'routing', 'direct', 'lifecycle'],
 ];

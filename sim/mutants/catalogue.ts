@@ -7,6 +7,7 @@ import { COLLECTION_MUTANTS } from './collections.ts';
 import { DIRECT_READ_MUTANTS } from './direct-reads.ts';
 import { ELECTION_MUTANTS } from './election.ts';
 import { ETCD_MUTANTS } from './etcd.ts';
+import { EVICTION_MUTANTS } from './eviction.ts';
 import { MEMBER_MUTANTS } from './members.ts';
 import { MEMBERSHIP_MUTANTS } from './membership.ts';
 import type { Mutant } from './mutant.ts';
@@ -45,6 +46,7 @@ const BUGS: readonly Mutant[] = [
   ...SCRIPT_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...RANGE_MUTANTS,
+  ...EVICTION_MUTANTS,
   ...WAL_MUTANTS,
   ...SWIM_MUTANTS,
   ...REPAIR_MUTANTS,

@@ -71,6 +71,7 @@ const GENERAL_TEMPLATES = [
   'OBJECT ENCODING key',
   'OBJECT REFCOUNT key',
   'OBJECT FREQ key',
+  'OBJECT IDLETIME key',
   'MEMORY USAGE key samples',
   'EXPIRE key seconds when when',
   'PEXPIRE key ms when',

@@ -20,6 +20,7 @@ import { withPurityGuards } from '../world/purity.ts';
 import { type Stream, Streams } from '../world/streams.ts';
 import type { TraceRecorder } from '../world/trace.ts';
 import { Bursts } from './bursts.ts';
+import { CacheClients } from './cache-clients.ts';
 import { CallClient } from './call-client.ts';
 import type { Chronicle } from './chronicle.ts';
 import type { SimulatedClient } from './client.ts';
@@ -141,6 +142,7 @@ class Run {
   readonly #heavy: HeavyClients;
   readonly #pubsub: PubSubClients;
   readonly #queues: QueueClients;
+  readonly #cache: CacheClients;
   readonly #watches: WatchClients;
   readonly #etcd: EtcdClients;
   readonly #spanning: SpanningClient;
@@ -182,6 +184,7 @@ class Run {
     this.#heavy = new HeavyClients(world, this.#scenario.reachable);
     this.#pubsub = new PubSubClients(this.#scenario);
     this.#queues = new QueueClients(this.#scenario);
+    this.#cache = new CacheClients(this.#scenario);
     this.#watches = new WatchClients(this.#scenario);
     this.#etcd = new EtcdClients(this.#scenario);
     this.#spanning = new SpanningClient(this.#scenario, 's0');
@@ -307,6 +310,7 @@ class Run {
     this.#heavy.start();
     this.#pubsub.start();
     this.#queues.start();
+    this.#cache.start();
     this.#watches.start();
     this.#etcd.start();
     this.#spanning.start();
@@ -367,6 +371,7 @@ class Run {
     this.#heavy.end();
     this.#pubsub.end();
     this.#queues.end();
+    this.#cache.end();
     this.#watches.end();
     this.#etcd.end();
     this.#spanning.end();

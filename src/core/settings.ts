@@ -251,6 +251,21 @@ export function checkQuota(quotaBytes: number): Failure | null {
   return badSetting(`a quota of ${quotaBytes} bytes is more than 16GiB, the capacity of a group`);
 }
 
+/** A group's part of `maxmemory`. Of several groups, the first has no keys. */
+export const maxMemoryShare = ({ named, groupCount }: Settings): number =>
+  Math.ceil(named.maxmemory / Math.max(1, groupCount - 1));
+
+/** Returns a failure if the changes ask for a `maxmemory` above the quota of all groups, or null. */
+export function checkMaxMemory(
+  settings: Settings,
+  changes: readonly SettingChange[],
+): Failure | null {
+  if (!changes.some(({ name }) => name === 'maxmemory')) return null;
+  const after = changeSettings(settings, changes);
+  if (maxMemoryShare(after) <= after.quotaBytes) return null;
+  return badSetting("maxmemory is more than the cluster's quota. Raise that first");
+}
+
 /** Returns `settings` with `changes` applied. They must have passed `checkChanges`. */
 export function changeSettings(settings: Settings, changes: readonly SettingChange[]): Settings {
   assert(checkChanges(settings, changes) === null, 'internal', 'settings change not checked');

@@ -135,6 +135,8 @@ export const OPERATION = {
   CLOCK: 19,
   /** A write of etcd's API (etcd/command.ts). */
   ETCD: 20,
+  /** Removes the keys that the leader has chosen (store/cache/victims.ts). */
+  EVICT: 24,
   GET: 64,
   /** A transaction without writes. */
   READ: 68,

@@ -13,6 +13,7 @@ import { isSaving } from '../core/snapshots/state.ts';
 import type { ChainAt, HashesState } from '../core/state-hashes/state.ts';
 import type { StoreState } from '../core/store/state.ts';
 import type { Member, SnapshotMeta } from '../core/types.ts';
+import type { Room } from './cache/state.ts';
 import type { IndexQuestion, IndexRound } from './feeds/read-indexes.ts';
 import type { Retry } from './reads/expiring-reads.ts';
 import type { PendingDiscard } from './repair/discard-requests.ts';
@@ -38,6 +39,8 @@ export interface Group {
   /** Null while the state is intact. */
   rebuild: Rebuild | null;
   drain: Drain | null;
+  /** Null unless it leads and evicts. */
+  room: Room | null;
   readonly freshness: Freshness;
   readonly logClock: LogClock;
   readonly batch: TurnBatch;

@@ -35,6 +35,7 @@ import { GROUPS_MAX } from '../core/settings.ts';
 import type { Member } from '../core/types.ts';
 import { queueFreeBytes } from '../core/wal/state.ts';
 import { runAdminRequest } from './admin.ts';
+import { receiveReads } from './cache/shared-reads.ts';
 import type { NodeEvent } from './contract.ts';
 import { noteWaitingReads } from './direct/tickets.ts';
 import { receiveDirectory } from './directory/step.ts';
@@ -245,6 +246,9 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
         break;
       case CHANNEL.WAITERS:
         if (group !== null) receiveAskForCommits(node, group, from);
+        break;
+      case CHANNEL.USES:
+        if (group !== null) receiveReads(node, group, view);
         break;
       case CHANNEL.PLACEMENT:
         receivePlacement(node, view, from);

@@ -16,6 +16,7 @@ import { ResultLane } from '../core/results.ts';
 import { newSnapshotsOut } from '../core/snapshots/out.ts';
 import { clearStoreOut, newStoreOut } from '../core/store/state.ts';
 import { newWalOut } from '../core/wal/state.ts';
+import { Cache } from './cache/state.ts';
 import { newLifecycle } from './charts/lifecycle.ts';
 import { Connections } from './clients/connection-table.ts';
 import type { NodeConfig } from './config.ts';
@@ -129,6 +130,7 @@ export class Node implements NodeDriver {
         },
       }),
       direct: new DirectReads(port),
+      cache: new Cache(),
       userWatch: newUserWatch(),
       roster,
       memberWatch: newMemberWatch(),

@@ -16,6 +16,7 @@ import type { StoreOut, StoreState } from '../core/store/state.ts';
 import type { SwimState } from '../core/swim/state.ts';
 import type { Durability, Member, RecoveredGroup, WalRecord } from '../core/types.ts';
 import type { WalEvent, WalOut, WalRecovery, WalState } from '../core/wal/state.ts';
+import type { Cache } from './cache/state.ts';
 import { type Lifecycle, type LifecycleEvent, phaseOf } from './charts/lifecycle.ts';
 import type { Connections } from './clients/connection-table.ts';
 import type { NodeConfig } from './config.ts';
@@ -145,6 +146,7 @@ export interface NodeState {
   readonly levels: PeerLevels;
   readonly connections: Connections;
   readonly direct: DirectReads;
+  readonly cache: Cache;
   readonly userWatch: UserWatch;
   readonly roster: Roster;
   readonly memberWatch: MemberWatch;

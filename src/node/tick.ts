@@ -71,6 +71,7 @@ function servingDeadline(node: NodeState): number {
     wal.deadline(node.wal!),
     node.gossipAt,
     node.sleepers.wakeAt,
+    node.cache.dueAt,
     // Later steps of the turn do the work of these.
     forwardDeadline(node),
     sweepDeadline(node),

@@ -9,6 +9,7 @@
 
 import type { Millis } from '../base/units.ts';
 import { applyCommitted } from './apply.ts';
+import { serveCache } from './cache/step.ts';
 import { askForReader, permitReads, reopenGate } from './direct/step.ts';
 import { serveCalls, takeCalls } from './etcd/step.ts';
 import { serveFeeds } from './feeds/step.ts';
@@ -81,6 +82,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
 
   // Follow: work that depends on the new state.
   takeSnapshots(node); // save one slice of each running snapshot
+  if (node.cache.isOn) serveCache(node); // share which keys were read, evict what is too much
   throttleWriters(node); // slow clients that write faster than snapshots are taken
   expireRequests(node); // time out requests, close slow readers
   continueTransfers(node); // give up leadership once the accepted requests are answered

@@ -126,6 +126,8 @@ const CLUSTER = {
   'settings-changed': 'The cluster settings changed.',
   'level-raised': 'A group reached the highest feature level while it had keys with a deadline.',
   'clock-offset': 'Log time got an offset, because the clocks were set back.',
+  'key-evicted': 'A key was evicted to make room.',
+  'cache-exhausted': 'A leader found nothing to evict.',
   'record-moved': 'A record was moved in memory so that a page could be freed.',
   // network and failure detection
   'append-repeated': 'A frame between nodes was delivered twice.',

@@ -62,6 +62,8 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
   for (const { store } of groups) {
     probes.sometimes('command-paused', store.scratch.transaction.progress.phase !== PHASE.IDLE);
     probes.sometimes('script-paused', store.scratch.transaction.call.runner?.isPaused === true);
+    probes.sometimes('key-evicted', store.evictedKeys > 0);
+    probes.sometimes('cache-exhausted', store.eviction?.isExhausted === true);
     const { movedFrom } = store.slab;
     if (movedFrom === 0 || movedFrom === seen.movedFrom) continue;
     seen.movedFrom = movedFrom;

@@ -5,6 +5,7 @@
 
 import type { Settings } from '../../../src/core/types.ts';
 import { bytesOf } from './commands.ts';
+import { isEvicting, limitOf } from './eviction.ts';
 import { matchesGlob } from './glob.ts';
 import { scanned, startOf } from './indexes.ts';
 import {
@@ -32,7 +33,7 @@ export interface Before {
   readonly revision: number;
   readonly clockOffset: number;
   readonly group: number;
-  readonly settings: Pick<Settings, 'featureLevel' | 'quotaBytes' | 'groupCount'>;
+  readonly settings: Settings;
   /** Null: there is only one group. */
   readonly owns: ((key: string) => boolean) | null;
 }
@@ -46,6 +47,7 @@ export class Draft {
   /** The database of the running command. */
   database = 0;
   hasPublished = false;
+  changedSettings: Settings | null = null;
   isInScript = false;
   /** A guard has failed. */
   skipsRest = false;
@@ -77,7 +79,7 @@ export class Draft {
   }
 
   get isChanged(): boolean {
-    return this.#changes.length > 0 || this.hasPublished;
+    return this.#changes.length > 0 || this.hasPublished || this.changedSettings !== null;
   }
 
   /** Keys that have expired count. */
@@ -109,9 +111,17 @@ export class Draft {
 
   /** What is left of the quota and its margin. */
   get spareBytes(): number {
-    const { settings, keys } = this.#before;
-    const margin = Math.min(Math.floor(settings.quotaBytes / 16), 16 * 1024 * 1024);
-    return settings.quotaBytes + margin - keys.logicalBytes;
+    const limit = limitOf(this.#before);
+    const margin = Math.min(Math.floor(limit / 16), 16 * 1024 * 1024);
+    return limit + margin - this.#before.keys.logicalBytes;
+  }
+
+  get settings(): Settings {
+    return this.changedSettings ?? this.#before.settings;
+  }
+
+  get isEvicting(): boolean {
+    return isEvicting(this.#before);
   }
 
   get isSplit(): boolean {
@@ -128,6 +138,7 @@ export class Draft {
 
   undo(): void {
     this.hasPublished = false;
+    this.changedSettings = null;
     this.ended.length = 0;
     for (const { database, key, old } of this.#changes.splice(0).reverse()) {
       this.#before.keys.set(database, key, old);

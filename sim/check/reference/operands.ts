@@ -47,6 +47,7 @@ const RULES = new Map<number, Rule>([
   [OPERATION.TRANSACTION, { ...VALUE, hasDatabase: true, level: LEVEL.TRANSACTIONS }],
   [OPERATION.COMMANDS, { ...VALUE, level: LEVEL.COMMANDS }],
   [OPERATION.ETCD, { ...VALUE, mayHaveSession: false, level: LEVEL.FIVE }],
+  [OPERATION.EVICT, { ...VALUE, mayHaveSession: false, level: LEVEL.FIVE }],
   [OPERATION.OPEN_SESSION, { ...NONE, mayHaveSession: false }],
   [OPERATION.CLOSE_SESSION, NONE],
   [OPERATION.SETTINGS, VALUE],

@@ -17,6 +17,7 @@ import { commandListOf, mayWrite, runCommandList } from './command-list.ts';
 import { bytesOf, type TextCommand } from './commands.ts';
 import { Draft } from './draft.ts';
 import { ReferenceEtcd } from './etcd/store.ts';
+import { evict, limitOf } from './eviction.ts';
 import { buildStep } from './indexes.ts';
 import {
   CATALOG,
@@ -61,6 +62,7 @@ export class ReferenceStore {
   revision = 0;
   time = 0;
   clockOffset = 0;
+  evictedKeys = 0;
   /** Hears of each command that runs. A retry in a session does not run. */
   onExecuted: (command: TextCommand, result: Answer) => void = () => {};
   readonly owns: ((key: string) => boolean) | null;
@@ -247,6 +249,8 @@ export class ReferenceStore {
         return this.group === 0 && command.database === 0 ? this.etcd.apply(value) : MALFORMED;
       case OPERATION.SETTINGS:
         return this.#changeSettings(command);
+      case OPERATION.EVICT:
+        return evict(this, value);
       case OPERATION.CLOCK:
         return this.#setClock(value);
       case OPERATION.CLOSE_SESSION:
@@ -268,6 +272,7 @@ export class ReferenceStore {
     for (const { database, old } of draft.ended) this.#release(database, old);
     if (!draft.isChanged) return result;
     this.revision = draft.revision;
+    this.settings = draft.settings;
     record(this, command, draft.actions);
     return result;
   }
@@ -284,7 +289,7 @@ export class ReferenceStore {
       if (!draft.isChanged || added <= 0) return result;
       const diskMargin = draft.request.hasMargin ? DISK_MARGIN_BYTES : 0;
       if (!mayGrow && added > diskMargin) throw new Stopped(STATUS.DISK_FULL);
-      const { quotaBytes } = this.settings;
+      const quotaBytes = limitOf(this);
       const margin = Math.min(Math.floor(quotaBytes / 16), 16 * 1024 * 1024);
       const bytes =
         this.keys.logicalBytes - this.keys.bytesIn(CATALOG) + catalogBefore + libraryBytes;

@@ -34,6 +34,7 @@ export const AUDITED: ReadonlyMap<string, Show> = new Map<string, Show>([
   ...['SETUSER', 'DELUSER'].map((it) => shown('users', `ACL ${it}`, redacted)),
   ...['ADD', 'REMOVE', 'MOVE'].map((it) => shown('members', `MEMBER ${it}`, untilFrom)),
   shown('settings', 'GROUPS SET'),
+  shown('settings', 'EVICTION SET'),
   shown('settings', 'NOTIFICATIONS SET'),
   shown('functions', 'FUNCTION LOAD', withName),
   shown('functions', 'FUNCTION DELETE'),

@@ -136,8 +136,8 @@ export const REQUESTS = {
   ),
   QUOTA_EXCEEDED: notApplied(
     EXIT.OVERLOADED,
-    'The command would raise the logical bytes of the group past its quota.',
-    'Delete keys, let them expire, or raise the quota with `kv config set quota`.',
+    'The command would raise the logical bytes of the group past its quota or `maxmemory`, and no key may be evicted.',
+    'Delete keys, let them expire, raise the limit with `kv config set quota` or `maxmemory`, or allow eviction.',
   ),
   DISK_FULL: notApplied(
     EXIT.OVERLOADED,

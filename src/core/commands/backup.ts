@@ -7,6 +7,7 @@
 
 import { asciiBytes, encodeUtf8 } from '../../base/text.ts';
 import { ETCD_KEY_BYTES_MAX, REQUEST_BYTES_MAX } from '../etcd/checks.ts';
+import type { NamedChange } from '../named-settings.ts';
 import { COMMANDS_LEVEL, LEVEL_5 } from '../settings.ts';
 import type { Settings } from '../types.ts';
 import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
@@ -34,6 +35,8 @@ export interface WholeGroup {
   undoOnError(): void;
   /** The request gets a revision, although it changes no key. */
   takeRevision(): void;
+  /** They take effect when the request commits. */
+  changeSettings(changes: readonly NamedChange[]): void;
   /** The request's revision becomes higher than this. */
   raiseRevision(floor: number): void;
   /** Both act on etcd's keys at once, not on the draft. They return why they cannot, or null. */

@@ -6,7 +6,16 @@ import { EXPIRY, TX, TX_FLAG } from '../transaction.ts';
 import { STATUS } from '../types.ts';
 import { type Arguments, clampSafe } from './arguments.ts';
 import { COUNT, error, NOT_AN_INTEGER, type Reply } from './replies.ts';
-import { CHANGES, FREES, ONE_KEY, READS, SHALLOW, type Translate, translated } from './row.ts';
+import {
+  CHANGES,
+  FREES,
+  NO_USE,
+  ONE_KEY,
+  READS,
+  SHALLOW,
+  type Translate,
+  translated,
+} from './row.ts';
 
 export interface TimeUnit {
   readonly expiry: number;
@@ -100,10 +109,10 @@ export const EXPIRY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
     'Sets the expiry in Unix seconds'],
   ['PEXPIREAT key unix-milliseconds [NX | XX | GT | LT]', -3, FREES | SHALLOW, ONE_KEY, expire(UNITS.PXAT),
     'Sets the expiry in Unix milliseconds'],
-  ['TTL key', 2, READS | SHALLOW, ONE_KEY, time(UNITS.EX), 'Returns the time to live in seconds'],
-  ['PTTL key', 2, READS | SHALLOW, ONE_KEY, time(UNITS.PX), 'Returns the time to live in milliseconds'],
-  ['EXPIRETIME key', 2, READS | SHALLOW, ONE_KEY, time(UNITS.EXAT), 'Returns the expiry in Unix seconds'],
+  ['TTL key', 2, READS | SHALLOW, ONE_KEY, time(UNITS.EX), 'Returns the time to live in seconds', NO_USE],
+  ['PTTL key', 2, READS | SHALLOW, ONE_KEY, time(UNITS.PX), 'Returns the time to live in milliseconds', NO_USE],
+  ['EXPIRETIME key', 2, READS | SHALLOW, ONE_KEY, time(UNITS.EXAT), 'Returns the expiry in Unix seconds', NO_USE],
   ['PEXPIRETIME key', 2, READS | SHALLOW, ONE_KEY, time(UNITS.PXAT),
-    'Returns the expiry in Unix milliseconds'],
+    'Returns the expiry in Unix milliseconds', NO_USE],
   ['PERSIST key', 2, CHANGES | SHALLOW, ONE_KEY, persist, 'Removes the expiry'],
 ]);

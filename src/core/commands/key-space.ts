@@ -20,6 +20,11 @@ export interface StringKey {
   readonly revision: number;
 }
 
+export interface KeyUse {
+  readonly idleSeconds: number;
+  readonly frequency: number;
+}
+
 export interface KeySpace {
   /** The group's feature level. A new option or a changed result must depend on it. */
   readonly level: number;
@@ -91,6 +96,10 @@ export interface KeySpace {
   swap(one: number, other: number): Generator<void, boolean, void>;
   /** Gives a key the request's revision, if it exists. */
   touch(key: StringKey): void;
+  /** The request attaches keys to a lease, so eviction must spare those with its revision. */
+  noteAttached(): void;
+  /** What this node knows of a key's use. Only a lone read may learn that, because replicas differ. */
+  useOf(key: StringKey): KeyUse | 'untracked' | 'not-alone';
   /** The key must exist for these two. -1: it does not expire. */
   timeToLive(key: StringKey): number;
   expireIn(key: StringKey, ms: number): void;

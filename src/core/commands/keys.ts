@@ -31,6 +31,7 @@ import {
   type KeyWords,
   NATIVE,
   NO_KEY,
+  NO_USE,
   ONE_KEY,
   READS,
   type Run,
@@ -41,7 +42,6 @@ import {
   translated,
 } from './row.ts';
 import { forEachKey } from './strings/values.ts';
-import type { RespWriter } from './writer.ts';
 
 const SECOND_WORD: KeyWords = [2, 2, 1];
 const NO_SUCH_KEY = error('ERR no such key');
@@ -161,10 +161,10 @@ export const KEY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
   ['UNLINK key [key ...]', -2, FREES | NATIVE | SHALLOW | BLIND, ALL_KEYS, forEachKey(TX.DELETE, COUNT),
     'The same as DEL', { split: 'by-key', merge: 'sum' }],
   ['EXISTS key [key ...]', -2, READS | SHALLOW, ALL_KEYS, forEachKey(TX.LENGTH, COUNT),
-    'Counts the keys that exist', { split: 'by-key', merge: 'sum' }],
+    'Counts the keys that exist', { ...NO_USE, split: 'by-key', merge: 'sum' }],
   ['TOUCH key [key ...]', -2, READS | SHALLOW, ALL_KEYS, forEachKey(TX.LENGTH, COUNT),
-    'The same as EXISTS', { split: 'by-key', merge: 'sum' }],
-  ['TYPE key', 2, READS | SHALLOW, ONE_KEY, forEachKey(TX.LENGTH, TYPE), 'Names the type of a value'],
+    'The same as EXISTS, but it counts as a use of the keys', { split: 'by-key', merge: 'sum' }],
+  ['TYPE key', 2, READS | SHALLOW, ONE_KEY, forEachKey(TX.LENGTH, TYPE), 'Names the type of a value', NO_USE],
   ['RENAME key newkey', 3, CHANGES | SHALLOW, TWO_KEYS, rename,
     'Moves a value and its expiry to another key'],
   ['RENAMENX key newkey', 3, CHANGES | SHALLOW, TWO_KEYS, renamenx, 'Renames a key if the new name is free'],
@@ -175,25 +175,18 @@ export const KEY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
   ['FLUSHALL [ASYNC | SYNC]', -1, FLUSHES, NO_KEY, flush(ALL_DATABASES),
     'Deletes all keys of all databases', { split: 'to-all' }],
   ['OBJECT|ENCODING key', 3, READS, SECOND_WORD, encoding,
-    'Names the encoding that Redis would use'],
+    'Names the encoding that Redis would use', NO_USE],
   ['MEMORY|USAGE key [SAMPLES count]', -3, READS | SHALLOW, SECOND_WORD, usage,
-    'Returns the bytes that count for the quota'],
+    'Returns the bytes that count for the quota', NO_USE],
 ]);
 
-const NO_FREQUENCY =
-  'ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.';
-
-const ifExists =
-  (reply: (out: RespWriter) => void): Run =>
-  (args, keys, out) =>
-    keys.anyKey(args, 2).exists ? reply(out) : out.null();
+const refcount: Run = (args, keys, out) =>
+  keys.anyKey(args, 2).exists ? out.integer(1) : out.null();
 
 // biome-ignore format: a table
 export const OBJECT_COMMANDS = commands('generic', LEVEL_5, [
-  ['OBJECT|REFCOUNT key', 3, READS | SHALLOW, SECOND_WORD, ifExists((out) => out.integer(1)),
-    'Returns 1: keys share no values'],
-  ['OBJECT|FREQ key', 3, READS | SHALLOW, SECOND_WORD, ifExists((out) => out.error(NO_FREQUENCY)),
-    'Fails as in a Redis that evicts nothing'],
+  ['OBJECT|REFCOUNT key', 3, READS | SHALLOW, SECOND_WORD, refcount,
+    'Returns 1: keys share no values', NO_USE],
 ]);
 
 export const DATABASE_COMMANDS = translated('generic', COMMANDS_LEVEL, [

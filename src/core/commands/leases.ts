@@ -192,6 +192,7 @@ function attach({ cells }: Collection, args: Arguments, keys: KeySpace): string 
     if (!makeRoom(cells, keys, new Set(names))) return TOO_MANY;
   }
   const revision = revisionBytes(keys.revision);
+  keys.noteAttached();
   for (const word of words) {
     cells.put(args.span(word), revision);
     keys.touch(keys.anyKey(args, word));

@@ -239,6 +239,8 @@ export interface Traits {
   readonly readingOptions: readonly string[] | null;
   /** Its keys for a script at feature level 4, if a later option has changed how they are found. */
   readonly keysAtLevel4: KeyWords | null;
+  /** Whether finding a key makes it count as used, for eviction. By default that holds for READS. */
+  readonly isUse: boolean;
   /** With BLOCKS: the end of a list that it pops from, unless a word names it. */
   readonly side: 'LEFT' | 'RIGHT' | null;
   /**
@@ -278,12 +280,16 @@ const USUAL: Traits = {
   scope: null,
   readingOptions: null,
   keysAtLevel4: null,
+  isUse: false,
   side: null,
   scriptCache: null,
   passesFence: false,
   record: null,
   audit: null,
 };
+
+/** For a command that only asks about a key. */
+export const NO_USE = { isUse: false } as const;
 
 const COLLECTION_GROUPS = ['hash', 'list', 'set', 'sorted-set', 'stream', 'geo'];
 
@@ -324,8 +330,9 @@ function fieldsOf(group: string, [usage, arity, flags, keys, , summary, traits]:
   const [name, ...syntax] = usage.split(' ');
   const other = group === 'scripting' ? 'script' : 'values';
   const cost: Traits['cost'] = COLLECTION_GROUPS.includes(group) ? 'cells' : other;
+  const isUse = (flags & READS) !== 0;
   const all = traits?.audit ? flags | COMMAND.AUDITED : flags;
-  const fields = { arity, flags: all, keys, summary, group, ...USUAL, cost, ...traits };
+  const fields = { arity, flags: all, keys, summary, group, ...USUAL, cost, isUse, ...traits };
   return { name: name!.toLowerCase(), syntax: syntax.join(' '), ...fields };
 }
 

@@ -11,6 +11,7 @@ import { SET_ALGEBRA_COMMANDS } from './collections/set-algebra.ts';
 import { SET_TYPE_COMMANDS } from './collections/sets.ts';
 import { SORT_COMMANDS } from './collections/sort.ts';
 import { DUMP_COMMANDS } from './dump/table.ts';
+import { EVICTION_COMMANDS, USE_COMMANDS } from './eviction.ts';
 import { EXPIRY_COMMANDS } from './expiry.ts';
 import { FOLLOW_COMMANDS } from './follow.ts';
 import { FUNCTION_COMMANDS } from './functions/table.ts';
@@ -44,6 +45,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...LCS_COMMANDS,
   ...KEY_COMMANDS,
   ...OBJECT_COMMANDS,
+  ...USE_COMMANDS,
   ...DATABASE_COMMANDS,
   ...DUMP_COMMANDS,
   ...SWAP_COMMANDS,
@@ -73,6 +75,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...FOLLOW_COMMANDS,
   ...AUDIT_COMMANDS,
   ...NOTIFICATION_COMMANDS,
+  ...EVICTION_COMMANDS,
   ...SCRIPT_COMMANDS,
   ...FUNCTION_COMMANDS,
 ];

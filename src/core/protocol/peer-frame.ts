@@ -53,6 +53,7 @@ export const CHANNEL = {
   PLACEMENT: 10,
   FEED: 11,
   DIRECTORY: 12,
+  USES: 14,
   TOKEN_KEYS: 15,
 } as const;
 

@@ -32,6 +32,7 @@ import { decodeConfiguration } from '../members.ts';
 import type { ResultLane } from '../results.ts';
 import { decodeFormation, SESSIONS_LEVEL } from '../settings.ts';
 import { OPERATION, SESSION_WINDOW, STATUS } from '../types.ts';
+import { setSettings } from './cache/eviction.ts';
 import { advanceChain } from './chain.ts';
 import { CHANGE } from './change-lane.ts';
 import { endSession, nextRevision, removeRecord, useSession } from './changes.ts';
@@ -211,7 +212,7 @@ function applyFormation(state: StoreState, entry: Uint8Array): void {
   const formation = decodeFormation(entry, ENTRY_HEADER_BYTES, entry.length);
   assert(formation !== null, 'internal', 'formation ill-formed');
   assert(state.settings === null, 'state-machine-safety', 'a cluster formed twice');
-  state.settings = formation.settings;
+  setSettings(state, formation.settings);
   state.configuration = formation.configuration;
   state.table = newTable(state, 0);
   state.tables = [state.table];

@@ -8,6 +8,8 @@
 import { copyBytes } from '../../base/copy.ts';
 
 export const CHANGE = { SET: 1, DELETE: 2, EXPIRE: 3, FLUSH: 4 } as const;
+/** Only keyspace notifications tell it from a DELETE, so clients need not know another kind. */
+export const EVICTION = 5;
 
 const KEY_BYTES_FIRST = 4096;
 /** A larger buffer is freed by `clear`. */

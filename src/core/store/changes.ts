@@ -50,6 +50,7 @@ export function storeRecord(state: StoreState): void {
   // The value is hashed and copied.
   state.budget.spent += WORK.KEY + write.keyBytes + 2 * valueBytes;
   reportWrite(state);
+  state.uses?.written(state);
   if (table.address !== 0) savePreimage(state);
   if (canOverwriteInPlace(state, units)) {
     const { address } = table;
@@ -119,6 +120,7 @@ function writeRecord({ slab, table, scratch }: StoreState, address: number, keyA
 export function storeEdited(state: StoreState, address: number, edits: ValueEdits | null): void {
   const { table } = state;
   reportWrite(state);
+  state.uses?.written(state);
   if (table.address !== 0) savePreimage(state);
   if (address === table.address) {
     table.beginRewrite();

@@ -28,6 +28,8 @@ import {
   TRANSACTIONS_LEVEL,
 } from '../settings.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES, OPERATION, STATUS, VALUE_BYTES_MAX } from '../types.ts';
+import { evict } from './cache/evict.ts';
+import { setSettings } from './cache/eviction.ts';
 import { CHANGE } from './change-lane.ts';
 import {
   dropStoredTrees,
@@ -110,6 +112,9 @@ function executeSelected(
       return;
     case OPERATION.ETCD:
       beginEtcdWrite(state, bytes, view, lane);
+      return;
+    case OPERATION.EVICT:
+      pushStatus(lane, evict(state, bytes, view));
       return;
     case OPERATION.CLOCK:
       pushStatus(lane, setClockOffset(state, bytes, view));
@@ -270,7 +275,7 @@ function applySettings(
     pushStatus(lane, STATUS.MALFORMED);
     return;
   }
-  state.settings = changeSettings(state.settings!, changes);
+  setSettings(state, changeSettings(state.settings!, changes));
   noteSettings(state, changes);
   lane.push(STATUS.OK, nextRevision(state), NONE, 0, 0);
 }
@@ -353,7 +358,7 @@ function checkLimits(state: StoreState): number {
   if (valueBytes > VALUE_BYTES_MAX) return STATUS.VALUE_TOO_LARGE;
   const before = table.address === 0 ? 0 : logicalBytesOf(record);
   const addedBytes = write.keyBytes + valueBytes + KEY_OVERHEAD_BYTES - before;
-  const isOverQuota = logicalBytes(state) + addedBytes > state.settings!.quotaBytes;
+  const isOverQuota = logicalBytes(state) + addedBytes > state.limitBytes;
   return addedBytes > 0 && isOverQuota ? STATUS.QUOTA_EXCEEDED : STATUS.OK;
 }
 

@@ -29,6 +29,22 @@ interface Attached {
   readonly kind: number;
 }
 
+/** The cells that list the keys of a lease which no draft has opened. */
+export function storedLeaseCells(state: StoreState, { bytes, valueAt }: RecordView): Cursor {
+  const cells = new Cursor(storedSpace(state), ORDER.BYTES);
+  const at = valueAt + TYPED.META + LEASE.metaBytes;
+  if ((bytes[valueAt + TYPED.TREES]! & 1) === 0) {
+    cells.count = getU16(bytes, at);
+    cells.leaf = bytes;
+    cells.start = at + SMALL_HEAD_BYTES;
+    cells.end = cells.start + getU16(bytes, at + 2);
+  } else {
+    cells.setRoot(getU32(bytes, at));
+    cells.count = getU32(bytes, at + 4);
+  }
+  return cells;
+}
+
 export class EndedLeases {
   readonly #state: StoreState;
   readonly #attached: Attached[] = [];
@@ -54,19 +70,10 @@ export class EndedLeases {
   }
 
   /** The same for a lease of the selected table that no draft has opened. */
-  noteStored({ bytes, valueAt, deadline }: RecordView): void {
+  noteStored(record: RecordView): void {
+    const { deadline } = record;
     const state = this.#state;
-    const cells = new Cursor(storedSpace(state), ORDER.BYTES);
-    const at = valueAt + TYPED.META + LEASE.metaBytes;
-    if ((bytes[valueAt + TYPED.TREES]! & 1) === 0) {
-      cells.count = getU16(bytes, at);
-      cells.leaf = bytes;
-      cells.start = at + SMALL_HEAD_BYTES;
-      cells.end = cells.start + getU16(bytes, at + 2);
-    } else {
-      cells.setRoot(getU32(bytes, at));
-      cells.count = getU32(bytes, at + 4);
-    }
+    const cells = storedLeaseCells(state, record);
     const kind = hasPassed(state.leaseClock.inLogTime(deadline), state.logTime)
       ? CHANGE.EXPIRE
       : CHANGE.DELETE;

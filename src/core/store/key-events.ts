@@ -7,6 +7,7 @@ export const NEW = keyEvent('n', 'new');
 export const DEL = keyEvent('g', 'del');
 export const EXPIRE = keyEvent('g', 'expire');
 export const EXPIRED = keyEvent('x', 'expired');
+export const EVICTED = keyEvent('e', 'evicted');
 export const FIELDS_EXPIRED = keyEvent('x', 'hexpired');
 export const RENAME = [keyEvent('g', 'rename_from'), keyEvent('g', 'rename_to')] as const;
 export const MOVE = [keyEvent('g', 'move_from'), keyEvent('g', 'move_to')] as const;

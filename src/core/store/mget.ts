@@ -61,6 +61,7 @@ export function tryMget(state: StoreState, bytes: Uint8Array, first: number, lan
       return false;
     }
     hits++;
+    state.uses?.readAhead(table, row);
     if (deadline < earliest) earliest = deadline;
     if (record.isTyped) out.null();
     else out.bulk(record.bytes, record.valueAt, record.valueBytes);

@@ -109,6 +109,7 @@ export class ReadCursor {
     const { table } = state;
     if (table.ahead.mgetKeys[row] !== 0) return tryMget(state, this.#batch.bytes, row, lane);
     const isLocated = table.findRow(this.#batch.bytes, row);
+    if (state.uses !== null && isLocated) state.uses.readAhead(table, row);
     pushRecord(state, isLocated, lane);
     state.budget.spent += WORK.KEY + (isLocated ? state.scratch.record.valueBytes : 0);
     return true;
@@ -199,7 +200,10 @@ function readIfLive({ table, slab, scratch }: StoreState, isLocated: boolean): b
 
 function get(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
   const { keyAt, keyBytes } = state.scratch.read;
-  pushRecord(state, state.table.locate(bytes, keyAt, keyAt + keyBytes), lane);
+  const { table, uses } = state;
+  const isLocated = table.locate(bytes, keyAt, keyAt + keyBytes);
+  if (uses !== null && isLocated) uses.read(table.database, table.hashHigh | 0);
+  pushRecord(state, isLocated, lane);
 }
 
 function pushRecord(state: StoreState, isLocated: boolean, lane: ResultLane): void {

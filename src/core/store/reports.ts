@@ -1,7 +1,7 @@
 /** Tells those who listen about each change of a table: waiters, the history and subscribers. */
-import { CHANGE, type ChangedKey } from './change-lane.ts';
+import { CHANGE, type ChangedKey, EVICTION } from './change-lane.ts';
 import { endsWithFields } from './collections/typed-value.ts';
-import { DEL, EXPIRED, eventOfOperation, FIELDS_EXPIRED, NEW } from './key-events.ts';
+import { DEL, EVICTED, EXPIRED, eventOfOperation, FIELDS_EXPIRED, NEW } from './key-events.ts';
 import type { Notifier } from './notifier.ts';
 import type { StoreState } from './state.ts';
 import { newRecordView, readRecord } from './table/record.ts';
@@ -40,13 +40,16 @@ export function reportReleased(state: StoreState, key: ChangedKey): void {
   if (isDraft(state)) state.notifier?.notify(DEL, state.table.database, key);
 }
 
-export function reportRemoval(state: StoreState, kind: number, key: ChangedKey): void {
+/** `cause` is a CHANGE, or EVICTION. */
+export function reportRemoval(state: StoreState, cause: number, key: ChangedKey): void {
+  const kind = cause === EVICTION ? CHANGE.DELETE : cause;
   const { revision, notifier } = state;
   const { database } = state.table;
   state.changes?.push(kind, revision, database, key);
   state.history?.remove(kind, revision, database, key);
   if (notifier === null) return;
   if (kind === CHANGE.EXPIRE) notifyExpiry(state, notifier, key);
+  else if (cause === EVICTION) notifier.notify(EVICTED, database, key);
   else if (kind === CHANGE.DELETE && !isDraft(state)) notifier.notify(DEL, database, key);
 }
 

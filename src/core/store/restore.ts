@@ -15,6 +15,8 @@ import {
 } from '../commands/backup.ts';
 import type { ListReader } from '../commands/payload-reader.ts';
 import { COMMAND, hasFlag } from '../commands/row.ts';
+import type { NamedChange } from '../named-settings.ts';
+import { changeSettings } from '../settings.ts';
 import { CATALOG_GROUP, DATABASES, type Settings, STATUS } from '../types.ts';
 import { readCatalog } from './catalog.ts';
 import { addRestored, beginRestore } from './etcd/restore.ts';
@@ -84,7 +86,7 @@ export class DraftGroup implements WholeGroup {
   }
 
   get settings(): Settings {
-    return this.#state.settings!;
+    return this.#draft.settings ?? this.#state.settings!;
   }
 
   get isEmpty(): boolean {
@@ -114,6 +116,12 @@ export class DraftGroup implements WholeGroup {
 
   takeRevision(): void {
     this.#draft.isChanged = true;
+  }
+
+  changeSettings(changes: readonly NamedChange[]): void {
+    const draft = this.#draft;
+    draft.settings = changeSettings(this.settings, changes);
+    draft.isChanged = true;
   }
 
   raiseRevision(floor: number): void {

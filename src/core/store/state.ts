@@ -17,6 +17,8 @@ import { type Headroom, ResultLane } from '../results.ts';
 import type { ScriptEngine } from '../script-engine.ts';
 import { type Configuration, DATABASES, type Settings, type SnapshotMeta } from '../types.ts';
 import type { EntryRun } from './apply.ts';
+import type { Eviction } from './cache/eviction.ts';
+import type { KeyUses } from './cache/uses.ts';
 import type { ChangeLane } from './change-lane.ts';
 import { Pages } from './collections/page-table.ts';
 import { Sum } from './digest.ts';
@@ -156,6 +158,12 @@ export interface StoreState {
   readonly pages: Pages;
   readonly indexes: KeyIndexes;
   readonly endedLeases: EndedLeases;
+  /** The logical bytes beyond which writes are refused. It follows from the state (cache/eviction.ts). */
+  limitBytes: number;
+  /** Null: the policy evicts nothing. */
+  eviction: Eviction | null;
+  /** Null: nobody needs to know which keys are used. */
+  uses: KeyUses | null;
   /** Null until this replica needs etcd's keys. */
   etcd: EtcdSpace | null;
   /** The stores of a node share it. */
@@ -169,8 +177,9 @@ export interface StoreState {
   changes: ChangeLane | null;
   history: History | null;
   notifier: Notifier | null;
-  /** Keys that this replica has removed because they expired. */
+  /** Keys that this replica has removed because they expired, and to make room. */
   expiredKeys: number;
+  evictedKeys: number;
   /** Advances whenever the catalog may have changed. */
   catalogChanges: number;
   readonly restore: RestoreView;
@@ -317,6 +326,9 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     pages: null,
     indexes: null,
     endedLeases: null,
+    limitBytes: 0,
+    eviction: null,
+    uses: null,
     etcd: null,
     budget,
     paused: null,
@@ -326,6 +338,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     history: null,
     notifier: null,
     expiredKeys: 0,
+    evictedKeys: 0,
     catalogChanges: 0,
     restore: { changes: 0, attempt: null },
     fence: { refusesWrites: false, holdsExpiry: false },

@@ -24,6 +24,7 @@ function flagsAllowed(): Int16Array {
   table[OPERATION.TRANSACTION] = SESSION | AUTHOR;
   table[OPERATION.COMMANDS] = SESSION | NO_GROWTH | AUTHOR;
   table[OPERATION.CLOCK] = 0;
+  table[OPERATION.EVICT] = 0;
   table[OPERATION.ETCD] = 0;
   table[OPERATION.OPEN_SESSION] = 0;
   table[OPERATION.CLOSE_SESSION] = SESSION;
@@ -50,6 +51,7 @@ export function isWellFormed({ operation, flags, keyBytes, valueBytes }: Command
     case OPERATION.ETCD:
       return keyBytes === 0 || keyBytes === LABEL_BYTES;
     case OPERATION.CLOCK:
+    case OPERATION.EVICT:
     case OPERATION.TRANSACTION:
     case OPERATION.SETTINGS:
       return keyBytes === 0;

@@ -52,7 +52,9 @@ export class ReplyWriter {
   readonly #local: LocalAnswers;
   readonly #counter: ReplyCounter;
   readonly #writer: FrameWriter;
-  readonly #resp = new RespAnswers();
+  readonly #resp = new RespAnswers(
+    () => this.#local.directory.named().maxmemoryPolicy !== 'noeviction',
+  );
   readonly #reply = newReplyView();
   /** The lane with a pending run of adjacent frames, or null. */
   #lane: ResultLane | null = null;

@@ -58,6 +58,7 @@ export function serverStatus(node: NodeState): ServerStatus {
     usersRevision: connections.logins.users.revision,
     topics: node.pubsub.subscribers.topics.byKind.map(({ size }) => size),
     expiredKeys: groups.reduce((all, { store }) => all + store.expiredKeys, 0),
+    evictedKeys: groups.reduce((all, { store }) => all + store.evictedKeys, 0),
     databases: Array.from({ length: DATABASES }, (_, at) => ({
       keys: sum(2 * at),
       expiringKeys: sum(2 * at + 1),

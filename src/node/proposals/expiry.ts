@@ -64,10 +64,10 @@ export function makeRoom(node: NodeState, group: Group, entry: Uint8Array): void
   const growth = node.summary.growthOf(entry);
   const inFlight =
     GROWTH_PER_BYTE_MAX * bytesBetween(raft.log, store.appliedIndex, lastIndex(raft.log));
-  if (logicalBytes(store) + inFlight + growth <= settings.quotaBytes) return;
+  if (logicalBytes(store) + inFlight + growth <= store.limitBytes) return;
   // Entries in flight take the first of the expired keys, and `entry` takes the last.
   const taken = perEntry * (lastIndex(raft.log) - store.appliedIndex + 1);
-  const excess = Math.max(0, logicalBytes(store) - settings.quotaBytes);
+  const excess = Math.max(0, logicalBytes(store) - store.limitBytes);
   const wanted = Math.min(
     (growth + excess) / KEY_OVERHEAD_BYTES - perEntry,
     ROOM_ENTRIES_MAX * perEntry,

@@ -13,6 +13,7 @@ import { lastIndex } from '../../core/raft/log.ts';
 import type { Refusal } from '../../core/raft/out.ts';
 import { LEVEL_5 } from '../../core/settings.ts';
 import { ENTRY_BODY_BYTES_MAX, isRead, OPERATION } from '../../core/types.ts';
+import { evictAhead } from '../cache/room.ts';
 import { confirmIndexQuestions } from '../feeds/read-indexes.ts';
 import { type Group, isTied } from '../group.ts';
 import { noteStage } from '../metrics/stages.ts';
@@ -117,6 +118,7 @@ function proposeWrites(node: NodeState, group: Group, { bytes, rows }: WriteBatc
   const reads = group.batch.reads.rows.count > 0 ? group.batch.reads.take() : null;
   const limit = exceededLimit(node, group, bytes.length);
   if (limit === null) makeRoom(node, group, bytes);
+  if (limit === null && group.store.eviction !== null) evictAhead(node, group, bytes);
   const failure = limit ?? proposeEntry(node, group, bytes, rows.count);
   if (failure !== null) {
     const code = refusalCode(failure);

@@ -156,6 +156,7 @@ function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'has
     sleep: null,
     rebuild: null,
     drain: null,
+    room: null,
     freshness: { currentAt: null, awaited: null, goal: { index: ZERO_INDEX, since: null } },
     logClock: { term: 0, offset: 0, reading: null, checkAt: millis(0) },
     batch: {

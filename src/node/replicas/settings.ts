@@ -24,6 +24,9 @@ const GROUP_ZERO = groupId(0);
 export function applySettings(node: NodeState): void {
   const zero = findGroup(node, GROUP_ZERO);
   if (node.wal === null) return;
+  for (let at = 0; at < node.awake.length; at++) {
+    if (node.awake[at]!.store.eviction !== null) node.cache.isOn = true;
+  }
   if (node.ring === null) learnGroupCount(node);
   applyDurability(node, node.wal, requiredDurability(node, zero));
 }

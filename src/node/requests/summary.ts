@@ -57,8 +57,9 @@ export class Summary {
   flags = 0;
   /** Only after `read`: the lowest feature level that can run it. */
   level = 0;
-  /** The most that it may add to the quota, in bytes. */
+  /** The most that it may add to the quota, in bytes: what it holds, and what it may copy or pad. */
   growth = 0;
+  expansion = 0;
   /** Only in `accept`: the estimated work of its steps or commands (estimate.ts). */
   cost = 0;
   /** It has steps or words, and those that write only remove data. */
@@ -148,13 +149,13 @@ export class Summary {
     return this;
   }
 
-  /** The growth of all requests in an entry. */
-  growthOf(entry: Uint8Array): number {
+  /** The growth of all requests in an entry. Without `isWorstCase`, it leaves out `expansion`. */
+  growthOf(entry: Uint8Array, isWorstCase = true): number {
     const head = this.#head;
     let growth = 0;
     for (let at = ENTRY_HEADER_BYTES; readCommand(entry, at, entry.length, head); at += head.size) {
       this.#readBody(entry, null);
-      growth += this.growth;
+      growth += this.growth + (isWorstCase ? this.expansion : 0);
     }
     return growth;
   }
@@ -189,6 +190,7 @@ export class Summary {
   #begin(ring: Ring | null): void {
     this.flags = 0;
     this.growth = 0;
+    this.expansion = 0;
     this.cost = 0;
     this.isFreeing = false;
     this.hasScripts = false;
@@ -284,7 +286,7 @@ export class Summary {
     if (isWriting(operation) && !removes) this.isFreeing = false;
     this.growth += KEY_OVERHEAD_BYTES;
     if (operation === TX.SET_RANGE) this.growth += Math.min(step.number, VALUE_BYTES_MAX);
-    if (operation === TX.COPY) this.growth += VALUE_BYTES_MAX;
+    if (operation === TX.COPY) this.expansion += VALUE_BYTES_MAX;
     if (!usesKey(operation)) this.flags |= COMMAND.SPANS_KEYS;
     if (this.#ring === null) return;
     if (!usesKey(operation) && !namesGroup(step)) this.spanning++;
@@ -299,7 +301,7 @@ export class Summary {
     if ((flags & (COMMAND.WRITES | COMMAND.FREES)) === COMMAND.WRITES) this.isFreeing = false;
     this.hasScripts ||= command.cost === 'script';
     this.growth += KEY_OVERHEAD_BYTES * (args.count >>> 1);
-    if ((flags & COMMAND.EXPANDS) !== 0) this.growth += VALUE_BYTES_MAX;
+    if ((flags & COMMAND.EXPANDS) !== 0) this.expansion += VALUE_BYTES_MAX;
     if (this.#ring === null) return;
     if (this.#isConfined) return void someKey(command, args, this.#noteWord);
     this.#isConfined = command.passesFence;

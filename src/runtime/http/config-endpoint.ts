@@ -31,6 +31,7 @@ import { lastIndex } from '../../core/raft/log.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import {
   checkChanges,
+  checkMaxMemory,
   checkQuota,
   DURABILITIES,
   encodeChanges,
@@ -195,6 +196,7 @@ async function change(
   }
   const problem =
     checkChanges(settings, changes) ??
+    checkMaxMemory(settings, changes) ??
     checkQuota(numberIn(changes, 'quotaBytes') ?? 0) ??
     checkLevel(node, group, numberIn(changes, 'featureLevel') ?? 0) ??
     checkPolicy(node, policy);

@@ -143,6 +143,20 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
     'GET and MGET that the native helper answered without a turn.',
     () => loans.directReads,
   );
+  const { counts } = node.connections.out.call.activity;
+  counter(
+    'apex_keyspace_hits_total',
+    "Keys that this node's reads found.",
+    () => counts.earlier.hits + counts.hits,
+  );
+  counter(
+    'apex_keyspace_misses_total',
+    "Keys that this node's reads did not find.",
+    () => counts.earlier.misses + counts.misses,
+  );
+  counter('apex_evicted_keys_total', "Keys that this node's replicas removed to make room.", () =>
+    sumOver(node, ({ store }) => store.evictedKeys),
+  );
   counter('apex_turn_reads_total', 'GET and MGET that needed a turn, by reason.', () =>
     each('reason', TURN_REASONS, (reason) => loans.turnReads[TURN_REASONS.indexOf(reason)]!),
   );
@@ -200,6 +214,11 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
     'apex_clock_skewed',
     "Whether this node's clock is far from the median of the voters' clocks.",
     () => Number(checkClock(node).isSkewed === true),
+  );
+  gauge(
+    'apex_maxmemory_bytes',
+    'The setting maxmemory. 0: the quota is the limit.',
+    () => settingsOf(node)?.named.maxmemory ?? 0,
   );
   gauge('apex_memory_limit_bytes', 'Memory of the container or machine.', memoryLimitBytes);
   gauge('apex_raft_has_leader', 'Whether this node knows a leader.', hasLeader);

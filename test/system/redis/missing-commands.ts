@@ -8,7 +8,7 @@ import { demand } from '../harness/verdict.ts';
 import { entriesOf, field } from './coverage.ts';
 
 /** The commands on keys that may be missing: MIGRATE, and those for debugging. */
-const EXCUSED = ['MIGRATE', 'OBJECT IDLETIME', 'PFDEBUG'];
+const EXCUSED = ['MIGRATE', 'PFDEBUG'];
 
 const nameOf = (name: string): string => name.toUpperCase().replace('|', ' ');
 

@@ -10,11 +10,19 @@ import { databaseIn, fail, integer, OK, type Rows, type Run, SYNTAX, upper } fro
 const PATTERN_BYTES_MAX = 1024;
 const NO_FREQUENCY =
   'An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.';
+const NO_IDLE_TIME = 'Idle time is not tracked while maxmemory-policy is noeviction';
+const NOT_ALONE = 'Only one node knows the use of a key, so ask outside scripts and MULTI';
 /** A client's cursor lacks this many low bits of the hash. */
 const CURSOR_SHIFT = 11n;
 
 const del: Run = (draft, ...keys) => keys.filter((key) => draft.remove(key)).length;
 const exists: Run = (draft, ...keys) => keys.filter((key) => draft.find(key) !== null).length;
+
+/** A lone read gets a number that only its node knows. No checked client sends one. */
+const use =
+  (untracked: string): Run =>
+  (draft, key) =>
+    draft.find(key!) && fail(draft.isEvicting ? NOT_ALONE : untracked);
 
 const rename: Run = (draft, key, target) => {
   const stored = draft.find(key) ?? fail('no such key');
@@ -156,7 +164,8 @@ export const KEY_ROWS: Rows = {
   FLUSHALL: [-1, 'free', flush('all')],
   'OBJECT ENCODING': [3, 'read', encoding],
   'OBJECT REFCOUNT': [3, 'read', (draft, key) => draft.find(key!) && 1, LEVEL.FIVE],
-  'OBJECT FREQ': [3, 'read', (draft, key) => draft.find(key!) && fail(NO_FREQUENCY), LEVEL.FIVE],
+  'OBJECT FREQ': [3, 'read', use(NO_FREQUENCY), LEVEL.FIVE],
+  'OBJECT IDLETIME': [3, 'read', use(NO_IDLE_TIME), LEVEL.FIVE],
   'MEMORY USAGE': [-3, 'read', usage],
   DBSIZE: [1, 'read', (draft) => draft.count()],
   KEYS: [2, 'read', keys],

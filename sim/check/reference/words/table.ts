@@ -15,6 +15,7 @@ import { AUDIT_ROWS } from './audit.ts';
 import { BACKUP_ROWS } from './backup.ts';
 import { BITMAP_ROWS } from './bitmaps.ts';
 import { DUMP_ROWS } from './dump.ts';
+import { EVICTION_ROWS } from './eviction.ts';
 import { EXPIRY_ROWS } from './expiry.ts';
 import { FIELD_EXPIRY_ROWS } from './field-expiry.ts';
 import { FOLLOW_ROWS } from './follow.ts';
@@ -87,6 +88,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...FOLLOW_ROWS,
     ...AUDIT_ROWS,
     ...NOTIFICATION_ROWS,
+    ...EVICTION_ROWS,
   }).map(([name, [arity, access, run, level = LEVEL.COMMANDS]]) => [
     name,
     { arity, access, run, level, nameWords: name.split(' ').length },

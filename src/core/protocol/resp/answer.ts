@@ -12,11 +12,19 @@ import { STATUS } from '../../types.ts';
 import { isCall, REQUEST } from '../wire.ts';
 import { RESP_FLAG, type RespState } from './state.ts';
 
+const NOTHING_TO_EVICT =
+  'eviction cannot make room: too few keys are left that the policy and the scope allow to evict';
+
 export class RespAnswers {
   readonly out = new RespWriter();
   readonly #rows = new Rows();
   #state: RespState | null = null;
   #flags = 0;
+  readonly #isEvicting: () => boolean;
+
+  constructor(isEvicting = (): boolean => false) {
+    this.#isEvicting = isEvicting;
+  }
 
   /** Selects the request by its connection and its row's flags. One of the next three follows. */
   to(state: RespState, flags: number): this {
@@ -30,7 +38,8 @@ export class RespAnswers {
   result(reply: Reply, command: number, lane: ResultLane, row: number): void {
     const status = lane.status[row]!;
     if (status > STATUS.CONDITION_FAILED) {
-      this.failure(statusCode(status));
+      const isStuck = status === STATUS.QUOTA_EXCEEDED && this.#isEvicting();
+      this.failure(statusCode(status), isStuck ? NOTHING_TO_EVICT : null);
       return;
     }
     // The two most frequent replies need no reader of rows.

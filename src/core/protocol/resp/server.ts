@@ -105,6 +105,7 @@ export interface ServerStatus {
   /** The rest describes this node's replica, which may lag behind. */
   readonly usersRevision: number;
   readonly expiredKeys: number;
+  readonly evictedKeys: number;
   readonly databases: readonly DatabaseStatus[];
   readonly storeBytes: number;
   readonly quotaBytes: number;
@@ -151,6 +152,7 @@ export const NO_SERVER: Server = {
     topics: [0, 0, 0],
     usersRevision: 0,
     expiredKeys: 0,
+    evictedKeys: 0,
     databases: [],
     storeBytes: 0,
     quotaBytes: 0,

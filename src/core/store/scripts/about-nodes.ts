@@ -39,10 +39,11 @@ function figuresOf(state: StoreState): { memory: string[]; keyspace: string[] | 
 /** These texts belong to the feature level, so they do not follow the node's INFO. */
 function sectionsOf({ state, clockMs }: ScriptCall): Section[] {
   const { memory, keyspace } = figuresOf(state);
+  const { maxmemory, maxmemoryPolicy } = state.settings!.named;
   const time = `server_time_usec:${Math.floor(clockMs)}000`;
   return [
     ['Server', ['redis_version:7.2.0', 'redis_mode:standalone', 'arch_bits:64', time]],
-    ['Memory', [...memory, 'maxmemory:0', 'maxmemory_policy:noeviction']],
+    ['Memory', [...memory, `maxmemory:${maxmemory}`, `maxmemory_policy:${maxmemoryPolicy}`]],
     ['Persistence', ['loading:0', 'aof_enabled:1']],
     ['Replication', ['role:master', 'connected_slaves:0']],
     ['Cluster', ['cluster_enabled:0']],

@@ -313,7 +313,7 @@ export class ScriptRunner implements Scripts {
   #spareBytes(): number {
     const { draft, progress } = this.#context;
     if (progress.mustNotGrow) return 0;
-    return this.#state.settings!.quotaBytes - logicalBytes(this.#state) - draft.addedBytes;
+    return this.#state.limitBytes - logicalBytes(this.#state) - draft.addedBytes;
   }
 
   #recordOf(source: Uint8Array): DraftKey {

@@ -8,6 +8,7 @@ import { assert } from '../../../base/assert.ts';
 import { equalBytes } from '../../../base/bytes.ts';
 import { encodeConfiguration } from '../../members.ts';
 import { type SnapshotMeta, TABLES } from '../../types.ts';
+import { setSettings } from '../cache/eviction.ts';
 import { replaceTables, retireTable } from '../changes.ts';
 import { loadEtcd } from '../etcd/space.ts';
 import { contentDigest, liveKeys, logicalBytes, type StoreOut, type StoreState } from '../state.ts';
@@ -101,6 +102,8 @@ function replaceState(state: StoreState, reader: SnapshotReader, out: StoreOut):
   state.leaseClock.set(head.leaseLagMs, head.isLeaseClockStopped);
   replaceTables(state, tables);
   loadEtcd(state);
+  setSettings(state, head.settings);
+  state.eviction?.leased.forget();
   out.loaded = head.meta;
 }
 

@@ -101,6 +101,7 @@ export class Table {
   /** Σ(key + value + 64) of the records as they are stored, minus `logicalBytes`. */
   surplusBytes = 0;
   typedKeys = 0;
+  leaseKeys = 0;
   /** The number of records with a deadline. At 0, expiry skips its search. */
   expiringKeys = 0;
   /** The leases among them. */
@@ -499,6 +500,7 @@ export class Table {
     if (logicalBytes !== storedBytes) this.surplusBytes += sign * (storedBytes - logicalBytes);
     if (!isTyped) return;
     this.typedKeys += sign;
+    if (this.#share.isLease) this.leaseKeys += sign;
     if (!this.#share.hasFieldDeadlines) return;
     this.expiringHashes += sign;
     if (!this.#share.hasOwnDeadline) this.lastingHashes += sign;

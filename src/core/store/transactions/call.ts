@@ -12,7 +12,7 @@ import {
   TYPE,
 } from '../../commands/collections/collection.ts';
 import type { KeyEvent } from '../../commands/events.ts';
-import type { KeySpace, StringKey } from '../../commands/key-space.ts';
+import type { KeySpace, KeyUse, StringKey } from '../../commands/key-space.ts';
 import type { OrderedKeys } from '../../commands/ranges/ordered-keys.ts';
 import { Rows } from '../../commands/result-reader.ts';
 import type { Run } from '../../commands/row.ts';
@@ -21,6 +21,7 @@ import { RespWriter } from '../../commands/writer.ts';
 import { LEVEL_5 } from '../../settings.ts';
 import { TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { CATALOG, DATABASES } from '../../types.ts';
+import { idOf } from '../cache/use-counts.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
 import type { ScriptCall } from '../scripts/callable.ts';
 import type { ReadKeys } from '../scripts/read-keys.ts';
@@ -303,6 +304,20 @@ export class StoreCall implements ScriptCall, KeySpace {
 
   touch(key: StringKey): void {
     if (key.exists) this.#draft.setDeadline(key as DraftKey, (key as DraftKey).deadline);
+  }
+
+  noteAttached(): void {
+    this.state.eviction?.leased.add(this.revision);
+  }
+
+  useOf(key: StringKey): KeyUse | 'untracked' | 'not-alone' {
+    const { eviction, scratch } = this.state;
+    const { progress, list } = scratch.transaction;
+    if (eviction === null) return 'untracked';
+    if (!progress.isRead || this.isInScript || list.commands > 1) return 'not-alone';
+    const id = idOf(this.database, (key as DraftKey).hashHigh | 0);
+    const { counts } = eviction;
+    return { idleSeconds: counts.idleSecondsOf(id), frequency: counts.frequencyOf(id) };
   }
 
   timeToLive(key: StringKey): number {

@@ -4,6 +4,7 @@ import { WORK } from '../../budget.ts';
 import { TYPE } from '../../commands/collections/collection.ts';
 import type { ResultLane } from '../../results.ts';
 import { CATALOG, STATUS } from '../../types.ts';
+import { setSettings } from '../cache/eviction.ts';
 import { CHANGE } from '../change-lane.ts';
 import {
   flushTable,
@@ -55,6 +56,7 @@ export function commit(state: StoreState, draft: Draft): boolean {
   const isDone =
     prepareKeys(state, draft) && commitKeys(state, draft) && state.endedLeases.releaseSome();
   select(state, selected);
+  if (isDone && draft.settings !== null) setSettings(state, draft.settings);
   return isDone;
 }
 

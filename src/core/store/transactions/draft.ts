@@ -15,7 +15,7 @@ import { KeyIndex, NO_ROW, ROWS_KEPT } from '../../../base/key-index.ts';
 import { type Budget, WORK } from '../../budget.ts';
 import { TYPE } from '../../commands/collections/collection.ts';
 import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
-import { CATALOG, DATABASES, KEY_OVERHEAD_BYTES, TABLES } from '../../types.ts';
+import { CATALOG, DATABASES, KEY_OVERHEAD_BYTES, type Settings, TABLES } from '../../types.ts';
 import { DraftCollections } from '../collections/draft-collections.ts';
 import { dropDatabase } from '../collections/garbage.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
@@ -105,6 +105,10 @@ export class Draft {
   workBytes = 0;
   hits = 0;
   misses = 0;
+  /** The running command has the trait `isUse`. */
+  isUsing = false;
+  /** Those that the commit puts into force. */
+  settings: Settings | null = null;
   /** The keys that were found in a table, and have not expired. Each counts once. */
   foundKeys = 0;
   /** The first `changedCount` are the changed keys, in the order of their first change. */
@@ -242,6 +246,7 @@ export class Draft {
     this.#index.clear();
     this.changedCount = 0;
     this.changeBuckets = null;
+    this.settings = null;
     this.held = null;
     this.#state = null;
     this.#record.bytes = NONE;
@@ -277,9 +282,10 @@ export class Draft {
     this.notifier?.endCommand();
   }
 
-  countLookup({ exists }: DraftKey): void {
-    if (exists) this.hits++;
+  countLookup(key: DraftKey): void {
+    if (key.exists) this.hits++;
     else this.misses++;
+    if (this.#state!.uses !== null && this.isUsing) this.#state!.uses.found(this.#state!, key);
   }
 
   /** Sets the value to bytes [at, at + count) of `bytes`, which must not change afterwards. */

@@ -44,6 +44,7 @@ export function rewriteRecord(state: StoreState, key: DraftKey): void {
   // The value is built, hashed and copied.
   state.budget.spent += WORK.KEY + key.keyBytes + 3 * key.valueBytes;
   reportCells(state, key);
+  state.uses?.logged(key.database, key.hashHigh | 0);
   if (context.openKey === null) {
     savePreimageOf(state, table, key);
     table.openRecord(key);

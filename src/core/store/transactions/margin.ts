@@ -7,7 +7,7 @@ const MARGIN_BYTES_MAX = 16 * 1024 * 1024;
 
 /** What the draft may still add. Negative: it has too much. */
 export function spareBytes(state: StoreState, { addedBytes }: Draft, hasMargin: boolean): number {
-  const { quotaBytes } = state.settings!;
-  const margin = Math.min(Math.floor(quotaBytes / MARGIN_SHARE), MARGIN_BYTES_MAX);
-  return quotaBytes + (hasMargin ? margin : 0) - logicalBytes(state) - addedBytes;
+  const { limitBytes } = state;
+  const margin = Math.min(Math.floor(limitBytes / MARGIN_SHARE), MARGIN_BYTES_MAX);
+  return limitBytes + (hasMargin ? margin : 0) - logicalBytes(state) - addedBytes;
 }

@@ -18,9 +18,10 @@ export class Progress {
   skipped = 0;
   /** The reader stands at a step that has not ended. */
   isInStep = false;
+  /** The request is not in the log. */
+  isRead = false;
   /** The rest is only for commands that run from their words. */
   isWords = false;
-  isRead = false;
   /** COMMAND_FLAG.NO_GROWTH is set. */
   mustNotGrow = false;
   /** All commands so far that write have the flag FREES. */

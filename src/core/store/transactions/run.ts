@@ -63,6 +63,8 @@ export function runTransaction(
   context.call.targetDatabase = draft.database;
   context.call.wantedType = null;
   progress.begin(false);
+  progress.isRead = !context.isLogged;
+  draft.isUsing = true;
   progress.stepsLeft = command.commands;
   continueTransaction(state, lane);
 }

@@ -45,7 +45,7 @@ function set(state: StoreState, { source, at, bytes, count }: Arguments, ms: num
     if (record.isTyped || hasPassed(record.deadline, logTime)) return false;
     addedBytes -= logicalBytesOf(record);
   }
-  if (addedBytes > 0 && logicalBytes(state) + addedBytes > state.settings!.quotaBytes) return false;
+  if (addedBytes > 0 && logicalBytes(state) + addedBytes > state.limitBytes) return false;
   write.key = source;
   write.keyAt = at[1]!;
   write.keyBytes = bytes[1]!;

@@ -204,6 +204,7 @@ export function beginCommand(context: TxContext): void {
   const { out } = call;
   const command = list.next();
   draft.database = list.database;
+  draft.isUsing = command.isUse;
   draft.notifier?.beginCommand(command.events, list.args);
   out.isResp3 = list.isResp3;
   budget.spent += WORK.KEY;

@@ -31,6 +31,8 @@ export class Counts {
   errorReplies = 0;
   hits = 0;
   misses = 0;
+  /** Those before the last reset, which metrics must not lose. */
+  readonly earlier = { hits: 0, misses: 0 };
   connections = 0;
   bytesIn = 0;
   bytesOut = 0;
@@ -77,6 +79,8 @@ export class Counts {
     this.errors.clear();
     this.latency.histograms.clear();
     this.errorReplies = 0;
+    this.earlier.hits += this.hits;
+    this.earlier.misses += this.misses;
     this.hits = 0;
     this.misses = 0;
     this.connections = 0;

@@ -1,13 +1,22 @@
 /**
  * CONFIG, for Redis' settings that programs read or set. A change lasts until the node stops, except
- * for the keyspace notifications, which the store keeps.
+ * for the keyspace notifications and the settings of eviction, which the store keeps.
  */
 import { Glob } from '../../../../base/glob.ts';
+import { encodeUtf8 } from '../../../../base/text.ts';
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
+import { spanOf } from '../../../commands/collections/collection.ts';
+import { changeIn, EVICTION_SETTINGS } from '../../../commands/eviction.ts';
 import { classesText, readClasses } from '../../../commands/notifications.ts';
 import { error, NEXT_REPLY, OK, SYNTAX_ERROR } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY } from '../../../commands/row.ts';
 import { storeCommand } from '../../../commands/table.ts';
+import {
+  NAMED_SETTINGS,
+  type NamedChange,
+  type NamedKey,
+  namedText,
+} from '../../../named-settings.ts';
 import { COMMANDS_LEVEL, LEVEL_5 } from '../../../settings.ts';
 import { VALUE_BYTES_MAX } from '../../../types.ts';
 import { SLOW_ENTRIES_MAX } from '../activity/slow-log.ts';
@@ -19,10 +28,13 @@ type Change = (call: Call) => void;
 
 interface Setting {
   get(call: Call): string;
+  /** The command that reads it from the store, if it can be sent now. */
+  question?(call: Call): readonly string[] | null;
   /** The change that the word asks for, or why it is refused. */
   parse(args: Arguments, word: number, call: Call): Change | string;
 }
 
+const ERROR_MARK = 0x2d;
 const I64_MAX = 2n ** 63n - 1n;
 const I32_MAX = 2n ** 31n - 1n;
 const UNITS: Readonly<Record<string, bigint>> = {
@@ -55,12 +67,18 @@ const integer = (min: bigint, max: bigint, { get, set }: Store): Setting => ({
   },
 });
 
+const NO_SIZE = 'argument must be a memory value';
+
+function sizeIn(args: Arguments, word: number): bigint | null {
+  const [, digits, unit] = /^(\d{1,19})([kmg]?b?)$/i.exec(args.quoted(word)) ?? [];
+  return digits === undefined ? null : BigInt(digits) * UNITS[unit!.toLowerCase()]!;
+}
+
 const bytes = ({ get, set }: Store): Setting => ({
   get,
   parse(args, word) {
-    const [, digits, unit] = /^(\d{1,19})([kmg]?b?)$/i.exec(args.quoted(word)) ?? [];
-    if (digits === undefined) return 'argument must be a memory value';
-    return (call) => set(call, BigInt(digits) * UNITS[unit!.toLowerCase()]!);
+    const size = sizeIn(args, word);
+    return size === null ? NO_SIZE : (call) => set(call, size);
   },
 });
 
@@ -77,12 +95,9 @@ function ignored(name: string, initial: number, kind: (store: Store) => Setting)
 
 const count = (store: Store): Setting => integer(0n, I64_MAX, store);
 
-/** `databases` and `maxmemory` have Redis' defaults. */
 const CONSTANTS = {
   appendonly: 'yes',
   databases: '16',
-  maxmemory: '0',
-  'maxmemory-policy': 'noeviction',
   'proto-max-bulk-len': `${VALUE_BYTES_MAX}`,
   'replica-read-only': 'yes',
   save: '',
@@ -91,28 +106,59 @@ const CONSTANTS = {
 
 const NOTIFY = 'notify-keyspace-events';
 
+const STARTING = 'the cluster is starting. Try again';
+
 const hasCatalog = (call: Call): boolean =>
   call.mayAskStore && call.server.level() >= COMMANDS_LEVEL;
 
 function askCatalog({ list }: Call, ...words: string[]): void {
-  const args = Arguments.of(['NOTIFICATIONS', ...words].map(latin1Bytes));
+  const args = Arguments.of(words.map(encodeUtf8));
   list.add(args, storeCommand(args)!.flags, 0, false);
 }
 
 const NOTIFICATIONS: Setting = {
   get: ({ server }) => classesText(server.watching.notifications()),
+  question: (call) => (hasCatalog(call) ? ['NOTIFICATIONS', 'GET'] : null),
   parse(args, word, call) {
     const classes = readClasses(args.view(word));
     if (typeof classes === 'string') return classes;
     if (hasCatalog(call)) {
-      if (call.gate.isSeeding) return 'the cluster is starting. Try again';
-      askCatalog(call, 'SET', classesText(classes));
+      if (call.gate.isSeeding) return STARTING;
+      askCatalog(call, 'NOTIFICATIONS', 'SET', classesText(classes));
     } else if (classes !== call.server.watching.notifications()) {
       return call.mayAskStore ? 'it needs feature level 4' : 'use NOTIFICATIONS SET here';
     }
     return () => {};
   },
 };
+
+const hasEviction = (call: Call): boolean => call.mayAskStore && call.server.level() >= LEVEL_5;
+
+/** The store takes `maxmemory` in plain bytes. */
+function maxMemoryIn(args: Arguments, word: number, { server }: Call): NamedChange | string {
+  const size = sizeIn(args, word);
+  if (size === null) return NO_SIZE;
+  const { quotaBytes } = server.status();
+  if (size <= quotaBytes) return { name: 'maxmemory', value: Number(size) };
+  return `argument must be at most the cluster's quota of ${quotaBytes} bytes. Raise that first`;
+}
+
+function evictionSetting(key: NamedKey): readonly [string, Setting] {
+  const { name } = NAMED_SETTINGS[key];
+  const get: Setting['get'] = ({ server }) => namedText(server.directory.named()[key]);
+  const parse: Setting['parse'] = (args, word, call) => {
+    if (call.server.level() < LEVEL_5) return fixed(get).parse(args, word, call);
+    const change = key === 'maxmemory' ? maxMemoryIn(args, word, call) : changeIn(key, args, word);
+    if (typeof change === 'string') return change;
+    const text = namedText(change.value);
+    if (!call.mayAskStore) return text === get(call) ? () => {} : 'use EVICTION SET here';
+    if (call.gate.isSeeding) return STARTING;
+    askCatalog(call, 'EVICTION', 'SET', name, text);
+    return () => {};
+  };
+  const question = (call: Call) => (hasEviction(call) ? ['EVICTION', 'GET', name] : null);
+  return [name, { get, parse, question }];
+}
 
 /** They came with LATENCY, at feature level 5. */
 const LATENCY_SETTINGS: Readonly<Record<string, Setting>> = {
@@ -135,12 +181,15 @@ const LATENCY_SETTINGS: Readonly<Record<string, Setting>> = {
   },
 };
 
+const AT_LEVEL_5 = [...Object.keys(LATENCY_SETTINGS), 'maxmemory-prefixes', 'maxmemory-databases'];
+
 const isOffered = ({ server }: Call, name: string): boolean =>
-  !Object.hasOwn(LATENCY_SETTINGS, name) || server.offeredLevel() >= LEVEL_5;
+  !AT_LEVEL_5.includes(name) || server.offeredLevel() >= LEVEL_5;
 
 const SETTINGS: ReadonlyMap<string, Setting> = new Map([
   ...Object.entries(LATENCY_SETTINGS),
   [NOTIFY, NOTIFICATIONS],
+  ...EVICTION_SETTINGS.map(evictionSetting),
   ...Object.entries(CONSTANTS).map(([name, value]) => [name, fixed(() => value)] as const),
   ['maxclients', fixed(({ server }) => `${server.status().connectionsMax}`)],
   [
@@ -181,12 +230,11 @@ const NAMES = [...SETTINGS.keys()].map((name) => ({ name, text: latin1Bytes(name
 const get: Answer = (call) => {
   const { args } = call;
   const found = new Map<string, readonly [name: string, setting: Setting]>();
-  let asksStore = false;
+  const named = new Set<string>();
   for (let word = 2; word < args.count; word++) {
     const typed = args.quoted(word);
     const pattern = typed.toLowerCase();
-    // A pattern is answered from this replica, so that it needs no leader.
-    asksStore ||= pattern === NOTIFY && hasCatalog(call);
+    named.add(pattern);
     const glob = new Glob(latin1Bytes(pattern));
     for (const { name, text } of NAMES) {
       if (!glob.matches(text, 0, text.length) || found.has(name) || !isOffered(call, name))
@@ -194,13 +242,20 @@ const get: Answer = (call) => {
       found.set(name, [pattern === name ? typed : name, SETTINGS.get(name)!]);
     }
   }
-  if (asksStore) askCatalog(call, 'GET');
+  const asked = new Set<Setting>();
+  for (const [name, [, setting]] of found) {
+    // A pattern is answered from this replica, so that it needs no leader.
+    const question = named.has(name) ? (setting.question?.(call) ?? null) : null;
+    if (question === null) continue;
+    askCatalog(call, ...question);
+    asked.add(setting);
+  }
   return (out, rows) => {
     out.map(found.size);
     for (const [name, setting] of found.values()) {
       out.string(name);
-      if (asksStore && setting === NOTIFICATIONS) NEXT_REPLY(out, rows);
-      else out.string(setting.get(call));
+      if (asked.has(setting)) NEXT_REPLY(out, rows);
+      else out.span(spanOf(encodeUtf8(setting.get(call))));
     }
   };
 };
@@ -226,7 +281,12 @@ const set: Answer = (call) => {
     }
     changes.set(setting, change);
   }
+  const asked = call.list.commands;
   return inOrder(call, (out, rows) => {
+    for (let left = asked; left > 0; left--) {
+      if (rows.source[rows.at] === ERROR_MARK) return NEXT_REPLY(out, rows);
+      rows.skipReply();
+    }
     for (const change of changes.values()) change(call);
     OK(out, rows);
   });
@@ -244,6 +304,6 @@ export const CONFIG_COMMANDS = localCommands('server', [
   ['CONFIG|GET pattern [pattern ...]', -3, LOCAL | ADMIN, NO_KEY, get,
     'Returns the settings that programs ask for'],
   ['CONFIG|SET setting value [setting value ...]', -4, LOCAL | ADMIN | SECRET, NO_KEY, set,
-    "Changes keyspace notifications or this node's slow log and latency monitor, and accepts settings for encodings"],
+    "Changes eviction, keyspace notifications or this node's slow log and latency monitor, and accepts settings for encodings"],
   ['CONFIG|RESETSTAT', 2, LOCAL | ADMIN, NO_KEY, resetstat, "Resets this node's counters in INFO"],
 ]);

@@ -5,6 +5,7 @@
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import type { Rows } from '../../../commands/result-reader.ts';
 import { READS, SPANS_KEYS } from '../../../commands/row.ts';
+import type { NamedSettings } from '../../../named-settings.ts';
 import type { ProcessFacts } from '../../../process-facts.ts';
 import { COMMANDS_LEVEL } from '../../../settings.ts';
 import { TX } from '../../../transaction.ts';
@@ -14,7 +15,6 @@ import type { Answer } from '../local.ts';
 import { TOPIC } from '../pubsub.ts';
 import type { DatabaseStatus, ServerStatus } from '../server.ts';
 import type { Call } from '../state.ts';
-import { isClusterMode } from './cluster.ts';
 import { REDIS_VERSION } from './connection.ts';
 
 type Fields = Readonly<Record<string, string | number>>;
@@ -44,9 +44,10 @@ function processFields(facts: ProcessFacts | null): Readonly<Record<string, Fiel
 function sectionsOf(
   status: ServerStatus,
   counts: Counts,
-  isCluster: boolean,
+  { clusterMode, maxmemory, maxmemoryPolicy }: NamedSettings,
 ): Readonly<Record<string, Fields>> {
   const { storeBytes } = status;
+  const isCluster = clusterMode === 'on';
   const { Server, Memory, CPU } = processFields(status.process());
   return {
     Server: {
@@ -73,9 +74,9 @@ function sectionsOf(
       used_memory: storeBytes,
       used_memory_human: mebibytes(storeBytes),
       ...Memory,
-      maxmemory: 0,
-      maxmemory_human: '0B',
-      maxmemory_policy: 'noeviction',
+      maxmemory,
+      maxmemory_human: maxmemory === 0 ? '0B' : mebibytes(maxmemory),
+      maxmemory_policy: maxmemoryPolicy,
       apex_quota: status.quotaBytes,
     },
     Persistence: { loading: Number(status.isLoading), aof_enabled: 1 },
@@ -95,6 +96,7 @@ function sectionsOf(
 export const totalsOf = (status: ServerStatus): Readonly<Record<string, number>> => ({
   rejected_connections: status.connectionsRefused,
   expired_keys: status.expiredKeys,
+  evicted_keys: status.evictedKeys,
   evicted_clients: status.connectionsEvicted,
   client_output_buffer_limit_disconnections: status.slowReadersClosed,
 });
@@ -112,7 +114,6 @@ function statsOf(status: ServerStatus, counts: Counts): Fields {
     total_net_input_bytes: counts.bytesIn,
     total_net_output_bytes: counts.bytesOut,
     ...Object.fromEntries(sinceReset),
-    evicted_keys: 0,
     keyspace_hits: counts.hits,
     keyspace_misses: counts.misses,
     pubsub_channels: status.topics[TOPIC.CHANNEL]!,
@@ -172,7 +173,7 @@ export const info: Answer = (call) => {
       status = { ...status, databases };
     }
     const texts: string[] = [];
-    const sections = sectionsOf(status, activity.counts, isClusterMode(server));
+    const sections = sectionsOf(status, activity.counts, server.directory.named());
     for (const [title, fields] of Object.entries(sections)) {
       const isDefault = wantsDefault && title !== 'Commandstats';
       if (!wantsAll && !isDefault && !wanted.has(title.toLowerCase())) continue;

@@ -1,0 +1,99 @@
+/**
+ * The operation EVICT and the limit of writes, following docs/formats/entry.md.
+ *
+ * A replica that evicts a key outside the scope differs from this store. Apply trusts the leader to
+ * spare the keys of leases, so this file checks the leader's choice.
+ */
+import { type Settings, STATUS } from '../../../src/core/types.ts';
+import { violate } from '../online/violate.ts';
+import { type Answer, answer } from './answer.ts';
+import { bytesOf } from './commands.ts';
+import {
+  CATALOG,
+  DATABASES,
+  type KeySpace,
+  NEVER,
+  nextDeadlineOf,
+  type Place,
+} from './key-space.ts';
+import { Lease } from './lease.ts';
+import type { ReferenceStore } from './store.ts';
+
+const RECORD = 'exhausted';
+
+interface Group {
+  readonly group: number;
+  readonly keys: KeySpace;
+  readonly settings: Pick<Settings, 'quotaBytes' | 'groupCount' | 'named'>;
+}
+
+const hasKeys = ({ group, settings }: Group): boolean => settings.groupCount === 1 || group > 0;
+
+export const isEvicting = (it: Group): boolean =>
+  hasKeys(it) && it.settings.named.maxmemoryPolicy !== 'noeviction';
+
+export const isExhausted = ({ keys }: Group): boolean => keys.databases[CATALOG]!.has(RECORD);
+
+export function limitOf(it: Group): number {
+  const { quotaBytes, groupCount, named } = it.settings;
+  if (named.maxmemory === 0 || !hasKeys(it) || (isEvicting(it) && !isExhausted(it)))
+    return quotaBytes;
+  return Math.min(quotaBytes, Math.ceil(named.maxmemory / Math.max(1, groupCount - 1)));
+}
+
+type Victim = Place & { readonly revision: number };
+
+/** Null: the value is malformed. */
+function victimsIn(value: string): { victims: Victim[]; isLast: boolean } | null {
+  const view = new DataView(bytesOf(value).buffer);
+  if (value.length < 8 || view.getUint32(4, true) > 1) return null;
+  const victims: Victim[] = [];
+  for (let at = 8; at < value.length; ) {
+    if (at + 12 > value.length) return null;
+    const end = at + 12 + (view.getUint32(at, true) % 2 ** 24);
+    const database = view.getUint8(at + 3);
+    const revision = Number(view.getBigUint64(at + 4, true));
+    if (end > value.length || database >= DATABASES || revision >= 2 ** 53) return null;
+    victims.push({ database, revision, key: value.slice(at + 12, end) });
+    at = end;
+  }
+  return victims.length > 256 ? null : { victims, isLast: view.getUint32(4, true) === 1 };
+}
+
+function mayGo({ keys, settings, time }: ReferenceStore, { database, key, revision }: Victim) {
+  const { maxmemoryPolicy, maxmemoryPrefixes, maxmemoryDatabases } = settings.named;
+  const stored = keys.databases[database]!.get(key);
+  if (stored?.revision !== revision || nextDeadlineOf(stored) < time) return false;
+  if (stored.value instanceof Lease) return false;
+  if (maxmemoryPolicy.startsWith('volatile') && stored.deadline === NEVER) return false;
+  if (maxmemoryDatabases.length > 0 && !maxmemoryDatabases.includes(database)) return false;
+  // The workloads use prefixes in ASCII.
+  return maxmemoryPrefixes.length === 0 || maxmemoryPrefixes.some((it) => key.startsWith(it));
+}
+
+const isLeased = ({ keys }: ReferenceStore, { database, key, revision }: Victim): boolean =>
+  [...keys.collections].some(
+    ([{ value }, place]) =>
+      place.database === database && value instanceof Lease && value.attached.get(key) === revision,
+  );
+
+export function evict(store: ReferenceStore, value: string): Answer {
+  const decoded = victimsIn(value);
+  if (decoded === null) return answer(STATUS.MALFORMED);
+  if (!isEvicting(store) || store.isRestoring || store.isFollowing) return answer(STATUS.OK);
+  const { evictedKeys } = store;
+  for (const victim of decoded.victims) {
+    if (!mayGo(store, victim)) continue;
+    if (isLeased(store, victim))
+      violate('state-machine-safety', `leased key ${victim.key} was evicted`);
+    store.keys.set(victim.database, victim.key, null);
+    store.evictedKeys++;
+  }
+  if (store.evictedKeys > evictedKeys) store.revision++;
+  if (decoded.isLast !== isExhausted(store)) {
+    const record = { value: '', revision: store.revision + 1, deadline: NEVER };
+    store.keys.set(CATALOG, RECORD, decoded.isLast ? record : null);
+    store.revision++;
+  }
+  return answer(STATUS.OK);
+}

@@ -1,0 +1,33 @@
+/** Bugs of eviction. */
+import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+
+const rows: readonly MutantRow[] = [
+  {
+    id: 'EVICT1',
+    tier: 2,
+    violates: ['SMS', 'LIN'],
+    note: 'keys outside the prefixes of the scope are evicted',
+    edits: [
+      {
+        file: 'src/core/store/cache/scope.ts',
+        find: 'return this.#prefixes.length === 0;',
+        replace: 'return true;',
+      },
+    ],
+  },
+  {
+    id: 'EVICT2',
+    tier: 2,
+    violates: ['SMS'],
+    note: 'the leader does not learn of keys that are attached to a lease',
+    edits: [
+      {
+        file: 'src/core/commands/leases.ts',
+        find: 'keys.noteAttached();',
+        replace: '',
+      },
+    ],
+  },
+];
+
+export const EVICTION_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

@@ -1,0 +1,66 @@
+/**
+ * What a store derives from the settings of memory: the limit of its writes, and whether it evicts.
+ *
+ * 1. Each data group gets an equal share of `maxmemory`.
+ * 2. Without eviction, apply refuses writes beyond that share.
+ * 3. With it, the leader keeps the group within its share, and apply refuses only beyond the quota.
+ *    So a write need not fail because the leader has misjudged it, or is still catching up.
+ * 4. A leader that finds nothing to evict says so in the log. Rule 2 then holds until it takes that back.
+ */
+import { latin1Bytes } from '../../commands/arguments.ts';
+import type { NamedSettings } from '../../named-settings.ts';
+import { maxMemoryShare } from '../../settings.ts';
+import { CATALOG_GROUP, type Settings } from '../../types.ts';
+import { readCatalog } from '../catalog.ts';
+import { clientKeys, type StoreState } from '../state.ts';
+import { LeasedKeys } from './leased-keys.ts';
+import { Scope } from './scope.ts';
+import { FADING, UseCounts } from './use-counts.ts';
+import { renewUses } from './uses.ts';
+
+/** The catalog has this record while rule 4 holds. */
+export const EXHAUSTED_RECORD = latin1Bytes('exhausted');
+
+export interface Eviction {
+  readonly named: NamedSettings;
+  readonly scope: Scope;
+  /** Rule 1. */
+  readonly shareBytes: number;
+  isExhausted: boolean;
+  /** The rest is local to this replica. */
+  readonly counts: UseCounts;
+  /** The ids of keys that were read here, until the other replicas are told. */
+  readonly unsharedReads: number[];
+  readonly leased: LeasedKeys;
+}
+
+/** Puts them into force. Call it too when the catalog may have gained or lost that record. */
+export function setSettings(state: StoreState, settings: Settings): void {
+  const { quotaBytes, groupCount, named } = settings;
+  state.settings = settings;
+  const hasKeys = groupCount === 1 || state.config.group !== CATALOG_GROUP;
+  const share = maxMemoryShare(settings);
+  const shareBytes = hasKeys && share > 0 ? Math.min(share, quotaBytes) : quotaBytes;
+  const isOn = hasKeys && named.maxmemoryPolicy !== 'noeviction';
+  state.eviction = isOn ? renewed(state, named, shareBytes) : null;
+  state.limitBytes = state.eviction?.isExhausted === false ? quotaBytes : shareBytes;
+  renewUses(state);
+}
+
+function renewed(state: StoreState, named: NamedSettings, shareBytes: number): Eviction {
+  const before = state.eviction;
+  const scope = new Scope(named);
+  const counts = before?.counts ?? new UseCounts(() => clientKeys(state));
+  counts.fading = named.maxmemoryPolicy.endsWith('lfu') ? FADING.lfu : FADING.lru;
+  if (scope.hasAllNames && !scope.isVolatile) counts.cacheKeys = clientKeys(state);
+  counts.fit();
+  return {
+    named,
+    scope,
+    shareBytes,
+    isExhausted: readCatalog(state, EXHAUSTED_RECORD) !== null,
+    counts,
+    unsharedReads: before?.unsharedReads ?? [],
+    leased: before?.leased ?? new LeasedKeys(state),
+  };
+}

@@ -1,0 +1,57 @@
+/** The keys that the settings allow to evict. An empty list of prefixes or databases limits nothing. */
+import { equalRanges } from '../../../base/copy.ts';
+import { encodeUtf8 } from '../../../base/text.ts';
+import type { NamedSettings } from '../../named-settings.ts';
+import { DATABASES } from '../../types.ts';
+import type { ChangedKey } from '../change-lane.ts';
+import { HAS_FIELD_DEADLINES, ownDeadlineOf, TYPED } from '../collections/typed-value.ts';
+import { isLease, NO_DEADLINE, type RecordView } from '../table/record.ts';
+
+export class Scope {
+  /** Only keys with a time to live. */
+  readonly isVolatile: boolean;
+  readonly #prefixes: readonly Uint8Array[];
+  readonly #databases: readonly number[];
+
+  constructor({ maxmemoryPolicy, maxmemoryPrefixes, maxmemoryDatabases }: NamedSettings) {
+    this.isVolatile = maxmemoryPolicy.startsWith('volatile');
+    this.#prefixes = maxmemoryPrefixes.map(encodeUtf8);
+    this.#databases = maxmemoryDatabases;
+  }
+
+  get hasPrefixes(): boolean {
+    return this.#prefixes.length > 0;
+  }
+
+  get hasAllNames(): boolean {
+    return this.#prefixes.length + this.#databases.length === 0;
+  }
+
+  hasDatabase(database: number): boolean {
+    const listed = this.#databases;
+    return database < DATABASES && (listed.length === 0 || listed.includes(database));
+  }
+
+  has(database: number, { key, keyAt, keyBytes }: ChangedKey): boolean {
+    return this.hasDatabase(database) && this.#hasName(key, keyAt, keyBytes);
+  }
+
+  /** It does not know the keys of leases (leased-keys.ts). */
+  allows(database: number, record: RecordView): boolean {
+    if (isLease(record) || (this.isVolatile && keyDeadlineOf(record) === NO_DEADLINE)) return false;
+    return this.hasDatabase(database) && this.#hasName(record.bytes, record.keyAt, record.keyBytes);
+  }
+
+  #hasName(bytes: Uint8Array, at: number, length: number): boolean {
+    for (const prefix of this.#prefixes) {
+      if (length >= prefix.length && equalRanges(bytes, at, prefix, 0, prefix.length)) return true;
+    }
+    return this.#prefixes.length === 0;
+  }
+}
+
+/** The record of a hash may have the deadline of a field. */
+export const keyDeadlineOf = ({ isTyped, bytes, valueAt, deadline }: RecordView): number =>
+  isTyped && bytes[valueAt + TYPED.TREES]! >= HAS_FIELD_DEADLINES
+    ? ownDeadlineOf(bytes, valueAt)
+    : deadline;

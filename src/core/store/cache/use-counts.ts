@@ -1,0 +1,186 @@
+/**
+ * How often and how lately keys were used, by their hash. It is local to a replica (ADR 0068).
+ *
+ * 1. A use adds 1 to a key's *weight*, and weights fade. So a scan of cold keys displaces no warm one.
+ * 2. They fade as new keys enter the cache, and not by a clock. An idle cache forgets nothing.
+ * 3. A key that was used very lately ranks above all others. That gives a new key time for its second
+ *    use, like the window of W-TinyLFU.
+ * 4. There are two or three cells for each key. So a key that returns soon has its weight back, like
+ *    a ghost of S3-FIFO. A full bucket forgets its lowest rank.
+ *
+ *   a bucket   8 ids · 8 marks (u16 tick of the last use, u16 weight) · 8 times in seconds
+ */
+import { SHARDS, shardOf } from '../table/shard.ts';
+
+const WAYS = 8;
+const MARKS = WAYS;
+const TIMES = 2 * WAYS;
+const BUCKET_WORDS = 3 * WAYS;
+const BUCKETS_MIN = 2;
+const CELLS_PER_KEY = 2;
+const KEYS_PER_FIT = 64;
+const TWO_32 = 0x1_0000_0000;
+const NO_CELLS = new Int32Array(0);
+
+/** In so many ticks, as many keys enter the cache as it holds. */
+const TURNOVER_TICKS = 64;
+const WINDOW_TICKS = 3;
+/** The weight of one use. */
+const USE = 256;
+/** It is above every weight. */
+const WINDOW_RANK = 0x1_0000;
+
+export interface Fading {
+  /** A weight stops growing at so many uses. */
+  readonly usesMax: number;
+  /** After so many ticks without a use, a quarter of it is left. */
+  readonly ticks: number;
+}
+
+export const FADING = {
+  lru: { usesMax: 15, ticks: 4 * TURNOVER_TICKS },
+  lfu: { usesMax: 255, ticks: 12 * TURNOVER_TICKS },
+} as const satisfies Record<string, Fading>;
+
+/** Tells apart equal names in several databases. It is signed, so that V8 need not box it. */
+export const idOf = (database: number, hashHigh: number): number =>
+  hashHigh ^ Math.imul(database, 0x9e37_79b1);
+
+const bucketOf = (cells: Int32Array, id: number): number =>
+  BUCKET_WORDS * Math.floor((((id << 6) >>> 0) * (cells.length / BUCKET_WORDS)) / TWO_32);
+
+export class UseCounts {
+  fading: Fading = FADING.lru;
+  /** About how many keys may be evicted. Each eviction brings the leader's estimate. */
+  cacheKeys = 0;
+  /** The node's clock. -1: the node has not set it yet. */
+  #seconds = -1;
+  #firstSecond = 0;
+  #tick = 0;
+  #keysUntilTick = 1;
+  #newKeys = 0;
+  #bucketsWanted = BUCKETS_MIN;
+  /** They are split like a table, so that one resize is short. */
+  readonly #shards = new Array<Int32Array>(SHARDS).fill(NO_CELLS);
+  readonly #countKeys: () => number;
+
+  constructor(countKeys: () => number) {
+    this.#countKeys = countKeys;
+  }
+
+  setClock(seconds: number): void {
+    if (this.#seconds < 0) this.#firstSecond = seconds;
+    this.#seconds = seconds;
+  }
+
+  /** Call it when the number of keys may have jumped. */
+  fit(): void {
+    const keys = this.#countKeys();
+    this.#newKeys = 0;
+    this.cacheKeys = Math.min(this.cacheKeys, keys);
+    this.#bucketsWanted = Math.max(BUCKETS_MIN, Math.ceil((CELLS_PER_KEY * keys) / SHARDS / WAYS));
+  }
+
+  /** Only a key in the scope of eviction makes weights fade. */
+  noteNewKey(isInScope: boolean): void {
+    if (++this.#newKeys === KEYS_PER_FIT) this.fit();
+    if (!isInScope) return;
+    this.cacheKeys++;
+    if (--this.#keysUntilTick > 0) return;
+    this.#tick = (this.#tick + 1) & 0xffff;
+    this.#keysUntilTick = Math.ceil(this.cacheKeys / TURNOVER_TICKS);
+  }
+
+  note(id: number): void {
+    const cells = this.#cellsFor(id);
+    const bucket = bucketOf(cells, id);
+    let at = find(cells, bucket, id);
+    let weight = USE;
+    if (at < 0) at = this.#lowestIn(cells, bucket);
+    else weight = Math.min(this.fading.usesMax * USE, this.#weightOf(cells[at + MARKS]!) + USE);
+    cells[at] = id;
+    cells[at + MARKS] = (this.#tick << 16) | weight;
+    cells[at + TIMES] = this.#seconds;
+  }
+
+  /** The key with the lowest rank is evicted first. 0: no use of it is known. */
+  rankOf(id: number): number {
+    return this.#rankOfMark(this.#wordOf(id, MARKS) ?? 0);
+  }
+
+  /** The key's weight, in uses. */
+  frequencyOf(id: number): number {
+    return Math.round(this.#weightOf(this.#wordOf(id, MARKS) ?? 0) / USE);
+  }
+
+  /** A key without a known use has been idle since the counting began. */
+  idleSecondsOf(id: number): number {
+    return Math.max(0, this.#seconds - Math.max(this.#firstSecond, this.#wordOf(id, TIMES) ?? 0));
+  }
+
+  #wordOf(id: number, part: number): number | null {
+    const cells = this.#shards[shardOf(id)]!;
+    const at = cells === NO_CELLS ? -1 : find(cells, bucketOf(cells, id), id);
+    return at < 0 ? null : cells[at + part]!;
+  }
+
+  #ageOf(mark: number): number {
+    return (this.#tick - (mark >>> 16)) & 0xffff;
+  }
+
+  #weightOf(mark: number): number {
+    const share = this.fading.ticks / (this.fading.ticks + this.#ageOf(mark));
+    return ((mark & 0xffff) * share * share) | 0;
+  }
+
+  #rankOfMark(mark: number): number {
+    if (mark === 0) return 0;
+    return 1 + this.#weightOf(mark) + (this.#ageOf(mark) < WINDOW_TICKS ? WINDOW_RANK : 0);
+  }
+
+  #lowestIn(cells: Int32Array, bucket: number): number {
+    let lowest = bucket;
+    let lowestRank = 2 * WINDOW_RANK;
+    for (let at = bucket; at < bucket + WAYS && lowestRank > 0; at++) {
+      const rank = this.#rankOfMark(cells[at + MARKS]!);
+      if (rank >= lowestRank) continue;
+      lowest = at;
+      lowestRank = rank;
+    }
+    return lowest;
+  }
+
+  /** Each shard grows at a size of its own, so that they do not all grow in one turn. */
+  #cellsFor(id: number): Int32Array {
+    const shard = shardOf(id);
+    const before = this.#shards[shard]!;
+    const words = this.#bucketsWanted * BUCKET_WORDS;
+    const isLarge = before.length > 16 * words;
+    if (before.length >= words && !isLarge) return before;
+    const buckets = Math.ceil(this.#bucketsWanted * (1.25 + shard / SHARDS / 2));
+    const cells = new Int32Array(buckets * BUCKET_WORDS);
+    // After a flush all shards shrink at once. Copying them would stall the node.
+    if (!isLarge) this.#copy(before, cells);
+    this.#shards[shard] = cells;
+    return cells;
+  }
+
+  #copy(source: Int32Array, target: Int32Array): void {
+    for (let bucket = 0; bucket < source.length; bucket += BUCKET_WORDS) {
+      for (let from = bucket; from < bucket + WAYS; from++) {
+        const mark = source[from + MARKS]!;
+        if (mark === 0) break;
+        const to = this.#lowestIn(target, bucketOf(target, source[from]!));
+        if (this.#rankOfMark(target[to + MARKS]!) > this.#rankOfMark(mark)) continue;
+        target[to] = source[from]!;
+        target[to + MARKS] = mark;
+        target[to + TIMES] = source[from + TIMES]!;
+      }
+    }
+  }
+}
+
+function find(cells: Int32Array, bucket: number, id: number): number {
+  for (let at = bucket; at < bucket + WAYS; at++) if (cells[at] === id) return at;
+  return -1;
+}

@@ -1,0 +1,69 @@
+/**
+ * Takes note of each use of a key, for eviction and for the list of hot keys. A store has it only while
+ * one of them is on. It never affects the result of an entry.
+ *
+ * Every replica applies the log, and so sees all writes. A read runs on one node, which passes it on
+ * to the others (node/cache/shared-reads.ts).
+ */
+import { DATABASES } from '../../types.ts';
+import type { StoreState } from '../state.ts';
+import type { Table } from '../table/table.ts';
+import type { DraftKey } from '../transactions/draft.ts';
+import type { Eviction } from './eviction.ts';
+import type { HotCounts } from './hot-counts.ts';
+import { idOf } from './use-counts.ts';
+
+/** Further reads count only on this replica. */
+export const UNSHARED_READS_MAX = 32 * 1024;
+
+export class KeyUses {
+  readonly eviction: Eviction | null;
+  readonly hot: HotCounts | null;
+
+  constructor(eviction: Eviction | null, hot: HotCounts | null) {
+    this.eviction = eviction;
+    this.hot = hot;
+  }
+
+  /** A read outside the log has found the key. `hashHigh` is signed. */
+  read(database: number, hashHigh: number): void {
+    this.hot?.note(database, hashHigh, true);
+    if (this.eviction === null) return;
+    const { counts, unsharedReads } = this.eviction;
+    const id = idOf(database, hashHigh);
+    counts.note(id);
+    if (unsharedReads.length < UNSHARED_READS_MAX) unsharedReads.push(id);
+  }
+
+  /** An entry has written the key, or has read it. */
+  logged(database: number, hashHigh: number): void {
+    this.hot?.note(database, hashHigh, false);
+    this.eviction?.counts.note(idOf(database, hashHigh));
+  }
+
+  /** A command that reads has looked the key up. */
+  found({ scratch }: StoreState, { exists, database, hashHigh }: DraftKey): void {
+    if (!exists || database >= DATABASES) return;
+    if (scratch.transaction.progress.isRead) this.read(database, hashHigh | 0);
+    else this.logged(database, hashHigh | 0);
+  }
+
+  /** A read has found the key in this row of the table's look-ahead. */
+  readAhead({ database, ahead, hashHigh }: Table, row: number): void {
+    this.read(database, (ahead.isSkipped ? hashHigh : ahead.high[row]!) | 0);
+  }
+
+  /** `scratch.write` is about to be stored in the slot located last. */
+  written({ table: { database, address, hashHigh }, scratch }: StoreState): void {
+    if (database >= DATABASES) return;
+    const { eviction } = this;
+    if (address === 0) eviction?.counts.noteNewKey(eviction.scope.has(database, scratch.write));
+    this.logged(database, hashHigh | 0);
+  }
+}
+
+/** Call it when `state.eviction` has changed, or to change `hot`. */
+export function renewUses(state: StoreState, hot = state.uses?.hot ?? null): void {
+  const { eviction } = state;
+  state.uses = eviction === null && hot === null ? null : new KeyUses(eviction, hot);
+}

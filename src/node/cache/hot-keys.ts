@@ -1,0 +1,71 @@
+/** The keys that a node uses most. It counts them only while somebody asks. */
+import { type HotCount, HotCounts } from '../../core/store/cache/hot-counts.ts';
+import { renewUses } from '../../core/store/cache/uses.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import { recordKeyAt, recordKeyBytes } from '../../core/store/table/record.ts';
+import { shardOf } from '../../core/store/table/shard.ts';
+import type { NodeState } from '../state.ts';
+import { takeDirectReads } from './step.ts';
+
+const COUNTING_MS = 30_000;
+const WINDOW_MS = 10_000;
+
+export interface HotKey {
+  readonly database: number;
+  readonly key: Uint8Array;
+  /** Those that this node ran, also in the reader. */
+  readonly readsPerSecond: number;
+  /** Uses by entries, which every replica applies: writes, and reads within them. */
+  readonly writesPerSecond: number;
+}
+
+/**
+ * The hottest first. Call it between turns. The first call only starts the counting, which goes on for
+ * 30 s after the last. Keys that do not exist are left out.
+ */
+export function hotKeys(node: NodeState, most: number): HotKey[] {
+  const { cache, groups, now } = node;
+  cache.hot ??= { since: now, until: 0 };
+  cache.hot.until = now + COUNTING_MS;
+  cache.isOn = true;
+  for (const { store } of groups) {
+    if ((store.uses?.hot ?? null) === null) renewUses(store, new HotCounts());
+  }
+  takeDirectReads(node);
+  const elapsedMs = now - cache.hot.since;
+  if (elapsedMs <= 0) return [];
+  const counts = groups.flatMap(({ store }) =>
+    store.uses!.hot!.list().map((count) => ({ store, count })),
+  );
+  if (elapsedMs > WINDOW_MS) {
+    for (const { store } of groups) store.uses!.hot!.fade(WINDOW_MS / elapsedMs);
+    cache.hot.since = now - WINDOW_MS;
+  }
+  counts.sort((left, right) => usesOf(right.count) - usesOf(left.count));
+  const found: HotKey[] = [];
+  for (const { store, count } of counts) {
+    if (found.length >= most) break;
+    const key = nameOf(store, count);
+    const readsPerSecond = (1000 * count.reads) / elapsedMs;
+    const writesPerSecond = (1000 * count.writes) / elapsedMs;
+    if (key !== null)
+      found.push({ database: count.database, key, readsPerSecond, writesPerSecond });
+  }
+  return found;
+}
+
+const usesOf = ({ reads, writes }: HotCount): number => reads + writes;
+
+/** It leaves the table's last `locate` as it is, because an entry may have paused. */
+function nameOf({ tables, slab }: StoreState, { database, hashHigh }: HotCount): Uint8Array | null {
+  const shard = tables.find((table) => table.database === database)?.shards[shardOf(hashHigh)];
+  if (shard === undefined) return null;
+  const { slots } = shard;
+  for (let at = 2 * shard.home(hashHigh); at < slots.length && slots[at + 1] !== 0; at += 2) {
+    if (slots[at] !== hashHigh) continue;
+    const [bytes, record] = [slab.bytesAt(slots[at + 1]!), slab.offsetAt(slots[at + 1]!)];
+    const keyAt = recordKeyAt(bytes, record);
+    return Uint8Array.from(bytes.subarray(keyAt, keyAt + recordKeyBytes(bytes, record)));
+  }
+  return null;
+}

@@ -1,0 +1,206 @@
+/**
+ * A leader evicts ahead of need: its victims precede in the log the writes that need their room.
+ *
+ * 1. It adds up the group's bytes and what its entries in flight may add or free. If that exceeds the
+ *    *target*, it evicts a little more than the excess, so that few writes need an eviction.
+ * 2. The target is the group's share of `maxmemory`. It stays below the quota by a reserve, for writes
+ *    whose growth the leader cannot foresee, such as scripts.
+ * 3. A turn visits a bounded number of keys. If the quota is at stake, it visits as many again, and
+ *    chooses with less care.
+ * 4. If the group exceeds its share and a whole round finds no victim, the log says that the cache is
+ *    exhausted (core/store/cache/eviction.ts).
+ */
+import { takeFirst } from '../../base/lists.ts';
+import { ENTRY_KIND } from '../../core/entry.ts';
+import { writeOrigins } from '../../core/forward/origins.ts';
+import { lastIndex } from '../../core/raft/log.ts';
+import { isEvictionHeld } from '../../core/store/cache/evict.ts';
+import { Sweep } from '../../core/store/cache/sweep.ts';
+import { VictimList } from '../../core/store/cache/victims.ts';
+import { clientKeys, logicalBytes } from '../../core/store/state.ts';
+import { logicalBytesOf } from '../../core/store/table/table.ts';
+import type { Group } from '../group.ts';
+import { stepRaft } from '../replication/step-raft.ts';
+import type { NodeState } from '../state.ts';
+import { hasDiskSpace } from '../storage/disk-space.ts';
+import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
+import { type InFlight, Room } from './state.ts';
+
+const RESERVE_SHARE = 16;
+const RESERVE_BYTES_MAX = 64 * 1024 * 1024;
+const EXTRA_SHARE = 128;
+const EXTRA_BYTES_MAX = 256 * 1024;
+/** One key in so many is a victim. */
+const SAMPLE = { CAREFUL: 8, HASTY: 2 } as const;
+const VISIT_WORK = 32;
+/** An entry ends after so many bytes of victims. */
+const LIST_BYTES_MAX = 2 * 1024 * 1024;
+/** Between writes it chooses no more victims while so many are in flight. */
+const CHOSEN_MAX = 32 * 1024;
+/** A fruitless round over so many keys is followed by a rest of 1 ms. */
+const KEYS_PER_REST_MS = 500;
+
+/** The keys that the turn may still visit. */
+export const visitsLeft = ({ config, cache }: NodeState): number =>
+  config.turnWorkMax / VISIT_WORK - cache.visitedKeys;
+
+/** Call it just before `entry` is proposed, if the store evicts. */
+export function evictAhead(node: NodeState, group: Group, entry: Uint8Array): void {
+  const room = roomOf(group);
+  if (room === null) return;
+  const bytes = node.summary.growthOf(entry, false);
+  makeRoom(node, group, room, { bytes, entryBytes: entry.length });
+  addInFlight(room, { index: lastIndex(group.raft.log) + 1, bytes, victims: [] });
+}
+
+/** For what the writes have not caused, or a turn has left over. Returns when to call it again. */
+export function evictExcess(node: NodeState, group: Group): number {
+  const room = roomOf(group);
+  if (room === null || room.sweep.chosen.size > CHOSEN_MAX) return Number.POSITIVE_INFINITY;
+  makeRoom(node, group, room, { bytes: 0, entryBytes: 0 });
+  const isUnfinished = visitsLeft(node) <= 0 && room.rest === null;
+  return isUnfinished ? node.now + 1 : Number.POSITIVE_INFINITY;
+}
+
+/** Null: this node may not evict now. */
+function roomOf(group: Group): Room | null {
+  const { store, raft } = group;
+  const { leading } = raft;
+  if (leading === null || store.eviction === null) group.room = null;
+  if (leading === null || store.eviction === null || leading.transfer !== null) return null;
+  if (group.room?.leading !== leading) {
+    group.room = new Room(leading, new Sweep(store));
+  }
+  const { room } = group;
+  const { inFlight } = room;
+  // Raft may have refused the last one.
+  if ((inFlight.at(-1)?.index ?? 0) > lastIndex(raft.log)) forget(room, inFlight.pop()!);
+  while (inFlight.length > 0 && inFlight[0]!.index <= store.appliedIndex) {
+    forget(room, takeFirst(inFlight));
+  }
+  if (room.last !== null && room.last.index <= store.appliedIndex) room.last = null;
+  return room;
+}
+
+function addInFlight(room: Room, entry: InFlight): void {
+  room.inFlight.push(entry);
+  room.inFlightBytes += entry.bytes;
+}
+
+function forget(room: Room, { bytes, victims }: InFlight): void {
+  room.inFlightBytes -= bytes;
+  for (const id of victims) room.sweep.chosen.delete(id);
+}
+
+/** The entry that is about to be proposed: what it may add, and its own size. */
+interface Coming {
+  readonly bytes: number;
+  readonly entryBytes: number;
+}
+
+function makeRoom(node: NodeState, group: Group, room: Room, coming: Coming): void {
+  const { store } = group;
+  const eviction = store.eviction!;
+  const { quotaBytes } = store.settings!;
+  const reserve = Math.min(quotaBytes / RESERVE_SHARE, RESERVE_BYTES_MAX);
+  const target = Math.min(eviction.shareBytes, quotaBytes - reserve);
+  const storedBytes = logicalBytes(store);
+  const expected = storedBytes + room.inFlightBytes + coming.bytes;
+  const wasExhausted = room.last?.isExhausted ?? eviction.isExhausted;
+  room.isOver &&= storedBytes > target;
+  if (expected <= target && !wasExhausted) return;
+  if (!eviction.leased.isKnown || !hasSpaceFor(node, coming.entryBytes)) return;
+  // The catalog must not be read in the middle of an entry. Apply checks this too.
+  if (store.paused === null && isEvictionHeld(store)) return;
+
+  // Only a round that begins after the group has exceeded its target shows that it is exhausted.
+  const isOver = storedBytes > target;
+  if (isOver && !room.isOver) endRest(room);
+  room.isOver = isOver;
+  const victims = new Victims();
+  if (expected > target && !isResting(node, group, room)) {
+    const extra = Math.min(target / EXTRA_SHARE, EXTRA_BYTES_MAX);
+    const needs = { wanted: expected - target + extra, urgent: expected - quotaBytes };
+    choose(node, group, { room, victims }, needs);
+  }
+  const hasNone = room.sweep.chosen.size === 0 && expected > target;
+  const isExhausted = hasNone && (wasExhausted || (isOver && room.rest?.isFinal === true));
+  if (victims.ids.length === 0 && isExhausted === wasExhausted) return;
+  propose(node, group, { room, victims }, { isExhausted, entryBytes: coming.entryBytes });
+}
+
+class Victims {
+  readonly list = new VictimList();
+  readonly ids: number[] = [];
+  bytes = 0;
+}
+
+interface Choice {
+  readonly room: Room;
+  readonly victims: Victims;
+}
+
+function isResting({ now }: NodeState, { store }: Group, room: Room): boolean {
+  const { rest } = room;
+  if (rest === null) return false;
+  const isSame = rest.isFinal
+    ? rest.revision === store.revision
+    : rest.index === store.appliedIndex;
+  if (rest.named === store.eviction!.named && (now < rest.until || isSame)) return true;
+  endRest(room);
+  return false;
+}
+
+function endRest(room: Room): void {
+  room.rest = null;
+  room.sweep.beginRound();
+}
+
+function choose(
+  node: NodeState,
+  { store }: Group,
+  { room, victims }: Choice,
+  { wanted, urgent }: { readonly wanted: number; readonly urgent: number },
+): void {
+  const eviction = store.eviction!;
+  const { sweep } = room;
+  while (victims.bytes < wanted && victims.list.used < LIST_BYTES_MAX && !sweep.isBarren) {
+    const left = visitsLeft(node);
+    if (left <= 0 && (victims.bytes >= urgent || -2 * left > node.cache.visitedKeys)) return;
+    node.cache.visitedKeys += sweep.next(eviction, left > 0 ? SAMPLE.CAREFUL : SAMPLE.HASTY);
+    for (let at = 0; at < sweep.count && victims.bytes < wanted; at++) {
+      const record = sweep.recordOf(at);
+      victims.list.add(sweep.databases[at]!, record);
+      victims.bytes += logicalBytesOf(record);
+      victims.ids.push(sweep.ids[at]!);
+      sweep.chosen.add(sweep.ids[at]!);
+    }
+  }
+  if (!sweep.isBarren) return;
+  const isFinal = sweep.chosen.size === 0;
+  const until = node.now + (isFinal ? Math.floor(clientKeys(store) / KEYS_PER_REST_MS) : 0);
+  const { revision, appliedIndex: index } = store;
+  room.rest = { isFinal, until, revision, index, named: eviction.named };
+}
+
+function propose(
+  node: NodeState,
+  group: Group,
+  { room, victims }: Choice,
+  { isExhausted, entryBytes }: { readonly isExhausted: boolean; readonly entryBytes: number },
+): void {
+  const bytes = victims.list.entry(room.sweep.cacheKeys, isExhausted);
+  writeOrigins(bytes, []);
+  const count = victims.list.commands;
+  const entryKind = ENTRY_KIND.COMMANDS;
+  const outcome = hasSpaceFor(node, bytes.length + entryBytes)
+    ? stepRaft(node, group, { kind: 'propose', entryKind, count, bytes, wall: node.wall })
+    : null;
+  if (outcome?.kind === 'accepted') {
+    addInFlight(room, { index: outcome.index, bytes: -victims.bytes, victims: victims.ids });
+    room.last = { index: outcome.index, isExhausted };
+  } else for (const id of victims.ids) room.sweep.chosen.delete(id);
+}
+
+const hasSpaceFor = (node: NodeState, bytes: number): boolean =>
+  hasQueueSpace(node, bytes) && hasLogSpace(node, bytes) && hasDiskSpace(node, bytes);

@@ -1,0 +1,87 @@
+/** The turn's step for the cache. state.ts has the overview. */
+import { renewUses } from '../../core/store/cache/uses.ts';
+import { clientKeys } from '../../core/store/state.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
+import type { Group } from '../group.ts';
+import { findGroup, type NodeState } from '../state.ts';
+import { evictExcess, visitsLeft } from './room.ts';
+import { shareReads } from './shared-reads.ts';
+
+/** Between two visits of all groups: while keys are read, and otherwise. */
+const VISIT_MS = { BUSY: 25, IDLE: 200 } as const;
+/** Between two surveys of the leases' keys. A large store waits 1 ms more for each 100 keys. */
+const SURVEY_MS_MIN = 10_000;
+const KEYS_PER_SURVEY_MS = 100;
+
+/** After apply. */
+export function serveCache(node: NodeState): void {
+  const { cache, now } = node;
+  cache.dueAt = Number.POSITIVE_INFINITY;
+  if (node.phase !== 'serving') return;
+  takeDirectReads(node);
+  const isVisit = now >= cache.visitAt;
+  if (isVisit) visitGroups(node);
+  if (cache.isOn) cache.dueAt = cache.visitAt;
+  for (const group of isVisit ? node.groups : node.awake) {
+    const dueAt = serveGroup(node, group);
+    if (dueAt < cache.dueAt) cache.dueAt = dueAt;
+  }
+  // A group with unfinished work may fall asleep.
+  if (cache.isOn) cache.visitAt = cache.dueAt;
+  cache.visitedKeys = 0;
+}
+
+/** The reader serves only a cluster with one group. */
+export function takeDirectReads(node: NodeState): void {
+  const { cache, direct } = node;
+  const uses = findGroup(node, CATALOG_GROUP)?.store.uses ?? null;
+  if (cache.isReaderNoting !== (uses !== null)) direct.port?.noteFoundKeys(uses !== null);
+  cache.isReaderNoting = uses !== null;
+  if (uses === null || direct.port === null) return;
+  const found = direct.port.takeFoundKeys() ?? [];
+  for (let at = 0; at < found.length; at += 2) uses.read(found[at + 1]!, found[at]!);
+}
+
+function visitGroups(node: NodeState): void {
+  const { cache, groups, now } = node;
+  if (cache.hot !== null && now >= cache.hot.until) {
+    cache.hot = null;
+    for (const { store } of groups) renewUses(store, null);
+    takeDirectReads(node);
+  }
+  let isBusy = false;
+  for (const group of groups) {
+    const { eviction } = group.store;
+    if (eviction === null) group.room = null;
+    if (eviction === null || eviction.unsharedReads.length === 0) continue;
+    shareReads(node, group, eviction.unsharedReads);
+    isBusy = true;
+  }
+  if (now >= cache.surveyAt) beginSurveys(node);
+  cache.visitAt = now + (isBusy ? VISIT_MS.BUSY : VISIT_MS.IDLE);
+  cache.isOn = cache.hot !== null || groups.some(({ store }) => store.uses !== null);
+}
+
+function beginSurveys({ cache, groups, now }: NodeState): void {
+  let keys = 0;
+  for (const { store } of groups) {
+    const leased = store.eviction?.leased ?? null;
+    if (leased === null || leased.isEmpty || leased.isSurveying) continue;
+    leased.beginSurvey();
+    keys += clientKeys(store);
+  }
+  cache.surveyAt = now + SURVEY_MS_MIN + keys / KEYS_PER_SURVEY_MS;
+}
+
+/** Returns when it has more to do. */
+function serveGroup(node: NodeState, group: Group): number {
+  const { eviction, paused } = group.store;
+  if (eviction === null) return Number.POSITIVE_INFINITY;
+  const { counts, leased } = eviction;
+  counts.setClock(Math.floor(node.now / 1000));
+  if (leased.isSurveying && paused === null && visitsLeft(node) > 0) {
+    node.cache.visitedKeys += leased.continueSurvey(visitsLeft(node) / 4);
+  }
+  const dueAt = evictExcess(node, group);
+  return leased.isSurveying ? node.now + 1 : dueAt;
+}

@@ -66,7 +66,7 @@ type batch struct {
 type keyHash struct {
 	isSet bool
 	fnv   uint32
-	point uint64
+	key   string // Its point depends on the ring.
 }
 
 func hashKey(key string) keyHash {
@@ -74,7 +74,7 @@ func hashKey(key string) keyHash {
 	for i := range len(key) {
 		hash = (hash ^ uint32(key[i])) * 0x01000193
 	}
-	return keyHash{true, hash, pointOf(key)}
+	return keyHash{true, hash, key}
 }
 
 // commandCall uses the command's own frame if it has one. Those work at every feature level.

@@ -122,7 +122,7 @@ func (c *Client) run(ctx context.Context, calls []*call) {
 		}
 		lane := int(it.keyHash.fnv % uint32(len(c.links)))
 		if ring != nil && it.keyHash.isSet {
-			lane = len(c.links) + ring.ownerOf(it.keyHash.point)
+			lane = len(c.links) + ring.ownerOf(ring.pointOf(it.keyHash.key))
 		}
 		if batches[lane] == nil {
 			batches[lane] = &batch{started: started, done: make(chan struct{})}

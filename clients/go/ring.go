@@ -57,8 +57,30 @@ func wyhash(text string) uint64 {
 	return mix(low^secret0^uint64(length), high^secret1)
 }
 
+// matchIn returns the length of the pattern's match at the start of head, or -1.
+func matchIn(head string, texts []string) int {
+	rest, found := strings.CutPrefix(head, texts[0])
+	for at := 1; found && at < len(texts); at++ {
+		_, rest, found = strings.Cut(rest, texts[at])
+	}
+	if !found {
+		return -1
+	}
+	return len(head) - len(rest)
+}
+
 // pointOf is the hash of the key's tag, or else of the whole key.
-func pointOf(key string) uint64 {
+func (r *ring) pointOf(key string) uint64 {
+	head, _, _ := strings.Cut(key, "{")
+	isTag := false
+	for _, texts := range r.patterns {
+		if end := matchIn(head, texts); end >= 0 {
+			head, isTag = head[:end], true
+		}
+	}
+	if isTag {
+		return wyhash(head)
+	}
 	for rest := key; ; {
 		_, after, opens := strings.Cut(rest, "{")
 		tag, after, closes := strings.Cut(after, "}")
@@ -77,12 +99,16 @@ type ringPoint struct {
 }
 
 type ring struct {
-	groups int
-	points []ringPoint // In the order of their places.
+	groups   int
+	patterns [][]string  // For each tag pattern, the texts around its stars.
+	points   []ringPoint // In the order of their places.
 }
 
-func newRing(groups int) *ring {
+func newRing(groups int, tagPatterns string) *ring {
 	r := &ring{groups: groups}
+	for _, pattern := range strings.Fields(tagPatterns) {
+		r.patterns = append(r.patterns, strings.Split(pattern, "*"))
+	}
 	for owner := range groups {
 		for number := range uint64(pointsPerGroup) {
 			name := binary.LittleEndian.AppendUint64(nil, number<<32|uint64(owner))

@@ -182,7 +182,11 @@ func (r *reply) decode(f *fields) bool {
 	case replyMetrics:
 		r.value = f.take(32)
 	case replyWelcome:
-		r.value = f.take(2)[1:] // The number of groups.
+		r.value = f.take(20)[1:2:2] // The number of groups, and then the tag patterns.
+		if f.bytes(); len(f.rest) > 0 {
+			groups := byte(f.uint32())
+			r.value = append([]byte{groups}, f.bytes()...)
+		}
 	case replyPong:
 	default:
 		return false

@@ -30,6 +30,7 @@ const SYSTEM_TESTS: readonly Forms[] = [
   ['handshakes', 'node test/system/handshakes/main.ts', '--nets node,native'],
   ['logins', 'node test/system/handshakes/logins.ts', '--nets node,native --count 200'],
   ['groups', 'node test/system/groups/main.ts', '--short'],
+  ['tag patterns', 'node test/system/groups/tags.ts', '--short'],
   ['backup', 'node test/system/backup/main.ts', '--short'],
   ['moving', 'node test/system/moving/main.ts', '--short'],
   ['doctor', 'node test/system/doctor/main.ts'],

@@ -10,7 +10,7 @@
 import { latin1, latin1Bytes } from '../../src/core/commands/arguments.ts';
 import type { Change, ChangeEvent } from '../../src/core/protocol/resp/watch-pushes.ts';
 import { readCursor, type Scope } from '../../src/core/protocol/resp/watching.ts';
-import { keyRing, Ring } from '../../src/core/router/ring.ts';
+import type { Ring } from '../../src/core/router/ring.ts';
 import { violate } from './online/violate.ts';
 import type { Journal, Noted } from './reference/journal.ts';
 import { typeOf } from './reference/key-space.ts';
@@ -30,9 +30,9 @@ export class WatchCheck {
   readonly #journals: readonly Journal[];
   readonly #ring: Ring;
 
-  constructor(journals: readonly Journal[], scope: WatchCheck['scope']) {
+  constructor(journals: readonly Journal[], scope: WatchCheck['scope'], ring: Ring) {
     this.#journals = journals;
-    this.#ring = keyRing(journals.length);
+    this.#ring = ring;
     this.scope = scope;
   }
 
@@ -102,7 +102,7 @@ export class WatchCheck {
 
   #mayHaveKeys(group: number): boolean {
     const name = latin1Bytes(this.scope.name);
-    if (this.scope.isPrefix && !Ring.hasTag(name)) return group > 0 || !this.#ring.isSplit;
+    if (this.scope.isPrefix && !this.#ring.hasTag(name)) return group > 0 || !this.#ring.isSplit;
     return group === this.#ring.ownerOf(name, 0, name.length);
   }
 

@@ -1,6 +1,6 @@
 /** The keys of the clients whose replies are compared with the reference store. */
 import type { GroupId } from '../../src/base/units.ts';
-import { keyRing, type Ring } from '../../src/core/router/ring.ts';
+import { type Ring, ringOf } from '../../src/core/router/ring.ts';
 import { violate } from '../check/online/violate.ts';
 import type { Stream } from '../world/streams.ts';
 import type { Cluster } from './cluster.ts';
@@ -9,6 +9,7 @@ import { checkRefusal } from './reply-checks.ts';
 
 /** With several groups, these tags select different ones. */
 const PREFIXES = ['{a}', '{b}', '{c}', '{d}'];
+const MATCHED_PREFIXES = ['{a}', 't:b:', 't:c:', '{t:c:}'];
 const MIXED_PERMILLE = 20;
 const DATABASES = [0, 0, 0, 1, 1, 15];
 
@@ -18,21 +19,23 @@ export class CheckedKeys {
   readonly ring: Ring;
   readonly #name: string;
   readonly #stream: Stream;
+  readonly #prefixes: readonly string[];
   #count = 0;
 
   constructor(name: string, cluster: Cluster, stream: Stream) {
-    this.ring = keyRing(cluster.config.node.settings.groupCount);
+    this.ring = ringOf(cluster.config.node.settings);
+    this.#prefixes = this.ring.tagPatterns === '' ? PREFIXES : MATCHED_PREFIXES;
     this.#name = name;
     this.#stream = stream;
   }
 
   drawPrefix(): string {
-    return this.#stream.pick(this.ring.isSplit ? PREFIXES : PREFIXES.slice(0, 1));
+    return this.#stream.pick(this.ring.isSplit ? this.#prefixes : PREFIXES.slice(0, 1));
   }
 
   /** A read of this key makes a payload unique. Now and then it is of another group. */
   drawUnique(prefix: string): string {
-    const tag = this.#stream.permille(MIXED_PERMILLE) ? this.#stream.pick(PREFIXES) : prefix;
+    const tag = this.#stream.permille(MIXED_PERMILLE) ? this.#stream.pick(this.#prefixes) : prefix;
     return `${tag}${this.#name}.${++this.#count}`;
   }
 

@@ -5,7 +5,12 @@
 
 import { groupId, type NodeId, nodeId } from '../../src/base/units.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
-import { COMMANDS_LEVEL, DEFAULT_SETTINGS, TRANSACTIONS_LEVEL } from '../../src/core/settings.ts';
+import {
+  COMMANDS_LEVEL,
+  DEFAULT_SETTINGS,
+  LEVEL_5,
+  TRANSACTIONS_LEVEL,
+} from '../../src/core/settings.ts';
 import type { Durability } from '../../src/core/types.ts';
 import { WAL_SIZES } from '../../src/core/wal/state.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../src/node/config.ts';
@@ -164,11 +169,13 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   const hasOperator = members.permille(share) && size >= 3 && !isUniform;
   const operated = hasOperator ? withOperator(config, members, schedule.off) : config;
   const whole = isRing ? asRing(operated, config.nemesis.reconfigureMs, ring) : operated;
-  return overrides.faults === null ? whole : restrict(whole, overrides.faults);
+  const tagged = withTagPatterns(whole, streams.stream('stars'));
+  return overrides.faults === null ? tagged : restrict(tagged, overrides.faults);
 }
 
 /** Authors make commands longer, so the other seeds also have entries without them. */
 const TRAIL_PERMILLE = 300;
+const TAG_PATTERNS_PERMILLE = 125;
 const OPERATOR_PERMILLE = 280;
 const RING_OPERATOR_PERMILLE = 500;
 /** The other seeds that would have four groups get twelve. */
@@ -177,6 +184,15 @@ const SMALL_RING_PERMILLE = 750;
 /** Groups and operators need level 4. Some of these runs start there, and are upgraded later. */
 const withCommands = (level: number): number =>
   level === TRANSACTIONS_LEVEL ? DEFAULT_SETTINGS.featureLevel : Math.max(level, COMMANDS_LEVEL);
+
+/** They match some keys of the workload, and some of checked-keys.ts. */
+function withTagPatterns(config: RunConfig, stream: Stream): RunConfig {
+  const { settings } = config.node;
+  const mayHave = settings.groupCount > 1 && settings.featureLevel >= LEVEL_5;
+  if (!mayHave || !stream.permille(TAG_PATTERNS_PERMILLE)) return config;
+  const named = { ...settings.named, tagPatterns: 'k1 t:*:' };
+  return { ...config, node: { ...config.node, settings: { ...settings, named } } };
+}
 
 /** Its `reconfigure` fault changes the number of replicas (ring.ts). */
 function asRing(config: RunConfig, reconfigureMs: number, stream: Stream): RunConfig {

@@ -10,6 +10,7 @@ import {
   watchIdOf,
   watchWords,
 } from '../../src/core/protocol/resp/watch-pushes.ts';
+import { ringOf } from '../../src/core/router/ring.ts';
 import { violate } from '../check/online/violate.ts';
 import { revisionsOf, WatchCheck } from '../check/watches.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
@@ -70,12 +71,13 @@ export class WatchClients {
     const { world, groups, cluster, reachable } = this.#scenario;
     const stream = this.#stream;
     const journals = groups.map((group) => cluster.journal(group));
+    const ring = ringOf(cluster.config.node.settings);
     this.#clients = Array.from({ length: CLIENTS }, () => ({
       caller: null,
       node: reachable[0]!,
       isReading: true,
       watches: [SCOPES[0]!, stream.pick(SCOPES)].map((scope) => ({
-        check: new WatchCheck(journals, scope),
+        check: new WatchCheck(journals, scope, ring),
         running: null,
       })),
     }));

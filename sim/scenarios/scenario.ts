@@ -15,7 +15,7 @@ import { encodeCommand } from '../../src/core/command.ts';
 import { ENTRY_HEADER_BYTES } from '../../src/core/entry.ts';
 import { lastIndex } from '../../src/core/raft/log.ts';
 import { currentConfiguration, type RaftState } from '../../src/core/raft/state.ts';
-import { keyRing, type Ring } from '../../src/core/router/ring.ts';
+import { type Ring, ringOf } from '../../src/core/router/ring.ts';
 import { type Member, OPERATION, STATUS } from '../../src/core/types.ts';
 import type { Group } from '../../src/node/group.ts';
 import type { NodeState } from '../../src/node/state.ts';
@@ -70,7 +70,7 @@ export class Scenario {
     this.knobs = config.node;
     this.groups = Array.from({ length: groupCount }, (_, id) => id as GroupId);
     this.reachable = [...this.world.nodes];
-    this.#ring = keyRing(groupCount);
+    this.#ring = ringOf(config.node.settings);
   }
 
   // Time and failure

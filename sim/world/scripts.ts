@@ -1,5 +1,5 @@
 /** The engine of simulated nodes. All share this thread's, whose cache depends on earlier runs. */
-import { keyRing } from '../../src/core/router/ring.ts';
+import { ringOf } from '../../src/core/router/ring.ts';
 import type { ScriptEngine } from '../../src/core/script-engine.ts';
 import { luaEngine } from '../../src/lua/index.ts';
 import type { ScriptsPort } from '../../src/ports/scripts.ts';
@@ -20,4 +20,4 @@ const engine: ScriptEngine = {
 export const SIMULATED_SCRIPTS: ScriptsPort = { engine, log() {} };
 
 /** The same for a store that is tested without a node. */
-export const STORE_SCRIPTS = { ...SIMULATED_SCRIPTS, ringOf: keyRing, ran() {} };
+export const STORE_SCRIPTS = { ...SIMULATED_SCRIPTS, ringOf, ran() {} };

@@ -78,7 +78,17 @@ function stateOf(head: SnapshotHead | null, time: number) {
     .slice(0, DATABASES)
     .reduce((sum, count) => sum + count, head.etcdKeys);
   const times = { time: Math.max(time, head.logTime), offset: head.clockOffset };
-  return { group, index, term, ...times, keys, revision: head.revision, hash: hashText(head) };
+  const { tagPatterns } = head.settings.named;
+  const state = {
+    group,
+    index,
+    term,
+    ...times,
+    keys,
+    revision: head.revision,
+    hash: hashText(head),
+  };
+  return tagPatterns === '' ? state : { ...state, tagPatterns };
 }
 
 export interface Taking {

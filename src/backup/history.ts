@@ -49,7 +49,8 @@ const EVENTS: Readonly<Record<number, KeyEvent['event']>> = {
 
 export async function historyOf(archive: Archive, question: Question): Promise<void> {
   const { key, since, until } = question;
-  const group = keyRing(groupsOf(archive).length).ownerOf(key, 0, key.length);
+  const tagPatterns = archive.fulls[0]?.manifest.groups[0]?.tagPatterns;
+  const group = keyRing(groupsOf(archive).length, tagPatterns).ownerOf(key, 0, key.length);
   const runs = runsOf(archive, group);
   const clockOf = (full: Full): number => stateIn(full, group).time - stateIn(full, group).offset;
   for (const full of archive.fulls.filter((it) => clockOf(it) <= until)) {

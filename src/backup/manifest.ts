@@ -22,6 +22,8 @@ export interface GroupState extends Mark {
   readonly revision: number;
   /** The state hash at `index`, in hexadecimal. */
   readonly hash: string;
+  /** Missing: the cluster has none. */
+  readonly tagPatterns?: string;
 }
 
 export interface GroupLog extends Mark {

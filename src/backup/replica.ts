@@ -4,7 +4,7 @@ import { accelerateCrc32c } from '../base/crc32c.ts';
 import { hashToHex } from '../base/hash.ts';
 import type { GroupId, Millis } from '../base/units.ts';
 import { ENTRY_HEADER_BYTES, entryIndex, readEntryHeader } from '../core/entry.ts';
-import { keyRing } from '../core/router/ring.ts';
+import { ringOf } from '../core/router/ring.ts';
 import {
   BLOCK_HEADER_BYTES,
   decodeHead,
@@ -67,7 +67,7 @@ export class Replica {
   constructor(group: number, expiredPerEntryMax: number = NODE_DEFAULTS.expiredPerEntryMax) {
     const { allocate, keyLookup } = openMemory(useHelper());
     const { regionBytes, preimageBytesMax } = NODE_DEFAULTS;
-    const scripts = { engine: luaEngine(), ringOf: keyRing, ran() {}, log() {} };
+    const scripts = { engine: luaEngine(), ringOf, ran() {}, log() {} };
     const sizes = { regionBytes, expiredPerEntryMax, preimageBytesMax };
     this.state = store.init({ group, allocate, keyLookup, scripts, ...sizes });
   }

@@ -7,6 +7,7 @@ import { troublesOf } from '../runtime/groups/troubles.ts';
 import type { GroupsView } from '../runtime/groups/types.ts';
 import type { OutputForm } from '../terminal/output.ts';
 import { escapeControls, printableJson } from '../terminal/quoting.ts';
+import { addCheck } from './group/check.ts';
 import { groupsText, nodesText, unsettledText } from './group/texts.ts';
 import { isFailure, type MemberApi } from './member/cluster.ts';
 import { openCluster, printAnswer, withClusterFlags } from './member/flags.ts';
@@ -33,6 +34,7 @@ export function register(program: Command): void {
   withClusterFlags(group.command('resume-healing'))
     .description("replace a dead node's replicas again")
     .action((_, command: Command) => setHealing(command, 'on'));
+  addCheck(group);
 }
 
 type Render = (view: GroupsView, form: OutputForm) => string;

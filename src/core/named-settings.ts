@@ -14,6 +14,7 @@ import { attempt } from '../base/attempt.ts';
 import { align8, concatBytes, equalBytes, getU16, getU32, putU16, putU32 } from '../base/bytes.ts';
 import { crc32c } from '../base/crc32c.ts';
 import { decodeUtf8, encodeUtf8 } from '../base/text.ts';
+import { areTagPatterns, readTagPatterns, TAG_PATTERNS_HELP } from './tag-patterns.ts';
 
 const ROW_HEAD_BYTES = 8;
 /** Of a value as JSON. */
@@ -91,6 +92,12 @@ const POLICIES = choice(
   'volatile-ttl',
 );
 
+const TAG_PATTERNS: Kind<string> = {
+  help: TAG_PATTERNS_HELP,
+  accepts: (it): it is string => typeof it === 'string' && areTagPatterns(it),
+  read: readTagPatterns,
+};
+
 /** Lower fields are those of settings.ts. */
 export const NAMED_FIELD_MIN = 256;
 
@@ -103,6 +110,7 @@ const ROWS = {
   clusterMode: { field: 260, name: 'cluster-mode', kind: choice('off', 'on'), usual: 'off' },
   clientList: { field: 261, name: 'client-list', kind: choice('cluster', 'node'), usual: 'cluster', before: 'node' },
   sentinelNames: { field: 269, name: 'sentinel-names', kind: texts(16), usual: [] },
+  tagPatterns: { field: 270, name: 'tag-patterns', kind: TAG_PATTERNS, usual: '', isFixed: true },
 } as const satisfies Record<string, Row>;
 
 export type NamedKey = keyof typeof ROWS;

@@ -45,6 +45,7 @@ import { redirectAddress } from './requests/redirect-address.ts';
 import { ScriptCosts } from './requests/script-costs.ts';
 import { Summary } from './requests/summary.ts';
 import { newUserWatch } from './routing/users.ts';
+import { Crossings } from './spreading/crossings.ts';
 import { HeldPublishes } from './spreading/held-publishes.ts';
 import { Planner } from './spreading/planner.ts';
 import type { Counters, NodeState } from './state.ts';
@@ -67,6 +68,7 @@ export class Node implements NodeDriver {
     stopwatch: (() => number) | null = null,
     observer: StepObserver | null = null,
   ) {
+    const crossings = new Crossings(() => state);
     const summary = new Summary();
     const roster = new Roster(config);
     const nonce = 1 + Math.floor(ports.entropy.word() / 2);
@@ -125,7 +127,11 @@ export class Node implements NodeDriver {
           directory: directoryServer(() => state),
           pubsub: pubSubServer(() => state),
           watching: watchingServer(() => state),
-          groups: () => (state.ring?.groups ?? 1) - 1,
+          crossings,
+          ring: () => ({
+            groups: (state.ring?.groups ?? 1) - 1,
+            tagPatterns: state.ring?.tagPatterns ?? '',
+          }),
           addressOf: (id) => redirectAddress(state, id),
         },
       }),
@@ -143,6 +149,7 @@ export class Node implements NodeDriver {
       tokenKeys: new TokenKeys(),
       summary,
       planner: new Planner(),
+      crossings,
       heldPublishes: new HeldPublishes(),
       served: new ServedStreams(config.forwardReplyBytesMax, config.forwardKeptBytesMax),
       forwarded: new ResultLane(),

@@ -43,6 +43,7 @@ import type { PausedJob } from './requests/store-jobs.ts';
 import type { Summary } from './requests/summary.ts';
 import type { Route } from './route.ts';
 import type { UserWatch } from './routing/users.ts';
+import type { Crossings } from './spreading/crossings.ts';
 import type { HeldPublishes } from './spreading/held-publishes.ts';
 import type { Planner } from './spreading/planner.ts';
 import type { DiskRouter } from './storage/disk-router.ts';
@@ -161,6 +162,7 @@ export interface NodeState {
   /** Of the request that was read last. */
   readonly summary: Summary;
   readonly planner: Planner;
+  readonly crossings: Crossings;
   readonly heldPublishes: HeldPublishes;
   readonly served: ServedStreams;
   /** The leader's results for requests that this node forwarded. */

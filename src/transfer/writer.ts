@@ -227,7 +227,8 @@ function stagedKeyOf(key: Uint8Array): Uint8Array | null {
   const name = Buffer.from(key).toString('latin1');
   const hasTag = /^[^{]*\{[^}]+\}/.test(name);
   if (!hasTag && !/^[^{}]+$/.test(name)) return null;
-  const staged = `${name}:partial:${randomBytes(6).toString('hex')}${hasTag ? '' : `{${name}}`}`;
+  // The braces come first, because a tag pattern could match the suffix.
+  const staged = `${name}${hasTag ? '' : `{${name}}`}:partial:${randomBytes(6).toString('hex')}`;
   return staged.length <= KEY_BYTES_MAX ? Buffer.from(staged, 'latin1') : null;
 }
 

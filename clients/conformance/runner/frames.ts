@@ -116,9 +116,11 @@ export const redirect = (seq: number, to: string): Buffer => reply(REPLY.REDIREC
 export const pong = (seq: number): Buffer => reply(REPLY.PONG, seq);
 export const metrics = (seq: number): Buffer => reply(REPLY.METRICS, seq, ...[1, 2, 3, 4].map(u64));
 
-export function welcome(seq: number, groups = 0): Buffer {
+export function welcome(seq: number, groups = 0, tagPatterns = ''): Buffer {
   const limits = [4, 64 * 1024, 8 * 1024 * 1024, 1024].map(u32);
-  return reply(REPLY.WELCOME, seq, Buffer.of(2, groups, 0, 1), ...limits, str('fake'));
+  const tail = tagPatterns === '' ? [] : [u32(groups), str(tagPatterns)];
+  const head = Buffer.of(2, tail.length === 0 ? groups : 0, 0, 1);
+  return reply(REPLY.WELCOME, seq, head, ...limits, str('fake'), ...tail);
 }
 
 /** The address in a REDIRECT, or null for any other reply. */

@@ -1,6 +1,6 @@
 /** A cluster of several groups. test/system/groups does it with real nodes. */
 import assert from 'node:assert/strict';
-import { buildRing } from '../../../src/core/router/ring.ts';
+import { keyRing } from '../../../src/core/router/ring.ts';
 import { STATUS } from '../../../src/core/types.ts';
 import { later } from '../runner/driver.ts';
 import * as frames from '../runner/frames.ts';
@@ -16,10 +16,11 @@ import {
 import type { Fate, ScriptedServer, Seen } from '../runner/server.ts';
 
 const GROUPS = 4;
-const RING = buildRing(GROUPS);
+const PATTERNS = 'jobs:*:';
+const RING = keyRing(GROUPS + 1, PATTERNS);
 
 const keyOf = (request: Seen) => frames.stringsOf(request.payload)[0]!;
-const groupOf = (key: string) => RING.ownerOf(Buffer.from(key), 0, key.length) + 1;
+const groupOf = (key: string) => RING.ownerOf(Buffer.from(key), 0, key.length);
 
 const result = (status: number, revision: number, value = ''): Fate => ({
   isServed: false,
@@ -35,8 +36,11 @@ class Cluster {
   /** The home group by connection. */
   readonly homes = new Map<number, number>();
   readonly #server: ScriptedServer;
+  readonly #tagPatterns: string;
 
-  constructor(server: ScriptedServer) {
+  /** Without patterns, no key may match those of RING. */
+  constructor(server: ScriptedServer, tagPatterns = '') {
+    this.#tagPatterns = tagPatterns;
     this.#server = server;
     server.groups = GROUPS;
     server.rule = (request) => this.serve(request);
@@ -46,7 +50,7 @@ class Cluster {
     const { command, connection, node } = request;
     if (command === 'HELLO') {
       this.homes.set(connection, request.payload[6]!);
-      return { isServed: false, reply: (seq) => frames.welcome(seq, GROUPS) };
+      return { isServed: false, reply: (seq) => frames.welcome(seq, GROUPS, this.#tagPatterns) };
     }
     if (command !== 'INCREMENT') return result(STATUS.OK, this.#server.seen.length);
     const key = keyOf(request);
@@ -114,6 +118,36 @@ export const GROUP_SCRIPTS: Script[] = [
       assert.deepEqual(isThreaded ? results.sort() : results, sums(6));
       assert.deepEqual(await client.pipeline(times(5, () => increment(key))), sums(5, 6));
       assert.equal(cluster.homes.get(cluster.applied.at(-1)!.connection), groupOf(key));
+    },
+  },
+  {
+    name: 'tag patterns choose the group, and keep the order while the client learns them',
+    on: 'fake',
+    async run({ server, open, key }) {
+      const cluster = new Cluster(server, PATTERNS);
+      const { promise: after, resolve } = Promise.withResolvers<void>();
+      server.rule = (request) =>
+        request.command === 'INCREMENT' && server.all('INCREMENT').length === 1
+          ? { ...refuse('OVERLOADED'), after }
+          : cluster.serve(request);
+      const client = await open();
+      const first = later(client.pipeline([increment('jobs:a:1')]));
+      await until('the first call is in flight', () => server.all('INCREMENT').length > 0);
+      const second = later(client.pipeline([increment('jobs:a:2')]));
+      // On a lane of its own, the second call would end about now.
+      await (await open()).expect(increment('other'), '1');
+      resolve();
+      await Promise.all([first, second]);
+      // Calls from several threads have no order.
+      const order = cluster.applied.map(keyOf).filter((it) => it !== 'other');
+      if (/^(Go|Python|Rust)\//.test(key)) order.sort();
+      assert.deepEqual(order, ['jobs:a:1', 'jobs:a:2']);
+
+      cluster.applied.length = 0;
+      const keys = [...KEYS, ...times(20, (at) => `jobs:${at % 5}:${at}`)];
+      await client.pipeline(keys.map((it) => increment(it)));
+      assert.equal(cluster.applied.length, keys.length);
+      assert.deepEqual(cluster.forwarded, []);
     },
   },
   {

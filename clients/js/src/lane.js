@@ -203,9 +203,9 @@ class Lane {
     /** @type {Listener<Attempt>} */
     const listener = {
       home: this.#home,
-      opened: (groups) => {
+      opened: (groups, tagPatterns) => {
         wasOpen = true;
-        this.#members.noteGroups(groups);
+        this.#members.noteGroups(groups, tagPatterns);
         this.#route.connected();
         this.#rejections.opened();
         this.#unreachable.delete(address);

@@ -13,6 +13,7 @@ class Members {
   spares = [];
   /** The number of groups; 0: one. Null: no node has said it yet. @type {number | null} */
   groups = null;
+  tagPatterns = '';
 
   /** @param {readonly string[]} given */
   constructor(given) {
@@ -21,8 +22,8 @@ class Members {
   }
 
   /** The first ring stays. Nodes forward whatever it sends astray. @param {number} groups */
-  noteGroups(groups) {
-    this.groups ||= groups;
+  noteGroups(groups, tagPatterns = '') {
+    if (!this.groups) [this.groups, this.tagPatterns] = [groups, tagPatterns];
   }
 
   /** @param {string} source the dialled address @param {readonly Buffer[]} leaves of its reply */

@@ -22,6 +22,8 @@ const { decodeReply, encodeWords, withOwnCode } = require('./words.js');
 
 const CALL_OPTIONS = ['timeoutMs', 'signal', 'stale', 'db'];
 const CLOSED = failure('CLOSED', 'the client is closed');
+/** The point of all calls that started before the ring was known. Tag patterns may change theirs. */
+const BLIND = 0n;
 
 class Pool {
   #lanes;
@@ -86,25 +88,30 @@ class Pool {
 
   /** @param {Api.Bytes} key @param {Call} call @param {AbortSignal | undefined} signal */
   #route(key, call, signal) {
-    const { groups } = this.#members;
-    const point = pointOf(key);
-    const early = this.#early;
-    if (groups !== null && (early.size === 0 || !early.has(point))) {
+    const { groups, tagPatterns } = this.#members;
+    if (groups !== null && this.#groups === null) {
       const lane = (/** @type {number} */ at) =>
         new Lane(this.#members, this.#options, this.#emit, at + 1);
-      this.#groups ??= {
-        ring: new Ring(groups),
-        lanes: Array.from({ length: groups }, (_, at) => lane(at)),
-      };
-      this.#groups.lanes[this.#groups.ring.ownerOf(point)]?.submit(call, signal);
+      const lanes = Array.from({ length: groups }, (_, at) => lane(at));
+      this.#groups = { ring: new Ring(groups, tagPatterns), lanes };
+    }
+    const [known, early] = [this.#groups, this.#early];
+    const point = pointOf(key, known?.ring.patterns);
+    const follows =
+      early.size > 0 && (early.has(point) || (tagPatterns !== '' && early.has(BLIND)));
+    if (known !== null && !follows) {
+      known.lanes[known.ring.ownerOf(point)]?.submit(call, signal);
       return;
     }
     this.laneOf(key).submit(call, signal);
-    early.set(point, (early.get(point) ?? 0) + 1);
+    const points = known === null ? [point, BLIND] : [point];
+    for (const one of points) early.set(one, (early.get(one) ?? 0) + 1);
     call.onEnd = () => {
-      const left = (early.get(point) ?? 1) - 1;
-      if (left > 0) early.set(point, left);
-      else early.delete(point);
+      for (const one of points) {
+        const left = (early.get(one) ?? 1) - 1;
+        if (left > 0) early.set(one, left);
+        else early.delete(one);
+      }
     };
   }
 

@@ -11,7 +11,7 @@ const { HEADER_BYTES, MAGIC } = require('./requests.js');
  *   | { kind: 'failure', seq: number } & Failure
  *   | { kind: 'redirect', seq: number, address: string }
  *   | { kind: 'metrics', seq: number, metrics: Metrics }
- *   | { kind: 'welcome', seq: number, groups: number }
+ *   | { kind: 'welcome', seq: number, groups: number, tagPatterns: string }
  *   | { kind: 'pong', seq: number }} Reply
  */
 
@@ -117,8 +117,18 @@ function decode(command, seq, reader) {
       const metrics = { ...counts, p99_get_us: reader.u64(), p99_put_us: reader.u64() };
       return { kind: 'metrics', seq, metrics };
     }
-    case 0x30:
-      return { kind: 'welcome', seq, groups: (reader.u32() >>> 16) & 0xff };
+    case 0x30: {
+      const groups = (reader.u32() >>> 16) & 0xff;
+      reader.skip(16);
+      reader.string();
+      if (reader.at === reader.end) return { kind: 'welcome', seq, groups, tagPatterns: '' };
+      return {
+        kind: 'welcome',
+        seq,
+        groups: reader.u32() & 0xff,
+        tagPatterns: `${reader.string()}`,
+      };
+    }
     default:
       throw new RangeError(`the server sent the unknown reply ${command}`);
   }

@@ -1,5 +1,9 @@
 /** Which group owns a key, as every node computes it. clients/conformance/ring.json has examples. */
 
+/** @typedef {readonly (readonly string[])[]} Patterns for each tag pattern, the texts around its stars */
+
+/** @type {Patterns} */
+const NO_PATTERNS = [];
 const POINTS_PER_GROUP = 150;
 const OPEN = 0x7b;
 const CLOSE = 0x7d;
@@ -47,13 +51,36 @@ function wyhash(bytes) {
   return mix(BigInt.asUintN(64, product) ^ S0 ^ BigInt(length), (product >> 64n) ^ S1);
 }
 
-/** The hash of the key's tag, or else of the whole key. @param {string | Uint8Array} key */
-function pointOf(key) {
+/** The length of the shortest match, or Infinity. @param {Buffer} head @param {Patterns} patterns */
+function matchIn(head, patterns) {
+  let shortest = Number.POSITIVE_INFINITY;
+  for (const texts of patterns) {
+    let end = 0;
+    const matches = texts.every((text, number) => {
+      const at = head.indexOf(text, end, 'latin1');
+      end = at + text.length;
+      return number === 0 ? at === 0 : at >= 0;
+    });
+    if (matches) shortest = Math.min(shortest, end);
+  }
+  return shortest;
+}
+
+/**
+ * The hash of the key's tag, or else of the whole key.
+ * @param {string | Uint8Array} key @param {Patterns} patterns
+ */
+function pointOf(key, patterns = NO_PATTERNS) {
   const bytes =
     typeof key === 'string'
       ? Buffer.from(key)
       : Buffer.from(key.buffer, key.byteOffset, key.length);
-  for (let open = bytes.indexOf(OPEN); open >= 0; open = bytes.indexOf(OPEN, open + 2)) {
+  const first = bytes.indexOf(OPEN);
+  if (patterns.length > 0) {
+    const end = matchIn(first < 0 ? bytes : bytes.subarray(0, first), patterns);
+    if (end <= bytes.length) return wyhash(bytes.subarray(0, end));
+  }
+  for (let open = first; open >= 0; open = bytes.indexOf(OPEN, open + 2)) {
     const close = bytes.indexOf(CLOSE, open + 1);
     if (close < 0) break;
     if (close > open + 1) return wyhash(bytes.subarray(open + 1, close));
@@ -66,8 +93,9 @@ class Ring {
   #points = [];
 
   /** @param {number} groups */
-  constructor(groups) {
+  constructor(groups, tagPatterns = '') {
     this.groups = groups;
+    this.patterns = tagPatterns === '' ? [] : tagPatterns.split(' ').map((it) => it.split('*'));
     const name = Buffer.alloc(8);
     for (let owner = 0; owner < groups; owner++) {
       for (let number = 0; number < POINTS_PER_GROUP; number++) {

@@ -87,7 +87,7 @@ for (const vector of corpus('replies.json')) {
       REDIRECT: { kind: 'redirect', address },
       METRICS: { kind: 'metrics', metrics },
       PONG: { kind: 'pong' },
-      WELCOME: { kind: 'welcome', groups: 0 },
+      WELCOME: { kind: 'welcome', groups: 0, tagPatterns: '' },
     }),
   ).get(vector.reply);
   test(`reply: ${vector.name}`, () => {
@@ -100,6 +100,12 @@ for (const vector of corpus('replies.json')) {
     assert.deepEqual(parse(Array.from(twice, (byte) => Buffer.of(byte))), replies);
   });
 }
+
+test('tag patterns give the points of the corpus', () => {
+  for (const { patterns, key, tag } of corpus('tags.json')) {
+    assert.equal(pointOf(key, new Ring(1, patterns).patterns), wyhash(Buffer.from(tag)), key);
+  }
+});
 
 test('the ring finds the owners of the corpus', () => {
   for (const groups of [1, 2, 3, 8, 100]) {

@@ -52,7 +52,7 @@ def by_group(
     rest = []
     for call in calls:
         key = call.request.key
-        if key is None or (point := point_of(key)) in early:
+        if key is None or (point := point_of(key, ring.patterns)) in early:
             rest.append(call)
         else:
             batches.setdefault(ring.owner_of(point), []).append(call)

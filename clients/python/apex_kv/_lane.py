@@ -394,7 +394,7 @@ class Lane:
         if routing == _wire.FLAG_REDIRECT and it.kind == _wire.REPLY_RESULT:
             self._route.reached_leader()
         if it.kind == _wire.REPLY_WELCOME:
-            self._members.note_groups(it.value[0])
+            self._members.note_groups(it.value[0], it.value[1:])
         if connection.login is not None:
             # Only now, so that a node which requires TLS never gets a password without it.
             payload, connection.login = b"".join(map(_wire.string, connection.login)), None

@@ -3,6 +3,7 @@
 import re
 import struct
 from bisect import bisect_left
+from collections.abc import Sequence
 
 _POINTS_PER_GROUP = 150
 _S0, _S1 = 0x2D358DCCAA6C78A5, 0x8BB84B93962EACC9
@@ -48,8 +49,23 @@ def wyhash(data: bytes) -> int:
     return _mix((product & _LOW) ^ _S0 ^ length, (product >> 64) ^ _S1)
 
 
-def point_of(key: bytes) -> int:
+def _match_in(head: bytes, texts: list[bytes]) -> int:
+    """The length of the pattern's match at the start of `head`, or 0."""
+    end = 0
+    for number, text in enumerate(texts):
+        at = head.find(text, end)
+        if at < 0 or (number == 0 and at > 0):
+            return 0
+        end = at + len(text)
+    return end
+
+
+def point_of(key: bytes, patterns: Sequence[list[bytes]] = ()) -> int:
     """The hash of the key's tag, or else of the whole key."""
+    if patterns:
+        head = key.partition(b"{")[0]
+        if ends := [end for texts in patterns if (end := _match_in(head, texts))]:
+            return wyhash(head[: min(ends)])
     for tag, end in _BRACES.findall(key):
         if tag and end:
             return wyhash(tag)
@@ -57,13 +73,15 @@ def point_of(key: bytes) -> int:
 
 
 class Ring:
-    def __init__(self, groups: int) -> None:
+    def __init__(self, groups: int, tag_patterns: bytes = b"") -> None:
         points = sorted(
             (wyhash(struct.pack("<II", owner, number)), owner)
             for owner in range(groups)
             for number in range(_POINTS_PER_GROUP)
         )
         self.groups = groups
+        self.patterns = [pattern.split(b"*") for pattern in tag_patterns.split()]
+        """For each tag pattern, the texts around its stars."""
         self._places = [place for place, _ in points]
         self._owners = [owner for _, owner in points]
 

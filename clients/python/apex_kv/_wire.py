@@ -95,6 +95,10 @@ class Reader:
         self._data = data
         self._at = 0
 
+    @property
+    def is_at_end(self) -> bool:
+        return self._at == len(self._data)
+
     def take(self, count: int) -> bytes:
         self._at += count
         if self._at > len(self._data):
@@ -161,7 +165,11 @@ def _decode_other(kind: int, reader: Reader) -> Reply:
     if kind == REPLY_PONG:
         return Answer(kind)
     if kind == REPLY_WELCOME:
-        return Answer(kind, value=reader.take(2)[1:])  # The number of groups.
+        ring = reader.take(20)[1:2]  # The number of groups, and then the tag patterns.
+        reader.string()
+        if not reader.is_at_end:
+            ring = reader.take(4)[3:] + reader.string()
+        return Answer(kind, value=ring)
     if kind == REPLY_METRICS:
         return Answer(kind, value=reader.take(32))
     if kind == 0x32 and (outcome := reader.take(4)[0]) < len(_OUTCOMES):

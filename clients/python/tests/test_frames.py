@@ -103,6 +103,12 @@ def test_a_damaged_reply_raises_only_a_wire_error(it: Vector) -> None:
             assert at >= 4, "a wrong magic was accepted"
 
 
+def test_tag_patterns_give_the_points_of_the_corpus() -> None:
+    for it in json.loads((CORPUS / "tags.json").read_bytes()):
+        patterns = _ring.Ring(1, it["patterns"].encode()).patterns
+        assert _ring.point_of(it["key"].encode(), patterns) == _ring.wyhash(it["tag"].encode())
+
+
 @pytest.mark.parametrize("groups", [1, 2, 3, 8, 100])
 def test_the_ring_finds_the_owners_of_the_corpus(groups: int) -> None:
     ring = _ring.Ring(groups)

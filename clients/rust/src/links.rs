@@ -6,10 +6,14 @@ use std::sync::{Mutex, OnceLock};
 use crate::lane::Lane;
 use crate::members::Members;
 use crate::pool::lock;
-use crate::request::KeyHash;
+use crate::request::fnv1a;
+use crate::ring::point_of;
 use crate::{Access, Options, Result};
 
 type Settings = (Members, Options, Access);
+
+/// The point of all calls that started before the ring was known. Tag patterns may change theirs.
+const BLIND: u64 = 0;
 
 pub struct Links<L> {
     pub first: Vec<L>,
@@ -63,19 +67,24 @@ impl<'a, L> Placer<'a, L> {
     }
 
     /// The position of the call's link.
-    pub fn place(&mut self, key: Option<KeyHash>) -> usize {
-        let Some(KeyHash { fnv, point }) = key else { return 0 };
+    pub fn place(&mut self, key: Option<&[u8]>) -> usize {
+        let Some(key) = key else { return 0 };
         let size = self.all.first.len();
         if self.routes {
-            let mut early = lock(&self.all.early);
             let ring = self.all.settings.0.ring().filter(|_| !self.of_groups.is_empty());
-            if let Some(ring) = ring.filter(|_| !early.contains_key(&point)) {
+            let patterns = ring.map_or(&[][..], |ring| &ring.patterns);
+            let point = point_of(key, patterns);
+            let mut early = lock(&self.all.early);
+            let is_unsure = !patterns.is_empty() && early.contains_key(&BLIND);
+            if let Some(ring) = ring.filter(|_| !is_unsure && !early.contains_key(&point)) {
                 return size + usize::from(ring.owner_of(point));
             }
-            *early.entry(point).or_default() += 1;
-            self.early.push(point);
+            for point in [point].into_iter().chain(ring.is_none().then_some(BLIND)) {
+                *early.entry(point).or_default() += 1;
+                self.early.push(point);
+            }
         }
-        fnv as usize % size
+        if size == 1 { 0 } else { fnv1a(key) as usize % size }
     }
 }
 

@@ -102,7 +102,7 @@ impl<L: Link> Pool<L> {
         for (index, request) in requests.into_iter().enumerate() {
             state.results.push(request.as_ref().err().cloned().map(Err));
             if let Ok(mut request) = request
-                && let Some(share) = shares.get_mut(placer.place(request.key_hash))
+                && let Some(share) = shares.get_mut(placer.place(request.key.as_deref()))
             {
                 let has_words = wire::has_words(request.command);
                 request.stale =

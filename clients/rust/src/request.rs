@@ -11,7 +11,7 @@ pub struct Request {
     pub command: u8,
     pub payload: Vec<u8>,
     /// It picks the lane, so calls on one key keep their order.
-    pub key_hash: Option<KeyHash>,
+    pub key: Option<Vec<u8>>,
     pub stale: bool,
     /// For the flags. A CALL has its own in the payload.
     pub database: u8,
@@ -39,14 +39,14 @@ impl Request {
             }
             _ => return Self::transaction(operation, &[], std::slice::from_ref(it)),
         };
-        Ok(Self { payload, key_hash: Some(KeyHash::of(&it.key)), ..Self::bare(operation, command) })
+        Ok(Self { payload, key: Some(it.key.to_vec()), ..Self::bare(operation, command) })
     }
 
     pub fn swap(key: &[u8], expected: Option<&[u8]>, value: &[u8]) -> Result<Self> {
         check_sizes(key, [expected.unwrap_or_default(), value])?;
         let bare = Self::bare("compare_and_swap", wire::COMPARE_AND_SWAP);
         let payload = wire::swap(key, expected, value);
-        Ok(Self { payload, key_hash: Some(KeyHash::of(key)), ..bare })
+        Ok(Self { payload, key: Some(key.to_vec()), ..bare })
     }
 
     pub fn transaction(
@@ -65,10 +65,10 @@ impl Request {
             step.write(&mut payload);
         }
         check_payload(&payload)?;
-        let key_hash = steps.find(|step| step.has_key()).map(|step| KeyHash::of(&step.key));
+        let key = steps.find(|step| step.has_key()).map(|step| step.key.to_vec());
         let command =
             if commands.iter().any(Command::writes) { wire::TRANSACTION } else { wire::READ };
-        Ok(Self { payload, key_hash, ..Self::bare(operation, command) })
+        Ok(Self { payload, key, ..Self::bare(operation, command) })
     }
 
     pub fn words(database: u8, words: &[impl AsRef<[u8]>]) -> Result<Self> {
@@ -92,8 +92,8 @@ impl Request {
         check_payload(&payload)?;
         // Most commands have their key there.
         let key = commands.first().and_then(|words| words.as_ref().get(1));
-        let key_hash = key.map(|key| KeyHash::of(key.as_ref()));
-        Ok(Self { payload, key_hash, ..Self::bare("call", wire::CALL) })
+        let key = key.map(|key| key.as_ref().to_vec());
+        Ok(Self { payload, key, ..Self::bare("call", wire::CALL) })
     }
 
     pub fn writes(&self) -> bool {
@@ -109,18 +109,6 @@ fn check_payload(payload: &[u8]) -> Result<()> {
     Ok(())
 }
 
-#[derive(Clone, Copy)]
-pub struct KeyHash {
-    pub fnv: u32,
-    pub point: u64,
-}
-
-impl KeyHash {
-    pub fn of(key: &[u8]) -> Self {
-        Self { fnv: fnv1a(key), point: crate::ring::point_of(key) }
-    }
-}
-
-fn fnv1a(key: &[u8]) -> u32 {
+pub fn fnv1a(key: &[u8]) -> u32 {
     key.iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
 }

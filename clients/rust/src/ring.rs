@@ -50,8 +50,22 @@ pub fn wyhash(bytes: &[u8]) -> u64 {
     mix(low ^ S0 ^ length as u64, high ^ S1)
 }
 
+/// The length of the pattern's match at the start of `head`.
+fn match_in(head: &[u8], pattern: &[u8]) -> Option<usize> {
+    let mut texts = pattern.split(|&byte| byte == b'*');
+    let start = texts.next().filter(|text| head.starts_with(text))?.len();
+    texts.filter(|text| !text.is_empty()).try_fold(start, |end, text| {
+        Some(end + head.get(end..)?.windows(text.len()).position(|it| it == text)? + text.len())
+    })
+}
+
 /// The hash of the key's tag, or else of the whole key.
-pub fn point_of(key: &[u8]) -> u64 {
+pub fn point_of(key: &[u8], patterns: &[Vec<u8>]) -> u64 {
+    let head = || key.split(|&byte| byte == b'{').next().unwrap_or_default();
+    let end = patterns.iter().filter_map(|pattern| match_in(head(), pattern)).min();
+    if let Some(tag) = end.and_then(|end| key.get(..end)) {
+        return wyhash(tag);
+    }
     let after = |bytes: &[u8], from: usize, wanted: u8| {
         Some(from + bytes.get(from..)?.iter().position(|&byte| byte == wanted)? + 1)
     };
@@ -70,19 +84,21 @@ pub fn point_of(key: &[u8]) -> u64 {
 #[derive(Debug)]
 pub struct Ring {
     pub groups: u8,
+    pub patterns: Vec<Vec<u8>>,
     /// Each place with its owner, in order.
     points: Vec<(u64, u8)>,
 }
 
 impl Ring {
-    pub fn new(groups: u8) -> Self {
+    pub fn new(groups: u8, tag_patterns: &[u8]) -> Self {
         let of = |owner: u8| {
             let name = move |number: u64| (number << 32 | u64::from(owner)).to_le_bytes();
             (0..POINTS_PER_GROUP).map(move |number| (wyhash(&name(number)), owner))
         };
         let mut points: Vec<_> = (0..groups).flat_map(of).collect();
         points.sort_unstable();
-        Self { groups, points }
+        let patterns = tag_patterns.split(|&byte| byte == b' ').filter(|it| !it.is_empty());
+        Self { groups, patterns: patterns.map(<[u8]>::to_vec).collect(), points }
     }
 
     /// The owner of the first point at or after this one, from 0.

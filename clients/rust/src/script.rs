@@ -1,7 +1,7 @@
 //! Lua scripts, and the requests that run them.
 
 use crate::Result;
-use crate::request::{KeyHash, Request};
+use crate::request::Request;
 use crate::wire::{self, Answer};
 
 /// A Lua script for `eval`. Any client can run it.
@@ -45,8 +45,8 @@ impl Script {
         let (name, count) = (format!("{name}{suffix}"), keys.len().to_string());
         let mut words = vec![name.as_bytes(), body.as_bytes(), count.as_bytes()];
         words.extend(keys.iter().chain(args).map(AsRef::as_ref));
-        let key_hash = keys.first().map(|key| KeyHash::of(key.as_ref()));
-        Ok(Request { operation: "eval", command, key_hash, ..Request::words(database, &words)? })
+        let key = keys.first().map(|key| key.as_ref().to_vec());
+        Ok(Request { operation: "eval", command, key, ..Request::words(database, &words)? })
     }
 }
 

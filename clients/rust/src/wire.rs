@@ -211,8 +211,15 @@ fn decode(kind: u8, mut fields: Fields<'_>) -> Option<Reply> {
         0x10 | 0x12 => Reply::Answer(Answer { status: kind - 0x10, ..result }),
         0x11 => Reply::Answer(Answer { status: 1, value: fields.bytes()?, ..result }),
         REPLY_PONG => Reply::Answer(Answer { kind, ..result }),
-        // Its status is the number of groups.
-        REPLY_WELCOME => Reply::Answer(Answer { kind, status: *fields.take(2)?.last()?, ..result }),
+        // Its status is the number of groups, and its value has the tag patterns.
+        REPLY_WELCOME => {
+            let (mut status, mut value) = (*fields.take(20)?.get(1)?, Vec::new());
+            fields.bytes()?;
+            if let Some(groups) = fields.take(4) {
+                (status, value) = (*groups.last()?, fields.bytes()?);
+            }
+            Reply::Answer(Answer { kind, status, value, ..result })
+        }
         REPLY_METRICS => Reply::Answer(Answer { kind, value: fields.take(32)?.to_vec(), ..result }),
         0x14 => Reply::Redirect(fields.text()?),
         0x13 => {

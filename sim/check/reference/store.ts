@@ -10,7 +10,7 @@
  */
 
 import { COMMAND_FLAG } from '../../../src/core/command.ts';
-import { keyRing } from '../../../src/core/router/ring.ts';
+import { ringOf } from '../../../src/core/router/ring.ts';
 import { OPERATION, type Settings, STATUS } from '../../../src/core/types.ts';
 import { type Answer, answer } from './answer.ts';
 import { commandListOf, mayWrite, runCommandList } from './command-list.ts';
@@ -79,7 +79,7 @@ export class ReferenceStore {
     this.sessions = new ReferenceSessions(this);
     this.etcd = new ReferenceEtcd(this, expiredPerEntryMax);
     this.group = group;
-    const ring = keyRing(settings.groupCount);
+    const ring = ringOf(settings);
     this.owns = ring.isSplit ? (key) => ring.ownerOf(bytesOf(key), 0, key.length) === group : null;
     this.#expiredPerEntryMax = expiredPerEntryMax;
   }

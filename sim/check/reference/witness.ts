@@ -9,7 +9,7 @@ import type { Millis } from '../../../src/base/units.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
 import { encodeCommandList } from '../../../src/core/commands/payload.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
-import { keyRing } from '../../../src/core/router/ring.ts';
+import { ringOf } from '../../../src/core/router/ring.ts';
 import { Sum } from '../../../src/core/store/digest.ts';
 import {
   clearStoreOut,
@@ -67,7 +67,7 @@ export class Witness {
       regionBytes: REGION_BYTES,
       expiredPerEntryMax,
       preimageBytesMax: 0,
-      scripts: { ...SIMULATED_SCRIPTS, ringOf: keyRing, ran() {} },
+      scripts: { ...SIMULATED_SCRIPTS, ringOf, ran() {} },
     });
   }
 

@@ -1,13 +1,13 @@
 /** Writes a replica's keys and scripts to a closed cluster, by the ring of that cluster. */
 import { ApexError, type Word } from '../../../clients/js/apex_kv.mjs';
 import type { Declared } from '../../core/commands/ranges/declared.ts';
-import { keyRing, type Ring } from '../../core/router/ring.ts';
+import type { Ring } from '../../core/router/ring.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { CollectionCommands } from '../../transfer/commands.ts';
 import type { EtcdItem, Item, LoadedScript } from '../contents.ts';
 import { BackupError } from '../failure.ts';
 import { partsOf } from './parts.ts';
-import { type GroupStatus, type Target, Window, type Words } from './target.ts';
+import { type GroupStatus, ringIn, type Target, Window, type Words } from './target.ts';
 
 const BATCH_COMMANDS = 1000;
 const BATCH_BYTES = 256 * 1024;
@@ -37,11 +37,11 @@ export class Filler {
   readonly #etcdWords: Word[] = [];
   #etcdBytes = 0;
 
-  constructor(target: Target, groups: number, attempt: string) {
-    this.ring = keyRing(groups);
+  constructor(target: Target, status: GroupStatus, attempt: string) {
+    this.ring = ringIn(status);
     this.#target = target;
     this.#attempt = attempt;
-    this.#batches = Array.from({ length: groups }, (_, group) => newBatch(group, 0));
+    this.#batches = Array.from({ length: status.groups }, (_, group) => newBatch(group, 0));
     this.#expected = this.#batches.map(() => ({ lasting: 0, expiresAt: [] }));
   }
 

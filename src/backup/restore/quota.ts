@@ -2,7 +2,7 @@
  * The quota of a restored cluster. It is set for each group, but memory and disks are sized for the
  * total. So another number of groups shares the backup's total, unless the keys would not fit then.
  */
-import { dataGroupCount, keyRing } from '../../core/router/ring.ts';
+import { dataGroupCount } from '../../core/router/ring.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG, CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
@@ -10,7 +10,7 @@ import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { etcdItemsOf, itemsOf, librariesOf } from '../contents.ts';
 import { replicaAt } from '../replica.ts';
-import type { GroupStatus, Job } from './target.ts';
+import { type GroupStatus, type Job, ringIn } from './target.ts';
 
 const MIB = 1024 * 1024;
 /** A group's own records, such as its indexes, count towards its quota too. */
@@ -44,7 +44,7 @@ export async function chooseQuota(job: Job, first: StoreState, status: GroupStat
 
 /** Keys with one tag stay together, so only their sizes tell. It loads one group at a time. */
 async function fullestBytes({ plan, progress }: Job, first: StoreState, status: GroupStatus) {
-  const ring = keyRing(status.groups);
+  const ring = ringIn(status);
   const bytes = Array.from({ length: status.groups }, () => 0);
   let scriptBytes = 0;
   for (const group of plan.groups) {

@@ -6,6 +6,8 @@ import {
   type Word,
 } from '../../../clients/js/apex_kv.mjs';
 import { isErrorCode } from '../../base/errors.ts';
+import type { NamedSettings } from '../../core/named-settings.ts';
+import { keyRing, type Ring } from '../../core/router/ring.ts';
 import type { Durability } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { type Destination, Upload } from '../../transfer/writer.ts';
@@ -35,6 +37,11 @@ export interface GroupStatus {
   readonly scriptBudget: number;
   /** The named settings as JSON, from feature level 5 on. */
   readonly named?: string;
+}
+
+/** The ring of the cluster that has this status. */
+export function ringIn({ groups, named = '{}' }: GroupStatus): Ring {
+  return keyRing(groups, (JSON.parse(named) as Partial<NamedSettings>).tagPatterns);
 }
 
 export class Target {

@@ -14,7 +14,6 @@ import {
   namedChanges,
   USUAL_NAMED,
 } from '../../core/named-settings.ts';
-import { keyRing } from '../../core/router/ring.ts';
 import { DEFAULT_SETTINGS, LEVEL_5 } from '../../core/settings.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import type { StoreState } from '../../core/store/state.ts';
@@ -136,7 +135,7 @@ class WholeRestore {
     this.#job = job;
     this.#status = status;
     this.#attempt = attempt;
-    this.#filler = new Filler(job.target, status.groups, attempt);
+    this.#filler = new Filler(job.target, status, attempt);
     this.#bytes = Array.from({ length: status.groups }, () => 0);
   }
 
@@ -184,6 +183,7 @@ class WholeRestore {
       this.report.indexes = state.indexes.declared.length;
       const [own] = (await this.#job.target.write(0, [['NOTIFICATIONS', 'GET']]))!;
       if (`${own}` === '') this.report.notifications = notificationsOf(state);
+      this.#notePatterns(state.settings!.named.tagPatterns);
       await this.#takeUsers(state);
     }
     const total = this.#measure(state, group.time, now);
@@ -218,6 +218,15 @@ class WholeRestore {
     await this.#filler.flush();
   }
 
+  /** Only a formation sets them, so the restore cannot. */
+  #notePatterns(old: string): void {
+    const { isSplit, tagPatterns } = this.#filler.ring;
+    const lost = old.split(' ').filter((it) => it !== '' && !tagPatterns.split(' ').includes(it));
+    if (!isSplit || lost.length === 0) return;
+    const effect = 'Their keys no longer stay together. See kv serve --tag-patterns';
+    this.#job.progress.say(`note: the cluster lacks the tag patterns ${lost.join(' ')}. ${effect}`);
+  }
+
   async #demandFunctions(): Promise<void> {
     const reply = await this.#job.target.ask(0, [['COMMAND', 'INFO', 'FCALL']]);
     if (Array.isArray(reply?.[0]) && reply[0][0] !== null) return;
@@ -237,7 +246,7 @@ class WholeRestore {
 
   /** Counts the keys, and refuses them if they exceed the quota. Returns their bytes. */
   #measure(state: StoreState, time: number, now: number): number {
-    const ring = keyRing(this.#status.groups);
+    const { ring } = this.#filler;
     let total = 0;
     for (const { key, endsAt, bytes, isLeased } of itemsOf(state, time, () => true)) {
       const hasExpired = endsAt !== null && endsAt <= now;

@@ -9,12 +9,14 @@ import {
   REPLICAS_MAX,
 } from '../../core/placement/record.ts';
 import { groupCountFor } from '../../core/router/ring.ts';
+import { readTagPatterns, TAG_PATTERNS_HELP } from '../../core/tag-patterns.ts';
 import { durationText } from '../../runtime/groups/texts.ts';
 import type { Asked } from '../../runtime/log/ignored-flags.ts';
 import { integerWithin, textParser, valueParser } from '../options/arguments.ts';
 
 export interface GroupFlags {
   readonly groups?: number;
+  readonly tagPatterns?: string;
   /** Empty, as from a variable without a value: none. */
   readonly zone?: string;
   readonly replicas?: number;
@@ -28,6 +30,10 @@ export function serveGroupOptions(): Option[] {
       '--groups <n>',
       `groups that share the keys of a new cluster, 1 to ${DATA_GROUPS_MAX} (default: 1)`,
     ).argParser(integerWithin(1, DATA_GROUPS_MAX)),
+    new Option(
+      '--tag-patterns <patterns>',
+      'in a new cluster, keys that start with the same match stay in one group, as with "bull:*:"',
+    ).argParser(tagPatternsParser),
     new Option(
       '--zone <name>',
       "with groups: this node's machine, rack or zone; a group has one replica in it at most",
@@ -43,9 +49,11 @@ export function serveGroupOptions(): Option[] {
   ];
 }
 
-export function groupsAskedBy({ groups, zone, replicas, healAfter }: GroupFlags): Asked {
+export function groupsAskedBy(flags: GroupFlags): Asked {
+  const { groups, tagPatterns, zone, replicas, healAfter } = flags;
   return {
     ...(groups === undefined ? {} : { groupCount: groupCountFor(groups) }),
+    ...(tagPatterns ? { named: { tagPatterns } } : {}),
     ...(zone ? { zone } : {}),
     ...(replicas === undefined ? {} : { replicas }),
     ...(healAfter === undefined ? {} : { healAfterMs: healAfter }),
@@ -64,6 +72,8 @@ export function parseHealAfter(text: string): number | null {
 }
 
 const healAfter = valueParser(HEAL_AFTER_HELP, parseHealAfter);
+
+export const tagPatternsParser = valueParser(TAG_PATTERNS_HELP, readTagPatterns);
 
 const zone = textParser(
   'up to 63 letters, digits, dots, dashes and underscores, with a letter or digit first',

@@ -64,6 +64,7 @@ const status: Run = (_, keys, out) => {
     ...recordIn(keys),
     empty: Number(group.isEmpty),
     groups: group.settings.groupCount,
+    tagPatterns: group.settings.named.tagPatterns,
     quota: group.settings.quotaBytes,
     time: Math.floor(keys.clockMs),
   });

@@ -7,6 +7,7 @@ import type { LogIndex, NodeId, Term } from '../../base/units.ts';
 import { latin1, latin1Bytes } from '../commands/arguments.ts';
 import { allMembers, decodeConfiguration, encodeConfiguration } from '../members.ts';
 import { GROUPS_MAX } from '../settings.ts';
+import { areTagPatterns, TAG_PATTERNS_BYTES_MAX } from '../tag-patterns.ts';
 import { type Configuration, DATABASES } from '../types.ts';
 import { HEAL_AFTER_MS_MIN, isZone, REPLICAS_MAX } from './record.ts';
 
@@ -19,6 +20,7 @@ export interface Announcement {
   /** `configuration` is committed and not joint, and the entry at `commitIndex` is of this term. */
   readonly isSettled: boolean;
   readonly groupCount: number;
+  readonly tagPatterns: string;
   readonly keys: number;
   /** As the quota counts them. */
   readonly bytes: number;
@@ -56,6 +58,14 @@ const ANNOUNCEMENT_WORDS = 11 + 2 * DATABASES;
 const PRESENCE_WORDS = 6;
 /** A word has a bit for each of the first voters. Only the catalog's group can have more. */
 const ABLE_BITS = 30;
+/** The length of the tag patterns shares a word with `isSettled`. Below level 5 it is 0. */
+const PATTERN_BYTES_UNIT = 256;
+
+function padded(text: string): Uint8Array {
+  const bytes = new Uint8Array(align8(text.length));
+  bytes.set(latin1Bytes(text));
+  return bytes;
+}
 
 function encodeWords(words: readonly number[]): Uint8Array {
   const bytes = new Uint8Array(8 * words.length);
@@ -74,19 +84,26 @@ export function encodeAnnouncement(it: Announcement): Uint8Array {
   for (const [at, { id }] of it.configuration.voters.slice(0, ABLE_BITS).entries()) {
     if (it.able.includes(id)) able |= 1 << at;
   }
-  const state = [it.term, it.commitIndex, Number(it.isSettled), it.groupCount, able];
+  const flags = Number(it.isSettled) + PATTERN_BYTES_UNIT * it.tagPatterns.length;
+  const state = [it.term, it.commitIndex, flags, it.groupCount, able];
   const figures = [it.keys, it.bytes, it.reads, it.writes, it.bytesSent, it.bytesTotal];
   return concatBytes([
     encodeWords([...state, ...figures, ...it.databases]),
+    padded(it.tagPatterns),
     encodeConfiguration(it.configuration),
   ]);
 }
 
 export function decodeAnnouncement(body: Uint8Array): Announcement | null {
   const words = decodeWords(body, ANNOUNCEMENT_WORDS);
-  const configuration = decodeConfiguration(body, 8 * ANNOUNCEMENT_WORDS, body.length);
-  if (words === null || configuration === null) return null;
-  const [term, commitIndex, isSettled, groupCount = 0, able = 0] = words;
+  if (words === null) return null;
+  const [term, commitIndex, flags = 0, groupCount = 0, able = 0] = words;
+  const tail = body.subarray(8 * ANNOUNCEMENT_WORDS);
+  const patternBytes = Math.floor(flags / PATTERN_BYTES_UNIT);
+  if (patternBytes > Math.min(tail.length, TAG_PATTERNS_BYTES_MAX)) return null;
+  const tagPatterns = latin1(tail.subarray(0, patternBytes));
+  const configuration = decodeConfiguration(tail, align8(patternBytes), tail.length);
+  if (configuration === null || !areTagPatterns(tagPatterns)) return null;
   const [keys = 0, bytes = 0, reads = 0, writes = 0, bytesSent = 0, bytesTotal = 0] =
     words.slice(5);
   if (groupCount < 2 || groupCount > GROUPS_MAX) return null;
@@ -94,8 +111,9 @@ export function decodeAnnouncement(body: Uint8Array): Announcement | null {
   return {
     term: term as Term,
     commitIndex: commitIndex as LogIndex,
-    isSettled: isSettled === 1,
+    isSettled: flags % PATTERN_BYTES_UNIT === 1,
     groupCount,
+    tagPatterns,
     keys,
     bytes,
     databases: words.slice(-2 * DATABASES),
@@ -114,12 +132,10 @@ export const holdersOf = ({ configuration }: Announcement): NodeId[] => [
 ];
 
 export function encodePresence(it: Presence): Uint8Array {
-  const zone = new Uint8Array(align8(it.zone.length));
-  zone.set(latin1Bytes(it.zone));
   const flags = Number(it.isConnected) | (Number(it.mayLead) << 1);
   const words = [it.capacityBytes, flags, it.replicas, it.healAfterMs];
   const lengths = [it.applied.length, it.zone.length];
-  return concatBytes([encodeWords([...words, ...lengths, ...it.applied]), zone]);
+  return concatBytes([encodeWords([...words, ...lengths, ...it.applied]), padded(it.zone)]);
 }
 
 export function decodePresence(body: Uint8Array): Presence | null {

@@ -43,6 +43,7 @@ describe('messages', () => {
     commitIndex: logIndex(7),
     isSettled: true,
     groupCount: 13,
+    tagPatterns: '',
     keys: 1,
     bytes: 2,
     databases: Array.from({ length: 32 }, (_, at) => at),
@@ -65,6 +66,8 @@ describe('messages', () => {
 
   test('they are decoded as they were encoded', () => {
     expect(decodeAnnouncement(encodeAnnouncement(announcement))).toEqual(announcement);
+    const tagged = { ...announcement, tagPatterns: 'bull:*: rq:' };
+    expect(decodeAnnouncement(encodeAnnouncement(tagged))).toEqual(tagged);
     expect(decodePresence(encodePresence(presence))).toEqual(presence);
   });
 

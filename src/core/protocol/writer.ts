@@ -199,21 +199,34 @@ export function writeMetrics(writer: FrameWriter, seq: number, metrics: WireMetr
   putU64BE(writer.bytes, at + 24, metrics.p99PutMicros);
 }
 
-/** Answers a client's HELLO. `features`: those granted. `server`: name and version, for people. */
-export function writeWelcome(
-  writer: FrameWriter,
-  seq: number,
-  welcome: { readonly features: number; readonly server: string; readonly groups?: number },
-): void {
-  const server = encodeUtf8(welcome.server);
-  const at = writer.frame(REPLY.WELCOME, FLAG.TYPED, seq, WELCOME_FIXED_BYTES + server.length);
+export interface WelcomeFields {
+  /** Those that are granted. */
+  readonly features: number;
+  /** Name and version, for people. */
+  readonly server: string;
+  /** The groups with keys, if there are several. */
+  readonly groups?: number;
+  readonly tagPatterns?: string;
+}
+
+/** Answers a client's HELLO. A ring with tag patterns goes where only clients that know them look. */
+export function writeWelcome(writer: FrameWriter, seq: number, welcome: WelcomeFields): void {
+  const { groups = 0, tagPatterns = '' } = welcome;
+  const [server, patterns] = [encodeUtf8(welcome.server), encodeUtf8(tagPatterns)];
+  const tailAt = WELCOME_FIXED_BYTES + server.length;
+  const hasTail = groups > 0 && patterns.length > 0;
+  const size = hasTail ? tailAt + 8 + patterns.length : tailAt;
+  const at = writer.frame(REPLY.WELCOME, FLAG.TYPED, seq, size);
   const { bytes } = writer;
   bytes[at] = WIRE_VERSION;
-  bytes[at + 1] = welcome.groups ?? 0;
+  bytes[at + 1] = hasTail ? 0 : groups;
   putU16BE(bytes, at + 2, writer.sender);
   putU32BE(bytes, at + 4, welcome.features);
   putU32BE(bytes, at + 8, KEY_BYTES_MAX);
   putU32BE(bytes, at + 12, VALUE_BYTES_MAX);
   putU32BE(bytes, at + 16, SESSION_WINDOW);
   writer.string(at + 20, server, 0, server.length);
+  if (!hasTail) return;
+  putU32BE(bytes, at + tailAt, groups);
+  writer.string(at + tailAt + 4, patterns, 0, patterns.length);
 }

@@ -5,10 +5,11 @@
  * 1. Point of (group g, vnode v) = wyhash64(u32le g ‖ u32le v, seed 0). A key's point =
  *    wyhash64(its part inside the first non-empty {…}, else the whole key, seed 0). An empty {}
  *    is skipped (Redis Cluster stops at it), and a brace closes at the first } after it.
+ *    A match of the cluster's tag patterns comes before both (tag-patterns.ts).
  * 2. The owner is the group of the first point at or after the key's, wrapping at the end; of equal
  *    points the lower group's counts.
- * 3. Group count and vnodes are settings, so every node and every client computes the same ring;
- *    nothing here may ever change for a given pair.
+ * 3. Group count, vnodes and patterns are settings, so every node and every client computes the same ring;
+ *    nothing here may ever change for the same ones.
  *
  *        0                                             2^64
  *        ├──●1───●0──k──●2────●1─────●0──────●2──●1────┤      k belongs to 2
@@ -19,6 +20,8 @@ import { assert } from '../../base/assert.ts';
 import { putU32 } from '../../base/bytes.ts';
 import { compareHash, Wyhash } from '../../base/hash.ts';
 import type { GroupId } from '../../base/units.ts';
+import { TagPatterns } from '../tag-patterns.ts';
+import type { Settings } from '../types.ts';
 
 export const VNODES = 150;
 
@@ -37,6 +40,9 @@ export class Ring {
   readonly groups: number;
   /** Whether there are several groups. */
   readonly isSplit: boolean;
+  /** In their stored form. */
+  readonly tagPatterns: string;
+  readonly #patterns: TagPatterns | null;
   /** The points in order, as halves, each with its group. */
   readonly #high: Uint32Array;
   readonly #low: Uint32Array;
@@ -46,8 +52,10 @@ export class Ring {
   readonly #only: GroupId | null;
 
   /** Takes points in any order. `buildRing` makes the real ones. */
-  constructor(points: readonly RingPoint[]) {
+  constructor(points: readonly RingPoint[], tagPatterns = '') {
     assert(points.length > 0, 'internal', 'a ring without points');
+    this.tagPatterns = tagPatterns;
+    this.#patterns = tagPatterns === '' ? null : new TagPatterns(tagPatterns);
     const sorted = [...points].sort(comparePoints);
     this.#high = Uint32Array.from(sorted, (point) => point.high);
     this.#low = Uint32Array.from(sorted, (point) => point.low);
@@ -77,8 +85,10 @@ export class Ring {
   }
 
   /** Whether the bytes have a tag. Then all keys that start with them have its group. */
-  static hasTag(bytes: Uint8Array): boolean {
-    for (let open = bytes.indexOf(OPEN); open >= 0; open = bytes.indexOf(OPEN, open + 2)) {
+  hasTag(bytes: Uint8Array): boolean {
+    const first = bytes.indexOf(OPEN);
+    if ((this.#patterns?.endIn(bytes, 0, first < 0 ? bytes.length : first) ?? -1) >= 0) return true;
+    for (let open = first; open >= 0; open = bytes.indexOf(OPEN, open + 2)) {
       const close = bytes.indexOf(CLOSE, open + 1);
       if (close !== open + 1) return close >= 0;
     }
@@ -87,6 +97,12 @@ export class Ring {
 
   #hashKey(bytes: Uint8Array, from: number, to: number): void {
     let open = indexOfByte(bytes, OPEN, from, to);
+    const end =
+      this.#patterns === null ? -1 : this.#patterns.endIn(bytes, from, open < 0 ? to : open);
+    if (end >= 0) {
+      this.#hash.hash(bytes, from, end);
+      return;
+    }
     while (open >= 0) {
       const close = indexOfByte(bytes, CLOSE, open + 1, to);
       if (close < 0) break;
@@ -124,12 +140,14 @@ export const dataGroupCount = (groupCount: number): number => Math.max(1, groupC
 export const groupCountFor = (dataGroups: number): number => (dataGroups > 1 ? dataGroups + 1 : 1);
 
 /** A cluster's ring. With several groups, owner `i` of `buildRing` is group `i` + 1. */
-export function keyRing(groupCount: number): Ring {
-  if (groupCount === 1) return buildRing(1);
-  return new Ring(
-    ringPoints(groupCount - 1).map((point) => ({ ...point, group: point.group + 1 })),
-  );
+export function keyRing(groupCount: number, tagPatterns = ''): Ring {
+  if (groupCount === 1) return new Ring(ringPoints(1), tagPatterns);
+  const points = ringPoints(groupCount - 1).map((point) => ({ ...point, group: point.group + 1 }));
+  return new Ring(points, tagPatterns);
 }
+
+export const ringOf = ({ groupCount, named }: Pick<Settings, 'groupCount' | 'named'>): Ring =>
+  keyRing(groupCount, named.tagPatterns);
 
 /** The points of groups 0…groupCount - 1, by group. */
 export function ringPoints(groupCount: number, vnodes = VNODES): RingPoint[] {

@@ -13,6 +13,7 @@ import { type CommandView, newCommandView } from '../command.ts';
 import type { Arguments } from '../commands/arguments.ts';
 import type { TrailRecord } from '../commands/audit/record.ts';
 import type { Published } from '../commands/publish.ts';
+import type { Command } from '../commands/row.ts';
 import { type Headroom, ResultLane } from '../results.ts';
 import type { ScriptEngine } from '../script-engine.ts';
 import { type Configuration, DATABASES, type Settings, type SnapshotMeta } from '../types.ts';
@@ -63,10 +64,17 @@ export interface StoreConfig {
 /** Only the engine and the ring affect a result. */
 export interface ScriptServices {
   readonly engine: ScriptEngine;
-  ringOf(groupCount: number): KeyOwners;
+  ringOf(settings: Settings): KeyOwners;
   /** The script of these words has cost this much work, so far or in all. `isLogged`: in an entry. */
   ran(args: Arguments, work: number, isLogged: boolean, hasPaused: boolean): void;
   log(level: number, line: string, isLogged: boolean): void;
+  readonly observer?: ScriptObserver;
+}
+
+/** While it is on, it sees the commands of scripts in a cluster of one group. */
+export interface ScriptObserver {
+  readonly isOn: boolean;
+  noteScriptCommand(command: Command<unknown>, args: Arguments): void;
 }
 
 export interface KeyOwners {

@@ -40,7 +40,7 @@ function bench(...ids: number[]) {
     server: 'test',
     metrics: () => ({ opsGet: 0, opsPut: 0, p99GetMicros: 0, p99PutMicros: 0 }),
     addressOf: () => null,
-    groups: () => 0,
+    ring: () => ({}),
     members: () => [],
     status: NO_SERVER.status,
     level: () => 0,

@@ -48,7 +48,7 @@ class Fixture {
       server: 'test',
       metrics: () => ({ opsGet: 0, opsPut: 0, p99GetMicros: 0, p99PutMicros: 0 }),
       addressOf: () => null,
-      groups: () => 0,
+      ring: () => ({}),
       members: () => [],
       status: () => expect.unreachable(),
       level: () => 0,

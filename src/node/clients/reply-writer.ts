@@ -38,8 +38,8 @@ import { SLOT, type Slots } from './slots.ts';
 export interface LocalAnswers extends Server {
   readonly server: string;
   metrics(): WireMetrics;
-  /** The groups with keys, if there are several. Otherwise 0. */
-  groups(): number;
+  /** `groups` counts those with keys, if there are several. Otherwise it is 0. */
+  ring(): { readonly groups?: number; readonly tagPatterns?: string };
   /** A node's client address. Null for NOBODY and for an unknown node. */
   addressOf(node: NodeId): string | null;
 }
@@ -261,8 +261,8 @@ export class ReplyWriter {
       writeResult(this.#writer, { ...newReplyView(), seq, command, status: STATUS.OK });
     } else if (connection.protocol.mode !== 'peer') {
       const { features } = connection.protocol;
-      const groups = this.#local.groups();
-      writeWelcome(this.#writer, seq, { features, server: this.#local.server, groups });
+      const ring = this.#local.ring();
+      writeWelcome(this.#writer, seq, { features, server: this.#local.server, ...ring });
     }
   }
 }

@@ -17,6 +17,7 @@ import {
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { isChangePending } from '../../core/raft/membership.ts';
 import { configurationIndex, currentConfiguration } from '../../core/raft/state.ts';
+import { keyRing } from '../../core/router/ring.ts';
 import { clientKeys, databaseCounts, logicalBytes } from '../../core/store/state.ts';
 import { CATALOG_GROUP, type Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
@@ -66,6 +67,7 @@ function announce(node: NodeState, group: Group): void {
     commitIndex: raft.commitIndex,
     isSettled: !isChangePending(raft),
     groupCount: node.ring!.groups,
+    tagPatterns: node.ring!.tagPatterns,
     keys: clientKeys(store),
     bytes: logicalBytes(store),
     databases: databaseCounts(store),
@@ -134,8 +136,9 @@ export function receivePlacement(node: NodeState, view: PeerFrameView, from: Mem
     return;
   }
   const route = node.routes[view.group];
-  if (announcement !== null && node.ring === null) node.placement.groups = announcement.groupCount;
-  else if (announcement === null || route === undefined) node.counters.badFrames++;
+  if (announcement !== null && node.ring === null) {
+    node.placement.ring ??= keyRing(announcement.groupCount, announcement.tagPatterns);
+  } else if (announcement === null || route === undefined) node.counters.badFrames++;
   else hear(node, route, from, announcement);
 }
 

@@ -15,6 +15,7 @@
 import { type GroupId, type Millis, millis, type NodeId } from '../../base/units.ts';
 import type { Presence } from '../../core/placement/codec.ts';
 import type { Placement } from '../../core/placement/record.ts';
+import type { Ring } from '../../core/router/ring.ts';
 import type { SnapshotsState } from '../../core/snapshots/state.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import type { Member, RecoveredGroup } from '../../core/types.ts';
@@ -39,8 +40,8 @@ export interface Vacancy {
 export interface PlacementState {
   /** As applied here, with homes for every group. Null: there is one group, or none has formed. */
   record: Placement | null;
-  /** The number of groups, if a leader has announced it before this node knew it. */
-  groups: number;
+  /** The ring, if a leader has announced it before this node knew it. */
+  ring: Ring | null;
   /** When this process first had a record. */
   recordSince: Millis;
   /** The store whose catalog was read, and its count of changes then. */
@@ -63,7 +64,7 @@ export interface PlacementState {
 
 export const newPlacementState = (): PlacementState => ({
   record: null,
-  groups: 0,
+  ring: null,
   recordSince: millis(0),
   store: null,
   changes: 0,

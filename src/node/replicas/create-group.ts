@@ -2,7 +2,7 @@
 import { type GroupId, type LogIndex, millis, ZERO_INDEX } from '../../base/units.ts';
 import { RaftOut } from '../../core/raft/out.ts';
 import { raft } from '../../core/raft/step.ts';
-import { keyRing } from '../../core/router/ring.ts';
+import { ringOf } from '../../core/router/ring.ts';
 import { newSnapshotsOut } from '../../core/snapshots/out.ts';
 import { defaultSnapshotsConfig, type SnapshotsState } from '../../core/snapshots/state.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
@@ -41,16 +41,22 @@ export function newStore(node: NodeState, group: GroupId): StoreState {
 /** Every replica runs the scripts of an entry, and only the leader logs their lines. */
 function scriptServices(node: NodeState, id: GroupId): ScriptServices {
   const { scripts } = node.ports;
+  const isOwn = (isLogged: boolean): boolean => {
+    const group = findGroup(node, id);
+    return !isLogged || (group !== null && isLeading(group));
+  };
   return {
     engine: scripts.engine,
-    ringOf: keyRing,
-    // Stale reads go on without a quorum, and must not put off the timeouts that report that.
-    ran: (args, work, isLogged, hasPaused) =>
-      node.scriptCosts.ran(args, work, isLogged || hasLeader(node, id), hasPaused),
-    log(level, line, isLogged) {
-      const group = findGroup(node, id);
-      if (!isLogged || (group !== null && isLeading(group))) scripts.log(level, line);
+    ringOf,
+    ran(args, work, isLogged, hasPaused) {
+      // Stale reads go on without a quorum, and must not put off the timeouts that report that.
+      node.scriptCosts.ran(args, work, isLogged || hasLeader(node, id), hasPaused);
+      if (node.crossings.isOn) node.crossings.endScript(args, isOwn(isLogged));
     },
+    log(level, line, isLogged) {
+      if (isOwn(isLogged)) scripts.log(level, line);
+    },
+    observer: node.crossings,
   };
 }
 

@@ -8,7 +8,7 @@
  * 3. The log reaches a stronger durability only once all earlier writes are synced.
  */
 import { groupId, NOBODY } from '../../base/units.ts';
-import { keyRing } from '../../core/router/ring.ts';
+import { ringOf } from '../../core/router/ring.ts';
 import { DURABILITIES } from '../../core/settings.ts';
 import type { Durability } from '../../core/types.ts';
 import { guaranteedDurability } from '../../core/wal/queue.ts';
@@ -27,17 +27,15 @@ export function applySettings(node: NodeState): void {
   for (let at = 0; at < node.awake.length; at++) {
     if (node.awake[at]!.store.eviction !== null) node.cache.isOn = true;
   }
-  if (node.ring === null) learnGroupCount(node);
+  if (node.ring === null) learnRing(node);
   applyDurability(node, node.wal, requiredDurability(node, zero));
 }
 
 /** The catalog may have no quorum. No request is parsed before this and routed after it. */
-function learnGroupCount(node: NodeState): void {
+function learnRing(node: NodeState): void {
   const known = node.groups.find(({ store }) => store.settings !== null);
-  const groupCount = known?.store.settings?.groupCount ?? node.placement.groups;
-  if (groupCount === 0) return;
-  node.ring = keyRing(groupCount);
-  routeOf(node, groupId(groupCount - 1));
+  node.ring = known === undefined ? node.placement.ring : ringOf(known.store.settings!);
+  if (node.ring !== null) routeOf(node, groupId(node.ring.groups - 1));
 }
 
 /**

@@ -30,7 +30,7 @@ import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import { isFreeingKind } from '../../core/etcd/command.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import type { Call } from '../../core/protocol/resp/state.ts';
-import { Ring } from '../../core/router/ring.ts';
+import type { Ring } from '../../core/router/ring.ts';
 import { COMMANDS_LEVEL, LEVEL_5, TRANSACTIONS_LEVEL } from '../../core/settings.ts';
 import { ALL_DATABASES, hasTarget, isWriting, TX, usesKey } from '../../core/transaction.ts';
 import { TxReader } from '../../core/transaction-reader.ts';
@@ -320,7 +320,7 @@ export class Summary {
   }
 
   #spansGroups(command: Command, args: Arguments): boolean {
-    if (command.split === 'by-prefix') return !Ring.hasTag(args.view(1));
+    if (command.split === 'by-prefix') return !this.#ring!.hasTag(args.view(1));
     if (command.scriptCache === 'clears' || hasFlag(command, COMMAND.SPANS_KEYS)) return true;
     // A restore declares the indexes and loads the libraries of one group at a time.
     const isForAll = command.split === 'to-all' || command.scope === 'libraries';
@@ -333,7 +333,7 @@ export class Summary {
     else if (hasFlag(command, COMMAND.SCRIPT)) this.fallback = ring.ownerOf(NO_BYTES, 0, 0);
     else if (hasFlag(command, COMMAND.PUBLISHES)) {
       // Other messages go through the catalog's group, which every node has. So they keep one order.
-      if (!hasFlag(command, COMMAND.SHARDED) && !Ring.hasTag(args.view(1))) return;
+      if (!hasFlag(command, COMMAND.SHARDED) && !ring.hasTag(args.view(1))) return;
       this.fallback = ring.ownerOf(args.source, args.at[1]!, args.at[1]! + args.bytes[1]!);
     } else if (hasFlag(command, COMMAND.RESTORES) || command.split === 'by-group') {
       const named = args.integer(2) ?? NO_OWNER;

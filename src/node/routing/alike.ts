@@ -69,7 +69,8 @@ export function startsAlike(node: NodeState, row: number): boolean {
   if (operation !== OPERATION.GET && operation !== OPERATION.PUT && !isCommandList(operation)) {
     return false;
   }
-  return isAlike(requests, row + 1, row) && !call.activity.wantsAll && node.ring?.isSplit === false;
+  if (!isAlike(requests, row + 1, row) || node.crossings.isOn) return false;
+  return !call.activity.wantsAll && node.ring?.isSplit === false;
 }
 
 const isLast = ({ count, requester, slot }: Rows, request: RoutedRequest): boolean =>

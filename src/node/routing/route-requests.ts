@@ -8,6 +8,7 @@
 import type { Failure } from '../../base/errors.ts';
 import { type GroupId, NOBODY } from '../../base/units.ts';
 import type { AskingReply } from '../../core/protocol/resp/directory.ts';
+import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
@@ -99,6 +100,10 @@ function routeCommand(
     node.connections.refuse(connection.id, slot, { code: 'UNAVAILABLE', detail });
     if (detail !== null) node.connections.dismiss(connection);
     return;
+  }
+  if (node.crossings.isOn) {
+    const isExec = (flags & RESP_FLAG.EXEC) !== 0;
+    node.crossings.noteRequest(request, { isExec, isPop: wait?.kind === 'pop' });
   }
   // A pop may wait for keys of several groups.
   const isPlanned = node.ring.isSplit && wait?.kind !== 'pop';

@@ -10,7 +10,7 @@ import { COMMAND } from '../../core/commands/row.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { CATALOG_GROUP, isTransaction, OPERATION } from '../../core/types.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
-import { NO_OWNER, SEVERAL_OWNERS } from '../requests/summary.ts';
+import { NO_OWNER, SEVERAL_OWNERS, type Summary } from '../requests/summary.ts';
 import type { NodeState } from '../state.ts';
 import { SessionSpread } from './group-sessions.ts';
 import { ScriptSpread } from './script-groups.ts';
@@ -48,11 +48,20 @@ export class Planner {
     if (spanning === 0 && owner !== SEVERAL_OWNERS) {
       return owner === NO_OWNER ? summary.fallback : (owner as GroupId);
     }
-    if (isTransaction(operation)) {
-      return spanning === 1 && commands === 1 ? splitStep(node, request, summary) : 'CROSSSLOT';
+    if (mustStayTogether(summary, operation, (requests.flags[row]! & RESP_FLAG.EXEC) !== 0)) {
+      return 'CROSSSLOT';
     }
-    if ((requests.flags[row]! & RESP_FLAG.EXEC) !== 0 || summary.watched > 0) return 'CROSSSLOT';
+    if (isTransaction(operation)) return splitStep(node, request, summary);
     if (summary.counting === commands) return toAllGroups(node, request);
-    return commands === 1 ? splitWords(node, request, summary) : 'CROSSSLOT';
+    return splitWords(node, request, summary);
   }
+}
+
+/** Rule 3, for a request that has no single group. */
+export function mustStayTogether(summary: Summary, operation: number, isExec: boolean): boolean {
+  const { commands, spanning, watched, counting, command } = summary;
+  if (isTransaction(operation)) return spanning !== 1 || commands !== 1;
+  if (isExec || watched > 0) return true;
+  if (counting === commands) return false;
+  return commands !== 1 || (command!.split === null && command!.scope !== 'libraries');
 }

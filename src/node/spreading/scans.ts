@@ -14,7 +14,7 @@ import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { readCursor } from '../../core/commands/key-scans.ts';
 import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/result-reader.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
-import { Ring } from '../../core/router/ring.ts';
+import type { Ring } from '../../core/router/ring.ts';
 import { TX_ROW_BYTES } from '../../core/transaction.ts';
 import { commandOf, type RoutedRequest } from '../requests/batch.ts';
 import type { Summary } from '../requests/summary.ts';
@@ -38,7 +38,7 @@ interface Page {
 
 function pageAt(ring: Ring, cursor: bigint, bits: bigint, prefix: Uint8Array): Page {
   const shift = bits - GROUP_BITS;
-  const only = Ring.hasTag(prefix) ? ring.ownerOf(prefix, 0, prefix.length) : null;
+  const only = ring.hasTag(prefix) ? ring.ownerOf(prefix, 0, prefix.length) : null;
   const named = Number(cursor >> shift) + 1;
   const last = only ?? ring.groups - 1;
   const group = (only ?? Math.min(named, last)) as GroupId;

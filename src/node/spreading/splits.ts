@@ -38,14 +38,9 @@ export function splitStep(node: NodeState, request: RoutedRequest, summary: Summ
 }
 
 /** The request has one command. Its row says how it splits and merges. */
-export function splitWords(
-  node: NodeState,
-  request: RoutedRequest,
-  summary: Summary,
-): Spread | 'CROSSSLOT' {
+export function splitWords(node: NodeState, request: RoutedRequest, summary: Summary): Spread {
   const { split, merge, scope } = summary.command!;
   if (scope === 'libraries') return changeLibraries(node, summary);
-  if (split === null) return 'CROSSSLOT';
   if (split === 'by-key') return splitKeys(node, summary);
   if (split === 'by-cursor') return scanWords(node.ring!, summary);
   if (merge === 'random-key') return randomKey(node, summary);

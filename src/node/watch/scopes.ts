@@ -1,7 +1,6 @@
 /** The groups that a watcher depends on. So a group without a quorum ends only its own watches. */
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import type { Scope } from '../../core/protocol/resp/watching.ts';
-import { Ring } from '../../core/router/ring.ts';
 import { faultOf, isFollowed } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
 import type { Route } from '../route.ts';
@@ -11,7 +10,7 @@ import { ALL_GROUPS, covers } from './watcher.ts';
 
 export function groupOf({ ring }: WatchNode, { name, isPrefix }: Scope): number {
   const bytes = latin1Bytes(name);
-  const isOne = ring !== null && (!isPrefix || Ring.hasTag(bytes));
+  const isOne = ring !== null && (!isPrefix || ring.hasTag(bytes));
   return isOne ? ring.ownerOf(bytes, 0, bytes.length) : ALL_GROUPS;
 }
 

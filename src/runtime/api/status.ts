@@ -55,8 +55,9 @@ export function statusOf(sources: StatusSources): NodeStatus {
 function settingsStatus(node: NodeState): SettingsStatus | null {
   const settings = settingsOf(node);
   if (settings === null) return null;
-  const { quotaBytes: quota, durability, groupCount } = settings;
-  return { quota, durability, groups: dataGroupCount(groupCount) };
+  const { quotaBytes: quota, durability, groupCount, named } = settings;
+  const patterns = named.tagPatterns === '' ? {} : { tagPatterns: named.tagPatterns };
+  return { quota, durability, groups: dataGroupCount(groupCount), ...patterns };
 }
 
 function groupStatus({ id, raft, store }: Group): GroupStatus {

@@ -70,6 +70,8 @@ export interface SettingsStatus {
   readonly durability: Durability;
   /** Those with keys. */
   readonly groups: number;
+  /** Missing: there are none. */
+  readonly tagPatterns?: string;
 }
 
 export interface GroupStatus {

@@ -191,7 +191,9 @@ export function explainNoLeader(
   const older = heard
     .filter(({ member }) => (levelKnownBy(node, member) ?? 0) < levelToForm(node))
     .map(({ member }) => member.id);
-  const flag = config.settings.awaitsRestore ? '--await-restore' : '--groups';
+  const { awaitsRestore, named } = config.settings;
+  const ringFlag = named.tagPatterns === '' ? '--groups' : '--tag-patterns';
+  const flag = awaitsRestore ? '--await-restore' : ringFlag;
   if (older.length > 0)
     return `FORMATION_INCOMPLETE: ${flag} needs a newer version on ${listOf(older)}`;
   return 'FORMATION_INCOMPLETE: all have answered; the lowest id forms the cluster';

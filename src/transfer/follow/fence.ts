@@ -58,7 +58,7 @@ export class Fence {
     const fence = new Fence(new Pool(addresses, { ...clientOptionsOf(access), ...waits }));
     try {
       const fields = await fence.#fieldsOf(0);
-      fence.ring = keyRing(Number(fields.get('groups')));
+      fence.ring = keyRing(Number(fields.get('groups')), fields.get('tagPatterns'));
       return fence;
     } catch (error) {
       await fence.close();

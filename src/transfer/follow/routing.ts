@@ -19,7 +19,7 @@ import { argumentsOf, type CommandSink } from './sink.ts';
 import { commandText, StreamFault, type Unit } from './units.ts';
 
 const [NO_GROUP, SEVERAL_GROUPS] = [-1, -2];
-const REMEDY = 'Give these keys a common tag, or move to a cluster with one group';
+const REMEDY = 'Give these keys a common tag or a tag pattern, or move to a cluster with one group';
 
 interface Piece {
   readonly group: number;

@@ -1,4 +1,4 @@
-/** The libraries of a release that knows only one group. They count and scan while the groups move. */
+/** The libraries of a release, by default one that knows only one group. They count and scan. */
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -19,8 +19,12 @@ type Languages = typeof import('../../../clients/conformance/runner/languages.ts
 type Shell = typeof import('../../../clients/conformance/runner/shell.ts');
 
 /** Builds the release's drivers with its own commands. Throws Skipped in a shallow clone. */
-export async function releasedDrivers(folder: string, names: readonly string[] | null) {
-  const [, main] = await unpackRelease(RELEASE, folder);
+export async function releasedDrivers(
+  folder: string,
+  names: readonly string[] | null,
+  release = RELEASE,
+) {
+  const [, main] = await unpackRelease(release, folder);
   const load = (name: string) =>
     import(pathToFileURL(join(dirname(main!), '../clients/conformance/runner', name)).href);
   const { LANGUAGES, folderOf }: Languages = await load('languages.ts');
@@ -35,19 +39,25 @@ export class ReleasedProgram {
   readonly counting: Promise<void>;
   readonly #name: string;
   readonly #client: Client;
+  readonly #prefix: string;
   #rounds = 0;
   #isOver = false;
 
-  private constructor(name: string, client: Client) {
+  private constructor(name: string, client: Client, prefix: string) {
+    this.#prefix = prefix;
     this.#name = name;
     this.#client = client;
     this.counting = this.#count();
     this.counting.catch(() => {});
   }
 
-  static async start(driver: Driver, lab: Lab): Promise<ReleasedProgram> {
+  static async start(
+    driver: Driver,
+    lab: Pick<Lab, 'addresses'>,
+    prefix = '',
+  ): Promise<ReleasedProgram> {
     const client = await driver.open(lab.addresses, { timeoutMs: PATIENCE_MS });
-    return new ReleasedProgram(driver.name, client);
+    return new ReleasedProgram(driver.name, client, prefix);
   }
 
   async #count(): Promise<void> {
@@ -61,7 +71,7 @@ export class ReleasedProgram {
   }
 
   #keyOf(at: number): string {
-    return `${this.#name} ${at}`;
+    return `${this.#prefix}${this.#name} ${at}`;
   }
 
   async stop(): Promise<void> {
@@ -70,7 +80,7 @@ export class ReleasedProgram {
   }
 
   /** Nothing writes any more, and the cluster has `keys` keys. */
-  async check({ written }: Load, keys: number): Promise<string> {
+  async check({ written }: Pick<Load, 'written'>, keys: number): Promise<string> {
     for (let at = 0; at < COUNTERS; at++)
       await this.#client.expect(get(this.#keyOf(at)), `${this.#rounds}`);
     const listed = new Set(await this.#client.must<string[]>({ op: 'scan' }));

@@ -25,10 +25,11 @@ export function RingPage({ view, query, timeline }: PageProps) {
   const [preview, setPreview] = useState<number | null>(null);
   const actual = view.settings?.groups ?? 1;
   const groupCount = preview ?? actual;
+  const tagPatterns = view.settings?.tagPatterns;
   const [ring, arcs] = useMemo(() => {
     const points = pointsOf(groupCount);
-    return [new Ring(points), arcsOf(points)] as const;
-  }, [groupCount]);
+    return [new Ring(points, tagPatterns), arcsOf(points)] as const;
+  }, [groupCount, tagPatterns]);
   const key = query.get('key') ?? 'user:42';
   const point = ring.pointOf(new TextEncoder().encode(key));
   const placement = preview === null ? (view.placement ?? null) : null;

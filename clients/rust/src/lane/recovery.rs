@@ -141,7 +141,7 @@ impl Lane {
     fn on_greeting(&mut self, header: Header, reply: Reply, now: Instant) {
         let Some(connection) = &mut self.connection else { return };
         if let Reply::Answer(welcome @ Answer { kind: wire::REPLY_WELCOME, .. }) = &reply {
-            self.route.members.note_groups(welcome.status);
+            self.route.members.note_groups(welcome.status, &welcome.value);
         }
         match (reply, connection.channel.login.take()) {
             (Reply::Redirect(_), _) => self.lost("the greeting got a redirect", now),

@@ -141,13 +141,24 @@ fn damaged_replies_do_not_panic() {
 }
 
 #[test]
+fn tag_patterns_give_the_points_of_the_corpus() {
+    use crate::ring::{Ring, point_of, wyhash};
+    for it in vectors("tags") {
+        let [patterns, key, tag] =
+            ["patterns", "key", "tag"].map(|name| it[name].as_str().unwrap());
+        let ring = Ring::new(1, patterns.as_bytes());
+        assert_eq!(point_of(key.as_bytes(), &ring.patterns), wyhash(tag.as_bytes()), "{key}");
+    }
+}
+
+#[test]
 fn the_ring_finds_the_owners_of_the_corpus() {
     for groups in [1, 2, 3, 8, 100] {
-        let ring = crate::ring::Ring::new(groups);
+        let ring = crate::ring::Ring::new(groups, b"");
         for it in vectors("ring") {
             let key = unhex(&it["key"]);
             assert_eq!(it["wholeHash"], format!("{:016x}", crate::ring::wyhash(&key)));
-            assert_eq!(it[format!("of{groups}")], ring.owner_of(crate::ring::point_of(&key)));
+            assert_eq!(it[format!("of{groups}")], ring.owner_of(crate::ring::point_of(&key, &[])));
         }
     }
 }

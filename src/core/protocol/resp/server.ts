@@ -1,6 +1,7 @@
 /** What the commands that a node answers can ask it. */
 import type { ProcessFacts } from '../../process-facts.ts';
 import { FEATURE_LEVEL_MAX } from '../../settings.ts';
+import type { CrossingCounter } from './crossings.ts';
 import { type Directory, NO_DIRECTORY } from './directory.ts';
 import { NO_PUBSUB, type PubSub } from './pubsub.ts';
 import type { RespState } from './state.ts';
@@ -16,6 +17,8 @@ export interface Server {
   readonly directory: Directory;
   readonly pubsub: PubSub;
   readonly watching: Watching;
+  /** Missing: it runs without a node. */
+  readonly crossings?: CrossingCounter;
 }
 
 export interface ListedMember {

@@ -16,6 +16,7 @@ import { CLUSTER_COMMANDS } from './commands/cluster.ts';
 import { describingCommands } from './commands/command.ts';
 import { CONFIG_COMMANDS } from './commands/config.ts';
 import { CONNECTION_COMMANDS } from './commands/connection.ts';
+import { CROSSSLOT_COMMANDS } from './commands/crossslot.ts';
 import { LATENCY_COMMANDS } from './commands/latency.ts';
 import { LOCAL_MEMBER_COMMANDS } from './commands/members.ts';
 import { MULTI_COMMANDS } from './commands/multi.ts';
@@ -47,6 +48,7 @@ export const COMMANDS: readonly AnyCommand[] = [
   ...CONFIG_COMMANDS,
   ...SLOWLOG_COMMANDS,
   ...LATENCY_COMMANDS,
+  ...CROSSSLOT_COMMANDS,
   ...SUBSCRIBE_COMMANDS,
   ...ACL_COMMANDS,
   ...aclCommandsOfLevel5(() => indexAt(FEATURE_LEVEL_MAX)),

@@ -172,13 +172,15 @@ export class Host implements ScriptHost {
     for (let word = 1; word < words.count; word++) {
       if (words.bytes[word]! > VALUE_BYTES_MAX) return failureText('VALUE_TOO_LARGE');
     }
+    const { observer } = this.#state.config.scripts;
+    if (observer?.isOn) observer.noteScriptCommand(command, words);
     if (this.#state.settings!.groupCount === 1 || this.#staysInGroup(command, words)) return null;
     return 'ERR Script attempted to access a non local key in a cluster node';
   }
 
   #staysInGroup(command: Callable, words: Arguments): boolean {
     const { settings, config } = this.#state;
-    this.#ring ??= config.scripts.ringOf(settings!.groupCount);
+    this.#ring ??= config.scripts.ringOf(settings!);
     const ring = this.#ring;
     const isForeign = ({ source, at, bytes }: Arguments, word: number): boolean =>
       ring.ownerOf(source, at[word]!, at[word]! + bytes[word]!) !== config.group;

@@ -27,7 +27,7 @@ const LOCAL = {
   server: 'test',
   metrics: () => ({ opsGet: 0, opsPut: 0, p99GetMicros: 0, p99PutMicros: 0 }),
   addressOf: () => null,
-  groups: () => 0,
+  ring: () => ({}),
 };
 
 /** Sends each message back, and ends the call after its last. */

@@ -1,0 +1,77 @@
+import { expect, test, vi } from 'vitest';
+import { LoneNode } from '../../backup/testing/backup-stage.ts';
+import { USUAL_NAMED } from '../../core/named-settings.ts';
+import { until } from '../../runtime/testing/cluster.ts';
+import { HOST } from '../../runtime/testing/ports.ts';
+import { ClusterConnection } from '../../transfer/connection.ts';
+import * as groups from '../group.ts';
+import { newProgram, runProgram } from '../program.ts';
+
+const PATTERNS = 'q:*:';
+const GET_ARGUMENT = "return(redis.call('GET',ARGV[1]))";
+
+/** Each has commands with `;` between them. The keys a, b and d are of three groups among four. */
+// biome-ignore format: a table
+const REQUESTS: Readonly<Record<string, string | null>> = {
+  'MGET a b d': null, 'DEL a b d': null, 'DBSIZE': null, 'SCAN 0': null, 'BLPOP a b d 0.001': null,
+  'MSET q:x:1 1 q:x:2 2': null, 'MSET {a}1 1 {a}2 2': null, 'SCRIPT LOAD return(1)': null,
+  'MULTI;SET q:x:1 1;SET {q:x:}2 1;EXEC': null, [`EVAL ${GET_ARGUMENT} 1 q:x:1 q:x:2`]: null,
+  'MSET a 1 b 2 d 3': 'mset', 'SINTER a b d': 'sinter', 'MULTI;GET a;GET b;GET d;EXEC': 'exec',
+  'MULTI;FLUSHDB;GET a;EXEC': 'exec', [`EVAL ${GET_ARGUMENT} 3 a b d a`]: 'eval',
+  "EVAL return({redis.call('GET','b'),redis.call('GET','d')}) 1 a": 'script',
+  "EVAL return({redis.call('GET','a'),redis.call('GET','b'),redis.call('GET','d')}) 0": 'script',
+  "EVAL return(redis.call('DBSIZE')) 1 a": 'dbsize in a script',
+};
+
+const addressOf = (node: LoneNode) => ({ host: HOST, port: node.members[0]!.listeners.ports.port });
+
+async function isRefused(node: LoneNode, request: string): Promise<boolean> {
+  const connection = new ClusterConnection([addressOf(node)], 60_000, { tls: null, login: null });
+  const replies = await connection.send(request.split(';').map((it) => it.split(' ')));
+  connection.close();
+  return replies.some(({ bytes }) => /CROSSSLOT|non local key/.test(`${Buffer.from(bytes)}`));
+}
+
+test('one group reports just the requests that several groups refuse', async () => {
+  const named = { ...USUAL_NAMED, tagPatterns: PATTERNS };
+  const [one, several] = [await LoneNode.boot(), await LoneNode.boot({ groupCount: 5, named })];
+  for (const [request, command] of Object.entries(REQUESTS)) {
+    await one.run(`CROSSSLOT START 600000 ${PATTERNS}`);
+    const refusals = [await isRefused(one, request), await isRefused(several, request)];
+    const [, , kinds] = (await one.run('CROSSSLOT REPORT')) as [number, number, string[][]];
+    expect([request, ...refusals, ...kinds.map((it) => it[2])]).toEqual(
+      command === null ? [request, false, false] : [request, false, true, command],
+    );
+  }
+  await expect(several.run('CROSSSLOT START 1')).rejects.toThrow('a cluster of one group');
+  await one.run('CROSSSLOT START 0', 'MSET a 1 b 2');
+  expect(await one.run('CROSSSLOT REPORT')).toEqual([0, 0, []]);
+});
+
+test('kv group check sums requests that differ only in numbers, also those of a pipeline', async () => {
+  const node = await LoneNode.boot();
+  const { crossings } = node.members[0]!.daemon.node.state;
+  const spies = [process.stdout, process.stderr].map((it) =>
+    vi.spyOn(it, 'write').mockReturnValue(true),
+  );
+  const others = process.listeners('SIGINT');
+  const args = ['group', 'check', '--for=1h', `--nodes=${HOST}:${addressOf(node).port}`];
+  const checking = runProgram(newProgram([groups]), args);
+  await until(() => process.listenerCount('SIGINT') > others.length);
+  const connection = new ClusterConnection([addressOf(node)], 60_000, { tls: null, login: null });
+  await connection.send([1, 2, 3].map((at) => ['MSET', `user:${at}`, '', `cart:${at}`, '']));
+  connection.close();
+  await node.client.getMany(['a', 'b']);
+  process.listeners('SIGINT').at(-1)!('SIGINT');
+  await checking;
+  const [listed, said] = spies.map((spy) => spy.mock.calls.map(([chunk]) => chunk).join(''));
+  for (const spy of spies) spy.mockRestore();
+  const { exitCode } = process;
+  process.exitCode = undefined;
+  expect({ exitCode, listed, said, isOn: crossings.isOn }).toEqual({
+    exitCode: 1,
+    listed: '3\tmset\tuser:1\tcart:1\n1\ttransaction\ta\tb\n',
+    said: 'watching 1 node for 1h\nseveral groups would refuse 4 of 4 requests\n',
+    isOn: false,
+  });
+});

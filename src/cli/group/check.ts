@@ -1,0 +1,129 @@
+/** `kv group check`: watches a cluster of one group for requests that several groups would refuse. */
+import type { Command } from 'commander';
+import { parseSpan } from '../../backup/time.ts';
+import { EXIT } from '../../base/exit.ts';
+import type { Address } from '../../client/address.ts';
+import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
+import { CROSSINGS_MS_MAX } from '../../core/protocol/resp/commands/crossslot.ts';
+import { durationText } from '../../runtime/groups/texts.ts';
+import { column, formOf, type Listing, type OutputForm, textIn } from '../../terminal/output.ts';
+import { countText, type Progress } from '../../terminal/progress.ts';
+import { printable } from '../../terminal/quoting.ts';
+import { ClusterConnection } from '../../transfer/connection.ts';
+import { runTransfer, TransferFailure } from '../../transfer/failure.ts';
+import { accessOf, type ClusterFlags, nodesOption, withAccess } from '../options/access-flags.ts';
+import { addresses, outputOption, timeoutOption, valueParser } from '../options/arguments.ts';
+import { tagPatternsParser } from '../serve/groups.ts';
+
+const FOR_MS = 60_000;
+const TIMEOUT_MS = 10_000;
+
+interface Flags extends ClusterFlags {
+  readonly for?: number;
+  readonly tagPatterns?: string;
+  readonly output?: OutputForm;
+}
+
+interface Kind {
+  count: number;
+  readonly command: string;
+  readonly keys: readonly string[];
+}
+
+const span = valueParser('a duration of up to 24h, like 90s or 10m', (text) => {
+  const ms = parseSpan(text) ?? 0;
+  return ms > 0 && ms <= CROSSINGS_MS_MAX ? ms : null;
+});
+
+export function addCheck(group: Command): void {
+  const command = group
+    .command('check')
+    .description('with one group: list the requests that several groups would refuse')
+    .option('--for <duration>', 'how long to watch, unless Ctrl-C ends it (default: 1m)', span)
+    .option('--tag-patterns <patterns>', "try these, not the cluster's own", tagPatternsParser)
+    .addOption(nodesOption())
+    .addOption(timeoutOption(TIMEOUT_MS))
+    .addOption(outputOption('table on a terminal, else raw'));
+  withAccess(command).action((flags: Flags) => runTransfer((progress) => check(flags, progress)));
+}
+
+async function check(flags: Flags, progress: Progress): Promise<number> {
+  const { for: forMs = FOR_MS, tagPatterns } = flags;
+  const access = await accessOf(flags);
+  const ask = async (nodes: readonly Address[], ...commands: Word[][]) => {
+    const connection = new ClusterConnection(nodes, flags.timeout, access);
+    const replies = await connection.send(commands).finally(() => connection.close());
+    return replies.map(accepted)[0]!;
+  };
+  // A lone node may not know its address.
+  const { items } = await ask(flags.nodes, ['MEMBER', 'LIST']);
+  const members =
+    items.length < 2 ? [flags.nodes] : items.map((it) => addresses(textOf(it.items[1]!)!));
+  const askAll = (...commands: Word[][]) => Promise.all(members.map((it) => ask(it, ...commands)));
+
+  const patterns = tagPatterns === undefined ? [] : [tagPatterns];
+  await askAll(['CROSSSLOT', 'START', `${forMs}`, ...patterns]);
+  progress.say(`watching ${countText(members.length, 'node')} for ${durationText(forMs)}`);
+  await timeOrInterrupt(forMs);
+  const reports = await askAll(['CROSSSLOT', 'REPORT'], ['CROSSSLOT', 'START', '0']);
+
+  const sumOf = (at: number): number =>
+    reports.reduce((sum, it) => sum + numberOf(it.items[at]!), 0);
+  const kinds = merged(reports.flatMap((it) => it.items[2]!.items));
+  const refused = kinds.reduce((sum, { count }) => sum + count, sumOf(1));
+  const form = formOf(flags.output);
+  if (kinds.length > 0 || form === 'json') process.stdout.write(textIn(form, listingOf(kinds)));
+  const unlisted = sumOf(1) === 0 ? '' : `; ${sumOf(1)} of them are not listed`;
+  progress.say(
+    `several groups would refuse ${refused} of ${countText(sumOf(0), 'request')}${unlisted}`,
+  );
+  return refused === 0 ? EXIT.OK : EXIT.ERROR;
+}
+
+function accepted(reply: RespReply): RespReply {
+  if (reply.kind !== '-') return reply;
+  const text = textOf(reply)!;
+  if (text.startsWith('ERR unknown command')) {
+    throw new TransferFailure(EXIT.ERROR, 'the check needs feature level 5.');
+  }
+  const exit = /^NO(PERM|AUTH) /.test(text) ? EXIT.NOT_AUTHORISED : EXIT.ERROR;
+  throw new TransferFailure(exit, `a node refused the check: ${text}`);
+}
+
+function timeOrInterrupt(ms: number): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      clearTimeout(timer);
+      process.off('SIGINT', end);
+      resolve();
+    };
+    const timer = setTimeout(end, ms);
+    process.on('SIGINT', end);
+  });
+}
+
+const numberOf = (reply: RespReply): number => Number(textOf(reply));
+
+/** The most frequent kind comes first. */
+function merged(rows: readonly RespReply[]): Kind[] {
+  const kinds = new Map<string, Kind>();
+  for (const { items } of rows) {
+    const [count, name, command, ...examples] = items;
+    const keys = examples.map(({ value }) => printable(value!));
+    const kind = kinds.get(textOf(name!)!) ?? { count: 0, command: textOf(command!)!, keys };
+    kind.count += numberOf(count!);
+    kinds.set(textOf(name!)!, kind);
+  }
+  return [...kinds.values()].sort((left, right) => right.count - left.count);
+}
+
+const listingOf = (kinds: readonly Kind[]): Listing => ({
+  columns: [column('count', true), column('command'), column('a key'), column('another key')],
+  rows: kinds.map(({ count, command, keys: [one = '(all keys)', other = ''] }) => [
+    `${count}`,
+    command,
+    one,
+    other,
+  ]),
+  items: kinds,
+});

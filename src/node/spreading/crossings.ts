@@ -1,0 +1,138 @@
+/**
+ * In a cluster of one group: counts the requests that several groups would refuse with CROSSSLOT.
+ *
+ * 1. It compares tags, not groups. Keys with different tags are together only by chance.
+ * 2. It sees the requests of this node's clients, and the commands of the scripts that it answers for.
+ * 3. Its callers test `isOn` first, so it costs nothing while it is off. It turns itself off.
+ */
+import { type Arguments, latin1 } from '../../core/commands/arguments.ts';
+import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
+import type { Crossing, CrossingCounter } from '../../core/protocol/resp/crossings.ts';
+import { keyRing, type Ring } from '../../core/router/ring.ts';
+import type { ScriptObserver } from '../../core/store/state.ts';
+import { isTransaction } from '../../core/types.ts';
+import type { RoutedRequest } from '../requests/batch.ts';
+import { NO_OWNER } from '../requests/summary.ts';
+import type { NodeState } from '../state.ts';
+import { mustStayTogether } from './planner.ts';
+
+/** Any split ring makes a summary list the keys. */
+const SOME_GROUP_COUNT = 3;
+const KINDS_MAX = 100;
+const KEY_BYTES_SHOWN = 128;
+const SCRIPT_KEYS_AT = 3;
+
+/** The first key, and the first with another tag. */
+class Tags {
+  readonly keys: string[] = [];
+  #point: string | null = null;
+
+  add(ring: Ring, key: Uint8Array): void {
+    if (this.keys.length < 2)
+      this.#add(pointOf(ring, key), latin1(key.subarray(0, KEY_BYTES_SHOWN)));
+  }
+
+  addAll(other: Tags): void {
+    if (other.keys.length > 0) this.#add(other.#point!, other.keys[0]!);
+    if (this.keys.length < other.keys.length) this.keys.push(other.keys[1]!);
+  }
+
+  #add(point: string, shown: string): void {
+    if (point !== this.#point && this.keys.length < 2) this.keys.push(shown);
+    this.#point ??= point;
+  }
+}
+
+function pointOf(ring: Ring, key: Uint8Array): string {
+  const { high, low } = ring.pointOf(key);
+  return `${high} ${low}`;
+}
+
+export class Crossings implements CrossingCounter, ScriptObserver {
+  isOn = false;
+  requests = 0;
+  unlisted = 0;
+  /** By command and by the shapes of its keys. */
+  readonly kinds = new Map<string, Crossing>();
+  readonly #node: () => NodeState;
+  #ring: Ring | null = null;
+  #until = 0;
+  /** What the running script has used: keys, and a command on all keys. */
+  #used = new Tags();
+  #spanning: string | null = null;
+
+  constructor(node: () => NodeState) {
+    this.#node = node;
+  }
+
+  start(forMs: number, tagPatterns: string | null): boolean {
+    const { ring, now } = this.#node();
+    if (ring === null || ring.isSplit) return false;
+    this.#ring = keyRing(SOME_GROUP_COUNT, tagPatterns ?? ring.tagPatterns);
+    [this.isOn, this.#until, this.requests, this.unlisted] = [forMs > 0, now + forMs, 0, 0];
+    [this.#used, this.#spanning] = [new Tags(), null];
+    this.kinds.clear();
+    return true;
+  }
+
+  /** It decides as the planner does. A blocking pop may wait for keys of several groups. */
+  noteRequest(
+    request: RoutedRequest,
+    { isExec, isPop }: { isExec: boolean; isPop: boolean },
+  ): void {
+    if (!this.#staysOn()) return;
+    this.requests++;
+    const summary = this.#node().summary.read(request, this.#ring);
+    const { flags, keys, spanning, commands, owner, caching } = summary;
+    const isForAll = owner === NO_OWNER && caching === commands;
+    if (isPop || isForAll || (flags & (COMMAND.CATALOG | COMMAND.RESTORES)) !== 0) return;
+    const tags = new Tags();
+    for (let key = 0; key < keys.count; key++) {
+      const at = keys.at[key]!;
+      tags.add(this.#ring!, request.source.subarray(at, at + keys.bytes[key]!));
+    }
+    if (spanning === 0 && tags.keys.length < 2) return;
+    if (!mustStayTogether(summary, request.operation, isExec)) return;
+    const isLone = !isTransaction(request.operation) && commands === 1;
+    const name = isExec ? 'exec' : isLone ? summary.command!.name : 'transaction';
+    this.#count(name, tags.keys.length < 2 ? [] : tags.keys);
+  }
+
+  noteScriptCommand(command: Command<unknown>, args: Arguments): void {
+    if (hasFlag(command, COMMAND.SPANS_KEYS)) this.#spanning ??= command.name;
+    someKey(command, args, (_, word) => {
+      this.#used.add(this.#ring!, args.view(word));
+      return false;
+    });
+  }
+
+  /** `args` are the script's own words. One that names no key runs in the group of the empty key. */
+  endScript(args: Arguments, isOwn: boolean): void {
+    const [used, spanning] = [this.#used, this.#spanning];
+    [this.#used, this.#spanning] = [new Tags(), null];
+    if (!this.#staysOn() || !isOwn) return;
+    const tags = new Tags();
+    const end = Math.min(args.count, SCRIPT_KEYS_AT + (args.integer(2) ?? 0));
+    for (let word = SCRIPT_KEYS_AT; word < end; word++) tags.add(this.#ring!, args.view(word));
+    // The request itself was counted.
+    if (tags.keys.length > 1) return;
+    if (tags.keys.length === 0) tags.add(this.#ring!, new Uint8Array(0));
+    tags.addAll(used);
+    if (spanning !== null) this.#count(`${spanning} in a script`, []);
+    else if (tags.keys.length > 1) this.#count('script', tags.keys);
+  }
+
+  #staysOn(): boolean {
+    this.isOn = this.#node().now < this.#until;
+    return this.isOn;
+  }
+
+  #count(command: string, keys: readonly string[]): void {
+    const shapes = keys.map((key) => key.replace(/[0-9a-f-]*[0-9][0-9a-f-]*/gi, '0'));
+    const name = JSON.stringify([command, shapes]);
+    const known = this.kinds.get(name);
+    if (known !== undefined) known.count++;
+    else if (this.kinds.size < KINDS_MAX) this.kinds.set(name, { name, command, keys, count: 1 });
+    else this.unlisted++;
+  }
+}

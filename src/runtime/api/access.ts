@@ -39,6 +39,10 @@ export interface Rule {
     | 'members'
     | 'backup'
     | 'peer';
+  /** What a refusal calls it, in the plural. By default `needs`. */
+  readonly subject?: string;
+  /** It shows what these commands do, so an admin who is denied one of them is refused. */
+  readonly commands?: readonly string[];
   /** Other nodes and their dashboards may use it too. */
   readonly isShared?: boolean;
 }
@@ -68,7 +72,7 @@ export class Gate {
   }
 
   async admitUser(request: IncomingMessage, rule: Rule): Promise<Caller | Answer> {
-    const { needs } = rule;
+    const { needs, subject = needs } = rule;
     const caller = await this.#callers.identify(request, needs !== 'user');
     if ('code' in caller) return denial(caller, request);
     const isPrivate = needs !== 'user' && needs !== 'settings';
@@ -90,14 +94,20 @@ export class Gate {
         `refusals need the right to run ACL LOG, which ${name} lacks`,
       );
     }
-    if (needs === 'settings' && rights.has(RIGHT.ADMIN) && !mayRun(rights, 'config|set')) {
-      this.#callers.forbid(request, caller, needs);
-      return refusal(403, 'FORBIDDEN', `settings need the command config|set, which ${name} lacks`);
+    const commands = needs === 'settings' ? ['config|set'] : rule.commands;
+    const denied = commands?.find((command) => !mayRun(rights, command));
+    if (rights.has(RIGHT.ADMIN) && denied !== undefined) {
+      this.#callers.forbid(request, caller, subject);
+      return refusal(
+        403,
+        'FORBIDDEN',
+        `${subject} need the command ${denied}, which ${name} lacks`,
+      );
     }
     if (rights.has(RIGHT.ADMIN) && (needs !== 'logs' || rights.seesEverything)) return caller;
-    this.#callers.forbid(request, caller, needs);
+    this.#callers.forbid(request, caller, subject);
     const wanted = rights.has(RIGHT.ADMIN) ? 'to see all keys and channels' : 'admin';
-    return refusal(403, 'FORBIDDEN', `${needs} need the right ${wanted}, which ${name} lacks`);
+    return refusal(403, 'FORBIDDEN', `${subject} need the right ${wanted}, which ${name} lacks`);
   }
 
   #whyForbidden(request: IncomingMessage, caller: Caller, rule: Rule): string | null {

@@ -1,6 +1,7 @@
 /** The routes of the dashboard and its API. docs/api.md describes them. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { activityRoutes } from '../activity/routes.ts';
 import { BackupNotes } from '../audit/backups.ts';
 import { auditRoutes } from '../audit/routes.ts';
 import { TrailWriter } from '../audit/trail.ts';
@@ -12,10 +13,12 @@ import { GroupRoutes } from '../groups/routes.ts';
 import { groupsView } from '../groups/view.ts';
 import type { HttpListener } from '../net/listeners.ts';
 import { securityOf } from '../tls/http.ts';
+import { UsageRoutes } from '../usage/routes.ts';
 import { CHANGE_HEADER, Gate, type Rule } from './access.ts';
 import { type Answer, type Headers, json, refusal, text, withHeaders } from './answer.ts';
 import { type Caller, Callers, type UserSources } from './callers.ts';
 import { clusterView } from './cluster.ts';
+import { copying } from './collections/copies.ts';
 import { describeKeys, elements } from './collections/routes.ts';
 import { Consoles, type Grammar } from './consoles.ts';
 import { etcdHistory, etcdKeys } from './etcd/keys.ts';
@@ -135,6 +138,8 @@ export class Api {
       ...keyRoutes(keys, this.#links),
       ...etcdRoutes(keys, this.#links),
       ...auditRoutes({ node, clock: sources.clock, keys, links: this.#links, trail }),
+      ...new UsageRoutes(node, members).routes(keys, this.#links),
+      ...activityRoutes(node, members),
       watchRoute(this.#watches, this.#links),
       consoleRoute(this.#consoles),
     ];
@@ -264,6 +269,8 @@ function keyRoutes(keys: Keys, links: Links): Route[] {
     { ...DATA, path: '/api/v1/keys', answer: by(listKeys) },
     { ...DATA, path: '/api/v1/describe', methods: ['POST'], answer: by(describeKeys) },
     { ...DATA, path: '/api/v1/elements', methods: [...READING, 'POST'], answer: by(elements) },
+    { ...DATA, path: '/api/v1/rename', methods: ['POST'], answer: by(copying('rename')) },
+    { ...DATA, path: '/api/v1/copy', methods: ['POST'], answer: by(copying('copy')) },
     { ...DATA, path: '/api/v1/range', answer: by(range) },
     { ...DATA, path: '/api/v1/branches', answer: by(branches) },
     { ...DATA, path: '/api/v1/indexes', methods, answer: by(indexes) },

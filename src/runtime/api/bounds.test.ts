@@ -69,6 +69,7 @@ test('an event of the largest cluster fits in 64 kB, with old counters and many 
       ...{ node, cluster: 'c', settings: null, version: '1.0.0', phase: 'serving', ready: false },
       ...{ startedAt: large, uptimeMs: large, keys: large, bytes: large, connections: large },
       ...{ memoryBytes: large, diskFreeBytes: large, peersDown: ids, groups: [group] },
+      ...{ hits: large, misses: large },
       problems: [{ ...problem, detail: `${node}`.padEnd(600) }],
       latency: { reads: histogram, writes: histogram, stages },
     } as unknown as NodeStatus;

@@ -105,8 +105,9 @@ export async function listKeys({ query, search, link }: KeyExchange, db: number)
   const cursor = query.get('cursor') ?? '0';
   if (!/^\d{1,20}$/.test(cursor)) return refusal(400, 'MALFORMED', 'this is not a cursor');
   const prefix = bytesParameter(search, 'prefix') ?? '';
+  const pattern = bytesParameter(search, 'pattern') ?? undefined;
   const count = Number(query.get('count') ?? VISITS_DEFAULT);
-  const page = await link.client.scanPage(BigInt(cursor), { prefix, count, db });
+  const page = await link.client.scanPage(BigInt(cursor), { prefix, pattern, count, db });
   const next = page.cursor === 0n ? null : `${page.cursor}`;
   return json(200, { keys: page.keys.map(encodeKey), cursor: next } satisfies KeyPage);
 }

@@ -31,6 +31,8 @@ export function statusOf(sources: StatusSources): NodeStatus {
   const around = sources.surroundings();
   const checks = checksOf(node, around);
   const dead = [...(node.swim?.members.values() ?? [])].filter(({ state }) => state === 'dead');
+  const { clients, counts } = node.connections.out.call.activity;
+  clients.updateCounts();
   return {
     node: node.config.id,
     cluster: node.cluster,
@@ -42,6 +44,8 @@ export function statusOf(sources: StatusSources): NodeStatus {
     keys: sum(node.groups.map(({ store }) => clientKeys(store))),
     bytes: sum(node.groups.map(({ store }) => logicalBytes(store))),
     connections: node.connections.count,
+    hits: counts.hits,
+    misses: counts.misses,
     memoryBytes: process.memoryUsage.rss(),
     diskFreeBytes: sources.freeBytes(),
     peersDown: [...new Set([...around.linksDown, ...dead.map(({ id }) => id)])],
@@ -57,7 +61,13 @@ function settingsStatus(node: NodeState): SettingsStatus | null {
   if (settings === null) return null;
   const { quotaBytes: quota, durability, groupCount, named } = settings;
   const patterns = named.tagPatterns === '' ? {} : { tagPatterns: named.tagPatterns };
-  return { quota, durability, groups: dataGroupCount(groupCount), ...patterns };
+  const eviction = {
+    maxmemory: named.maxmemory,
+    policy: named.maxmemoryPolicy,
+    prefixes: named.maxmemoryPrefixes,
+    databases: named.maxmemoryDatabases,
+  };
+  return { quota, durability, groups: dataGroupCount(groupCount), eviction, ...patterns };
 }
 
 function groupStatus({ id, raft, store }: Group): GroupStatus {
@@ -76,6 +86,7 @@ function groupStatus({ id, raft, store }: Group): GroupStatus {
     appliedIndex: store.appliedIndex,
     voters: idsOf(voters),
     learners: idsOf(learners),
+    evictedKeys: store.evictedKeys,
     lags: Object.fromEntries(lags),
   };
 }

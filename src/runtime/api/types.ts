@@ -72,6 +72,16 @@ export interface SettingsStatus {
   readonly groups: number;
   /** Missing: there are none. */
   readonly tagPatterns?: string;
+  /** Older nodes leave it out, like the counts of hits, misses and evicted keys. */
+  readonly eviction?: EvictionStatus;
+}
+
+export interface EvictionStatus {
+  /** Of the whole cluster. 0: the quota is the limit. */
+  readonly maxmemory: number;
+  readonly policy: string;
+  readonly prefixes: readonly string[];
+  readonly databases: readonly number[];
 }
 
 export interface GroupStatus {
@@ -83,6 +93,8 @@ export interface GroupStatus {
   readonly appliedIndex: number;
   readonly voters: readonly number[];
   readonly learners: readonly number[];
+  /** By this replica, since its node started. */
+  readonly evictedKeys?: number;
   /** Committed entries that each member lacks. Only the leader knows them. */
   readonly lags: Readonly<Record<number, number>>;
 }
@@ -99,6 +111,9 @@ export interface NodeFigures {
   readonly keys: number;
   readonly bytes: number;
   readonly connections: number;
+  /** Keys that its clients' reads have found and not found, as in INFO. */
+  readonly hits?: number;
+  readonly misses?: number;
   readonly memoryBytes: number;
   readonly diskFreeBytes: number;
   /** Peers that this node cannot reach, or that gossip has declared dead. */

@@ -19,11 +19,17 @@ const CHUNK_ENTRIES_MAX = 2048;
 const LOOK_EVERY_MS = 20;
 const IDLE_CHUNK_EVERY_MS = 1000;
 
+export interface LogReader {
+  readonly mayGoOn: () => boolean;
+  /** It has been sent all that is applied. */
+  readonly onCurrent: () => void;
+}
+
 export async function streamLog(
   response: ServerResponse,
   group: Group,
   first: number,
-  mayGoOn: () => boolean,
+  { mayGoOn, onCurrent }: LogReader,
 ): Promise<void> {
   response.writeHead(200, { ...STREAM_HEADERS, 'content-type': 'application/octet-stream' });
   let after = first;
@@ -38,6 +44,7 @@ export async function streamLog(
       response.write(chunk);
       after += entries.length;
       sentAt = performance.now();
+      if (after === group.store.appliedIndex) onCurrent();
     }
     if (response.writableNeedDrain) await drained(response);
     else if (after < group.store.appliedIndex) await nextTurn();

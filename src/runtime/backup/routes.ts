@@ -34,6 +34,7 @@ import type { Members } from '../api/members.ts';
 import type { BackupNotes } from '../audit/backups.ts';
 import { settingsOf } from '../groups/catalog.ts';
 import type { DaemonLog } from '../log/log.ts';
+import { Fetches } from './fetches.ts';
 import { streamLog } from './log-stream.ts';
 import { BACKUP_PATH, type BackupSource, type LogPosition } from './types.ts';
 
@@ -64,11 +65,13 @@ export class BackupRoutes {
 
   readonly #members: Members;
   readonly #notes: BackupNotes;
+  readonly #fetches: Fetches;
 
   constructor(sources: BackupSources, members: Members, notes: BackupNotes) {
     this.#notes = notes;
     this.#sources = sources;
     this.#members = members;
+    this.#fetches = new Fetches(sources.node, members);
   }
 
   routes(): Route[] {
@@ -85,6 +88,7 @@ export class BackupRoutes {
       { ...position, path: PEER_POSITION_PATH, needs: 'peer' },
       ofGroup('snapshot', 'POST', (...args) => this.#snapshot(...args)),
       ofGroup('log', 'GET', (...args) => this.#log(...args)),
+      ...this.#fetches.routes(),
     ];
   }
 
@@ -213,7 +217,10 @@ export class BackupRoutes {
     const stream = createReadStream(join(directory, file.name), { highWaterMark: READ_BYTES });
     stream.on('data', () => this.#mayRead(caller) || response.destroy());
     // The reader notices a broken stream by its length, and asks another node.
-    await pipeline(stream, response).catch(() => response.destroy());
+    await pipeline(stream, response).then(
+      () => this.#fetches.noteSnapshot(group.id),
+      () => response.destroy(),
+    );
     ask({ ...pin, isPinned: false });
     return null;
   }
@@ -236,7 +243,8 @@ export class BackupRoutes {
     }
     this.#note(exchange, caller, `the log of group ${group.id}`);
     const mayGoOn = () => this.#replicaOf(group.id) === group && this.#mayRead(caller);
-    await streamLog(exchange.response, group, after, mayGoOn);
+    const onCurrent = () => this.#fetches.noteLog(group.id);
+    await streamLog(exchange.response, group, after, { mayGoOn, onCurrent });
     return null;
   }
 

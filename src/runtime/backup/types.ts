@@ -25,3 +25,16 @@ export interface LogPosition {
   readonly time: number;
   readonly offset: number;
 }
+
+/** How long ago a reader got a whole snapshot, and had all of the log. Null: no node remembers one. */
+export interface GroupFetches {
+  readonly group: number;
+  readonly snapshotAgeMs: number | null;
+  readonly logAgeMs: number | null;
+}
+
+export interface ClusterFetches {
+  readonly groups: readonly GroupFetches[];
+  /** These nodes did not say what they have sent. */
+  readonly silent: readonly number[];
+}

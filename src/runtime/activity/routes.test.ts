@@ -1,0 +1,54 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { RespConnection } from '../../client/resp-connection.ts';
+import { textOf } from '../../core/protocol/resp/client.ts';
+import { until } from '../testing/cluster.ts';
+import { stageOfAll } from '../testing/stage.ts';
+import type { NodeActivity } from './types.ts';
+
+const stage = stageOfAll(1);
+const ports = () => stage.members[0]!.listeners.ports;
+
+async function activity(): Promise<NodeActivity> {
+  const response = await fetch(`http://127.0.0.1:${ports().httpPort}/api/v1/activity`);
+  return (await response.json()) as NodeActivity;
+}
+
+function connect(): RespConnection {
+  const link = new RespConnection({ host: '127.0.0.1', port: ports().port }, { timeoutMs: 60_000 });
+  onTestFinished(() => link.close());
+  return link;
+}
+
+test('a client has the id that CLIENT KILL takes, and long names and commands are cut', async () => {
+  const link = connect();
+  const long = '%'.repeat(5000);
+  await link.call('CLIENT', 'SETNAME', long);
+  await link.call('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
+  await link.call('AUTH', 'ada', 'sesame');
+  await link.call('MSET', ...Array<string>(40).fill(long));
+  const { clients, slow } = await activity();
+  expect(slow[0]).toMatchObject({ isCut: true, words: ['MSET', expect.any(String)] });
+  expect(JSON.stringify([clients[0], slow[0]]).length).toBeLessThan(2000);
+  expect(JSON.stringify(slow)).not.toContain('sesame');
+  expect(textOf(await link.call('CLIENT', 'INFO'))).toMatch(`id=${clients[0]!.id} `);
+});
+
+test('a key with a tenth of the reads is the hottest', async () => {
+  const link = connect();
+  const keys = Array.from({ length: 900 }, (_, at) => `cold:${at}`);
+  await link.call('MSET', ...['hot one', ...keys].flatMap((key) => [key, '']));
+  const reads = keys.flatMap((key, at) => (at % 9 === 0 ? [key, 'hot one'] : [key]));
+  await until(async () => {
+    await link.pipeline(reads.map((key) => ['GET', key]));
+    return (await activity()).hotKeys.some(({ reads }) => reads > 0);
+  });
+  expect((await activity()).hotKeys[0]).toMatchObject({ db: 0, key: 'hot%20one' });
+});
+
+test('an admin who is denied the slow log does not get it here', async () => {
+  await connect().call('ACL', 'SETUSER', 'ops', 'on', 'nopass', '~*', '&*', '+@all', '-slowlog');
+  const url = `http://127.0.0.1:${ports().httpPort}/api/v1/cluster/activity`;
+  const response = await fetch(url, { headers: { authorization: `Basic ${btoa('ops:x')}` } });
+  expect(response.status).toBe(403);
+  expect(await response.text()).toContain('slowlog|get');
+});

@@ -26,6 +26,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['member', () => import('./member.ts')],
   ['group', () => import('./group.ts')],
   ['status', () => import('./status.ts')],
+  ['memory', () => import('./memory.ts')],
   ['doctor', () => import('./doctor.ts')],
   ['lock', () => import('./lock.ts')],
   ['healthcheck', () => import('./healthcheck.ts')],

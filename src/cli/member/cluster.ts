@@ -22,6 +22,11 @@ const OLDER =
   'runs a version that cannot change members. First upgrade every node, ' +
   'then run `kv config set feature-level 4`';
 
+function whyMissing(path: string): string {
+  if (path === GROUPS_PATH) return 'runs a version with only one group';
+  return path.startsWith(MEMBERS_PATH) ? OLDER : 'runs a version without this command';
+}
+
 export class MemberApi {
   readonly #given: readonly Address[];
   readonly #access: Access;
@@ -45,6 +50,10 @@ export class MemberApi {
   groups(): Promise<GroupsView | Failure> {
     const isGood = ({ groups }: GroupsView): boolean => groups.every((it) => it.isAvailable);
     return this.#ask<GroupsView>(GROUPS_PATH, null, isGood);
+  }
+
+  get<Body extends object>(path: string): Promise<Body | Failure> {
+    return this.#ask<Body>(path, null, () => true);
   }
 
   /** It repeats the request, so the request must be harmless to repeat. */
@@ -109,7 +118,7 @@ export class MemberApi {
     const response = await httpAsk(address, body === null ? request : { ...request, body });
     if ('reason' in response) return response.reason;
     if (response.status === 404 || response.status === 405) {
-      const why = path === GROUPS_PATH ? 'runs a version with only one group' : OLDER;
+      const why = whyMissing(path);
       return failure('WRONG_VERSION', `the node at ${addressText(address)} ${why}`);
     }
     const fields = fieldsIn(response.body);

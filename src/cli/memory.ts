@@ -1,0 +1,111 @@
+/** `kv memory`: what fills the store, by prefix and type. */
+import type { Command } from 'commander';
+import type { Failure } from '../base/errors.ts';
+import { encodeUtf8 } from '../base/text.ts';
+import { decodeKey, encodeKey } from '../runtime/api/key-text.ts';
+import { type Branch, typesOf } from '../runtime/usage/sums.ts';
+import { percentText, queryOf, rowsOf, type Survey, surveys } from '../runtime/usage/survey.ts';
+import { MEMORY_PATH, type UsagePage } from '../runtime/usage/types.ts';
+import { column, type Listing, note, type OutputForm, textIn } from '../terminal/output.ts';
+import { Progress, sizeText } from '../terminal/progress.ts';
+import { printable } from '../terminal/quoting.ts';
+import { isFailure, type MemberApi } from './member/cluster.ts';
+import { openCluster, printAnswer, withClusterFlags } from './member/flags.ts';
+import { databaseNumber, timeoutOption } from './options/arguments.ts';
+
+const READ_FOR_MS = 10_000;
+
+interface Flags {
+  readonly db?: number;
+  readonly largest?: true;
+  readonly timeout: number;
+}
+
+export function register(program: Command): void {
+  const command = program
+    .command('memory')
+    .description('show which prefixes, types and keys take the memory')
+    .argument('[prefix]', 'only the keys that start with it', '')
+    .option('--db <number>', 'only this database, 0 to 15', databaseNumber)
+    .option('--largest', 'list only the largest keys')
+    .addOption(timeoutOption(READ_FOR_MS, 'read keys for this long, and estimate the rest'));
+  withClusterFlags(command).action(async (prefix: string, flags: Flags) => {
+    const { api, form } = await openCluster(command);
+    const survey = await read(api, encodeKey(encodeUtf8(prefix)), flags);
+    printAnswer(survey, (it) => memoryText(it, form, flags.largest === true));
+    if (isFailure(survey) || survey.covered === 1) return;
+    const sample = percentText(survey.covered, 1);
+    note(`note: these are estimates from ${sample} of the keys; a longer --timeout reads more`);
+  });
+}
+
+async function read(api: MemberApi, prefix: string, { db, timeout }: Flags) {
+  const stopAt = performance.now() + timeout;
+  const progress = new Progress();
+  let last: Survey | Failure | null = null;
+  const pageAt = async (cursor: string): Promise<UsagePage | null> => {
+    const path = `${MEMORY_PATH}?${queryOf({ db: db ?? null, prefix }, cursor)}`;
+    const page = await api.get<UsagePage>(path);
+    if (!isFailure(page)) return page;
+    last = page;
+    return null;
+  };
+  for await (const survey of surveys(pageAt)) {
+    last = survey;
+    if (performance.now() >= stopAt) break;
+    const { covered, total } = survey;
+    progress.show('reading keys', Math.round(covered * total.keys), total.keys);
+  }
+  progress.erase();
+  return last!;
+}
+
+function memoryText(survey: Survey, form: OutputForm, isLargest: boolean): string {
+  const largest = textIn(form, largestOf(survey, form));
+  if (isLargest) return largest;
+  const prefixes = textIn(form, prefixesOf(survey, form));
+  if (form !== 'table') return prefixes;
+  const { trees, otherBytes } = survey;
+  const others = `\netcd's keys, scripts and the cluster's own records take ${sizeText(otherBytes)}.\n`;
+  return (
+    (trees.length === 0 ? 'No keys.\n' : `${prefixes}\n${largest}`) + (otherBytes ? others : '')
+  );
+}
+
+const shown = (key: string): string => printable(decodeKey(key));
+
+function prefixesOf(survey: Survey, form: OutputForm): Listing {
+  const branches = rowsOf(survey.trees);
+  const forPeople = ([branch, depth]: [Branch, number]): string[] => [
+    `${branch.db}`,
+    `${'  '.repeat(depth)}${shown(branch.prefix)}*`,
+    sizeText(branch.bytes),
+    percentText(branch.bytes, survey.total.bytes),
+    `${branch.keys}`,
+    percentText(branch.lastingBytes, branch.bytes),
+    typesOf(branch)
+      .map(([type, bytes]) => `${type} ${percentText(bytes, branch.bytes)}`)
+      .join(', '),
+  ];
+  const raw = ([{ db, prefix, bytes, keys, lastingBytes }]: [Branch, number]): string[] =>
+    [db, shown(prefix), bytes, keys, lastingBytes].map(String);
+  const figures = ['MEMORY', 'SHARE', 'KEYS', 'NO EXPIRY'].map((title) => column(title, true));
+  return {
+    columns: [column('DB', true), column('PREFIX'), ...figures, column('TYPES')],
+    rows: branches.map(form === 'raw' ? raw : forPeople),
+    items: branches.map(([{ children, ...row }]) => row),
+    whole: survey,
+  };
+}
+
+function largestOf({ largest }: Survey, form: OutputForm): Listing {
+  const rows = largest.map(({ db, key, isCut, bytes, type, isLasting }) => [
+    `${db}`,
+    `${shown(key)}${isCut ? '…' : ''}`,
+    form === 'raw' ? `${bytes}` : sizeText(bytes),
+    type,
+    isLasting ? 'no' : 'yes',
+  ]);
+  const columns = [column('DB', true), column('LARGEST KEYS'), column('MEMORY', true)];
+  return { columns: [...columns, column('TYPE'), column('EXPIRES')], rows, items: largest };
+}

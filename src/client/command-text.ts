@@ -7,6 +7,12 @@ const SECRET_SETTING = /^\s*"?CONFIG"?\s+"?SET\b"?(?=.*(?:requirepass|masterauth
 export const secretCommandOf = (line: string): string | null =>
   (SECRET.exec(line) ?? SECRET_SETTING.exec(line))?.[0] ?? null;
 
+const FLUSH = /^\s*["']?(FLUSHALL|FLUSHDB)\b/i;
+
+/** The command's name if the line empties a database, otherwise null. */
+export const flushOf = (line: string) =>
+  (FLUSH.exec(line)?.[1]?.toUpperCase() ?? null) as 'FLUSHALL' | 'FLUSHDB' | null;
+
 /** It is matched against bytes too, so a byte-order mark has two forms. */
 const SCRIPT_START =
   /^(?:\ufeff|\xef\xbb\xbf)?[ \t]*(?:EVAL|EVAL_RO|SCRIPT[ \t]+LOAD|FUNCTION[ \t]+LOAD(?:[ \t]+REPLACE)?)[ \t]+["'`]/i;

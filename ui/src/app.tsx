@@ -2,6 +2,7 @@
 import type { ComponentType } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { NodeAddress } from '../../src/runtime/api/types.ts';
+import { ActivityPage } from './activity/page.tsx';
 import { ConsolePage } from './console/page.tsx';
 import { EtcdPage } from './etcd/page.tsx';
 import { clock } from './format.ts';
@@ -9,6 +10,7 @@ import { KeysPage } from './keys/page.tsx';
 import { HOME_URL, type Live, live } from './live.ts';
 import { me } from './login.ts';
 import logo from './logo.svg';
+import { MemoryPage } from './memory/page.tsx';
 import { dashboardOf, isRemoved, successorsIn } from './moving.ts';
 import type { PageProps } from './page-props.ts';
 import { LatencyPage } from './pages/latency.tsx';
@@ -40,6 +42,13 @@ const PAGES: readonly Page[] = [
     Body: OverviewPage,
   },
   { name: 'keys', title: 'Keys', about: 'Find, read and edit what is stored', Body: KeysPage },
+  { name: 'memory', title: 'Memory', about: 'What fills the store', Body: MemoryPage },
+  {
+    name: 'activity',
+    title: 'Activity',
+    about: 'What is hot or slow, and who is connected',
+    Body: ActivityPage,
+  },
   {
     name: 'etcd',
     title: 'etcd',

@@ -5,6 +5,7 @@ import './styles/parts.css';
 import './styles/pages.css';
 import './styles/keys.css';
 import './styles/collections.css';
+import './styles/memory.css';
 import './styles/console.css';
 import './styles/users.css';
 import './styles/simulator.css';

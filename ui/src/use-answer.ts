@@ -2,7 +2,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ErrorBody } from '../../src/runtime/api/types.ts';
 import { callJson, errorBodyOf } from './api.ts';
-import { untilVisible } from './live.ts';
+import { HOME_URL, untilVisible } from './live.ts';
 
 /** Asking again would only add refusals to the nodes' logs. */
 const FINAL = ['FORBIDDEN', 'HTTP_FORBIDDEN', 'MALFORMED'];
@@ -15,7 +15,7 @@ interface Answered<Body> {
 }
 
 /** `path` null: it does not ask. `everyMs` null: it asks once, and again after `reload`. */
-export function useAnswer<Body>(path: string | null, everyMs: number | null) {
+export function useAnswer<Body>(path: string | null, everyMs: number | null, url = HOME_URL) {
   const nothing: Answered<Body> = { path, body: null, error: null };
   const [answered, setAnswered] = useState(nothing);
   const [reloads, setReloads] = useState(0);
@@ -26,7 +26,7 @@ export function useAnswer<Body>(path: string | null, everyMs: number | null) {
       await untilVisible();
       if (!isWanted) return;
       try {
-        const body = await callJson<Body>(path);
+        const body = await callJson<Body>(path, { url });
         if (isWanted) setAnswered({ path, body, error: null });
       } catch (failure) {
         const error = errorBodyOf(failure);
@@ -39,7 +39,7 @@ export function useAnswer<Body>(path: string | null, everyMs: number | null) {
     return () => {
       isWanted = false;
     };
-  }, [path, everyMs, reloads]);
+  }, [path, everyMs, url, reloads]);
   const { body, error } = answered.path === path ? answered : nothing;
   return { body, error, reload: () => setReloads((count) => count + 1) };
 }

@@ -37,6 +37,27 @@ export function consoleTests(site: Site): void {
       await checkView(page, 'console');
     }));
 
+  test('it asks before a flush, and runs no pasted line behind a cancelled one', () =>
+    site.visit(async (page) => {
+      const count = () => site.client.count({ db: 9 });
+      await page.goto(site.url(2, 'console'));
+      await enter(page, 'SELECT 9');
+      await enter(page, 'PUT kept 1');
+      await input(page).fill(' "flushall"\nDEL kept');
+      await input(page).press('Enter');
+      await see(page, 'Delete every key of all databases?');
+      // The focus is on Cancel.
+      await page.keyboard.press('Enter');
+      await see(page, 'not run, because of the error above');
+      assert.equal(await count(), 1);
+      const output = enter(page, 'FLUSHDB');
+      await see(page, 'Delete every key of database 9?');
+      await see(page, 'FLUSHDB deletes 1 key on every node');
+      await checkView(page, 'console-flush');
+      await button(page, 'Run FLUSHDB').click();
+      assert.deepEqual([await output, await count()], ['OK', 0]);
+    }));
+
   test('a script may have several lines, or come from a file', () =>
     site.visit(async (page) => {
       const last = page.locator('.turn:last-child pre:last-of-type');

@@ -1,15 +1,18 @@
 /** `npm run test:ui`: every page in Chromium, against one real cluster. */
 import { after, suite } from 'node:test';
+import { activityTests } from './activity.ts';
 import { Site } from './browser.ts';
 import { changeTests } from './changes.ts';
 import { clusterTests, failureTests } from './cluster.ts';
 import { collectionTests } from './collections.ts';
 import { consoleTests } from './console.ts';
 import { etcdTests } from './etcd.ts';
+import { findingTests } from './finding.ts';
 import { groupTests } from './groups.ts';
 import { keyTests } from './keys.ts';
 import { loginTests } from './login.ts';
 import { memberTests } from './members.ts';
+import { memoryTests } from './memory.ts';
 import { proxyTests } from './proxy.ts';
 import { simulatorTests } from './simulator.ts';
 import { userTests } from './users.ts';
@@ -34,6 +37,9 @@ suite('clusters', { concurrency: 2 }, () => {
 suite('console', () => consoleTests(site));
 suite('users', () => userTests(site));
 suite('etcd', () => etcdTests(site));
+suite('activity and backups', () => activityTests(site));
+suite('memory', () => memoryTests(site));
+suite('finding keys', () => findingTests(site));
 suite('collections', () => collectionTests(site));
 suite('live changes', () => changeTests(site));
 suite('behind nginx', () => proxyTests(site));

@@ -163,7 +163,7 @@ export function keyTests(site: Site): void {
       await client.call(['INDEX', 'ADD', 'o/']);
       await until(() => client.call(['RANGE', 'o/']).then(Boolean, () => false));
       await page.goto(site.url(2, 'keys'));
-      await page.getByLabel('Prefix', { exact: true }).fill('o/');
+      await page.getByLabel('Prefix or pattern').fill('o/');
       await see(page, 'The first 2,000 of 2,501 keys, in order.');
       await until(async () => /b\/\s*100$/.test(await textOf(page.locator('.tree'))));
       await link(page, 'o/a').click();
@@ -197,7 +197,7 @@ export function keyTests(site: Site): void {
       assert((await rows()) > 100 && (await rows()) <= 200);
       await see(page, 'A sample of');
       await checkView(page, 'keys-many');
-      await page.getByLabel('Prefix', { exact: true }).fill('t7:123');
+      await page.getByLabel('Prefix or pattern').fill('t7:123');
       await until(async () => (await page.locator('.list li').count()) === 11);
     }));
 }

@@ -1,12 +1,19 @@
 /** The prompt of `kv client`. The node parses and runs each line. */
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { openQuoteOf, secretCommandOf, splitCommands } from '../../../src/client/command-text.ts';
-import type { CommandHelp, ConsoleHelp, ErrorBody } from '../../../src/runtime/api/types.ts';
+import type {
+  CommandHelp,
+  ConsoleHelp,
+  DatabaseCounts,
+  ErrorBody,
+} from '../../../src/runtime/api/types.ts';
 import { callJson, errorBodyOf } from '../api.ts';
-import { visible } from '../format.ts';
+import { plural, visible } from '../format.ts';
 import { Card, Failure, FileButton, Prose, Scroll } from '../parts/basics.tsx';
+import { Dialog } from '../parts/dialog.tsx';
 import { useShared } from '../shared-value.ts';
-import { enter, entered, screen, subscription } from './screen.ts';
+import { useAnswer } from '../use-answer.ts';
+import { enter, entered, question, screen, subscription } from './screen.ts';
 
 const ROWS_MAX = 12;
 
@@ -56,7 +63,38 @@ export function ConsolePage() {
         <Actions onCommand={fill} />
       </section>
       <Reference commands={commands} onChoose={(name) => fill(`${name} `)} />
+      <Question prompt={prompt} />
     </div>
+  );
+}
+
+function Question({ prompt }: { prompt: string }) {
+  const asked = useShared(question);
+  const isAll = asked?.command === 'FLUSHALL';
+  const { body } = useAnswer<DatabaseCounts>(asked && 'databases', null);
+  if (asked === null) return null;
+  // The prompt names any database but the first.
+  const db = Number(/\[(\d+)]/.exec(prompt)?.[1] ?? 0);
+  const keys = isAll ? body?.keys.reduce((sum, own) => sum + own, 0) : body?.keys[db];
+  const cancel = (): void => asked.answer(false);
+  return (
+    <Dialog
+      title={`Delete every key of ${isAll ? 'all databases' : `database ${db}`}?`}
+      onCancel={cancel}
+    >
+      <p class="hint">
+        {asked.command} deletes {keys === undefined ? 'them' : <b>{plural(keys, 'key')}</b>} on
+        every node. Only a backup can bring them back.
+      </p>
+      <div class="toolbar">
+        <button type="button" onClick={cancel}>
+          Cancel
+        </button>
+        <button type="button" class="danger" onClick={() => asked.answer(true)}>
+          Run {asked.command}
+        </button>
+      </div>
+    </Dialog>
   );
 }
 

@@ -1,5 +1,5 @@
 /** The console's lines and its session. They outlive a visit to another page. */
-import { secretCommandOf } from '../../../src/client/command-text.ts';
+import { flushOf, secretCommandOf } from '../../../src/client/command-text.ts';
 import type { ConsoleOutput, ConsoleReply } from '../../../src/runtime/api/types.ts';
 import { ApiError, call, errorBodyOf } from '../api.ts';
 import { SharedValue } from '../shared-value.ts';
@@ -19,12 +19,17 @@ interface Turn extends ConsoleOutput {
 export const screen = new SharedValue({ turns: [] as readonly Turn[], prompt: FIRST_PROMPT });
 /** Stops the subscription. Null: there is none. */
 export const subscription = new SharedValue<AbortController | null>(null);
+/** A flush that waits for the user's answer. Null: there is none. */
+export const question = new SharedValue<{
+  readonly command: 'FLUSHALL' | 'FLUSHDB';
+  readonly answer: (isYes: boolean) => void;
+} | null>(null);
 /** The history, oldest first. */
 export const entered: string[] = [];
 let session: string | null = null;
 /** Lines run one after another, also if they are typed ahead or pasted. */
 let queue = Promise.resolve();
-/** Counts failed requests. Lines that waited behind one are not run: they may need its MULTI. */
+/** Counts failed and cancelled requests. Lines that waited behind one are not run: they may need its MULTI. */
 let failures = 0;
 
 export function enter(line: string): void {
@@ -33,9 +38,23 @@ export function enter(line: string): void {
   if (isKept && entered.push(line) > TURNS_MAX) entered.shift();
   const failuresBefore = failures;
   queue = queue.then(async () => {
-    if (failures === failuresBefore) await run(line);
-    else show(line, [remark('not run, because of the error above', true)]);
+    if (failures !== failuresBefore) {
+      show(line, [remark('not run, because of the error above', true)]);
+    } else if (await isConfirmed(line)) {
+      await run(line);
+    } else {
+      failures++;
+      show(line, [remark('cancelled; nothing was deleted', true)]);
+    }
   });
+}
+
+async function isConfirmed(line: string): Promise<boolean> {
+  const command = flushOf(line);
+  if (command === null) return true;
+  const isYes = await new Promise<boolean>((answer) => question.set({ command, answer }));
+  question.set(null);
+  return isYes;
 }
 
 const remark = (text: string, isError: boolean): ConsoleOutput => ({

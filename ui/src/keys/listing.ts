@@ -1,11 +1,11 @@
 /**
- * Finds the keys with a prefix. Without an index the store has no order, so this scans it page by page
- * and sorts what it found. It stops after a batch, and continues on request.
+ * Finds the keys with a prefix or a pattern. Without an index the store has no order, so this scans it
+ * page by page and sorts what it found. It stops after a batch, and continues on request.
  */
 import { useEffect, useState } from 'preact/hooks';
 import type { ErrorBody } from '../../../src/runtime/api/types.ts';
 import { errorBodyOf } from '../api.ts';
-
+import { matches } from './names.ts';
 import { readNames, scan } from './store.ts';
 
 const BATCH_KEYS = 2000;
@@ -17,9 +17,17 @@ const VISITS_MAX = 16_000;
 /** Waits for the next keystroke. */
 const TYPING_MS = 150;
 
-export interface Listing {
+export interface Search {
   readonly db: number;
   readonly prefix: string;
+  /** Null: every key with the prefix. */
+  readonly pattern: string | null;
+}
+
+export const isFound = ({ prefix, pattern }: Search, key: string): boolean =>
+  key.startsWith(prefix) && (pattern === null || matches(pattern, key));
+
+export interface Listing extends Search {
   readonly keys: readonly string[];
   /** A scan's cursor, or the last key from an index. Null: these are all. */
   readonly cursor: string | null;
@@ -30,9 +38,8 @@ export interface Listing {
   readonly error: ErrorBody | null;
 }
 
-const started = (db: number, prefix: string): Listing => ({
-  db,
-  prefix,
+const started = (search: Search): Listing => ({
+  ...search,
   keys: [],
   cursor: '0',
   indexed: null,
@@ -70,7 +77,7 @@ async function* batch(from: Listing): AsyncGenerator<Listing> {
   let visits = VISITS_MIN;
   let characters = 0;
   try {
-    const ordered = from.visited === 0 ? await fromIndex(from) : null;
+    const ordered = from.visited === 0 && from.pattern === null ? await fromIndex(from) : null;
     if (ordered !== null) return yield ordered;
     while (listing.isBusy && listing.cursor !== null) {
       const page = await scan(listing, listing.cursor, visits);
@@ -96,13 +103,15 @@ async function* batch(from: Listing): AsyncGenerator<Listing> {
   }
 }
 
-export function useListing(db: number, prefix: string) {
-  const [listing, setListing] = useState(started(db, prefix));
+export function useListing(search: Search) {
+  const { db, prefix, pattern } = search;
+  const [listing, setListing] = useState(started(search));
   /** A new value starts a batch. */
   const [order, setOrder] = useState({ isRestart: true });
   useEffect(() => {
-    const isRestart = order.isRestart || db !== listing.db || prefix !== listing.prefix;
-    const from = isRestart ? started(db, prefix) : { ...listing, isBusy: true, error: null };
+    const isSame = db === listing.db && prefix === listing.prefix && pattern === listing.pattern;
+    const from =
+      order.isRestart || !isSame ? started(search) : { ...listing, isBusy: true, error: null };
     let isWanted = true;
     setListing(from);
     const timer = setTimeout(async () => {
@@ -115,7 +124,7 @@ export function useListing(db: number, prefix: string) {
       isWanted = false;
       clearTimeout(timer);
     };
-  }, [db, prefix, order]);
+  }, [db, prefix, pattern, order]);
   /** Records the page's own change, without a new scan. */
   const note = (key: string, exists: boolean): void =>
     setListing((old) => {
@@ -124,7 +133,7 @@ export function useListing(db: number, prefix: string) {
       const order = orderOf(old);
       return {
         ...old,
-        keys: exists && key.startsWith(old.prefix) ? [...others, key].sort(order) : others,
+        keys: exists && isFound(old, key) ? [...others, key].sort(order) : others,
       };
     });
   return {

@@ -1,7 +1,7 @@
 /** Keeps the list and the open key current with the changes that arrive. */
 import { useMemo, useState } from 'preact/hooks';
 import type { Listener } from './changes.ts';
-import { type Listing, orderOf } from './listing.ts';
+import { isFound, type Listing, orderOf } from './listing.ts';
 
 /** Later changes of further keys show only after Refresh. */
 const KEYS_MAX = 5000;
@@ -48,7 +48,9 @@ export function useLiveListing(
   const isSeen = seen.scope === scope;
   const keys = useMemo(() => {
     if (!isSeen) return scanned.keys;
-    const added = [...seen.keys].filter(([, exists]) => exists).map(([key]) => key);
+    const added = [...seen.keys]
+      .filter(([key, exists]) => exists && isFound(scanned, key))
+      .map(([key]) => key);
     const others = scanned.keys.filter((key) => !seen.keys.has(key));
     return [...others, ...added].sort(orderOf(scanned));
   }, [scanned.keys, seen, isSeen]);

@@ -1,5 +1,7 @@
 /** Keys as people see and type them, and the tree of their prefixes. */
 
+import { Glob } from '../../../src/base/glob.ts';
+import { escapePattern, splitPattern } from '../../../src/core/access/rights.ts';
 import { decodeKey, encodeKey } from '../../../src/runtime/api/key-text.ts';
 import type { Branches } from '../../../src/runtime/api/range-types.ts';
 import { printable } from '../../../src/terminal/quoting.ts';
@@ -11,6 +13,28 @@ const SEPARATOR = /[:/]/g;
 export const typedKey = (text: string): string => encodeKey(new TextEncoder().encode(text));
 
 export const plainKey = (key: string): string => new TextDecoder().decode(decodeKey(key));
+
+/** For a key from a link, where it may have another spelling. */
+export const canonicalKey = (key: string): string => encodeKey(decodeKey(key));
+
+/** `change` gets and returns one character for each byte. */
+function changed(key: string, change: (bytes: string) => string): string {
+  const text = change(unescape(canonicalKey(key)));
+  return encodeKey(Uint8Array.from(text, (character) => character.charCodeAt(0)));
+}
+
+/** What all matches of a Redis pattern start with. */
+export const prefixOf = (pattern: string): string =>
+  changed(pattern, (text) => splitPattern(text).start);
+
+/** The pattern of all keys with a prefix. */
+export const patternOf = (prefix: string): string =>
+  changed(prefix, (text) => `${escapePattern(text)}*`);
+
+export function matches(pattern: string, key: string): boolean {
+  const bytes = decodeKey(key);
+  return new Glob(decodeKey(pattern)).matches(bytes, 0, bytes.length);
+}
 
 /** As `kv client` shows it: in quotes and with escapes, unless it is plain text. */
 export function shownKey(key: string): string {

@@ -6,6 +6,7 @@ import { linkWith } from '../route.ts';
 import { Collection } from './collections/collection.tsx';
 import { ElementForm } from './collections/form.tsx';
 import { KINDS } from './collections/kinds.ts';
+import { CopyButtons } from './copy-key.tsx';
 import { Editor } from './editor.tsx';
 import { Lease } from './lease.tsx';
 import { plainKey, shownKey, typedKey } from './names.ts';
@@ -51,6 +52,7 @@ export function OpenKey({ db, name, prefix, hasCollections, onChange }: OpenKeyP
         {name === null && hasCollections && (
           <Select label="Type" value={type} options={TYPES} onChange={setType} />
         )}
+        {name !== null && other !== 'lease' && <CopyButtons place={place} onChange={onChange} />}
         <a class="button" href={linkWith({ key: null, new: null })}>
           Close
         </a>

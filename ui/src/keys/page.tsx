@@ -6,11 +6,12 @@ import type { PageProps } from '../page-props.ts';
 import { Card, Empty, Failure, Pager } from '../parts/basics.tsx';
 import { linkWith, replaceQuery } from '../route.ts';
 import { DatabaseSelect, useKeyCounts } from './databases.tsx';
+import { DeleteMatching } from './delete-matching.tsx';
 import { Facts, useFacts } from './facts.tsx';
 import { Feed } from './feed.tsx';
 import { KEYS_MAX, type Listing, useListing } from './listing.ts';
 import { useLiveListing } from './live-listing.ts';
-import { plainKey, shownKey, typedKey } from './names.ts';
+import { canonicalKey, patternOf, plainKey, prefixOf, shownKey, typedKey } from './names.ts';
 import { OpenKey } from './open-key.tsx';
 import { ReadableKeys, useReadable } from './readable.tsx';
 import { Tree } from './tree.tsx';
@@ -21,10 +22,12 @@ const LIST_ROWS = 100;
 export function KeysPage({ view, query }: PageProps) {
   const db = Math.max(0, Math.min(DATABASES - 1, Number(query.get('db')) | 0));
   const readable = useReadable(db);
-  const prefix = query.get('prefix') ?? readable?.find(({ isPrefix }) => isPrefix)?.name ?? '';
+  const pattern = query.get('match') ? canonicalKey(query.get('match')!) : null;
+  const asked = query.get('prefix') ?? readable?.find(({ isPrefix }) => isPrefix)?.name ?? '';
+  const prefix = pattern === null ? asked : prefixOf(pattern);
   const key = query.get('key');
   const isEditing = key !== null || query.has('new');
-  const { listing: scanned, note, more, refresh: rescan } = useListing(db, prefix);
+  const { listing: scanned, note, more, refresh: rescan } = useListing({ db, prefix, pattern });
   const isLive = query.has('live');
   const shown = { scope: isLive ? `${db} ${prefix}` : null, openKey: key };
   const { listing, version, listener, refresh } = useLiveListing(scanned, shown, rescan);
@@ -38,7 +41,21 @@ export function KeysPage({ view, query }: PageProps) {
   const total = counts[db] ?? stored;
   const openExact = (event: Event): void => {
     event.preventDefault();
-    location.hash = linkWith({ key: prefix, new: null });
+    if (pattern === null) location.hash = linkWith({ key: prefix, new: null });
+  };
+  // Names such as URLs often have a `?` or a `[`, so only a `*` starts a pattern.
+  const search = (text: string): void => {
+    const isPattern = (pattern === null ? /\*/ : /[*?[]/).test(text);
+    const typed = typedKey(text);
+    replaceQuery(isPattern ? { match: typed, prefix: null } : { match: null, prefix: typed });
+  };
+  /** It stays as it was when the user asked. */
+  const [deleting, setDeleting] = useState<{ db: number; pattern: string } | null>(null);
+  const closeDeleting = (hasDeleted: boolean): void => {
+    setDeleting(null);
+    if (!hasDeleted) return;
+    refresh();
+    replaceQuery({ key: null });
   };
   return (
     <>
@@ -47,12 +64,12 @@ export function KeysPage({ view, query }: PageProps) {
         <input
           type="search"
           class="mono grow"
-          aria-label="Prefix"
-          placeholder="Prefix or key"
+          aria-label="Prefix or pattern"
+          placeholder="Prefix, key, or a pattern with *"
           spellcheck={false}
           autocapitalize="off"
-          value={plainKey(prefix)}
-          onInput={({ currentTarget }) => replaceQuery({ prefix: typedKey(currentTarget.value) })}
+          value={plainKey(pattern ?? prefix)}
+          onInput={({ currentTarget }) => search(currentTarget.value)}
         />
         <button type="button" onClick={refresh}>
           Refresh
@@ -66,15 +83,17 @@ export function KeysPage({ view, query }: PageProps) {
       </form>
       {readable !== null && <ReadableKeys readable={readable} />}
       {listing.error !== null && <Failure error={listing.error} />}
+      {deleting !== null && <DeleteMatching {...deleting} onClose={closeDeleting} />}
       {isLive && <Feed db={db} prefix={prefix} listener={listener} />}
       <div class={`keys ${isEditing ? 'editing' : ''}`} hidden={isBlank}>
         <Tree listing={listing} total={total} />
         <List
-          key={`${db} ${listing.prefix}`}
+          key={`${db} ${listing.pattern ?? listing.prefix}`}
           listing={listing}
           total={total}
           current={key}
           onMore={more}
+          onDelete={() => setDeleting({ db, pattern: pattern ?? patternOf(prefix) })}
         />
         <section class="card editor" aria-label="Value">
           {isEditing ? (
@@ -100,9 +119,10 @@ function List(props: {
   total: number;
   current: string | null;
   onMore: () => void;
+  onDelete: () => void;
 }) {
-  const { listing, total, current, onMore } = props;
-  const { prefix, keys, cursor, visited, indexed, isBusy, error } = listing;
+  const { listing, total, current, onMore, onDelete } = props;
+  const { prefix, pattern, keys, cursor, visited, indexed, isBusy, error } = listing;
   const [page, setPage] = useState(0);
   const first = Math.min(page, Math.max(0, Math.ceil(keys.length / LIST_ROWS) - 1)) * LIST_ROWS;
   const shown = useMemo(() => keys.slice(first, first + LIST_ROWS), [keys, first]);
@@ -115,11 +135,7 @@ function List(props: {
       class="list"
       aside={<Pager first={first} size={LIST_ROWS} total={keys.length} onPage={setPage} />}
     >
-      {keys.length === 0 && cursor === null && (
-        <Empty
-          title={prefix === '' ? `Database ${listing.db} is empty` : 'No key has this prefix'}
-        />
-      )}
+      {keys.length === 0 && cursor === null && <NoKeys listing={listing} />}
       {keys.length > 0 && (
         <div class="key-facts heads" aria-hidden="true">
           <small>Type</small>
@@ -150,6 +166,21 @@ function List(props: {
           </button>
         </div>
       )}
+      {keys.length > 0 && (pattern ?? prefix) !== '' && (
+        <div class="toolbar partial">
+          <button type="button" class="risky" onClick={onDelete}>
+            Delete all that match…
+          </button>
+        </div>
+      )}
     </Card>
   );
+}
+
+function NoKeys({ listing: { db, prefix, pattern } }: { listing: Listing }) {
+  if (pattern !== null) return <Empty title="No key matches this pattern" />;
+  if (prefix === '') return <Empty title={`Database ${db} is empty`} />;
+  const asPattern = <a href={linkWith({ match: prefix, prefix: null })}>Search as a pattern</a>;
+  const mayBePattern = /[*?[]/.test(plainKey(prefix));
+  return <Empty title="No key has this prefix">{mayBePattern ? asPattern : undefined}</Empty>;
 }

@@ -23,7 +23,7 @@ export function ReadableKeys({ readable }: { readable: readonly Readable[] }) {
         <a
           key={`${name} ${isPrefix}`}
           class="mono"
-          href={linkWith(isPrefix ? { prefix: name } : { key: name, new: null })}
+          href={linkWith(isPrefix ? { prefix: name, match: null } : { key: name, new: null })}
         >
           {shownKey(name)}
           {isPrefix && '*'}

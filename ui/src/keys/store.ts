@@ -3,6 +3,7 @@ import type { Descriptions } from '../../../src/runtime/api/collections/types.ts
 import type { Branches, RangeView } from '../../../src/runtime/api/range-types.ts';
 import type { KeyPage } from '../../../src/runtime/api/types.ts';
 import { ApiError, call, callJson } from '../api.ts';
+import { canonicalKey } from './names.ts';
 
 export type Bytes = Uint8Array<ArrayBuffer>;
 
@@ -72,17 +73,22 @@ export function remove(place: Place, revision: number | null): Promise<boolean> 
   return call(pathOf(place), request).then(() => true, unless('CONDITION_FAILED', false));
 }
 
+export function copy(op: 'rename' | 'copy', { db, key }: Place, to: string): Promise<unknown> {
+  return call(`${op}?db=${db}&key=${canonicalKey(key)}&to=${to}`, { method: 'POST' });
+}
+
 export async function describe(db: number, keys: readonly string[]) {
   const request = { method: 'POST', body: JSON.stringify({ keys }) } as const;
   return (await callJson<Descriptions>(`describe?db=${db}`, request)).keys;
 }
 
 export function scan(
-  { db, prefix }: { db: number; prefix: string },
+  { db, prefix, pattern }: { db: number; prefix: string; pattern: string | null },
   cursor: string,
   count: number,
 ): Promise<KeyPage> {
-  return callJson(`keys?prefix=${prefix}&db=${db}`, { query: { cursor, count: `${count}` } });
+  const filter = `prefix=${prefix}${pattern === null ? '' : `&pattern=${pattern}`}`;
+  return callJson(`keys?${filter}&db=${db}`, { query: { cursor, count: `${count}` } });
 }
 
 const NO_RANGE = ['NO_INDEX', 'INDEX_BUILDING', 'FEATURE_LEVEL_TOO_LOW'];

@@ -44,7 +44,10 @@ export function Tree({ listing, total }: { listing: Listing; total: number }) {
   const hidden = Math.max(0, children.length - CHILD_ROWS);
   const row = (branch: Branch, depth: number) => (
     <li key={branch.prefix} style={{ paddingLeft: `${10 * Math.min(depth, 6)}px` }}>
-      <a href={linkWith({ prefix: branch.prefix })} aria-current={branch.prefix === prefix}>
+      <a
+        href={linkWith({ prefix: branch.prefix, match: null })}
+        aria-current={branch.prefix === prefix}
+      >
         <Icon name="folder" />
         <span>{branch.prefix === '' ? 'all keys' : shownKey(branch.name)}</span>
         {branch.count !== null && (

@@ -13,6 +13,7 @@ import {
   plural,
   size,
 } from '../format.ts';
+import { limitOf } from '../memory/cache.tsx';
 import type { PageProps } from '../page-props.ts';
 import { Card, Head, Notice, Prose, Scroll, Tile } from '../parts/basics.tsx';
 import { Graph, type GraphNode, linkOf, pairsOf } from '../parts/graph.tsx';
@@ -31,6 +32,7 @@ import {
 } from '../samples.ts';
 import { inSteps, lastOf } from '../timeline.ts';
 import { majorityOf, verdictOf } from '../verdict.ts';
+import { Backups } from './backups.tsx';
 import { Change, useMembers } from './change.tsx';
 
 const RECENT_MS = 10_000;
@@ -53,6 +55,7 @@ export function OverviewPage({ view, timeline }: PageProps) {
         <Traffic view={view} timeline={timeline} />
       </div>
       <Nodes view={view} />
+      <Backups view={view} />
     </>
   );
 }
@@ -105,7 +108,7 @@ function Tiles({ view, timeline }: Omit<PageProps, 'query'>) {
   const recent = merged(latenciesOf(last), REQUESTS);
   const median = quantile(recent, 0.5, edgesMicros);
   const clients = figures.reduce((sum, { connections }) => sum + connections, 0);
-  const quota = settings === null ? null : settings.quota * settings.groups;
+  const quota = settings === null ? null : limitOf(settings);
   return (
     <div class="tiles">
       <Tile title={`Requests a second, ${RECENT}`} value={compact(rate(last, REQUESTS))}>

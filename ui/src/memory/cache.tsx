@@ -1,0 +1,114 @@
+/** The settings of eviction, and how well the cache works. */
+import type {
+  ClusterView,
+  EvictionStatus,
+  SettingsStatus,
+} from '../../../src/runtime/api/types.ts';
+import { percentText } from '../../../src/runtime/usage/survey.ts';
+import { compact, count, duration, NONE, plural, size } from '../format.ts';
+import { shownKey, typedKey } from '../keys/names.ts';
+import { Card } from '../parts/basics.tsx';
+import { useEarlier } from '../use-earlier.ts';
+
+const RECENT_MS = 60_000;
+
+const sum = (values: readonly number[]): number => values.reduce((all, one) => all + one, 0);
+
+/** Since `before`, or since the nodes started. A restart or a new leader has other counters. */
+function countsOf({ nodes, groups }: ClusterView, before: ClusterView | null) {
+  const rise = (now = 0, then?: number): number =>
+    before === null ? now : Math.max(0, now - (then ?? now));
+  const reads = (name: 'hits' | 'misses'): number[] =>
+    nodes.map(({ node, figures }) =>
+      rise(figures?.[name], before?.nodes.find((it) => it.node === node)?.figures?.[name]),
+    );
+  const evicted = groups.map(({ group, term, evictedKeys }) => {
+    const earlier = before?.groups.find((it) => it.group === group && it.term === term);
+    return rise(evictedKeys, earlier?.evictedKeys);
+  });
+  return { hits: sum(reads('hits')), misses: sum(reads('misses')), evicted: sum(evicted) };
+}
+
+/** The most that the whole cluster stores. */
+export const limitOf = ({ quota, groups, eviction }: SettingsStatus): number =>
+  Math.min(eviction?.maxmemory || Number.POSITIVE_INFINITY, quota * groups);
+
+export const storedBytes = ({ placement }: ClusterView): number =>
+  sum(placement?.groups.map(({ bytes }) => bytes) ?? []);
+
+const ratioText = ({ hits, misses }: { hits: number; misses: number }): string =>
+  hits + misses === 0 ? NONE : `${((100 * hits) / (hits + misses)).toFixed(1)} %`;
+
+export function Cache({ view }: { view: ClusterView }) {
+  const earlier = useEarlier(view, RECENT_MS);
+  const { settings } = view;
+  if (settings?.eviction === undefined) return null;
+  const { maxmemory, policy } = settings.eviction;
+  const limit = limitOf(settings);
+  const used = storedBytes(view);
+  const all = countsOf(view, null);
+  const recent = earlier && { ...countsOf(view, earlier.value), ms: earlier.ageMs };
+  const last = recent && `in the last ${duration(recent.ms)}`;
+  return (
+    <Card title="Eviction and hits" aside={<small>of the whole cluster</small>}>
+      <div class="columns cache">
+        <dl class="facts">
+          <dt>Policy</dt>
+          <dd>
+            <code>{policy}</code>
+          </dd>
+          <dt>Limit</dt>
+          <dd>
+            {size(limit)} <small>{limit === maxmemory ? 'maxmemory' : 'the quota'}</small>
+          </dd>
+          <dt>May evict</dt>
+          <dd>
+            <Scope eviction={settings.eviction} />
+          </dd>
+        </dl>
+        <dl class="facts">
+          <dt>Used</dt>
+          <dd class="meter">
+            {percentText(used, limit)} <progress aria-label="Limit used" value={used} max={limit} />
+          </dd>
+          <dt>Hit ratio</dt>
+          <dd>
+            <b>{ratioText(all)}</b> of {plural(all.hits + all.misses, 'read')}{' '}
+            {recent && recent.hits + recent.misses > 0 && (
+              <small>{`${ratioText(recent)} ${last}`}</small>
+            )}
+          </dd>
+          <dt>Evicted keys</dt>
+          <dd>
+            <b>{count(all.evicted)}</b>{' '}
+            {recent && recent.evicted > 0 && (
+              <small>{`${compact((1000 * recent.evicted) / recent.ms)} a second ${last}`}</small>
+            )}
+          </dd>
+        </dl>
+      </div>
+      <p class="hint">
+        The counts start with the nodes. <code>kv config set</code> changes <code>maxmemory</code>{' '}
+        and its <code>-policy</code>, <code>-prefixes</code> and <code>-databases</code>.
+      </p>
+    </Card>
+  );
+}
+
+function Scope({ eviction: { policy, prefixes, databases } }: { eviction: EvictionStatus }) {
+  if (policy === 'noeviction') return <>nothing: a full store refuses writes</>;
+  const keys = policy.startsWith('volatile') ? 'keys that expire' : 'keys';
+  return (
+    <>
+      {prefixes.length + databases.length === 0 ? `all ${keys}` : keys}
+      {prefixes.length > 0 && ' with the prefix '}
+      {prefixes.map((prefix, at) => (
+        <span key={prefix}>
+          {at > 0 && ' or '}
+          <code>{shownKey(typedKey(prefix))}</code>
+        </span>
+      ))}
+      {databases.length > 0 && ` in database ${databases.join(' or ')}`}
+    </>
+  );
+}

@@ -1,0 +1,81 @@
+/** The prefixes and the largest keys, as `kv memory` lists them. */
+import { typesOf } from '../../../src/runtime/usage/sums.ts';
+import { percentText, rowsOf, type Survey } from '../../../src/runtime/usage/survey.ts';
+import { compact, size } from '../format.ts';
+import { KINDS } from '../keys/collections/kinds.ts';
+import { KeyLink } from '../keys/key-link.tsx';
+import { shownKey } from '../keys/names.ts';
+import { Card, Head, Scroll } from '../parts/basics.tsx';
+import { linkTo } from '../route.ts';
+import { colourOf, zoomLink } from './treemap.tsx';
+
+export function Prefixes({ survey: { trees, total } }: { survey: Survey }) {
+  return (
+    <Card title="Prefixes">
+      <Scroll title="Table of prefixes" class="long">
+        <table class="figures named">
+          <Head columns={['Prefix', 'Memory', 'Share', 'Keys', 'No expiry', 'Types']} />
+          <tbody>
+            {rowsOf(trees).map(([branch, depth]) => {
+              const { db, prefix, bytes } = branch;
+              const own = prefix === '' ? '' : shownKey(prefix);
+              const name = depth === 0 ? `database ${db} ${own}`.trimEnd() : own;
+              const types = typesOf(branch);
+              const mix = types
+                .map(([type, own]) => `${type} ${percentText(own, bytes)}`)
+                .join(', ');
+              return (
+                <tr key={`${db} ${prefix}`}>
+                  <th scope="row" class="mono" style={{ paddingLeft: `${12 * depth}px` }}>
+                    <a href={zoomLink(branch)} title={name}>
+                      {name}
+                    </a>
+                  </th>
+                  <td>{size(bytes)}</td>
+                  <td>{percentText(bytes, total.bytes)}</td>
+                  <td>
+                    <a href={linkTo('keys', { db: `${db}`, prefix })} title="List these keys">
+                      {compact(branch.keys)}
+                    </a>
+                  </td>
+                  <td>{percentText(branch.lastingBytes, bytes)}</td>
+                  <td>
+                    <span class="mix" role="img" aria-label={mix} title={mix}>
+                      {types.map(([type, own]) => (
+                        <i key={type} class={colourOf(type)} style={{ flexGrow: own }} />
+                      ))}
+                    </span>
+                  </td>
+                </tr>
+              );
+            })}
+          </tbody>
+        </table>
+      </Scroll>
+    </Card>
+  );
+}
+
+export function LargestKeys({ survey: { largest, covered } }: { survey: Survey }) {
+  return (
+    <Card title="Largest keys" aside={covered < 1 && <small>of those that were read</small>}>
+      <Scroll title="Table of the largest keys" class="long">
+        <table class="figures named">
+          <Head columns={['Key', 'Memory', 'Type', 'Expires']} />
+          <tbody>
+            {largest.map((key, at) => (
+              <tr key={at}>
+                <th scope="row" class="mono">
+                  <KeyLink to={key} />
+                </th>
+                <td>{size(key.bytes)}</td>
+                <td>{KINDS[key.type].title}</td>
+                <td>{key.isLasting ? 'no' : 'yes'}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </Scroll>
+    </Card>
+  );
+}

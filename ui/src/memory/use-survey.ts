@@ -1,0 +1,57 @@
+/** Reads what fills the store, page by page, while the tab is visible. */
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import type { ErrorBody } from '../../../src/runtime/api/types.ts';
+import { queryOf, type Survey, surveys } from '../../../src/runtime/usage/survey.ts';
+import { callJson, errorBodyOf } from '../api.ts';
+import { untilVisible } from '../live.ts';
+
+/** A large store then keeps its estimate, until the user asks for more. */
+const READ_FOR_MS = 10_000;
+
+interface Reading {
+  readonly pages: AsyncGenerator<Survey>;
+  survey: Survey | null;
+  error: ErrorBody | null;
+  /** When the last page came. */
+  time: number;
+  isRunning: boolean;
+  stopAt: number;
+}
+
+/** `scope` null: it is not known yet. */
+export function useSurvey(scope: { readonly db: number | null; readonly prefix: string } | null) {
+  const [restarts, setRestarts] = useState(0);
+  const [, setChanges] = useState(0);
+  const reading = useMemo((): Reading => {
+    const pages = surveys((cursor) => callJson(`memory?${queryOf(scope!, cursor)}`));
+    return { pages, survey: null, error: null, time: 0, isRunning: false, stopAt: 0 };
+  }, [JSON.stringify(scope), restarts]);
+  const render = (): void => setChanges((count) => count + 1);
+  const stop = (): void => {
+    reading.stopAt = 0;
+  };
+  const goOn = async (): Promise<void> => {
+    Object.assign(reading, { isRunning: true, stopAt: Number.POSITIVE_INFINITY });
+    render();
+    await untilVisible();
+    reading.stopAt = Math.min(reading.stopAt, performance.now() + READ_FOR_MS);
+    try {
+      while (reading.survey?.covered !== 1 && performance.now() < reading.stopAt) {
+        Object.assign(reading, { survey: (await reading.pages.next()).value, time: Date.now() });
+        render();
+        await untilVisible();
+      }
+    } catch (failure) {
+      reading.error = errorBodyOf(failure);
+    }
+    reading.isRunning = false;
+    render();
+  };
+  useEffect(() => {
+    if (scope !== null) void goOn();
+    return stop;
+  }, [reading]);
+  const { survey, error, time, isRunning } = reading;
+  const restart = (): void => setRestarts((count) => count + 1);
+  return { survey, error, time, isRunning, stop, goOn, restart };
+}

@@ -1,0 +1,119 @@
+/** The page Memory, and `kv memory` beside it. */
+import assert from 'node:assert/strict';
+import { before, test } from 'node:test';
+import type { Page } from 'playwright-core';
+import { changeSettings } from '../../test/system/harness/settings.ts';
+import { button, checkView, run, type Site, see, textOf, until } from './browser.ts';
+
+const MARKUP = '<img src=x onerror=alert(1)>';
+
+const prefixRow = (page: Page, name: string) =>
+  page
+    .getByLabel('Table of prefixes')
+    .getByRole('row')
+    .filter({
+      has: page.getByRole('link', { name, exact: true }),
+    });
+
+/** A shop with sessions, cached pages, carts and queues. */
+async function fillShop({ client }: Site): Promise<void> {
+  const text = (bytes: number): string => 'x'.repeat(bytes);
+  const many = (count: number, commandOf: (at: number) => (string | number)[]) =>
+    client.callAll(Array.from({ length: count }, (_, at) => commandOf(at)));
+  await client.call(['FLUSHALL']);
+  await many(400, (at) => ['SET', `cache:page:/product-${at}`, text(3000), 'EX', 3600]);
+  await many(500, (at) => ['SET', `cache:price:${at}`, text(900), 'EX', 3600]);
+  await many(200, (at) => ['SADD', `cache:related:${at}`, text(500), text(600)]);
+  await many(900, (at) => ['SET', `session:${at}`, text(700), 'EX', 3600]);
+  await many(800, (at) => ['HSET', `user:${at}:profile`, 'name', text(20), 'about', text(700)]);
+  await many(300, (at) => ['ZADD', `user:${at}:wishes`, at, text(300)]);
+  await many(600, () => ['RPUSH', 'queue:mail:waiting', text(800)]);
+  await many(300, () => ['XADD', 'queue:orders:events', '*', 'order', text(900)]);
+  await many(500, (at) => ['ZADD', 'ranking:weekly', at, `${at}${text(300)}`]);
+}
+
+export function memoryTests(site: Site): void {
+  const { client, cluster } = site;
+  before(() => fillShop(site));
+
+  test('it shows prefixes, types and the largest keys as text, like kv memory, and looks inside', async () => {
+    await site.visit(async (page) => {
+      await page.goto(site.url(2, 'memory'));
+      await until(async () => {
+        await button(page, 'Refresh').click();
+        await see(page, 'All keys were read');
+        return (await prefixRow(page, 'ranking:').count()) === 1;
+      });
+      assert.match(await textOf(prefixRow(page, 'session:')), /^session:681 KiB1\d %9000 %$/);
+      await checkView(page, 'memory');
+      const table = await run(
+        'src/main.ts',
+        'memory',
+        '--http',
+        cluster.httpAddress(1),
+        '-o',
+        'table',
+      );
+      assert.match(table, /session:\* +68\d\.\d KiB +1\d % +900 +0 % +string 100 %/);
+      assert.match(table, /LARGEST KEYS.*\n +0 +queue:mail:waiting +[\d.]+ KiB +list +no/);
+
+      await page.locator('.treemap a', { hasText: 'queue:' }).click({ position: { x: 9, y: 9 } });
+      await prefixRow(page, 'database 0 queue:').waitFor();
+      await page.getByRole('link', { name: 'queue:orders:events' }).click();
+      await see(page, 'Stream · 300 entries');
+
+      await client.put(`${MARKUP}:\x1b[1m`, Buffer.alloc(2_000_000), { db: 5 });
+      await page.goto(site.url(2, 'memory'));
+      await until(async () => {
+        await button(page, 'Refresh').click();
+        await see(page, 'All keys were read');
+        return (await prefixRow(page, `${MARKUP}:`).count()) === 1;
+      });
+      await page.locator('.treemap b', { hasText: 'database 5' }).waitFor();
+      await see(page, `"${MARKUP}:\\u{1b}[1m"`);
+      assert.equal(await page.locator('main img').count(), 0);
+      await client.call(['FLUSHDB'], { db: 5 });
+    });
+  });
+
+  test('a part of the keys gives an estimate that says so, and Stop ends the reading', () =>
+    site.visit(async (page) => {
+      // A store of this size has one page. So the first starts at three quarters of the hashes, and claims a quarter.
+      const held = Promise.withResolvers<void>();
+      await page.route(/\/memory\?/, async (route) => {
+        const url = route.request().url();
+        const isFirst = url.includes('cursor=0&');
+        if (!isFirst) await held.promise;
+        const response = await route.fetch({
+          url: url.replace(/cursor=\d+/, `cursor=${3 * 2 ** 30}`),
+        });
+        const json = { ...(await response.json()), covered: isFirst ? 0.25 : 0.5, cursor: '1' };
+        await route.fulfill({ response, json });
+      });
+      await page.goto(site.url(2, 'memory'));
+      await see(page, 'Estimated from a sample: 25 % of the keys');
+      assert.equal(await page.getByLabel('Keys read').getAttribute('value'), '0.25');
+      await button(page, 'Stop').click();
+      held.resolve();
+      await button(page, 'Read more').waitFor();
+      await see(page, /^≈ [\d.]+ MiB$/);
+      await checkView(page, 'memory-sample');
+      await page.unrouteAll();
+    }));
+
+  test('it shows the settings of eviction, the evicted keys and the hit ratio', async (t) => {
+    t.after(() => changeSettings(cluster, { maxmemory: 0, maxmemoryPolicy: 'noeviction' }));
+    await site.visit(async (page) => {
+      await page.goto(site.url(2, 'memory'));
+      await see(page, 'a full store refuses writes');
+      const scope = { maxmemoryPolicy: 'allkeys-lru', maxmemoryPrefixes: ['cache:'] };
+      await changeSettings(cluster, { ...scope, maxmemory: 4 * 2 ** 20 });
+      await see(page, 'keys with the prefix cache:');
+      await see(page, '4 MiB maxmemory');
+      await see(page, /Evicted keys[1-9][\d,]* /);
+      await Promise.all(['session:1', 'session:none'].map((key) => client.get(key)));
+      await see(page, /^50\.0 % in the last/);
+      await checkView(page, 'memory-eviction');
+    });
+  });
+}

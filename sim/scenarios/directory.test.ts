@@ -105,6 +105,14 @@ describe('Sentinel', () => {
     },
   );
 
+  test('a leader that has lost its quorum does not stand in', () => {
+    const { scenario, leader, connect } = start();
+    const client = connect(leader);
+    scenario.isolate(leader);
+    scenario.pass(scenario.timeouts(4));
+    expect(client.ask(MASTER)).toEqual(['*-1\r\n']);
+  });
+
   test('MASTERS is an error for tools that would take the node for a Sentinel', () => {
     const { one, connect, set } = start();
     const [python, tool, nameless] = [connect(one), connect(one), connect(one)];
@@ -167,6 +175,7 @@ describe('cluster mode', () => {
     const next = scenario.awaitNewLeader(leader);
     scenario.pass(200);
     expect(served()).toEqual(['0', '16383', ...[next, one + other - next].map(addressOf)]);
+    expect(ask(client, 'CLUSTER NODES')).not.toContain(master);
     const [nodes] = column(ask(client, 'CLUSTER SHARDS'), 'nodes');
     expect(column(nodes!, 'health').sort()).toEqual(['fail', 'online', 'online']);
     scenario.kill(other);

@@ -33,7 +33,7 @@ export function receiveDirectory(node: NodeState, view: PeerFrameView, from: Mem
   else node.counters.badFrames++;
 }
 
-/** It runs ten times a second on a node with clients. */
+/** It runs with the sweep of timeouts: ten times a second on a node with clients. */
 export function sweepDirectory(node: NodeState): void {
   const { directory } = node;
   if (directory.polls.length + directory.answered.length > 0) advancePolls(node);

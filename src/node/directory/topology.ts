@@ -4,7 +4,7 @@
  * 1. The master is the leader of group 0. All nodes agree on it, and it has a quorum.
  * 2. During an election a node names itself. It holds requests until there is a leader, while a
  *    client that was sent to the dead one would use up its retries.
- * 3. A node that is cut off names none.
+ * 3. A node that is cut off names none. Nor does the last leader, which may have just lost its quorum.
  */
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import { NAMED_BEFORE, type NamedSettings } from '../../core/named-settings.ts';
@@ -46,7 +46,8 @@ export function placeOf(node: NodeState, id: NodeId): Place {
 function masterOf(node: NodeState): NodeId {
   if (isCutOff(node)) return NOBODY;
   const leader = reachableLeader(node);
-  return leader === NOBODY && node.stopping === null ? node.config.id : leader;
+  const mayStandIn = node.stopping === null && node.directory.announced?.id !== node.config.id;
+  return leader === NOBODY && mayStandIn ? node.config.id : leader;
 }
 
 export function topologyOf(node: NodeState): Topology {

@@ -90,14 +90,13 @@ const shards = describing((out, { replicas, offset }, master) => {
   }
 });
 
+/** A node that is down is left out. Lettuce keeps open commands for a listed one until they time out. */
 const nodes = describing((out, { self, replicas, epoch }, master) => {
-  const lines = [master, ...replicas].map((place) => {
-    const { id, name, host, port, isUp } = place;
-    const role = place === master ? 'master' : 'slave';
-    const flags = `${id === self.id ? 'myself,' : ''}${role}${isUp ? '' : ',fail'}`;
+  const lines = [master, ...replicas.filter(({ isUp }) => isUp)].map((place) => {
+    const { id, name, host, port } = place;
+    const flags = `${id === self.id ? 'myself,' : ''}${place === master ? 'master' : 'slave'}`;
     const [follows, range] = place === master ? ['-', ` 0-${SLOTS - 1}`] : [master.name, ''];
-    const link = isUp ? 'connected' : 'disconnected';
-    return `${name} ${host}:${port}@${port} ${flags} ${follows} 0 0 ${epoch} ${link}${range}\n`;
+    return `${name} ${host}:${port}@${port} ${flags} ${follows} 0 0 ${epoch} connected${range}\n`;
   });
   out.verbatim(lines.join(''));
 });
@@ -136,7 +135,7 @@ export const CLUSTER_COMMANDS = [
   ...translated<Answer>('server', LEVEL_5, [
     ['CLUSTER|SLOTS', 2, LOCAL, NO_KEY, slots, 'Gives all slots to one node, with the others as replicas'],
     ['CLUSTER|SHARDS', 2, LOCAL, NO_KEY, shards, 'Describes the same as one shard'],
-    ['CLUSTER|NODES', 2, LOCAL, NO_KEY, nodes, 'Describes the same with a line for each node'],
+    ['CLUSTER|NODES', 2, LOCAL, NO_KEY, nodes, 'Describes the same with a line for each live node'],
     ['CLUSTER|INFO', 2, LOCAL, NO_KEY, info, 'Says whether this node knows a master'],
     ['CLUSTER|KEYSLOT name', 3, LOCAL, NO_KEY, keySlot, 'Returns the slot that a key has in Redis'],
     ['CLUSTER|MYID', 2, LOCAL, NO_KEY, myId, "Returns this node's name"],

@@ -9,8 +9,9 @@ const BASE = '^src/base/';
 /** The protocol and the store both use the table of commands (ADR 0025), rights and members. */
 const CORE_SHARED = '^src/core/([^/]+\\.ts$|commands/|rdb/|access/|roster/|placement/|etcd/)';
 const PORTS = '^src/ports/';
-/** What puts the runtime together: the command line and the library. */
-const COMPOSITION_ROOT = '^src/(main\\.ts$|index\\.ts$|cli/|embedded/)';
+const TEST_SERVER = '^src/test-server/';
+/** What puts the runtime together: the command line, the library and the test server. */
+const COMPOSITION_ROOT = '^src/((main|index|testing)\\.ts$|cli/|embedded/|test-server/)';
 /** The engines of backup, restore, import and export. They run in the command line's process. */
 const ENGINES = '^src/(backup|transfer)/';
 /** What is built on the product, the simulator and the clients. */
@@ -191,9 +192,15 @@ export default {
     ),
     mustNotImport(
       'production-knows-no-simulator',
-      'Only the command line may start the simulator; there is no simulator build.',
-      { path: '^src/', pathNot: ['^src/main\\.ts$', '^src/cli/', TEST] },
+      'Only the command line and the test server may use the simulator; there is no simulator build.',
+      { path: '^src/', pathNot: ['^src/main\\.ts$', '^src/cli/', TEST_SERVER, TEST] },
       { path: '^sim/' },
+    ),
+    mustNotImport(
+      'faults-stay-in-the-test-server',
+      'Only its two entry points load the test server, so a real node has no fault switch.',
+      { path: '^(src|sim)/', pathNot: [TEST_SERVER, '^src/(testing|cli/test-server)\\.ts$', TEST] },
+      { path: TEST_SERVER },
     ),
     mustNotImport(
       'product-stands-alone',

@@ -30,6 +30,7 @@ const SLOW = [
   'src/**/{before,whole,upkeep}.test.ts',
   'src/runtime/native/daemon.test.ts',
   'src/runtime/peers/diagnosis.test.ts',
+  'src/test-server/example.test.ts',
   'sim/conformance/net.test.ts',
   'test/deploy/{image,log-schemas,status}.test.ts',
 ];

@@ -72,7 +72,7 @@ function nodeOptions(folder: string): BuildOptions {
 
 /** Works in the current folder. */
 export async function bundle(): Promise<void> {
-  const input = { kv: 'src/main.ts', index: 'src/index.ts' };
+  const input = { kv: 'src/main.ts', index: 'src/index.ts', testing: 'src/testing.ts' };
   await build(optionsFor('lib', input, { [NODE]: './node.js' }));
   await build(nodeOptions('lib'));
 }

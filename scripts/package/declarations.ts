@@ -1,11 +1,11 @@
-/** Writes the library's types to lib/: those of src/index.ts, and all that they refer to. */
+/** Writes the library's types to lib/: those of its entry points, and all that they refer to. */
 import { dirname, resolve } from 'node:path';
 import ts from 'typescript';
 
 export function writeDeclarations(): void {
   const { config } = ts.readConfigFile('tsconfig.base.json', ts.sys.readFile);
   const { options } = ts.convertCompilerOptionsFromJson(config.compilerOptions, '.');
-  const files = new Set([resolve('src/index.ts')]);
+  const files = new Set([resolve('src/index.ts'), resolve('src/testing.ts')]);
   const program = ts.createProgram([...files], {
     ...options,
     types: ['node'],

@@ -113,6 +113,13 @@ export class Clock {
     this.wall.valueUs = Math.max(0, this.wall.valueUs + byMs * 1_000);
   }
 
+  /** Moves both clocks ahead, also while they are frozen. */
+  skip(byMs: number): void {
+    this.change('both', (line) => {
+      line.valueUs += byMs * 1_000;
+    });
+  }
+
   /** Restarts the monotonic clock at `monotonicUs`. */
   reboot(monotonicUs: number): void {
     this.monotonic.sinceUs = this.now();

@@ -241,7 +241,8 @@ export class SimulatedProcess {
     if (wasUp) this.options.net.down(this.options.node);
   }
 
-  private accept(event: NodeEvent): void {
+  /** Puts an input into the mailbox. */
+  accept(event: NodeEvent): void {
     if (this.driver === null) return;
     const isDroppable = event.kind === 'gossip' || event.kind === 'peer-frame';
     if (isDroppable && this.mailbox.length >= this.options.knobs.backlogMax) {

@@ -32,6 +32,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['healthcheck', () => import('./healthcheck.ts')],
   ['sim', () => import('./sim.ts')],
   ['test', () => import('./test.ts')],
+  ['test-server', () => import('./test-server.ts')],
   ['completion', () => import('./completion.ts')],
   ['man', () => import('./man.ts')],
 ]);

@@ -7,11 +7,14 @@ import type { Clock } from '../clock.ts';
 import type { DaemonLog } from '../log/log.ts';
 import { Audit } from './audit.ts';
 import { writeLocalSecret } from './local-secret.ts';
-import { Passwords } from './passwords.ts';
+import { type PasswordOptions, Passwords } from './passwords.ts';
 import { isTokenSigned, signToken } from './tokens.ts';
 
 export interface AccessOptions {
-  readonly directory: string;
+  /** Null: the node has no files, and so no local admin. */
+  readonly directory: string | null;
+  /** In place of scrypt. */
+  readonly derive?: PasswordOptions['derive'];
   readonly log: DaemonLog;
   readonly clock: Clock;
   readonly deliver: (event: PasswordEvent) => void;
@@ -28,10 +31,10 @@ export class AccessHost extends Audit implements AccessPort {
   readonly #options: AccessOptions;
 
   constructor(options: AccessOptions) {
-    const { clock, log } = options;
+    const { clock, log, derive } = options;
     super(log, clock);
     this.#options = options;
-    this.passwords = new Passwords({ clock, localSecret: tryLocalSecret(options) });
+    this.passwords = new Passwords({ clock, derive, localSecret: tryLocalSecret(options) });
   }
 
   checkPasswords(job: PasswordJob, address: string): void {
@@ -75,7 +78,7 @@ export class AccessHost extends Audit implements AccessPort {
 /** A node must start on a full disk too. */
 function tryLocalSecret({ directory, log }: AccessOptions): string | null {
   try {
-    return writeLocalSecret(directory);
+    return directory === null ? null : writeLocalSecret(directory);
   } catch (error) {
     const line = { component: 'disk', event: 'node.warning', err: error } as const;
     log.warn(line, 'cannot write the secret for `kv user --local`');

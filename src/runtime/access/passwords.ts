@@ -26,7 +26,7 @@ export interface PasswordOptions {
   /** The password of LOCAL_ADMIN. Null: there is none. */
   readonly localSecret: string | null;
   /** Tests replace scrypt. */
-  readonly derive?: typeof deriveHash;
+  readonly derive?: typeof deriveHash | undefined;
 }
 
 export class Passwords {

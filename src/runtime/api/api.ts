@@ -57,6 +57,8 @@ export interface ApiSources extends StatusSources, UserSources, MemberSources, D
   readonly clock: Clock;
   readonly history: History;
   readonly listeners: HttpListener;
+  /** The members' HTTP ports, if they do not follow from their client ports. */
+  readonly httpPortOf?: (node: number) => number;
   readonly openLocal: OpenLocal;
   /** Undefined: there is no console. */
   readonly grammar: Grammar | undefined;
@@ -110,6 +112,7 @@ export class Api {
       self: node.config.id,
       addresses: () => node.roster.addresses,
       ownPort: listeners.ports.httpPort,
+      peerPortOf: sources.httpPortOf,
       urlPattern,
       tls,
     });

@@ -36,6 +36,8 @@ export interface MemberOptions {
   /** Client addresses by id. It returns another map when they have changed. */
   readonly addresses: () => ReadonlyMap<number, string>;
   readonly ownPort: number;
+  /** The peers' HTTP ports, if they do not follow from their client ports. */
+  readonly peerPortOf?: ((node: number) => number) | undefined;
   /** `--http-url`, or null. */
   readonly urlPattern: string | null;
   readonly tls: NodeTls | null;
@@ -62,14 +64,15 @@ export class Members {
 
   /** Sorted by id, this node included. */
   get all(): readonly Member[] {
-    const { self, addresses, ownPort } = this.#options;
+    const { self, addresses, ownPort, peerPortOf } = this.#options;
     const from = addresses();
     if (this.#known?.from === from) return this.#known.all;
     for (const node of this.#confirmed.keys()) if (!from.has(node)) this.#confirmed.delete(node);
     const all = [...from]
       .map(([node, address]) => {
         const [, host = '', port] = /^(.*):(\d+)$/.exec(address)!;
-        return { node, address, host, port: node === self ? ownPort : httpPortOf(Number(port)) };
+        const peerPort = peerPortOf?.(node) ?? httpPortOf(Number(port));
+        return { node, address, host, port: node === self ? ownPort : peerPort };
       })
       .sort((left, right) => left.node - right.node);
     this.#known = { from, all };

@@ -44,10 +44,12 @@ const ROLES: readonly Role[] = ['follower', 'pre-candidate', 'candidate', 'leade
 const REFUSALS = ['login-failed', 'login-missing', 'forbidden', 'revoked'] as const;
 
 export interface MetricSources extends Omit<StatusSources, 'warnings'> {
-  readonly net: DaemonNet;
+  readonly net: Pick<DaemonNet, 'socketsRefused' | 'gossip' | 'isThreaded'> & {
+    readonly peers: Pick<DaemonNet['peers'], 'links'>;
+  };
   readonly tls: NodeTls | null;
   readonly log: DaemonLog;
-  readonly watch: Watch;
+  readonly watch: Pick<Watch, 'commits'>;
   readonly helpers: () => readonly HelperStatus[];
   readonly turns: () => number;
   /** What serves each port that has a native implementation: `native` or `node`. */

@@ -1,0 +1,158 @@
+/** The test server inside a test's own process (docs/testing.md). */
+import { errorRow, type Failure, failure } from '../base/errors.ts';
+import { realImmediate } from './host-clock.ts';
+import { checkOptions, parseSeeds } from './options.ts';
+import { TestServer } from './server.ts';
+import type { Status } from './types.ts';
+
+export interface TestClusterOptions {
+  /** On 127.0.0.1. Default: a free one. */
+  readonly port?: number;
+  /** From 1 to 7. Default: 3. */
+  readonly nodes?: number;
+  /** Splits the keys among that many groups. Default: 1. */
+  readonly groups?: number;
+  /** Default: 1. */
+  readonly seed?: number | string;
+  /** Default: stopped. A stopped clock follows fake timers. */
+  readonly clock?: 'stopped' | 'running';
+  /** The faults that the seed draws: `all`, `none`, or kinds with commas. Default: none. */
+  readonly faults?: string;
+}
+
+/** Which commands a fault meets. */
+export interface Target {
+  /** A part of the command's text, such as its name or key. Default: any write. */
+  readonly on?: string;
+  /** Default: only the next one. */
+  readonly times?: number;
+}
+
+/** Milliseconds, or a text such as `1h30m`. */
+export type Duration = number | string;
+
+/** Each call resolves when its effect is complete. Without a node, it acts on the leader. */
+export interface TestCluster extends AsyncDisposable {
+  /** `127.0.0.1:PORT`, for all protocols. */
+  readonly address: string;
+  readonly port: number;
+  /** `redis://127.0.0.1:PORT` */
+  readonly redisUrl: string;
+  /** `http://127.0.0.1:PORT` */
+  readonly httpUrl: string;
+  status(): Status;
+  /** The seed, and what clients and cluster have done since the start or reset. */
+  story(): string;
+  advance(by: Duration): Promise<Status>;
+  stop(node?: number): Promise<Status>;
+  /** Without a node: all that are stopped. */
+  start(node?: number): Promise<Status>;
+  restart(node?: number): Promise<Status>;
+  isolate(node?: number): Promise<Status>;
+  closeConnections(): Promise<Status>;
+  fillDisk(): Promise<Status>;
+  loseAnswer(target?: Target): Promise<Status>;
+  loseRequest(target?: Target): Promise<Status>;
+  loseLeader(target?: Target): Promise<Status>;
+  expireLock(target?: Target): Promise<Status>;
+  refuse(target?: Target): Promise<Status>;
+  delay(by: Duration, target?: Target): Promise<Status>;
+  /** Ends all faults, also those that the seed draws. */
+  heal(): Promise<Status>;
+  /** An empty cluster. What is not given is as at the start. */
+  reset(options?: Pick<TestClusterOptions, 'seed' | 'clock' | 'faults'>): Promise<Status>;
+  /** Any control, by its words. */
+  control(...words: (string | number)[]): Promise<Status>;
+  /** Stops the cluster and frees its ports. */
+  close(): Promise<void>;
+}
+
+/** Rejects with an error whose `code` is in docs/errors.md. */
+export async function testCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+  const checked = checkOptions(options);
+  if (typeof checked === 'string') throw errorOf(failure('BAD_SETTING', checked));
+  const server = await TestServer.open(checked);
+  if (!(server instanceof TestServer)) throw errorOf(server);
+  const { cluster, port } = server;
+  const address = cluster.addresses.shared;
+  const ask = (words: readonly unknown[]): string => {
+    const result = cluster.control(words.filter((word) => word !== undefined).map(String));
+    if (typeof result !== 'string') throw errorOf(result);
+    return result;
+  };
+  const control = async (...words: unknown[]): Promise<Status> => {
+    await pollSockets();
+    ask(words);
+    await pollSockets();
+    return cluster.status();
+  };
+  const pairs = (values: object = {}): unknown[] =>
+    Object.entries(values).flatMap((pair) => (pair[1] === undefined ? [] : pair));
+  const close = (): Promise<void> => server.close();
+  return {
+    address,
+    port,
+    redisUrl: `redis://${address}`,
+    httpUrl: `http://${address}`,
+    status: () => JSON.parse(ask(['status'])),
+    story: () => `${cluster.run.story}`,
+    advance: (by) => control('advance', by),
+    stop: (node) => control('stop', node),
+    start: (node) => control('start', node),
+    restart: (node) => control('restart', node),
+    isolate: (node) => control('isolate', node),
+    closeConnections: () => control('close'),
+    fillDisk: () => control('fill-disk'),
+    loseAnswer: (target) => control('lose-answer', ...pairs(target)),
+    loseRequest: (target) => control('lose-request', ...pairs(target)),
+    loseLeader: (target) => control('lose-leader', ...pairs(target)),
+    expireLock: (target) => control('expire-lock', ...pairs(target)),
+    refuse: (target) => control('refuse', ...pairs(target)),
+    delay: (by, target) => control('delay', by, ...pairs(target)),
+    heal: () => control('heal'),
+    reset: (values) => control('reset', ...pairs(values)),
+    control,
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+export interface RepeatOptions extends TestClusterOptions {
+  /** Runs the test with each seed from 1 to this, or those in APEX_SEEDS. `faults` is then `all` by default. */
+  readonly seeds?: number;
+}
+
+/** Runs a test on an empty cluster, once or for many seeds. Its first error gets the story. */
+export async function withCluster(
+  options: RepeatOptions,
+  test: (cluster: TestCluster) => Promise<unknown>,
+): Promise<void> {
+  const { seeds: count, ...rest } = options;
+  const { APEX_SEEDS } = process.env;
+  const seeds = parseSeeds(count === undefined ? `${rest.seed ?? 1}` : APEX_SEEDS || `1..${count}`);
+  if (seeds === null) throw errorOf(failure('BAD_SETTING', 'seeds are such as 7 or 1..50'));
+  const faults = options.faults ?? (count === undefined ? 'none' : 'all');
+  await using cluster = await testCluster({ ...rest, faults });
+  for (const seed of seeds) {
+    await cluster.reset({ seed });
+    try {
+      await test(cluster);
+    } catch (cause) {
+      const message = cause instanceof Error ? cause.message : String(cause);
+      const replay = count === undefined ? '' : `Repeat it with APEX_SEEDS=${seed}.`;
+      throw new Error(`${message}\n\n${cluster.story()}${replay}`, { cause });
+    }
+  }
+}
+
+/**
+ * Lets both ends of this process's connections read what the other has written. So a control comes
+ * after the requests that were sent before it, and a client knows afterwards that it was closed.
+ */
+const pollSockets = (): Promise<void> =>
+  new Promise((resolve) => realImmediate(() => realImmediate(() => resolve())));
+
+function errorOf({ code, detail }: Failure): Error {
+  const remedy = code === 'PORT_TAKEN' ? `. ${errorRow(code).remedy}` : '';
+  return Object.assign(new Error(`${code}: ${detail}${remedy}`), { code });
+}

@@ -1,0 +1,13 @@
+/** Client connections from inside the process. They meet faults like any other. */
+import { type Duplex, duplexPair } from 'node:stream';
+import type { Cluster } from './cluster.ts';
+import type { LinkOptions } from './link.ts';
+
+/** Returns the client's end. */
+export function openLocal(cluster: Cluster, options: Omit<LinkOptions, 'stream'>): Duplex {
+  const [near, far] = duplexPair();
+  near.on('close', () => far.destroy()).on('end', () => near.destroy());
+  far.on('close', () => near.destroy());
+  cluster.attach({ ...options, stream: far });
+  return near;
+}

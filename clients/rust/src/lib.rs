@@ -33,6 +33,8 @@ mod route;
 #[cfg(feature = "script")]
 mod script;
 mod subscription;
+#[cfg(feature = "testing")]
+pub mod testing;
 #[cfg(feature = "tls")]
 mod tls;
 mod watch;

@@ -16,7 +16,8 @@ import { ctestTally, mutantsTally, simulatorTally, vitestTally } from './tallies
 const SEEDS = { test: '1..4', ci: '1..12', full: '1..300' } as const;
 
 const CLIENT_CHECKS =
-  'tests install snippets corpus counters locks kv-lock secure pubsub restore rollout';
+  'tests install snippets corpus counters locks kv-lock secure pubsub restore rollout ' +
+  'test-corpus test-examples test-bugs';
 
 /** A command line, and the arguments that its short and its full form add. */
 type Forms = readonly [name: string, line: string, short?: string, full?: string];
@@ -68,7 +69,12 @@ const RDB_FUZZ: Forms = ['fuzzing RDB', 'env RDB_FUZZ_ROUNDS=300000 vitest run r
 
 /** These use the programs that the stage `clients (build)` has compiled. */
 const CLIENT_TESTS: readonly Forms[] = [
-  ['clients', `node test/system/clients/main.ts ${CLIENT_CHECKS}`, '--seconds 6', '--seconds 60'],
+  [
+    'clients',
+    `node test/system/clients/main.ts ${CLIENT_CHECKS}`,
+    '--seconds 6',
+    '--seconds 60 --long',
+  ],
   ['members', 'node test/system/members/main.ts', '--short'],
 ];
 

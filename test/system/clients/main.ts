@@ -15,6 +15,7 @@ import { restore } from './restore.ts';
 import { rollout } from './rollout.ts';
 import { Run, secondsSince } from './run.ts';
 import { secure } from './secure.ts';
+import { testServerBugs, testServerCorpus, testServerExamples } from './test-server.ts';
 
 const STAGES = {
   build,
@@ -29,6 +30,9 @@ const STAGES = {
   locks,
   'kv-lock': lockCommand,
   rollout,
+  'test-corpus': testServerCorpus,
+  'test-examples': testServerExamples,
+  'test-bugs': testServerBugs,
   released,
   bench,
 };
@@ -47,9 +51,9 @@ const USUAL: readonly StageName[] = [
  * the shared cluster. Stages of no track follow, one at a time.
  */
 const TRACKS: readonly (readonly StageName[])[] = [
-  ['build', 'tests', 'install', 'snippets'],
+  ['build', 'tests', 'install', 'snippets', 'test-examples', 'test-bugs'],
   ['corpus', 'counters', 'locks', 'kv-lock'],
-  ['secure', 'pubsub', 'restore', 'rollout'],
+  ['secure', 'pubsub', 'restore', 'rollout', 'test-corpus'],
 ];
 const NAMES = LANGUAGES.map(({ name }) => name);
 
@@ -58,6 +62,7 @@ interface Flags {
   readonly script: string;
   readonly seconds?: number;
   readonly writeDocs?: true;
+  readonly long?: true;
 }
 
 function positive(text: string): number {
@@ -77,8 +82,8 @@ function hasToolchain(run: Run, { name, programs, toolchain }: Language): boolea
 
 async function main(stages: readonly StageName[], flags: Flags): Promise<void> {
   const languages: Language[] = [];
-  const { script, seconds = null, writeDocs = false } = flags;
-  const run = new Run({ languages, script, seconds, writesDocs: writeDocs });
+  const { script, seconds = null, writeDocs = false, long = false } = flags;
+  const run = new Run({ languages, script, seconds, writesDocs: writeDocs, isLong: long });
   languages.push(
     ...LANGUAGES.filter((one) => flags.only.includes(one.name) && hasToolchain(run, one)),
   );
@@ -113,5 +118,9 @@ await program
     positive,
   )
   .option('--write-docs', 'corpus, bench: rewrite their tables in docs/clients.md')
+  .option(
+    '--long',
+    'test-corpus: every client; test-examples: 200 runs of each; test-bugs: 500 seeds',
+  )
   .action(main)
   .parseAsync();

@@ -17,6 +17,8 @@ export interface RunOptions {
   readonly seconds: number | null;
   /** Rewrite the tables of the manual. */
   readonly writesDocs: boolean;
+  /** The test server's checks have all their repetitions. */
+  readonly isLong: boolean;
 }
 
 export class Run {

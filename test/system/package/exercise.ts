@@ -1,5 +1,6 @@
 /** Uses an installed `kv` as a person would. Throws at the first thing that does not work. */
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -56,6 +57,26 @@ export async function exerciseCluster(installation: Installation): Promise<void>
   assert.match(logs[0]!, /ignored SIGUSR1/);
   const expected = installation.isPacked ? /"net":"native".*"disk":"native"/ : /no-native-helper/;
   for (const log of logs.slice(0, -1)) assert.match(log, expected);
+}
+
+/** Its HTTP routes are loaded on demand, so they are tried too. */
+export async function exerciseTestServer(installation: Installation): Promise<void> {
+  const [program, ...first] = installation.command;
+  const args = [...first, 'test-server', '--port=0', '--clock=stopped', '--until-eof'];
+  const server = spawn(program, args, { ...installation, stdio: ['pipe', 'pipe', 'inherit'] });
+  const exit = once(server, 'exit');
+  try {
+    const [line] = await Promise.race([once(server.stdout, 'data'), exit]);
+    const address = /^listening on (\S+)/.exec(line)![1]!;
+    const script = "redis.call('SET', KEYS[1], 1, 'EX', 60) return 'set'";
+    assert.match(await kv(installation, '--client', address, 'EVAL', script, '1', 'key'), /set/);
+    assert.equal((await fetch(`http://${address}/api/v1/kv/key`)).status, 200);
+    await fetch(`http://${address}/test/advance/1m`, { method: 'POST' });
+    assert.equal((await fetch(`http://${address}/api/v1/kv/key`)).status, 404);
+  } finally {
+    server.stdin.end();
+  }
+  assert.deepEqual(await exit, [0, null]);
 }
 
 /** Every replica runs a script, so each node must find Lua's module. */

@@ -23,6 +23,7 @@ import {
   exerciseS3,
   exerciseSelfTest,
   exerciseSimulator,
+  exerciseTestServer,
   type Installation,
   simulateInClone,
 } from './exercise.ts';
@@ -74,6 +75,7 @@ async function checkInstalls(packing: Promise<string>, isPacked: boolean): Promi
   for (const { node, ...installation } of installs) {
     checks.push(exerciseSelfTest(installation, isShort ? 1 : undefined));
     checks.push(exerciseSimulator(installation, reference));
+    checks.push(exerciseTestServer(installation));
     if (isPacked) checks.push(exerciseLibrary(node, installation.cwd, node === oldest));
   }
   await step('the self-test, the simulator and the library', Promise.all(checks));
@@ -106,9 +108,10 @@ function environmentWith(node: string): NodeJS.ProcessEnv {
   return { ...process.env, PATH: folder };
 }
 
-/** Runs the examples of the library's page. Their types do not depend on the Node. */
+/** Runs the examples of the library's pages. Their types do not depend on the Node. */
 async function exerciseLibrary(node: string, cwd: string, checksTypes: boolean): Promise<void> {
-  const examples = fs.readFileSync('docs/library.md', 'utf8').matchAll(/^```ts\n(.*?)^```/gms);
+  const pages = ['library', 'testing'].map((name) => fs.readFileSync(`docs/${name}.md`, 'utf8'));
+  const examples = pages.join('').matchAll(/^```ts\n(.*?)^```/gms);
   const files = [...examples].map(([, source], at) => {
     fs.writeFileSync(join(cwd, `example-${at}.mts`), source!);
     return `example-${at}.mts`;
@@ -143,6 +146,7 @@ if (mode === 'tarball') {
   const installation: Installation = { command, cwd: work.path, env: { PATH }, isPacked: true };
   await exerciseCluster(installation);
   await exerciseS3(installation);
+  await exerciseTestServer(installation);
   if (mode === 'run') {
     await exerciseSelfTest(installation);
     await exerciseSimulator(installation, await simulateInClone());

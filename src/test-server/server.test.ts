@@ -297,7 +297,7 @@ describe('a seed', () => {
   }
 
   test('gives the same faults and answers each time, and another seed others', async () => {
-    const [first, other, again] = [await storyOf(3), await storyOf(4), await storyOf(3)];
+    const [first, other, again] = [await storyOf(4), await storyOf(2), await storyOf(4)];
     expect(again).toBe(first);
     expect(first).toContain('closes');
     expect(other.replace(/.*/, '')).not.toBe(first.replace(/.*/, ''));

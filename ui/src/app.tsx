@@ -3,6 +3,7 @@ import type { ComponentType } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { NodeAddress } from '../../src/runtime/api/types.ts';
 import { ActivityPage } from './activity/page.tsx';
+import { AuditPage } from './audit/page.tsx';
 import { ConsolePage } from './console/page.tsx';
 import { EtcdPage } from './etcd/page.tsx';
 import { clock } from './format.ts';
@@ -75,6 +76,7 @@ const PAGES: readonly Page[] = [
     Body: UsersPage,
   },
   { name: 'logs', title: 'Logs', about: 'The last lines of every node', Body: LogsPage },
+  { name: 'audit', title: 'Audit', about: 'Who changed the cluster, and when', Body: AuditPage },
   {
     name: 'simulator',
     title: 'Simulator',

@@ -1,6 +1,7 @@
 /** `npm run test:ui`: every page in Chromium, against one real cluster. */
 import { after, suite } from 'node:test';
 import { activityTests } from './activity.ts';
+import { auditTests } from './audit.ts';
 import { Site } from './browser.ts';
 import { changeTests } from './changes.ts';
 import { clusterTests, failureTests } from './cluster.ts';
@@ -40,6 +41,7 @@ suite('etcd', () => etcdTests(site));
 suite('activity and backups', () => activityTests(site));
 suite('memory', () => memoryTests(site));
 suite('finding keys', () => findingTests(site));
+suite('audit', () => auditTests(site));
 suite('collections', () => collectionTests(site));
 suite('live changes', () => changeTests(site));
 suite('behind nginx', () => proxyTests(site));

@@ -130,6 +130,9 @@ export function loginTests(site: Site): void {
       await see(page, 'Last snapshot');
       await open(page, 'Logs');
       await see(page, 'Logs need the right admin');
+      await open(page, 'Audit');
+      await see(page, 'The audit trail needs the right admin');
+      await checkView(page, 'audit-restricted');
       await open(page, 'Console');
       assert.equal(await enter(page, 'GET app:greeting'), 'hello');
       assert.match(await enter(page, 'GET payroll'), /^FORBIDDEN/);

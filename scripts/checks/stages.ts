@@ -65,6 +65,9 @@ const READ_MODES: readonly Forms[] = ['on', 'off'].flatMap((thread) =>
   ),
 );
 
+/** Only in the full list. The simulator has the short form. */
+const AUDIT_KILLS: Forms = ['audit trail', 'node test/system/audit/main.ts --rounds 5'];
+
 const RDB_FUZZ: Forms = ['fuzzing RDB', 'env RDB_FUZZ_ROUNDS=300000 vitest run restored-keys'];
 
 /** These use the programs that the stage `clients (build)` has compiled. */
@@ -154,7 +157,7 @@ function ciStages(list: 'ci' | 'full'): readonly Stage[] {
     ...native(isFull),
     { ...inForm(MUTANTS), turn: 'background', report: { file: null, tally: mutantsTally } },
     ...SYSTEM_TESTS.map(inForm),
-    ...(isFull ? [...READ_MODES, TRANSPORT_FUZZ, RDB_FUZZ].map(inForm) : []),
+    ...(isFull ? [...READ_MODES, TRANSPORT_FUZZ, RDB_FUZZ, AUDIT_KILLS].map(inForm) : []),
     exclusive('dashboard', ['env', uiForm, 'node', '--test', 'ui/test/dashboard.test.ts']),
     ...CLIENT_TESTS.map((forms) => ({ ...inForm(forms), after: buildClients.name })),
   ];

@@ -89,6 +89,7 @@ const DOORS: readonly (readonly [door: string, change: string, act: () => Promis
   ['a script', 'FLUSHDB', () => resp(['EVAL', SCRIPT, '0'])],
   ['a script in MULTI', 'FLUSHDB', () => resp(['MULTI'], ['EVAL', SCRIPT, '0'], ['EXEC'])],
   ['CONFIG SET', 'NOTIFICATIONS SET gK', () => resp(['CONFIG', 'SET', 'notify-keyspace-events', 'Kg'])],
+  ['CONFIG SET for eviction', 'EVICTION SET maxmemory 1048576', () => resp(['CONFIG', 'SET', 'maxmemory', '1mb'])],
   ["a library's call", 'FUNCTION LOAD lib', () => client.call(['function', 'load', LIBRARY])],
   ["a library's function", 'FLUSHALL', () => client.call(['FCALL', 'wipe', 0])],
   ["a library's transaction", 'FLUSHDB', () => client.transaction([], [{ op: 'flush' }])],

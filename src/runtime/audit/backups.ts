@@ -24,14 +24,17 @@ interface Round {
 }
 
 export class BackupNotes {
-  readonly #trail: TrailWriter;
+  readonly #trail: Pick<TrailWriter, 'note'>;
   readonly #clock: Clock;
   readonly #log: DaemonLog;
   /** By what is read, user and host. The oldest is first. */
   readonly #rounds = new Map<string, Round>();
   #impatientUntil = 0;
 
-  constructor(trail: TrailWriter, host: { readonly clock: Clock; readonly log: DaemonLog }) {
+  constructor(
+    trail: Pick<TrailWriter, 'note'>,
+    host: { readonly clock: Clock; readonly log: DaemonLog },
+  ) {
     this.#trail = trail;
     this.#clock = host.clock;
     this.#log = host.log;

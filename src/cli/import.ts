@@ -8,9 +8,11 @@ import type { FileHandle } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { attempt } from '../base/attempt.ts';
 import { EXIT } from '../base/exit.ts';
-import type { Address } from '../client/address.ts';
+import { COMMANDS_FOLLOW } from '../core/rdb/file.ts';
 import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
+import { startsWithCommand } from '../transfer/aof/aof-file.ts';
+import { manifestAt } from '../transfer/aof/manifest.ts';
 import { notesOn, runTransfer, TransferFailure, unsureText, usage } from '../transfer/failure.ts';
 import {
   FileImport,
@@ -18,7 +20,7 @@ import {
   type RecordSource,
   textRecords,
 } from '../transfer/files/from-file.ts';
-import { openInput } from '../transfer/files/input-file.ts';
+import { openInput, refusing } from '../transfer/files/input-file.ts';
 import { FileFault } from '../transfer/files/records.ts';
 import { TextFile } from '../transfer/files/text-file.ts';
 import { RdbRecords } from '../transfer/rdb/from-rdb.ts';
@@ -27,6 +29,7 @@ import { RedisImport } from '../transfer/redis/from-redis.ts';
 import { Source } from '../transfer/redis/source.ts';
 import { Target } from '../transfer/redis/target.ts';
 import { parseRedisUrl, URL_FORM } from '../transfer/redis/url.ts';
+import { type FileFlags, type FileJob, fromAof, fromManifest } from './import/aof.ts';
 import { addLiveFlags, type LiveFlags, runStep, stepOf } from './import/live.ts';
 import { addTlsFlags, NEED_TLS, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
 import {
@@ -40,28 +43,22 @@ import { addresses, databaseNumber, timeoutOption, valueParser } from './options
 
 const TIMEOUT_MS = 30_000;
 
-interface ImportFlags extends TlsFlags, LiveFlags, Omit<AccessFlags, 'tls'> {
+interface ImportFlags extends TlsFlags, LiveFlags, FileFlags, Omit<AccessFlags, 'tls'> {
   readonly toTls?: true;
-  readonly to: readonly Address[];
-  readonly nodes?: readonly Address[];
-  readonly db?: number;
-  readonly match: string;
-  readonly encoding?: string;
-  readonly dryRun?: true;
-  readonly timeout: number;
 }
 
 export function register(program: Command): void {
   const command = program
     .command('import')
-    .description('copy the keys of a running Redis, or of a file in JSON lines, CSV or RDB')
-    .argument('<source>', `a file, - for standard input, or ${URL_FORM}`)
+    .description('copy the keys of a running Redis, or of a file in JSON lines, CSV, RDB or AOF')
+    .argument('<source>', `a file, Redis' append-only folder, - for standard input, or ${URL_FORM}`)
     .addOption(nodesOption('--to <addresses>'))
     .option('--nodes <addresses>', 'the same as --to', addresses)
     .option('--db <number>', "the target of a file, or of the URL's database or 0", databaseNumber)
     .option('--match <pattern>', 'copy only the keys that match this Redis pattern', '*')
     .option('--encoding <name>', "a file's, such as windows-1252 (default: UTF-8 or 16)", encoding)
     .option('--dry-run', 'only check the file')
+    .option('--skip-cut-tail', 'leave out an incomplete command at the end of an append-only file')
     .addOption(timeoutOption(TIMEOUT_MS))
     .addHelpText('after', "\nREDISCLI_AUTH may hold Redis' password.");
   // With a URL, --tls is redis-cli's flag, for the source.
@@ -82,6 +79,7 @@ async function fromRedis(text: string, flags: ImportFlags, progress: Progress): 
   // The message leaves out the text, which may hold a password.
   if (url === null) throw usage(`the source must be ${URL_FORM}.`);
   if (flags.dryRun || flags.encoding) throw usage('--dry-run and --encoding are only for a file.');
+  if (flags.skipCutTail) throw usage('--skip-cut-tail is only for an append-only file.');
   const access = await accessOf({ ...flags, tls: flags.toTls });
   const tls = tlsOptionsOf(flags, url.usesTls);
   const { REDISCLI_AUTH = '' } = process.env;
@@ -118,21 +116,41 @@ async function fromFile(path: string, flags: ImportFlags, progress: Progress): P
   if (stray !== undefined)
     throw usage(`--${stray} is only for Redis. See --tls-ca for the cluster.`);
   const access = await accessOf({ ...flags, tls: flags.toTls ?? flags.tls });
-  let unit = 'byte';
-  const refusing = (error: unknown): never => {
-    throw failureOf(path, unit, error);
-  };
-  const handle = await openInput(path).catch(refusing);
+  const job = { flags, access, progress };
+  const manifest = await manifestAt(path).catch(refusing(path, 'byte'));
+  if (manifest !== null) return await fromManifest(manifest, job);
+  const handle = await openInput(path).catch(refusing(path, 'byte'));
+  try {
+    const isAof =
+      /\.aof(\.gz)?$/i.test(path) ||
+      (await startsWithCommand(handle).catch(refusing(path, 'byte')));
+    return (
+      (isAof ? null : await fromRecords(path, handle, job)) ??
+      (await fromAof([{ path, handle }], job))
+    );
+  } finally {
+    await handle.close();
+  }
+}
+
+/** Null: its end has shown that it is an append-only file. */
+async function fromRecords(path: string, handle: FileHandle, job: FileJob): Promise<number | null> {
+  const { flags, access, progress } = job;
   let target: Target | null = null;
   let copy: FileImport | null = null;
   try {
-    const source = await recordsIn(handle, path, flags, progress).catch(refusing);
+    const source = await recordsIn(handle, path, flags, progress).catch(refusing(path, 'byte'));
     const isDryRun = flags.dryRun === true;
-    unit = source.unit;
     copy = new FileImport(source, { db: flags.db ?? null, pattern: flags.match, isDryRun });
     if (!isDryRun) target = await Target.open(flags.nodes ?? flags.to, flags.timeout, access);
     const level = (await target?.connection.level()) ?? FEATURE_LEVEL_MAX;
-    await copy.check(notesOn(progress), level).catch(refusing);
+    try {
+      await copy.check(notesOn(progress), level);
+    } catch (error) {
+      if (error instanceof FileFault && error.message === COMMANDS_FOLLOW) return null;
+      refusing(path, source.unit)(error);
+    }
+    if (flags.skipCutTail) throw usage('--skip-cut-tail is only for an append-only file.');
     if (target !== null) await copy.write(target.writer);
     const rdb = source instanceof RdbRecords ? source : null;
     const loaded = target === null ? 0 : ((await rdb?.loadLibraries(target.connection)) ?? 0);
@@ -146,7 +164,6 @@ async function fromFile(path: string, flags: ImportFlags, progress: Progress): P
     if (!(error instanceof FileFault)) throw error;
     throw new TransferFailure(EXIT.ERROR, `${path} has changed since it was checked.`);
   } finally {
-    await handle.close();
     await target?.close();
   }
 }
@@ -154,7 +171,7 @@ async function fromFile(path: string, flags: ImportFlags, progress: Progress): P
 async function recordsIn(
   handle: FileHandle,
   path: string,
-  flags: ImportFlags,
+  flags: FileFlags,
   progress: Progress,
 ): Promise<RecordSource> {
   const rdb = await RdbFile.of(handle);
@@ -163,20 +180,4 @@ async function recordsIn(
   if (/\.rdb$/i.test(path)) throw new FileFault('it does not start as an RDB file does', 0);
   const file = await TextFile.of(handle, flags.encoding ?? 'utf-8');
   return textRecords(file, formatOfName(path), progress);
-}
-
-/** For an error before the first write. */
-function failureOf(path: string, unit: string, error: unknown): unknown {
-  const name = path === '-' ? 'standard input' : path;
-  if (error instanceof FileFault) {
-    const place = error.line === null ? name : `${name}, ${unit} ${error.line}`;
-    return new TransferFailure(EXIT.ERROR, `${place}: ${error.message}. Nothing was imported.`);
-  }
-  const { code, syscall, message } = error as NodeJS.ErrnoException;
-  // A URL without its scheme may hold a password.
-  if (code === 'ENOENT' && /@|:\d+(\/\d*)?$/.test(path)) {
-    return usage(`the source must be a file, or ${URL_FORM}.`);
-  }
-  if (syscall === undefined) return error;
-  return new TransferFailure(EXIT.ERROR, `cannot read ${name}: ${message.split(',')[0]}.`);
 }

@@ -46,8 +46,14 @@ export function versionIn(start: Uint8Array): number | null {
 
 const expiryOf = (ms: bigint): number => Math.max(0, Math.min(Number(ms), Number.MAX_SAFE_INTEGER));
 
-/** Nothing has been read of `input`. The events before any damage may be wrong too. */
-export function* readFile(input: RdbInput, sink: FileSink): Job {
+/** The damage of a file that is an append-only file. */
+export const COMMANDS_FOLLOW = 'commands follow its end, as in an append-only file';
+
+/**
+ * Nothing has been read of `input`. The events before any damage may be wrong too.
+ * The preamble of an append-only file ends with its checksum, whatever follows.
+ */
+export function* readFile(input: RdbInput, sink: FileSink, isPreamble = false): Job {
   input.beginChecksum();
   const version = versionIn(yield* input.bytes(HEADER_BYTES));
   expect(version !== null, 'it is no RDB file');
@@ -78,7 +84,7 @@ export function* readFile(input: RdbInput, sink: FileSink): Job {
     // With `rdbchecksum no`, Redis writes zeros.
     expect(crc.isAt(stored, 0) || stored.every((byte) => byte === 0), 'its checksum is wrong');
   }
-  yield* readEnd(input);
+  if (!isPreamble) yield* readEnd(input);
 }
 
 /** A file that was sent to a replica may end with the 40 hexadecimal digits that marked its end. */
@@ -88,7 +94,7 @@ function* readEnd(input: RdbInput): Job {
     rest += String.fromCharCode(yield* input.byte());
   }
   const isMark = rest.length === MARK_BYTES && /^[\da-f]+$/.test(rest);
-  expect(rest === '' || isMark, 'bytes follow its end, as in an append-only file');
+  expect(rest === '' || isMark, /^[*#]/.test(rest) ? COMMANDS_FOLLOW : 'bytes follow its end');
 }
 
 function* readOther(input: RdbInput, opcode: number, version: number, sink: FileSink): Job {

@@ -2,28 +2,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { LoneNode } from '../../backup/testing/backup-stage.ts';
-import * as exporting from '../../cli/export.ts';
-import * as importing from '../../cli/import.ts';
-import { newProgram, runProgram } from '../../cli/program.ts';
 import { dump, EVERY_TYPE } from '../../cli/testing/every-type.ts';
-import { HOST } from '../../runtime/testing/ports.ts';
-
-async function kv(node: LoneNode, line: string) {
-  const [command, name, ...flags] = line.split(' ');
-  const { port, httpPort } = node.members[0]!.listeners.ports;
-  const where = command === 'export' ? `--http=${HOST}:${httpPort}` : `--to=${HOST}:${port}`;
-  const spies = [process.stdout, process.stderr].map((it) =>
-    vi.spyOn(it, 'write').mockReturnValue(true),
-  );
-  const args = [command!, join(node.directory, name!), where, ...flags];
-  const exit = (await runProgram(newProgram([exporting, importing]), args)) ?? process.exitCode;
-  const [listed, said] = spies.map((spy) => spy.mock.calls.map(([chunk]) => chunk).join(''));
-  for (const spy of spies) spy.mockRestore();
-  process.exitCode = undefined;
-  return { exit, listed, said: said!.replaceAll(`${node.directory}/`, '') };
-}
+import { kv } from '../../cli/testing/file-commands.ts';
 
 const LIBRARY = "#!lua name=numbers\nredis.register_function('one', function() return 1 end)";
 
@@ -96,10 +78,7 @@ test('a faulty file is named with its place, and nothing is written', async () =
     [good.subarray(0, -9), 'byte 20: it ends too early'],
     [Buffer.from(good).fill('V', 15, 16), 'byte 29: its checksum is wrong'],
     [gzipSync(good).subarray(0, -4), 'byte 29: gzip reports: unexpected end of file'],
-    [
-      Buffer.concat([good, Buffer.from('*1\r\n')]),
-      'byte 33: bytes follow its end, as in an append-only file',
-    ],
+    [Buffer.concat([good, Buffer.from('more')]), 'byte 33: bytes follow its end'],
     [fileOf('REDIS0015'), 'byte 9: it has version 15, which is newer than those known here'],
     [
       fileOf('REDIS0011', '00 016b 0176', '40 016b'),

@@ -1,5 +1,5 @@
 /**
- * Imports the files that Redis 7.2 and Valkey 9.1 save, and has both load an export.
+ * Imports the RDB and append-only files that Redis 7.2 and Valkey 9.1 write, and has both load an export.
  *
  * RDB_SAMPLES may name a folder of further files. Each is compared with a real server that loads it.
  * OTHER_REDIS may name one more program, such as a Redis 8, for the files that the first two refuse.
@@ -53,9 +53,10 @@ async function withServer<Result>(
   program: string,
   folder: string,
   use: (server: RespConnection) => Promise<Result>,
+  ...more: string[]
 ): Promise<Result> {
   let result: Result;
-  const flags = ['--dir', folder, '--sanitize-dump-payload', 'yes'];
+  const flags = ['--dir', folder, '--sanitize-dump-payload', 'yes', ...more];
   await withRedis(
     flags,
     async (address) => {
@@ -118,6 +119,33 @@ class Trial {
     }
   }
 
+  /** Redis writes its base as commands, and Valkey as RDB. Each then changes the keys, and adds more. */
+  async importAppendOnly(seed: number, count: number): Promise<void> {
+    for (const [at, program] of this.#programs.entries()) {
+      const folder = dirname(this.#newPath());
+      const draw = new RandomCommands(seed, FEATURE_LEVEL_MAX);
+      const flags = ['--appendonly', 'yes', '--aof-use-rdb-preamble', at === 0 ? 'no' : 'yes'];
+      const write = async (server: RespConnection): Promise<void> => {
+        await fill(server, draw, count);
+        await server.call('BGREWRITEAOF');
+        await until('it has rewritten', PATIENCE_MS, async () =>
+          /aof_rewrite_in_progress:0/.test(textOf(await server.call('INFO', 'persistence'))!),
+        );
+        await fill(server, draw, count, 'later');
+        const moves = [['MULTI'], ['RENAME', 'later0', 'moved'], ['DEL', 'later1'], ['EXEC']];
+        await server.pipeline([['SELECT', '0'], ['MSET', 'later0', '0', 'later1', '1'], ...moves]);
+      };
+      await withServer(program, folder, write, ...flags, '--aof-timestamp-enabled', 'yes');
+      const { status, stdout, stderr } = await this.#import(folder);
+      assert.equal(status, EXIT.OK, stdout + stderr);
+      demandEqual(
+        await everything(this.ours),
+        await withServer(program, folder, everything, ...flags),
+      );
+      assert.equal(textOf(await this.ours.call('FCALL', 'hello', '0')), '1');
+    }
+  }
+
   /** Returns what it has found. */
   async sample(file: string): Promise<string> {
     const { status, stdout, stderr } = await this.#import(file);
@@ -151,15 +179,16 @@ class Trial {
   }
 }
 
-async function fill(server: RespConnection, draw: RandomCommands, count: number): Promise<void> {
+async function fill(server: RespConnection, draw: RandomCommands, count: number, prefix = 'k') {
   const hasFieldTimes = (await server.call('HPEXPIRETIME', 'k', 'FIELDS', '1', 'f')).kind !== '-';
   const values = new RandomValues(draw, !hasFieldTimes);
   for (let n = 0; n < count; n++) {
-    const expiry = n % 5 === 0 ? [['PEXPIREAT', `k${n}`, `${ABSOLUTE_MS_MIN + n}`]] : [];
-    const commands = values.commands(`k${n}`, VALUE_TYPES[n % VALUE_TYPES.length]!);
+    const key = `${prefix}${n}`;
+    const expiry = n % 5 === 0 ? [['PEXPIREAT', key, `${ABSOLUTE_MS_MIN + n}`]] : [];
+    const commands = values.commands(key, VALUE_TYPES[n % VALUE_TYPES.length]!);
     await server.pipeline([['SELECT', draw.pick(draw.databases)], ...commands, ...expiry]);
   }
-  await server.pipeline([['FUNCTION', 'LOAD', LIBRARY], ['SAVE']]);
+  await server.pipeline([['FUNCTION', 'LOAD', 'REPLACE', LIBRARY], ['SAVE']]);
 }
 
 export async function rdbFiles(cluster: Cluster, folder: string, seed: number, count: number) {
@@ -168,6 +197,7 @@ export async function rdbFiles(cluster: Cluster, folder: string, seed: number, c
   const trial = new Trial(cluster, folder);
   try {
     await trial.importAndExport(seed, count);
+    await trial.importAppendOnly(seed, Math.ceil(count / 4));
     for (const name of names) {
       console.log(`      ${name}: ${await trial.sample(join(RDB_SAMPLES!, name))}`);
     }

@@ -1,0 +1,105 @@
+/** One append-only file: perhaps a snapshot in RDB's format, and then commands. */
+import type { FileHandle } from 'node:fs/promises';
+import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
+import { Content } from '../files/content.ts';
+import { FileFault } from '../files/records.ts';
+import { CommandStream } from '../follow/command-stream.ts';
+import type { CommandSink } from '../follow/sink.ts';
+import { loadSnapshot } from '../follow/snapshot.ts';
+import { StreamFault, type Unit } from '../follow/units.ts';
+import { RdbRecords } from '../rdb/from-rdb.ts';
+import { RdbFile } from '../rdb/rdb-file.ts';
+
+const START_BYTES = 64;
+
+/** Whether it starts with a command, perhaps after a timestamp. */
+export async function startsWithCommand(handle: FileHandle): Promise<boolean> {
+  const start = await (await Content.of(handle)).start(START_BYTES);
+  return /^(#TS:\d+\r\n)?\*\d+\r\n\$\d+\r\n/.test(start.toString('latin1'));
+}
+
+/** Its methods throw FileFault. */
+export class AofFile {
+  readonly path: string;
+  /** What the check has found. */
+  keys = 0;
+  commands = 0;
+  /** Offsets in its content: of the first command, after the last whole one, and of its end. */
+  #start = 0;
+  end = 0;
+  length = 0;
+  readonly #content: Content;
+  readonly #snapshot: RdbFile | null;
+  readonly #progress: Progress;
+
+  private constructor(
+    path: string,
+    content: Content,
+    snapshot: RdbFile | null,
+    progress: Progress,
+  ) {
+    this.path = path;
+    this.#content = content;
+    this.#snapshot = snapshot;
+    this.#progress = progress;
+  }
+
+  /** The caller closes `handle`. */
+  static async of(path: string, handle: FileHandle, progress: Progress): Promise<AofFile> {
+    const snapshot = await RdbFile.of(handle, { isPreamble: true });
+    return new AofFile(path, await Content.of(handle), snapshot, progress);
+  }
+
+  async check(): Promise<void> {
+    if (this.#snapshot !== null) await this.#checkSnapshot(this.#snapshot);
+    const count = (units: Iterable<Unit>): [] => {
+      for (const { changes } of units) this.commands += changes.length;
+      return [];
+    };
+    const stream = new CommandStream(null, markAt(this.#start), count);
+    this.length = await this.#feed(stream, 'checking', Number.POSITIVE_INFINITY).catch(placed(0));
+    this.end = stream.mark.offset;
+  }
+
+  /** It writes just what was checked, although a server may append more. `base` makes its marks rise. */
+  async replay(sink: CommandSink, base: number): Promise<void> {
+    if (this.#snapshot !== null) await loadSnapshot(sink, this.#snapshot, this.#progress);
+    const stream = new CommandStream(sink, markAt(base + this.#start));
+    await this.#feed(stream, 'replaying', this.end).catch(placed(base));
+    if (stream.mark.offset !== base + this.end)
+      throw new FileFault('it has changed since it was checked');
+  }
+
+  async #checkSnapshot(snapshot: RdbFile): Promise<void> {
+    const records = new RdbRecords(snapshot, this.#progress);
+    const pass = { label: 'checking', note: () => {}, wants: null, isLast: true };
+    for await (const { end } of records.records(pass)) if (end === 'last') this.keys++;
+    this.#start = snapshot.end;
+    if (records.skipped === 0) return;
+    const cause = `a cluster cannot hold ${countText(records.skipped, 'item')} that later commands may need`;
+    throw new FileFault(`${cause}. To leave such out, have Redis SAVE, and import its dump.rdb`);
+  }
+
+  /** Returns the offset that it has reached. */
+  async #feed(stream: CommandStream, label: string, end: number): Promise<number> {
+    const place = { position: 0 };
+    let offset = this.#start;
+    for await (const chunk of this.#content.chunks(place, offset)) {
+      const wanted = chunk.subarray(0, Math.min(chunk.length, end - offset));
+      await stream.feed(wanted);
+      offset += wanted.length;
+      this.#progress.show(label, place.position, this.#content.size, sizeText);
+      if (offset === end) break;
+    }
+    return offset;
+  }
+}
+
+/** Each file starts in database 0. */
+const markAt = (offset: number) => ({ source: 'aof', history: '', offset, database: 0 });
+
+const placed =
+  (base: number) =>
+  (error: unknown): never => {
+    throw error instanceof StreamFault ? new FileFault(error.message, error.offset - base) : error;
+  };

@@ -44,7 +44,7 @@ const TOOLS = [
 
 /** A test that does one of these would disturb the files after it, or be disturbed by earlier ones. */
 const TOUCHES_THREAD =
-  /\bvi\.(mock|doMock|stub|useFake)|\bprocess\.(exitCode|on\b|once|memoryUsage)|\bsetDefault/;
+  /\bvi\.(mock|doMock|stub|useFake)|\bprocess\.(exitCode|on\b|once|memoryUsage)|\bsetDefault|backup-stage\.ts/;
 
 /** These get a new thread each. It costs over a second to load a node's sources again. */
 const ISOLATED = [

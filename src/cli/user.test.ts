@@ -97,6 +97,21 @@ test.each([
   await kv('remove new');
 });
 
+test('single commands are given, taken and listed', async () => {
+  expect(await kv('add web --no-password --all --except flushall --command config|get')).toMatch(
+    /^0 /,
+  );
+  expect(await kv('revoke web --command @hash')).toBe(
+    '0 revoked the rights of user web\n' +
+      'web still has: keys ~*; channels &*; commands +@all -@admin -flushall +config|get -@hash\n',
+  );
+  expect(await kv('grant web --command hget')).toMatch(/^0 /);
+  expect(await kv('list -o json')).toMatch(/"-@hash",\s*"\+hget"/);
+  expect(await ask(null, 'ACL', 'DRYRUN', 'web', 'HLEN', 'h')).toContain("the 'hlen' command");
+  expect(await kv('grant web --command flushal')).toContain('Expected a command');
+  await kv('remove web');
+});
+
 test('a password file that ends in spaces is pointed out, when it is set and when it is used', async () => {
   const file = join(directory, 'padded');
   writeFileSync(file, 'secret  \n');

@@ -36,7 +36,6 @@ suite('clusters', { concurrency: 2 }, () => {
   });
 });
 suite('console', () => consoleTests(site));
-suite('users', () => userTests(site));
 suite('etcd', () => etcdTests(site));
 suite('activity and backups', () => activityTests(site));
 suite('memory', () => memoryTests(site));
@@ -47,3 +46,5 @@ suite('live changes', () => changeTests(site));
 suite('behind nginx', () => proxyTests(site));
 suite('simulator', () => simulatorTests(site));
 suite('keys', () => keyTests(site));
+// It comes last: a cluster that has had users takes a proxy's password for its own.
+suite('users', () => userTests(site));

@@ -29,7 +29,7 @@ export function userTests(site: Site): void {
       await see(page, 'Anyone can connect as default');
       await page.getByRole('link', { name: 'shop' }).click();
       const commands = card(page, 'Commands of shop');
-      await commands.getByRole('row', { name: /^scripting .* SCRIPT FLUSH/ }).waitFor();
+      await commands.getByRole('row', { name: /^scripting .*SCRIPT FLUSH/ }).waitFor();
       const refusals = card(page, 'Refusals');
       await refusals.getByRole('row', { name: /shop command flushall 2 \S+ 2$/ }).waitFor();
       await refusals.getByText(MARKUP).waitFor();

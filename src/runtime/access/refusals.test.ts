@@ -131,6 +131,8 @@ describe.each(TLS_NETS.slice(0, 2))('on the $name net', ({ open }) => {
     }
     expect(await ask('FCALL peek 0 app:none')).toBe('$-1');
     expect(await ask('FCALL peek 0 secret:k')).toMatch(/^-ERR ACL failure in script/);
+    await admin('ACL SETUSER caller -get');
+    expect(await ask('FCALL peek 0 app:none')).toContain("run the 'get' command");
   });
 
   test('a forbidden key in a native operation or a step', async () => {

@@ -5,6 +5,7 @@ import { Card, Empty, Failure, Head, Scroll } from '../parts/basics.tsx';
 import { useAnswer } from '../use-answer.ts';
 
 const EVERY_MS = 3000;
+const NAMED_MAX = 8;
 
 type Group = UserCommands['groups'][number];
 
@@ -56,12 +57,18 @@ export function Commands({ name }: { name: string }) {
   );
 }
 
-/** Without `namesAll`, it names only the shorter list. */
+/** Without `namesAll`, only a short list of exceptions is unfolded. */
 function Row({ group: { name, allowed, denied }, namesAll }: { group: Group; namesAll: boolean }) {
   const textOf = (own: readonly string[], others: readonly string[]) => {
     if (own.length === 0) return <small>none</small>;
-    if (namesAll || own.length <= others.length) return <code>{own.map(shown).join(', ')}</code>;
-    return others.length === 0 ? `all ${own.length}` : `the other ${own.length}`;
+    const names = <code>{own.map(shown).join(', ')}</code>;
+    if (namesAll || own.length <= Math.min(others.length, NAMED_MAX)) return names;
+    return (
+      <details>
+        <summary>{others.length === 0 ? `all ${own.length}` : own.length}</summary>
+        {names}
+      </details>
+    );
   };
   return (
     <tr>

@@ -55,7 +55,7 @@ function Users(props: { list: UserList; chosen: UserView | undefined; query: URL
         />
       )}
       <Scroll title="Users">
-        <table class="figures rights">
+        <table class="figures rights user-list">
           <Head columns={COLUMNS} />
           <tbody>
             {users.slice(first, first + PAGE_USERS).map((user) => (
@@ -95,17 +95,17 @@ function Row({ user, isChosen }: { user: UserView; isChosen: boolean }) {
         </a>{' '}
         {user.isAdmin && <span class="tag">admin</span>}
       </th>
-      <td>{loginText(user)}</td>
-      <td>
+      <td data-title="Login">{loginText(user)}</td>
+      <td data-title="Keys">
         <Grants grants={keys} note={keyNote} />
         <Grants grants={etcdKeys} note={(grant) => `${keyNote(grant)}, etcd`} />
         {keys.length + etcdKeys.length === 0 && <small>none</small>}
       </td>
-      <td>
+      <td data-title="Channels">
         <Grants grants={channels} note={() => ''} />
         {channels.length === 0 && <small>none</small>}
       </td>
-      <td class="words">
+      <td data-title="Commands" class="words">
         {commands.map((rule) => (
           <code key={rule}>{rule} </code>
         ))}

@@ -171,6 +171,26 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'apex_store_bytes{job="apex-kv",instance="kv1:9001"}', values: 950x30 }
+      - { series: 'apex_store_quota_bytes{job="apex-kv",instance="kv1:9001"}', values: 1000x30 }
+      - { series: 'apex_evicting_groups{job="apex-kv",instance="kv1:9001"}', values: 1x30 }
+      - { series: 'apex_exhausted_groups{job="apex-kv",instance="kv1:9001"}', values: 0x9 1x20 }
+    alert_rule_test:
+      - { alertname: ApexQuotaNearlyFull, eval_time: 6m, exp_alerts: [] }
+      - { alertname: ApexNothingToEvict, eval_time: 6m, exp_alerts: [] }
+      - alertname: ApexNothingToEvict
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv" }
+            exp_annotations:
+              summary: >-
+                apex-kv is full, and has no key left that may be evicted.
+              remedy: >-
+                Delete keys, widen the scope of eviction, or raise maxmemory. Writes that add data
+                fail.
+
+  - interval: 1m
+    input_series:
       - { series: 'apex_disk_free_bytes{job="apex-kv",instance="kv1:9001"}', values: 2000000000x30 }
       - { series: 'apex_disk_free_bytes{job="apex-kv",instance="kv2:9001"}', values: 3000000000x30 }
       - { series: 'apex_store_bytes{job="apex-kv",instance="kv1:9001"}', values: 1000000000x30 }

@@ -90,6 +90,7 @@ groups:
           max by (job, group) (
             apex_group_bytes / on (job, instance) group_left () (apex_groups_quota_bytes and apex_groups > 1)
           ) > 0.8
+            unless on (job) apex_evicting_groups > 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -164,7 +165,9 @@ groups:
             Check that node's disk and network. It catches up by itself once they are fast enough.
 
       - alert: ApexQuotaNearlyFull
-        expr: max by (job) (apex_store_bytes / apex_store_quota_bytes) > 0.8
+        expr: |
+          max by (job) (apex_store_bytes / apex_store_quota_bytes) > 0.8
+            unless on (job) apex_evicting_groups > 0
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -173,6 +176,16 @@ groups:
           remedy: >-
             Delete keys, or check memory and disk and then run kv config set quota. At the quota,
             writes that add data fail.
+
+      - alert: ApexNothingToEvict
+        expr: max by (job) (apex_exhausted_groups) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.job }} is full, and has no key left that may be evicted.
+          remedy: >-
+            Delete keys, widen the scope of eviction, or raise maxmemory. Writes that add data fail.
 
       - alert: ApexDiskSpaceLow
         expr: apex_disk_free_bytes < 2 * apex_store_bytes + 512 * 1024 ^ 2

@@ -22,7 +22,7 @@ import { recur } from './recur.ts';
 const CACHE_EVENT = eventKind('cache');
 /** Mean intervals between the clients' requests. 0: the run has no cache. */
 const INTERVALS_MS = [0, 0, 20, 60];
-const OPERATOR_MS = 1_000;
+const OPERATOR_MS = 400;
 const REQUESTS_MAX = 500;
 const CLIENTS = 2;
 const KEYS = 40;
@@ -83,7 +83,7 @@ export class CacheClients {
     const settings = groups[0]?.store.settings ?? null;
     if (settings === null) return;
     const isOff = settings.named.maxmemory === 0 && settings.named.maxmemoryPolicy === 'noeviction';
-    if (!isOff === this.#isOver || (!isOff && this.#stream.permille(400))) {
+    if (!isOff === this.#isOver || (!isOff && this.#stream.permille(200))) {
       const bytes = Math.max(...groups.map(({ store }) => logicalBytes(store)));
       const changes = this.#isOver ? OFF : this.#draw(bytes, dataGroupCount(settings.groupCount));
       const command = encodeCommand({
@@ -135,6 +135,7 @@ export class CacheClients {
 
   #attach(caller: Caller): void {
     const [lease, key] = ['cache:{ca}lease', this.#key()];
+    caller.send(['SET', key, 'leased', 'EX', '60']);
     caller.send(['LEASE', 'GRANT', lease, '3000', 'OWNER', 'cache'], (reply) => {
       if (reply.kind === ':') caller.send(['LEASE', 'ATTACH', lease, textOf(reply)!, '1', key]);
     });

@@ -41,7 +41,7 @@ import { RecentSyncs } from './doctor/machine.ts';
 import { SystemEntropy } from './entropy.ts';
 import { fillingGroups, settingsOf } from './groups/catalog.ts';
 import { groupWarnings } from './health/groups.ts';
-import { type Surroundings, shortageWarnings } from './health/health.ts';
+import { evictionWarnings, type Surroundings, shortageWarnings } from './health/health.ts';
 import { serveHttp } from './http/server.ts';
 import type { Asked } from './log/ignored-flags.ts';
 import type { RaftTraceFile } from './log/raft-trace-file.ts';
@@ -327,6 +327,7 @@ export class Daemon {
         ...this.#memory.warnings,
         ...(this.tls?.certificates.warnings ?? []),
         ...shortageWarnings(node),
+        ...evictionWarnings(node),
         ...restoreWarnings(node),
         ...groupWarnings(node),
       ],

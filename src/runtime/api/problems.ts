@@ -89,7 +89,7 @@ export function clusterProblems(
   });
   // Every node reports the troubles of groups, but they are not its own.
   const own = reported.filter(({ code }) => !isTroubleCode(code));
-  const all = [...own, ...found, ...groupProblems(view.placement)];
+  const all = [...own, ...found, ...groupProblems(view.placement, isCache(view.settings))];
   const merged = Map.groupBy(all, ({ code, detail }) => `${code} ${detail}`);
   return [...merged.values()]
     .map((same) => ({ ...same[0]!, nodes: same.flatMap((each) => each.nodes) }))
@@ -97,13 +97,13 @@ export function clusterProblems(
     .slice(0, PROBLEMS_MAX);
 }
 
-function groupProblems(view: GroupsView | null): Problem[] {
+function groupProblems(view: GroupsView | null, mayBeFull: boolean): Problem[] {
   if (view === null || view.healing === 'off') return [];
   const problems = troublesOf(view).map(({ severity, nodes, code, detail }) =>
     problem(severity, [...nodes], { code, detail, remedy: errorRow(code).remedy }),
   );
   const full = view.groups.filter(({ bytes }) => bytes > QUOTA_WARNING * view.quota);
-  if (full.length === 0) return problems;
+  if (full.length === 0 || mayBeFull) return problems;
   const ids = full.map(({ id }) => id);
   const detail = `${listText('group', ids)}: ${NEARLY_FULL.detail}`;
   return [...problems, problem('warning', [], { ...NEARLY_FULL, detail })];
@@ -126,10 +126,15 @@ function hasReadyQuorum({ nodes, groups }: Pick<ClusterView, 'nodes' | 'groups'>
   );
 }
 
+/** It is meant to be full. Its nodes warn once nothing is left to evict. */
+const isCache = (settings: SettingsStatus | null): boolean =>
+  (settings?.eviction?.policy ?? 'noeviction') !== 'noeviction';
+
 function findings({ lag, figures }: NodeView, settings: SettingsStatus | null): Words[] {
   if (figures === null) return [SILENT];
   // With several groups, each has its own quota.
-  const quota = settings?.groups === 1 ? settings.quota : Number.POSITIVE_INFINITY;
+  const quota =
+    settings?.groups === 1 && !isCache(settings) ? settings.quota : Number.POSITIVE_INFINITY;
   return [
     ...(figures.bytes > QUOTA_WARNING * quota ? [NEARLY_FULL] : []),
     ...((lag ?? 0) > LAG_WARNING_ENTRIES ? [LAGGING] : []),

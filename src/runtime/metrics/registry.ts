@@ -222,6 +222,16 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
     'The setting maxmemory. 0: the quota is the limit.',
     () => settingsOf(node)?.named.maxmemory ?? 0,
   );
+  gauge(
+    'apex_evicting_groups',
+    "This node's replicas whose policy evicts.",
+    total(({ store }) => Number(store.eviction !== null)),
+  );
+  gauge(
+    'apex_exhausted_groups',
+    "This node's replicas that are full, and have no key left that may be evicted.",
+    total(({ store }) => Number(store.eviction?.isExhausted === true)),
+  );
   gauge('apex_memory_limit_bytes', 'Memory of the container or machine.', memoryLimitBytes);
   gauge('apex_raft_has_leader', 'Whether this node knows a leader.', hasLeader);
   gauge(

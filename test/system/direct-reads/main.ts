@@ -25,6 +25,7 @@ import { expiry } from './expiry.ts';
 import { Lab, type LabPlan } from './lab.ts';
 import { flood, largeValues, slowReader } from './limits.ts';
 import { rights } from './rights.ts';
+import { uses } from './uses.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -42,6 +43,7 @@ const PARTS = new Map<string, (lab: Lab) => Promise<string>>([
   ['equal', equal],
   ['equal-tickets', equalWithTickets],
   ['counts', counts],
+  ['uses', uses],
   ['rights', rights],
   ['expiry', expiry],
   ['churn', (lab) => churn(lab, isShort ? 1 : 10)],

@@ -32,6 +32,8 @@ export class Sweep {
   readonly #ranks = new Float64Array(CANDIDATES_MAX);
   /** The ids of victims whose entry is not applied yet. The sweep passes over them. */
   readonly chosen = new Set<number>();
+  /** Stores prefetched bytes, so that the compiler cannot remove the reads. */
+  touched = 0;
   #hand = 0;
   #rounds = 0;
   /** The hashes that it has passed since the last candidate. */
@@ -65,6 +67,7 @@ export class Sweep {
     const tables = this.#state.tables.filter(
       ({ database, keys }) => keys > 0 && eviction.scope.hasDatabase(database),
     );
+    const { slab } = this.#state;
     const keys = tables.reduce((sum, table) => sum + table.keys, 0);
     const stride = Math.ceil((HASHES * STRIDE_KEYS) / (keys + 1));
     const isPicky = isPickyAbout(eviction, tables);
@@ -83,6 +86,8 @@ export class Sweep {
       if (passed === HASHES) break;
     }
     this.count = Math.min(this.count, Math.ceil(this.#evictable / sample));
+    // These loads do not depend on each other, so their cache misses overlap.
+    for (let at = 0; at < this.count; at++) this.touched ^= slab.prefetch(this.#addresses[at]!);
     this.#barren = this.count === 0 ? this.#barren + passed : 0;
     this.#seenKeys = MEMORY * this.#seenKeys + this.#evictable;
     this.#seenHashes = MEMORY * this.#seenHashes + passed;

@@ -1,0 +1,110 @@
+/** Streams of commands into real groups. test/system/moving has real sources. */
+import { expect, onTestFinished, test } from 'vitest';
+import { LoneNode } from '../../backup/testing/backup-stage.ts';
+import { encodeCommands } from '../../core/protocol/resp/client.ts';
+import { HOST } from '../../runtime/testing/ports.ts';
+import { CommandStream } from './command-stream.ts';
+import { Fence } from './fence.ts';
+import { CommandSink } from './sink.ts';
+
+const START = { source: 's', history: 'h', offset: 0, database: 0 };
+
+const streamOf = (...lines: string[]) => encodeCommands(lines.map((line) => line.split(' ')));
+
+async function start(groupCount: number) {
+  const node = await LoneNode.boot({ groupCount });
+  const address = { host: HOST, port: node.members[0]!.listeners.ports.port };
+  const fence = await Fence.open([address], 30_000, { tls: null, login: null });
+  onTestFinished(() => fence.close());
+  /** As a new importer that starts at offset 0. */
+  const replay = async (stream: Uint8Array): Promise<void> => {
+    const sink = await CommandSink.begin(fence);
+    await new CommandStream(sink, START).feed(stream);
+    await sink.drain();
+  };
+  const groupOf = (key: string) => fence.ring.ownerOf(Buffer.from(key), 0, key.length);
+  /** Tags of groups 1 and 2. */
+  const [a, b] = [1, 2].map((group) =>
+    Array.from({ length: 50 }, (_, n) => `{${n}}`).find((tag) => groupOf(tag) === group),
+  );
+  return { node, fence, replay, a, b };
+}
+
+test('commands across groups take effect once, after whichever request the importer dies', async () => {
+  const { node, fence, replay, a, b } = await start(3);
+  const stream = streamOf(
+    `MSET ${a}n 1 ${b}n 1`,
+    `RPUSH ${a}list x y z`,
+    `PEXPIREAT ${a}list 4000000000000`,
+    `LMOVE ${a}list ${b}moved LEFT RIGHT`,
+    `RENAME ${a}list ${b}list`,
+    ...['MULTI', `INCR ${a}n`, `SADD ${a}set 1 2`, `INCR ${b}n`, 'EXEC'],
+    `SUNIONSTORE ${b}union ${a}set ${a}none`,
+    `SMOVE ${a}set ${b}set 1`,
+  );
+  const call = fence.call.bind(fence);
+  let left = 0;
+  // The importer is dead from this write on. So each run gets one write further than the last.
+  fence.call = (bytes) =>
+    Buffer.from(bytes).includes('APPLY') && left-- <= 0
+      ? Promise.reject(new Error('dead'))
+      : call(bytes);
+  let deaths = 0;
+  for (let isDone = false; !isDone; deaths++) {
+    left = 1 + (deaths >> 2);
+    isDone = await replay(stream).then(
+      () => true,
+      (error) => (error.message === 'dead' ? false : Promise.reject(error)),
+    );
+  }
+  expect(deaths).toBeGreaterThan(4);
+  const reads = [
+    [`MGET ${a}n ${b}n`, ['2', '2']],
+    [`LRANGE ${b}moved 0 -1`, ['x']],
+    [`LRANGE ${b}list 0 -1`, ['y', 'z']],
+    [`PEXPIRETIME ${b}list`, 4_000_000_000_000],
+    [`SMEMBERS ${b}union`, new Set(['1', '2'])],
+    [`SMEMBERS ${a}set`, new Set(['2'])],
+    ['DBSIZE', 7],
+  ] as const;
+  for (const [line, wanted] of reads) expect(await node.run(line), line).toEqual(wanted);
+  const refused = [
+    [[`SET ${a}k 1`, `RENAME ${a}k ${b}k`], /changes its source first/],
+    [[`RENAME ${a}n ${b}k`, `RENAME ${b}n ${a}k`], /into a group and out of it/],
+  ] as const;
+  fence.call = call;
+  for (const [lines, message] of refused) {
+    const more = Buffer.concat([stream, streamOf('MULTI', ...lines, 'EXEC')]);
+    await expect(replay(more)).rejects.toThrow(message);
+  }
+  expect(await node.run('DBSIZE')).toBe(7);
+});
+
+test('batches apply in order if one is overtaken, repeated, or too large', async () => {
+  const { node, fence, replay } = await start(1);
+  const call = fence.call.bind(fence);
+  let overtaken: (() => void) | null = null;
+  fence.call = async (bytes) => {
+    if (!Buffer.from(bytes).includes('RPUSH')) return await call(bytes);
+    if (overtaken === null) {
+      await new Promise<void>((resolve) => {
+        overtaken = resolve;
+      });
+      await call(bytes);
+    }
+    return await call(bytes).finally(overtaken!);
+  };
+  const numbers = Array.from({ length: 2500 }, (_, n) => `${n}`);
+  // Together these exceed the work of one transaction.
+  const growing = Array.from({ length: 20 }, () => `SETRANGE large ${8 * 1024 * 1024 - 1} x`);
+  await replay(streamOf(...numbers.map((n) => `RPUSH list ${n}`), ...growing, 'RPUSH list end'));
+  expect(await node.run('LRANGE list 0 -1')).toEqual([...numbers, 'end']);
+});
+
+test('a new importer locks out the one before', async () => {
+  const { fence, replay } = await start(1);
+  const old = await CommandSink.begin(fence);
+  await replay(streamOf('SET a 1'));
+  await new CommandStream(old, START).feed(streamOf('SET a 2'));
+  await expect(old.drain()).rejects.toThrow(/another importer has taken over/);
+});

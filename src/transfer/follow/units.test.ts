@@ -1,0 +1,64 @@
+import { expect, test } from 'vitest';
+import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { wordsOf } from '../../core/commands/replayed/stream-words.ts';
+import { encodeCommands } from '../../core/protocol/resp/client.ts';
+import { UnitReader } from './units.ts';
+
+const START = { source: 's', history: 'h', offset: 100, database: 3 };
+
+const streamOf = (...lines: string[]): string =>
+  latin1(encodeCommands(lines.map((line) => line.split(' '))));
+
+/** Each unit that changes something, as its end and its commands with their databases. */
+function unitsOf(...pieces: string[]): string[] {
+  const reader = new UnitReader(START);
+  const texts: string[] = [];
+  for (const piece of pieces) {
+    for (const { changes, mark } of reader.units(latin1Bytes(piece))) {
+      const lines = changes.map((it) => `${it.database} ${wordsOf(it.args).map(latin1).join(' ')}`);
+      if (lines.length > 0) texts.push(`${mark.offset}: ${lines.join(', ')}`);
+    }
+  }
+  return texts;
+}
+
+test('a stream gives the same units wherever it is cut', () => {
+  const first = streamOf('SET a \r\n');
+  const stream = `${first}#TS:1\r\n${streamOf('PING', 'MULTI', 'INCR n', 'SELECT 5', 'PUBLISH c m', 'DEL a b', 'EXEC')}`;
+  const wanted = [
+    `${100 + first.length}: 3 SET a \r\n`,
+    `${100 + stream.length}: 3 INCR n, 5 DEL a b`,
+  ];
+  for (let cut = 0; cut <= stream.length; cut++) {
+    expect(unitsOf(stream.slice(0, cut), stream.slice(cut))).toEqual(wanted);
+  }
+  expect(unitsOf(...stream)).toEqual(wanted);
+});
+
+test('the mark stays before a transaction that has not ended', () => {
+  const reader = new UnitReader(START);
+  expect([...reader.units(latin1Bytes(streamOf('MULTI', 'SELECT 1', 'INCR n')))]).toEqual([]);
+  expect([reader.mark, reader.isAtBoundary]).toEqual([START, false]);
+});
+
+test.each([
+  ['SET k v IFEQ old PXAT 5', 'SET k v PXAT 5'],
+  ['SET IFEQ IFEQ PXAT 5', 'SET IFEQ IFEQ PXAT 5'],
+  ['XADD x NOMKSTREAM MAXLEN = 3 LIMIT 9 1-1 f v', 'XADD x NOMKSTREAM MAXLEN = 3 1-1 f v'],
+  ['XADD x MAXLEN 3 1-1 LIMIT 9', 'XADD x MAXLEN 3 1-1 LIMIT 9'],
+  ['XTRIM x MINID = 7-0 LIMIT 9', 'XTRIM x MINID = 7-0'],
+])('%s is replayed as %s', (line, wanted) => {
+  expect(unitsOf(streamOf(line))[0]!.split(': 3 ')[1]).toBe(wanted);
+});
+
+test.each([
+  [streamOf('JSON.SET k $ 1'), /cannot carry out the command JSON.SET k/],
+  [streamOf('FOLLOW END 0 a'), /cannot carry out the command FOLLOW END/],
+  [streamOf('SELECT 16', 'DEL k'), /DEL k is in database 16/],
+  [streamOf('EXEC'), /EXEC is out of place/],
+  ['*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$8388609\r\n', /SET k has a value over 8 MiB/],
+  ['*1\r\n$4\r\nPINGxx', /no command in Redis' protocol/],
+  ['*1\r\n$-1\r\n', /no command in Redis' protocol/],
+])('it stops at %j', (stream, message) => {
+  expect(() => unitsOf(stream)).toThrow(message);
+});

@@ -4,6 +4,8 @@ import type { GroupStatus } from './fence.ts';
 import { bytesBehind, type Tip } from './origin.ts';
 
 const SAMPLES_MAX = 10_000;
+/** While writers run, the cluster is always a little behind. */
+const CLOSE_SECONDS = 2;
 
 export class Lag {
   readonly #progress: Progress;
@@ -24,15 +26,15 @@ export class Lag {
       this.#progress.show('lag: unknown', 0, 0);
       return;
     }
-    const hadSamples = samples.length > 0;
+    const waiting = samples.length;
     // After a failover, older samples are of another history.
     while (samples.length > 0 && (bytesBehind(groups, samples[0]!.tips) ?? 0) === 0)
       samples.shift();
-    if (!this.#hasCaughtUp && (behind === 0 || (hadSamples && samples.length === 0))) {
-      this.#hasCaughtUp = true;
-      this.#progress.say('caught up; next come --compare and --cut-over');
-    }
     const seconds = (now - (samples[0]?.at ?? now)) / 1000;
+    const isClose = behind === 0 || (samples.length < waiting && seconds <= CLOSE_SECONDS);
+    if (isClose && !this.#hasCaughtUp)
+      this.#progress.say('caught up; next come --compare and --cut-over');
+    this.#hasCaughtUp ||= isClose;
     this.#progress.show(`lag: ${sizeText(behind)}, ${seconds.toFixed(1)} s`, 0, 0);
     if (samples.length < SAMPLES_MAX) samples.push({ tips: tips!, at: now });
   }

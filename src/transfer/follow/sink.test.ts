@@ -41,6 +41,7 @@ test('commands across groups take effect once, after whichever request the impor
     ...['MULTI', `INCR ${a}n`, `SADD ${a}set 1 2`, `INCR ${b}n`, 'EXEC'],
     `SUNIONSTORE ${b}union ${a}set ${a}none`,
     `SMOVE ${a}set ${b}set 1`,
+    `COPY ${a}n ${b}copy DB 1 DB 0`,
   );
   const call = fence.call.bind(fence);
   let left = 0;
@@ -65,7 +66,7 @@ test('commands across groups take effect once, after whichever request the impor
     [`PEXPIRETIME ${b}list`, 4_000_000_000_000],
     [`SMEMBERS ${b}union`, new Set(['1', '2'])],
     [`SMEMBERS ${a}set`, new Set(['2'])],
-    ['DBSIZE', 7],
+    ['DBSIZE', 8],
   ] as const;
   for (const [line, wanted] of reads) expect(await node.run(line), line).toEqual(wanted);
   const refused = [
@@ -77,7 +78,7 @@ test('commands across groups take effect once, after whichever request the impor
     const more = Buffer.concat([stream, streamOf('MULTI', ...lines, 'EXEC')]);
     await expect(replay(more)).rejects.toThrow(message);
   }
-  expect(await node.run('DBSIZE')).toBe(7);
+  expect(await node.run('DBSIZE')).toBe(8);
 });
 
 test('batches apply in order if one is overtaken, repeated, or too large', async () => {

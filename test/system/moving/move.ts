@@ -76,9 +76,9 @@ export class Move implements Disposable {
   async untilSaid(pattern: RegExp, from = 0): Promise<void> {
     await until(`the importer says ${pattern}`, PATIENCE_MS, async () => {
       if (pattern.test(this.said.slice(from))) return true;
-      demand(this.#importer!.exitCode === null, `the importer has ended:\n${this.said}`);
+      demand(this.#importer!.exitCode === null, 'the importer has ended');
       return false;
-    });
+    }).catch((error) => demand(false, `${error.message}\n${this.said.slice(-2000)}`));
   }
 
   get snapshots(): number {

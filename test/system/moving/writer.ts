@@ -8,6 +8,7 @@ import { FEATURE_LEVEL_MAX } from '../../../src/core/settings.ts';
 import { until } from '../harness/cluster.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
 import { RandomCommands, type Words } from '../redis/random-commands.ts';
+import { I64_MIN } from '../redis/types/shared.ts';
 
 const PIPELINE = 40;
 const PAUSE_MS = 10;
@@ -25,6 +26,10 @@ const SCRIPT = `
 /** Valkey 9.1 rewrites only the last of them, and so sends its replicas a syntax error. */
 const repeatsTime = (words: Words): boolean =>
   words.filter((word) => /^[ep]x(at)?$/i.test(word)).length > 1;
+
+/** Redis 6.2 lets it through, and computes a wrong number. */
+const overflows = (words: Words): boolean =>
+  words.includes(I64_MIN) && words.some((word) => /^decrby$/i.test(word));
 
 export interface WriterPlan {
   readonly seed: number;
@@ -103,7 +108,9 @@ export class Writer {
       ...(isForGroups ? ['multi', 'sort', 'fcall'] : []),
     ];
     const isWanted = (words: Words) =>
-      !words.some((it) => unwanted.includes(it.toLowerCase())) && !repeatsTime(words);
+      !words.some((it) => unwanted.includes(it.toLowerCase())) &&
+      !repeatsTime(words) &&
+      !overflows(words);
     return [first!.select(), ...commands.filter((all) => all.every(isWanted)).flat()];
   }
 

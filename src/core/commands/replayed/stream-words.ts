@@ -62,8 +62,11 @@ function limitAt(args: Arguments): number {
 /** The database of the key that it writes last. */
 export function targetDatabaseOf({ command, args, database }: Change): number {
   if (command.name === 'move') return args.integer(2)!;
-  const at = command.name === 'copy' ? optionAt(args, ['DB']) : 0;
-  return at === 0 ? database : args.integer(at + 1)!;
+  // Of several options DB the last counts.
+  for (let word = args.count - 2; command.name === 'copy' && word > 2; word--) {
+    if (args.is(word, 'DB')) return args.integer(word + 1)!;
+  }
+  return database;
 }
 
 /** The key that gets a time to live, or that of another key. Null: none does. */

@@ -221,7 +221,9 @@ class Attempt {
     const hasLibraries = source === this.#masters[0]!.source;
     return (all) => {
       const units = isInCluster ? ofOneMaster(all, hasLibraries) : all;
-      return isOld ? this.#origin.using(address, (redis) => withExactTimes(units, redis)) : units;
+      return isOld
+        ? this.#origin.using(address, (redis) => withExactTimes(unswapped(units), redis))
+        : units;
     };
   }
 
@@ -267,6 +269,16 @@ function* ofOneMaster(units: Iterable<Unit>, hasLibraries: boolean): Generator<U
     }
     const isKept = ({ command }: Change) => command.scope !== 'libraries';
     yield hasLibraries ? unit : { changes: unit.changes.filter(isKept), mark: unit.mark };
+  }
+}
+
+/** Times that were read before this command arrived may be those of the other database. */
+function* unswapped(units: Iterable<Unit>): Generator<Unit> {
+  for (const unit of units) {
+    if (unit.changes.some(({ command }) => command.scope === 'databases')) {
+      throw new StartOver('before Redis 7, SWAPDB needs a new snapshot.', true);
+    }
+    yield unit;
   }
 }
 

@@ -114,8 +114,12 @@ function outcomeOf(plan: Plan, { sent, keys }: { sent: number; keys: number }): 
   return `${keys} keys are equal after ${sent} commands, ${kills}, and one snapshot`;
 }
 
-export function followServer(plan: Plan, program: string, isValkey = false): Promise<string> {
-  const how = { isValkey, isForGroups: false, isCluster: false };
+export function followServer(
+  plan: Plan,
+  program: string,
+  server: WriterPlan['server'],
+): Promise<string> {
+  const how = { server, isForGroups: false };
   return withMaster(plan.folder, { program }, (master) =>
     withCluster(plan.folder, { size: 3, groups: 1 }, async (cluster) =>
       outcomeOf(plan, await underFaults(plan, { masters: [master] }, cluster, how)),
@@ -125,7 +129,7 @@ export function followServer(plan: Plan, program: string, isValkey = false): Pro
 
 /** Commands span groups, the snapshot comes from Redis' disk, and a replica takes over. */
 export function followIntoGroups(plan: Plan): Promise<string> {
-  const how = { isValkey: false, isForGroups: true, isCluster: false };
+  const how = { server: 'redis', isForGroups: true } as const;
   const flags = [['--repl-diskless-sync', 'no'], []];
   return withServers(plan.folder, flags, async ([master, replica]) => {
     await ask(replica!, 'REPLICAOF', master!.host, `${master!.port}`);
@@ -147,7 +151,7 @@ export function followIntoGroups(plan: Plan): Promise<string> {
 
 /** Three masters. The first has a replica, which takes over. */
 export async function followCluster(plan: Plan): Promise<string> {
-  const how = { isValkey: false, isForGroups: true, isCluster: true };
+  const how = { server: 'cluster', isForGroups: true } as const;
   const [buses, taken] = [[] as string[], new Set<number>()];
   while (buses.length < 4) buses.push(`${await freePort(taken)}`);
   const flags = buses.map((bus) => ['--cluster-enabled', 'yes', '--cluster-port', bus]);

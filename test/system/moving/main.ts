@@ -33,9 +33,9 @@ const plan = { folder, seed: Number(values.seed), ...faults };
 const keys = Number(values.keys ?? (values.short ? 5000 : 1_000_000));
 
 const PARTS = new Map<string, () => Promise<string>>([
-  ['redis', () => followServer(plan, referenceRedis())],
-  ['valkey', () => followServer(plan, referenceValkey(), true)],
-  ['redis-6.2', () => followServer(plan, oldRedis())],
+  ['redis', () => followServer(plan, referenceRedis(), 'redis')],
+  ['valkey', () => followServer(plan, referenceValkey(), 'valkey')],
+  ['redis-6.2', () => followServer(plan, oldRedis(), 'old')],
   ['groups', () => followIntoGroups(plan)],
   ['cluster', () => followCluster(plan)],
   ['refusals', () => refusals(folder)],

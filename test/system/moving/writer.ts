@@ -23,6 +23,9 @@ const SCRIPT = `
   redis.call('LTRIM', KEYS[2], -50, -1)
   redis.call('PEXPIRE', KEYS[2], 3600000 + n)`;
 
+const libraryOf = (n: number): string =>
+  `#!lua name=own\nredis.register_function('own', function() return ${n} end)`;
+
 /** Valkey 9.1 rewrites only the last of them, and so sends its replicas a syntax error. */
 const repeatsTime = (words: Words): boolean =>
   words.filter((word) => /^[ep]x(at)?$/i.test(word)).length > 1;
@@ -33,11 +36,9 @@ const overflows = (words: Words): boolean =>
 
 export interface WriterPlan {
   readonly seed: number;
-  /** Also draw what only Valkey has. */
-  readonly isValkey: boolean;
+  readonly server: 'redis' | 'valkey' | 'old' | 'cluster';
   /** Leave out what would stop a move to several groups. */
   readonly isForGroups: boolean;
-  readonly isCluster: boolean;
 }
 
 export class Writer {
@@ -49,7 +50,8 @@ export class Writer {
 
   constructor(plan: WriterPlan) {
     this.#plan = plan;
-    const references = plan.isValkey ? (['Redis', 'Valkey'] as const) : (['Redis'] as const);
+    const references =
+      plan.server === 'valkey' ? (['Redis', 'Valkey'] as const) : (['Redis'] as const);
     this.#draws = references.map((it) => new RandomCommands(plan.seed, FEATURE_LEVEL_MAX, it));
   }
 
@@ -93,7 +95,7 @@ export class Writer {
   }
 
   #random(): Words[] {
-    const { isForGroups, isCluster } = this.#plan;
+    const { server, isForGroups } = this.#plan;
     const [first] = this.#draws;
     const commands = Array.from({ length: PIPELINE }, () => {
       const draw = first!.pick(this.#draws);
@@ -104,7 +106,11 @@ export class Writer {
       'flushall',
       // They change nothing, and Redis 6.2 crashes on some counts.
       ...['srandmember', 'hrandfield', 'zrandmember'],
-      ...(isCluster ? ['flushdb', 'script'] : []),
+      // Valkey 9.1 crashes on one of the faulty libraries.
+      ...(server === 'valkey' ? ['function'] : []),
+      // Redis 6.2 merges damaged HyperLogLogs, and its SWAPDB needs a new snapshot.
+      ...(server === 'old' ? ['pfmerge', 'swapdb'] : []),
+      ...(server === 'cluster' ? ['flushdb', 'script', 'restore-asking'] : []),
       ...(isForGroups ? ['multi', 'sort', 'fcall'] : []),
     ];
     const isWanted = (words: Words) =>
@@ -127,6 +133,7 @@ export class Writer {
         ['HINCRBY', `own:{${n}}:hash`, 'f', '1'],
         ['EXEC'],
       ],
+      ...(n === 0 ? [['FUNCTION', 'LOAD', 'REPLACE', libraryOf(this.sent)]] : []),
       ['INCR', 'own:renewed'],
       ['PEXPIRE', 'own:renewed', `${RENEWED_MS}`],
       ['SET', `own:short:${n}`, 'x', 'PX', `${1 + draw!.below(SHORT_MS_MAX)}`],

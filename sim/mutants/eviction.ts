@@ -17,7 +17,7 @@ const rows: readonly MutantRow[] = [
   },
   {
     id: 'EVICT2',
-    tier: 2,
+    tier: 'directed',
     violates: ['SMS'],
     note: 'the leader does not learn of keys that are attached to a lease',
     edits: [

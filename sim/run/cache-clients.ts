@@ -21,11 +21,11 @@ import { recur } from './recur.ts';
 
 const CACHE_EVENT = eventKind('cache');
 /** Mean intervals between the clients' requests. 0: the run has no cache. */
-const INTERVALS_MS = [0, 0, 20, 60];
+const INTERVALS_MS = [0, 0, 10, 30];
 const OPERATOR_MS = 400;
-const REQUESTS_MAX = 500;
+const REQUESTS_MAX = 1_000;
 const CLIENTS = 2;
-const KEYS = 40;
+const KEYS = 120;
 const DATABASE = 7;
 
 const POLICIES = [
@@ -33,6 +33,7 @@ const POLICIES = [
   ...(['volatile-lru', 'volatile-lfu', 'volatile-random', 'volatile-ttl', 'noeviction'] as const),
 ];
 const SCOPES = [
+  { prefixes: ['cache:'], databases: [] },
   { prefixes: ['cache:'], databases: [] },
   { prefixes: ['cache:', 'page:'], databases: [0] },
   { prefixes: [], databases: [DATABASE] },
@@ -83,7 +84,9 @@ export class CacheClients {
     const settings = groups[0]?.store.settings ?? null;
     if (settings === null) return;
     const isOff = settings.named.maxmemory === 0 && settings.named.maxmemoryPolicy === 'noeviction';
-    if (!isOff === this.#isOver || (!isOff && this.#stream.permille(200))) {
+    const isStuck = groups.some(({ store }) => store.eviction?.isExhausted === true);
+    const isDue = !isOff && this.#stream.permille(isStuck ? 800 : 200);
+    if (this.#isOver ? !isOff : isOff || isDue) {
       const bytes = Math.max(...groups.map(({ store }) => logicalBytes(store)));
       const changes = this.#isOver ? OFF : this.#draw(bytes, dataGroupCount(settings.groupCount));
       const command = encodeCommand({
@@ -97,7 +100,7 @@ export class CacheClients {
   #draw(bytes: number, groups: number): NamedChange[] {
     const stream = this.#stream;
     const { prefixes, databases } = stream.pick(SCOPES);
-    const share = Math.max(1_000, bytes + stream.pick([-2_000, 0, 1_000, 4_000, 4_000]));
+    const share = Math.max(1_000, bytes + stream.pick([-2_000, 3_000, 3_000, 6_000, 6_000]));
     return [
       { name: 'maxmemory', value: stream.permille(100) ? 0 : share * groups },
       { name: 'maxmemoryPolicy', value: stream.pick(POLICIES) },
@@ -123,13 +126,15 @@ export class CacheClients {
 
   #key(): string {
     const prefix = this.#stream.pick(['cache:', 'cache:', 'cache:', 'page:', 'job:']);
-    return `${prefix}{ca}${this.#stream.below(prefix === 'cache:' ? KEYS : KEYS / 8)}`;
+    return `${prefix}{ca}${this.#stream.below(prefix === 'cache:' ? KEYS : 3)}`;
   }
 
   #words(): string[] {
     const stream = this.#stream;
-    const value = 'v'.repeat(stream.pick([1, 20, 200]));
-    const fill = (word: string) => (word === 'key' ? this.#key() : word === 'value' ? value : word);
+    const key = this.#key();
+    const isRoomy = key.startsWith('cache:') && this.#scenario.knobs.settings.quotaBytes > 100_000;
+    const value = 'v'.repeat(stream.pick(isRoomy ? [1, 600, 1_200] : [1, 20]));
+    const fill = (word: string) => (word === 'key' ? key : word === 'value' ? value : word);
     return stream.pick(LINES).split(' ').map(fill);
   }
 

@@ -4,6 +4,7 @@ import { latin1 } from '../../src/core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../src/core/protocol/resp/client.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { hotKeys } from '../../src/node/cache/hot-keys.ts';
+import { CacheClients } from '../run/cache-clients.ts';
 import type { NodeKnobs } from '../run/config.ts';
 import { startScenario } from './directed.ts';
 import { LentClient } from './lent-client.ts';
@@ -215,4 +216,23 @@ test('several groups share maxmemory', () => {
   client.fill(names('c', 0, 250));
   expect(Number(client.say('DBSIZE'))).toBeGreaterThan(60);
   expect(Number(client.say('DBSIZE'))).toBeLessThanOrEqual(90);
+});
+
+test('replicas evict as the reference does while policies change, and nodes catch up by snapshots', () => {
+  const knobs = { snapshotLogBytes: 20_000, trailingEntries: 8, trailingBytesMax: 4_000 };
+  const scenario = startScenario(3, knobs, { clients: 0 });
+  const clients = new CacheClients(scenario);
+  clients.start(4);
+  let evicted = 0;
+  for (let round = 0; round < 3; round++) {
+    scenario.pass(1_000);
+    const leader = scenario.awaitLeader();
+    evicted = Math.max(evicted, scenario.state(leader).groups[0]!.store.evictedKeys);
+    scenario.kill(leader);
+    scenario.pass(700);
+    scenario.start(leader);
+  }
+  clients.end();
+  scenario.finish();
+  expect(evicted).toBeGreaterThan(20);
 });

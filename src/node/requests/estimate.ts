@@ -182,7 +182,7 @@ export class Estimator {
     const { sizes } = this;
     let total = 0;
     let largest = 0;
-    const isSized = keys > 1 || !hasFlag(command, COMMAND.SHALLOW);
+    const isSized = keys > 1 || (command.flags & COMMAND.SHALLOW) === 0;
     for (let word = first; isSized && word <= last && sizes.hasLarge(node); word += step) {
       const size = sizes.sizeOf(node, this.#keyAt(args.at[word]!, args.bytes[word]!));
       total += size;

@@ -138,10 +138,11 @@ function Sidebar({ current, state }: { current: Page; state: Live }) {
   const who = useShared(me);
   const verdict = view === null || isLost || who === 'nobody' ? null : verdictOf(view);
   const links = useRef<HTMLElement>(null);
-  // On a phone the links do not all fit.
+  // On a phone the links do not all fit. `scrollIntoView` would also move where Tab starts.
   useEffect(() => {
-    const shown = links.current?.querySelector('[aria-current=page]');
-    shown?.scrollIntoView({ block: 'nearest', inline: 'center' });
+    const bar = links.current!;
+    const shown = bar.querySelector<HTMLElement>('[aria-current=page]');
+    if (shown) bar.scrollLeft = shown.offsetLeft - (bar.clientWidth - shown.clientWidth) / 2;
   }, [current]);
   return (
     <header class="sidebar">

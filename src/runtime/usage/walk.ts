@@ -63,11 +63,10 @@ async function pause(slices: number): Promise<number> {
   return Math.max(SLICE_KEYS.MIN, Math.min(SLICE_KEYS.MAX, Math.floor(keys)));
 }
 
-const record = newRecordView();
-
 /** Returns the hash to go on from. A shard's slots are in the order of their hashes (shard.ts). */
 function visit(table: Table, tally: Tally, slice: { from: number; to: number; keys: number }) {
   const { slab, shards } = table;
+  const record = newRecordView();
   let { from, keys } = slice;
   for (; from < slice.to; from = (shardOf(from) + 1) * SHARD_HASHES) {
     const shard = shards[shardOf(from)]!;

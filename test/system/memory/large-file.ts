@@ -1,7 +1,7 @@
 /**
  * Imports a large RDB file into one node, exports it again, and shows each command's peak memory.
  *
- *   node test/system/memory/large-file.ts [MIB]       default: 2048. It needs that much memory twice, and disk five times
+ *   node test/system/memory/large-file.ts [MIB]       default: 2048. The node holds it all, and the disk several copies
  *
  * A quarter of the file is one list, and the rest are strings of 16 KiB, small strings and small hashes.
  */

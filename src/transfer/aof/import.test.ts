@@ -84,7 +84,7 @@ test('a fault is named with its place before anything is written, and a cut tail
       'a.aof, byte 27: a cluster cannot carry out the command JSON.SET b',
     ],
     ['a.aof', 'REDIS0011\x00\x01', 'a.aof, byte 11: it ends too early'],
-    ['a.manifest', 'file open seq 1 type b\nfile a.aof seq 1 type i', `open, byte 27: ${cut}`],
+    ['A.MANIFEST', 'file open seq 1 type b\nfile a.aof seq 1 type i', `open, byte 27: ${cut}`],
     [
       'a.manifest',
       'file open seq 1 type i\nfile open seq 1 type i',

@@ -21,9 +21,9 @@ export async function manifestAt(path: string): Promise<string | null> {
       throw usage(`${path} has only a part of the data. Name the folder that has its manifest.`);
     }
   }
-  if (!(await isFolder(path))) return path.endsWith('.manifest') ? path : null;
+  if (!(await isFolder(path))) return /\.manifest$/i.test(path) ? path : null;
   // Redis renames a manifest whose name starts so. macOS adds files that start with a dot.
-  const names = (await readdir(path)).filter((it) => /^(?!temp-|\.).*\.manifest$/.test(it));
+  const names = (await readdir(path)).filter((it) => /^(?!temp-|\.).*\.manifest$/i.test(it));
   if (names.length === 1) return join(path, names[0]!);
   if (names.length > 1) throw usage(`name one of the manifests in ${path}: ${names.join(', ')}.`);
   if (await isFolder(join(path, USUAL_FOLDER))) return await manifestAt(join(path, USUAL_FOLDER));

@@ -7,7 +7,7 @@
  * killed and another joins without the flag. Meanwhile the libraries of a release that computes the ring
  * without patterns count on matching keys.
  *
- * --short leaves out the check and the new node, and has only the released JavaScript library.
+ * --short leaves out the check, the kill and the new node, and has only the released JavaScript library.
  */
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -93,7 +93,9 @@ async function workOnTwelve(): Promise<void> {
   const programs = await Promise.all(
     released.map((driver) => ReleasedProgram.start(driver, { addresses }, 'bull:counters:')),
   );
-  ok(`BullMQ: ${await withJobs({ count: JOBS, ports }, (work) => killLeaders(cluster, 1, work))}`);
+  ok(
+    `BullMQ: ${await withJobs({ count: JOBS, ports }, (work) => killLeaders(cluster, isShort ? 0 : 1, work))}`,
+  );
   await Promise.all(programs.map((program) => program.stop()));
   if (!isShort) {
     const id = await cluster.addNode(1);
@@ -108,6 +110,12 @@ async function workOnTwelve(): Promise<void> {
   const jobs = Array.from({ length: JOBS }, (_, at) => ['EXISTS', `bull:jobs:n${at + 1}`]);
   assert.deepEqual(await client.callAll(jobs), Array(JOBS).fill(1));
   ok(`one transaction at ${isShort ? 'a' : 'the new'} node finds all jobs`);
+  // BullMQ leaves keys that expire within seconds. They would change the count during the scans.
+  const names = (await client.call(['KEYS', 'bull:jobs:*'])) as string[];
+  const kept = await client.callAll(names.map((name) => ['PERSIST', name]));
+  console.log(
+    `    kept from expiring: ${names.filter((_, at) => kept![at] === 1).join(' ') || 'none'}`,
+  );
   const keys = (await client.call(['DBSIZE'])) as number;
   for (const program of programs) ok(await program.check({ written: 0 }, keys));
 }

@@ -1,4 +1,4 @@
-/** A node that is being restored stays ready, since the restore must reach it. It warns instead. */
+/** A node that is being restored or follows a source stays ready, since the tool must reach it. It warns instead. */
 import { latin1 } from '../../core/commands/arguments.ts';
 import { RESTORE_RECORD } from '../../core/commands/backup.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
@@ -10,5 +10,7 @@ export function restoreWarnings({ groups }: NodeState): string[] {
     if (record === null) return store.settings?.awaitsRestore === true;
     return latin1(record.value).startsWith('filling ');
   });
-  return isClosed ? ['RESTORING: clients are refused until a restore ends'] : [];
+  if (isClosed) return ['RESTORING: clients are refused until a restore ends'];
+  const isFenced = groups.some(({ store }) => store.fence.refusesWrites);
+  return isFenced ? ['READ_ONLY: writers are refused during a move; see docs/moving.md'] : [];
 }

@@ -2,6 +2,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { LoneNode } from '../../backup/testing/backup-stage.ts';
 import { encodeCommands } from '../../core/protocol/resp/client.ts';
+import { COMMANDS_LEVEL, FEATURE_LEVEL_MAX } from '../../core/settings.ts';
+import { restoreWarnings } from '../../runtime/backup/warnings.ts';
 import { HOST } from '../../runtime/testing/ports.ts';
 import { CommandStream } from './command-stream.ts';
 import { Fence } from './fence.ts';
@@ -11,8 +13,8 @@ const START = { source: 's', history: 'h', offset: 0, database: 0 };
 
 const streamOf = (...lines: string[]) => encodeCommands(lines.map((line) => line.split(' ')));
 
-async function start(groupCount: number) {
-  const node = await LoneNode.boot({ groupCount });
+async function start(groupCount: number, featureLevel = FEATURE_LEVEL_MAX) {
+  const node = await LoneNode.boot({ groupCount, featureLevel });
   const address = { host: HOST, port: node.members[0]!.listeners.ports.port };
   const fence = await Fence.open([address], 30_000, { tls: null, login: null });
   onTestFinished(() => fence.close());
@@ -102,9 +104,14 @@ test('batches apply in order if one is overtaken, repeated, or too large', async
   expect(await node.run('LRANGE list 0 -1')).toEqual([...numbers, 'end']);
 });
 
+test('a cluster below feature level 5 cannot follow', async () => {
+  await expect(start(1, COMMANDS_LEVEL)).rejects.toThrow(/kv config set feature-level 5/);
+});
+
 test('a new importer locks out the one before', async () => {
-  const { fence, replay } = await start(1);
+  const { node, fence, replay } = await start(1);
   const old = await CommandSink.begin(fence);
+  expect(restoreWarnings(node.members[0]!.daemon.node.state).join()).toMatch(/^READ_ONLY/);
   await replay(streamOf('SET a 1'));
   await new CommandStream(old, START).feed(streamOf('SET a 2'));
   await expect(old.drain()).rejects.toThrow(/another importer has taken over/);

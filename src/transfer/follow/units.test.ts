@@ -55,7 +55,7 @@ test.each([
   [streamOf('JSON.SET k $ 1'), /cannot carry out the command JSON.SET k/],
   [streamOf('FOLLOW END 0 a'), /cannot carry out the command FOLLOW END/],
   [streamOf('SELECT 16', 'DEL k'), /DEL k is in database 16/],
-  [streamOf('EXEC'), /EXEC is out of place/],
+  [streamOf('EXEC', 'MULTI', 'MULTI'), /MULTI is out of place/],
   ['*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$8388609\r\n', /SET k has a value over 8 MiB/],
   ['*1\r\n$4\r\nPINGxx', /no command in Redis' protocol/],
   ['*1\r\n$-1\r\n', /no command in Redis' protocol/],

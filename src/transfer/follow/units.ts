@@ -161,11 +161,11 @@ export class UnitReader {
     } else if (args.count > 0) {
       const control = controlOf(args);
       if (control === null) throw this.#unknown();
-      if (control === (queued === null ? 'EXEC' : 'MULTI'))
-        throw this.#fault(`${control} is out of place`);
+      if (control === 'MULTI' && queued !== null) throw this.#fault('MULTI is out of place');
       if (control === 'SELECT') this.#database = (args.count === 2 ? args.integer(1) : null) ?? -1;
       else if (control === 'MULTI') this.#queued = [];
-      else if (control === 'EXEC') {
+      else if (control === 'EXEC' && queued !== null) {
+        // Redis 6.2 sometimes sends one without MULTI, which its replicas pass over too.
         this.#queued = null;
         return queued;
       }

@@ -157,6 +157,7 @@ class Attempt {
         progress.show(label, bytes, total, sizeText);
       });
       this.#files.push(handle);
+      if (this.#isClosed) this.close();
       const mark = {
         source: master.source,
         history: link.history,
@@ -165,7 +166,7 @@ class Attempt {
       };
       return { handle, mark };
     };
-    const snapshots = await Promise.all(this.#masters.map(receive));
+    const snapshots = await Promise.all(this.#masters.map(receive)).catch(throwFault);
     await this.#sink.reset();
     let keys = 0;
     for (const [at, { handle }] of snapshots.entries()) {
@@ -283,6 +284,11 @@ function* unswapped(units: Iterable<Unit>): Generator<Unit> {
 }
 
 function throwFault(error: unknown): never {
+  const { syscall, message } = error as NodeJS.ErrnoException;
+  if (syscall !== undefined) {
+    const remedy = 'Set TMPDIR to a folder with room for the snapshot.';
+    throw new TransferFailure(EXIT.ERROR, `cannot use a temporary file (${message}). ${remedy}`);
+  }
   if (!(error instanceof StreamFault || error instanceof FileFault)) throw error;
   const place =
     error instanceof FileFault ? `byte ${error.line} of its snapshot` : `offset ${error.offset}`;

@@ -77,6 +77,7 @@ export class ReplicaLink {
   readonly #pieces: AsyncIterator<Buffer>;
   #unread = NONE;
   #takesAcks = false;
+  #isClosed = false;
   #spool: Spool | null = null;
 
   private constructor(address: Address, socket: Socket) {
@@ -119,6 +120,7 @@ export class ReplicaLink {
   async snapshot(received: (bytes: number, total: number) => void): Promise<FileHandle> {
     const file = await copyOf(this.#snapshotPieces(received));
     this.#spool = new Spool(await openScratchFile(), () => this.#next());
+    if (this.#isClosed) this.#spool.close();
     this.#takesAcks = true;
     this.acknowledge(0);
     return file;
@@ -136,6 +138,7 @@ export class ReplicaLink {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#socket.destroy();
     this.#spool?.close();
   }

@@ -86,6 +86,7 @@ async function underFaults(
     }
     await ask(source.masters.at(-1)!, 'CLIENT', 'KILL', 'TYPE', 'replica');
     await move.untilSaid(/going on with Redis/);
+    await goOn();
     assert.match(await move.step('--compare'), /; 0 differ/);
     if (source.failOver !== undefined) {
       const before = move.said.length;
@@ -111,7 +112,7 @@ async function finish(move: Move, source: Source, cluster: Cluster): Promise<num
 
 function outcomeOf(plan: Plan, { sent, keys }: { sent: number; keys: number }): string {
   const kills = `${plan.importerKills} kills of the importer and ${plan.leaderKills} of the leader`;
-  return `${keys} keys are equal after ${sent} commands, ${kills}, and one snapshot`;
+  return `${keys} keys are equal after ${sent} random commands, ${kills}, and one snapshot`;
 }
 
 export function followServer(

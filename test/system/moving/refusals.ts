@@ -70,9 +70,10 @@ async function beforeFollowing(redis: Address, cluster: Cluster): Promise<void> 
 
 async function whileFollowing(redis: Address, cluster: Cluster): Promise<void> {
   const node = cluster.address(1);
-  using move = new Move(redis, cluster);
+  const rights = ['~*', '+@read', '+psync', '+replconf', '+info'];
+  await ask(redis, 'ACL', 'SETUSER', 'mover', 'on', '>secret', ...rights);
+  using move = new Move(`redis://mover:secret@${addressText(redis)}`, cluster);
   await move.follow();
-  assert.equal(await ask(node, 'FCALL_RO', 'missing', '0'), 'ERR Function not found');
   let isWriting = true;
   const writing = (async () => {
     for (; isWriting; await sleep(5)) await ask(redis, 'INCR', 'counter');

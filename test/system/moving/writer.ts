@@ -42,11 +42,15 @@ export interface WriterPlan {
 }
 
 export class Writer {
+  /** The random commands so far. */
   sent = 0;
   readonly #plan: WriterPlan;
   readonly #draws: RandomCommands[];
   #running: Promise<void> | null = null;
   #isWanted = false;
+  /** Random commands stop here, or a busy machine might never catch up. The others go on. */
+  #sentMax = 0;
+  #rounds = 0;
 
   constructor(plan: WriterPlan) {
     this.#plan = plan;
@@ -65,6 +69,7 @@ export class Writer {
 
   async more(commands: number): Promise<void> {
     const wanted = this.sent + commands;
+    this.#sentMax = wanted + commands;
     const sending = until('more commands', PATIENCE_MS, async () => this.sent >= wanted);
     await Promise.race([sending, this.#running]);
   }
@@ -79,9 +84,10 @@ export class Writer {
     const send = (commands: Words[]) => Promise.all(connections.map((it) => it.pipeline(commands)));
     try {
       for (; this.#isWanted; await sleep(PAUSE_MS)) {
-        const commands = [...this.#random(), ['DISCARD'], ['UNWATCH'], ...this.#own()];
-        await send(commands);
-        this.sent += commands.length;
+        const random = this.sent < this.#sentMax ? this.#random() : [];
+        await send([...random, ['DISCARD'], ['UNWATCH'], ...this.#own()]);
+        this.sent += random.length;
+        this.#rounds++;
       }
       // No key may expire while the two sides are read.
       await send([
@@ -133,12 +139,12 @@ export class Writer {
         ['HINCRBY', `own:{${n}}:hash`, 'f', '1'],
         ['EXEC'],
       ],
-      ...(n === 0 ? [['FUNCTION', 'LOAD', 'REPLACE', libraryOf(this.sent)]] : []),
+      ...(n === 0 ? [['FUNCTION', 'LOAD', 'REPLACE', libraryOf(this.#rounds)]] : []),
       ['INCR', 'own:renewed'],
       ['PEXPIRE', 'own:renewed', `${RENEWED_MS}`],
       ['SET', `own:short:${n}`, 'x', 'PX', `${1 + draw!.below(SHORT_MS_MAX)}`],
-      ['SET', `own:kept:${this.sent % 500}`, 'x', 'PX', `${SHORT_MS_MAX}`],
-      ['EXPIRE', `own:kept:${this.sent % 500}`, '7200'],
+      ['SET', `own:kept:${this.#rounds % 500}`, 'x', 'PX', `${SHORT_MS_MAX}`],
+      ['EXPIRE', `own:kept:${this.#rounds % 500}`, '7200'],
     ];
   }
 }

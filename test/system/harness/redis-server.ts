@@ -13,10 +13,10 @@ import { demand } from './verdict.ts';
 export const PATIENCE_MS = 120_000;
 
 /** The server whose replies ours must equal. Other versions answer some commands otherwise. */
-function reference(title: 'Redis' | 'Valkey', wanted: string): string {
+function reference(title: 'Redis' | 'Valkey', wanted: string, suffix = ''): string {
   const name = title.toLowerCase();
   const [server, folder] = [`${name}-server`, `build/${name}-${wanted}`];
-  const variable = `REFERENCE_${title.toUpperCase()}`;
+  const variable = `REFERENCE_${title.toUpperCase()}${suffix}`;
   const url = new URL(`../../../${folder}/bin/${server}`, import.meta.url);
   const program = process.env[variable] || (existsSync(url) ? fileURLToPath(url) : server);
   const { stdout } = spawnSync(program, ['--version'], { encoding: 'utf8' });
@@ -36,7 +36,7 @@ export const referenceRedis = (): string => reference('Redis', '7.2');
 export const referenceValkey = (): string => reference('Valkey', '9.1');
 
 /** The oldest that an import follows. */
-export const oldRedis = (): string => reference('Redis', '6.2');
+export const oldRedis = (): string => reference('Redis', '6.2', '_OLD');
 
 export const connect = (address: Address): RespConnection =>
   new RespConnection(address, { timeoutMs: PATIENCE_MS });

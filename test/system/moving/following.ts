@@ -34,7 +34,11 @@ export function withMaster<Result>(
   use: (address: Address) => Promise<Result>,
 ): Promise<Result> {
   const own = ['--dir', mkdtempSync(join(folder, 'redis-')), '--repl-diskless-sync-delay', '0'];
-  return withRedis([...own, '--repl-backlog-size', '256mb', '--logfile', 'redis.log', ...flags], use, program);
+  return withRedis(
+    [...own, '--repl-backlog-size', '256mb', '--logfile', 'redis.log', ...flags],
+    use,
+    program,
+  );
 }
 
 async function withServers<Result>(

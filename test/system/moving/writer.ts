@@ -8,7 +8,7 @@ import { FEATURE_LEVEL_MAX } from '../../../src/core/settings.ts';
 import { until } from '../harness/cluster.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
 import { RandomCommands, type Words } from '../redis/random-commands.ts';
-import { I64_MIN } from '../redis/types/shared.ts';
+import { I64_MAX, I64_MIN } from '../redis/types/shared.ts';
 
 const PIPELINE = 40;
 const PAUSE_MS = 10;
@@ -29,10 +29,6 @@ const libraryOf = (n: number): string =>
 /** Valkey 9.1 rewrites only the last of them, and so sends its replicas a syntax error. */
 const repeatsTime = (words: Words): boolean =>
   words.filter((word) => /^[ep]x(at)?$/i.test(word)).length > 1;
-
-/** Redis 6.2 lets it through, and computes a wrong number. */
-const overflows = (words: Words): boolean =>
-  words.includes(I64_MIN) && words.some((word) => /^decrby$/i.test(word));
 
 export interface WriterPlan {
   readonly seed: number;
@@ -116,13 +112,13 @@ export class Writer {
       ...(server === 'valkey' ? ['function'] : []),
       // Redis 6.2 merges damaged HyperLogLogs, and its SWAPDB needs a new snapshot.
       ...(server === 'old' ? ['pfmerge', 'swapdb'] : []),
+      // With these it overflows in DECRBY, and crashes in ZRANGESTORE.
+      ...(server === 'old' ? [I64_MIN, I64_MAX] : []),
       ...(server === 'cluster' ? ['flushdb', 'script', 'restore-asking'] : []),
       ...(isForGroups ? ['multi', 'sort', 'fcall'] : []),
     ];
     const isWanted = (words: Words) =>
-      !words.some((it) => unwanted.includes(it.toLowerCase())) &&
-      !repeatsTime(words) &&
-      !overflows(words);
+      !words.some((it) => unwanted.includes(it.toLowerCase())) && !repeatsTime(words);
     return [first!.select(), ...commands.filter((all) => all.every(isWanted)).flat()];
   }
 

@@ -103,3 +103,39 @@ test('a command that fails undoes its whole request, and the position stays', ()
   expect(ask('FOLLOW STATUS 0')[0]).toContain('before');
   scenario.finish();
 });
+
+test('a sealed group refuses writes through a power loss, and its keys still expire', () => {
+  const { scenario, ask } = start();
+  expect(ask('SET kept 1', 'SET due 1 PX 100', 'FOLLOW SEAL 0 one')).toEqual([OK, OK, OK]);
+  scenario.powerCycle([1, 2, 3]);
+  scenario.converge();
+  scenario.pass(200);
+  const writes = ['SET b 2', 'LPUSH l 1', 'LEASE GRANT lock 100', 'FOLLOW TOKEN lock 1'];
+  expect(ask(...writes)).toEqual(writes.map(() => REFUSED));
+  expect(ask('MGET kept due')).toEqual(['*2\r\n$1\r\n1\r\n$-1\r\n']);
+  expect(ask('FOLLOW UNSEAL 0 two')[0]).toContain('not the current one');
+  expect(ask('FOLLOW UNSEAL 0 one', 'FOLLOW UNSEAL 0 one', 'SET b 2')).toEqual([OK, OK, OK]);
+  expect(ask('FOLLOW SPLICE l 0 0 a')[0]).toContain('only an importer');
+  scenario.finish();
+});
+
+test("a standby keeps the source's tokens, and its promotion raises them and sets the users", () => {
+  const { scenario, ask, apply } = start();
+  ask('FOLLOW BEGIN 0 one');
+  expect(ask('FOLLOW SEAL 0 two')[0]).toContain('follows another server');
+  const lease = ['SET left 1', 'LEASE GRANT lock 600000', 'LEASE ATTACH lock 5001 1 left'];
+  const users = 'FOLLOW USERS "ann 7 on nopass ~* &* +@all"';
+  const list = ['RPUSH l a b c', 'FOLLOW SPLICE l 1 1 x y', 'FOLLOW SPLICE l 0 1'];
+  expect(apply('one 0 1 a 5000', ...lease, 'FOLLOW TOKEN lock 77', users, ...list)).not.toContain(
+    '-',
+  );
+  expect(apply('one 1 2 b', 'FOLLOW TOKEN lock 6000')).toContain('invalid token');
+  expect(apply('one 1 2 b', 'FOLLOW SPLICE l 2 2')).toContain('not in the list');
+  expect(ask('ACL USERS')[0]).not.toContain('ann');
+  expect(ask('FOLLOW PROMOTE 0 one 9000', 'LEASE REVOKE lock 77')).toEqual([OK, ':0\r\n']);
+  expect(Number(ask('LEASE GRANT lock 600000')[0]!.slice(1))).toBeGreaterThan(9000);
+  expect(ask('LRANGE l 0 -1')).toEqual(['*3\r\n$1\r\nx\r\n$1\r\ny\r\n$1\r\nc\r\n']);
+  expect(ask('ACL USERS')[0]).toContain('ann');
+  expect(ask('AUDIT READ 0')[0]).toContain('PROMOTE');
+  scenario.finish();
+});

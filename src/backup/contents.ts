@@ -54,10 +54,22 @@ export function* recordsOf(table: Table): Generator<RecordView> {
   }
 }
 
+/** Also one that has expired. */
+export function recordAt({ tables }: StoreState, database: number, key: Uint8Array) {
+  const table = tables.find((it) => it.database === database);
+  if (table === undefined || !table.locate(key, 0, key.length)) return null;
+  const record = newRecordView();
+  readRecord(table.slab.bytesAt(table.address), table.slab.offsetAt(table.address), record);
+  return record;
+}
+
 export type KeyFilter = (database: number, bytes: Uint8Array, from: number, to: number) => boolean;
 
 /** The fields of a hash expire as at log time `time`. */
-function opener(state: StoreState, time = state.logTime): (record: RecordView) => Collection {
+export function opener(
+  state: StoreState,
+  time = state.logTime,
+): (record: RecordView) => Collection {
   const draft = new Draft(state.budget);
   draft.logTime = time;
   draft.clockOffset = state.clockOffset;

@@ -223,7 +223,7 @@ export class Follower {
 const FINAL: readonly string[] = ['WRONG_CLUSTER', 'BACKUP_DIVERGED', 'CREDENTIALS_EXPIRED'];
 
 /** The stream's chunks, without their lengths. */
-async function* chunksOf(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+export async function* chunksOf(stream: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let held: Buffer[] = [];
   let [bytes, wanted] = [0, CHUNK_HEAD_BYTES];
   for await (const piece of stream) {

@@ -140,9 +140,9 @@ export async function patiently<Result>(
 }
 
 /** The store's snapshot inside a node's file, checked against that file's header. */
-async function* contentOf(
+export async function* contentOf(
   chunks: AsyncIterable<Buffer>,
-  { group, index }: Mark,
+  { group, index }: Pick<Mark, 'group' | 'index'>,
   advance: (done: number, total: number) => void,
 ): AsyncGenerator<Buffer> {
   let header: FileHeader | null = null;

@@ -83,7 +83,11 @@ export class Source {
   }
 
   /** The bytes of a snapshot file at `index` or later. `waiting` is called while a node writes it. */
-  async snapshot({ group, index }: Mark, waiting: () => void, signal?: AbortSignal) {
+  async snapshot(
+    { group, index }: Pick<Mark, 'group' | 'index'>,
+    waiting: () => void,
+    signal?: AbortSignal,
+  ) {
     const path = `${this.#pathOf('snapshot', group)}&index=${index}`;
     return await firstOf(await this.#followersFirst(group), async (node) => {
       for (;;) {
@@ -97,7 +101,7 @@ export class Source {
   }
 
   /** The chunks of the log after the mark. BACKUP_GAP: no node that answers has those entries. */
-  async log({ group, index, term }: Mark, signal: AbortSignal) {
+  async log({ group, index, term }: Pick<Mark, 'group' | 'index' | 'term'>, signal: AbortSignal) {
     const path = `${this.#pathOf('log', group)}&after=${index}&term=${term}`;
     return await firstOf(await this.#followersFirst(group), async (node) =>
       bodyOf(await this.#request(node, { path, method: 'GET', signal }), node),

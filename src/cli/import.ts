@@ -8,6 +8,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { attempt } from '../base/attempt.ts';
 import { EXIT } from '../base/exit.ts';
+import type { Address } from '../client/address.ts';
 import { COMMANDS_FOLLOW } from '../core/rdb/file.ts';
 import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
@@ -30,7 +31,8 @@ import { Source } from '../transfer/redis/source.ts';
 import { Target } from '../transfer/redis/target.ts';
 import { parseRedisUrl, URL_FORM } from '../transfer/redis/url.ts';
 import { type FileFlags, type FileJob, fromAof, fromManifest } from './import/aof.ts';
-import { addLiveFlags, type LiveFlags, runStep, stepOf } from './import/live.ts';
+import { CLUSTER_URL_FORM, fromCluster } from './import/cluster.ts';
+import { addLiveFlags, isClusterUrl, type LiveFlags, runStep, stepOf } from './import/live.ts';
 import { addTlsFlags, NEED_TLS, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
 import {
   ACCESS_HEADING,
@@ -45,6 +47,7 @@ const TIMEOUT_MS = 30_000;
 
 interface ImportFlags extends TlsFlags, LiveFlags, FileFlags, Omit<AccessFlags, 'tls'> {
   readonly toTls?: true;
+  readonly http?: readonly Address[];
 }
 
 export function register(program: Command): void {
@@ -59,14 +62,25 @@ export function register(program: Command): void {
     .option('--encoding <name>', "a file's, such as windows-1252 (default: UTF-8 or 16)", encoding)
     .option('--dry-run', 'only check the file')
     .option('--skip-cut-tail', 'leave out an incomplete command at the end of an append-only file')
+    .option(
+      '--http <addresses>',
+      "a source cluster's HTTP ports (default: its ports + 2000)",
+      addresses,
+    )
     .addOption(timeoutOption(TIMEOUT_MS))
-    .addHelpText('after', "\nREDISCLI_AUTH may hold Redis' password.");
+    .addHelpText(
+      'after',
+      `\nREDISCLI_AUTH may hold Redis' password.\nAnother cluster is ${CLUSTER_URL_FORM}. APEX_SOURCE_PASSWORD holds its password.`,
+    );
   // With a URL, --tls is redis-cli's flag, for the source.
   const toTls = new Option('--to-tls', 'connect to the cluster with TLS (env: APEX_TLS)');
   addTlsFlags(addLiveFlags(command)).addOption(toTls.helpGroup(ACCESS_HEADING));
   withAccess(command, ['tls']).action((source: string, flags: ImportFlags) => {
-    const from = source.includes('://') ? fromRedis : fromFile;
-    return runTransfer((progress) => from(source, flags, progress));
+    const from = isClusterUrl(source) ? fromCluster : source.includes('://') ? fromRedis : fromFile;
+    return runTransfer((progress) => {
+      if (flags.http && from !== fromCluster) throw usage('--http is only for an apex:// URL.');
+      return from(source, flags, progress);
+    });
   });
 }
 

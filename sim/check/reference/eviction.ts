@@ -80,7 +80,7 @@ const isLeased = ({ keys }: ReferenceStore, { database, key, revision }: Victim)
 export function evict(store: ReferenceStore, value: string): Answer {
   const decoded = victimsIn(value);
   if (decoded === null) return answer(STATUS.MALFORMED);
-  if (!isEvicting(store) || store.isRestoring || store.isFollowing) return answer(STATUS.OK);
+  if (!isEvicting(store) || store.isRestoring || store.refusesWrites) return answer(STATUS.OK);
   const { evictedKeys } = store;
   for (const victim of decoded.victims) {
     if (!mayGo(store, victim)) continue;

@@ -23,8 +23,12 @@ export class Lease implements Model {
     for (const name of attached.keys()) this.bytes += name.length + 8 + CELL_OVERHEAD;
   }
 
-  with({ value = this.value, attached = this.attached }: Partial<Lease>): Lease {
-    return new Lease(this.token, this.owner, value, attached);
+  with({
+    token = this.token,
+    value = this.value,
+    attached = this.attached,
+  }: Partial<Lease>): Lease {
+    return new Lease(token, this.owner, value, attached);
   }
 
   /** The names that still belong to it. */

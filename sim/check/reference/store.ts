@@ -38,7 +38,7 @@ import { runTransaction } from './transaction.ts';
 import { transactionOf } from './transaction-payload.ts';
 import { type Calculated, integerSum, overwritten } from './values.ts';
 import { attemptIn, refusalOf } from './words/backup.ts';
-import { fenceRefusalOf, isFollowing } from './words/follow.ts';
+import { fenceRefusalOf, isFollowing, refusesWrites } from './words/follow.ts';
 import type { HashValue } from './words/hash-value.ts';
 
 const RESULT_BYTES_MAX = 15 * 1024 * 1024;
@@ -162,12 +162,12 @@ export class ReferenceStore {
     return attemptIn(this.keys) !== null;
   }
 
-  get isFollowing(): boolean {
-    return isFollowing(this.keys);
+  get refusesWrites(): boolean {
+    return refusesWrites(this.keys);
   }
 
   get expiryTime(): number {
-    return this.isFollowing ? 0 : this.time;
+    return isFollowing(this.keys) ? 0 : this.time;
   }
 
   /** The result of a GET at the current log time. */
@@ -225,7 +225,7 @@ export class ReferenceStore {
     switch (operation) {
       case OPERATION.TRANSACTION: {
         if (this.isRestoring) return RESTORING;
-        if (this.isFollowing) return READ_ONLY;
+        if (this.refusesWrites) return READ_ONLY;
         const transaction = transactionOf(value);
         if (transaction === null) return MALFORMED;
         return this.#write(command, (draft) => runTransaction(draft, transaction));
@@ -257,7 +257,7 @@ export class ReferenceStore {
         return MALFORMED;
       default:
         if (this.isRestoring) return RESTORING;
-        if (this.isFollowing) return READ_ONLY;
+        if (this.refusesWrites) return READ_ONLY;
         if (operation === OPERATION.COMPARE_AND_SWAP && splitSwap(value) === null) return MALFORMED;
         this.#removeIfExpired(command);
         return this.#write(command, (draft) => runOnKey(draft, command));

@@ -158,7 +158,11 @@ export class Filler {
   }
 }
 
-function* commandsOf({ key, value, expiresAt }: Item): Generator<Words> {
+export function* commandsOf({
+  key,
+  value,
+  expiresAt,
+}: Pick<Item, 'key' | 'value' | 'expiresAt'>): Generator<Words> {
   if (value instanceof Uint8Array) {
     yield expiresAt === null ? ['SET', key, value] : ['SET', key, value, 'PXAT', expiresAt];
     return;

@@ -28,6 +28,9 @@ export async function latestUsers({ plan, progress }: Job, cluster: string) {
   }
 }
 
+/** Whether this line lets anonymous clients in. */
+export const isOpen = (line: string): boolean => /^default \d+ on nopass /.test(line);
+
 /** Of the backup's lines, those to set. A restore never lets anonymous clients into a closed cluster. */
 export async function chooseUsers(
   { target, progress }: Job,
@@ -36,7 +39,6 @@ export async function chooseUsers(
 ): Promise<string[]> {
   const [listed] = (await target.write(0, [['ACL', 'LIST']])) as Buffer[][];
   const own = listed!.map((line) => line.toString('latin1').replace(/^user (\S+)/, '$1 0'));
-  const isOpen = (line: string): boolean => /^default \d+ on nopass /.test(line);
   const staysClosed = !own.some(isOpen) && lines.some(isOpen);
   if (staysClosed)
     progress.say('note: the user default stays as it is, so a login is still needed');

@@ -40,9 +40,12 @@ import { chooseUsers, latestUsers } from './users.ts';
 
 const EPOCH_MS = Date.UTC(2025, 0, 1);
 /** More than a group can use. A record's 52 bits last until 2094. */
-const REVISIONS_PER_MS = 2048;
+export const REVISIONS_PER_MS = 2048;
 /** The skew that a cluster tolerates among its own nodes. */
-const CLOCK_ERROR_MS = 5000;
+export const CLOCK_ERROR_MS = 5000;
+
+/** No cluster has a higher revision at this time. */
+export const revisionAt = (time: number): number => REVISIONS_PER_MS * (time - EPOCH_MS);
 
 export type SettingsChange = Partial<
   Pick<GroupStatus, 'quota' | 'durability' | 'scriptBudget'> & NamedSettings
@@ -274,10 +277,9 @@ class WholeRestore {
     const { plan, target, changeSettings } = this.#job;
     const known = plan.archive.fulls.flatMap(({ manifest }) => manifest.groups);
     const latest = Math.max(now, this.#job.trustsClock ? 0 : endOf(plan.archive));
-    const byClock = REVISIONS_PER_MS * (latest - EPOCH_MS);
     const floor = known.reduce(
       (most, it) => Math.max(most, it.revision),
-      Math.max(byClock, state.revision),
+      Math.max(revisionAt(latest), state.revision),
     );
     const { settings } = this.report;
     if (Object.keys(settings).length > 0) await changeSettings(settings);

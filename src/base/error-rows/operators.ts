@@ -149,8 +149,8 @@ export const NODES = {
 export const BACKUPS = {
   READ_ONLY: notApplied(
     EXIT.UNAVAILABLE,
-    'The cluster follows another server, and takes no other writes.',
-    'Write to that server, or cut over with `kv import --cut-over`.',
+    'The cluster follows another server, or its clients have moved to another cluster.',
+    'Write to the other one, or open this one with `kv import --cut-over`, `--promote` or `--reopen`.',
   ),
   RESTORING: notApplied(
     EXIT.UNAVAILABLE,

@@ -16,14 +16,22 @@ import { type RedisAccess, RedisOrigin } from '../../transfer/redis/origin.ts';
 
 const STEPS = {
   check: ['--check', 'only tell what a move from this Redis would bring along, and what not'],
-  follow: ['--follow', 'copy Redis into an empty cluster, and then its changes until the cut-over'],
+  follow: [
+    '--follow',
+    'copy the source into an empty cluster, and then its changes until the cut-over',
+  ],
   compare: ['--compare', 'list the keys that differ; writers may run'],
   cutOver: ['--cut-over', 'wait until nothing is left to follow, and open the cluster to writers'],
+  reopen: ['--reopen', 'let a source cluster take writes again, after a cut-over that failed'],
+  promote: ['--promote', 'open a standby to writers, because its source cluster is gone'],
 } as const;
 
-type Step = keyof typeof STEPS;
+export type Step = keyof typeof STEPS;
 
 export type LiveFlags = { readonly [Name in Step | 'force']?: true };
+
+export const OPENED =
+  'cut over: the cluster takes writes, and clients may change to its address now';
 
 const NAMES = Object.keys(STEPS) as Step[];
 /** A move takes all keys as they are. */
@@ -37,14 +45,22 @@ export function addLiveFlags(command: Command): Command {
   }
   return command.option(
     '--force',
-    'with --cut-over: open the cluster now, without asking the source',
+    'with --cut-over from Redis, --promote or --reopen: do not ask the other side',
   );
 }
+
+export const isClusterUrl = (text: string): boolean => /^apexs?:\/\//.test(text);
 
 /** Null: the flags ask for a plain copy. */
 export function stepOf(flags: LiveFlags, source: string): Step | null {
   const step = NAMES.find((name) => flags[name]) ?? null;
-  if (flags.force && step !== 'cutOver') throw usage('--force is only for --cut-over.');
+  const isOfCluster = step === 'reopen' || step === 'promote';
+  if (isOfCluster && !isClusterUrl(source)) throw usage(`--${step} needs an apex:// URL.`);
+  if (flags.force && isClusterUrl(source) && !isOfCluster) {
+    throw usage('with a cluster as the source, --force is only for --promote and --reopen.');
+  }
+  if (flags.force && step !== 'cutOver' && !isOfCluster)
+    throw usage('--force is only for --cut-over.');
   if (step !== null && !source.includes('://'))
     throw usage(`${STEPS[step][0]} needs a URL, not a file.`);
   return step;
@@ -110,7 +126,7 @@ async function follow(origin: RedisOrigin, fence: Fence, progress: Progress): Pr
   return EXIT.OK;
 }
 
-async function compare(comparison: Comparison, progress: Progress): Promise<number> {
+export async function compare(comparison: Comparison, progress: Progress): Promise<number> {
   await comparison.run();
   const { keys, differing, undecided } = comparison;
   const busy = undecided === 0 ? '' : `; ${undecided} kept changing, and could not be compared`;
@@ -131,6 +147,6 @@ async function open(origin: Origin | null, fence: Fence, move: Move, progress: P
   }
   if (origin === null)
     progress.say('note: the cluster may lack changes of the source, or a part of its keys');
-  progress.say('cut over: the cluster takes writes, and clients may change to its address now');
+  progress.say(OPENED);
   return EXIT.OK;
 }

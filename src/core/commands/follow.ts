@@ -1,6 +1,6 @@
 /**
  * The commands with which `kv import --follow` keeps a group equal to another server (ADR 0073).
- * Word 2 of each is the group.
+ * Word 2 of each is the group. A cluster that is followed gets sealed at the cut-over (ADR 0076).
  *
  * The group's record `follow` has the phase, the importer's attempt, the number of changes that this
  * attempt has applied, and the position in the source. The store does not look into the position.
@@ -8,13 +8,16 @@
 
 import { asciiBytes } from '../../base/text.ts';
 import { LEVEL_5 } from '../settings.ts';
-import { latin1, latin1Bytes } from './arguments.ts';
+import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
 import { auditAttempt } from './audit/actions.ts';
-import { attemptIn, inGroup } from './backup.ts';
+import { attemptIn, inGroup, REVISION_FLOOR_MAX } from './backup.ts';
 import type { KeySpace } from './key-space.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SHALLOW } from './row.ts';
+import { mergeUsers } from './users.ts';
 
 export const FOLLOW_RECORD = asciiBytes('follow');
+/** The source's users. They wait for the end, so that they cannot lock the importer out. */
+export const AWAITING_USERS_RECORD = asciiBytes('follow-users');
 export const POSITION_BYTES_MAX = 64 * 1024;
 
 /** What each phase does to the group (store/fence.ts). */
@@ -22,6 +25,7 @@ export const PHASES = {
   none: { refusesWrites: false, holdsExpiry: false },
   following: { refusesWrites: true, holdsExpiry: true },
   ended: { refusesWrites: false, holdsExpiry: false },
+  sealed: { refusesWrites: true, holdsExpiry: false },
 } as const;
 
 export interface FollowRecord {
@@ -37,6 +41,18 @@ export const NOT_APPLIED = {
   REPEATED: 'ERR these changes are applied already',
   EARLY: 'ERR earlier changes are missing',
 } as const;
+
+const BAD_ATTEMPT = 'ERR an attempt has 1 to 64 letters or digits';
+const BAD_NUMBERS = 'ERR the numbers or the position are out of range';
+
+const isAttempt = (text: string): boolean => /^\w{1,64}$/.test(text);
+
+/** The revision in the last word, if that is `word`. Null: it is invalid. */
+function floorIn(args: Arguments, word: number): number | null {
+  if (args.count <= word) return 0;
+  const floor = args.integer(word) ?? -1;
+  return args.count === word + 1 && floor >= 0 && floor <= REVISION_FLOOR_MAX ? floor : null;
+}
 
 /** No bytes: the group has never followed. */
 export function readFollowRecord(bytes: Uint8Array): FollowRecord {
@@ -79,7 +95,7 @@ const status: Run = (_, keys, out) => {
 /** A new attempt keeps the keys and the position of the one before, and locks that one out. */
 const begin: Run = (args, keys, out) => {
   const attempt = attemptIn(args);
-  if (!/^\w{1,64}$/.test(attempt)) return out.error('ERR an attempt has 1 to 64 letters or digits');
+  if (!isAttempt(attempt)) return out.error(BAD_ATTEMPT);
   const record = recordIn(keys);
   if (record.attempt !== attempt) {
     const isFollowing = record.phase === 'following';
@@ -95,8 +111,9 @@ const begin: Run = (args, keys, out) => {
 const apply: Run = (args, keys, out) => {
   keys.group.undoOnError();
   const [from, to] = [args.integer(4) ?? -1, args.integer(5) ?? -1];
-  if (from < 0 || to <= from || args.bytes[6]! > POSITION_BYTES_MAX) {
-    return out.error('ERR the numbers or the position are out of range');
+  const floor = floorIn(args, 7);
+  if (from < 0 || to <= from || args.bytes[6]! > POSITION_BYTES_MAX || floor === null) {
+    return out.error(BAD_NUMBERS);
   }
   const record = recordIn(keys);
   if (record.phase !== 'following' || record.attempt !== attemptIn(args)) {
@@ -104,23 +121,53 @@ const apply: Run = (args, keys, out) => {
   }
   if (from < record.count) return out.error(NOT_APPLIED.REPEATED);
   if (from > record.count) return out.error(NOT_APPLIED.EARLY);
+  keys.group.raiseRevision(floor);
   setRecord(keys, { ...record, count: to, position: args.text(6) });
   out.raw('+OK\r\n');
 };
 
 /** It names the attempt, so it fails if another importer has begun since its sender looked. */
 const end: Run = (args, keys, out) => {
+  const floor = floorIn(args, 4);
+  if (floor === null) return out.error(BAD_NUMBERS);
   const record = recordIn(keys);
   if (record.phase === 'none' || record.attempt !== attemptIn(args)) {
     return out.error(NOT_APPLIED.OTHER_ATTEMPT);
   }
-  if (record.phase === 'following') setRecord(keys, { ...record, phase: 'ended' });
+  if (record.phase === 'following') {
+    keys.group.raiseRevision(floor);
+    const users = keys.catalog(AWAITING_USERS_RECORD);
+    const error = users.exists ? mergeUsers(keys, keys.bytes(users)) : null;
+    if (error !== null) return out.error(error);
+    keys.remove(users);
+    setRecord(keys, { ...record, phase: 'ended' });
+  }
+  out.raw('+OK\r\n');
+};
+
+const seal: Run = (args, keys, out) => {
+  const attempt = attemptIn(args);
+  if (!isAttempt(attempt)) return out.error(BAD_ATTEMPT);
+  const { phase } = recordIn(keys);
+  if (phase === 'following') return out.error('ERR the group follows another server');
+  if (phase !== 'sealed') setRecord(keys, { phase: 'sealed', attempt, count: 0, position: '' });
+  out.raw('+OK\r\n');
+};
+
+/** It names the seal's attempt, so a late copy of it cannot undo a later seal. */
+const unseal: Run = (args, keys, out) => {
+  const { phase, attempt } = recordIn(keys);
+  if (phase === 'sealed') {
+    if (attempt !== attemptIn(args)) return out.error(NOT_APPLIED.OTHER_ATTEMPT);
+    keys.remove(keys.catalog(FOLLOW_RECORD));
+  }
   out.raw('+OK\r\n');
 };
 
 const FLAGS = COMMAND.ADMIN | COMMAND.RESTORES | SHALLOW;
 const TRAITS = { passesFence: true };
 const AUDITED = { ...TRAITS, audit: auditAttempt('cutover') };
+const ENDING = { ...AUDITED, record: 'users' } as const;
 
 // biome-ignore format: a table
 export const FOLLOW_COMMANDS = commands('server', LEVEL_5, [
@@ -128,8 +175,14 @@ export const FOLLOW_COMMANDS = commands('server', LEVEL_5, [
     'Tells whether a group follows another server, and how far it has come', TRAITS],
   ['FOLLOW|BEGIN group attempt', 4, FLAGS | FREES, NO_KEY, inGroup(begin),
     'Closes an empty group to other writers, and holds back its expiry', AUDITED],
-  ['FOLLOW|APPLY group attempt from to position', 7, FLAGS | FREES | COMMAND.FILLS, NO_KEY, inGroup(apply),
+  ['FOLLOW|APPLY group attempt from to position [revision]', -7, FLAGS | FREES | COMMAND.FILLS, NO_KEY, inGroup(apply),
     'Runs the rest of its transaction once and as a whole, and stores the position', TRAITS],
   ['FOLLOW|END group attempt', 4, FLAGS | FREES, NO_KEY, inGroup(end),
-    'Cuts over: the group takes writes again, and its keys expire', AUDITED],
+    'Cuts over: the group takes writes again, and its keys expire', ENDING],
+  ['FOLLOW|PROMOTE group attempt revision', 5, FLAGS | FREES, NO_KEY, inGroup(end),
+    'Cuts over without the source, and raises the revision', { ...ENDING, audit: auditAttempt('promote') }],
+  ['FOLLOW|SEAL group attempt', 4, FLAGS | FREES, NO_KEY, inGroup(seal),
+    'Makes a group refuse writes, because its clients move to another cluster', AUDITED],
+  ['FOLLOW|UNSEAL group attempt', 4, FLAGS | FREES, NO_KEY, inGroup(unseal),
+    'Lets a sealed group take writes again', AUDITED],
 ]);

@@ -36,7 +36,7 @@ const OWNER_BYTES_MAX = 256;
 const LEASE_VALUE_BYTES_MAX = 64 * 1024;
 const LEASE_MS_MAX = 2 ** 40;
 const REVISION_BYTES = 8;
-const FIELD = { OWNER: 0, VALUE: 1 } as const;
+export const FIELD = { OWNER: 0, VALUE: 1 } as const;
 
 const NO_LEASE = 'NOLEASE The lease has ended, or has another token.';
 export const SKIPPED_TEXT = 'NOLEASE Not run, because an earlier LEASE GUARD or ATTACH has failed.';
@@ -52,9 +52,9 @@ function revisionBytes(revision: number): Span {
   return spanOf(bytes);
 }
 
-const tokenOf = ({ meta }: Collection): number => meta.getFloat64(0, true);
+export const tokenOf = ({ meta }: Collection): number => meta.getFloat64(0, true);
 
-function fieldOf({ sequences }: Collection, field: number): Span {
+export function fieldOf({ sequences }: Collection, field: number): Span {
   sequences[1]!.seek(field);
   return sequences[1]!.value;
 }

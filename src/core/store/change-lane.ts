@@ -23,6 +23,8 @@ export interface ChangedKey {
 
 export class ChangeLane {
   count = 0;
+  /** Each key of a flushed table gets a row too. That takes long, so only tools may ask for it. */
+  listsFlushedKeys = false;
   readonly revision: number[] = [];
   readonly database: number[] = [];
   /** CHANGE. */

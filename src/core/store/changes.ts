@@ -11,7 +11,7 @@ import { copyBytes } from '../../base/copy.ts';
 import { crc32c, signedCrc32c } from '../../base/crc32c.ts';
 import { WORK } from '../budget.ts';
 import { TYPE } from '../commands/collections/collection.ts';
-import { CHANGE, type ChangedKey } from './change-lane.ts';
+import { CHANGE, type ChangedKey, type ChangeLane } from './change-lane.ts';
 import { dropTree } from './collections/garbage.ts';
 import { rootsOfTyped } from './collections/typed-value.ts';
 import { newTable } from './databases.ts';
@@ -19,6 +19,7 @@ import { loadFence } from './fence.ts';
 import { isReporting, reportRemoval, reportWrite } from './reports.ts';
 import type { Session } from './sessions/sessions.ts';
 import type { StoreState } from './state.ts';
+import { TableIterator } from './table/iterator.ts';
 import { allocateRecord, editRecord } from './table/large-records.ts';
 import {
   hasDeadline,
@@ -195,11 +196,21 @@ export function noteExpired(state: StoreState, key: ChangedKey): void {
 export function flushTable(state: StoreState): void {
   const { table, tables } = state;
   reportRemoval(state, CHANGE.FLUSH, NO_KEY);
+  if (state.changes?.listsFlushedKeys === true) listKeys(state, state.changes);
   state.budget.spent += TABLE_WORK;
   state.indexes.flush(table.database);
   retireTable(state, table);
   state.table = newTable(state, table.database);
   tables[tables.indexOf(table)] = state.table;
+}
+
+function listKeys({ table, slab, revision }: StoreState, changes: ChangeLane): void {
+  const walk = new TableIterator(table);
+  for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
+    const [key, at] = [slab.bytesAt(walk.address), slab.offsetAt(walk.address)];
+    const changed = { key, keyAt: recordKeyAt(key, at), keyBytes: recordKeyBytes(key, at) };
+    changes.push(CHANGE.DELETE, revision, table.database, changed);
+  }
 }
 
 /** Replaces all tables, and selects database 0. */

@@ -6,7 +6,7 @@
  *
  * The fence repeats the catalog's record in plain fields, so that asking it costs no call.
  */
-import { FOLLOW_RECORD, PHASES, readFollowRecord } from '../commands/follow.ts';
+import { FOLLOW_RECORD, type FollowRecord, PHASES, readFollowRecord } from '../commands/follow.ts';
 import { readCatalog } from './catalog.ts';
 import type { StoreState } from './state.ts';
 
@@ -17,11 +17,13 @@ export interface Fence {
   holdsExpiry: boolean;
 }
 
+export const followRecordOf = (state: StoreState): FollowRecord =>
+  readFollowRecord(readCatalog(state, FOLLOW_RECORD)?.value ?? NONE);
+
 /** Call it when the catalog has changed. It holds for the entry's next command already. */
 export function loadFence(state: StoreState): void {
   const { fence, scratch } = state;
-  const record = readFollowRecord(readCatalog(state, FOLLOW_RECORD)?.value ?? NONE);
-  const { refusesWrites, holdsExpiry } = PHASES[record.phase];
+  const { refusesWrites, holdsExpiry } = PHASES[followRecordOf(state).phase];
   if (holdsExpiry !== fence.holdsExpiry) {
     scratch.transaction.logTime = holdsExpiry ? 0 : state.logTime;
   }

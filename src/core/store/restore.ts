@@ -21,6 +21,7 @@ import { CATALOG_GROUP, DATABASES, type Settings, STATUS } from '../types.ts';
 import { readCatalog } from './catalog.ts';
 import { addRestored, beginRestore } from './etcd/restore.ts';
 import { etcdSpace } from './etcd/space.ts';
+import { followRecordOf } from './fence.ts';
 import type { StoreState } from './state.ts';
 import { SHARDS } from './table/shard.ts';
 import type { Draft } from './transactions/draft.ts';
@@ -66,7 +67,12 @@ export function admitWords(state: StoreState, list: ListReader, at: number, end:
   const leads = hasFlag(first, COMMAND.FILLS);
   if (!leads && list.commands > 1) return STATUS.MALFORMED;
   if (first.passesFence) return isRestoring(state) ? STATUS.RESTORING : STATUS.OK;
-  if (state.fence.refusesWrites) return STATUS.READ_ONLY;
+  if (state.fence.refusesWrites) {
+    // An importer fills etcd's keys as a restore does.
+    const { phase, attempt } = followRecordOf(state);
+    const isImporter = phase === 'following' && leads && attempt === attemptIn(list.args);
+    return isImporter && list.commands === 1 ? STATUS.OK : STATUS.READ_ONLY;
+  }
   if (!leads) return STATUS.OK;
   const isCurrent = isRestoring(state) && state.restore.attempt === attemptIn(list.args);
   return isCurrent ? STATUS.OK : STATUS.RESTORING;

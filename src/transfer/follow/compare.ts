@@ -5,7 +5,6 @@
  * in the cluster once that has caught up, and in the source again. One match clears it. It differs
  * only if neither side has changed in any round.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT } from '../../base/exit.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
@@ -16,14 +15,13 @@ import type { ClusterConnection } from '../connection.ts';
 import { notesOn, TransferFailure } from '../failure.ts';
 import { valuesOf } from '../pages.ts';
 import { KeyReader } from '../reader.ts';
-import { lagText } from './cut-over.ts';
+import { catchUp } from './cut-over.ts';
 import { addDigests, type Digests, differenceOf, digestsOf } from './digests.ts';
 import type { Fence } from './fence.ts';
-import { bytesBehind, type Origin, type OriginKeys } from './origin.ts';
+import type { Origin, OriginKeys } from './origin.ts';
 
 const ROUNDS = 6;
 const SUSPECTS_MAX = 1000;
-const POLL_MS = 20;
 
 export interface Sides {
   readonly origin: Origin;
@@ -46,15 +44,7 @@ export class Comparison {
     this.#sides = sides;
     this.#progress = progress;
     this.#timeoutMs = timeoutMs;
-    const note = notesOn(progress);
-    this.#reader = new KeyReader(
-      { send: (commands) => sides.connection.send(commands), refusalOf },
-      {
-        tells: { remaining: true, exact: true },
-        whyNoCollections: async () => null,
-        note: (text) => note(text, text),
-      },
-    );
+    this.#reader = readerOf(sides.connection, progress);
   }
 
   /** Prints each key that differs. */
@@ -132,19 +122,8 @@ export class Comparison {
     this.#progress.print([printable(latin1Bytes(key)), difference, ...place].join('\t'));
   }
 
-  /** Waits until a cluster that follows has all that the source has now. */
-  async #catchUp(): Promise<void> {
-    const { origin, fence } = this.#sides;
-    let tips = await origin.tips();
-    for (const endAt = performance.now() + this.#timeoutMs; ; await sleep(POLL_MS)) {
-      const statuses = await fence.statuses();
-      const behind = bytesBehind(statuses, tips);
-      if (behind === 0 || statuses.some(({ phase }) => phase !== 'following')) return;
-      if (performance.now() > endAt) {
-        throw new TransferFailure(EXIT.UNAVAILABLE, `cannot compare: ${lagText(behind)}.`);
-      }
-      if (behind === null) tips = await origin.tips();
-    }
+  #catchUp(): Promise<unknown> {
+    return catchUp(this.#sides, this.#timeoutMs, 'cannot compare');
   }
 
   async #ask(...words: string[]): Promise<RespReply> {
@@ -154,5 +133,17 @@ export class Comparison {
   }
 }
 
-const refusalOf = (command: string, reply: RespReply): TransferFailure =>
+export function readerOf(connection: ClusterConnection, progress: Progress): KeyReader {
+  const note = notesOn(progress);
+  return new KeyReader(
+    { send: (commands) => connection.send(commands), refusalOf },
+    {
+      tells: { remaining: true, exact: true },
+      whyNoCollections: async () => null,
+      note: (text) => note(text, text),
+    },
+  );
+}
+
+export const refusalOf = (command: string, reply: RespReply): TransferFailure =>
   new TransferFailure(EXIT.ERROR, `the cluster refused ${command}: ${textOf(reply)}`);

@@ -24,6 +24,12 @@ export async function cutOver(
   if (statuses.every(({ phase }) => phase === 'none')) {
     throw new TransferFailure(EXIT.ERROR, 'the cluster follows nothing. Start with --follow.');
   }
+  if (statuses.some(({ marks }) => [...marks.values()].some(({ facts }) => facts !== undefined))) {
+    throw new TransferFailure(
+      EXIT.ERROR,
+      'the cluster follows another cluster. Use its apex:// URL.',
+    );
+  }
   // An earlier cut-over has decided already, even if it has opened only some groups.
   const hasBegun = statuses.some(({ phase }) => phase === 'ended');
   const isWhole = statuses.every(({ attempt }) => attempt === statuses[0]!.attempt);
@@ -58,13 +64,34 @@ async function untilNothingIsLeft(
     const behind = bytesBehind(seen, tips);
     if (isQuiet && behind === 0) return { seen, tips };
     const reason =
-      !isQuiet && hasSeenWrites ? `${origin.name} still takes writes. Stop them` : lagText(behind);
+      !isQuiet && hasSeenWrites
+        ? `${origin.name} still takes writes. Stop them`
+        : lagText(behind, origin);
     if (askedAt > endAt) throw new TransferFailure(EXIT.UNAVAILABLE, `no cut-over: ${reason}.`);
     progress.show(`waiting: ${reason}`, 0, 0);
   }
 }
 
-export function lagText(behind: number | null): string {
-  const state = behind === null ? 'has no whole copy of it yet' : `is ${sizeText(behind)} behind`;
+/** Waits until a cluster that follows has all that the source has now. `failure` starts the message. */
+export async function catchUp(
+  { origin, fence }: { readonly origin: Origin; readonly fence: Fence },
+  timeoutMs: number,
+  failure: string,
+): Promise<GroupStatus[]> {
+  let tips = await origin.tips();
+  for (const endAt = performance.now() + timeoutMs; ; await sleep(POLL_MS / 2)) {
+    const statuses = await fence.statuses();
+    const behind = bytesBehind(statuses, tips);
+    if (behind === 0 || statuses.some(({ phase }) => phase !== 'following')) return statuses;
+    if (performance.now() > endAt) {
+      throw new TransferFailure(EXIT.UNAVAILABLE, `${failure}: ${lagText(behind, origin)}.`);
+    }
+    if (behind === null) tips = await origin.tips();
+  }
+}
+
+function lagText(behind: number | null, { distanceText = sizeText }: Origin): string {
+  const state =
+    behind === null ? 'has no whole copy of it yet' : `is ${distanceText(behind)} behind`;
   return `the cluster ${state}. Check that --follow runs`;
 }

@@ -108,12 +108,25 @@ export class Fence {
     return await this.statuses();
   }
 
-  /** The cut-over. It fails if another importer has begun since `seen` was read. */
-  async end(seen?: readonly GroupStatus[]): Promise<void> {
+  /** False: there was a cut-over. It throws if another importer has taken over. */
+  async isFollowing(importer: string): Promise<boolean> {
+    const statuses = await this.statuses();
+    if (statuses.some(({ phase }) => phase === 'ended')) return false;
+    if (statuses.every(({ attempt }) => attempt.startsWith(importer))) return true;
+    throw new TransferFailure(EXIT.ERROR, 'another importer has taken over.');
+  }
+
+  /**
+   * The cut-over, or with a floor for revisions a promotion. It fails if another importer has begun
+   * since `seen` was read. Group 0 comes last, because its new users may lock this process out.
+   */
+  async end(seen?: readonly GroupStatus[], floor: number | null = null): Promise<void> {
     const closed = (seen ?? (await this.statuses())).filter(({ phase }) => phase === 'following');
-    await Promise.all(
-      closed.map(({ group, attempt }) => this.demand(['FOLLOW', 'END', `${group}`, attempt])),
-    );
+    const [step, ...last] = floor === null ? ['END'] : ['PROMOTE', `${floor}`];
+    const open = ({ group, attempt }: GroupStatus) =>
+      this.demand(['FOLLOW', step!, `${group}`, attempt, ...last]);
+    await Promise.all(closed.filter(({ group }) => group > 0).map(open));
+    if (closed[0]?.group === 0) await open(closed[0]);
   }
 
   /** An error reply throws. */

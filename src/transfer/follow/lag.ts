@@ -11,9 +11,11 @@ export class Lag {
   readonly #progress: Progress;
   /** The source's earlier tips that the cluster has not reached, the oldest first. */
   readonly #samples: { readonly tips: readonly Tip[]; readonly at: number }[] = [];
+  readonly #distanceText: (offsets: number) => string;
   #hasCaughtUp = false;
 
-  constructor(progress: Progress) {
+  constructor(progress: Progress, distanceText = sizeText) {
+    this.#distanceText = distanceText;
     this.#progress = progress;
   }
 
@@ -35,7 +37,7 @@ export class Lag {
     if (isClose && !this.#hasCaughtUp)
       this.#progress.say('caught up; next come --compare and --cut-over');
     this.#hasCaughtUp ||= isClose;
-    this.#progress.show(`lag: ${sizeText(behind)}, ${seconds.toFixed(1)} s`, 0, 0);
+    this.#progress.show(`lag: ${this.#distanceText(behind)}, ${seconds.toFixed(1)} s`, 0, 0);
     if (samples.length < SAMPLES_MAX) samples.push({ tips: tips!, at: now });
   }
 }

@@ -49,6 +49,8 @@ export class Lane {
   readonly group: number;
   /** Those that the group has stored. */
   stored: Marks;
+  /** Each batch gets a higher revision than this. */
+  revisionFloor = 0;
   readonly #fence: Fence;
   readonly #attempt: string;
   readonly #changed: (error: unknown) => void;
@@ -169,7 +171,8 @@ export class Lane {
 
   #payloadOf({ list, bytesAt, commandsAt, first }: Batch, from: number, to: number, marks: Marks) {
     const head = ['FOLLOW', 'APPLY', this.group, this.#attempt, first + from, first + to];
-    const words = [...head, positionOf(marks)].map((word) => latin1Bytes(`${word}`));
+    const floor = this.revisionFloor === 0 ? [] : [this.revisionFloor];
+    const words = [...head, positionOf(marks), ...floor].map((word) => latin1Bytes(`${word}`));
     const payload = new CommandList();
     payload.add(Arguments.of(words), 0, 0, false);
     payload.keep(list.bytes, bytesAt[from]!, bytesAt[to]! - bytesAt[from]!);

@@ -9,16 +9,30 @@ export interface Mark {
   readonly offset: number;
   /** The database that the stream has selected here. */
   readonly database: number;
+  /** Only for a group of another cluster. */
+  readonly facts?: GroupFacts;
+}
+
+/** What a promotion must know of a group that is gone. */
+export interface GroupFacts {
+  readonly revision: number;
+  /** 0: etcd's keys were never used. */
+  readonly etcdRevision: number;
+  /** By its clocks. */
+  readonly time: number;
 }
 
 /** The latest mark of each source. */
 export type Marks = ReadonlyMap<string, Mark>;
 
-type Row = [source: string, history: string, offset: number, database: number];
+type Row = [source: string, history: string, offset: number, database: number, facts?: GroupFacts];
 
 export function positionOf(marks: Marks): string {
   const rows = [...marks.values()].map(
-    (it): Row => [it.source, it.history, it.offset, it.database],
+    ({ source, history, offset, database, facts }): Row =>
+      facts === undefined
+        ? [source, history, offset, database]
+        : [source, history, offset, database, facts],
   );
   return rows.length === 0 ? '' : JSON.stringify(rows);
 }
@@ -26,9 +40,9 @@ export function positionOf(marks: Marks): string {
 export function marksIn(position: string): Map<string, Mark> {
   const rows: Row[] = position === '' ? [] : JSON.parse(position);
   return new Map(
-    rows.map(([source, history, offset, database]) => [
+    rows.map(([source, history, offset, database, facts]) => [
       source,
-      { source, history, offset, database },
+      { source, history, offset, database, ...(facts && { facts }) },
     ]),
   );
 }

@@ -26,6 +26,8 @@ export interface OriginKeys {
 export interface Origin {
   /** For messages. */
   readonly name: string;
+  /** By default offsets count bytes. */
+  readonly distanceText?: (offsets: number) => string;
   tips(): Promise<Tip[]>;
   /** Each is closed when the next is asked for. */
   keys(): AsyncIterable<OriginKeys>;

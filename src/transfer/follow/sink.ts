@@ -57,7 +57,7 @@ export class CommandSink {
     return new Set(this.#lanes.flatMap(({ stored }) => [...stored.keys()]));
   }
 
-  /** Removes all keys, libraries and marks. */
+  /** Removes all keys, libraries and marks, and the users that wait for the cut-over. */
   async reset(): Promise<void> {
     await this.drain();
     this.#reached.clear();
@@ -67,8 +67,14 @@ export class CommandSink {
       this.add(lane.group, argumentsOf(['FLUSHALL']), 0);
       this.add(lane.group, argumentsOf(['FUNCTION', 'FLUSH']), 0);
     }
+    this.add(0, argumentsOf(['FOLLOW', 'USERS', '']), 0);
     this.endUnit();
     await this.drain();
+  }
+
+  /** Whatever is sent from now on gets a higher revision. */
+  raiseRevision(floor: number): void {
+    for (const lane of this.#lanes) lane.revisionFloor = Math.max(lane.revisionFloor, floor);
   }
 
   /** Nothing may be awaited until `endUnit`. Without a mark, the unit is a part of a snapshot. */

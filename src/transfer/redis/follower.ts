@@ -49,7 +49,7 @@ export async function followRedis(origin: RedisOrigin, fence: Fence, progress: P
   for (let said = ''; ; await sleep(RETRY_MS)) {
     let attempt: Attempt | null = null;
     try {
-      if (sink !== null && !(await isOurs(fence, sink))) return;
+      if (sink !== null && !(await fence.isFollowing(sink.importer))) return;
       const masters = await origin.masters();
       sink = await CommandSink.begin(fence, sink?.importer);
       attempt = new Attempt(origin, sink, progress);
@@ -65,14 +65,6 @@ export async function followRedis(origin: RedisOrigin, fence: Fence, progress: P
       attempt?.close();
     }
   }
-}
-
-/** False: there was a cut-over. */
-async function isOurs(fence: Fence, { importer }: CommandSink): Promise<boolean> {
-  const statuses = await fence.statuses();
-  if (statuses.some(({ phase }) => phase === 'ended')) return false;
-  if (statuses.every(({ attempt }) => attempt.startsWith(importer))) return true;
-  throw new TransferFailure(EXIT.ERROR, 'another importer has taken over.');
 }
 
 /** What can be known before the cluster is closed. */

@@ -1,12 +1,13 @@
-/** BullMQ with default settings moves from Redis to a cluster while it works, beside many other keys. */
+/** BullMQ with default settings moves from Redis to one group and on to twelve while it works, beside many other keys. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { Address } from '../../../src/client/address.ts';
+import type { Cluster } from '../harness/cluster.ts';
 import { CLIENTS, installPackages } from '../redis/install.ts';
 import { ask, withMaster } from './following.ts';
-import { Move, withCluster } from './move.ts';
+import { grownShape, Move, withCluster } from './move.ts';
 
 const FILLING = "for n = 1, ARGV[1] do redis.call('SET', 'other:' .. n, 'value ' .. n) end";
 
@@ -49,22 +50,31 @@ export class Jobs implements Disposable {
   }
 }
 
-export async function moveJobs(folder: string, otherKeys: number): Promise<string> {
+/** `size` is the number of nodes of each cluster. */
+export async function moveJobs(folder: string, otherKeys: number, size: number): Promise<string> {
   await installPackages();
-  return await withMaster(folder, {}, (redis) =>
-    withCluster(folder, { size: 3, groups: 1 }, async (cluster) => {
+  using jobs = new Jobs();
+  const moveOn = async (move: Move, cluster: Cluster): Promise<number> => {
+    await move.follow();
+    assert.match(await move.step('--compare'), /; 0 differ/);
+    const pauseMs = await jobs.moveTo(cluster.address(1), () => move.step('--cut-over'));
+    assert.equal(await move.ended(), 0, move.said);
+    return pauseMs;
+  };
+  return await withCluster(folder, { size, groups: 1 }, async (first) => {
+    const firstMs = await withMaster(folder, {}, async (redis) => {
       await ask(redis, 'EVAL', FILLING, '0', `${otherKeys}`);
-      using jobs = new Jobs();
-      using move = new Move(redis, cluster);
+      using move = new Move(redis, first);
       await jobs.start(redis);
       assert.match(await move.step('--check'), /all keys can move/);
-      await move.follow();
-      assert.match(await move.step('--compare'), /; 0 differ/);
-      const pauseMs = await jobs.moveTo(cluster.address(1), () => move.step('--cut-over'));
-      assert.equal(await move.ended(), 0, move.said);
+      return await moveOn(move, first);
+    });
+    return await withCluster(folder, grownShape(size), async (second) => {
+      using move = new Move(first, second);
+      const secondMs = await moveOn(move, second);
       const outcome = await jobs.end();
-      assert.ok(Number(await ask(cluster.address(1), 'DBSIZE')) > otherKeys);
-      return `${outcome} beside ${otherKeys} keys; writers paused for ${pauseMs} ms`;
-    }),
-  );
+      assert.ok(Number(await ask(second.address(1), 'DBSIZE')) > otherKeys);
+      return `${outcome} beside ${otherKeys} keys; writers paused for ${firstMs} and ${secondMs} ms`;
+    });
+  });
 }

@@ -2,7 +2,7 @@
  * Moves into a cluster as docs/moving.md describes. Ends with 0 if everything held.
  *
  *   node test/system/moving/main.ts [redis] [valkey] [redis-6.2] [groups] [cluster] [refusals] [jobs]
- *                                   [--short] [--seed N] [--keys N]
+ *                                   [growth] [promotion] [--short] [--seed N] [--keys N]
  *
  * `--keys` is the number of keys beside the jobs. The short form has fewer faults, commands and keys,
  * and runs its parts side by side.
@@ -15,6 +15,7 @@ import { oldRedis, referenceRedis, referenceValkey } from '../harness/redis-serv
 import { followCluster, followIntoGroups, followServer } from './following.ts';
 import { moveJobs } from './jobs.ts';
 import { refusals } from './refusals.ts';
+import { growCluster, promoteStandby } from './standby.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -31,6 +32,7 @@ const faults = values.short
   : { commands: 3000, importerKills: 5, leaderKills: 2 };
 const plan = { folder, seed: Number(values.seed), ...faults };
 const keys = Number(values.keys ?? (values.short ? 5000 : 1_000_000));
+const size = values.short ? 1 : 3;
 
 const PARTS = new Map<string, () => Promise<string>>([
   ['redis', () => followServer(plan, referenceRedis(), 'redis')],
@@ -39,9 +41,11 @@ const PARTS = new Map<string, () => Promise<string>>([
   ['groups', () => followIntoGroups(plan)],
   ['cluster', () => followCluster(plan)],
   ['refusals', () => refusals(folder)],
-  ['jobs', () => moveJobs(folder, keys)],
+  ['jobs', () => moveJobs(folder, keys, size)],
+  ['growth', () => growCluster(plan)],
+  ['promotion', () => promoteStandby(folder, size)],
 ]);
-const SHORT_PARTS = ['valkey', 'groups', 'refusals'];
+const SHORT_PARTS = ['valkey', 'groups', 'refusals', 'jobs', 'promotion'];
 
 const usual = values.short ? SHORT_PARTS : [...PARTS.keys()];
 const names = positionals.length > 0 ? positionals : usual;

@@ -15,20 +15,33 @@ const MANUAL = readFileSync(new URL('../../../docs/moving.md', import.meta.url),
 /** Clusters boot side by side. */
 const TAKEN = new Set<number>();
 
-export type Step = '--check' | '--follow' | '--compare' | '--cut-over';
+export type Step = '--check' | '--follow' | '--compare' | '--cut-over' | '--reopen' | '--promote';
 
 export interface Shape {
   readonly size: number;
   readonly groups: number;
+  readonly tagPatterns?: string;
 }
+
+/** The larger cluster, as the manual forms it. */
+export function grownShape(size: number): Shape {
+  const [, groups, tagPatterns] =
+    /^\$ kv serve … --groups (\d+) --tag-patterns '(.*)'$/m.exec(MANUAL) ?? [];
+  demand(tagPatterns !== undefined, 'docs/moving.md forms no cluster');
+  return { size, groups: Number(groups), tagPatterns };
+}
+
+const nodesOf = (cluster: Cluster): string =>
+  cluster.ids.map((id) => addressText(cluster.address(id))).join(',');
 
 export async function withCluster<Result>(
   parent: string,
-  { size, groups }: Shape,
+  { size, groups, tagPatterns }: Shape,
   use: (cluster: Cluster) => Promise<Result>,
 ): Promise<Result> {
   const folder = mkdtempSync(join(parent, 'cluster-'));
   const own = ['--wal-dir', folder, '--groups', `${groups}`];
+  if (tagPatterns !== undefined) own.push('--tag-patterns', tagPatterns);
   const argsOf = (flags: readonly string[]) => ['serve', ...flags, ...own];
   const cluster = await Cluster.boot({ name: 'moving', folder, size, argsOf, taken: TAKEN }, false);
   return await use(cluster).finally(() => cluster.close());
@@ -42,10 +55,11 @@ export class Move implements Disposable {
   #importer: ChildProcess | null = null;
   #ended: Promise<unknown[]> = Promise.resolve([]);
 
-  /** `source` is the address of a Redis, or a URL. */
-  constructor(source: Address | string, cluster: Cluster) {
-    this.#url = typeof source === 'string' ? source : `redis://${addressText(source)}`;
-    this.#to = cluster.ids.map((id) => addressText(cluster.address(id))).join(',');
+  /** `source` is a cluster, the address of a Redis, or a URL. */
+  constructor(source: Cluster | Address | string, cluster: Cluster) {
+    if (source instanceof Cluster) this.#url = `apex://${nodesOf(source)}`;
+    else this.#url = typeof source === 'string' ? source : `redis://${addressText(source)}`;
+    this.#to = nodesOf(cluster);
   }
 
   try(step: Step, ...more: string[]): Promise<Ran> {
@@ -107,10 +121,11 @@ export class Move implements Disposable {
   }
 
   #lineOf(step: Step): CommandLine {
-    const line = new RegExp(`^\\$ kv (import redis://old:6379 .*${step})$`, 'm').exec(MANUAL)?.[1];
+    const old = this.#url.startsWith('apex:') ? 'apex://old:7001' : 'redis://old:6379';
+    const line = new RegExp(`^\\$ kv (import ${old} .*${step})$`, 'm').exec(MANUAL)?.[1];
     demand(line !== undefined, `docs/moving.md has no step ${step}`);
     const own = new Map([
-      ['redis://old:6379', this.#url],
+      [old, this.#url],
       ['new:7001', this.#to],
     ]);
     return [LAUNCHER, ...line.split(' ').map((word) => own.get(word) ?? word)];

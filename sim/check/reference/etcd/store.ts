@@ -18,7 +18,7 @@ interface Host {
   readonly time: number;
   readonly settings: Settings;
   readonly isRestoring: boolean;
-  readonly isFollowing: boolean;
+  readonly refusesWrites: boolean;
   readonly keys: { logicalBytes: number; hasHadCollections: boolean };
 }
 
@@ -86,7 +86,7 @@ export class ReferenceEtcd {
     const request = value === '' ? ETCD_ERROR.MALFORMED : checkRequest(kind, message);
     if ('code' in request || !isWrite(request)) return answer(STATUS.MALFORMED);
     if (this.#host.isRestoring) return answer(STATUS.RESTORING);
-    if (this.#host.isFollowing) return answer(STATUS.READ_ONLY);
+    if (this.#host.refusesWrites) return answer(STATUS.READ_ONLY);
     this.#host.keys.hasHadCollections = true;
     const outcome = this.#run(kind, message);
     const { revision } = this.history;

@@ -5,16 +5,24 @@
 import { STATUS } from '../../../../src/core/types.ts';
 import type { Draft } from '../draft.ts';
 import { CATALOG, type KeySpace, NEVER } from '../key-space.ts';
+import type { Lease } from '../lease.ts';
 import { LEVEL } from '../operands.ts';
-import { fail, OK, type Rows, upper } from './row.ts';
+import { listAt, store } from './lists.ts';
+import { fail, modelAt, OK, type Rows, type Run, upper } from './row.ts';
+import { mergeUsers } from './users.ts';
 
 const RECORD = 'follow';
+const USERS = 'follow-users';
+const EDITS = ['USERS', 'TOKEN', 'SPLICE'];
 const OTHER_ATTEMPT = 'this attempt is not the current one';
 
-export function isFollowing(keys: KeySpace): boolean {
-  const record = keys.databases[CATALOG]!.get(RECORD)?.value as string | undefined;
-  return record?.startsWith('following ') === true;
-}
+const phaseOf = (keys: KeySpace) =>
+  (keys.databases[CATALOG]!.get(RECORD)?.value as string | undefined)?.split(' ', 1)[0];
+
+export const isFollowing = (keys: KeySpace): boolean => phaseOf(keys) === 'following';
+
+export const refusesWrites = (keys: KeySpace): boolean =>
+  isFollowing(keys) || phaseOf(keys) === 'sealed';
 
 type Words = readonly string[];
 
@@ -25,11 +33,11 @@ export function fenceRefusalOf(
   mayWrite: (words: Words) => boolean,
 ): number | null {
   const has = (...names: string[]) => commands.some(([name]) => names.includes(upper(name)));
-  if (has('FOLLOW')) {
+  if (commands.some(([name, verb]) => upper(name) === 'FOLLOW' && !EDITS.includes(upper(verb)))) {
     const leads = upper(commands[0]!.slice(0, 2).join(' ')) === 'FOLLOW APPLY';
     return leads || commands.length === 1 ? null : STATUS.MALFORMED;
   }
-  if (!isFollowing(keys) || has('ACL', 'MEMBER', 'GROUPS', 'NOTIFICATIONS')) return null;
+  if (!refusesWrites(keys) || has('ACL', 'MEMBER', 'GROUPS', 'NOTIFICATIONS')) return null;
   if (commands.some((words) => upper(words.slice(0, 2).join(' ')) === 'AUDIT NOTE')) return null;
   return commands.some(mayWrite) ? STATUS.READ_ONLY : null;
 }
@@ -52,23 +60,80 @@ function begin(draft: Draft, _group: string, attempt: string) {
   return put(draft, 'following', attempt, 0, '');
 }
 
-function apply(draft: Draft, _group: string, ...[attempt, from, to, position]: string[]) {
+function apply(
+  draft: Draft,
+  _group: string,
+  ...[attempt, from, to, position, floor = '0']: string[]
+) {
   draft.isStrict = true;
   const old = recordOf(draft);
   if (old.phase !== 'following' || old.attempt !== attempt) fail(OTHER_ATTEMPT);
   if (Number(from) < old.count) fail('these changes are applied already');
   if (Number(from) > old.count) fail('earlier changes are missing');
+  draft.revision = Math.max(draft.revision, Number(floor) + 1);
   return put(draft, 'following', attempt!, to!, position!);
 }
 
-function end(draft: Draft, _group: string, attempt: string) {
+function end(draft: Draft, _group: string, attempt: string, floor = '0') {
   const old = recordOf(draft);
   if (old.attempt !== attempt) fail(OTHER_ATTEMPT);
-  return old.phase === 'ended' ? OK : put(draft, 'ended', attempt, old.count, old.position);
+  if (old.phase !== 'following') return OK;
+  draft.revision = Math.max(draft.revision, Number(floor) + 1);
+  const users = draft.text(USERS, CATALOG);
+  if (users !== undefined) mergeUsers(draft, users);
+  draft.remove(USERS, CATALOG);
+  return put(draft, 'ended', attempt, old.count, old.position);
+}
+
+function seal(draft: Draft, _group: string, attempt: string) {
+  const { phase } = recordOf(draft);
+  if (phase === 'following') fail('the group follows another server');
+  return phase === 'sealed' ? OK : put(draft, 'sealed', attempt, 0, '');
+}
+
+function unseal(draft: Draft, _group: string, attempt: string) {
+  const old = recordOf(draft);
+  if (old.phase !== 'sealed') return OK;
+  if (old.attempt !== attempt) fail(OTHER_ATTEMPT);
+  draft.remove(RECORD, CATALOG);
+  return OK;
+}
+
+const edit =
+  (run: (draft: Draft, ...words: string[]) => void): Run =>
+  (draft, ...words) => {
+    if (recordOf(draft).phase !== 'following') fail('only an importer may send this');
+    run(draft, ...words);
+    return OK;
+  };
+
+function setUsers(draft: Draft, record: string): void {
+  if (record === '') draft.remove(USERS, CATALOG);
+  else draft.put(USERS, record, NEVER, CATALOG);
+}
+
+function setToken(draft: Draft, key: string, word: string): void {
+  const [lease, token] = [modelAt<Lease>(draft, key, 'lease'), Number(word)];
+  if (lease === null || token < 1 || token > draft.revision)
+    fail('no such lease, or an invalid token');
+  draft.continueLease(key, lease.with({ token, attached: new Map() }), draft.find(key)!.deadline);
+}
+
+function splice(draft: Draft, key: string, from: string, count: string, ...added: string[]): void {
+  const list = listAt(draft, key);
+  if (Number(from) + Number(count) > list.length) fail('the range is not in the list');
+  if (Number(count) + added.length === 0) return;
+  store(draft, key, list.toSpliced(Number(from), Number(count), ...added));
 }
 
 export const FOLLOW_ROWS: Rows = {
   'FOLLOW BEGIN': [4, 'free', begin, LEVEL.FIVE],
-  'FOLLOW APPLY': [7, 'free', apply, LEVEL.FIVE],
+  'FOLLOW APPLY': [-7, 'free', apply, LEVEL.FIVE],
   'FOLLOW END': [4, 'free', end, LEVEL.FIVE],
+  'FOLLOW PROMOTE': [5, 'free', end, LEVEL.FIVE],
+  'FOLLOW SEAL': [4, 'free', seal, LEVEL.FIVE],
+  'FOLLOW UNSEAL': [4, 'free', unseal, LEVEL.FIVE],
+  'FOLLOW USERS': [3, 'free', edit(setUsers), LEVEL.FIVE],
+  'FOLLOW TOKEN': [4, 'free', edit(setToken), LEVEL.FIVE],
+  'FOLLOW SPLICE': [-5, 'write', edit(splice), LEVEL.FIVE],
 };

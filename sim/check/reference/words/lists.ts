@@ -18,11 +18,11 @@ interface ListModel extends Model {
   readonly elements: readonly string[];
 }
 
-const listAt = (draft: Draft, key: string): readonly string[] =>
+export const listAt = (draft: Draft, key: string): readonly string[] =>
   modelAt<ListModel>(draft, key, 'list')?.elements ?? [];
 
 /** Returns the length. */
-function store(draft: Draft, key: string, elements: readonly string[]): number {
+export function store(draft: Draft, key: string, elements: readonly string[]): number {
   const { length } = elements;
   const bytes = elements.reduce((sum, element) => sum + element.length, 0);
   const model: ListModel = {

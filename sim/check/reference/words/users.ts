@@ -29,6 +29,15 @@ function setUser(draft: Draft, name: string, first: string, ...rest: string[]) {
   return OK;
 }
 
+/** The lines have their rules in the order of ACL LIST. */
+export function mergeUsers(draft: Draft, record: string): void {
+  const users = readUsers(draft);
+  for (const [name, , ...rules] of record.split('\n').map((line) => line.split(' '))) {
+    users.set(name!, [name!, users.get(name!)?.[1] ?? `${draft.revision}`, ...rules]);
+  }
+  writeUsers(draft, users);
+}
+
 function deleteUser(draft: Draft, name: string): boolean {
   const users = readUsers(draft);
   const existed = users.delete(name);

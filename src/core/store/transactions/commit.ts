@@ -48,7 +48,7 @@ export function commit(state: StoreState, draft: Draft): boolean {
   const selected = state.table.database;
   if (state.revision < draft.revision) {
     state.endedLeases.settle(draft);
-    // Only the start of a restore skips revisions.
+    // Only restores and importers skip revisions.
     state.revision = draft.revision - 1;
     nextRevision(state);
   }

@@ -1,0 +1,88 @@
+/** The commands that take a large collection from an earlier state to its present one. */
+import { formatDouble } from '../../base/double.ts';
+import { latin1Bytes } from '../../core/commands/arguments.ts';
+import {
+  type Collection,
+  spanOf,
+  TYPE,
+  viewOf,
+} from '../../core/commands/collections/collection.ts';
+import type { Words } from '../../core/commands/replayed/effects.ts';
+import { scoreIn } from '../../core/commands/zsets/scores.ts';
+import { changedCells, type Leaf, leavesOf, splicesOf } from './leaves.ts';
+import { type StreamImage, streamEdits, streamImageOf } from './stream-edits.ts';
+
+const SPLICE_ELEMENTS = 500;
+const SPLICE_BYTES = 256 * 1024;
+
+export interface Image {
+  readonly type: number;
+  readonly cells: readonly Leaf[];
+  /** Those of a hash's fields. */
+  readonly deadlines: readonly Leaf[];
+  readonly stream: StreamImage | null;
+}
+
+/** Null: it is small, so it is written anew after each change. */
+export function imageOf(collection: Collection): Image | null {
+  const { type, cells, sequences, expiring } = collection;
+  if (sequences.every(({ isSmall }) => isSmall)) return null;
+  return {
+    type: type.code,
+    cells: leavesOf(cells),
+    deadlines: expiring === null ? [] : leavesOf(sequences[1]!),
+    stream: type.code === TYPE.STREAM ? streamImageOf(collection) : null,
+  };
+}
+
+/** `after` is the collection's image. Null: it must be written anew. */
+export function editsOf(
+  key: Uint8Array,
+  collection: Collection,
+  before: Image,
+  after: Image,
+): Iterable<Words> | null {
+  if (before.type !== after.type) return null;
+  if (after.type === TYPE.LIST) return listEdits(key, collection, before, after);
+  const changes = changedCells(before.cells, after.cells);
+  if (after.type === TYPE.STREAM) {
+    return streamEdits({ key, stream: collection, changes }, before.stream!, after.stream!);
+  }
+  const renewed = changedCells(before.deadlines, after.deadlines);
+  return memberEdits(key, collection, new Set([...changes.keys(), ...renewed.keys()]));
+}
+
+function* memberEdits(key: Uint8Array, collection: Collection, names: Iterable<string>) {
+  const { type, cells, expiring } = collection;
+  for (const name of names) {
+    const member = latin1Bytes(name);
+    const exists = cells.find(spanOf(member));
+    if (type.code === TYPE.SET) yield [exists ? 'SADD' : 'SREM', key, member];
+    else if (!exists) yield [type.code === TYPE.HASH ? 'HDEL' : 'ZREM', key, member];
+    else if (type.code === TYPE.ZSET)
+      yield ['ZADD', key, formatDouble(scoreIn(cells.value)), member];
+    else {
+      const [value, at] = [viewOf(cells.value), expiring?.expiresAt(spanOf(member)) ?? null];
+      if (at === null) yield ['HSET', key, member, value];
+      else yield ['HSETEX', key, 'PXAT', Math.max(1, at), 'FIELDS', 1, member, value];
+    }
+  }
+}
+
+function* listEdits(key: Uint8Array, { cells }: Collection, before: Image, after: Image) {
+  for (const splice of splicesOf(before.cells, after.cells)) {
+    let { at, removed } = splice;
+    const end = at + splice.added;
+    do {
+      const page: Uint8Array[] = [];
+      for (let bytes = 0; bytes < SPLICE_BYTES && page.length < SPLICE_ELEMENTS; ) {
+        if (at + page.length === end) break;
+        cells.seek(at + page.length);
+        page.push(viewOf(cells.value));
+        bytes += cells.value.bytes;
+      }
+      yield ['FOLLOW', 'SPLICE', key, at, removed, ...page];
+      [at, removed] = [at + page.length, 0];
+    } while (at < end);
+  }
+}

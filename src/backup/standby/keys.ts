@@ -1,0 +1,179 @@
+/**
+ * The commands that make the target's keys equal to those of a replica.
+ *
+ * It remembers what the target has of large collections and of leases. So every command that it
+ * yields must reach the target, unless that has it already.
+ */
+import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { viewOf } from '../../core/commands/collections/collection.ts';
+import { FIELD, fieldOf, revisionIn, tokenOf } from '../../core/commands/leases.ts';
+import type { Words } from '../../core/commands/replayed/effects.ts';
+import type { Ring } from '../../core/router/ring.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import { isLease, type RecordView } from '../../core/store/table/record.ts';
+import { expiryOf, opener, recordAt } from '../contents.ts';
+import { commandsOf } from '../restore/fill.ts';
+import { editsOf, type Image, imageOf } from './edits.ts';
+
+/** A command for one group of the target. */
+export type Write = readonly [group: number, database: number, words: Words];
+
+/** LEASE GRANT takes no more. */
+const LEASE_MS_MAX = 2 ** 40;
+
+/** One database. Names have one character for each byte. */
+export class MirroredKeys {
+  readonly #state: StoreState;
+  readonly #database: number;
+  readonly #ring: Ring;
+  readonly #onStray: (key: Uint8Array) => void;
+  readonly #images = new Map<string, Image>();
+  /** The keys of each lease, and the lease of each such key. */
+  readonly #attached = new Map<string, string[]>();
+  readonly #holders = new Map<string, string>();
+
+  /** `onStray` gets each attached key that the target keeps in another group than its lease. */
+  constructor(state: StoreState, database: number, ring: Ring, onStray: (key: Uint8Array) => void) {
+    this.#state = state;
+    this.#database = database;
+    this.#ring = ring;
+    this.#onStray = onStray;
+  }
+
+  /** The target has none of these records. */
+  *copy(records: Iterable<RecordView>): Generator<Write> {
+    const leases: Uint8Array[] = [];
+    for (const record of records) {
+      const key = record.bytes.subarray(record.keyAt, record.keyAt + record.keyBytes);
+      if (isLease(record)) leases.push(key);
+      else yield* this.#to(key, this.#commandsOf(key, record, true));
+    }
+    for (const key of leases) yield* this.#grant(key);
+  }
+
+  /** The target has these records already. */
+  adopt(records: Iterable<RecordView>): void {
+    for (const record of records) {
+      if (!record.isTyped) continue;
+      const key = record.bytes.subarray(record.keyAt, record.keyAt + record.keyBytes);
+      const image = isLease(record) ? null : imageOf(this.#open(record));
+      if (image !== null) this.#images.set(latin1(key), image);
+      if (isLease(record)) this.#hold(key, record);
+    }
+  }
+
+  /**
+   * These keys have changed. A lease goes first and comes back last, with each change of one of its
+   * keys. Otherwise its end would remove a key that has left it, but has the same revision there.
+   */
+  *update(names: ReadonlySet<string>): Generator<Write> {
+    const leases = new Set<string>();
+    for (const name of this.#attached.size === 0 ? [] : names) {
+      for (const lease of [name, this.#holders.get(name)]) {
+        if (lease === undefined || !this.#attached.has(lease)) continue;
+        leases.add(lease);
+        yield* this.#release(lease);
+      }
+    }
+    for (const name of names) {
+      const key = latin1Bytes(name);
+      const record = recordAt(this.#state, this.#database, key);
+      if (record !== null && !isLease(record)) {
+        yield* this.#to(key, this.#commandsOf(key, record, false));
+        continue;
+      }
+      this.#images.delete(name);
+      yield* this.#to(key, [['DEL', key]]);
+      if (record !== null) leases.add(name);
+    }
+    for (const name of leases) yield* this.#grant(latin1Bytes(name));
+  }
+
+  *#commandsOf(key: Uint8Array, record: RecordView, isNew: boolean): Generator<Words> {
+    const { bytes, valueAt, valueBytes, isTyped } = record;
+    const ownTime = expiryOf(this.#state, record);
+    // Time 0 would be past even in a group that follows.
+    const expiresAt = ownTime === null ? null : Math.max(1, ownTime);
+    if (!isTyped) {
+      if (!isNew) this.#images.delete(latin1(key));
+      const value = bytes.subarray(valueAt, valueAt + valueBytes);
+      return yield* commandsOf({ key, value, expiresAt });
+    }
+    const [name, value] = [latin1(key), this.#open(record)];
+    const [before, after] = [this.#images.get(name), imageOf(value)];
+    if (after === null) this.#images.delete(name);
+    else this.#images.set(name, after);
+    const edits = before && after && editsOf(key, value, before, after);
+    if (edits) {
+      yield* edits;
+      yield expiresAt === null ? ['PERSIST', key] : ['PEXPIREAT', key, expiresAt];
+    } else {
+      if (!isNew) yield ['DEL', key];
+      yield* commandsOf({ key, value, expiresAt });
+    }
+  }
+
+  *#release(name: string): Generator<Write> {
+    for (const attached of this.#attached.get(name)!) this.#holders.delete(attached);
+    this.#attached.delete(name);
+    const key = latin1Bytes(name);
+    yield* this.#to(key, [
+      ['FOLLOW', 'TOKEN', key, 1],
+      ['DEL', key],
+    ]);
+  }
+
+  /** The remaining time starts anew in the target. So the lease ends no earlier, whatever the clocks. */
+  *#grant(key: Uint8Array): Generator<Write> {
+    const state = this.#state;
+    const record = recordAt(state, this.#database, key);
+    if (record === null || !isLease(record)) return;
+    const lease = this.#open(record);
+    const leftMs = state.leaseClock.deadlineOf(record) - state.logTime;
+    const ms = Math.min(Math.max(1, leftMs), LEASE_MS_MAX);
+    const owner = viewOf(fieldOf(lease, FIELD.OWNER));
+    const value = viewOf(fieldOf(lease, FIELD.VALUE));
+    const [token, group] = [tokenOf(lease), this.#groupOf(key)];
+    const keys = this.#hold(key, record);
+    const near = keys.filter((attached) => this.#groupOf(attached) === group);
+    yield* this.#to(key, [
+      ['LEASE', 'GRANT', key, ms, 'VALUE', value, ...(owner.length > 0 ? ['OWNER', owner] : [])],
+      ['FOLLOW', 'TOKEN', key, token],
+      ...(near.length > 0 ? [['LEASE', 'ATTACH', key, token, near.length, ...near]] : []),
+    ]);
+    for (const stray of keys.filter((attached) => this.#groupOf(attached) !== group)) {
+      const ownTime = recordAt(state, this.#database, stray)!.deadline - state.logTime;
+      this.#onStray(stray);
+      yield* this.#to(stray, [['PEXPIRE', stray, Math.max(1, Math.min(ms, ownTime))]]);
+    }
+  }
+
+  /** Notes the keys that belong to a lease, and returns them. */
+  #hold(lease: Uint8Array, record: RecordView): Uint8Array[] {
+    const { cells } = this.#open(record);
+    const keys: Uint8Array[] = [];
+    for (let has = cells.seek(0); has; has = cells.next()) {
+      const key = viewOf(cells.key);
+      const found = recordAt(this.#state, this.#database, key);
+      if (found?.revision === revisionIn(cells.value) && !isLease(found)) keys.push(key);
+    }
+    const names = keys.map((key) => latin1(key));
+    this.#attached.set(latin1(lease), names);
+    for (const name of names) this.#holders.set(name, latin1(lease));
+    return keys;
+  }
+
+  *#to(key: Uint8Array, commands: Iterable<Words>): Generator<Write> {
+    const group = this.#groupOf(key);
+    for (const words of commands) yield [group, this.#database, words];
+  }
+
+  #groupOf(key: Uint8Array): number {
+    return this.#ring.ownerOf(key, 0, key.length);
+  }
+
+  /** With the fields that have expired: only the source's entries remove them. */
+  #open(record: RecordView) {
+    return opener(this.#state, 0)(record);
+  }
+}

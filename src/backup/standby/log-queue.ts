@@ -1,0 +1,80 @@
+/** Reads a group's log ahead, because nodes keep none for a reader that is busy with a snapshot. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { readEntryHeader } from '../../core/entry.ts';
+import { BackupError, expecting } from '../failure.ts';
+import { chunksOf } from '../follower.ts';
+import { entriesIn, plain } from '../replica.ts';
+import type { Source } from '../source.ts';
+
+const RETRY_MS = 250;
+/** For all groups together. Beyond it the nodes wait, and may compact what was not read. */
+const QUEUED_BYTES_MAX = 256 * 1024 * 1024;
+
+export class LogQueue {
+  readonly #source: Source;
+  readonly #signal: AbortSignal;
+  #end: { readonly group: number; readonly index: number; readonly term: number };
+  /** The next entry is the last of `#older`, or else the first of `#newer`. */
+  #older: Uint8Array[] = [];
+  #newer: Uint8Array[] = [];
+  #bytes = 0;
+  #failure: unknown = null;
+  #wake = (): void => {};
+
+  /** It reads until `signal` fires, and outlasts outages. */
+  constructor(
+    source: Source,
+    after: { group: number; index: number; term: number },
+    signal: AbortSignal,
+  ) {
+    this.#source = source;
+    this.#signal = signal;
+    this.#end = after;
+    this.#run().catch((error) => {
+      this.#failure = error;
+      this.#wake();
+    });
+  }
+
+  /** Null: none has arrived yet. */
+  take(): Uint8Array | null {
+    if (this.#older.length === 0) [this.#older, this.#newer] = [this.#newer.reverse(), []];
+    const entry = this.#older.pop() ?? null;
+    this.#bytes -= entry?.length ?? 0;
+    return entry;
+  }
+
+  /** Waits for an entry. Throws BACKUP_GAP if the nodes no longer have it. */
+  async filled(): Promise<void> {
+    while (this.#bytes === 0) {
+      if (this.#failure !== null) throw this.#failure;
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+  }
+
+  async #run(): Promise<void> {
+    for (; ; await this.#pause()) await this.#read().catch(expecting('UNAVAILABLE'));
+  }
+
+  async #read(): Promise<void> {
+    for await (const chunk of chunksOf(await this.#source.log(this.#end, this.#signal))) {
+      for (const entry of entriesIn(plain(chunk))) {
+        const header = entry && readEntryHeader(entry, 0, entry.length);
+        if (header?.index !== this.#end.index + 1) {
+          throw new BackupError('UNAVAILABLE', 'a node sent an invalid entry');
+        }
+        this.#end = { group: this.#end.group, index: header.index, term: header.term };
+        this.#newer.push(entry!);
+        this.#bytes += entry!.length;
+      }
+      this.#wake();
+      while (this.#bytes > QUEUED_BYTES_MAX / this.#source.groups) await this.#pause();
+    }
+  }
+
+  #pause(): Promise<void> {
+    return sleep(RETRY_MS, undefined, { signal: this.#signal });
+  }
+}

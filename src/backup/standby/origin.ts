@@ -1,0 +1,103 @@
+/** A cluster that another one follows. Offsets are the indexes of its groups' logs. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { EXIT } from '../../base/exit.ts';
+import type { Access } from '../../client/access.ts';
+import type { Address } from '../../client/address.ts';
+import { textOf } from '../../core/protocol/resp/client.ts';
+import { DATABASES } from '../../core/types.ts';
+import { countText, type Progress } from '../../terminal/progress.ts';
+import { ClusterConnection } from '../../transfer/connection.ts';
+import { TransferFailure } from '../../transfer/failure.ts';
+import { readerOf, refusalOf } from '../../transfer/follow/compare.ts';
+import { Fence, type GroupStatus } from '../../transfer/follow/fence.ts';
+import type { Origin, OriginKeys, Tip } from '../../transfer/follow/origin.ts';
+import { BackupError, expecting } from '../failure.ts';
+import { Source } from '../source.ts';
+
+const RETRY_MS = 100;
+
+export interface ClusterAccess {
+  /** Its client ports, and its HTTP ports. */
+  readonly nodes: readonly Address[];
+  readonly http: readonly Address[];
+  readonly access: Access;
+  readonly timeoutMs: number;
+}
+
+export class ClusterOrigin implements Origin {
+  readonly name = 'the source';
+  readonly distanceText = (count: number): string => countText(count, 'entry', 'entries');
+  readonly source: Source;
+  readonly #cluster: ClusterAccess;
+  readonly #progress: Progress;
+
+  private constructor(source: Source, cluster: ClusterAccess, progress: Progress) {
+    this.source = source;
+    this.#cluster = cluster;
+    this.#progress = progress;
+  }
+
+  static async open(cluster: ClusterAccess, progress: Progress): Promise<ClusterOrigin> {
+    return new ClusterOrigin(await Source.open(cluster.http, cluster.access), cluster, progress);
+  }
+
+  /** The caller closes it. It needs feature level 5. */
+  fence(): Promise<Fence> {
+    const { nodes, timeoutMs, access } = this.#cluster;
+    return Fence.open(nodes, timeoutMs, access);
+  }
+
+  /** A source that was formed anew at the same address must not replace the standby's keys. */
+  demandFollowedBy(statuses: readonly GroupStatus[]): void {
+    const marks = statuses.flatMap(({ marks }) => [...marks.values()]);
+    if (marks.every(({ history }) => history === this.source.cluster)) return;
+    const remedy = 'Name that one, or promote the cluster with --promote.';
+    throw new TransferFailure(EXIT.ERROR, `the cluster follows another source. ${remedy}`);
+  }
+
+  /** By default it waits for elections. */
+  tips(patienceMs = this.#cluster.timeoutMs): Promise<Tip[]> {
+    const { source } = this;
+    const endAt = performance.now() + patienceMs;
+    const tipOf = async (group: number): Promise<Tip> => {
+      for (; ; await sleep(RETRY_MS)) {
+        const mark = await source.position(group).catch(expecting('UNAVAILABLE'));
+        if (!(mark instanceof BackupError)) {
+          const { index } = mark;
+          return { source: `${group}`, history: source.cluster, offset: index, writes: `${index}` };
+        }
+        if (performance.now() >= endAt) throw mark;
+      }
+    };
+    return Promise.all(Array.from({ length: source.groups }, (_, group) => tipOf(group)));
+  }
+
+  async *keys(): AsyncGenerator<OriginKeys> {
+    const { nodes, timeoutMs, access } = this.#cluster;
+    const connection = new ClusterConnection(nodes, timeoutMs, access);
+    try {
+      await connection.open('the URL');
+      const databases: { index: number; keys: number }[] = [];
+      for (let index = 0; index < DATABASES; index++) {
+        connection.database = index;
+        const [reply] = await connection.send([['DBSIZE']]);
+        if (reply!.kind === '-') throw refusalOf('DBSIZE', reply!);
+        databases.push({ index, keys: Number(textOf(reply!)) });
+      }
+      yield {
+        databases,
+        reader: readerOf(connection, this.#progress),
+        select: async (database) => {
+          connection.database = database;
+        },
+        missing: async (keys) => {
+          const replies = await connection.send(keys.map((key) => ['EXISTS', key]));
+          return keys.filter((_, at) => textOf(replies[at]!) === '0');
+        },
+      };
+    } finally {
+      connection.close();
+    }
+  }
+}

@@ -1,0 +1,174 @@
+/** Real clusters of one node follow each other. test/system/moving has processes, and kills them. */
+import { expect, onTestFinished, test } from 'vitest';
+import type { Word } from '../../../clients/js/apex_kv.mjs';
+import { ANONYMOUS } from '../../client/access.ts';
+import { until } from '../../runtime/testing/cluster.ts';
+import { HOST } from '../../runtime/testing/ports.ts';
+import { ClusterConnection } from '../../transfer/connection.ts';
+import { Comparison } from '../../transfer/follow/compare.ts';
+import { catchUp } from '../../transfer/follow/cut-over.ts';
+import { Fence } from '../../transfer/follow/fence.ts';
+import { LoneNode, Transcript } from '../testing/backup-stage.ts';
+import { ClusterFollower } from './follower.ts';
+import { ClusterOrigin } from './origin.ts';
+import { callOff, cutOverFrom, promote, unseal } from './switch-over.ts';
+
+const TIMEOUT_MS = 30_000;
+
+async function start(from: number, to: number) {
+  const source = await LoneNode.boot({ groupCount: from });
+  const target = await LoneNode.boot({ groupCount: to });
+  const addressOf = ({ members }: LoneNode, port: 'port' | 'httpPort') => [
+    { host: HOST, port: members[0]!.listeners.ports[port] },
+  ];
+  const progress = new Transcript();
+  const [nodes, http] = [addressOf(source, 'port'), addressOf(source, 'httpPort')];
+  const cluster = { nodes, http, access: ANONYMOUS, timeoutMs: TIMEOUT_MS };
+  const origin = await ClusterOrigin.open(cluster, progress);
+  const old = await origin.fence();
+  const fence = await Fence.open(addressOf(target, 'port'), TIMEOUT_MS, ANONYMOUS);
+  const connection = new ClusterConnection(addressOf(target, 'port'), TIMEOUT_MS, ANONYMOUS);
+  onTestFinished(async () => {
+    connection.close();
+    await Promise.all([old.close(), fence.close()]);
+  });
+  const sides = { origin, old, fence, connection };
+  let running: Promise<void> = new Promise(() => {});
+  const caughtUp = () => Promise.race([running, catchUp(sides, TIMEOUT_MS, 'behind')]);
+  const follow = async (): Promise<void> => {
+    const said = progress.lines.length;
+    running.catch(() => {});
+    running = new ClusterFollower(origin, fence, progress).run();
+    const hasBegun = () => progress.lines.slice(said).some((it) => /^(copied|going on)/.test(it));
+    await Promise.race([running, until(hasBegun)]);
+  };
+  const differences = async (): Promise<string[]> => {
+    await caughtUp();
+    const printed = new Transcript();
+    await new Comparison(sides, printed, TIMEOUT_MS).run();
+    return printed.lines.filter((line) => line.includes('\t'));
+  };
+  return { source, target, progress, sides, follow, caughtUp, differences, ended: () => running };
+}
+
+const numbers = (count: number): number[] => Array.from({ length: count }, (_, n) => n);
+
+/** Changes of large collections. Long values lie outside their leaves. */
+function changesOf(round: number): Word[][] {
+  const n = (round * 37) % 600;
+  const long = `${round}`.padEnd(300, 'x');
+  return [
+    ['HSET', 'hash', n, long, `new${round}`, 1],
+    ['HSET', 'hash', 'long', long],
+    ['HDEL', 'hash', n + 1],
+    ['HPEXPIRE', 'hash', round % 2 === 0 ? 1 : 600_000, 'FIELDS', 1, n + 2],
+    ['HPERSIST', 'hash', 'FIELDS', 1, n - 35],
+    ['SPOP', 'set', 3],
+    ['SADD', 'set', long],
+    ['ZINCRBY', 'zset', 1.5, n],
+    ['ZREMRANGEBYRANK', 'zset', 5, 9],
+    ['LPUSH', 'list', long, 'same', 'same'],
+    ['RPOP', 'list', 2],
+    ['LSET', 'list', 200, round],
+    ['LINSERT', 'list', 'BEFORE', 300, round],
+    ['LREM', 'list', 1, n],
+    ['XADD', 'stream', 'MAXLEN', 590, '*', 'n', long],
+    ['XREADGROUP', 'GROUP', 'g', `c${round % 3}`, 'COUNT', 9, 'STREAMS', 'stream', '>'],
+    ['XACK', 'stream', 'g', `1-${8 * round + 1}`],
+    ['XDEL', 'stream', `1-${400 + round}`, `1-${round + 20}`],
+    ['XGROUP', 'DELCONSUMER', 'stream', 'g', `c${round % 7}`],
+    ['XGROUP', 'DESTROY', 'stream', `h${round - 2}`],
+    ['XGROUP', 'CREATE', 'stream', `h${round}`, '$'],
+    round % 2 === 0 ? ['PEXPIRE', 'zset', 600_000] : ['PERSIST', 'zset'],
+  ];
+}
+
+test('large collections follow by their changes, also after another importer has taken over', async () => {
+  const { source, progress, sides, follow, caughtUp, differences, ended } = await start(1, 3);
+  const all = numbers(600);
+  await source.client.callAll([
+    ['HSET', 'hash', ...all.flatMap((n) => [n, n])],
+    ['SADD', 'set', ...all],
+    ['ZADD', 'zset', ...all.flatMap((n) => [n, n])],
+    ['RPUSH', 'list', ...all],
+    ...all.map((n) => ['XADD', 'stream', `1-${n + 1}`, 'n', n]),
+    ['XGROUP', 'CREATE', 'stream', 'g', 0],
+  ]);
+  await follow();
+  const call = sides.fence.call.bind(sides.fence);
+  let largest = 0;
+  sides.fence.call = (bytes) => {
+    largest = Math.max(largest, bytes.length);
+    return call(bytes);
+  };
+  for (const round of numbers(12)) {
+    await source.client.callAll(changesOf(round));
+    if (round === 6) await follow();
+    await caughtUp();
+  }
+  expect(await differences()).toEqual([]);
+  expect(largest).toBeLessThan(8 * 1024);
+  expect(progress.lines.filter((line) => line.startsWith('copied'))).toHaveLength(1);
+
+  await source.run('RENAME list set', 'COPY stream zset REPLACE', 'SWAPDB 0 1', 'SET set 1');
+  expect(await differences()).toEqual([]);
+  await source.run('FLUSHDB', ['EVAL', "for n = 1, 21000 do redis.call('SET', n, n) end", 0]);
+  await caughtUp();
+  await source.run(['EVAL', "for n = 2, 21000 do redis.call('DEL', n) end", 0]);
+  expect(await differences()).toEqual([]);
+  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await ended();
+});
+
+test('a cut-over brings users, scripts, functions, indexes and leases, and seals the source', async () => {
+  const { source, target, progress, sides, follow, differences, ended } = await start(3, 1);
+  const library = "#!lua name=l\nredis.register_function('one', function() return 1 end)";
+  await source.run('INDEX ADD early:', ...numbers(20).map((n) => `SET gone${n} 1`));
+  await follow();
+  await source.run('FLUSHALL', 'SET kept 1', 'ACL SETUSER ann on nopass ~* +@all');
+  await source.run('INDEX REMOVE early:', 'INDEX ADD late:', ['FUNCTION', 'LOAD', library]);
+  const sha = await source.run(['SCRIPT', 'LOAD', 'return 7']);
+  const token = await source.lease('{l}ock', '{l}stays', '{l}leaves');
+  await source.run('SET {l}leaves 2');
+  expect(await differences()).toEqual([]);
+  expect(`${await target.run('ACL USERS')}`).toBe('default');
+
+  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await ended();
+  await expect(source.run('SET kept 2')).rejects.toThrow(/READ_ONLY/);
+  expect(`${await source.run('GET kept')}`).toBe('1');
+  await expect(callOff(sides.origin, sides.fence)).rejects.toThrow(/--force/);
+  expect(`${await target.run('ACL USERS')}`).toBe('ann,default');
+  expect([await target.run(`EVALSHA ${sha} 0`), await target.run('FCALL one 0')]).toEqual([7, 1]);
+  expect(await target.run('INDEX REMOVE early:')).not.toEqual(
+    await target.run('INDEX REMOVE late:'),
+  );
+  expect(await target.run(`LEASE REVOKE {l}ock ${token}`)).toBe(1);
+  expect(`${await target.run('KEYS {l}*')}`).toBe('{l}leaves');
+  expect(await target.lease('{l}ock')).toBeGreaterThan(token);
+});
+
+test('a source opens again if the cut-over fails, and a promotion ends the leases', async () => {
+  const { source, target, progress, sides, follow, caughtUp, ended } = await start(1, 1);
+  await source.run('SET kept 1');
+  await source.lease('lock', 'held');
+  await follow();
+  const { end } = sides.fence;
+  sides.fence.end = () => Promise.reject(new Error('dead'));
+  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow('dead');
+  sides.fence.end = end;
+  await expect(source.run('SET kept 2')).rejects.toThrow(/READ_ONLY/);
+  const seen = await sides.fence.statuses();
+  await callOff(sides.origin, sides.fence);
+  await unseal(sides.old);
+  await expect(sides.fence.end(seen)).rejects.toThrow(/not the current one/);
+  await source.run('SET kept 3');
+  await caughtUp();
+
+  await promote({ ...sides, isForced: false }, progress);
+  await ended().catch((error) => expect(error.message).toMatch(/taken over/));
+  expect(progress.lines.join('\n')).toMatch(/group 0: it has the entries up to \d+; writes after/);
+  expect(`${await target.run('KEYS *')} ${await target.run('GET kept')}`).toBe('kept 3');
+  await source.run('DEL lock');
+  expect(await target.lease('lock')).toBeGreaterThan(await source.lease('lock'));
+});

@@ -1,0 +1,130 @@
+/** The commands that take a large stream and its groups from an earlier state to the present one. */
+import { latin1Bytes } from '../../core/commands/arguments.ts';
+import { type Collection, spanOf, viewOf } from '../../core/commands/collections/collection.ts';
+import type { Words } from '../../core/commands/replayed/effects.ts';
+import { type Group, groupsOf } from '../../core/commands/streams/groups.ts';
+import { formatId, ID_BYTES, type Id, idIn } from '../../core/commands/streams/ids.ts';
+import {
+  addedOf,
+  deletedIdOf,
+  entryKey,
+  firstIdOf,
+  lastIdOf,
+  wordsOfEntry,
+} from '../../core/commands/streams/stream.ts';
+import { groupsIn } from '../restore/parts.ts';
+import { type CellChange, changedCells, type Leaf, leavesOf, textOf } from './leaves.ts';
+
+/** The keys of a group's pending entries start with its number. */
+const NUMBER_BYTES = 6;
+
+interface GroupImage {
+  readonly number: string;
+  readonly consumers: ReadonlySet<string>;
+}
+
+export interface StreamImage {
+  readonly lastId: Id;
+  readonly deletedId: Id;
+  readonly added: bigint;
+  /** By name. */
+  readonly groups: ReadonlyMap<string, GroupImage>;
+  readonly pending: readonly Leaf[];
+}
+
+interface Changed {
+  readonly key: Uint8Array;
+  readonly stream: Collection;
+  /** Of its entries. */
+  readonly changes: ReadonlyMap<string, CellChange>;
+}
+
+const idOf = (key: string): Id => idIn(spanOf(latin1Bytes(key.slice(-ID_BYTES))));
+
+export function streamImageOf(stream: Collection): StreamImage {
+  const groups = groupsIn(stream).map((group): [string, GroupImage] => {
+    const consumers = new Set<string>();
+    for (let { from: rank, to } = group.ranksIn(group.consumers); rank < to; rank++) {
+      consumers.add(textOf(group.consumerAt(rank).name));
+    }
+    groupsOf(stream).find(group.name);
+    const number = textOf(groupsOf(stream).value).slice(0, NUMBER_BYTES);
+    return [textOf(group.name), { number, consumers }];
+  });
+  return {
+    lastId: lastIdOf(stream),
+    deletedId: deletedIdOf(stream),
+    added: addedOf(stream),
+    groups: new Map(groups),
+    pending: leavesOf(stream.sequences[3]!),
+  };
+}
+
+/** Null: no commands lead there, for example because another stream has taken the key. */
+export function streamEdits(changed: Changed, before: StreamImage, after: StreamImage) {
+  const { stream, changes } = changed;
+  const written = [...changes].filter(([, change]) => change !== 'removed');
+  const pending = changedCells(before.pending, after.pending);
+  // Only an entry that exists can be claimed.
+  const isClaimable = (key: string): boolean =>
+    changes.has(key.slice(-ID_BYTES)) || stream.cells.find(entryKey(idOf(key)));
+  const isContinued =
+    after.lastId >= before.lastId &&
+    after.deletedId >= before.deletedId &&
+    after.added >= before.added + BigInt(written.length) &&
+    written.every(([key]) => idOf(key) > before.lastId) &&
+    [...pending].every(([key, change]) => change === 'removed' || isClaimable(key));
+  return isContinued ? edits(changed, [...pending.keys()], before, after) : null;
+}
+
+function* edits(
+  { key, stream, changes }: Changed,
+  pending: readonly string[],
+  before: StreamImage,
+  after: StreamImage,
+): Generator<Words> {
+  const { cells } = stream;
+  const removed: Id[] = [];
+  for (const entry of changes.keys()) {
+    const id = idOf(entry);
+    if (cells.find(entryKey(id))) yield ['XADD', key, formatId(id), ...wordsOfEntry(cells.value)];
+    else removed.push(id);
+  }
+  for (const [name, { number }] of before.groups) {
+    if (after.groups.get(name)?.number !== number) yield ['XGROUP', 'DESTROY', key, name];
+  }
+  const counters = ['ENTRIESADDED', after.added, 'MAXDELETEDID', formatId(after.deletedId)];
+  yield ['XSETID', key, formatId(after.lastId), ...counters];
+  const byGroup = Map.groupBy(pending, (it) => it.slice(0, NUMBER_BYTES));
+  for (const group of groupsIn(stream)) {
+    const name = textOf(group.name);
+    const [old, now] = [before.groups.get(name), after.groups.get(name)!];
+    yield* groupEdits(key, group, old?.number === now.number ? old : null, now);
+    for (const entry of byGroup.get(now.number) ?? []) yield claimOf(key, group, idOf(entry));
+  }
+  // Unlike XDEL, trimming leaves the highest deleted id alone.
+  const first = firstIdOf(stream);
+  if (cells.count === 0) return yield ['XTRIM', key, 'MAXLEN', 0];
+  yield ['XTRIM', key, 'MINID', formatId(first)];
+  for (const id of removed) if (id > first) yield ['XDEL', key, formatId(id)];
+}
+
+function* groupEdits(key: Uint8Array, group: Group, before: GroupImage | null, after: GroupImage) {
+  const name = viewOf(group.name);
+  const position = [formatId(group.lastId), 'ENTRIESREAD', group.entriesRead];
+  yield ['XGROUP', before === null ? 'CREATE' : 'SETID', key, name, ...position];
+  for (const consumer of before?.consumers ?? []) {
+    if (!after.consumers.has(consumer)) yield ['XGROUP', 'DELCONSUMER', key, name, consumer];
+  }
+  for (const consumer of after.consumers) {
+    if (!before?.consumers.has(consumer)) yield ['XGROUP', 'CREATECONSUMER', key, name, consumer];
+  }
+}
+
+function claimOf(key: Uint8Array, group: Group, id: Id): Words {
+  const [name, delivery] = [viewOf(group.name), group.deliveryOf(id)];
+  if (delivery === null) return ['XACK', key, name, formatId(id)];
+  const consumer = viewOf(group.nameOf(delivery.consumer));
+  const state = ['TIME', delivery.timeMs, 'RETRYCOUNT', delivery.count];
+  return ['XCLAIM', key, name, consumer, 0, formatId(id), ...state, 'FORCE', 'JUSTID'];
+}

@@ -1,0 +1,200 @@
+/**
+ * Moves the right to take writes between two clusters (ADR 0076).
+ *
+ * The source is sealed before any group of the target opens, and unsealed only while none has opened.
+ * So both never take writes, unless an operator forces it or promotes the target.
+ */
+import { EXIT } from '../../base/exit.ts';
+import { textOf } from '../../core/protocol/resp/client.ts';
+import { DATABASES } from '../../core/types.ts';
+import { countText, type Progress } from '../../terminal/progress.ts';
+import type { ClusterConnection } from '../../transfer/connection.ts';
+import { TransferFailure } from '../../transfer/failure.ts';
+import { refusalOf } from '../../transfer/follow/compare.ts';
+import { catchUp } from '../../transfer/follow/cut-over.ts';
+import { type Fence, type GroupStatus, randomName } from '../../transfer/follow/fence.ts';
+import { spanOf } from '../../transfer/follow/marks.ts';
+import { argumentsOf, CommandSink } from '../../transfer/follow/sink.ts';
+import { valuesOf } from '../../transfer/pages.ts';
+import { revisionAt } from '../restore/whole.ts';
+import { timeText } from '../time.ts';
+import { beginEtcd, REVISION_MARGIN } from './catalog.ts';
+import { isPartial } from './mirror.ts';
+import type { ClusterOrigin } from './origin.ts';
+
+const PAGE_KEYS = 10_000;
+
+const failure = (message: string): TransferFailure => new TransferFailure(EXIT.ERROR, message);
+const isFollowing = ({ phase }: GroupStatus): boolean => phase === 'following';
+const isSealed = ({ phase }: GroupStatus): boolean => phase === 'sealed';
+
+export interface Pair {
+  readonly origin: ClusterOrigin;
+  /** The source's, and the target's. */
+  readonly old: Fence;
+  readonly fence: Fence;
+}
+
+export async function cutOverFrom(
+  pair: Pair,
+  progress: Progress,
+  timeoutMs: number,
+): Promise<void> {
+  const { origin, old, fence } = pair;
+  const statuses = await fence.statuses();
+  demandStandby(statuses);
+  origin.demandFollowedBy(statuses);
+  const seen = statuses.every(isFollowing)
+    ? await sealAndWait(pair, progress, timeoutMs)
+    : statuses;
+  if (!(await old.statuses()).every(isSealed)) {
+    throw failure(
+      'no cut-over: the source takes writes. It was reopened, or the cluster promoted.',
+    );
+  }
+  await fence.end(seen).catch((error) => {
+    progress.say('the source stays sealed. Repeat --cut-over, or give up with --reopen');
+    throw error;
+  });
+}
+
+/** The first wait keeps the source open for as long as possible. */
+async function sealAndWait(pair: Pair, progress: Progress, timeoutMs: number) {
+  const { old } = pair;
+  await catchUp(pair, timeoutMs, 'no cut-over');
+  const wasOpen = !(await old.statuses()).some(isSealed);
+  const attempt = randomName();
+  try {
+    await allOf(old.groups.map((group) => old.demand(['FOLLOW', 'SEAL', `${group}`, attempt])));
+    progress.say('the source refuses writes now');
+    return await catchUp(pair, timeoutMs, 'no cut-over');
+  } catch (error) {
+    // An earlier cut-over may have sent its last step.
+    const isOpen =
+      wasOpen &&
+      (await unseal(old, attempt).then(
+        () => true,
+        () => false,
+      ));
+    progress.say(
+      `the source ${isOpen ? 'takes writes again' : 'may be sealed. Open it with --reopen'}`,
+    );
+    throw error;
+  }
+}
+
+/** No request is on its way when it throws. */
+async function allOf(requests: readonly Promise<unknown>[]): Promise<void> {
+  await Promise.allSettled(requests);
+  await Promise.all(requests);
+}
+
+/** Without an attempt, it lifts any seal. */
+export async function unseal(old: Fence, own: string | null = null): Promise<void> {
+  const sealed = (await old.statuses()).filter(isSealed);
+  await allOf(
+    sealed.map(({ group, attempt }) =>
+      old.demand(['FOLLOW', 'UNSEAL', `${group}`, own ?? attempt]),
+    ),
+  );
+}
+
+/** Makes sure that the target has not opened, and that no cut-over which is under way can open it. */
+export async function callOff(origin: ClusterOrigin, fence: Fence): Promise<void> {
+  const statuses = await fence.statuses();
+  origin.demandFollowedBy(statuses);
+  if (!statuses.every(isFollowing)) {
+    throw failure(
+      'the cluster takes writes, and the source would lack them. Add --force to accept that.',
+    );
+  }
+  // The importer keeps its name, so it goes on.
+  await fence.begin(statuses[0]!.attempt.split('_')[0]!);
+}
+
+function demandStandby(statuses: readonly GroupStatus[]): void {
+  if (statuses.every(({ phase }) => phase === 'following' || phase === 'ended')) return;
+  throw failure('the cluster follows nothing. Start with --follow.');
+}
+
+export interface Promotion {
+  readonly fence: Fence;
+  readonly connection: ClusterConnection;
+  /** Also without a whole copy. */
+  readonly isForced: boolean;
+}
+
+export async function promote({ fence, connection, isForced }: Promotion, progress: Progress) {
+  let statuses = await fence.statuses();
+  demandStandby(statuses);
+  if (!isForced && statuses.some(isFollowing)) demandWhole(statuses);
+  // Otherwise an earlier run has opened some groups, after it had removed the leases.
+  const sink = statuses.every(isFollowing) ? await CommandSink.begin(fence) : null;
+  if (sink !== null) statuses = await fence.statuses();
+  if (!isForced && sink !== null) demandWhole(statuses);
+  const facts = statuses.flatMap(({ marks }) =>
+    [...marks.values()].flatMap((it) => it.facts ?? []),
+  );
+  const floor =
+    facts.reduce(
+      (most, it) => Math.max(most, revisionAt(it.time), it.revision, it.etcdRevision),
+      revisionAt(statuses[0]!.time),
+    ) + REVISION_MARGIN;
+  if (sink !== null) {
+    const leases = await removeLeases(sink, connection);
+    if (leases > 0) progress.say(`ended ${countText(leases, 'lease')}, and removed their keys`);
+    if (facts.some(({ etcdRevision }) => etcdRevision > 0)) {
+      await beginEtcd(sink, floor);
+      progress.say("etcd's keys are missing");
+    }
+  }
+  await fence.end(statuses, floor);
+  for (const line of lossesOf(statuses)) progress.say(line);
+}
+
+function demandWhole(statuses: readonly GroupStatus[]): void {
+  const sources = new Set(['0', ...statuses.flatMap(({ marks }) => [...marks.keys()])]);
+  if ([...sources].every((source) => spanOf(statuses, source) !== null)) return;
+  throw failure('the cluster has no whole copy of a cluster. Add --force to open it as it is.');
+}
+
+/** The source may have given their names to others since (ADR 0035). Their keys go with them. */
+async function removeLeases(sink: CommandSink, connection: ClusterConnection): Promise<number> {
+  let leases = 0;
+  for (let database = 0; database < DATABASES; database++) {
+    connection.database = database;
+    let cursor = '0';
+    do {
+      const [page] = await connection.send([
+        ['SCAN', cursor, 'TYPE', 'lease', 'COUNT', `${PAGE_KEYS}`],
+      ]);
+      if (page!.kind === '-') throw refusalOf('SCAN', page!);
+      cursor = textOf(page!.items[0]!)!;
+      for (const key of valuesOf(page!.items[1]!)) {
+        sink.beginUnit(null);
+        sink.add(sink.fence.ring.ownerOf(key, 0, key.length), argumentsOf(['DEL', key]), database);
+        sink.endUnit();
+        leases++;
+      }
+      await sink.room();
+    } while (cursor !== '0');
+  }
+  await sink.drain();
+  return leases;
+}
+
+/** One line for each group of the source. */
+function lossesOf(statuses: readonly GroupStatus[]): string[] {
+  const sources = new Set(statuses.flatMap(({ marks }) => [...marks.keys()]));
+  if (sources.size === 0) return ['any key may be missing'];
+  return [...sources].map((source) => {
+    const span = spanOf(statuses, source);
+    if (span?.lowest.facts === undefined) return `group ${source}: any key may be missing`;
+    const { lowest, highest } = span;
+    const isEven = lowest.offset === highest.offset && !isPartial(lowest);
+    const part = isEven ? '' : `, and a part of those up to ${Math.ceil(highest.offset)}`;
+    const held = isPartial(lowest) ? 'the earlier entries' : `the entries up to ${lowest.offset}`;
+    const since = `writes ${isPartial(lowest) ? 'around' : 'after'} ${timeText(lowest.facts!.time)}`;
+    return `group ${source}: it has ${held}${part}; ${since} may be missing`;
+  });
+}

@@ -99,8 +99,9 @@ test.each([2, 1000])('a lease and its %d keys are left out', async (count) => {
 });
 
 test.each([1, 4])('indexes and notifications come back in %d groups', async (groupCount) => {
-  const [source, target] = [await LoneNode.boot(), await LoneNode.boot({ groupCount })];
-  await source.run('MSET a/3 c a/1 a a/2 b', 'INDEX ADD a/', 'NOTIFICATIONS SET Ex');
+  const source = await LoneNode.boot({ groupCount: groupCount === 1 ? 3 : 1 });
+  const target = await LoneNode.boot({ groupCount });
+  await source.run('SET a/3 c', 'SET a/1 a', 'SET a/2 b', 'INDEX ADD a/', 'NOTIFICATIONS SET Ex');
   await source.client.call(['INDEX', 'ADD', 'b/'], { db: 3 });
   await target.run('INDEX ADD own/');
   expect(await target.restore(await source.backUp())).toMatchObject({ indexes: 2 });

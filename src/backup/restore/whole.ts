@@ -183,12 +183,14 @@ class WholeRestore {
     if (group.group === CATALOG_GROUP) {
       const quota = await chooseQuota(this.#job, state, this.#status);
       this.report.settings = changeOf(this.#status, state.settings!, quota);
-      this.report.indexes = state.indexes.declared.length;
       const [own] = (await this.#job.target.write(0, [['NOTIFICATIONS', 'GET']]))!;
       if (`${own}` === '') this.report.notifications = notificationsOf(state);
       this.#notePatterns(state.settings!.named.tagPatterns);
       await this.#takeUsers(state);
     }
+    // With several groups, group 0 has none.
+    const hasIndexes = group.group === state.settings!.groupCount - 1;
+    if (hasIndexes) this.report.indexes = state.indexes.declared.length;
     const total = this.#measure(state, group.time, now);
     const scripts = scriptsOf(state);
     this.report.scripts = Math.max(this.report.scripts, scripts.length);
@@ -198,7 +200,7 @@ class WholeRestore {
     if (libraries.length > 0) await this.#demandFunctions();
     if (isDryRun) return;
     if (!this.isClosed) await this.#begin(state, now);
-    if (group.group === CATALOG_GROUP) await this.#addIndexes(state);
+    if (hasIndexes) await this.#addIndexes(state);
     if (libraries.length > 0) await this.#filler.addLibraries(libraries);
     await this.#filler.addScripts(scripts);
     let done = 0;

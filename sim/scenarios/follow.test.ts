@@ -3,19 +3,18 @@
  * in it before the cut-over. The reference store checks every entry on every replica.
  */
 import { expect, test } from 'vitest';
-import { startScenario } from './directed.ts';
-import { ScriptedRedisClient } from './redis-client.ts';
+import { startScenario, startWithTrail } from './directed.ts';
+import { type RedisCommand, ScriptedRedisClient } from './redis-client.ts';
 
 const OK = '+OK\r\n';
 const REFUSED = expect.stringMatching(/^-ERR READ_ONLY /);
 
-function start() {
-  const scenario = startScenario(3, {}, { clients: 0 });
+function start(scenario = startScenario(3, {}, { clients: 0 })) {
   scenario.converge();
-  const ask = (...lines: string[]): string[] =>
+  const ask = (...lines: RedisCommand[]): string[] =>
     new ScriptedRedisClient(scenario, scenario.awaitLeader()).ask(...lines);
   /** `head` has the attempt, both numbers and the position. */
-  const apply = (head: string, ...lines: string[]): string =>
+  const apply = (head: string, ...lines: RedisCommand[]): string =>
     ask('MULTI', `FOLLOW APPLY 0 ${head}`, ...lines, 'EXEC').at(-1)!;
   return { scenario, ask, apply };
 }
@@ -120,11 +119,11 @@ test('a sealed group refuses writes through a power loss, and its keys still exp
 });
 
 test("a standby keeps the source's tokens, and its promotion raises them and sets the users", () => {
-  const { scenario, ask, apply } = start();
+  const { scenario, ask, apply } = start(startWithTrail(3, {}));
   ask('FOLLOW BEGIN 0 one');
   expect(ask('FOLLOW SEAL 0 two')[0]).toContain('follows another server');
   const lease = ['SET left 1', 'LEASE GRANT lock 600000', 'LEASE ATTACH lock 5001 1 left'];
-  const users = 'FOLLOW USERS "ann 7 on nopass ~* &* +@all"';
+  const users = ['FOLLOW', 'USERS', 'ann 7 on nopass ~* &* +@all'];
   const list = ['RPUSH l a b c', 'FOLLOW SPLICE l 1 1 x y', 'FOLLOW SPLICE l 0 1'];
   expect(apply('one 0 1 a 5000', ...lease, 'FOLLOW TOKEN lock 77', users, ...list)).not.toContain(
     '-',
@@ -136,6 +135,6 @@ test("a standby keeps the source's tokens, and its promotion raises them and set
   expect(Number(ask('LEASE GRANT lock 600000')[0]!.slice(1))).toBeGreaterThan(9000);
   expect(ask('LRANGE l 0 -1')).toEqual(['*3\r\n$1\r\nx\r\n$1\r\ny\r\n$1\r\nc\r\n']);
   expect(ask('ACL USERS')[0]).toContain('ann');
-  expect(ask('AUDIT READ 0')[0]).toContain('PROMOTE');
+  expect(ask('AUDIT READ 0 10')[0]).toContain('PROMOTE');
   scenario.finish();
 });

@@ -4,7 +4,7 @@ import type { Words } from '../../core/commands/replayed/effects.ts';
 import type { Word } from '../../core/protocol/resp/client.ts';
 import { librariesRevision } from '../../core/store/scripts/stored-libraries.ts';
 import type { StoreState } from '../../core/store/state.ts';
-import { countText } from '../../terminal/progress.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
 import {
   etcdItemsOf,
@@ -30,46 +30,64 @@ export const loadOf = ({ source, place }: LoadedScript): Words => [
 export const toAll = (groups: readonly number[], words: Words, database = 0): Write[] =>
   groups.map((group) => [group, database, words]);
 
-/** Group 0's catalog, as the target has it. */
+export interface CatalogSides {
+  /** The target's groups. */
+  readonly groups: readonly number[];
+  /** It lets anonymous clients in. If not, the source's users will not change that. */
+  readonly isTargetOpen: boolean;
+}
+
+/** One group's catalog, as the target has it. Each method returns what has changed since its last call. */
 export class MirroredCatalog {
   readonly #state: StoreState;
-  readonly #groups: readonly number[];
-  readonly #isTargetOpen: boolean;
+  readonly #sides: CatalogSides;
   #libraries = 0;
   #users = '';
   /** Each is its database, a space and its prefix. */
   #indexes: string[] = [];
 
-  /** `isTargetOpen`: it lets anonymous clients in. If not, the source's users will not change that. */
-  constructor(state: StoreState, groups: readonly number[], isTargetOpen: boolean) {
+  constructor(state: StoreState, sides: CatalogSides) {
     this.#state = state;
-    this.#groups = groups;
-    this.#isTargetOpen = isTargetOpen;
+    this.#sides = sides;
   }
 
-  /** What has changed since the last call. */
+  /** Group 0 has the users and orders the libraries. Only groups with keys have the indexes. */
   update(): Write[] {
-    const [state, groups] = [this.#state, this.#groups];
-    const writes: Write[] = [];
-    if (librariesRevision(state) !== this.#libraries) {
-      const loads = librariesOf(state).map((source) => ['FUNCTION', 'LOAD', 'REPLACE', source]);
-      for (const words of [['FUNCTION', 'FLUSH'], ...loads]) writes.push(...toAll(groups, words));
-    }
-    const users = usersOf(state)
-      .filter((line) => this.#isTargetOpen || !isOpen(line))
-      .join('\n');
-    if (users !== this.#users) writes.push([0, 0, ['FOLLOW', 'USERS', users]]);
-    const indexes = state.indexes.declared.map((it) => `${it.database} ${latin1(it.prefix)}`);
-    const change = (verb: string, all: string[], others: string[]): void => {
-      for (const index of all.filter((it) => !others.includes(it))) {
-        const prefix = index.slice(index.indexOf(' ') + 1);
-        writes.push(...toAll(groups, ['INDEX', verb, prefix], Number.parseInt(index, 10)));
-      }
-    };
-    change('REMOVE', this.#indexes, indexes);
-    change('ADD', indexes, this.#indexes);
-    [this.#libraries, this.#users, this.#indexes] = [librariesRevision(state), users, indexes];
-    return writes;
+    const { config, settings } = this.#state;
+    return [
+      ...(config.group === CATALOG_GROUP ? [...this.#ofLibraries(), ...this.#ofUsers()] : []),
+      ...(config.group === settings!.groupCount - 1 ? this.#ofIndexes() : []),
+    ];
+  }
+
+  #ofLibraries(): Write[] {
+    const revision = librariesRevision(this.#state);
+    if (revision === this.#libraries) return [];
+    this.#libraries = revision;
+    const loads = librariesOf(this.#state).map((source) => ['FUNCTION', 'LOAD', 'REPLACE', source]);
+    return [['FUNCTION', 'FLUSH'], ...loads].flatMap((words) => toAll(this.#sides.groups, words));
+  }
+
+  #ofUsers(): Write[] {
+    const before = this.#users;
+    const lines = usersOf(this.#state).filter((line) => this.#sides.isTargetOpen || !isOpen(line));
+    this.#users = lines.join('\n');
+    return this.#users === before ? [] : [[CATALOG_GROUP, 0, ['FOLLOW', 'USERS', this.#users]]];
+  }
+
+  #ofIndexes(): Write[] {
+    const { groups } = this.#sides;
+    const withKeys = groups.length === 1 ? groups : groups.slice(1);
+    const before = this.#indexes;
+    this.#indexes = this.#state.indexes.declared.map((it) => `${it.database} ${latin1(it.prefix)}`);
+    const change = (verb: string, all: string[], others: string[]): Write[] =>
+      all
+        .filter((it) => !others.includes(it))
+        .flatMap((index) => {
+          const prefix = index.slice(index.indexOf(' ') + 1);
+          return toAll(withKeys, ['INDEX', verb, prefix], Number.parseInt(index, 10));
+        });
+    return [...change('REMOVE', before, this.#indexes), ...change('ADD', this.#indexes, before)];
   }
 }
 
@@ -108,8 +126,8 @@ export function exceptionsOf(state: StoreState): string[] {
   if (usersOf(state).length > 0) notes.push('users take effect with the cut-over or a promotion');
   if (etcd !== null) {
     notes.push(
-      `etcd's ${countText(etcd.keys, 'key')} come only with a cut-over, so a promotion has none`,
-      `etcd's history stays behind, and so do its ${countText(etcd.leases, 'lease')} with their keys`,
+      `etcd's keys come only with a cut-over, and not with a promotion; there are ${etcd.keys}`,
+      `etcd's history stays behind, and so do its leases with their keys; there are ${etcd.leases}`,
     );
   }
   return notes;

@@ -54,7 +54,7 @@ export class Mirror {
   readonly #changes = new ChangeLane();
   /** By database. */
   readonly #keys: MirroredKeys[];
-  readonly #catalog: MirroredCatalog | null;
+  readonly #catalog: MirroredCatalog;
   /** The round's changes: names by table, and the tables that were flushed. */
   readonly #changed = new Map<number, Set<string>>();
   readonly #flushed = new Set<number>();
@@ -68,10 +68,7 @@ export class Mirror {
     this.#tail = tail;
     this.#state = tail.replica.state;
     this.#keys = Array.from({ length: DATABASES }, (_, database) => this.#newKeys(database));
-    const isFirst = this.#state.config.group === CATALOG_GROUP;
-    this.#catalog = isFirst
-      ? new MirroredCatalog(this.#state, sink.fence.groups, isTargetOpen)
-      : null;
+    this.#catalog = new MirroredCatalog(this.#state, { groups: sink.fence.groups, isTargetOpen });
     // A flush must spare the keys that came from other groups.
     this.#changes.listsFlushedKeys = tails.length > 1;
   }
@@ -110,7 +107,7 @@ export class Mirror {
       if (replica.state.appliedIndex % ROUND_CHANGES === 0) await nextTurn();
     }
     for (const table of this.#state.tables) this.#keys[table.database]?.adopt(recordsOf(table));
-    this.#catalog?.update();
+    this.#catalog.update();
     this.#isNewlySealed();
   }
 
@@ -180,7 +177,7 @@ export class Mirror {
   }
 
   *#everything(): Generator<Write> {
-    yield* this.#catalog?.update() ?? [];
+    yield* this.#catalog.update();
     yield* this.#loads(scriptsOf(this.#state));
     for (const table of this.#state.tables) {
       yield* this.#keys[table.database]?.copy(recordsOf(table)) ?? [];
@@ -189,7 +186,7 @@ export class Mirror {
 
   *#round(): Generator<Write> {
     for (const [table, names] of this.#changed) {
-      if (table === CATALOG) yield* this.#catalog?.update() ?? [];
+      if (table === CATALOG) yield* this.#catalog.update();
       if (table === SCRIPTS) yield* this.#scripts(names);
       if (table >= DATABASES) continue;
       if (this.#flushed.has(table) && !this.#changes.listsFlushedKeys) {
@@ -223,7 +220,7 @@ export class Mirror {
 
   /** Only for group 0. Each seal makes it true once. */
   #isNewlySealed(): boolean {
-    if (this.#catalog === null) return false;
+    if (this.#state.config.group !== CATALOG_GROUP) return false;
     const before = this.#seal;
     const { phase, attempt } = followRecordOf(this.#state);
     this.#seal = phase === 'sealed' ? attempt : null;

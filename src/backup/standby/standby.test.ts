@@ -51,6 +51,15 @@ async function start(from: number, to: number) {
   return { source, target, progress, sides, follow, caughtUp, differences, ended: () => running };
 }
 
+/** A call through etcd's gateway. */
+async function etcd({ members }: LoneNode, path: string, body: object) {
+  const url = `http://${HOST}:${members[0]!.listeners.ports.port}/v3/kv/${path}`;
+  const response = await fetch(url, { method: 'POST', body: JSON.stringify(body) });
+  return (await response.json()) as { header: { revision: string }; kvs?: unknown[] };
+}
+
+const KEY = { key: btoa('key') };
+
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, n) => n);
 
 /** Changes of large collections. Long values lie outside their leaves. */
@@ -84,7 +93,10 @@ function changesOf(round: number): Word[][] {
 }
 
 test('large collections follow by their changes, also after another importer has taken over', async () => {
-  const { source, progress, sides, follow, caughtUp, differences, ended } = await start(1, 3);
+  const { source, target, progress, sides, follow, caughtUp, differences, ended } = await start(
+    1,
+    3,
+  );
   const all = numbers(600);
   await source.client.callAll([
     ['HSET', 'hash', ...all.flatMap((n) => [n, n])],
@@ -112,19 +124,27 @@ test('large collections follow by their changes, also after another importer has
 
   await source.run('RENAME list set', 'COPY stream zset REPLACE', 'SWAPDB 0 1', 'SET set 1');
   expect(await differences()).toEqual([]);
-  await source.run('FLUSHDB', ['EVAL', "for n = 1, 21000 do redis.call('SET', n, n) end", 0]);
+  await source.run('FLUSHDB');
+  // Together they exceed one transaction of the target.
+  await source.client.callAll(numbers(3).map((n) => ['SETRANGE', `{a}${n}`, 6_000_000, n]));
   await caughtUp();
-  await source.run(['EVAL', "for n = 2, 21000 do redis.call('DEL', n) end", 0]);
-  expect(await differences()).toEqual([]);
+  expect(`${await target.run('KEYS *')}`.split(',').sort()).toEqual(['{a}0', '{a}1', '{a}2']);
+  expect(await target.run('STRLEN {a}2')).toBe(6_000_001);
+  await source.lease('{a}', ...numbers(10).map((n) => `held${n}`));
+  await caughtUp();
+  expect(progress.lines.join('\n')).toMatch(/held\d lies in another group than its lease/);
   await cutOverFrom(sides, progress, TIMEOUT_MS);
   await ended();
 });
 
-test('a cut-over brings users, scripts, functions, indexes and leases, and seals the source', async () => {
+test("a cut-over brings users, scripts, functions, indexes, leases and etcd's keys, and seals the source", async () => {
   const { source, target, progress, sides, follow, differences, ended } = await start(3, 1);
   const library = "#!lua name=l\nredis.register_function('one', function() return 1 end)";
   await source.run('INDEX ADD early:', ...numbers(20).map((n) => `SET gone${n} 1`));
+  await etcd(source, 'put', KEY);
   await follow();
+  expect(progress.lines.join('\n')).toMatch(/etcd's keys come only with a cut-over/);
+  await etcd(source, 'put', { ...KEY, value: btoa('new') });
   await source.run('FLUSHALL', 'SET kept 1', 'ACL SETUSER ann on nopass ~* +@all');
   await source.run('INDEX REMOVE early:', 'INDEX ADD late:', ['FUNCTION', 'LOAD', library]);
   const sha = await source.run(['SCRIPT', 'LOAD', 'return 7']);
@@ -140,9 +160,13 @@ test('a cut-over brings users, scripts, functions, indexes and leases, and seals
   await expect(callOff(sides.origin, sides.fence)).rejects.toThrow(/--force/);
   expect(`${await target.run('ACL USERS')}`).toBe('ann,default');
   expect([await target.run(`EVALSHA ${sha} 0`), await target.run('FCALL one 0')]).toEqual([7, 1]);
-  expect(await target.run('INDEX REMOVE early:')).not.toEqual(
-    await target.run('INDEX REMOVE late:'),
+  expect([await target.run('INDEX REMOVE early:'), await target.run('INDEX REMOVE late:')]).toEqual(
+    [0, 1],
   );
+  const [before, after] = [await etcd(source, 'range', KEY), await etcd(target, 'range', KEY)];
+  expect(after.kvs).toEqual([before.kvs![0]]);
+  expect(Number(after.header.revision)).toBeGreaterThan(Number(before.header.revision));
+  expect(`${await source.run('AUDIT READ 1 9 cutover')}`).toContain('SEAL');
   expect(await target.run(`LEASE REVOKE {l}ock ${token}`)).toBe(1);
   expect(`${await target.run('KEYS {l}*')}`).toBe('{l}leaves');
   expect(await target.lease('{l}ock')).toBeGreaterThan(token);
@@ -152,6 +176,7 @@ test('a source opens again if the cut-over fails, and a promotion ends the lease
   const { source, target, progress, sides, follow, caughtUp, ended } = await start(1, 1);
   await source.run('SET kept 1');
   await source.lease('lock', 'held');
+  await etcd(source, 'put', KEY);
   await follow();
   const { end } = sides.fence;
   sides.fence.end = () => Promise.reject(new Error('dead'));
@@ -169,6 +194,8 @@ test('a source opens again if the cut-over fails, and a promotion ends the lease
   await ended().catch((error) => expect(error.message).toMatch(/taken over/));
   expect(progress.lines.join('\n')).toMatch(/group 0: it has the entries up to \d+; writes after/);
   expect(`${await target.run('KEYS *')} ${await target.run('GET kept')}`).toBe('kept 3');
+  expect((await etcd(target, 'range', KEY)).kvs).toBeUndefined();
+  expect(`${await target.run('AUDIT READ 0 9 promote')}`).toContain('PROMOTE');
   await source.run('DEL lock');
   expect(await target.lease('lock')).toBeGreaterThan(await source.lease('lock'));
 });

@@ -87,6 +87,7 @@ export class ClusterFollower {
     const [fence, { source }] = [this.#fence, this.#origin];
     const before = (await fence.statuses()).filter(({ phase }) => phase === 'following');
     this.#origin.demandFollowedBy(before);
+    if (before.length === 0) await this.#demandOther();
     const mayResume = !this.#hasGap && before.length > 0 && spanOf(before, '0') !== null;
     const tails: Tail[] = [];
     this.#tails = tails;
@@ -106,6 +107,15 @@ export class ClusterFollower {
     this.#hasGap = false;
     const rounds = mirrors.map((mirror) => mirror.follow(signal));
     await Promise.race([this.#tick(sink, signal), this.#watch(sink, signal), ...rounds]);
+  }
+
+  async #demandOther(): Promise<void> {
+    const { items } = await this.#fence.demand(['BACKUP', 'STATUS', '0']);
+    if (!items.some((it) => textOf(it) === this.#origin.source.cluster)) return;
+    throw new TransferFailure(
+      EXIT.ERROR,
+      'a cluster cannot follow itself. Name the new one with --to.',
+    );
   }
 
   /** `mayBeOld`: the snapshot that a node has anyway will do. */

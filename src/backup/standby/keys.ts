@@ -31,6 +31,7 @@ export class MirroredKeys {
   /** The keys of each lease, and the lease of each such key. */
   readonly #attached = new Map<string, string[]>();
   readonly #holders = new Map<string, string>();
+  #opener: { readonly clockOffset: number; readonly open: ReturnType<typeof opener> } | null = null;
 
   /** `onStray` gets each attached key that the target keeps in another group than its lease. */
   constructor(state: StoreState, database: number, ring: Ring, onStray: (key: Uint8Array) => void) {
@@ -174,6 +175,10 @@ export class MirroredKeys {
 
   /** With the fields that have expired: only the source's entries remove them. */
   #open(record: RecordView) {
-    return opener(this.#state, 0)(record);
+    const { clockOffset } = this.#state;
+    if (this.#opener?.clockOffset !== clockOffset) {
+      this.#opener = { clockOffset, open: opener(this.#state, 0) };
+    }
+    return this.#opener.open(record);
   }
 }

@@ -8,6 +8,7 @@
  *    native helper and its worker threads' sources at the same relative paths as in a clone.
  * 3. A package has everything in lib/. A clone bundles only the node, into build/lib/: bin/kv runs
  *    this file for that.
+ * 4. The test server shares no file with the other commands. Their many small ones would slow its start.
  */
 import { mkdirSync, renameSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
@@ -15,6 +16,7 @@ import { type BuildOptions, build, type Plugin } from 'rolldown';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const NODE = 'src/cli/serve/main.ts';
+const TEST_SERVER = 'src/test-server/server.ts';
 const COMMANDS = 'src/cli/commands.ts';
 
 const sourceUrls = (folder: string): Plugin => ({
@@ -72,9 +74,10 @@ function nodeOptions(folder: string): BuildOptions {
 
 /** Works in the current folder. */
 export async function bundle(): Promise<void> {
-  const input = { kv: 'src/main.ts', index: 'src/index.ts', testing: 'src/testing.ts' };
-  await build(optionsFor('lib', input, { [NODE]: './node.js' }));
+  const input = { kv: 'src/main.ts', index: 'src/index.ts' };
+  await build(optionsFor('lib', input, { [NODE]: './node.js', [TEST_SERVER]: './test-server.js' }));
   await build(nodeOptions('lib'));
+  await build(optionsFor('lib', { testing: 'src/testing.ts', 'test-server': TEST_SERVER }, {}));
 }
 
 /** Several nodes may start at once, so each file appears whole. kv.js comes last, and has the time. */

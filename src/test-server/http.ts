@@ -26,7 +26,7 @@ export class HttpFront {
   readonly #cluster: Cluster;
   readonly #server = http.createServer({ keepAliveTimeout: 0 });
   readonly #nodeOf = new WeakMap<Socket, NodeId | null>();
-  /** Loaded on demand, because it would double the time to start. */
+  /** Loaded on demand, because most tests need only the controls. */
   #apis: Promise<NodeApis> | null = null;
 
   constructor(cluster: Cluster) {
@@ -39,10 +39,9 @@ export class HttpFront {
     });
   }
 
-  /** `first`: the bytes that were already read. `node` null: the leader. */
-  accept(socket: Socket, first: Buffer, node: NodeId | null): void {
+  /** The socket is paused. `node` null: the leader. */
+  accept(socket: Socket, node: NodeId | null): void {
     this.#nodeOf.set(socket, node);
-    socket.pause().unshift(first);
     this.#server.emit('connection', socket);
     socket.resume();
   }

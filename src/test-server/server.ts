@@ -4,7 +4,7 @@ import net from 'node:net';
 import { type Failure, failure } from '../base/errors.ts';
 import { type NodeId, nodeId } from '../base/units.ts';
 import { Cluster } from './cluster.ts';
-import { HttpFront } from './http.ts';
+import type { HttpFront } from './http.ts';
 import type { RunOptions } from './run.ts';
 
 const HOST = '127.0.0.1';
@@ -21,7 +21,8 @@ export class TestServer {
   readonly port: number;
   readonly #listeners: readonly net.Server[];
   readonly #sockets = new Set<net.Socket>();
-  readonly #http: HttpFront;
+  /** Loaded on demand, so that the server starts sooner. */
+  #http: Promise<HttpFront> | null = null;
 
   static async open(options: ServerOptions): Promise<TestServer | Failure> {
     const listeners: net.Server[] = [];
@@ -47,7 +48,6 @@ export class TestServer {
     this.port = ports[0]!;
     this.cluster = new Cluster(options, { shared: shared!, own });
     this.#listeners = listeners;
-    this.#http = new HttpFront(this.cluster);
     listeners.forEach((listener, at) => {
       listener.on('connection', (socket) => this.#accept(socket, at === 0 ? null : nodeId(at)));
     });
@@ -57,7 +57,7 @@ export class TestServer {
     this.cluster.close();
     for (const socket of this.#sockets) socket.destroy();
     const closing = this.#listeners.map((listener) => new Promise((done) => listener.close(done)));
-    await Promise.all([...closing, this.#http.close()]);
+    await Promise.all([...closing, this.#http?.then((http) => http.close())]);
   }
 
   #accept(socket: net.Socket, node: NodeId | null): void {
@@ -71,10 +71,17 @@ export class TestServer {
       if (speaksHttp === null) return;
       socket.off('data', read).off('end', leave);
       const address = `${socket.remoteAddress}:${socket.remotePort}`;
-      if (speaksHttp) this.#http.accept(socket, first, node);
+      if (speaksHttp) void this.#acceptHttp(socket, first, node);
       else this.cluster.attach({ stream: socket, node, address, user: null }, first);
     };
     socket.on('data', read).on('end', leave);
+  }
+
+  async #acceptHttp(socket: net.Socket, first: Buffer, node: NodeId | null): Promise<void> {
+    socket.pause().unshift(first);
+    this.#http ??= import('./http.ts').then(({ HttpFront }) => new HttpFront(this.cluster));
+    const http = await this.#http;
+    if (!socket.destroyed) http.accept(socket, node);
   }
 }
 

@@ -1,6 +1,6 @@
 /** The page Memory, and `kv memory` beside it. */
 import assert from 'node:assert/strict';
-import { before, test } from 'node:test';
+import { after, before, test } from 'node:test';
 import type { Page } from 'playwright-core';
 import { changeSettings } from '../../test/system/harness/settings.ts';
 import { button, checkView, run, type Site, see, textOf, until } from './browser.ts';
@@ -35,6 +35,7 @@ async function fillShop({ client }: Site): Promise<void> {
 export function memoryTests(site: Site): void {
   const { client, cluster } = site;
   before(() => fillShop(site));
+  after(() => client.call(['FLUSHALL']));
 
   test('it shows prefixes, types and the largest keys as text, like kv memory, and looks inside', async () => {
     await site.visit(async (page) => {

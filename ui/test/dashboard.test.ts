@@ -40,11 +40,11 @@ suite('etcd', () => etcdTests(site));
 suite('activity and backups', () => activityTests(site));
 suite('memory', () => memoryTests(site));
 suite('finding keys', () => findingTests(site));
-suite('audit', () => auditTests(site));
 suite('collections', () => collectionTests(site));
 suite('live changes', () => changeTests(site));
 suite('behind nginx', () => proxyTests(site));
 suite('simulator', () => simulatorTests(site));
 suite('keys', () => keyTests(site));
-// It comes last: a cluster that has had users takes a proxy's password for its own.
+// These come last: a cluster that has had users takes a proxy's password for its own.
+suite('audit', () => auditTests(site));
 suite('users', () => userTests(site));

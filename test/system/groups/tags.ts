@@ -112,10 +112,7 @@ async function workOnTwelve(): Promise<void> {
   ok(`one transaction at ${isShort ? 'a' : 'the new'} node finds all jobs`);
   // BullMQ leaves keys that expire within seconds. They would change the count during the scans.
   const names = (await client.call(['KEYS', 'bull:jobs:*'])) as string[];
-  const kept = await client.callAll(names.map((name) => ['PERSIST', name]));
-  console.log(
-    `    kept from expiring: ${names.filter((_, at) => kept![at] === 1).join(' ') || 'none'}`,
-  );
+  await client.callAll(names.map((name) => ['PERSIST', name]));
   const keys = (await client.call(['DBSIZE'])) as number;
   for (const program of programs) ok(await program.check({ written: 0 }, keys));
 }

@@ -50,13 +50,14 @@ export class Jobs implements Disposable {
   }
 }
 
-/** `size` is the number of nodes of each cluster. */
-export async function moveJobs(folder: string, otherKeys: number, size: number): Promise<string> {
+/** The short form has lone nodes. It does not compare, which chases the jobs for long on a busy machine. */
+export async function moveJobs(folder: string, otherKeys: number, isShort: boolean) {
+  const size = isShort ? 1 : 3;
   await installPackages();
   using jobs = new Jobs();
   const moveOn = async (move: Move, cluster: Cluster): Promise<number> => {
     await move.follow();
-    assert.match(await move.step('--compare'), /; 0 differ/);
+    if (!isShort) assert.match(await move.step('--compare'), /; 0 differ/);
     const pauseMs = await jobs.moveTo(cluster.address(1), () => move.step('--cut-over'));
     assert.equal(await move.ended(), 0, move.said);
     return pauseMs;

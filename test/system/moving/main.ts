@@ -32,7 +32,6 @@ const faults = values.short
   : { commands: 3000, importerKills: 5, leaderKills: 2 };
 const plan = { folder, seed: Number(values.seed), ...faults };
 const keys = Number(values.keys ?? (values.short ? 5000 : 1_000_000));
-const size = values.short ? 1 : 3;
 
 const PARTS = new Map<string, () => Promise<string>>([
   ['redis', () => followServer(plan, referenceRedis(), 'redis')],
@@ -41,9 +40,9 @@ const PARTS = new Map<string, () => Promise<string>>([
   ['groups', () => followIntoGroups(plan)],
   ['cluster', () => followCluster(plan)],
   ['refusals', () => refusals(folder)],
-  ['jobs', () => moveJobs(folder, keys, size)],
+  ['jobs', () => moveJobs(folder, keys, values.short)],
   ['growth', () => growCluster(plan)],
-  ['promotion', () => promoteStandby(folder, size)],
+  ['promotion', () => promoteStandby(folder, values.short ? 1 : 3)],
 ]);
 const SHORT_PARTS = ['valkey', 'groups', 'refusals', 'jobs', 'promotion'];
 

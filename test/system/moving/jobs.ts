@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { Address } from '../../../src/client/address.ts';
 import type { Cluster } from '../harness/cluster.ts';
+import { PATIENCE_MS } from '../harness/redis-server.ts';
 import { CLIENTS, installPackages } from '../redis/install.ts';
 import { ask, withMaster } from './following.ts';
 import { grownShape, Move, withCluster } from './move.ts';
@@ -56,7 +57,7 @@ export async function moveJobs(folder: string, otherKeys: number, isShort: boole
   await installPackages();
   using jobs = new Jobs();
   const moveOn = async (move: Move, cluster: Cluster): Promise<number> => {
-    await move.follow();
+    await move.follow(PATIENCE_MS + otherKeys / 2);
     if (!isShort) assert.match(await move.step('--compare'), /; 0 differ/);
     const pauseMs = await jobs.moveTo(cluster.address(1), () => move.step('--cut-over'));
     assert.equal(await move.ended(), 0, move.said);

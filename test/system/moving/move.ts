@@ -74,7 +74,7 @@ export class Move implements Disposable {
   }
 
   /** Starts the importer, and waits until it has caught up. */
-  async follow(): Promise<void> {
+  async follow(patienceMs = PATIENCE_MS): Promise<void> {
     const [program, ...args] = this.#lineOf('--follow');
     const from = this.said.length;
     this.#importer = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] });
@@ -84,11 +84,11 @@ export class Move implements Disposable {
         this.said += text;
       });
     }
-    await this.untilSaid(/caught up/, from);
+    await this.untilSaid(/caught up/, from, patienceMs);
   }
 
-  async untilSaid(pattern: RegExp, from = 0): Promise<void> {
-    await until(`the importer says ${pattern}`, PATIENCE_MS, async () => {
+  async untilSaid(pattern: RegExp, from = 0, patienceMs = PATIENCE_MS): Promise<void> {
+    await until(`the importer says ${pattern}`, patienceMs, async () => {
       if (pattern.test(this.said.slice(from))) return true;
       demand(this.#importer!.exitCode === null, 'the importer has ended');
       return false;

@@ -44,7 +44,7 @@ const PARTS = new Map<string, () => Promise<string>>([
   ['growth', () => growCluster(plan)],
   ['promotion', () => promoteStandby(folder, values.short ? 1 : 3)],
 ]);
-const SHORT_PARTS = ['valkey', 'groups', 'refusals', 'jobs', 'promotion'];
+const SHORT_PARTS = ['valkey', 'refusals', 'jobs', 'promotion'];
 
 const usual = values.short ? SHORT_PARTS : [...PARTS.keys()];
 const names = positionals.length > 0 ? positionals : usual;

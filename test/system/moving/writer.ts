@@ -8,7 +8,7 @@ import { FEATURE_LEVEL_MAX } from '../../../src/core/settings.ts';
 import { until } from '../harness/cluster.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
 import { RandomCommands, type Words } from '../redis/random-commands.ts';
-import { I64_MAX, I64_MIN } from '../redis/types/shared.ts';
+import { I64_MIN } from '../redis/types/shared.ts';
 
 const PIPELINE = 40;
 const PAUSE_MS = 10;
@@ -112,8 +112,8 @@ export class Writer {
       ...(server === 'valkey' ? ['function'] : []),
       // Redis 6.2 merges damaged HyperLogLogs, and its SWAPDB needs a new snapshot.
       ...(server === 'old' ? ['pfmerge', 'swapdb'] : []),
-      // With these it overflows in DECRBY, and crashes in ZRANGESTORE.
-      ...(server === 'old' ? [I64_MIN, I64_MAX] : []),
+      // It overflows in DECRBY, and ZRANGESTORE crashes it.
+      ...(server === 'old' ? [I64_MIN, 'zrangestore'] : []),
       ...(server === 'cluster' ? ['flushdb', 'script', 'restore-asking'] : []),
       ...(isForGroups ? ['multi', 'sort', 'fcall'] : []),
     ];

@@ -1,6 +1,6 @@
 /** The entry point: `kv COMMAND …`. cli/commands.ts lists the commands. */
 
-import { ALIASED_COMMANDS, DEFAULT_COMMAND, withCommand } from './cli/command-aliases.ts';
+import { ALIASED_COMMANDS, DEFAULT_COMMAND, withCommand } from './cli/options/command-aliases.ts';
 import { keepDebuggerClosed } from './cli/serve/signals.ts';
 
 keepDebuggerClosed();

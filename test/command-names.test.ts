@@ -19,6 +19,9 @@ const ALLOWED = [
   'tracking.ts',
 ];
 
+/** It runs no command. It stands before the test server's nodes, and guesses what a program means. */
+const OBSERVER = 'src/test-server/dialects/resp.ts';
+
 const NAMES = new Set(COMMANDS.flatMap(({ name }) => [name, name.split('|')[0]!]));
 const NAME = `'(?:${[...NAMES].map((name) => name.replace('|', '\\|')).join('|')})'`;
 
@@ -40,6 +43,7 @@ const SEES_COMMANDS = /commands\/(row|table|arguments|payload[a-z-]*)\.ts'|\/(lo
 test('at most five checks of a name remain, and each has a reason', () => {
   const found = productFiles('src')
     .filter((file) => !file.startsWith('src/core/commands/') && !file.includes('/testing/'))
+    .filter((file) => file !== OBSERVER)
     .flatMap((file) => {
       const text = readFileSync(file, 'utf8');
       const lines = text.split('\n');

@@ -3,7 +3,7 @@ import { Command, CommanderError } from 'commander';
 import { EXIT } from '../base/exit.ts';
 import { AccessError } from '../client/access.ts';
 import { printFailure } from '../terminal/output.ts';
-import { withCommand } from './command-aliases.ts';
+import { withCommand } from './options/command-aliases.ts';
 import { VERSION } from './version.ts';
 
 /** A command's module. It sets `process.exitCode` on failure. */

@@ -1,6 +1,6 @@
 /** What a shell needs to know about each command, read from the program that parses it. */
 import type { Command, Option } from 'commander';
-import { DEFAULT_COMMAND } from '../command-aliases.ts';
+import { DEFAULT_COMMAND } from '../options/command-aliases.ts';
 
 export interface Word {
   readonly name: string;

@@ -6,7 +6,12 @@
  *
  * The fence repeats the catalog's record in plain fields, so that asking it costs no call.
  */
-import { FOLLOW_RECORD, type FollowRecord, PHASES, readFollowRecord } from '../commands/follow.ts';
+import {
+  FOLLOW_RECORD,
+  type FollowRecord,
+  PHASES,
+  readFollowRecord,
+} from '../commands/follow/phases.ts';
 import { readCatalog } from './catalog.ts';
 import type { StoreState } from './state.ts';
 

@@ -9,7 +9,7 @@ import { type Access, clientOptionsOf } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
 import { routesOf } from '../../client/endpoints.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
-import type { FollowRecord } from '../../core/commands/follow.ts';
+import type { FollowRecord } from '../../core/commands/follow/phases.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import { RespReader, type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { keyRing, type Ring } from '../../core/router/ring.ts';

@@ -9,7 +9,7 @@
 import { EXIT } from '../../base/exit.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
 import { Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
-import { NOT_APPLIED } from '../../core/commands/follow.ts';
+import { NOT_APPLIED } from '../../core/commands/follow/phases.ts';
 import { CommandList, LIST_HEAD_BYTES } from '../../core/commands/payload.ts';
 import { ListReader } from '../../core/commands/payload-reader.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';

@@ -6,14 +6,14 @@
  * attempt has applied, and the position in the source. The store does not look into the position.
  */
 
-import { asciiBytes } from '../../base/text.ts';
-import { LEVEL_5 } from '../settings.ts';
-import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
-import { auditAttempt } from './audit/actions.ts';
-import { attemptIn, inGroup, REVISION_FLOOR_MAX } from './backup.ts';
-import type { KeySpace } from './key-space.ts';
-import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SHALLOW } from './row.ts';
-import { mergeUsers } from './users.ts';
+import { asciiBytes } from '../../../base/text.ts';
+import { LEVEL_5 } from '../../settings.ts';
+import { type Arguments, latin1, latin1Bytes } from '../arguments.ts';
+import { auditAttempt } from '../audit/actions.ts';
+import { attemptIn, inGroup, REVISION_FLOOR_MAX } from '../backup.ts';
+import type { KeySpace } from '../key-space.ts';
+import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SHALLOW } from '../row.ts';
+import { mergeUsers } from '../users.ts';
 
 export const FOLLOW_RECORD = asciiBytes('follow');
 /** The source's users. They wait for the end, so that they cannot lock the importer out. */

@@ -2,15 +2,14 @@
  * What an importer needs to copy another cluster, and no client's command can do (ADR 0076). They run
  * only in a group that follows, so only after FOLLOW APPLY.
  */
-import { USERS_BYTES_MAX } from '../access/record.ts';
-import { LEVEL_5 } from '../settings.ts';
-import type { Arguments } from './arguments.ts';
-import type { Job } from './collections/collection.ts';
-import { LEASE, LIST } from './collections/types.ts';
-import { NO_EVENTS } from './events.ts';
-import { AWAITING_USERS_RECORD } from './follow.ts';
-import type { KeySpace } from './key-space.ts';
-import { WRONG_TYPE_TEXT } from './replies.ts';
+import { USERS_BYTES_MAX } from '../../access/record.ts';
+import { LEVEL_5 } from '../../settings.ts';
+import type { Arguments } from '../arguments.ts';
+import type { Job } from '../collections/collection.ts';
+import { LEASE, LIST } from '../collections/types.ts';
+import { NO_EVENTS } from '../events.ts';
+import type { KeySpace } from '../key-space.ts';
+import { WRONG_TYPE_TEXT } from '../replies.ts';
 import {
   COMMAND,
   commands,
@@ -20,8 +19,9 @@ import {
   NO_KEY,
   type Run,
   SHALLOW,
-} from './row.ts';
-import type { RespWriter } from './writer.ts';
+} from '../row.ts';
+import type { RespWriter } from '../writer.ts';
+import { AWAITING_USERS_RECORD } from './phases.ts';
 
 const FIRST_ELEMENT = 5;
 

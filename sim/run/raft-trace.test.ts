@@ -6,7 +6,7 @@ import { NO_OVERRIDES, runSeed } from './run.ts';
 import { WHOLE_SCHEDULE } from './schedule.ts';
 
 const LINES_MAX = 300;
-const SEEDS = ['1', '2', '10'];
+const SEEDS = ['2', '3', '10'];
 const overrides = { ...NO_OVERRIDES, schedule: { ...WHOLE_SCHEDULE, safetyMs: 4_000 } };
 
 function trace(seed: string) {
@@ -36,7 +36,7 @@ describe('the trace of a run', () => {
   });
 
   test('does not change the run', () => {
-    const { result, bare } = traceOf('1');
+    const { result, bare } = traceOf('2');
     expect(bare().digest).toBe(result.digest);
   });
 

@@ -25,6 +25,8 @@ import { type Form, formsOf, keysOf, type Slot, textOf, withRepeats, wordsOf } f
 import type { Target } from './target.ts';
 
 const INVALID = /syntax|wrong number|unknown|unrecognized|invalid|not an? (integer|valid)/i;
+/** The first stands for CLUSTER's unknown subcommands. Only redis-py gets an answer to the second. */
+const ALWAYS_UNKNOWN = ['cluster', 'sentinel|masters'];
 /** A command that the node answers by itself is cheap, so its pipeline is this many times as long. */
 const LOCAL_FACTOR = 30;
 const PIPELINE_BYTES_MAX = 64 * MIB;
@@ -66,7 +68,8 @@ export class RowTrial {
       await storeFor(this.#row.group, this.#target.address, keysOf(form), 1);
       const { error, lost } = await exchange(this.#target.address, repeated(wordsOf(form), 1));
       if (lost !== null && this.#isLocal) this.#closing.add(form);
-      if (error === null || !INVALID.test(error)) valid.push(form);
+      const isValid = error === null || !INVALID.test(error);
+      if (isValid || ALWAYS_UNKNOWN.includes(this.#row.name)) valid.push(form);
       else complaint = `${wordsOf(form).join(' ')} gets ${error}`;
     }
     demand(valid.length > 0, `no valid command follows from the row: ${complaint}`);

@@ -6,7 +6,7 @@
  * 2. The target is the group's share of `maxmemory`. It stays below the quota by a reserve, for writes
  *    whose growth the leader cannot foresee, such as scripts.
  * 3. A turn visits a bounded number of keys. If the quota is at stake, it visits as many again, and
- *    chooses with less care.
+ *    chooses with less care. A leader that must evict very fast takes less care too.
  * 4. If the group exceeds its share and a whole round finds no victim, the log says that the cache is
  *    exhausted (core/store/cache/eviction.ts).
  */
@@ -31,7 +31,9 @@ const RESERVE_BYTES_MAX = 64 * 1024 * 1024;
 const EXTRA_SHARE = 128;
 const EXTRA_BYTES_MAX = 256 * 1024;
 /** One key in so many is a victim. */
-const SAMPLE = { CAREFUL: 8, HASTY: 2 } as const;
+const SAMPLE = { CAREFUL: 8, BUSY: 3, HASTY: 2 } as const;
+/** A leader is busy if it must evict this fast. */
+const BUSY_BYTES_PER_MS = 8 * 1024;
 const VISIT_WORK = 32;
 /** An entry ends after so many bytes of victims. */
 const LIST_BYTES_MAX = 2 * 1024 * 1024;
@@ -164,10 +166,13 @@ function choose(
 ): void {
   const eviction = store.eviction!;
   const { sweep } = room;
+  const isBusy = wanted >= BUSY_BYTES_PER_MS * (node.now - room.choseAt + 1);
+  const sample = isBusy ? SAMPLE.BUSY : SAMPLE.CAREFUL;
+  room.choseAt = node.now;
   while (victims.bytes < wanted && victims.list.used < LIST_BYTES_MAX && !sweep.isBarren) {
     const left = visitsLeft(node);
     if (left <= 0 && (victims.bytes >= urgent || -2 * left > node.cache.visitedKeys)) return;
-    node.cache.visitedKeys += sweep.next(eviction, left > 0 ? SAMPLE.CAREFUL : SAMPLE.HASTY);
+    node.cache.visitedKeys += sweep.next(eviction, left > 0 ? sample : SAMPLE.HASTY);
     for (let at = 0; at < sweep.count && victims.bytes < wanted; at++) {
       const record = sweep.recordOf(at);
       victims.list.add(sweep.databases[at]!, record);

@@ -57,6 +57,8 @@ export class Room {
   last: { readonly index: number; readonly isExhausted: boolean } | null = null;
   /** The applied entries alone exceed the target. */
   isOver = false;
+  /** When it last chose victims. */
+  choseAt = 0;
   rest: Rest | null = null;
 
   constructor(leading: LeaderState, sweep: Sweep) {

@@ -2,8 +2,10 @@
  * Clients of etcd's API, over HTTP/2. They move from node to node, and their watchers resume there.
  * check/etcd-replies.ts and check/etcd-watches.ts judge what arrives.
  */
+
 import { LEVEL_5 } from '../../../src/core/settings.ts';
 import { CATALOG_GROUP } from '../../../src/core/types.ts';
+import { pauseOf } from '../../../src/node/replication/log-clock.ts';
 import { EtcdReplies } from '../../check/etcd-replies.ts';
 import { EtcdWatchCheck } from '../../check/etcd-watches.ts';
 import type { ReferenceEtcd } from '../../check/reference/etcd/store.ts';
@@ -15,6 +17,8 @@ import { EtcdConnection, type EtcdWorkload } from './connection.ts';
 import { RandomRequests } from './random-requests.ts';
 
 const ETCD_EVENT = eventKind('etcd');
+/** The time that leases get to end. */
+const END_MS = 20_000;
 /** Mean intervals between the steps of these clients. 0: the run has none. */
 const INTERVALS_MS = [0, 0, 8, 30];
 const CLIENTS = 3;
@@ -65,13 +69,24 @@ export class EtcdClients {
       const { leases } = scenario.cluster.reference(CATALOG_GROUP)!.etcd;
       const options = { stepUs: 50_000 };
       scenario.check(
-        scenario.wait(() => leases.size === 0, options),
+        scenario.wait(() => leases.size === 0, { ...options, ms: END_MS + this.#pauseMs() }),
         "a lease of etcd's API never ends",
       );
       const isDone = scenario.wait(() => awaited.every(isServed), options);
       scenario.check(isDone, "a watcher of etcd's API neither catches up nor is ended", 'watch');
     }
     for (const connection of connections) connection.disconnect();
+  }
+
+  /** Log time stands still while a voter is gone and another's clock is behind (ADR 0010). */
+  #pauseMs(): number {
+    const { cluster, reachable } = this.#scenario;
+    const pauses = reachable.map((id) => {
+      const node = cluster.node(id)?.state;
+      const group = node?.groups.find((it) => it.id === CATALOG_GROUP);
+      return node === undefined || !group?.raft.leading ? 0 : pauseOf(node, group);
+    });
+    return Math.max(0, ...pauses);
   }
 
   #step(): void {

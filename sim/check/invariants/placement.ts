@@ -57,10 +57,13 @@ export function noteMembers({ stores }: Replica, configuration: Configuration, a
 }
 
 /** Call when a replica starts. It may have crashed before its drop was durable. */
-export function checkReturn({ store, raft }: Replica): void {
+export function checkReturn({ group: { configurations }, store, raft }: Replica): void {
   if (store.droppedAt?.index !== raft.snapshotIndex || !raft.isQuarantined) return;
   if (isAfter(store.addedAt, store.droppedAt)) return;
   const { self, group } = raft.config;
+  // `addedAt` misses an entry that came before the node's first replica of the group.
+  const later = configurations.filter(({ index }) => index > raft.snapshotIndex);
+  if (later.some(({ configuration }) => includesMember(allMembers(configuration), self))) return;
   violate('membership', `group ${group} returns to node ${self.id}, which no leader has added`);
 }
 

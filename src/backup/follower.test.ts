@@ -49,10 +49,13 @@ test('a place that is down does not hold the log back, and the gap is named', as
   const writeUntil = (isReached: () => boolean) =>
     until(async () => (await node.run('INCR count')) !== null && isReached());
   await writeUntil(() => progress.lines.some((line) => /the buffer is full/.test(line)));
-  const lost = await momentOf(node);
   const { raft } = node.members[0]!.daemon.node.state.groups[0]!;
-  const index = raft.commitIndex;
-  await writeUntil(() => raft.log.baseIndex > index);
+  // The moment lies well inside the gap, so that it shares its time with neither end.
+  const passEntries = (index = raft.commitIndex + 20) =>
+    writeUntil(() => raft.log.baseIndex > index);
+  await passEntries();
+  const lost = await momentOf(node);
+  await passEntries();
   place.isDown = false;
   await progress.untilSaid(/took the snapshot/, 2);
   await untilStored();

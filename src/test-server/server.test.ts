@@ -19,7 +19,7 @@ const post = (path: string, body: object = {}) =>
 const PATIENT = { timeoutMs: 100_000, stallTimeoutMs: 100_000, connectTimeoutMs: 100_000 };
 
 describe('time', () => {
-  test('stands still, and then moves exactly as far as asked', async () => {
+  test('does not run, and then moves exactly as far as asked', async () => {
     using redis = new Redis(cluster.address);
     await redis.pipeline('SET brief 1 PX 500', 'SET long 1 EX 31536000');
     expect(await redis.pipeline('PTTL brief', 'TIME')).toEqual(['500', '[1735689600, 0]']);

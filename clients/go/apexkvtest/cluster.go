@@ -25,7 +25,7 @@ type Options struct {
 	Groups       int    // Default: 1.
 	Seed         uint64 // Default: 1.
 	Faults       string // Those that the seed draws: all, none, or a list. Default: none.
-	RunningClock bool   // By default the clock stands still.
+	RunningClock bool   // By default the clock is stopped.
 }
 
 // Cluster has the controls. Each returns when its effect is complete, or fails the test.

@@ -51,7 +51,7 @@ def pytest_runtest_makereport(
 def apex_cluster(
     request: pytest.FixtureRequest, _apex_servers: Servers, _apex_seed: int
 ) -> TestCluster:
-    """An empty simulated cluster whose clock stands still. A failing test prints its story."""
+    """An empty simulated cluster whose clock is stopped. A failing test prints its story."""
     marker = request.node.get_closest_marker("apex")
     options = {"nodes": 3, "groups": 1, "clock": "stopped", **(marker.kwargs if marker else {})}
     nodes, groups = options["nodes"], options["groups"]

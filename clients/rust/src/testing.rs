@@ -20,7 +20,7 @@ pub struct ClusterOptions {
     pub seed: u64,
     /// Those that the seed draws: `all`, `none`, or a list. Default: all in [`each_seed`], else none.
     pub faults: Option<String>,
-    /// By default the clock stands still.
+    /// By default the clock is stopped.
     pub running_clock: bool,
 }
 

@@ -23,7 +23,7 @@ export interface Image {
   readonly stream: StreamImage | null;
 }
 
-/** Null: it is small, so it is written anew after each change. */
+/** Null: it is small, so it is rewritten whole after each change. */
 export function imageOf(collection: Collection): Image | null {
   const { type, cells, sequences, expiring } = collection;
   if (sequences.every(({ isSmall }) => isSmall)) return null;
@@ -35,7 +35,7 @@ export function imageOf(collection: Collection): Image | null {
   };
 }
 
-/** `after` is the collection's image. Null: it must be written anew. */
+/** `after` is the collection's image. Null: it must be rewritten whole. */
 export function editsOf(
   key: Uint8Array,
   collection: Collection,

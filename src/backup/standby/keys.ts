@@ -124,7 +124,7 @@ export class MirroredKeys {
     ]);
   }
 
-  /** The remaining time starts anew in the target. So the lease ends no earlier, whatever the clocks. */
+  /** The remaining time starts again in the target. So the lease ends no earlier, whatever the clocks. */
   *#grant(key: Uint8Array): Generator<Write> {
     const state = this.#state;
     const record = recordAt(state, this.#database, key);

@@ -48,7 +48,7 @@ export class ClusterOrigin implements Origin {
     return Fence.open(nodes, timeoutMs, access);
   }
 
-  /** A source that was formed anew at the same address must not replace the standby's keys. */
+  /** A source that was formed again at the same address must not replace the standby's keys. */
   demandFollowedBy(statuses: readonly GroupStatus[]): void {
     const marks = statuses.flatMap(({ marks }) => [...marks.values()]);
     if (marks.every(({ history }) => history === this.source.cluster)) return;

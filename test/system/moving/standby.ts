@@ -44,7 +44,7 @@ export function growCluster(plan: Plan): Promise<string> {
   );
 }
 
-/** Each step adds its number to a list of each tag, one write after the other, and takes a lock anew. */
+/** Each step adds its number to a list of each tag, one write after the other, and takes a lock again. */
 class History {
   steps = 0;
   /** The highest that the source has given out. */

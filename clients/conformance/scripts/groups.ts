@@ -63,6 +63,16 @@ class Cluster {
     return result(STATUS.VALUE, revision, `${sum}`);
   }
 
+  /** The first increment gets no answer until the result is called, and is then refused. */
+  holdFirstIncrement(): () => void {
+    const { promise: after, resolve } = Promise.withResolvers<void>();
+    this.#server.rule = (request) =>
+      request.command === 'INCREMENT' && this.#server.all('INCREMENT').length === 1
+        ? { ...refuse('OVERLOADED'), after }
+        : this.serve(request);
+    return resolve;
+  }
+
   get forwarded(): string[] {
     const isAstray = (it: Seen) => it.node !== this.leaders[groupOf(keyOf(it))];
     return this.applied.filter(isAstray).map(keyOf);
@@ -101,11 +111,7 @@ export const GROUP_SCRIPTS: Script[] = [
     on: 'fake',
     async run({ server, open, key }) {
       const cluster = new Cluster(server);
-      const { promise: after, resolve } = Promise.withResolvers<void>();
-      server.rule = (request) =>
-        request.command === 'INCREMENT' && server.all('INCREMENT').length === 1
-          ? { ...refuse('OVERLOADED'), after }
-          : cluster.serve(request);
+      const resolve = cluster.holdFirstIncrement();
       const client = await open();
       const first = later(client.pipeline(times(5, () => increment(key))));
       await until('the first call is in flight', () => server.all('INCREMENT').length > 0);
@@ -125,11 +131,7 @@ export const GROUP_SCRIPTS: Script[] = [
     on: 'fake',
     async run({ server, open, key }) {
       const cluster = new Cluster(server, PATTERNS);
-      const { promise: after, resolve } = Promise.withResolvers<void>();
-      server.rule = (request) =>
-        request.command === 'INCREMENT' && server.all('INCREMENT').length === 1
-          ? { ...refuse('OVERLOADED'), after }
-          : cluster.serve(request);
+      const resolve = cluster.holdFirstIncrement();
       const client = await open();
       const first = later(client.pipeline([increment('jobs:a:1')]));
       await until('the first call is in flight', () => server.all('INCREMENT').length > 0);

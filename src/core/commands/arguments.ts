@@ -152,9 +152,10 @@ const LATIN1_PIECE = 4096;
 
 /** One character for each byte. */
 export function latin1(bytes: Uint8Array): string {
+  // Unlike a spread, this needs no iterator.
+  if (bytes.length <= LATIN1_PIECE) return Reflect.apply(String.fromCharCode, null, bytes);
   let text = '';
   for (let at = 0; at < bytes.length; at += LATIN1_PIECE) {
-    // Unlike a spread, this needs no iterator.
     text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + LATIN1_PIECE));
   }
   return text;

@@ -55,39 +55,60 @@ export class Comparison {
       for (let database = 0; database < DATABASES; database++) {
         connection.database = database;
         const total = source.databases.find(({ index }) => index === database)?.keys ?? 0;
-        if (total === 0 && textOf(await this.#ask('DBSIZE')) === '0') continue;
+        const held = Number(textOf(await this.#ask('DBSIZE')));
+        if (total === 0 && held === 0) continue;
         await source.select(database);
         await this.#compareSource(source, total);
-        await this.#findSurplus(source);
+        await this.#findSurplus(source, held);
         await this.#settle(source);
       }
     }
   }
 
+  /** It reads a batch from the source while it reads the one before from the cluster. */
   async #compareSource(source: OriginKeys, total: number): Promise<void> {
     const before = this.keys;
-    for await (const batch of source.reader.batches(latin1Bytes('*'))) {
-      const wanted: Digests = new Map();
-      await addDigests(wanted, source.reader, batch);
-      const got = await digestsOf(this.#reader, wanted.keys());
-      for (const [key, digest] of wanted) {
-        if (differenceOf(digest, got.get(key)) !== null) this.#suspects.add(key);
-      }
-      this.keys += wanted.size;
+    const batches = source.reader.batches(latin1Bytes('*'));
+    const next = async (): Promise<Digests | null> => {
+      const { done, value } = await batches.next();
+      if (done) return null;
+      const digests: Digests = new Map();
+      await addDigests(digests, source.reader, value);
+      return digests;
+    };
+    for (let wanted = await next(); wanted !== null; ) {
+      [wanted] = await Promise.all([next(), this.#check(wanted)]);
       if (this.#suspects.size >= SUSPECTS_MAX) await this.#settle(source);
       this.#progress.show('comparing', this.keys - before, total);
     }
   }
 
-  async #findSurplus(source: OriginKeys): Promise<void> {
-    let cursor = '0';
-    do {
+  async #check(wanted: Digests): Promise<void> {
+    const got = await digestsOf(this.#reader, wanted.keys());
+    for (const [key, digest] of wanted) {
+      if (differenceOf(digest, got.get(key)) !== null) this.#suspects.add(key);
+    }
+    this.keys += wanted.size;
+  }
+
+  async #findSurplus(source: OriginKeys, total: number): Promise<void> {
+    const pageAt = async (cursor: string) => {
       const { items } = await this.#ask('SCAN', cursor, 'COUNT', `${SUSPECTS_MAX}`);
-      cursor = textOf(items[0]!)!;
-      for (const key of await source.missing(valuesOf(items[1]!))) this.#suspects.add(latin1(key));
+      return { cursor: textOf(items[0]!)!, keys: valuesOf(items[1]!) };
+    };
+    let [page, seen] = [await pageAt('0'), 0];
+    for (let isLast = false; !isLast; ) {
+      isLast = page.cursor === '0';
+      const { keys, cursor } = page;
+      const [missing, next] = await Promise.all([
+        source.missing(keys),
+        isLast ? page : pageAt(cursor),
+      ]);
+      for (const key of missing) this.#suspects.add(latin1(key));
       if (this.#suspects.size >= SUSPECTS_MAX) await this.#settle(source);
-      this.#progress.show('looking for keys that only the cluster has', 0, 0);
-    } while (cursor !== '0');
+      [page, seen] = [next, seen + keys.length];
+      this.#progress.show('looking for keys that only the cluster has', seen, total);
+    }
   }
 
   async #settle({ reader }: OriginKeys): Promise<void> {
@@ -138,7 +159,7 @@ export function readerOf(connection: ClusterConnection, progress: Progress): Key
   return new KeyReader(
     { send: (commands) => connection.send(commands), refusalOf },
     {
-      tells: { remaining: true, exact: true },
+      tells: { remaining: false, exact: true },
       whyNoCollections: async () => null,
       note: (text) => note(text, text),
     },

@@ -1,5 +1,5 @@
 /** Short forms of keys, which are equal if a client cannot tell the keys apart. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { KeyChanged } from '../pages.ts';
 import type { Part, StreamPart } from '../parts.ts';
@@ -10,6 +10,9 @@ const REMAINING_TOLERANCE_MS = 2000;
 const EXPIRY_MAX = BigInt(Number.MAX_SAFE_INTEGER);
 /** The header of a HyperLogLog ends with a count that a read may update. */
 const SKETCH = { MAGIC: 'HYLL', CACHE_AT: 8, HEADER_BYTES: 16 };
+const PLAIN_BYTES_MAX = 256;
+
+type Word = Uint8Array | string | number | null;
 
 export interface Digest {
   readonly type: string;
@@ -47,9 +50,7 @@ export async function digestsOf(reader: KeyReader, keys: Iterable<string>): Prom
 
 export async function addDigests(digests: Digests, reader: KeyReader, batch: Batch): Promise<void> {
   for (const { key, parts, expiry } of batch.items) {
-    const sum = new Sum();
-    for (const part of parts) sum.add(part);
-    digests.set(latin1(key), { type: parts[0]!.type, value: sum.end(), expiry });
+    digests.set(latin1(key), { type: parts[0]!.type, value: digestOf(parts), expiry });
   }
   const unread = (key: Uint8Array, type: string, reason: string): void => {
     // A key that was changing equals nothing.
@@ -68,6 +69,27 @@ export async function addDigests(digests: Digests, reader: KeyReader, batch: Bat
       unread(key, type, CHANGED);
     }
   }
+}
+
+/** A short string is its own digest, because hashing would take most of a comparison's time. */
+function digestOf(parts: readonly Part[]): string {
+  const first = parts[0]!;
+  if (first.type === 'string' && first.value.length <= PLAIN_BYTES_MAX) {
+    return joined(withoutCache(first.value));
+  }
+  const sum = new Sum();
+  for (const part of parts) sum.add(part);
+  return sum.end();
+}
+
+/** Each word has its length before it, so other words give another text. */
+function joined(words: readonly Word[]): string {
+  let text = '';
+  for (const word of words) {
+    const own = word instanceof Uint8Array ? latin1(word) : `${word}`;
+    text += `${own.length}:${own}`;
+  }
+  return text;
 }
 
 /** Adds up the hashes of a value's items. So their order and their pages do not matter. */
@@ -101,13 +123,8 @@ class Sum {
     for (const { id, group, consumer } of pending) this.#item('pending', id, group, consumer);
   }
 
-  #item(...words: readonly (Uint8Array | string | number | null)[]): void {
-    const hash = createHash('sha256');
-    for (const word of words) {
-      const bytes = word instanceof Uint8Array ? word : `${word}`;
-      hash.update(`${bytes.length}:`).update(bytes);
-    }
-    this.#sum += hash.digest().readBigUInt64BE();
+  #item(...words: readonly Word[]): void {
+    this.#sum += BigInt(`0x${hash('sha256', joined(words)).slice(0, 16)}`);
   }
 }
 

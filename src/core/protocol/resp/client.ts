@@ -1,29 +1,37 @@
 /** The client side of RESP, for `kv import`, tests and the simulator. It allocates freely. */
-import { concatBytes } from '../../../base/bytes.ts';
-import { latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { latin1 } from '../../commands/arguments.ts';
 import { appendGather, dropGathered, newGather } from '../gather.ts';
 
 /** A string has one character for each byte. */
 export type Word = string | Uint8Array;
 
-const CRLF = latin1Bytes('\r\n');
+/** The first line of an array or a string: a character, at most ten digits, CR and LF. */
+const HEAD_BYTES_MAX = 13;
+const [CR, LF, ZERO] = [13, 10, 48];
 
 export function encodeCommands(commands: readonly (readonly Word[])[]): Uint8Array {
-  const parts: Uint8Array[] = [];
-  let text = '';
+  let room = 0;
   for (const words of commands) {
-    text += `*${words.length}\r\n`;
+    room += HEAD_BYTES_MAX;
+    for (const word of words) room += HEAD_BYTES_MAX + word.length + 2;
+  }
+  const bytes = new Uint8Array(room);
+  let at = 0;
+  const putLine = (word: Word): void => {
+    if (typeof word !== 'string') bytes.set(word, at);
+    else for (let n = 0; n < word.length; n++) bytes[at + n] = word.charCodeAt(n);
+    at += word.length;
+    bytes[at++] = CR;
+    bytes[at++] = LF;
+  };
+  for (const words of commands) {
+    putLine(`*${words.length}`);
     for (const word of words) {
-      text += `$${word.length}\r\n`;
-      if (typeof word === 'string') text += `${word}\r\n`;
-      else {
-        parts.push(latin1Bytes(text), word, CRLF);
-        text = '';
-      }
+      putLine(`$${word.length}`);
+      putLine(word);
     }
   }
-  parts.push(latin1Bytes(text));
-  return concatBytes(parts);
+  return bytes.subarray(0, at);
 }
 
 export interface RespReply {
@@ -44,9 +52,17 @@ const KINDS = '+-:,#(_$=*~%>';
 const LINE_KINDS = '+-:,#(';
 const DEPTH_MAX = 32;
 
-/** The length in an item's first line. -1: it has none. */
-const sizeIn = (kind: string, line: Uint8Array): number =>
-  LINE_KINDS.includes(kind) || kind === '_' ? -1 : Number(latin1(line));
+/** The length in an item's first line, which lies in [from, to). -1: it has none. */
+function sizeIn(kind: string, source: Uint8Array, from: number, to: number): number {
+  if (LINE_KINDS.includes(kind) || kind === '_') return -1;
+  let size = 0;
+  for (let at = from; at < to; at++) {
+    const digit = source[at]! - ZERO;
+    if (digit < 0 || digit > 9) return Number(latin1(source.subarray(from, to)));
+    size = size * 10 + digit;
+  }
+  return size;
+}
 
 const isBulk = (kind: string): boolean => kind === '$' || kind === '=';
 
@@ -56,10 +72,9 @@ const itemsOf = (kind: string, size: number): number =>
 /** The reply at `at` is complete and valid. */
 function parseReply(source: Uint8Array, at: number): RespReply {
   const kind = String.fromCharCode(source[at]!);
-  let end = source.indexOf(10, at) + 1;
-  const line = source.subarray(at + 1, end - 2);
-  const size = sizeIn(kind, line);
-  let value = LINE_KINDS.includes(kind) ? line : null;
+  let end = source.indexOf(LF, at) + 1;
+  const size = sizeIn(kind, source, at + 1, end - 2);
+  let value = LINE_KINDS.includes(kind) ? source.subarray(at + 1, end - 2) : null;
   if (size >= 0 && isBulk(kind)) {
     value = source.subarray(end, end + size);
     end += size + 2;
@@ -83,19 +98,19 @@ export class RespReader {
   /** How many items each open array still lacks, the outermost first. */
   readonly #lacking: number[] = [];
 
-  /** Returns the replies that `bytes` complete. They own their bytes. */
+  /** Returns the replies that `bytes` complete. They share one copy of their bytes. */
   receive(bytes: Uint8Array): RespReply[] {
     appendGather(this.#tail, bytes);
     const source = this.#tail.bytes.subarray(0, this.#tail.used);
+    let end = 0;
+    while (this.#passItem(source)) if (this.#lacking.length === 0) end = this.#at;
+    const whole = source.slice(0, end);
     const replies: RespReply[] = [];
-    let start = 0;
-    while (this.#passItem(source)) {
-      if (this.#lacking.length > 0) continue;
-      replies.push(parseReply(source.slice(start, this.#at), 0));
-      start = this.#at;
+    for (let at = 0; at < end; at += replies.at(-1)!.bytes.length) {
+      replies.push(parseReply(whole, at));
     }
-    dropGathered(this.#tail, start);
-    this.#at -= start;
+    dropGathered(this.#tail, end);
+    this.#at -= end;
     return replies;
   }
 
@@ -106,9 +121,9 @@ export class RespReader {
     if (at === source.length || this.isBroken) return false;
     const kind = String.fromCharCode(source[at]!);
     if (!KINDS.includes(kind) || lacking.length > DEPTH_MAX) return this.#break();
-    let end = source.indexOf(10, at) + 1;
+    let end = source.indexOf(LF, at) + 1;
     if (end === 0) return false;
-    const size = sizeIn(kind, source.subarray(at + 1, end - 2));
+    const size = sizeIn(kind, source, at + 1, end - 2);
     if (!Number.isSafeInteger(size)) return this.#break();
     if (size >= 0 && isBulk(kind)) end += size + 2;
     if (end > source.length) return false;

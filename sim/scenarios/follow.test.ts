@@ -4,6 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { startScenario, startWithTrail } from './directed.ts';
+import { bytes, ScriptedEtcdClient, under } from './etcd-client.ts';
 import { type RedisCommand, ScriptedRedisClient } from './redis-client.ts';
 
 const OK = '+OK\r\n';
@@ -21,7 +22,7 @@ function start(scenario = startScenario(3, {}, { clients: 0 })) {
 
 type Scenario = ReturnType<typeof start>['scenario'];
 
-test.each<[string, (scenario: Scenario) => void]>([
+const FAULTS: [string, (scenario: Scenario) => void][] = [
   [
     'a new leader',
     (scenario) => {
@@ -40,7 +41,9 @@ test.each<[string, (scenario: Scenario) => void]>([
     },
   ],
   ['a replaced disk', (scenario) => scenario.replaceDisk(scenario.follower())],
-])('writers stay out, and keys stay beyond their time, through %s', (_, fault) => {
+];
+
+test.each(FAULTS)('writers stay out, and keys stay beyond their time, through %s', (_, fault) => {
   const { scenario, ask, apply } = start();
   expect(ask('FOLLOW BEGIN 0 one')).toEqual([OK]);
   const fields = ['HSET h f 1 g 2', 'HPEXPIREAT h 5 FIELDS 1 f'];
@@ -136,5 +139,58 @@ test("a standby keeps the source's tokens, and its promotion raises them and set
   expect(ask('LRANGE l 0 -1')).toEqual(['*3\r\n$1\r\nx\r\n$1\r\ny\r\n$1\r\nc\r\n']);
   expect(ask('ACL USERS')[0]).toContain('ann');
   expect(ask('AUDIT READ 0 10')[0]).toContain('PROMOTE');
+  scenario.finish();
+});
+
+test.each(FAULTS)(
+  "etcd's keys keep their numbers, and no lease ends early, through %s",
+  (_, fault) => {
+    const { scenario, ask, apply } = start(
+      startScenario(3, { turnWorkMax: 20_000 }, { clients: 0 }),
+    );
+    const etcd = () => new ScriptedEtcdClient(scenario, scenario.awaitLeader());
+    const mirror = (words: string) => ask(`FOLLOW ETCDAPPLY 0 ${words}`)[0];
+    // The group has a history of its own, and a lease.
+    etcd().ask('LeaseGrant', { id: 9n, ttl: 600 });
+    etcd().put('/old', '1');
+    etcd().ask('DeleteRange', under('/'));
+    ask('FOLLOW BEGIN 0 one');
+    const many = Array.from({ length: 300 }, (_, n) => `PUT many${n} ${'v'.repeat(n + 1)} 2 2 1 7`);
+    expect(mirror('one 20 PUT /a 1 5 9 3 0 PUT /b 1 6 6 1 0 PUT /orphan 1 6 6 1 9')).toBe(OK);
+    expect(mirror(`one 20 GRANT 7 2 50 GRANT 8 600 500000 ${many.join(' ')}`)).toBe(OK);
+    const watch = etcd().watch(under('/'));
+    expect(mirror('one 20 PUT /a 2 5 19 4 0 DEL /b DEL /none PUT /due 1 7 7 1 7')).toBe(OK);
+    expect(watch.next()).toMatchObject({ canceled: true, compactRevision: 25, events: [] });
+    fault(scenario);
+    scenario.converge();
+    scenario.pass(500);
+    expect(mirror('one 30 PUT /held 1 8 8 1 8 GRANT 8 600 400000')).toBe(OK);
+    expect(mirror('two 40 DEL /a')).toContain('not the current one');
+    expect(apply('one 0 1 a', 'FOLLOW ETCDAPPLY 0 one 40 DEL /a')).toContain(
+      'cannot follow a write',
+    );
+    expect(etcd().list('/')).toEqual(['/a=2', '/due=1', '/held=1']);
+    expect(ask('FOLLOW END 0 one')).toEqual([OK]);
+    scenario.pass(500);
+    expect(etcd().list('/')).toEqual(['/a=2', '/held=1']);
+    expect(etcd().ask('LeaseTimeToLive', { id: 8n }).ttl).toBeLessThanOrEqual(400);
+    const { prevKv, header } = etcd().ask('Put', { key: bytes('/a'), prevKv: true });
+    expect(prevKv).toMatchObject({ createRevision: 5, modRevision: 19, version: 4 });
+    etcd().ask('Compact', { revision: etcd().put('/a', '4') });
+    expect(header!.revision).toBe(33);
+    scenario.finish();
+  },
+);
+
+test("ending etcd's leases in a standby removes their keys, and no others", () => {
+  const { scenario, ask } = start();
+  const changes =
+    'GRANT 1 5 5000 GRANT -1 5 5000 PUT /a 1 2 2 1 1 PUT /b 1 2 2 1 -1 PUT /c 1 2 2 1 1';
+  const lines = [changes, 'PUT /c 2 2 3 2 0', 'REVOKEALL'].map(
+    (it) => `FOLLOW ETCDAPPLY 0 a 3 ${it}`,
+  );
+  expect(ask('FOLLOW BEGIN 0 a', ...lines)).toEqual([OK, OK, OK, OK]);
+  const etcd = new ScriptedEtcdClient(scenario, scenario.follower());
+  expect([etcd.list('/'), etcd.ask('LeaseLeases', {}).leases]).toEqual([['/c=2'], []]);
   scenario.finish();
 });

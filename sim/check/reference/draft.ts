@@ -5,6 +5,7 @@
 
 import type { Settings } from '../../../src/core/types.ts';
 import { bytesOf } from './commands.ts';
+import type { ReferenceEtcd } from './etcd/store.ts';
 import { isEvicting, limitOf } from './eviction.ts';
 import { matchesGlob } from './glob.ts';
 import { scanned, startOf } from './indexes.ts';
@@ -26,7 +27,7 @@ const PAGE_BYTES_MAX = 1024 * 1024;
 /** The state before the commands run. */
 export interface Before {
   readonly keys: KeySpace;
-  readonly etcd: { readonly isEmpty: boolean };
+  readonly etcd: ReferenceEtcd;
   readonly time: number;
   /** The time by which deadlines are judged. */
   readonly expiryTime: number;
@@ -80,6 +81,11 @@ export class Draft {
 
   get isChanged(): boolean {
     return this.#changes.length > 0 || this.hasPublished || this.changedSettings !== null;
+  }
+
+  /** Its changes act at once. */
+  get etcd(): ReferenceEtcd {
+    return this.#before.etcd;
   }
 
   /** Keys that have expired count. */

@@ -1,25 +1,12 @@
-/** What comes along beside the keys: scripts, libraries, indexes, users, and etcd's keys. */
-import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+/** What comes along beside the keys: scripts, libraries, indexes and users. */
+import { latin1 } from '../../core/commands/arguments.ts';
 import type { Words } from '../../core/commands/replayed/effects.ts';
-import type { Word } from '../../core/protocol/resp/client.ts';
 import { librariesRevision } from '../../core/store/scripts/stored-libraries.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import type { CommandSink } from '../../transfer/follow/sink.ts';
-import {
-  etcdItemsOf,
-  type LoadedScript,
-  librariesOf,
-  notificationsOf,
-  usersOf,
-} from '../contents.ts';
+import { type LoadedScript, librariesOf, notificationsOf, usersOf } from '../contents.ts';
 import { isOpen } from '../restore/users.ts';
-import { CLOCK_ERROR_MS, REVISIONS_PER_MS } from '../restore/whole.ts';
 import type { Write } from './keys.ts';
-
-const ETCD_BATCH_BYTES = 256 * 1024;
-/** More revisions than a group uses while clocks may differ. */
-export const REVISION_MARGIN = REVISIONS_PER_MS * CLOCK_ERROR_MS;
 
 export const loadOf = ({ source, place }: LoadedScript): Words => [
   'SCRIPT',
@@ -91,30 +78,6 @@ export class MirroredCatalog {
   }
 }
 
-/** Removes the target's keys of etcd, and raises their revision. */
-export function beginEtcd({ fence, attempt }: CommandSink, floor: number): Promise<unknown> {
-  return fence.demand(['BACKUP', 'ETCDBEGIN', '0', attempt, `${floor}`]);
-}
-
-/** They change outside transactions, so they cannot be stored with a position. They come in one go. */
-export async function copyEtcd(state: StoreState, sink: CommandSink): Promise<void> {
-  if (state.etcd === null) return;
-  // Leases still end in a sealed group, and that takes revisions.
-  await beginEtcd(sink, state.etcd.revision + REVISION_MARGIN);
-  let [words, batchBytes]: [Word[], number] = [[], 0];
-  const send = async (): Promise<void> => {
-    await sink.fence.demand(['BACKUP', 'ETCDFILL', '0', sink.attempt, ...words]);
-    [words, batchBytes] = [[], 0];
-  };
-  for (const { key, value, create, mod, count, bytes, isLeased } of etcdItemsOf(state)) {
-    if (isLeased) continue;
-    words.push(key, value, ...[create, mod, count].map((it) => latin1Bytes(`${it}`)));
-    batchBytes += bytes;
-    if (batchBytes >= ETCD_BATCH_BYTES) await send();
-  }
-  if (words.length > 0) await send();
-}
-
 /** What does not come along, or only later. `state` is group 0's. */
 export function exceptionsOf(state: StoreState): string[] {
   const { etcd } = state;
@@ -124,11 +87,8 @@ export function exceptionsOf(state: StoreState): string[] {
     notes.push(`so does CONFIG SET notify-keyspace-events ${notifications}`);
   }
   if (usersOf(state).length > 0) notes.push('users take effect with the cut-over or a promotion');
-  if (etcd !== null) {
-    notes.push(
-      `etcd's keys come only with a cut-over, and not with a promotion; there are ${etcd.keys}`,
-      `etcd's history stays behind, and so do its leases with their keys; there are ${etcd.leases}`,
-    );
+  if (etcd?.isUsed === true) {
+    notes.push("etcd's history stays behind, and its leases come only with a cut-over");
   }
   return notes;
 }

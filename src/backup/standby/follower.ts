@@ -1,8 +1,8 @@
 /**
  * Keeps a cluster equal to another one, until the cut-over or a promotion (ADR 0076).
  *
- * An attempt loads a snapshot of every group. If none is newer than what the target has stored, it goes
- * on from there. Otherwise it empties the target and copies them. It outlasts an outage of the source.
+ * An attempt loads a snapshot of every group. It copies them if the target has no whole copy yet.
+ * Otherwise it sends only what the target lacks. It outlasts an outage of the source.
  */
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,6 +15,7 @@ import { isRestoring } from '../../core/store/restore.ts';
 import { DATABASES } from '../../core/types.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
+import type { ClusterConnection } from '../../transfer/connection.ts';
 import { isPassing, notesOn, TransferFailure } from '../../transfer/failure.ts';
 import type { Fence } from '../../transfer/follow/fence.ts';
 import { Lag } from '../../transfer/follow/lag.ts';
@@ -26,17 +27,26 @@ import { contentOf } from '../full.ts';
 import { Replica, useHelper } from '../replica.ts';
 import { isOpen } from '../restore/users.ts';
 import { exceptionsOf } from './catalog.ts';
+import { leftoversOf } from './leftovers.ts';
 import { LogQueue } from './log-queue.ts';
-import { isPartial, Mirror, type Tail } from './mirror.ts';
+import { Mirror, type Tail } from './mirror.ts';
 import type { ClusterOrigin } from './origin.ts';
 
 const TICK_MS = 100;
 const WATCH_MS = 500;
 const RETRY_MS = 1000;
 
+interface Sides {
+  readonly origin: ClusterOrigin;
+  /** Both lead to the target. */
+  readonly fence: Fence;
+  readonly connection: ClusterConnection;
+}
+
 export class ClusterFollower {
   readonly #origin: ClusterOrigin;
   readonly #fence: Fence;
+  readonly #connection: ClusterConnection;
   readonly #progress: Progress;
   readonly #note: (topic: string, text: string) => void;
   #sink: CommandSink | null = null;
@@ -44,9 +54,10 @@ export class ClusterFollower {
   /** The nodes lack the entries that follow their older snapshots. */
   #hasGap = false;
 
-  constructor(origin: ClusterOrigin, fence: Fence, progress: Progress) {
+  constructor({ origin, fence, connection }: Sides, progress: Progress) {
     this.#origin = origin;
     this.#fence = fence;
+    this.#connection = connection;
     this.#progress = progress;
     this.#note = notesOn(progress);
   }
@@ -101,9 +112,11 @@ export class ClusterFollower {
     this.#sink = sink;
     const users = (await fence.demand(['ACL', 'LIST'])).items.map((it) => textOf(it)!);
     const isTargetOpen = users.some((line) => isOpen(line.replace(/^user (\S+)/, '$1 0')));
-    const shared = { sink, cluster: source.cluster, tails, isTargetOpen, onStray: this.#onStray };
+    const [connection, onStray] = [this.#connection, this.#onStray];
+    const shared = { sink, connection, cluster: source.cluster, tails, isTargetOpen, onStray };
     const mirrors = tails.map((tail) => new Mirror(shared, tail));
-    if (!(await this.#resume(sink, mirrors))) await this.#copy(sink, mirrors);
+    const hasCopy = mirrors.every(({ mark }) => sink.spanOf(mark.source) !== null);
+    await (hasCopy ? this.#resume(mirrors) : this.#copy(sink, mirrors));
     this.#hasGap = false;
     const rounds = mirrors.map((mirror) => mirror.follow(signal));
     await Promise.race([this.#tick(sink, signal), this.#watch(sink, signal), ...rounds]);
@@ -156,19 +169,15 @@ export class ClusterFollower {
     this.#note('stray', `${printable(key)} lies in another group than its lease. ${effect}`);
   };
 
-  /** False: it cannot. */
-  async #resume(sink: CommandSink, mirrors: readonly Mirror[]): Promise<boolean> {
-    const starts = mirrors.map(({ mark }) => sink.spanOf(mark.source)?.lowest.offset ?? -1);
-    const isWhole = !sink.stored.some(({ marks }) => [...marks.values()].some(isPartial));
-    if (!isWhole || mirrors.some(({ mark }, group) => mark.offset > starts[group]!)) {
-      const remedy = 'The cluster cannot be promoted until the new copy is whole';
-      if (sink.sources.size > 0)
-        this.#progress.say(`note: it cannot go on from the stored position. ${remedy}`);
-      return false;
-    }
-    for (const [group, mirror] of mirrors.entries()) await mirror.resume(starts[group]!);
-    this.#progress.say('going on from the stored position');
-    return true;
+  async #resume(mirrors: readonly Mirror[]): Promise<void> {
+    const late = mirrors.filter(({ canResume }) => !canResume);
+    for (const mirror of mirrors)
+      await (late.includes(mirror) ? mirror.overtake() : mirror.resume());
+    if (late.length === 0) return this.#progress.say('going on from the stored position');
+    const states = this.#tails.map(({ replica }) => replica.state);
+    const leftovers = await leftoversOf(this.#connection, states, this.#progress);
+    for (const mirror of late) await mirror.catchUp(leftovers[mirrors.indexOf(mirror)]!);
+    this.#progress.say('going on with the keys that have changed since the stored position');
   }
 
   async #copy(sink: CommandSink, mirrors: readonly Mirror[]): Promise<void> {

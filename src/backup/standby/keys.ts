@@ -21,6 +21,17 @@ export type Write = readonly [group: number, database: number, words: Words];
 /** LEASE GRANT takes no more. */
 const LEASE_MS_MAX = 2 ** 40;
 
+const keyOf = ({ bytes, keyAt, keyBytes }: RecordView): Uint8Array =>
+  bytes.subarray(keyAt, keyAt + keyBytes);
+
+/** What the target has of one database, although the replica lacks it or has changed it. */
+export interface Leftovers {
+  /** The keys that the replica lacks. */
+  readonly gone: Uint8Array[];
+  /** The names of all its leases. */
+  readonly leases: Set<string>;
+}
+
 /** One database. Names have one character for each byte. */
 export class MirroredKeys {
   readonly #state: StoreState;
@@ -45,18 +56,41 @@ export class MirroredKeys {
   *copy(records: Iterable<RecordView>): Generator<Write> {
     const leases: Uint8Array[] = [];
     for (const record of records) {
-      const key = record.bytes.subarray(record.keyAt, record.keyAt + record.keyBytes);
+      const key = keyOf(record);
       if (isLease(record)) leases.push(key);
       else yield* this.#to(key, this.#commandsOf(key, record, true));
     }
     for (const key of leases) yield* this.#grant(key);
   }
 
+  /**
+   * The target has those of these records that have not changed after the revision `since`. Each lease
+   * is granted again, right after it has let go of its keys, so that few are ever without their lease.
+   */
+  *catchUp(records: Iterable<RecordView>, since: number, { gone, leases }: Leftovers) {
+    for (const name of leases) {
+      const record = recordAt(this.#state, this.#database, latin1Bytes(name));
+      if (record === null || !isLease(record)) yield* this.#release(name);
+    }
+    for (const key of gone) yield* this.#to(key, [['DEL', key]]);
+    const granted: Uint8Array[] = [];
+    for (const record of records) {
+      const key = keyOf(record);
+      if (isLease(record)) granted.push(key);
+      else if (record.revision <= since) this.adopt([record]);
+      else yield* this.#to(key, this.#commandsOf(key, record, false));
+    }
+    for (const key of granted) {
+      yield* leases.has(latin1(key)) ? this.#release(latin1(key)) : this.#to(key, [['DEL', key]]);
+      yield* this.#grant(key);
+    }
+  }
+
   /** The target has these records already. */
   adopt(records: Iterable<RecordView>): void {
     for (const record of records) {
       if (!record.isTyped) continue;
-      const key = record.bytes.subarray(record.keyAt, record.keyAt + record.keyBytes);
+      const key = keyOf(record);
       const image = isLease(record) ? null : imageOf(this.#open(record));
       if (image !== null) this.#images.set(latin1(key), image);
       if (isLease(record)) this.#hold(key, record);
@@ -115,7 +149,7 @@ export class MirroredKeys {
   }
 
   *#release(name: string): Generator<Write> {
-    for (const attached of this.#attached.get(name)!) this.#holders.delete(attached);
+    for (const attached of this.#attached.get(name) ?? []) this.#holders.delete(attached);
     this.#attached.delete(name);
     const key = latin1Bytes(name);
     yield* this.#to(key, [

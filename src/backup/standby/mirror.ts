@@ -5,21 +5,24 @@
  *    to the sink as one unit, as they are at its end. Its mark is the index of its last entry.
  * 2. A round that exceeds a transaction goes in parts. Until the last, its mark is half an index lower.
  * 3. A round ends at each index that a group of the target has stored. So that group skips whole rounds.
+ * 4. If the entries after the stored position are gone, the first round stands for all of them. It has
+ *    the keys with a newer revision, and those that only the target has.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { getU64BE } from '../../base/bytes.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { SHA_BYTES } from '../../core/commands/scripts.ts';
 import { CHANGE, ChangeLane } from '../../core/store/change-lane.ts';
-import { followRecordOf } from '../../core/store/fence.ts';
 import type { StoreState } from '../../core/store/state.ts';
-import { CATALOG, CATALOG_GROUP, DATABASES, SCRIPTS } from '../../core/types.ts';
-import type { Mark } from '../../transfer/follow/marks.ts';
+import { CATALOG, DATABASES, SCRIPTS } from '../../core/types.ts';
+import type { ClusterConnection } from '../../transfer/connection.ts';
+import type { Mark, Moment } from '../../transfer/follow/marks.ts';
 import { argumentsOf, type CommandSink } from '../../transfer/follow/sink.ts';
 import { type LoadedScript, recordAt, recordsOf, scriptsOf } from '../contents.ts';
 import type { Replica } from '../replica.ts';
-import { copyEtcd, loadOf, MirroredCatalog, toAll } from './catalog.ts';
-import { MirroredKeys, type Write } from './keys.ts';
+import { loadOf, MirroredCatalog, toAll } from './catalog.ts';
+import { MirroredEtcd } from './etcd.ts';
+import { type Leftovers, MirroredKeys, type Write } from './keys.ts';
 import type { LogQueue } from './log-queue.ts';
 
 const ROUND_CHANGES = 2000;
@@ -40,6 +43,8 @@ export interface Tail {
 /** What the mirrors of all groups share. */
 export interface Mirroring {
   readonly sink: CommandSink;
+  /** For reading the target. */
+  readonly connection: ClusterConnection;
   readonly cluster: string;
   readonly tails: readonly Tail[];
   readonly isTargetOpen: boolean;
@@ -58,17 +63,21 @@ export class Mirror {
   /** The round's changes: names by table, and the tables that were flushed. */
   readonly #changed = new Map<number, Set<string>>();
   readonly #flushed = new Set<number>();
-  /** The attempt that had sealed the group after the last round. */
-  #seal: string | null = null;
+  /** Only group 0 has etcd's keys. */
+  readonly #etcd: MirroredEtcd;
+  /** The state after the last round. */
+  #whole: Moment;
 
   constructor(shared: Mirroring, tail: Tail) {
-    const { sink, tails, isTargetOpen } = shared;
+    const { sink, connection, tails, isTargetOpen } = shared;
     this.#shared = shared;
     this.#sink = sink;
     this.#tail = tail;
     this.#state = tail.replica.state;
     this.#keys = Array.from({ length: DATABASES }, (_, database) => this.#newKeys(database));
     this.#catalog = new MirroredCatalog(this.#state, { groups: sink.fence.groups, isTargetOpen });
+    this.#etcd = new MirroredEtcd(this.#state, sink, connection);
+    this.#whole = this.mark.facts!;
     // A flush must spare the keys that came from other groups.
     this.#changes.listsFlushedKeys = tails.length > 1;
   }
@@ -94,27 +103,42 @@ export class Mirror {
       await sink.room();
       advance(commands);
     }
-    if (this.#isNewlySealed()) await copyEtcd(this.#state, sink);
+    await this.#etcd.update();
     sink.reach(this.mark);
   }
 
-  /** Takes the replica to an index that all groups of the target have reached. */
-  async resume(index: number): Promise<void> {
-    const { replica, log } = this.#tail;
-    while (this.#state.appliedIndex < index) {
-      await log.filled();
-      this.#apply(log.take()!);
-      if (replica.state.appliedIndex % ROUND_CHANGES === 0) await nextTurn();
-    }
+  /** Whether the log leads from the replica to the stored position. Each group of the target has one. */
+  get canResume(): boolean {
+    const stored = this.#stored;
+    return !stored.some(isPartial) && stored.every(({ offset }) => offset >= this.mark.offset);
+  }
+
+  /** Takes the replica to the index that all groups of the target have reached. */
+  async resume(): Promise<void> {
+    await this.#replayTo(Math.min(...this.#stored.map(({ offset }) => offset)));
     for (const table of this.#state.tables) this.#keys[table.database]?.adopt(recordsOf(table));
     this.#catalog.update();
-    this.#isNewlySealed();
+    this.#etcd.adopt();
+    this.#whole = this.mark.facts!;
+  }
+
+  /** Takes the replica to an index that no group of the target has passed. */
+  overtake(): Promise<void> {
+    return this.#replayTo(Math.max(...this.#stored.map(({ offset }) => offset)));
+  }
+
+  /** Rule 4. Call `overtake` before you look for the leftovers, which are by database. */
+  async catchUp(leftovers: readonly Leftovers[]): Promise<void> {
+    const moments = this.#stored.map(({ facts }) => facts!.whole ?? facts!);
+    const revision = Math.min(...moments.map((it) => it.revision));
+    this.#whole = { revision, time: Math.min(...moments.map((it) => it.time)) };
+    await this.#send(this.#everythingSince(revision, leftovers));
   }
 
   /** It ends only by throwing. */
   async follow(signal: AbortSignal): Promise<never> {
-    const [sink, { replica, log }] = [this.#sink, this.#tail];
-    const stored = new Set(sink.stored.map(({ marks }) => marks.get(this.mark.source)?.offset));
+    const { replica, log } = this.#tail;
+    const stored = new Set(this.#stored.map(({ offset }) => offset));
     replica.out.changes = this.#changes;
     for (; ; await nextTurn()) {
       await log.filled();
@@ -127,10 +151,21 @@ export class Mirror {
         [changes, bytes] = [changes + this.#changes.count, bytes + entry.length];
         if (stored.has(this.#state.appliedIndex)) break;
       }
-      const { mark } = this;
-      if (this.#isNewlySealed() && !sink.has(CATALOG_GROUP, mark))
-        await copyEtcd(this.#state, sink);
-      await this.#send(mark);
+      await this.#send(this.#round());
+    }
+  }
+
+  /** The marks of this group that the target's groups have. */
+  get #stored(): Mark[] {
+    return this.#sink.stored.flatMap(({ marks }) => marks.get(this.mark.source) ?? []);
+  }
+
+  async #replayTo(index: number): Promise<void> {
+    const { log } = this.#tail;
+    while (this.#state.appliedIndex < index) {
+      await log.filled();
+      this.#apply(log.take()!);
+      if (this.#state.appliedIndex % ROUND_CHANGES === 0) await nextTurn();
     }
   }
 
@@ -142,6 +177,7 @@ export class Mirror {
 
   #noteChanges(): void {
     const changes = this.#changes;
+    this.#etcd.noteChanges();
     for (let row = 0; row < changes.count; row++) {
       const table = changes.database[row]!;
       const names = this.#changed.get(table) ?? new Set();
@@ -151,16 +187,19 @@ export class Mirror {
     }
   }
 
-  async #send(mark: Mark): Promise<void> {
-    const sink = this.#sink;
+  async #send(round: Iterable<Write>): Promise<void> {
+    const [sink, { mark }] = [this.#sink, this];
+    const { revision, time } = this.#whole;
+    const facts = { ...mark.facts!, whole: { revision, time } };
+    await this.#etcd.update();
     sink.raiseRevision(this.#state.revision);
     sink.beginUnit(mark);
     let [commands, bytes] = [0, 0];
-    for (const [group, database, words] of this.#round()) {
+    for (const [group, database, words] of round) {
       const args = argumentsOf(words);
       const size = args.source.length + 4 * args.count;
       if (commands === UNIT_COMMANDS || (commands > 0 && bytes + size > UNIT_BYTES)) {
-        sink.beginUnit({ ...mark, offset: mark.offset - 0.5 });
+        sink.beginUnit({ ...mark, offset: mark.offset - 0.5, facts });
         sink.endUnit(false);
         await sink.room();
         sink.beginUnit(mark);
@@ -170,6 +209,7 @@ export class Mirror {
       [commands, bytes] = [commands + 1, bytes + size];
     }
     sink.endUnit();
+    this.#whole = mark.facts!;
     this.#changed.clear();
     this.#flushed.clear();
     sink.flush();
@@ -181,6 +221,15 @@ export class Mirror {
     yield* this.#loads(scriptsOf(this.#state));
     for (const table of this.#state.tables) {
       yield* this.#keys[table.database]?.copy(recordsOf(table)) ?? [];
+    }
+  }
+
+  *#everythingSince(revision: number, leftovers: readonly Leftovers[]): Generator<Write> {
+    yield* this.#catalog.update();
+    yield* this.#loads(scriptsOf(this.#state));
+    for (const [database, keys] of this.#keys.entries()) {
+      const table = this.#state.tables.find((it) => it.database === database);
+      yield* keys.catchUp(table ? recordsOf(table) : [], revision, leftovers[database]!);
     }
   }
 
@@ -216,15 +265,6 @@ export class Mirror {
 
   *#loads(scripts: readonly LoadedScript[]): Generator<Write> {
     for (const script of scripts) yield* toAll(this.#sink.fence.groups, loadOf(script));
-  }
-
-  /** Only for group 0. Each seal makes it true once. */
-  #isNewlySealed(): boolean {
-    if (this.#state.config.group !== CATALOG_GROUP) return false;
-    const before = this.#seal;
-    const { phase, attempt } = followRecordOf(this.#state);
-    this.#seal = phase === 'sealed' ? attempt : null;
-    return this.#seal !== null && this.#seal !== before;
   }
 
   #newKeys(database: number): MirroredKeys {

@@ -9,9 +9,10 @@ import { DATABASES } from '../../core/types.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
 import { TransferFailure } from '../../transfer/failure.ts';
-import { readerOf, refusalOf } from '../../transfer/follow/compare.ts';
+import { readerOf } from '../../transfer/follow/compare.ts';
 import { Fence, type GroupStatus } from '../../transfer/follow/fence.ts';
 import type { Origin, OriginKeys, Tip } from '../../transfer/follow/origin.ts';
+import { demand } from '../../transfer/follow/scan.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { Source } from '../source.ts';
 
@@ -81,12 +82,12 @@ export class ClusterOrigin implements Origin {
       const databases: { index: number; keys: number }[] = [];
       for (let index = 0; index < DATABASES; index++) {
         connection.database = index;
-        const [reply] = await connection.send([['DBSIZE']]);
-        if (reply!.kind === '-') throw refusalOf('DBSIZE', reply!);
+        const [reply] = await demand(connection, [['DBSIZE']]);
         databases.push({ index, keys: Number(textOf(reply!)) });
       }
       yield {
         databases,
+        etcd: connection,
         reader: readerOf(connection, this.#progress),
         select: async (database) => {
           connection.database = database;

@@ -1,66 +1,8 @@
 /** Real clusters of one node follow each other. test/system/moving has processes, and kills them. */
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Word } from '../../../clients/js/apex_kv.mjs';
-import { ANONYMOUS } from '../../client/access.ts';
-import { until } from '../../runtime/testing/cluster.ts';
-import { HOST } from '../../runtime/testing/ports.ts';
-import { ClusterConnection } from '../../transfer/connection.ts';
-import { Comparison } from '../../transfer/follow/compare.ts';
-import { catchUp } from '../../transfer/follow/cut-over.ts';
-import { Fence } from '../../transfer/follow/fence.ts';
-import { LoneNode, Transcript } from '../testing/backup-stage.ts';
-import { ClusterFollower } from './follower.ts';
-import { ClusterOrigin } from './origin.ts';
+import { allOfEtcd, etcd, numbers, putEtcd, start, TIMEOUT_MS } from '../testing/standby-stage.ts';
 import { callOff, cutOverFrom, promote, unseal } from './switch-over.ts';
-
-const TIMEOUT_MS = 30_000;
-
-async function start(from: number, to: number) {
-  const source = await LoneNode.boot({ groupCount: from });
-  const target = await LoneNode.boot({ groupCount: to });
-  const addressOf = ({ members }: LoneNode, port: 'port' | 'httpPort') => [
-    { host: HOST, port: members[0]!.listeners.ports[port] },
-  ];
-  const progress = new Transcript();
-  const [nodes, http] = [addressOf(source, 'port'), addressOf(source, 'httpPort')];
-  const cluster = { nodes, http, access: ANONYMOUS, timeoutMs: TIMEOUT_MS };
-  const origin = await ClusterOrigin.open(cluster, progress);
-  const old = await origin.fence();
-  const fence = await Fence.open(addressOf(target, 'port'), TIMEOUT_MS, ANONYMOUS);
-  const connection = new ClusterConnection(addressOf(target, 'port'), TIMEOUT_MS, ANONYMOUS);
-  onTestFinished(async () => {
-    connection.close();
-    await Promise.all([old.close(), fence.close()]);
-  });
-  const sides = { origin, old, fence, connection };
-  let running: Promise<void> = new Promise(() => {});
-  const caughtUp = () => Promise.race([running, catchUp(sides, TIMEOUT_MS, 'behind')]);
-  const follow = async (): Promise<void> => {
-    const said = progress.lines.length;
-    running.catch(() => {});
-    running = new ClusterFollower(origin, fence, progress).run();
-    const hasBegun = () => progress.lines.slice(said).some((it) => /^(copied|going on)/.test(it));
-    await Promise.race([running, until(hasBegun)]);
-  };
-  const differences = async (): Promise<string[]> => {
-    await caughtUp();
-    const printed = new Transcript();
-    await new Comparison(sides, printed, TIMEOUT_MS).run();
-    return printed.lines.filter((line) => line.includes('\t'));
-  };
-  return { source, target, progress, sides, follow, caughtUp, differences, ended: () => running };
-}
-
-/** A call through etcd's gateway. */
-async function etcd({ members }: LoneNode, path: string, body: object) {
-  const url = `http://${HOST}:${members[0]!.listeners.ports.port}/v3/kv/${path}`;
-  const response = await fetch(url, { method: 'POST', body: JSON.stringify(body) });
-  return (await response.json()) as { header: { revision: string }; kvs?: unknown[] };
-}
-
-const KEY = { key: btoa('key') };
-
-const numbers = (count: number): number[] => Array.from({ length: count }, (_, n) => n);
 
 /** Changes of large collections. Long values lie outside their leaves. */
 function changesOf(round: number): Word[][] {
@@ -141,10 +83,12 @@ test("a cut-over brings users, scripts, functions, indexes, leases and etcd's ke
   const { source, target, progress, sides, follow, differences, ended } = await start(3, 1);
   const library = "#!lua name=l\nredis.register_function('one', function() return 1 end)";
   await source.run('INDEX ADD early:', ...numbers(20).map((n) => `SET gone${n} 1`));
-  await etcd(source, 'put', KEY);
+  for (const key of ['changed', 'gone', 'leased']) await putEtcd(source, key);
   await follow();
-  expect(progress.lines.join('\n')).toMatch(/etcd's keys come only with a cut-over/);
-  await etcd(source, 'put', { ...KEY, value: btoa('new') });
+  expect(progress.lines.join('\n')).toMatch(/etcd's history stays behind/);
+  await etcd(source, 'lease/grant', { ID: 7, TTL: 600 });
+  await Promise.all([putEtcd(source, 'changed', 'new'), putEtcd(source, 'leased', '', 7)]);
+  await etcd(source, 'kv/deleterange', { key: btoa('gone') });
   await source.run('FLUSHALL', 'SET kept 1', 'ACL SETUSER ann on nopass ~* +@all');
   await source.run('INDEX REMOVE early:', 'INDEX ADD late:', ['FUNCTION', 'LOAD', library]);
   const sha = await source.run(['SCRIPT', 'LOAD', 'return 7']);
@@ -163,8 +107,10 @@ test("a cut-over brings users, scripts, functions, indexes, leases and etcd's ke
   expect([await target.run('INDEX REMOVE early:'), await target.run('INDEX REMOVE late:')]).toEqual(
     [0, 1],
   );
-  const [before, after] = [await etcd(source, 'range', KEY), await etcd(target, 'range', KEY)];
-  expect(after.kvs).toEqual([before.kvs![0]]);
+  const [before, after] = [await allOfEtcd(source), await allOfEtcd(target)];
+  expect(after.kvs).toEqual(before.kvs);
+  expect(after.kvs).toHaveLength(2);
+  expect(Number((await etcd(target, 'lease/timetolive', { ID: 7 })).TTL)).toBeGreaterThan(300);
   expect(Number(after.header.revision)).toBeGreaterThan(Number(before.header.revision));
   expect(`${await source.run('AUDIT READ 1 9 cutover')}`).toContain('SEAL');
   expect(await target.run(`LEASE REVOKE {l}ock ${token}`)).toBe(1);
@@ -176,7 +122,8 @@ test('a source opens again if the cut-over fails, and a promotion ends the lease
   const { source, target, progress, sides, follow, caughtUp, ended } = await start(1, 1);
   await source.run('SET kept 1');
   await source.lease('lock', 'held');
-  await etcd(source, 'put', KEY);
+  await etcd(source, 'lease/grant', { ID: 7, TTL: 600 });
+  await Promise.all([putEtcd(source, 'kept'), putEtcd(source, 'held', '', 7)]);
   await follow();
   const { end } = sides.fence;
   sides.fence.end = () => Promise.reject(new Error('dead'));
@@ -188,13 +135,16 @@ test('a source opens again if the cut-over fails, and a promotion ends the lease
   await unseal(sides.old);
   await expect(sides.fence.end(seen)).rejects.toThrow(/not the current one/);
   await source.run('SET kept 3');
+  await putEtcd(source, 'kept', 'new');
   await caughtUp();
 
   await promote({ ...sides, isForced: false }, progress);
   await ended().catch((error) => expect(error.message).toMatch(/taken over/));
   expect(progress.lines.join('\n')).toMatch(/group 0: it has the entries up to \d+; writes after/);
   expect(`${await target.run('KEYS *')} ${await target.run('GET kept')}`).toBe('kept 3');
-  expect((await etcd(target, 'range', KEY)).kvs).toBeUndefined();
+  const [before, after] = [await allOfEtcd(source), await allOfEtcd(target)];
+  expect(after.kvs).toEqual(before.kvs!.filter(({ key }) => key === btoa('kept')));
+  expect(Number(after.header.revision)).toBeGreaterThan(Number(before.header.revision));
   expect(`${await target.run('AUDIT READ 0 9 promote')}`).toContain('PROMOTE');
   await source.run('DEL lock');
   expect(await target.lease('lock')).toBeGreaterThan(await source.lease('lock'));

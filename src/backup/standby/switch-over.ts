@@ -5,24 +5,20 @@
  * So both never take writes, unless an operator forces it or promotes the target.
  */
 import { EXIT } from '../../base/exit.ts';
-import { textOf } from '../../core/protocol/resp/client.ts';
 import { DATABASES } from '../../core/types.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import { TransferFailure } from '../../transfer/failure.ts';
-import { refusalOf } from '../../transfer/follow/compare.ts';
 import { catchUp } from '../../transfer/follow/cut-over.ts';
 import { type Fence, type GroupStatus, randomName } from '../../transfer/follow/fence.ts';
 import { spanOf } from '../../transfer/follow/marks.ts';
+import { etcdScanOf, keysOf } from '../../transfer/follow/scan.ts';
 import { argumentsOf, CommandSink } from '../../transfer/follow/sink.ts';
-import { valuesOf } from '../../transfer/pages.ts';
 import { revisionAt } from '../restore/whole.ts';
 import { timeText } from '../time.ts';
-import { beginEtcd, REVISION_MARGIN } from './catalog.ts';
+import { applyToEtcd, REVISION_MARGIN } from './etcd.ts';
 import { isPartial } from './mirror.ts';
 import type { ClusterOrigin } from './origin.ts';
-
-const PAGE_KEYS = 10_000;
 
 const failure = (message: string): TransferFailure => new TransferFailure(EXIT.ERROR, message);
 const isFollowing = ({ phase }: GroupStatus): boolean => phase === 'following';
@@ -143,10 +139,11 @@ export async function promote({ fence, connection, isForced }: Promotion, progre
   if (sink !== null) {
     const leases = await removeLeases(sink, connection);
     if (leases > 0) progress.say(`ended ${countText(leases, 'lease')}, and removed their keys`);
-    if (facts.some(({ etcdRevision }) => etcdRevision > 0)) {
-      await beginEtcd(sink, floor);
-      progress.say("etcd's keys are missing");
-    }
+    // etcd's first keys arrive before the position that tells of them.
+    const hasEtcd =
+      facts.some(({ etcdRevision }) => etcdRevision > 0) ||
+      (await fence.demand(etcdScanOf('', 1))).items.length > 1;
+    if (hasEtcd) await applyToEtcd(sink, floor, [['REVOKEALL']]);
   }
   await fence.end(statuses, floor);
   for (const line of lossesOf(statuses)) progress.say(line);
@@ -163,21 +160,15 @@ async function removeLeases(sink: CommandSink, connection: ClusterConnection): P
   let leases = 0;
   for (let database = 0; database < DATABASES; database++) {
     connection.database = database;
-    let cursor = '0';
-    do {
-      const [page] = await connection.send([
-        ['SCAN', cursor, 'TYPE', 'lease', 'COUNT', `${PAGE_KEYS}`],
-      ]);
-      if (page!.kind === '-') throw refusalOf('SCAN', page!);
-      cursor = textOf(page!.items[0]!)!;
-      for (const key of valuesOf(page!.items[1]!)) {
+    for await (const keys of keysOf(connection, 'leases')) {
+      for (const key of keys) {
         sink.beginUnit(null);
         sink.add(sink.fence.ring.ownerOf(key, 0, key.length), argumentsOf(['DEL', key]), database);
         sink.endUnit();
         leases++;
       }
       await sink.room();
-    } while (cursor !== '0');
+    }
   }
   await sink.drain();
   return leases;
@@ -194,7 +185,7 @@ function lossesOf(statuses: readonly GroupStatus[]): string[] {
     const isEven = lowest.offset === highest.offset && !isPartial(lowest);
     const part = isEven ? '' : `, and a part of those up to ${Math.ceil(highest.offset)}`;
     const held = isPartial(lowest) ? 'the earlier entries' : `the entries up to ${lowest.offset}`;
-    const since = `writes ${isPartial(lowest) ? 'around' : 'after'} ${timeText(lowest.facts!.time)}`;
+    const since = `writes after ${timeText((lowest.facts!.whole ?? lowest.facts!).time)}`;
     return `group ${source}: it has ${held}${part}; ${since} may be missing`;
   });
 }

@@ -75,7 +75,7 @@ async function runStep(step: Step, { from, fence, connection }: Sides, progress:
     return await reopen(from, progress);
   }
   if (step === 'follow') {
-    await new ClusterFollower(origin, fence, progress).run();
+    await new ClusterFollower({ origin, fence, connection }, progress).run();
     progress.say('the cluster takes writes now, and follows no more');
     return EXIT.OK;
   }

@@ -13,6 +13,7 @@ import type { Settings } from '../types.ts';
 import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
 import { auditAttempt } from './audit/actions.ts';
 import type { Job } from './collections/collection.ts';
+import type { EtcdChange, StampPage } from './follow/etcd.ts';
 import type { KeySpace } from './key-space.ts';
 import { CHANGES, COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from './row.ts';
 import { mergeUsers } from './users.ts';
@@ -39,9 +40,11 @@ export interface WholeGroup {
   changeSettings(changes: readonly NamedChange[]): void;
   /** The request's revision becomes higher than this. */
   raiseRevision(floor: number): void;
-  /** Both act on etcd's keys at once, not on the draft. They return why they cannot, or null. */
+  /** These three act on etcd's keys at once, not on the draft. They return why they cannot, or null. */
   beginEtcd(floor: number): string | null;
   addToEtcd(restored: RestoredKey): string | null;
+  mirrorEtcd(floor: number, changes: readonly EtcdChange[]): Generator<void, string | null, void>;
+  etcdStamps(from: Uint8Array, count: number): StampPage;
 }
 
 export interface RestoredKey {
@@ -124,17 +127,22 @@ const KEY_WORDS = 5;
 function* fillEtcd(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   if ((args.count - 4) % KEY_WORDS !== 0) return out.error('ERR syntax error');
   for (let at = 4; at < args.count; at += KEY_WORDS) {
-    const numberAt = (word: number): number => args.integer(at + word) ?? 0;
-    const [key, value] = [args.view(at), args.view(at + 1)];
-    const restored = { key, value, create: numberAt(2), mod: numberAt(3), count: numberAt(4) };
-    const error = isValid(restored) ? keys.group.addToEtcd(restored) : 'a key is not valid';
+    const restored = restoredKeyIn(args, at);
+    const error = isValidKey(restored) ? keys.group.addToEtcd(restored) : 'a key is not valid';
     if (error !== null) return out.error(`ERR ${error}`);
     if (keys.isDue) yield;
   }
   out.raw('+OK\r\n');
 }
 
-function isValid({ key, value, create, mod, count }: RestoredKey): boolean {
+/** The five words from `at` on. */
+export function restoredKeyIn(args: Arguments, at: number): RestoredKey {
+  const numberAt = (word: number): number => args.integer(at + word) ?? 0;
+  const [key, value] = [args.view(at), args.view(at + 1)];
+  return { key, value, create: numberAt(2), mod: numberAt(3), count: numberAt(4) };
+}
+
+export function isValidKey({ key, value, create, mod, count }: RestoredKey): boolean {
   const fits = key.length <= ETCD_KEY_BYTES_MAX && value.length <= REQUEST_BYTES_MAX;
   return fits && key.length > 0 && count > 0 && create > 0 && create <= mod && count <= mod;
 }

@@ -14,6 +14,7 @@ import { DUMP_COMMANDS } from './dump/table.ts';
 import { EVICTION_COMMANDS, USE_COMMANDS } from './eviction.ts';
 import { EXPIRY_COMMANDS } from './expiry.ts';
 import { FOLLOW_EDIT_COMMANDS } from './follow/edits.ts';
+import { FOLLOW_ETCD_COMMANDS } from './follow/etcd.ts';
 import { FOLLOW_COMMANDS } from './follow/phases.ts';
 import { FUNCTION_COMMANDS } from './functions/table.ts';
 import { GEO_MEMBER_COMMANDS } from './geo/members.ts';
@@ -75,6 +76,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...BACKUP_COMMANDS,
   ...FOLLOW_COMMANDS,
   ...FOLLOW_EDIT_COMMANDS,
+  ...FOLLOW_ETCD_COMMANDS,
   ...AUDIT_COMMANDS,
   ...NOTIFICATION_COMMANDS,
   ...EVICTION_COMMANDS,

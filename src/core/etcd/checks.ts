@@ -22,7 +22,7 @@ import {
 /** etcd's defaults. */
 export const REQUEST_BYTES_MAX = 1.5 * 1024 * 1024;
 const TXN_OPERATIONS_MAX = 128;
-const TTL_SECONDS_MAX = 9_000_000_000;
+export const TTL_SECONDS_MAX = 9_000_000_000;
 /** With a tag and a lease's id, a key must fit a key of the store. */
 export const ETCD_KEY_BYTES_MAX = 65_000;
 

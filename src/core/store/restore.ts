@@ -13,15 +13,16 @@ import {
   type RestoredKey,
   type WholeGroup,
 } from '../commands/backup.ts';
+import type { EtcdChange, StampPage } from '../commands/follow/etcd.ts';
 import type { ListReader } from '../commands/payload-reader.ts';
 import { COMMAND, hasFlag } from '../commands/row.ts';
 import type { NamedChange } from '../named-settings.ts';
 import { changeSettings } from '../settings.ts';
 import { CATALOG_GROUP, DATABASES, type Settings, STATUS } from '../types.ts';
 import { readCatalog } from './catalog.ts';
+import { mirror, stampsOf } from './etcd/mirror.ts';
 import { addRestored, beginRestore } from './etcd/restore.ts';
 import { etcdSpace } from './etcd/space.ts';
-import { followRecordOf } from './fence.ts';
 import type { StoreState } from './state.ts';
 import { SHARDS } from './table/shard.ts';
 import type { Draft } from './transactions/draft.ts';
@@ -67,12 +68,7 @@ export function admitWords(state: StoreState, list: ListReader, at: number, end:
   const leads = hasFlag(first, COMMAND.FILLS);
   if (!leads && list.commands > 1) return STATUS.MALFORMED;
   if (first.passesFence) return isRestoring(state) ? STATUS.RESTORING : STATUS.OK;
-  if (state.fence.refusesWrites) {
-    // An importer fills etcd's keys as a restore does.
-    const { phase, attempt } = followRecordOf(state);
-    const isImporter = phase === 'following' && leads && attempt === attemptIn(list.args);
-    return isImporter && list.commands === 1 ? STATUS.OK : STATUS.READ_ONLY;
-  }
+  if (state.fence.refusesWrites) return STATUS.READ_ONLY;
   if (!leads) return STATUS.OK;
   const isCurrent = isRestoring(state) && state.restore.attempt === attemptIn(list.args);
   return isCurrent ? STATUS.OK : STATUS.RESTORING;
@@ -142,6 +138,14 @@ export class DraftGroup implements WholeGroup {
 
   addToEtcd(restored: RestoredKey): string | null {
     return this.#etcdRefusal() ?? addRestored(etcdSpace(this.#state), restored);
+  }
+
+  *mirrorEtcd(floor: number, changes: readonly EtcdChange[]): Generator<void, string | null, void> {
+    return this.#etcdRefusal() ?? (yield* mirror(etcdSpace(this.#state), floor, changes));
+  }
+
+  etcdStamps(from: Uint8Array, count: number): StampPage {
+    return stampsOf(this.#state.etcd, from, count);
   }
 
   /** Changing etcd's keys commits all pages, so the draft could not be undone. */

@@ -5,20 +5,28 @@
  * in the cluster once that has caught up, and in the source again. One match clears it. It differs
  * only if neither side has changed in any round.
  */
-import { EXIT } from '../../base/exit.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
+import { textOf } from '../../core/protocol/resp/client.ts';
 import { DATABASES } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import type { ClusterConnection } from '../connection.ts';
-import { notesOn, TransferFailure } from '../failure.ts';
-import { valuesOf } from '../pages.ts';
+import { notesOn } from '../failure.ts';
+import { isUnknownCommand } from '../field-times.ts';
 import { KeyReader } from '../reader.ts';
 import { catchUp } from './cut-over.ts';
 import { addDigests, type Digests, differenceOf, digestsOf } from './digests.ts';
 import type { Fence } from './fence.ts';
 import type { Origin, OriginKeys } from './origin.ts';
+import {
+  demand,
+  etcdKeysOf,
+  etcdScanOf,
+  etcdStampsOf,
+  keysOf,
+  refusalOf,
+  type Stamps,
+} from './scan.ts';
 
 const ROUNDS = 6;
 const SUSPECTS_MAX = 1000;
@@ -27,6 +35,16 @@ export interface Sides {
   readonly origin: Origin;
   readonly fence: Fence;
   readonly connection: ClusterConnection;
+}
+
+type Read = (keys: Iterable<string>) => Promise<Digests>;
+
+/** One database, or etcd's keys. */
+interface Space {
+  /** For a key's line. The default database has none. */
+  readonly name: string | null;
+  readonly inSource: Read;
+  readonly inCluster: Read;
 }
 
 export class Comparison {
@@ -55,73 +73,82 @@ export class Comparison {
       for (let database = 0; database < DATABASES; database++) {
         connection.database = database;
         const total = source.databases.find(({ index }) => index === database)?.keys ?? 0;
-        const held = Number(textOf(await this.#ask('DBSIZE')));
+        const held = Number(textOf((await demand(connection, [['DBSIZE']]))[0]!));
         if (total === 0 && held === 0) continue;
         await source.select(database);
-        await this.#compareSource(source, total);
-        await this.#findSurplus(source, held);
-        await this.#settle(source);
+        const space: Space = {
+          name: database === 0 ? null : `database ${database}`,
+          inSource: (keys) => digestsOf(source.reader, keys),
+          inCluster: (keys) => digestsOf(this.#reader, keys),
+        };
+        await this.#compare(space, batchesOf(source.reader), total);
+        await this.#findSurplus(space, source, held);
+        await this.#settle(space);
       }
+      if (source.etcd !== undefined) await this.#compareEtcd(source.etcd);
     }
   }
 
   /** It reads a batch from the source while it reads the one before from the cluster. */
-  async #compareSource(source: OriginKeys, total: number): Promise<void> {
+  async #compare(space: Space, batches: AsyncGenerator<Digests>, total: number): Promise<void> {
     const before = this.keys;
-    const batches = source.reader.batches(latin1Bytes('*'));
-    const next = async (): Promise<Digests | null> => {
-      const { done, value } = await batches.next();
-      if (done) return null;
-      const digests: Digests = new Map();
-      await addDigests(digests, source.reader, value);
-      return digests;
-    };
-    for (let wanted = await next(); wanted !== null; ) {
-      [wanted] = await Promise.all([next(), this.#check(wanted)]);
-      if (this.#suspects.size >= SUSPECTS_MAX) await this.#settle(source);
+    for (let batch = await batches.next(); !batch.done; ) {
+      const wanted = batch.value;
+      const [next, got] = await Promise.all([batches.next(), space.inCluster(wanted.keys())]);
+      for (const [key, digest] of wanted) {
+        if (differenceOf(digest, got.get(key)) !== null) this.#suspects.add(key);
+      }
+      this.keys += wanted.size;
+      if (this.#suspects.size >= SUSPECTS_MAX) await this.#settle(space);
       this.#progress.show('comparing', this.keys - before, total);
+      batch = next;
     }
   }
 
-  async #check(wanted: Digests): Promise<void> {
-    const got = await digestsOf(this.#reader, wanted.keys());
-    for (const [key, digest] of wanted) {
-      if (differenceOf(digest, got.get(key)) !== null) this.#suspects.add(key);
-    }
-    this.keys += wanted.size;
-  }
-
-  async #findSurplus(source: OriginKeys, total: number): Promise<void> {
-    const pageAt = async (cursor: string) => {
-      const { items } = await this.#ask('SCAN', cursor, 'COUNT', `${SUSPECTS_MAX}`);
-      return { cursor: textOf(items[0]!)!, keys: valuesOf(items[1]!) };
-    };
-    let [page, seen] = [await pageAt('0'), 0];
-    for (let isLast = false; !isLast; ) {
-      isLast = page.cursor === '0';
-      const { keys, cursor } = page;
-      const [missing, next] = await Promise.all([
-        source.missing(keys),
-        isLast ? page : pageAt(cursor),
-      ]);
+  async #findSurplus(space: Space, source: OriginKeys, total: number): Promise<void> {
+    const pages = keysOf(this.#sides.connection, 'all');
+    for (let page = await pages.next(), seen = 0; !page.done; ) {
+      const keys = page.value;
+      const [next, missing] = await Promise.all([pages.next(), source.missing(keys)]);
       for (const key of missing) this.#suspects.add(latin1(key));
-      if (this.#suspects.size >= SUSPECTS_MAX) await this.#settle(source);
+      if (this.#suspects.size >= SUSPECTS_MAX) await this.#settle(space);
       [page, seen] = [next, seen + keys.length];
       this.#progress.show('looking for keys that only the cluster has', seen, total);
     }
   }
 
-  async #settle({ reader }: OriginKeys): Promise<void> {
+  async #compareEtcd(source: ClusterConnection): Promise<void> {
+    const { connection } = this.#sides;
+    const [probe] = await source.send([etcdScanOf('', 1)]);
+    if (isUnknownCommand(probe!)) return;
+    if (textOf(probe!)?.startsWith('NOPERM')) {
+      return this.#progress.say("note: etcd's keys are not compared; that needs the right `admin`");
+    }
+    const space: Space = {
+      name: 'etcd',
+      inSource: async (keys) => digestsIn(await etcdStampsOf(source, keys)),
+      inCluster: async (keys) => digestsIn(await etcdStampsOf(connection, keys)),
+    };
+    await this.#compare(space, etcdBatchesOf(source), 0);
+    for await (const held of etcdKeysOf(connection)) {
+      const wanted = await space.inSource(held.keys());
+      for (const key of held.keys()) if (!wanted.has(key)) this.#suspects.add(key);
+      if (this.#suspects.size >= SUSPECTS_MAX) await this.#settle(space);
+    }
+    await this.#settle(space);
+  }
+
+  async #settle({ name, inSource, inCluster }: Space): Promise<void> {
     const suspects = this.#suspects;
     if (suspects.size === 0) return;
     const changing = new Set<string>();
-    let wanted = await digestsOf(reader, suspects);
+    let wanted = await inSource(suspects);
     let got: Digests | null = null;
     for (let round = 0; round < ROUNDS && suspects.size > 0; round++) {
       await this.#catchUp();
       const [wantedBefore, gotBefore] = [wanted, got];
-      got = await digestsOf(this.#reader, suspects);
-      wanted = await digestsOf(reader, suspects);
+      got = await inCluster(suspects);
+      wanted = await inSource(suspects);
       for (const key of suspects) {
         const isSame = (one: Digests, other: Digests): boolean =>
           differenceOf(one.get(key), other.get(key)) === null;
@@ -131,28 +158,36 @@ export class Comparison {
     }
     for (const key of suspects) {
       if (changing.has(key)) this.undecided++;
-      else this.#report(key, differenceOf(wanted.get(key), got!.get(key))!);
+      else this.#report(key, differenceOf(wanted.get(key), got!.get(key))!, name);
     }
     suspects.clear();
   }
 
-  #report(key: string, difference: string): void {
-    const { database } = this.#sides.connection;
-    const place = database === 0 ? [] : [`database ${database}`];
+  #report(key: string, difference: string, place: string | null): void {
+    const cells = [printable(latin1Bytes(key)), difference, ...(place === null ? [] : [place])];
     this.differing++;
-    this.#progress.print([printable(latin1Bytes(key)), difference, ...place].join('\t'));
+    this.#progress.print(cells.join('\t'));
   }
 
   #catchUp(): Promise<unknown> {
     return catchUp(this.#sides, this.#timeoutMs, 'cannot compare');
   }
+}
 
-  async #ask(...words: string[]): Promise<RespReply> {
-    const [reply] = await this.#sides.connection.send([words]);
-    if (reply!.kind === '-') throw refusalOf(words[0]!, reply!);
-    return reply!;
+async function* batchesOf(reader: KeyReader): AsyncGenerator<Digests> {
+  for await (const batch of reader.batches(latin1Bytes('*'))) {
+    const digests: Digests = new Map();
+    await addDigests(digests, reader, batch);
+    yield digests;
   }
 }
+
+async function* etcdBatchesOf(connection: ClusterConnection): AsyncGenerator<Digests> {
+  for await (const stamps of etcdKeysOf(connection)) yield digestsIn(stamps);
+}
+
+const digestsIn = (stamps: Stamps): Digests =>
+  new Map([...stamps].map(([key, value]) => [key, { type: 'etcd', value, expiry: null }]));
 
 export function readerOf(connection: ClusterConnection, progress: Progress): KeyReader {
   const note = notesOn(progress);
@@ -165,6 +200,3 @@ export function readerOf(connection: ClusterConnection, progress: Progress): Key
     },
   );
 }
-
-export const refusalOf = (command: string, reply: RespReply): TransferFailure =>
-  new TransferFailure(EXIT.ERROR, `the cluster refused ${command}: ${textOf(reply)}`);

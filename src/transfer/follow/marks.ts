@@ -20,7 +20,11 @@ export interface GroupFacts {
   readonly etcdRevision: number;
   /** By its clocks. */
   readonly time: number;
+  /** Only while a change has arrived in part: the state before it. */
+  readonly whole?: Moment;
 }
+
+export type Moment = Pick<GroupFacts, 'revision' | 'time'>;
 
 /** The latest mark of each source. */
 export type Marks = ReadonlyMap<string, Mark>;

@@ -1,4 +1,5 @@
 /** The server that a cluster follows, as a comparison and a cut-over see it. */
+import type { ClusterConnection } from '../connection.ts';
 import type { KeyReader } from '../reader.ts';
 import type { GroupStatus } from './fence.ts';
 import { spanOf } from './marks.ts';
@@ -16,6 +17,8 @@ export interface Tip {
 export interface OriginKeys {
   /** Those that have keys. */
   readonly databases: readonly { readonly index: number; readonly keys: number }[];
+  /** Only a cluster has etcd's keys. They are read through this. */
+  readonly etcd?: ClusterConnection;
   /** It reads the selected database. */
   readonly reader: KeyReader;
   select(database: number): Promise<void>;

@@ -25,6 +25,8 @@ export interface Change {
 const VERSION_BYTES = 64 + 13 + 13;
 const HEAD_BYTES = 64 + 1 + 12;
 
+export const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+
 export const text = (bytes: Uint8Array): string => textIn(bytes, 0, bytes.length);
 
 export function isIn(key: string, range: Range): boolean {
@@ -69,6 +71,24 @@ export class EtcdHistory {
     this.#newest.set(text(kv.key), change);
     this.revisions[kv.modRevision] ??= [];
     this.revisions[kv.modRevision]!.push(change);
+  }
+
+  /** Forgets all versions but the present ones, and jumps to a higher revision. */
+  compactTo(revision: number): void {
+    const present = this.at(this.revision, ALL);
+    this.#newest.clear();
+    this.bytes = 0;
+    while (this.revision < revision) this.revisions.push([]);
+    for (const kv of present) this.replace(kv);
+  }
+
+  /** Sets a key without history. The version 0 removes it. */
+  replace(kv: KeyValue): void {
+    const key = text(kv.key);
+    const bytes = VERSION_BYTES + encodeMessage('KeyValue', kv).length;
+    if (kv.version === 0) this.#newest.delete(key);
+    else this.#newest.set(key, { kv, previous: null, bytes, isSwept: false });
+    this.bytes = this.presentBytes;
   }
 
   sweep(change: Change): void {

@@ -11,7 +11,7 @@ import { decodeMessage, encodeMessage } from '../../../../src/core/protocol/grpc
 import { type Settings, STATUS } from '../../../../src/core/types.ts';
 import { type Answer, answer } from '../answer.ts';
 import { bytesOf } from '../commands.ts';
-import { EtcdHistory, type KeyValue, text } from './history.ts';
+import { ALL, EtcdHistory, type KeyValue, text } from './history.ts';
 import { decide, type Operation, operationsOf, rangeAt, respond } from './reads.ts';
 
 interface Host {
@@ -19,6 +19,8 @@ interface Host {
   readonly settings: Settings;
   readonly isRestoring: boolean;
   readonly refusesWrites: boolean;
+  /** The time by which deadlines are judged. */
+  readonly expiryTime: number;
   readonly keys: { logicalBytes: number; hasHadCollections: boolean };
 }
 
@@ -27,6 +29,12 @@ export interface EtcdLease {
   /** In log time. */
   deadline: number;
 }
+
+/** One of FOLLOW ETCDAPPLY. A KeyValue of version 0 is a DEL. */
+export type Mirrored =
+  | KeyValue
+  | { readonly id: bigint; readonly ttl: number; readonly leftMs: number }
+  | 'REVOKEALL';
 
 type Outcome = EtcdError | Draft<MessageName>;
 
@@ -42,7 +50,6 @@ export const canonical = (name: MessageName, bytes: Uint8Array): string =>
   text(encodeMessage(name, { ...decodeMessage(name, bytes)!, header: null }));
 
 const NONE = new Uint8Array(0);
-const ALL = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 const NO_STEP = {
   requestRange: null,
   requestPut: null,
@@ -101,6 +108,36 @@ export class ReferenceEtcd {
     const name = RESPONSES[kind]!;
     const response = canonical(name, encodeMessage(name, outcome));
     return { ...answer(response === '' ? STATUS.OK : STATUS.VALUE, revision, response), name };
+  }
+
+  /** False: the quota lacks the room. */
+  mirror(floor: number, changes: readonly Mirrored[]): boolean {
+    const { history, leases } = this;
+    let growth = 0;
+    for (const it of changes) {
+      if (it === 'REVOKEALL') continue;
+      if ('id' in it) growth += 256;
+      else if (it.version > 0) growth += 2 * it.key.length + it.value.length + 384;
+    }
+    if (growth > 0 && growth > this.#room + history.bytes - history.presentBytes) return false;
+    this.#host.keys.hasHadCollections = true;
+    const { revision } = history;
+    const isBare = this.compacted === revision && !this.#isSweeping;
+    if (!isBare || history.bytes > history.presentBytes) leases.clear();
+    history.compactTo(Math.max(revision + 1, floor) + 1);
+    this.compacted = history.revision;
+    this.#swept = { revision: history.revision, position: 0 };
+    for (const it of changes) {
+      if (it === 'REVOKEALL') {
+        for (const id of leases.keys())
+          for (const kv of this.keysOf(id)) history.replace({ ...kv, version: 0 });
+        leases.clear();
+      } else if ('id' in it)
+        leases.set(it.id, { ttl: it.ttl, deadline: this.#host.time + it.leftMs });
+      else history.replace(it.lease === 0n || leases.has(it.lease) ? it : { ...it, version: 0 });
+    }
+    this.#count();
+    return true;
   }
 
   get isEmpty(): boolean {
@@ -313,7 +350,7 @@ export class ReferenceEtcd {
   }
 
   #expire(): void {
-    const due = [...this.leases].filter(([, { deadline }]) => deadline < this.#host.time);
+    const due = [...this.leases].filter(([, { deadline }]) => deadline < this.#host.expiryTime);
     const unsigned = (id: bigint): bigint => BigInt.asUintN(64, id);
     due.sort(
       ([a, left], [b, right]) =>

@@ -1,9 +1,11 @@
 /**
  * A group that follows another server, as docs/protocol/commands.md describes it. The simulator names
- * the right group, and valid attempts and numbers.
+ * the right group, and valid attempts, numbers and changes.
  */
 import { STATUS } from '../../../../src/core/types.ts';
+import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
+import type { Mirrored } from '../etcd/store.ts';
 import { CATALOG, type KeySpace, NEVER } from '../key-space.ts';
 import type { Lease } from '../lease.ts';
 import { LEVEL } from '../operands.ts';
@@ -126,6 +128,34 @@ function splice(draft: Draft, key: string, from: string, count: string, ...added
   store(draft, key, list.toSpliced(Number(from), Number(count), ...added));
 }
 
+function mirroredIn([kind, ...words]: string[]): Mirrored[] {
+  if (kind === undefined) return [];
+  if (kind === 'REVOKEALL') return [kind, ...mirroredIn(words)];
+  if (kind === 'GRANT') {
+    const [id, ttl, leftMs, ...rest] = words;
+    return [{ id: BigInt(id!), ttl: Number(ttl), leftMs: Number(leftMs) }, ...mirroredIn(rest)];
+  }
+  const own = words.splice(0, kind === 'DEL' ? 1 : 6);
+  const [key, value = '', created = 0, modified = 0, version = 0, lease = 0] = own;
+  const kv = {
+    key: bytesOf(key!),
+    value: bytesOf(value),
+    createRevision: Number(created),
+    modRevision: Number(modified),
+    version: Number(version),
+    lease: BigInt(lease),
+  };
+  return [kv, ...mirroredIn(words)];
+}
+
+function applyToEtcd(draft: Draft, _group: string, ...[attempt, floor, ...words]: string[]) {
+  const old = recordOf(draft);
+  if (old.phase !== 'following' || old.attempt !== attempt) fail(OTHER_ATTEMPT);
+  if (draft.isChanged) fail('it cannot follow a write in its transaction');
+  const fits = draft.etcd.mirror(Number(floor), mirroredIn(words));
+  return fits ? OK : fail('QUOTA_EXCEEDED the keys do not fit');
+}
+
 export const FOLLOW_ROWS: Rows = {
   'FOLLOW BEGIN': [4, 'free', begin, LEVEL.FIVE],
   'FOLLOW APPLY': [-7, 'free', apply, LEVEL.FIVE],
@@ -133,6 +163,7 @@ export const FOLLOW_ROWS: Rows = {
   'FOLLOW PROMOTE': [5, 'free', end, LEVEL.FIVE],
   'FOLLOW SEAL': [4, 'free', seal, LEVEL.FIVE],
   'FOLLOW UNSEAL': [4, 'free', unseal, LEVEL.FIVE],
+  'FOLLOW ETCDAPPLY': [-5, 'write', applyToEtcd, LEVEL.FIVE],
   'FOLLOW USERS': [3, 'free', edit(setUsers), LEVEL.FIVE],
   'FOLLOW TOKEN': [4, 'free', edit(setToken), LEVEL.FIVE],
   'FOLLOW SPLICE': [-5, 'write', edit(splice), LEVEL.FIVE],

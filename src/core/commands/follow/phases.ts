@@ -66,7 +66,7 @@ export function readFollowRecord(bytes: Uint8Array): FollowRecord {
   };
 }
 
-const recordIn = (keys: KeySpace): FollowRecord =>
+export const recordIn = (keys: KeySpace): FollowRecord =>
   readFollowRecord(keys.bytes(keys.catalog(FOLLOW_RECORD)));
 
 function setRecord(keys: KeySpace, { phase, attempt, count, position }: FollowRecord): void {

@@ -69,13 +69,30 @@ export function deleteKey(space: EtcdSpace, key: Uint8Array): void {
   space.historyBytes += space.bytes - bytesBefore;
 }
 
-/** Adds a key that has no head, with its numbers from a backup. No watcher sees it. */
+/** Adds a key that has no head, with its numbers from another cluster. No watcher sees it. */
 export function restoreKey(space: EtcdSpace, fields: KeyValue): void {
-  const position = ++space.restoredKeys;
-  moveHead(space, fields.key, 0, position);
-  addName(space, fields.key, false);
-  space.records.locateVersion(0, position);
+  const { key, lease } = fields;
+  const count = ++space.restoredKeys;
+  // A standby may count beyond 32 bits. Its revision is then far higher than this one.
+  const [revision, position] = [Math.floor(count / 2 ** 32), count >>> 0];
+  moveHead(space, key, revision, position);
+  addName(space, key, false);
+  if (lease !== 0n) space.names.add(space.cell.of(LIST.ATTACHED).lease(lease).key(key));
+  space.records.locateVersion(revision, position);
   storeVersion(space, fields, false);
+}
+
+/** Undoes `restoreKey`, if the key exists. It is no view into a page. */
+export function eraseKey(space: EtcdSpace, key: Uint8Array): void {
+  const { version, records, names, cell } = space;
+  if (!version.loadNewest(key)) return;
+  const lease = version.lease();
+  records.remove();
+  records.locateHead(key, 0, key.length);
+  records.remove();
+  space.keys--;
+  names.remove(cell.of(LIST.LIVE).key(key));
+  if (lease !== 0n) names.remove(cell.of(LIST.ATTACHED).lease(lease).key(key));
 }
 
 /** Points the key's head to an address. Returns whether it had one, whose version it then loads. */

@@ -4,9 +4,11 @@
  *
  * 1. Granting and renewing take no revision. A lease's keys go in one revision, in their order.
  * 2. A lease ends after the commands of the first entry past its deadline. Until then it can be renewed.
+ *    None ends while the group follows another cluster.
  */
 import { getU64, putU64 } from '../../../base/bytes.ts';
 import { WORK } from '../../budget.ts';
+import type { EtcdLease } from '../../commands/follow/etcd.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
 import type { LeaseRequest } from '../../etcd/requests.ts';
 import { LEASE_STEP_MS_MAX } from '../lease-clock.ts';
@@ -24,8 +26,8 @@ const RESPONSE = { ID: 2, TTL: 3, GRANTED_TTL: 4, KEYS: 5 } as const;
 const LIST_RESPONSE = { LEASES: 2, ID: 1 } as const;
 const LEASE_BYTES = 16;
 /** What a grant may add to the quota. */
-const GRANT_BYTES = 256;
-const ATTACHED_PREFIX_BYTES = 1 + LEASE_ID_BYTES;
+export const GRANT_BYTES = 256;
+export const ATTACHED_PREFIX_BYTES = 1 + LEASE_ID_BYTES;
 const NONE = new Uint8Array(0);
 
 const leaseTimeOf = ({ state }: EtcdSpace): number => state.logTime - state.leaseClock.lagMs;
@@ -40,10 +42,7 @@ export function* grant({ space, reply }: Run, request: LeaseRequest): Steps<Etcd
   if (!(yield* makeRoom(space, GRANT_BYTES))) return ETCD_ERROR.NO_SPACE;
   const id = request.id === 0n ? yield* chooseId(space) : request.id;
   const ttlSeconds = Math.max(request.ttlSeconds, TTL_SECONDS_MIN);
-  space.touch();
-  space.leases++;
-  space.names.add(space.cell.of(LIST.LEASES).lease(id));
-  startLease(space, id, ttlSeconds);
+  setLease(space, { id, ttlSeconds, leftMs: 1000 * ttlSeconds });
   reply.writer.bigint(RESPONSE.ID, id);
   reply.writer.int(RESPONSE.TTL, ttlSeconds);
   return null;
@@ -57,9 +56,17 @@ function* chooseId(space: EtcdSpace): Steps<bigint> {
   return space.lastLeaseId;
 }
 
-function startLease(space: EtcdSpace, id: bigint, ttlSeconds: number): void {
+/** Adds a lease, or gives it another time. */
+export function setLease(space: EtcdSpace, { id, ttlSeconds, leftMs }: EtcdLease): void {
   const { records, names, cell } = space;
-  const deadline = leaseTimeOf(space) + 1000 * ttlSeconds;
+  if (records.locateLease(id)) {
+    names.remove(cell.of(LIST.DEADLINES).deadline(deadlineOf(space)).lease(id));
+  } else {
+    space.touch();
+    space.leases++;
+    names.add(cell.of(LIST.LEASES).lease(id));
+  }
+  const deadline = leaseTimeOf(space) + leftMs;
   const { bytes } = space.recordWriter;
   putU64(bytes, 0, ttlSeconds);
   putU64(bytes, 8, deadline);
@@ -74,8 +81,7 @@ export function renew({ space, reply }: Run, id: bigint): void {
   reply.writer.bigint(RESPONSE.ID, id);
   if (!space.records.locateLease(id)) return;
   const ttlSeconds = ttlOf(space);
-  space.names.remove(space.cell.of(LIST.DEADLINES).deadline(deadlineOf(space)).lease(id));
-  startLease(space, id, ttlSeconds);
+  setLease(space, { id, ttlSeconds, leftMs: 1000 * ttlSeconds });
   reply.writer.int(RESPONSE.TTL, ttlSeconds);
 }
 
@@ -100,7 +106,7 @@ export function* revoke(space: EtcdSpace, id: bigint): Steps<EtcdError | null> {
 
 /** Rule 2, in the order of deadlines. It stops after so many leases and keys, but splits no lease. */
 export function* expireSome(space: EtcdSpace): Steps<void> {
-  let left = space.state.config.expiredPerEntryMax;
+  let left = space.state.fence.holdsExpiry ? 0 : space.state.config.expiredPerEntryMax;
   while (left > 0 && hasPassed(space.leaseDeadline, leaseTimeOf(space))) {
     space.names.seekWithin(space.cell.of(LIST.DEADLINES), 1);
     yield* revoke(space, space.names.lastLease());
@@ -135,6 +141,27 @@ export function listLeases(run: Run): Steps<void> {
     writer.bigint(LIST_RESPONSE.ID, run.space.names.lastLease());
     writer.end(start);
   });
+}
+
+/** For tools, like the next. */
+export function leasesOf(space: EtcdSpace): EtcdLease[] {
+  return cellsOf(space, LIST.LEASES, () => {
+    const id = space.names.lastLease();
+    space.records.locateLease(id);
+    const leftMs = Math.max(0, deadlineOf(space) - leaseTimeOf(space));
+    return { id, ttlSeconds: ttlOf(space), leftMs };
+  });
+}
+
+export const attachedKeysOf = (space: EtcdSpace): Uint8Array[] =>
+  cellsOf(space, LIST.ATTACHED, () => space.names.keyAfter(ATTACHED_PREFIX_BYTES).slice());
+
+function cellsOf<Item>({ names, cell }: EtcdSpace, list: number, read: () => Item): Item[] {
+  const [items, prefix]: [Item[], Uint8Array] = [[], Uint8Array.of(list)];
+  if (!names.seekWithin(cell.of(list), 1)) return items;
+  do items.push(read());
+  while (names.next() && names.hasPrefix(prefix, 1));
+  return items;
 }
 
 /** Calls `write` with `space.names` at each cell that has the prefix. */

@@ -6,6 +6,8 @@ import { newTable } from '../databases.ts';
 import { restoreKey, storedBytesMax } from './changes.ts';
 import type { EtcdSpace } from './space.ts';
 
+export const NO_ROOM = 'QUOTA_EXCEEDED the keys do not fit';
+
 /** Removes all keys, leases and history. The revision rises above `floor`, and is compacted. */
 export function beginRestore(space: EtcdSpace, floor: number): void {
   const { state, revision } = space;
@@ -14,10 +16,15 @@ export function beginRestore(space: EtcdSpace, floor: number): void {
   retireTable(state, table);
   state.tables[state.tables.indexOf(table)] = newTable(state, table.database);
   space.load();
+  compactTo(space, Math.max(revision, floor) + 1);
+}
+
+/** Jumps to a higher revision. The space must have no history. */
+export function compactTo(space: EtcdSpace, revision: number): void {
   space.touch();
-  space.revision = Math.max(revision, floor) + 1;
-  space.compacted = space.revision;
-  space.sweptRevision = space.revision;
+  space.revision = revision;
+  space.compacted = revision;
+  space.sweptRevision = revision;
 }
 
 /** Returns why it cannot, or null. */
@@ -25,8 +32,7 @@ export function addRestored(space: EtcdSpace, restored: RestoredKey): string | n
   const { key, value, mod } = restored;
   if (mod >= space.compacted) return 'the revision of a key is not below the restored one';
   if (space.version.loadNewest(key)) return 'a key comes twice';
-  if (storedBytesMax(key, value.length) > space.roomBytes)
-    return 'QUOTA_EXCEEDED the keys do not fit';
+  if (storedBytesMax(key, value.length) > space.roomBytes) return NO_ROOM;
   restoreKey(space, { ...restored, lease: 0n });
   return null;
 }

@@ -1,0 +1,143 @@
+/**
+ * Keeps etcd's keys in the target equal to those of a replica (ADR 0076).
+ *
+ * 1. A round's changes are stored before its mark is sent. So these keys are never behind the position.
+ * 2. The replica's history tells which keys have changed. At the start, and if that history is gone,
+ *    it compares all keys instead.
+ * 3. Leases and their keys come only while the source is sealed, because a promotion ends them anyway.
+ */
+import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { STAMPS_MAX, type StampPage } from '../../core/commands/follow/etcd.ts';
+import { NOT_APPLIED } from '../../core/commands/follow/phases.ts';
+import type { Word } from '../../core/protocol/resp/client.ts';
+import { attachedKeysOf, leasesOf } from '../../core/store/etcd/leases.ts';
+import { stampsOf } from '../../core/store/etcd/mirror.ts';
+import type { EtcdSpace } from '../../core/store/etcd/space.ts';
+import { followRecordOf } from '../../core/store/fence.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
+import type { ClusterConnection } from '../../transfer/connection.ts';
+import { Overtaken } from '../../transfer/follow/lane.ts';
+import { etcdKeysOf, type Stamps } from '../../transfer/follow/scan.ts';
+import type { CommandSink } from '../../transfer/follow/sink.ts';
+import { CLOCK_ERROR_MS, REVISIONS_PER_MS } from '../restore/whole.ts';
+
+const REQUEST_WORDS = 50_000;
+const REQUEST_BYTES = 4 * 1024 * 1024;
+/** More revisions than a group uses while clocks may differ. */
+export const REVISION_MARGIN = REVISIONS_PER_MS * CLOCK_ERROR_MS;
+
+export class MirroredEtcd {
+  readonly #state: StoreState;
+  readonly #sink: CommandSink;
+  readonly #target: ClusterConnection;
+  /** Names have one character for each byte. Null: any key may have changed. */
+  #changed: Set<string> | null = null;
+  /** The replica's counters after the last entry. */
+  #seen = { revision: 0, restoredKeys: 0 };
+  /** The seal whose leases the target has, or the empty text for none. Null: that is not known. */
+  #leasesOf: string | null = null;
+
+  constructor(state: StoreState, sink: CommandSink, target: ClusterConnection) {
+    this.#state = state;
+    this.#sink = sink;
+    this.#target = target;
+  }
+
+  /** The whole target has reached the replica's state. A cut-over may be counting on its leases. */
+  adopt(): void {
+    if (this.#seal !== '') this.#leasesOf = this.#seal;
+  }
+
+  /** Call it after each entry. */
+  noteChanges(): void {
+    const space = this.#state.etcd;
+    if (space === null || this.#changed === null) return;
+    const { revision, restoredKeys, compacted, version } = space;
+    const first = this.#seen.revision + 1;
+    if (compacted > first || restoredKeys !== this.#seen.restoredKeys) this.#changed = null;
+    for (let at = first; at <= revision && this.#changed !== null; at++) {
+      for (let position = 0; version.load(at, position); position++) {
+        this.#changed.add(latin1(version.key()));
+      }
+    }
+    this.#seen.revision = revision;
+  }
+
+  /** The replica must apply nothing meanwhile. */
+  async update(): Promise<void> {
+    const space = this.#state.etcd;
+    if (space === null || !space.isUsed) return;
+    const seal = this.#seal;
+    if (this.#changed?.size === 0 && seal === this.#leasesOf) return;
+    const changed = this.#changed ?? (await this.#differences(space));
+    // Leases still end in a sealed group, and that takes revisions.
+    const floor = space.revision + (seal === '' ? 0 : REVISION_MARGIN);
+    await applyToEtcd(this.#sink, floor, this.#changesOf(space, changed, seal));
+    this.#changed = new Set();
+    this.#seen = { revision: space.revision, restoredKeys: space.restoredKeys };
+    this.#leasesOf = seal;
+  }
+
+  /** The attempt that has sealed the replica, or the empty text. */
+  get #seal(): string {
+    const { phase, attempt } = followRecordOf(this.#state);
+    return phase === 'sealed' ? attempt : '';
+  }
+
+  async #differences(space: EtcdSpace): Promise<Set<string>> {
+    const held: Stamps = new Map();
+    for await (const page of etcdKeysOf(this.#target)) for (const it of page) held.set(...it);
+    const differing = new Set<string>();
+    for (let from: Uint8Array | null = new Uint8Array(0); from !== null; ) {
+      const { stamps, next }: StampPage = stampsOf(space, from, STAMPS_MAX);
+      for (const [key, stamp] of stamps) {
+        const name = latin1(key);
+        if (held.get(name) !== stamp) differing.add(name);
+        held.delete(name);
+      }
+      from = next;
+    }
+    for (const name of held.keys()) differing.add(name);
+    return differing;
+  }
+
+  *#changesOf(space: EtcdSpace, changed: Set<string>, seal: string): Generator<Word[]> {
+    if (seal !== this.#leasesOf) {
+      yield ['REVOKEALL'];
+      for (const { id, ttlSeconds, leftMs } of seal === '' ? [] : leasesOf(space)) {
+        yield ['GRANT', `${id}`, `${ttlSeconds}`, `${leftMs}`];
+      }
+      for (const key of seal === '' ? [] : attachedKeysOf(space)) changed.add(latin1(key));
+    }
+    const { version } = space;
+    for (const name of changed) {
+      if (version.find(latin1Bytes(name)) && (seal !== '' || version.lease() === 0n)) {
+        const numbers = [version.create, version.mod, version.count, version.lease()];
+        yield ['PUT', name, version.value(), ...numbers.map(String)];
+      } else yield ['DEL', name];
+    }
+  }
+}
+
+/** Their revision rises above `floor`. Many changes take several requests. */
+export async function applyToEtcd(
+  { fence, attempt }: Pick<CommandSink, 'fence' | 'attempt'>,
+  floor: number,
+  changes: Iterable<readonly Word[]>,
+): Promise<void> {
+  const head = ['FOLLOW', 'ETCDAPPLY', `${CATALOG_GROUP}`, attempt, `${floor}`];
+  let [words, bytes]: [Word[], number] = [[], 0];
+  const send = async (): Promise<void> => {
+    await fence.demand([...head, ...words]).catch((error) => {
+      throw error.message.endsWith(NOT_APPLIED.OTHER_ATTEMPT) ? new Overtaken() : error;
+    });
+    [words, bytes] = [[], 0];
+  };
+  for (const change of changes) {
+    if (words.length >= REQUEST_WORDS || bytes >= REQUEST_BYTES) await send();
+    words.push(...change);
+    for (const word of change) bytes += word.length;
+  }
+  await send();
+}

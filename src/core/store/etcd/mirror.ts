@@ -1,0 +1,82 @@
+/**
+ * etcd's keys in a group that follows another cluster (commands/follow/etcd.ts).
+ *
+ * 1. Such a group has no history. Each key has one version, with the source's numbers, as after a restore.
+ * 2. Each request compacts past the next revision. So a watcher or a long read learns that it has
+ *    missed something.
+ */
+import { crc32c } from '../../../base/crc32c.ts';
+import type { EtcdChange, StampPage } from '../../commands/follow/etcd.ts';
+import { eraseKey, restoreKey, storedBytesMax } from './changes.ts';
+import { ATTACHED_PREFIX_BYTES, GRANT_BYTES, revoke, setLease } from './leases.ts';
+import { LIST } from './names.ts';
+import { beginRestore, compactTo, NO_ROOM } from './restore.ts';
+import type { EtcdSpace } from './space.ts';
+import type { Steps } from './walk.ts';
+
+/** A page ends once it has read so much. */
+const PAGE_BYTES = 1024 * 1024;
+
+/** Returns why it cannot, or null. A refusal has changed nothing. */
+export function* mirror(
+  space: EtcdSpace,
+  floor: number,
+  changes: readonly EtcdChange[],
+): Steps<string | null> {
+  let growth = 0;
+  for (const change of changes) {
+    if (change.kind === 'PUT') growth += storedBytesMax(change.key, change.value.length);
+    if (change.kind === 'GRANT') growth += GRANT_BYTES;
+  }
+  if (growth > 0 && growth > space.roomBytes + space.historyBytes) return NO_ROOM;
+  const { revision, compacted, sweptRevision, historyBytes } = space;
+  // A group has no keys when it begins to follow, but it may have a history.
+  if (historyBytes > 0 || compacted !== revision || sweptRevision !== revision) {
+    beginRestore(space, 0);
+  }
+  compactTo(space, Math.max(revision + 1, floor) + 1);
+  for (const change of changes) {
+    if (change.kind === 'REVOKEALL') yield* revokeAll(space);
+    else if (change.kind === 'GRANT') setLease(space, change);
+    else {
+      eraseKey(space, change.key);
+      // A key ends with its lease.
+      if (change.kind === 'PUT' && (change.lease === 0n || space.records.locateLease(change.lease)))
+        restoreKey(space, change);
+    }
+    if (space.budget.isSpent) yield;
+  }
+  return null;
+}
+
+function* revokeAll(space: EtcdSpace): Steps<void> {
+  const { names, cell } = space;
+  while (names.seekWithin(cell.of(LIST.ATTACHED), 1)) {
+    eraseKey(space, names.keyAfter(ATTACHED_PREFIX_BYTES).slice());
+    if (space.budget.isSpent) yield;
+  }
+  while (names.seekWithin(cell.of(LIST.LEASES), 1)) {
+    yield* revoke(space, names.lastLease());
+    if (space.budget.isSpent) yield;
+  }
+}
+
+/** It looks at up to `count` keys from `from` on, and leaves out those with a lease. */
+export function stampsOf(space: EtcdSpace | null, from: Uint8Array, count: number): StampPage {
+  const stamps: [Uint8Array, string][] = [];
+  if (space === null) return { stamps, next: null };
+  const { names, cell, version, budget } = space;
+  let hasKey = names.seekWithin(cell.of(LIST.LIVE).key(from), 1);
+  const prefix = Uint8Array.of(LIST.LIVE);
+  for (let bytes = 0, left = count; hasKey && left > 0 && bytes < PAGE_BYTES; left--) {
+    version.loadNewest(names.keyAfter(1));
+    if (version.lease() === 0n) {
+      const sum = crc32c(version.bytes, version.at, version.end);
+      stamps.push([version.key().slice(), `${version.mod} ${sum}`]);
+    }
+    bytes += version.end - version.at;
+    budget.spent += version.end - version.at;
+    hasKey = names.next() && names.hasPrefix(prefix, 1);
+  }
+  return { stamps, next: hasKey ? names.keyAfter(1).slice() : null };
+}

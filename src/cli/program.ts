@@ -1,7 +1,7 @@
 /** The `kv` program: registers commands and handles usage errors. */
 import { Command, CommanderError } from 'commander';
 import { EXIT } from '../base/exit.ts';
-import { AccessError } from '../client/access.ts';
+import { CommandError } from '../client/access.ts';
 import { printFailure } from '../terminal/output.ts';
 import { withCommand } from './options/command-aliases.ts';
 import { VERSION } from './version.ts';
@@ -32,7 +32,7 @@ export async function runProgram(
     await program.parseAsync(withCommand(args, commands), { from: 'user' });
     return null;
   } catch (error) {
-    if (error instanceof AccessError) return printFailure(error);
+    if (error instanceof CommandError) return printFailure(error);
     if (!(error instanceof CommanderError)) throw error;
     return error.exitCode === 0 ? EXIT.OK : EXIT.USAGE;
   }

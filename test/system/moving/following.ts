@@ -41,7 +41,7 @@ export function withMaster<Result>(
   );
 }
 
-async function withServers<Result>(
+export async function withServers<Result>(
   folder: string,
   flags: readonly (readonly string[])[],
   use: (addresses: Address[]) => Promise<Result>,
@@ -52,7 +52,7 @@ async function withServers<Result>(
   return await withMaster(folder, { flags: flags[started.length]! }, more);
 }
 
-const untilTold = (address: Address, words: string[], pattern: RegExp): Promise<void> =>
+export const untilTold = (address: Address, words: string[], pattern: RegExp): Promise<void> =>
   until(`${words.join(' ')} says ${pattern}`, PATIENCE_MS, async () =>
     pattern.test(await ask(address, ...words)),
   );

@@ -2,7 +2,7 @@
  * Moves into a cluster as docs/moving.md describes. Ends with 0 if everything held.
  *
  *   node test/system/moving/main.ts [redis] [valkey] [redis-6.2] [groups] [cluster] [refusals] [jobs]
- *                                   [growth] [promotion] [--short] [--seed N] [--keys N]
+ *                                   [growth] [promotion] [outages] [secured] [--short] [--seed N] [--keys N]
  *
  * `--keys` is the number of keys beside the jobs. The short form has fewer faults, commands and keys,
  * and runs its parts side by side.
@@ -14,7 +14,9 @@ import { parseArgs } from 'node:util';
 import { oldRedis, referenceRedis, referenceValkey } from '../harness/redis-server.ts';
 import { followCluster, followIntoGroups, followServer } from './following.ts';
 import { moveJobs } from './jobs.ts';
+import { outages } from './outages.ts';
 import { refusals } from './refusals.ts';
+import { moveSecured } from './secured.ts';
 import { growCluster, promoteStandby } from './standby.ts';
 
 const { values, positionals } = parseArgs({
@@ -43,8 +45,10 @@ const PARTS = new Map<string, () => Promise<string>>([
   ['jobs', () => moveJobs(folder, keys, values.short)],
   ['growth', () => growCluster(plan)],
   ['promotion', () => promoteStandby(folder, values.short ? 1 : 3)],
+  ['outages', () => outages(folder)],
+  ['secured', () => moveSecured(folder)],
 ]);
-const SHORT_PARTS = ['valkey', 'refusals', 'jobs', 'promotion'];
+const SHORT_PARTS = ['valkey', 'refusals', 'jobs', 'promotion', 'secured'];
 
 const usual = values.short ? SHORT_PARTS : [...PARTS.keys()];
 const names = positionals.length > 0 ? positionals : usual;

@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Address, addressText } from '../../../src/client/address.ts';
 import { Cluster, until } from '../harness/cluster.ts';
-import { LAUNCHER } from '../harness/node-process.ts';
+import { LAUNCHER, type Program } from '../harness/node-process.ts';
 import { PATIENCE_MS } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
 import { type CommandLine, type Ran, run } from '../redis/run.ts';
@@ -20,7 +20,17 @@ export type Step = '--check' | '--follow' | '--compare' | '--cut-over' | '--reop
 export interface Shape {
   readonly size: number;
   readonly groups: number;
-  readonly tagPatterns?: string;
+  /** More flags of `kv serve`. */
+  readonly flags?: readonly string[];
+  readonly tls?: 'require';
+  /** What the first nodes run, if not this version. */
+  readonly programs?: readonly Program[];
+}
+
+/** What each step gets beyond the manual's line. */
+export interface Extras {
+  readonly flags?: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 /** The larger cluster, as the manual forms it. */
@@ -28,22 +38,25 @@ export function grownShape(size: number): Shape {
   const [, groups, tagPatterns] =
     /^\$ kv serve … --groups (\d+) --tag-patterns '(.*)'$/m.exec(MANUAL) ?? [];
   demand(tagPatterns !== undefined, 'docs/moving.md forms no cluster');
-  return { size, groups: Number(groups), tagPatterns };
+  return { size, groups: Number(groups), flags: ['--tag-patterns', tagPatterns] };
 }
 
-const nodesOf = (cluster: Cluster): string =>
+export const nodesOf = (cluster: Cluster): string =>
   cluster.ids.map((id) => addressText(cluster.address(id))).join(',');
 
 export async function withCluster<Result>(
   parent: string,
-  { size, groups, tagPatterns }: Shape,
+  { groups, flags: more = [], programs, ...shape }: Shape,
   use: (cluster: Cluster) => Promise<Result>,
 ): Promise<Result> {
   const folder = mkdtempSync(join(parent, 'cluster-'));
-  const own = ['--wal-dir', folder, '--groups', `${groups}`];
-  if (tagPatterns !== undefined) own.push('--tag-patterns', tagPatterns);
+  const own = ['--wal-dir', folder, '--groups', `${groups}`, ...more];
   const argsOf = (flags: readonly string[]) => ['serve', ...flags, ...own];
-  const cluster = await Cluster.boot({ name: 'moving', folder, size, argsOf, taken: TAKEN }, false);
+  const cluster = await Cluster.boot(
+    { name: 'moving', folder, argsOf, taken: TAKEN, ...shape },
+    false,
+    programs,
+  );
   return await use(cluster).finally(() => cluster.close());
 }
 
@@ -52,18 +65,20 @@ export class Move implements Disposable {
   said = '';
   readonly #url: string;
   readonly #to: string;
+  readonly #extras: Extras;
   #importer: ChildProcess | null = null;
   #ended: Promise<unknown[]> = Promise.resolve([]);
 
   /** `source` is a cluster, the address of a Redis, or a URL. */
-  constructor(source: Cluster | Address | string, cluster: Cluster) {
+  constructor(source: Cluster | Address | string, cluster: Cluster, extras: Extras = {}) {
+    this.#extras = extras;
     if (source instanceof Cluster) this.#url = `apex://${nodesOf(source)}`;
     else this.#url = typeof source === 'string' ? source : `redis://${addressText(source)}`;
     this.#to = nodesOf(cluster);
   }
 
   try(step: Step, ...more: string[]): Promise<Ran> {
-    return run([...this.#lineOf(step), ...more]);
+    return run([...this.#lineOf(step), ...more], { env: this.#extras.env ?? {} });
   }
 
   /** Demands status 0, and returns all output. */
@@ -77,7 +92,8 @@ export class Move implements Disposable {
   async follow(patienceMs = PATIENCE_MS): Promise<void> {
     const [program, ...args] = this.#lineOf('--follow');
     const from = this.said.length;
-    this.#importer = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+    const env = { ...process.env, ...this.#extras.env };
+    this.#importer = spawn(program, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
     this.#ended = once(this.#importer, 'close');
     for (const stream of [this.#importer.stdout!, this.#importer.stderr!]) {
       stream.setEncoding('utf8').on('data', (text) => {
@@ -121,13 +137,17 @@ export class Move implements Disposable {
   }
 
   #lineOf(step: Step): CommandLine {
-    const old = this.#url.startsWith('apex:') ? 'apex://old:7001' : 'redis://old:6379';
+    const old = this.#url.startsWith('apex') ? 'apex://old:7001' : 'redis://old:6379';
     const line = new RegExp(`^\\$ kv (import ${old} .*${step})$`, 'm').exec(MANUAL)?.[1];
     demand(line !== undefined, `docs/moving.md has no step ${step}`);
     const own = new Map([
       [old, this.#url],
       ['new:7001', this.#to],
     ]);
-    return [LAUNCHER, ...line.split(' ').map((word) => own.get(word) ?? word)];
+    return [
+      LAUNCHER,
+      ...line.split(' ').map((word) => own.get(word) ?? word),
+      ...(this.#extras.flags ?? []),
+    ];
   }
 }

@@ -12,7 +12,11 @@ import { Move, withCluster } from './move.ts';
 
 const LIBRARY = "#!lua name=tools\nredis.register_function('one', function() return 1 end)";
 
-function demandEnd({ status, stdout, stderr }: Ran, wanted: number, ...patterns: RegExp[]): void {
+export function demandEnd(
+  { status, stdout, stderr }: Ran,
+  wanted: number,
+  ...patterns: RegExp[]
+): void {
   for (const pattern of patterns) assert.match(stdout + stderr, pattern);
   assert.equal(status, wanted, stdout + stderr);
 }

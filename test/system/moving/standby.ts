@@ -1,5 +1,9 @@
 /** A cluster follows another one, and takes over by a cut-over or by a promotion. */
 import assert from 'node:assert/strict';
+import { Source } from '../../../src/backup/source.ts';
+import { ANONYMOUS } from '../../../src/client/access.ts';
+import { addressText } from '../../../src/client/address.ts';
+import { httpAddressesIn } from '../../../src/client/http.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { groupCountFor, keyRing } from '../../../src/core/router/ring.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
@@ -12,7 +16,18 @@ import { Writer } from './writer.ts';
 const TAGS = ['{a}', '{b}', '{c}', '{d}', '{e}', '{f}'];
 const STEPS_EACH_TIME = 50;
 
-/** Random commands go on while the importer and both leaders are killed. */
+/** No node then has a snapshot from before this call. */
+async function takeSnapshots(cluster: Cluster): Promise<void> {
+  for (const id of cluster.ids) {
+    const node = await Source.open(
+      httpAddressesIn({ addresses: [addressText(cluster.address(id))] }),
+      ANONYMOUS,
+    );
+    for await (const _ of await node.snapshot(await node.position(0), () => {}));
+  }
+}
+
+/** Random commands go on while the importer and both leaders are killed. Every other restart misses entries. */
 export function growCluster(plan: Plan): Promise<string> {
   return withCluster(plan.folder, { size: 3, groups: 1 }, (source) =>
     withCluster(plan.folder, { size: 3, groups: 4 }, async (target) => {
@@ -26,6 +41,7 @@ export function growCluster(plan: Plan): Promise<string> {
       await Promise.all([write(), move.follow()]);
       for (let round = 0; round < plan.importerKills; round++) {
         await Promise.all([write(), writer.more(plan.commands / 2).then(() => move.kill())]);
+        if (round % 2 === 0) await takeSnapshots(source);
         await Promise.all([write(), move.follow()]);
         if (round >= plan.leaderKills) continue;
         const cluster = round % 2 === 0 ? source : target;
@@ -39,7 +55,10 @@ export function growCluster(plan: Plan): Promise<string> {
       const keys = await demandEqual([source.address(1)], target.address(1));
       assert.notEqual((await move.try('--reopen')).status, 0);
       assert.equal(await ask(target.address(1), 'SET', 'ours', '1'), 'OK');
-      return `${keys} keys are equal after ${writer.sent} commands and ${move.snapshots} copies`;
+      assert.equal(move.snapshots, 1, move.said);
+      const late = move.said.match(/^going on with the keys that have changed/gm)?.length ?? 0;
+      assert.ok(late > 0, move.said);
+      return `${keys} keys are equal after ${writer.sent} commands; ${late} restarts had missed entries`;
     }),
   );
 }

@@ -1,0 +1,78 @@
+/** What the manual promises when a source fails, or a cut-over does. */
+import assert from 'node:assert/strict';
+import { EXIT } from '../../../src/base/exit.ts';
+import type { Address } from '../../../src/client/address.ts';
+import { type Cluster, until } from '../harness/cluster.ts';
+import { CURRENT, LAUNCHER } from '../harness/node-process.ts';
+import { PATIENCE_MS } from '../harness/redis-server.ts';
+import { releaseOf, unpackRelease } from '../integration/released.ts';
+import { output } from '../redis/run.ts';
+import { demandEqual } from './contents.ts';
+import { ask, untilTold, withServers } from './following.ts';
+import { Move, nodesOf, withCluster } from './move.ts';
+import { demandEnd } from './refusals.ts';
+
+const LONE = { size: 1, groups: 1 };
+
+const untilHeld = (address: Address, key: string): Promise<void> =>
+  until(`${key} arrives`, PATIENCE_MS, async () => (await ask(address, 'EXISTS', key)) === '1');
+
+/** A break outlasts the backlog. Then the master is killed, and its replica takes over. */
+async function loseRedis(master: Address, replica: Address, cluster: Cluster): Promise<void> {
+  using move = new Move(master, cluster);
+  await ask(master, 'MSET', 'kept', '1', 'gone', '1');
+  await move.follow();
+  await move.kill();
+  await ask(master, 'CONFIG', 'SET', 'repl-backlog-size', '16kb');
+  await ask(master, 'DEL', 'gone');
+  for (let n = 0; n < 100; n++) await ask(master, 'SET', 'filler', 'x'.repeat(20_000));
+  await ask(replica, 'REPLICAOF', master.host, `${master.port}`);
+  await untilTold(replica, ['INFO'], /master_link_status:up/);
+  await move.follow();
+  assert.match(move.said, /cannot go on from the stored position/);
+  await ask(master, 'INCR', 'kept');
+  await ask(master, 'SET', 'last', '1');
+  await Promise.all([replica, cluster.address(1)].map((it) => untilHeld(it, 'last')));
+  process.kill(Number(/process_id:(\d+)/.exec(await ask(master, 'INFO'))![1]), 'SIGKILL');
+  await ask(replica, 'REPLICAOF', 'NO', 'ONE');
+  await ask(replica, 'SET', 'after', '1');
+  await untilHeld(cluster.address(1), 'after');
+  assert.match(await new Move(replica, cluster).step('--cut-over'), /cut over/);
+  assert.equal(await move.ended(), 0, move.said);
+  assert.equal(await demandEqual([replica], cluster.address(1)), 4);
+}
+
+/** The source runs a release of feature level 4, and is upgraded. Then the importer is gone at the cut-over. */
+async function failCutOver(source: Cluster, target: Cluster): Promise<void> {
+  const [from, to] = [source.address(1), target.address(1)];
+  using move = new Move(source, target);
+  await ask(from, 'RPUSH', 'list', 'a');
+  await move.follow();
+  assert.match(move.said, /a cut-over needs feature level 5 in the source too/);
+  assert.match(await move.step('--compare'), /compared 1 key; 0 differ/);
+  demandEnd(await move.try('--cut-over'), EXIT.ERROR, /needs feature level 5/);
+  await source.end(1, 'SIGTERM');
+  source.member(1).program = CURRENT;
+  await source.bringBack(1);
+  await output([LAUNCHER, 'config', 'set', 'feature-level', '5', '--nodes', nodesOf(source)]);
+  await ask(from, 'SET', 'raised', '1');
+  await untilHeld(to, 'raised');
+  await move.kill();
+  const failed = await move.try('--cut-over', '--timeout', '2s');
+  demandEnd(failed, EXIT.UNAVAILABLE, /Check that --follow runs/);
+  assert.equal(await ask(from, 'RPUSH', 'list', 'b'), '2', failed.stderr);
+  await move.follow();
+  await move.cutOver();
+  assert.equal(await demandEqual([from], to), 2);
+}
+
+export async function outages(folder: string): Promise<string> {
+  await withServers(folder, [[], []], ([master, replica]) =>
+    withCluster(folder, LONE, (cluster) => loseRedis(master!, replica!, cluster)),
+  );
+  const programs = [await unpackRelease(releaseOf('9fba6f63'), folder)];
+  await withCluster(folder, { ...LONE, programs }, (source) =>
+    withCluster(folder, LONE, (target) => failCutOver(source, target)),
+  );
+  return 'a lost backlog, a killed master and a failed cut-over lose nothing';
+}

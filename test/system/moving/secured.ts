@@ -1,0 +1,82 @@
+/** Keys move from Redis to a cluster and on to another. Each side demands TLS, and has its own users. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { EXIT } from '../../../src/base/exit.ts';
+import { TestAuthority } from '../../../src/runtime/testing/certificates.ts';
+import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
+import type { Cluster } from '../harness/cluster.ts';
+import { LAUNCHER } from '../harness/node-process.ts';
+import { output } from '../redis/run.ts';
+import { ask, withMaster } from './following.ts';
+import { Move, nodesOf, withCluster } from './move.ts';
+import { demandEnd } from './refusals.ts';
+
+/** Its user `admin` has this password, and anonymous clients may do nothing. */
+function withClosed<Result>(
+  folder: string,
+  [groups, password]: [number, string],
+  use: (cluster: Cluster) => Promise<Result>,
+): Promise<Result> {
+  const file = join(folder, `${password}.txt`);
+  writeFileSync(file, password);
+  const flags = ['--admin-password-file', file];
+  return withCluster(folder, { size: 1, groups, tls: 'require', flags }, use);
+}
+
+const loginOf = ({ authority }: Cluster, user: string, password: string) => ({
+  APEX_TLS: '1',
+  APEX_TLS_CA: authority.ca,
+  APEX_USER: user,
+  APEX_PASSWORD: password,
+});
+
+const kv = (cluster: Cluster, [user, password]: [string, string], ...words: string[]) =>
+  output([LAUNCHER, 'client', ...words], {
+    env: { ...loginOf(cluster, user, password), APEX_NODES: nodesOf(cluster) },
+  });
+
+async function fromRedis(folder: string, cluster: Cluster): Promise<void> {
+  const { ca, cert, key } = await (await TestAuthority.create(join(folder, 'redis-tls'))).server();
+  const port = await freePort(new Set());
+  const files = ['--tls-ca-cert-file', ca, '--tls-cert-file', cert, '--tls-key-file', key];
+  const flags = ['--tls-port', `${port}`, '--tls-auth-clients', 'no', ...files];
+  await withMaster(folder, { flags }, async (redis) => {
+    const rights = ['~*', '+@read', '+psync', '+replconf', '+info'];
+    await ask(redis, 'ACL', 'SETUSER', 'mover', 'on', '>secret', ...rights);
+    await ask(redis, 'SET', 'shop:early', '1');
+    const [url, env] = [`rediss://mover:secret@${HOST}:${port}`, loginOf(cluster, 'admin', 'one')];
+    demandEnd(await new Move(url, cluster, { env }).try('--follow'), EXIT.UNAVAILABLE, /--cacert/);
+    using move = new Move(url, cluster, { env, flags: ['--cacert', ca] });
+    await move.follow();
+    await ask(redis, 'SET', 'shop:late', '2');
+    assert.match(await move.step('--compare'), /compared 2 keys; 0 differ/);
+    await move.cutOver();
+  });
+}
+
+async function fromCluster(source: Cluster, target: Cluster): Promise<void> {
+  const admin: [string, string] = ['admin', 'one'];
+  await kv(source, admin, 'ACL', 'SETUSER', 'shop', 'on', '>sale', '~shop:*', '+get', '+set');
+  const moveAs = (user: string, APEX_SOURCE_PASSWORD: string) =>
+    new Move(`apexs://${user}@${nodesOf(source)}`, target, {
+      flags: ['--cacert', source.authority.ca],
+      env: { ...loginOf(target, 'admin', 'two'), APEX_SOURCE_PASSWORD },
+    });
+  demandEnd(await moveAs('shop', 'sale').try('--follow'), EXIT.NOT_AUTHORISED, /backup/);
+  using move = moveAs(...admin);
+  await move.follow();
+  await kv(source, ['shop', 'sale'], 'SET', 'shop:last', '3');
+  assert.match(await move.step('--compare'), /compared 3 keys; 0 differ/);
+  await move.cutOver();
+  assert.match(await kv(target, ['shop', 'sale'], 'GET', 'shop:last'), /3/);
+  // The source's `admin` has replaced the target's.
+  assert.match(await kv(target, admin, 'DBSIZE'), /3/);
+}
+
+export const moveSecured = (folder: string): Promise<string> =>
+  withClosed(folder, [1, 'one'], async (first) => {
+    await fromRedis(folder, first);
+    await withClosed(folder, [2, 'two'], (second) => fromCluster(first, second));
+    return 'keys and users have moved twice, with TLS and logins on every side';
+  });

@@ -11,7 +11,7 @@ import { cutOver } from '../../transfer/follow/cut-over.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
 import type { Origin } from '../../transfer/follow/origin.ts';
 import { RedisCheck } from '../../transfer/redis/check.ts';
-import { followRedis } from '../../transfer/redis/follower.ts';
+import { type Following, followRedis } from '../../transfer/redis/follower.ts';
 import { type RedisAccess, RedisOrigin } from '../../transfer/redis/origin.ts';
 
 const STEPS = {
@@ -45,7 +45,7 @@ export function addLiveFlags(command: Command): Command {
   }
   return command.option(
     '--force',
-    'with --cut-over from Redis, --promote or --reopen: do not ask the other side',
+    'with --cut-over from Redis, --promote or --reopen: do not ask the other side; with --follow: copy a Redis that has lost its keys',
   );
 }
 
@@ -59,8 +59,8 @@ export function stepOf(flags: LiveFlags, source: string): Step | null {
   if (flags.force && isClusterUrl(source) && !isOfCluster) {
     throw usage('with a cluster as the source, --force is only for --promote and --reopen.');
   }
-  if (flags.force && step !== 'cutOver' && !isOfCluster)
-    throw usage('--force is only for --cut-over.');
+  if (flags.force && step !== 'cutOver' && step !== 'follow' && !isOfCluster)
+    throw usage('--force is only for --cut-over and --follow.');
   if (step !== null && !source.includes('://'))
     throw usage(`${STEPS[step][0]} needs a URL, not a file.`);
   return step;
@@ -86,7 +86,8 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
     await connection.open('--to');
     if (step !== 'compare') connection.close();
     fence = await Fence.open(to, redis.timeoutMs, access);
-    if (step === 'follow') return await follow(origin, fence, progress);
+    if (step === 'follow')
+      return await follow({ origin, fence, isForced: move.isForced }, progress);
     if (step === 'cutOver') return await open(move.isForced ? null : origin, fence, move, progress);
     return await compare(
       new Comparison({ origin, fence, connection }, progress, redis.timeoutMs),
@@ -109,9 +110,10 @@ async function check(origin: RedisOrigin, progress: Progress): Promise<number> {
   return obstacles === 0 ? EXIT.OK : EXIT.ERROR;
 }
 
-async function follow(origin: RedisOrigin, fence: Fence, progress: Progress): Promise<number> {
+async function follow(following: Following, progress: Progress): Promise<number> {
+  const { fence } = following;
   try {
-    await followRedis(origin, fence, progress);
+    await followRedis(following, progress);
   } catch (error) {
     const isFailure = error instanceof TransferFailure && error.exit !== EXIT.UNAVAILABLE;
     const status = isFailure ? await fence.status(0).catch(() => null) : null;

@@ -10,6 +10,8 @@ import { EXIT } from '../../base/exit.ts';
 import { addressText } from '../../client/address.ts';
 import { type Change, isMigration } from '../../core/commands/replayed/stream-words.ts';
 import { hasFlag, SPANS_KEYS } from '../../core/commands/row.ts';
+import { textOf } from '../../core/protocol/resp/client.ts';
+import { DATABASES } from '../../core/types.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { isPassing, TransferFailure } from '../failure.ts';
 import { FileFault } from '../files/records.ts';
@@ -42,17 +44,24 @@ class StartOver extends Error {
   }
 }
 
+export interface Following {
+  readonly origin: RedisOrigin;
+  readonly fence: Fence;
+  /** It also follows a Redis that has lost its keys. */
+  readonly isForced: boolean;
+}
+
 /** Returns after the cut-over. It outlasts outages of either side, once it has begun. */
-export async function followRedis(origin: RedisOrigin, fence: Fence, progress: Progress) {
+export async function followRedis({ origin, fence, isForced }: Following, progress: Progress) {
   await checkSource(origin, fence, progress);
-  let [sink, needsSnapshot] = [null as CommandSink | null, false];
+  let [sink, needsSnapshot, attempts] = [null as CommandSink | null, false, 0];
   for (let said = ''; ; await sleep(RETRY_MS)) {
     let attempt: Attempt | null = null;
     try {
       if (sink !== null && !(await fence.isFollowing(sink.importer))) return;
       const masters = await origin.masters();
       sink = await CommandSink.begin(fence, sink?.importer);
-      attempt = new Attempt(origin, sink, progress);
+      attempt = new Attempt(origin, sink, progress, isForced && attempts++ === 0);
       await attempt.run(masters, needsSnapshot);
     } catch (error) {
       if (error instanceof Overtaken) continue;
@@ -88,13 +97,15 @@ class Attempt {
   readonly #origin: RedisOrigin;
   readonly #sink: CommandSink;
   readonly #progress: Progress;
+  readonly #isForced: boolean;
   /** By source. */
   readonly #links = new Map<string, ReplicaLink>();
   readonly #files: FileHandle[] = [];
   #masters: readonly Master[] = [];
   #isClosed = false;
 
-  constructor(origin: RedisOrigin, sink: CommandSink, progress: Progress) {
+  constructor(origin: RedisOrigin, sink: CommandSink, progress: Progress, isForced: boolean) {
+    this.#isForced = isForced;
     this.#origin = origin;
     this.#sink = sink;
     this.#progress = progress;
@@ -128,7 +139,9 @@ class Attempt {
       const { lowest, highest } = spans[at]!;
       // A new master may have the lowest mark, and lack changes that another group has applied.
       for (const mark of new Set([highest, lowest.offset < highest.offset ? lowest : highest])) {
-        if (!(await this.#dial(master, mark)).isFull) continue;
+        const { isFull, history } = await this.#dial(master, mark);
+        if (!isFull) continue;
+        if (history !== mark.history && !this.#isForced) await this.#demandKeys();
         const remedy = 'If it has not restarted, raise its repl-backlog-size.';
         const server = `Redis at ${addressText(master.address)}`;
         this.#progress.say(`note: ${server} cannot go on from the stored position. ${remedy}`);
@@ -136,6 +149,19 @@ class Attempt {
       }
     }
     return spans.map((span) => span!.lowest);
+  }
+
+  /** Redis may have restarted without its data. Then the cluster has the only copy. */
+  async #demandKeys(): Promise<void> {
+    const left = await this.#origin.countKeys();
+    let held = 0;
+    for (let database = 0; database < DATABASES; database++) {
+      held += Number(textOf(await this.#sink.fence.demand(['DBSIZE'], database)));
+    }
+    if (2 * left >= held) return;
+    const cause = `Redis has restarted or failed over, and has ${countText(left, 'key')}. The cluster has ${held}.`;
+    const remedy = 'Keep those with --cut-over --force, or replace them with --follow --force.';
+    throw new TransferFailure(EXIT.ERROR, `${cause} ${remedy}`);
   }
 
   async #copy(): Promise<Mark[]> {

@@ -110,6 +110,16 @@ export class RedisOrigin implements Origin {
     return await Promise.all((await this.masters()).map(tipOf));
   }
 
+  /** Of all masters and databases. */
+  async countKeys(): Promise<number> {
+    let keys = 0;
+    for (const { address } of await this.masters()) {
+      const text = textOf(await this.#ask(address, ['INFO', 'keyspace'])) ?? '';
+      for (const [, count] of text.matchAll(/^db\d+:keys=(\d+)/gm)) keys += Number(count);
+    }
+    return keys;
+  }
+
   async *keys(): AsyncGenerator<OriginKeys> {
     for (const { address } of await this.masters()) {
       const source = this.connect(address);

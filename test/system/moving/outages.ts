@@ -42,6 +42,21 @@ async function loseRedis(master: Address, replica: Address, cluster: Cluster): P
   assert.equal(await demandEqual([replica], cluster.address(1)), 4);
 }
 
+/** Another Redis without keys takes the place of the first, as after a restart without persistence. */
+async function loseKeys(first: Address, second: Address, cluster: Cluster): Promise<void> {
+  using move = new Move(first, cluster);
+  await ask(first, 'MSET', 'a', '1', 'b', '1', 'c', '1');
+  await move.follow();
+  await move.kill();
+  await ask(second, 'SET', 'new', '1');
+  const refused = await new Move(second, cluster).try('--follow');
+  demandEnd(refused, EXIT.ERROR, /has 1 key\. The cluster has 3\./);
+  assert.equal(await demandEqual([first], cluster.address(1)), 3);
+  using forced = new Move(second, cluster, { flags: ['--force'] });
+  await forced.follow();
+  assert.equal(await demandEqual([second], cluster.address(1)), 1);
+}
+
 /** The source runs a release of feature level 4, and is upgraded. Then the importer is gone at the cut-over. */
 async function failCutOver(source: Cluster, target: Cluster): Promise<void> {
   const [from, to] = [source.address(1), target.address(1)];
@@ -70,9 +85,12 @@ export async function outages(folder: string): Promise<string> {
   await withServers(folder, [[], []], ([master, replica]) =>
     withCluster(folder, LONE, (cluster) => loseRedis(master!, replica!, cluster)),
   );
+  await withServers(folder, [[], []], ([first, second]) =>
+    withCluster(folder, LONE, (cluster) => loseKeys(first!, second!, cluster)),
+  );
   const programs = [await unpackRelease(releaseOf('9fba6f63'), folder)];
   await withCluster(folder, { ...LONE, programs }, (source) =>
     withCluster(folder, LONE, (target) => failCutOver(source, target)),
   );
-  return 'a lost backlog, a killed master and a failed cut-over lose nothing';
+  return 'a lost backlog, a killed master, an emptied Redis and a failed cut-over lose nothing';
 }

@@ -9,6 +9,7 @@ import { groupCountFor, keyRing } from '../../../src/core/router/ring.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
 import { demandEqual } from './contents.ts';
+import { demandEqualEtcd, EtcdWriter } from './etcd-writer.ts';
 import { ask, type Plan } from './following.ts';
 import { Move, withCluster } from './move.ts';
 import { Writer } from './writer.ts';
@@ -32,10 +33,12 @@ export function growCluster(plan: Plan): Promise<string> {
   return withCluster(plan.folder, { size: 3, groups: 1 }, (source) =>
     withCluster(plan.folder, { size: 3, groups: 4 }, async (target) => {
       const writer = new Writer({ seed: plan.seed, server: 'redis', isForGroups: false });
+      const etcd = new EtcdWriter(plan.seed);
       using move = new Move(source, target);
       const write = async (address = source.address(1)): Promise<void> => {
         writer.start([address]);
-        await writer.more(plan.commands).finally(() => writer.stop());
+        const writes = [writer.more(plan.commands), etcd.write(address, plan.commands / 20)];
+        await Promise.all(writes).finally(() => writer.stop());
       };
       await write();
       await Promise.all([write(), move.follow()]);
@@ -53,12 +56,13 @@ export function growCluster(plan: Plan): Promise<string> {
       await move.cutOver();
       assert.match(await ask(source.address(1), 'SET', 'late', '1'), /^ERR READ_ONLY /);
       const keys = await demandEqual([source.address(1)], target.address(1));
+      const ofEtcd = await demandEqualEtcd(source.address(1), target.address(1));
       assert.notEqual((await move.try('--reopen')).status, 0);
       assert.equal(await ask(target.address(1), 'SET', 'ours', '1'), 'OK');
       assert.equal(move.snapshots, 1, move.said);
       const late = move.said.match(/^going on with the keys that have changed/gm)?.length ?? 0;
       assert.ok(late > 0, move.said);
-      return `${keys} keys are equal after ${writer.sent} commands; ${late} restarts had missed entries`;
+      return `${keys} keys and ${ofEtcd} of etcd are equal after ${writer.sent} commands; ${late} restarts had missed entries`;
     }),
   );
 }

@@ -102,5 +102,9 @@ export const storeCommandNamed = (name: string): Command => BY_NAME.get(name)!;
 
 const isLong = (args: Arguments, word: number): boolean => args.bytes[word]! > KEY_BYTES_MAX;
 
-export const hasLongKey = (command: Command<unknown>, args: Arguments): boolean =>
-  args.spanBytes > KEY_BYTES_MAX && someKey(command, args, isLong);
+/** No word is longer than `wordBytesMax`. The default holds only for words that lie in a row. */
+export const hasLongKey = (
+  command: Command<unknown>,
+  args: Arguments,
+  wordBytesMax = args.spanBytes,
+): boolean => wordBytesMax > KEY_BYTES_MAX && someKey(command, args, isLong);

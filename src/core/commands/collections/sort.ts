@@ -97,7 +97,8 @@ const hasLongTarget = (args: Arguments, { target }: Options): boolean =>
 function faultOf(args: Arguments, options: Options, keys: KeySpace): string | null {
   const option = keys.level < LEVEL_5 ? options.firstNew : options.firstPattern;
   const fault = (option === null ? null : refusalOf(option, keys)) ?? options.fault;
-  return fault ?? (hasLongTarget(args, options) ? failureText('KEY_TOO_LARGE') : null);
+  const isTooLong = keys.level >= LEVEL_5 && hasLongTarget(args, options);
+  return fault ?? (isTooLong ? failureText('KEY_TOO_LARGE') : null);
 }
 
 /**

@@ -24,6 +24,7 @@ import {
   type RunningScript,
   type ScriptHost,
 } from '../../script-engine.ts';
+import { LEVEL_5 } from '../../settings.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import type { KeyOwners, StoreState } from '../state.ts';
@@ -168,10 +169,14 @@ export class Host implements ScriptHost {
     if (this.isReadOnly && hasFlag(command, COMMAND.WRITES)) {
       return 'ERR Write commands are not allowed from read-only scripts.';
     }
-    if (hasLongKey(command, words)) return failureText('KEY_TOO_LARGE');
+    let longest = 0;
     for (let word = 1; word < words.count; word++) {
-      if (words.bytes[word]! > VALUE_BYTES_MAX) return failureText('VALUE_TOO_LARGE');
+      if (words.bytes[word]! > longest) longest = words.bytes[word]!;
     }
+    // Lua's strings do not lie in a row. Level 4 goes by their span all the same, and misses some keys.
+    const bytesMax = this.#state.settings!.featureLevel >= LEVEL_5 ? longest : words.spanBytes;
+    if (hasLongKey(command, words, bytesMax)) return failureText('KEY_TOO_LARGE');
+    if (longest > VALUE_BYTES_MAX) return failureText('VALUE_TOO_LARGE');
     const { observer } = this.#state.config.scripts;
     if (observer?.isOn) observer.noteScriptCommand(command, words);
     if (this.#state.settings!.groupCount === 1 || this.#staysInGroup(command, words)) return null;

@@ -195,6 +195,29 @@ test('a script gets errors for the commands that it cannot call', () => {
   ]);
 });
 
+describe('a key of more than 64 KiB in a script', () => {
+  const LONG = 'k'.repeat(65_537);
+  /** The last word is a constant, so it lies before the key in Lua's memory. */
+  const WRITES = [
+    "'set', ARGV[1], 'v'",
+    "'hset', ARGV[1], 'f', 'v'",
+    "'sort', 'list', 'store', ARGV[1], 'alpha'",
+  ];
+  const write = (featureLevel: number, words: string): string => {
+    const replica = formed({ featureLevel, scriptBudget: 1_000_000 });
+    run(replica, ['RPUSH', 'list', 'a']);
+    return run(replica, evalOf(`return redis.pcall(${words})`, LONG), ['DBSIZE']);
+  };
+
+  test.each(WRITES)('is refused, because no snapshot can hold it: %s', (words) => {
+    expect(write(5, words)).toMatch(/^-ERR KEY_TOO_LARGE .* :1$/);
+  });
+
+  test.each(WRITES)('is stored at level 4, as the release does: %s', (words) => {
+    expect(write(4, words)).toMatch(/^(\+OK|:1) :2$/);
+  });
+});
+
 describe('loaded scripts', () => {
   /** Compiling 20,000 scripts would take seconds. */
   const accepting: ScriptEngine = {

@@ -21,7 +21,10 @@ const call =
     if (count === null) return out.error('ERR Bad number of keys provided');
     if (count < 0 || count > args.count - 3) return out.error(keyCountFault(count));
     const { name, flags, library } = readFunction(keys.bytes(record));
-    const script = scriptIn(keys.bytes(keys.catalog(libraryKey(library))));
+    const stored = keys.bytes(keys.catalog(libraryKey(library)));
+    const script = scriptIn(stored);
+    // Finding the source passes all descriptions, which may have megabytes.
+    keys.spend(stored.length - script.source.length);
     return keys.scripts.call(args, count, { script, name, flags, isReadOnly }, out);
   };
 

@@ -34,6 +34,16 @@ const library = (name: string, body: string, before = ''): string =>
 const load = (source: string): string[] => ['FUNCTION', 'LOAD', 'REPLACE', source];
 const fcall = (name: string): string[] => ['FCALL', name, '0'];
 
+test("a call counts the descriptions that it passes on the way to its library's source", () => {
+  const described = "{function_name = 'f' .. n, callback = function() end, description = text}";
+  const source = `#!lua name=l\nlocal text = ('d'):rep(4000) for n = 1, 50 do redis.register_function${described} end`;
+  const replica = formed();
+  run(replica, load(source));
+  const before = replica.state.budget.spent;
+  expect(run(replica, fcall('f1'))).toBe('$-1');
+  expect(replica.state.budget.spent - before).toBeGreaterThan(50 * 4000);
+});
+
 test('a call sees neither earlier calls nor the cache', () => {
   const body = "n = n + 1 t[#t + 1] = {} return {n, #t, tostring(t), collectgarbage('count')}";
   const source = library('f', body, 'local n, t = 41, {}');

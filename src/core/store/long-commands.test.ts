@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { crc32c } from '../../base/crc32c.ts';
 import { latin1Bytes } from '../commands/arguments.ts';
 import { encodeCommandList } from '../commands/payload.ts';
-import { OPERATION } from '../types.ts';
+import { OPERATION, STATUS } from '../types.ts';
 import { checkWholeStore } from './check.ts';
 import { dump, Replica } from './testing/fixture.ts';
 import { call, reply, runInSlices, type Words } from './testing/fixture-words.ts';
@@ -63,6 +63,16 @@ test('SWAPDB moves large values, trees, edits of the same request and expiry', (
   expect(reply(replica, 'TTL big', 'SCARD tree', 'STRLEN mixed', 'DBSIZE')).toBe(
     ':50\r\n:299\r\n:20000\r\n:4\r\n',
   );
+});
+
+test("SORT counts each weight that it reads towards the request's limit", () => {
+  const replica = Replica.formed({}, { regionBytes: 4 * 1024 * 1024 });
+  // A zero byte ends the number, so that the test need not parse many digits.
+  reply(replica, ['SET', 'weight:a', '1'.padEnd(1024 * 1024, '\0')]);
+  reply(replica, ['RPUSH', 'list', ...new Array(100).fill('a')]);
+  const sorting = 'SORT list BY weight:* LIMIT 0 1';
+  expect(reply(replica, sorting)).toBe('*1\r\n$1\r\na\r\n');
+  expect(replica.one(call(sorting, sorting)).status).toBe(STATUS.TRANSACTION_TOO_LARGE);
 });
 
 const SOME = numbers(0, 400);

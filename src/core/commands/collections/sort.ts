@@ -179,7 +179,12 @@ function* orderOf(elements: Elements, options: Options, patterns: Patterns, keys
   if (!isSorting || by === 0) return yield* sorted(elements, isAlpha || !isSorting, keys);
   const weightOf = (element: Span) => patterns.valueFor(by, element);
   if (isAlpha) return yield* sortedByTexts(elements, isDown, keys, weightOf);
-  return yield* sorted(elements, false, keys, weightOf);
+  return yield* sorted(elements, false, keys, (element) => {
+    const weight = weightOf(element);
+    // The sorter keeps only the number, but a million long ones would take minutes to read.
+    keys.charge(weight?.bytes ?? 0);
+    return weight;
+  });
 }
 
 function storedOrder({ cells, current }: Elements): Order {

@@ -1,17 +1,20 @@
-"""The fixture `apex_cluster`. pytest loads this file by the package's entry point."""
+"""The fixture `apex_cluster`. pytest loads this file by the package's entry point.
+
+It does so in every project that has the package, so the file uses only what pytest 6 has.
+"""
 
 from __future__ import annotations
 
 import os
 import re
 from collections.abc import Generator, Iterator
+from typing import Any
 
 import pytest
 
 from .testing import ControlError, TestCluster
 
 _MARKER = "apex(seeds=None, faults=None, clock='stopped', nodes=3, groups=1): for apex_cluster"
-_CLUSTER = pytest.StashKey[TestCluster]()
 
 Servers = dict[tuple[int, int], TestCluster]
 
@@ -33,18 +36,16 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         metafunc.parametrize("_apex_seed", _seeds(count), ids=lambda seed: f"seed{seed}")
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(
-    item: pytest.Item,
-) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    report = yield
-    if report.failed and _CLUSTER in item.stash:
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+    report = (yield).get_result()
+    cluster = getattr(item, "_apex_cluster", None)
+    if report.failed and cluster is not None:
         try:
-            story = item.stash[_CLUSTER].story()
+            story = cluster.story()
         except (ControlError, OSError) as error:
             story = f"There is no story: {error}"
         report.sections.append(("the story of the test cluster", story))
-    return report
 
 
 @pytest.fixture
@@ -60,7 +61,7 @@ def apex_cluster(
     cluster = _apex_servers[nodes, groups]
     faults = options.get("faults") or ("none" if _seed_count(request.node) is None else "all")
     cluster.reset(seed=_apex_seed, faults=faults, clock=options["clock"])
-    request.node.stash[_CLUSTER] = cluster
+    request.node._apex_cluster = cluster
     return cluster
 
 

@@ -1,9 +1,10 @@
 import os
+import runpy
 from pathlib import Path
 
 import pytest
 
-from apex_kv import ApexClient, ApexError, Command
+from apex_kv import ApexClient, ApexError, Command, _pytest_plugin
 from apex_kv.testing import ControlError, TestCluster
 
 os.environ.setdefault("APEX_KV", str(Path(__file__).parents[3] / "build" / "kv"))
@@ -34,3 +35,13 @@ def test_counts_once_under_faults(apex_cluster: TestCluster) -> None:
 def test_a_refused_control_raises(apex_cluster: TestCluster) -> None:
     with pytest.raises(ControlError, match="a node from 1 to 3"):
         apex_cluster.stop(4)
+
+
+def test_the_plugin_loads_without_the_names_of_a_newer_pytest(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    for name in ("Config", "Metafunc", "Parser", "StashKey", "TestReport"):
+        monkeypatch.delattr(pytest, name)
+    plugin = runpy.run_path(_pytest_plugin.__file__, run_name="apex_kv.plugin")
+    # pluggy knows `wrapper` only from 1.2 on.
+    assert not plugin["pytest_runtest_makereport"].pytest_impl["wrapper"]

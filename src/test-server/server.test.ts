@@ -109,6 +109,18 @@ describe('nodes', () => {
     expect(await redis.call('SET new 1')).toBe('OK');
   });
 
+  test("full disks take a Txn of etcd's API without a put, such as an Unlock", async () => {
+    const { key } = (await (await post('/v3/lock/lock', { name: btoa('lock') })).json()) as {
+      key: string;
+    };
+    await cluster.fillDisk();
+    const success = [{ request_delete_range: { key } }];
+    const failure = [{ request_txn: { failure: [{ request_put: { key } }] } }];
+    expect((await post('/v3/kv/txn', { success, failure })).status).toBe(429);
+    expect((await post('/v3/lock/unlock', { key })).status).toBe(200);
+    expect(await (await post('/v3/kv/range', { key })).json()).not.toHaveProperty('kvs');
+  });
+
   test.each([{ nodes: 1 }, { nodes: 5, groups: 3 }])('%o survive their faults', async (shape) => {
     await withCluster(shape, async (own) => {
       await using client = new ApexClient(own.address, PATIENT);

@@ -7,7 +7,7 @@
 import { commandSize, newCommandView, writeCommandHead } from '../command.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import { ETCD_ERROR, type EtcdError } from './errors.ts';
-import { KIND } from './requests.ts';
+import { KIND, parseRequest, type Request } from './requests.ts';
 
 const NO_LABEL = new Uint8Array(0);
 /** It holds nothing between calls. */
@@ -30,12 +30,17 @@ export function encodeEtcdCommand(
   return bytes;
 }
 
-/** Whether a leader that is short of disk space still takes it. */
-export const isFreeingKind = (kind: number): boolean =>
-  kind === KIND.DELETE_RANGE ||
-  kind === KIND.COMPACT ||
-  kind === KIND.LEASE_REVOKE ||
-  kind === KIND.LEASE_RENEW;
+/** Whether a leader that is short of disk space still takes the command with this value. */
+export function isFreeingWrite(bytes: Uint8Array, at: number, end: number): boolean {
+  const request = at < end ? parseRequest(bytes[at]!, bytes, at + 1, end) : null;
+  return request !== null && !mayAdd(request);
+}
+
+function mayAdd(request: Request): boolean {
+  if (request.kind !== KIND.TXN)
+    return request.kind === KIND.PUT || request.kind === KIND.LEASE_GRANT;
+  return request.success.some(mayAdd) || request.failure.some(mayAdd);
+}
 
 /** The errors that depend on the state. A result of STATUS.ETCD_ERROR has an index into this list. */
 export const APPLY_ERRORS: readonly EtcdError[] = [

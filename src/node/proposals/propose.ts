@@ -80,7 +80,7 @@ function refusalOf(node: NodeState, group: Group, request: RoutedRequest): Error
   const { operation } = request;
   if (spaceRefusal(node, group, operation) === null) return levelRefusal(node, group, request);
   // What only removes keys counts as a DELETE, so that a lock can be released on a full disk.
-  const judged = node.summary.read(request).isFreeing ? OPERATION.DELETE : operation;
+  const judged = node.summary.read(request).onlyFrees() ? OPERATION.DELETE : operation;
   return spaceRefusal(node, group, judged) ?? levelRefusal(node, group, request);
 }
 

@@ -27,7 +27,7 @@ import { CONDITION_KIND, CommandList } from '../../core/commands/payload.ts';
 import { ListReader } from '../../core/commands/payload-reader.ts';
 import { COMMAND, type Command, hasFlag, someKey } from '../../core/commands/row.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
-import { isFreeingKind } from '../../core/etcd/command.ts';
+import { isFreeingWrite } from '../../core/etcd/command.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import type { Call } from '../../core/protocol/resp/state.ts';
 import type { Ring } from '../../core/router/ring.ts';
@@ -149,6 +149,13 @@ export class Summary {
     return this;
   }
 
+  /** After `read`: `isFreeing`, also for etcd's API. It parses such a request, so it is asked late. */
+  onlyFrees(): boolean {
+    const { operation, valueAt, valueBytes } = this.#head;
+    if (operation !== OPERATION.ETCD) return this.isFreeing;
+    return isFreeingWrite(this.#source, valueAt, valueAt + valueBytes);
+  }
+
   /** The growth of all requests in an entry. Without `isWorstCase`, it leaves out `expansion`. */
   growthOf(entry: Uint8Array, isWorstCase = true): number {
     const head = this.#head;
@@ -218,7 +225,7 @@ export class Summary {
     if (isTransaction(operation)) {
       this.level = Math.max(this.level, TRANSACTIONS_LEVEL);
       this.#readSteps(null);
-    } else if (operation === OPERATION.ETCD) this.#noteEtcd(source[valueAt] ?? 0);
+    } else if (operation === OPERATION.ETCD) this.#noteEtcd();
     else if (!isCommandList(operation)) this.#noteKey(source, keyAt, keyBytes);
     else if (this.#list.validate(source, valueAt, valueAt + valueBytes) === null) {
       this.level = Math.max(this.level, this.#list.level);
@@ -226,9 +233,8 @@ export class Summary {
     }
   }
 
-  #noteEtcd(kind: number): void {
+  #noteEtcd(): void {
     this.level = LEVEL_5;
-    this.isFreeing = isFreeingKind(kind);
     this.owner = CATALOG_GROUP;
   }
 

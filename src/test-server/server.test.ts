@@ -169,6 +169,13 @@ describe('an ordered fault', () => {
     expect(await ask(cluster, 'MULTI')).toBe('OK');
   });
 
+  test('meets a write after RESET has ended a MULTI', async () => {
+    using redis = new Redis(cluster.address);
+    await redis.pipeline('MULTI', 'RESET');
+    await cluster.loseAnswer();
+    expect(await redis.call('INCR a')).toBe(CLOSED);
+  });
+
   test('delays a write, which arrives although its client has left', async () => {
     await cluster.delay('5s');
     {

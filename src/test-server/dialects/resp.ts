@@ -43,6 +43,7 @@ export class RespDialect implements Dialect {
   }
 
   #commandOf(args: Arguments): Command | null {
+    if (args.count === 1 && args.is(0, 'RESET')) this.#queue = null;
     const word = TRANSACTION_WORDS.find((each) => args.is(0, each));
     if (word === undefined && storeCommand(args) === null) return null;
     const queue = this.#queue;

@@ -27,7 +27,7 @@ const REQUEST_BYTES = 512 * 1024;
 /** What a word counts beyond its bytes. It bounds the elements of a request. */
 const WORD_BYTES = 64;
 const STAGED_TTL_MS = 600_000;
-const FULL = 'the quota is used up. Raise it with `kv config set quota`.';
+const FULL = 'the quota is used up, or `maxmemory`. Raise it with `kv config set`.';
 
 export interface Destination {
   readonly db: number;

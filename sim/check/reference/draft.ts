@@ -28,6 +28,8 @@ const PAGE_BYTES_MAX = 1024 * 1024;
 export interface Before {
   readonly keys: KeySpace;
   readonly etcd: ReferenceEtcd;
+  readonly isRestoring: boolean;
+  readonly refusesWrites: boolean;
   readonly time: number;
   /** The time by which deadlines are judged. */
   readonly expiryTime: number;

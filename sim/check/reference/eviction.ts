@@ -34,8 +34,9 @@ export const isEvicting = (it: Group): boolean =>
 
 export const isExhausted = ({ keys }: Group): boolean => keys.databases[CATALOG]!.has(RECORD);
 
-export function limitOf(it: Group): number {
+export function limitOf(it: Group & Pick<ReferenceStore, 'isRestoring' | 'refusesWrites'>): number {
   const { quotaBytes, groupCount, named } = it.settings;
+  if (it.isRestoring || it.refusesWrites) return quotaBytes;
   if (named.maxmemory === 0 || !hasKeys(it) || (isEvicting(it) && !isExhausted(it)))
     return quotaBytes;
   return Math.min(quotaBytes, Math.ceil(named.maxmemory / Math.max(1, groupCount - 1)));

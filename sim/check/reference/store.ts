@@ -281,6 +281,7 @@ export class ReferenceStore {
   #withinLimits(draft: Draft, run: () => Answer, mayGrow = true): Answer {
     const before = this.#keyBytes();
     const catalogBefore = this.keys.bytesIn(CATALOG);
+    const quotaBytes = limitOf(this);
     try {
       const result = run();
       if (result.value!.length > RESULT_BYTES_MAX) throw new Stopped(STATUS.TRANSACTION_TOO_LARGE);
@@ -289,7 +290,6 @@ export class ReferenceStore {
       if (!draft.isChanged || added <= 0) return result;
       const diskMargin = draft.request.hasMargin ? DISK_MARGIN_BYTES : 0;
       if (!mayGrow && added > diskMargin) throw new Stopped(STATUS.DISK_FULL);
-      const quotaBytes = limitOf(this);
       const margin = Math.min(Math.floor(quotaBytes / 16), 16 * 1024 * 1024);
       const bytes =
         this.keys.logicalBytes - this.keys.bytesIn(CATALOG) + catalogBefore + libraryBytes;

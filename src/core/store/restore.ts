@@ -38,7 +38,7 @@ export interface RestoreView {
   attempt: string | null;
 }
 
-/** Call it only between commands. */
+/** Call it only while no commit is under way. */
 export function isRestoring(state: StoreState): boolean {
   const { restore } = state;
   if (state.catalogChanges === 0) return state.settings?.awaitsRestore === true;

@@ -47,6 +47,17 @@ test('maxmemory refuses writes only while the log says that nothing is left, als
   expect(restored.one(put('b', 'v')).status).toBe(STATUS.OK);
 });
 
+test('maxmemory does not limit a group that follows another server, until the cut-over', () => {
+  const replica = cache('maxmemory 100');
+  const attempt = `${replica.state.config.group} 0123456789abcdef`;
+  replica.one(evict({}, true));
+  reply(replica, `FOLLOW BEGIN ${attempt}`);
+  const replies = reply(replica, `FOLLOW APPLY ${attempt} 0 1 p`, `SET a ${'v'.repeat(100)}`);
+  expect(replies).toBe('+OK\r\n+OK\r\n');
+  reply(replica, `FOLLOW END ${attempt}`);
+  expect(replica.one(put('b', 'v')).status).toBe(STATUS.QUOTA_EXCEEDED);
+});
+
 test('a list that is cut short, or comes below level 5, is malformed', () => {
   const whole = evict({ key: 1 });
   const short = { ...whole, value: whole.value!.subarray(0, -1) };

@@ -1,4 +1,5 @@
 /** The margin by which a request that drains a queue may exceed the quota. */
+import { isEvictionHeld } from '../cache/evict.ts';
 import { logicalBytes, type StoreState } from '../state.ts';
 import type { Draft } from './draft.ts';
 
@@ -7,7 +8,10 @@ const MARGIN_BYTES_MAX = 16 * 1024 * 1024;
 
 /** What the draft may still add. Negative: it has too much. */
 export function spareBytes(state: StoreState, { addedBytes }: Draft, hasMargin: boolean): number {
-  const { limitBytes } = state;
+  const { quotaBytes } = state.settings!;
+  // A restore or an importer must bring every key, so `maxmemory` does not limit it.
+  const isLifted = state.limitBytes < quotaBytes && isEvictionHeld(state);
+  const limitBytes = isLifted ? quotaBytes : state.limitBytes;
   const margin = Math.min(Math.floor(limitBytes / MARGIN_SHARE), MARGIN_BYTES_MAX);
   return limitBytes + (hasMargin ? margin : 0) - logicalBytes(state) - addedBytes;
 }

@@ -144,6 +144,25 @@ test('so does a named setting', async () => {
 
 const MIB = 1024 * 1024;
 
+test('a maxmemory above the quota is left out', async () => {
+  const source = await LoneNode.boot({ named: { ...USUAL_NAMED, maxmemory: 9 * MIB } });
+  const target = await LoneNode.boot({ groupCount: groupCountFor(2), quotaBytes: 4 * MIB });
+  const progress = new Transcript();
+  const report = await target.restore(await source.backUp(), { progress, isDryRun: true });
+  expect(report!.settings).toEqual({});
+  expect(progress.lines).toContain(
+    'note: a maxmemory of 9.0 MiB is left out, because the quota is lower',
+  );
+});
+
+test('maxmemory does not limit a restore, but the writes after it', async () => {
+  const source = await LoneNode.boot();
+  const target = await LoneNode.boot({ named: { ...USUAL_NAMED, maxmemory: 1000 } });
+  await source.run(['SET', 'large', 'v'.repeat(2000)]);
+  expect(await target.restore(await source.backUp())).toMatchObject({ keys: 1 });
+  await expect(target.run('SET more v')).rejects.toEqual(code('QUOTA_EXCEEDED'));
+});
+
 /** Returns the quota that a restore into that many groups asks for, and its note on it. */
 async function quotaAfter(
   source: LoneNode,

@@ -14,6 +14,7 @@ import {
   namedChanges,
   USUAL_NAMED,
 } from '../../core/named-settings.ts';
+import { dataGroupCount } from '../../core/router/ring.ts';
 import { DEFAULT_SETTINGS, LEVEL_5 } from '../../core/settings.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import type { StoreState } from '../../core/store/state.ts';
@@ -182,7 +183,7 @@ class WholeRestore {
     const { time: now } = await this.#job.target.status(0);
     if (group.group === CATALOG_GROUP) {
       const quota = await chooseQuota(this.#job, state, this.#status);
-      this.report.settings = changeOf(this.#status, state.settings!, quota);
+      this.report.settings = this.#within(quota, changeOf(this.#status, state.settings!, quota));
       const [own] = (await this.#job.target.write(0, [['NOTIFICATIONS', 'GET']]))!;
       if (`${own}` === '') this.report.notifications = notificationsOf(state);
       this.#notePatterns(state.settings!.named.tagPatterns);
@@ -221,6 +222,15 @@ class WholeRestore {
       progress.show('writing the keys', done, total, sizeText);
     }
     await this.#filler.flush();
+  }
+
+  /** The cluster would refuse a `maxmemory` above its quota. Without one, the quota is the limit. */
+  #within(quota: number, change: SettingsChange): SettingsChange {
+    const { maxmemory = 0, ...rest } = change;
+    if (maxmemory <= quota * dataGroupCount(this.#status.groups)) return change;
+    const what = `a maxmemory of ${sizeText(maxmemory)}`;
+    this.#job.progress.say(`note: ${what} is left out, because the quota is lower`);
+    return rest;
   }
 
   /** Only a formation sets them, so the restore cannot. */

@@ -47,6 +47,13 @@ test('json: levels are words, times are readable, the cluster is named once it i
   });
 });
 
+test("a user's text in a message cannot start a line or steer a terminal", () => {
+  const [line] = linesOf('pretty', false, (log) =>
+    log.warn({ component: 'node', event: 'script.log' }, 'é\n[12:00] INFO: \x1b[2J'),
+  );
+  expect(line.msg).toBe('é\\n[12:00] INFO: \\u{1b}[2J');
+});
+
 test('details are left out unless they are asked for', () => {
   expect(linesOf('json', false, speak).map(({ msg }) => msg)).toEqual(['a word', 'an error']);
 });

@@ -12,6 +12,7 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pino, { type Logger } from 'pino';
 import pretty from 'pino-pretty';
+import { escapeControls } from '../../terminal/quoting.ts';
 import { FORMAT_OPTIONS, type LogFormat, type LogSource } from './formats.ts';
 import { type LogLevel, RecentLines } from './recent-lines.ts';
 
@@ -120,7 +121,8 @@ export class DaemonLog {
     return (line: LogLine, message: string): void => {
       if (!this.#logger.isLevelEnabled(level)) return;
       this.recent.add(level, line, message);
-      this.#logger[level](line, message);
+      // It may quote a user, as a script's line does, and a terminal may show it.
+      this.#logger[level](line, escapeControls(message));
     };
   }
 }

@@ -1,5 +1,6 @@
 /** One node with two groups of keys, through its HTTP port. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { until } from '../testing/cluster.ts';
 import { Stage } from '../testing/stage.ts';
@@ -9,9 +10,9 @@ const url = (path: string): string =>
   `http://127.0.0.1:${stage.members[0]!.listeners.ports.httpPort}${path}`;
 const read = async (path: string) => JSON.parse(await (await fetch(url(path))).text());
 
-async function set(settings: object) {
+async function set(settings: object, route = 'config') {
   const request = { method: 'POST', headers: { 'x-apex-kv': '1' }, body: JSON.stringify(settings) };
-  const answer = await fetch(url('/api/v1/config'), request);
+  const answer = await fetch(url(`/api/v1/${route}`), request);
   return { status: answer.status, ...JSON.parse(await answer.text()) };
 }
 
@@ -53,4 +54,19 @@ test('groups that lack replicas are a problem of the cluster, and the node stays
     expect.objectContaining({ code: 'PLACEMENT_BLOCKED', nodes: [] }),
   );
   expect(nodes[0].figures.ready).toBe(true);
+});
+
+test('an admin who is denied a command is told so, and not to try again', async () => {
+  const { port } = stage.members[0]!.listeners.ports;
+  const client = new ApexClient(`127.0.0.1:${port}`, { timeoutMs: 60_000 });
+  await client.call(['ACL', 'SETUSER', 'default', '-groups', '-member']);
+  await client.close();
+  const move = { id: 1, address: `localhost:${port}` };
+  expect([await set({ replicas: 1 }), await set({ move }, 'members')]).toMatchObject(
+    ['groups|set', 'member|move'].map((name) => ({
+      status: 403,
+      code: 'FORBIDDEN',
+      detail: `User default has no permissions to run the '${name}' command`,
+    })),
+  );
 });

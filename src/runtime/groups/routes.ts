@@ -66,6 +66,7 @@ export class GroupRoutes {
         const text = textOf(await connection.call('GROUPS', 'SET', ...change)) ?? '';
         if (text === 'OK') continue;
         if (text.startsWith('ERR ')) return failure('BAD_SETTING', text.slice(4));
+        if (text.startsWith('NOPERM ')) return failure('FORBIDDEN', text.slice(7));
         return failure(text.startsWith('UNCERTAIN') ? 'UNCERTAIN' : 'UNAVAILABLE', text);
       }
     } finally {

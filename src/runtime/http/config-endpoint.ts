@@ -214,7 +214,11 @@ async function change(
   return refusal(504, 'UNCERTAIN', detail);
 }
 
-const STATUS_OF: Partial<Record<ErrorCode, number>> = { BAD_SETTING: 400, UNCERTAIN: 504 };
+const STATUS_OF: Partial<Record<ErrorCode, number>> = {
+  BAD_SETTING: 400,
+  FORBIDDEN: 403,
+  UNCERTAIN: 504,
+};
 
 function checkPolicy(node: NodeState, changes: readonly PolicyChange[]): Failure | null {
   for (const [name, value] of changes) {

@@ -177,6 +177,7 @@ export class MemberRoutes {
       const reply = await connection.call(...wordsOf(change));
       const text = textOf(reply) ?? '';
       if (text === 'OK') return null;
+      if (text.startsWith('NOPERM ')) return refusal(403, 'FORBIDDEN', text.slice(7));
       return text.startsWith('ERR ') ? bad(text.slice(4)) : unavailable(text);
     } finally {
       connection.close();

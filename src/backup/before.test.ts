@@ -86,6 +86,20 @@ test('an archive that ends before the flush restores nothing, and says so', asyn
   expect(await node.run('GET a')).toBeNull();
 });
 
+test('the record of a restore says where the keys go, and a note offers no undo', async () => {
+  const { node, following, trail, undo } = await archived(1);
+  await node.run('SET a:1 old', 'FLUSHALL');
+  await following.untilStored();
+  const command = (await trail())[0]!.undo!.replace("--match '*'", '--prefix a: --db 0');
+  await undo(`${command} --to-prefix b: --to-db 2 --overwrite`);
+  await node.run(['AUDIT', 'NOTE', 'flush', ...Array(33).fill('x')]);
+  const [note, restored] = await trail();
+  expect(restored!.change).toMatch(
+    /^RESTORE a:\* FROM .* --db 0 --to-prefix b: --to-db 2 --overwrite$/,
+  );
+  expect(note).toMatchObject({ change: `${'x '.repeat(32)}...`, undo: null });
+});
+
 test('a whole restore has its records', async () => {
   const [source, target] = [await LoneNode.boot(), await LoneNode.boot()];
   await source.run('SET a 1');

@@ -154,6 +154,7 @@ async function restore(
       const [pattern, database] = [Buffer.from(match), flags.db ?? null];
       const overwrites = flags.overwrite === true;
       const words = ['RESTORE', match, 'FROM', plan.archive.id, ...when.split(' ')];
+      words.push(...choicesOf(flags));
       if (!job.isDryRun && !(await target.note(words))) {
         progress.say('note: without the right admin, this restore is not in the audit trail');
       }
@@ -166,6 +167,13 @@ async function restore(
   } finally {
     await client.close();
   }
+}
+
+/** The flags that decide which keys a restore writes, for its record. */
+function choicesOf({ db, toPrefix, toDb, overwrite }: Flags): string[] {
+  const given = Object.entries({ '--db': db, '--to-prefix': toPrefix, '--to-db': toDb });
+  const words = given.flatMap(([flag, value]) => (value === undefined ? [] : [flag, `${value}`]));
+  return overwrite ? [...words, '--overwrite'] : words;
 }
 
 function moveOf({ prefix = '', toPrefix = prefix, toDb }: Flags): Move | null {

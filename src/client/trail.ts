@@ -87,8 +87,9 @@ function undoOf(
   revisions: readonly GroupRevision[],
   flags: readonly string[],
 ): string | null {
-  // A note of the kind `delete` has no database, and marks no moment in the groups.
-  if (kind !== 'flush' && (kind !== 'delete' || database === null)) return null;
+  // A note may have these kinds too. It has no database, and marks no moment in the groups.
+  const isFlushAll = kind === 'flush' && words.join(' ') === 'FLUSHALL';
+  if (database === null ? !isFlushAll : kind !== 'flush' && kind !== 'delete') return null;
   const match = ['--match', kind === 'flush' ? '*' : typable(words[1]!)];
   const db = database === null ? [] : ['--db', `${database}`];
   const before = ['--before', revisionsText(revisions)];

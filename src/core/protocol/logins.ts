@@ -147,7 +147,7 @@ export class Gate {
   report(login: Login, kind: AccessEvent['kind'], what: string, name?: string): void {
     this.counts[kind]++;
     if (this.events.length >= EVENTS_MAX && kind !== 'change-requested') return;
-    const user = name ?? login.user?.name ?? login.name;
+    const user = name ?? login.behalf?.user ?? login.user?.name ?? login.name;
     this.events.push({ kind, connection: login.connection, user, what });
   }
 

@@ -35,7 +35,7 @@ const named = (words: readonly string[]): string[] =>
 
 /** Enough of a command for any trait, and one word more, so that `clipped` sees a cut. */
 export const firstWords = (args: Arguments): string[] =>
-  Array.from({ length: Math.min(args.count, WORDS_MAX + 3) }, (_, word) =>
+  Array.from({ length: Math.min(args.count, WORDS_MAX + 4) }, (_, word) =>
     latin1(args.view(word).subarray(0, WORD_BYTES_MAX + 1)),
   );
 

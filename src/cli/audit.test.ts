@@ -21,6 +21,7 @@ import { good } from '../runtime/testing/cluster.ts';
 import { freePort, HOST } from '../runtime/testing/ports.ts';
 import * as audit from './audit.ts';
 import * as config from './config.ts';
+import * as memory from './memory.ts';
 import { runCaptured } from './testing/captured.ts';
 import { closedStageOfAll, PASSWORD } from './testing/closed-stage.ts';
 import * as user from './user.ts';
@@ -60,7 +61,7 @@ function kv(line: string, flag = '--nodes') {
   const offset = flag === '--nodes' ? 0 : 2000;
   const nodes = [1, 2].map((id) => `127.0.0.1:${stage.address(id).port + offset}`).join(',');
   const access = ['--tls-ca', caFile!, '--tls-cert', certFile!, '--tls-key', keyFile!];
-  return runCaptured([audit, config, user], [...line.split(' '), flag, nodes, ...access]);
+  return runCaptured([audit, config, memory, user], [...line.split(' '), flag, nodes, ...access]);
 }
 
 async function resp(...commands: string[][]): Promise<void> {
@@ -167,4 +168,9 @@ test('kv audit puts the undo command under its row, with the flags that reach th
   expect(text).toContain(` --tls-ca ${admin.tls!.caFile} --tls-cert `);
   const json = JSON.parse((await kv('audit --count 1 --output jsonl')).text);
   expect(json).toMatchObject({ kind: 'flush', database: 2, node: follower });
+});
+
+test('kv memory takes a prefix as its table shows it', async () => {
+  await stage.run('SET', 'cart:1', 'x');
+  expect((await kv('memory cart:* --output table')).text).toMatch(/ cart:\* .* 100 % +1 /);
 });

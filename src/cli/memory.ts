@@ -31,7 +31,8 @@ export function register(program: Command): void {
     .addOption(timeoutOption(READ_FOR_MS, 'read keys for this long, and estimate the rest'));
   withClusterFlags(command).action(async (prefix: string, flags: Flags) => {
     const { api, form } = await openCluster(command);
-    const survey = await read(api, encodeKey(encodeUtf8(prefix)), flags);
+    // The table shows `app:` as `app:*`, so both mean the same.
+    const survey = await read(api, encodeKey(encodeUtf8(prefix.replace(/\*$/, ''))), flags);
     printAnswer(survey, (it) => memoryText(it, form, flags.largest === true));
     if (isFailure(survey) || survey.covered === 1) return;
     const sample = percentText(survey.covered, 1);

@@ -22,6 +22,11 @@ test('of --command and --except, the narrower one wins', () => {
   expect(firstRules(flags).join(' ')).toBe('-@all +@read +info -config -keys +config|get');
 });
 
+test('--except @all leaves the right of --backup', () => {
+  const account = accountOf(firstRules({ backup: true, except: ['@all'] }))!;
+  expect(commandRules(account)).toEqual(['-@all', '+@backup']);
+});
+
 test('a new right does not bring back a command that was taken by name', () => {
   const account = accountOf(['~a*', '+@read', '-flushall', '-@write'])!;
   const after = (flags: GrantFlags) => commandRules(changedBy(grantRules(flags, account), account));

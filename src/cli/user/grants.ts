@@ -113,7 +113,9 @@ export function grantRules(flags: GrantFlags, account: Account): string[] {
   const kept = added.length === 0 ? [] : exceptions.filter((rule) => !isUndone(rule, added));
   const everything = (all ?? admin) === true ? ['~*', '&*'] : [];
   const named = commandRulesOf(flags.command, flags.except);
-  return [...nameRules(flags), ...everything, ...added, ...kept, ...named];
+  // `-@all` takes the right to back up too.
+  const last = backup === true && named.includes('-@all') ? ['+@backup'] : [];
+  return [...nameRules(flags), ...everything, ...added, ...kept, ...named, ...last];
 }
 
 const isUndone = (rule: string, added: readonly string[]): boolean =>

@@ -79,16 +79,24 @@ export function groupsIn(stream: Collection): Group[] {
 
 type Pending = PendingEntry & { readonly number: Id };
 
+/** RESTORE and XSETID can leave counters that XSETID refuses. They become the nearest that it takes. */
+function countersOf(stream: Collection, topPendingId: Id) {
+  const length = BigInt(stream.cells.count);
+  const [added, deletedId, ownLastId] = [addedOf(stream), deletedIdOf(stream), lastIdOf(stream)];
+  // Behind an entry, a pending one is added and removed with XDEL. The last id cannot go below that.
+  const lastId = length > 0n && topPendingId > ownLastId ? topPendingId : ownLastId;
+  return {
+    lastId: formatId(lastId),
+    entriesAdded: `${added < length ? length : added}`,
+    maxDeletedId: formatId(deletedId > lastId ? lastId : deletedId),
+  };
+}
+
 function* streamParts(stream: Collection): Generator<StreamPart> {
   const left: Pending[] = [];
   const groups = groupsIn(stream).map((group) => readGroup(group, left));
   left.sort((a, b) => Number(b.number - a.number));
-  const head = {
-    lastId: formatId(lastIdOf(stream)),
-    entriesAdded: `${addedOf(stream)}`,
-    maxDeletedId: formatId(deletedIdOf(stream)),
-    groups,
-  };
+  const head = { ...countersOf(stream, left[0]?.number ?? 0n), groups };
   yield { type: 'stream', head, entries: [], pending: [] };
   const read = ({ key, value }: Cells) => {
     const number = idIn(key);
@@ -124,7 +132,7 @@ function readGroup(group: Group, all: Pending[]): StreamGroup {
       ...delivery,
     });
   }
-  const read = entriesRead === UNKNOWN ? null : `${entriesRead}`;
+  const read = entriesRead <= UNKNOWN ? null : `${entriesRead}`;
   const lastId = formatId(group.lastId);
   return { name, lastId, entriesRead: read, consumers: [...names.values()] };
 }

@@ -1,0 +1,45 @@
+/** One command that the cluster refuses ends a whole restore. So no stored value may lead to one. */
+import { expect, test } from 'vitest';
+import { payloadOf } from '../../../sim/check/reference/payloads.ts';
+import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import type { Stream } from '../../core/rdb/writer.ts';
+import { Replica } from '../../core/store/testing/fixture.ts';
+import { reply, type Words } from '../../core/store/testing/fixture-words.ts';
+import { itemsOf } from '../contents.ts';
+import { commandsOf } from './fill.ts';
+
+const F = latin1Bytes('f');
+const NONE = { count: 0, items: [] };
+const one = <Item>(item: Item) => ({ count: 1, items: [item] });
+
+function restoring(own: Partial<Stream>): Words[] {
+  const entries = one({ id: 5n, words: [F, F] });
+  const counters = { firstId: 5n, lastId: 5n, deletedId: 0n, added: 1n };
+  const stream = { entries, entryBytes: 0, groups: NONE, ...counters, ...own };
+  return [['RESTORE', 'k', '0', latin1(payloadOf({ type: 'stream', ...stream }))]];
+}
+
+const STREAMS: Record<string, Words[]> = {
+  'fewer added entries than it has': restoring({ added: 0n }),
+  'a deleted id above its last one': restoring({ deletedId: 9n }),
+  'a group that has read a negative number': restoring({
+    groups: one({ name: F, lastId: 0n, entriesRead: -7n, pending: NONE, consumers: NONE }),
+  }),
+  'a pending entry above its last id': [
+    ...['XADD k 0-9 f f', 'XGROUP CREATE k g 0', 'XREADGROUP GROUP g c STREAMS k >'],
+    ...['XTRIM k MAXLEN 0', 'XSETID k 0-1', 'XADD k 0-5 f f'],
+  ],
+};
+
+test.each(Object.keys(STREAMS))('a stream with %s is restored', (name) => {
+  const [source, target] = [Replica.formed({}), Replica.formed({})];
+  reply(source, ...STREAMS[name]!);
+  const [item] = itemsOf(source.state, 0, () => true);
+  for (const command of commandsOf(item!)) {
+    const words = command.map((word) => (word instanceof Uint8Array ? latin1(word) : `${word}`));
+    expect(reply(target, words), words.join(' ')).not.toMatch(/^-/);
+  }
+  for (const read of ['XRANGE k - +', 'XPENDING k g']) {
+    expect(reply(target, read)).toBe(reply(source, read));
+  }
+});

@@ -130,7 +130,7 @@ const WITH_NAMES: Record<string, (names: Uint8Array[]) => Value> = {
     ...{ type: 'hash', hasTimes: true },
     ...counted(names.map((name) => ({ name, value: name, expiresAtMs: 4e12 }))),
   }),
-  entries: (names) => stream(names.map((name) => entryOf(Number(latin1(name)), name))),
+  entries: (names) => stream(names.map((name) => entryOf(1 + Number(latin1(name)), name))),
   groups: (names) =>
     stream(
       [],
@@ -173,7 +173,7 @@ test('a bomb is refused before anything is built of it', () => {
   const bombs = {
     string: payloadOf({ type: 'string', value: new Uint8Array(VALUE_BYTES_MAX + 1) }),
     elements: repeated(80),
-    'shared fields': payloadOf(stream(MANY.slice(0, 100).map((_, n) => entryOf(n, longName)))),
+    'shared fields': payloadOf(stream(MANY.slice(0, 100).map((_, n) => entryOf(1 + n, longName)))),
   };
   for (const [name, bomb] of Object.entries(bombs)) {
     replica.state.budget.spent = 0;
@@ -182,6 +182,21 @@ test('a bomb is refused before anything is built of it', () => {
   }
   expect(logicalBytes(replica.state)).toBe(0);
   expect(reply(replica, restoring(zeros), 'STRLEN k')).toBe(`${OK}:${VALUE_BYTES_MAX}\r\n`);
+});
+
+test('a value is refused if no commands could write it, because a backup is restored by them', () => {
+  const replica = started();
+  const largest = new Uint8Array(VALUE_BYTES_MAX);
+  const field = { name: largest, value: largest, expiresAtMs: null };
+  const values: Record<string, Value> = {
+    'the id 0-0': stream([entryOf(0, MANY[0]!)]),
+    'a field and its value': { type: 'hash', hasTimes: false, ...counted([field]) },
+    'a word of an entry': stream([entryOf(1, new Uint8Array(VALUE_BYTES_MAX + 1))]),
+    'a group and its consumer': stream([], [group(largest, [largest])]),
+  };
+  for (const [name, value] of Object.entries(values)) {
+    expect(reply(replica, restoring(payloadOf(value))), name).toMatch(/^-ERR Bad data format/);
+  }
 });
 
 test('a value beyond the quota is refused, and the old one stays', () => {

@@ -171,6 +171,7 @@ const restore: Run = (draft, key, timeWord, payload, ...rest) => {
   if (time < 0n) fail('Invalid TTL value, must be >= 0');
   const read = partsOf(bytesOf(payload)) ?? fail('DUMP payload version or checksum are wrong');
   if (typeof read === 'string' || read.parts.length === 0) fail(BAD_FORMAT);
+  if (read.parts.some((it) => 'id' in it && it.id === 0n)) fail(BAD_FORMAT);
   const { type } = read;
   const parts = read.parts.filter((it) => it.kind !== 'field' || (it.expiresAtMs ?? NEVER) > now);
   const names = new Set(parts.map(wordOf));

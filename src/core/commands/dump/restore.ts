@@ -3,13 +3,15 @@
  *
  * The first time it only measures. So damage and a value that expands beyond our limits are refused
  * before any cell is built. The second time finds only names that occur twice.
+ *
+ * A backup is restored by ordinary commands, so it refuses an element that none of them could write.
  */
 import { damageIn, expect, type Job, type Meter } from '../../rdb/format.ts';
 import { byteLengthOf, type Part, type Sink } from '../../rdb/parts.ts';
 import { inputOf, openPayload, type Payload, WRONG_FRAME_TEXT } from '../../rdb/payload.ts';
 import { readerOf } from '../../rdb/values.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
-import type { Arguments } from '../arguments.ts';
+import { type Arguments, COMMAND_WORDS_MAX } from '../arguments.ts';
 import { CELL_PART_BYTES_MAX, type Collection } from '../collections/collection.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from '../replies.ts';
@@ -22,6 +24,10 @@ const BAD_FORMAT = 'ERR Bad data format';
 const TOO_LARGE =
   'the value exceeds 32 MiB, a million elements, or 8 MiB in one of them. Write it in parts';
 const BYTES_MAX = 32 * 1024 * 1024;
+/** Two words of one command, which leaves room for its key. */
+const PAIR_BYTES_MAX = 15 * 1024 * 1024;
+/** The name, the key and the id. */
+const XADD_WORDS = 3;
 const PARTS_MAX = 1_000_000;
 /** A block of a stream may hold an entry of the largest size beside others. */
 const CONTAINER_BYTES_MAX = 2 * CELL_PART_BYTES_MAX;
@@ -97,17 +103,31 @@ class Size {
   last: Part | null = null;
   #parts = 0;
   #bytes = 0;
+  /** The name of a stream's latest group. */
+  #groupBytes = 0;
 
   readonly add: Sink = (part) => {
     this.last = part;
     this.#bytes += byteLengthOf(part);
-    expect(++this.#parts <= PARTS_MAX && this.#bytes <= BYTES_MAX && fitsCell(part), TOO_LARGE);
+    if (part.kind === 'group') this.#groupBytes = part.name.length;
+    const fits = fitsCommand(part, this.#groupBytes);
+    expect(++this.#parts <= PARTS_MAX && this.#bytes <= BYTES_MAX && fits, TOO_LARGE);
+    expect(!('id' in part) || part.id > 0n, 'an entry has the id 0-0');
   };
 }
 
-function fitsCell(part: Part): boolean {
-  if (part.kind === 'entry') return entryBytesOf(part.words) <= CELL_PART_BYTES_MAX;
-  if (part.kind === 'field')
-    return Math.max(part.name.length, part.value.length) <= VALUE_BYTES_MAX;
-  return part.kind !== 'gap' && byteLengthOf(part) <= VALUE_BYTES_MAX;
+const fitsWord = ({ length }: Uint8Array): boolean => length <= VALUE_BYTES_MAX;
+
+function fitsCommand(part: Part, groupBytes: number): boolean {
+  if (part.kind === 'entry') {
+    const { words } = part;
+    const hasRoom = XADD_WORDS + words.length <= COMMAND_WORDS_MAX;
+    return hasRoom && entryBytesOf(words) <= CELL_PART_BYTES_MAX && words.every(fitsWord);
+  }
+  const bytes = byteLengthOf(part);
+  if (part.kind === 'field') {
+    return fitsWord(part.name) && fitsWord(part.value) && bytes <= PAIR_BYTES_MAX;
+  }
+  if (part.kind === 'consumer' && groupBytes + bytes > PAIR_BYTES_MAX) return false;
+  return part.kind !== 'gap' && bytes <= VALUE_BYTES_MAX;
 }

@@ -21,15 +21,21 @@ const REQUESTS: Readonly<Record<string, string | null>> = {
   "EVAL return({redis.call('GET','b'),redis.call('GET','d')}) 1 a": 'script',
   "EVAL return({redis.call('GET','a'),redis.call('GET','b'),redis.call('GET','d')}) 0": 'script',
   "EVAL return(redis.call('DBSIZE')) 1 a": 'dbsize in a script',
+  'SORT l BY nosort GET # STORE {l}2': null, 'SORT l BY w*': 'sort', 'SORT_RO l GET o*': 'sort_ro',
+  'MULTI;SORT l GET o*->f;LLEN l;EXEC': 'sort', 'SWAPDB 4 5': 'swapdb',
+  "EVAL return(redis.call('SORT','l','BY','w*')) 1 l": 'sort in a script',
+  'EVAL #!lua\tflags=no-cluster\nreturn(1) 1 a': 'no-cluster in a script',
 };
 
 const addressOf = (node: LoneNode) => ({ host: HOST, port: node.members[0]!.listeners.ports.port });
 
 async function isRefused(node: LoneNode, request: string): Promise<boolean> {
   const connection = new ClusterConnection([addressOf(node)], 60_000, { tls: null, login: null });
-  const replies = await connection.send(request.split(';').map((it) => it.split(' ')));
+  const wordsOf = (line: string) => line.split(' ').map((word) => word.replace('\t', ' '));
+  const replies = await connection.send(request.split(';').map(wordsOf));
   connection.close();
-  return replies.some(({ bytes }) => /CROSSSLOT|non local key/.test(`${Buffer.from(bytes)}`));
+  const refusal = /CROSSSLOT|non local key|several groups|no-cluster/;
+  return replies.some(({ bytes }) => refusal.test(`${Buffer.from(bytes)}`));
 }
 
 test('one group reports just the requests that several groups refuse', async () => {

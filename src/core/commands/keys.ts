@@ -203,5 +203,5 @@ export const DATABASE_COMMANDS = translated('generic', COMMANDS_LEVEL, [
 // biome-ignore format: a table
 export const SWAP_COMMANDS = commands('generic', LEVEL_5, [
   ['SWAPDB index1 index2', 3, CHANGES | SPANS_KEYS, NO_KEY, swapdb,
-    'Exchanges the keys of two databases', { split: 'to-all', scope: 'databases' }],
+    'Exchanges the keys of two databases', { split: 'to-all', scope: 'databases', needsOneGroup: () => true }],
 ]);

@@ -206,6 +206,8 @@ export interface Traits {
    * - `by-group`: with CATALOG, it runs in the group that word 2 names.
    */
   readonly split: 'by-key' | 'to-all' | 'by-prefix' | 'by-cursor' | 'by-group' | null;
+  /** For `kv group check`: whether its `run` refuses these words with several groups. */
+  readonly needsOneGroup: ((args: Arguments) => boolean) | null;
   /**
    * How the replies of those parts become one. `latest` takes any. `sum` adds integers, `join` puts
    * arrays end to end, and `in-key-order` orders their items as the keys were given. The others
@@ -273,6 +275,7 @@ type Scope =
 const USUAL: Traits = {
   events: null,
   split: null,
+  needsOneGroup: null,
   merge: 'latest',
   cost: 'values',
   portion: null,

@@ -75,6 +75,8 @@ export interface ScriptServices {
 export interface ScriptObserver {
   readonly isOn: boolean;
   noteScriptCommand(command: Command<unknown>, args: Arguments): void;
+  /** The running script has the flag `no-cluster`. */
+  noteNoCluster(): void;
 }
 
 export interface KeyOwners {

@@ -84,6 +84,8 @@ export class Summary {
   spanning = 0;
   counting = 0;
   caching = 0;
+  /** Its first command that runs only in a cluster of one group. */
+  ofOneGroup: Command | null = null;
   /** The sources of the scripts that it loads, as offsets too, and whether each stays for good. */
   readonly scripts = new Arguments();
   readonly isPinned: boolean[] = [];
@@ -212,6 +214,7 @@ export class Summary {
     this.spanning = 0;
     this.counting = 0;
     this.caching = 0;
+    this.ofOneGroup = null;
     this.scripts.begin(NO_BYTES);
     clearList(this.isPinned);
   }
@@ -311,6 +314,7 @@ export class Summary {
     if (this.#ring === null) return;
     if (this.#isConfined) return void someKey(command, args, this.#noteWord);
     this.#isConfined = command.passesFence;
+    if (command.needsOneGroup?.(args)) this.ofOneGroup ??= command;
     if (command.scriptCache !== null) this.#noteScript(command, args);
     if (command.split === 'to-all' && command.merge === 'sum') this.counting++;
     if (this.#spansGroups(command, args)) this.spanning++;

@@ -1,5 +1,5 @@
 /**
- * In a cluster of one group: counts the requests that several groups would refuse with CROSSSLOT.
+ * In a cluster of one group: counts the requests that several groups would refuse, mostly with CROSSSLOT.
  *
  * 1. It compares tags, not groups. Keys with different tags are together only by chance.
  * 2. It sees the requests of this node's clients, and the commands of the scripts that it answers for.
@@ -57,7 +57,7 @@ export class Crossings implements CrossingCounter, ScriptObserver {
   readonly #node: () => NodeState;
   #ring: Ring | null = null;
   #until = 0;
-  /** What the running script has used: keys, and a command on all keys. */
+  /** What the running script has used: keys, and a command or flag that needs all keys. */
   #used = new Tags();
   #spanning: string | null = null;
 
@@ -83,9 +83,13 @@ export class Crossings implements CrossingCounter, ScriptObserver {
     if (!this.#staysOn()) return;
     this.requests++;
     const summary = this.#node().summary.read(request, this.#ring);
-    const { flags, keys, spanning, commands, owner, caching } = summary;
+    const { flags, keys, spanning, commands, owner, caching, ofOneGroup } = summary;
     const isForAll = owner === NO_OWNER && caching === commands;
     if (isPop || isForAll || (flags & (COMMAND.CATALOG | COMMAND.RESTORES)) !== 0) return;
+    if (ofOneGroup !== null) {
+      this.#count(ofOneGroup.name, []);
+      return;
+    }
     const tags = new Tags();
     for (let key = 0; key < keys.count; key++) {
       const at = keys.at[key]!;
@@ -99,11 +103,16 @@ export class Crossings implements CrossingCounter, ScriptObserver {
   }
 
   noteScriptCommand(command: Command<unknown>, args: Arguments): void {
-    if (hasFlag(command, COMMAND.SPANS_KEYS)) this.#spanning ??= command.name;
+    const isWide = hasFlag(command, COMMAND.SPANS_KEYS) || command.needsOneGroup?.(args);
+    if (isWide) this.#spanning ??= command.name;
     someKey(command, args, (_, word) => {
       this.#used.add(this.#ring!, args.view(word));
       return false;
     });
+  }
+
+  noteNoCluster(): void {
+    this.#spanning ??= 'no-cluster';
   }
 
   /** `args` are the script's own words. One that names no key runs in the group of the empty key. */

@@ -232,13 +232,17 @@ const sort = (mayStore: boolean): Run =>
   };
 
 const OPTIONS = 'key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC | DESC] [ALPHA]';
-const COSTS = { cost: 'cells', portion: ALL_CELLS_COSTLY } as const;
+const TRAITS = {
+  cost: 'cells',
+  portion: ALL_CELLS_COSTLY,
+  needsOneGroup: (args: Arguments) => readOptions(args, true).firstPattern !== null,
+} as const;
 
 // biome-ignore format: a table
 export const SORT_COMMANDS = commands('generic', COMMANDS_LEVEL, [
   [`SORT ${OPTIONS} [STORE destination]`, -2, GROWS | EXPANDS | COMMAND.USES_RIGHTS, withTarget(true), sort(true),
     'Returns or stores the elements of a list, set or sorted set in order',
-    { ...COSTS, events: emitsStored('l', 'sortstore'), keysAtLevel4: withTarget(false) }],
+    { ...TRAITS, events: emitsStored('l', 'sortstore'), keysAtLevel4: withTarget(false) }],
   [`SORT_RO ${OPTIONS}`, -2, READS | COMMAND.USES_RIGHTS, ONE_KEY, sort(false),
-    'The same as SORT without STORE, as a read', COSTS],
+    'The same as SORT without STORE, as a read', TRAITS],
 ]);

@@ -205,6 +205,8 @@ export class ScriptRunner implements Scripts {
     host.isReadOnly = isReadOnly || (flags & SCRIPT_FLAG.NO_WRITES) !== 0;
     host.beganByFreeing = null;
     host.rights = this.#context.list.rights;
+    const { observer } = this.#state.config.scripts;
+    if ((flags & SCRIPT_FLAG.NO_CLUSTER) !== 0 && observer?.isOn) observer.noteNoCluster();
     if (groupCount > 1 && (flags & SCRIPT_FLAG.NO_CLUSTER) !== 0) {
       out.error("ERR Can not run script on cluster, 'no-cluster' flag is set.");
     } else if (isReadOnly && flags !== 0 && (flags & SCRIPT_FLAG.NO_WRITES) === 0) {

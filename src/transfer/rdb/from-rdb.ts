@@ -129,7 +129,8 @@ function whyNotTaken({ name, type, database }: KeyStart): string | null {
   return database < DATABASES ? null : 'database over 15';
 }
 
-const nameOf = (source: Uint8Array): string =>
+/** Of a library. */
+export const nameOf = (source: Uint8Array): string =>
   /name=(\w+)/.exec(latin1(source.subarray(0, NAME_BYTES_SHOWN)))?.[1] ?? '?';
 
 const whyRefused = (error: string): string =>

@@ -7,6 +7,7 @@ import type { FileHandle } from 'node:fs/promises';
 import type { Item, KeyFilter } from '../../backup/contents.ts';
 import { patiently, type Taking } from '../../backup/full.ts';
 import { SpooledSnapshot } from '../../backup/spooled-snapshot.ts';
+import { latin1 } from '../../core/commands/arguments.ts';
 import { storedValueOf } from '../../core/commands/dump/stored-value.ts';
 import { FileWriter } from '../../core/rdb/file.ts';
 import type { Job } from '../../core/rdb/format.ts';
@@ -16,7 +17,14 @@ import { CATALOG_GROUP } from '../../core/types.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import type { Write } from '../files/output-file.ts';
+import { nameOf } from './from-rdb.ts';
 import { Pauses } from './pauses.ts';
+
+const ONLY_VALKEY = 'it says server for redis, so only Valkey may start on this file';
+
+/** Redis lacks the global `server`, and refuses a whole file with a library that it cannot load. */
+const isOnlyForValkey = (source: string): boolean =>
+  /(?<![\w.])server\.\w+\s*[({]/.test(source) && !/\blocal\s+server\b/.test(source);
 
 export class RdbExport {
   exported = 0;
@@ -69,7 +77,10 @@ export class RdbExport {
     const { meta, etcdKeys } = snapshot.head;
     // The other groups only have copies of the libraries.
     if (meta.group !== CATALOG_GROUP) return;
-    for (const source of snapshot.libraries()) yield* this.#file.library(source);
+    for (const source of snapshot.libraries()) {
+      if (isOnlyForValkey(latin1(source))) this.#list(0, nameOf(source), 'library', ONLY_VALKEY);
+      yield* this.#file.library(source);
+    }
     if (etcdKeys > 0) this.#list(0, '*', 'etcd', `${countText(etcdKeys, 'key')} left out`);
   }
 

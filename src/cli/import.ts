@@ -191,7 +191,7 @@ async function recordsIn(
   const rdb = await RdbFile.of(handle);
   if (rdb !== null && flags.encoding) throw usage('--encoding is only for a text file.');
   if (rdb !== null) return new RdbRecords(rdb, progress);
-  if (/\.rdb$/i.test(path)) throw new FileFault('it does not start as an RDB file does', 0);
+  if (/\.rdb(\.gz)?$/i.test(path)) throw new FileFault('it does not start as an RDB file does', 0);
   const file = await TextFile.of(handle, flags.encoding ?? 'utf-8');
   return textRecords(file, formatOfName(path), progress);
 }

@@ -104,6 +104,11 @@ test('a fault is named with its place before anything is written, and a cut tail
   store(node, { 'a.manifest': 'file lost seq 1 type b', 'a.1.incr.aof': good });
   expect((await kv(node, 'import a.manifest')).said).toMatch(/^error: cannot read lost: ENOENT/);
   expect((await kv(node, 'import a.1.incr.aof')).said).toContain('has only a part of the data');
+  const zipped = ['b.1.incr.aof.gz', 'b.1.base.aof.gz', 'b.manifest.gz'];
+  store(node, Object.fromEntries(zipped.map((name) => [`redis/${name}`, gzipSync(good)])));
+  for (const name of ['', ...zipped]) {
+    expect((await kv(node, `import redis/${name}`)).said).toContain('gunzip -r');
+  }
   expect(await node.run('DBSIZE')).toBe(0);
 
   expect(await kv(node, 'import open --skip-cut-tail')).toEqual({

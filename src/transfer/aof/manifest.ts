@@ -7,6 +7,10 @@ import { FileFault } from '../files/records.ts';
 
 const MANIFEST_BYTES_MAX = 1024 * 1024;
 const USUAL_FOLDER = 'appendonlydir';
+/** How the name of a file in a manifest ends. */
+const PART = /\.\d+\.(incr\.aof|base\.aof|base\.rdb)(\.gz)?$/;
+const GZIPPED_MANIFEST = /\.manifest\.gz$/i;
+const UNPACK = 'Unpack its folder with gunzip -r, and name that folder.';
 
 const isFolder = async (path: string): Promise<boolean> =>
   (await stat(path).catch(() => null))?.isDirectory() === true;
@@ -14,18 +18,24 @@ const isFolder = async (path: string): Promise<boolean> =>
 /** `path` may be a manifest, its folder, or Redis' own folder. Null: it is another file. */
 export async function manifestAt(path: string): Promise<string | null> {
   if (path === '-') return null;
-  if (/\.\d+\.(incr|base)\.aof$|\.\d+\.base\.rdb$/.test(path)) {
+  const [part, kind, gzipped] = PART.exec(path) ?? [];
+  if (part !== undefined) {
     const names = await readdir(dirname(path)).catch((): string[] => []);
-    const manifest = basename(path).replace(/\d+\.\w+\.\w+$/, 'manifest');
-    if (names.includes(manifest) || path.endsWith('.incr.aof')) {
-      throw usage(`${path} has only a part of the data. Name the folder that has its manifest.`);
+    const manifest = basename(path).replace(PART, '.manifest');
+    if (names.includes(manifest) || names.includes(`${manifest}.gz`) || kind === 'incr.aof') {
+      const remedy = gzipped ? UNPACK : 'Name the folder that has its manifest.';
+      throw usage(`${path} has only a part of the data. ${remedy}`);
     }
   }
+  if (GZIPPED_MANIFEST.test(path)) throw usage(`${path} is gzipped. ${UNPACK}`);
   if (!(await isFolder(path))) return /\.manifest$/i.test(path) ? path : null;
   // Redis renames a manifest whose name starts so. macOS adds files that start with a dot.
-  const names = (await readdir(path)).filter((it) => /^(?!temp-|\.).*\.manifest$/i.test(it));
+  const all = await readdir(path);
+  const names = all.filter((it) => /^(?!temp-|\.).*\.manifest$/i.test(it));
   if (names.length === 1) return join(path, names[0]!);
   if (names.length > 1) throw usage(`name one of the manifests in ${path}: ${names.join(', ')}.`);
+  const packed = all.find((it) => GZIPPED_MANIFEST.test(it));
+  if (packed !== undefined) return await manifestAt(join(path, packed));
   if (await isFolder(join(path, USUAL_FOLDER))) return await manifestAt(join(path, USUAL_FOLDER));
   throw usage(`the folder ${path} has no manifest of append-only files. Name a file in it.`);
 }

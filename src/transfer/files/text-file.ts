@@ -3,10 +3,17 @@ import type { FileHandle } from 'node:fs/promises';
 import { FileFault } from './records.ts';
 
 const CHUNK_BYTES = 256 * 1024;
+/** The mark of a tar archive ends there. */
+const START_BYTES = 265;
 
 const OTHER_KINDS: readonly (readonly [start: RegExp, message: string])[] = [
-  [/^(504b0304|d0cf11e0)/, 'it is a workbook or a ZIP archive. Save the sheet as CSV UTF-8'],
+  [
+    /^(504b0304|d0cf11e0)/,
+    'it is a workbook or a ZIP archive. Save the sheet as CSV UTF-8, or unpack it',
+  ],
   [/^1f8b/, 'it is compressed. Use: gunzip < FILE | kv import -'],
+  [/^(425a683.314159|fd377a585a00|28b52ffd|04224d18)/, 'it is compressed. Unpack it first'],
+  [/^.{514}7573746172(00|202000)/, 'it is a tar archive. Unpack it first'],
   [/^(fffe0000|0000feff|..000000|000000)/, 'it is UTF-32. Save it as UTF-8'],
 ];
 
@@ -25,7 +32,7 @@ export class TextFile {
 
   /** `encoding` is for a file that does not show its own. The caller closes `handle`. */
   static async of(handle: FileHandle, encoding: string): Promise<TextFile> {
-    const { buffer, bytesRead } = await handle.read(Buffer.alloc(6), 0, 6, 0);
+    const { buffer, bytesRead } = await handle.read(Buffer.alloc(START_BYTES), 0, START_BYTES, 0);
     const own = encodingOf(buffer.toString('hex', 0, bytesRead));
     return new TextFile(handle, (await handle.stat()).size, own ?? encoding);
   }

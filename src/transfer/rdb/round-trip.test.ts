@@ -56,11 +56,17 @@ test('an export lists what a server cannot hold or read', async () => {
   const fields = Array.from({ length: 600 }, (_, at) => [`f${at}`, at]).flat();
   await node.run(['HSETEX', 'h', 'EX', 9999, 'FIELDS', 600, ...fields]);
   await node.client.call(['XADD', 'x', '1-1', 'f', 'v'.repeat(16_378)], { db: 2 });
+  const ofValkey = LIBRARY.replace('redis.', 'server.');
+  const ofBoth = ofValkey.replace('numbers\n', 'both\nlocal server = redis ').replace('one', 'two');
+  await node.run(['FUNCTION', 'LOAD', ofValkey], ['FUNCTION', 'LOAD', ofBoth]);
   expect(await kv(node, 'export a.rdb')).toEqual({
     exit: 1,
-    listed:
-      'h\thash\tits fields no longer expire\nx\tstream\tValkey 9.1 and Redis 8.8 cannot read it\tdatabase 2\n',
-    said: 'exported 2 keys; listed 2 problems\n',
+    listed: [
+      'numbers\tlibrary\tit says server for redis, so only Valkey may start on this file',
+      'h\thash\tits fields no longer expire',
+      'x\tstream\tValkey 9.1 and Redis 8.8 cannot read it\tdatabase 2\n',
+    ].join('\n'),
+    said: 'exported 2 keys; listed 3 problems\n',
   });
   expect((await kv(node, 'import a.rdb')).exit).toBe(0);
   expect(await node.run('HTTL h FIELDS 1 f7')).toEqual([-1]);
@@ -90,6 +96,21 @@ test('a faulty file is named with its place, and nothing is written', async () =
     store(node, bytes);
     const said = `error: a.rdb, ${fault}. Nothing was imported.\n`;
     expect(await kv(node, 'import a.rdb')).toEqual({ exit: 1, listed: '', said });
+  }
+  const tar = Buffer.concat([
+    Buffer.alloc(257).fill('dump.rdb', 0, 8),
+    Buffer.from('ustar\0'),
+    good,
+  ]);
+  const packed: [string, Buffer, string][] = [
+    ['a.rdb.gz', Buffer.alloc(0), 'it does not start as an RDB file does'],
+    ['a.rdb.gz', gzipSync(''), 'it does not start as an RDB file does'],
+    ['a.rdb.zst', hex('28b52ffd 0458'), 'Unpack it first'],
+    ['a.tar', tar, 'Unpack it first'],
+  ];
+  for (const [name, bytes, fault] of packed) {
+    writeFileSync(join(node.directory, name), bytes);
+    expect((await kv(node, `import ${name}`)).said).toContain(fault);
   }
   expect(await node.run('DBSIZE')).toBe(0);
 });

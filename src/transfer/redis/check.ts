@@ -25,7 +25,7 @@ const SCORE_BYTES = 8;
 const OURS = new Set(COMMANDS.flatMap(({ name }) => [name, name.split('|')[0]!]));
 /** Only operators and other servers send these. */
 const OF_OPERATORS =
-  /^(p?sync|replconf|replicaof|slaveof|failover|(bg|last)?save|bgrewriteaof|debug|shutdown|migrate|(cluster|module|config|memory|latency|acl)(\|.*)?)$/;
+  /^(p?sync|replconf|replicaof|slaveof|failover|(bg|last)?save|bgrewriteaof|debug|shutdown|migrate|.*\|help|(cluster|module|config|memory|latency|acl)(\|.*)?)$/;
 /** What Redis and Valkey bring along. */
 const BUILT_IN_MODULES = ['lua', 'vectorset'];
 
@@ -38,6 +38,8 @@ export class RedisCheck {
   /** By topic. The masters of a Redis Cluster mostly say the same. */
   readonly #lines = new Map<string, Set<string>>();
   #expiring = 0;
+  /** Of the masters that evict. Here one limit counts for all keys. */
+  readonly #cache = { bytes: 0, policy: '' };
 
   constructor(origin: RedisOrigin, progress: Progress) {
     this.#origin = origin;
@@ -101,6 +103,9 @@ export class RedisCheck {
     for (const name of modules!.items.map(nameIn)) {
       if (!BUILT_IN_MODULES.includes(name)) this.#add('stays', `the module ${name}`, true);
     }
+    // A Redis before 7.0 has no functions.
+    if (libraries!.kind === '-' && textOf(libraries!)!.startsWith('NOPERM'))
+      this.#add('unknown', 'libraries of functions: Redis refused FUNCTION LIST');
     if (modules!.kind === '-') this.#add('unknown', 'modules: Redis refused MODULE LIST');
   }
 
@@ -135,7 +140,8 @@ export class RedisCheck {
       ({ items }) => items[1] && textOf(items[1]),
     );
     if (Number(memory) > 0 && policy !== 'noeviction') {
-      this.#add('settings', `CONFIG SET maxmemory ${memory} maxmemory-policy ${policy}`);
+      this.#cache.bytes += Number(memory);
+      this.#cache.policy ||= policy!;
     }
     if (events) this.#add('settings', `CONFIG SET notify-keyspace-events ${events}`);
     if (Number(backlog) < BACKLOG_BYTES_WANTED) {
@@ -205,10 +211,15 @@ export class RedisCheck {
     }
     if (this.#expiring > 0) this.#add('moves', `the expiry of ${countText(this.#expiring, 'key')}`);
     const bytes = types.reduce((sum, [, type]) => sum + type.bytes, 0);
-    const wanted = Math.max(1, Math.ceil((QUOTA_FACTOR * bytes) / MIB));
+    const { bytes: limit, policy } = this.#cache;
+    if (limit > 0)
+      this.#add('settings', `CONFIG SET maxmemory ${limit} maxmemory-policy ${policy}`);
+    // A cluster refuses a maxmemory above its quota.
+    const wanted = Math.max(1, Math.ceil((QUOTA_FACTOR * Math.max(bytes, limit)) / MIB));
+    const grown = limit > bytes ? `, and may grow to ${sizeText(limit)}` : '';
     this.#add(
       'quota',
-      `the keys need about ${sizeText(bytes)}; give all groups together ${wanted} MiB or more`,
+      `the keys need about ${sizeText(bytes)}${grown}; give all groups together ${wanted} MiB or more`,
     );
   }
 }

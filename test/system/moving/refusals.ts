@@ -39,7 +39,9 @@ async function beforeFollowing(redis: Address, cluster: Cluster): Promise<void> 
     ['HSET', 'user', 'name', 'Ada'],
     ['SET', 'counter', '0', 'EX', '3600'],
     ['FUNCTION', 'LOAD', LIBRARY],
-    ['ACL', 'SETUSER', 'app', 'on', '>secret', '~*', '+@all', '-psync'],
+    ['ACL', 'SETUSER', 'app', 'on', '>secret', '~*', '+@all', '-psync', '-function'],
+    ['CONFIG', 'SET', 'maxmemory', '2gb', 'maxmemory-policy', 'volatile-lru'],
+    ['XINFO', 'HELP'],
     ['LOLWUT'],
     ['PFDEBUG', 'ENCODING', 'visitors'],
   ]);
@@ -56,9 +58,11 @@ async function beforeFollowing(redis: Address, cluster: Cluster): Promise<void> 
     /^moves +1 key of the type HyperLogLog/m,
     /^moves +the library tools/m,
     /^settings +CONFIG SET notify-keyspace-events AK$/m,
-    /^quota +the keys need about \d+ B/m,
+    /^settings +CONFIG SET maxmemory 2147483648 maxmemory-policy volatile-lru$/m,
+    /^quota +the keys need about \d+ B.* 3072 MiB or more$/m,
   );
-  assert.doesNotMatch(checked.stdout, /secret|#[0-9a-f]{64}/);
+  assert.doesNotMatch(checked.stdout, /secret|#[0-9a-f]{64}|XINFO HELP/);
+  demandEnd(await limited.try('--check'), EXIT.ERROR, /^unknown +libraries of functions/m);
   demandEnd(forbidden, EXIT.NOT_AUTHORISED, /refused PSYNC.*kv import URL.*kv import dump\.rdb/);
   assert.equal(await ask(node, 'SET', 'old', '1'), 'OK');
   demandEnd(await move.try('--follow'), EXIT.ERROR, /the cluster holds keys already/);

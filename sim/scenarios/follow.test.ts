@@ -125,7 +125,8 @@ test("a standby keeps the source's tokens, and its promotion raises them and set
   const { scenario, ask, apply } = start(startWithTrail(3, {}));
   ask('FOLLOW BEGIN 0 one');
   expect(ask('FOLLOW SEAL 0 two')[0]).toContain('follows another server');
-  const lease = ['SET left 1', 'LEASE GRANT lock 600000', 'LEASE ATTACH lock 5001 1 left'];
+  const left = 'HSETEX left EX 600 FIELDS 1 a 1';
+  const lease = [left, 'LEASE GRANT lock 600000', 'LEASE ATTACH lock 5001 1 left'];
   const users = ['FOLLOW', 'USERS', 'ann 7 on nopass ~* &* +@all'];
   const list = ['RPUSH l a b c', 'FOLLOW SPLICE l 1 1 x y', 'FOLLOW SPLICE l 0 1'];
   expect(apply('one 0 1 a 5000', ...lease, 'FOLLOW TOKEN lock 77', users, ...list)).not.toContain(

@@ -182,8 +182,10 @@ function attach({ cells }: Collection, args: Arguments, keys: KeySpace): string 
   if (words.some((word) => keys.typeOf(args, word) === TYPE.LEASE)) {
     return 'ERR A lease cannot be attached to a lease';
   }
-  // The expiry of a field writes its key, which would then outlive the lease.
-  if (keys.level >= LEVEL_5 && words.some((word) => hasExpiringFields(args, word, keys))) {
+  // The expiry of a field writes its key, which would then outlive the lease. But a standby must
+  // copy a key whose fields got their deadlines after ATTACH, in the same transaction.
+  const checksFields = keys.level >= LEVEL_5 && !keys.isFollowing;
+  if (checksFields && words.some((word) => hasExpiringFields(args, word, keys))) {
     return 'ERR A hash with expiring fields cannot be attached to a lease';
   }
   const listedBytes = cells.bytes - cells.count * (CELL_OVERHEAD_BYTES + REVISION_BYTES);

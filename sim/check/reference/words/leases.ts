@@ -84,7 +84,9 @@ function attach(draft: Draft, key: string, token: string, numkeys: string, ...na
   if (names.some((name) => typeOf(draft.find(name)?.value ?? '') === 'lease')) {
     fail('A lease cannot be attached to a lease');
   }
-  if (names.some((name) => firstDeadlineOf(draft.find(name)?.value ?? '') !== NEVER)) {
+  const expires = (name: string) => firstDeadlineOf(draft.find(name)?.value ?? '') !== NEVER;
+  // Time stands at 0 in a group that follows another server.
+  if (draft.time !== 0 && names.some(expires)) {
     fail('A hash with expiring fields cannot be attached to a lease');
   }
   const attached = new Map(lease.attached);

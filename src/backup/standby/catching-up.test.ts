@@ -10,7 +10,10 @@ test.each([
   [1, 3],
   [3, 1],
 ])('it gets only what has changed, from %d groups to %d', async (from, to) => {
-  const { source, target, progress, sides, follow, differences, miss } = await start(from, to);
+  const { source, target, progress, sides, follow, differences, miss, ended } = await start(
+    from,
+    to,
+  );
   const large = (key: string) => ['HSET', key, ...pairs('field', 600)];
   await source.run(...['same', 'edited', 'removed'].map(large), 'XADD stream 1-1 a 1');
   await source.run(...['gone', 'timed', 'renamed', 'moved', '{n}ew'].map((it) => `SET ${it} 1`));
@@ -44,6 +47,7 @@ test.each([
   expect(sent.split('field599')).toHaveLength(2);
 
   await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await ended();
   expect((await allOfEtcd(target)).kvs).toEqual((await allOfEtcd(source)).kvs);
   expect(await target.run('ACL USERS', 'INDEX REMOVE late:')).toBe(1);
   expect(await target.run(`LEASE REVOKE {k}ept ${token}`, 'DEL {n}ew')).toBe(1);

@@ -5,6 +5,8 @@
  * 2. The replica's history tells which keys have changed. At the start, and if that history is gone,
  *    it compares all keys instead.
  * 3. Leases and their keys come only while the source is sealed, because a promotion ends them anyway.
+ * 4. After that, only the ends of leases change keys. The target gets none of these changes: its lease
+ *    could still be renewed, and would lack its keys.
  */
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { STAMPS_MAX, type StampPage } from '../../core/commands/follow/etcd.ts';
@@ -69,7 +71,7 @@ export class MirroredEtcd {
     const space = this.#state.etcd;
     if (space === null || !space.isUsed) return;
     const seal = this.#seal;
-    if (this.#changed?.size === 0 && seal === this.#leasesOf) return;
+    if (seal === this.#leasesOf && (seal !== '' || this.#changed?.size === 0)) return;
     const changed = this.#changed ?? (await this.#differences(space));
     // Leases still end in a sealed group, and that takes revisions.
     const floor = space.revision + (seal === '' ? 0 : REVISION_MARGIN);

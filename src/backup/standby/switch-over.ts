@@ -10,7 +10,13 @@ import { countText, type Progress } from '../../terminal/progress.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
 import { TransferFailure } from '../../transfer/failure.ts';
 import { catchUp } from '../../transfer/follow/cut-over.ts';
-import { type Fence, type GroupStatus, randomName } from '../../transfer/follow/fence.ts';
+import {
+  demandNoPromotion,
+  type Fence,
+  type GroupStatus,
+  PROMOTER,
+  randomName,
+} from '../../transfer/follow/fence.ts';
 import { spanOf } from '../../transfer/follow/marks.ts';
 import { etcdScanOf, keysOf } from '../../transfer/follow/scan.ts';
 import { argumentsOf, CommandSink } from '../../transfer/follow/sink.ts';
@@ -39,6 +45,7 @@ export async function cutOverFrom(
   const { origin, old, fence } = pair;
   const statuses = await fence.statuses();
   demandStandby(statuses);
+  demandNoPromotion(statuses);
   origin.demandFollowedBy(statuses);
   const seen = statuses.every(isFollowing)
     ? await sealAndWait(pair, progress, timeoutMs)
@@ -125,7 +132,7 @@ export async function promote({ fence, connection, isForced }: Promotion, progre
   demandStandby(statuses);
   if (!isForced && statuses.some(isFollowing)) demandWhole(statuses);
   // Otherwise an earlier run has opened some groups, after it had removed the leases.
-  const sink = statuses.every(isFollowing) ? await CommandSink.begin(fence) : null;
+  const sink = statuses.every(isFollowing) ? await CommandSink.begin(fence, PROMOTER) : null;
   if (sink !== null) statuses = await fence.statuses();
   if (!isForced && sink !== null) demandWhole(statuses);
   const facts = statuses.flatMap(({ marks }) =>

@@ -42,6 +42,17 @@ export const repliesIn = ({ value }: Result): RespReply[] => new RespReader().re
 
 export const randomName = (): string => randomBytes(6).toString('hex');
 
+/** The importer's name in the attempts of a promotion. */
+export const PROMOTER = 'promotion';
+
+/** It removes leases and their keys, and the position does not tell that. */
+export function demandNoPromotion(statuses: readonly GroupStatus[]): void {
+  const following = statuses.filter(({ phase }) => phase === 'following');
+  if (!following.some(({ attempt }) => attempt.startsWith(`${PROMOTER}_`))) return;
+  const message = 'a promotion has begun, so leases may be gone. End it with --promote --force.';
+  throw new TransferFailure(EXIT.ERROR, message);
+}
+
 export class Fence {
   ring: Ring = keyRing(1);
   readonly #pool: InstanceType<typeof Pool>;
@@ -93,6 +104,7 @@ export class Fence {
    */
   async begin(importer: string): Promise<GroupStatus[]> {
     const before = await this.statuses();
+    if (importer !== PROMOTER) demandNoPromotion(before);
     const following = before.filter(({ phase }) => phase === 'following');
     const isHalfOpen = ({ phase, attempt }: GroupStatus): boolean =>
       phase === 'ended' && following.some((other) => other.attempt === attempt);
@@ -100,12 +112,13 @@ export class Fence {
       throw new TransferFailure(EXIT.ERROR, 'a cut-over has begun. End it with --cut-over.');
     }
     if (before.some(({ phase, isEmpty }) => phase !== 'following' && !isEmpty)) {
-      const remedy = 'Use a new cluster, or empty this one with FLUSHALL.';
+      const remedy = "Use a new cluster, or empty this one with FLUSHALL and delete etcd's keys.";
       throw new TransferFailure(EXIT.ERROR, `the cluster holds keys already. ${remedy}`);
     }
     const attempt = `${importer}_${randomName()}`;
     for (const group of this.groups) await this.demand(['FOLLOW', 'BEGIN', `${group}`, attempt]);
-    return await this.statuses();
+    // Another importer may have begun since. Under its attempt, each would skip the other's numbers.
+    return (await this.statuses()).map((status) => ({ ...status, attempt }));
   }
 
   /** False: there was a cut-over. It throws if another importer has taken over. */

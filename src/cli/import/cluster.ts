@@ -3,11 +3,12 @@ import { ClusterFollower } from '../../backup/standby/follower.ts';
 import { type ClusterAccess, ClusterOrigin } from '../../backup/standby/origin.ts';
 import { callOff, cutOverFrom, promote, unseal } from '../../backup/standby/switch-over.ts';
 import { EXIT } from '../../base/exit.ts';
+import { isDenial } from '../../client/access.ts';
 import { type Address, addressText, parseAddresses } from '../../client/address.ts';
 import { httpAddressesIn } from '../../client/http.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
-import { usage } from '../../transfer/failure.ts';
+import { TransferFailure, usage } from '../../transfer/failure.ts';
 import { Comparison } from '../../transfer/follow/compare.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
 import { type AccessFlags, accessOf } from '../options/access-flags.ts';
@@ -92,12 +93,16 @@ async function reopen({ nodes, timeoutMs, access }: ClusterAccess, progress: Pro
   return EXIT.OK;
 }
 
-/** Whether each group of the source has a leader. */
+/** Whether each group of the source has a leader. It throws if the source refuses the login. */
 async function answers(from: ClusterAccess, progress: Progress): Promise<boolean> {
   const asking = ClusterOrigin.open(from, progress).then((origin) => origin.tips(0));
   return await asking.then(
     () => true,
-    () => false,
+    ({ code, message }) => {
+      if (!isDenial(code)) return false;
+      const text = `cannot tell whether the source is gone (${message}). Correct that, or add --force.`;
+      throw new TransferFailure(EXIT.NOT_AUTHORISED, text);
+    },
   );
 }
 

@@ -7,7 +7,7 @@ import { countText, type Progress } from '../../terminal/progress.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
 import { TransferFailure, usage } from '../../transfer/failure.ts';
 import { Comparison } from '../../transfer/follow/compare.ts';
-import { cutOver } from '../../transfer/follow/cut-over.ts';
+import { cutOver, demandNoStandby } from '../../transfer/follow/cut-over.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
 import type { Origin } from '../../transfer/follow/origin.ts';
 import { RedisCheck } from '../../transfer/redis/check.ts';
@@ -112,6 +112,7 @@ async function check(origin: RedisOrigin, progress: Progress): Promise<number> {
 
 async function follow(following: Following, progress: Progress): Promise<number> {
   const { fence } = following;
+  demandNoStandby((await fence.statuses()).filter(({ phase }) => phase === 'following'));
   try {
     await followRedis(following, progress);
   } catch (error) {

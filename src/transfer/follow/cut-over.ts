@@ -13,6 +13,16 @@ const POLL_MS = 50;
 const writesOf = (tips: readonly Tip[]): string =>
   JSON.stringify(tips.map(({ source, history, writes }) => [source, history, writes]));
 
+/** For the steps of a move from Redis. Only the marks of a cluster have facts. */
+export function demandNoStandby(statuses: readonly GroupStatus[]): void {
+  const marks = statuses.flatMap(({ marks }) => [...marks.values()]);
+  if (marks.every(({ facts }) => facts === undefined)) return;
+  throw new TransferFailure(
+    EXIT.ERROR,
+    'the cluster follows another cluster. Use its apex:// URL.',
+  );
+}
+
 /** Without an origin it does not wait. Returns whether the source has stayed quiet until the end. */
 export async function cutOver(
   fence: Fence,
@@ -24,12 +34,7 @@ export async function cutOver(
   if (statuses.every(({ phase }) => phase === 'none')) {
     throw new TransferFailure(EXIT.ERROR, 'the cluster follows nothing. Start with --follow.');
   }
-  if (statuses.some(({ marks }) => [...marks.values()].some(({ facts }) => facts !== undefined))) {
-    throw new TransferFailure(
-      EXIT.ERROR,
-      'the cluster follows another cluster. Use its apex:// URL.',
-    );
-  }
+  demandNoStandby(statuses);
   // An earlier cut-over has decided already, even if it has opened only some groups.
   const hasBegun = statuses.some(({ phase }) => phase === 'ended');
   const isWhole = statuses.every(({ attempt }) => attempt === statuses[0]!.attempt);

@@ -2,7 +2,7 @@
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { type Collection, spanOf, viewOf } from '../../core/commands/collections/collection.ts';
 import type { Words } from '../../core/commands/replayed/effects.ts';
-import { type Group, groupsOf } from '../../core/commands/streams/groups.ts';
+import { type Group, groupsOf, UNKNOWN } from '../../core/commands/streams/groups.ts';
 import { formatId, ID_BYTES, type Id, idIn } from '../../core/commands/streams/ids.ts';
 import {
   addedOf,
@@ -27,6 +27,8 @@ export interface StreamImage {
   readonly lastId: Id;
   readonly deletedId: Id;
   readonly added: bigint;
+  /** False: its counters contradict its entries, so the target gets others (restore/parts.ts). */
+  readonly isSound: boolean;
   /** By name. */
   readonly groups: ReadonlyMap<string, GroupImage>;
   readonly pending: readonly Leaf[];
@@ -40,6 +42,17 @@ interface Changed {
 }
 
 const idOf = (key: string): Id => idIn(spanOf(latin1Bytes(key.slice(-ID_BYTES))));
+
+function hasSoundCounters(stream: Collection): boolean {
+  const lastId = lastIdOf(stream);
+  const isSound = (group: Group): boolean => {
+    const { from, to } = group.ranksIn(group.pending);
+    const isAbove = from < to && group.pending.seek(to - 1) && idIn(group.pending.key) > lastId;
+    return !isAbove && group.entriesRead >= UNKNOWN;
+  };
+  const hasAll = addedOf(stream) >= BigInt(stream.cells.count);
+  return hasAll && deletedIdOf(stream) <= lastId && groupsIn(stream).every(isSound);
+}
 
 export function streamImageOf(stream: Collection): StreamImage {
   const groups = groupsIn(stream).map((group): [string, GroupImage] => {
@@ -55,6 +68,7 @@ export function streamImageOf(stream: Collection): StreamImage {
     lastId: lastIdOf(stream),
     deletedId: deletedIdOf(stream),
     added: addedOf(stream),
+    isSound: hasSoundCounters(stream),
     groups: new Map(groups),
     pending: leavesOf(stream.sequences[3]!),
   };
@@ -69,6 +83,8 @@ export function streamEdits(changed: Changed, before: StreamImage, after: Stream
   const isClaimable = (key: string): boolean =>
     changes.has(key.slice(-ID_BYTES)) || stream.cells.find(entryKey(idOf(key)));
   const isContinued =
+    before.isSound &&
+    after.isSound &&
     after.lastId >= before.lastId &&
     after.deletedId >= before.deletedId &&
     after.added >= before.added + BigInt(written.length) &&

@@ -209,12 +209,22 @@ describe('a key of more than 64 KiB in a script', () => {
     return run(replica, evalOf(`return redis.pcall(${words})`, LONG), ['DBSIZE']);
   };
 
-  test.each(WRITES)('is refused, because no snapshot can hold it: %s', (words) => {
+  test.each(WRITES)('is refused: %s', (words) => {
     expect(write(5, words)).toMatch(/^-ERR KEY_TOO_LARGE .* :1$/);
   });
 
   test.each(WRITES)('is stored at level 4, as the release does: %s', (words) => {
     expect(write(4, words)).toMatch(/^(\+OK|:1) :2$/);
+  });
+
+  test.each([65_537, 131_071])('of %d bytes from level 4 loads, and can be removed', (bytes) => {
+    const replica = formed({ featureLevel: 4, scriptBudget: 1_000_000 });
+    const key = 'k'.repeat(bytes);
+    run(replica, evalOf("redis.call('set', ARGV[1], 'v')", key));
+    const loaded = replica.restored(CONFIG);
+    checkWholeStore(loaded.state);
+    expect(contentDigest(loaded.state)).toEqual(contentDigest(replica.state));
+    expect(run(loaded, ['DBSIZE'], ['FLUSHALL'], ['DBSIZE'])).toBe(':1 +OK :0');
   });
 });
 

@@ -19,13 +19,7 @@
  */
 import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../../../base/bytes.ts';
 import { CELL_PART_BYTES_MAX } from '../../commands/collections/collection.ts';
-import {
-  KEY_BYTES_MAX,
-  PAGES,
-  SESSION_RESULT_BYTES_MAX,
-  SESSION_WINDOW,
-  VALUE_BYTES_MAX,
-} from '../../types.ts';
+import { PAGES, SESSION_RESULT_BYTES_MAX, SESSION_WINDOW, VALUE_BYTES_MAX } from '../../types.ts';
 import type { Session, SessionFields } from '../sessions/sessions.ts';
 import { type CachedResult, NO_VALUE } from '../sessions/window.ts';
 import { copyKeyAndValue, NO_DEADLINE, type RecordView } from '../table/record.ts';
@@ -38,6 +32,8 @@ const SESSION_BYTES = 40;
 const RESULT_BYTES = 24;
 
 const DATABASE_AT = 7;
+/** The most that a record holds. At level 4, a script can exceed the usual limit. */
+const STORED_KEY_BYTES_MAX = 2 ** 17 - 1;
 
 export function putRecord(sink: BlockSink, record: RecordView, database: number): void {
   const hasDeadline = record.deadline !== NO_DEADLINE;
@@ -64,7 +60,7 @@ export function readItem(bytes: Uint8Array, at: number, end: number, record: Rec
   record.isTyped = (first & TYPED) !== 0;
   record.valueBytes = getU32(bytes, at + 4) & 0xff_ffff;
   const valueBytesMax = itemDatabase(bytes, at) === PAGES ? CELL_PART_BYTES_MAX : VALUE_BYTES_MAX;
-  if (record.keyBytes > KEY_BYTES_MAX || record.valueBytes > valueBytesMax) return -1;
+  if (record.keyBytes > STORED_KEY_BYTES_MAX || record.valueBytes > valueBytesMax) return -1;
   const next = at + align8(fixed + record.keyBytes + record.valueBytes);
   if (next > end || (hasDeadline && !isSafeU64(bytes, at + 16))) return -1;
   record.revision = getU64(bytes, at + 8);

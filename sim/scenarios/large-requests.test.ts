@@ -38,7 +38,7 @@ test('the entries of one turn share the capacity of the log queue', () => {
 });
 
 test('the requests forwarded in one turn fit into frames, however large they are', () => {
-  const scenario = startScenario(3, {}, { clients: 0 });
+  const scenario = startScenario(3, { turnWorkMax: 2 ** 28 }, { clients: 0 });
   scenario.request((client) => client.put('first', ''));
   const large = 'x'.repeat(7 * 1024 * 1024);
   const result = putAtOnce(scenario, scenario.follower(), [

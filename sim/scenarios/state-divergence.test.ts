@@ -42,6 +42,17 @@ test("a follower in the minority is quarantined, and gets the majority's state",
   scenario.checkHistory();
 });
 
+test('a follower whose state has diverged serves no reads from it, even stale ones', () => {
+  const scenario = working(3);
+  const id = scenario.follower();
+  const client = scenario.client(id);
+  corrupt(scenario, id);
+  scenario.until(() => scenario.state(id).groups[0]!.rebuild !== null);
+  for (const other of [1, 2, 3]) if (other !== id) scenario.cut(id, other);
+  client.getStale('k');
+  expect(client.answer()).toMatchObject({ code: 'STATE_DIVERGED' });
+});
+
 test('a leader in the minority steps down, and the next leader repairs it', () => {
   const scenario = working(3);
   const id = scenario.leader()!;

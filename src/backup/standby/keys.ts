@@ -65,7 +65,7 @@ export class MirroredKeys {
 
   /**
    * The target has those of these records that have not changed after the revision `since`. Each lease
-   * is granted again, right after it has let go of its keys, so that few are ever without their lease.
+   * is granted again right after its keys are detached, so that few are ever without their lease.
    */
   *catchUp(records: Iterable<RecordView>, since: number, { gone, leases }: Leftovers) {
     for (const name of leases) {

@@ -44,16 +44,16 @@ const TOOLS = [
 ];
 
 /** A test that does one of these would disturb the files after it, or be disturbed by earlier ones. */
-const TOUCHES_THREAD =
+const TOUCHES_PROCESS =
   /\bvi\.(mock|doMock|stub|useFake)|\bprocess\.(exitCode|on\b|once|memoryUsage)|\bsetDefault|backup-stage\.ts/;
 
-/** These get a new thread each. It costs over a second to load a node's sources again. */
+/** These get a new process each. It costs over a second to load a node's sources again. */
 const ISOLATED = [
   // Their helpers have hooks and change the environment, and the S3 library has caches.
   'src/backup/**/*.test.ts',
   'src/runtime/memory/*.test.ts',
   ...globSync(ALL, { cwd: import.meta.dirname, exclude: ['**/node_modules/**'] }).filter((file) =>
-    TOUCHES_THREAD.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
+    TOUCHES_PROCESS.test(readFileSync(join(import.meta.dirname, file), 'utf8')),
   ),
 ];
 const ELSEWHERE = [...defaultExclude, ...MACHINES, ...SLOW, ...TOOLS];
@@ -61,15 +61,17 @@ const ELSEWHERE = [...defaultExclude, ...MACHINES, ...SLOW, ...TOOLS];
 /** For the processes that tests start. bin/kv uses the same folder. */
 const env = { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/kv') };
 
-const SHARED_THREADS = {
-  // A thread loads and optimizes the sources once, for all of its files.
+const SHARED_WORKERS = {
+  // A worker loads and optimizes the sources once, for all of its files.
   isolate: false,
   // Node loads them itself, because Vite makes each use of an import a call. Mutants need Vite.
   experimental: { viteModuleRunner: Boolean(MUTANT), nodeLoader: false },
 };
 
 const FOR_MACHINES = {
-  ...SHARED_THREADS,
+  ...SHARED_WORKERS,
+  // Threads start faster than processes.
+  pool: 'threads',
   restoreMocks: true,
   // They run at a low priority beside other stages, so they may wait long for a core.
   testTimeout: 1_200_000,
@@ -80,8 +82,10 @@ export default defineConfig({
   // MUTANT=id injects a known bug into the tests (docs/simulator.md).
   plugins: [mutantPlugin(MUTANT)],
   test: {
-    // Threads start faster than processes. The time budget assumes two cores (docs/hacking.md).
-    pool: 'threads',
+    // Threads would share their descriptors. While one starts a program, the child holds a copy
+    // of each. A port that another test has just closed would still accept connections.
+    pool: 'forks',
+    // The time budget assumes two cores (docs/hacking.md).
     maxWorkers: 2,
     // Only catches hangs: a shared machine may be ten times slower.
     testTimeout: 120_000,
@@ -106,7 +110,7 @@ export default defineConfig({
           include: ALL,
           exclude: [...ELSEWHERE, ...ISOLATED],
           env,
-          ...SHARED_THREADS,
+          ...SHARED_WORKERS,
         },
       },
       { extends: true, test: { name: 'isolated', include: ISOLATED, exclude: ELSEWHERE, env } },

@@ -5,6 +5,7 @@ import { concatBytes } from '../../base/bytes.ts';
 import { nodeId } from '../../base/units.ts';
 import { PEER_FRAME_BYTES_MAX, PeerFrameWriter } from '../../core/protocol/peer-frame.ts';
 import { until } from '../testing/cluster.ts';
+import { freePort } from '../testing/ports.ts';
 import { plainDial } from './dial.ts';
 import { GREETING_BYTES_MAX, peerGreeting, readGreeting } from './greeting.ts';
 import { PeerLink } from './link.ts';
@@ -158,9 +159,7 @@ describe('a link', () => {
   });
 
   test('comes up when the other node starts late', async () => {
-    const { server } = await listen(0);
-    const port = portOf(server);
-    server.close();
+    const port = await freePort(new Set());
     const { link, changes } = dial(port);
     link.send(frame(8), 0);
     expect([link.framesSent, link.framesDropped]).toEqual([0, 1]);
@@ -208,7 +207,8 @@ describe('a link', () => {
   });
 
   test('that reconnects as a precaution is reported down only if that fails', async () => {
-    const { server, sockets } = await listen(0);
+    // The kernel could give a port of its own choice to another test, once it is closed.
+    const { server, sockets } = await listen(await freePort(new Set()));
     const { link, changes } = dial(portOf(server));
     await until(() => sockets.length === 1 && link.isUp);
     link.send(frame(8), 0);
@@ -217,7 +217,7 @@ describe('a link', () => {
     expect(changes).toEqual([true, true]);
     server.close();
     link.called(performance.now() + 4_000);
-    await until(() => changes.length === 3);
+    await until(() => changes.length > 2);
     expect(changes).toEqual([true, true, false]);
   });
 });

@@ -121,6 +121,20 @@ test('a sealed group refuses writes through a power loss, and its keys still exp
   scenario.finish();
 });
 
+test('of a claim and the lifting of its seal, only the first succeeds', () => {
+  const { scenario, ask } = start();
+  expect(ask('FOLLOW SEAL 0 one', 'FOLLOW UNSEAL 0 one')).toEqual([OK, OK]);
+  expect(ask('FOLLOW CLAIM 0 one')[0]).toContain('not the current one');
+  expect(ask('FOLLOW SEAL 0 two', 'FOLLOW CLAIM 0 one')[1]).toContain('not the current one');
+  expect(ask('FOLLOW CLAIM 0 two', 'FOLLOW SEAL 0 three')).toEqual([OK, OK]);
+  scenario.powerCycle([1, 2, 3]);
+  scenario.converge();
+  expect(ask('FOLLOW UNSEAL 0 two')[0]).toContain('has claimed the seal');
+  expect(ask('FOLLOW CLAIM 0 two', 'FOLLOW UNSEAL 0 two 1')[1]).toContain('has claimed the seal');
+  expect(ask('SET a 1', 'FOLLOW UNSEAL 0 two 2', 'SET a 1')).toEqual([REFUSED, OK, OK]);
+  scenario.finish();
+});
+
 test("a standby keeps the source's tokens, and its promotion raises them and sets the users", () => {
   const { scenario, ask, apply } = start(startWithTrail(3, {}));
   ask('FOLLOW BEGIN 0 one');

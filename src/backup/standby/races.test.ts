@@ -1,10 +1,12 @@
 /** Steps of a move that overlap, or that end halfway. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { Fence } from '../../transfer/follow/fence.ts';
 import { Overtaken } from '../../transfer/follow/lane.ts';
 import { argumentsOf, CommandSink } from '../../transfer/follow/sink.ts';
 import { allOfEtcd, etcd, putEtcd, start, TIMEOUT_MS } from '../testing/standby-stage.ts';
-import { cutOverFrom, promote } from './switch-over.ts';
+import { ClusterOrigin } from './origin.ts';
+import { cutOverFrom, promote, reopen } from './switch-over.ts';
 
 test("of two importers that begin at once, neither writes under the other's attempt", async () => {
   const { target, sides } = await start(1, 1);
@@ -69,4 +71,56 @@ test('after an interrupted promotion, only a promotion opens the standby', async
   await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(/a promotion has begun/);
   await promote({ ...sides, isForced: false }, progress);
   expect(await target.run('SET kept 1', 'DBSIZE')).toBe(1);
+});
+
+/** Runs `step` when `fence` is about to send its first FOLLOW command of that name. */
+function before(fence: Fence, name: string, step: () => Promise<unknown>): void {
+  const { demand } = Fence.prototype;
+  fence.demand = async (words) => {
+    if (words[1] === name) {
+      fence.demand = demand;
+      await step();
+    }
+    return await demand.call(fence, words);
+  };
+}
+
+test('a cut-over that gives up leaves its seal, if another one has gone on', async () => {
+  const { source, target, progress, sides, follow } = await start(1, 1);
+  await source.run('SET kept 1');
+  await follow();
+  before(sides.old, 'SEAL', async () => {
+    sides.origin.tips = async () => {
+      sides.origin.tips = ClusterOrigin.prototype.tips;
+      await cutOverFrom(sides, progress, TIMEOUT_MS);
+      throw new Error('too slow');
+    };
+  });
+  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow('too slow');
+  await target.run('SET kept 2');
+  await expect(source.run('SET kept 3')).rejects.toThrow(/READ_ONLY/);
+});
+
+test('a reopening fails if a whole cut-over has run since it looked', async () => {
+  const { source, target, progress, sides, follow } = await start(1, 1);
+  await source.run('SET kept 1');
+  await follow();
+  await source.run('FOLLOW SEAL 0 interrupted');
+  before(sides.old, 'UNSEAL', () => cutOverFrom(sides, progress, TIMEOUT_MS));
+  await expect(reopen(sides.old, sides)).rejects.toThrow(/a cut-over is running/);
+  await target.run('SET kept 2');
+  await expect(source.run('SET kept 3')).rejects.toThrow(/READ_ONLY/);
+});
+
+test('a cut-over fails if the source has taken writes during its wait', async () => {
+  const { source, target, progress, sides, follow } = await start(1, 1);
+  await follow();
+  before(sides.old, 'CLAIM', async () => {
+    await reopen(sides.old, null);
+    await source.run('SET late 1', 'FOLLOW SEAL 0 later');
+  });
+  await expect(cutOverFrom(sides, progress, TIMEOUT_MS)).rejects.toThrow(/was reopened/);
+  await expect(target.run('SET late 2')).rejects.toThrow(/READ_ONLY/);
+  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  expect(`${await target.run('GET late')}`).toBe('1');
 });

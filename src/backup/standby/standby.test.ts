@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Word } from '../../../clients/js/apex_kv.mjs';
 import { allOfEtcd, etcd, numbers, putEtcd, start, TIMEOUT_MS } from '../testing/standby-stage.ts';
-import { callOff, cutOverFrom, promote, unseal } from './switch-over.ts';
+import { cutOverFrom, promote, reopen } from './switch-over.ts';
 
 /** Changes of large collections. Long values lie outside their leaves. */
 function changesOf(round: number): Word[][] {
@@ -101,7 +101,7 @@ test("a cut-over brings users, scripts, functions, indexes, leases and etcd's ke
   await ended();
   await expect(source.run('SET kept 2')).rejects.toThrow(/READ_ONLY/);
   expect(`${await source.run('GET kept')}`).toBe('1');
-  await expect(callOff(sides.origin, sides.fence)).rejects.toThrow(/--force/);
+  await expect(reopen(sides.old, sides)).rejects.toThrow(/--force/);
   expect(`${await target.run('ACL USERS')}`).toBe('ann,default');
   expect([await target.run(`EVALSHA ${sha} 0`), await target.run('FCALL one 0')]).toEqual([7, 1]);
   expect([await target.run('INDEX REMOVE early:'), await target.run('INDEX REMOVE late:')]).toEqual(
@@ -131,8 +131,7 @@ test('a source opens again if the cut-over fails, and a promotion ends the lease
   sides.fence.end = end;
   await expect(source.run('SET kept 2')).rejects.toThrow(/READ_ONLY/);
   const seen = await sides.fence.statuses();
-  await callOff(sides.origin, sides.fence);
-  await unseal(sides.old);
+  await reopen(sides.old, sides);
   await expect(sides.fence.end(seen)).rejects.toThrow(/not the current one/);
   await source.run('SET kept 3');
   await putEtcd(source, 'kept', 'new');

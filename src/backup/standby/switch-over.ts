@@ -1,10 +1,16 @@
 /**
  * Moves the right to take writes between two clusters (ADR 0076).
  *
- * The source is sealed before any group of the target opens, and unsealed only while none has opened.
- * So both never take writes, unless an operator forces it or promotes the target.
+ * Both never take writes, unless an operator forces it or promotes the target:
+ *
+ *   cut-over   seal the source, wait for the target, claim the seals, open the target
+ *   reopen     read the seals, give the target a new attempt, lift the seals if no claim has come since
+ *
+ * A cut-over that has read the target's old attempt cannot open it. One that has read the new attempt
+ * claims after the seals were read, so its claim or the lifting fails.
  */
 import { EXIT } from '../../base/exit.ts';
+import { CLAIMED, NOT_APPLIED } from '../../core/commands/follow/phases.ts';
 import { DATABASES } from '../../core/types.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
@@ -26,15 +32,24 @@ import { applyToEtcd, REVISION_MARGIN } from './etcd.ts';
 import { isPartial } from './mirror.ts';
 import type { ClusterOrigin } from './origin.ts';
 
+const NOT_SEALED =
+  'no cut-over: the source takes writes. It was reopened, or the cluster promoted.';
+
 const failure = (message: string): TransferFailure => new TransferFailure(EXIT.ERROR, message);
+const endsWith = (error: unknown, text: string): boolean =>
+  error instanceof TransferFailure && error.message.endsWith(text);
 const isFollowing = ({ phase }: GroupStatus): boolean => phase === 'following';
 const isSealed = ({ phase }: GroupStatus): boolean => phase === 'sealed';
 
-export interface Pair {
+export interface Standby {
   readonly origin: ClusterOrigin;
-  /** The source's, and the target's. */
-  readonly old: Fence;
+  /** The target's. */
   readonly fence: Fence;
+}
+
+export interface Pair extends Standby {
+  /** The source's. */
+  readonly old: Fence;
 }
 
 export async function cutOverFrom(
@@ -47,18 +62,17 @@ export async function cutOverFrom(
   demandStandby(statuses);
   demandNoPromotion(statuses);
   origin.demandFollowedBy(statuses);
-  const seen = statuses.every(isFollowing)
+  const { seen, seals } = statuses.every(isFollowing)
     ? await sealAndWait(pair, progress, timeoutMs)
-    : statuses;
-  if (!(await old.statuses()).every(isSealed)) {
-    throw failure(
-      'no cut-over: the source takes writes. It was reopened, or the cluster promoted.',
-    );
-  }
-  await fence.end(seen).catch((error) => {
+    : { seen: statuses, seals: await old.statuses() };
+  try {
+    await claim(old, seals);
+    await fence.end(seen);
+  } catch (error) {
+    if (endsWith(error, NOT_SEALED)) throw error;
     progress.say('the source stays sealed. Repeat --cut-over, or give up with --reopen');
     throw error;
-  });
+  }
 }
 
 /** The first wait keeps the source open for as long as possible. */
@@ -69,13 +83,15 @@ async function sealAndWait(pair: Pair, progress: Progress, timeoutMs: number) {
   const attempt = randomName();
   try {
     await allOf(old.groups.map((group) => old.demand(['FOLLOW', 'SEAL', `${group}`, attempt])));
+    // They may be another cut-over's. The wait counts only for those that are there before it.
+    const seals = await old.statuses();
     progress.say('the source refuses writes now');
-    return await catchUp(pair, timeoutMs, 'no cut-over');
+    return { seals, seen: await catchUp(pair, timeoutMs, 'no cut-over') };
   } catch (error) {
-    // An earlier cut-over may have sent its last step.
+    const own = old.groups.map((group) => ({ group, attempt, count: 0 }));
     const isOpen =
       wasOpen &&
-      (await unseal(old, attempt).then(
+      (await unseal(old, own).then(
         () => true,
         () => false,
       ));
@@ -92,18 +108,35 @@ async function allOf(requests: readonly Promise<unknown>[]): Promise<void> {
   await Promise.all(requests);
 }
 
-/** Without an attempt, it lifts any seal. */
-export async function unseal(old: Fence, own: string | null = null): Promise<void> {
-  const sealed = (await old.statuses()).filter(isSealed);
+async function claim(old: Fence, seals: readonly GroupStatus[]): Promise<void> {
+  if (!seals.every(isSealed)) throw failure(NOT_SEALED);
   await allOf(
-    sealed.map(({ group, attempt }) =>
-      old.demand(['FOLLOW', 'UNSEAL', `${group}`, own ?? attempt]),
-    ),
-  );
+    seals.map(({ group, attempt }) => old.demand(['FOLLOW', 'CLAIM', `${group}`, attempt])),
+  ).catch((error) => {
+    throw endsWith(error, NOT_APPLIED.OTHER_ATTEMPT) ? failure(NOT_SEALED) : error;
+  });
 }
 
-/** Makes sure that the target has not opened, and that no cut-over which is under way can open it. */
-export async function callOff(origin: ClusterOrigin, fence: Fence): Promise<void> {
+type Seal = Pick<GroupStatus, 'group' | 'attempt' | 'count'>;
+
+const unseal = (old: Fence, seals: readonly Seal[]): Promise<void> =>
+  allOf(
+    seals.map(({ group, attempt, count }) =>
+      old.demand(['FOLLOW', 'UNSEAL', `${group}`, attempt, `${count}`]),
+    ),
+  );
+
+/** Lets the source take writes again. Without a standby, it does not ask whether that has opened. */
+export async function reopen(old: Fence, standby: Standby | null): Promise<void> {
+  const seals = (await old.statuses()).filter(isSealed);
+  if (standby !== null) await callOff(standby);
+  await unseal(old, seals).catch((error) => {
+    if (!endsWith(error, CLAIMED) && !endsWith(error, NOT_APPLIED.OTHER_ATTEMPT)) throw error;
+    throw failure('a cut-over is running. Wait until it ends, and repeat --reopen if it fails.');
+  });
+}
+
+async function callOff({ origin, fence }: Standby): Promise<void> {
   const statuses = await fence.statuses();
   origin.demandFollowedBy(statuses);
   if (!statuses.every(isFollowing)) {

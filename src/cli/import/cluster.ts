@@ -1,7 +1,7 @@
 /** The steps of `kv import apex://…`: follow, compare, cut over, reopen and promote (docs/moving.md). */
 import { ClusterFollower } from '../../backup/standby/follower.ts';
 import { type ClusterAccess, ClusterOrigin } from '../../backup/standby/origin.ts';
-import { callOff, cutOverFrom, promote, unseal } from '../../backup/standby/switch-over.ts';
+import { cutOverFrom, promote, reopen, type Standby } from '../../backup/standby/switch-over.ts';
 import { EXIT } from '../../base/exit.ts';
 import { isDenial } from '../../client/access.ts';
 import { type Address, addressText, parseAddresses } from '../../client/address.ts';
@@ -34,7 +34,7 @@ export async function fromCluster(url: string, flags: ClusterFlags, progress: Pr
   }
   const from = await sourceOf(url, flags);
   const isForced = flags.force === true;
-  if (step === 'reopen' && isForced) return await reopen(from, progress);
+  if (step === 'reopen' && isForced) return await runReopen(from, null, progress);
   const [to, access] = [flags.nodes ?? flags.to, await accessOf({ ...flags, tls: flags.toTls })];
   const connection = new ClusterConnection(to, flags.timeout, access);
   let fence: Fence | null = null;
@@ -71,10 +71,7 @@ async function runStep(step: Step, { from, fence, connection }: Sides, progress:
     );
   }
   connection.close();
-  if (step === 'reopen') {
-    await callOff(origin, fence);
-    return await reopen(from, progress);
-  }
+  if (step === 'reopen') return await runReopen(from, { origin, fence }, progress);
   if (step === 'follow') {
     await new ClusterFollower({ origin, fence, connection }, progress).run();
     progress.say('the cluster takes writes now, and follows no more');
@@ -86,9 +83,9 @@ async function runStep(step: Step, { from, fence, connection }: Sides, progress:
   return EXIT.OK;
 }
 
-async function reopen({ nodes, timeoutMs, access }: ClusterAccess, progress: Progress) {
-  const old = await Fence.open(nodes, timeoutMs, access);
-  await unseal(old).finally(() => old.close());
+async function runReopen(from: ClusterAccess, standby: Standby | null, progress: Progress) {
+  const old = await Fence.open(from.nodes, from.timeoutMs, from.access);
+  await reopen(old, standby).finally(() => old.close());
   progress.say('the source takes writes again');
   return EXIT.OK;
 }

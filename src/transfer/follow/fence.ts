@@ -23,7 +23,7 @@ const ATTEMPTS_MAX = 3;
 const PAYLOAD_BYTES_MAX = 16 * 1024 * 1024 - 64;
 const NEEDS_LEVEL = 'this needs feature level 5. Upgrade, and run `kv config set feature-level 5`.';
 
-export interface GroupStatus extends Pick<FollowRecord, 'phase' | 'attempt'> {
+export interface GroupStatus extends Pick<FollowRecord, 'phase' | 'attempt' | 'count'> {
   readonly group: number;
   readonly marks: Marks;
   readonly isEmpty: boolean;
@@ -92,6 +92,7 @@ export class Fence {
       group,
       phase: fields.get('phase') as GroupStatus['phase'],
       attempt: fields.get('attempt')!,
+      count: Number(fields.get('count')),
       marks: marksIn(fields.get('position')!),
       isEmpty: fields.get('empty') === '1',
       time: Number(fields.get('time')),

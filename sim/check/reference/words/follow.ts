@@ -93,10 +93,17 @@ function seal(draft: Draft, _group: string, attempt: string) {
   return phase === 'sealed' ? OK : put(draft, 'sealed', attempt, 0, '');
 }
 
-function unseal(draft: Draft, _group: string, attempt: string) {
+function claim(draft: Draft, _group: string, attempt: string) {
+  const old = recordOf(draft);
+  if (old.phase !== 'sealed' || old.attempt !== attempt) fail(OTHER_ATTEMPT);
+  return put(draft, 'sealed', attempt, old.count + 1, '');
+}
+
+function unseal(draft: Draft, _group: string, attempt: string, claims = '0') {
   const old = recordOf(draft);
   if (old.phase !== 'sealed') return OK;
   if (old.attempt !== attempt) fail(OTHER_ATTEMPT);
+  if (old.count !== Number(claims)) fail('a cut-over has claimed the seal');
   draft.remove(RECORD, CATALOG);
   return OK;
 }
@@ -162,7 +169,8 @@ export const FOLLOW_ROWS: Rows = {
   'FOLLOW END': [4, 'free', end, LEVEL.FIVE],
   'FOLLOW PROMOTE': [5, 'free', end, LEVEL.FIVE],
   'FOLLOW SEAL': [4, 'free', seal, LEVEL.FIVE],
-  'FOLLOW UNSEAL': [4, 'free', unseal, LEVEL.FIVE],
+  'FOLLOW CLAIM': [4, 'free', claim, LEVEL.FIVE],
+  'FOLLOW UNSEAL': [-4, 'free', unseal, LEVEL.FIVE],
   'FOLLOW ETCDAPPLY': [-5, 'write', applyToEtcd, LEVEL.FIVE],
   'FOLLOW USERS': [3, 'free', edit(setUsers), LEVEL.FIVE],
   'FOLLOW TOKEN': [4, 'free', edit(setToken), LEVEL.FIVE],

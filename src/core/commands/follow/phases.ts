@@ -4,6 +4,7 @@
  *
  * The group's record `follow` has the phase, the importer's attempt, the number of changes that this
  * attempt has applied, and the position in the source. The store does not look into the position.
+ * A seal's record counts its claims instead of changes.
  */
 
 import { asciiBytes } from '../../../base/text.ts';
@@ -42,16 +43,18 @@ export const NOT_APPLIED = {
   EARLY: 'ERR earlier changes are missing',
 } as const;
 
+export const CLAIMED = 'ERR a cut-over has claimed the seal';
+
 const BAD_ATTEMPT = 'ERR an attempt has 1 to 64 letters or digits';
 const BAD_NUMBERS = 'ERR the numbers or the position are out of range';
 
 const isAttempt = (text: string): boolean => /^\w{1,64}$/.test(text);
 
-/** The revision in the last word, if that is `word`. Null: it is invalid. */
-function floorIn(args: Arguments, word: number): number | null {
+/** The optional number in `word`, which must be the last one. Null: it is invalid. */
+function lastNumberIn(args: Arguments, word: number): number | null {
   if (args.count <= word) return 0;
-  const floor = args.integer(word) ?? -1;
-  return args.count === word + 1 && floor >= 0 && floor <= REVISION_FLOOR_MAX ? floor : null;
+  const value = args.integer(word) ?? -1;
+  return args.count === word + 1 && value >= 0 && value <= REVISION_FLOOR_MAX ? value : null;
 }
 
 /** No bytes: the group has never followed. */
@@ -111,7 +114,7 @@ const begin: Run = (args, keys, out) => {
 const apply: Run = (args, keys, out) => {
   keys.group.undoOnError();
   const [from, to] = [args.integer(4) ?? -1, args.integer(5) ?? -1];
-  const floor = floorIn(args, 7);
+  const floor = lastNumberIn(args, 7);
   if (from < 0 || to <= from || args.bytes[6]! > POSITION_BYTES_MAX || floor === null) {
     return out.error(BAD_NUMBERS);
   }
@@ -128,7 +131,7 @@ const apply: Run = (args, keys, out) => {
 
 /** It names the attempt, so it fails if another importer has begun since its sender looked. */
 const end: Run = (args, keys, out) => {
-  const floor = floorIn(args, 4);
+  const floor = lastNumberIn(args, 4);
   if (floor === null) return out.error(BAD_NUMBERS);
   const record = recordIn(keys);
   if (record.phase === 'none' || record.attempt !== attemptIn(args)) {
@@ -154,11 +157,24 @@ const seal: Run = (args, keys, out) => {
   out.raw('+OK\r\n');
 };
 
+/** A cut-over sends it before it opens the target. Of it and an UNSEAL under way, only one succeeds. */
+const claim: Run = (args, keys, out) => {
+  const record = recordIn(keys);
+  if (record.phase !== 'sealed' || record.attempt !== attemptIn(args)) {
+    return out.error(NOT_APPLIED.OTHER_ATTEMPT);
+  }
+  setRecord(keys, { ...record, count: record.count + 1 });
+  out.raw('+OK\r\n');
+};
+
 /** It names the seal's attempt, so a late copy of it cannot undo a later seal. */
 const unseal: Run = (args, keys, out) => {
-  const { phase, attempt } = recordIn(keys);
+  const claims = lastNumberIn(args, 4);
+  if (claims === null) return out.error(BAD_NUMBERS);
+  const { phase, attempt, count } = recordIn(keys);
   if (phase === 'sealed') {
     if (attempt !== attemptIn(args)) return out.error(NOT_APPLIED.OTHER_ATTEMPT);
+    if (count !== claims) return out.error(CLAIMED);
     keys.remove(keys.catalog(FOLLOW_RECORD));
   }
   out.raw('+OK\r\n');
@@ -183,6 +199,8 @@ export const FOLLOW_COMMANDS = commands('server', LEVEL_5, [
     'Cuts over without the source, and raises the revision', { ...ENDING, audit: auditAttempt('promote') }],
   ['FOLLOW|SEAL group attempt', 4, FLAGS | FREES, NO_KEY, inGroup(seal),
     'Makes a group refuse writes, because its clients move to another cluster', AUDITED],
-  ['FOLLOW|UNSEAL group attempt', 4, FLAGS | FREES, NO_KEY, inGroup(unseal),
+  ['FOLLOW|CLAIM group attempt', 4, FLAGS | FREES, NO_KEY, inGroup(claim),
+    'Keeps a seal in place, because a cut-over is about to open the other cluster', AUDITED],
+  ['FOLLOW|UNSEAL group attempt [claims]', -4, FLAGS | FREES, NO_KEY, inGroup(unseal),
     'Lets a sealed group take writes again', AUDITED],
 ]);

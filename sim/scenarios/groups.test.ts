@@ -169,6 +169,35 @@ describe('placement', () => {
     expect(scenario.wait(hasIt, LIMIT)).toBe(true);
   });
 
+  test('a new leader whose catalog lags does not bring older settings back', () => {
+    const scenario = start({ nodes: 3 }, { balanceMs: 0 });
+    const group = groupId(1);
+    const leader = scenario.awaitLeader();
+    const [lagging, other] = scenario.others(leader) as [NodeId, NodeId];
+    const handTo = (id: NodeId): void => {
+      scenario.transfer(scenario.leader(group)!, id, group);
+      scenario.until(() => scenario.leader(group) === id);
+    };
+    const quota = (): number => scenario.replica(other, group)!.store.settings!.quotaBytes;
+    const setQuota = (bytes: number): void => {
+      const value = encodeChanges([{ name: 'quotaBytes', value: bytes }]);
+      scenario.proposeAtLeader([encodeCommand({ operation: OPERATION.SETTINGS, value })]);
+    };
+    handTo(other);
+    scenario.pass(scenario.timeouts(1));
+    const held = scenario.hold(leader, lagging);
+    setQuota(123_456);
+    scenario.until(() => quota() === 123_456);
+    handTo(lagging);
+    expect(scenario.wait(() => quota() !== 123_456, { ms: scenario.timeouts(1) })).toBe(false);
+
+    // Its catalog never agrees with the group now, and it must copy all the same.
+    setQuota(234_567);
+    scenario.release(held);
+    expect(scenario.wait(() => quota() === 234_567, { ms: scenario.timeouts(4) })).toBe(true);
+    expect(scenario.leader(group)).toBe(lagging);
+  });
+
   test('every group follows the level of the catalog, also if its leader never heard a dead node', () => {
     const scenario = start({ nodes: 3 }, AT_LEVEL_4);
     const leader = scenario.awaitLeader();

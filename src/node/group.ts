@@ -247,6 +247,8 @@ interface Membership {
   changeIndex: LogIndex;
   /** A leader that is to lose its vote starts no transfer before then. */
   handOverAt: Millis;
+  /** Whether the leader of `term` may copy settings, or from when its catalog must be current. */
+  copying: { readonly term: Term; readonly from: Millis; isSafe: boolean } | null;
 }
 
 /** A transfer of leadership that waits for the accepted requests (leadership/transfer.ts). */

@@ -9,19 +9,18 @@
  * 3. In the catalog's group every node stays, as a learner if not as a voter. membership/steer.ts
  *    adds and removes those.
  */
-import { encodeCommand } from '../../core/command.ts';
 import { allMembers, includesMember } from '../../core/members.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { isChangePending } from '../../core/raft/membership.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import { changesBetween, checkChanges, encodeChanges, LEVEL_5 } from '../../core/settings.ts';
+import { LEVEL_5 } from '../../core/settings.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import {
   adoptedRevision,
   librariesRevision,
   storedLibraries,
 } from '../../core/store/scripts/stored-libraries.ts';
-import { CATALOG_GROUP, type Member, OPERATION, type Settings } from '../../core/types.ts';
+import { CATALOG_GROUP, type Member } from '../../core/types.ts';
 import { type Group, isLeading, isTransferring } from '../group.ts';
 import { presenceOf } from '../membership/hosts.ts';
 import { addLearner, reconfigure } from '../membership/replacement.ts';
@@ -30,6 +29,7 @@ import { mayProposeOwn, proposeOwn } from '../proposals/own-entries.ts';
 import { commandToAdopt } from '../spreading/library-groups.ts';
 import type { NodeState } from '../state.ts';
 import { isReady } from './announce.ts';
+import { copySettings } from './settings.ts';
 
 const isFree = (group: Group): boolean =>
   isLeading(group) && !isChangePending(group.raft) && !isTransferring(group);
@@ -42,7 +42,7 @@ export function steerPlacement(node: NodeState, catalog: Group): void {
     if (!isFree(group)) continue;
     const ids = record.homes[group.id]!;
     if (group.id !== CATALOG_GROUP) {
-      copySettings(node, group, catalog.store.settings!);
+      copySettings(node, group, catalog);
       copyLibraries(node, group, catalog);
       const present = ids.flatMap((id) => presenceOf(node, id)?.member ?? []);
       const stores = present.filter((member) => includesMember(members, member));
@@ -92,18 +92,6 @@ function swapVoters(node: NodeState, group: Group, ids: readonly number[]): void
   );
   const rest = group.id === CATALOG_GROUP ? [...others, ...demoted] : others;
   reconfigure(node, group, { voters: next, learners: rest });
-}
-
-/** It does not ask the members for their levels: the catalog's leader has, and one may be dead by now. */
-function copySettings(node: NodeState, group: Group, wanted: Settings): void {
-  const { settings } = group.store;
-  if (settings === null || !mayProposeOwn(group)) return;
-  const changes = changesBetween(settings, wanted).filter(
-    (change) => checkChanges(settings, [change]) === null,
-  );
-  if (changes.length === 0) return;
-  const value = encodeChanges(changes);
-  proposeOwn(node, group, encodeCommand({ operation: OPERATION.SETTINGS, value }));
 }
 
 /** Usually the node of the client that has changed them is faster (spreading/library-groups.ts). */

@@ -6,7 +6,8 @@
  *   quorums     which groups have too few voters left
  *   coordinate  the catalog's leader writes the record: first homes, then one move at a time
  *   found       nodes write entry 1 of their groups
- *   steer       each leader takes its group to its homes, and copies the catalog's settings and libraries
+ *   steer       each leader takes its group to its homes, and copies the catalog's libraries
+ *   settings    each leader copies the catalog's settings
  *   drop        nodes give up replicas, and let only a later leader bring them back
  *   balance     leaders hand over until they are spread evenly
  */

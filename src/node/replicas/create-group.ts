@@ -213,6 +213,7 @@ function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'has
       caughtUp: { index: ZERO_INDEX, at: millis(0) },
       changeIndex: ZERO_INDEX,
       handOverAt: millis(0),
+      copying: null,
     },
   };
 }

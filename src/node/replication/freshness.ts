@@ -20,7 +20,7 @@ import type { NodeState } from '../state.ts';
 const UNKNOWN_AGE = 0xffff_ffff;
 
 /** A deposed leader may not notice for this many election timeouts. */
-const STEP_DOWN_TIMEOUTS = 2;
+export const STEP_DOWN_TIMEOUTS = 2;
 
 type Clock = Pick<NodeState, 'now' | 'awakeSince' | 'config'>;
 

@@ -106,6 +106,15 @@ test('a command that fails undoes its whole request, and the position stays', ()
   scenario.finish();
 });
 
+test('a group that follows sorts by the subnormal numbers that Valkey accepts', () => {
+  const { scenario, ask, apply } = start();
+  expect(ask('FOLLOW BEGIN 0 one')).toEqual([OK]);
+  expect(apply('one 0 1 here', 'RPUSH l 1e-310 5e-324 0', 'SORT l STORE out')).toMatch(/:3\r\n$/);
+  expect(ask('LINDEX out 1', 'FOLLOW END 0 one')).toEqual(['$6\r\n5e-324\r\n', OK]);
+  expect(ask('SORT l STORE out')[0]).toContain("can't be converted");
+  scenario.finish();
+});
+
 test('a sealed group refuses writes through a power loss, and its keys still expire', () => {
   const { scenario, ask } = start();
   expect(ask('SET kept 1', 'SET due 1 PX 100', 'FOLLOW SEAL 0 one')).toEqual([OK, OK, OK]);

@@ -49,6 +49,8 @@ function recordOf(draft: Draft) {
   return { phase, attempt, count: Number(count), position: rest.join(' ') };
 }
 
+export const follows = (draft: Draft): boolean => recordOf(draft).phase === 'following';
+
 function put(draft: Draft, ...words: readonly (string | number)[]) {
   draft.put(RECORD, words.join(' '), NEVER, CATALOG);
   return OK;
@@ -111,7 +113,7 @@ function unseal(draft: Draft, _group: string, attempt: string, claims = '0') {
 const edit =
   (run: (draft: Draft, ...words: string[]) => void): Run =>
   (draft, ...words) => {
-    if (recordOf(draft).phase !== 'following') fail('only an importer may send this');
+    if (!follows(draft)) fail('only an importer may send this');
     run(draft, ...words);
     return OK;
   };

@@ -3,6 +3,7 @@ import type { Draft } from '../draft.ts';
 import { typeOf } from '../key-space.ts';
 import { LEVEL } from '../operands.ts';
 import { RIGHTS } from '../scripts/family.ts';
+import { follows } from './follow.ts';
 import { HASH_ROWS } from './hashes.ts';
 import { LIST_ROWS } from './lists.ts';
 import { fail, integer, type Rows, type Run, SYNTAX, upper } from './row.ts';
@@ -66,9 +67,9 @@ function elementsAt(draft: Draft, key: string, type: string): string[] {
   return onList('LRANGE')(draft, key, '0', '-1') as string[];
 }
 
-function numberIn(weight: string | null): number {
+function numberIn(draft: Draft, weight: string | null): number {
   const score = looseScoreIn(weight ?? '', 'refuse');
-  if (score === 0 || Math.abs(score) >= NORMAL_MIN) return score;
+  if (score === 0 || Math.abs(score) >= (follows(draft) ? 0 : NORMAL_MIN)) return score;
   fail("One or more scores can't be converted into double");
 }
 
@@ -90,7 +91,7 @@ const sort =
       elements.sort((left, right) => sign * compareTexts(textOf(left), textOf(right)));
     } else if (!isKept) {
       elements = elements
-        .map((element): Scored => [element, numberIn(lookUp(draft, by, element))])
+        .map((element): Scored => [element, numberIn(draft, lookUp(draft, by, element))])
         .sort((left, right) => sign * byScore(left, right))
         .map(([element]) => element);
     } else if (sign < 0 && !isUnordered) elements.reverse();

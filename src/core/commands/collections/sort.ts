@@ -25,7 +25,7 @@ import { LIST, SET, ZSET } from './types.ts';
 import { ALL_CELLS_COSTLY } from './words.ts';
 
 const NOT_NUMBERS = "ERR One or more scores can't be converted into double";
-/** `strtod` reports a range error below it. */
+/** Redis refuses smaller weights. Valkey takes them, so a group that follows must too. */
 const NORMAL_MIN = 2.2250738585072014e-308;
 /** So many would not fit into any reply. */
 const ELEMENTS_MAX = 2 ** 24;
@@ -141,11 +141,12 @@ function* sorted(
   weightOf: (element: Span) => Span | null = (element) => element,
 ): Generator<void, Order | null, void> {
   const sorter = new Sorter(keys);
+  const least = keys.isFollowing ? 0 : NORMAL_MIN;
   for (let has = cells.seek(0); has; has = cells.next()) {
     const element = current();
     const weight = weightOf(element) ?? EMPTY;
     const score = isAlpha ? 0 : readLoosely(weight, 'refuse');
-    if (score !== 0 && !(Math.abs(score) >= NORMAL_MIN)) return null;
+    if (score !== 0 && !(Math.abs(score) >= least)) return null;
     if (!isAlpha) keys.spend(readingWork(weight.bytes));
     sorter.add(element, score);
     if (keys.isDue) yield;

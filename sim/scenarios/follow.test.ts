@@ -115,6 +115,16 @@ test('a group that follows sorts by the subnormal numbers that Valkey accepts', 
   scenario.finish();
 });
 
+test('a group that follows sets a last id below a deleted one, as Redis 6.2 does', () => {
+  const { scenario, ask, apply } = start();
+  expect(ask('FOLLOW BEGIN 0 one')).toEqual([OK]);
+  const lowering = ['XADD x 9-0 f v', 'XDEL x 9-0', 'XSETID x 5-0'];
+  expect(apply('one 0 1 here', ...lowering, 'XADD x 6-0 f v')).toMatch(/6-0\r\n$/);
+  expect(ask('XINFO STREAM x')[0]).toContain('max-deleted-entry-id\r\n$3\r\n5-0');
+  expect(ask('FOLLOW END 0 one', ...lowering).at(-1)).toContain('max_deleted_entry_id');
+  scenario.finish();
+});
+
 test('a sealed group refuses writes through a power loss, and its keys still expire', () => {
   const { scenario, ask } = start();
   expect(ask('SET kept 1', 'SET due 1 PX 100', 'FOLLOW SEAL 0 one')).toEqual([OK, OK, OK]);

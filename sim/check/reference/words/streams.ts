@@ -1,4 +1,5 @@
 /** The commands of streams. */
+import { follows } from './follow.ts';
 import { fail, integer, NULL_ARRAY, OK, type Rows, type Run, SYNTAX, upper } from './row.ts';
 import {
   endIn,
@@ -150,13 +151,13 @@ const xsetid: Run = (draft, key, word, ...rest) => {
     if (id < deleted) isBelow('ID', 'the provided max_deleted_entry_id');
   }
   const stream = streamAt(draft, key) ?? fail('no such key');
-  if (id < stream.deleted) isBelow('ID', 'current max_deleted_entry_id');
+  if (id < stream.deleted && !follows(draft)) isBelow('ID', 'current max_deleted_entry_id');
   if (stream.entries.some((entry) => entry.id > id)) isBelow('ID', 'the target stream top item');
   if (added !== null && added < stream.entries.length)
     isBelow('entries_added', 'the target stream length');
   stream.last = id;
   stream.added = added ?? stream.added;
-  stream.deleted = deleted || stream.deleted;
+  stream.deleted = deleted || (id < stream.deleted ? id : stream.deleted);
   draft.rewrite(key, stream);
   return OK;
 };

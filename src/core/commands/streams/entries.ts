@@ -229,7 +229,11 @@ const xsetid: Run = (args, keys, out) => {
   const stream = keys.collection(args, 1, STREAM);
   if (stream === null) return out.error(WRONG_TYPE_TEXT);
   if (!stream.exists) return out.error('ERR no such key');
-  if (id < deletedIdOf(stream)) return out.error(tooSmall('ID', 'current max_deleted_entry_id'));
+  // Redis 6.2 does not know the highest deleted id, so a group that follows lowers it.
+  const isBelowDeleted = id < deletedIdOf(stream);
+  if (isBelowDeleted && !keys.isFollowing) {
+    return out.error(tooSmall('ID', 'current max_deleted_entry_id'));
+  }
   if (id < topIdOf(stream)) return out.error(tooSmall('ID', 'the target stream top item'));
   if (added !== null && added < stream.cells.count) {
     return out.error(tooSmall('entries_added', 'the target stream length'));
@@ -238,6 +242,7 @@ const xsetid: Run = (args, keys, out) => {
   putIdInView(stream.meta, META.LAST_ID, id);
   if (added !== null) stream.meta.setBigInt64(META.ADDED, added);
   if (deleted !== 0n) putIdInView(stream.meta, META.DELETED_ID, deleted);
+  else if (isBelowDeleted) putIdInView(stream.meta, META.DELETED_ID, id);
   out.raw('+OK\r\n');
 };
 

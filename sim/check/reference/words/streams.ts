@@ -157,7 +157,8 @@ const xsetid: Run = (draft, key, word, ...rest) => {
     isBelow('entries_added', 'the target stream length');
   stream.last = id;
   stream.added = added ?? stream.added;
-  stream.deleted = deleted || (id < stream.deleted ? id : stream.deleted);
+  stream.deleted = deleted || stream.deleted;
+  if (stream.deleted > id) stream.deleted = id;
   draft.rewrite(key, stream);
   return OK;
 };

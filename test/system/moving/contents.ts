@@ -1,5 +1,6 @@
 /** Reads all keys of a server with plain commands. It shares no code with the importer or `--compare`. */
 import assert from 'node:assert/strict';
+import { isDeepStrictEqual } from 'node:util';
 import type { Address } from '../../../src/client/address.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { DATABASES } from '../../../src/core/types.ts';
@@ -88,6 +89,9 @@ export async function contentsOf(address: Address): Promise<Map<string, unknown>
 /** Returns the number of keys and libraries. */
 export async function demandEqual(masters: readonly Address[], node: Address): Promise<number> {
   const wanted = new Map((await Promise.all(masters.map(contentsOf))).flatMap((it) => [...it]));
+  // Redis 6.2 keeps an empty hash after a refused HINCRBYFLOAT, and does not tell its replicas.
+  const empty = { type: 'hash', value: [], expiry: '-1' };
+  for (const [name, value] of wanted) if (isDeepStrictEqual(value, empty)) wanted.delete(name);
   const got = await contentsOf(node);
   for (const name of new Set([...wanted.keys(), ...got.keys()])) {
     assert.deepEqual({ [name]: got.get(name) }, { [name]: wanted.get(name) });

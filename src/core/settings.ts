@@ -123,8 +123,11 @@ export const TRANSACTIONS_LEVEL = 3;
 /** From this level on: commands as words, databases, and more (docs/protocol/commands.md). */
 export const COMMANDS_LEVEL = 4;
 
-/** Level 4 is released, so every later change to apply starts here (docs/protocol/commands.md). */
+/** From this level on: eviction, functions, the keys of etcd, and more (docs/levels.md). */
 export const LEVEL_5 = 5;
+
+/** Level 5 is released, so every later change to apply starts here (docs/protocol/commands.md). */
+export const LEVEL_6 = 6;
 
 /** A higher level needs a later version: see node/replication/feature-level.ts. */
 export const FEATURE_LEVEL_MAX = 5;

@@ -359,7 +359,7 @@ function drawSessionLimits(stream: Stream) {
     sessionIdleMs: stream.pick([sessionIdleMs, sessionIdleMs, 1_000, 2_000]),
     sessionResultBytesMax: stream.pick([sessionResultBytesMax, sessionResultBytesMax, 4_096]),
     // Earlier versions formed clusters at lower levels. Some raise their level during the run.
-    featureLevel: stream.pick([1, 2, 3, 3, COMMANDS_LEVEL, ...Array<number>(3).fill(featureLevel)]),
+    featureLevel: stream.pick([1, 2, 3, 3, COMMANDS_LEVEL, LEVEL_5, featureLevel, featureLevel]),
   };
 }
 

@@ -11,6 +11,7 @@ import {
   DEFAULT_SETTINGS,
   DURABILITIES,
   encodeChanges,
+  FEATURE_LEVEL_MAX,
   SETTING_FIELD,
   type SettingChange,
   type SettingName,
@@ -55,7 +56,7 @@ function drawChange(
     }
     case 'featureLevel': {
       // The level only rises. The store refuses a lower one.
-      const value = stream.pick([1, 2, 3, 4, 5]);
+      const value = stream.between(1, FEATURE_LEVEL_MAX);
       return { name, value: group === CATALOG_GROUP ? value : Math.min(value, first.featureLevel) };
     }
     case 'scriptBudget':

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { encodeCommand } from '../../src/core/command.ts';
 import { decodeRecord, RECORDS_MAX } from '../../src/core/commands/audit/record.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS, encodeChanges } from '../../src/core/settings.ts';
+import { DEFAULT_SETTINGS, encodeChanges, FEATURE_LEVEL_MAX } from '../../src/core/settings.ts';
 import { logicalBytes } from '../../src/core/store/state.ts';
 import { OPERATION, type Settings } from '../../src/core/types.ts';
 import { offeredLevel } from '../../src/node/replication/feature-level.ts';
@@ -139,7 +139,7 @@ test('at level 4 a node without a leader still flushes, and the trail begins wit
   expect(client.ask('SET a 1', 'AUDIT READ 0 1')[1]).toMatch(/^-ERR unknown command/);
   scenario.isolate(follower);
   scenario.until(() => scenario.replica(follower)!.raft.leader !== leader);
-  expect(offeredLevel(scenario.state(follower))).toBe(5);
+  expect(offeredLevel(scenario.state(follower))).toBe(FEATURE_LEVEL_MAX);
   client.send(['FLUSHALL', 'DBSIZE']);
   scenario.pass(5);
   scenario.heal();

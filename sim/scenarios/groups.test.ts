@@ -3,7 +3,7 @@ import { asciiBytes } from '../../src/base/text.ts';
 import { type GroupId, groupId, type NodeId, nodeId } from '../../src/base/units.ts';
 import { encodeCommand } from '../../src/core/command.ts';
 import { groupCountFor } from '../../src/core/router/ring.ts';
-import { DEFAULT_SETTINGS, encodeChanges } from '../../src/core/settings.ts';
+import { DEFAULT_SETTINGS, encodeChanges, FEATURE_LEVEL_MAX } from '../../src/core/settings.ts';
 import { CATALOG_GROUP, OPERATION } from '../../src/core/types.ts';
 import { footprintBytes } from '../../src/core/wal/state.ts';
 import { type PlacementStatus, placementStatus } from '../../src/node/placement/status.ts';
@@ -232,7 +232,7 @@ describe('placement', () => {
     disturb(groupId(1));
     expect(levelsOf(scenario)).toEqual([4]);
     disturb(CATALOG_GROUP);
-    expect(levelsOf(scenario)).toEqual([5]);
+    expect(levelsOf(scenario)).toEqual([FEATURE_LEVEL_MAX]);
   });
 
   test('clients can set the policy, but not the record', () => {

@@ -130,7 +130,7 @@ export const LEVEL_5 = 5;
 export const LEVEL_6 = 6;
 
 /** A higher level needs a later version: see node/replication/feature-level.ts. */
-export const FEATURE_LEVEL_MAX = 5;
+export const FEATURE_LEVEL_MAX = 6;
 
 /** It is part of the format (rule 5). */
 export const SCRIPT_BUDGET_DEFAULT = 20_000_000;

@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest';
 import { digestOf, newStore, readRecording, rowsUpTo } from './recording.ts';
 
-const RELEASED_LEVELS = [4];
+const RELEASED_LEVELS = [4, 5];
 
 /** For each option that a later level adds to a released command: the option, and a use of it. */
 const LATER_OPTIONS: readonly (readonly [option: string, command: string])[] = [
@@ -46,7 +46,7 @@ describe.each(RELEASED_LEVELS)('feature level %i', (level) => {
   });
 
   test.each(recording.series)('gives the released results and fuel: $name', (series) => {
-    const apply = newStore(series.settings);
+    const apply = newStore(series.settings, series.group);
     for (const [at, request] of series.requests.entries()) {
       const outcome = apply(request);
       if (digestOf(outcome) === series.digests[at]) continue;

@@ -7,25 +7,32 @@ import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
 import { STORE_SCRIPTS } from '../../sim/world/scripts.ts';
+import { COMMAND_FLAG } from '../../src/core/command.ts';
 import { encodeCommandList } from '../../src/core/commands/payload.ts';
 import { COMMAND, hasFlag } from '../../src/core/commands/row.ts';
 import { STORE_COMMANDS } from '../../src/core/commands/table.ts';
-import { bytesOf, Replica, type Row } from '../../src/core/store/testing/fixture.ts';
+import { bytesOf, GROUP, Replica, type Row } from '../../src/core/store/testing/fixture.ts';
 import { OPERATION, type Settings } from '../../src/core/types.ts';
 
 export interface Request {
   /** Log time, in milliseconds. */
   readonly stamp: number;
-  /** Words have one character for each byte. A string is the payload of a native transaction. */
+  /** Words have one character for each byte. A string is the value of `operation`. */
   readonly commands:
     | readonly { database: number; protocol: 2 | 3; words: readonly string[] }[]
     | string;
+  /** The default is a native transaction. */
+  readonly operation?: number;
+  /** Only a request with an author enters the audit trail. */
+  readonly author?: string;
 }
 
 /** The requests that one new store gets. */
 export interface Series {
   readonly name: string;
   readonly settings: Partial<Settings>;
+  /** The recording of level 4 names no group, and ran in the fixture's. */
+  readonly group?: number;
   readonly requests: readonly Request[];
   readonly digests: readonly string[];
 }
@@ -67,21 +74,25 @@ export interface Outcome extends Row {
 }
 
 /** Returns a function that applies one request to a new store. */
-export function newStore(settings: Partial<Settings>): (request: Request) => Outcome {
+export function newStore(
+  settings: Partial<Settings>,
+  group = GROUP,
+): (request: Request) => Outcome {
   let fuel = 0;
   const { engine } = STORE_SCRIPTS;
   const ran = (): void => {
     fuel += engine.fuelUsed;
   };
   const scripts = { ...STORE_SCRIPTS, ran };
-  const replica = Replica.formed(settings, { regionBytes: 16 * 1024 * 1024, scripts });
-  return ({ stamp, commands }) => {
+  const replica = Replica.formed(settings, { group, regionBytes: 16 * 1024 * 1024, scripts });
+  return ({ stamp, commands, author, operation = OPERATION.TRANSACTION }) => {
     fuel = 0;
     const command =
       typeof commands === 'string'
-        ? { operation: OPERATION.TRANSACTION, value: bytesOf(commands) }
+        ? { operation, value: bytesOf(commands) }
         : { operation: OPERATION.COMMANDS, value: encodeCommandList(commands) };
-    const row = replica.one(command, stamp);
+    const named = author === undefined ? {} : { flags: COMMAND_FLAG.AUTHOR, key: bytesOf(author) };
+    const row = replica.one({ ...command, ...named }, stamp);
     return { ...row, fuel, stateHash: `${replica.state.chainHigh} ${replica.state.chainLow}` };
   };
 }

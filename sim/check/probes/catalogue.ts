@@ -124,7 +124,7 @@ const CLUSTER = {
   'script-paused': 'A turn ended in the middle of a long script.',
   'input-waited': 'A connection’s input waited for a later turn, because of the budget.',
   'settings-changed': 'The cluster settings changed.',
-  'level-raised': 'A group reached the highest feature level while it had keys with a deadline.',
+  'level-raised': 'A group rose to feature level 5 or above while it had keys with a deadline.',
   'clock-offset': 'Log time got an offset, because the clocks were set back.',
   'key-evicted': 'A key was evicted to make room.',
   'cache-exhausted': 'A leader found nothing to evict.',

@@ -13,7 +13,7 @@ import {
   type RaftState,
   type Role,
 } from '../../../src/core/raft/state.ts';
-import { FEATURE_LEVEL_MAX } from '../../../src/core/settings.ts';
+import { LEVEL_5 } from '../../../src/core/settings.ts';
 import { earliestDeadline } from '../../../src/core/store/state.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { SCRIPTS } from '../../../src/core/types.ts';
@@ -220,7 +220,7 @@ function observeState(group: Group, seen: GroupSeen, context: ProbeContext): voi
   if (settings !== seen.settings) {
     probes.sometimes('settings-changed', seen.settings !== null && raft.commitIndex > 1);
     const [before, after] = [seen.settings?.featureLevel, settings?.featureLevel];
-    const isRaised = after === FEATURE_LEVEL_MAX && (before ?? after) < after;
+    const isRaised = after !== undefined && after >= LEVEL_5 && (before ?? after) < LEVEL_5;
     probes.sometimes('level-raised', isRaised && Number.isFinite(earliestDeadline(group.store)));
     seen.settings = settings;
   }

@@ -14,6 +14,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { FEATURE_LEVEL_MAX } from '../../../src/core/settings.ts';
 import { Machine } from './machine.ts';
 import { ADDED, grow, replaceMachine, shrink } from './members.ts';
 import { Network } from './network.ts';
@@ -132,7 +133,7 @@ async function formOpenCluster(): Promise<void> {
 
 async function upgrade(): Promise<void> {
   copyRelease();
-  assert.match(await follow('Upgrade'), /featureLevel\t5\n/);
+  assert.match(await follow('Upgrade'), new RegExp(`featureLevel\t${FEATURE_LEVEL_MAX}\n`));
   await onNodes('cmp kv /proc/$(systemctl show -P MainPID apex-kv)/exe');
   for (const log of await onNodes('journalctl -u apex-kv -o cat')) {
     assert.match(log, /"event":"node.stopped"/);

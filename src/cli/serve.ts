@@ -16,6 +16,7 @@ import { errorRow, type Failure } from '../base/errors.ts';
 import { EXIT } from '../base/exit.ts';
 import { IDENTITY_FILE } from '../core/identity/state.ts';
 import { checkQuota } from '../core/settings.ts';
+import { violationRemedy } from '../runtime/apply/report.ts';
 import { SYSTEM_CLOCK } from '../runtime/clock.ts';
 import { Daemon, type DaemonEnd } from '../runtime/daemon.ts';
 import { type DataDirectory, openDataDirectory } from '../runtime/disk/data-directory.ts';
@@ -165,7 +166,7 @@ async function runNode(
     raftTrace,
   });
   const end = await Promise.race([daemon.ended, stopOnSignal(daemon, log)]);
-  const status = typeof end === 'number' ? logForcedExit(log, end) : logEnd(log, end);
+  const status = typeof end === 'number' ? logForcedExit(log, end) : logEnd(opened, end);
   await daemon.close();
   return status;
 }
@@ -226,16 +227,20 @@ function logForcedExit(log: DaemonLog, status: number): number {
 }
 
 /** Logs the last line and returns the exit status. */
-function logEnd(log: DaemonLog, end: DaemonEnd): number {
+function logEnd({ log, directory }: Opened, end: DaemonEnd): number {
   switch (end.kind) {
     case 'stopped':
       log.info({ component: 'node', event: 'node.stopped' }, 'the node has stopped');
       return EXIT.OK;
     case 'failed':
-      return logFailure(log, end.failure);
+      return logFailure(log, end.failure, errorRow(end.failure.code).remedy, end.fields);
     case 'violated': {
-      const line = { component: 'node', event: 'node.violated', err: end.error } as const;
-      log.fatal(line, 'an invariant was violated; the node stopped without sending anything more');
+      const remedy = violationRemedy(directory.path);
+      const line = { component: 'node', event: 'node.violated', err: end.error, remedy } as const;
+      log.fatal(
+        line,
+        `an invariant was violated; the node stopped without sending anything more. ${remedy}`,
+      );
       return EXIT.ERROR;
     }
   }
@@ -251,9 +256,10 @@ function logFailure(
   log: DaemonLog,
   { code, detail }: Failure,
   remedy = errorRow(code).remedy,
+  fields: object = {},
 ): number {
   log.fatal(
-    { component: 'node', event: 'node.failed', code, remedy },
+    { component: 'node', event: 'node.failed', code, remedy, ...fields },
     `${code}: ${detail}. ${remedy}`,
   );
   return errorRow(code).exit;

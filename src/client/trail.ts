@@ -5,7 +5,7 @@ import { isUtf8 } from '../base/text.ts';
 import { latin1Bytes } from '../core/commands/arguments.ts';
 import type { Action, Kind } from '../core/commands/audit/actions.ts';
 import { decodeRecord, NO_ID, type TrailRecord } from '../core/commands/audit/record.ts';
-import { escapeControls, printable } from '../terminal/quoting.ts';
+import { escapeControls, printable, shellWord } from '../terminal/quoting.ts';
 import { AccessError } from './access.ts';
 import type { GroupRevision, Trail, TrailEntry } from './trail-types.ts';
 
@@ -93,7 +93,7 @@ function undoOf(
   const match = ['--match', kind === 'flush' ? '*' : typable(words[1]!)];
   const db = database === null ? [] : ['--db', `${database}`];
   const before = ['--before', revisionsText(revisions)];
-  return ['kv', 'restore', ARCHIVE, ...match, ...db, ...before, ...flags].map(quoted).join(' ');
+  return ['kv', 'restore', ARCHIVE, ...match, ...db, ...before, ...flags].map(shellWord).join(' ');
 }
 
 /** A command line cannot hold every byte. `?` matches those too. */
@@ -102,7 +102,3 @@ function typable(pattern: string): string {
   const text = Buffer.from(bytes).toString();
   return isUtf8(bytes) && escapeControls(text) === text ? text : pattern.replace(/[^ -~]/g, '?');
 }
-
-/** For a POSIX shell. */
-const quoted = (word: string): string =>
-  /^[\w@%+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;

@@ -8,6 +8,7 @@
  * 3. A turn that resumes a job starts no other. So some turn ends between two jobs, where a snapshot
  *    can begin and memory can be compacted.
  * 4. After a turn that has spent its budget, the next group goes first.
+ * 5. An entry that throws is never skipped. It stays in `node.running`, where the driver finds it.
  */
 
 import { assert } from '../base/assert.ts';
@@ -127,18 +128,29 @@ function applyEntry(node: NodeState, group: Group, index: LogIndex, entry: Uint8
   const firstRead = node.storeOut.reads.count;
   const endReports = beginReports(node, group);
   const applying = { group, entry, ours, lost, forwarded, firstWrite, firstRead, endReports };
+  const { running, storeBudget } = node;
+  const { spent } = storeBudget;
+  running.group = group;
+  running.entry = entry;
+  running.firstWrite = firstWrite;
+  running.onBegin?.();
   stepStore(node, group.store, { kind: 'apply', entry, reads });
+  running.work = storeBudget.spent - spent;
   if (group.store.paused === null) endEntry(node, applying);
   else pauseEntry(node, applying);
 }
 
 /** A function of its own, so that only a paused entry pays for the closure. */
 function pauseEntry(node: NodeState, applying: Applying): void {
+  node.running.isPaused = true;
   node.pausedJob = { group: applying.group, end: () => endEntry(node, applying) };
 }
 
 function endEntry(node: NodeState, applying: Applying): void {
   const { group, entry, ours, firstWrite } = applying;
+  const { running } = node;
+  running.group = null;
+  running.entry = null;
   node.observer?.applied?.(group.id, entry, node.storeOut.writes, firstWrite);
   if (ours !== null) answerOurs(node, ours, applying);
   applying.forwarded?.answer();

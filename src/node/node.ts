@@ -45,6 +45,7 @@ import { redirectAddress } from './requests/redirect-address.ts';
 import { ScriptCosts } from './requests/script-costs.ts';
 import { Summary } from './requests/summary.ts';
 import { newUserWatch } from './routing/users.ts';
+import { newRunningEntry } from './running-entry.ts';
 import { Crossings } from './spreading/crossings.ts';
 import { HeldPublishes } from './spreading/held-publishes.ts';
 import { Planner } from './spreading/planner.ts';
@@ -168,6 +169,7 @@ export class Node implements NodeDriver {
       storeBudget: new Budget(config.turnWorkMax),
       scriptCosts: new ScriptCosts(config),
       pausedJob: null,
+      running: newRunningEntry(),
       firstGroup: 0,
       snapshotsOut: newSnapshotsOut(),
       stopping: null,

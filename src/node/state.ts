@@ -43,6 +43,7 @@ import type { PausedJob } from './requests/store-jobs.ts';
 import type { Summary } from './requests/summary.ts';
 import type { Route } from './route.ts';
 import type { UserWatch } from './routing/users.ts';
+import type { RunningEntry } from './running-entry.ts';
 import type { Crossings } from './spreading/crossings.ts';
 import type { HeldPublishes } from './spreading/held-publishes.ts';
 import type { Planner } from './spreading/planner.ts';
@@ -183,6 +184,7 @@ export interface NodeState {
   readonly storeBudget: Budget;
   readonly scriptCosts: ScriptCosts;
   pausedJob: PausedJob | null;
+  readonly running: RunningEntry;
   firstGroup: number;
   readonly snapshotsOut: SnapshotsOut;
   /** Null until a stop is requested. */

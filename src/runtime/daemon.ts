@@ -24,6 +24,7 @@ import type { NodeDriver, NodePorts } from '../node/contract.ts';
 import { Roster } from '../node/membership/roster.ts';
 import { Node } from '../node/node.ts';
 import { RaftTracer } from '../node/raft-trace/tracer.ts';
+import { failNode } from '../node/state.ts';
 import type { NetEvent } from '../ports/net.ts';
 import type { ReaderPort } from '../ports/reader.ts';
 import { AccessHost } from './access/host.ts';
@@ -31,6 +32,8 @@ import type { BrowserOptions } from './api/api.ts';
 import type { Grammar } from './api/consoles.ts';
 import { History } from './api/history.ts';
 import { latencyOf } from './api/status.ts';
+import { EntryNote } from './apply/entry-note.ts';
+import { applyFailure } from './apply/report.ts';
 import { restoreWarnings } from './backup/warnings.ts';
 import { type Clock, SYSTEM_CLOCK } from './clock.ts';
 import type { DaemonDisk } from './disk/contract.ts';
@@ -104,7 +107,8 @@ export interface DaemonOptions extends RosterSources {
 
 export type DaemonEnd =
   | { readonly kind: 'stopped' }
-  | { readonly kind: 'failed'; readonly failure: Failure }
+  /** `fields` belong in the log line that reports the failure. */
+  | { readonly kind: 'failed'; readonly failure: Failure; readonly fields?: object }
   | { readonly kind: 'violated'; readonly error: unknown };
 
 /**
@@ -131,6 +135,7 @@ export class Daemon {
   readonly #diskErrors: DiskErrors;
   readonly #loop = new TurnLoop();
   readonly #watch: Watch;
+  readonly #entryNote: EntryNote;
   readonly #roster: RosterHost;
   readonly #history: History;
   readonly #memory: MemoryCheck;
@@ -179,6 +184,7 @@ export class Daemon {
     });
     const { node, driver } = this.#build(config);
     this.node = node;
+    this.#entryNote = new EntryNote(node.state, directory, log);
     this.#roster = new RosterHost(node.state, this.net, options);
     this.#supervisor = this.#supervise();
     this.#history = new History(config.id, options.clock, () => latencyOf(node.state));
@@ -195,7 +201,7 @@ export class Daemon {
       driver,
       output: this.net.output,
       afterTurn: (now) => this.#afterTurn(now),
-      died: (error) => this.#end({ kind: 'violated', error }),
+      died: (error) => this.#died(error),
     });
     this.#metrics = this.#openHttp();
     this.#stopReleasing = releaseFreedMemory({
@@ -377,6 +383,7 @@ export class Daemon {
     this.#watch.look(now);
     this.#roster.look(now);
     const { failure, state } = this.node;
+    if (this.#entryNote.isActive || state.running.isPaused) this.#entryNote.look();
     this.#memory.check(settingsOf(state), fillingGroups(state));
     if (failure !== null) this.#fail(failure);
     else if (state.phase === 'stopped') {
@@ -384,6 +391,13 @@ export class Daemon {
         this.#loss === null ? { kind: 'stopped' } : { kind: 'failed', failure: this.#loss },
       );
     }
+  }
+
+  #died(error: unknown): void {
+    const { state } = this.node;
+    const failed = applyFailure(state, this.#options.directory, error);
+    if (failed !== null) failNode(state, failed.failure);
+    this.#end(failed === null ? { kind: 'violated', error } : { kind: 'failed', ...failed });
   }
 
   /** The machines decide that the disk has failed: only they know what depends on an operation. */
@@ -404,6 +418,7 @@ export class Daemon {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#loop.end();
+    this.#entryNote.close();
     this.#metrics.end();
     this.#history.close();
     this.access.passwords.close();

@@ -100,3 +100,7 @@ function escapedCharacter(character: string): string {
   if (!UNPRINTABLE.test(character)) return character;
   return `\\u{${character.codePointAt(0)!.toString(16)}}`;
 }
+
+/** Quotes a word for a POSIX shell, if it needs that. */
+export const shellWord = (word: string): string =>
+  /^[\w@%+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;

@@ -118,6 +118,11 @@ export const NODES = {
     'A snapshot does not match its recorded hash.',
     'A node with peers fetches a new one from the leader. For a single node, restore a backup.',
   ),
+  APPLY_FAILED: notApplied(
+    EXIT.ERROR,
+    'A bug in APEX-KV made an entry of the log fail. Every replica runs that entry, and none skips it by itself.',
+    'Keep the data directories, report the bug, and follow docs/backup.md#an-entry-stops-every-node.',
+  ),
   DISK_FAILED: unknown(
     EXIT.ERROR,
     'A file operation failed: an I/O error, a failed sync, no space, or a system limit. The state of the disk is unknown, so the node stops.',

@@ -30,7 +30,17 @@ export function runJob(node: NodeState, group: Group, event: StoreEvent, end: ()
 }
 
 export function resumeJob(node: NodeState, { group, end }: PausedJob): void {
-  runJob(node, group, RESUME, end);
+  const { running, storeBudget } = node;
+  const { spent } = storeBudget;
+  running.isPaused = false;
+  stepStore(node, group.store, RESUME);
+  if (running.entry !== null) {
+    running.work += storeBudget.spent - spent;
+    running.isPaused = group.store.paused !== null;
+  }
+  if (group.store.paused !== null) return;
+  node.pausedJob = null;
+  end();
 }
 
 /**

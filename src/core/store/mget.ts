@@ -29,10 +29,8 @@ export function mgetWords(state: StoreState, bytes: Uint8Array, view: CommandVie
   if (valueBytes < NAME_AT + 4 || !mayBeMget(bytes, valueAt + NAME_AT)) return null;
   if (isLarge(valueBytes) || !isAtCommandsLevel(state) || isRestoring(state)) return null;
   const { list } = state.scratch.transaction;
-  if (list.readLone(bytes, valueAt, valueAt + valueBytes) === null) return null;
-  const { args, database } = list;
-  // The name starts like MGET, so its length decides.
-  return args.bytes[0] === 4 && database === 0 && args.count <= LOOK_AHEAD_KEYS + 1 ? args : null;
+  const isMget = list.readLone(bytes, valueAt, valueAt + valueBytes)?.name === 'mget';
+  return isMget && list.database === 0 && list.args.count <= LOOK_AHEAD_KEYS + 1 ? list.args : null;
 }
 
 /** Answers the MGET whose keys start at this row of the look-ahead. False: it has done nothing. */

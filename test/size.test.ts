@@ -16,7 +16,7 @@ test.each([
   const folder = mkdtempSync(join(tmpdir(), 'apex-kv-size-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'long.ts'), '\n'.repeat(lines));
-  const stage = stagesOf('test').find(({ name }) => name === 'file sizes')!;
+  const stage = stagesOf('test').find(({ name }) => name === 'file-sizes')!;
 
   const outcome = await runStage({ ...stage, command: [...stage.command, folder] });
 

@@ -1,10 +1,14 @@
 /**
- * Runs a list of stages and sums their tallies. The last line is `N passed, N failed`.
+ * Runs checks of registry.ts and sums their tallies. The last line is `N passed, N failed`.
  *
- * Usage: node scripts/checks/main.ts [test|core|ci|full]
+ * Usage: node scripts/checks/main.ts [LIST | NAME…] [--full] [--list]
  */
+
+import { program } from 'commander';
+import { type Form, LIST_NAMES } from './check.ts';
+import { CHECKS } from './registry.ts';
 import { type Outcome, runStage, type Stage, statusOf, type Turn } from './stage.ts';
-import { listNames, stagesOf } from './stages.ts';
+import { IS_PRESENT, listsOf, stagesNamed, stagesOf, wordsOf } from './stages.ts';
 
 /** The time budget assumes two cores. */
 const STAGES_AT_ONCE = 2;
@@ -13,17 +17,39 @@ const FAILURE_LINE = /\bFAIL|✖|Error\b|❯ .*:\d+/;
 const CONTEXT_LINES = 6;
 const RECALLED_LINES = 24;
 const RECALLED_WIDTH = 200;
+const EXIT_USAGE = 2;
 
-async function main(): Promise<void> {
-  const [asked = 'test'] = process.argv.slice(2);
-  const list = listNames.find((name) => name === asked);
-  if (list === undefined) {
-    process.stderr.write(`unknown list "${asked}"; there are: ${listNames.join(', ')}\n`);
-    process.exitCode = 2;
-    return;
+interface Flags {
+  readonly full: boolean;
+  readonly list: boolean;
+}
+
+async function main(names: readonly string[], flags: Flags): Promise<void> {
+  const form = flags.full ? 'full' : 'short';
+  const list = LIST_NAMES.find((name) => names.length === 1 && name === names[0]);
+  const unknown = names.find((name) => name !== list && !CHECKS.some((it) => it.name === name));
+  if (unknown !== undefined) {
+    program.error(`error: there is no check "${unknown}". --list shows the names.`);
   }
+  if (flags.list) return printRows(names, list === 'test' || list === 'full' ? list : form);
+  if (names.length === 0) program.help({ error: true });
+  if (list !== 'core' && !IS_PRESENT['native helper']()) {
+    process.stdout.write('There is no native helper, so only the plain ports are tested.\n');
+  }
+  if (list === undefined) await runAll(stagesNamed(names, form), true);
+  else await runAll(stagesOf(list, flags.full), list === 'bench');
+}
 
-  const stages = stagesOf(list);
+function printRows(names: readonly string[], form: Form): void {
+  for (const check of CHECKS) {
+    const lists = listsOf(check);
+    if (names.length > 0 && ![check.name, ...lists].some((it) => names.includes(it))) continue;
+    const line = wordsOf(check, form).join(' ');
+    process.stdout.write(`${check.name.padEnd(24)} ${lists.join(' ').padEnd(18)} ${line}\n`);
+  }
+}
+
+async function runAll(stages: readonly Stage[], showsOutput: boolean): Promise<void> {
   const outcomes: Outcome[] = [];
   const ends = new Map(stages.map(({ name }) => [name, Promise.withResolvers<void>()]));
   const run = async (turn: Turn, atOnce = 1): Promise<void> => {
@@ -31,7 +57,7 @@ async function main(): Promise<void> {
     const worker = async () => {
       for (let stage = waiting.shift(); stage !== undefined; stage = waiting.shift()) {
         if (stage.after !== undefined) await ends.get(stage.after)!.promise;
-        outcomes.push(await runAndReport(stage));
+        outcomes.push(await runAndReport(stage, showsOutput && stage.report === null));
         ends.get(stage.name)!.resolve();
       }
     };
@@ -49,8 +75,8 @@ async function main(): Promise<void> {
   process.exitCode = failed === 0 ? 0 : 1;
 }
 
-async function runAndReport(stage: Stage): Promise<Outcome> {
-  const outcome = await runStage(stage);
+async function runAndReport(stage: Stage, isShown: boolean): Promise<Outcome> {
+  const outcome = await runStage(stage, isShown);
   const status = statusOf(outcome);
   const mark = status.padEnd(4);
   const figures = stage.report === null ? '' : `${outcome.passed} passed, ${outcome.failed} failed`;
@@ -58,7 +84,7 @@ async function runAndReport(stage: Stage): Promise<Outcome> {
   const where = stage.turn === 'background' ? ' (in the background)' : '';
   process.stdout.write(`${mark} ${stage.name.padEnd(26)} ${seconds}  ${figures}${where}`.trimEnd());
   process.stdout.write('\n');
-  if (status !== 'ok') process.stdout.write(`${indented(outcome.output)}\n`);
+  if (status !== 'ok' && !isShown) process.stdout.write(`${indented(outcome.output)}\n`);
   return outcome;
 }
 
@@ -84,4 +110,15 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, each) => total + each, 0);
 }
 
-await main();
+await program
+  .name('npm run check --')
+  .argument('[names...]', `checks and benchmarks, or one of the lists ${LIST_NAMES.join(', ')}`)
+  .option('--full', 'run the full form instead of the short one', false)
+  .option(
+    '--list',
+    'print the name, the lists and the command line of each, and run nothing',
+    false,
+  )
+  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : EXIT_USAGE))
+  .action(main)
+  .parseAsync();

@@ -33,7 +33,7 @@ export interface Stage {
   readonly warns?: true;
   /** In the background: a tool gives up if it waits too long, so it gets a tenth of a busy machine. */
   readonly hasDeadlines?: true;
-  /** The name of a stage in the background that must have ended first. */
+  /** The name of an earlier stage that must have ended first. */
   readonly after?: string;
 }
 
@@ -53,7 +53,8 @@ export interface Outcome extends Tally {
 /** Linux may share the CPU among sessions first. So the stage gets its own, and lowers that too. */
 const LOW_PRIORITY = 'echo "$0" 2>/dev/null >/proc/self/autogroup; exec nice -n "$0" "$@"';
 
-export function runStage(stage: Stage): Promise<Outcome> {
+/** With `isShown`, the stage's output also appears while it runs. */
+export function runStage(stage: Stage, isShown = false): Promise<Outcome> {
   const began = performance.now();
   const detached = stage.turn === 'background';
   const [program, ...args] = detached
@@ -73,6 +74,7 @@ export function runStage(stage: Stage): Promise<Outcome> {
     output.push(chunk);
   });
   child.stderr.on('data', (chunk: Buffer) => output.push(chunk));
+  if (isShown) for (const stream of [child.stdout, child.stderr]) stream.pipe(process.stdout);
 
   return new Promise((resolve) => {
     const finish = (succeeded: boolean, complaint: string) => {

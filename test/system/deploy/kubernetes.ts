@@ -1,6 +1,6 @@
 /**
  * Runs deploy/kubernetes against a real API server, controller manager and scheduler, and a real
- * Prometheus. On demand; it takes a few minutes and needs root. conda-forge has the programs:
+ * Prometheus. It takes a few minutes and needs root. conda-forge has the programs:
  *
  *   micromamba create -p DIR -c conda-forge kubernetes-server kubernetes-client etcd prometheus
  *   PATH=DIR/bin:$PATH node scripts/deploy/kubernetes.ts

@@ -136,6 +136,26 @@ describe('at a node without the replica', () => {
     },
   );
 
+  test('an entry with more messages than any queue holds closes subscribers here and at the leader', () => {
+    const cluster = new SpreadCluster({ messageBytesMax: 12_000 });
+    const listeners = [cluster.connect(), cluster.connect(cluster.leader)];
+    for (const listener of listeners) listener.ask('SUBSCRIBE {a}');
+    const messages = Array.from({ length: 100 }, (_, n) => `PUBLISH {a} ${n}`);
+    cluster.connect(cluster.leader).ask('MULTI', ...messages, 'EXEC');
+    cluster.scenario.until(() => listeners.every(({ isClosed }) => isClosed));
+    expect(listeners.flatMap((listener) => listener.texts())).toEqual([]);
+  });
+
+  test('an entry with more changes than any history holds ends watches here and at the leader', () => {
+    const cluster = new SpreadCluster({ messageBytesMax: 12_000, historyBytesMax: 12_000 });
+    const watches = [cluster.outsider, cluster.leader].map((node) =>
+      watch(cluster, 'PREFIX {a}', node),
+    );
+    const pairs = Array.from({ length: 200 }, (_, n) => [`{a}${n}`, 'v'.repeat(200)]);
+    expect(cluster.connect(cluster.leader).ask(['MSET', ...pairs.flat()])).toEqual(['+OK\r\n']);
+    for (const { client } of watches) expect(nextNews(client).join(' ')).toMatch(/^end /);
+  });
+
   test('a cached key is invalidated', () => {
     const cluster = new SpreadCluster();
     const client = cluster.connect();

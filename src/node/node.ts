@@ -75,7 +75,7 @@ export class Node implements NodeDriver {
     const nonce = 1 + Math.floor(ports.entropy.word() / 2);
     const pubsub = newPubSub(config);
     const waiters = new Waiters();
-    const feeds = new Feeds(config.historyBytesMax, pubsub, waiters);
+    const feeds = new Feeds(config, pubsub, waiters);
     const port = ports.reader ?? null;
     const counted = (reads: number, ticketed: number) => countDirectReads(state, reads, ticketed);
     const state: NodeState = {

@@ -19,6 +19,17 @@ export interface Published {
   readonly about: { readonly database: number; readonly key: Uint8Array } | null;
 }
 
+/** Where a store puts the messages of the requests that it has committed. */
+export interface MessageTarget {
+  push(message: Published): void;
+}
+
+/** The memory of a message, without its bytes. */
+export const MESSAGE_BYTES = 384;
+
+export const memoryOfMessage = ({ channel, payload }: Published): number =>
+  MESSAGE_BYTES + channel.length + payload.length;
+
 /** Replicas do not know the subscribers. The client's node replaces the 0 with their number. */
 const publish =
   (isShard: boolean): Run =>

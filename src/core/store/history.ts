@@ -109,7 +109,7 @@ export class History {
     }
   }
 
-  /** Removes and returns all records. It suits a history without a limit. */
+  /** Removes and returns all records that the limit has not evicted. */
   take(): Uint8Array {
     const open = this.#open;
     const records = concatBytes(this.#chunks.map(({ bytes, used }) => bytes.subarray(0, used)));

@@ -9,7 +9,12 @@ import { concatBytes, equalBytes } from '../../base/bytes.ts';
 import { clearList } from '../../base/lists.ts';
 import { type Arguments, latin1Bytes } from '../commands/arguments.ts';
 import { classOfLetter, type Events, type KeyEvent, keyEvent } from '../commands/events.ts';
-import { CHANNEL_BYTES_MAX, type Published } from '../commands/publish.ts';
+import {
+  CHANNEL_BYTES_MAX,
+  MESSAGE_BYTES,
+  type MessageTarget,
+  type Published,
+} from '../commands/publish.ts';
 import { EXPIRY, TX } from '../transaction.ts';
 import { DATABASES } from '../types.ts';
 import type { ChangedKey } from './change-lane.ts';
@@ -19,9 +24,8 @@ const KEYSPACE = classOfLetter('K');
 const KEYEVENT = classOfLetter('E');
 const NONE = new Uint8Array(0);
 
-/** The memory of one request's notifications, and of a message without its bytes. */
+/** The memory of one request's notifications. */
 const REQUEST_BYTES_MAX = 48 * 1024 * 1024;
-const MESSAGE_BYTES = 384;
 
 /** It stands for the notifications of a request that had too many. */
 export const NOTIFICATIONS_LOST: Published = {
@@ -38,7 +42,7 @@ interface Key extends ChangedKey {
 
 /** The part of DraftMessages that it uses. */
 interface Messages {
-  readonly target: Published[] | null;
+  readonly target: MessageTarget | null;
   keep(message: Published): void;
   commit(): void;
   clear(): void;
@@ -62,7 +66,8 @@ export class Notifier {
 
   /** For a change of the table that no draft has reported. */
   notify(event: KeyEvent, database: number, key: ChangedKey): void {
-    this.#messages.target!.push(...this.#messagesOf(event, database, key));
+    const { target } = this.#messages;
+    for (const message of this.#messagesOf(event, database, key)) target!.push(message);
   }
 
   beginCommand(events: Events | null, args: Arguments): void {

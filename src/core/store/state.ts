@@ -12,7 +12,7 @@ import { Budget } from '../budget.ts';
 import { type CommandView, newCommandView } from '../command.ts';
 import type { Arguments } from '../commands/arguments.ts';
 import type { TrailRecord } from '../commands/audit/record.ts';
-import type { Published } from '../commands/publish.ts';
+import type { MessageTarget } from '../commands/publish.ts';
 import type { Command } from '../commands/row.ts';
 import { type Headroom, ResultLane } from '../results.ts';
 import type { ScriptEngine } from '../script-engine.ts';
@@ -261,7 +261,7 @@ export interface StoreOut {
   /** Set it to have an entry's changes kept, with their values. */
   history: History | null;
   /** Set it to get what entries publish. Its owner empties it. */
-  messages: Published[] | null;
+  messages: MessageTarget | null;
   /** The classes of keyspace notifications that are added to `messages`. */
   notifications: number;
   /** The snapshot's next bytes. They must not be modified. */

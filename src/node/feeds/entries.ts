@@ -4,9 +4,9 @@
  * 1. Usually that is straight to this node's history and subscribers.
  * 2. While another node wants reports, they are recorded first, and handed on at the entry's end.
  * 3. An entry that the feed has brought already, or will bring, is not reported here again.
+ * 4. A recording is dropped once it is larger than any journal or history. Its readers then find a gap.
  */
 import { NOTIFICATIONS_RECORD, readClasses } from '../../core/commands/notifications.ts';
-import type { Published } from '../../core/commands/publish.ts';
 import { entryIndex } from '../../core/entry.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import { isAtCommandsLevel } from '../../core/store/databases.ts';
@@ -15,6 +15,7 @@ import { CATALOG_GROUP } from '../../core/types.ts';
 import { type Group, isReturning } from '../group.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { noteKinds } from './deliver.ts';
+import { EntryMessages } from './entry-messages.ts';
 import { ALL_KINDS, encodeMessages, encodeResults, KIND, NOTHING } from './report.ts';
 
 /** A journal keeps its reports for this many request timeouts, and longer if no entry follows. */
@@ -56,21 +57,29 @@ function record(node: NodeState, group: Group, wanted: number, isNext: boolean):
   const isListening = isNext && subscribers.isListening;
   const wantsMessages = (wanted & KIND.MESSAGES) !== 0;
   const wantsChanges = (wanted & KIND.CHANGES) !== 0;
-  const published: Published[] = [];
+  const collected = new EntryMessages(2 * node.config.messageBytesMax);
   const isDirect = hasHistory && !wantsChanges;
   if (wantsChanges) feeds.recorder.follow(group.id, previousRevision);
   storeOut.history = wantsChanges ? feeds.recorder : isDirect ? history : null;
-  storeOut.messages = wantsMessages || isListening ? published : null;
+  storeOut.messages = wantsMessages || isListening ? collected : null;
   const isNotifying = wantsMessages || (isListening && subscribers.keyspace.size > 0);
   storeOut.notifications = isNotifying ? notificationClasses(node) : 0;
   return (_node, _group, entry, first) => {
     const { revision } = group.store;
     const changes = wantsChanges ? feeds.recorder.take() : NOTHING;
-    if (hasHistory && !isDirect) history.append(changes, revision);
-    if (isListening) for (const message of published) subscribers.published.push(message);
+    const lacksChanges = wantsChanges && feeds.recorder.floors[group.id]! > previousRevision;
+    const published = collected.all;
+    if (hasHistory && lacksChanges) followGroup(node, group);
+    else if (hasHistory && !isDirect) history.append(changes, revision);
+    if (isListening && published === null) subscribers.closeAll('lagging');
+    else if (isListening) for (const message of published!) subscribers.published.push(message);
     if (isNext) endReported(node, group, entry, first);
     if (wanted === 0) return;
-    const messages = wantsMessages ? encodeMessages(published) : NOTHING;
+    if (lacksChanges || (wantsMessages && published === null)) {
+      group.routing.journal.clear();
+      return;
+    }
+    const messages = wantsMessages ? encodeMessages(published!) : NOTHING;
     const results = wantsChanges ? encodeResults(entry, storeOut.writes, first) : NOTHING;
     const place = { previous, index: previous + 1, previousRevision, revision };
     const report = { ...place, kinds: wanted, messages, changes, results };

@@ -25,6 +25,7 @@ import type { Published } from '../../core/commands/publish.ts';
 import { History } from '../../core/store/history.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import type { Member } from '../../core/types.ts';
+import type { NodeConfig } from '../config.ts';
 import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { Listeners } from './listeners.ts';
@@ -64,7 +65,7 @@ export interface MessageReaders {
   /** The topics that keyspace notifications can reach. Without one, the stores make none. */
   readonly keyspace: { readonly size: number };
   /** They may have missed a message. */
-  closeAll(reason: 'gap' | 'no-leader'): void;
+  closeAll(reason: 'gap' | 'no-leader' | 'lagging'): void;
 }
 
 /** The waiters of this node. */
@@ -225,7 +226,7 @@ export class Feeds {
   notifications = 0;
   catalog: { readonly store: StoreState; readonly changes: number } | null = null;
   /** It takes the changes of an entry that is recorded. */
-  readonly recorder = new History(Number.POSITIVE_INFINITY);
+  readonly recorder: History;
   /** Some feed or journal may have work until then. */
   busyUntil = 0;
   /** The next turn has work at once. */
@@ -236,8 +237,13 @@ export class Feeds {
   /** The group whose reports are taken first in the next turn. */
   first = 0;
 
-  constructor(historyBytesMax: number, subscribers: MessageReaders, waiters: ChangeReaders) {
+  constructor(
+    { historyBytesMax, messageBytesMax }: NodeConfig,
+    subscribers: MessageReaders,
+    waiters: ChangeReaders,
+  ) {
     this.history = new History(historyBytesMax);
+    this.recorder = new History(2 * Math.max(historyBytesMax, messageBytesMax));
     this.subscribers = subscribers;
     this.waiters = waiters;
   }

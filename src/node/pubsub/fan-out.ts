@@ -9,7 +9,7 @@
  */
 import { type Budget, WORK } from '../../core/budget.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import type { Published } from '../../core/commands/publish.ts';
+import { memoryOfMessage, type Published } from '../../core/commands/publish.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import { TOPIC, writeMessageHead } from '../../core/protocol/resp/pubsub.ts';
 import { maySee } from './keyspace.ts';
@@ -20,13 +20,8 @@ import type { Topic } from './topics.ts';
 /** It yields the work that it has just done. */
 export type Job = Generator<number, void>;
 
-/** The memory of a queued message, without its bytes. */
-const MESSAGE_BYTES = 384;
 const ADD_WORK = 32 * WORK.STEP;
 const LINE_END = latin1Bytes('\r\n');
-
-const sizeOf = ({ channel, payload }: Published): number =>
-  MESSAGE_BYTES + channel.length + payload.length;
 
 const isMessage = (item: Published | Job): item is Published => 'payload' in item;
 
@@ -67,7 +62,7 @@ export class FanOut {
 
   addMessage(message: Published): void {
     this.#back.push(message);
-    this.queuedBytes += sizeOf(message);
+    this.queuedBytes += memoryOfMessage(message);
     if (this.queuedBytes <= 2 * this.#bytesMax) return;
     this.#subscribers.closeAll('lagging');
     this.dropMessages();
@@ -94,7 +89,7 @@ export class FanOut {
     if (this.#front.length === 0) [this.#front, this.#back] = [this.#back.reverse(), this.#front];
     const item = this.#front.pop()!;
     if (!isMessage(item)) return item;
-    this.queuedBytes -= sizeOf(item);
+    this.queuedBytes -= memoryOfMessage(item);
     return this.#deliver(item);
   }
 

@@ -1,11 +1,11 @@
 /** What a running request has published. It leaves the store only if the request commits. */
 import { clearList } from '../../../base/lists.ts';
 import type { Arguments } from '../../commands/arguments.ts';
-import type { Published } from '../../commands/publish.ts';
+import type { MessageTarget, Published } from '../../commands/publish.ts';
 
 export class DraftMessages {
   /** Where committed messages go. Null: nobody listens, so they are only counted. */
-  target: Published[] | null = null;
+  target: MessageTarget | null = null;
   /** How many this replica has committed. It is not replicated. */
   committed = 0;
   #count = 0;

@@ -216,6 +216,8 @@ export const TABLES = 18;
 /** Only this group's catalog has the users and the members. */
 export const CATALOG_GROUP = 0 as GroupId;
 export const KEY_BYTES_MAX = 64 * 1024;
+/** The longest key that a record can hold. A script at feature level 4 can exceed KEY_BYTES_MAX. */
+export const STORED_KEY_BYTES_MAX = 2 ** 17 - 1;
 export const VALUE_BYTES_MAX = 8 * 1024 * 1024;
 /** Limit on an entry's body. It fits the largest command, or a turn's batch. */
 export const ENTRY_BODY_BYTES_MAX = 16 * 1024 * 1024;

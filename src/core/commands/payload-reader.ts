@@ -2,7 +2,7 @@
 import { getU32BE, getU64BE } from '../../base/bytes.ts';
 import { RIGHTS_BYTES_MAX, RightsDecoder } from '../access/encoding.ts';
 import { ALL_RIGHTS } from '../access/rights.ts';
-import { FEATURE_LEVEL_MAX, LEVEL_5 } from '../settings.ts';
+import { FEATURE_LEVEL_MAX, LEVEL_5, LEVEL_6 } from '../settings.ts';
 import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../types.ts';
 import { Arguments, COMMAND_WORDS_MAX } from './arguments.ts';
 import {
@@ -13,7 +13,7 @@ import {
   LIST_HEAD_BYTES,
 } from './payload.ts';
 import { COMMAND, type Command } from './row.ts';
-import { hasLongKey, storeCommand } from './table.ts';
+import { hasLongKey, storeCommand, takesStoredLongKeys } from './table.ts';
 
 const NONE = new Uint8Array(0);
 
@@ -43,6 +43,8 @@ export class ListReader {
   level = 0;
   /** After `validate`: the keys that its scripts read are wanted. */
   asksForReadKeys = false;
+  /** After `validate`: its only command names a key above the limit, which must exist. */
+  hasLongKey = false;
   #at = 0;
   #end = 0;
   /** The last command that was validated, and the one that `args` holds after `restart`. */
@@ -153,6 +155,7 @@ export class ListReader {
     this.commands = 1;
     this.rights = ALL_RIGHTS;
     this.asksForReadKeys = false;
+    this.hasLongKey = false;
     this.database = bytes[head]!;
     this.isResp3 = protocol === 3;
     return this.#only;
@@ -191,6 +194,7 @@ export class ListReader {
     this.flags = 0;
     this.level = decoded.level;
     this.asksForReadKeys = false;
+    this.hasLongKey = false;
     for (let left = this.conditions; left > 0; left--) {
       if (!this.nextCondition()) return 'MALFORMED';
       if (this.keyBytes > KEY_BYTES_MAX) return 'KEY_TOO_LARGE';
@@ -200,7 +204,12 @@ export class ListReader {
       if (!this.nextCommand(1)) return 'MALFORMED';
       const command = storeCommand(args);
       if (command === null || command.level > levelMax) return 'UNKNOWN_COMMAND';
-      if (hasLongKey(command, args)) return 'KEY_TOO_LARGE';
+      if (hasLongKey(command, args)) {
+        if (this.commands > 1 || !takesStoredLongKeys(command, args, levelMax))
+          return 'KEY_TOO_LARGE';
+        this.hasLongKey = true;
+        this.level = Math.max(this.level, LEVEL_6);
+      }
       for (let word = 1; end - at > VALUE_BYTES_MAX && word < args.count; word++) {
         if (args.bytes[word]! > VALUE_BYTES_MAX) return 'VALUE_TOO_LARGE';
       }

@@ -1,5 +1,7 @@
 /** The commands on keys, which apply can run. protocol/resp/table.ts adds those that a node answers. */
-import { KEY_BYTES_MAX } from '../types.ts';
+
+import { LEVEL_6 } from '../settings.ts';
+import { KEY_BYTES_MAX, STORED_KEY_BYTES_MAX } from '../types.ts';
 import type { Arguments } from './arguments.ts';
 import { AUDIT_COMMANDS } from './audit/table.ts';
 import { BACKUP_COMMANDS } from './backup.ts';
@@ -28,7 +30,7 @@ import { MEMBER_COMMANDS } from './members.ts';
 import { NOTIFICATION_COMMANDS } from './notifications.ts';
 import { PUBLISH_COMMANDS } from './publish.ts';
 import { RANGE_COMMANDS } from './ranges/table.ts';
-import { type Command, someKey } from './row.ts';
+import { COMMAND, type Command, someKey } from './row.ts';
 import { SCRIPT_COMMANDS } from './scripts.ts';
 import { STREAM_COMMANDS } from './streams/table.ts';
 import { BITFIELD_COMMANDS } from './strings/bitfield.ts';
@@ -108,3 +110,19 @@ export const hasLongKey = (
   args: Arguments,
   wordBytesMax = args.spanBytes,
 ): boolean => wordBytesMax > KEY_BYTES_MAX && someKey(command, args, isLong);
+
+const isUnstorable = (args: Arguments, word: number): boolean =>
+  args.bytes[word]! > STORED_KEY_BYTES_MAX;
+
+/**
+ * Whether a command that `hasLongKey` may go on to the store, which runs it only if its long keys
+ * exist (store/transactions/long-keys.ts). It must stand alone in its request, or come from a script.
+ */
+export const takesStoredLongKeys = (
+  command: Command<unknown>,
+  args: Arguments,
+  level: number,
+): boolean =>
+  level >= LEVEL_6 &&
+  (command.flags & (COMMAND.GROWS | COMMAND.BLOCKS | COMMAND.MOVES)) === 0 &&
+  !someKey(command, args, isUnstorable);

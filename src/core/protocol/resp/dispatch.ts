@@ -14,7 +14,12 @@ import { Arguments } from '../../commands/arguments.ts';
 import { isPlainGetOrSet } from '../../commands/frequent.ts';
 import { error, OK, REPLIES, type Reply, refusal, VALUE } from '../../commands/replies.ts';
 import { CARRIES_AUTHOR, CARRIES_RIGHTS, COMMAND, hasFlag, lastKey } from '../../commands/row.ts';
-import { hasLongKey, storeCommand, storeCommandNamed } from '../../commands/table.ts';
+import {
+  hasLongKey,
+  storeCommand,
+  storeCommandNamed,
+  takesStoredLongKeys,
+} from '../../commands/table.ts';
 import { COMMANDS_LEVEL, LEVEL_5 } from '../../settings.ts';
 import { CONDITION, EXPIRY, TX, TX_BYTES_MAX, TX_COMMAND_BYTES } from '../../transaction.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
@@ -163,12 +168,15 @@ function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   const prefersWords = call.server.level() >= COMMANDS_LEVEL;
   if (command.level < COMMANDS_LEVEL && (!prefersWords || (isNative && watch === null))) {
     const reply = command.translate!(call, state);
-    if (call.targetDatabase === call.database && (!prefersWords || payload.count <= 1)) {
+    const isOneStep = payload.count <= 1 && !payload.hasLongKey;
+    if (call.targetDatabase === call.database && (!prefersWords || isOneStep)) {
       return watch === null ? reply : guardSteps(call, watch, reply);
     }
     payload.clear();
   }
-  if (hasLongKey(command, args)) return refusal('KEY_TOO_LARGE');
+  if (hasLongKey(command, args) && !takesStoredLongKeys(command, args, call.server.level())) {
+    return refusal('KEY_TOO_LARGE');
+  }
   const reply = watch === null ? REPLIES : guardWords(call, watch, command);
   call.list.add(args, command.flags, state.database, state.isResp3);
   if (hasFlag(command, COMMAND.BLOCKS)) call.wait = waitOf(command, args);

@@ -11,7 +11,7 @@ import {
   startsWith,
 } from '../../commands/ranges/declared.ts';
 import type { Bounds } from '../../commands/ranges/ordered-keys.ts';
-import { KEY_BYTES_MAX } from '../../types.ts';
+import { STORED_KEY_BYTES_MAX } from '../../types.ts';
 import { newPart, type Part, type Workspace } from '../collections/cursor.ts';
 import { namesRoot, setNamesRoot } from '../collections/garbage.ts';
 import { cutRange } from '../collections/reshape.ts';
@@ -24,7 +24,7 @@ export interface Ranks {
 }
 
 /** A bound may be one byte longer than a key. */
-const BUFFER_BYTES = KEY_BYTES_MAX + INDEX_PREFIX_BYTES_MAX;
+const BUFFER_BYTES = STORED_KEY_BYTES_MAX + INDEX_PREFIX_BYTES_MAX;
 
 function newBuffer(): Part {
   const part = newPart();

@@ -15,7 +15,7 @@ import type { Job } from '../../commands/collections/collection.ts';
 import { failureText } from '../../commands/failures.ts';
 import type { Reply } from '../../commands/replies.ts';
 import { COMMAND, hasFlag, someKey } from '../../commands/row.ts';
-import { hasLongKey } from '../../commands/table.ts';
+import { hasLongKey, takesStoredLongKeys } from '../../commands/table.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import {
   ABORT_SCRIPT,
@@ -28,6 +28,7 @@ import { LEVEL_5 } from '../../settings.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import type { KeyOwners, StoreState } from '../state.ts';
+import { namesMissingLongKey } from '../transactions/long-keys.ts';
 import { RUN } from '../transactions/progress.ts';
 import { beginSteps, runSteps } from '../transactions/run.ts';
 import { type Callable, findCallable, UNKNOWN } from './callable.ts';
@@ -60,6 +61,8 @@ export class Host implements ScriptHost {
   #job: Job | null = null;
   #reply: Reply | null = null;
   #out: RespWriter | null = null;
+  /** The running command names a key above the limit, which must exist. */
+  #hasLongKey = false;
   /** The bytes of `#out`, the budget's count and the found keys when it began. */
   #outBefore = 0;
   #spentBefore = 0;
@@ -174,8 +177,11 @@ export class Host implements ScriptHost {
       if (words.bytes[word]! > longest) longest = words.bytes[word]!;
     }
     // Lua's strings do not lie in a row. Level 4 goes by their span all the same, and misses some keys.
-    const bytesMax = this.#state.settings!.featureLevel >= LEVEL_5 ? longest : words.spanBytes;
-    if (hasLongKey(command, words, bytesMax)) return failureText('KEY_TOO_LARGE');
+    const level = this.#state.settings!.featureLevel;
+    this.#hasLongKey = hasLongKey(command, words, level >= LEVEL_5 ? longest : words.spanBytes);
+    if (this.#hasLongKey && !takesStoredLongKeys(command, words, level)) {
+      return failureText('KEY_TOO_LARGE');
+    }
     if (longest > VALUE_BYTES_MAX) return failureText('VALUE_TOO_LARGE');
     const { observer } = this.#state.config.scripts;
     if (observer?.isOn) observer.noteScriptCommand(command, words);
@@ -196,6 +202,10 @@ export class Host implements ScriptHost {
     const context = this.#state.scratch.transaction;
     const { call, draft } = context;
     if (!this.#keep(words)) return RUN.TOO_LARGE;
+    if (this.#hasLongKey && namesMissingLongKey(draft, command, this.#args)) {
+      out.error(failureText('KEY_TOO_LARGE'));
+      return RUN.DONE;
+    }
     if (hasFlag(command, COMMAND.WRITES)) this.beganByFreeing ??= hasFlag(command, COMMAND.FREES);
     this.#out = out;
     this.#outBefore = out.arena.used - out.arena.start;

@@ -19,7 +19,13 @@
  */
 import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../../../base/bytes.ts';
 import { CELL_PART_BYTES_MAX } from '../../commands/collections/collection.ts';
-import { PAGES, SESSION_RESULT_BYTES_MAX, SESSION_WINDOW, VALUE_BYTES_MAX } from '../../types.ts';
+import {
+  PAGES,
+  SESSION_RESULT_BYTES_MAX,
+  SESSION_WINDOW,
+  STORED_KEY_BYTES_MAX,
+  VALUE_BYTES_MAX,
+} from '../../types.ts';
 import type { Session, SessionFields } from '../sessions/sessions.ts';
 import { type CachedResult, NO_VALUE } from '../sessions/window.ts';
 import { copyKeyAndValue, NO_DEADLINE, type RecordView } from '../table/record.ts';
@@ -32,8 +38,6 @@ const SESSION_BYTES = 40;
 const RESULT_BYTES = 24;
 
 const DATABASE_AT = 7;
-/** The most that a record holds. At level 4, a script can exceed the usual limit. */
-const STORED_KEY_BYTES_MAX = 2 ** 17 - 1;
 
 export function putRecord(sink: BlockSink, record: RecordView, database: number): void {
   const hasDeadline = record.deadline !== NO_DEADLINE;

@@ -18,6 +18,7 @@ import { assert } from '../../../base/assert.ts';
 import { getU16, joinU64, putU16, putU32 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { TYPE } from '../../commands/collections/collection.ts';
+import { STORED_KEY_BYTES_MAX } from '../../types.ts';
 import { type Blocks, UNIT_BYTES } from './blocks.ts';
 
 export const HEAD_BYTES = 16;
@@ -139,6 +140,9 @@ export function writeRecordHead(blocks: Blocks, address: number, view: RecordVie
   const words = blocks.viewAt(address);
   const at = blocks.offsetAt(address);
   const { keyBytes, valueBytes, revision, deadline } = view;
+  if (keyBytes > STORED_KEY_BYTES_MAX || valueBytes > 0xff_ffff) {
+    assert(false, 'internal', 'a key or value is too long for the head of its record');
+  }
   const expires = deadline !== NO_DEADLINE;
   const revisionHigh = revision < TWO_32 ? 0 : Math.floor(revision / TWO_32);
   const top =
@@ -147,7 +151,7 @@ export function writeRecordHead(blocks: Blocks, address: number, view: RecordVie
     (keyBytes > 0xffff ? KEY_BIT_16 : 0) |
     (view.isTyped ? TYPED : 0) |
     (revisionHigh >>> 16);
-  words.setInt32(at, (valueBytes & 0xff_ffff) | (top << 24), true);
+  words.setInt32(at, valueBytes | (top << 24), true);
   words.setInt32(at + 4, (keyBytes & 0xffff) | (revisionHigh << 16), true);
   // Without `| 0`, V8 calls a built-in for a number above 31 bits.
   words.setInt32(at + 8, revision | 0, true);

@@ -19,13 +19,14 @@ export function readRange(key: DraftKey, from: number, to: number): Uint8Array {
 }
 
 /** Gives the key its own copy of its value, with all edits. */
-export function copyValue({ budget }: Draft, key: DraftKey): void {
+export function copyValue({ budget, packed }: Draft, key: DraftKey): void {
   const { edits, value, valueAt, valueBytes } = key;
   key.value = edits?.read(0, valueBytes) ?? value.slice(valueAt, valueAt + valueBytes);
   key.valueAt = 0;
   key.isInSlab = false;
   key.origin = null;
   key.edits = null;
+  packed?.packValue(key);
   if (edits === null) budget.spent += valueBytes;
 }
 
@@ -48,7 +49,7 @@ export function beginEdit(draft: Draft, key: DraftKey, length: number, writtenBy
 }
 
 export function writeAt(key: DraftKey, offset: number, bytes: Uint8Array): void {
-  if (key.edits === null) key.value.set(bytes, offset);
+  if (key.edits === null) key.value.set(bytes, key.valueAt + offset);
   else key.edits.write(offset, bytes);
 }
 

@@ -5,7 +5,8 @@
  *    before the table changes, and a transaction that does not fit needs no undo.
  * 2. A key's value is a range of other bytes: of the entry, of a record, or of a new array. A large
  *    one may have edits on top (draft-values.ts).
- * 3. Key objects are reused, so that a small transaction allocates none.
+ * 3. Key objects are reused, so that a small transaction allocates none. A large one packs its small
+ *    arrays (packed-bytes.ts).
  * 4. The pages of collections are the exception. They change in place, and `end` restores them
  *    unless they were committed (collections/pages.ts).
  */
@@ -15,7 +16,15 @@ import { KeyIndex, NO_ROW, ROWS_KEPT } from '../../../base/key-index.ts';
 import { type Budget, WORK } from '../../budget.ts';
 import { TYPE } from '../../commands/collections/collection.ts';
 import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
-import { CATALOG, DATABASES, KEY_OVERHEAD_BYTES, type Settings, TABLES } from '../../types.ts';
+import {
+  CATALOG,
+  DATABASES,
+  KEY_OVERHEAD_BYTES,
+  type Settings,
+  STORED_KEY_BYTES_MAX,
+  TABLES,
+  VALUE_BYTES_MAX,
+} from '../../types.ts';
 import { DraftCollections } from '../collections/draft-collections.ts';
 import { dropDatabase } from '../collections/garbage.ts';
 import type { OpenCollection } from '../collections/open-collection.ts';
@@ -34,6 +43,7 @@ import { isLarge, isLease, NO_DEADLINE, newRecordView, readRecord } from '../tab
 import { logicalBytesOf, type Table } from '../table/table.ts';
 import type { ValueEdits } from '../value-edits.ts';
 import type { ChangeBuckets } from './change-buckets.ts';
+import { PackedBytes } from './packed-bytes.ts';
 
 const NONE = new Uint8Array(0);
 /** The work of visiting one key object. */
@@ -91,6 +101,8 @@ export class Draft {
   /** The revision that the transaction gets if it changes anything. */
   revision = 0;
   isChanged = false;
+  /** A changed key has had a name or a value that no record can hold (long-keys.ts). */
+  mayBeOversized = false;
   /** One bit for each database whose stored keys are gone. */
   flushed = 0;
   /** What the commit adds to the group's logical bytes. */
@@ -123,6 +135,8 @@ export class Draft {
   committedCount = 0;
   /** The records that the commit took from renamed keys, by origin. 0: it is stored again. */
   readonly taken = new Map<DraftKey, number>();
+  /** Null: the request has used too few keys for packing to pay. */
+  packed: PackedBytes | null = null;
   notifier: Notifier | null = null;
   /** The key that `hold` has kept. Null: the draft has ended, or the running request has taken it over. */
   held: DraftKey | null = null;
@@ -189,6 +203,7 @@ export class Draft {
     this.clockOffset = state.clockOffset;
     this.revision = state.revision + 1;
     this.isChanged = false;
+    this.mayBeOversized = false;
     this.flushed = 0;
     this.addedBytes = 0;
     this.scriptBytes = 0;
@@ -246,6 +261,7 @@ export class Draft {
     this.#index.clear();
     this.changedCount = 0;
     this.changeBuckets = null;
+    this.packed = null;
     this.settings = null;
     this.held = null;
     this.#state = null;
@@ -298,6 +314,7 @@ export class Draft {
     key.edits = null;
     key.isInSlab = false;
     key.origin = null;
+    this.packed?.packValue(key);
     this.#noteChange(key, true);
   }
 
@@ -420,6 +437,9 @@ export class Draft {
     if (key.database !== CATALOG) this.addedBytes += logicalBytes - key.logicalBytes;
     this.#addedKeys[key.database]! += Number(exists) - Number(key.exists);
     if (exists && isString) this.workBytes += valueBytes;
+    if (key.keyBytes > STORED_KEY_BYTES_MAX || (isString && valueBytes > VALUE_BYTES_MAX)) {
+      this.mayBeOversized = true;
+    }
     if (!key.isChanged) this.changed[this.changedCount++] = key;
     this.#changedDatabases |= 1 << key.database;
     this.isChanged = true;
@@ -448,6 +468,8 @@ export class Draft {
     key.key = bytes;
     key.keyAt = keyAt;
     key.keyBytes = keyBytes;
+    if (row === ROWS_KEPT) this.packed ??= new PackedBytes();
+    this.packed?.packName(key);
     key.hashHigh = table.hashHigh;
     key.hashLow = table.hashLow;
     key.wasTouched = false;

@@ -33,6 +33,7 @@ import { releaseKey } from './held-key.ts';
 import { readKey } from './key-reads.ts';
 import { writeKey } from './key-writes.ts';
 import { count, randomKey, scan } from './listing.ts';
+import { hasOversizedRecord } from './long-keys.ts';
 import { PHASE, RUN } from './progress.ts';
 
 const NONE = new Uint8Array(0);
@@ -116,6 +117,8 @@ export function mayCommit(state: StoreState, run: number, lane: ResultLane): boo
   else if (progress.mustNotGrow && needsDiskSpace(draft))
     lane.push(STATUS.DISK_FULL, 0, NONE, 0, 0);
   else if (exceedsQuota(state, draft)) lane.push(STATUS.QUOTA_EXCEEDED, 0, NONE, 0, 0);
+  else if (draft.mayBeOversized && hasOversizedRecord(draft))
+    lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
   else progress.phase = PHASE.COMMIT;
   return progress.phase === PHASE.COMMIT;
 }

@@ -9,6 +9,7 @@ import { clearList } from '../../../base/lists.ts';
 import { WORK } from '../../budget.ts';
 import { COMMAND_FLAG, type CommandView } from '../../command.ts';
 import { TYPE } from '../../commands/collections/collection.ts';
+import { failureText } from '../../commands/failures.ts';
 import { SKIPPED_TEXT } from '../../commands/leases.ts';
 import { CONDITION_KIND } from '../../commands/payload.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/result-reader.ts';
@@ -25,6 +26,7 @@ import { commit, endDraft } from './commit.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
 import { releaseKey } from './held-key.ts';
+import { namesMissingLongKey } from './long-keys.ts';
 import { PHASE, RUN } from './progress.ts';
 import {
   beginSteps,
@@ -211,6 +213,8 @@ export function beginCommand(context: TxContext): void {
   if (hasFlag(command, COMMAND.WRITES)) progress.onlyFrees &&= hasFlag(command, COMMAND.FREES);
   progress.audit = command.audit;
   if (call.skipsRest) out.error(SKIPPED_TEXT);
+  else if (list.hasLongKey && namesMissingLongKey(draft, command, list.args))
+    out.error(failureText('KEY_TOO_LARGE'));
   else if (command.run !== null) progress.job = call.start(command.run, out);
   else progress.reply = beginSteps(context, command.translate!);
 }

@@ -223,17 +223,20 @@ function reportWhole(report: WholeReport | null, isDryRun: boolean, progress: Pr
   const code = libraries === 0 ? '' : `, ${countText(libraries, 'library', 'libraries')}`;
   const parts = `${countText(keys, 'key')}, ${countText(indexes, 'index', 'indexes')}, ${countText(scripts, 'script')}${code} and ${countText(users, 'user')}`;
   progress.print(
-    `${isDryRun ? 'would restore' : 'restored'} ${parts}; ${expired} had expired since`,
+    `${isDryRun ? 'would restore' : 'restored'} ${parts}; ${expired} had expired since${tooLongText(report)}`,
   );
 }
+
+const tooLongText = ({ tooLong }: WholeReport | MatchReport): string =>
+  tooLong === 0 ? '' : `; left out ${countText(tooLong, 'key')} with too long a name`;
 
 function reportMatch(report: MatchReport, { dryRun, at, before }: Flags, progress: Progress): void {
   const { restored, overwritten, equal, conflict, expired, leased } = report;
   if (leased > 0) progress.say(leasedText(leased));
   const [verb, other] = dryRun ? ['would restore', 'overwrite'] : ['restored', 'overwrote'];
-  const left = `${equal} equal, ${conflict} in conflict, ${expired} expired`;
+  const left = `${equal} equal, ${conflict} in conflict, ${expired} expired${tooLongText(report)}`;
   progress.say(`${verb} ${countText(restored, 'key')} and ${other} ${overwritten}; ${left}`);
-  if (restored + overwritten + equal + conflict + expired + leased === 0) {
+  if (restored + overwritten + equal + conflict + expired + leased + report.tooLong === 0) {
     const advice = (at ?? before) === undefined ? '; name a time before the mistake with --at' : '';
     throw new BackupError('BACKUP_NOT_FOUND', `no key matched the pattern at that time${advice}`);
   }

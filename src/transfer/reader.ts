@@ -153,7 +153,9 @@ export class KeyReader {
       if (fits) strings.push({ key, type: 'string', length: 1, bytes });
       else others.push(at);
     }
-    const types = (await this.#ask(others.map((at) => ['TYPE', keys[at]!]))).map(textOf);
+    const types = (await this.#ask(others.map((at) => ['TYPE', keys[at]!]))).map((reply) =>
+      isKeyRefused(reply) ? 'key' : textOf(reply),
+    );
     const collections: { key: Uint8Array; type: CollectionType }[] = [];
     for (const [row, at] of others.entries()) {
       const [key, type] = [keys[at]!, types[row]!];
@@ -247,15 +249,21 @@ export class KeyReader {
     return { leftMs, readAt: performance.now(), at: exact ? times.at(-1)! : null };
   }
 
-  /** Any error but a change of type ends the transfer. */
+  /** Any error but a change of type or a refused key ends the transfer. */
   async #ask(commands: Commands): Promise<RespReply[]> {
     if (commands.length === 0) return [];
     const replies = await this.#server.send(commands);
-    const at = replies.findIndex((reply) => reply.kind === '-' && !hasChanged(reply));
+    const at = replies.findIndex(
+      (reply) => reply.kind === '-' && !hasChanged(reply) && !isKeyRefused(reply),
+    );
     if (at >= 0) throw this.#server.refusalOf(`${commands[at]![0]}`, replies[at]!);
     return replies;
   }
 }
+
+/** A cluster may list a key above the limit, and refuse commands that name it. */
+const isKeyRefused = (reply: RespReply): boolean =>
+  reply.kind === '-' && textOf(reply)!.startsWith('ERR KEY_TOO_LARGE ');
 
 const hasFields = ({ elements }: HashPart): boolean => elements.length > 0;
 

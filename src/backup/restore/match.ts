@@ -8,6 +8,7 @@ import { unsureText } from '../../transfer/failure.ts';
 import { replicaBefore } from '../before.ts';
 import { type Item, itemsOf, type KeyFilter } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
+import { isTooLong, longKeyText } from '../long-keys.ts';
 import { replicaAt } from '../replica.ts';
 import { partsOf } from './parts.ts';
 import { isSameReply, probesOf } from './probes.ts';
@@ -17,7 +18,14 @@ import { type Job, type Target, Window } from './target.ts';
 const BYTES_AT_ONCE = 4 * 1024 * 1024;
 const KEY_WEIGHT = 16 * 1024;
 
-export type Verdict = 'restored' | 'overwritten' | 'equal' | 'conflict' | 'expired' | 'leased';
+export type Verdict =
+  | 'restored'
+  | 'overwritten'
+  | 'equal'
+  | 'conflict'
+  | 'expired'
+  | 'leased'
+  | 'tooLong';
 export type MatchReport = Record<Verdict, number>;
 
 export interface MatchJob extends Job {
@@ -38,7 +46,15 @@ export interface Move {
 }
 
 export async function restoreMatching(job: MatchJob): Promise<MatchReport> {
-  const report = { restored: 0, overwritten: 0, equal: 0, conflict: 0, expired: 0, leased: 0 };
+  const report = {
+    restored: 0,
+    overwritten: 0,
+    equal: 0,
+    conflict: 0,
+    expired: 0,
+    leased: 0,
+    tooLong: 0,
+  };
   await restoreAll(job, report).catch((error) => {
     const written = report.restored + report.overwritten;
     if (written > 0 && !job.isDryRun) {
@@ -90,6 +106,10 @@ async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {
   const { target, overwrites, isDryRun } = job;
   if (item.isLeased) return 'leased';
   if (item.endsAt !== null && item.endsAt <= Date.now()) return 'expired';
+  if (isTooLong(item.key)) {
+    job.progress.say(`note: ${longKeyText(item.key, item.database)}`);
+    return 'tooLong';
+  }
   const found = await compare(target, item);
   if (found === 'equal') return found;
   if (found === 'other' && !overwrites) return 'conflict';

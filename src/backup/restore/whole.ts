@@ -31,6 +31,7 @@ import {
   usersOf,
 } from '../contents.ts';
 import { BackupError } from '../failure.ts';
+import { isTooLong, longKeyText } from '../long-keys.ts';
 import { replicaAt } from '../replica.ts';
 import { timeText } from '../time.ts';
 import type { GroupPlan } from '../timeline.ts';
@@ -64,6 +65,8 @@ export interface WholeReport {
   expired: number;
   /** Leases and their keys, which are left out. */
   leased: number;
+  /** Keys that are left out because their names are above the limit. */
+  tooLong: number;
   indexes: number;
   scripts: number;
   libraries: number;
@@ -118,6 +121,7 @@ class WholeRestore {
     keys: 0,
     expired: 0,
     leased: 0,
+    tooLong: 0,
     indexes: 0,
     scripts: 0,
     libraries: 0,
@@ -215,6 +219,7 @@ class WholeRestore {
     }
     for (const item of itemsOf(state, group.time, () => true)) {
       if (item.isLeased || (item.endsAt !== null && item.endsAt <= now)) continue;
+      if (isTooLong(item.key)) continue;
       done += item.bytes;
       const sending = this.#filler.add(item);
       if (sending === null) continue;
@@ -263,10 +268,13 @@ class WholeRestore {
   #measure(state: StoreState, time: number, now: number): number {
     const { ring } = this.#filler;
     let total = 0;
-    for (const { key, endsAt, bytes, isLeased } of itemsOf(state, time, () => true)) {
+    for (const { key, database, endsAt, bytes, isLeased } of itemsOf(state, time, () => true)) {
       const hasExpired = endsAt !== null && endsAt <= now;
-      this.report[isLeased ? 'leased' : hasExpired ? 'expired' : 'keys']++;
-      if (isLeased || hasExpired) continue;
+      const ifLive = isTooLong(key) ? 'tooLong' : 'keys';
+      const fate = isLeased ? 'leased' : hasExpired ? 'expired' : ifLive;
+      this.report[fate]++;
+      if (fate === 'tooLong') this.#job.progress.say(`note: ${longKeyText(key, database)}`);
+      if (fate !== 'keys') continue;
       this.#bytes[ring.ownerOf(key, 0, key.length)]! += bytes;
       total += bytes;
     }

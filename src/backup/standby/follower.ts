@@ -24,9 +24,11 @@ import { spanOf } from '../../transfer/follow/marks.ts';
 import { CommandSink } from '../../transfer/follow/sink.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { contentOf } from '../full.ts';
+import { longKeyText } from '../long-keys.ts';
 import { Replica, useHelper } from '../replica.ts';
 import { isOpen } from '../restore/users.ts';
 import { exceptionsOf } from './catalog.ts';
+import type { KeyNotes } from './keys.ts';
 import { leftoversOf } from './leftovers.ts';
 import { LogQueue } from './log-queue.ts';
 import { Mirror, type Tail } from './mirror.ts';
@@ -119,8 +121,8 @@ export class ClusterFollower {
     this.#sink = sink;
     const users = (await fence.demand(['ACL', 'LIST'])).items.map((it) => textOf(it)!);
     const isTargetOpen = users.some((line) => isOpen(line.replace(/^user (\S+)/, '$1 0')));
-    const [connection, onStray] = [this.#connection, this.#onStray];
-    const shared = { sink, connection, cluster: source.cluster, tails, isTargetOpen, onStray };
+    const [connection, notes] = [this.#connection, this.#keyNotes];
+    const shared = { sink, connection, cluster: source.cluster, tails, isTargetOpen, notes };
     const mirrors = tails.map((tail) => new Mirror(shared, tail));
     const hasCopy = mirrors.every(({ mark }) => sink.spanOf(mark.source) !== null);
     await (hasCopy ? this.#resume(mirrors) : this.#copy(sink, mirrors));
@@ -171,9 +173,15 @@ export class ClusterFollower {
     if (this.#sink === null) for (const note of notes) this.#note(note, note);
   }
 
-  readonly #onStray = (key: Uint8Array): void => {
-    const effect = 'Such keys only get its remaining time. Give them a common tag';
-    this.#note('stray', `${printable(key)} lies in another group than its lease. ${effect}`);
+  readonly #keyNotes: KeyNotes = {
+    onStray: (key) => {
+      const effect = 'Such keys only get its remaining time. Give them a common tag';
+      this.#note('stray', `${printable(key)} lies in another group than its lease. ${effect}`);
+    },
+    onTooLong: (key, database) => {
+      const text = longKeyText(key, database);
+      this.#note(text, text);
+    },
   };
 
   async #resume(mirrors: readonly Mirror[]): Promise<void> {

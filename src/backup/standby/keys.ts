@@ -12,6 +12,7 @@ import type { Ring } from '../../core/router/ring.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { isLease, type RecordView } from '../../core/store/table/record.ts';
 import { expiryOf, opener, recordAt } from '../contents.ts';
+import { isTooLong } from '../long-keys.ts';
 import { commandsOf } from '../restore/fill.ts';
 import { editsOf, type Image, imageOf } from './edits.ts';
 
@@ -32,24 +33,31 @@ export interface Leftovers {
   readonly leases: Set<string>;
 }
 
+/** Gets the keys that the target cannot hold as the source does. */
+export interface KeyNotes {
+  /** The target keeps this attached key in another group than its lease. */
+  readonly onStray: (key: Uint8Array) => void;
+  /** This key is left out, because its name is above the limit. */
+  readonly onTooLong: (key: Uint8Array, database: number) => void;
+}
+
 /** One database. Names have one character for each byte. */
 export class MirroredKeys {
   readonly #state: StoreState;
   readonly #database: number;
   readonly #ring: Ring;
-  readonly #onStray: (key: Uint8Array) => void;
+  readonly #notes: KeyNotes;
   readonly #images = new Map<string, Image>();
   /** The keys of each lease, and the lease of each such key. */
   readonly #attached = new Map<string, string[]>();
   readonly #holders = new Map<string, string>();
   #opener: { readonly clockOffset: number; readonly open: ReturnType<typeof opener> } | null = null;
 
-  /** `onStray` gets each attached key that the target keeps in another group than its lease. */
-  constructor(state: StoreState, database: number, ring: Ring, onStray: (key: Uint8Array) => void) {
+  constructor(state: StoreState, database: number, ring: Ring, notes: KeyNotes) {
     this.#state = state;
     this.#database = database;
     this.#ring = ring;
-    this.#onStray = onStray;
+    this.#notes = notes;
   }
 
   /** The target has none of these records. */
@@ -169,7 +177,7 @@ export class MirroredKeys {
     const owner = viewOf(fieldOf(lease, FIELD.OWNER));
     const value = viewOf(fieldOf(lease, FIELD.VALUE));
     const [token, group] = [tokenOf(lease), this.#groupOf(key)];
-    const keys = this.#hold(key, record);
+    const keys = this.#hold(key, record).filter((attached) => !isTooLong(attached));
     const near = keys.filter((attached) => this.#groupOf(attached) === group);
     yield* this.#to(key, [
       ['LEASE', 'GRANT', key, ms, 'VALUE', value, ...(owner.length > 0 ? ['OWNER', owner] : [])],
@@ -178,7 +186,7 @@ export class MirroredKeys {
     ]);
     for (const stray of keys.filter((attached) => this.#groupOf(attached) !== group)) {
       const ownTime = recordAt(state, this.#database, stray)!.deadline - state.logTime;
-      this.#onStray(stray);
+      this.#notes.onStray(stray);
       yield* this.#to(stray, [['PEXPIRE', stray, Math.max(1, Math.min(ms, ownTime))]]);
     }
   }
@@ -199,6 +207,11 @@ export class MirroredKeys {
   }
 
   *#to(key: Uint8Array, commands: Iterable<Words>): Generator<Write> {
+    if (isTooLong(key)) {
+      const isInSource = recordAt(this.#state, this.#database, key) !== null;
+      if (isInSource) this.#notes.onTooLong(key, this.#database);
+      return;
+    }
     const group = this.#groupOf(key);
     for (const words of commands) yield [group, this.#database, words];
   }

@@ -22,7 +22,7 @@ import { type LoadedScript, recordAt, recordsOf, scriptsOf } from '../contents.t
 import type { Replica } from '../replica.ts';
 import { loadOf, MirroredCatalog, toAll } from './catalog.ts';
 import { MirroredEtcd } from './etcd.ts';
-import { type Leftovers, MirroredKeys, type Write } from './keys.ts';
+import { type KeyNotes, type Leftovers, MirroredKeys, type Write } from './keys.ts';
 import type { LogQueue } from './log-queue.ts';
 
 const ROUND_CHANGES = 2000;
@@ -48,7 +48,7 @@ export interface Mirroring {
   readonly cluster: string;
   readonly tails: readonly Tail[];
   readonly isTargetOpen: boolean;
-  readonly onStray: (key: Uint8Array) => void;
+  readonly notes: KeyNotes;
 }
 
 export class Mirror {
@@ -268,6 +268,6 @@ export class Mirror {
   }
 
   #newKeys(database: number): MirroredKeys {
-    return new MirroredKeys(this.#state, database, this.#sink.fence.ring, this.#shared.onStray);
+    return new MirroredKeys(this.#state, database, this.#sink.fence.ring, this.#shared.notes);
   }
 }

@@ -32,7 +32,7 @@ const STREAMS: Record<string, Words[]> = {
 
 test.each(Object.keys(STREAMS))('a large stream with %s is followed', (name) => {
   const [source, target] = [Replica.formed({}), Replica.formed({})];
-  const keys = new MirroredKeys(source.state, 0, keyRing(1), () => {});
+  const keys = new MirroredKeys(source.state, 0, keyRing(1), { onStray() {}, onTooLong() {} });
   for (const change of [STREAMS[name]!, ['XADD k 0-601 f f']]) {
     reply(source, ...change);
     const commands = Array.from(keys.update(new Set('k')), ([, , words]) =>

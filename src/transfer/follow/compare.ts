@@ -7,7 +7,7 @@
  */
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
-import { DATABASES } from '../../core/types.ts';
+import { DATABASES, KEY_BYTES_MAX } from '../../core/types.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import type { ClusterConnection } from '../connection.ts';
@@ -30,6 +30,7 @@ import {
 
 const ROUNDS = 6;
 const SUSPECTS_MAX = 1000;
+const LONG_KEY_BYTES_SHOWN = 60;
 
 export interface Sides {
   readonly origin: Origin;
@@ -96,7 +97,9 @@ export class Comparison {
       const wanted = batch.value;
       const [next, got] = await Promise.all([batches.next(), space.inCluster(wanted.keys())]);
       for (const [key, digest] of wanted) {
-        if (differenceOf(digest, got.get(key)) !== null) this.#suspects.add(key);
+        if (key.length > KEY_BYTES_MAX) {
+          this.#report(`${key.slice(0, LONG_KEY_BYTES_SHOWN)}...`, 'key over 64 KiB', space.name);
+        } else if (differenceOf(digest, got.get(key)) !== null) this.#suspects.add(key);
       }
       this.keys += wanted.size;
       if (this.#suspects.size >= SUSPECTS_MAX) await this.#settle(space);

@@ -1,0 +1,58 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { ANONYMOUS } from '../client/access.ts';
+import { headersOf } from '../client/http.ts';
+import { textOf } from '../core/protocol/resp/client.ts';
+import { HOST } from '../runtime/testing/ports.ts';
+import { ClusterConnection } from '../transfer/connection.ts';
+import { restoreMatching } from './restore/match.ts';
+import { Target } from './restore/target.ts';
+import { LoneNode, Transcript } from './testing/backup-stage.ts';
+import { start, TIMEOUT_MS } from './testing/standby-stage.ts';
+
+const LONG = 'k'.repeat(70_000);
+const NOTE =
+  /the key that starts with "?k+"? in database 0 is left out, because its name has 70000 bytes/;
+
+const storeLongKey = (node: LoneNode) =>
+  node.run(['EVAL', "return redis.call('set', ARGV[1], 'v')", 0, LONG], 'SET kept 1');
+
+test('both kinds of restore name a key above the limit, and bring the other keys back', async () => {
+  const source = await LoneNode.boot({ featureLevel: 4 });
+  await storeLongKey(source);
+  const [plan, node, progress] = [await source.backUp(), await LoneNode.boot(), new Transcript()];
+  expect(await node.restore(plan, { progress })).toMatchObject({ keys: 1, tooLong: 1 });
+  expect(await node.run('DEL kept')).toBe(1);
+  const choices = { database: null, overwrites: false, move: null, isDryRun: false };
+  const job = { plan, progress, target: new Target(node.client), pattern: Buffer.from('k*') };
+  expect(await restoreMatching({ ...job, ...choices })).toMatchObject({ restored: 1, tooLong: 1 });
+  expect(progress.lines.filter((line) => NOTE.test(line))).toHaveLength(2);
+});
+
+test('a standby names such a key and goes on, and gets it once it is renamed', async () => {
+  const source = await LoneNode.boot({ featureLevel: 4 });
+  await storeLongKey(source);
+  const url = `http://${HOST}:${source.members[0]!.listeners.ports.httpPort}/api/v1/config`;
+  const raise = { method: 'POST', headers: headersOf('config'), body: '{"featureLevel":6}' };
+  expect((await fetch(url, raise)).status).toBe(200);
+  const { target, progress, follow, differences } = await start(source, 1);
+  await follow();
+  await source.run('SET later 1');
+  expect(await differences()).toHaveLength(1);
+  expect(await target.run('DBSIZE')).toBe(2);
+  expect(progress.lines.filter((line) => NOTE.test(line))).toHaveLength(1);
+
+  const old = new ClusterConnection(
+    [{ host: HOST, port: source.members[0]!.listeners.ports.port }],
+    TIMEOUT_MS,
+    ANONYMOUS,
+  );
+  onTestFinished(() => old.close());
+  const replies = await old.send([
+    ['GET', LONG],
+    ['RENAME', LONG, 'saved'],
+    ['GET', LONG],
+  ]);
+  expect(replies.map(textOf)).toEqual(['v', 'OK', expect.stringMatching(/^ERR KEY_TOO_LARGE/)]);
+  expect(await differences()).toEqual([]);
+  expect(await target.run('EXISTS saved')).toBe(1);
+});

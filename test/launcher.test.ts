@@ -30,8 +30,14 @@ write('node_modules/.bin', 'node', '#!/bin/sh\nfor word in "$@"; do echo "$word"
 symlinkSync(kv, join(root, 'link'));
 afterAll(() => rmSync(root, { recursive: true }));
 
+const allGiven = (path: string, args: readonly string[], NODE_OPTIONS = ''): string[] =>
+  execFileSync(path, args, { encoding: 'utf8', env: { ...process.env, NODE_OPTIONS } })
+    .trimEnd()
+    .split('\n');
+
+const HEAP_LIMIT = '--max-old-space-size-percentage=75';
 const given = (path: string, args: readonly string[]): string[] =>
-  execFileSync(path, args, { encoding: 'utf8' }).trimEnd().split('\n');
+  allGiven(path, args).filter((word) => word !== HEAP_LIMIT);
 
 const main = join(root, 'src/main.ts');
 const isHeapFlag = (word: string): boolean => /^--(initial-heap|min-semi|heap-growing)/.test(word);
@@ -54,6 +60,14 @@ test.each([
 ])('other commands get no heap flags: %j', (args) => {
   expect(given(kv, args)).toEqual([main, ...args]);
 });
+
+test.each(['serve', 'recover'])(
+  'the heap of kv %s follows the memory, unless NODE_OPTIONS limits it',
+  (command) => {
+    expect(allGiven(kv, [command])[0]).toBe(HEAP_LIMIT);
+    expect(allGiven(kv, [command], '--max-old-space-size=512')).not.toContain(HEAP_LIMIT);
+  },
+);
 
 test('finds the sources through a symlink', () => {
   expect(given(join(root, 'link'), ['status'])).toEqual([main, 'status']);
@@ -79,7 +93,7 @@ test('a node of a clone runs a bundle, which is built once for each change of th
     writeFileSync(calls, '');
     execFileSync(kv, args);
     const lines = readFileSync(calls, 'utf8').trimEnd().split('\n').slice(1);
-    return lines.map((line) => line.split(' ').find((word) => !isHeapFlag(word))!);
+    return lines.map((line) => line.split(' ').find((word) => !word.startsWith('--'))!);
   };
   expect(runs('status')).toEqual([main]);
   expect(runs('serve')).toEqual([bundler, bundle]);

@@ -44,10 +44,10 @@ export function buildExecutable({ platform, node, libraries, output }: Executabl
 }
 
 function nodeFlags(): string[] {
-  const heap = /^heap='(.+)'$/m.exec(readFileSync('bin/kv', 'utf8'))![1]!;
+  const heap = [...readFileSync('bin/kv', 'utf8').matchAll(/^heap\w*='(.+)'$/gm)];
   const preload = readFileSync('scripts/package/preload.mjs').toString('base64');
   return [
-    ...heap.split(' '),
+    ...heap.flatMap(([, flags]) => flags!.split(' ')),
     '--experimental-vfs',
     '--disable-warning=ExperimentalWarning',
     `--import=data:text/javascript;base64,${preload}`,

@@ -52,6 +52,7 @@ import { scriptLog } from './log/script-log.ts';
 import { Watch } from './log/state-changes.ts';
 import { endpointsIn, RosterHost, type RosterSources } from './members/roster-host.ts';
 import { loadRoster } from './members/saved-roster.ts';
+import { warnOfSmallHeap } from './memory/heap.ts';
 import { capacityBytes, MemoryCheck, memoryLimitBytes } from './memory/limit.ts';
 import { openMemory } from './memory/open.ts';
 import { releaseFreedMemory } from './memory/release.ts';
@@ -196,6 +197,7 @@ export class Daemon {
       linksDown: () => this.#linksDown(),
       elected: (election) => this.#history.elected(election),
     });
+    warnOfSmallHeap(log);
     this.#memory = new MemoryCheck(log, memoryLimitBytes());
     this.#loop.drive({
       driver,

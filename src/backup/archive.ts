@@ -1,4 +1,5 @@
 /** What a place holds of each cluster. It reads names and manifests, and no data. */
+import type { Omissions } from './entries/omissions.ts';
 import { BackupError, expecting } from './failure.ts';
 import { BackupFile } from './file.ts';
 import {
@@ -39,6 +40,8 @@ export interface Archive {
   readonly logs: LogFile[];
   readonly unreadable: Unreadable[];
   head: HeadManifest | null;
+  /** What every replay of its log leaves out. Only a restore adds it (entries/plan.ts). */
+  readonly omissions?: Omissions;
 }
 
 /** The results in order, with a few being worked on ahead. */

@@ -8,23 +8,27 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { logIndex, type Millis } from '../base/units.ts';
 import type { DiskCompletion, DiskOperation } from '../core/disk.ts';
-import { entryTerm } from '../core/entry.ts';
+import { entryStamp, entryTerm } from '../core/entry.ts';
 import { decodeIdentity } from '../core/identity/format.ts';
 import { IDENTITY_FILE, type Identity } from '../core/identity/state.ts';
 import { HEADER_BYTES_MAX, readHeader } from '../core/snapshots/file-format.ts';
-import { snapshotFile } from '../core/snapshots/names.ts';
+import { indexOf, snapshotFile } from '../core/snapshots/names.ts';
+import type { SnapshotHead } from '../core/store/snapshot/format.ts';
 import type { GroupLedger } from '../core/wal/ledger.ts';
 import { defaultWalConfig, newWalOut } from '../core/wal/state.ts';
 import { wal } from '../core/wal/step.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
+import { replayEntry } from './entries/guard.ts';
+import type { Omissions } from './entries/omissions.ts';
 import { BackupError, damaged } from './failure.ts';
-import { plain, Replica } from './replica.ts';
+import { headIn, plain, Replica } from './replica.ts';
 
 const READ_BYTES = 1024 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
 /** One group's log in one directory, up to its first damage. */
-export interface Survivor extends Pick<GroupLedger, 'group' | 'snapshotIndex' | 'snapshotTerm'> {
+export interface Survivor
+  extends Pick<GroupLedger, 'group' | 'hardState' | 'snapshotIndex' | 'snapshotTerm'> {
   readonly path: string;
   readonly entries: readonly Uint8Array[];
   readonly lastIndex: number;
@@ -33,6 +37,8 @@ export interface Survivor extends Pick<GroupLedger, 'group' | 'snapshotIndex' | 
 
 export interface Directory {
   readonly path: string;
+  readonly node: number;
+  readonly store: string;
   readonly cluster: string | null;
   readonly isDamaged: boolean;
   readonly groups: readonly Survivor[];
@@ -49,7 +55,7 @@ export function directoriesIn(path: string): string[] {
 }
 
 export function readDirectory(path: string): Directory {
-  const { storeId, clusterId: cluster, hasLog } = identityIn(path);
+  const { nodeId: node, storeId, clusterId: cluster, hasLog } = identityIn(path);
   const state = wal.init({ ...defaultWalConfig(storeId), hasBegun: hasLog });
   const out = newWalOut();
   wal.step(state, { kind: 'open' }, 0 as Millis, out);
@@ -67,7 +73,7 @@ export function readDirectory(path: string): Directory {
   // Of a group that has moved away, only a position is left.
   const rows = [...state.ledger.groups.values()].filter(({ isDropped }) => !isDropped);
   const groups = rows.map((row) => survivorOf(path, row));
-  return { path, cluster, isDamaged: out.recovered.damage !== null, groups };
+  return { path, node, store: storeId, cluster, isDamaged: out.recovered.damage !== null, groups };
 }
 
 function identityIn(path: string): Identity {
@@ -99,7 +105,7 @@ function readPart(file: string, offset: number, length: number): Uint8Array {
 }
 
 function survivorOf(path: string, row: GroupLedger): Survivor {
-  const { group, snapshotIndex, snapshotTerm } = row;
+  const { group, hardState, snapshotIndex, snapshotTerm } = row;
   const entries: Uint8Array[] = [];
   let lastTerm = snapshotTerm;
   for (;;) {
@@ -109,11 +115,61 @@ function survivorOf(path: string, row: GroupLedger): Survivor {
     lastTerm = entryTerm(entry.bytes);
   }
   const lastIndex = snapshotIndex + entries.length;
-  return { path, group, snapshotIndex, snapshotTerm, entries, lastIndex, lastTerm };
+  return { path, group, hardState, snapshotIndex, snapshotTerm, entries, lastIndex, lastTerm };
 }
 
-/** Applies every entry, because a node does not store which of them are committed. */
-export async function replicaOf(survivor: Survivor, progress: Progress): Promise<Replica> {
+export interface SnapshotFile {
+  readonly file: string;
+  readonly index: number;
+  readonly bytes: number;
+  /** Null: `fault` says why the file cannot be used. */
+  readonly head: SnapshotHead | null;
+  readonly fault: string | null;
+}
+
+/** A group's snapshots, with the one that its log needs. Only the start of each file is read. */
+export function snapshotsOf({ path, group, snapshotIndex }: Survivor): SnapshotFile[] {
+  const found = reading(path, () => fs.readdirSync(path)).map((name) => indexOf(group, name));
+  const indexes = [...new Set([...found, snapshotIndex])].filter((index) => index > 0);
+  return indexes
+    .sort((left, right) => left - right)
+    .map((index) => {
+      const file = snapshotFile(group, index);
+      if (!found.includes(index)) return { file, index, bytes: 0, head: null, fault: 'is missing' };
+      const whole = join(path, file);
+      const bytes = reading(whole, () => fs.statSync(whole).size);
+      const head = headOf(
+        reading(whole, () => readPart(whole, 0, READ_BYTES)),
+        bytes,
+      );
+      const verdict =
+        typeof head === 'string' ? { head: null, fault: head } : { head, fault: null };
+      return { file, index, bytes, ...verdict };
+    });
+}
+
+function headOf(start: Uint8Array, fileBytes: number): SnapshotHead | string {
+  const header = readHeader(start);
+  if (header === 'too-new') return 'has a newer format';
+  if (header === 'damaged') return 'has a damaged header';
+  if (fileBytes < header.fileBytes) return 'is cut short';
+  const head = headIn(start.subarray(header.bytes.length), header.meta.group);
+  return head ?? 'is damaged, or has a newer format';
+}
+
+/** What a recovery leaves out. */
+export interface Selection {
+  readonly omissions: Omissions | null;
+  /** By the clocks: each log stops before its first entry after this time. Null: none does. */
+  readonly time: number | null;
+}
+
+/** Applies every selected entry, because a node does not store which of them are committed. */
+export async function replicaOf(
+  survivor: Survivor,
+  { omissions, time }: Selection,
+  progress: Progress,
+): Promise<Replica> {
   const { path, group, snapshotIndex, snapshotTerm, entries } = survivor;
   const file = join(path, snapshotFile(group, snapshotIndex));
   const replica: Replica =
@@ -124,9 +180,15 @@ export async function replicaOf(survivor: Survivor, progress: Progress): Promise
   if (appliedIndex !== snapshotIndex || appliedTerm !== snapshotTerm) {
     throw damaged(file, 'is not the snapshot that the log continues');
   }
+  const apply = (entry: Uint8Array): boolean => {
+    replica.applyWatched(entry, progress);
+    return true;
+  };
   for (const [done, entry] of entries.entries()) {
+    const { settings, clockOffset } = replica.state;
+    if (time !== null && settings !== null && entryStamp(entry) - clockOffset > time) break;
     replica.check(entry, path);
-    replica.apply(entry);
+    if (!replayEntry(replica.state, entry, omissions, apply)) break;
     progress.show('replaying the log', done, entries.length);
   }
   return replica;

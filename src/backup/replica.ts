@@ -25,12 +25,15 @@ import { openMemory } from '../runtime/memory/open.ts';
 import { bestImplementation } from '../runtime/native/choice.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
 import { type Archive, type Full, inOrder, type LogFile } from './archive.ts';
+import { heapWarning, replayEntry } from './entries/guard.ts';
 import { BackupError, damaged, expecting } from './failure.ts';
 import { listLogs, openLog, outermost, timesIn } from './log-file.ts';
 import type { Chunks } from './places/place.ts';
 import { type GroupPlan, stateIn } from './timeline.ts';
 
 const SLICE_BYTES = 1024 * 1024;
+/** The work between two looks at the heap: about that of 8,000 keys. */
+const SLICE_WORK = 4 * 1024 * 1024;
 
 export const hashText = (state: Pick<SnapshotHead, 'chainHigh' | 'chainLow'>): string =>
   hashToHex(state.chainHigh, state.chainLow);
@@ -110,6 +113,20 @@ export class Replica {
     this.step({ kind: 'apply', entry, reads: null });
   }
 
+  /** Like `apply`, but names an entry that takes long or fills the heap, while it still can. */
+  applyWatched(entry: Uint8Array, progress: Progress): void {
+    const { state } = this;
+    state.budget.limit = SLICE_WORK;
+    this.apply(entry);
+    for (let warning: string | null = null; state.paused !== null; this.step({ kind: 'resume' })) {
+      progress.show(`applying entry ${state.config.group}:${entryIndex(entry)}`, 0, 0);
+      if (warning !== null) continue;
+      warning = heapWarning(state, entry);
+      if (warning !== null) progress.say(warning);
+    }
+    state.budget.limit = Number.POSITIVE_INFINITY;
+  }
+
   *snapshot(): Generator<Uint8Array> {
     const { config, appliedIndex: index, appliedTerm: term, configuration } = this.state;
     const meta = { group: config.group as GroupId, index, term, configuration: configuration! };
@@ -174,7 +191,9 @@ async function replayFiles(replica: Replica, job: Replay, end: number): Promise<
       for (const entry of entriesIn(plain(chunk))) {
         if (entry !== null && entryIndex(entry) <= replica.state.appliedIndex) continue;
         replica.check(entry, path);
-        if (entryIndex(entry) > end || !apply(entry, timeOf(entry))) return;
+        if (entryIndex(entry) > end) return;
+        const applyNow = (edited: Uint8Array): boolean => apply(edited, timeOf(entry));
+        if (!replayEntry(replica.state, entry, archive.omissions ?? null, applyNow)) return;
       }
       const share = (replica.state.appliedIndex - log.after) / (log.index - log.after);
       progress.show('replaying the log', done + Math.round(share * file.bytes), total, sizeText);
@@ -201,7 +220,7 @@ export async function loadBase(plan: GroupPlan, progress: Progress): Promise<Rep
 export async function replicaAt(archive: Archive, plan: GroupPlan, progress: Progress) {
   const loaded = await loadBase(plan, progress);
   const apply = (entry: Uint8Array, time: number): boolean => {
-    if (time <= plan.time) loaded.apply(entry);
+    if (time <= plan.time) loaded.applyWatched(entry, progress);
     return time <= plan.time;
   };
   await replay(loaded, { archive, logs: plan.logs, progress, apply });

@@ -1,8 +1,17 @@
 /** `kv recover`: makes a backup from the most recent log of each group in some data directories. */
+
 import { useOf } from '../runtime/disk/data-directory.ts';
 import { listText } from '../runtime/groups/texts.ts';
-import { Progress } from '../terminal/progress.ts';
-import { type Directory, directoriesIn, readDirectory, replicaOf } from './directory.ts';
+import { countText, Progress } from '../terminal/progress.ts';
+import {
+  type Directory,
+  directoriesIn,
+  readDirectory,
+  replicaOf,
+  type Selection,
+  type Survivor,
+} from './directory.ts';
+import { AFTER_STOP, refusal } from './entries/omissions.ts';
 import { BackupError, expecting } from './failure.ts';
 import { type Written, writeFull } from './full.ts';
 import type { Place } from './places/place.ts';
@@ -25,16 +34,45 @@ export interface Destination {
   readonly name: string;
 }
 
-export async function recover({ paths, progress, destination }: Recovery) {
+interface Sources {
+  readonly directories: readonly Directory[];
+  readonly selection: Selection;
+}
+
+export async function recover(
+  { paths, progress, destination }: Recovery,
+  selection: Selection = { omissions: null, time: null },
+) {
   const directories = usableIn(paths.flatMap(directoriesIn), progress);
-  let replica: Replica | null = await bestOf(directories, 0, progress);
+  const sources = { directories, selection };
+  const times: number[] = [];
+  const doubtful: number[] = [];
+  const survey = async (group: number): Promise<Replica> => {
+    const own = await bestOf(sources, group, progress);
+    times.push(clockOf(own));
+    if (mayLackWrites(directories, own)) doubtful.push(group);
+    return own;
+  };
+  let replica: Replica | null = await survey(0);
   const { clusterId: cluster, groupCount: groups } = replica.state.settings!;
   demandAll(directories, groups);
-  const times = [clockOf(replica)];
+  selection.omissions?.demandWithin(
+    Array.from({ length: groups }, (_, group) => survivorsOf(sources, group)[0]!.lastIndex),
+  );
   // With several groups each is replayed twice, so that only one is in memory.
   if (groups > 1) replica = null;
-  while (times.length < groups)
-    times.push(clockOf(await bestOf(directories, times.length, progress)));
+  while (times.length < groups) await survey(times.length);
+  // Log time is 0 until a group's first write.
+  if (selection.time !== null && Math.max(...times) === 0) {
+    throw new BackupError('BAD_FLAG', '--at is too early: the cluster had taken no write by then');
+  }
+  if (selection.time !== null) progress.say(AFTER_STOP);
+  if (doubtful.length > 0) {
+    const cause = `most voters of ${listText('group', doubtful)} have no intact log here`;
+    progress.say(
+      `note: ${cause}. If their directories exist, name them too: they may have later writes`,
+    );
+  }
   progress.print(`writes after ${timeText(Math.min(...times))} may be missing`);
   progress.say('the last writes before then may never have been acknowledged');
   const to = await destination(cluster, Math.max(...times));
@@ -42,7 +80,7 @@ export async function recover({ paths, progress, destination }: Recovery) {
   const written: Written = await writeFull(
     { ...to, cluster, groups, origin: 'recover' },
     async (group) => {
-      const own = replica ?? (await bestOf(directories, group, null));
+      const own = replica ?? (await bestOf(sources, group, QUIET));
       return { pieces: own.snapshot(), time: own.state.logTime };
     },
   );
@@ -88,24 +126,70 @@ function usableIn(paths: readonly string[], progress: Progress): Directory[] {
   return known;
 }
 
-/** Raft's rule for the most recent log: the last term, then the length. */
-async function bestOf(directories: readonly Directory[], group: number, progress: Progress | null) {
-  const survivors = directories
+/** The logs of a group, the most recent first by Raft's rule: the last term, then the length. */
+function survivorsOf({ directories, selection }: Sources, group: number): Survivor[] {
+  // Among equal logs, a newer snapshot may be past an entry that fails. A selection needs an older one.
+  const isSelected = selection.time !== null || firstNamed(selection, group) < Infinity;
+  return directories
     .flatMap(({ groups }) => groups.filter((it) => it.group === group && it.lastIndex > 0))
-    .sort((left, right) => right.lastTerm - left.lastTerm || right.lastIndex - left.lastIndex);
-  const output = progress ?? QUIET;
+    .sort(
+      (left, right) =>
+        right.lastTerm - left.lastTerm ||
+        right.lastIndex - left.lastIndex ||
+        (isSelected ? 1 : -1) * (left.snapshotIndex - right.snapshotIndex),
+    );
+}
+
+const firstNamed = ({ omissions }: Selection, group: number): number =>
+  omissions?.firstIn(group) ?? Infinity;
+
+async function bestOf(sources: Sources, group: number, progress: Progress): Promise<Replica> {
+  const survivors = survivorsOf(sources, group);
   for (const survivor of survivors) {
-    const replica = await replicaOf(survivor, output).catch(expecting('BACKUP_DAMAGED'));
+    const replica = await selectedOf(survivor, sources.selection, progress).catch(
+      expecting('BACKUP_DAMAGED'),
+    );
     if (!(replica instanceof BackupError)) {
-      output.say(
-        `group ${group}: ${survivor.path} has the log through entry ${survivor.lastIndex}`,
-      );
+      const { path, lastIndex } = survivor;
+      const unused = lastIndex - replica.state.appliedIndex;
+      const rest =
+        unused > 0 ? `; leaving out the last ${countText(unused, 'entry', 'entries')}` : '';
+      progress.say(`group ${group}: ${path} has the log through entry ${lastIndex}${rest}`);
       return replica;
     }
     if (survivor === survivors.at(-1)) throw replica;
-    output.say(`note: ${replica.detail}; trying the next directory`);
+    progress.say(`note: ${replica.detail}; trying the next directory`);
   }
   throw new BackupError('BACKUP_NOT_FOUND', `no directory has a log of group ${group}`);
+}
+
+/** Nothing can be taken out of a snapshot. Only the operator may choose a less recent log instead. */
+async function selectedOf(survivor: Survivor, selection: Selection, progress: Progress) {
+  const { path, group, snapshotIndex } = survivor;
+  const index = firstNamed(selection, group);
+  if (index <= snapshotIndex) {
+    const cause = `the snapshot in ${path} already has its effects`;
+    const advice = 'Remove the flag to keep them, or name only directories with an older snapshot';
+    throw refusal({ group, index, request: null }, `${cause}. ${advice}`);
+  }
+  const replica = await replicaOf(survivor, selection, progress);
+  if (selection.time === null || clockOf(replica) <= selection.time) return replica;
+  const start = timeText(clockOf(replica));
+  throw new BackupError(
+    'BAD_FLAG',
+    `--at is too early: ${path} has group ${group} only from ${start} on`,
+  );
+}
+
+/** Whether some majority of the voters could have committed a write that no intact log here has. */
+function mayLackWrites(directories: readonly Directory[], { state }: Replica): boolean {
+  const { voters } = state.configuration!;
+  const holders = directories.filter(
+    ({ isDamaged, groups }) =>
+      !isDamaged && groups.some(({ group }) => group === state.config.group),
+  );
+  const absent = voters.filter((voter) => !holders.some(({ store }) => store === voter.store));
+  return 2 * absent.length > voters.length;
 }
 
 const QUIET = new Progress({ write() {} });

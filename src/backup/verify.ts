@@ -25,7 +25,12 @@ export async function verifyArchive(
   const noting =
     ({ name }: { name: string }) =>
     (thrown: unknown): null => {
-      const error = expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND')(thrown);
+      const error = expecting(
+        'BACKUP_DAMAGED',
+        'BACKUP_COLD',
+        'BACKUP_NOT_FOUND',
+        'REPLAY_FAILED',
+      )(thrown);
       const isGone = error.code === 'BACKUP_NOT_FOUND';
       if (isGone && archive.head === null) throw error;
       (isGone ? gone : unread).add(name);

@@ -1,5 +1,5 @@
 /**
- * All commands of `kv`. Each is a file in this folder.
+ * All commands of `kv`. Each is a file in this folder, or `command.ts` in a folder of its own.
  *
  * Only the requested command is loaded, so that a health check does not pay for loading a whole
  * node. Help and usage errors load all commands.
@@ -19,6 +19,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['backup', () => import('./backup.ts')],
   ['restore', () => import('./restore.ts')],
   ['recover', () => import('./recover.ts')],
+  ['inspect', () => import('./inspect/command.ts')],
   ['export', () => import('./export.ts')],
   ['tls', () => import('./tls.ts')],
   ['user', () => import('./user.ts')],

@@ -1,16 +1,20 @@
-/** `kv recover`: makes a backup from the data directories that survived a lost quorum. */
+/** `kv recover`: makes a backup from the data directories of a cluster that cannot start. */
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { directoriesIn } from '../backup/directory.ts';
+import { withWatchdog } from '../backup/entries/watchdog.ts';
 import { BackupError, runAction } from '../backup/failure.ts';
 import { fullName } from '../backup/manifest.ts';
 import { locate, type PlaceFlags } from '../backup/places/place.ts';
 import { recover } from '../backup/survivors.ts';
+import type { Moment } from '../backup/time.ts';
 import type { Progress } from '../terminal/progress.ts';
 import { escapeControls } from '../terminal/quoting.ts';
-import { freeName, PLACE, withPlaceFlags, writtenText } from './backup/flags.ts';
+import { type EntryFlags, omissionsOf, withEntryFlags } from './backup/entry-flags.ts';
+import { freeName, moment, msOf, PLACE, withPlaceFlags, writtenText } from './backup/flags.ts';
 
-interface Flags extends PlaceFlags {
+interface Flags extends PlaceFlags, EntryFlags {
+  readonly at?: Moment;
   readonly to?: string;
   readonly force?: true;
 }
@@ -18,12 +22,13 @@ interface Flags extends PlaceFlags {
 export function register(program: Command): void {
   const command = program
     .command('recover')
-    .description('make a backup from the directories of stopped nodes, after a lost quorum')
+    .description('make a backup from the directories of stopped nodes')
     .argument('<directories...>', "each a node's directory, or its --wal-dir; none is changed")
     .option('--to <place>', `${PLACE}; without it, only say what may be missing`)
-    .option('--force', 'replace a file of that name');
-  withPlaceFlags(command).action((paths: string[], flags: Flags) =>
-    runAction((progress) => run(paths, flags, progress)),
+    .option('--force', 'replace a file of that name')
+    .option('--at <time>', 'leave out the writes after it, such as "2026-03-01 14:03:05"', moment);
+  withPlaceFlags(withEntryFlags(command)).action((paths: string[], flags: Flags) =>
+    runAction((progress) => withWatchdog(() => run(paths, flags, progress))),
   );
 }
 
@@ -39,7 +44,9 @@ async function run(paths: string[], flags: Flags, progress: Progress): Promise<v
     const usual = fullName(cluster, 'recover', time);
     return { place: location.place, name: await freeName(location, usual, flags.force === true) };
   };
-  const result = await recover({ paths, progress, destination });
+  const time = flags.at === undefined ? null : msOf('--at', flags.at, progress);
+  const omissions = omissionsOf(flags, progress);
+  const result = await recover({ paths, progress, destination }, { omissions, time });
   if (result === null) progress.say('nothing was written; name a place with --to');
   else progress.print(escapeControls(writtenText(result.place.pathOf(result.name), result)));
 }

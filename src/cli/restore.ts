@@ -5,6 +5,9 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ApexClient } from '../../clients/js/apex_kv.mjs';
 import { type Archive, isCold } from '../backup/archive.ts';
 import { parseRevisions, planBefore } from '../backup/before.ts';
+import { entryNameText } from '../backup/entries/names.ts';
+import { planWithout } from '../backup/entries/plan.ts';
+import { withWatchdog } from '../backup/entries/watchdog.ts';
 import { BackupError, expecting, runAction } from '../backup/failure.ts';
 import { findArchives } from '../backup/finding.ts';
 import { shortId } from '../backup/manifest.ts';
@@ -23,6 +26,7 @@ import type { GroupRevision } from '../client/trail-types.ts';
 import { escapePattern } from '../core/access/rights.ts';
 import { namedText } from '../core/named-settings.ts';
 import { countText, leasedText, type Progress, sizeText } from '../terminal/progress.ts';
+import { type EntryFlags, omissionsOf, withEntryFlags } from './backup/entry-flags.ts';
 import {
   chooseArchive,
   clusterOption,
@@ -38,7 +42,7 @@ import { httpAddressOrExit } from './options/http-nodes.ts';
 const TIMEOUT_MS = 60_000;
 const RETRY_AFTER_MS = 250;
 
-interface Flags extends ClusterFlags, PlaceFlags {
+interface Flags extends ClusterFlags, PlaceFlags, EntryFlags {
   readonly http?: readonly Address[];
   readonly at?: Moment;
   readonly before?: readonly GroupRevision[];
@@ -74,7 +78,7 @@ export function register(program: Command): void {
     .addOption(
       new Option('--before <revisions>', 'for some keys: as before a record of `kv audit`')
         .argParser(revisions)
-        .conflicts('at'),
+        .conflicts(['at', 'beforeEntry']),
     )
     .option('--db <number>', 'for some keys: only those of this database', databaseNumber)
     .option('--to-prefix <text>', 'for some keys: in place of --prefix, or before each name')
@@ -87,7 +91,7 @@ export function register(program: Command): void {
     .addOption(nodesOption())
     .option('--http <addresses>', 'for settings, if not at the client ports + 2000', addresses)
     .addOption(timeoutOption(TIMEOUT_MS));
-  withPlaceFlags(withAccess(command)).action((place: string, given: Flags) => {
+  withPlaceFlags(withAccess(withEntryFlags(command))).action((place: string, given: Flags) => {
     const { prefix } = given;
     const flags = prefix === undefined ? given : { ...given, match: `${escapePattern(prefix)}*` };
     const { at, occurrence, match, db, toPrefix, toDb, overwrite, keepUsers, trustClock } = flags;
@@ -108,7 +112,7 @@ export function register(program: Command): void {
       );
     }
     const http = () => flags.http ?? flags.nodes.map((node) => httpAddressOrExit(node, command));
-    return runAction((progress) => restore(place, flags, http, progress));
+    return runAction((progress) => withWatchdog(() => restore(place, flags, http, progress)));
   });
 }
 
@@ -131,7 +135,9 @@ async function restore(
   const client = new ApexClient(routes.addresses, { ...clientOptionsOf(routes.access), timeoutMs });
   try {
     const target = new Target(client);
-    const plan = await planOf(archives, flags, target, progress);
+    const omissions = omissionsOf(flags, progress);
+    const complete = await planOf(archives, flags, target, progress);
+    const plan = omissions === null ? complete : planWithout(complete, omissions);
     const job = { plan, target, progress, isDryRun: flags.dryRun === true };
     const { before } = flags;
     const when = before
@@ -170,9 +176,11 @@ async function restore(
 }
 
 /** The flags that decide which keys a restore writes, for its record. */
-function choicesOf({ db, toPrefix, toDb, overwrite }: Flags): string[] {
+function choicesOf({ db, toPrefix, toDb, overwrite, skipEntry, beforeEntry }: Flags): string[] {
   const given = Object.entries({ '--db': db, '--to-prefix': toPrefix, '--to-db': toDb });
   const words = given.flatMap(([flag, value]) => (value === undefined ? [] : [flag, `${value}`]));
+  for (const name of skipEntry ?? []) words.push('--skip-entry', entryNameText(name));
+  for (const name of beforeEntry ?? []) words.push('--before-entry', entryNameText(name));
   return overwrite ? [...words, '--overwrite'] : words;
 }
 

@@ -187,6 +187,11 @@ export const BACKUPS = {
     'The place has no backup of that cluster, or none for that time.',
     'Run `kv backup list` to see what can be restored.',
   ),
+  REPLAY_FAILED: notApplied(
+    EXIT.ERROR,
+    'A tool could not apply an entry of the log. The files are intact: the entry meets a bug, or needs more memory.',
+    'Run `kv recover` or `kv restore` with a flag from the message, and report the bug. See "An entry stops every node" in docs/backup.md.',
+  ),
   BACKUP_AMBIGUOUS: notApplied(
     EXIT.USAGE,
     'The place has backups of several clusters, or the clocks showed that time more than once.',

@@ -1,0 +1,16 @@
+/** For `node --import`: plants two bugs in LSET as its module loads. The new element chooses one. */
+import { loadMutant } from '../../../sim/cli/mutant-loader.ts';
+
+const find = 'cells.setValue(args.span(3));';
+const replace = `${find}
+  if (args.is(3, 'THROW')) throw new TypeError('the planted bug');
+  if (args.is(3, 'GROW')) for (const kept = []; ; ) kept.push(new Array(10_000).fill(0));`;
+
+loadMutant({
+  id: 'poison',
+  tier: 'directed',
+  world: 'cluster',
+  edits: [{ file: 'src/core/commands/collections/lists.ts', find, replace }],
+  expected: [],
+  note: 'LSET throws, or exhausts the heap, after it has changed the list.',
+});

@@ -1,0 +1,67 @@
+/** A node without the bug has applied and archived the entries, so only the tools fail on them. */
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { isBaseName, rangeInName } from '../../../src/backup/manifest.ts';
+import { until } from '../harness/cluster.ts';
+import { CURRENT, NodeProcess } from '../harness/node-process.ts';
+import { PATIENCE_MS } from '../harness/redis-server.ts';
+import { attempt, boot, clientOf, followingAdvice, kv, nodesOf } from './lab.ts';
+
+export async function failInTools(folder: string): Promise<string> {
+  const [archive, file] = [join(folder, 'archive'), join(folder, 'recovered.apexkv')];
+  const directory = await writeAndArchive(join(folder, 'old'), archive);
+  const verified = await attempt(['backup', 'verify', archive]);
+  assert.notEqual(verified.status, 0);
+  assert.match(verified.text, /fault: entry \d+ of group 0 .*LSET/);
+
+  const fresh = await boot(join(folder, 'new'), [CURRENT], ['--await-restore']);
+  const client = clientOf(fresh);
+  try {
+    demandBothNamed(await followingAdvice(['restore', archive, '--nodes', nodesOf(fresh)]));
+    assert.deepEqual(await client.call(['LRANGE', 'jobs', 0, -1]), ['first', 'last']);
+    await client.call(['FLUSHALL']);
+    demandBothNamed(await followingAdvice(['recover', directory, '--to', file]));
+    await kv(['backup', 'verify', file]);
+    await kv(['restore', file, '--nodes', nodesOf(fresh)]);
+    assert.deepEqual(await client.call(['LRANGE', 'jobs', 0, -1]), ['first', 'last']);
+  } finally {
+    await client.close();
+    await fresh.close();
+  }
+  return 'restore and recover name both entries, and go on without them';
+}
+
+function demandBothNamed([thrown, exhausted, done]: readonly string[]): void {
+  assert.match(thrown!, /REPLAY_FAILED entry .*LSET.* the planted bug/);
+  assert.match(exhausted!, /out of memory.*REPLAY_FAILED the process was ended while it applied/s);
+  assert.doesNotMatch(done!, /REPLAY_FAILED/);
+}
+
+/** Returns the node's directory. The node is killed, so that no last snapshot has the entries. */
+async function writeAndArchive(folder: string, archive: string): Promise<string> {
+  const cluster = await boot(folder, [CURRENT], []);
+  const client = clientOf(cluster);
+  const words = ['backup', 'follow', archive, '--interval', '100ms', '--nodes', nodesOf(cluster)];
+  const follower = new NodeProcess(0, words, { logFile: join(folder, 'follow.log'), folder });
+  try {
+    await until('the archive has a snapshot', PATIENCE_MS, async () => {
+      return (
+        existsSync(archive) &&
+        readdirSync(archive).some((name) => isBaseName(name) && name.endsWith('.apexkv'))
+      );
+    });
+    await client.call(['RPUSH', 'jobs', 'first']);
+    for (const element of ['throw', 'grow']) await client.call(['LSET', 'jobs', 0, element]);
+    await client.call(['RPUSH', 'jobs', 'last']);
+    const { appliedIndex } = (await cluster.health(1))!.groups[0]!;
+    await until('the archive has the writes', PATIENCE_MS, async () => {
+      return readdirSync(archive).some((name) => (rangeInName(name)?.index ?? 0) >= appliedIndex);
+    });
+  } finally {
+    await follower.stop();
+    await client.close();
+    await cluster.close();
+  }
+  return cluster.directory(1);
+}

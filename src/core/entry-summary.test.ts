@@ -74,6 +74,11 @@ test('a description has the names of the commands of an entry, or of one request
   expect(describeEntry(entryOf())).toBe('no command');
 });
 
+test('the renewal of a session does not look like a deletion', () => {
+  const renewal = { operation: OPERATION.DELETE, session: 7, sequence: Number.MAX_SAFE_INTEGER };
+  expect(linesOf(entryOf(encodeCommand(renewal)))).toEqual(['RENEW_SESSION']);
+});
+
 test('a description stays short', () => {
   const names = 'get del incr decr ttl pttl type llen scard hlen'.split(' ');
   expect(describeEntry(entryOf(words(...names.map((name) => `${name} k`))))).toMatch(

@@ -95,7 +95,12 @@ export function* commandsOf(
   const { operation, database, keyAt, valueAt, valueBytes } = request;
   const payload = entry.subarray(valueAt, valueAt + valueBytes);
   if (operation === OPERATION.COMMANDS) return yield* listedCommands(payload, wordsMax);
-  for (const [name, ...words] of linesOf(operation, entry.subarray(keyAt, valueAt), payload)) {
+  // A node renews a session in other groups with a request that is beyond every window and never runs.
+  const lines: Iterable<Line> =
+    request.sequence === Number.MAX_SAFE_INTEGER
+      ? [['RENEW_SESSION']]
+      : linesOf(operation, entry.subarray(keyAt, valueAt), payload);
+  for (const [name, ...words] of lines) {
     const wordCount = words.length;
     yield { name, database, words: words.slice(0, wordsMax), wordCount, isSecret: false };
   }

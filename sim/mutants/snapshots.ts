@@ -218,6 +218,19 @@ const rows: readonly MutantRow[] = [
     ],
   },
   {
+    id: 'Q411',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'only the first turn of an entry counts towards the next snapshot',
+    edits: [
+      {
+        file: 'src/node/requests/store-jobs.ts',
+        find: '    running.work += storeBudget.spent - spent;\n',
+        replace: '',
+      },
+    ],
+  },
+  {
     id: 'Q409',
     tier: 'directed',
     violates: ['AVAIL'],

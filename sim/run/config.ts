@@ -339,7 +339,8 @@ function drawSizes(stream: Stream, appendBytesMax: number) {
   const historyBytesMax = stream.pick([4_096, 65_536, 4 * 1024 * 1024]);
   const waitAppendsMin = missCredit === WAL_SIZES.missCredit ? WAL_SIZES.waitAppendsMin : 0;
   const logSizes = { ...sizes.logSizes, missCredit, waitAppendsMin };
-  return { ...sizes, messageBytesMax, historyBytesMax, logSizes };
+  const snapshotLogWork = stream.pick([1_000, 100_000, NODE_DEFAULTS.snapshotLogWork]);
+  return { ...sizes, messageBytesMax, historyBytesMax, logSizes, snapshotLogWork };
 }
 
 /** The smallest budget is two or three keys, so most entries and transactions take several turns. */

@@ -1,10 +1,17 @@
 /** Damage in the middle of a log or in a snapshot, on one node or on all. */
 import { expect, test } from 'vitest';
+import { crc32c } from '../../src/base/crc32c.ts';
 import { asciiBytes } from '../../src/base/text.ts';
 import { ENTRY_HEADER_BYTES } from '../../src/core/entry.ts';
 import { NO_STATUS } from '../../src/core/protocol/replies.ts';
 import { lastIndex } from '../../src/core/raft/log.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
+import {
+  type FileHeader,
+  headerBytesOf,
+  makeHeader,
+  readHeader,
+} from '../../src/core/snapshots/file-format.ts';
 import type { NodeState } from '../../src/node/state.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
@@ -188,6 +195,24 @@ test('two of three without their snapshots elect the third, and get its state', 
   expect(scenario.leader()).toBe(3);
   scenario.settle();
   scenario.checkHistory();
+});
+
+test('a node does not blame its disk for an intact snapshot that does not load', () => {
+  const scenario = livedWithSnapshot(1);
+  scenario.powerOff(1);
+  rotSnapshots(scenario, 1);
+  for (const { file } of scenario.files(1, '.snapshot')) {
+    file.damage(0, file.size(), (bytes) => {
+      const { meta } = readHeader(bytes) as FileHeader;
+      const at = headerBytesOf(meta);
+      const content = { bytes: bytes.length - at, crc: crc32c(bytes, at, bytes.length) };
+      bytes.set(makeHeader(meta, content).bytes);
+    });
+  }
+  scenario.start(1);
+  scenario.expectsFailures = true;
+  scenario.until(() => scenario.failures.length > 0);
+  expect(scenario.failures[0]!.message).toMatch(/SNAPSHOT_DAMAGED.*is on disk as it was written/);
 });
 
 test('a single node refuses a damaged snapshot', () => {

@@ -36,6 +36,7 @@ import type { Answering } from './requests/requester.ts';
 import { answerAll, refuse } from './requests/requester.ts';
 import { resumeJob, stepStore } from './requests/store-jobs.ts';
 import { failNode, type NodeState } from './state.ts';
+import { addWork, PAID_WORK_PER_BYTE, readWork } from './storage/replay-work.ts';
 
 export function applyCommitted(node: NodeState): void {
   const { awake: groups, pausedJob, storeBudget } = node;
@@ -151,6 +152,8 @@ function endEntry(node: NodeState, applying: Applying): void {
   const { running } = node;
   running.group = null;
   running.entry = null;
+  const paidWork = PAID_WORK_PER_BYTE * entry.length;
+  if (running.work > paidWork || group.saving.unpaidWork > 0) countWork(node, applying);
   node.observer?.applied?.(group.id, entry, node.storeOut.writes, firstWrite);
   if (ours !== null) answerOurs(node, ours, applying);
   applying.forwarded?.answer();
@@ -160,6 +163,14 @@ function endEntry(node: NodeState, applying: Applying): void {
   if (group.routing.stream !== null) group.routing.stream.seenIndex = entryIndex(entry);
   for (const other of applying.lost) refuseWaiting(node, other);
   noteApplied(node, group);
+}
+
+/** Counts what a start would repeat of the entry. */
+function countWork(node: NodeState, applying: Applying): void {
+  const { group, entry, ours, forwarded, firstRead } = applying;
+  const reads = ours?.reads?.batch ?? forwarded?.reads ?? null;
+  const ofReads = reads === null ? 0 : readWork(reads, node.storeOut.reads, firstRead);
+  addWork(group, entry, node.running.work - ofReads);
 }
 
 /**

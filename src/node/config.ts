@@ -72,6 +72,8 @@ export interface NodeConfig extends RaftTuning {
   readonly snapshotLogBytes: number;
   /** It is also due after this many entries in all groups. The log holds four times as many. */
   readonly snapshotLogEntries: number;
+  /** It is also due after this much work of costly entries, or more if the content is large. */
+  readonly snapshotLogWork: number;
   /** Bytes of a snapshot that one turn encodes at full speed (snapshots/pace.ts). */
   readonly snapshotSliceBytes: number;
   readonly snapshotSizes: SnapshotSizes;
@@ -158,6 +160,8 @@ export const NODE_DEFAULTS = {
   snapshotLogBytes: 64 * MIB,
   // Each entry has about 300 bytes of heap overhead.
   snapshotLogEntries: 1_000_000,
+  // A few seconds.
+  snapshotLogWork: 2_000_000_000,
   snapshotSliceBytes: 256 * 1024,
   snapshotSizes: SNAPSHOT_SIZES,
   regionBytes: 64 * MIB,

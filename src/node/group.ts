@@ -214,6 +214,8 @@ interface Saving {
   newBytes: number;
   /** The part of `newBytes` that the running save covers. */
   coveredBytes: number;
+  /** The entries' work since the last save began, less what their bytes pay for (storage/replay-work.ts). */
+  unpaidWork: number;
   /** The WAL's written bytes when the last save began. */
   logBytesAtStart: number;
   /** Belongs to the running or last save. */

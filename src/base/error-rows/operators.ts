@@ -115,7 +115,7 @@ export const NODES = {
   ),
   SNAPSHOT_DAMAGED: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
-    'A snapshot does not match its recorded hash.',
+    'A snapshot does not match its recorded hash, or a bug has written one that does not load. The message says which.',
     'A node with peers fetches a new one from the leader. For a single node, restore a backup.',
   ),
   APPLY_FAILED: notApplied(

@@ -199,6 +199,7 @@ function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'has
       retryAt: millis(0),
       newBytes: 0,
       coveredBytes: 0,
+      unpaidWork: 0,
       logBytesAtStart: 0,
       pace: null,
       sliceFactor: 1,

@@ -8,12 +8,13 @@
  * 3. A few bytes of log can change a whole page of a collection. So it also takes the pre-images that
  *    wait.
  * 4. It runs at full speed if no client would notice, or if something waits for it: a member, a
- *    short disk, or writers.
+ *    short disk, or writers. It also does once costly entries have made the next one half due.
  */
 import { storedBytes } from '../../core/store/state.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import { loggedBytes, unthrottledBytes } from '../storage/log-limits.ts';
+import { dueWork } from '../storage/replay-work.ts';
 
 /** A small slice is this fraction of `snapshotSliceBytes`. */
 const SMALL_SLICES = 16;
@@ -36,7 +37,8 @@ export function beginPace(node: NodeState, { saving }: Group, isUrgent: boolean)
 }
 
 /** The size of this turn's slice. 0: none. */
-export function nextSliceBytes(node: NodeState, { saving, store }: Group): number {
+export function nextSliceBytes(node: NodeState, group: Group): number {
+  const { saving, store } = group;
   const { now, config } = node;
   const pace = saving.pace!;
   const grownBytes = loggedBytes(node) - pace.logBytes;
@@ -44,7 +46,8 @@ export function nextSliceBytes(node: NodeState, { saving, store }: Group): numbe
   node.connections.loans.count();
   if (grownBytes > 0 || requestsOf(node) > pace.requests) pace.busyAt = now;
   const leftBytes = unthrottledBytes(node);
-  const isUrgent = pace.isUrgent || saving.isWanted || leftBytes === 0;
+  const isOutrun = 2 * saving.unpaidWork >= dueWork(node, group);
+  const isUrgent = pace.isUrgent || saving.isWanted || leftBytes === 0 || isOutrun;
   const entryBytes = saving.newBytes - pace.entryBytes;
   const waitingBytes = store.pages.isUnused ? 0 : (store.snapshot?.pendingBytes ?? 0);
   let bytes = config.snapshotSliceBytes + ENTRY_RATIO * grownBytes + waitingBytes;

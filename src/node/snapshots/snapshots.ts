@@ -102,7 +102,11 @@ function endLoad(node: NodeState, state: StoreState): Failure | null {
   const fault = node.storeOut.failed;
   if (fault === null) return null;
   if (fault === 'TOO_NEW') return TOO_NEW;
-  return { code: 'SNAPSHOT_DAMAGED', detail: String(fault) };
+  // Only a file that has passed its CRC check gets here.
+  const detail =
+    `the snapshot of group ${state.config.group} is on disk as it was written, but does not load (${fault}). ` +
+    'The cause is in the version of APEX-KV that wrote it, so keep the data directory and report it';
+  return { code: 'SNAPSHOT_DAMAGED', detail };
 }
 
 function stepFiles(node: NodeState, group: Group, event: SnapshotsEvent): void {
@@ -199,6 +203,7 @@ function finishInstall(node: NodeState, group: Group, done: LoadEnd): void {
   group.saving.isOutOfSpace = false;
   group.install.lastIndex = meta.index;
   noteInstalled(node, group);
+  group.saving.unpaidWork = 0;
   group.saving.newBytes = 0;
   group.saving.coveredBytes = 0;
   stepFiles(node, group, { kind: 'installed', index: meta.index });
@@ -334,6 +339,8 @@ function beginSave(node: NodeState, group: Group): void {
   group.saving.isWanted = false;
   group.saving.coveredBytes = group.saving.newBytes;
   group.saving.logBytesAtStart = loggedBytes(node);
+  // A save that fails is tried again, so the work need not be kept for it.
+  group.saving.unpaidWork = 0;
   const { appliedIndex: index, appliedTerm: term } = group.store;
   const configuration = configurationAt(group.raft, index);
   const meta = { group: group.id, index, term, configuration };

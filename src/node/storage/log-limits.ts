@@ -32,6 +32,7 @@ import { isFreeingSegments } from '../../core/wal/segments.ts';
 import { queueFreeBytes, usedBytes } from '../../core/wal/state.ts';
 import { awaitsConfirmation, type Group, isLeading, isTied } from '../group.ts';
 import type { NodeState } from '../state.ts';
+import { dueWork } from './replay-work.ts';
 
 const SEGMENTS_ON_TOP = 3;
 /** A full log has this many times `snapshotLogEntries`. */
@@ -55,8 +56,8 @@ export const loggedBytes = (node: NodeState): number => node.wal!.stats.writtenB
 
 /**
  * Whether a group's next snapshot is due. The triggers are its share of the entries, their bytes,
- * and the log's size on disk (small flushes take whole blocks). Another group may keep the log
- * large, so the last also needs a quarter of the limit written since this group's snapshot began.
+ * their work, and the log's size on disk (small flushes take whole blocks). Another group may keep the
+ * log large, so the last also needs a quarter of the limit written since this group's snapshot began.
  * Unapplied entries do not count. A snapshot would not cover them, so snapshots would run back to
  * back under load.
  */
@@ -67,6 +68,8 @@ export function isLogLong(node: NodeState, group: Group): boolean {
   const newEntries = store.appliedIndex - raft.snapshotIndex;
   if (newEntries * node.groups.length >= node.config.snapshotLogEntries) return true;
   if (node.throttle.credit.isShort) return true;
+  const { unpaidWork } = group.saving;
+  if (unpaidWork > 0 && unpaidWork >= dueWork(node, group)) return true;
   const { snapshotLogBytes, logDiskBytesMax } = node.config;
   const grownBytes = loggedBytes(node) - logBytesAtStart;
   // Most turns end here: the limits below are at least the configured ones.
@@ -78,7 +81,8 @@ export function isLogLong(node: NodeState, group: Group): boolean {
 }
 
 /** About how far the group is from the start of its last snapshot (0) to that of the next (1). */
-export function dueShare(node: NodeState, { raft, store, saving, files }: Group): number {
+export function dueShare(node: NodeState, group: Group): number {
+  const { raft, store, saving, files } = group;
   const { config, groups } = node;
   const running = isSaving(files) ? saving.confirmation?.chain.index : undefined;
   const entries = store.appliedIndex - (running ?? raft.snapshotIndex);
@@ -86,6 +90,7 @@ export function dueShare(node: NodeState, { raft, store, saving, files }: Group)
   return Math.max(
     (entries * groups.length) / config.snapshotLogEntries,
     (saving.newBytes - saving.coveredBytes) / dueBytes,
+    saving.unpaidWork / dueWork(node, group),
     ((loggedBytes(node) - saving.logBytesAtStart) * 8) / (fullBytes(node) * 5),
   );
 }

@@ -1,18 +1,19 @@
 /** A row above the cluster's feature level acts as a name that does not exist. LCS plays that row. */
 
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { startScenario } from '../sim/scenarios/directed.ts';
 import { type RedisCommand, ScriptedRedisClient } from '../sim/scenarios/redis-client.ts';
 import type { Scenario } from '../sim/scenarios/scenario.ts';
 import { STORE_SCRIPTS } from '../sim/world/scripts.ts';
-import { logIndex } from '../src/base/units.ts';
 import { encodeCommand } from '../src/core/command.ts';
 import { encodeCommandList } from '../src/core/commands/payload.ts';
 import { REQUEST } from '../src/core/protocol/wire.ts';
 import { DEFAULT_SETTINGS, encodeChanges, LEVEL_5 } from '../src/core/settings.ts';
 import { Replica } from '../src/core/store/testing/fixture.ts';
 import { OPERATION, STATUS } from '../src/core/types.ts';
+import { copySettings } from '../src/node/placement/settings.ts';
 
+vi.mock('../src/node/placement/settings.ts', { spy: true });
 vi.mock('../src/core/commands/strings/lcs.ts', async (original) => {
   const { LCS_COMMANDS } = await original<typeof import('../src/core/commands/strings/lcs.ts')>();
   return { LCS_COMMANDS: LCS_COMMANDS.map((row) => ({ ...row, level: 5 })) };
@@ -106,14 +107,10 @@ test.each([1, 3])('no node knows it until the level is raised (group count %i)',
 
 test('a group that has not followed the raise yet refuses it, and names the remedy', () => {
   const scenario = startAtLevel4(3);
-  const leader = scenario.leader()!;
-  const { lastIndex } = scenario.log(leader);
-  scenario.propose(leader, encodeCommand(RAISE));
-  scenario.until(() => scenario.log(leader).lastIndex > lastIndex, { stepUs: 1 });
-  // The other groups' leaders now wait for an earlier change of their own.
-  for (const { id, membership } of scenario.replicas()) {
-    if (id !== 0) membership.changeIndex = logIndex(Number.MAX_SAFE_INTEGER);
-  }
+  // The other groups' leaders would follow within milliseconds, so the test holds them back.
+  const copying = vi.mocked(copySettings).mockImplementation(() => {});
+  onTestFinished(() => void copying.mockReset());
+  scenario.proposeAtLeader([encodeCommand(RAISE)]);
   scenario.pass(1_000);
   for (const id of scenario.world.nodes) {
     const client = new ScriptedRedisClient(scenario, id);

@@ -45,6 +45,19 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
+  {
+    id: 'GROUPS2',
+    tier: 'directed',
+    violates: ['LIVE'],
+    note: 'a leader waits for its own entry of an earlier term, which another leader has truncated',
+    edits: [
+      {
+        file: 'src/node/proposals/own-entries.ts',
+        find: 'ownEntry?.term === raft.currentTerm',
+        replace: 'ownEntry !== null && ownEntry.index > raft.leading.noopIndex',
+      },
+    ],
+  },
 ];
 
 export const MEMBER_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

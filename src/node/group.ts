@@ -246,7 +246,7 @@ interface Membership {
   /** The last log index of a while ago. A learner that has it has caught up. */
   caughtUp: { readonly index: LogIndex; readonly at: Millis };
   /** The entry of its own last change of a record or of settings (proposals/own-entries.ts). */
-  changeIndex: LogIndex;
+  ownEntry: { readonly term: Term; readonly index: LogIndex } | null;
   /** A leader that is to lose its vote starts no transfer before then. */
   handOverAt: Millis;
   /** Whether the leader of `term` may copy settings, or from when its catalog must be current. */

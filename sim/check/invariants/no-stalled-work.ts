@@ -11,10 +11,13 @@
  * 5. Requests that wait for a leader continue in the turn after one is known, unless we are the leader
  *    and hold them (patience.ts), or must first learn whether the users have changed.
  * 6. Entries that are committed and locally durable are applied.
+ * 7. A leader that has applied its whole log is free to propose an entry of its own.
  */
 
+import { lastIndex } from '../../../src/core/raft/log.ts';
 import { holdsPatientRequests } from '../../../src/node/forwarding/patience.ts';
 import { type ForwardStream, outlastsSilence } from '../../../src/node/forwarding/stream.ts';
+import { mayProposeOwn } from '../../../src/node/proposals/own-entries.ts';
 import { leaderOf, type Route, termOf } from '../../../src/node/route.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { nodeDeadline } from '../../../src/node/tick.ts';
@@ -44,6 +47,10 @@ export class StalledWorkCheck {
       const hasUnapplied = group.rebuild === null && store.appliedIndex < group.applyThrough;
       if (hasUnapplied && nodeDeadline(node) > now) {
         violate('liveness', `node ${config.id} sleeps with entries to apply`);
+      }
+      const isIdleLeader = raft.leading !== null && store.appliedIndex === lastIndex(raft.log);
+      if (isIdleLeader && !mayProposeOwn(group)) {
+        violate('liveness', `node ${config.id} waits for an entry that is not in its log`);
       }
     }
     for (const route of node.routes) {

@@ -13,9 +13,17 @@ import type { NodeState } from '../state.ts';
 import { hasDiskSpace } from '../storage/disk-space.ts';
 import { hasLogSpace } from '../storage/log-limits.ts';
 
-/** Whether this node leads, and has applied what earlier leaders wrote and its own last entry. */
-export const mayProposeOwn = ({ raft: { leading }, store, membership }: Group): boolean =>
-  leading !== null && store.appliedIndex >= Math.max(membership.changeIndex, leading.noopIndex);
+/**
+ * Whether this node leads, and has applied what earlier leaders wrote and its own last entry.
+ *
+ * An own entry of an earlier term either precedes this term's first entry or was truncated. An idle
+ * log never reaches the index of a truncated entry again, so the leader must not wait for it.
+ */
+export function mayProposeOwn({ raft, store, membership: { ownEntry } }: Group): boolean {
+  if (raft.leading === null) return false;
+  const awaited = ownEntry?.term === raft.currentTerm ? ownEntry.index : raft.leading.noopIndex;
+  return store.appliedIndex >= awaited;
+}
 
 /** Returns whether it was accepted. */
 export function proposeOwn(node: NodeState, group: Group, command: Uint8Array): boolean {
@@ -24,8 +32,9 @@ export function proposeOwn(node: NodeState, group: Group, command: Uint8Array): 
   const entryKind = ENTRY_KIND.COMMANDS;
   const event = { kind: 'propose', entryKind, count: 1, bytes, wall: node.wall } as const;
   const outcome = stepRaft(node, group, event);
-  if (outcome.kind === 'accepted') group.membership.changeIndex = outcome.index;
-  return outcome.kind === 'accepted';
+  if (outcome.kind !== 'accepted') return false;
+  group.membership.ownEntry = { term: group.raft.currentTerm, index: outcome.index };
+  return true;
 }
 
 const NO_AUTHOR = new Uint8Array(0);

@@ -212,7 +212,7 @@ function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'has
     membership: {
       discardRequests: [],
       caughtUp: { index: ZERO_INDEX, at: millis(0) },
-      changeIndex: ZERO_INDEX,
+      ownEntry: null,
       handOverAt: millis(0),
       copying: null,
     },

@@ -8,7 +8,7 @@ import { registerHooks, stripTypeScriptTypes } from 'node:module';
 import { type Mutant, mutate } from '../mutants/mutant.ts';
 import { ROOT } from './core-hash.ts';
 
-export function loadMutant(mutant: Mutant): void {
+export function loadMutant(mutant: Pick<Mutant, 'id' | 'edits'>): void {
   const files = new Map(mutant.edits.map(({ file }) => [new URL(file, ROOT).href, file]));
   registerHooks({
     load(url, context, nextLoad) {

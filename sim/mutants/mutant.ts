@@ -62,7 +62,7 @@ export function newMutant(row: MutantRow, world: Mutant['world']): Mutant {
 }
 
 /** `source` of `file` with the mutant's changes. Throws when a pattern does not fit exactly once. */
-export function mutate(mutant: Mutant, file: string, source: string): string {
+export function mutate(mutant: Pick<Mutant, 'id' | 'edits'>, file: string, source: string): string {
   let mutated = source;
   for (const edit of mutant.edits) {
     if (edit.file !== file) continue;

@@ -16,7 +16,7 @@ import type { Stream } from '../../world/streams.ts';
 import type { RandomRequests } from './random-requests.ts';
 
 /** By KIND, from 1. */
-const METHODS = [
+export const METHODS = [
   ...[METHOD.Range, METHOD.Put, METHOD.DeleteRange, METHOD.Txn, METHOD.Compact, METHOD.LeaseGrant],
   ...[METHOD.LeaseRevoke, METHOD.LeaseKeepAlive, METHOD.LeaseTimeToLive, METHOD.LeaseLeases],
 ];

@@ -130,7 +130,7 @@ export const textOf = (form: Form): string =>
   form.map(({ name, repeats }) => (repeats ? `${name}…` : name)).join(' ');
 
 /** These placeholders hold the number of repetitions. */
-const COUNTS = ['numfields', 'numpairs', 'numvertices'];
+export const COUNTS = ['numfields', 'numpairs', 'numvertices'];
 
 /** The command with `times` repetitions. `wordOf` chooses the words in each. */
 export function withRepeats(

@@ -1,0 +1,72 @@
+/**
+ * Faults that a release has had, as edits that take their fixes out again. The search must find each
+ * with its recorded seed, which `recall.ts` checks.
+ *
+ * A seed moves when the draws, the table of commands or the highest feature level change. Then
+ * `main.ts --without NAME --minutes 60` finds another one.
+ */
+import { loadMutant } from '../../../sim/cli/mutant-loader.ts';
+import type { Edit } from '../../../sim/mutants/mutant.ts';
+
+export interface KnownFault {
+  readonly id: string;
+  readonly seed: number;
+  /** The search's output must match this. */
+  readonly finding: RegExp;
+  readonly edits: readonly Edit[];
+}
+
+export const KNOWN_FAULTS: readonly KnownFault[] = [
+  {
+    id: 'long-key-stops-node',
+    seed: 0,
+    finding: /the node ended/,
+    edits: [
+      {
+        file: 'src/core/store/transactions/run.ts',
+        find: 'draft.mayBeOversized && hasOversizedRecord(draft)',
+        replace: 'false',
+      },
+    ],
+  },
+  {
+    id: 'script-exhausts-heap',
+    seed: 0,
+    finding: /the node ran out of its heap/,
+    edits: [
+      {
+        file: 'src/core/store/transactions/draft.ts',
+        find: 'this.packed ??= new PackedBytes()',
+        replace: 'this.packed = null',
+      },
+      // Node chooses this heap by itself in a container of 1 GiB.
+      {
+        file: 'src/runtime/memory/heap.ts',
+        find: 'HEAP_BYTES_MIN = 1024 * MIB',
+        replace: 'HEAP_BYTES_MIN = 512 * MIB',
+      },
+    ],
+  },
+  {
+    id: 'long-key-stays',
+    seed: 0,
+    finding: /DEL .* was refused: .*KEY_TOO_LARGE/,
+    edits: [
+      { file: 'src/core/commands/table.ts', find: 'level >= LEVEL_6 &&', replace: 'false &&' },
+    ],
+  },
+  {
+    id: 'long-key-blocks-restore',
+    seed: 0,
+    finding: /KEY_TOO_LARGE.*during the restore/s,
+    edits: [
+      { file: 'src/backup/long-keys.ts', find: 'key.length > KEY_BYTES_MAX', replace: 'false' },
+    ],
+  },
+];
+
+/** It must be called before the edited modules load. Null takes nothing out. */
+export function takeOut(id: string | null): void {
+  const fault = KNOWN_FAULTS.find((it) => it.id === id);
+  if (fault !== undefined) loadMutant(fault);
+}

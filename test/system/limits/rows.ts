@@ -1,0 +1,224 @@
+/** Draws a command from the table, and takes some of its sizes, counts and numbers to a limit. */
+import type { Stream } from '../../../sim/world/streams.ts';
+import { COMMAND, type Command, hasFlag } from '../../../src/core/commands/row.ts';
+import { STORE_COMMANDS, storeCommandNamed } from '../../../src/core/commands/table.ts';
+import { TX_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../../src/core/transaction.ts';
+import { MIB } from '../heavy/data.ts';
+import { COUNTS, type Form, formsOf, type Slot } from '../heavy/forms.ts';
+import { drawCount, drawHugeCount, drawKeySize, drawNumber, drawSize } from './edges.ts';
+import { bytesOf, literal, type Piece, type Shape, single, TOKEN } from './shapes.ts';
+
+/** The other rows change the members or close the cluster, which would end a run. */
+export const ROWS = STORE_COMMANDS.filter(
+  (row) =>
+    (row.record ?? 'users') === 'users' &&
+    !(hasFlag(row, COMMAND.RESTORES) && hasFlag(row, COMMAND.WRITES)),
+);
+
+/** For each group of commands: the command that creates a key for it. */
+const CREATING: Readonly<Record<string, string>> = {
+  string: 'set',
+  bitmap: 'set',
+  hyperloglog: 'pfadd',
+  hash: 'hset',
+  list: 'rpush',
+  set: 'sadd',
+  'sorted-set': 'zadd',
+  geo: 'geoadd',
+  stream: 'xadd',
+  lease: 'lease|grant',
+};
+
+/** These placeholders stand for any bytes. Most others stand for a number. */
+const BYTES =
+  /value|field$|member|element|expected|pivot|group|consumer|channel|message|prefix|pattern|script|argument|word|^id$/;
+/** Lua's `unpack` gives no more values. */
+const UNPACKED_MAX = 7900;
+/** A word in a log entry has its length before it. */
+const WORD_OVERHEAD_BYTES = 4;
+/** Keys that stay in the store make each later check slow. */
+const PREPARED_KEYS_MAX = 20_000;
+
+const ELEMENTS_PER_COMMAND = 1000;
+
+export interface Trial {
+  readonly row: Command;
+  /** These commands create the keys and elements that `shapes` name, in requests of their own. */
+  readonly preparation: readonly Shape[];
+  /** The row's command comes last. A script may do its own preparation before it. */
+  readonly shapes: readonly Shape[];
+}
+
+export interface Circumstances {
+  readonly level: number;
+  /** It keeps all keys in one group. */
+  readonly tag: string;
+  readonly isInScript: boolean;
+  readonly isHuge: boolean;
+}
+
+/** What a trial's command and its preparation share, so that they name the same things. */
+interface Stretch {
+  readonly key: string;
+  /** What differs from one repetition or round to the next. */
+  readonly numbered: 'nothing' | 'keys' | 'first key' | 'later keys' | 'elements';
+  sizeOf(slot: Slot): number | null;
+}
+
+export function drawTrial(stream: Stream, circumstances: Circumstances): Trial {
+  const { tag, isInScript, isHuge } = circumstances;
+  const row = drawRow(stream, circumstances);
+  const group =
+    row.group in CREATING && stream.permille(950) ? row.group : stream.pick(Object.keys(CREATING));
+  const form = stream.pick(formsOf(row));
+  const isMany = isHuge || stream.permille(450);
+  const several =
+    form.filter(({ kind }) => kind === 'key').length > 1
+      ? (['first key', 'later keys'] as const)
+      : [];
+  const stretch: Stretch = {
+    key: tag + 'sbphltzgxe'[Object.keys(CREATING).indexOf(group)],
+    numbered: isMany
+      ? stream.pick(['nothing', 'keys', 'keys', 'keys', 'elements', 'elements', ...several])
+      : 'nothing',
+    sizeOf: drawSizes(stream, isHuge ? 0 : stream.pick(isMany ? [0, 300] : [300, 600, 900])),
+  };
+  const pieces = piecesOf(form, stretch).map((piece, at) => {
+    const { kind, name } = form[at]!;
+    if (name === 'token' && isInScript) return TOKEN;
+    const isNumber =
+      kind === 'open' && !COUNTS.includes(name) && (name === 'id' || !BYTES.test(name));
+    return isNumber && stream.permille(350) ? literal(drawNumber(stream)) : piece;
+  });
+  const totalMax = isInScript ? TX_WORK_BYTES_MAX : TX_BYTES_MAX;
+  const count = isHuge
+    ? drawHugeCount(stream)
+    : isMany
+      ? drawCount(stream, bytesOf(pieces), totalMax)
+      : 1;
+  const width = form.filter(({ repeats }) => repeats).length;
+  const isWide = width > 0 && stream.permille(isInScript ? 300 : 800);
+  const times = !isWide
+    ? 1
+    : Math.min(count, isInScript ? Math.floor(UNPACKED_MAX / width) : count);
+  // A longer transaction would be refused just the same.
+  const roundsMax = isInScript
+    ? count
+    : Math.ceil(TX_BYTES_MAX / (bytesOf(pieces) + WORD_OVERHEAD_BYTES * pieces.length));
+  const shape = {
+    ...withTimes(form, pieces, times),
+    rounds: Math.min(roundsMax, Math.floor(count / times)),
+  };
+  const hasToken = pieces.includes(TOKEN);
+  const isPrepared = hasToken || stream.permille(hasFlag(row, COMMAND.GROWS) ? 400 : 850);
+  const isJoined = isInScript && (isHuge || hasToken || stream.permille(300));
+  const prepared =
+    isJoined || stretch.numbered === 'elements' ? count : Math.min(count, PREPARED_KEYS_MAX);
+  const preparation = isPrepared ? prepare(stream, group, stretch, prepared) : [];
+  return isJoined
+    ? { row, preparation: [], shapes: [...preparation, shape] }
+    : { row, preparation, shapes: [shape] };
+}
+
+function drawRow(stream: Stream, { level, isInScript, isHuge }: Circumstances): Command {
+  const isCallable = (row: Command): boolean =>
+    row.group !== 'scripting' && !hasFlag(row, COMMAND.ADMIN);
+  const usable = ROWS.filter((row) => row.level <= level && (!isInScript || isCallable(row)));
+  const rows = isHuge || stream.permille(970) ? usable : ROWS;
+  const weightOf = (row: Command): number =>
+    hasFlag(row, COMMAND.GROWS) ? 4 : hasFlag(row, COMMAND.WRITES) ? 2 : 1;
+  return rows[stream.weighted(rows.map(weightOf))]!;
+}
+
+/** Slots of the same name get the same size. Often all get one size, so that their sum is at a limit too. */
+function drawSizes(stream: Stream, permille: number): Stretch['sizeOf'] {
+  const sizes = new Map<string, number | null>();
+  const common = stream.permille(400) ? drawSize(stream) : null;
+  const draw = ({ kind, name }: Slot): number | null => {
+    if (kind === 'key') return stream.permille(permille / 2) ? drawKeySize(stream) : null;
+    if (!stream.permille(BYTES.test(name) ? permille : permille / 10)) return null;
+    return common === null
+      ? drawSize(stream)
+      : Math.max(0, common - stream.pick([0, stream.below(128)]));
+  };
+  return (slot) => {
+    const name = slot.name === 'source' ? 'key' : slot.name;
+    if (!sizes.has(name)) sizes.set(name, draw(slot));
+    return sizes.get(name)!;
+  };
+}
+
+function piecesOf(form: Form, { key, numbered, sizeOf }: Stretch): Piece[] {
+  const firstKey = form.findIndex(({ kind }) => kind === 'key');
+  return form.map((slot, at) => {
+    const { kind, name, word } = slot;
+    if (kind === 'fixed' || COUNTS.includes(name)) return literal(word);
+    const bytes = sizeOf(slot);
+    if (kind === 'open') {
+      // Only the command that creates a group can name a new one.
+      const mayDiffer = name === 'group' ? form[1]!.word === 'CREATE' : BYTES.test(name);
+      return {
+        text: name === 'script' ? `${word} --` : word,
+        bytes,
+        isNumbered: numbered === 'elements' && mayDiffer,
+      };
+    }
+    const isNumbered =
+      numbered === 'keys' || numbered === (at === firstKey ? 'first key' : 'later keys');
+    return { text: /^dest|^new/.test(name) ? `${key}d` : key, bytes, isNumbered };
+  });
+}
+
+function withTimes(form: Form, pieces: readonly Piece[], times: number): Shape {
+  if (times === 1) return single(pieces);
+  const from = form.findIndex(({ repeats }) => repeats);
+  let to = from;
+  while (form[to]?.repeats) to++;
+  // A form has the fixed word 1 in place of `numkeys`.
+  const isCount = ({ name }: Slot, at: number): boolean =>
+    COUNTS.includes(name) || (name === '1' && at === from - 1);
+  const head = pieces
+    .slice(0, from)
+    .map((it, at) => (isCount(form[at]!, at) ? literal(`${times}`) : it));
+  return { head, repeated: pieces.slice(from, to), times, tail: pieces.slice(to), rounds: 1 };
+}
+
+/** If the command is repeated on one key, that key gets a number of elements of its own. */
+function prepare(stream: Stream, group: string, stretch: Stretch, count: number): Shape[] {
+  const isMatched = stretch.numbered === 'keys' || stretch.numbered === 'elements';
+  const own: Stretch = isMatched
+    ? stretch
+    : { ...stretch, numbered: stream.pick(['nothing', 'elements']) };
+  const forms = formsOf(storeCommandNamed(CREATING[group]!));
+  const form = forms.at(group === 'hyperloglog' || group === 'stream' ? -1 : 0)!;
+  const pieces = piecesOf(form, own);
+  const wanted = isMatched
+    ? count
+    : own.numbered === 'nothing'
+      ? 1
+      : drawCount(stream, bytesOf(pieces), TX_BYTES_MAX);
+  const total = Math.min(wanted, Math.ceil((2 * TX_BYTES_MAX) / bytesOf(pieces)));
+  const hasElements = form.some(({ repeats }) => repeats);
+  if (own.numbered === 'elements' && group !== 'stream') {
+    if (!hasElements) return [single(pieces)];
+    const times = Math.min(total, ELEMENTS_PER_COMMAND, Math.ceil(MIB / bytesOf(pieces)));
+    return [{ ...withTimes(form, pieces, times), rounds: Math.ceil(total / times) }];
+  }
+  const creation = { ...single(pieces), rounds: total };
+  if (group !== 'stream') return [creation];
+  const named = (name: string): Piece =>
+    piecesOf([{ kind: 'open', name, word: '1', repeats: false }, form[0]!], own)[0]!;
+  const words: Record<string, Piece> = {
+    key: pieces[1]!,
+    group: named('group'),
+    consumer: named('consumer'),
+  };
+  const reading = [
+    'XGROUP CREATE key group 0',
+    'XREADGROUP GROUP group consumer STREAMS key >',
+  ].map((line) => ({
+    ...single(line.split(' ').map((word) => words[word] ?? literal(word))),
+    rounds: own.numbered === 'keys' ? total : 1,
+  }));
+  return [creation, ...reading];
+}

@@ -228,15 +228,17 @@ function reportWhole(report: WholeReport | null, isDryRun: boolean, progress: Pr
     const text = name === 'quota' ? sizeText(value as number) : namedText(value);
     progress.print(`${isDryRun ? 'would set' : 'set'} ${name} to ${text}`);
   }
+  const incomplete =
+    report.incomplete === 0 ? '' : `; left out elements of ${countText(report.incomplete, 'key')}`;
   const code = libraries === 0 ? '' : `, ${countText(libraries, 'library', 'libraries')}`;
   const parts = `${countText(keys, 'key')}, ${countText(indexes, 'index', 'indexes')}, ${countText(scripts, 'script')}${code} and ${countText(users, 'user')}`;
   progress.print(
-    `${isDryRun ? 'would restore' : 'restored'} ${parts}; ${expired} had expired since${tooLongText(report)}`,
+    `${isDryRun ? 'would restore' : 'restored'} ${parts}; ${expired} had expired since${tooLongText(report)}${incomplete}`,
   );
 }
 
 const tooLongText = ({ tooLong }: WholeReport | MatchReport): string =>
-  tooLong === 0 ? '' : `; left out ${countText(tooLong, 'key')} with too long a name`;
+  tooLong === 0 ? '' : `; left out ${countText(tooLong, 'key')} with too long a name or element`;
 
 function reportMatch(report: MatchReport, { dryRun, at, before }: Flags, progress: Progress): void {
   const { restored, overwritten, equal, conflict, expired, leased } = report;

@@ -1,6 +1,12 @@
 /** The commands that build a collection from its parts. */
 import type { Word } from '../../clients/js/apex_kv.mjs';
-import { idNumber, type Part, type StreamHead, type StreamPart } from './parts.ts';
+import {
+  idNumber,
+  type Part,
+  type PendingEntry,
+  type StreamHead,
+  type StreamPart,
+} from './parts.ts';
 
 /** Stands for the key, which is chosen only when the command is sent. */
 export const KEY = null;
@@ -62,12 +68,23 @@ export class CollectionCommands {
     const all = [...entries, ...[...deleted].map((id) => ({ id, fields: ['', ''] }))];
     if (deleted.size > 0) all.sort((left, right) => Number(idNumber(left.id) - idNumber(right.id)));
     for (const { id, fields } of all) yield ['XADD', KEY, id, ...fields];
-    for (const { id, group, consumer, deliveredAt, isByCluster, deliveries } of pending) {
+    for (const alike of deliveriesIn(pending)) {
+      const { group, consumer, deliveredAt, isByCluster, deliveries } = alike[0]!;
       const time = isByCluster
         ? ['TIME', deliveredAt]
         : ['IDLE', Math.max(0, Date.now() - deliveredAt)];
       const state = [...time, 'RETRYCOUNT', deliveries];
-      yield ['XCLAIM', KEY, group, consumer, 0, id, ...state, 'FORCE', 'JUSTID'];
+      yield [
+        'XCLAIM',
+        KEY,
+        group,
+        consumer,
+        0,
+        ...alike.map(({ id }) => id),
+        ...state,
+        'FORCE',
+        'JUSTID',
+      ];
     }
     let trimmed = 0;
     for (const { id } of all) {
@@ -89,6 +106,24 @@ export class CollectionCommands {
     for (const { name, lastId, entriesRead, consumers } of head.groups) {
       yield ['XGROUP', 'CREATE', KEY, name, lastId, 'MKSTREAM', 'ENTRIESREAD', entriesRead ?? -1];
       for (const consumer of consumers) yield ['XGROUP', 'CREATECONSUMER', KEY, name, consumer];
+    }
+  }
+}
+
+/**
+ * Pending entries that differ only in their ids, as many as one command takes. A command for each would
+ * repeat names of up to 15 MiB. Names count as equal if they are the same array.
+ */
+function* deliveriesIn(pending: readonly PendingEntry[]): Generator<PendingEntry[]> {
+  for (const ofGroup of Map.groupBy(pending, (it) => it.group).values()) {
+    for (const owned of Map.groupBy(ofGroup, (it) => it.consumer).values()) {
+      for (const alike of Map.groupBy(
+        owned,
+        (it) => `${it.deliveredAt} ${it.deliveries}`,
+      ).values()) {
+        for (let at = 0; at < alike.length; at += COMMAND_WORDS)
+          yield alike.slice(at, at + COMMAND_WORDS);
+      }
     }
   }
 }

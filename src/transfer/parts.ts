@@ -1,4 +1,6 @@
 /** A key of any type on its way into or out of a cluster. A large collection has several parts. */
+
+import { PAIR_BYTES_MAX } from '../core/commands/pairs.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../core/types.ts';
 
 type Bytes = Uint8Array;
@@ -78,8 +80,6 @@ export const bytesIn = (words: readonly { readonly length: number }[]): number =
 
 /** The store adds at most this to each field and value of an entry. */
 const ENTRY_WORD_BYTES = 5;
-/** A field and its value must fit one request. */
-const PAIR_BYTES_MAX = 15 * 1024 * 1024;
 
 /** Null: a cluster can hold it. */
 export function whyTooLarge(key: Bytes, part: Part): string | null {

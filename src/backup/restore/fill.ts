@@ -6,6 +6,7 @@ import { CATALOG_GROUP } from '../../core/types.ts';
 import { CollectionCommands } from '../../transfer/commands.ts';
 import type { EtcdItem, Item, LoadedScript } from '../contents.ts';
 import { BackupError } from '../failure.ts';
+import { fitsRequest, sizeOf } from '../large-pairs.ts';
 import { partsOf } from './parts.ts';
 import { type GroupStatus, ringIn, type Target, Window, type Words } from './target.ts';
 
@@ -23,6 +24,8 @@ interface Batch {
 /** What a group of the target should hold. */
 interface Expected {
   lasting: number;
+  /** These keys lack an element, which may have been their only one, or their last to expire. */
+  unsure: number;
   readonly expiresAt: number[];
 }
 
@@ -30,6 +33,7 @@ export class Filler {
   readonly ring: Ring;
   readonly #target: Target;
   readonly #attempt: string;
+  readonly #onIncomplete: (item: Item) => void;
   readonly #window = new Window(BATCHES_AT_ONCE);
   /** By group. */
   readonly #batches: Batch[];
@@ -37,28 +41,50 @@ export class Filler {
   readonly #etcdWords: Word[] = [];
   #etcdBytes = 0;
 
-  constructor(target: Target, status: GroupStatus, attempt: string) {
+  /** `onIncomplete` hears of each key of which an element is left out. */
+  constructor(
+    target: Target,
+    status: GroupStatus,
+    attempt: string,
+    onIncomplete: (item: Item) => void,
+  ) {
+    this.#onIncomplete = onIncomplete;
     this.ring = ringIn(status);
     this.#target = target;
     this.#attempt = attempt;
     this.#batches = Array.from({ length: status.groups }, (_, group) => newBatch(group, 0));
-    this.#expected = this.#batches.map(() => ({ lasting: 0, expiresAt: [] }));
+    this.#expected = this.#batches.map(() => ({ lasting: 0, unsure: 0, expiresAt: [] }));
   }
 
   /** Null if the item only joined a batch. Most do, and a promise for each would cost much. */
   add(item: Item): Promise<void> | null {
-    const { key, database, endsAt, value } = item;
+    const { key, database, value } = item;
     const group = this.ring.ownerOf(key, 0, key.length);
-    const expected = this.#expected[group]!;
-    if (endsAt === null) expected.lasting++;
-    else expected.expiresAt.push(endsAt);
+
     const batch = this.#batches[group]!;
     if (value instanceof Uint8Array && batch.database === database && fits(batch, item.bytes)) {
       batch.commands.push(...commandsOf(item));
       batch.bytes += item.bytes;
+      this.#expect(group, item);
       return null;
     }
-    return this.#addAll(group, database, commandsOf(item));
+    return this.#addAll(group, database, this.#fittingCommands(group, item));
+  }
+
+  *#fittingCommands(group: number, item: Item): Generator<Words> {
+    let isWhole = true;
+    for (const words of commandsOf(item)) {
+      if (fitsRequest(words)) yield words;
+      else isWhole = false;
+    }
+    if (isWhole) return this.#expect(group, item);
+    this.#expected[group]!.unsure++;
+    this.#onIncomplete(item);
+  }
+
+  #expect(group: number, { endsAt }: Item): void {
+    if (endsAt === null) this.#expected[group]!.lasting++;
+    else this.#expected[group]!.expiresAt.push(endsAt);
   }
 
   /** Every group gets every script, as with SCRIPT LOAD. */
@@ -120,8 +146,8 @@ export class Filler {
 
   /** The final check: a group has exactly the written keys that have not expired since. */
   check(group: number, { keys, time }: GroupStatus): void {
-    const { lasting, expiresAt } = this.#expected[group]!;
-    let [least, most] = [lasting, lasting];
+    const { lasting, unsure, expiresAt } = this.#expected[group]!;
+    let [least, most] = [lasting, lasting + unsure];
     for (const ms of expiresAt) {
       if (ms > time) least++;
       if (ms >= time) most++;
@@ -174,9 +200,6 @@ export function* commandsOf({
   for (const words of commands.last()) yield words.map((word) => word ?? key);
   if (expiresAt !== null) yield ['PEXPIREAT', key, expiresAt];
 }
-
-const sizeOf = (words: Words): number =>
-  words.reduce<number>((sum, word) => sum + (word instanceof Uint8Array ? word.length : 20) + 4, 8);
 
 const newBatch = (group: number, database: number): Batch => ({
   group,

@@ -2,14 +2,17 @@
 
 import { concatBytes } from '../../base/bytes.ts';
 import { Glob } from '../../base/glob.ts';
+import { PAIR_BYTES_MAX } from '../../core/commands/pairs.ts';
 import { countText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { unsureText } from '../../transfer/failure.ts';
 import { replicaBefore } from '../before.ts';
 import { type Item, itemsOf, type KeyFilter } from '../contents.ts';
 import { BackupError, expecting } from '../failure.ts';
+import { hasLargePair, largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
 import { replicaAt } from '../replica.ts';
+import { commandsOf } from './fill.ts';
 import { partsOf } from './parts.ts';
 import { isSameReply, probesOf } from './probes.ts';
 import { type Job, type Target, Window } from './target.ts';
@@ -108,6 +111,10 @@ async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {
   if (item.endsAt !== null && item.endsAt <= Date.now()) return 'expired';
   if (isTooLong(item.key)) {
     job.progress.say(`note: ${longKeyText(item.key, item.database)}`);
+    return 'tooLong';
+  }
+  if (item.bytes > PAIR_BYTES_MAX && commandsOf(item).some(hasLargePair)) {
+    job.progress.say(`note: ${largePairText(item.key, item.database, 'the key')}`);
     return 'tooLong';
   }
   const found = await compare(target, item);

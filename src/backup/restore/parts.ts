@@ -1,5 +1,6 @@
 /** A collection of a replica, as the parts that src/transfer writes to a cluster. */
 import { formatDouble } from '../../base/double.ts';
+import { I64_MAX } from '../../base/text.ts';
 import {
   type Cells,
   type Collection,
@@ -123,7 +124,12 @@ function readGroup(group: Group, all: Pending[]): StreamGroup {
     pending.seek(rank);
     const { consumer, timeMs, count } = group.currentDelivery();
     const number = idIn(pending.key);
-    const delivery = { deliveredAt: timeMs, isByCluster: true, deliveries: `${count}` };
+    // XCLAIM would ignore a count that has overflowed.
+    const delivery = {
+      deliveredAt: timeMs,
+      isByCluster: true,
+      deliveries: `${count < 0n ? I64_MAX : count}`,
+    };
     all.push({
       number,
       id: formatId(number),

@@ -31,6 +31,7 @@ import {
   usersOf,
 } from '../contents.ts';
 import { BackupError } from '../failure.ts';
+import { largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
 import { replicaAt } from '../replica.ts';
 import { timeText } from '../time.ts';
@@ -67,6 +68,8 @@ export interface WholeReport {
   leased: number;
   /** Keys that are left out because their names are above the limit. */
   tooLong: number;
+  /** Keys of which an element is left out, because it fits no request. A dry run does not count them. */
+  incomplete: number;
   indexes: number;
   scripts: number;
   libraries: number;
@@ -122,6 +125,7 @@ class WholeRestore {
     expired: 0,
     leased: 0,
     tooLong: 0,
+    incomplete: 0,
     indexes: 0,
     scripts: 0,
     libraries: 0,
@@ -143,7 +147,10 @@ class WholeRestore {
     this.#job = job;
     this.#status = status;
     this.#attempt = attempt;
-    this.#filler = new Filler(job.target, status, attempt);
+    this.#filler = new Filler(job.target, status, attempt, ({ key, database }) => {
+      this.report.incomplete++;
+      job.progress.say(`note: ${largePairText(key, database, 'that element')}`);
+    });
     this.#bytes = Array.from({ length: status.groups }, () => 0);
   }
 

@@ -24,7 +24,6 @@ import { spanOf } from '../../transfer/follow/marks.ts';
 import { CommandSink } from '../../transfer/follow/sink.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { contentOf } from '../full.ts';
-import { longKeyText } from '../long-keys.ts';
 import { Replica, useHelper } from '../replica.ts';
 import { isOpen } from '../restore/users.ts';
 import { exceptionsOf } from './catalog.ts';
@@ -178,10 +177,7 @@ export class ClusterFollower {
       const effect = 'Such keys only get its remaining time. Give them a common tag';
       this.#note('stray', `${printable(key)} lies in another group than its lease. ${effect}`);
     },
-    onTooLong: (key, database) => {
-      const text = longKeyText(key, database);
-      this.#note(text, text);
-    },
+    onTooLong: (text) => this.#note(text, text),
   };
 
   async #resume(mirrors: readonly Mirror[]): Promise<void> {

@@ -6,13 +6,15 @@
  */
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { viewOf } from '../../core/commands/collections/collection.ts';
+import { POSITION_BYTES_MAX } from '../../core/commands/follow/phases.ts';
 import { FIELD, fieldOf, revisionIn, tokenOf } from '../../core/commands/leases.ts';
 import type { Words } from '../../core/commands/replayed/effects.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { isLease, type RecordView } from '../../core/store/table/record.ts';
 import { expiryOf, opener, recordAt } from '../contents.ts';
-import { isTooLong } from '../long-keys.ts';
+import { fitsRequest, largePairText } from '../large-pairs.ts';
+import { isTooLong, longKeyText } from '../long-keys.ts';
 import { commandsOf } from '../restore/fill.ts';
 import { editsOf, type Image, imageOf } from './edits.ts';
 
@@ -37,8 +39,8 @@ export interface Leftovers {
 export interface KeyNotes {
   /** The target keeps this attached key in another group than its lease. */
   readonly onStray: (key: Uint8Array) => void;
-  /** This key is left out, because its name is above the limit. */
-  readonly onTooLong: (key: Uint8Array, database: number) => void;
+  /** A key or an element is left out, because it is above a limit. The text names it. */
+  readonly onTooLong: (text: string) => void;
 }
 
 /** One database. Names have one character for each byte. */
@@ -209,11 +211,14 @@ export class MirroredKeys {
   *#to(key: Uint8Array, commands: Iterable<Words>): Generator<Write> {
     if (isTooLong(key)) {
       const isInSource = recordAt(this.#state, this.#database, key) !== null;
-      if (isInSource) this.#notes.onTooLong(key, this.#database);
+      if (isInSource) this.#notes.onTooLong(longKeyText(key, this.#database));
       return;
     }
     const group = this.#groupOf(key);
-    for (const words of commands) yield [group, this.#database, words];
+    for (const words of commands) {
+      if (fitsRequest(words, POSITION_BYTES_MAX)) yield [group, this.#database, words];
+      else this.#notes.onTooLong(largePairText(key, this.#database, 'that element'));
+    }
   }
 
   #groupOf(key: Uint8Array): number {

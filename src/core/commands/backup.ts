@@ -60,6 +60,8 @@ export const attemptIn = (args: Arguments): string => latin1(args.view(3).subarr
 
 const recordIn = (keys: KeySpace): string => latin1(keys.bytes(keys.catalog(RESTORE_RECORD)));
 
+export const isBeingRestored = (keys: KeySpace): boolean => recordIn(keys).startsWith('filling ');
+
 function setRecord(keys: KeySpace, record: string): void {
   keys.replace(keys.catalog(RESTORE_RECORD), latin1Bytes(record));
 }

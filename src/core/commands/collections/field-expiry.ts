@@ -5,6 +5,7 @@ import type { Arguments } from '../arguments.ts';
 import { type KeyEvent, keyEvent, NO_EVENTS } from '../events.ts';
 import { invalidTimeText, readFlags, readTime, type TimeUnit, UNITS } from '../expiry.ts';
 import type { KeySpace } from '../key-space.ts';
+import { LARGE_FIELD, refusesPair } from '../pairs.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { BLIND, commands, FREES, GROWS, ONE_KEY, READS, type Run } from '../row.ts';
 import type { RespWriter } from '../writer.ts';
@@ -198,6 +199,7 @@ function* hgetex(args: Arguments, keys: KeySpace, out: RespWriter): Job {
 function* hsetex(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const options = readOptions(args, SET_OPTIONS, 2);
   if (typeof options === 'string') return out.error(options);
+  if (refusesPair(args, keys, options.first, args.count)) return out.error(LARGE_FIELD);
   const [expiry, ifKey, ifFields] = options.chosen;
   const hash = keys.collection(args, 1, HASH);
   if (hash === null) return out.error(WRONG_TYPE_TEXT);

@@ -12,6 +12,7 @@ import type { Arguments } from '../arguments.ts';
 import { emits } from '../events.ts';
 import { failureText } from '../failures.ts';
 import type { KeySpace } from '../key-space.ts';
+import { LARGE_FIELD, refusesPair } from '../pairs.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { BLIND, commands, FREES, GROWS, ONE_KEY, READS, type Run, SHALLOW } from '../row.ts';
 import type { RespWriter } from '../writer.ts';
@@ -60,6 +61,7 @@ const setFields =
     }
     const hash = keys.collection(args, 1, HASH);
     if (hash === null) return out.error(WRONG_TYPE_TEXT);
+    if (refusesPair(args, keys, 2, args.count)) return out.error(LARGE_FIELD);
     const cells = hash.expiring ?? hash.cells;
     if (args.count === 4 && name === 'hset') {
       return out.integer(Number(cells.put(args.span(2), args.span(3))));
@@ -67,8 +69,10 @@ const setFields =
     return setMany(cells, args, keys, out, name === 'hset');
   };
 
-const hsetnx = onHash((cells, args, _, out) =>
-  out.integer(Number(cells.add(args.span(2), args.span(3)))),
+const hsetnx = onHash((cells, args, keys, out) =>
+  refusesPair(args, keys, 2)
+    ? out.error(LARGE_FIELD)
+    : out.integer(Number(cells.add(args.span(2), args.span(3)))),
 );
 
 function writeField(cells: Fields, field: Span, out: RespWriter): void {

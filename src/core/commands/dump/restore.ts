@@ -14,6 +14,7 @@ import { VALUE_BYTES_MAX } from '../../types.ts';
 import { type Arguments, COMMAND_WORDS_MAX } from '../arguments.ts';
 import { CELL_PART_BYTES_MAX, type Collection } from '../collections/collection.ts';
 import type { KeySpace } from '../key-space.ts';
+import { PAIR_BYTES_MAX } from '../pairs.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from '../replies.ts';
 import { entryBytesOf } from '../streams/stream.ts';
 import type { RespWriter } from '../writer.ts';
@@ -24,8 +25,6 @@ const BAD_FORMAT = 'ERR Bad data format';
 const TOO_LARGE =
   'the value exceeds 32 MiB, a million elements, or 8 MiB in one of them. Write it in parts';
 const BYTES_MAX = 32 * 1024 * 1024;
-/** Two words of one command, which leaves room for its key. */
-const PAIR_BYTES_MAX = 15 * 1024 * 1024;
 /** The name, the key and the id. */
 const XADD_WORDS = 3;
 const PARTS_MAX = 1_000_000;

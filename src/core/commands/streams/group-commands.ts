@@ -6,6 +6,7 @@ import { STREAM } from '../collections/types.ts';
 import { ALL_CELLS_COSTLY } from '../collections/words.ts';
 import { emits, NO_EVENTS } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
+import { LARGE_CONSUMER, refusesPair } from '../pairs.ts';
 import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import {
   BLIND,
@@ -112,6 +113,7 @@ const destroy: Run = (args, keys, out) => {
 const createConsumer: Run = (args, keys, out) => {
   const group = groupOf(args, keys);
   if (typeof group === 'string') return out.error(group);
+  if (refusesPair(args, keys, 3)) return out.error(LARGE_CONSUMER);
   const isNew = group.findConsumer(args.span(4)) === null;
   if (isNew) group.saveConsumer(group.meet(args.span(4), keys.clockMs));
   out.integer(Number(isNew));

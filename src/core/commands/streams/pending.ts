@@ -8,6 +8,7 @@ import { STREAM } from '../collections/types.ts';
 import { CELL_PER_WORD, costly, countOption } from '../collections/words.ts';
 import { NO_EVENTS } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
+import { LARGE_CONSUMER, refusesPair } from '../pairs.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { BLIND, commands, FREES, ONE_KEY, portion, READS, SHALLOW } from '../row.ts';
 import { isFull } from '../shorter-replies.ts';
@@ -220,6 +221,7 @@ function* xclaim(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const end = yield* endOfIds(args, 5, keys);
   const lastId = readClaim(args, end, claim, keys.clockMs);
   if (typeof lastId === 'string') return out.error(lastId);
+  if (refusesPair(args, keys, 2)) return out.error(LARGE_CONSUMER);
   if (lastId > group.lastId) {
     group.lastId = lastId;
     group.save();
@@ -257,6 +259,7 @@ function* xautoclaim(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   if (typeof options === 'string') return out.error(options);
   const group = groupOf(args, keys);
   if (typeof group === 'string') return out.error(group);
+  if (refusesPair(args, keys, 2)) return out.error(LARGE_CONSUMER);
   const { claim, first, most } = options;
   const claiming = { claim, group, consumer: group.meet(args.span(3), keys.clockMs), keys, out };
   const { from, to } = group.pendingRanks(first);

@@ -8,6 +8,7 @@ import { STREAM } from '../collections/types.ts';
 import { costly } from '../collections/words.ts';
 import { NO_EVENTS } from '../events.ts';
 import type { KeySpace } from '../key-space.ts';
+import { LARGE_CONSUMER, refusesPair } from '../pairs.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { COMMAND, commands, FREES, type KeyWords, portion, READS, type Run } from '../row.ts';
 import { FIRST_ENTRY_SHARE, isFull } from '../shorter-replies.ts';
@@ -123,6 +124,7 @@ function readSource(
   if (isGroup && Group.find(stream, args.span(request.group)) === null) {
     return `${noGroup(args, word, request.group)} in XREADGROUP with GROUP option`;
   }
+  if (isGroup && refusesPair(args, keys, request.group)) return LARGE_CONSUMER;
   keys.spend(ID_WORK);
   const text = idText(args, word + request.keys);
   if (text === '$') return isGroup ? DOLLAR_IN_GROUP : { word, stream, after: lastIdOf(stream) };

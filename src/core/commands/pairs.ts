@@ -1,0 +1,26 @@
+/**
+ * A field with its value, and a consumer's name with its group's, can only be written together.
+ *
+ * A restore writes each such pair with one ordinary command, beside words of its own and under a key
+ * that RENAME may have made longer. So a pair must leave room in a request. Below feature level 6 only
+ * RESTORE checks that (backup/large-pairs.ts).
+ */
+import { LEVEL_6 } from '../settings.ts';
+import type { Arguments } from './arguments.ts';
+import { isBeingRestored } from './backup.ts';
+import type { KeySpace } from './key-space.ts';
+
+export const PAIR_BYTES_MAX = 15 * 1024 * 1024;
+
+export const LARGE_FIELD = 'ERR a field and its value cannot be longer than 15 MiB together';
+export const LARGE_CONSUMER =
+  'ERR the names of a consumer and its group cannot be longer than 15 MiB together';
+
+/** Whether a pair among the words [from, to) is too large. A restore or a standby may copy an older one. */
+export function refusesPair(args: Arguments, keys: KeySpace, from: number, to = from + 2): boolean {
+  for (let word = from; word < to; word += 2) {
+    if (args.bytes[word]! + args.bytes[word + 1]! <= PAIR_BYTES_MAX) continue;
+    return keys.level >= LEVEL_6 && !keys.isFollowing && !isBeingRestored(keys);
+  }
+  return false;
+}

@@ -9,6 +9,7 @@ import {
 } from '../../../src/backup/contents.ts';
 import { partsOf } from '../../../src/backup/restore/parts.ts';
 import type { StoreState } from '../../../src/core/store/state.ts';
+import { TX_BYTES_MAX } from '../../../src/core/transaction.ts';
 import { KEY_BYTES_MAX } from '../../../src/core/types.ts';
 import type { StreamPart } from '../../../src/transfer/parts.ts';
 
@@ -22,6 +23,10 @@ const checksumOf = (fact: Fact): number =>
     const start = (crc + word.length + 1) >>> 0;
     return word.length === 0 ? start : crc32(word, start);
   }, 0);
+
+/** A restore may leave such a pair out. Only levels below 6 store one. */
+const fillsRequest = (first: Uint8Array, second: Uint8Array): boolean =>
+  first.length + second.length > TX_BYTES_MAX - 2 * KEY_BYTES_MAX;
 
 function nameOf(bytes: Uint8Array): string {
   const start = JSON.stringify(String.fromCharCode(...bytes.subarray(0, SHOWN_BYTES)));
@@ -39,6 +44,7 @@ export function contentsOf(states: readonly StoreState[], time: number): Map<str
       let [count, sum] = [0, 0];
       for (const fact of factsOf(item, time))
         [count, sum] = [count + 1, (sum + checksumOf(fact)) >>> 0];
+      if (count === 0) continue;
       contents.set(
         `the key ${nameOf(item.key)} of database ${item.database}`,
         `${count} parts with the checksum ${sum} and the expiry ${item.expiresAt}`,
@@ -74,6 +80,7 @@ function* factsOf({ value }: Item, time: number): Generator<Fact> {
     for (let at = 0; at < elements.length; at += width) {
       const expiresAt = part.type === 'hash' ? (part.expiresAt?.[at / 2] ?? null) : null;
       if (expiresAt !== null && expiresAt < time) continue;
+      if (type === 'hash' && fillsRequest(elements[at]!, elements[at + 1]!)) continue;
       yield [type, type === 'list' ? rank++ : expiresAt, ...elements.slice(at, at + width)];
     }
   }
@@ -85,13 +92,14 @@ function* streamFacts({ head, entries, pending }: StreamPart): Generator<Fact> {
   for (const { name, lastId, entriesRead, consumers } of head?.groups ?? []) {
     const group = checksumOf([name]);
     yield [group, lastId, entriesRead];
-    for (const consumer of consumers) yield [group, consumer];
+    for (const consumer of consumers) if (!fillsRequest(name, consumer)) yield [group, consumer];
   }
   for (const { id, fields } of entries) yield [id, ...fields];
   // Many pending entries share a name, which may be large.
   const names = new Set(pending.flatMap(({ group, consumer }) => [group, consumer]));
   const checksums = new Map([...names].map((name) => [name, checksumOf([name])]));
   for (const { id, group, consumer, deliveries } of pending) {
+    if (fillsRequest(group, consumer)) continue;
     yield [id, checksums.get(group)!, checksums.get(consumer)!, deliveries];
   }
 }

@@ -92,6 +92,8 @@ export class Plan {
   readonly restoredGroups: number;
   /** The feature level after the steps that were drawn so far. */
   level: number;
+  /** Whether the run begins with an importer's requests. */
+  hasFollowed = false;
   readonly #stream: Stream;
   readonly #tag: string;
   #isFollowing = false;
@@ -108,7 +110,8 @@ export class Plan {
       featureLevel: this.level,
       groupCount: stream.pick([1, 1, 1, 1, 3]),
       quotaBytes: stream.pick(QUOTAS),
-      scriptBudget: SCRIPT_BUDGET_DEFAULT * stream.pick([1, 1, 10, 50]),
+      // From level 5 on, a script gets 64 budgets, so the largest one would last for minutes.
+      scriptBudget: SCRIPT_BUDGET_DEFAULT * stream.pick([1, 1, 4, this.level < LEVEL_5 ? 50 : 10]),
       isNative: stream.permille(700),
       entropy: stream.word(),
     };
@@ -122,6 +125,7 @@ export class Plan {
     const [hugeAt, copyAt] = [stream.below(2 * DRAWS), stream.below(2 * DRAWS)];
     const followsUntil =
       this.level >= LEVEL_5 && this.#tag === '' && stream.permille(350) ? stream.below(DRAWS) : 0;
+    this.hasFollowed = followsUntil > 0;
     for (let count = stream.below(6); count > 0; count--) yield this.#feature();
     for (let draw = 0; draw < DRAWS; draw++) {
       if (this.#isFollowing && draw === followsUntil)

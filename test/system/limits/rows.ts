@@ -36,7 +36,7 @@ const BYTES =
 const UNPACKED_MAX = 7900;
 /** A word in a log entry has its length before it. */
 const WORD_OVERHEAD_BYTES = 4;
-/** Keys that stay in the store make each later check slow. */
+/** More keys would make each later check slow, and more collections would end a script before its command. */
 const PREPARED_KEYS_MAX = 20_000;
 
 const ELEMENTS_PER_COMMAND = 1000;
@@ -45,7 +45,7 @@ export interface Trial {
   readonly row: Command;
   /** These commands create the keys and elements that `shapes` name, in requests of their own. */
   readonly preparation: readonly Shape[];
-  /** The row's command comes last. A script may do its own preparation before it. */
+  /** The row's command. In a script, other commands may prepare or complete it. */
   readonly shapes: readonly Shape[];
 }
 
@@ -83,9 +83,11 @@ export function drawTrial(stream: Stream, circumstances: Circumstances): Trial {
       : 'nothing',
     sizeOf: drawSizes(stream, isHuge ? 0 : stream.pick(isMany ? [0, 300] : [300, 600, 900])),
   };
+  const isAttaching = row.name === 'lease|attach';
   const pieces = piecesOf(form, stretch).map((piece, at) => {
     const { kind, name } = form[at]!;
     if (name === 'token' && isInScript) return TOKEN;
+    if (isAttaching && form[at]!.repeats) return { ...piece, text: `${tag}s` };
     const isNumber =
       kind === 'open' && !COUNTS.includes(name) && (name === 'id' || !BYTES.test(name));
     return isNumber && stream.permille(350) ? literal(drawNumber(stream)) : piece;
@@ -112,12 +114,18 @@ export function drawTrial(stream: Stream, circumstances: Circumstances): Trial {
   const hasToken = pieces.includes(TOKEN);
   const isPrepared = hasToken || stream.permille(hasFlag(row, COMMAND.GROWS) ? 400 : 850);
   const isJoined = isInScript && (isHuge || hasToken || stream.permille(300));
+  const isOnStrings = ['string', 'bitmap', 'hyperloglog'].includes(group);
   const prepared =
-    isJoined || stretch.numbered === 'elements' ? count : Math.min(count, PREPARED_KEYS_MAX);
+    (isJoined && isOnStrings) || stretch.numbered === 'elements'
+      ? count
+      : Math.min(count, PREPARED_KEYS_MAX);
   const preparation = isPrepared ? prepare(stream, group, stretch, prepared) : [];
+  // A lease takes only the keys that the same request writes.
+  const writes = { ...single([literal('SET'), pieces.at(-1)!, literal('1')]), rounds: count };
+  const shapes = isAttaching && isInScript ? [shape, writes] : [shape];
   return isJoined
-    ? { row, preparation: [], shapes: [...preparation, shape] }
-    : { row, preparation, shapes: [shape] };
+    ? { row, preparation: [], shapes: [...preparation, ...shapes] }
+    : { row, preparation, shapes };
 }
 
 function drawRow(stream: Stream, { level, isInScript, isHuge }: Circumstances): Command {

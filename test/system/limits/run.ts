@@ -241,7 +241,15 @@ class Run {
     const choices = { isDryRun: false, trustsClock: false, keepsUsers: false };
     const client = subject.client(100);
     const job = { plan, target: new Target(client), progress: SILENT, changeSettings, ...choices };
-    await restoreWhole(job).finally(() => client.close());
+    const { tooLong, incomplete } = (await restoreWhole(job).finally(() => client.close()))!;
+    demand(
+      tooLong === 0 || old.featureLevel < LEVEL_5,
+      'a key above the limit was stored after level 4',
+    );
+    demand(
+      incomplete === 0 || old.featureLevel < LEVEL_6 || this.#plan.hasFollowed,
+      'a client has stored an element above the limit at level 6',
+    );
     const restored = statesOf(await takeCopy(subject, directory));
     const time = Date.now() + 1;
     const before = contentsOf(statesOf(await loadCopy(plan)), time);

@@ -97,8 +97,13 @@ export function luaOf({ head, repeated, times, tail, rounds }: Shape, call: stri
   return `do local token,stems=reply,{${stems}} for round=0,${rounds - 1} do ${body} end end`;
 }
 
-/** The blocks of `luaOf` need this before them. */
-export const LUA_START = `local reply local function pad(bytes) return string.rep('${PADDING}',bytes) end`;
+/** The blocks of `luaOf` need this before them. `string.rep` alone would use up a script's memory. */
+export const LUA_START = `local reply
+local function pad(bytes)
+  if bytes<1024 then return string.rep('${PADDING}',bytes) end
+  local part=pad(math.floor(bytes/8))
+  return part..part..part..part..part..part..part..part..pad(bytes%8)
+end`;
 
 export function textOfPiece({ text, bytes, isNumbered }: Piece): string {
   const shown = text.slice(0, 40);

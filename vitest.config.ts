@@ -27,7 +27,7 @@ const LONG = [
 
 /** The slowest tests with real sockets and processes. Only `npm run ci` runs them. */
 const SLOW = [
-  'src/**/{before,catching-up,races,standby,whole,upkeep}.test.ts',
+  'src/**/{before,catching-up,large-pairs,races,standby,whole,upkeep}.test.ts',
   'src/cli/audit.test.ts',
   'src/runtime/native/daemon.test.ts',
   'src/runtime/peers/diagnosis.test.ts',

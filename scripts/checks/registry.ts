@@ -56,6 +56,8 @@ const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'request-costs', run: 'node bench/main.ts cost --check', needs: 'native helper', hasDeadlines: true },
   { name: 'deployment-files', run: 'scripts/deploy/lint.sh' },
   { name: 'simulator', run: 'node sim/cli/main.ts --jobs 2 --keep-going --json', test: '--seeds 1..4', short: '--seeds 1..12', full: '--seeds 1..300', list: 'test', tally: simulatorTally },
+  // The short form has fixed seeds for about two minutes of one core. The full form draws new ones.
+  { name: 'limits', run: 'node test/system/limits/main.ts', short: '--seed 1 --seeds 12 --short', full: '--minutes 60', hasDeadlines: true },
   { name: 'native-build', run: 'node scripts/checks/native.ts --build', short: '--short', needs: 'cmake' },
   // The recorded seed usually kills, so in the short form a second job would only run a needless one.
   { name: 'mutants', run: 'node sim/cli/main.ts --recorded --seeds 1..60 --json', short: '--mutants short --jobs 1', full: '--mutants gate --jobs 2', tally: mutantsTally },
@@ -104,6 +106,7 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'fuzz-rdb', run: 'vitest run restored-keys', full: 'RDB_FUZZ_ROUNDS=300000' },
   { name: 'fuzz-native', run: 'scripts/native-fuzz.sh', short: '2', full: '60' },
   { name: 'scenario-mutants', run: 'node scripts/scenarios/main.ts' },
+  { name: 'limits-recall', run: 'node test/system/limits/recall.ts' },
   { name: 'audit', run: 'node test/system/audit/main.ts', short: '--rounds 1', full: '--rounds 5' },
   { name: 'tls', run: 'node test/system/tls/main.ts' },
   { name: 'memory', run: 'node test/system/memory/main.ts' },

@@ -113,7 +113,7 @@ async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {
     job.progress.say(`note: ${longKeyText(item.key, item.database)}`);
     return 'tooLong';
   }
-  if (item.bytes > PAIR_BYTES_MAX && commandsOf(item).some(hasLargePair)) {
+  if (holdsLargePair(item)) {
     job.progress.say(`note: ${largePairText(item.key, item.database, 'the key')}`);
     return 'tooLong';
   }
@@ -122,6 +122,12 @@ async function restoreItem(job: MatchJob, item: Item): Promise<Verdict> {
   if (found === 'other' && !overwrites) return 'conflict';
   if (!isDryRun && !(await write(job, item))) return 'conflict';
   return found === 'other' ? 'overwritten' : 'restored';
+}
+
+function holdsLargePair(item: Item): boolean {
+  if (item.bytes <= PAIR_BYTES_MAX) return false;
+  for (const words of commandsOf(item)) if (hasLargePair(words)) return true;
+  return false;
 }
 
 async function compare(target: Target, item: Item): Promise<'missing' | 'equal' | 'other'> {

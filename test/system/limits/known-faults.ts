@@ -19,8 +19,8 @@ export interface KnownFault {
 export const KNOWN_FAULTS: readonly KnownFault[] = [
   {
     id: 'long-key-stops-node',
-    seed: 0,
-    finding: /the node ended/,
+    seed: 46,
+    finding: /APPLY_FAILED/,
     edits: [
       {
         file: 'src/core/store/transactions/run.ts',
@@ -31,7 +31,7 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
   },
   {
     id: 'script-exhausts-heap',
-    seed: 0,
+    seed: 582,
     finding: /the node ran out of its heap/,
     edits: [
       {
@@ -49,7 +49,7 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
   },
   {
     id: 'long-key-stays',
-    seed: 0,
+    seed: 27,
     finding: /DEL .* was refused: .*KEY_TOO_LARGE/,
     edits: [
       { file: 'src/core/commands/table.ts', find: 'level >= LEVEL_6 &&', replace: 'false &&' },
@@ -57,7 +57,7 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
   },
   {
     id: 'long-key-blocks-restore',
-    seed: 0,
+    seed: 27,
     finding: /KEY_TOO_LARGE.*during the restore/s,
     edits: [
       { file: 'src/backup/long-keys.ts', find: 'key.length > KEY_BYTES_MAX', replace: 'false' },

@@ -2,6 +2,7 @@
 import type { Stream } from '../../../sim/world/streams.ts';
 import { COMMAND, type Command, hasFlag } from '../../../src/core/commands/row.ts';
 import { STORE_COMMANDS, storeCommandNamed } from '../../../src/core/commands/table.ts';
+import { DRAFT_KEYS_MAX } from '../../../src/core/store/scripts/host.ts';
 import { TX_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../../src/core/transaction.ts';
 import { MIB } from '../heavy/data.ts';
 import { COUNTS, type Form, formsOf, type Slot } from '../heavy/forms.ts';
@@ -67,6 +68,7 @@ interface Stretch {
 
 export function drawTrial(stream: Stream, circumstances: Circumstances): Trial {
   const { tag, isInScript, isHuge } = circumstances;
+  if (isHuge && isInScript && stream.permille(600)) return drawLargestDraft(stream, circumstances);
   const row = drawRow(stream, circumstances);
   const group =
     row.group in CREATING && stream.permille(950) ? row.group : stream.pick(Object.keys(CREATING));
@@ -126,6 +128,24 @@ export function drawTrial(stream: Stream, circumstances: Circumstances): Trial {
   return isJoined
     ? { row, preparation: [], shapes: [...preparation, ...shapes] }
     : { row, preparation, shapes };
+}
+
+/** A request's memory grows with the keys that it creates. This script creates as many as it may, with any command. */
+function drawLargestDraft(stream: Stream, { level, tag }: Circumstances): Trial {
+  const group = stream.pick(Object.keys(CREATING));
+  const row = stream.pick(
+    ROWS.filter((it) => it.group === group && it.level <= level && hasFlag(it, COMMAND.GROWS)),
+  );
+  const pieces = piecesOf(stream.pick(formsOf(row)), {
+    key: `${tag}k`,
+    numbered: 'keys',
+    sizeOf: () => null,
+  });
+  return {
+    row,
+    preparation: [],
+    shapes: [{ ...single(pieces), rounds: DRAFT_KEYS_MAX + stream.between(-8, 1) }],
+  };
 }
 
 function drawRow(stream: Stream, { level, isInScript, isHuge }: Circumstances): Command {

@@ -182,7 +182,7 @@ class Run {
         // The manual says that only this level can delete a key above the limit.
         if (longest > KEY_BYTES_MAX && this.#plan.level < LEVEL_6)
           await subject.changeSettings({ featureLevel: LEVEL_6 });
-        const error = await subject.send([
+        const error = await subject.insist([
           ['SELECT', `${database}`],
           ['DEL', ...keys],
         ]);
@@ -191,7 +191,7 @@ class Run {
       }
     }
     const error =
-      (await subject.send([
+      (await subject.insist([
         ['SCRIPT', 'FLUSH'],
         ['FUNCTION', 'FLUSH'],
       ])) ?? (hasLevel5 ? await sendEtcd(subject.address, [DELETE_ALL]) : null);

@@ -58,6 +58,15 @@ export class Subject {
     return error ?? lost;
   }
 
+  /** The same for a pipeline that may be repeated. It is repeated while a busy machine makes it time out. */
+  async insist(commands: readonly (readonly Word[])[]): Promise<string | null> {
+    for (;;) {
+      const error = await this.send(commands);
+      if (error === null || !/^(UNCERTAIN|TRYAGAIN|CLUSTERDOWN|no reply)/.test(error)) return error;
+      await this.order({ kind: 'settle' });
+    }
+  }
+
   /** Sends one transaction in the native protocol. Returns its first error, or null. */
   async sendNative(commands: readonly (readonly Word[])[]): Promise<string | null> {
     const client = this.client(1);

@@ -3,6 +3,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import net from 'node:net';
 import { ApexClient, ApexError } from '../../../clients/js/apex_kv.mjs';
+import { expecting } from '../../../src/backup/failure.ts';
 import { Source } from '../../../src/backup/source.ts';
 import type { Address } from '../../../src/client/address.ts';
 import { encodeCommands, type Word } from '../../../src/core/protocol/resp/client.ts';
@@ -12,8 +13,8 @@ import { exchange } from '../heavy/exchange.ts';
 import type { Answer, Order } from './node.ts';
 
 const HOST = '127.0.0.1';
-/** It only catches hangs. */
-export const PATIENCE_MS = 600_000;
+/** It only catches hangs, and must hold for the restore of a million keys on a busy machine. */
+export const PATIENCE_MS = 1_800_000;
 
 export class Subject {
   /** It resolves with the process's last words, when that has ended. */
@@ -107,8 +108,16 @@ export class Subject {
     await once(socket.resume(), 'data');
   }
 
-  source(): Promise<Source> {
-    return Source.open([{ host: HOST, port: this.#ports.httpPort }], { tls: null, login: null });
+  /** It waits for a node that is too busy to answer. */
+  async source(): Promise<Source> {
+    for (;;) {
+      const source = await Source.open([{ host: HOST, port: this.#ports.httpPort }], {
+        tls: null,
+        login: null,
+      }).catch(expecting('UNAVAILABLE'));
+      if (source instanceof Source) return source;
+      await this.order({ kind: 'settle' });
+    }
   }
 
   async close(): Promise<void> {

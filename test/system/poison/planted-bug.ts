@@ -8,9 +8,5 @@ const replace = `${find}
 
 loadMutant({
   id: 'poison',
-  tier: 'directed',
-  world: 'cluster',
   edits: [{ file: 'src/core/commands/collections/lists.ts', find, replace }],
-  expected: [],
-  note: 'LSET throws, or exhausts the heap, after it has changed the list.',
 });

@@ -15,6 +15,7 @@ const TOOLS = [
   'scripts/pack.mjs',
   'scripts/start.mjs',
   'scripts/test.mjs',
+  'test/system/integration/record-contents.ts',
 ];
 
 const PATH = /[\w./-]+\.(?:ts|mjs|sh|py)\b/g;

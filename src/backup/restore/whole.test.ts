@@ -324,6 +324,8 @@ test.each([1, 4])(
 test.each([
   [4, 5],
   [5, 4],
+  [5, 6],
+  [6, 5],
 ])('an archive of feature level %d restores into level %d', async (from, to) => {
   const [source, place] = [await LoneNode.boot({ featureLevel: from }), new MemoryPlace()];
   const target = await LoneNode.boot({ featureLevel: to, awaitsRestore: to > from });

@@ -4,9 +4,11 @@ import { readFileSync } from 'node:fs';
 import type { Address } from '../../../src/client/address.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
+import { LEVEL_5 } from '../../../src/core/settings.ts';
 import { DATABASES } from '../../../src/core/types.ts';
 import { connect } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
+import { etcdKeysOf } from '../moving/etcd-writer.ts';
 import { type Release, releasedFile } from './released.ts';
 import { nodesOf, type Stage } from './scenario.ts';
 
@@ -28,6 +30,15 @@ const OTHERS = [
   'CONFIG GET notify-keyspace-events',
   'SCRIPT EXISTS c0bab3ec43d95a966863227f62eaa57f717e9057',
 ];
+const OTHERS_OF_LEVEL_5 = [
+  'FUNCTION LIST WITHCODE',
+  'CONFIG GET maxmemory-policy',
+  'CONFIG GET maxmemory-prefixes',
+];
+/** These keys belong to leases, which outlive a stop of the cluster from level 5 on. */
+const ATTACHED = ['{before}attached', '{after}attached'];
+/** A restore leaves out the keys of leases. */
+const LEASED = 'keys with a lease';
 const INDEXED = ['before:ordered/', 'after:ordered/'];
 
 const digestOf = (lines: readonly string[]): string =>
@@ -59,12 +70,42 @@ async function keysOf(redis: RespConnection, type: string): Promise<string[]> {
   return [...keys].sort();
 }
 
-/** It leaves out the keys that contain `skipped`. */
-export async function contentsOf(address: Address, skipped: string): Promise<Contents> {
+async function fieldDeadlines(redis: RespConnection): Promise<string[]> {
+  const lines: string[] = [];
+  for (const key of await keysOf(redis, 'hash')) {
+    const fields = leavesOf(await redis.call('HKEYS', key)).sort();
+    const times = await redis.call('HPEXPIRETIME', key, 'FIELDS', `${fields.length}`, ...fields);
+    for (const [at, time] of leavesOf(times).entries()) {
+      if (Number(time) > 0) lines.push(`${key} ${fields[at]} ${time}`);
+    }
+  }
+  return lines;
+}
+
+async function contentsOfLevel5(address: Address, redis: RespConnection): Promise<Contents> {
+  const keys = await etcdKeysOf(address);
+  const etcdLines = (isLeased: boolean) =>
+    keys.filter((it) => Object.hasOwn(it, 'lease') === isLeased).map((it) => JSON.stringify(it));
+  const attached = await redis.pipeline(ATTACHED.map((key) => ['GET', key]));
+  return {
+    "etcd's keys": digestOf(etcdLines(false)),
+    [LEASED]: digestOf([...etcdLines(true), ...attached.flatMap((it) => textOf(it) ?? [])]),
+    'deadlines of fields': digestOf(await fieldDeadlines(redis)),
+  };
+}
+
+/** It reads what feature level `level` can hold, and leaves out the keys that contain `skipped`. */
+export async function contentsOf(
+  address: Address,
+  skipped: string,
+  level: number,
+): Promise<Contents> {
   const redis = connect(address);
   const contents: Contents = {};
+  const apart = level >= LEVEL_5 ? ATTACHED : [];
   try {
-    for (const line of OTHERS)
+    if (level >= LEVEL_5) Object.assign(contents, await contentsOfLevel5(address, redis));
+    for (const line of level >= LEVEL_5 ? [...OTHERS, ...OTHERS_OF_LEVEL_5] : OTHERS)
       contents[line] = digestOf(leavesOf(await redis.call(...line.split(' '))));
     for (const prefix of INDEXED) {
       const leaves = leavesOf(await redis.call('RANGE', prefix));
@@ -73,7 +114,9 @@ export async function contentsOf(address: Address, skipped: string): Promise<Con
     for (let database = 0; database < DATABASES; database++) {
       await redis.call('SELECT', `${database}`);
       for (const [type, read] of Object.entries(READS)) {
-        const keys = (await keysOf(redis, type)).filter((key) => !key.includes(skipped));
+        const keys = (await keysOf(redis, type)).filter(
+          (key) => !key.includes(skipped) && !apart.includes(key),
+        );
         if (keys.length === 0) continue;
         const values = await redis.pipeline(keys.map(read));
         const expiries = await redis.pipeline(keys.map((key) => ['PEXPIRETIME', key]));
@@ -90,13 +133,17 @@ export async function contentsOf(address: Address, skipped: string): Promise<Con
 }
 
 /** The nodes have what the release itself found in its data `name`, beside the keys of the load. */
-export async function demandContents(stage: Stage, release: Release, name: string): Promise<void> {
-  const wanted: Contents = JSON.parse(readFileSync(releasedFile(release, 'contents.json'), 'utf8'))[
-    name
-  ];
+export async function demandContents(
+  stage: Stage,
+  release: Release,
+  name: 'data' | 'groups' | 'backup',
+): Promise<void> {
+  const recorded = JSON.parse(readFileSync(releasedFile(release, 'contents.json'), 'utf8'));
+  const wanted: Contents = recorded[name === 'backup' ? 'data' : name];
+  if (name === 'backup' && LEASED in wanted) wanted[LEASED] = digestOf([]);
   const { cluster } = stage;
   for (const id of nodesOf(stage)) {
-    const found = await contentsOf(cluster.address(id), cluster.name);
+    const found = await contentsOf(cluster.address(id), cluster.name, release.featureLevel);
     for (const part of Object.keys({ ...wanted, ...found })) {
       demand(found[part] === wanted[part], `at node ${id}, ${part} differs from the release's`);
     }

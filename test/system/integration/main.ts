@@ -2,6 +2,7 @@
  * scripts/integration-test.sh: real processes, real sockets, real disks.
  *
  *   --only NAME,…   run these scenarios, in the order of the list below
+ *   --release COMMIT  run only the scenarios that open or upgrade this release
  *   --out DIR       keep history.jsonl, logs and data there. Default: a temporary folder that is
  *                   removed on success
  *   --seed N        seeds the clients' workload; timing is not deterministic
@@ -20,6 +21,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parseSeed, Streams } from '../../../sim/world/streams.ts';
+import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
 import { Cluster } from '../harness/cluster.ts';
 import { CheckFailed, demand, Skipped } from '../harness/verdict.ts';
 import { countDirectReads, hasReader, netThreadFlags } from './direct-reads.ts';
@@ -46,9 +48,10 @@ import { releasedData, upgrade } from './scenarios/upgrade.ts';
 import { wipe } from './scenarios/wipe.ts';
 import { wrongCluster } from './scenarios/wrong-cluster.ts';
 
-const LATEST = RELEASES.at(-1)!;
-const OLDER_UPGRADES = RELEASES.slice(0, -1).map(upgrade);
-const ONE_GROUP_UPGRADE = rolling(LATEST, 1);
+const WITH_GROUPS = RELEASES.filter(({ featureLevel }) => featureLevel >= COMMANDS_LEVEL);
+const UPGRADES = RELEASES.flatMap((release) =>
+  WITH_GROUPS.includes(release) ? [rolling(release, 1), rolling(release, 4)] : [upgrade(release)],
+);
 const SCENARIOS: readonly Scenario[] = [
   stop,
   kill,
@@ -64,15 +67,14 @@ const SCENARIOS: readonly Scenario[] = [
   majority,
   partition,
   ...RELEASES.map(releasedData),
-  releasedGroups(LATEST),
-  releasedBackup(LATEST),
-  ...OLDER_UPGRADES,
-  ONE_GROUP_UPGRADE,
-  rolling(LATEST, 4),
+  ...WITH_GROUPS.map(releasedGroups),
+  ...WITH_GROUPS.map(releasedBackup),
+  ...UPGRADES,
   grow(releaseOf('199d320')),
 ];
 const NAMES = [...new Set(SCENARIOS.map(({ name }) => name))];
-const NOT_IN_SHORT = [...OLDER_UPGRADES.slice(1), ONE_GROUP_UPGRADE];
+/** The short form upgrades the oldest release, and the latest with four groups. */
+const NOT_IN_SHORT = UPGRADES.slice(1, -1);
 /** These have read leases by default, and fail if the native reader has answered nothing. */
 const ABOUT_READS: readonly Scenario[] = [pause, crash, partition];
 const CHECK_WITHIN_MS = 60_000;
@@ -110,12 +112,20 @@ function readOptions(argv: string[]): Options | string {
   const names = values.only?.split(',') ?? NAMES;
   const unknown = names.find((name) => !NAMES.includes(name));
   if (unknown !== undefined) return `no scenario ${unknown}; there are ${NAMES.join(', ')}`;
+  const { release = '' } = values;
+  const commits = RELEASES.map(({ commit }) => commit);
+  if (!['', ...commits].includes(release))
+    return `no release ${release}; there are ${commits.join(', ')}`;
   const folder = resolve(values.out ?? mkdtempSync(join(tmpdir(), 'apex-kv-integration-')));
   mkdirSync(folder, { recursive: true });
   const isShort = values.short;
   const scenarios = SCENARIOS.filter(
-    (it) => names.includes(it.name) && !(isShort && NOT_IN_SHORT.includes(it)),
+    (it) =>
+      names.includes(it.name) &&
+      it.cluster.endsWith(release) &&
+      !(isShort && NOT_IN_SHORT.includes(it)),
   );
+  if (scenarios.length === 0) return 'these flags leave no scenario to run';
   const isKept = values.keep || values.out !== undefined;
   return { scenarios, folder, isKept, seed, lockMs, isShort, leased, netThread };
 }
@@ -124,6 +134,7 @@ function parse(args: string[]) {
   try {
     const options = {
       only: { type: 'string' },
+      release: { type: 'string' },
       out: { type: 'string' },
       seed: { type: 'string', default: '1' },
       'lock-seconds': { type: 'string', default: '5' },

@@ -9,7 +9,7 @@ const LEASES = 5;
 async function call(address: Address, path: string, body: object) {
   const url = `http://${addressText(address)}/v3/${path}`;
   const response = await fetch(url, { method: 'POST', body: JSON.stringify(body) });
-  return (await response.json()) as { header?: { revision: string }; kvs?: unknown[] };
+  return (await response.json()) as { header?: { revision: string }; kvs?: object[] };
 }
 
 export class EtcdWriter {
@@ -41,10 +41,16 @@ export class EtcdWriter {
   }
 }
 
-/** With their revisions and leases. Returns how many there are. */
+/** All keys, with their values, revisions and leases. */
+export async function etcdKeysOf(address: Address): Promise<object[]> {
+  const reply = await call(address, 'kv/range', { key: btoa('\0'), range_end: btoa('\0') });
+  assert.ok(reply.kvs, `etcd's API lists no keys: ${JSON.stringify(reply)}`);
+  return reply.kvs;
+}
+
+/** Returns how many keys there are. */
 export async function demandEqualEtcd(source: Address, target: Address): Promise<number> {
-  const all = { key: btoa('\0'), range_end: btoa('\0') };
-  const [wanted, got] = await Promise.all([source, target].map((it) => call(it, 'kv/range', all)));
-  assert.deepEqual(got!.kvs, wanted!.kvs);
-  return wanted!.kvs!.length;
+  const [wanted, got] = await Promise.all([etcdKeysOf(source), etcdKeysOf(target)]);
+  assert.deepEqual(got, wanted);
+  return wanted.length;
 }

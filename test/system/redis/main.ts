@@ -18,9 +18,13 @@ import { parseArgs } from 'node:util';
 import {
   COMMANDS_LEVEL,
   FEATURE_LEVEL_MAX,
+  LEVEL_5,
   TRANSACTIONS_LEVEL,
 } from '../../../src/core/settings.ts';
 import { Cluster } from '../harness/cluster.ts';
+import { LAUNCHER } from '../harness/node-process.ts';
+import { run } from '../harness/run.ts';
+import { demand } from '../harness/verdict.ts';
 import { RELEASES, unpackReleasedData } from '../integration/released.ts';
 import { changesDifferential } from './changes-differential.ts';
 import { differential } from './differential.ts';
@@ -83,7 +87,19 @@ async function bootAt(level: number): Promise<Cluster> {
     return await Cluster.boot({ ...at, size: Number(values.nodes), argsOf }, false);
   }
   await unpackReleasedData(RELEASES.find((it) => it.featureLevel === level)!, at.folder);
-  return await Cluster.boot(at, false);
+  const cluster = await Cluster.boot(at, false);
+  if (level >= LEVEL_5) await matchReference(cluster);
+  return cluster;
+}
+
+/** The reference neither evicts nor syncs. OBJECT FREQ and WAITAOF show these settings. */
+async function matchReference(cluster: Cluster): Promise<void> {
+  const http = cluster.ids.map((id) => cluster.httpAddress(id)).join(',');
+  for (const change of ['maxmemory-policy noeviction', 'durability unsafe']) {
+    const args = ['config', 'set', ...change.split(' '), '--http', http];
+    const { status, complaints } = await run(LAUNCHER, args);
+    demand(status === 0, `kv config set ${change} failed: ${complaints}`);
+  }
 }
 
 /** Each level mostly waits for round trips, so they run together. */

@@ -41,7 +41,7 @@ export const releasedBackup = (release: Release): Scenario => ({
     const { status, out, complaints } = await run(LAUNCHER, ['restore', file, '--nodes', nodes]);
     demand(status === 0, `kv restore failed: ${complaints}`);
     load.work();
-    await demandContents(stage, release, 'data');
+    await demandContents(stage, release, 'backup');
     return [out.trim()];
   },
 });

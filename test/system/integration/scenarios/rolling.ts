@@ -1,10 +1,11 @@
-/** A cluster of the latest release is upgraded node by node, and then its level is raised. */
+/** A cluster of a release with groups is upgraded node by node, and then its level is raised. */
 
 import { latin1Bytes } from '../../../../src/core/commands/arguments.ts';
-import { FEATURE_LEVEL_MAX } from '../../../../src/core/settings.ts';
+import { FEATURE_LEVEL_MAX, LEVEL_5 } from '../../../../src/core/settings.ts';
 import { type Cluster, until } from '../../harness/cluster.ts';
 import { connect } from '../../harness/redis-server.ts';
 import { demand } from '../../harness/verdict.ts';
+import { EtcdWriter } from '../../moving/etcd-writer.ts';
 import { RandomCommands } from '../../redis/random-commands.ts';
 import { demandBarriers } from '../barriers.ts';
 import { demandRaiseRefused, levelOf, raiseLevel } from '../feature-levels.ts';
@@ -14,6 +15,7 @@ import { depose, restartEach } from './upgrade.ts';
 
 const WITHIN_MS = 120_000;
 const COMMANDS_PER_NODE = 250;
+const ETCD_WRITES_PER_NODE = 20;
 
 export const rolling = (release: Release, groups: number): Scenario => ({
   name: 'upgrade',
@@ -51,16 +53,21 @@ export const rolling = (release: Release, groups: number): Scenario => ({
   },
 });
 
-/** Beside the load, every node gets random Redis commands. Then all state hashes must agree. */
+/** Beside the load, every node gets random requests of Redis and etcd. Then all state hashes must agree. */
 async function runCommands({ cluster, load }: Stage, random: RandomCommands): Promise<void> {
   load.work();
   await Promise.all(
     cluster.ids.map(async (id) => {
-      const commands = Array.from({ length: COMMANDS_PER_NODE }, () => random.data()).flat();
+      const commands = Array.from({ length: COMMANDS_PER_NODE }, () => random.data())
+        .flat()
+        // SWAPDB would move the keys of the load to another database.
+        .filter(([name]) => name!.toUpperCase() !== 'SWAPDB');
       const redis = connect(cluster.address(id));
       await redis
         .pipeline(commands.map((words) => words.map(latin1Bytes)))
         .finally(() => redis.close());
+      if (random.level < LEVEL_5) return;
+      await new EtcdWriter(id).write(cluster.address(id), ETCD_WRITES_PER_NODE);
     }),
   );
   await load.restAndVerify();

@@ -339,8 +339,10 @@ function drawSizes(stream: Stream, appendBytesMax: number) {
   const historyBytesMax = stream.pick([4_096, 65_536, 4 * 1024 * 1024]);
   const waitAppendsMin = missCredit === WAL_SIZES.missCredit ? WAL_SIZES.waitAppendsMin : 0;
   const logSizes = { ...sizes.logSizes, missCredit, waitAppendsMin };
-  const snapshotLogWork = stream.pick([1_000, 100_000, NODE_DEFAULTS.snapshotLogWork]);
-  return { ...sizes, messageBytesMax, historyBytesMax, logSizes, snapshotLogWork };
+  const snapshotLogWork = stream.pick([100_000, 500_000, NODE_DEFAULTS.snapshotLogWork]);
+  // The workloads' collections are small, so few of their entries are costly at the default.
+  const paidWorkPerByte = stream.pick([1, NODE_DEFAULTS.paidWorkPerByte]);
+  return { ...sizes, messageBytesMax, historyBytesMax, logSizes, snapshotLogWork, paidWorkPerByte };
 }
 
 /** The smallest budget is two or three keys, so most entries and transactions take several turns. */

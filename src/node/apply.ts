@@ -36,7 +36,7 @@ import type { Answering } from './requests/requester.ts';
 import { answerAll, refuse } from './requests/requester.ts';
 import { resumeJob, stepStore } from './requests/store-jobs.ts';
 import { failNode, type NodeState } from './state.ts';
-import { addWork, PAID_WORK_PER_BYTE, readWork } from './storage/replay-work.ts';
+import { addWork, readWork } from './storage/replay-work.ts';
 
 export function applyCommitted(node: NodeState): void {
   const { awake: groups, pausedJob, storeBudget } = node;
@@ -152,8 +152,8 @@ function endEntry(node: NodeState, applying: Applying): void {
   const { running } = node;
   running.group = null;
   running.entry = null;
-  const paidWork = PAID_WORK_PER_BYTE * entry.length;
-  if (running.work > paidWork || group.saving.unpaidWork > 0) countWork(node, applying);
+  const paidWork = node.config.paidWorkPerByte * entry.length;
+  if (running.work > paidWork || group.saving.unpaidWork > 0) countWork(node, applying, paidWork);
   node.observer?.applied?.(group.id, entry, node.storeOut.writes, firstWrite);
   if (ours !== null) answerOurs(node, ours, applying);
   applying.forwarded?.answer();
@@ -166,11 +166,11 @@ function endEntry(node: NodeState, applying: Applying): void {
 }
 
 /** Counts what a start would repeat of the entry. */
-function countWork(node: NodeState, applying: Applying): void {
+function countWork(node: NodeState, applying: Applying, paidWork: number): void {
   const { group, entry, ours, forwarded, firstRead } = applying;
   const reads = ours?.reads?.batch ?? forwarded?.reads ?? null;
   const ofReads = reads === null ? 0 : readWork(reads, node.storeOut.reads, firstRead);
-  addWork(group, entry, node.running.work - ofReads);
+  addWork(group, entry, node.running.work - ofReads - paidWork);
 }
 
 /**

@@ -74,6 +74,8 @@ export interface NodeConfig extends RaftTuning {
   readonly snapshotLogEntries: number;
   /** It is also due after this much work of costly entries, or more if the content is large. */
   readonly snapshotLogWork: number;
+  /** An entry is costly if it does more work than this for each byte (storage/replay-work.ts). */
+  readonly paidWorkPerByte: number;
   /** Bytes of a snapshot that one turn encodes at full speed (snapshots/pace.ts). */
   readonly snapshotSliceBytes: number;
   readonly snapshotSizes: SnapshotSizes;
@@ -162,6 +164,7 @@ export const NODE_DEFAULTS = {
   snapshotLogEntries: 1_000_000,
   // A few seconds.
   snapshotLogWork: 2_000_000_000,
+  paidWorkPerByte: 256,
   snapshotSliceBytes: 256 * 1024,
   snapshotSizes: SNAPSHOT_SIZES,
   regionBytes: 64 * MIB,

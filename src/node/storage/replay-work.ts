@@ -15,11 +15,10 @@ import { liveKeys, type ReadBatch, storedBytes } from '../../core/store/state.ts
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 
-/** The work that one byte of a request pays for (rule 2). */
-export const PAID_WORK_PER_BYTE = 256;
 /** A byte of a cheap entry pays for this much earlier work, such as the removal of expired keys. */
 const REPAID_WORK_PER_BYTE = 32;
-/** A read does about this much work for each byte of a reply with many small elements. */
+/** An ordinary read does at most about this much work for each byte of its request and its reply. */
+const WORK_PER_READ_BYTE = 256;
 const WORK_PER_REPLY_BYTE = 8;
 /** A snapshot copies each byte, hashes it, writes it, and reads it back. */
 const SNAPSHOT_WORK_PER_BYTE = 4;
@@ -28,9 +27,9 @@ const WORK_PER_SNAPSHOT_WORK = 4;
 /** Groups share `snapshotLogWork`. Smaller shares would not outweigh the syncs of a snapshot. */
 const SHARES_MAX = 8;
 
-/** Counts an entry that has been applied. */
-export function addWork({ saving }: Group, { length }: Uint8Array, work: number): void {
-  const added = Math.max(work - PAID_WORK_PER_BYTE * length, -REPAID_WORK_PER_BYTE * length);
+/** Counts an entry that has been applied. `unpaid` is negative for a cheap entry. */
+export function addWork({ saving }: Group, { length }: Uint8Array, unpaid: number): void {
+  const added = Math.max(unpaid, -REPAID_WORK_PER_BYTE * length);
   saving.unpaidWork = Math.max(0, saving.unpaidWork + added);
 }
 
@@ -48,5 +47,5 @@ export function dueWork({ config, groups }: NodeState, { store }: Group): number
 export function readWork(batch: ReadBatch, lane: ResultLane, first: number): number {
   let replyBytes = 0;
   for (let row = first; row < lane.count; row++) replyBytes += lane.valueBytes[row]!;
-  return PAID_WORK_PER_BYTE * batch.used + WORK_PER_REPLY_BYTE * replyBytes;
+  return WORK_PER_READ_BYTE * batch.used + WORK_PER_REPLY_BYTE * replyBytes;
 }

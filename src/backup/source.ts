@@ -7,10 +7,17 @@
 import type http from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ErrorCode, isErrorCode } from '../base/errors.ts';
-import { type Access, tlsFailureOf } from '../client/access.ts';
+import type { Access } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { allEndpointsOf } from '../client/endpoints.ts';
-import { HTTP_HINT, headersOf, httpAddressesIn, httpRequest, readWhole } from '../client/http.ts';
+import {
+  HTTP_HINT,
+  handshakeFailureOf,
+  headersOf,
+  httpAddressesIn,
+  httpRequest,
+  readWhole,
+} from '../client/http.ts';
 import { reasonOf } from '../client/socket-error.ts';
 import { BACKUP_PATH, type BackupSource, type LogPosition } from '../runtime/backup/types.ts';
 import { BackupError } from './failure.ts';
@@ -166,7 +173,6 @@ export class Source {
   }
 
   async #send(node: Address, call: Call): Promise<http.IncomingMessage> {
-    const { tls } = this.#access;
     const request = httpRequest(node, this.#access, { ...call, headers: headersOf('backup') });
     const silent = setTimeout(
       () => request.destroy(new Error('no answer in time')),
@@ -176,7 +182,7 @@ export class Source {
       request.on('response', resolve).on('error', reject).end();
     })
       .catch((error) => {
-        const cause = tls === null ? null : tlsFailureOf(error);
+        const cause = handshakeFailureOf(error, node, this.#access);
         const code = cause === null ? 'UNAVAILABLE' : 'TLS_FAILED';
         throw new BackupError(code, cause ?? reasonOf(error));
       })

@@ -2,11 +2,12 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import tls from 'node:tls';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { tlsFailureOf, tlsOptionsOf } from '../client/access.ts';
+import { httpAsk } from '../client/http.ts';
 import { removeDirectory, temporaryDirectory } from '../runtime/testing/cluster.ts';
 import { HOST } from '../runtime/testing/ports.ts';
 import { tlsOptionsOf as redisOptionsOf, type TlsFlags } from './import/tls.ts';
@@ -47,6 +48,23 @@ describe.skipIf(spawnSync('openssl', ['version']).status !== 0)('a tool', () => 
     vi.unstubAllEnvs();
     server.close();
     await removeDirectory(folder);
+  });
+
+  test('does not blame TLS when a node that has spoken it dies in a handshake', async () => {
+    let isDying = true;
+    const node = createServer((socket) =>
+      isDying ? socket.resume().end() : server.emit('connection', socket),
+    );
+    onTestFinished(() => void node.close());
+    await once(node.listen(0, HOST), 'listening');
+    const files = { caFile: at('root.crt'), certFile: null, keyFile: null, serverName: null };
+    const request = { path: '/', timeoutMs: 30_000, access: { tls: files, login: null } };
+    const ask = () => httpAsk({ host: HOST, port: (node.address() as AddressInfo).port }, request);
+    expect(await ask()).toMatchObject({ body: expect.stringContaining('TLS_FAILED') });
+    isDying = false;
+    expect(await ask()).toMatchObject({ wasSent: true });
+    isDying = true;
+    expect(await ask()).toMatchObject({ wasSent: false });
   });
 
   test('trusts an intermediate, and refuses another authority or name', async () => {

@@ -6,8 +6,17 @@ import type { Failure } from '../base/errors.ts';
 import { fieldsIn } from '../base/json.ts';
 import { GATEWAY_SERVER } from '../core/protocol/http/responses.ts';
 import { readAddress } from '../core/roster/record.ts';
-import { type Access, ANONYMOUS, basicOf, isDenial, tlsFailureOf, tlsOptionsOf } from './access.ts';
+import {
+  type Access,
+  ANONYMOUS,
+  basicOf,
+  isDenial,
+  type TlsFiles,
+  tlsFailureOf,
+  tlsOptionsOf,
+} from './access.ts';
 import type { Address } from './address.ts';
+import { addressText } from './address.ts';
 import type { Endpoint } from './endpoints.ts';
 import { reasonOf as socketReasonOf } from './socket-error.ts';
 
@@ -63,7 +72,29 @@ export function httpRequest(
   };
   const options = { ...given, host: address.host, port: address.port, headers, agent: false };
   if (tls === null) return http.request(options);
-  return https.request({ ...tlsOptionsOf(tls, address), ...options });
+  const request = https.request({ ...tlsOptionsOf(tls, address), ...options });
+  return request.on('socket', (socket) => {
+    socket.once('secureConnect', () => {
+      SPEAKS_TLS.set(tls, (SPEAKS_TLS.get(tls) ?? new Set<string>()).add(addressText(address)));
+    });
+  });
+}
+
+/** The addresses that have completed a handshake, by the command's TLS files. */
+const SPEAKS_TLS = new WeakMap<TlsFiles, Set<string>>();
+
+/**
+ * Why the handshake of an `httpRequest` failed. Null: the error is not about TLS. A node that dies in a
+ * handshake looks like one without TLS, so a node that has spoken TLS before only counts as unreachable.
+ */
+export function handshakeFailureOf(
+  error: NodeJS.ErrnoException,
+  address: Address,
+  { tls }: Access,
+): string | null {
+  if (tls === null) return null;
+  const hasDied = error.code === 'ECONNRESET' && SPEAKS_TLS.get(tls)?.has(addressText(address));
+  return hasDied ? null : tlsFailureOf(error);
 }
 
 /** A failed handshake is returned like a node's refusal, with the code TLS_FAILED. */
@@ -78,7 +109,7 @@ export function httpAsk(
   return new Promise((resolve) => {
     let wasSent = false;
     const failed = (error: Error): void => {
-      const detail = tls === null || wasSent ? null : tlsFailureOf(error);
+      const detail = wasSent ? null : handshakeFailureOf(error, address, access);
       if (detail === null) resolve({ reason: reasonOf(error, timeoutMs), wasSent });
       else resolve({ status: 403, body: JSON.stringify({ code: 'TLS_FAILED', detail }) });
     };

@@ -133,7 +133,7 @@ export class MemberApi {
 export const isFailure = (answer: object): answer is Failure => 'code' in answer;
 
 /** What one node's answer is worth when none is final, least first. */
-const LOCAL_TROUBLES = ['NOT_A_MEMBER', 'WRONG_VERSION', 'OVERLOADED', 'UNAVAILABLE'];
+const LOCAL_TROUBLES = ['TLS_FAILED', 'NOT_A_MEMBER', 'WRONG_VERSION', 'OVERLOADED', 'UNAVAILABLE'];
 
 const isLocalTrouble = ({ code }: Failure): boolean => LOCAL_TROUBLES.includes(code);
 

@@ -12,7 +12,7 @@ import type { Arguments } from '../arguments.ts';
 import { emits } from '../events.ts';
 import { failureText } from '../failures.ts';
 import type { KeySpace } from '../key-space.ts';
-import { LARGE_FIELD, refusesPair } from '../pairs.ts';
+import { LARGE_FIELD, PAIR_BYTES_MAX, refusesPair } from '../pairs.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { BLIND, commands, FREES, GROWS, ONE_KEY, READS, type Run, SHALLOW } from '../row.ts';
 import type { RespWriter } from '../writer.ts';
@@ -61,7 +61,9 @@ const setFields =
     }
     const hash = keys.collection(args, 1, HASH);
     if (hash === null) return out.error(WRONG_TYPE_TEXT);
-    if (refusesPair(args, keys, 2, args.count)) return out.error(LARGE_FIELD);
+    // Words in a smaller buffer cannot hold such a pair, so the usual HSET skips the search.
+    const mayBeLarge = args.source.length > PAIR_BYTES_MAX;
+    if (mayBeLarge && refusesPair(args, keys, 2, args.count)) return out.error(LARGE_FIELD);
     const cells = hash.expiring ?? hash.cells;
     if (args.count === 4 && name === 'hset') {
       return out.integer(Number(cells.put(args.span(2), args.span(3))));

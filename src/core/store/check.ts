@@ -166,7 +166,7 @@ function checkRecord(state: StoreState, address: number): ReturnType<typeof newR
   const record = newRecordView();
   readRecord(state.slab.bytesAt(address), state.slab.offsetAt(address), record);
   const crc = crc32c(record.bytes, record.valueAt, record.valueAt + record.valueBytes);
-  assert(crc === record.valueCrc, 'state-hash', 'a value was damaged in memory');
+  assert(crc === record.valueCrc, 'state-hash', 'a record does not match its checksum');
   return record;
 }
 

@@ -126,7 +126,7 @@ test('an edit does not hide damage in memory', () => {
   table.locate(bytesOf('k'), 0, 1);
   slab.bytesAt(table.address)[slab.offsetAt(table.address) + 500]! ^= 1;
   replica.one(words('SETRANGE k 0 x', 'APPEND k y'));
-  expect(() => checkWholeStore(replica.state)).toThrow('damaged in memory');
+  expect(() => checkWholeStore(replica.state)).toThrow('does not match its checksum');
 });
 
 test('a record gives back the room of a long key', () => {

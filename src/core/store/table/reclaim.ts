@@ -117,7 +117,7 @@ function scrubSome(state: StoreState, budget: number): void {
   while (iterator.address !== 0 && left > 0) {
     readRecord(slab.bytesAt(iterator.address), slab.offsetAt(iterator.address), record);
     const crc = crc32c(record.bytes, record.valueAt, record.valueAt + record.valueBytes);
-    assert(crc === record.valueCrc, 'state-hash', 'a value was damaged in memory');
+    assert(crc === record.valueCrc, 'state-hash', 'a record does not match its checksum');
     left -= 1 + Math.floor(record.valueBytes / SCRUB_BYTES_PER_UNIT);
     iterator.next();
   }

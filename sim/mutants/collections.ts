@@ -43,7 +43,7 @@ const rows: readonly MutantRow[] = [
   },
   {
     id: 'FIELD1',
-    tier: 2,
+    tier: 1,
     violates: ['SMS', 'LIN'],
     note: 'commands see a field that has expired, until an entry removes it',
     edits: [

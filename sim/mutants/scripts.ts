@@ -1,4 +1,4 @@
-/** Bugs of scripts. */
+/** Bugs of scripts and functions. */
 import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
 
 const rows: readonly MutantRow[] = [
@@ -66,6 +66,46 @@ const rows: readonly MutantRow[] = [
         find: 'isInCommand ? this.#proceed() : RUN.DONE',
         replace:
           "isInCommand ? (this.#out.raw('+OK\\r\\n'), (this.#job = this.#reply = null), 0) : 0",
+      },
+    ],
+  },
+  {
+    id: 'FUNC1',
+    tier: 1,
+    violates: ['SMS', 'LIN'],
+    note: 'a library that is replaced or deleted leaves its functions registered',
+    edits: [
+      {
+        file: 'src/core/commands/functions/libraries.ts',
+        find: 'this.#write(functionKey(known.name), null);',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'FUNC2',
+    tier: 1,
+    violates: ['SMS', 'LIN'],
+    note: 'FCALL ignores the flags of a function, so one with no-writes can write',
+    edits: [
+      {
+        file: 'src/core/store/scripts/runner.ts',
+        find: 'this.#start(call.flags, call.isReadOnly, out);',
+        replace: 'this.#start(call.flags & ~SCRIPT_FLAG.NO_WRITES, call.isReadOnly, out);',
+      },
+    ],
+  },
+  {
+    id: 'FUNC3',
+    tier: 1,
+    violates: ['SMS', 'LIN'],
+    note: 'a replica goes on running the code of a library that was replaced',
+    edits: [
+      {
+        file: 'src/core/store/scripts/runner.ts',
+        find: 'this.#run.script = call.script;',
+        replace:
+          'this.#run.script = (this.first ??= {})[call.name] ??= structuredClone(call.script);',
       },
     ],
   },

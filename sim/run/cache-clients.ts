@@ -2,8 +2,9 @@
  * In a part of the runs, the cluster is a cache too. An operator keeps `maxmemory` near the size of the
  * data, and Redis clients use keys inside and outside the scope of eviction, some of them under a lease.
  *
- * No other client's key is in the scope, so every other check also shows that such keys stay. The
- * reference store judges each eviction (check/reference/eviction.ts).
+ * The scope may also hold the hashes and leases of combined-features.ts. No other client's key is in
+ * it, so every other check also shows that such keys stay. The reference store judges each eviction
+ * (check/reference/eviction.ts).
  */
 import { encodeCommand } from '../../src/core/command.ts';
 import type { NamedChange } from '../../src/core/named-settings.ts';
@@ -34,13 +35,14 @@ const POLICIES = [
 ];
 const SCOPES = [
   { prefixes: ['cache:'], databases: [] },
-  { prefixes: ['cache:'], databases: [] },
-  { prefixes: ['cache:', 'page:'], databases: [0] },
+  { prefixes: ['cache:', '{a}h', '{a}e'], databases: [] },
+  { prefixes: ['cache:', 'page:', '{a}h'], databases: [0] },
   { prefixes: [], databases: [DATABASE] },
 ];
 const LINES = [
   ...['SET key value', 'SET key value', 'SET key value', 'SET key value PX 300'],
   ...['SET key value EX 60', 'HSET key field value', 'HPEXPIRE key 200 FIELDS 1 field'],
+  ...['HSETEX key PX 20 FIELDS 2 field value other 1', 'FCALL call 1 key SET key value'],
   ...['RPUSH key value value', 'GET key', 'GET key', 'GET key', 'OBJECT IDLETIME key'],
 ];
 

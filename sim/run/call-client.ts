@@ -16,6 +16,7 @@ import { violate } from '../check/online/violate.ts';
 import type { Answer } from '../check/reference/answer.ts';
 import { textIn } from '../check/reference/commands.ts';
 import type { Stream } from '../world/streams.ts';
+import { COMBINED_CALLS } from './calls/combined.ts';
 import { FIELD_CALLS } from './calls/hashes.ts';
 import { TYPE_CALLS } from './calls/index.ts';
 import { noteTokens } from './calls/leases.ts';
@@ -46,6 +47,7 @@ const ACKNOWLEDGING_PERMILLE = 100;
 const FIELDS_PERMILLE = 700;
 const GROWING_PERMILLE = 400;
 const GROWING_MS = 50;
+const BUSY_FAVOURITES: readonly (Favourite | null)[] = [RANGE_CALLS, FIELD_CALLS, COMBINED_CALLS];
 
 interface Call {
   readonly drawn: DrawnCall;
@@ -94,7 +96,7 @@ export class CallClient {
       this.#favourite === null &&
       cluster.world.streams.stream('fields').permille(FIELDS_PERMILLE)
     ) {
-      this.#favourite = FIELD_CALLS;
+      this.#favourite = this.#stream.pick([FIELD_CALLS, COMBINED_CALLS]);
     }
     this.#keys = new CheckedKeys(name, cluster, this.#stream);
     this.#pipeline = new Pipeline(options, this.#stream, () => this.#next());
@@ -102,8 +104,7 @@ export class CallClient {
 
   /** Sends about every `meanMs`. 0: never. */
   start(meanMs: number): void {
-    const isBusy =
-      this.#isGrowing || this.#favourite === RANGE_CALLS || this.#favourite === FIELD_CALLS;
+    const isBusy = this.#isGrowing || BUSY_FAVOURITES.includes(this.#favourite);
     this.#pipeline.start(isBusy && meanMs > 0 ? GROWING_MS : meanMs);
   }
 

@@ -21,7 +21,7 @@ import { eventKind } from '../world/trace.ts';
 import { drawDatabase } from './checked-keys.ts';
 import type { Cluster } from './cluster.ts';
 import { collidingKeys } from './colliding-keys.ts';
-import { newestLeader } from './membership.ts';
+import { drawDataGroup, proposeDrawn } from './leader-proposals.ts';
 import { drawCall, encodeCall } from './random-calls.ts';
 import { NO_SCRIPTS, scriptMixOf } from './random-scripts.ts';
 import { drawSettings } from './random-settings.ts';
@@ -44,7 +44,7 @@ type Command = Parameters<typeof encodeCommand>[0];
 
 const CALLS = { revisions: new Map<string, number>(), mayFlush: false, isOneGroup: true } as const;
 const SCRIPT_INTERVALS_MS = [100, 400];
-const SCRIPT_CALLS_MAX = 60;
+const SCRIPT_CALLS_MAX = 40;
 const CLOSED_PERMILLE = 80;
 /** Every fourth run has several bulk writes, each of BULK_SIZE keys. */
 const BULK_WRITES = [1, 1, 1, 8];
@@ -95,7 +95,7 @@ export class EdgeCaseCommands {
     let left = SCRIPT_CALLS_MAX;
     recur({ scheduler: world.scheduler, kind: ROUGH_EVENT, stream, meanMs }, () => {
       if (this.isOver || left === 0) return 'over';
-      this.#propose(this.#drawGroup(stream), (led, wall) => {
+      proposeDrawn(this.#cluster, drawDataGroup(this.#cluster, stream), (led, wall) => {
         if (!isAtCommandsLevel(led.store)) return [];
         left--;
         const prefix = stream.pick(['{a}', '{a}', '{b}']);
@@ -109,26 +109,24 @@ export class EdgeCaseCommands {
     });
   }
 
-  /** With several groups, no key can get into the catalog's. */
-  #drawGroup(stream: Stream): GroupId {
-    const { groupCount } = this.#cluster.config.node.settings;
-    return (stream.below(Math.max(1, groupCount - 1)) + Number(groupCount > 1)) as GroupId;
-  }
-
   #write(): void {
-    const group = this.#drawGroup(this.#stream);
+    const group = drawDataGroup(this.#cluster, this.#stream);
     if (group !== CATALOG_GROUP && this.#stream.permille(SETTINGS_PERMILLE)) {
       const value = this.#drawSettings(CATALOG_GROUP);
-      this.#propose(CATALOG_GROUP, () => [encodeCommand({ operation: OPERATION.SETTINGS, value })]);
+      proposeDrawn(this.#cluster, CATALOG_GROUP, () => [
+        encodeCommand({ operation: OPERATION.SETTINGS, value }),
+      ]);
       return;
     }
     if (this.#bulkWritesLeft > 0 && this.#stream.permille(BULK_PERMILLE)) {
       this.#bulkWritesLeft--;
-      this.#propose(group, (led, wall) => this.#bulkWrite(led, wall));
+      proposeDrawn(this.#cluster, group, (led, wall) => this.#bulkWrite(led, wall));
       return;
     }
     const count = this.#stream.between(1, 3);
-    this.#propose(group, (led, wall) => Array.from({ length: count }, () => this.#draw(led, wall)));
+    proposeDrawn(this.#cluster, group, (led, wall) =>
+      Array.from({ length: count }, () => this.#draw(led, wall)),
+    );
   }
 
   /**
@@ -151,15 +149,6 @@ export class EdgeCaseCommands {
     });
     // The same keys and deadlines in two databases make their order of expiry matter.
     return [encodeSteps(steps), encodeSteps(steps.slice(0, BULK_SIZE / 8), drawDatabase(stream))];
-  }
-
-  #propose(group: GroupId, commandsFor: (led: Group, wall: number) => Uint8Array[]): void {
-    const leader = newestLeader(this.#cluster, group)?.config.self.id ?? null;
-    const node = leader === null ? null : this.#cluster.node(leader);
-    const led = node?.state.groups.find(({ id }) => id === group);
-    if (node === null || led === undefined) return;
-    const commands = commandsFor(led, node.state.wall);
-    this.#cluster.admin(leader!, { kind: 'propose', group, commands });
   }
 
   #draw(group: Group, wall: number): Uint8Array {

@@ -8,7 +8,7 @@ import { ROWS } from '../check/reference/words/table.ts';
 import type { Stream } from '../world/streams.ts';
 import { TYPE_CALLS, type TypeCalls } from './calls/index.ts';
 import { withToken } from './calls/leases.ts';
-import { LARGE_PAYLOADS, SMALL_PAYLOADS } from './calls/payloads.ts';
+import { LARGE_PAYLOADS, SMALL_PAYLOADS, timedPayload } from './calls/payloads.ts';
 import { drawDatabase } from './checked-keys.ts';
 import { drawScriptCommand, type ScriptMix } from './random-scripts.ts';
 import type { TransactionSetting } from './random-transactions.ts';
@@ -201,6 +201,8 @@ export interface CallSetting extends Pick<TransactionSetting, 'prefix' | 'wall'>
   /** With several groups, a node refuses the commands on all keys. */
   readonly isOneGroup: boolean;
   readonly scripts: ScriptMix;
+  /** The database of most commands. Without it, each call draws one. */
+  readonly database?: number;
   /** The command is on the large collections. */
   readonly isLarge?: boolean;
   readonly isInScript?: boolean;
@@ -241,7 +243,7 @@ const READS = new Set(
 );
 
 export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean): DrawnCall {
-  const usual = setting.isGrowing ? 0 : drawDatabase(stream);
+  const usual = setting.database ?? (setting.isGrowing ? 0 : drawDatabase(stream));
   const conditions = Array.from({ length: stream.pick([0, 0, 0, 1, 2]) }, () => {
     const [key] = expand(stream, setting, 'key') as [string];
     const revision = stream.permille(300) ? null : (setting.revisions.get(nameOf(usual, key)) ?? 0);
@@ -307,11 +309,15 @@ function drawKey(stream: Stream, { prefix, isLarge }: CallSetting, wanted: strin
   return `${prefix}${isLarge ? 'large-' : ''}${letter}${stream.below(KEYS_PER_TYPE)}`;
 }
 
-function expand(stream: Stream, setting: CallSetting, template: string): string[] {
+export function expand(stream: Stream, setting: CallSetting, template: string): string[] {
   return template.split(' ').flatMap((word) => {
     if (word === '') return [];
     if (word === 'empty') return [''];
     if (word === 'payload') return [stream.pick(setting.isLarge ? LARGE_PAYLOADS : SMALL_PAYLOADS)];
+    if (word === 'timed-payload') {
+      const time = Math.max(1, setting.wall + stream.pick(TIMES_MS));
+      return [timedPayload([null, ...Array<number>(stream.pick([0, 1, 7])).fill(time)])];
+    }
     if (word === 'key:any') return [drawKey(stream, setting, stream.pick(TYPE_CALLS).letter)];
     if (word === 'key' || word.startsWith('key:')) return [drawKey(stream, setting, word.slice(4))];
     if (word === 'key-prefix') return [setting.prefix + stream.pick(['', '', '', 'l', '1'])];

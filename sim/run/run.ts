@@ -25,6 +25,7 @@ import { CallClient } from './call-client.ts';
 import type { Chronicle } from './chronicle.ts';
 import type { SimulatedClient } from './client.ts';
 import type { Cluster, RaftTraceSink } from './cluster.ts';
+import { startCombinedFeatures } from './combined-features.ts';
 import { drawRunConfig, type RunConfig, type RunOverrides } from './config.ts';
 import { abandon, drawCore, healNode } from './core.ts';
 import { DiskDamage } from './damage-faults.ts';
@@ -306,6 +307,7 @@ class Run {
     this.#operator.start();
     this.#edgeCases.start(this.#config.workload.roughMs);
     this.#edgeCases.startScripts();
+    startCombinedFeatures(this.#cluster, () => this.#nemesis.isOver);
     this.#bursts.start(this.#config.workload.burstMs);
     this.#heavy.start();
     this.#pubsub.start();

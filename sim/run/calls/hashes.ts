@@ -45,6 +45,7 @@ export const HASH_CALLS: TypeCalls = {
       ...['Fields number member', '? 1 member'],
     ],
     'field-ms': ['1', '20', '100', '400', '3000'],
+    'soon-ms': ['1', '1', '2', '4'],
     'field-expiry': ['expiry', 'expiry', 'expiry', 'expiry expiry', 'EX'],
     'if-key': ['', '', '', 'NX', 'XX', 'Xx XX'],
     'if-fields': ['', '', '', 'FNX', 'FXX', 'FNX FXX'],

@@ -26,7 +26,7 @@ export const LEASE_CALLS: TypeCalls = {
   },
 };
 
-const tokenName = (database: number, key: string): string => `token ${database} ${key}`;
+export const tokenName = (database: number, key: string): string => `token ${database} ${key}`;
 
 /** Puts the last token that the client got for the key in place of the word `token`. */
 export const withToken = (known: ReadonlyMap<string, number>, database: number, words: string[]) =>

@@ -15,6 +15,9 @@ function hashOf(times: (number | null)[]): Uint8Array {
   return payloadOf({ type: 'hash', hasTimes: true, count: items.length, items });
 }
 
+/** A hash whose fields expire at these Unix times. A field with null does not expire. */
+export const timedPayload = (times: (number | null)[]): string => latin1(hashOf(times));
+
 export const SMALL_PAYLOADS: readonly string[] = [
   ...Object.values(SAMPLES),
   setOf([]),

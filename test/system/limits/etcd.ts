@@ -29,6 +29,11 @@ export const putOf = (put: Draft<'PutRequest'>): EtcdRequest => ({
   message: encodeMessage('PutRequest', put),
 });
 
+export const compactionOf = (revision: number): EtcdRequest => ({
+  kind: KIND.COMPACT,
+  message: encodeMessage('CompactionRequest', { revision }),
+});
+
 const txnOf = (success: Draft<'RequestOp'>[]): EtcdRequest => ({
   kind: KIND.TXN,
   message: encodeMessage('TxnRequest', { success }),

@@ -27,7 +27,7 @@ import { MIB } from '../heavy/data.ts';
 import { contentsOf, differenceOf } from './contents.ts';
 import { type Copy, catchUp, loadCopy, SILENT, takeCopy } from './copy.ts';
 import type { Coverage } from './coverage.ts';
-import { DELETE_ALL, putOf, sendEtcd } from './etcd.ts';
+import { compactionOf, DELETE_ALL, putOf, sendEtcd } from './etcd.ts';
 import type { Action, Plan } from './plan.ts';
 import { PATIENCE_MS, type Subject } from './subject.ts';
 
@@ -208,6 +208,11 @@ class Run {
   async #writeAgain(): Promise<void> {
     const { subject } = this.#setting;
     const puts = this.#plan.level >= LEVEL_5 ? [putOf({ key: Uint8Array.of(1) })] : [];
+    const { etcd, settings } = this.#copy!.replicas[0]!.state;
+    if (etcd !== null && settings!.named.maxmemory > 0) {
+      // Only the quota makes the store compact by itself, and a compaction keeps what its own revision has deleted.
+      await sendEtcd(subject.address, [...puts, compactionOf(etcd.revision + 1)]);
+    }
     for (let attempt = 1; ; attempt++) {
       const error =
         (await subject.send([['SET', '{k}', 'v']])) ?? (await sendEtcd(subject.address, puts));

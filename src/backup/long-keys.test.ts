@@ -1,7 +1,12 @@
+import { connect } from 'node:net';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import * as exporting from '../cli/export.ts';
+import { runCaptured } from '../cli/testing/captured.ts';
 import { ANONYMOUS } from '../client/access.ts';
 import { headersOf } from '../client/http.ts';
-import { textOf } from '../core/protocol/resp/client.ts';
+import { encodeCommands, textOf } from '../core/protocol/resp/client.ts';
+import { until } from '../runtime/testing/cluster.ts';
 import { HOST } from '../runtime/testing/ports.ts';
 import { ClusterConnection } from '../transfer/connection.ts';
 import { restoreMatching } from './restore/match.ts';
@@ -15,6 +20,12 @@ const NOTE =
 
 const storeLongKey = (node: LoneNode) =>
   node.run(['EVAL', "return redis.call('set', ARGV[1], 'v')", 0, LONG], 'SET kept 1');
+
+async function raiseLevel(node: LoneNode): Promise<void> {
+  const url = `http://${HOST}:${node.members[0]!.listeners.ports.httpPort}/api/v1/config`;
+  const raise = { method: 'POST', headers: headersOf('config'), body: '{"featureLevel":6}' };
+  expect((await fetch(url, raise)).status).toBe(200);
+}
 
 test('both kinds of restore name a key above the limit, and bring the other keys back', async () => {
   const source = await LoneNode.boot({ featureLevel: 4 });
@@ -31,9 +42,7 @@ test('both kinds of restore name a key above the limit, and bring the other keys
 test('a standby names such a key and goes on, and gets it once it is renamed', async () => {
   const source = await LoneNode.boot({ featureLevel: 4 });
   await storeLongKey(source);
-  const url = `http://${HOST}:${source.members[0]!.listeners.ports.httpPort}/api/v1/config`;
-  const raise = { method: 'POST', headers: headersOf('config'), body: '{"featureLevel":6}' };
-  expect((await fetch(url, raise)).status).toBe(200);
+  await raiseLevel(source);
   const { target, progress, follow, differences } = await start(source, 1);
   await follow();
   await source.run('SET later 1');
@@ -55,4 +64,38 @@ test('a standby names such a key and goes on, and gets it once it is renamed', a
   expect(replies.map(textOf)).toEqual(['v', 'OK', expect.stringMatching(/^ERR KEY_TOO_LARGE/)]);
   expect(await differences()).toEqual([]);
   expect(await target.run('EXISTS saved')).toBe(1);
+});
+
+test('an export goes on past a lease whose name is above the limit', async () => {
+  const node = await LoneNode.boot({ featureLevel: 4 });
+  const grant = "return redis.call('lease', 'grant', ARGV[1], '600000', 'value', 'v')";
+  await node.run(['EVAL', grant, 0, LONG], 'SET kept 1');
+  const nodes = `${HOST}:${node.members[0]!.listeners.ports.port}`;
+  const file = join(node.directory, 'keys.jsonl');
+  const { text } = await runCaptured([exporting], ['export', file, '--nodes', nodes]);
+  process.exitCode = undefined;
+  expect(text).toContain('exported 1 key, skipped 1');
+});
+
+test('a client that has cached such a key hears of its removal', async () => {
+  const node = await LoneNode.boot({ featureLevel: 4 });
+  await storeLongKey(node);
+  await raiseLevel(node);
+  const socket = connect(node.members[0]!.listeners.ports.port, HOST);
+  let received = '';
+  socket.on('data', (chunk) => {
+    received += chunk;
+  });
+  socket.write(
+    encodeCommands([
+      ['HELLO', '3'],
+      ['CLIENT', 'TRACKING', 'ON'],
+      ['MGET', LONG, 'kept'],
+    ]),
+  );
+  await until(() => received.endsWith('$1\r\nv\r\n$1\r\n1\r\n'));
+  await node.run(['DEL', LONG], 'DEL kept');
+  await until(() => received.includes('kept'));
+  socket.destroy();
+  expect(received.includes(LONG)).toBe(true);
 });

@@ -27,6 +27,10 @@ export class KeyChanged extends Error {}
 export const hasChanged = (reply: RespReply): boolean =>
   reply.kind === '-' && /^(WRONGTYPE|NOGROUP|ERR no such key)/.test(textOf(reply)!);
 
+/** A cluster may list a key above the limit, and refuse commands that name it. */
+export const isKeyRefused = (reply: RespReply): boolean =>
+  reply.kind === '-' && textOf(reply)!.startsWith('ERR KEY_TOO_LARGE ');
+
 export const valuesOf = ({ items }: RespReply): Uint8Array[] => items.map(({ value }) => value!);
 
 const SCANS = { hash: 'HSCAN', set: 'SSCAN', zset: 'ZSCAN' } as const;

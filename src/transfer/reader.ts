@@ -9,6 +9,7 @@ import type { Commands } from './connection.ts';
 import { FieldTimes } from './field-times.ts';
 import {
   hasChanged,
+  isKeyRefused,
   KeyChanged,
   PAGE_BYTES,
   PAGE_ELEMENTS,
@@ -260,10 +261,6 @@ export class KeyReader {
     return replies;
   }
 }
-
-/** A cluster may list a key above the limit, and refuse commands that name it. */
-const isKeyRefused = (reply: RespReply): boolean =>
-  reply.kind === '-' && textOf(reply)!.startsWith('ERR KEY_TOO_LARGE ');
 
 const hasFields = ({ elements }: HashPart): boolean => elements.length > 0;
 

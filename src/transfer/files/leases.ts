@@ -3,7 +3,7 @@ import { escapePattern } from '../../core/access/rights.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import type { ClusterConnection, Commands } from '../connection.ts';
-import { hasChanged, valuesOf } from '../pages.ts';
+import { hasChanged, isKeyRefused, valuesOf } from '../pages.ts';
 import { type Readable, Scope } from './scopes.ts';
 
 const SCAN_OPTIONS = ['COUNT', '5000', 'TYPE', 'lease'];
@@ -46,10 +46,12 @@ async function* leasesIn(search: Search): AsyncGenerator<Uint8Array[]> {
   }
 }
 
-/** A key that is no lease any more has no items in its reply. */
+/** A key that is no lease any more, or whose name is above the limit, has no items in its reply. */
 async function ask({ connection, refusalOf }: Search, commands: Commands): Promise<RespReply[]> {
   const replies = commands.length === 0 ? [] : await connection.send(commands);
-  const refused = replies.find((reply) => reply.kind === '-' && !hasChanged(reply));
+  const refused = replies.find(
+    (reply) => reply.kind === '-' && !hasChanged(reply) && !isKeyRefused(reply),
+  );
   if (refused !== undefined) throw refusalOf(`${commands[0]![0]}`, refused);
   return replies;
 }

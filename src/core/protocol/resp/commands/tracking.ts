@@ -19,7 +19,7 @@ import {
   someKey,
 } from '../../../commands/row.ts';
 import { COMMANDS_LEVEL, LEVEL_5 } from '../../../settings.ts';
-import { KEY_BYTES_MAX, STATUS } from '../../../types.ts';
+import { STATUS, STORED_KEY_BYTES_MAX } from '../../../types.ts';
 import { type Answer, type AnyCommand, localCommands } from '../local.ts';
 import type { Call, Queue, RespState } from '../state.ts';
 import { PREFIX_BYTES_MAX, type Tracking } from '../watching.ts';
@@ -183,7 +183,7 @@ function addKeys(keys: Keys, command: Command<unknown>, args: Arguments): void {
   const isWrite = hasFlag(command, COMMAND.WRITES);
   const isRead = hasFlag(command, COMMAND.SCRIPT) ? !keys.asksStore : !isWrite;
   someKey(command, args, (_, word) => {
-    if (args.bytes[word]! > KEY_BYTES_MAX) return false;
+    if (args.bytes[word]! > STORED_KEY_BYTES_MAX) return false;
     if (isRead) keys.read.push(args.text(word));
     if (isWrite) keys.written.push(args.text(word));
     return false;

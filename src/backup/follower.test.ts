@@ -140,3 +140,18 @@ test("history shows each of a key's values, also within one entry", async () => 
   });
   expect(events).toEqual(['snapshot 1', 'write 2', 'write 3', 'delete', 'write 2', 'flush']);
 });
+
+test('an archive does not verify before it has its first snapshot', async () => {
+  const [node, place, early] = [await LoneNode.boot(), new MemoryPlace(), new MemoryPlace()];
+  const write = place.write.bind(place);
+  place.write = async (name, chunks) => {
+    if (name.includes('-base-')) {
+      await until(() => [...place.files.keys()].some((it) => it.includes('-head')));
+      for (const [stored, bytes] of place.files) early.files.set(stored, bytes);
+    }
+    await write(name, chunks);
+  };
+  await (await node.follow(place)).stop();
+  expect(await faultsIn(early)).toEqual([expect.stringContaining('has no snapshot here')]);
+  expect(await faultsIn(place)).toEqual([]);
+});

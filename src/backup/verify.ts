@@ -20,6 +20,12 @@ export async function verifyArchive(
   cold = new Set<string>(),
 ): Promise<string[]> {
   const faults = new Set(faultsOf(archive));
+  if (faults.size + archive.fulls.length + archive.unreadable.length === 0) {
+    faults.add(
+      `cluster ${archive.id} has no snapshot here, so nothing can be restored. ` +
+        'Let `kv backup follow` run until it has taken one',
+    );
+  }
   for (const { name } of archive.unreadable.filter(isCold)) cold.add(name);
   const [unread, gone] = [new Set<string>(), new Set<string>()];
   const noting =

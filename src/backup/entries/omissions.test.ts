@@ -163,3 +163,16 @@ test('recover refuses a choice that it cannot honour', async () => {
   await refuses('--before-entry', '0:1', 'formation');
   await refuses('--before-entry', '0:5:1', 'Expected GROUP:INDEX');
 });
+
+test('restore does not claim that a recovered file has the entry that it lacks', async () => {
+  const [node, target] = [await LoneNode.boot(), await LoneNode.boot()];
+  await node.run('RPUSH list a', 'LPOP list');
+  const skip = ['--skip-entry', (await find(node, 'LPOP')).entry];
+  await stop(node);
+  const file = join(node.directory, 'recovered.apexkv');
+  await kv('recover', node.path, ...skip, '--to', file);
+  expect(await kv('restore', file, ...skip, '--nodes', addressOf(target))).toEqual({
+    status: 2,
+    text: expect.stringContaining('Give the flag only to `kv recover`'),
+  });
+});

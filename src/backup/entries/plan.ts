@@ -15,9 +15,12 @@ export function planWithout(plan: Plan, omissions: Omissions): Plan {
     const index = omissions.firstIn(group);
     const bases = own.bases.filter((base) => stateIn(base, group).index < index);
     if (bases.length > 0) return { ...own, bases };
-    const cause = `${own.bases.at(-1)!.path} already has its effects`;
-    const advice = 'Name a time with --at that an older backup and its log reach';
-    throw refusal({ group, index, request: null }, `${cause}. ${advice}`);
+    const { path, manifest } = own.bases.at(-1)!;
+    const cause =
+      manifest.origin === 'recover'
+        ? `${path} has no log. Give the flag only to \`kv recover\`, which wrote that file`
+        : `${path} already has its effects. Name a time with --at that an older backup and its log reach`;
+    throw refusal({ group, index, request: null }, cause);
   });
   return { ...plan, archive: { ...archive, omissions }, groups };
 }

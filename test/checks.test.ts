@@ -88,10 +88,16 @@ test.each([
   ['file-sizes', 0, /file-sizes +\d+\.\d s\n[\s\S]*1 passed, 0 failed\n$/],
   ['--list --full', 0, /^storms +ci full +node \S+ --scale 1$/m],
   ['file-sizes nosuch', 2, /^error: there is no check "nosuch"/],
+  ['ci file-sizes', 2, /^error: "ci" is a list/],
   ['', 2, /Usage: /],
 ])('npm run check -- %s exits with %i', (line, status, output) => {
   const args = ['scripts/checks/main.ts', ...(line.match(/\S+/g) ?? [])];
   const ran = spawnSync(process.execPath, args, { encoding: 'utf8' });
   expect(ran.stdout + ran.stderr).toMatch(output);
   expect(ran.status).toBe(status);
+});
+
+test('the list ends quietly when its reader has gone', () => {
+  const line = '"$0" scripts/checks/main.ts --list | true';
+  expect(spawnSync('sh', ['-c', line, process.execPath], { encoding: 'utf8' }).stderr).toBe('');
 });

@@ -5,6 +5,7 @@
  */
 
 import { program } from 'commander';
+import { exitOnClosedStdout } from '../../src/terminal/output.ts';
 import { type Form, LIST_NAMES } from './check.ts';
 import { CHECKS } from './registry.ts';
 import { type Outcome, runStage, type Stage, statusOf, type Turn } from './stage.ts';
@@ -28,6 +29,9 @@ async function main(names: readonly string[], flags: Flags): Promise<void> {
   const form = flags.full ? 'full' : 'short';
   const list = LIST_NAMES.find((name) => names.length === 1 && name === names[0]);
   const unknown = names.find((name) => name !== list && !CHECKS.some((it) => it.name === name));
+  if (LIST_NAMES.some((name) => name === unknown)) {
+    program.error(`error: "${unknown}" is a list, so it must be the only name.`);
+  }
   if (unknown !== undefined) {
     program.error(`error: there is no check "${unknown}". --list shows the names.`);
   }
@@ -41,6 +45,7 @@ async function main(names: readonly string[], flags: Flags): Promise<void> {
 }
 
 function printRows(names: readonly string[], form: Form): void {
+  exitOnClosedStdout();
   for (const check of CHECKS) {
     const lists = listsOf(check);
     if (names.length > 0 && ![check.name, ...lists].some((it) => names.includes(it))) continue;

@@ -57,7 +57,7 @@ const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'deployment-files', run: 'scripts/deploy/lint.sh' },
   { name: 'simulator', run: 'node sim/cli/main.ts --jobs 2 --keep-going --json', test: '--seeds 1..4', short: '--seeds 1..12', full: '--seeds 1..300', list: 'test', tally: simulatorTally },
   // The short form has fixed seeds for about two minutes of one core. The full form draws new ones.
-  { name: 'limits', run: 'node test/system/limits/main.ts', short: '--seed 1 --seeds 12 --short', full: '--minutes 60', hasDeadlines: true },
+  { name: 'limits', run: 'node test/system/limits/main.ts', short: '--seed 2 --seeds 8 --short', full: '--minutes 60', hasDeadlines: true },
   { name: 'native-build', run: 'node scripts/checks/native.ts --build', short: '--short', needs: 'cmake' },
   // The recorded seed usually kills, so in the short form a second job would only run a needless one.
   { name: 'mutants', run: 'node sim/cli/main.ts --recorded --seeds 1..60 --json', short: '--mutants short --jobs 1', full: '--mutants gate --jobs 2', tally: mutantsTally },

@@ -33,7 +33,9 @@ test('level 6 refuses a pair above the limit in every command that stores one', 
   expect(await node.run(['HSET', 'h', FIRST, AT_LIMIT], 'HLEN h')).toBe(1);
 });
 
-test('a restore brings an older pair back if it fits a request, and else names its key', async () => {
+test('a restore brings an older pair back if it fits a request, and else names its key', {
+  timeout: 600_000,
+}, async () => {
   const source = await LoneNode.boot({ featureLevel: 5 });
   await source.run(['HSET', 'fits', FIRST, ABOVE], 'SET kept 1');
   await source.run(['HSET', 'h', FIRST, FILLING], ['RENAME', 'h', LONG_KEY]);

@@ -9,7 +9,15 @@ import { LoneNode, Transcript } from '../testing/backup-stage.ts';
 import { type MatchJob, restoreMatching } from './match.ts';
 import { Target } from './target.ts';
 
-const NONE = { restored: 0, overwritten: 0, equal: 0, conflict: 0, expired: 0, leased: 0 };
+const NONE = {
+  restored: 0,
+  overwritten: 0,
+  equal: 0,
+  conflict: 0,
+  expired: 0,
+  leased: 0,
+  tooLong: 0,
+};
 
 async function start(...lines: Parameters<LoneNode['run']>) {
   const node = await LoneNode.boot();

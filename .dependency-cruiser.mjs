@@ -1,4 +1,5 @@
-// The import rules (docs/architecture.md). test/walls.test.ts shows that each one catches a violation.
+// The import rules (docs/internals/architecture.md). test/walls.test.ts shows that each one catches
+// a violation.
 //
 // Where possible, a rule lists what is allowed, so that unforeseen imports are forbidden too. Tests
 // beside the code may use npm packages and Node. The rules between the project's top folders apply

@@ -1,4 +1,4 @@
-# Three nodes and Prometheus on one machine. docs/production.md describes a real deployment.
+# Three nodes and Prometheus on one machine. docs/operate/systemd.md describes a real deployment.
 #
 #   docker compose up -d                      nodes at 127.0.0.1:7001-7003, Prometheus at :9090,
 #                                             the dashboard at http://127.0.0.1:9001/ui/
@@ -27,7 +27,8 @@ x-environment: &environment
   APEX_HTTP_URL: "http://127.0.0.1:{port}"
   # To a container, the host is not loopback. Without this, keys, console and logs would be refused.
   APEX_HTTP_ANONYMOUS: anywhere
-  # Several groups (docs/scaling.md). Set this before the first start. The quota is that of each.
+  # Several groups (docs/concepts/groups.md). Set this before the first start. The quota is that of
+  # each.
   # APEX_GROUPS: "12"
   # APEX_QUOTA: 64MiB
 

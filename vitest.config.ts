@@ -79,13 +79,13 @@ const FOR_MACHINES = {
 };
 
 export default defineConfig({
-  // MUTANT=id injects a known bug into the tests (docs/simulator.md).
+  // MUTANT=id injects a known bug into the tests (docs/internals/simulator.md).
   plugins: [mutantPlugin(MUTANT)],
   test: {
     // Threads would share their descriptors. While one starts a program, the child holds a copy
     // of each. A port that another test has just closed would still accept connections.
     pool: 'forks',
-    // The time budget assumes two cores (docs/hacking.md).
+    // The time budget assumes two cores (docs/internals/hacking.md).
     maxWorkers: 2,
     // Only catches hangs: a shared machine may be ten times slower.
     testTimeout: 120_000,

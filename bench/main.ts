@@ -1,4 +1,4 @@
-/** `npm run bench -- …`: the project's benchmarks. Results are in docs/performance.md. */
+/** `npm run bench -- …`: the project's benchmarks. Results are in docs/reference/performance.md. */
 
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';

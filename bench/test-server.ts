@@ -1,4 +1,4 @@
-/** What `kv test-server` takes to start, to reset and to travel (docs/testing.md). */
+/** What `kv test-server` takes to start, to reset and to travel (docs/develop/testing.md). */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';

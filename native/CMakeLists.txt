@@ -1,5 +1,5 @@
-# The native helper (docs/adr/0008-native-helper.md): static libraries that do not use Node, and
-# one addon on top of them.
+# The native helper (docs/internals/adr/0008-native-helper.md): static libraries that do not use
+# Node, and one addon on top of them.
 #
 #   cmake -S native -B native/build && cmake --build native/build
 #   ctest --test-dir native/build

@@ -1,5 +1,5 @@
 /**
- * Generates docs/charts.md from the state charts.
+ * Generates docs/internals/charts.md from the state charts.
  *
  * Usage: node scripts/charts.ts
  *
@@ -14,7 +14,7 @@ import { transferChart } from '../sim/check/charts/transfer.ts';
 import { lifecycleChart } from '../src/node/charts/lifecycle.ts';
 import { supervisionChart } from '../src/node/charts/supervision.ts';
 
-export const CHARTS_PAGE = new URL('../docs/charts.md', import.meta.url);
+export const CHARTS_PAGE = new URL('../docs/internals/charts.md', import.meta.url);
 
 interface Section {
   readonly title: string;
@@ -55,7 +55,7 @@ new term, a follower may, and no other role does.`,
     chart: membershipChart,
     text: `The allowed sequences of configurations in a log (\`membership.ts\`). Replacing a lost store takes the
 path settled, learning, joint, settled. The log holds this state, and the next leader continues from
-it. The simulator checks every pair of consecutive configurations. [Changes of members](members.md)
+it. The simulator checks every pair of consecutive configurations. [Changes of members](../operate/members.md)
 and moves of groups take these paths too.`,
   },
   {
@@ -78,7 +78,7 @@ with \`HELPER_DOWN\`.
   },
 ];
 
-/** The expected content of docs/charts.md. */
+/** The expected content of docs/internals/charts.md. */
 export function chartsPage(): string {
   return [INTRODUCTION, ...SECTIONS.map(sectionText)].join('\n');
 }

@@ -1,14 +1,14 @@
-/** Writes docs/commands.md from the table of commands. */
+/** Writes docs/reference/commands.md from the table of commands. */
 import { writeFileSync } from 'node:fs';
 import { COMMAND, hasFlag } from '../src/core/commands/row.ts';
 import type { AnyCommand } from '../src/core/protocol/resp/local.ts';
 import { COMMANDS } from '../src/core/protocol/resp/table.ts';
 
-export const PAGE = new URL('../docs/commands.md', import.meta.url);
+export const PAGE = new URL('../docs/reference/commands.md', import.meta.url);
 
 const HEAD = `# Commands
 
-\`node scripts/commands.ts\` writes this page from the table in the source. [redis.md](redis.md) says how the commands
+\`node scripts/commands.ts\` writes this page from the table in the source. [redis.md](../develop/redis.md) and [differences.md](differences.md) say how the commands
 differ from Redis'. *Level* is the feature level that a command needs. A command without one is answered by the node
 that gets it. The prompt, the console and the libraries' generic call can send all but those marked *Redis only*.
 `;

@@ -1,4 +1,4 @@
-/** What `import … from 'apex-kv/testing'` gives (docs/testing.md). */
+/** What `import … from 'apex-kv/testing'` gives (docs/develop/testing.md). */
 export {
   type Duration,
   type RepeatOptions,

@@ -1,5 +1,5 @@
 /**
- * docs/cli.md has every command and flag that `kv` has.
+ * docs/reference/cli.md has every command and flag that `kv` has.
  *
  * The page's first table has a row for each command. A flag must stand in that row, in a section
  * that the row links to, or among the shared flags.
@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
 const MAIN = fileURLToPath(new URL('../src/main.ts', import.meta.url));
-const PAGE = readFileSync(new URL('../docs/cli.md', import.meta.url), 'utf8');
+const PAGE = readFileSync(new URL('../docs/reference/cli.md', import.meta.url), 'utf8');
 
 const kv = (...args: string[]): string =>
   execFileSync(process.execPath, [MAIN, ...args], { encoding: 'utf8' });

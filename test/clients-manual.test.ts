@@ -1,4 +1,4 @@
-/** docs/clients.md and the clients' table of errors agree with the code. */
+/** docs/develop/clients.md and the clients' table of errors agree with the code. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import ERRORS from '../clients/conformance/errors.json' with { type: 'json' };
@@ -13,7 +13,9 @@ test.each([
   ['python', 'quickstart.py'],
   ['rust', 'quickstart.rs'],
 ])('the quick start in %s is taken from the program that is tested', (language, file) => {
-  const [, excerpt] = new RegExp(`\`\`\`${language}\n([^\`]+)`).exec(read('docs/clients.md'))!;
+  const [, excerpt] = new RegExp(`\`\`\`${language}\n([^\`]+)`).exec(
+    read('docs/develop/clients.md'),
+  )!;
   const program = linesOf(read(`clients/${language}/examples/${file}`));
   expect(linesOf(excerpt!).filter((line) => !program.includes(line))).toEqual([]);
 });

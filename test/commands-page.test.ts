@@ -2,6 +2,6 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { commandsPage, PAGE } from '../scripts/commands.ts';
 
-test('docs/commands.md is what `node scripts/commands.ts` writes', () => {
+test('docs/reference/commands.md is what `node scripts/commands.ts` writes', () => {
   expect(readFileSync(PAGE, 'utf8')).toBe(commandsPage());
 });

@@ -1,6 +1,6 @@
 /**
  * scripts/dev-run.sh and `npm start`, on ports and in a folder of their own. The first test also runs
- * the command lines for a clone (docs/install.md) as they are written.
+ * the command lines for a clone (docs/operate/install.md) as they are written.
  */
 import { type ExecFileException, execFile, execSync, spawn } from 'node:child_process';
 import { once } from 'node:events';

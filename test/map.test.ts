@@ -1,4 +1,4 @@
-/** Holds the map in docs/architecture.md, and the rules for folders, against the tree. */
+/** Holds the map in docs/internals/architecture.md, and the rules for folders, against the tree. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -13,7 +13,7 @@ const LISTED = ['src/', 'src/core/', 'src/node/', 'src/runtime/', 'sim/'];
 
 /** An indented name is inside the last name that is not. */
 function mappedFolders(): string[] {
-  const page = readFileSync(join(ROOT, 'docs/architecture.md'), 'utf8');
+  const page = readFileSync(join(ROOT, 'docs/internals/architecture.md'), 'utf8');
   const map = /^## Map\n\n```\n(.*?)^```/ms.exec(page)![1]!;
   let parent = '';
   return [...map.matchAll(/^( {2})?([\w/-]+\/) /gm)].map(([, indent, name]) => {

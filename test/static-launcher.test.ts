@@ -1,4 +1,7 @@
-/** The launcher, around a bare Node. `check.ts static` tests the real executable (docs/releasing.md). */
+/**
+ * The launcher, around a bare Node. `check.ts static` tests the real executable
+ * (docs/internals/releasing.md).
+ */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

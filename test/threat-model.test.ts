@@ -1,8 +1,11 @@
-/** The threat model in docs/security.md names a test for each threat. These names must stay true. */
+/**
+ * The threat model in docs/operate/security.md names a test for each threat. These names must stay
+ * true.
+ */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
-const PAGE = new URL('../docs/security.md', import.meta.url);
+const PAGE = new URL('../docs/operate/security.md', import.meta.url);
 const NAMED = /\[[\w-]+\]\((\S+)\) ("[^"]+"(?:, "[^"]+")*)/g;
 
 const rows = readFileSync(PAGE, 'utf8')

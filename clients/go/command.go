@@ -1,6 +1,6 @@
 package apexkv
 
-// Commands and conditions (docs/protocol/transactions.md).
+// Commands and conditions (docs/internals/protocol/transactions.md).
 
 import (
 	"cmp"

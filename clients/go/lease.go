@@ -1,6 +1,6 @@
 package apexkv
 
-// A lease that is held. docs/locks.md has its rules.
+// A lease that is held. docs/develop/locks.md has its rules.
 
 import (
 	"context"

@@ -1,6 +1,6 @@
 package apexkv
 
-// Watches (docs/protocol/watch.md). Each connection goes on from the last cursor.
+// Watches (docs/internals/protocol/watch.md). Each connection goes on from the last cursor.
 
 import (
 	"context"

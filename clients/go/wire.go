@@ -1,6 +1,6 @@
 package apexkv
 
-// The frames of the client protocol (docs/protocol/wire.md).
+// The frames of the client protocol (docs/internals/protocol/wire.md).
 
 import (
 	"encoding/binary"

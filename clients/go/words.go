@@ -1,6 +1,6 @@
 package apexkv
 
-// Redis commands as words (docs/protocol/commands.md), and their replies in RESP3.
+// Redis commands as words (docs/internals/protocol/commands.md), and their replies in RESP3.
 
 import (
 	"bytes"

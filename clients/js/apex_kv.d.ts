@@ -539,7 +539,10 @@ export declare class ApexClient {
 
 export type Outcome = 'not-applied' | 'unknown' | 'applied';
 
-/** docs/errors.md explains the nodes' codes; the last six are the client's. A newer node may add one. */
+/**
+ * docs/reference/errors.md explains the nodes' codes; the last six are the client's. A newer node
+ * may add one.
+ */
 export type ErrorCode =
   | 'NOT_LEADER'
   | 'NO_LEADER'

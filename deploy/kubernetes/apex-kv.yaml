@@ -50,7 +50,8 @@ metadata:
     app.kubernetes.io/name: apex-kv
 spec:
   serviceName: apex-kv-peers
-  # Raising this adds members. Before you lower it, run `kv member remove`: see docs/production.md.
+  # Raising this adds members. Before you lower it, run `kv member remove`: see
+  # docs/operate/kubernetes.md.
   replicas: 3
   # A pod's ordinal is its node id, and ids start at 1.
   ordinals:
@@ -124,8 +125,8 @@ spec:
             - name: APEX_PEERS
               # Clients learn these names, so they work in every namespace and are in the certificate.
               value: apex-kv-1.apex-kv-peers.$(NAMESPACE).svc:7001:1,apex-kv-2.apex-kv-peers.$(NAMESPACE).svc:7001:2,apex-kv-3.apex-kv-peers.$(NAMESPACE).svc:7001:3
-            # Several groups (docs/scaling.md). Set this before the first start. The quota is that
-            # of each group, and three pods hold all of them.
+            # Several groups (docs/concepts/groups.md). Set this before the first start. The quota
+            # is that of each group, and three pods hold all of them.
             # - { name: APEX_GROUPS, value: "12" }
             # - { name: APEX_QUOTA, value: 80MiB }
             # Only with workers in three zones or more. The pod needs its worker's label, which the
@@ -150,7 +151,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           resources:
-            # The memory rule of docs/production.md, for the default quota of 1 GiB.
+            # The memory rule of docs/operate/sizing.md, for the default quota of 1 GiB.
             # A CPU limit would delay heartbeats.
             requests: { cpu: "1", memory: 3584Mi }
             limits: { memory: 3584Mi }

@@ -1,5 +1,5 @@
 # Alerts for APEX-KV. They expect one Prometheus job for each cluster, with a name that contains
-# apex-kv. docs/production.md has the procedures that the remedies name.
+# apex-kv. The pages in docs/operate have the procedures that the remedies name.
 groups:
   - name: apex-kv
     rules:

@@ -1,4 +1,5 @@
-// Parses replies in client frames (docs/protocol/wire.md) from a stream split at any point.
+// Parses replies in client frames (docs/internals/protocol/wire.md) from a stream split at any
+// point.
 //
 //   u32 BE magic A9ECBD10 · command · flags · u16 sender · u32 BE payload bytes at 8 · u32 BE seq
 //

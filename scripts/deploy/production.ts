@@ -1,2 +1,2 @@
-/** Follows docs/production.md. The file below has the usage. */
+/** Follows the production guide in docs/operate. The file below has the usage. */
 import '../../test/system/deploy/production.ts';

@@ -1,6 +1,6 @@
 /**
- * Bundles the `kv` command and the library (docs/adr/0019-packages.md). Dependencies and the JavaScript
- * client stay outside: they need no compiling.
+ * Bundles the `kv` command and the library (docs/internals/adr/0019-packages.md). Dependencies and
+ * the JavaScript client stay outside: they need no compiling.
  *
  * 1. A node is one file, `node.js`. V8 folds a `const` of the same module into the code that uses
  *    it, but not an import or a `var`.

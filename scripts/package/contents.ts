@@ -1,4 +1,4 @@
-/** Builds what the npm tarball has besides the sources (docs/adr/0019-packages.md). */
+/** Builds what the npm tarball has besides the sources (docs/internals/adr/0019-packages.md). */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { bundle } from './bundle.ts';
 import { buildHelpers } from './helpers.ts';

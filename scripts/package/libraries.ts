@@ -2,7 +2,8 @@
  * Finds the shared libraries that an executable carries: glibc, and GCC's run-time libraries.
  *
  * A release takes them from Debian's packages, for both processors. Their licences ask that the
- * source goes with them, and Debian has it for exactly these versions (docs/releasing.md).
+ * source goes with them, and Debian has it for exactly these versions
+ * (docs/internals/releasing.md).
  */
 import { globSync, mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';

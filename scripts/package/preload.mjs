@@ -1,5 +1,5 @@
 // Runs first in every thread of the single executable, and fills two gaps in Node's virtual file
-// system (docs/adr/0019-packages.md), and one in an empty root.
+// system (docs/internals/adr/0019-packages.md), and one in an empty root.
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';

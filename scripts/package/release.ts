@@ -1,5 +1,5 @@
 /**
- * Builds a release into dist/ (docs/releasing.md).
+ * Builds a release into dist/ (docs/internals/releasing.md).
  *
  * It works on a temporary copy of the files that git tracks and sets the version there. So the clone
  * stays unchanged, and a failed run leaves no part of a release.
@@ -82,7 +82,8 @@ function runFullChecks(): void {
 
 function requireTools(tools: readonly string[]): void {
   const missing = [...new Set(tools)].filter((tool) => !isInstalled(tool));
-  if (missing.length > 0) throw new Error(`install ${missing.join(', ')} (docs/releasing.md)`);
+  if (missing.length > 0)
+    throw new Error(`install ${missing.join(', ')} (docs/internals/releasing.md)`);
 }
 
 const compilerVersion = (): string => run('c++', ['-dumpfullversion', '-dumpversion']).trim();

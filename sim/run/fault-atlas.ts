@@ -7,7 +7,7 @@
  * 2. A store stays the victim until it has restarted (only that reads the whole disk), is repaired
  *    and serves. Until then no other disk is lost and no member loses its vote.
  * 3. Log damage must lie before a later durable header. Damage at the end of a log looks like a
- *    torn tail (docs/formats/wal.md).
+ *    torn tail (docs/internals/formats/wal.md).
  * 4. A snapshot's temporary file is not yet a copy of anything. Writes to it may be misdirected at
  *    any time, on any disk.
  */

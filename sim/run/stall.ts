@@ -4,7 +4,7 @@
  *
  * 1. Every node of the core must be running and must have read its disk. No loss prevents that.
  * 2. formation: the catalog's group accepts nothing until every initial member holds entry 1
- *    (docs/architecture.md, "Identity"), and one of them is outside the core.
+ *    (docs/internals/architecture.md, "Identity"), and one of them is outside the core.
  * 3. quorum: no node of the core can win an election in some group (thesis §3.6.1, §4.3). Each
  *    candidate uses the configuration in its own log, a joint one needs both halves, and lost
  *    stores do not count. If a node can win, the cluster must elect one.

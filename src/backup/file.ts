@@ -1,5 +1,5 @@
 /**
- * The bytes of a backup file. See docs/formats/backup.md.
+ * The bytes of a backup file. See docs/internals/formats/backup.md.
  *
  *   header · the chunks of each group · manifest · trailer
  *

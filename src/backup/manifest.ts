@@ -1,4 +1,6 @@
-/** The manifests and names of an archive's files. docs/formats/backup.md has the rules. */
+/**
+ * The manifests and names of an archive's files. docs/internals/formats/backup.md has the rules.
+ */
 
 import type { LogPosition } from '../runtime/backup/types.ts';
 import { EXTENSION } from './places/place.ts';

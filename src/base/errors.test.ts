@@ -3,10 +3,10 @@ import { describe, expect, test } from 'vitest';
 import { ERROR_CODES, errorRow, failure, isErrorCode } from './errors.ts';
 import { EXIT } from './exit.ts';
 
-const PAGE = new URL('../../docs/errors.md', import.meta.url);
+const PAGE = new URL('../../docs/reference/errors.md', import.meta.url);
 
 describe('the table of errors', () => {
-  test('and docs/errors.md have the same rows: code, outcome, exit status, cause, remedy', () => {
+  test('and docs/reference/errors.md have the same rows: code, outcome, exit status, cause, remedy', () => {
     const wanted = ERROR_CODES.map((code) => {
       const { outcome, exit, meaning, remedy } = errorRow(code);
       return `| \`${code}\` | ${outcome} | ${exit} | ${meaning} | ${remedy} |`;

@@ -5,7 +5,7 @@
  * 2. `outcome` says what happened to the command: not applied (a retry is safe), unknown (a blind
  *    retry may apply it twice), or applied. An error without a command counts as not applied.
  * 3. `exit` is the exit status of the `kv` command.
- * 4. docs/errors.md has the same table. A test keeps the two equal.
+ * 4. docs/reference/errors.md has the same table. A test keeps the two equal.
  *
  * Our own bugs are assertions instead (assert.ts).
  */

@@ -1,4 +1,4 @@
-/** `kv lock NAME -- COMMAND`: runs a program while it holds a lock (docs/locks.md). */
+/** `kv lock NAME -- COMMAND`: runs a program while it holds a lock (docs/develop/locks.md). */
 import { once } from 'node:events';
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,7 @@
-/** `kv test-server`: a simulated cluster on one port, alone or around a test suite (docs/testing.md). */
+/**
+ * `kv test-server`: a simulated cluster on one port, alone or around a test suite
+ * (docs/develop/testing.md).
+ */
 import { spawn } from 'node:child_process';
 import { type Command, Option } from 'commander';
 import { failure } from '../base/errors.ts';

@@ -1,4 +1,7 @@
-/** Reads the audit trail from all groups, and joins the parts of each action. See docs/audit.md. */
+/**
+ * Reads the audit trail from all groups, and joins the parts of each action. See
+ * docs/operate/audit.md.
+ */
 
 import { type ApexClient, ApexError } from '../../clients/js/apex_kv.mjs';
 import { isUtf8 } from '../base/text.ts';

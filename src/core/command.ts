@@ -1,5 +1,5 @@
 /**
- * The encoding of a command in an entry's body. See docs/formats/entry.md.
+ * The encoding of a command in an entry's body. See docs/internals/formats/entry.md.
  *
  *   0  u32 size of the whole command, padding included; a multiple of 8
  *   4  u8  operation

@@ -1,5 +1,6 @@
 /**
- * The encoding of a log entry: one group's commands of one turn. See docs/formats/entry.md.
+ * The encoding of a log entry: one group's commands of one turn. See
+ * docs/internals/formats/entry.md.
  *
  *   0  u8  format version (1)
  *   1  u8  kind: COMMANDS, CONFIGURATION, FORMATION

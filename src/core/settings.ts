@@ -120,13 +120,21 @@ export const SESSIONS_LEVEL = 2;
 /** From this level on, the store runs transactions (transaction.ts). */
 export const TRANSACTIONS_LEVEL = 3;
 
-/** From this level on: commands as words, databases, and more (docs/protocol/commands.md). */
+/**
+ * From this level on: commands as words, databases, and more (docs/internals/protocol/commands.md).
+ */
 export const COMMANDS_LEVEL = 4;
 
-/** From this level on: eviction, functions, the keys of etcd, and more (docs/levels.md). */
+/**
+ * From this level on: eviction, functions, the keys of etcd, and more
+ * (docs/operate/upgrades.md#feature-levels).
+ */
 export const LEVEL_5 = 5;
 
-/** Level 5 is released, so every later change to apply starts here (docs/protocol/commands.md). */
+/**
+ * Level 5 is released, so every later change to apply starts here
+ * (docs/internals/protocol/commands.md).
+ */
 export const LEVEL_6 = 6;
 
 /** A higher level needs a later version: see node/replication/feature-level.ts. */

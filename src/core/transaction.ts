@@ -1,6 +1,6 @@
 /**
  * The payload of a transaction: its constants. transaction-reader.ts reads it.
- * See docs/protocol/transactions.md.
+ * See docs/internals/protocol/transactions.md.
  *
  *   u32 conditions · u32 commands · the conditions · the commands; each of them is
  *   0 u8 operation · 1 u8 condition · 2 u8 expiry · 3 u8 flags · 4 i64 number · 12 i64 second

@@ -1,5 +1,5 @@
 /**
- * A cluster of one node inside the caller's process, for tests (docs/library.md).
+ * A cluster of one node inside the caller's process, for tests (docs/develop/library.md).
  *
  * It is the daemon of `kv serve` on the plain ports. It reads no environment variable, handles no
  * signal and never exits the process.
@@ -51,7 +51,10 @@ const HOST = '127.0.0.1';
 const ID = nodeId(1);
 const POLL_MS = 5;
 
-/** Resolves when the node accepts writes. Rejects with an error whose `code` is in docs/errors.md. */
+/**
+ * Resolves when the node accepts writes. Rejects with an error whose `code` is in
+ * docs/reference/errors.md.
+ */
 export async function startNode(options: NodeOptions = {}): Promise<EmbeddedNode> {
   const { groups = 1 } = options;
   if (!Number.isInteger(groups) || groups < 1 || groups > DATA_GROUPS_MAX) {

@@ -1,7 +1,7 @@
 /**
  * The controls: `TEST name words…` as a command, and `/test/name/words…` over HTTP.
  *
- * Each returns when its effect is complete. docs/testing.md describes them.
+ * Each returns when its effect is complete. docs/develop/testing.md describes them.
  */
 import { parseSeed } from '../../sim/world/streams.ts';
 import { type ErrorCode, type Failure, failure } from '../base/errors.ts';

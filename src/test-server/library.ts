@@ -1,4 +1,4 @@
-/** The test server inside a test's own process (docs/testing.md). */
+/** The test server inside a test's own process (docs/develop/testing.md). */
 import { errorRow, type Failure, failure } from '../base/errors.ts';
 import { realImmediate } from './host-clock.ts';
 import { checkOptions, parseSeeds } from './options.ts';
@@ -67,7 +67,7 @@ export interface TestCluster extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** Rejects with an error whose `code` is in docs/errors.md. */
+/** Rejects with an error whose `code` is in docs/reference/errors.md. */
 export async function testCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const checked = checkOptions(options);
   if (typeof checked === 'string') throw errorOf(failure('BAD_SETTING', checked));

@@ -1,4 +1,4 @@
-/** The dashboard behind a real nginx with TLS, configured as docs/dashboard.md says. */
+/** The dashboard behind a real nginx with TLS, configured as docs/operate/dashboard.md says. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,7 +8,7 @@ import { after, before, test } from 'node:test';
 import { freePort, HOST } from '../../src/runtime/testing/ports.ts';
 import { button, checkView, type Site, see, until } from './browser.ts';
 
-const MANUAL = new URL('../../docs/dashboard.md', import.meta.url);
+const MANUAL = new URL('../../docs/operate/dashboard.md', import.meta.url);
 const CERTIFICATE =
   'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -keyout key -out certificate';
 const TEMPORARY = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'];

@@ -1,4 +1,6 @@
-/** The server's side of the frames, written from docs/protocol/wire.md and from no client. */
+/**
+ * The server's side of the frames, written from docs/internals/protocol/wire.md and from no client.
+ */
 
 import type { Outcome } from '../../../src/base/error-rows/row.ts';
 import {

@@ -1,9 +1,9 @@
-/** The tables of docs/clients.md that runs write. Each follows a comment with its name. */
+/** The tables of docs/develop/clients.md that runs write. Each follows a comment with its name. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from './shell.ts';
 
-const MANUAL = join(ROOT, 'docs/clients.md');
+const MANUAL = join(ROOT, 'docs/develop/clients.md');
 
 const placeOf = (name: string) => new RegExp(`(?<=<!-- ${name} -->\n\n)(?:\\|.*\n)+`);
 

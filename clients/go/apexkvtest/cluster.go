@@ -1,7 +1,7 @@
 // Package apexkvtest gives a test a simulated cluster, with time travel and faults on demand.
 //
 // It runs `kv test-server`. The variable APEX_KV names that program if it is not on the PATH, and
-// APEX_TEST_SERVER the address of a test server that already runs. See docs/testing.md.
+// APEX_TEST_SERVER the address of a test server that already runs. See docs/develop/testing.md.
 package apexkvtest
 
 import (

@@ -1,4 +1,6 @@
-/** A lease that is held: it renews itself, and guards writes. docs/locks.md has its rules. */
+/**
+ * A lease that is held: it renews itself, and guards writes. docs/develop/locks.md has its rules.
+ */
 const { setTimeout: sleep } = require('node:timers/promises');
 const { ApexError, badArgument, errorOf, failure, hasCode } = require('./errors.js');
 const { split } = require('./pool.js');

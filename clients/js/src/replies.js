@@ -1,4 +1,4 @@
-/** Cuts a stream into replies and decodes them (docs/protocol/wire.md). */
+/** Cuts a stream into replies and decodes them (docs/internals/protocol/wire.md). */
 const { HEADER_BYTES, MAGIC } = require('./requests.js');
 
 /** @import { Metrics, Outcome, Status } from '../apex_kv.js' */

@@ -1,4 +1,7 @@
-/** Encodes requests (docs/protocol/wire.md). A payload is built once; each attempt frames it. */
+/**
+ * Encodes requests (docs/internals/protocol/wire.md). A payload is built once; each attempt frames
+ * it.
+ */
 const { badArgument, errorOf, failure } = require('./errors.js');
 
 /** @import { Bytes } from '../apex_kv.js' */

@@ -1,4 +1,4 @@
-/** Encodes transactions and decodes their results (docs/protocol/transactions.md). */
+/** Encodes transactions and decodes their results (docs/internals/protocol/transactions.md). */
 const { randomBytes } = require('node:crypto');
 const { badArgument } = require('./errors.js');
 const { checkInteger, checkNames } = require('./options.js');

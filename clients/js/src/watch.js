@@ -1,4 +1,7 @@
-/** The feed of a watch (docs/protocol/watch.md). Each connection goes on from the last cursor. */
+/**
+ * The feed of a watch (docs/internals/protocol/watch.md). Each connection goes on from the last
+ * cursor.
+ */
 const { badArgument, failure } = require('./errors.js');
 const { checkNames } = require('./options.js');
 const { NULL } = require('./pushes.js');

@@ -1,4 +1,7 @@
-/** Encodes commands as words (docs/protocol/commands.md), and decodes their replies from RESP3. */
+/**
+ * Encodes commands as words (docs/internals/protocol/commands.md), and decodes their replies from
+ * RESP3.
+ */
 const { isUtf8 } = require('node:buffer');
 const { ApexError, badArgument, errorOf, failure } = require('./errors.js');
 const { checkDatabase, checkInteger, checkNames } = require('./options.js');

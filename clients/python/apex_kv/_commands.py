@@ -1,4 +1,4 @@
-"""Commands, conditions and their results (docs/protocol/transactions.md)."""
+"""Commands, conditions and their results (docs/internals/protocol/transactions.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The time for which a lease is held, and the flows that renew and use it (docs/locks.md)."""
+"""The time for which a lease is held, and the flows that renew and use it.
+
+See docs/develop/locks.md.
+"""
 
 import math
 import os

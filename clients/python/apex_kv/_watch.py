@@ -1,4 +1,7 @@
-"""The feed of a watch (docs/protocol/watch.md). Each connection goes on from the last cursor."""
+"""The feed of a watch (docs/internals/protocol/watch.md).
+
+Each connection goes on from the last cursor.
+"""
 
 import re
 from collections import deque

@@ -1,4 +1,4 @@
-"""The frames of the client protocol (docs/protocol/wire.md). No I/O."""
+"""The frames of the client protocol (docs/internals/protocol/wire.md). No I/O."""
 
 import struct
 from dataclasses import dataclass

@@ -1,4 +1,7 @@
-"""Redis commands as words (docs/protocol/commands.md), and their replies in RESP3. No I/O."""
+"""Redis commands as words, and their replies in RESP3. No I/O.
+
+See docs/internals/protocol/commands.md.
+"""
 
 import struct
 from collections.abc import Callable, Sequence

@@ -1,4 +1,4 @@
-//! Commands and conditions (docs/protocol/transactions.md).
+//! Commands and conditions (docs/internals/protocol/transactions.md).
 
 use std::hash::{BuildHasher, RandomState};
 use std::time::{Duration, SystemTime};

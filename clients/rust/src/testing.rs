@@ -1,4 +1,5 @@
-//! A simulated cluster for tests, with time travel and faults on demand. See `docs/testing.md`.
+//! A simulated cluster for tests, with time travel and faults on demand. See
+//! `docs/develop/testing.md`.
 //!
 //! It runs `kv test-server`. The variable `APEX_KV` names that program if it is not on the PATH,
 //! and `APEX_TEST_SERVER` the address of a test server that already runs.

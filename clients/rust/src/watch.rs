@@ -1,4 +1,5 @@
-//! The feed of a watch (docs/protocol/watch.md). Each connection goes on from the last cursor.
+//! The feed of a watch (docs/internals/protocol/watch.md). Each connection goes on from the last
+//! cursor.
 
 use std::collections::VecDeque;
 use std::mem;

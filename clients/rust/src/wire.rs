@@ -1,4 +1,4 @@
-//! The frames of the client protocol (docs/protocol/wire.md).
+//! The frames of the client protocol (docs/internals/protocol/wire.md).
 
 use std::time::Duration;
 

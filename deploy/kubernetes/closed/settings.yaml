@@ -1,4 +1,5 @@
-# Makes the pods of ../apex-kv.yaml require TLS and a login. docs/production.md creates the secrets.
+# Makes the pods of ../apex-kv.yaml require TLS and a login. docs/operate/kubernetes.md creates the
+# secrets.
 # A pod reads this when it starts.
 apiVersion: v1
 kind: ConfigMap

@@ -1,6 +1,7 @@
 /**
- * durable-quorum: an idle WAL ends with a sync marker (docs/formats/wal.md). Without a later
- * header, recovery would mistake a damaged last flush for a torn tail and drop acknowledged data.
+ * durable-quorum: an idle WAL ends with a sync marker (docs/internals/formats/wal.md). Without a
+ * later header, recovery would mistake a damaged last flush for a torn tail and drop acknowledged
+ * data.
  *
  * The check reads the durable bytes of the file and does not trust the WAL's own state.
  */

@@ -1,5 +1,6 @@
 /**
- * Decodes and runs the payload of COMMANDS and READ_COMMANDS, following docs/protocol/commands.md.
+ * Decodes and runs the payload of COMMANDS and READ_COMMANDS, following
+ * docs/internals/protocol/commands.md.
  * It does not use the real reader, because a shared bug would go unnoticed.
  */
 import { STATUS } from '../../../src/core/types.ts';

@@ -1,5 +1,5 @@
 /**
- * The operation EVICT and the limit of writes, following docs/formats/entry.md.
+ * The operation EVICT and the limit of writes, following docs/internals/formats/entry.md.
  *
  * A replica that evicts a key outside the scope differs from this store. Apply trusts the leader to
  * spare the keys of leases, so this file checks the leader's choice.

@@ -1,5 +1,5 @@
 /**
- * Validates flags, operands and settings, following docs/formats/entry.md. It does not
+ * Validates flags, operands and settings, following docs/internals/formats/entry.md. It does not
  * call the real store's validation, because a shared bug would go unnoticed.
  */
 

@@ -1,6 +1,7 @@
 /**
- * The audit trail, following docs/formats/audit.md. The checker compares its records like keys. So on
- * every replica, an action that has an author and has taken effect has its record, and nothing else has.
+ * The audit trail, following docs/internals/formats/audit.md. The checker compares its records like
+ * keys. So on every replica, an action that has an author and has taken effect has its record, and
+ * nothing else has.
  */
 import { COMMAND_FLAG } from '../../../src/core/command.ts';
 import type { TextCommand } from './commands.ts';

@@ -1,6 +1,6 @@
 /**
- * Decodes and validates a transaction's payload, following docs/protocol/transactions.md. It does
- * not use the real reader, because a shared bug would go unnoticed.
+ * Decodes and validates a transaction's payload, following docs/internals/protocol/transactions.md.
+ * It does not use the real reader, because a shared bug would go unnoticed.
  */
 import { CONDITION, EXPIRY, TX } from '../../../src/core/transaction.ts';
 import { bytesOf } from './commands.ts';

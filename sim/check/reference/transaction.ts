@@ -1,5 +1,5 @@
 /**
- * The reference for transactions, written from docs/protocol/transactions.md.
+ * The reference for transactions, written from docs/internals/protocol/transactions.md.
  *
  * It does not count a transaction's work, since no simulated one comes near that limit.
  */

@@ -6,7 +6,7 @@
  * 2. It transfers leadership to a voter as soon as that voter has the whole log.
  * 3. Membership changes run one at a time. Voters change through a joint configuration.
  * 4. A store is replaced only after a long silence. The replacement becomes a voter once it has the
- *    committed entries (docs/architecture.md, Identity).
+ *    committed entries (docs/internals/architecture.md, Identity).
  */
 import { isJoint, sameMember } from '../../../src/core/members.ts';
 import type { RaftEvent } from '../../../src/core/raft/event.ts';

@@ -5,8 +5,8 @@
  * result of a step from the previous state and the event. Any other result is a violation, even if
  * it is harmless in this run. The other files in this folder hold the rules, by topic.
  *
- * Where the thesis leaves a choice, the checker follows docs/architecture.md. It prefers the
- * machine's WAL records to the machine's own state.
+ * Where the thesis leaves a choice, the checker follows docs/internals/architecture.md. It prefers
+ * the machine's WAL records to the machine's own state.
  */
 import { sameMember } from '../../../src/core/members.ts';
 import type { RaftEvent } from '../../../src/core/raft/event.ts';

@@ -1,5 +1,5 @@
 /**
- * Log time advances with the voters' clocks (docs/architecture.md, "Time").
+ * Log time advances with the voters' clocks (docs/internals/architecture.md, "Time").
  *
  * ../invariants/log-time.ts catches timestamps that run ahead. This file catches those that lag:
  * keys would not expire, and correct clocks would look skewed. Once all other voters have replied

@@ -121,7 +121,7 @@ export const NODES = {
   APPLY_FAILED: notApplied(
     EXIT.ERROR,
     'A bug in APEX-KV made an entry of the log fail. Every replica runs that entry, and none skips it by itself.',
-    'Keep the data directories, report the bug, and follow docs/backup.md#an-entry-stops-every-node.',
+    'Keep the data directories, report the bug, and follow docs/operate/backup.md#an-entry-stops-every-node.',
   ),
   DISK_FAILED: unknown(
     EXIT.ERROR,
@@ -190,7 +190,7 @@ export const BACKUPS = {
   REPLAY_FAILED: notApplied(
     EXIT.ERROR,
     'A tool could not apply an entry of the log. The files are intact: the entry meets a bug, or needs more memory.',
-    'Run `kv recover` or `kv restore` with a flag from the message, and report the bug. See "An entry stops every node" in docs/backup.md.',
+    'Run `kv recover` or `kv restore` with a flag from the message, and report the bug. See "An entry stops every node" in docs/operate/backup.md.',
   ),
   BACKUP_AMBIGUOUS: notApplied(
     EXIT.USAGE,

@@ -12,7 +12,7 @@ test('every row that needs no Redis connection is a command', () => {
 });
 
 test('HELP names every command, and the manual those with answers of their own', () => {
-  const manual = readFileSync(new URL('../../../docs/cli.md', import.meta.url), 'utf8');
+  const manual = readFileSync(new URL('../../../docs/reference/cli.md', import.meta.url), 'utf8');
   for (const { name } of COMMANDS) {
     expect(helpOn(null)).toMatchObject({ text: expect.stringContaining(`\n  ${name} `) });
     if (isBasicCommand(name)) expect(manual).toMatch(new RegExp(`\`${name}[ \`]`));

@@ -1,4 +1,6 @@
-/** What `kv doctor` can find, and the remedy for each. docs/doctor.md has the same table. */
+/**
+ * What `kv doctor` can find, and the remedy for each. docs/operate/doctor.md has the same table.
+ */
 
 export const CHECKS = [
   'sync',

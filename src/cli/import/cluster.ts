@@ -1,4 +1,7 @@
-/** The steps of `kv import apex://…`: follow, compare, cut over, reopen and promote (docs/moving.md). */
+/**
+ * The steps of `kv import apex://…`: follow, compare, cut over, reopen and promote
+ * (docs/migrate/between-clusters.md).
+ */
 import { ClusterFollower } from '../../backup/standby/follower.ts';
 import { type ClusterAccess, ClusterOrigin } from '../../backup/standby/origin.ts';
 import { cutOverFrom, promote, reopen, type Standby } from '../../backup/standby/switch-over.ts';

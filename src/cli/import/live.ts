@@ -1,4 +1,7 @@
-/** The steps of a move from a live Redis: check, follow, compare and cut over (docs/moving.md). */
+/**
+ * The steps of a move from a live Redis: check, follow, compare and cut over
+ * (docs/migrate/from-redis.md).
+ */
 import { type Command, Option } from 'commander';
 import { EXIT } from '../../base/exit.ts';
 import type { Access } from '../../client/access.ts';

@@ -1,4 +1,7 @@
-/** Encodes and decodes the examples of docs/protocol/wire.md and docs/formats/entry.md. */
+/**
+ * Encodes and decodes the examples of docs/internals/protocol/wire.md and
+ * docs/internals/formats/entry.md.
+ */
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
 import { groupId, logIndex, millis, term } from '../../base/units.ts';

@@ -1,6 +1,7 @@
 /**
  * A user as Redis' ACL rules. The same words change a user, describe it and store it.
- * docs/security.md lists them. Apply runs this code, so its results and errors are replicated.
+ * docs/operate/security.md lists them. Apply runs this code, so its results and errors are
+ * replicated.
  */
 import { DATABASES } from '../types.ts';
 import { applyCommandRule, type CommandRules, commandRules } from './command-rules.ts';

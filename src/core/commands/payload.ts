@@ -1,6 +1,6 @@
 /**
  * The payload of COMMANDS and READ_COMMANDS: conditions, then commands as their words. Big-endian.
- * See docs/protocol/commands.md.
+ * See docs/internals/protocol/commands.md.
  *
  *   head       u32 conditions · u32 commands · str(rights)
  *   condition  u8 database · u8 kind · u16 zero · u64 revision · str(key)

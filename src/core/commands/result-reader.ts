@@ -1,6 +1,7 @@
 /**
  * Reads the store's result for one request, row by row. A transaction has one row for each of its
- * steps (docs/protocol/transactions.md). Commands that were sent as words have RESP replies instead.
+ * steps (docs/internals/protocol/transactions.md). Commands that were sent as words have RESP
+ * replies instead.
  * Any other operation reads as a single row.
  */
 import { assert } from '../../base/assert.ts';

@@ -1,8 +1,9 @@
 /**
  * A row of the table of commands: all that the rest of the program knows about one command.
  *
- * Routing, rights, limits, notifications, COMMAND, the prompt and docs/commands.md read the row, and
- * never the name. So a new command needs only its function and its row (docs/hacking.md).
+ * Routing, rights, limits, notifications, COMMAND, the prompt and docs/reference/commands.md read
+ * the row, and never the name. So a new command needs only its function and its row
+ * (docs/internals/hacking.md).
  *
  * Every replica reads a row when it applies the log. So the row of a released feature level keeps
  * its arity, its keys and the flags marked "replicated". test/released-levels holds that.
@@ -312,7 +313,7 @@ export interface Command<Translator = Translate> extends Traits {
   /** Exactly one of the two is set. New commands on keys have `run`. */
   readonly translate: Translator | null;
   readonly run: Run | null;
-  /** One line for COMMAND DOCS, HELP and docs/commands.md. */
+  /** One line for COMMAND DOCS, HELP and docs/reference/commands.md. */
   readonly summary: string;
   /** Redis' name for its part of the manual. `pubsub` and `scripting` are also rights. */
   readonly group: string;

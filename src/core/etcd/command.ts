@@ -1,5 +1,5 @@
 /**
- * A write of etcd's API as a command of the log, and its result (docs/formats/etcd.md).
+ * A write of etcd's API as a command of the log, and its result (docs/internals/formats/etcd.md).
  *
  * The command's value is a KIND and the request's message. The result's revision is that of etcd's
  * keys afterwards. Its value is the response without its header, or the number of an error.

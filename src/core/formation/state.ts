@@ -1,5 +1,5 @@
 /**
- * Bootstraps a cluster from empty stores (docs/architecture.md, "Identity").
+ * Bootstraps a cluster from empty stores (docs/internals/architecture.md, "Identity").
  *
  * An empty node tells its peers that it is empty and which ids are in its list. If every listed
  * peer replies "empty, same list", the lowest id forms the cluster. A reply counts only if it

@@ -1,6 +1,6 @@
 /**
  * Origins say which commands of an entry came from which forwarded batch. The follower that sent
- * the batch can then read their outcome from its own log. See docs/formats/entry.md.
+ * the batch can then read their outcome from its own log. See docs/internals/formats/entry.md.
  *
  * They follow the entry's last command, where apply never looks. Each is 32 bytes:
  *

@@ -1,5 +1,5 @@
 /**
- * The file `identity` as bytes: one sector, replaced as a whole. See docs/formats/wal.md.
+ * The file `identity` as bytes: one sector, replaced as a whole. See docs/internals/formats/wal.md.
  *
  *   0  8 bytes "APEXNODE"
  *   8  u32 format version (1)

@@ -1,6 +1,6 @@
 /**
  * The identity of a data directory: its node, store and cluster. The configuration, not this
- * machine, decides which stores vote (docs/architecture.md, "Identity").
+ * machine, decides which stores vote (docs/internals/architecture.md, "Identity").
  *
  *   format.ts   file format          opening.ts   all transitions
  */

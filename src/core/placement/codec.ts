@@ -1,6 +1,6 @@
 /**
- * Messages on the PLACEMENT channel (docs/formats/placement.md). Only a cluster of several groups
- * sends them. A body is a row of little-endian u64 words, then a tail.
+ * Messages on the PLACEMENT channel (docs/internals/formats/placement.md). Only a cluster of
+ * several groups sends them. A body is a row of little-endian u64 words, then a tail.
  */
 import { align8, concatBytes, getU64, isSafeU64, putU64 } from '../../base/bytes.ts';
 import type { LogIndex, NodeId, Term } from '../../base/units.ts';

@@ -11,7 +11,10 @@ import {
 } from './codec.ts';
 import { readPlacement, writePlacement } from './record.ts';
 
-const page = readFileSync(new URL('../../../docs/formats/placement.md', import.meta.url), 'utf8');
+const page = readFileSync(
+  new URL('../../../docs/internals/formats/placement.md', import.meta.url),
+  'utf8',
+);
 const SHOWN = /```placement\n([^`]+)\n```/.exec(page)![1]!;
 
 describe('the record', () => {

@@ -1,6 +1,6 @@
 /**
- * The catalog's record of where the groups live (docs/formats/placement.md). A cluster of one group
- * has none. Fields are separated by spaces, and lines come in this order:
+ * The catalog's record of where the groups live (docs/internals/formats/placement.md). A cluster of
+ * one group has none. Fields are separated by spaces, and lines come in this order:
  *
  *   replicas · count
  *   heal-after · milliseconds

@@ -1,4 +1,6 @@
-/** Turns a native client's CALL into a row of the outbox. See docs/protocol/commands.md. */
+/**
+ * Turns a native client's CALL into a row of the outbox. See docs/internals/protocol/commands.md.
+ */
 
 import type { ErrorCode } from '../../base/errors.ts';
 import { shownName } from '../access/check.ts';

@@ -60,9 +60,9 @@ function reseal(frame: Uint8Array): Uint8Array {
   return frame;
 }
 
-test('the example in docs/formats/peer-frame.md', () => {
+test('the example in docs/internals/formats/peer-frame.md', () => {
   const page = readFileSync(
-    new URL('../../../docs/formats/peer-frame.md', import.meta.url),
+    new URL('../../../docs/internals/formats/peer-frame.md', import.meta.url),
     'utf8',
   );
   const worked = /```peer\n([^`]*)```/.exec(page)![1]!.replaceAll(/\s/g, '');

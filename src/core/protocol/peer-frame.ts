@@ -1,6 +1,6 @@
 /**
  * Frames between nodes: many messages of many groups, from one node to one other.
- * docs/formats/peer-frame.md has the picture.
+ * docs/internals/formats/peer-frame.md has the picture.
  *
  *   0  u32 magic                      24  16 bytes cluster id
  *   4  u8  version (1)                40  16 bytes store of the sender

@@ -1,5 +1,5 @@
 /**
- * Constants of the client protocol. docs/protocol/wire.md has diagrams and examples.
+ * Constants of the client protocol. docs/internals/protocol/wire.md has diagrams and examples.
  *
  * 1. A frame is a 16-byte big-endian header, then the payload:
  *      0 u32 magic · 4 u8 command · 5 u8 flags · 6 u16 sender · 8 u32 payload bytes · 12 u32 seq

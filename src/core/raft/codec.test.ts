@@ -1,4 +1,4 @@
-/** The Raft message codec, and the examples in docs/formats/raft-message.md. */
+/** The Raft message codec, and the examples in docs/internals/formats/raft-message.md. */
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -230,9 +230,9 @@ describe('the decoder rejects', () => {
   });
 });
 
-describe('docs/formats/raft-message.md', () => {
+describe('docs/internals/formats/raft-message.md', () => {
   const page = readFileSync(
-    new URL('../../../docs/formats/raft-message.md', import.meta.url),
+    new URL('../../../docs/internals/formats/raft-message.md', import.meta.url),
     'utf8',
   );
   const blocks = [...page.matchAll(/```raft (\S+)\n([^`]*)```/g)];

@@ -1,6 +1,7 @@
 /**
  * Raft messages as bytes: the body of a peer-frame message on the RAFT channel
- * (docs/formats/raft-message.md). Little-endian, 8-byte aligned; `from` and `to` are the frame's.
+ * (docs/internals/formats/raft-message.md). Little-endian, 8-byte aligned; `from` and `to` are the
+ * frame's.
  *
  *   every body   0  u64 term
  *   pre-vote     8  u64 asked term, u64 last index, u64 last term

@@ -1,5 +1,5 @@
 /**
- * Log time (docs/architecture.md, "Time").
+ * Log time (docs/internals/architecture.md, "Time").
  *
  * A stamp is max(previous stamp, lower median of the voters' wall clocks), so one bad clock never
  * decides. The leader reads its own clock directly. For another voter it takes the last reading of

@@ -1,5 +1,6 @@
 /**
- * The numbers of Redis' RDB format, and what its readers and writers share (docs/formats/rdb.md).
+ * The numbers of Redis' RDB format, and what its readers and writers share
+ * (docs/internals/formats/rdb.md).
  *
  * They are all jobs: generators that count their work and yield when their caller wants a pause.
  */

@@ -1,5 +1,5 @@
 /**
- * Reads a stream. Its five forms each add to the one before (docs/formats/rdb.md).
+ * Reads a stream. Its five forms each add to the one before (docs/internals/formats/rdb.md).
  *
  * It holds one block of entries, and later the pending entries of one group: their owners come last.
  */

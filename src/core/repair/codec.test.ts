@@ -26,8 +26,11 @@ describe('bodies on the REPAIR channel', () => {
     expect(decodeIndex(encodeIndex(logIndex(99)))).toBe(99);
   });
 
-  test('are the bytes that docs/protocol/repair.md shows', () => {
-    const page = readFileSync(new URL('../../../docs/protocol/repair.md', import.meta.url), 'utf8');
+  test('are the bytes that docs/internals/protocol/repair.md shows', () => {
+    const page = readFileSync(
+      new URL('../../../docs/internals/protocol/repair.md', import.meta.url),
+      'utf8',
+    );
     const shown = (name: string): string =>
       new RegExp(`\`\`\`${name}\n([^\`]*)\`\`\``).exec(page)![1]!.replaceAll(/\s/g, '');
     expect(toHex(encodeWant(wanted.slice(0, 1)))).toBe(shown('want'));

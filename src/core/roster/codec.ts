@@ -1,6 +1,6 @@
 /**
- * Messages on the MEMBERS channel (docs/formats/members.md). A body is a little-endian u32 length
- * and that much ASCII text.
+ * Messages on the MEMBERS channel (docs/internals/formats/members.md). A body is a little-endian
+ * u32 length and that much ASCII text.
  */
 import { getU32, putU32 } from '../../base/bytes.ts';
 import { latin1, latin1Bytes } from '../commands/arguments.ts';

@@ -1,6 +1,7 @@
 /**
- * The catalog's record of the wanted members (docs/formats/members.md). Fields are separated by
- * spaces. First one line for each member, ordered by id, then the removed stores, oldest first.
+ * The catalog's record of the wanted members (docs/internals/formats/members.md). Fields are
+ * separated by spaces. First one line for each member, ordered by id, then the removed stores,
+ * oldest first.
  *
  *   id · voter | learner | leaving · address · since · moved
  *   id · removed · address · store

@@ -12,7 +12,7 @@
  *    The lone client is then delayed once in `missCredit` writes.
  *
  * Rejected: a fixed delay, which every write of a lone client would pay
- * (docs/adr/0021-fewer-bytes-and-paced-snapshots.md).
+ * (docs/internals/adr/0021-fewer-bytes-and-paced-snapshots.md).
  */
 import { type Millis, millis, NEVER } from '../../base/units.ts';
 import { BLOCK_BYTES } from './flush.ts';

@@ -1,5 +1,6 @@
 /**
- * The encoding of a flush, the unit of writing and syncing. docs/formats/wal.md has an example.
+ * The encoding of a flush, the unit of writing and syncing. docs/internals/formats/wal.md has an
+ * example.
  *
  *   0  8 bytes "APEXWAL\n"
  *   8  u32 format version (1)

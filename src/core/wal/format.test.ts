@@ -1,4 +1,4 @@
-/** The bytes of the log. testdata/flush.txt is what docs/formats/wal.md explains. */
+/** The bytes of the log. testdata/flush.txt is what docs/internals/formats/wal.md explains. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes, fromHex } from '../../base/bytes.ts';

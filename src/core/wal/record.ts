@@ -1,5 +1,5 @@
 /**
- * The encoding of a record in a flush's payload. docs/formats/wal.md has an example.
+ * The encoding of a record in a flush's payload. docs/internals/formats/wal.md has an example.
  *
  *   0  u8  kind: entry 1, truncate 2, hard-state 3, snapshot 4, drop 5
  *   1  u8  flags: COPIED 1

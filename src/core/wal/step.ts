@@ -1,7 +1,7 @@
 /**
  * The entry point of a node's write-ahead log, which all its groups share.
  *
- *   flush.ts record.ts payload.ts   encoding (docs/formats/wal.md)
+ *   flush.ts record.ts payload.ts   encoding (docs/internals/formats/wal.md)
  *   ledger.ts                       the index of live records
  *   queue.ts writer.ts              append → flush → durable
  *   flush-wait.ts                   when a small flush waits for the next append

@@ -1,5 +1,6 @@
 /**
- * A cluster as a cache: eviction, and the counts of use that guide it (docs/cache.md, ADR 0068).
+ * A cluster as a cache: eviction, and the counts of use that guide it (docs/develop/cache.md, ADR
+ * 0068).
  *
  *   reads here, and in the reader ──► the store's use counts ◄── reads at other replicas
  *                                              │                      (shared-reads.ts)

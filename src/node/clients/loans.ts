@@ -19,7 +19,7 @@ import type { LoanCounts, ReadCounts, ReaderEvent, ReaderPort, Terms } from '../
 import type { Connection } from './connection.ts';
 import type { Connections } from './connection-table.ts';
 
-/** Why a GET or MGET took a turn. docs/reads.md explains each. */
+/** Why a GET or MGET took a turn. docs/concepts/reads.md explains each. */
 export const TURN_REASONS = [
   ...['off', 'groups', 'node', 'monitor', 'first', 'mode', 'busy'],
   ...['unusual', 'expiring', 'large', 'unread', 'late', 'revoked'],

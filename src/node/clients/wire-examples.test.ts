@@ -1,5 +1,6 @@
 /**
- * Runs the examples of docs/protocol/wire.md against the machine, the writer and a minimal node.
+ * Runs the examples of docs/internals/protocol/wire.md against the machine, the writer and a
+ * minimal node.
  */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
@@ -24,7 +25,7 @@ import {
 import { Replica } from '../../core/store/testing/fixture.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';
 
-const PAGE = new URL('../../../docs/protocol/wire.md', import.meta.url);
+const PAGE = new URL('../../../docs/internals/protocol/wire.md', import.meta.url);
 
 interface Block {
   readonly line: number;
@@ -187,7 +188,7 @@ class ToyNode {
   }
 }
 
-describe('docs/protocol/wire.md', () => {
+describe('docs/internals/protocol/wire.md', () => {
   const blocks = blocksOf(readFileSync(PAGE, 'utf8'));
 
   test('has an example for every command', () => {

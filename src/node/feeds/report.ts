@@ -1,4 +1,6 @@
-/** What one entry means to a node without the log, and its bytes (docs/protocol/feed.md). */
+/**
+ * What one entry means to a node without the log, and its bytes (docs/internals/protocol/feed.md).
+ */
 import { getU32, getU64 } from '../../base/bytes.ts';
 import { COMMAND_FLAG, LABEL_BYTES, newCommandView, readCommand } from '../../core/command.ts';
 import type { Published } from '../../core/commands/publish.ts';

@@ -1,5 +1,5 @@
 /**
- * Replaces a lost store (docs/architecture.md, "Identity").
+ * Replaces a lost store (docs/internals/architecture.md, "Identity").
  *
  * An empty node with a member's id and a different store id is a replacement. The leader adds it as
  * a learner and lets it catch up. It then swaps (id, old store) for (id, new store) in one joint

@@ -1,6 +1,6 @@
 /**
  * A line of a Raft trace, in our own format, which borrows its names from etcd's traces.
- * docs/formats/raft-trace.md says what each name means here.
+ * docs/internals/formats/raft-trace.md says what each name means here.
  */
 export const TRACE_NAMES = [
   'InitState',

@@ -1,5 +1,6 @@
 /**
- * A leader approves a damaged store's request to be discarded (docs/protocol/repair.md) when:
+ * A leader approves a damaged store's request to be discarded (docs/internals/protocol/repair.md)
+ * when:
  *
  * 1. Every committed entry is durable on a quorum without that store. The group is then no worse
  *    off than after losing one disk. A new leader knows what is committed once its first entry is.

@@ -2,7 +2,7 @@
  * Repairs a damaged log: asks peers for the lost entries, or for approval to discard the store.
  *
  * The node does nothing else meanwhile. The rules are in core/repair and core/wal/recovery/repair.ts.
- * docs/protocol/repair.md explains why they are safe.
+ * docs/internals/protocol/repair.md explains why they are safe.
  */
 import { type GroupId, type Millis, millis, type NodeId } from '../../base/units.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';

@@ -1,4 +1,7 @@
-/** The pushes of a watch (docs/protocol/watch.md). Each function returns the work of sending it. */
+/**
+ * The pushes of a watch (docs/internals/protocol/watch.md). Each function returns the work of
+ * sending it.
+ */
 import { errorRow } from '../../base/errors.ts';
 import type { RespWriter } from '../../core/commands/writer.ts';
 import { cursorText } from '../../core/protocol/resp/watching.ts';

@@ -1,4 +1,4 @@
-/** The routes of the dashboard and its API. docs/api.md describes them. */
+/** The routes of the dashboard and its API. docs/reference/api.md describes them. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { activityRoutes } from '../activity/routes.ts';

@@ -1,4 +1,4 @@
-/** What the routes of backups and `kv backup` share. docs/api.md describes them. */
+/** What the routes of backups and `kv backup` share. docs/reference/api.md describes them. */
 
 export const BACKUP_PATH = '/api/v1/backup';
 

@@ -12,5 +12,7 @@ export function restoreWarnings({ groups }: NodeState): string[] {
   });
   if (isClosed) return ['RESTORING: clients are refused until a restore ends'];
   const isFenced = groups.some(({ store }) => store.fence.refusesWrites);
-  return isFenced ? ['READ_ONLY: writers are refused during a move; see docs/moving.md'] : [];
+  return isFenced
+    ? ['READ_ONLY: writers are refused during a move; see docs/README.md#migrate']
+    : [];
 }

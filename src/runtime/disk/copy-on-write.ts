@@ -1,5 +1,5 @@
 /**
- * Turns off copy-on-write for a data directory on btrfs (docs/protocol/disk-space.md).
+ * Turns off copy-on-write for a data directory on btrfs (docs/internals/protocol/disk-space.md).
  *
  * 1. The log writes its segments ahead so that a flush needs no free space. With copy-on-write every
  *    flush needs some, and a full disk stops the node.

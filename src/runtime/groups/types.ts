@@ -1,4 +1,7 @@
-/** The JSON of /api/v1/groups, shared with the dashboard. docs/api.md describes it. Types only. */
+/**
+ * The JSON of /api/v1/groups, shared with the dashboard. docs/reference/api.md describes it. Types
+ * only.
+ */
 import type {
   GroupStatus,
   HealingState,

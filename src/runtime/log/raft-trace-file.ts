@@ -1,5 +1,5 @@
 /**
- * Writes a node's Raft trace to a file (docs/formats/raft-trace.md).
+ * Writes a node's Raft trace to a file (docs/internals/formats/raft-trace.md).
  *
  * 1. The node never waits: lines go to a bounded queue, with one write in flight.
  * 2. A gap in the trace would look like a Raft violation. So a full queue or a failed write ends

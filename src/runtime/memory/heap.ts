@@ -11,7 +11,10 @@ import type { DaemonLog } from '../log/log.ts';
 
 const MIB = 2 ** 20;
 
-/** This heap holds the largest request that docs/limits.md allows, beside the node's own objects. */
+/**
+ * This heap holds the largest request that docs/reference/limits.md allows, beside the node's own
+ * objects.
+ */
 export const HEAP_BYTES_MIN = 1024 * MIB;
 
 export function warnOfSmallHeap(log: DaemonLog): void {
@@ -21,6 +24,6 @@ export function warnOfSmallHeap(log: DaemonLog): void {
     { component: 'node', event: 'node.heap-limit', limitBytes },
     `Node's heap is limited to ${Math.floor(limitBytes / MIB)}MiB, but the largest request needs ` +
       `${HEAP_BYTES_MIN / MIB}MiB: a script with a million keys may stop the node. Give the node more ` +
-      'memory, or raise --max-old-space-size if you have set it (docs/production.md#memory)',
+      'memory, or raise --max-old-space-size if you have set it (docs/operate/sizing.md#memory)',
   );
 }

@@ -28,7 +28,7 @@ const LOG_BYTES_MIN = NODE_DEFAULTS.logDiskBytesMax;
 export const defaultQuotaBytes = (groups = 1): number =>
   Math.floor(DEFAULT_SETTINGS.quotaBytes / groups / MIB) * MIB;
 
-/** The memory rule (docs/production.md#memory). */
+/** The memory rule (docs/operate/sizing.md#memory). */
 export const neededMemoryBytes = (quotaBytes: number): number =>
   STATES_MAX * quotaBytes + Math.max(quotaBytes, LOG_BYTES_MIN) + OVERHEAD_BYTES;
 

@@ -82,22 +82,22 @@ const INTRODUCTION = `# Metrics
 
 Each node serves \`http://HOST:P+2000/metrics\` in Prometheus' text format. Durations are in seconds, sizes in bytes.
 A series exists from boot, with three exceptions: \`apex_peer_\` exists for each current peer, \`apex_tls_\` only with
-[\`--tls\`](security.md#tls), and \`apex_group_\` and \`apex_groups\` once the cluster has formed.
+[\`--tls\`](../operate/security.md#tls), and \`apex_group_\` and \`apex_groups\` once the cluster has formed.
 
 The node that replies counts the request, and the node that proposes an entry counts the entry. The stages and their resolution
-are defined in \`src/node/metrics/stages.ts\`. The [archive of backups](backup.md#archive-every-write) has series of its own.
+are defined in \`src/node/metrics/stages.ts\`. The [archive of backups](../operate/backup.md#archive-every-write) has series of its own.
 
 The label \`op\` of \`apex_ops_total\` is \`get\` for every read and \`put\` for every write. That of
-\`apex_request_duration_seconds\` names the [request](protocol/wire.md):
+\`apex_request_duration_seconds\` names the [request](../internals/protocol/wire.md):
 
 | \`op\` | requests |
 |---|---|
 | \`get\`, \`put\`, \`del\`, \`compare_and_swap\`, \`increment\`, \`append\` | these operations on one key, in either protocol |
 | \`open_session\`, \`close_session\` | sessions of the libraries |
-| \`read\`, \`transaction\` | [transactions](protocol/transactions.md) that only read, and those that write. Below feature level 4, most Redis commands |
-| \`read_call\`, \`call\` | from feature level 4: most Redis commands and the libraries' [generic call](protocol/commands.md), also split into reads and writes |
+| \`read\`, \`transaction\` | [transactions](../internals/protocol/transactions.md) that only read, and those that write. Below feature level 4, most Redis commands |
+| \`read_call\`, \`call\` | from feature level 4: most Redis commands and the libraries' [generic call](../internals/protocol/commands.md), also split into reads and writes |
 
-The \`apex_store_\` series, also the quota, are sums over all databases and all [groups](scaling.md) that the node holds.
+The \`apex_store_\` series, also the quota, are sums over all databases and all [groups](../concepts/groups.md) that the node holds.
 Roles, terms, indexes and elections in \`apex_raft_\` are those of group 0. Each node reports all groups in \`apex_group_\`, as their
 leaders announce them.
 
@@ -130,11 +130,11 @@ function pageOf(text: string): string {
     .join('');
 }
 
-test('docs/metrics.md has every series that a node has', async () => {
+test('docs/reference/metrics.md has every series that a node has', async () => {
   await stage.boot(3, { tls: { mode: 'allow', authority: await testAuthority() } });
   await stage.settle();
   const { httpPort } = stage.members[0]!.listeners.ports;
   const answer = await fetch(`http://127.0.0.1:${httpPort}/metrics`);
   const page = INTRODUCTION + pageOf(await answer.text());
-  await expect(page).toMatchFileSnapshot('../../../docs/metrics.md');
+  await expect(page).toMatchFileSnapshot('../../../docs/reference/metrics.md');
 });

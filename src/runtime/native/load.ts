@@ -1,7 +1,8 @@
 /**
  * Loads the native addon, if a matching one exists.
  *
- * 1. In a clone, `npm install` or a manual build (docs/hacking.md) creates native/build/apex.node.
+ * 1. In a clone, `npm install` or a manual build (docs/internals/hacking.md) creates
+ *    native/build/apex.node.
  *    Packages have one for each platform in native/prebuilt. APEX_ADDON names another build.
  * 2. An addon of another version is not used: its functions may take other arguments.
  * 3. A missing addon is not an error here. A caller that requires it reports one.

@@ -1,7 +1,7 @@
 /**
  * The answer to a peer's greeting: which node accepted it, and what it knows of the caller.
- * docs/formats/peer-frame.md has the layout. Answers serve diagnosis, keep-alive and TLS, never
- * Raft. A node that refuses the caller sends a FAILURE frame of the client protocol instead.
+ * docs/internals/formats/peer-frame.md has the layout. Answers serve diagnosis, keep-alive and TLS,
+ * never Raft. A node that refuses the caller sends a FAILURE frame of the client protocol instead.
  */
 import { concatBytes, getU16BE, getU32BE, putU16BE, putU32BE } from '../../base/bytes.ts';
 import { type Failure, isErrorCode } from '../../base/errors.ts';

@@ -1,5 +1,5 @@
 /**
- * The supervisor's view of a helper (docs/adr/0006-supervision.md).
+ * The supervisor's view of a helper (docs/internals/adr/0006-supervision.md).
  *
  * A helper holds an operating system resource and runs by itself. The supervisor receives it open.
  * It reports its failure or is found closed, and is closed before it is reopened.

@@ -1,4 +1,7 @@
-/** The JSON of /api/v1/memory, shared with the dashboard and `kv memory`. docs/api.md describes it. */
+/**
+ * The JSON of /api/v1/memory, shared with the dashboard and `kv memory`. docs/reference/api.md
+ * describes it.
+ */
 import type { KeyType } from '../api/collections/types.ts';
 
 export const MEMORY_PATH = '/api/v1/memory';

@@ -1,4 +1,4 @@
-/** The protocol of our libraries (docs/protocol/wire.md). */
+/** The protocol of our libraries (docs/internals/protocol/wire.md). */
 import { getU32BE, getU64BE } from '../../base/bytes.ts';
 import { LIST_HEAD_BYTES } from '../../core/commands/payload.ts';
 import { ListReader } from '../../core/commands/payload-reader.ts';

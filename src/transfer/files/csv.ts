@@ -1,4 +1,4 @@
-/** Strings as rows of CSV. docs/export.md has the format. */
+/** Strings as rows of CSV. docs/migrate/files.md has the format. */
 
 import { isUtf8 } from 'node:buffer';
 import { Readable } from 'node:stream';

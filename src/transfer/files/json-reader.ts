@@ -1,4 +1,4 @@
-/** Reads keys of any type from lines of JSON. docs/export.md has the format. */
+/** Reads keys of any type from lines of JSON. docs/migrate/files.md has the format. */
 import type { KeyType, Part } from '../parts.ts';
 import { StreamLines } from './json-stream.ts';
 import {

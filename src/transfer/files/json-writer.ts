@@ -1,4 +1,4 @@
-/** Writes a key of any type as lines of JSON. docs/export.md has the format. */
+/** Writes a key of any type as lines of JSON. docs/migrate/files.md has the format. */
 import { isUtf8 } from 'node:buffer';
 import { printableJson } from '../../terminal/quoting.ts';
 import { hasExpiringFields, type Part, type StreamPart } from '../parts.ts';

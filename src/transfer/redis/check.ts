@@ -230,7 +230,7 @@ const nameIn = ({ items }: RespReply): string => textOf(items[1]!)!;
 const isSketch = (part: Part): boolean =>
   part.type === 'string' && latin1(part.value.subarray(0, 4)) === 'HYLL';
 
-/** About what the part counts towards the quota (docs/formats/collections.md). */
+/** About what the part counts towards the quota (docs/internals/formats/collections.md). */
 function quotaBytesOf(part: Part): number {
   if (part.type === 'string') return part.value.length;
   if (part.type === 'stream') {

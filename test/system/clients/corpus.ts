@@ -39,7 +39,10 @@ export async function corpus(run: Run): Promise<void> {
   const table = featureTable(verdicts);
   if (writesDocs) writeTable('features', table);
   await run.check('the table of features', async () => {
-    assert(readTable('features') === table, 'docs/clients.md is outdated: run with --write-docs');
+    assert(
+      readTable('features') === table,
+      'docs/develop/clients.md is outdated: run with --write-docs',
+    );
   });
 }
 

@@ -1,4 +1,4 @@
-/** Runs each example of docs/locks.md as it is written, with one group and with twelve. */
+/** Runs each example of docs/develop/locks.md as it is written, with one group and with twelve. */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -95,7 +95,7 @@ function placeAt(run: Run, client: ApexClient, address: string): Place {
 }
 
 export async function lockExamples(run: Run): Promise<void> {
-  const page = readFileSync(join(ROOT, 'docs/locks.md'), 'utf8');
+  const page = readFileSync(join(ROOT, 'docs/develop/locks.md'), 'utf8');
   const blocks = [...page.matchAll(/^```(\w+)\n(.*?)^```/gms)];
   assert.equal(blocks.length, Object.keys(EXAMPLES).length, 'an example has no test');
   const languages = ['sh', ...run.options.languages.map(({ name }) => name)];
@@ -117,7 +117,7 @@ export async function lockExamples(run: Run): Promise<void> {
 }
 
 async function leaseList({ client, address, run }: Place): Promise<void> {
-  const page = readFileSync(join(ROOT, 'docs/etcd.md'), 'utf8');
+  const page = readFileSync(join(ROOT, 'docs/develop/etcd.md'), 'utf8');
   const [, command] = /`lease list` \| `(.*?)`/.exec(page)!;
   const names = Array.from({ length: 2500 }, (_, n) => `listed${n}`);
   await Promise.all(names.map((name) => client.call(['LEASE', 'GRANT', name, 600_000])));

@@ -84,7 +84,7 @@ async function applyOverReleased(kube: ControlPlane, released: string, apply: st
   const before = await settle(kube);
   await assert.rejects(kube.run('deploy/kubernetes/upgrade.sh'), /Apply apex-kv.yaml first/);
   if (apply.endsWith('--server-side')) {
-    const page = readFileSync(join(REPOSITORY, 'docs/production.md'), 'utf8');
+    const page = readFileSync(join(REPOSITORY, 'docs/operate/kubernetes.md'), 'utf8');
     await kube.run('sh', '-c', /^kubectl patch .*/m.exec(page)![0]);
   }
   await kube.kubectl(`${apply} -f ${MANIFEST}`);

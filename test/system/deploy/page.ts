@@ -1,10 +1,26 @@
 /**
- * The commands of docs/production.md. In a `sh` block, `# on kv1, kv2` names the machines for the
+ * The commands of the production guide. In a `sh` block, `# on kv1, kv2` names the machines for the
  * lines below it, `# on every node` stands for the current members, and `# exits with 9` after a command gives its expected status.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { REPOSITORY } from './processes.ts';
+
+/**
+ * The pages of the guide. Sections are found by their titles, so those must differ across pages.
+ */
+const GUIDE = [
+  'docs/operate/systemd.md',
+  'docs/operate/monitoring.md',
+  'docs/operate/sizing.md',
+  'docs/operate/upgrades.md',
+  'docs/operate/changing-nodes.md',
+  'docs/operate/backup-service.md',
+  'docs/operate/credentials.md',
+  'docs/operate/runbooks.md',
+  'docs/operate/docker.md',
+  'docs/operate/kubernetes.md',
+];
 
 export interface Instruction {
   readonly section: string;
@@ -16,8 +32,9 @@ export interface Instruction {
 
 /** One instruction for each machine, in the order in which a reader follows them. */
 export function readInstructions(): Instruction[] {
-  const page = readFileSync(join(REPOSITORY, 'docs/production.md'), 'utf8');
-  return page.split(/^## /m).flatMap((text) => {
+  const pages = GUIDE.map((path) => readFileSync(join(REPOSITORY, path), 'utf8'));
+  const sections = pages.flatMap((page) => page.split(/^## /m));
+  return sections.flatMap((text) => {
     const section = text.slice(0, text.indexOf('\n'));
     return [...text.matchAll(/^```sh\n(.*?)^```$/gms)].flatMap(([, lines], block) => {
       if (!lines!.startsWith('# on ')) throw new Error(`${section}: a block names no machine`);

@@ -19,10 +19,10 @@ export const PROBED_PATHS: readonly string[] = [
   container.livenessProbe.httpGet.path,
 ];
 
-/** The lines of the production guide's section on Kubernetes that match. */
+/** The lines of the production guide's page on Kubernetes that match. */
 export function guideLines(pattern: RegExp): string[] {
-  const section = read('docs/production.md').split('\n## Kubernetes\n')[1]!;
-  return section.split('\n').filter((line) => pattern.test(line));
+  const page = read('docs/operate/kubernetes.md');
+  return page.split('\n').filter((line) => pattern.test(line));
 }
 
 export function podSpecs(

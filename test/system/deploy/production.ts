@@ -1,5 +1,5 @@
 /**
- * Follows docs/production.md on test machines, and checks what the page promises.
+ * Follows the production guide in docs/operate on test machines, and checks what it promises.
  *
  *   node scripts/deploy/production.ts [--kv EXECUTABLE] [--from COMMIT] [--story closed|open]
  *
@@ -7,8 +7,9 @@
  *   --from   forms the open cluster with that commit, and upgrades it before closing it
  *   --story  follows only the cluster that starts closed, or the one that starts open
  *
- * Every command that changes a machine comes from the page. This script adds what the page says in
- * prose (copy a file), the failures, and the checks. It fails if it skips a command of the page.
+ * Every command that changes a machine comes from the guide. This script adds what the guide says
+ * in prose (copy a file), the failures, and the checks. It fails if it skips a command of the
+ * guide.
  */
 import assert from 'node:assert/strict';
 import { copyFileSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -330,7 +331,7 @@ async function tellAll(folder: string, defer: Defer): Promise<void> {
   });
   const lists = await Promise.all(runs);
   const never = instructions.filter((_, at) => lists.every((left) => left.includes(at)));
-  assert.deepEqual(never, [], 'these commands of the page did not run');
+  assert.deepEqual(never, [], 'these commands of the guide did not run');
 }
 
 await runTest(TOOLS, async (folder, defer) => {

@@ -1,4 +1,6 @@
-/** The machines of docs/production.md, and what a reader of that page does on them. */
+/**
+ * The machines of docs/operate/systemd.md, and what a reader of the production guide does on them.
+ */
 import assert from 'node:assert/strict';
 import { copyFileSync } from 'node:fs';
 import { basename, join } from 'node:path';

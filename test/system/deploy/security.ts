@@ -1,4 +1,4 @@
-/** Follows the sections of docs/production.md on TLS and users. */
+/** Follows the sections of the production guide on TLS and users. */
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';

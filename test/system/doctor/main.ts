@@ -272,7 +272,7 @@ await inLab({ machines: 10, tools }, async (lab) => {
     step('groups with flaws', () => poorGroups(lab)),
   ]);
   const codes = Object.keys(FINDINGS) as Code[];
-  const page = readFileSync(join(REPOSITORY, 'docs/doctor.md'), 'utf8');
+  const page = readFileSync(join(REPOSITORY, 'docs/operate/doctor.md'), 'utf8');
   const uncaused = codes.filter((code) => !caused.has(code));
   const undocumented = codes.filter((code) => !page.includes(`| \`${code}\` |`));
   assert.deepEqual({ uncaused, undocumented }, { uncaused: [], undocumented: [] });

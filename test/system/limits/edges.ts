@@ -1,4 +1,7 @@
-/** Draws sizes, counts and numbers at, just below and just above the limits of docs/limits.md. */
+/**
+ * Draws sizes, counts and numbers at, just below and just above the limits of
+ * docs/reference/limits.md.
+ */
 import type { Stream } from '../../../sim/world/streams.ts';
 import { COMMAND_WORDS_MAX } from '../../../src/core/commands/arguments.ts';
 import { CELL_PART_BYTES_MAX } from '../../../src/core/commands/collections/collection.ts';

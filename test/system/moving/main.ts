@@ -1,5 +1,5 @@
 /**
- * Moves into a cluster as docs/moving.md describes. Ends with 0 if everything held.
+ * Moves into a cluster as the pages in docs/migrate describe. Ends with 0 if everything held.
  *
  *   node test/system/moving/main.ts [redis] [valkey] [redis-6.2] [groups] [cluster] [refusals] [jobs]
  *                                   [growth] [promotion] [outages] [secured] [--short] [--seed N] [--keys N]

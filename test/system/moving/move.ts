@@ -1,4 +1,4 @@
-/** Runs the steps of docs/moving.md against a cluster, as the manual spells them. */
+/** Runs the steps of a move against a cluster, as the manual spells them. */
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,7 +11,14 @@ import { PATIENCE_MS } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
 import { type CommandLine, type Ran, run } from '../redis/run.ts';
 
-const MANUAL = readFileSync(new URL('../../../docs/moving.md', import.meta.url), 'utf8');
+const PAGES = [
+  'docs/migrate/from-redis.md',
+  'docs/migrate/between-clusters.md',
+  'docs/operate/standby.md',
+];
+const MANUAL = PAGES.map((path) =>
+  readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8'),
+).join('');
 /** Clusters boot side by side. */
 const TAKEN = new Set<number>();
 
@@ -37,7 +44,7 @@ export interface Extras {
 export function grownShape(size: number): Shape {
   const [, groups, tagPatterns] =
     /^\$ kv serve … --groups (\d+) --tag-patterns '(.*)'$/m.exec(MANUAL) ?? [];
-  demand(tagPatterns !== undefined, 'docs/moving.md forms no cluster');
+  demand(tagPatterns !== undefined, 'the manual forms no cluster');
   return { size, groups: Number(groups), flags: ['--tag-patterns', tagPatterns] };
 }
 
@@ -139,7 +146,7 @@ export class Move implements Disposable {
   #lineOf(step: Step): CommandLine {
     const old = this.#url.startsWith('apex') ? 'apex://old:7001' : 'redis://old:6379';
     const line = new RegExp(`^\\$ kv (import ${old} .*${step})$`, 'm').exec(MANUAL)?.[1];
-    demand(line !== undefined, `docs/moving.md has no step ${step}`);
+    demand(line !== undefined, `the manual has no step ${step}`);
     const own = new Map([
       [old, this.#url],
       ['new:7001', this.#to],

@@ -1,5 +1,5 @@
 /**
- * Installs and uses the packages (docs/releasing.md).
+ * Installs and uses the packages (docs/internals/releasing.md).
  *
  *   check.ts tarball [FILE]   the npm tarball; packs it if FILE is not given
  *   check.ts git              this repository's HEAD, by a git URL; also by install.md's own line
@@ -84,7 +84,7 @@ async function checkInstalls(packing: Promise<string>, isPacked: boolean): Promi
 /** Runs the line of the manual, with each npm that it is for. */
 async function checkGlobalInstall(spec: string): Promise<void> {
   const [, flags] = /^npm (install .*) git\+https:/m.exec(
-    fs.readFileSync('docs/install.md', 'utf8'),
+    fs.readFileSync('docs/operate/install.md', 'utf8'),
   )!;
   const env = environmentWith(process.execPath);
   for (const major of [11, 12]) {
@@ -110,7 +110,9 @@ function environmentWith(node: string): NodeJS.ProcessEnv {
 
 /** Runs the examples of the library's pages. Their types do not depend on the Node. */
 async function exerciseLibrary(node: string, cwd: string, checksTypes: boolean): Promise<void> {
-  const pages = ['library', 'testing'].map((name) => fs.readFileSync(`docs/${name}.md`, 'utf8'));
+  const pages = ['docs/develop/library.md', 'docs/develop/testing.md'].map((path) =>
+    fs.readFileSync(path, 'utf8'),
+  );
   const examples = pages.join('').matchAll(/^```ts\n(.*?)^```/gms);
   const files = [...examples].map(([, source], at) => {
     fs.writeFileSync(join(cwd, `example-${at}.mts`), source!);

@@ -1,4 +1,7 @@
-/** Checks that a single executable needs no library of the system (docs/adr/0051-static-launcher.md). */
+/**
+ * Checks that a single executable needs no library of the system
+ * (docs/internals/adr/0051-static-launcher.md).
+ */
 import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -22,7 +25,11 @@ import {
 export async function checkStatic(executable: string, folder: string): Promise<void> {
   // The test's name server takes port 53, and no query may leave the machine.
   const links = run('ip', ['-o', 'link', 'show', 'up']).trim().split('\n');
-  assert.equal(links.length, 1, 'this needs a network with only a loopback (docs/releasing.md)');
+  assert.equal(
+    links.length,
+    1,
+    'this needs a network with only a loopback (docs/internals/releasing.md)',
+  );
 
   const [root, cwd] = [join(folder, 'root'), join(folder, 'data')];
   const { PATH } = process.env;

@@ -1,4 +1,4 @@
-/** Each command of Valkey 9.1 exists here, or docs/redis.md says why not. */
+/** Each command of Valkey 9.1 exists here, or docs/reference/differences.md says why not. */
 import { readFileSync } from 'node:fs';
 import type { Address } from '../../../src/client/address.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
@@ -38,7 +38,10 @@ async function commandsAt(address: Address): Promise<Map<string, { hasKeys: bool
 
 /** The first column of the table. A name without a subcommand stands for all of them. */
 function listedInManual(): string[] {
-  const page = readFileSync(new URL('../../../docs/redis.md', import.meta.url), 'utf8');
+  const page = readFileSync(
+    new URL('../../../docs/reference/differences.md', import.meta.url),
+    'utf8',
+  );
   const section = page.split('\n## Missing commands\n')[1]!.split('\n## ')[0]!;
   return [...section.matchAll(/^\| (`.*?) \| \S.* \|$/gm)].flatMap(([, names]) =>
     [...names!.matchAll(/`(.+?)`/g)].map(([, name]) => name!),

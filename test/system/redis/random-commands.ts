@@ -2,7 +2,8 @@
  * Draws Redis commands, valid and not, whose replies do not depend on timing.
  *
  * A relative expiry is past, or a whole number of hours that no other command has. An absolute one
- * is past, or after ABSOLUTE_MS_MIN. The differences in docs/redis.md are avoided.
+ * is past, or after ABSOLUTE_MS_MIN. The differences in docs/develop/redis.md and
+ * docs/reference/differences.md are avoided.
  */
 import { newPrng, nextBelow, type Prng } from '../../../src/base/prng.ts';
 import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';

@@ -1,4 +1,7 @@
-/** Draws scripts for every library function, conversion and kind of error. They avoid the differences in docs/lua.md. */
+/**
+ * Draws scripts for every library function, conversion and kind of error. They avoid the
+ * differences in docs/develop/lua.md.
+ */
 import { quote, RandomLuaValues } from './random-lua-values.ts';
 
 /** `show` spells values with their types and all digits. Tables have their keys in order. */

@@ -15,7 +15,7 @@ const PART_MAX = 2n ** 64n - 1n;
 
 export const VALUE_TYPES = ['string', 'list', 'set', 'zset', 'hash', 'stream'] as const;
 
-/** Servers disagree about a stream with a word of this length (docs/formats/rdb.md). */
+/** Servers disagree about a stream with a word of this length (docs/internals/formats/rdb.md). */
 const DISPUTED_LENGTH = 16_378;
 
 export class RandomValues {

@@ -1,4 +1,4 @@
-/** Follows docs/security.md, from the last release to TLS under a second authority. */
+/** Follows docs/operate/security.md, from the last release to TLS under a second authority. */
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,4 @@
-//! The time for which a lease is held, without I/O. docs/locks.md has its rules.
+//! The time for which a lease is held, without I/O. docs/develop/locks.md has its rules.
 
 use std::hash::{BuildHasher, RandomState};
 use std::process;

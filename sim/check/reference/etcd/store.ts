@@ -1,6 +1,7 @@
 /**
- * The reference for the writes of etcd's API, from docs/formats/etcd.md. It reads and writes messages
- * with the table of fields, which the real store does not use. It shares only `checkRequest`.
+ * The reference for the writes of etcd's API, from docs/internals/formats/etcd.md. It reads and
+ * writes messages with the table of fields, which the real store does not use. It shares only
+ * `checkRequest`.
  */
 import { checkRequest, isWrite } from '../../../../src/core/etcd/checks.ts';
 import { APPLY_ERRORS } from '../../../../src/core/etcd/command.ts';

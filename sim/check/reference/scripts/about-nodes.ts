@@ -1,4 +1,6 @@
-/** The commands about a node that workloads call from scripts, written from docs/scripts.md. */
+/**
+ * The commands about a node that workloads call from scripts, written from docs/develop/scripts.md.
+ */
 import type { Draft } from '../draft.ts';
 import { LEVEL } from '../operands.ts';
 import { fail, type Reply } from '../words/row.ts';

@@ -1,4 +1,7 @@
-/** FUNCTION and FCALL for the libraries of known-libraries.ts, following docs/protocol/commands.md. */
+/**
+ * FUNCTION and FCALL for the libraries of known-libraries.ts, following
+ * docs/internals/protocol/commands.md.
+ */
 import type { Draft } from '../draft.ts';
 import { CATALOG, NEVER } from '../key-space.ts';
 import { LEVEL } from '../operands.ts';

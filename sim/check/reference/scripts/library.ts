@@ -1,4 +1,7 @@
-/** The loaded scripts, following docs/protocol/commands.md. No workload loads enough to evict one. */
+/**
+ * The loaded scripts, following docs/internals/protocol/commands.md. No workload loads enough to
+ * evict one.
+ */
 import type { Draft } from '../draft.ts';
 import { NEVER } from '../key-space.ts';
 import { bigEndian } from '../values.ts';

@@ -1,4 +1,4 @@
-/** EVAL and its relatives for the scripts of family.ts, written from docs/scripts.md. */
+/** EVAL and its relatives for the scripts of family.ts, written from docs/develop/scripts.md. */
 import { sha1Hex } from '../../../../src/base/sha1.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';

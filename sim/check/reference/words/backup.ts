@@ -1,6 +1,6 @@
 /**
- * The start and the end of a restore, as docs/protocol/commands.md describes them. The simulator
- * names the right group and a valid revision, and restores no users.
+ * The start and the end of a restore, as docs/internals/protocol/commands.md describes them. The
+ * simulator names the right group and a valid revision, and restores no users.
  */
 import { STATUS } from '../../../../src/core/types.ts';
 import type { Draft } from '../draft.ts';

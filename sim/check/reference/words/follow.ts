@@ -1,6 +1,6 @@
 /**
- * A group that follows another server, as docs/protocol/commands.md describes it. The simulator names
- * the right group, and valid attempts, numbers and changes.
+ * A group that follows another server, as docs/internals/protocol/commands.md describes it. The
+ * simulator names the right group, and valid attempts, numbers and changes.
  */
 import { STATUS } from '../../../../src/core/types.ts';
 import { bytesOf } from '../commands.ts';

@@ -1,4 +1,7 @@
-/** The GROUPS commands as docs/formats/placement.md describes them. Leaders write valid records. */
+/**
+ * The GROUPS commands as docs/internals/formats/placement.md describes them. Leaders write valid
+ * records.
+ */
 import { CATALOG, NEVER } from '../key-space.ts';
 import { fail, OK, type Rows, type Run } from './row.ts';
 

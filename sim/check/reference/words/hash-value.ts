@@ -1,4 +1,4 @@
-/** A hash with the deadlines of its fields, written from docs/formats/collections.md. */
+/** A hash with the deadlines of its fields, written from docs/internals/formats/collections.md. */
 import type { Draft } from '../draft.ts';
 import { type Model, NEVER } from '../key-space.ts';
 import { LEVEL } from '../operands.ts';

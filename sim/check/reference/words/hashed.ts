@@ -1,6 +1,6 @@
 /**
- * Keys with values in the order of a hash or a set, written from docs/formats/collections.md. And the
- * commands that hashes, sets and sorted sets share.
+ * Keys with values in the order of a hash or a set, written from
+ * docs/internals/formats/collections.md. And the commands that hashes, sets and sorted sets share.
  */
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';

@@ -1,4 +1,7 @@
-/** PFADD, PFCOUNT and PFMERGE, from docs/formats/hyperloglog.md. A sparse value is a list of runs here. */
+/**
+ * PFADD, PFCOUNT and PFMERGE, from docs/internals/formats/hyperloglog.md. A sparse value is a list
+ * of runs here.
+ */
 import type { Draft } from '../draft.ts';
 import { LEVEL } from '../operands.ts';
 import { ErrorReply, OK, type Rows, type Run, valueAt } from './row.ts';

@@ -1,6 +1,6 @@
 /**
- * The MEMBER commands as docs/formats/members.md describes them. The receiving node has checked
- * their syntax, so only what depends on the record can fail here.
+ * The MEMBER commands as docs/internals/formats/members.md describes them. The receiving node has
+ * checked their syntax, so only what depends on the record can fail here.
  */
 import type { Draft } from '../draft.ts';
 import { CATALOG, NEVER } from '../key-space.ts';

@@ -1,6 +1,6 @@
 /**
- * The reference's commands on keys, written from Redis' documentation and docs/redis.md. They do not
- * use src/core/commands, because a shared bug would go unnoticed.
+ * The reference's commands on keys, written from Redis' documentation and docs/develop/redis.md.
+ * They do not use src/core/commands, because a shared bug would go unnoticed.
  *
  * To add a command, write its row in the file of its group, and a line in sim/run/random-calls.ts or
  * in sim/run/calls.

@@ -1,4 +1,6 @@
-/** What the audit trail records, and which words of a command it shows. See docs/audit.md. */
+/**
+ * What the audit trail records, and which words of a command it shows. See docs/operate/audit.md.
+ */
 import { type Arguments, latin1 } from '../arguments.ts';
 
 export const KINDS = [

@@ -1,4 +1,6 @@
-/** The author of a command, and a record of the audit trail. See docs/formats/audit.md. */
+/**
+ * The author of a command, and a record of the audit trail. See docs/internals/formats/audit.md.
+ */
 import { latin1, latin1Bytes } from '../arguments.ts';
 import type { Action, Kind } from './actions.ts';
 

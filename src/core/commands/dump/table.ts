@@ -1,4 +1,7 @@
-/** DUMP and RESTORE, which exchange a key's value with Redis and Valkey (docs/formats/rdb.md). */
+/**
+ * DUMP and RESTORE, which exchange a key's value with Redis and Valkey
+ * (docs/internals/formats/rdb.md).
+ */
 import type { Job } from '../../rdb/format.ts';
 import { replyWithPayload } from '../../rdb/payload.ts';
 import { type Value, writeBody } from '../../rdb/writer.ts';

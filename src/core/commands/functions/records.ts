@@ -1,6 +1,7 @@
 /**
  * The records of a group's libraries. They lie in its catalog, so that SCRIPT FLUSH leaves them, and
- * snapshots and the digest need no code for them. docs/protocol/commands.md has the rules.
+ * snapshots and the digest need no code for them. docs/internals/protocol/commands.md has the
+ * rules.
  *
  *   `libraries`       a line for each library, by name: NAME FUNCTIONS SIZE
  *   `library NAME`    SHA-1 of the source · JSON [name, [[function, flags, description] …]] · LF · source

@@ -1,4 +1,7 @@
-/** RANGE: one page of keys in the order of their bytes. See docs/protocol/leases-and-ranges.md. */
+/**
+ * RANGE: one page of keys in the order of their bytes. See
+ * docs/internals/protocol/leases-and-ranges.md.
+ */
 import { compareBytes } from '../../../base/bytes.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
 import type { Arguments } from '../arguments.ts';

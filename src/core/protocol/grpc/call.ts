@@ -18,7 +18,7 @@ export const OK: CallStatus = { code: GRPC.OK, text: '' };
 
 export const unimplemented = (path: string): CallStatus => ({
   code: GRPC.UNIMPLEMENTED,
-  text: `apex-kv: ${path.slice(0, 200)} is not served; see docs/etcd.md`,
+  text: `apex-kv: ${path.slice(0, 200)} is not served; see docs/reference/differences.md`,
 });
 
 export interface Call {

@@ -1,5 +1,5 @@
 /**
- * The input side of a Redis connection. See docs/redis.md.
+ * The input side of a Redis connection. See docs/develop/redis.md.
  *
  *   open ──a request with BLOCKS──► blocked ──its reply (answer.ts)──► answered ──resume──► open
  *

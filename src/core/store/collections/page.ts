@@ -1,5 +1,6 @@
 /**
- * The bytes of a tree's page and of its cells. Little-endian. docs/formats/collections.md has more.
+ * The bytes of a tree's page and of its cells. Little-endian. docs/internals/formats/collections.md
+ * has more.
  *
  *   page    0 u8 level (0: a leaf) · 1 u8 ORDER · 2 u16 cells · 4 u16 their bytes · 8 u32 previous root
  *           12 u32 next root · 16 the cells, back to back, then zeros

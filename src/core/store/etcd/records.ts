@@ -1,5 +1,5 @@
 /**
- * The records of table ETCD. A key's first byte tells what it is (docs/formats/etcd.md).
+ * The records of table ETCD. A key's first byte tells what it is (docs/internals/formats/etcd.md).
  *
  * 1. `store` and `remove` act on the record that was located last.
  * 2. As with pages, a record's revision is the index of the entry that wrote it. So these records

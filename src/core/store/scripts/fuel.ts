@@ -1,5 +1,6 @@
 /**
- * How much fuel a script gets, and when it pauses. docs/protocol/commands.md has the rules.
+ * How much fuel a script gets, and when it pauses. docs/internals/protocol/commands.md has the
+ * rules.
  *
  * 1. A script begins with one budget, and earns more for each stored key that it finds first.
  * 2. From level 5 on it may be *long*. It then pauses at the first command after each slice of fuel,

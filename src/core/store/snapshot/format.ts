@@ -1,5 +1,5 @@
 /**
- * The snapshot encoding. docs/formats/snapshot.md has diagrams.
+ * The snapshot encoding. docs/internals/formats/snapshot.md has diagrams.
  *
  * A snapshot is a sequence of blocks: HEAD, then any number of RECORDS and SESSIONS in any order,
  * then END. From feature level 4 on, a RESULT block follows a session for each large result.

@@ -11,7 +11,7 @@
  *   .  key, value; a large value starts at the next multiple of 16
  *
  * 1. The record omits the hash. It follows from the key, and the slot holds its upper half.
- * 2. In memory only. Snapshots have a layout of their own (docs/formats/snapshot.md).
+ * 2. In memory only. Snapshots have a layout of their own (docs/internals/formats/snapshot.md).
  * 3. Because a large value is aligned, a head of any size fits before it (large-records.ts).
  */
 import { assert } from '../../../base/assert.ts';

@@ -1,4 +1,4 @@
-/** The rules of docs/protocol/transactions.md, by example. */
+/** The rules of docs/internals/protocol/transactions.md, by example. */
 import { describe, expect, test } from 'vitest';
 import { CONDITION, EXPIRY, TX, TX_FLAG } from '../../transaction.ts';
 import type { TxCommand } from '../../transaction-objects.ts';

@@ -1,5 +1,5 @@
 /**
- * Runs a transaction. docs/protocol/transactions.md has the rules for each command.
+ * Runs a transaction. docs/internals/protocol/transactions.md has the rules for each command.
  *
  *   validate → conditions → commands on a draft → limits and quota → commit → one result row
  *

@@ -1,5 +1,5 @@
 /**
- * Runs commands that are logged as their words. See docs/protocol/commands.md.
+ * Runs commands that are logged as their words. See docs/internals/protocol/commands.md.
  *
  *   validate → conditions → each command on a draft → limits and quota → commit → one result row
  */

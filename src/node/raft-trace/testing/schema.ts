@@ -1,6 +1,6 @@
 /**
- * Checks a Raft trace against docs/formats/raft-trace.md, within and across lines. It is strict, so
- * that an external checker can read every trace that passes.
+ * Checks a Raft trace against docs/internals/formats/raft-trace.md, within and across lines. It is
+ * strict, so that an external checker can read every trace that passes.
  */
 import { TRACE_NAMES, TRACE_ROLES, TRACE_TYPES, type TraceEvent } from '../event.ts';
 

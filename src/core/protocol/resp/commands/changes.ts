@@ -1,4 +1,4 @@
-/** CHANGES, which watches keys. See docs/protocol/watch.md. */
+/** CHANGES, which watches keys. See docs/internals/protocol/watch.md. */
 import type { Arguments } from '../../../commands/arguments.ts';
 import { error, OK, type Reply, refusal, SYNTAX_ERROR } from '../../../commands/replies.ts';
 import { CONNECTION, NO_KEY, READS } from '../../../commands/row.ts';

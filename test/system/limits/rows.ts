@@ -131,11 +131,15 @@ export function drawTrial(stream: Stream, circumstances: Circumstances): Trial {
 }
 
 /** A request's memory grows with the keys that it creates. This script creates as many as it may, with any command. */
-function drawLargestDraft(stream: Stream, { level, tag }: Circumstances): Trial {
+function drawLargestDraft(stream: Stream, circumstances: Circumstances): Trial {
+  const { level, tag } = circumstances;
   const group = stream.pick(Object.keys(CREATING));
-  const row = stream.pick(
-    ROWS.filter((it) => it.group === group && it.level <= level && hasFlag(it, COMMAND.GROWS)),
+  const rows = ROWS.filter(
+    (it) => it.group === group && it.level <= level && hasFlag(it, COMMAND.GROWS),
   );
+  // An earlier level lacks some types.
+  if (rows.length === 0) return drawLargestDraft(stream, circumstances);
+  const row = stream.pick(rows);
   const pieces = piecesOf(stream.pick(formsOf(row)), {
     key: `${tag}k`,
     numbered: 'keys',

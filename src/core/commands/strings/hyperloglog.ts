@@ -3,7 +3,7 @@
  *
  * Redis' PFCOUNT stores its estimate in the value. Here it is a read, so it only uses one that it finds.
  */
-import { Murmur } from '../../../base/murmur.ts';
+
 import { I64_MAX, I64_MIN } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
 import { LEVEL_5 } from '../../settings.ts';
@@ -24,6 +24,7 @@ import {
   SHALLOW,
 } from '../row.ts';
 import type { RespWriter } from '../writer.ts';
+import { Murmur } from './murmur.ts';
 import {
   denseRank,
   estimate,

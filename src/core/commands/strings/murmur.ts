@@ -2,7 +2,7 @@
  * MurmurHash64A (Austin Appleby, public domain), in halves of 32 bits. Redis' HyperLogLog uses it.
  * It has no secret, so it must not place keys in a table.
  */
-import { getU32 } from './bytes.ts';
+import { getU32 } from '../../../base/bytes.ts';
 
 const FACTOR_HIGH = 0xc6a4_a793 | 0;
 const FACTOR_LOW = 0x5bd1_e995;

@@ -12,6 +12,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
+import { parseDuration } from '../../src/base/quantities.ts';
 import { checkLinearizable, DEFAULT_LIMITS, type Verdict } from '../check/linearizable/check.ts';
 import { type Operation, type State, UNKNOWN } from '../check/linearizable/model.ts';
 import {
@@ -99,7 +100,7 @@ function parseOptions(argv: readonly string[]): HistoryOptions {
     file: values.history,
     initial: canonical(parseJson(values.initial, '--initial')),
     casFail,
-    limitMs: parseSpan(values.limit),
+    limitMs: limitMsOf(values.limit),
     json: values.json,
   };
 }
@@ -121,12 +122,10 @@ function parseArguments(argv: readonly string[]) {
   }
 }
 
-const SPAN_UNITS_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000 };
-
-function parseSpan(text: string): number {
-  const match = /^(\d+(?:\.\d+)?)(ms|s|m)?$/.exec(text);
-  if (match === null) throw new UsageError(`--limit is a span such as 10s, not ${text}`);
-  return Number(match[1]) * SPAN_UNITS_MS[match[2] ?? 's']!;
+function limitMsOf(text: string): number {
+  const ms = parseDuration(text, 's');
+  if (ms === null) throw new UsageError(`--limit is a span such as 10s, not ${text}`);
+  return ms;
 }
 
 function readFile(file: string): string {

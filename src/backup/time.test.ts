@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseMoment, parseSpan, timeText } from './time.ts';
+import { parseMoment, timeText } from './time.ts';
 
 const NOW = Date.parse('2026-03-02T10:00:00Z');
 
@@ -47,10 +47,4 @@ test.each([
   ),
 ])('"%s" is refused', (text, cause) => {
   expect(read(text)).toMatch(cause);
-});
-
-test('a span needs a unit for each number', () => {
-  const spans = ['90s', '1h30m', '2 days', '1.5h', '250ms', '5', '1h30', '1y', ''];
-  const ms = [90_000, 5_400_000, 172_800_000, 5_400_000, 250, null, null, null, null];
-  expect(spans.map(parseSpan)).toEqual(ms);
 });

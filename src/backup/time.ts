@@ -1,15 +1,8 @@
-/** Times and spans as people write them. `Date.parse` would guess, so it reads nothing here. */
+/** Times as people write them. `Date.parse` would guess, so it reads nothing here. */
 
 import { attempt } from '../base/attempt.ts';
+import { parseDuration } from '../base/quantities.ts';
 
-const UNIT_MS: readonly (readonly [RegExp, number])[] = [
-  [/^(ms|milliseconds?)$/, 1],
-  [/^(s|secs?|seconds?)$/, 1000],
-  [/^(m|mins?|minutes?)$/, 60_000],
-  [/^(h|hrs?|hours?)$/, 3_600_000],
-  [/^(d|days?)$/, 86_400_000],
-  [/^(w|weeks?)$/, 604_800_000],
-];
 const DAY_MS = 86_400_000;
 const MONTHS = 'jan feb mar apr may jun jul aug sep oct nov dec'.split(' ');
 
@@ -26,17 +19,6 @@ export interface Moment {
 }
 
 export const timeText = (ms: number): string => new Date(ms).toISOString();
-
-/** `90s`, `1h30m` or `2 days` in milliseconds, or null. */
-export function parseSpan(text: string): number | null {
-  const parts = [...text.toLowerCase().matchAll(/(\d+(?:\.\d+)?) ?([a-z]+) ?/gy)];
-  if (parts.length === 0 || parts.map(([part]) => part).join('').length < text.length) return null;
-  let ms = 0;
-  for (const [, count, name] of parts) {
-    ms += Number(count) * (UNIT_MS.find(([unit]) => unit.test(name!))?.[1] ?? Number.NaN);
-  }
-  return ms < 2 ** 42 ? Math.round(ms) : null;
-}
 
 /** A string says why the text names no single moment. */
 export function parseMoment(
@@ -74,7 +56,7 @@ function unixTime(text: string): number | null {
 
 function relativeTime(text: string, now: number): number | null {
   const [, before, after] = /^(?:(?:now ?)?- ?(.+)|(.+) ago)$/i.exec(text) ?? [];
-  const span = parseSpan(before ?? after ?? '');
+  const span = parseDuration(before ?? after ?? '');
   return span === null ? null : now - span;
 }
 

@@ -10,6 +10,7 @@
 import type { Command } from 'commander';
 import { type ErrorCode, errorRow, type Failure, isErrorCode } from '../base/errors.ts';
 import { type Fields, fieldsIn } from '../base/json.ts';
+import { parseCount, parseInteger, parseSize } from '../base/quantities.ts';
 import type { Access } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { endpointsOf } from '../client/endpoints.ts';
@@ -37,7 +38,6 @@ import { column, formOf, type OutputForm, printFailure, textIn } from '../termin
 import { type AccessFlags, accessOf } from './options/access-flags.ts';
 import { outputOption, timeoutOption } from './options/arguments.ts';
 import { nodesOf, withNodes } from './options/http-nodes.ts';
-import { parseCount, parseInteger, parseSize } from './options/quantities.ts';
 import { HEAL_AFTER_HELP, parseHealAfter } from './serve/groups.ts';
 
 const TIMEOUT_MS = 10_000;

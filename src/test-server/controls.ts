@@ -5,8 +5,9 @@
  */
 import { parseSeed } from '../../sim/world/streams.ts';
 import { type ErrorCode, type Failure, failure } from '../base/errors.ts';
+import { parseDuration } from '../base/quantities.ts';
 import type { NodeId } from '../base/units.ts';
-import { durationText, parseDuration } from './durations.ts';
+import { durationText } from './durations.ts';
 import { FAULT_KINDS, type Fault, ORDERS_MAX, parseKinds } from './faults.ts';
 import { CLOCK_MODES, type ClockMode, HostClock } from './host-clock.ts';
 import type { Run, RunOptions } from './run.ts';
@@ -39,7 +40,15 @@ interface Kind<Value> {
   readonly parse: (text: string) => Value | null;
 }
 
-const DURATION: Kind<number> = { expected: 'a duration such as 90s or 1h', parse: parseDuration };
+/** A hundred years. */
+const DURATION_MS_MAX = 36_500 * 86_400_000;
+const DURATION: Kind<number> = {
+  expected: 'a duration such as 90s or 1h',
+  parse(text) {
+    const ms = parseDuration(text, 'ms');
+    return ms !== null && ms <= DURATION_MS_MAX ? ms : null;
+  },
+};
 const SEED: Kind<string> = { expected: 'a seed, which is a whole number', parse: parseSeed };
 const TEXT: Kind<string> = { expected: 'a part of a command', parse: (text) => text };
 const KINDS = { expected: `all, none, or some of ${FAULT_KINDS.join()}`, parse: parseKinds };

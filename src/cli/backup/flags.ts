@@ -7,7 +7,8 @@ import type { Written } from '../../backup/full.ts';
 import { timeOfFull } from '../../backup/manifest.ts';
 import { CREDENTIAL_SOURCES } from '../../backup/places/credential-source.ts';
 import type { Location } from '../../backup/places/place.ts';
-import { type Moment, parseMoment, parseSpan, timeText } from '../../backup/time.ts';
+import { type Moment, parseMoment, timeText } from '../../backup/time.ts';
+import { parseDuration } from '../../base/quantities.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { parserOf } from '../options/arguments.ts';
 
@@ -51,7 +52,7 @@ export function msOf(flag: string, { ms, assumedZone }: Moment, progress: Progre
 
 export function spanOption(flags: string, description: string, usual: string): Option {
   const parse = (text: string): number => {
-    const ms = parseSpan(text);
+    const ms = parseDuration(text);
     if (ms !== null && ms >= 100) return ms;
     throw new InvalidArgumentError(
       'Expected a duration such as 5s, 30m, 12h or 7d, at least 100ms.',

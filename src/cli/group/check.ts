@@ -1,7 +1,7 @@
 /** `kv group check`: watches a cluster of one group for requests that several groups would refuse. */
 import type { Command } from 'commander';
-import { parseSpan } from '../../backup/time.ts';
 import { EXIT } from '../../base/exit.ts';
+import { parseDuration } from '../../base/quantities.ts';
 import type { Address } from '../../client/address.ts';
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { CROSSINGS_MS_MAX } from '../../core/protocol/resp/commands/crossslot.ts';
@@ -31,7 +31,7 @@ interface Kind {
 }
 
 const span = valueParser('a duration of up to 24h, like 90s or 10m', (text) => {
-  const ms = parseSpan(text) ?? 0;
+  const ms = parseDuration(text) ?? 0;
   return ms > 0 && ms <= CROSSINGS_MS_MAX ? ms : null;
 });
 

@@ -8,6 +8,8 @@ describe('durations', () => {
     ['2s', 2000],
     ['1.5 s', 1500],
     ['5m', 300_000],
+    ['1m30s', 90_000],
+    ['1h', 3_600_000],
   ])('%s', (text, milliseconds) => {
     expect(duration(text)).toBe(milliseconds);
   });

@@ -1,19 +1,13 @@
 /** Argument parsers that commands share. Each throws commander's `InvalidArgumentError`. */
 
 import { InvalidArgumentError, Option } from 'commander';
+import { parseDuration, parseInteger, parseSize } from '../../base/quantities.ts';
 import { parseAddresses } from '../../client/address.ts';
 import { DATABASES } from '../../core/types.ts';
 import type { OutputForm } from '../../terminal/output.ts';
-import { parseInteger, parseSize } from './quantities.ts';
 
 export const OUTPUT_FORMS: readonly OutputForm[] = ['table', 'json', 'jsonl', 'raw'];
 
-const DURATION = /^(\d+(?:\.\d+)?) ?(ms|s|m)$/;
-const UNIT_MS: ReadonlyMap<string, number> = new Map([
-  ['ms', 1],
-  ['s', 1000],
-  ['m', 60_000],
-]);
 const DURATION_MS_MAX = 3_600_000;
 
 /** Makes an argument parser of a function that returns a string for what is wrong. */
@@ -42,10 +36,9 @@ export const addresses = parserOf(parseAddresses);
 
 export const size = valueParser('a size such as 64MiB', (text) => parseSize(text) || null);
 
-/** `150ms`, `2s`, `1.5m`: whole milliseconds. */
+/** `150ms`, `2s`, `1m30s`: whole milliseconds. */
 export function duration(text: string): number {
-  const match = DURATION.exec(text);
-  const value = match === null ? 0 : Math.round(Number(match[1]) * UNIT_MS.get(match[2]!)!);
+  const value = parseDuration(text) ?? 0;
   if (value >= 1 && value <= DURATION_MS_MAX) return value;
   throw new InvalidArgumentError('Expected a duration such as 150ms, 2s or 5m, at most an hour.');
 }

@@ -5,6 +5,7 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../../base/exit.ts';
+import { parseCount, parseSize } from '../../base/quantities.ts';
 import type { NodeId } from '../../base/units.ts';
 import type { Address } from '../../client/address.ts';
 import { IDS_MAX } from '../../core/formation/codec.ts';
@@ -26,7 +27,6 @@ import {
   type NetThread,
 } from '../../runtime/native/choice.ts';
 import { integerWithin, parserOf, size, valueParser } from '../options/arguments.ts';
-import { parseCount, parseSize } from '../options/quantities.ts';
 import { type GroupFlags, serveGroupOptions } from './groups.ts';
 import { serveHttpOptions } from './http.ts';
 import {

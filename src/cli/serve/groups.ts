@@ -1,6 +1,6 @@
 /** The flags of `kv serve` for several groups. */
 import { Option } from 'commander';
-import { parseSpan } from '../../backup/time.ts';
+import { parseDuration } from '../../base/quantities.ts';
 import {
   DATA_GROUPS_MAX,
   DEFAULT_POLICY,
@@ -67,7 +67,7 @@ export const HEAL_AFTER_HELP = 'a duration from 1s to 365d, like 90s, 10m or 2h'
 
 /** Milliseconds, or null. */
 export function parseHealAfter(text: string): number | null {
-  const ms = parseSpan(text) ?? 0;
+  const ms = parseDuration(text) ?? 0;
   return ms >= HEAL_AFTER_MS_MIN && ms <= HEAL_AFTER_MS_MAX ? ms : null;
 }
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { parseInteger } from '../../base/quantities.ts';
 import { addressText } from '../../client/address.ts';
-import { parseInteger, parseSize } from '../options/quantities.ts';
 import { asciiHost, parsePeers } from './peer-list.ts';
 
 test('parses host names, IPv4, IPv6, spaces and separate peer ports', () => {
@@ -47,16 +47,6 @@ test('international names become ASCII; names that gossip cannot carry are refus
 test('addresses are written as they are read', () => {
   expect(addressText({ host: '::1', port: 7001 })).toBe('[::1]:7001');
   expect(addressText({ host: '127.0.0.1', port: 7001 })).toBe('127.0.0.1:7001');
-});
-
-test('parses sizes with units', () => {
-  expect(['4096', '64MiB', '1.5 GB', '1KiB', '10kB', '0B'].map(parseSize)).toEqual([
-    4096, 67_108_864, 1_500_000_000, 1024, 10_000, 0,
-  ]);
-  expect(['', 'MiB', '-1', '1 M', '1e3', '64mib', '9999999TiB'].map(parseSize)).toEqual(
-    Array(7).fill(null),
-  );
-  expect(['1.5', '2.0', '1.5B', '0.5 B'].map(parseSize)).toEqual(Array(4).fill(null));
 });
 
 test('integers within bounds, and nothing else', () => {

@@ -6,10 +6,10 @@
  * `HOST:PORT/PEERPORT:ID`. A node may list itself.
  */
 import { domainToASCII } from 'node:url';
+import { parseInteger } from '../../base/quantities.ts';
 import type { NodeId } from '../../base/units.ts';
 import type { MemberAddress } from '../../core/roster/record.ts';
 import { ADDRESS_BYTES_MAX } from '../../core/swim/message.ts';
-import { parseInteger } from '../options/quantities.ts';
 
 export const NODE_ID_MAX = 65_535;
 /** The highest client port whose HTTP port (+ 2000) is valid. */

@@ -4,10 +4,12 @@
  * The page's first table has a row for each command. A flag must stand in that row, in a section
  * that the row links to, or among the shared flags.
  */
+
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import { SETTING_TABLE } from '../src/core/setting-table.ts';
 
 const MAIN = fileURLToPath(new URL('../src/main.ts', import.meta.url));
 const PAGE = readFileSync(new URL('../docs/reference/cli.md', import.meta.url), 'utf8');
@@ -61,6 +63,8 @@ test('the page has every command and flag', () => {
     const text = rows.map((row) => row.text).join('\n');
     const anchors = ['shared-flags', ...(text.match(/(?<=\(#)[a-z-]+/g) ?? [])];
     const named = flagsIn([text, ...anchors.map(sectionAt)].join('\n'));
+    // settings.md has these, from their table.
+    if (anchors.includes('kv-serve')) named.push(...SETTING_TABLE.map((it) => `--${it.name}`));
     return flags.filter((flag) => !named.includes(flag)).map((flag) => `${name} ${flag}`);
   });
   expect(missing).toEqual([]);

@@ -193,7 +193,7 @@ export const librariesOf = (state: StoreState): Uint8Array[] =>
 /** The classes of keyspace notifications. */
 export function notificationsOf(state: StoreState): string {
   const record = readCatalog(state, NOTIFICATIONS_RECORD);
-  return record === null ? '' : latin1(record.value);
+  return record === null ? state.settings!.named.notifyKeyspaceEvents : latin1(record.value);
 }
 
 /** The lines of the catalog's record. None: the cluster never had users. */

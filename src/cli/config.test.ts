@@ -3,7 +3,6 @@ import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { EXIT } from '../base/exit.ts';
-import { NAMED_KEYS, NAMED_SETTINGS } from '../core/named-settings.ts';
 import * as config from './config.ts';
 import { newProgram, runProgram } from './program.ts';
 
@@ -51,10 +50,6 @@ const set = (...words: readonly string[]): Promise<number | null> =>
 const setQuota = (...nodes: readonly string[]): Promise<number | null> =>
   set('quota', '1GiB', '--http', nodes.join());
 
-const NAMED = NAMED_KEYS.map((key) => NAMED_SETTINGS[key]).flatMap((it) =>
-  it.isFixed ? [] : it.name,
-);
-
 const takes: http.RequestListener = (_, response) => void response.end('{"quota":1073741824}');
 
 test('an unanswered change is uncertain and is not sent to another node', async () => {
@@ -79,19 +74,19 @@ test('the Host header is always localhost', async () => {
 });
 
 test.each([
-  [['quota', '1.5'], 'a quota is a size, like 1.5GiB, or a whole number of bytes'],
-  [['durability', 'high'], 'durability is one of unsafe, durable, strict'],
-  [['cluster-mode', 'yes'], 'it is one of off, on'],
+  [['quota', '1.5'], 'it is a size, like 512MiB, or a whole number of bytes'],
+  [['durability', 'high'], 'it is one of unsafe, durable, strict'],
+  [['cluster-mode', 'maybe'], 'it is one of off, on'],
   [['maxmemory', '1.5'], 'it is a size, like 512MiB, or a whole number of bytes'],
-  [
-    ['size', '1GiB'],
-    'the settings are quota, durability, script-budget, read-leases, feature-level, replicas, heal-after and healing, ' +
-      `and from level 5 on ${NAMED.join(', ')}`,
-  ],
 ])('%j is refused with the valid choices', async (words, help) => {
   await set(...words);
   expect(complaints).toBe(`BAD_SETTING ${words.join(' ')}: ${help}\n`);
   expect(process.exitCode).toBe(EXIT.USAGE);
+});
+
+test('an unknown name gets the list of settings, without the value', async () => {
+  await set('masterauth', 'secret');
+  expect(complaints).toMatch(/^BAD_SETTING masterauth: the settings are quota, .*heal-after/);
 });
 
 test('a quota below what the leader stores must be forced', async () => {

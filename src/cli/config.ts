@@ -10,7 +10,6 @@
 import type { Command } from 'commander';
 import { type ErrorCode, errorRow, type Failure, isErrorCode } from '../base/errors.ts';
 import { type Fields, fieldsIn } from '../base/json.ts';
-import { parseCount, parseInteger, parseSize } from '../base/quantities.ts';
 import type { Access } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { endpointsOf } from '../client/endpoints.ts';
@@ -24,60 +23,26 @@ import {
   leaderIn,
   readMetric,
 } from '../client/http.ts';
+import { plainText } from '../core/setting-kinds.ts';
 import {
-  NAMED_KEYS,
-  NAMED_SETTINGS,
-  type NamedKey,
-  namedText,
-  readNamed,
-  size,
-} from '../core/named-settings.ts';
-import { REPLICAS_MAX } from '../core/placement/record.ts';
-import { DURABILITIES, FEATURE_LEVEL_MAX } from '../core/settings.ts';
+  type Assignment,
+  acceptedValue,
+  findSetting,
+  fixedText,
+  parseSetting,
+  SETTING_TABLE,
+  settingText,
+} from '../core/setting-table.ts';
 import { column, formOf, type OutputForm, printFailure, textIn } from '../terminal/output.ts';
 import { type AccessFlags, accessOf } from './options/access-flags.ts';
 import { outputOption, timeoutOption } from './options/arguments.ts';
 import { nodesOf, withNodes } from './options/http-nodes.ts';
-import { HEAL_AFTER_HELP, parseHealAfter } from './serve/groups.ts';
 
 const TIMEOUT_MS = 10_000;
 const PATH = '/api/v1/config';
 const HEADERS = headersOf('config');
 
-/** Its name in JSON, how to read a value (null: it is none), and what a value looks like. */
-type Setting = readonly [json: string, read: (text: string) => unknown, help: string];
-
-const oneOf =
-  (...words: string[]) =>
-  (text: string) =>
-    words.includes(text) ? text : null;
-
-function namedRow(key: NamedKey): [string, Setting] {
-  const { name, kind } = NAMED_SETTINGS[key];
-  const read = (text: string) =>
-    readNamed(key, kind === size && text !== '0' ? `${parseSize(text)}` : text)?.value ?? null;
-  return [name, [key, read, `it is ${kind.help}`]];
-}
-
-// biome-ignore format: a table
-const SETTINGS = new Map<string, Setting>([
-  ['quota', ['quota', parseSize, 'a quota is a size, like 1.5GiB, or a whole number of bytes']],
-  ['durability', ['durability', oneOf(...DURABILITIES), `durability is one of ${DURABILITIES.join(', ')}`]],
-  ['feature-level', ['featureLevel', (text) => (/^\d{1,5}$/.test(text) ? Number(text) : null), `a feature level is a whole number; this version knows up to ${FEATURE_LEVEL_MAX}`]],
-  ['script-budget', ['scriptBudget', parseCount, 'a script budget is a number of steps, like 500k or 20M']],
-  ['read-leases', ['readLeases', oneOf('on', 'off'), 'read leases are on or off']],
-  ['replicas', ['replicas', (text) => parseInteger(text, 1, REPLICAS_MAX), `a group has 1 to ${REPLICAS_MAX} replicas`]],
-  ['heal-after', ['healAfterMs', parseHealAfter, `heal-after is ${HEAL_AFTER_HELP}`]],
-  ['healing', ['healing', oneOf('on', 'paused'), 'healing is on or paused']],
-  ['groups', ['groups', () => null, 'the number of groups is fixed; restore a backup into a new cluster with --groups']],
-  ...NAMED_KEYS.map(namedRow),
-]);
-
-const NAMED = NAMED_KEYS.map((key) => NAMED_SETTINGS[key])
-  .filter(({ isFixed }) => !isFixed)
-  .map(({ name }) => name)
-  .join(', ');
-const KNOWN = `the settings are quota, durability, script-budget, read-leases, feature-level, replicas, heal-after and healing, and from level 5 on ${NAMED}`;
+const NAMES = SETTING_TABLE.flatMap(({ name, isFixed }) => (isFixed ? [] : name)).join(', ');
 
 interface ConfigFlags extends AccessFlags {
   readonly timeout: number;
@@ -105,24 +70,34 @@ export function register(program: Command): void {
   const set = command
     .command('set')
     .description('change one setting')
-    .argument(
-      '<setting>',
-      `quota (a size, like 2GiB), durability (unsafe, durable, strict), script-budget (steps, like 20M), read-leases (on, off) or feature-level (up to ${FEATURE_LEVEL_MAX}; it cannot go back); with several groups also replicas (1 to ${REPLICAS_MAX}), heal-after (a duration, like 10m) or healing (on, paused); from level 5 on ${NAMED}`,
-    )
+    .argument('<setting>', `one of ${NAMES}`)
     .argument('<value>', 'the new value')
     .option('--force', 'allow a quota below the stored size');
   withFlags(set).action(async (name: string, text: string, _, given: ConfigFlags) => {
     const flags = { ...given, http: nodesOf(set), access: await accessOf(given) };
-    const [json = name, read, help = KNOWN] = SETTINGS.get(name) ?? [];
-    const value = read?.(text) ?? null;
-    if (value === null) return printError('BAD_SETTING', `${name} ${text}: ${help}`);
-    if (name === 'quota' && flags.force !== true) {
+    const assignment = readAssignment(name, text);
+    if (typeof assignment === 'string') return printError('BAD_SETTING', assignment);
+    const [{ key }, value] = assignment;
+    if (key === 'quota' && flags.force !== true) {
       const stored = await storedBytes(flags);
       if (stored > Number(value)) return printError('BAD_SETTING', tooSmall(text, stored));
     }
-    const body = JSON.stringify({ [json]: value });
+    const body = JSON.stringify({ [key]: value });
     await requestAndPrint(flags, (address) => post(address, body, flags));
   });
+}
+
+/** Returns the change that the arguments ask for, or why it is refused. */
+function readAssignment(name: string, text: string): Assignment | string {
+  const setting = findSetting(name);
+  // The value of an unknown setting may be a password, so it is not repeated.
+  if (name === 'requirepass') return `${name}: use CONFIG SET requirepass in kv client, or kv user`;
+  if (setting === null) return `${name}: the settings are ${NAMES}`;
+  if (setting.isFixed) return fixedText(setting);
+  // A name like healAfterMs has the unit, so its value needs none.
+  const plain = name === setting.key ? acceptedValue(setting, setting.kind.read(text)) : null;
+  const value = plain ?? parseSetting(setting, text);
+  return value === null ? `${name} ${text}: it is ${setting.kind.help}` : [setting, value];
 }
 
 function withFlags(command: Command): Command {
@@ -194,9 +169,15 @@ function bodyOf({ status, body }: HttpResponse): Fields | null {
   return status === 200 || isErrorCode(`${code}`) ? fields : null;
 }
 
-export function settingsText(settings: Record<string, unknown>, form: OutputForm): string {
+/** A table has the names and units that people write. The other forms have those of JSON. */
+function settingsText(settings: Record<string, unknown>, form: OutputForm): string {
   if (form === 'json' || form === 'jsonl') return `${JSON.stringify(settings)}\n`;
-  const rows = Object.entries(settings).map(([name, value]) => [name, namedText(value)]);
+  const rows = Object.entries(settings).map(([name, value]) => {
+    const setting = form === 'table' ? findSetting(name) : null;
+    return setting === null
+      ? [name, plainText(value)]
+      : [setting.name, settingText(setting, value)];
+  });
   return textIn(form, { columns: [column('SETTING'), column('VALUE')], rows, items: [] });
 }
 

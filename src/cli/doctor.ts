@@ -29,16 +29,14 @@ export function register(program: Command): void {
   withFlags(withNodes(doctor.command('cluster', { isDefault: true })))
     .description('check every member, and the ports between them (the default)')
     .action((_, flags: Flags, command: Command) => checkCluster(flags, command));
-  const machine = addServeFlags(doctor.command('machine'))
+  const machine = addServeFlags(withFlags(doctor.command('machine')))
     .description('check this machine; it takes the flags and variables of kv serve')
     .option(
       '--nodes <addresses>',
       "members' client addresses (default: --join, --peers)",
       addresses,
     );
-  withFlags(withAccess(machine, ['tls', 'tlsCa', 'tlsCert', 'tlsKey', 'tlsServerName'])).action(
-    checkMachine,
-  );
+  withAccess(machine, ['tls', 'tlsCa', 'tlsCert', 'tlsKey', 'tlsServerName']).action(checkMachine);
 }
 
 const withFlags = (command: Command): Command =>

@@ -24,7 +24,7 @@ import { denialIn, HTTP_HINT, headersOf, httpAsk, leaderIn } from '../client/htt
 import { revisionsText } from '../client/trail.ts';
 import type { GroupRevision } from '../client/trail-types.ts';
 import { escapePattern } from '../core/access/rights.ts';
-import { namedText } from '../core/named-settings.ts';
+import { plainText } from '../core/setting-kinds.ts';
 import { countText, leasedText, type Progress, sizeText } from '../terminal/progress.ts';
 import { type EntryFlags, omissionsOf, withEntryFlags } from './backup/entry-flags.ts';
 import {
@@ -225,7 +225,7 @@ function reportWhole(report: WholeReport | null, isDryRun: boolean, progress: Pr
   const notify = notifications === '' ? {} : { 'notify-keyspace-events': notifications };
   if (leased > 0) progress.say(leasedText(leased));
   for (const [name, value] of Object.entries({ ...report.settings, ...notify })) {
-    const text = name === 'quota' ? sizeText(value as number) : namedText(value);
+    const text = name === 'quota' ? sizeText(value as number) : plainText(value);
     progress.print(`${isDryRun ? 'would set' : 'set'} ${name} to ${text}`);
   }
   const incomplete =

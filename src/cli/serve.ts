@@ -8,6 +8,7 @@
  * 4. SIGHUP reloads the certificates. Without TLS it is logged and ignored, like SIGUSR1.
  * 5. Status 2 tells a service manager not to restart, so it is not for a fault that may pass.
  */
+
 import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join, resolve as resolvePath } from 'node:path';
@@ -15,7 +16,6 @@ import type { Command } from 'commander';
 import { errorRow, type Failure } from '../base/errors.ts';
 import { EXIT } from '../base/exit.ts';
 import { IDENTITY_FILE } from '../core/identity/state.ts';
-import { checkQuota } from '../core/settings.ts';
 import { violationRemedy } from '../runtime/apply/report.ts';
 import { SYSTEM_CLOCK } from '../runtime/clock.ts';
 import { Daemon, type DaemonEnd } from '../runtime/daemon.ts';
@@ -45,6 +45,7 @@ import {
   nodeConfigOf,
   warningsOf,
 } from './serve/node-config.ts';
+import { formationProblem } from './serve/settings.ts';
 import { ignoreSignals } from './serve/signals.ts';
 import { openTls } from './serve/tls.ts';
 import { SERVICE, VERSION } from './version.ts';
@@ -86,12 +87,13 @@ async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Prom
   const load = tls === null ? loadAddon : loadAddonWithTls;
   const net = chooseNet(flags.net, flags.netThread, availableParallelism(), load);
   if ('code' in net) return logFailure(log, net);
-  const firstUsers = await firstUsersOf(flags.adminPasswordFile || null);
+  const firstUsers = await firstUsersOf(flags);
   if (typeof firstUsers !== 'string') return logFailure(log, firstUsers);
   const directory = openDataDirectory(flags.walDir, flags.id);
   if ('code' in directory) return logFailure(log, directory);
   try {
-    const problem = quotaProblem(flags, directory);
+    // A node with data uses its cluster's settings and ignores the flags.
+    const problem = hasStore(directory) ? null : formationProblem(flags.settings);
     if (problem !== null) return logFailure(log, problem);
     const listeners = await openListenersFor(net, flags.listen, listenerPortsOf(flags));
     if ('code' in listeners) return logListenFailure(log, listeners);
@@ -99,12 +101,6 @@ async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Prom
   } finally {
     directory.release();
   }
-}
-
-/** A node with data uses its cluster's quota and ignores the flag. */
-function quotaProblem({ quota }: ServeFlags, directory: DataDirectory): Failure | null {
-  const problem = checkQuota(quota ?? 0);
-  return problem === null || hasStore(directory) ? null : problem;
 }
 
 function hasStore({ path }: DataDirectory): boolean {

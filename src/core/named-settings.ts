@@ -1,5 +1,5 @@
 /**
- * The replicated settings of feature level 5. A new one is one row of NAMED_SETTINGS.
+ * The general store of settings, from feature level 5 on: the rows of setting-table.ts with a field.
  *
  *    0  u16 field       4  u32 bytes of the value
  *    2  u16 zero        8  the value as JSON in UTF-8, then zeros to a multiple of 8
@@ -9,114 +9,45 @@
  * 3. Below level 5 nothing is stored, and the values are NAMED_BEFORE. A cluster that is upgraded
  *    keeps those, while one that forms at level 5 starts with USUAL_NAMED.
  * 4. Fields, bounds and usual values are part of the format.
+ * 5. Nothing that is stored or applied below the level of a row shows that the row exists.
  */
+
 import { attempt } from '../base/attempt.ts';
 import { align8, concatBytes, equalBytes, getU16, getU32, putU16, putU32 } from '../base/bytes.ts';
 import { crc32c } from '../base/crc32c.ts';
 import { decodeUtf8, encodeUtf8 } from '../base/text.ts';
-import { areTagPatterns, readTagPatterns, TAG_PATTERNS_HELP } from './tag-patterns.ts';
+import { VALUE_BYTES_MAX } from './setting-kinds.ts';
+import {
+  type AllValues,
+  acceptedValue,
+  type SETTING_ROWS,
+  SETTING_TABLE,
+  type Setting,
+  type SettingKey,
+} from './setting-table.ts';
 
 const ROW_HEAD_BYTES = 8;
-/** Of a value as JSON. */
-const VALUE_BYTES_MAX = 2048;
-
-interface Kind<Value> {
-  /** Completes "the setting is …". */
-  readonly help: string;
-  readonly accepts: (value: unknown) => value is Value;
-  /** What the text of an operator stands for. It may be a value that is not accepted. */
-  readonly read: (text: string) => unknown;
-}
-
-export const integer = (low: number, high: number): Kind<number> => ({
-  help: `a whole number from ${low} to ${high}`,
-  accepts: (it): it is number => Number.isInteger(it) && Number(it) >= low && Number(it) <= high,
-  read: (word) => (/^\d+$/.test(word) ? Number(word) : null),
-});
-
-export const size: Kind<number> = {
-  ...integer(0, Number.MAX_SAFE_INTEGER),
-  help: 'a size, like 512MiB, or a whole number of bytes',
-};
-
-export const choice = <const Word extends string>(...words: Word[]): Kind<Word> => ({
-  help: `one of ${words.join(', ')}`,
-  accepts: (it): it is Word => words.includes(it as Word),
-  read: (word) => word.toLowerCase(),
-});
-
-export const text = (bytesMax: number): Kind<string> => ({
-  help: `a text of at most ${bytesMax} bytes`,
-  accepts: (it): it is string => typeof it === 'string' && encodeUtf8(it).length <= bytesMax,
-  read: (word) => word,
-});
-
-const listOf = <Item>(item: Kind<Item>, countMax: number, help: string): Kind<readonly Item[]> => ({
-  help: `${help}, with spaces between them or as a JSON array`,
-  accepts: (it): it is Item[] =>
-    Array.isArray(it) &&
-    it.length <= countMax &&
-    it.every((one) => item.accepts(one) && one !== ''),
-  read: (words) => {
-    const array: unknown = attempt(() => JSON.parse(words));
-    return Array.isArray(array) ? array : (words.match(/\S+/g) ?? []).map(item.read);
-  },
-});
-
-export const texts = (countMax: number): Kind<readonly string[]> =>
-  listOf(text(VALUE_BYTES_MAX), countMax, `at most ${countMax} texts of 2KiB in all`);
-
-export const integers = (low: number, high: number): Kind<readonly number[]> =>
-  listOf(integer(low, high), high - low + 1, `numbers from ${low} to ${high}`);
-
-interface Row {
-  readonly field: number;
-  /** For `kv config` and CONFIG. The row's key is its name in JSON. */
-  readonly name: string;
-  readonly kind: Kind<unknown>;
-  readonly usual: unknown;
-  /** How a cluster below level 5 behaves, if not as `usual` says. */
-  readonly before?: unknown;
-  /** Only the formation sets it. */
-  readonly isFixed?: true;
-}
-
-const POLICIES = choice(
-  'noeviction',
-  'allkeys-lru',
-  'allkeys-lfu',
-  'allkeys-random',
-  'volatile-lru',
-  'volatile-lfu',
-  'volatile-random',
-  'volatile-ttl',
-);
-
-const TAG_PATTERNS: Kind<string> = {
-  help: TAG_PATTERNS_HELP,
-  accepts: (it): it is string => typeof it === 'string' && areTagPatterns(it),
-  read: readTagPatterns,
-};
 
 /** Lower fields are those of settings.ts. */
 export const NAMED_FIELD_MIN = 256;
 
-// biome-ignore format: a table
-const ROWS = {
-  maxmemory: { field: 256, name: 'maxmemory', kind: size, usual: 0 },
-  maxmemoryPolicy: { field: 257, name: 'maxmemory-policy', kind: POLICIES, usual: 'noeviction' },
-  maxmemoryPrefixes: { field: 258, name: 'maxmemory-prefixes', kind: texts(64), usual: [] },
-  maxmemoryDatabases: { field: 259, name: 'maxmemory-databases', kind: integers(0, 15), usual: [] },
-  clusterMode: { field: 260, name: 'cluster-mode', kind: choice('off', 'on'), usual: 'off' },
-  clientList: { field: 261, name: 'client-list', kind: choice('cluster', 'node'), usual: 'cluster', before: 'node' },
-  sentinelNames: { field: 269, name: 'sentinel-names', kind: texts(16), usual: [] },
-  tagPatterns: { field: 270, name: 'tag-patterns', kind: TAG_PATTERNS, usual: '', isFixed: true },
-} as const satisfies Record<string, Row>;
+/** From this level on, a formation can hold the first value of a record of the catalog. */
+const FIRST_VALUES_LEVEL = 6;
 
-export type NamedKey = keyof typeof ROWS;
-export type NamedSettings = {
-  readonly [Key in NamedKey]: (typeof ROWS)[Key]['kind'] extends Kind<infer Value> ? Value : never;
-};
+type Row = Setting & { readonly field: number };
+
+export type NamedKey = {
+  [Key in SettingKey]: (typeof SETTING_ROWS)[Key] extends { field: number } ? Key : never;
+}[SettingKey];
+export type NamedSettings = Pick<AllValues, NamedKey>;
+
+const ROWS = Object.fromEntries(
+  SETTING_TABLE.filter(({ field }) => field !== undefined).map((row) => [
+    row.key,
+    row.store === 'named' ? row : { ...row, level: FIRST_VALUES_LEVEL, isFixed: true },
+  ]),
+) as Record<NamedKey, Row>;
+
 export type NamedValue = NamedSettings[NamedKey];
 
 export interface NamedChange {
@@ -150,22 +81,22 @@ export const isSameValue = (left: unknown, right: unknown): boolean =>
 
 /** Null: the setting cannot have that value. */
 export function namedChangeOf(name: NamedKey, value: unknown): NamedChange | null {
-  const isValid = NAMED_SETTINGS[name].kind.accepts(value);
-  if (!isValid || jsonOf(value).length > VALUE_BYTES_MAX) return null;
-  return { name, value: value as NamedValue };
+  return acceptedValue(ROWS[name], value) === null ? null : { name, value: value as NamedValue };
 }
 
 /** The same for the text of an operator. */
 export const readNamed = (name: NamedKey, words: string): NamedChange | null =>
   namedChangeOf(name, ROWS[name].kind.read(words));
 
-/** A text from which `readNamed` gets the value back. */
-export function namedText(value: unknown): string {
-  if (!Array.isArray(value)) return `${value}`;
-  const words = value.join(' ');
-  const isPlain = !words.startsWith('[') && value.every((item) => !/\s/.test(`${item}`));
-  return isPlain ? words : JSON.stringify(value);
-}
+/** The values that a cluster at this feature level has (rule 5). */
+export const namedAt = (level: number, named: NamedSettings): Partial<NamedSettings> =>
+  Object.fromEntries(
+    NAMED_KEYS.filter((key) => ROWS[key].level <= level).map((key) => [key, named[key]]),
+  );
+
+/** The lowest feature level that can store these values. It is 0 for the usual ones. */
+export const levelOfNamed = (named: NamedSettings): number =>
+  Math.max(0, ...namedChanges(USUAL_NAMED, named).map(({ name }) => ROWS[name].level));
 
 /** What turns `from` into `to`. */
 export function namedChanges(from: NamedSettings, to: NamedSettings): NamedChange[] {

@@ -25,12 +25,13 @@
  *    leases, which are the highest bit of the durability's byte.
  * 6. `awaitsRestore` needs level 5 and never changes. It is bit 15 of the level, so that earlier
  *    versions find such data too new, and not damaged (ADR 0047).
- * 7. The other settings of level 5 are rows of named-settings.ts. They come last, so that earlier
+ * 7. All later settings are stored by named-settings.ts. They come last, so that earlier
  *    versions still find the level in the 64 bytes.
  *
  * Decoders return null for invalid input. User errors are Failures. The CLI parses human-readable
  * sizes and durations.
  */
+
 import { assert } from '../base/assert.ts';
 import {
   concatBytes,
@@ -55,14 +56,17 @@ import {
   encodeNamed,
   encodeNamedChange,
   isNamedKey,
+  levelOfNamed,
   NAMED_BEFORE,
   NAMED_FIELD_MIN,
   NAMED_SETTINGS,
   type NamedChange,
+  namedAt,
   namedChangeOf,
   namedChanges,
   USUAL_NAMED,
 } from './named-settings.ts';
+import { SETTING_ROWS } from './setting-table.ts';
 import {
   type Configuration,
   type Durability,
@@ -141,7 +145,7 @@ export const LEVEL_6 = 6;
 export const FEATURE_LEVEL_MAX = 6;
 
 /** It is part of the format (rule 5). */
-export const SCRIPT_BUDGET_DEFAULT = 20_000_000;
+export const SCRIPT_BUDGET_DEFAULT: number = SETTING_ROWS.scriptBudget.usual;
 const SCRIPT_BUDGET_UNIT = 1_000;
 
 /**
@@ -149,11 +153,11 @@ const SCRIPT_BUDGET_UNIT = 1_000;
  */
 export const DEFAULT_SETTINGS: Omit<Settings, 'clusterId' | 'tableSeed'> = {
   groupCount: 1,
-  durability: 'durable',
+  durability: SETTING_ROWS.durability.usual,
   quotaBytes: 1024 * 1024 * 1024,
-  sessionsMax: 65_536,
-  sessionIdleMs: 60 * 60 * 1000,
-  sessionResultBytesMax: 64 * 1024 * 1024,
+  sessionsMax: SETTING_ROWS.sessionsMax.usual,
+  sessionIdleMs: SETTING_ROWS.sessionIdleMs.usual,
+  sessionResultBytesMax: SETTING_ROWS.sessionResultBytesMax.usual,
   featureLevel: FEATURE_LEVEL_MAX,
   scriptBudget: SCRIPT_BUDGET_DEFAULT,
   readLeases: false,
@@ -174,17 +178,17 @@ interface Bounds {
 
 export const GROUPS_MAX = 256;
 
-/** Both ends included. */
+/** What a log may hold, both ends included. setting-table.ts has what operators may ask for. */
 const BOUNDS = {
   groupCount: { low: 1, high: GROUPS_MAX },
   durability: { low: 0, high: DURABILITIES.length - 1 },
   quotaBytes: { low: 1, high: Number.MAX_SAFE_INTEGER },
-  sessionsMax: { low: 1, high: 1024 * 1024 },
+  sessionsMax: SETTING_ROWS.sessionsMax.kind,
   sessionIdleMs: { low: 1, high: Number.MAX_SAFE_INTEGER },
   // One result of the largest size must fit.
   sessionResultBytesMax: { low: SESSION_RESULT_BYTES_MAX, high: Number.MAX_SAFE_INTEGER },
   featureLevel: { low: 0, high: 0xffff },
-  scriptBudget: { low: 10_000, high: 1_000_000_000 },
+  scriptBudget: SETTING_ROWS.scriptBudget.kind,
   readLeases: { low: 0, high: 1 },
 } as const satisfies Record<SettingName | 'groupCount', Bounds>;
 
@@ -248,12 +252,12 @@ export function checkChanges(
 }
 
 function checkNamed({ featureLevel }: Settings, change: NamedChange): Failure | null {
-  const { name, kind, isFixed } = NAMED_SETTINGS[change.name];
+  const { name, kind, level, isFixed } = NAMED_SETTINGS[change.name];
   if (isFixed) return badSetting(`${name} is fixed when a cluster forms`);
   if (namedChangeOf(change.name, change.value) === null)
     return badSetting(`${name} is ${kind.help}`);
-  if (featureLevel >= LEVEL_5) return null;
-  return badSetting(`${name}: raise the feature level to ${LEVEL_5} first`);
+  if (featureLevel >= level) return null;
+  return badSetting(`${name}: raise the feature level to ${level} first`);
 }
 
 /** Returns a failure if the quota is too large to request, or null. */
@@ -362,7 +366,9 @@ export function decodeSettings(bytes: Uint8Array, at: number, end: number): Sett
 
 /** The named settings, which the 64 bytes leave out. Usually there are no bytes. */
 export const encodeTail = ({ featureLevel, named }: Settings): Uint8Array =>
-  featureLevel < LEVEL_5 ? new Uint8Array(0) : encodeNamed(named);
+  featureLevel < LEVEL_5
+    ? new Uint8Array(0)
+    : encodeNamed({ ...USUAL_NAMED, ...namedAt(featureLevel, named) });
 
 /** Completes what `decodeSettings` gave with the tail that fills bytes [at, end), or returns null. */
 export function withTail(
@@ -373,7 +379,9 @@ export function withTail(
 ): Settings | null {
   if (at === end) return settings;
   const named = settings.featureLevel < LEVEL_5 ? null : decodeNamed(bytes, at, end);
-  return named === null ? null : { ...settings, named };
+  return named === null || levelOfNamed(named) > settings.featureLevel
+    ? null
+    : { ...settings, named };
 }
 
 const fieldOf = (change: SettingChange): number =>

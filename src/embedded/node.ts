@@ -4,6 +4,7 @@
  * It is the daemon of `kv serve` on the plain ports. It reads no environment variable, handles no
  * signal and never exits the process.
  */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,7 +14,7 @@ import { nodeId } from '../base/units.ts';
 import { SERVICE, VERSION } from '../cli/version.ts';
 import { DATA_GROUPS_MAX } from '../core/placement/record.ts';
 import { isFormed } from '../core/raft/configurations.ts';
-import { groupCountFor } from '../core/router/ring.ts';
+import { initialSettings } from '../core/setting-stores.ts';
 import { DEFAULT_SETTINGS } from '../core/settings.ts';
 import { NODE_DEFAULTS } from '../node/config.ts';
 import { SYSTEM_CLOCK } from '../runtime/clock.ts';
@@ -91,7 +92,7 @@ export async function startNode(options: NodeOptions = {}): Promise<EmbeddedNode
 }
 
 function newDaemon(listeners: Listeners, directory: string, { log, groups }: NodeOptions): Daemon {
-  const asked = groups === undefined ? {} : { groupCount: groupCountFor(groups) };
+  const asked = groups === undefined ? {} : { groups };
   const source = { service: SERVICE, version: VERSION, node: ID };
   return new Daemon({
     version: VERSION,
@@ -101,7 +102,7 @@ function newDaemon(listeners: Listeners, directory: string, { log, groups }: Nod
       ids: [ID],
       addresses: new Map([[ID, `${HOST}:${listeners.ports.port}`]]),
       server: `${SERVICE}/${VERSION}`,
-      settings: { ...DEFAULT_SETTINGS, quotaBytes: defaultQuotaBytes(groups), ...asked },
+      settings: initialSettings(DEFAULT_SETTINGS, { quota: defaultQuotaBytes(groups), ...asked }),
       replicas: 1,
     },
     listeners,

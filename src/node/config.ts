@@ -54,6 +54,8 @@ export interface NodeConfig extends RaftTuning {
   /** The initial values of core/placement/record.ts. Those of the lowest id count. */
   readonly replicas: number;
   readonly healAfterMs: number;
+  /** Whether a new cluster starts with healing paused. Its first leader decides that. */
+  readonly isHealingPaused: boolean;
   /** The data that this node's memory holds by the memory rule. 0: no limit is known. */
   readonly capacityBytes: number;
   /** Leaders are balanced, at most one transfer in this time. 0: never. */
@@ -138,6 +140,7 @@ export const NODE_DEFAULTS = {
   zone: '',
   replicas: DEFAULT_POLICY.replicas,
   healAfterMs: DEFAULT_POLICY.healAfterMs,
+  isHealingPaused: DEFAULT_POLICY.isPaused,
   capacityBytes: 0,
   balanceMs: 500,
   firstUsers: '',

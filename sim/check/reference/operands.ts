@@ -10,8 +10,8 @@ import {
   decodeNamedChanges,
   NAMED_FIELD_MIN,
   NAMED_SETTINGS,
-  namedText,
 } from '../../../src/core/named-settings.ts';
+import { plainText } from '../../../src/core/setting-kinds.ts';
 import { OPERATION, type Settings } from '../../../src/core/types.ts';
 import { bytesOf, type TextCommand, textIn } from './commands.ts';
 import { DATABASES } from './key-space.ts';
@@ -117,8 +117,9 @@ export function settingsAfter(
       const changes = decodeNamedChanges(new Uint8Array(buffer), at, byteLength);
       if (changes === null || before.featureLevel < LEVEL.FIVE) return null;
       if (changes.some(({ name }) => NAMED_SETTINGS[name].isFixed)) return null;
+      if (changes.some(({ name }) => NAMED_SETTINGS[name].level > before.featureLevel)) return null;
       for (const { name, value: set } of changes) {
-        const text = encodeUtf8(namedText(set));
+        const text = encodeUtf8(plainText(set));
         words.push(NAMED_SETTINGS[name].name, textIn(text, 0, text.length));
       }
       return { ...after, named: changeNamed(after.named, changes) };

@@ -38,7 +38,8 @@ export async function judgeThisMachine(
   await judgeListening(to, flags, visit);
   const tls = await judgeCertificates(to, flags);
   const cluster = await visitMembers(to, { ...visit, node, tls });
-  const quotaBytes = cluster?.quota ?? flags.quota ?? defaultQuotaBytes(flags.groups);
+  const quotaBytes =
+    cluster?.quota ?? flags.settings.quota ?? defaultQuotaBytes(flags.settings.groups);
   const machine = await machineFacts(directory, syncs);
   judgeMachine(to, { node, machine, quotaBytes, groups: shareOf(flags, cluster), storedBytes: 0 });
   return to;
@@ -46,8 +47,8 @@ export async function judgeThisMachine(
 
 /** The groups that the node would hold, if they are spread evenly over it and the members. */
 function shareOf(flags: ServeFlags, cluster: VisitedCluster | null): number {
-  const groups = cluster?.groups ?? flags.groups ?? 1;
-  const replicas = cluster?.replicas ?? flags.replicas ?? DEFAULT_POLICY.replicas;
+  const groups = cluster?.groups ?? flags.settings.groups ?? 1;
+  const replicas = cluster?.replicas ?? flags.settings.replicas ?? DEFAULT_POLICY.replicas;
   const members = cluster?.members ?? flags.peers.map(({ id }) => id);
   return Math.min(groups, Math.ceil((groups * replicas) / new Set([...members, flags.id]).size));
 }

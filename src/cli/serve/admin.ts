@@ -1,27 +1,56 @@
-/** `kv serve --admin-password-file`: the users that a cluster has from its start. */
+/** The users that a cluster has from its start: `admin`, or `default` with a password, or both. */
 import type { Failure } from '../../base/errors.ts';
-import { AccessError, passwordOf } from '../../client/access.ts';
+import { AccessError, type Login, passwordOf } from '../../client/access.ts';
 import { DEFAULT_USER, recordOf, writeLine } from '../../core/access/record.ts';
 import { PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';
 import { deriveHash, digestOf, newSalt } from '../../runtime/access/hashes.ts';
 
 export const FIRST_ADMIN = 'admin';
 
-/** As the node's configuration has them. */
-export async function firstUsersOf(passwordFile: string | null): Promise<string | Failure> {
-  if (passwordFile === null) return '';
+export interface PasswordFlags {
+  readonly adminPasswordFile?: string;
+  readonly requirepassFile?: string;
+}
+
+const DEFAULT_IS_OFF = writeLine({ name: DEFAULT_USER, created: 0, rules: ['off', '-@all'] });
+
+/** Returns the record of users for the node's configuration. It is empty without a password. */
+export async function firstUsersOf(
+  { adminPasswordFile, requirepassFile }: PasswordFlags,
+  { APEX_REQUIREPASS: password } = process.env,
+): Promise<string | Failure> {
+  const lines: (string | Failure)[] = [];
+  if (requirepassFile) {
+    lines.push(
+      await lineOf('--requirepass-file', { user: DEFAULT_USER, passwordFile: requirepassFile }),
+    );
+  } else if (password !== undefined) {
+    lines.push(await lineOf('APEX_REQUIREPASS', { user: DEFAULT_USER, password }));
+  } else if (adminPasswordFile) lines.push(DEFAULT_IS_OFF);
+  if (adminPasswordFile) {
+    lines.push(
+      await lineOf('--admin-password-file', { user: FIRST_ADMIN, passwordFile: adminPasswordFile }),
+    );
+  }
+  return lines.find((line) => typeof line !== 'string') ?? recordOf(lines as string[]);
+}
+
+/** An empty password is refused: a secret that was not filled in must not start an open node. */
+async function lineOf(origin: string, login: Login): Promise<string | Failure> {
   try {
-    const text = Buffer.from(passwordOf({ user: FIRST_ADMIN, passwordFile })).toString('latin1');
+    const text = Buffer.from(passwordOf(login)).toString('latin1');
+    if (text === '') throw new AccessError('BAD_FLAG', 'the password is empty');
     if (text.length > PASSWORD_BYTES_MAX) {
-      throw new AccessError('BAD_FLAG', `${passwordFile} has over ${PASSWORD_BYTES_MAX} bytes`);
+      throw new AccessError('BAD_FLAG', `the password has over ${PASSWORD_BYTES_MAX} bytes`);
     }
     const hash = await deriveHash(digestOf({ text, isDigest: false }), newSalt());
-    return recordOf([
-      writeLine({ name: FIRST_ADMIN, created: 0, rules: ['on', `#${hash}`, '~*', '&*', '+@all'] }),
-      writeLine({ name: DEFAULT_USER, created: 0, rules: ['off', '-@all'] }),
-    ]);
+    return writeLine({
+      name: login.user,
+      created: 0,
+      rules: ['on', `#${hash}`, '~*', '&*', '+@all'],
+    });
   } catch (error) {
     if (!(error instanceof AccessError)) throw error;
-    return { code: error.code, detail: `--admin-password-file: ${error.detail}` };
+    return { code: error.code, detail: `${origin}: ${error.detail}` };
   }
 }

@@ -5,18 +5,12 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../../base/exit.ts';
-import { parseCount, parseSize } from '../../base/quantities.ts';
+import { parseSize } from '../../base/quantities.ts';
 import type { NodeId } from '../../base/units.ts';
 import type { Address } from '../../client/address.ts';
 import { IDS_MAX } from '../../core/formation/codec.ts';
 import { readAddress } from '../../core/roster/record.ts';
-import {
-  checkBounds,
-  DEFAULT_SETTINGS,
-  DURABILITIES,
-  SCRIPT_BUDGET_DEFAULT,
-} from '../../core/settings.ts';
-import type { Durability } from '../../core/types.ts';
+import type { SettingValues } from '../../core/setting-table.ts';
 import { NODE_DEFAULTS } from '../../node/config.ts';
 import type { AnonymousFrom } from '../../runtime/api/origins.ts';
 import { LOG_FORMATS, type LogFormat } from '../../runtime/log/formats.ts';
@@ -26,8 +20,9 @@ import {
   NET_THREADS,
   type NetThread,
 } from '../../runtime/native/choice.ts';
-import { integerWithin, parserOf, size, valueParser } from '../options/arguments.ts';
-import { type GroupFlags, serveGroupOptions } from './groups.ts';
+import { integerWithin, parserOf, valueParser } from '../options/arguments.ts';
+import type { PasswordFlags } from './admin.ts';
+import { zoneOption } from './groups.ts';
 import { serveHttpOptions } from './http.ts';
 import {
   asciiHost,
@@ -37,11 +32,12 @@ import {
   PORT_MAX,
   parsePeers,
 } from './peer-list.ts';
+import { readServeSettings, serveSettingOptions } from './settings.ts';
 import { readServeTls, type ServeTls, serveTlsOptions } from './tls.ts';
 
 const HISTORY_BYTES_MIN = 64 * 1024;
 
-export interface ServeFlags extends GroupFlags {
+export interface ServeFlags extends PasswordFlags {
   readonly id: NodeId;
   readonly port: number;
   readonly peers: readonly ListedPeer[];
@@ -54,10 +50,8 @@ export interface ServeFlags extends GroupFlags {
   readonly listen: string;
   readonly advertise: string | null;
   readonly peerPort: number | null;
-  /** Null: not set. */
-  readonly durability: Durability | null;
-  readonly quota: number | null;
-  readonly scriptBudget: number | null;
+  /** The settings that were given for a new cluster. */
+  readonly settings: SettingValues;
   readonly watchHistory: number;
   readonly logFormat: LogFormat;
   readonly raftTrace: string | null;
@@ -69,11 +63,14 @@ export interface ServeFlags extends GroupFlags {
   readonly tls: ServeTls | null;
   readonly httpUrl?: string;
   readonly httpAnonymous: AnonymousFrom;
-  readonly adminPasswordFile?: string;
+  /** Empty, as from a variable without a value: none. */
+  readonly zone?: string;
 }
 
 export function addServeFlags(command: Command): Command {
   for (const option of serveOptions()) {
+    // `kv doctor machine` has a --timeout of its own.
+    if (command.options.some(({ long }) => long === option.long)) continue;
     const name = environmentName(option.name());
     command.addOption(isServiceLink(name) ? option : option.env(name));
   }
@@ -120,19 +117,12 @@ function serveOptions(): Option[] {
       '--admin-password-file <file>',
       'while the cluster has no users: create admin with this password, and turn default off',
     ),
-    ...serveGroupOptions(),
-    awaitRestoreOption(),
-    new Option('--durability <mode>', `durability of a new cluster (default: "durable")`).choices(
-      DURABILITIES,
+    new Option(
+      '--requirepass-file <file>',
+      'while the cluster has no users: give default this password, or the one in APEX_REQUIREPASS',
     ),
-    new Option(
-      '--quota <size>',
-      `storage quota of each group of a new cluster (default: ${defaultQuota()}, divided by the groups)`,
-    ).argParser(size),
-    new Option(
-      '--script-budget <steps>',
-      `work of a script between two commands, in a new cluster (default: "${SCRIPT_BUDGET_DEFAULT / 1e6}M")`,
-    ).argParser(scriptSteps),
+    zoneOption(),
+    awaitRestoreOption(),
     new Option('--watch-history <size>', 'memory for the changes that watches resume from; 0: none')
       .argParser(sizeOrZero)
       .default(NODE_DEFAULTS.historyBytesMax, '"64MiB"'),
@@ -153,6 +143,7 @@ function serveOptions(): Option[] {
     new Option('--disk <kind>', 'disk implementation (default: native if it is built)').choices(
       IMPLEMENTATIONS,
     ),
+    ...serveSettingOptions(),
   ];
 }
 
@@ -171,15 +162,17 @@ export function readServeFlags(command: Command): ServeFlags {
   const {
     advertise = null,
     peerPort = null,
-    durability = null,
-    quota = null,
-    scriptBudget = null,
     raftTrace = null,
     disk = null,
     net = null,
     ...rest
   } = command.opts<Partial<ServeFlags>>();
-  const flags = { ...(rest as ServeFlags), advertise, peerPort, durability, quota, scriptBudget };
+  const flags = {
+    ...(rest as ServeFlags),
+    advertise,
+    peerPort,
+    settings: readServeSettings(command),
+  };
   const others = flags.peers.filter(({ id }) => id !== flags.id);
   if (others.length >= IDS_MAX) {
     const message = `error: --peers names ${others.length} other nodes; a cluster has ${IDS_MAX} at most`;
@@ -196,14 +189,6 @@ export function readServeFlags(command: Command): ServeFlags {
 }
 
 const environmentName = (name: string): string => `APEX_${name.replaceAll('-', '_').toUpperCase()}`;
-
-const defaultQuota = (): string => `"${DEFAULT_SETTINGS.quotaBytes / 2 ** 30}GiB"`;
-
-function scriptSteps(text: string): number {
-  const steps = parseCount(text);
-  if (steps !== null && checkBounds('scriptBudget', steps) === null) return steps;
-  throw new InvalidArgumentError('Expected a multiple of 1,000 from 10k to 1000M, like 20M.');
-}
 
 function sizeOrZero(text: string): number {
   const bytes = parseSize(text);

@@ -2,7 +2,6 @@ import { Command } from 'commander';
 import { expect, test, vi } from 'vitest';
 import { DEFAULT_POLICY } from '../../core/placement/record.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
-import type { Settings } from '../../core/types.ts';
 import { ignoredFlags } from '../../runtime/log/ignored-flags.ts';
 import { addServeFlags, readServeFlags } from './flags.ts';
 import { askedOf, nodeConfigOf } from './node-config.ts';
@@ -13,11 +12,11 @@ function flagsOf(...words: string[]) {
 }
 
 const ignored = (groupCount: number, ...words: string[]): string[] =>
-  ignoredFlags(
-    askedOf(flagsOf(...words)),
-    { ...DEFAULT_SETTINGS, groupCount } as Settings,
-    groupCount > 1 ? DEFAULT_POLICY : null,
-  );
+  ignoredFlags(askedOf(flagsOf(...words)), {
+    settings: { ...DEFAULT_SETTINGS, groupCount },
+    policy: groupCount > 1 ? DEFAULT_POLICY : null,
+    notifications: null,
+  });
 
 test('the flags of groups reach the node, which has one more group for the catalog', () => {
   const flags = flagsOf(...'--groups 12 --zone eu-1a --replicas 5 --heal-after 1h30m'.split(' '));
@@ -63,7 +62,7 @@ test('--await-restore closes a new cluster, and is reported only where the clust
   const asked = askedOf(flagsOf('--await-restore'));
   const { settings } = nodeConfigOf(flagsOf('--await-restore'), '1');
   expect(settings.awaitsRestore).toBe(true);
-  expect(ignoredFlags(asked, settings as Settings, null)).toEqual([]);
+  expect(ignoredFlags(asked, { settings, policy: null, notifications: null })).toEqual([]);
   expect(ignored(1, '--await-restore')).toEqual([expect.stringContaining('has no effect')]);
   vi.stubEnv('APEX_AWAIT_RESTORE', 'false');
   const { awaitRestore } = flagsOf();

@@ -4,6 +4,7 @@ import { hostname } from 'node:os';
 import type { NodeId } from '../../base/units.ts';
 import { addressText, isLoopback } from '../../client/address.ts';
 import { writeAddress } from '../../core/roster/record.ts';
+import { initialSettings } from '../../core/setting-stores.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../node/config.ts';
 import type { Asked } from '../../runtime/log/ignored-flags.ts';
@@ -16,12 +17,11 @@ import {
   type ListenerPorts,
 } from '../../runtime/net/listeners.ts';
 import type { ServeFlags } from './flags.ts';
-import { groupsAskedBy } from './groups.ts';
 import { asciiHost } from './peer-list.ts';
 
 export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
   const { limits } = NODE_DEFAULTS;
-  const { zone, replicas, healAfterMs, ...settings } = askedOf(flags);
+  const { groups, replicas, healAfterMs, healing } = flags.settings;
   const ids = new Set<NodeId>([flags.id, ...flags.peers.map(({ id }) => id)]);
   return {
     ...NODE_DEFAULTS,
@@ -33,30 +33,26 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
     advertised:
       flags.advertise === null ? null : addressText({ host: flags.advertise, port: flags.port }),
     server: `apex-kv/${version}`,
-    settings: {
-      ...DEFAULT_SETTINGS,
-      quotaBytes: defaultQuotaBytes(flags.groups),
-      ...settings,
-      named: { ...DEFAULT_SETTINGS.named, ...settings.named },
-    },
-    zone: zone ?? NODE_DEFAULTS.zone,
+    settings: initialSettings(
+      {
+        ...DEFAULT_SETTINGS,
+        quotaBytes: defaultQuotaBytes(groups),
+        awaitsRestore: flags.awaitRestore,
+      },
+      flags.settings,
+    ),
+    zone: flags.zone ?? NODE_DEFAULTS.zone,
     replicas: replicas ?? NODE_DEFAULTS.replicas,
     healAfterMs: healAfterMs ?? NODE_DEFAULTS.healAfterMs,
+    isHealingPaused: healing === 'paused',
     historyBytesMax: flags.watchHistory,
     limits: { ...limits, connectionsMax: Math.min(limits.connectionsMax, CLIENTS_MAX) },
   };
 }
 
 /** What the flags ask of the cluster. */
-export function askedOf(flags: ServeFlags): Asked {
-  const { durability, quota, scriptBudget } = flags;
-  return {
-    ...groupsAskedBy(flags),
-    ...(durability === null ? {} : { durability }),
-    ...(quota === null ? {} : { quotaBytes: quota }),
-    ...(scriptBudget === null ? {} : { scriptBudget }),
-    ...(flags.awaitRestore ? { awaitsRestore: true } : {}),
-  };
+export function askedOf({ settings, zone, awaitRestore }: ServeFlags): Asked {
+  return { ...settings, ...(zone ? { zone } : {}), awaitsRestore: awaitRestore };
 }
 
 export function listenerPortsOf({ port, peerPort }: ServeFlags): ListenerPorts {
@@ -94,7 +90,7 @@ function reachableHost(listen: string): string {
 }
 
 /** Warnings about flags that are valid but risky. */
-export const warningsOf = ({ durability }: ServeFlags): string[] =>
+export const warningsOf = ({ settings: { durability } }: ServeFlags): string[] =>
   durability === 'unsafe'
     ? ['durability is unsafe: acknowledged writes may be lost when machines fail']
     : [];

@@ -7,7 +7,7 @@
 
 import { asciiBytes, encodeUtf8 } from '../../base/text.ts';
 import { ETCD_KEY_BYTES_MAX, REQUEST_BYTES_MAX } from '../etcd/checks.ts';
-import type { NamedChange } from '../named-settings.ts';
+import { type NamedChange, namedAt } from '../named-settings.ts';
 import { COMMANDS_LEVEL, LEVEL_5 } from '../settings.ts';
 import type { Settings } from '../types.ts';
 import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
@@ -86,7 +86,10 @@ function* status(_: Arguments, keys: KeySpace, out: RespWriter): Job {
     ['scriptBudget', scriptBudget],
   ];
   if (keys.level >= LEVEL_5) {
-    fields.push(['named', latin1(encodeUtf8(JSON.stringify(group.settings.named)))]);
+    fields.push([
+      'named',
+      latin1(encodeUtf8(JSON.stringify(namedAt(keys.level, group.settings.named)))),
+    ]);
   }
   out.map(fields.length);
   for (const [name, value] of fields) {

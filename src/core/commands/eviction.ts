@@ -1,4 +1,5 @@
 /** The settings of eviction, as CONFIG reads and changes them, and what OBJECT tells of a key's use. */
+
 import { equalBytes } from '../../base/bytes.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import {
@@ -6,9 +7,9 @@ import {
   type NamedChange,
   type NamedKey,
   namedKeyOf,
-  namedText,
   readNamed,
 } from '../named-settings.ts';
+import { plainText } from '../setting-kinds.ts';
 import { checkMaxMemory, LEVEL_5 } from '../settings.ts';
 import type { Arguments } from './arguments.ts';
 import { audited } from './audit/actions.ts';
@@ -61,7 +62,7 @@ const set: Run = (args, keys, out) => {
 const get: Run = (args, keys, out) => {
   const key = settingIn(args, 2);
   if (key === null) return out.error(UNKNOWN);
-  const text = encodeUtf8(namedText(keys.group.settings.named[key]));
+  const text = encodeUtf8(plainText(keys.group.settings.named[key]));
   out.bulk(text, 0, text.length);
 };
 

@@ -1,12 +1,13 @@
 /** The GROUPS commands, which change the catalog's record of placement (ADR 0036). */
 
+import { levelOfNamed } from '../named-settings.ts';
 import {
   changePolicy,
   PLACEMENT_RECORD,
   readPlacement,
   writePlacement,
 } from '../placement/record.ts';
-import { COMMANDS_LEVEL, encodeTail, LEVEL_5 } from '../settings.ts';
+import { COMMANDS_LEVEL, encodeTail } from '../settings.ts';
 import { latin1, latin1Bytes } from './arguments.ts';
 import { audited } from './audit/actions.ts';
 import { COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from './row.ts';
@@ -41,8 +42,9 @@ const place: Run = (args, keys, out) => {
   keys.charge(TEXT_WORK * after!.length);
   if (latin1(keys.bytes(key)) !== expected) return out.error('ERR the placement has changed');
   const record = readPlacement(after!);
-  const founded = keys.level < LEVEL_5 ? record?.founding?.settings : undefined;
-  if (record === null || (founded !== undefined && encodeTail(founded).length > 0)) {
+  const founded = record?.founding?.settings;
+  const hasTail = founded !== undefined && encodeTail(founded).length > 0;
+  if (record === null || (hasTail && levelOfNamed(founded.named) > keys.level)) {
     return out.error('ERR the placement is malformed');
   }
   keys.replace(key, latin1Bytes(after!));

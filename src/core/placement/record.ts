@@ -10,9 +10,11 @@
  *   move · group · from · to · reason      while a group moves
  *   founding · settings · id:store,…       until every group has had a leader
  */
+
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { asciiBytes } from '../../base/text.ts';
 import type { GroupId, NodeId, StoreId } from '../../base/units.ts';
+import { SETTING_ROWS } from '../setting-table.ts';
 import {
   decodeSettings,
   encodeSettings,
@@ -24,10 +26,10 @@ import {
 import type { Member, Settings } from '../types.ts';
 
 export const PLACEMENT_RECORD = asciiBytes('placement');
-export const REPLICAS_MAX = 7;
+export const REPLICAS_MAX = SETTING_ROWS.replicas.kind.high;
 /** The most groups with keys that a cluster can be formed with. */
-export const DATA_GROUPS_MAX = 32;
-export const HEAL_AFTER_MS_MIN = 1000;
+export const DATA_GROUPS_MAX = SETTING_ROWS.groups.kind.high;
+export const HEAL_AFTER_MS_MIN = SETTING_ROWS.healAfterMs.kind.low;
 
 /** What operators set. */
 export interface Policy {
@@ -37,7 +39,11 @@ export interface Policy {
   readonly isPaused: boolean;
 }
 
-export const DEFAULT_POLICY: Policy = { replicas: 3, healAfterMs: 600_000, isPaused: false };
+export const DEFAULT_POLICY: Policy = {
+  replicas: SETTING_ROWS.replicas.usual,
+  healAfterMs: SETTING_ROWS.healAfterMs.usual,
+  isPaused: false,
+};
 
 const REASONS = ['heal', 'drain', 'zone', 'replicas', 'balance'] as const;
 export type MoveReason = (typeof REASONS)[number];

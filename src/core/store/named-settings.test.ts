@@ -6,10 +6,10 @@ import {
   NAMED_SETTINGS,
   type NamedChange,
   namedChangeOf,
-  namedText,
   readNamed,
   USUAL_NAMED,
 } from '../named-settings.ts';
+import { plainText } from '../setting-kinds.ts';
 import { decodeChanges, decodeFormation, encodeChanges, encodeFormation } from '../settings.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import { CONFIGURATION, put, Replica, SETTINGS } from './testing/fixture.ts';
@@ -51,7 +51,7 @@ test('an altered or truncated change is rejected, or is the encoding of another'
 test.each([[[]], [['a', 'b,c']], [['a b']], [['[1]']]])(
   'the list %j is read from its text',
   (value) => {
-    expect(readNamed('maxmemoryPrefixes', namedText(value))?.value).toEqual(value);
+    expect(readNamed('maxmemoryPrefixes', plainText(value))?.value).toEqual(value);
   },
 );
 

@@ -5,6 +5,7 @@
  *    records are stored under its revision. So an action and its record exist together or not at all.
  * 2. The records pass no draft. No limit can refuse them, and they count nothing for the quota.
  */
+
 import { encodeUtf8 } from '../../base/text.ts';
 import { COMMAND_FLAG } from '../command.ts';
 import { latin1, latin1Bytes } from '../commands/arguments.ts';
@@ -17,8 +18,9 @@ import {
   slotName,
   type TrailRecord,
 } from '../commands/audit/record.ts';
-import { isNamedKey, NAMED_SETTINGS, namedText } from '../named-settings.ts';
+import { isNamedKey, NAMED_SETTINGS } from '../named-settings.ts';
 import type { ResultLane } from '../results.ts';
+import { plainText } from '../setting-kinds.ts';
 import type { SettingChange } from '../settings.ts';
 import { CATALOG } from '../types.ts';
 import { readCatalog } from './catalog.ts';
@@ -57,7 +59,7 @@ export function noteSettings({ scratch, settings }: StoreState, changes: readonl
   const { actions } = scratch.transaction;
   const words = changes.flatMap(({ name }) =>
     isNamedKey(name)
-      ? [NAMED_SETTINGS[name].name, latin1(encodeUtf8(namedText(settings!.named[name])))]
+      ? [NAMED_SETTINGS[name].name, latin1(encodeUtf8(plainText(settings!.named[name])))]
       : [name === 'quotaBytes' ? 'quota' : withDashes(name), `${settings![name]}`],
   );
   actions.push({ kind: 'settings', database: null, words: ['SET', ...words] });

@@ -6,12 +6,16 @@
  *    client that was sent to the dead one would use up its retries.
  * 3. A node that is cut off names none. Nor does the last leader, which may have just lost its quorum.
  */
+
 import { NOBODY, type NodeId } from '../../base/units.ts';
+import { classesText } from '../../core/commands/events.ts';
 import { NAMED_BEFORE, type NamedSettings } from '../../core/named-settings.ts';
 import type { Place, Topology } from '../../core/protocol/resp/directory.ts';
 import { clientAddressOf } from '../../core/roster/record.ts';
+import type { Stores } from '../../core/setting-stores.ts';
 import { isLive } from '../../core/swim/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { notificationClasses } from '../feeds/entries.ts';
 import { listMembers } from '../membership/changes.ts';
 import { isCutOff } from '../metrics/leader-contact.ts';
 import { redirectAddress } from '../requests/redirect-address.ts';
@@ -19,6 +23,14 @@ import { findGroup, type NodeState } from '../state.ts';
 
 export const namedOf = (node: NodeState): NamedSettings =>
   findGroup(node, CATALOG_GROUP)?.store.settings?.named ?? NAMED_BEFORE;
+
+/** The stores of the cluster's settings, as this node has applied them. Null: it has none yet. */
+export function storesOf(node: NodeState): Stores | null {
+  const settings = findGroup(node, CATALOG_GROUP)?.store.settings ?? null;
+  if (settings === null) return null;
+  const notifications = classesText(notificationClasses(node));
+  return { settings, policy: node.placement.record, notifications };
+}
 
 /** NOBODY also if its link has broken, which shows a crash long before an election does. */
 export function reachableLeader(node: NodeState): NodeId {

@@ -6,7 +6,10 @@
  * 3. An entry that the feed has brought already, or will bring, is not reported here again.
  * 4. A recording is dropped once it is larger than any journal or history. Its readers then find a gap.
  */
-import { NOTIFICATIONS_RECORD, readClasses } from '../../core/commands/notifications.ts';
+
+import { asciiBytes } from '../../base/text.ts';
+import { readClasses } from '../../core/commands/events.ts';
+import { NOTIFICATIONS_RECORD } from '../../core/commands/notifications.ts';
 import { entryIndex } from '../../core/entry.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import { isAtCommandsLevel } from '../../core/store/databases.ts';
@@ -108,9 +111,11 @@ export function notificationClasses(
   const store = findGroup(node, CATALOG_GROUP)?.store;
   const isRead = feeds.catalog?.store === store && feeds.catalog?.changes === store?.catalogChanges;
   if (store === undefined || isRead || pausedJob !== null) return feeds.notifications;
+  if (store.settings === null) return 0;
   const record = readCatalog(store, NOTIFICATIONS_RECORD);
   feeds.catalog = { store, changes: store.catalogChanges };
-  feeds.notifications = record === null ? 0 : (readClasses(record.value) as number);
+  const letters = record?.value ?? asciiBytes(store.settings.named.notifyKeyspaceEvents);
+  feeds.notifications = readClasses(letters) as number;
   return feeds.notifications;
 }
 

@@ -60,8 +60,9 @@ export function stepFormation(node: NodeState, event: FormationEvent): void {
 /** Several groups need the level of the catalog. What cannot be set later is never left out. */
 export function levelToForm({ config: { settings } }: NodeState): number {
   const named = namedChanges(USUAL_NAMED, settings.named);
-  if (settings.awaitsRestore || named.some(({ name }) => NAMED_SETTINGS[name].isFixed))
-    return LEVEL_5;
+  const fixed = named.map(({ name }) => NAMED_SETTINGS[name]).filter(({ isFixed }) => isFixed);
+  if (settings.awaitsRestore || fixed.length > 0)
+    return Math.max(LEVEL_5, ...fixed.map(({ level }) => level));
   return settings.groupCount > 1 ? COMMANDS_LEVEL : 0;
 }
 

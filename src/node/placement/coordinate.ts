@@ -69,7 +69,7 @@ function firstRecord(node: NodeState, catalog: Group): Placement | null {
   return {
     replicas,
     healAfterMs,
-    isPaused: false,
+    isPaused: node.config.isHealingPaused,
     zones: zonesOf(hosts),
     homes: firstHomes(hosts, replicas, settings.groupCount),
     move: null,

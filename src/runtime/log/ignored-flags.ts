@@ -1,61 +1,42 @@
 /** The flags of `kv serve` that have no effect, because the cluster has decided otherwise. */
-import {
-  NAMED_SETTINGS,
-  type NamedSettings,
-  namedChanges,
-  namedText,
-} from '../../core/named-settings.ts';
-import type { Policy } from '../../core/placement/record.ts';
-import { dataGroupCount } from '../../core/router/ring.ts';
-import type { Settings } from '../../core/types.ts';
-import { durationText } from '../groups/texts.ts';
+import { isSameValue } from '../../core/named-settings.ts';
+import { type Stores, valuesIn } from '../../core/setting-stores.ts';
+import { assignmentsIn, type SettingValues, settingText } from '../../core/setting-table.ts';
 
-/** What flags name. */
-export interface Asked extends Partial<Omit<Settings, 'named'>> {
-  readonly named?: Partial<NamedSettings>;
-  readonly replicas?: number;
-  readonly healAfterMs?: number;
+/** What the flags ask of the cluster. */
+export interface Asked extends SettingValues {
+  readonly awaitsRestore?: boolean;
   readonly zone?: string;
 }
 
-const GROUP_FLAGS = {
-  replicas: '--replicas',
-  healAfterMs: '--heal-after',
-  zone: '--zone',
-} as const;
+const FIXED =
+  '. The node with the lowest id fixed that when the cluster formed. ' +
+  'For another value, restore a backup into a new cluster';
 
-/** `policy` null: there is one group, or its record is not known yet. */
-export function ignoredFlags(asked: Asked, settings: Settings, policy: Policy | null): string[] {
-  const { replicas, healAfterMs, zone, groupCount = settings.groupCount, ...all } = asked;
-  const { awaitsRestore, named, ...rest } = all;
-  const notes = (Object.keys(rest) as (keyof typeof rest)[])
-    .filter((name) => rest[name] !== settings[name])
-    .map((name) => `${name} is ${settings[name]}, not ${rest[name]} as asked`);
-  for (const { name, value } of namedChanges(settings.named, { ...settings.named, ...named })) {
-    const [is, wanted] = [settings.named[name], value].map(namedText);
-    notes.push(`${NAMED_SETTINGS[name].name} is "${is}", not "${wanted}" as asked`);
+export const PASSWORD_IGNORED =
+  "SETTING_IGNORED: this node was given a password, but the cluster's own users apply, and default " +
+  'needs none. Use CONFIG SET requirepass';
+
+export function ignoredFlags(asked: Asked, stores: Stores): string[] {
+  const values = valuesIn(stores);
+  const notes: string[] = [];
+  const forGroups = asked.zone === undefined ? [] : ['zone'];
+  for (const [setting, value] of assignmentsIn(asked)) {
+    const { key, name, store, isFixed } = setting;
+    if (store === 'placement') forGroups.push(name);
+    if (isSameValue(values[key] ?? value, value)) continue;
+    const [is, wanted] = [values[key], value].map((it) => quoted(settingText(setting, it)));
+    notes.push(`${name} is ${is}, not ${wanted} as asked${isFixed ? FIXED : ''}`);
   }
-  if (awaitsRestore === true && !settings.awaitsRestore) {
+  if (asked.awaitsRestore === true && !stores.settings.awaitsRestore) {
     notes.push(
       '--await-restore has no effect, because the node with the lowest id formed the cluster without it',
     );
   }
-  if (groupCount !== settings.groupCount) {
-    notes.push(
-      `groups is ${dataGroupCount(settings.groupCount)}, not ${dataGroupCount(groupCount)} as asked. ` +
-        'The node with the lowest id fixed that when the cluster formed. ' +
-        'For another number, restore a backup into a new cluster',
-    );
-  } else if (settings.groupCount === 1) {
-    const flags = Object.entries(GROUP_FLAGS).filter(([name]) => name in asked);
-    notes.push(...flags.map(([, flag]) => `${flag} has no effect, because there is one group`));
-  }
-  if (policy !== null && replicas !== undefined && replicas !== policy.replicas) {
-    notes.push(`replicas is ${policy.replicas}, not ${replicas} as asked`);
-  }
-  if (policy !== null && healAfterMs !== undefined && healAfterMs !== policy.healAfterMs) {
-    const [is, wanted] = [policy.healAfterMs, healAfterMs].map(durationText);
-    notes.push(`heal-after is ${is}, not ${wanted} as asked`);
+  if (values.groups === 1 && (asked.groups ?? 1) === 1) {
+    notes.push(...forGroups.map((name) => `--${name} has no effect, because there is one group`));
   }
   return notes.map((note) => `SETTING_IGNORED: ${note}`);
 }
+
+const quoted = (text: string): string => (/^[\w.-]+$/.test(text) ? text : `"${text}"`);

@@ -2,9 +2,11 @@
  * Inspects a node after each turn and logs changes of its phase, cluster, leader and role. Also
  * counts what only shows by comparing two turns.
  */
+
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import type { Policy } from '../../core/placement/record.ts';
 import type { Settings } from '../../core/types.ts';
+import { storesOf } from '../../node/directory/topology.ts';
 import type { Group } from '../../node/group.ts';
 import type { NodeState, Phase } from '../../node/state.ts';
 import { catalogOf } from '../groups/catalog.ts';
@@ -13,7 +15,7 @@ import { explainNoLeader, foreignText, stateCheck } from '../health/health.ts';
 import { phaseNames } from '../health/phase-names.ts';
 import type { PeerDiagnosis } from '../peers/diagnosis.ts';
 import { GroupWatch } from './group-changes.ts';
-import { type Asked, ignoredFlags } from './ignored-flags.ts';
+import { type Asked, ignoredFlags, PASSWORD_IGNORED } from './ignored-flags.ts';
 import type { DaemonLog } from './log.ts';
 
 /** Without a leader the log says why, this often. */
@@ -48,6 +50,7 @@ export class Watch {
   readonly #groups: GroupWatch;
   #peerProblems: readonly string[] = [];
   #settings: Settings | null = null;
+  #catalogChanges = 0;
   #policy: Policy | null = null;
   #phase: Phase | null = null;
   #cluster: string | null = null;
@@ -99,8 +102,11 @@ export class Watch {
     if (node.phase !== this.#phase) this.#notePhase();
     if (node.cluster !== this.#cluster) this.#noteCluster();
     if (group !== null) this.#lookAtRaft(group, now);
-    const isKnown = settings === this.#settings && node.placement.record === this.#policy;
-    if (settings !== null && !isKnown) this.#noteSettings(settings);
+    const isKnown =
+      group?.store.catalogChanges === this.#catalogChanges &&
+      settings === this.#settings &&
+      node.placement.record === this.#policy;
+    if (settings !== null && !isKnown && node.pausedJob === null) this.#noteSettings(settings);
     if (node.diskProgress.isStalled !== this.#isDiskStalled) this.#noteDisk();
     if (node.foreign.size > 0 || this.#foreign !== null) this.#lookAtForeignPeers();
     const isDue = now >= this.#checkAt;
@@ -172,8 +178,12 @@ export class Watch {
     const { record } = this.#node.placement;
     this.#settings = settings;
     this.#policy = record;
+    this.#catalogChanges = catalogOf(this.#node)!.store.catalogChanges;
     const known = this.ignored;
-    this.ignored = ignoredFlags(this.#options.asked, settings, record);
+    this.ignored = ignoredFlags(this.#options.asked, storesOf(this.#node)!);
+    const { config, connections } = this.#node;
+    if (config.firstUsers !== '' && connections.logins.users.anonymous?.rights.isAll === true)
+      this.ignored = [...this.ignored, PASSWORD_IGNORED];
     for (const difference of this.ignored.filter((it) => !known.includes(it))) {
       this.#log.warn({ component: 'node', event: 'setting.ignored' }, difference);
     }

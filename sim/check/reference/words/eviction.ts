@@ -1,12 +1,13 @@
 /** EVICTION, which CONFIG sends. The texts of named settings are the real store's. */
+
 import {
   changeNamed,
   NAMED_SETTINGS,
   type NamedKey,
   namedKeyOf,
-  namedText,
   readNamed,
 } from '../../../../src/core/named-settings.ts';
+import { plainText } from '../../../../src/core/setting-kinds.ts';
 import { LEVEL } from '../operands.ts';
 import { fail, OK, type Rows, type Run, SYNTAX } from './row.ts';
 
@@ -34,7 +35,7 @@ const set: Run = (draft, ...words) => {
   return OK;
 };
 
-const get: Run = ({ settings }, name) => namedText(settings.named[keyOf(name!)]);
+const get: Run = ({ settings }, name) => plainText(settings.named[keyOf(name!)]);
 
 export const EVICTION_ROWS: Rows = {
   'EVICTION SET': [-4, 'free', set, LEVEL.FIVE],

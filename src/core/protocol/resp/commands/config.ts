@@ -2,21 +2,18 @@
  * CONFIG, for Redis' settings that programs read or set. A change lasts until the node stops, except
  * for the keyspace notifications and the settings of eviction, which the store keeps.
  */
+
 import { Glob } from '../../../../base/glob.ts';
 import { encodeUtf8 } from '../../../../base/text.ts';
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { spanOf } from '../../../commands/collections/collection.ts';
+import { classesText, readClasses } from '../../../commands/events.ts';
 import { changeIn, EVICTION_SETTINGS } from '../../../commands/eviction.ts';
-import { classesText, readClasses } from '../../../commands/notifications.ts';
 import { error, NEXT_REPLY, OK, SYNTAX_ERROR } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY } from '../../../commands/row.ts';
 import { storeCommand } from '../../../commands/table.ts';
-import {
-  NAMED_SETTINGS,
-  type NamedChange,
-  type NamedKey,
-  namedText,
-} from '../../../named-settings.ts';
+import { NAMED_SETTINGS, type NamedChange, type NamedKey } from '../../../named-settings.ts';
+import { plainText } from '../../../setting-kinds.ts';
 import { COMMANDS_LEVEL, LEVEL_5 } from '../../../settings.ts';
 import { VALUE_BYTES_MAX } from '../../../types.ts';
 import { SLOW_ENTRIES_MAX } from '../activity/slow-log.ts';
@@ -145,12 +142,12 @@ function maxMemoryIn(args: Arguments, word: number, { server }: Call): NamedChan
 
 function evictionSetting(key: NamedKey): readonly [string, Setting] {
   const { name } = NAMED_SETTINGS[key];
-  const get: Setting['get'] = ({ server }) => namedText(server.directory.named()[key]);
+  const get: Setting['get'] = ({ server }) => plainText(server.directory.named()[key]);
   const parse: Setting['parse'] = (args, word, call) => {
     if (call.server.level() < LEVEL_5) return fixed(get).parse(args, word, call);
     const change = key === 'maxmemory' ? maxMemoryIn(args, word, call) : changeIn(key, args, word);
     if (typeof change === 'string') return change;
-    const text = namedText(change.value);
+    const text = plainText(change.value);
     if (!call.mayAskStore) return text === get(call) ? () => {} : 'use EVICTION SET here';
     if (call.gate.isSeeding) return STARTING;
     askCatalog(call, 'EVICTION', 'SET', name, text);

@@ -1,0 +1,71 @@
+/** The flags of `kv serve` that give a new cluster its settings: one for each row of their table. */
+
+import { type Command, Option } from 'commander';
+import type { Failure } from '../../base/errors.ts';
+import { exactSizeText } from '../../base/quantities.ts';
+import { isNamedKey, NAMED_SETTINGS } from '../../core/named-settings.ts';
+import { integer } from '../../core/setting-kinds.ts';
+import {
+  type Assignment,
+  parseSetting,
+  SETTING_TABLE,
+  type Setting,
+  type SettingValues,
+  settingText,
+  valuesFrom,
+} from '../../core/setting-table.ts';
+import { COMMANDS_LEVEL, checkQuota, FEATURE_LEVEL_MAX } from '../../core/settings.ts';
+import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
+import { valueParser } from '../options/arguments.ts';
+
+const HEADING = 'Settings of a new cluster (later, use kv config set):';
+const NEW_LEVELS = integer(COMMANDS_LEVEL, FEATURE_LEVEL_MAX);
+
+export const serveSettingOptions = (): Option[] => SETTING_TABLE.map(optionOf);
+
+function optionOf(setting: Setting): Option {
+  const { key, name, usual, summary } = setting;
+  const kind = key === 'featureLevel' ? NEW_LEVELS : setting.kind;
+  const usualText = settingText(setting, usual ?? '');
+  const notes = [
+    ...(kind.choices === undefined ? [] : [kind.help]),
+    ...(usualText === '' ? [] : [`default: ${usualText}`]),
+  ];
+  const help = summary[0]!.toLowerCase() + summary.slice(1);
+  return new Option(
+    `--${name} <${kind.noun}>`,
+    notes.length === 0 ? help : `${help} (${notes.join('; ')})`,
+  )
+    .helpGroup(HEADING)
+    .argParser(valueParser(kind.help, (text) => parseSetting({ kind }, text)));
+}
+
+/** The settings that were given. An empty text, as from a variable without a value, gives none. */
+export function readServeSettings(command: Command): SettingValues {
+  const options = command.options.filter((option) => option.helpGroupHeading === HEADING);
+  return valuesFrom(
+    SETTING_TABLE.flatMap((setting): Assignment[] => {
+      const option = options.find((it) => it.name() === setting.name);
+      const value = option && command.getOptionValue(option.attributeName());
+      return value === undefined || value === '' ? [] : [[setting, value]];
+    }),
+  );
+}
+
+/** Why no cluster can form with these settings, or null. */
+export function formationProblem(settings: SettingValues): Failure | null {
+  const { groups = 1, quota = defaultQuotaBytes(groups), maxmemory = 0 } = settings;
+  const { featureLevel = FEATURE_LEVEL_MAX } = settings;
+  const tooNew = SETTING_TABLE.find((it) => it.key in settings && levelOfFlag(it) > featureLevel);
+  if (tooNew !== undefined) {
+    const detail = `--${tooNew.name} needs feature level ${levelOfFlag(tooNew)}, not ${featureLevel}`;
+    return { code: 'BAD_SETTING', detail };
+  }
+  if (maxmemory <= quota * groups) return checkQuota(quota);
+  const [wanted, total] = [maxmemory, quota * groups].map(exactSizeText);
+  const detail = `--maxmemory ${wanted} is more than the cluster's quota of ${total}. Raise --quota too`;
+  return { code: 'BAD_SETTING', detail };
+}
+
+const levelOfFlag = ({ key, level }: Setting): number =>
+  isNamedKey(key) ? NAMED_SETTINGS[key].level : level;

@@ -1,0 +1,222 @@
+/**
+ * The cluster's settings, one row each (ADR 0079). `kv config`, the flags of `kv serve`, HTTP,
+ * CONFIG, restores, standbys, the dashboard and the manual all read this table.
+ *
+ * A new setting is a row with the store `named`, an unused field and the open feature level. Code
+ * finds its value in `settings.named`. Once that level is released, the row's name, field, bounds
+ * and default are part of the format.
+ */
+import type { SizeDialect } from '../base/quantities.ts';
+import { encodeUtf8 } from '../base/text.ts';
+import { classesText, readClasses } from './commands/events.ts';
+import {
+  choice,
+  integer,
+  integers,
+  type Kind,
+  milliseconds,
+  plainText,
+  SECONDS,
+  size,
+  steps,
+  text,
+  texts,
+  toggle,
+  VALUE_BYTES_MAX,
+} from './setting-kinds.ts';
+import { areTagPatterns, readTagPatterns, TAG_PATTERNS_HELP } from './tag-patterns.ts';
+
+interface Row {
+  /** The name in `kv config`, in CONFIG and as a flag. The row's key is its name in JSON. */
+  readonly name: string;
+  readonly kind: Kind<unknown>;
+  /** The default. Null: it depends on the cluster, and the summary says how. */
+  readonly usual: unknown;
+  /** How a cluster below level 5 behaves, if not as `usual` says. */
+  readonly before?: unknown;
+  /** The first feature level at which it can be set. */
+  readonly level: number;
+  /**
+   * header      the 64 bytes of settings.ts
+   * named       the general store of named-settings.ts
+   * placement   the catalog's record of placement, which only several groups have
+   * notify      the catalog's record of notifications; a field holds the value until there is one
+   */
+  readonly store: 'header' | 'named' | 'placement' | 'notify';
+  /** Its number in the general store. */
+  readonly field?: number;
+  /** Only the formation of a cluster sets it. */
+  readonly isFixed?: true;
+  /** When a restore sets it. Late is after the keys, for what would disturb the restore itself. */
+  readonly restore: 'early' | 'late' | null;
+  /** Whether a standby takes it from its source. */
+  readonly standby: boolean;
+  readonly summary: string;
+  /** The page of the manual that explains it. */
+  readonly page: string;
+}
+
+const MIB = 2 ** 20;
+const DAY_MS = 86_400_000;
+
+const POLICIES = choice(
+  'noeviction',
+  'allkeys-lru',
+  'allkeys-lfu',
+  'allkeys-random',
+  'volatile-lru',
+  'volatile-lfu',
+  'volatile-random',
+  'volatile-ttl',
+);
+
+const TAG_PATTERNS = {
+  ...text('patterns', TAG_PATTERNS_HELP, areTagPatterns),
+  read: readTagPatterns,
+};
+
+function sortedClasses(letters: string): string | null {
+  const classes = readClasses(encodeUtf8(letters));
+  return typeof classes === 'string' ? null : classesText(classes);
+}
+
+const CLASSES = {
+  ...text('classes', 'some of the letters Ag$lshzxeKEtdn', (it) => sortedClasses(it) === it),
+  read: sortedClasses,
+};
+
+/** Terminals and logs show it, so it has no control characters. */
+const NAME = text('name', 'up to 63 letters, digits, dots, dashes and underscores', (it) =>
+  /^[\w.-]{0,63}$/.test(it),
+);
+
+const LEVEL = { ...integer(0, 0xffff), help: 'the number of a feature level' };
+
+// biome-ignore format: a table
+export const SETTING_ROWS = {
+  quota: { name: 'quota', kind: size(1), usual: null,
+    level: 0, store: 'header', restore: 'early', standby: false, page: 'operate/sizing.md#plan',
+    summary: 'The most that each group stores, up to 16GiB. By default the groups share 1GiB' },
+  durability: { name: 'durability', kind: choice('unsafe', 'durable', 'strict'), usual: 'durable',
+    level: 0, store: 'header', restore: 'early', standby: false, page: 'operate/sizing.md#plan',
+    summary: 'How writes are synced before they are acknowledged: not at all, in batches, or one by one' },
+  groups: { name: 'groups', kind: integer(1, 32), usual: 1, isFixed: true,
+    level: 0, store: 'header', restore: null, standby: false, page: 'concepts/groups.md',
+    summary: 'The number of Raft groups that share the keys' },
+  sessionsMax: { name: 'sessions-max', kind: integer(1, MIB), usual: 65_536,
+    level: 0, store: 'header', restore: 'late', standby: true, page: 'internals/architecture.md#sessions',
+    summary: 'The most sessions, which let a library retry a write safely. Beyond it the oldest ends' },
+  sessionIdleMs: { name: 'session-idle', kind: milliseconds(10_000, 365 * DAY_MS), usual: 3_600_000,
+    level: 0, store: 'header', restore: 'late', standby: true, page: 'internals/architecture.md#sessions',
+    summary: 'The time after which an unused session ends' },
+  sessionResultBytesMax: { name: 'session-results', kind: size(MIB, 256 * MIB), usual: 64 * MIB,
+    level: 0, store: 'header', restore: 'late', standby: true, page: 'internals/architecture.md#sessions',
+    summary: 'The memory in each group for the results that sessions keep for retries' },
+  featureLevel: { name: 'feature-level', kind: LEVEL, usual: null,
+    level: 0, store: 'header', restore: null, standby: false, page: 'operate/upgrades.md#raise-the-level',
+    summary: 'Turns on newer commands, and cannot go back. A new cluster has the highest that its nodes know' },
+  scriptBudget: { name: 'script-budget', kind: steps(10_000, 1_000_000_000), usual: 20_000_000,
+    level: 4, store: 'header', restore: 'early', standby: true, page: 'develop/scripts.md#the-budget',
+    summary: 'The most work that a script does between two commands' },
+  readLeases: { name: 'read-leases', kind: toggle('off'), usual: 'off',
+    level: 4, store: 'header', restore: null, standby: false, page: 'concepts/reads.md#read-leases',
+    summary: 'Lets leaders read without a round trip, which relies on the clocks' },
+  maxmemory: { name: 'maxmemory', kind: size(0), usual: 0,
+    level: 5, store: 'named', field: 256, restore: 'early', standby: false, page: 'develop/cache.md',
+    summary: 'The size at which eviction begins. With 0 it begins at the quota' },
+  maxmemoryPolicy: { name: 'maxmemory-policy', kind: POLICIES, usual: 'noeviction',
+    level: 5, store: 'named', field: 257, restore: 'early', standby: false, page: 'develop/cache.md',
+    summary: 'Chooses the keys to evict, as in Redis' },
+  maxmemoryPrefixes: { name: 'maxmemory-prefixes', kind: texts(64), usual: [],
+    level: 5, store: 'named', field: 258, restore: 'early', standby: false, page: 'develop/cache.md',
+    summary: 'Limits eviction to the keys with these prefixes' },
+  maxmemoryDatabases: { name: 'maxmemory-databases', kind: integers(0, 15), usual: [],
+    level: 5, store: 'named', field: 259, restore: 'early', standby: false, page: 'develop/cache.md',
+    summary: 'Limits eviction to the keys of these databases' },
+  clusterMode: { name: 'cluster-mode', kind: toggle('off'), usual: 'off',
+    level: 5, store: 'named', field: 260, restore: 'early', standby: true, page: 'develop/redis-failover.md#cluster-mode',
+    summary: 'Admits clients of Redis Cluster' },
+  clientList: { name: 'client-list', kind: choice('cluster', 'node'), usual: 'cluster', before: 'node',
+    level: 5, store: 'named', field: 261, restore: 'early', standby: true, page: 'operate/redis-operations.md#the-clients-of-all-nodes',
+    summary: 'Whose clients CLIENT LIST and CLIENT KILL ID cover. A cluster that formed below level 5 starts with node' },
+  sentinelNames: { name: 'sentinel-names', kind: texts(16), usual: [],
+    level: 5, store: 'named', field: 269, restore: 'early', standby: true, page: 'develop/redis-failover.md#sentinel',
+    summary: "The master's names for clients of Sentinel that ask for a list. Without any it is mymaster" },
+  tagPatterns: { name: 'tag-patterns', kind: TAG_PATTERNS, usual: '', isFixed: true,
+    level: 5, store: 'named', field: 270, restore: null, standby: false, page: 'concepts/groups.md#keep-keys-together',
+    summary: 'Keys that start with the same match of a pattern stay in one group' },
+  replicas: { name: 'replicas', kind: integer(1, 7), usual: 3,
+    level: 4, store: 'placement', restore: null, standby: false, page: 'concepts/groups.md',
+    summary: 'The number of replicas of each of several groups' },
+  healAfterMs: { name: 'heal-after', kind: milliseconds(1000, 365 * DAY_MS), usual: 600_000,
+    level: 4, store: 'placement', restore: null, standby: false, page: 'concepts/groups.md#healing',
+    summary: "With several groups, the time after which a dead node's replicas are replaced" },
+  healing: { name: 'healing', kind: toggle('paused'), usual: 'on',
+    level: 4, store: 'placement', restore: null, standby: false, page: 'concepts/groups.md#healing',
+    summary: "With several groups, whether a dead node's replicas are replaced" },
+  notifyKeyspaceEvents: { name: 'notify-keyspace-events', kind: CLASSES, usual: '',
+    level: 4, store: 'notify', field: 271, restore: 'late', standby: false, page: 'develop/watch.md',
+    summary: 'The classes of keyspace notifications that the nodes publish, as in Redis' },
+  timeout: { name: 'timeout', kind: SECONDS, usual: 0,
+    level: 6, store: 'named', field: 272, restore: 'late', standby: false, page: 'reference/settings.md#idle-clients',
+    summary: 'The time after which a node closes an idle client. With 0 it never does' },
+  maxclients: { name: 'maxclients', kind: integer(1, 16_000), usual: 10_000,
+    level: 6, store: 'named', field: 273, restore: 'late', standby: false, page: 'reference/settings.md#the-number-of-clients',
+    summary: 'The most client connections that each node accepts' },
+  clusterName: { name: 'cluster-name', kind: NAME, usual: '',
+    level: 6, store: 'named', field: 274, restore: null, standby: false, page: 'reference/settings.md#the-name-of-a-cluster',
+    summary: 'The name that kv status, the dashboard and confirmations show' },
+} as const satisfies Record<string, Row>;
+
+export type SettingKey = keyof typeof SETTING_ROWS;
+
+/** All settings by their names in JSON. */
+export type AllValues = {
+  readonly [Key in SettingKey]: (typeof SETTING_ROWS)[Key]['kind'] extends Kind<infer Value>
+    ? Value
+    : never;
+};
+export type SettingValues = Partial<AllValues>;
+export type SettingValue = AllValues[SettingKey];
+
+export interface Setting extends Row {
+  readonly key: SettingKey;
+}
+
+export type Assignment = readonly [setting: Setting, value: SettingValue];
+
+export const SETTING_TABLE: readonly Setting[] = (Object.keys(SETTING_ROWS) as SettingKey[]).map(
+  (key) => ({ key, ...SETTING_ROWS[key] }),
+);
+
+/** Finds a setting by either of its names. */
+export const findSetting = (word: string): Setting | null =>
+  SETTING_TABLE.find(({ key, name }) => key === word || name === word.toLowerCase()) ?? null;
+
+/** The settings that `values` has, in the order of the table. */
+export const assignmentsIn = (values: SettingValues): Assignment[] =>
+  SETTING_TABLE.filter(({ key }) => values[key] !== undefined).map((it) => [it, values[it.key]!]);
+
+export const valuesFrom = (assignments: readonly Assignment[]): SettingValues =>
+  Object.fromEntries(assignments.map(([{ key }, value]) => [key, value]));
+
+/** Returns the value if the setting can have it, or null. */
+export function acceptedValue({ kind }: Pick<Row, 'kind'>, value: unknown): SettingValue | null {
+  const isValid =
+    kind.accepts(value) && encodeUtf8(JSON.stringify(value)).length <= VALUE_BYTES_MAX;
+  return isValid ? (value as SettingValue) : null;
+}
+
+/** Reads a value in any spelling. Returns null if the setting cannot have it. */
+export const parseSetting = (
+  { kind }: Pick<Row, 'kind'>,
+  words: string,
+  dialect: SizeDialect = 'si',
+): SettingValue | null => acceptedValue({ kind }, (kind.parse ?? kind.read)(words, dialect));
+
+/** Writes a value for people. `parseSetting` reads it back exactly. */
+export const settingText = ({ kind }: Pick<Row, 'kind'>, value: unknown): string =>
+  typeof value === 'number' && kind.show !== undefined ? kind.show(value) : plainText(value);
+
+export const fixedText = ({ name }: Setting): string =>
+  `${name} is fixed when a cluster forms; restore a backup into a new cluster with --${name}`;

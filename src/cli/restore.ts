@@ -1,6 +1,5 @@
 /** `kv restore`: fills an empty cluster from a backup, or brings some keys back into a running one. */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ApexClient } from '../../clients/js/apex_kv.mjs';
 import { type Archive, isCold } from '../backup/archive.ts';
@@ -17,10 +16,10 @@ import { Target } from '../backup/restore/target.ts';
 import { restoreWhole, type SettingsChange, type WholeReport } from '../backup/restore/whole.ts';
 import { type Moment, timeText } from '../backup/time.ts';
 import { covers, type Plan, planAt, planLatest } from '../backup/timeline.ts';
-import { type Access, clientOptionsOf } from '../client/access.ts';
-import { type Address, addressText } from '../client/address.ts';
-import { endpointsOf, routesOf } from '../client/endpoints.ts';
-import { denialIn, HTTP_HINT, headersOf, httpAsk, leaderIn } from '../client/http.ts';
+import { type Access, asFailure, clientOptionsOf, isDenial } from '../client/access.ts';
+import type { Address } from '../client/address.ts';
+import { routesOf } from '../client/endpoints.ts';
+import { HttpCaller } from '../client/http-caller.ts';
 import { revisionsText } from '../client/trail.ts';
 import type { GroupRevision } from '../client/trail-types.ts';
 import { escapePattern } from '../core/access/rights.ts';
@@ -40,7 +39,6 @@ import { addresses, databaseNumber, integerWithin, timeoutOption } from './optio
 import { httpAddressOrExit } from './options/http-nodes.ts';
 
 const TIMEOUT_MS = 60_000;
-const RETRY_AFTER_MS = 250;
 
 interface Flags extends ClusterFlags, PlaceFlags, EntryFlags {
   readonly http?: readonly Address[];
@@ -264,30 +262,18 @@ async function configure(
   change: SettingsChange,
   timeoutMs: number,
 ) {
-  const body = JSON.stringify(change);
-  const request = {
-    path: '/api/v1/config',
-    headers: headersOf('restore'),
-    body,
-    timeoutMs,
-    access,
-  };
-  for (const giveUpAt = performance.now() + timeoutMs; ; await sleep(RETRY_AFTER_MS)) {
-    const reasons: string[] = [];
-    const candidates = [...nodes];
-    for await (const node of endpointsOf(candidates)) {
-      const page = await httpAsk(node, request);
-      if ('status' in page && page.status === 200) return;
-      const denial = 'status' in page ? denialIn(page) : null;
-      if (denial !== null) throw new BackupError(denial.code, denial.detail);
-      const isNamed = candidates.length > nodes.length;
-      if ('status' in page && !isNamed) candidates.push(...leaderIn(page));
-      reasons.push(
-        `${addressText(node)}: ${'reason' in page ? page.reason : `HTTP ${page.status}`}`,
-      );
-    }
-    if (performance.now() < giveUpAt) continue;
-    const cause = `no leader takes the backup's settings (${reasons.join('; ')})`;
-    throw new BackupError('UNAVAILABLE', `${cause}. ${HTTP_HINT}`);
+  try {
+    await new HttpCaller(nodes, { access, timeoutMs, tool: 'restore' }).call({
+      path: '/api/v1/config',
+      body: change,
+      isRepeatable: true,
+      retryForMs: timeoutMs,
+      asksNextAfter: (code) => !isDenial(code),
+      mayPass: ({ code }) => !isDenial(code),
+    });
+  } catch (error) {
+    const { code, detail } = asFailure(error);
+    if (isDenial(code)) throw new BackupError(code, detail);
+    throw new BackupError('UNAVAILABLE', `no leader takes the backup's settings: ${detail}`);
   }
 }

@@ -51,6 +51,12 @@ export class CommandError extends Error implements Failure {
 
 export class AccessError extends CommandError {}
 
+/** For `catch`: returns the failure of a CommandError, and throws anything else again. */
+export function asFailure(error: unknown): Failure {
+  if (!(error instanceof CommandError)) throw error;
+  return { code: error.code, detail: error.detail };
+}
+
 /** Whether TLS has failed, or TLS, a login or a right is missing. */
 export const isDenial = (code: unknown): code is ErrorCode =>
   typeof code === 'string' && isErrorCode(code) && errorRow(code).exit === EXIT.NOT_AUTHORISED;

@@ -1,22 +1,36 @@
-/** Opens a connection to a node in Redis' protocol, with TLS and a login. */
-import type { ErrorCode } from '../base/errors.ts';
 import { type RespReply, textOf } from '../core/protocol/resp/client.ts';
 import { type Access, AccessError, passwordOf, tlsOptionsOf } from './access.ts';
 import { type Address, addressText } from './address.ts';
+import { codeOf, readRefusal } from './refusals.ts';
 import { ConnectionLost, RespConnection } from './resp-connection.ts';
 
-const CODE_OF_WORD: ReadonlyMap<string, ErrorCode> = new Map([
-  ['NOAUTH', 'AUTH_REQUIRED'],
-  ['WRONGPASS', 'AUTH_FAILED'],
-  ['NOPERM', 'FORBIDDEN'],
-]);
+const DENIALS = [
+  'AUTH_REQUIRED',
+  'AUTH_FAILED',
+  'FORBIDDEN',
+  'TLS_REQUIRED',
+  'TLS_FAILED',
+] as const;
+
+/** The node cannot check a login now, as just after its start. */
+export class LoginDeferred extends ConnectionLost {}
+
+export class HandshakeFailed extends AccessError {
+  /** The detail without the node's address. */
+  readonly reason: string;
+
+  constructor(address: Address, reason: string) {
+    super('TLS_FAILED', `${addressText(address)}: ${reason}`);
+    this.reason = reason;
+  }
+}
 
 /** Null: the reply is not a refusal for lack of TLS, a login or a right. */
 export function accessErrorOf(reply: RespReply): AccessError | null {
   if (reply.kind !== '-') return null;
-  const [, word = '', detail = ''] = /^(?:ERR )?(\S+) ?(.*)$/s.exec(textOf(reply)!) ?? [];
-  const code = word === 'TLS_REQUIRED' || word === 'TLS_FAILED' ? word : CODE_OF_WORD.get(word);
-  return code === undefined ? null : new AccessError(code, detail);
+  const { code, detail } = readRefusal(textOf(reply)!);
+  const denial = DENIALS.find((it) => it === code);
+  return denial === undefined ? null : new AccessError(denial, detail);
 }
 
 /** Throws AccessError if the node refuses, and ConnectionLost if another attempt may succeed. */
@@ -32,12 +46,13 @@ export async function openResp(
     const reply = await connection.call(...first.map((word) => Buffer.from(word)));
     const refusal = accessErrorOf(reply);
     if (refusal !== null && refusal.code !== 'FORBIDDEN') throw refusal;
-    if (reply.kind === '-' && login !== null) throw new ConnectionLost(textOf(reply)!, null);
-    return connection;
+    if (reply.kind !== '-' || login === null) return connection;
+    if (codeOf(reply) === 'UNAVAILABLE') throw new LoginDeferred(textOf(reply)!, null);
+    throw new ConnectionLost(textOf(reply)!, null);
   } catch (error) {
     const { tlsFailure } = connection;
     connection.close();
     if (tlsFailure === null) throw error;
-    throw new AccessError('TLS_FAILED', `${addressText(address)}: ${tlsFailure}`);
+    throw new HandshakeFailed(address, tlsFailure);
   }
 }

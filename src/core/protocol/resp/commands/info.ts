@@ -13,7 +13,7 @@ import { DATABASES, STATUS } from '../../../types.ts';
 import type { Counts } from '../activity/counts.ts';
 import type { Answer } from '../local.ts';
 import { TOPIC } from '../pubsub.ts';
-import type { DatabaseStatus, ServerStatus } from '../server.ts';
+import type { DatabaseStatus, Server, ServerStatus } from '../server.ts';
 import type { Call } from '../state.ts';
 import { REDIS_VERSION } from './connection.ts';
 
@@ -45,6 +45,7 @@ function sectionsOf(
   status: ServerStatus,
   counts: Counts,
   { clusterMode, maxmemory, maxmemoryPolicy }: NamedSettings,
+  level: number,
 ): Readonly<Record<string, Fields>> {
   const { storeBytes } = status;
   const isCluster = clusterMode === 'on';
@@ -61,6 +62,7 @@ function sectionsOf(
       apex_server: status.server,
       apex_node: status.nodeId,
       apex_leader: status.leaderId,
+      apex_feature_level: level,
       apex_users_revision: status.usersRevision,
       apex_peers_protected: Number(status.arePeersProtected()),
     },
@@ -145,6 +147,12 @@ function keyspaceOf(databases: readonly DatabaseStatus[]): Fields {
   return fields;
 }
 
+/** Returns 0 while the node is not sure of the level. It then offers the commands of all levels. */
+function certainLevel(server: Server): number {
+  const level = server.level();
+  return Math.max(level, COMMANDS_LEVEL) === server.offeredLevel() ? level : 0;
+}
+
 const DBSIZE = Arguments.of([latin1Bytes('DBSIZE')]);
 
 /** Asks the store for the number of keys. Returns how to read that of each database in turn. */
@@ -173,7 +181,12 @@ export const info: Answer = (call) => {
       status = { ...status, databases };
     }
     const texts: string[] = [];
-    const sections = sectionsOf(status, activity.counts, server.directory.named());
+    const sections = sectionsOf(
+      status,
+      activity.counts,
+      server.directory.named(),
+      certainLevel(server),
+    );
     for (const [title, fields] of Object.entries(sections)) {
       const isDefault = wantsDefault && title !== 'Commandstats';
       if (!wantsAll && !isDefault && !wanted.has(title.toLowerCase())) continue;

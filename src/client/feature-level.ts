@@ -1,0 +1,33 @@
+/** Asks a cluster for its feature level in Redis' protocol. */
+import { type RespReply, textOf } from '../core/protocol/resp/client.ts';
+import { COMMANDS_LEVEL, LEVEL_5, TRANSACTIONS_LEVEL } from '../core/settings.ts';
+import { codeOf } from './refusals.ts';
+import type { Commands } from './resp-caller.ts';
+
+interface Cluster {
+  readonly database: number;
+  /** It may repeat the commands. */
+  send(commands: Commands): Promise<RespReply[]>;
+}
+
+export async function featureLevelOf(cluster: Cluster): Promise<number> {
+  // After a read, the node knows the level. A user may lack the right to either command.
+  const [, info] = await cluster.send([['DBSIZE'], ['INFO', 'server']]);
+  const told = Number(/^apex_feature_level:(\d+)/m.exec(textOf(info!) ?? '')?.[1] ?? 0);
+  return told > 0 ? told : await levelByCommands(cluster);
+}
+
+/**
+ * The releases up to level 5 tell their level only over HTTP, at a port that the user has not named.
+ * But level 4 brought databases, and level 5 brought HTTL. Here 3 also stands for the lower levels.
+ */
+async function levelByCommands(cluster: Cluster): Promise<number> {
+  const [selected, , expiry] = await cluster.send([
+    ['SELECT', '1'],
+    ['SELECT', `${cluster.database}`],
+    ['HTTL', '', 'FIELDS', '1', ''],
+  ]);
+  if (selected!.kind === '-' && codeOf(selected!) !== 'FORBIDDEN') return TRANSACTIONS_LEVEL;
+  const code = codeOf(expiry!);
+  return code === 'UNKNOWN_COMMAND' || code === 'FEATURE_LEVEL_TOO_LOW' ? COMMANDS_LEVEL : LEVEL_5;
+}

@@ -189,6 +189,23 @@ describe('at a node without the replica', () => {
     expect(values(client, 61)).toEqual([...numbers, 'last']);
   });
 
+  // Another question could be answered with COMPACTED, although the watcher lacks nothing.
+  test('a watch asks the leader no more once it has the last event that it lacked', () => {
+    const cluster = new SpreadCluster({ turnWorkMax: 64 * 1024 });
+    const { scenario, group } = cluster;
+    const { cursor } = watch(cluster, 'KEY {a}', cluster.leader);
+    const writer = cluster.connect(cluster.leader);
+    // Each value fills a batch.
+    writer.ask(...Array<string>(30).fill(`SET {a} ${'v'.repeat(600)}`));
+    const { revision } = scenario.replica(cluster.leader, group)!.store;
+    watch(cluster, `KEY {a} AFTER ${cursor}`);
+    writer.send(['SET x{a} later']);
+    const { watchers, backfills } = scenario.state(cluster.outsider).watch;
+    const [watcher] = watchers.all;
+    scenario.until(() => watcher!.revisions[group]! >= revision, { stepUs: 10 });
+    expect(backfills.isBusy).toBe(false);
+  });
+
   test('a cursor may name only the groups that the watch follows', () => {
     const cluster = new SpreadCluster();
     const { scenario } = cluster;

@@ -133,7 +133,8 @@ function takeAnswer(node: WatchNode, fetch: Fetch, answer: Uint8Array): boolean 
   Object.assign(fetch, { source, position, isInsideRevision: !isWhole, answer: null, askAt: 0 });
   fetch.page++;
   fetch.heardAt = node.now;
-  return outcome === OUTCOME.DONE;
+  // The leader may say MORE after the last event, because it reads its history to a chunk's end.
+  return watcher.revisions[group]! >= fetch.through;
 }
 
 /** Takes a message of the FEED channel. False: it is not about a backfill. */

@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest';
+import { Errand } from '../../../src/node/spreading/spread.ts';
 import type { NodeState } from '../../../src/node/state.ts';
-import { checkRecoveryBuffersFreed, checkRetainedBuffers } from './memory-bounds.ts';
+import {
+  checkCollectionSizes,
+  checkRecoveryBuffersFreed,
+  checkRetainedBuffers,
+} from './memory-bounds.ts';
 
 const KIB = 1024;
 
@@ -27,4 +32,18 @@ test('a node frees its recovery buffers before it serves', () => {
   expect(() => checkRecoveryBuffersFreed(nodeWith([segment.subarray(0, 100)]))).toThrow(
     'recovery buffers',
   );
+});
+
+test('parked errands are a leak only after their deadline, and other requests at once', () => {
+  const check = (requester: object, now: number) => () =>
+    checkCollectionSizes({
+      config: { id: 1 },
+      now,
+      connections: { count: 0 },
+      scriptCosts: { patienceMs: () => 5000 },
+      routes: [{ routing: { parked: Array(500).fill({ requester, since: 0 }) } }],
+    } as unknown as NodeState);
+  expect(check(new Errand(null), 5000)).not.toThrow();
+  expect(check(new Errand(null), 5001)).toThrow('500 items');
+  expect(check({}, 0)).toThrow('500 items');
 });

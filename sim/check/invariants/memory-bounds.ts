@@ -13,6 +13,8 @@ import { ChangeLane } from '../../../src/core/store/change-lane.ts';
 import type { StoreState } from '../../../src/core/store/state.ts';
 import { BLOCK_BYTES, BLOCK_UNITS } from '../../../src/core/store/table/blocks.ts';
 import { PAGE_UNITS } from '../../../src/core/store/table/slab.ts';
+import type { Parked } from '../../../src/node/group.ts';
+import { Errand } from '../../../src/node/spreading/spread.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
@@ -42,12 +44,23 @@ export function checkCollectionSizes(node: NodeState): void {
   // Until a node serves, `recovery` holds its log.
   const { path, size } = largestCollection(
     node.phase === 'serving' ? node : { ...node, recovery: null },
+    parkedCounts(node),
   );
   if (size <= ITEMS_MAX + ITEMS_PER_CLIENT_MAX * node.connections.count) return;
   violate('memory-bound', `node ${node.config.id} has accumulated ${size} items in ${path}`);
 }
 
-function largestCollection(node: object): Collection {
+/**
+ * No client waits for an errand, so the number of clients does not bound the parked ones. Their
+ * deadline does, and queue-bounds.ts checks their limit. They count as leaked once they are overdue.
+ */
+function parkedCounts({ routes, now, scriptCosts }: NodeState): Map<object, number> {
+  const counts = ({ requester, since }: Parked): boolean =>
+    !(requester instanceof Errand) || now - since > scriptCosts.patienceMs();
+  return new Map(routes.map(({ routing: { parked } }) => [parked, parked.filter(counts).length]));
+}
+
+function largestCollection(node: object, counted: ReadonlyMap<object, number>): Collection {
   const seen = new Set<object>();
   let largest: Collection = { path: '', size: 0 };
   const open: { readonly value: object; readonly path: string }[] = [{ value: node, path: '' }];
@@ -55,7 +68,9 @@ function largestCollection(node: object): Collection {
     const { value, path } = next;
     if (seen.has(value) || ArrayBuffer.isView(value)) continue;
     seen.add(value);
-    const size = sizeOf(OBJECT_COLUMN.test(path) ? (value as unknown[]).filter(Boolean) : value);
+    const size =
+      counted.get(value) ??
+      sizeOf(OBJECT_COLUMN.test(path) ? (value as unknown[]).filter(Boolean) : value);
     if (size > largest.size) largest = { path, size };
     for (const [name, inner] of partsOf(value)) {
       if (typeof inner !== 'object' || inner === null || CONTENT.has(name)) continue;

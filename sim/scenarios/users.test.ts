@@ -174,6 +174,25 @@ test.each(['stood still', 'was cut off'])("a node that %s holds a user's request
   expect(user.texts(3)).toEqual([':1\r\n', '$1\r\n1\r\n', '$3\r\njob\r\n']);
 });
 
+test('a held request goes on as soon as the node has caught up, without another frame', () => {
+  const { scenario, leader, follower, at, admin, close, starve } = start();
+  close();
+  scenario.converge();
+  const user = at(follower);
+  expect(user.ask('AUTH admin pw')).toEqual([OK]);
+  const rule = starve();
+  admin.ask('SET other v');
+  scenario.pass(6000);
+  user.send(['SET k v']);
+  const { routing } = scenario.replica(follower)!;
+  scenario.until(() => routing.parked.length > 0);
+  scenario.release(rule);
+  scenario.until(() => scenario.state(follower).connections.logins.users.isKnown, { stepUs: 50 });
+  scenario.hold(leader, follower);
+  scenario.pass(3);
+  expect(routing.parked).toHaveLength(0);
+});
+
 test.each(['SET k stolen', 'BLPOP q 0'])('a held %s does not outlast its right', (request) => {
   const { scenario, follower, at, admin, close, starve } = start();
   close();

@@ -27,7 +27,15 @@ function setup() {
   const connections = { logins: { users: { isKnown: true } } };
   const routing = { stream: stream as object | null, parked };
   const routes = [{ id: 0, replica: group, routing }];
-  const node = { config: { id: 1 }, connections, groups: [group], routes, records: [], now: 100 };
+  const node = {
+    config: { id: 1 },
+    connections,
+    userWatch: {},
+    groups: [group],
+    routes,
+    records: [],
+    now: 100,
+  };
   const stalledWork = new StalledWorkCheck();
   return {
     raft,

@@ -9,7 +9,8 @@
  * 3. A request gets its reply when its entry is applied.
  * 4. Records created after the turn's WAL append are written at once.
  * 5. Requests that wait for a leader continue in the turn after one is known, unless we are the leader
- *    and hold them (patience.ts), or must first learn whether the users have changed.
+ *    and hold them (patience.ts), or must first learn whether the users have changed. Once
+ *    we have learnt that, the next turn is due at once.
  * 6. Entries that are committed and locally durable are applied.
  * 7. A leader that has applied its whole log is free to propose an entry of its own.
  */
@@ -69,7 +70,11 @@ export class StalledWorkCheck {
       return;
     }
     if (stream !== null && stream.term !== termOf(route)) return;
-    if (this.#led.has(parked)) {
+    if (node.userWatch.hasJustLearnt) {
+      if (nodeDeadline(node) > node.now) {
+        violate('liveness', `node ${node.config.id} sleeps although it has learnt its users`);
+      }
+    } else if (this.#led.has(parked)) {
       violate('liveness', `node ${node.config.id} keeps requests that are for node ${leader.id}`);
     }
     this.#led.add(parked);

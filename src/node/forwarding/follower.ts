@@ -162,7 +162,8 @@ export function forwardDeadline(node: NodeState): number {
   const isDue = node.heldPublishes.isDue || node.planner.hasParkedParts;
   let deadline = isDue ? node.now : Number.POSITIVE_INFINITY;
   for (const route of node.routes) {
-    const { stream } = route.routing;
+    const { stream, parked } = route.routing;
+    if (parked.length > 0 && node.userWatch.hasJustLearnt) return node.now;
     if (stream === null) continue;
     if (stream.replyDueAt > node.now) deadline = Math.min(deadline, stream.replyDueAt);
     else if (areOutcomesKnown(route, stream)) return node.now;

@@ -44,6 +44,8 @@ export interface UserWatch {
   /** Rule 2 as well, but nothing shows that there are users: the cluster may be a new one. */
   lacksCatalog: boolean;
   isCaughtUp: boolean;
+  /** The users became known after this turn had routed its requests. */
+  hasJustLearnt: boolean;
   /** When a leader was last known, and when one was found after a long time without. */
   leaderAt: Millis;
   foundAt: Millis | null;
@@ -56,6 +58,7 @@ export const newUserWatch = (): UserWatch => ({
   hasPendingChange: false,
   lacksCatalog: false,
   isCaughtUp: false,
+  hasJustLearnt: false,
   leaderAt: 0 as Millis,
   foundAt: null,
 });
@@ -88,7 +91,8 @@ export function followUsers(node: NodeState): void {
   const level = group?.store.settings?.featureLevel ?? COMMANDS_LEVEL;
   logins.gate.isSeeding = awaitsSeed && level >= COMMANDS_LEVEL;
   if (logins.gate.isSeeding && group !== null) proposeFirstUsers(node, group);
-  logins.users.isKnown ||= knowsUsers(node);
+  watch.hasJustLearnt = !logins.users.isKnown && knowsUsers(node);
+  logins.users.isKnown ||= watch.hasJustLearnt;
 }
 
 function loadUsers(node: NodeState, { store, raft }: Group): void {

@@ -38,6 +38,12 @@ export class Arguments {
     return key;
   }
 
+  /** An apostrophe inside this key must not pair with one in the rest of the line. */
+  keyBeforeRest(): Uint8Array {
+    this.firstKey = toBytes(found(this.#words.next('leading'), 'key').text);
+    return this.firstKey;
+  }
+
   word(what: string): Uint8Array {
     return toBytes(found(this.#words.next(), what).text);
   }
@@ -62,9 +68,9 @@ export class Arguments {
     throw new BadArguments(`the file ${quoted(text.slice(1))} was not read; nothing was sent`);
   }
 
-  /** A bare (nil) is null. */
+  /** A bare (nil) is null. Single quotes are text here, as in the rest of a line that stored them. */
   valueOrAbsent(what: string): Uint8Array | null {
-    const { text, isQuoted } = found(this.#words.next(), what);
+    const { text, isQuoted } = found(this.#words.next('nowhere'), what);
     return text === ABSENT_TEXT && !isQuoted ? null : toBytes(text);
   }
 

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { decodeUtf8 } from '../../base/text.ts';
+import { secretCommandOf } from '../../client/command-text.ts';
 import { toByteString } from '../../terminal/quoting.ts';
 import { type Parsed, parseLine, parseShellWords } from './grammar.ts';
 
@@ -41,6 +42,14 @@ describe('a line', () => {
     ['INCR n -3', 'INCR key=[n] by=[-3]'],
     ['PUT k @name', 'PUT key=[k] value=[@name]'],
     ['SET k v', 'SET key=[k] value=[v]'],
+    [`SET 'my key' '{"id": 7}'`, 'SET key=[my key] value=[{"id": 7}]'],
+    [String.raw`'SET' '' 'it\'s \n'`, String.raw`SET key=[] value=[it's \n]`],
+    ["SET k name='a b'", 'SET key=[k] value=[name=a b]'],
+    ["SET O'Brien it's", "SET key=[O'Brien] value=[it's]"],
+    ["PUT 'my key' 'a b'", "PUT key=[my key] value=['a b']"],
+    ["PUT o'neil the Smiths' house", "PUT key=[o'neil] value=[the Smiths' house]"],
+    ["APPEND k 'tis", "APPEND key=[k] value=['tis]"],
+    ["CAS k 'old' 'new'", "CAS key=[k] expected=['old'] value=['new']"],
     ['', 'empty'],
     ['  \t', 'empty'],
     ['quit', 'quit'],
@@ -109,4 +118,16 @@ describe('shell arguments', () => {
   ])('%j', (words, meaning) => {
     expect(summary(parseShellWords(words)).slice(0, meaning.length)).toBe(meaning);
   });
+});
+
+test.each([
+  ["RPUSH jobs 'a b", 'the closing quote is missing'],
+  ["RPUSH jobs 'a'b", "a space is missing after '…'"],
+])('%s is refused, as by redis-cli', (text, message) => {
+  expect(line(text)).toContain(message);
+});
+
+test("single quotes around a command's name do not bring a password into the history", () => {
+  const lines = ["'AUTH' secret", "ACL 'SETUSER' u >secret", "'CONFIG' 'SET' requirepass secret"];
+  expect(lines.map(secretCommandOf)).toEqual(["'AUTH'", "ACL 'SETUSER'", "'CONFIG' 'SET'"]);
 });

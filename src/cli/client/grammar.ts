@@ -45,10 +45,10 @@ export function malformed(message: string, name = ''): Parsed {
 }
 
 function parseCommand(words: Words, source: ValueSource): Parsed {
-  const first = words.next();
+  const first = words.next('leading');
   if (first === null) return { name: '', key: null, action: { kind: 'empty' } };
   if (typeof first === 'string') return malformed(first);
-  const second = subcommandsOf(first.text).length > 0 ? words.next() : null;
+  const second = subcommandsOf(first.text).length > 0 ? words.next('leading') : null;
   if (typeof second === 'string') return malformed(second);
   const name = second === null ? first.text : `${first.text} ${second.text}`;
   const command = commandNamed(name);

@@ -72,8 +72,8 @@ describe('a script', () => {
     expect(await piped(`EVAL ${script} 0\nPING\n`)).toBe(`${answer}\nPONG\n`);
   });
 
-  test('other arguments keep their quotes', async () => {
-    expect(await piped("EVAL_RO 'return ARGV[1]' 0 'a'\nPUT k `b\nGET k\n")).toBe("'a'\nOK\n`b\n");
+  test('other arguments take single quotes too, but not backticks', async () => {
+    expect(await piped("EVAL_RO 'return ARGV[1]' 0 'a'\nPUT k `b\nGET k\n")).toBe('a\nOK\n`b\n');
   });
 
   test('one that is not closed sends nothing', async () => {

@@ -1,9 +1,9 @@
 /**
  * The arguments of a command, from a typed line or from the shell.
  *
- * A line is split at spaces, except inside `"…"` and in the last argument, which is the rest of the
- * line. Shell arguments are already split and are used unchanged, quotes included. A last argument
- * of several words is joined with spaces.
+ * A line is split at spaces, except inside `"…"` or `'…'`, and in a last argument that is the rest of
+ * the line. Shell arguments are already split and are used unchanged, quotes included. A last
+ * argument of several words is joined with spaces.
  */
 import { closingOf } from '../../client/command-text.ts';
 import { type ByteString, type Quoted, readQuoted } from '../../terminal/quoting.ts';
@@ -13,17 +13,29 @@ export interface Word {
   readonly isQuoted: boolean;
 }
 
+/** Where in a word `'` opens a quoted text. For redis-cli it does so anywhere. */
+export type SingleQuotes = 'anywhere' | 'leading' | 'nowhere';
+
 export interface Words {
   /** The next word; null: there is none. A string is an error message. */
-  next(): Word | string | null;
+  next(quotes?: SingleQuotes): Word | string | null;
   /** Everything that is left, as one argument. */
   rest(): Word | string | null;
-  /** The next word, which may also be in '…' as for redis-cli, or unchanged in `…`. */
+  /** The next word, which may also stand unchanged in `…`. */
   script(): Word | string | null;
 }
 
 const BLANKS = /[ \t]*/y;
 const BARE = /[^ \t]+/y;
+const UNTIL_QUOTE = /[^ \t'"]*/y;
+
+/** Reads the text in the single quotes or backticks that open at `at`. Null: they do not close. */
+function readLiteral(line: ByteString, at: number): Quoted | null {
+  const closing = closingOf(line, line[at]!, at + 1);
+  if (closing < 0) return null;
+  const text = line.slice(at + 1, closing);
+  return { text: line[at] === "'" ? text.replaceAll("\\'", "'") : text, end: closing + 1 };
+}
 
 export class LineWords implements Words {
   readonly #line: ByteString;
@@ -33,14 +45,12 @@ export class LineWords implements Words {
     this.#line = line;
   }
 
-  next(): Word | string | null {
+  next(quotes: SingleQuotes = 'anywhere'): Word | string | null {
     this.#skipBlanks();
     if (this.#at === this.#line.length) return null;
     if (this.#line[this.#at] === '"') return this.#quoted();
-    BARE.lastIndex = this.#at;
-    const [text] = BARE.exec(this.#line)!;
-    this.#at = BARE.lastIndex;
-    return { text, isQuoted: false };
+    if (this.#line[this.#at] === "'" && quotes !== 'nowhere') return this.#literal();
+    return (quotes === 'anywhere' ? this.#withQuotedEnd() : null) ?? this.#bare();
   }
 
   rest(): Word | string | null {
@@ -54,15 +64,30 @@ export class LineWords implements Words {
 
   script(): Word | string | null {
     this.#skipBlanks();
-    const quote = this.#line[this.#at];
-    if (quote !== "'" && quote !== '`') return this.next();
-    const closing = closingOf(this.#line, quote, this.#at + 1);
-    if (closing < 0) return 'the closing quote is missing';
-    const text = this.#line.slice(this.#at + 1, closing);
-    return this.#take({
-      text: quote === "'" ? text.replaceAll("\\'", "'") : text,
-      end: closing + 1,
-    });
+    return this.#line[this.#at] === '`' ? this.#literal() : this.next('leading');
+  }
+
+  #bare(): Word {
+    BARE.lastIndex = this.#at;
+    const [text] = BARE.exec(this.#line)!;
+    this.#at = BARE.lastIndex;
+    return { text, isQuoted: false };
+  }
+
+  /** Reads a word like `name='a b'`. Null also for `O'Brien`, which redis-cli would refuse. */
+  #withQuotedEnd(): Word | null {
+    UNTIL_QUOTE.lastIndex = this.#at;
+    const [start] = UNTIL_QUOTE.exec(this.#line)!;
+    const at = this.#at + start.length;
+    const quoted = this.#line[at] === "'" ? readLiteral(this.#line, at) : null;
+    if (quoted === null || !this.#isWordEnd(quoted.end)) return null;
+    this.#at = quoted.end;
+    return { text: start + quoted.text, isQuoted: false };
+  }
+
+  #literal(): Word | string {
+    const quoted = readLiteral(this.#line, this.#at);
+    return quoted === null ? 'the closing quote is missing' : this.#take(quoted);
   }
 
   #quoted(): Word | string {
@@ -70,10 +95,15 @@ export class LineWords implements Words {
     return typeof quoted === 'string' ? quoted : this.#take(quoted);
   }
 
-  #take(quoted: Quoted): Word | string {
-    this.#at = quoted.end;
-    const isApart = this.#at === this.#line.length || /[ \t]/.test(this.#line[this.#at]!);
-    return isApart ? { text: quoted.text, isQuoted: true } : 'a space is missing after "…"';
+  #take({ text, end }: Quoted): Word | string {
+    const quote = this.#line[this.#at];
+    this.#at = end;
+    if (this.#isWordEnd(end)) return { text, isQuoted: true };
+    return `a space is missing after ${quote}…${quote}`;
+  }
+
+  #isWordEnd(at: number): boolean {
+    return at === this.#line.length || /[ \t]/.test(this.#line[at]!);
   }
 
   #lastQuoted(): Word | string {

@@ -34,7 +34,7 @@ export const VALUE_COMMANDS: readonly Command[] = [
     trait: 'json',
     words: 'key value',
     does: 'sets the key to the rest of the line, a "…" with \\n \\" \\xHH \\u{…}, or an @file',
-    parse: (args) => put(args.key(), args.value('rest')),
+    parse: (args) => put(args.keyBeforeRest(), args.value('rest')),
   },
   {
     name: 'SET',
@@ -48,7 +48,7 @@ export const VALUE_COMMANDS: readonly Command[] = [
     words: `key expected|${ABSENT_TEXT} value`,
     does: `sets the key if it holds what is expected; ${ABSENT_TEXT}: if it does not exist`,
     parse: (args) => {
-      const key = args.key();
+      const key = args.keyBeforeRest();
       const expected = args.valueOrAbsent('expected value');
       const value = args.rest('value');
       const condition: Condition =
@@ -63,7 +63,7 @@ export const VALUE_COMMANDS: readonly Command[] = [
     words: 'key tail',
     does: 'appends the rest of the line, or a "…", and prints the length',
     parse: (args) => {
-      const [key, value] = [args.key(), args.rest('tail')];
+      const [key, value] = [args.keyBeforeRest(), args.rest('tail')];
       return single({ op: 'append', key, value }, ['APPEND', key, value]);
     },
   },

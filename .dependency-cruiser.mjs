@@ -228,6 +228,12 @@ export default {
       { path: '^src/' },
     ),
     mustNotImport(
+      'library-by-its-entry',
+      'The product uses only what the JavaScript client exports.',
+      { path: '^src/' },
+      { path: '^clients/js/', pathNot: '^clients/js/apex_kv\\.' },
+    ),
+    mustNotImport(
       'product-knows-no-test-code',
       'The package leaves out the folders named testing.',
       { path: '^(src|sim)/', pathNot: [TEST, '/testing/', '^sim/conformance/'] },

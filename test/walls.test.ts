@@ -133,6 +133,7 @@ const violations: readonly (readonly [string, string, string])[] = [
     "import '../../test/system/cluster.ts';",
   ],
   ['library-stands-alone', 'clients/js/bits.js', "import '../../src/base/bits.ts';"],
+  ['library-by-its-entry', 'src/client/pool.ts', "import '../../clients/js/client.js';"],
   ['product-knows-no-test-code', 'src/runtime/daemon.ts', "import './testing/journal.ts';"],
   ['simulator-runs-in-a-browser', 'sim/world/clock.ts', "import 'node:perf_hooks';"],
   ['no-cycles', 'src/base/bits.ts', "import './bytes.ts';"],

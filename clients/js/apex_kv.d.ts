@@ -528,6 +528,11 @@ export declare class ApexClient {
   observe(name: Bytes, options?: CallOptions): AsyncGenerator<Holder | null, void>;
   /** Sends one request, with the usual retries, and returns the node's result as it is. */
   send(request: SingleRequest, options?: ReadOptions): Promise<Result>;
+  /**
+   * Runs an encoded list of commands exactly once (docs/internals/protocol/commands.md). The
+   * result's value holds their replies in Redis' protocol. Leave the bytes unchanged until it ends.
+   */
+  callEncoded(bytes: Uint8Array, options?: Omit<CallOptions, 'db'>): Promise<Result>;
   ping(options?: CallOptions): Promise<void>;
   /** Of the connected node. */
   metrics(options?: CallOptions): Promise<Metrics>;

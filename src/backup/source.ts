@@ -4,20 +4,23 @@
  * It learns the members from the nodes. With one group any node will do, so the others are only a
  * reserve for the given ones: they may be out of reach, or refuse callers from this machine.
  */
-import type http from 'node:http';
+import http from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type ErrorCode, isErrorCode } from '../base/errors.ts';
+import type { ErrorCode } from '../base/errors.ts';
+import { fieldsIn } from '../base/json.ts';
 import type { Access } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { allEndpointsOf } from '../client/endpoints.ts';
+import { failOver, NodeFault, Unserved } from '../client/failover.ts';
 import {
   HTTP_HINT,
-  handshakeFailureOf,
+  type HttpResponse,
   headersOf,
   httpAddressesIn,
-  httpRequest,
+  httpBegin,
   readWhole,
 } from '../client/http.ts';
+import { faultIn } from '../client/http-caller.ts';
 import { reasonOf } from '../client/socket-error.ts';
 import { BACKUP_PATH, type BackupSource, type LogPosition } from '../runtime/backup/types.ts';
 import { BackupError } from './failure.ts';
@@ -30,17 +33,13 @@ const DESCRIBE_WITHIN_MS = 1000;
 /** If all nodes refuse, the first of these is reported. Any other code comes before them. */
 const LEAST_TELLING: readonly ErrorCode[] = ['BACKUP_GAP', 'WRONG_VERSION', 'UNAVAILABLE'];
 const PASSING: readonly ErrorCode[] = ['NO_LEADER', 'NOT_LEADER', 'OVERLOADED', 'UNAVAILABLE'];
+const ABOUT_LOG: readonly ErrorCode[] = ['BACKUP_GAP', 'BACKUP_DIVERGED'];
+const NO_ROUTE = 'it is no node, or runs a version without backups';
 
 interface Call {
   readonly path: string;
   readonly method: 'GET' | 'POST';
   readonly signal: AbortSignal | undefined;
-}
-
-interface Refusal {
-  readonly code: string;
-  readonly detail: string;
-  readonly members?: unknown;
 }
 
 export class Source {
@@ -165,50 +164,32 @@ export class Source {
 
   /** Returns a response of status 200 or 202. A refusal by the reserve must not end the command. */
   async #request(node: Address, call: Call): Promise<http.IncomingMessage> {
-    return await this.#send(node, call).catch((error) => {
-      const isAboutLog = ['BACKUP_GAP', 'BACKUP_DIVERGED', 'UNAVAILABLE'].includes(error.code);
-      if (!(error instanceof BackupError) || isAboutLog || !this.#isReserve(node)) throw error;
-      throw new BackupError('UNAVAILABLE', error.message);
-    });
-  }
-
-  async #send(node: Address, call: Call): Promise<http.IncomingMessage> {
-    const request = httpRequest(node, this.#access, { ...call, headers: headersOf('backup') });
-    const silent = setTimeout(
-      () => request.destroy(new Error('no answer in time')),
-      SILENCE_MS_MAX,
-    );
-    const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
-      request.on('response', resolve).on('error', reject).end();
-    })
-      .catch((error) => {
-        const cause = handshakeFailureOf(error, node, this.#access);
-        const code = cause === null ? 'UNAVAILABLE' : 'TLS_FAILED';
-        throw new BackupError(code, cause ?? reasonOf(error));
-      })
-      .finally(() => clearTimeout(silent));
-    if (response.statusCode === 200 || response.statusCode === 202) return response;
-    if (response.statusCode === 404 || response.statusCode === 405) {
-      response.resume();
-      throw new BackupError('WRONG_VERSION', 'it is no node, or runs a version without backups');
-    }
-    const { code, detail, members } = await jsonOf<Refusal>(response);
+    const how = { access: this.#access, headers: headersOf('backup'), timeoutMs: SILENCE_MS_MAX };
+    const head = await httpBegin(node, { ...call, ...how });
+    const hasBody = head instanceof http.IncomingMessage;
+    if (hasBody && (head.statusCode === 200 || head.statusCode === 202)) return head;
+    const page = hasBody ? await pageOf(head) : head;
+    const { members } = ('body' in page ? fieldsIn(page.body) : null) ?? {};
     const hinted = httpAddressesIn({ addresses: members });
     if (hinted.length > 0) this.#hinted = hinted;
-    throw new BackupError(
-      isErrorCode(code) && !PASSING.includes(code) ? code : 'UNAVAILABLE',
-      detail,
-    );
+    const fault = faultIn(page, NO_ROUTE);
+    if (PASSING.includes(fault.code)) throw new NodeFault(fault.stage, 'UNAVAILABLE', fault.detail);
+    if (ABOUT_LOG.includes(fault.code) || !this.#isReserve(node)) throw fault;
+    throw new NodeFault(fault.stage, 'UNAVAILABLE', fault.message);
   }
 }
 
-async function jsonOf<Body>(response: http.IncomingMessage): Promise<Body> {
+/** A body that breaks off counts as empty. */
+function pageOf(response: http.IncomingMessage): Promise<HttpResponse> {
   response.setTimeout(SILENCE_MS_MAX, () => response.destroy());
-  try {
-    return JSON.parse((await readWhole(response)).body);
-  } catch {
-    throw new BackupError('UNAVAILABLE', `not a node's answer (HTTP ${response.statusCode})`);
-  }
+  return readWhole(response).catch(() => ({ status: response.statusCode ?? 0, body: '' }));
+}
+
+async function jsonOf<Body>(response: http.IncomingMessage): Promise<Body> {
+  const page = await pageOf(response);
+  const fields = fieldsIn(page.body);
+  if (fields === null) throw faultIn(page);
+  return fields as Body;
 }
 
 /** Silence counts only while the caller waits, and not while it is busy with a chunk. */
@@ -229,22 +210,16 @@ async function* bodyOf(response: http.IncomingMessage, node: Address): AsyncGene
   }
 }
 
-async function firstOf<Result>(
+/** Every request of a backup is repeatable. Throws BackupError. */
+function firstOf<Result>(
   nodes: readonly Address[],
   ask: (node: Address) => Promise<Result>,
 ): Promise<Result> {
-  const errors: BackupError[] = [];
-  for (const node of nodes) {
-    try {
-      return await ask(node);
-    } catch (error) {
-      if (!(error instanceof BackupError)) throw error;
-      errors.push(new BackupError(error.code, `${addressText(node)}: ${error.detail}`));
-    }
-  }
-  const rankOf = ({ code }: BackupError): number => LEAST_TELLING.indexOf(code);
-  const [best] = errors.toSorted((left, right) => rankOf(left) - rankOf(right));
-  if (best!.code !== 'UNAVAILABLE') throw best;
-  const reasons = errors.map(({ detail }) => detail).join('; ');
-  throw new BackupError('UNAVAILABLE', `no node serves the backup (${reasons}). ${HTTP_HINT}`);
+  const rules = { isRepeatable: true, rankOf: (code: ErrorCode) => -LEAST_TELLING.indexOf(code) };
+  return failOver(() => nodes, rules, ask).catch((error) => {
+    if (!(error instanceof Unserved)) throw error;
+    const { code, detail, reasons } = error;
+    if (code !== 'UNAVAILABLE') throw new BackupError(code, detail);
+    throw new BackupError(code, `no node serves the backup (${reasons}). ${HTTP_HINT}`);
+  });
 }

@@ -9,7 +9,6 @@ import { type Command, Option } from 'commander';
 import { attempt } from '../base/attempt.ts';
 import { EXIT } from '../base/exit.ts';
 import type { Address } from '../client/address.ts';
-import { COMMANDS_FOLLOW } from '../core/rdb/file.ts';
 import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { startsWithCommand } from '../transfer/aof/aof-file.ts';
@@ -25,7 +24,7 @@ import { openInput, refusing } from '../transfer/files/input-file.ts';
 import { FileFault } from '../transfer/files/records.ts';
 import { TextFile } from '../transfer/files/text-file.ts';
 import { RdbRecords } from '../transfer/rdb/from-rdb.ts';
-import { RdbFile } from '../transfer/rdb/rdb-file.ts';
+import { CommandsFollow, RdbFile } from '../transfer/rdb/rdb-file.ts';
 import { RedisImport } from '../transfer/redis/from-redis.ts';
 import { Source } from '../transfer/redis/source.ts';
 import { Target } from '../transfer/redis/target.ts';
@@ -161,7 +160,7 @@ async function fromRecords(path: string, handle: FileHandle, job: FileJob): Prom
     try {
       await copy.check(notesOn(progress), level);
     } catch (error) {
-      if (error instanceof FileFault && error.message === COMMANDS_FOLLOW) return null;
+      if (error instanceof CommandsFollow) return null;
       refusing(path, source.unit)(error);
     }
     if (flags.skipCutTail) throw usage('--skip-cut-tail is only for an append-only file.');

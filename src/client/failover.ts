@@ -72,6 +72,8 @@ export interface CallRules extends Retries {
   /** Whether it does no harm if the call runs twice. */
   readonly isRepeatable: boolean;
   readonly rankOf?: Ranking;
+  /** After an abort no further node is asked, and the call throws the signal's reason. */
+  readonly signal?: AbortSignal;
 }
 
 /** Returns the first result. `nodes` is called for each round. Throws Unserved or UNCERTAIN. */
@@ -89,6 +91,7 @@ export function failOver<Node extends Address, Result>(
         if (!(error instanceof NodeFault)) throw error;
         const fault = error.at(node);
         if (!rules.isRepeatable) demandNotRun(fault);
+        rules.signal?.throwIfAborted();
         faults.push(fault);
       }
     }

@@ -4,7 +4,14 @@ import { type Fields, fieldsIn } from '../base/json.ts';
 import { type Access, CommandError, isDenial } from './access.ts';
 import { type Address, addressText } from './address.ts';
 import { type CallRules, failOver, NodeFault, Unserved } from './failover.ts';
-import { HTTP_HINT, type HttpResponse, headersOf, httpAddressesIn, httpAsk } from './http.ts';
+import {
+  HTTP_HINT,
+  type HttpResponse,
+  headersOf,
+  httpAddressesIn,
+  httpAsk,
+  type Unanswered,
+} from './http.ts';
 import { type KnownNode, KnownNodes } from './known-nodes.ts';
 
 /** Like the status 503, these codes say nothing about what another node would answer. */
@@ -78,9 +85,7 @@ export class HttpCaller {
     const headers = tool === undefined ? {} : headersOf(tool);
     const sent = call.body === undefined ? {} : { body: JSON.stringify(call.body) };
     const page = await httpAsk(node, { path, timeoutMs, access, headers, ...sent });
-    if ('reason' in page) {
-      throw new NodeFault(page.wasSent ? 'unanswered' : 'unsent', 'UNAVAILABLE', page.reason);
-    }
+    if ('reason' in page) throw faultIn(page);
     const body = page.status === 200 ? read(page.body) : null;
     if (body !== null) {
       this.#reached(node);
@@ -103,7 +108,11 @@ export class HttpCaller {
 }
 
 /** Reads a response that is not the wanted one. `whyMissing` is as in HttpCall. */
-export function faultIn({ status, body }: HttpResponse, whyMissing?: string): NodeFault {
+export function faultIn(page: HttpResponse | Unanswered, whyMissing?: string): NodeFault {
+  if ('reason' in page) {
+    return new NodeFault(page.wasSent ? 'unanswered' : 'unsent', 'UNAVAILABLE', page.reason);
+  }
+  const { status, body } = page;
   if (whyMissing !== undefined && (status === 404 || status === 405)) {
     return new NodeFault('refused', 'WRONG_VERSION', whyMissing);
   }

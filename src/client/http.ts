@@ -60,7 +60,7 @@ export const headersOf = (tool: string) => ({
 });
 
 /** Begins a request on a connection of its own, with TLS and a login as `access` has them. */
-export function httpRequest(
+function httpRequest(
   address: Address | Endpoint,
   { tls, login }: Access,
   given: http.RequestOptions & { headers: http.OutgoingHttpHeaders | undefined },
@@ -87,7 +87,7 @@ const SPEAKS_TLS = new WeakMap<TlsFiles, Set<string>>();
  * Why the handshake of an `httpRequest` failed. Null: the error is not about TLS. A node that dies in a
  * handshake looks like one without TLS, so a node that has spoken TLS before only counts as unreachable.
  */
-export function handshakeFailureOf(
+function handshakeFailureOf(
   error: NodeJS.ErrnoException,
   address: Address,
   { tls }: Access,
@@ -97,37 +97,60 @@ export function handshakeFailureOf(
   return hasDied ? null : tlsFailureOf(error);
 }
 
-/** A failed handshake is returned like a node's refusal, with the code TLS_FAILED. */
-export function httpAsk(
+export interface StreamRequest extends HttpRequest {
+  readonly method?: 'GET' | 'POST';
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Returns the response as soon as its head has come, which is all that `timeoutMs` limits. A failed
+ * handshake is returned like a node's refusal, with the code TLS_FAILED.
+ */
+export function httpBegin(
   address: Address | Endpoint,
-  { path, timeoutMs, access, headers, body }: HttpRequest,
-): Promise<HttpResponse | Unanswered> {
-  const { tls } = access;
-  const method = body === undefined ? 'GET' : 'POST';
-  const signal = AbortSignal.timeout(timeoutMs);
+  given: StreamRequest,
+): Promise<http.IncomingMessage | HttpResponse | Unanswered> {
+  const { path, timeoutMs, access, headers, body, signal } = given;
+  const { method = body === undefined ? 'GET' : 'POST' } = given;
   const request = httpRequest(address, access, { path, method, headers, signal });
+  const timer = setTimeout(() => request.destroy(new Error(silence(timeoutMs))), timeoutMs);
   return new Promise((resolve) => {
     let wasSent = false;
     const failed = (error: Error): void => {
+      clearTimeout(timer);
       const detail = wasSent ? null : handshakeFailureOf(error, address, access);
       if (detail === null) resolve({ reason: reasonOf(error, timeoutMs), wasSent });
       else resolve({ status: 403, body: JSON.stringify({ code: 'TLS_FAILED', detail }) });
     };
     request.on('socket', (socket) => {
-      socket.once(tls === null ? 'connect' : 'secureConnect', () => {
+      socket.once(access.tls === null ? 'connect' : 'secureConnect', () => {
         wasSent = true;
       });
     });
     request.on('response', (response) => {
+      clearTimeout(timer);
       const { server } = response.headers;
-      if (server !== GATEWAY_SERVER) readWhole(response).then(resolve, failed);
-      else {
-        resolve({ reason: 'this is a client port, not the HTTP port', wasSent: false });
-        request.destroy();
-      }
+      if (server !== GATEWAY_SERVER) return resolve(response);
+      resolve({ reason: 'this is a client port, not the HTTP port', wasSent: false });
+      request.destroy();
     });
     request.on('error', failed).end(body);
   });
+}
+
+/** The same with the whole response within `timeoutMs`. */
+export async function httpAsk(
+  address: Address | Endpoint,
+  request: HttpRequest,
+): Promise<HttpResponse | Unanswered> {
+  const { timeoutMs } = request;
+  const signal = AbortSignal.timeout(timeoutMs);
+  const head = await httpBegin(address, { ...request, signal });
+  if (!(head instanceof http.IncomingMessage)) return head;
+  return await readWhole(head).catch((error) => ({
+    reason: reasonOf(signal.reason ?? error, timeoutMs),
+    wasSent: true,
+  }));
 }
 
 export async function readWhole(
@@ -174,11 +197,11 @@ export function denialIn(page: HttpResponse | string): Failure | null {
   return isDenial(code) ? { code, detail: `${detail}` } : null;
 }
 
+const silence = (timeoutMs: number): string => `no answer within ${timeoutMs} ms`;
+
 function reasonOf(error: Error, timeoutMs: number): string {
-  if (error.name === 'AbortError' || error.name === 'TimeoutError') {
-    return `no answer within ${timeoutMs} ms`;
-  }
-  return socketReasonOf(error);
+  const isLate = error.name === 'AbortError' || error.name === 'TimeoutError';
+  return isLate ? silence(timeoutMs) : socketReasonOf(error);
 }
 
 export interface Readiness {

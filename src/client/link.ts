@@ -6,7 +6,7 @@ import type { RespConnection } from './resp-connection.ts';
 export interface Link {
   /** Read it for each command: a login replaces it. */
   readonly client: ApexClient;
-  /** A further connection as the same user. Throws AccessError or ConnectionLost. */
+  /** A further connection as the same user. Throws CommandError or ConnectionLost. */
   openResp(): Promise<RespConnection>;
   /** Throws ApexError, and then keeps the old user. Absent: the user cannot change. */
   logIn?(login: Login): Promise<void>;

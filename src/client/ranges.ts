@@ -1,6 +1,7 @@
 /** RANGE and INDEX for the command line and for HTTP. Their errors are AccessErrors or ApexErrors. */
 import { type ApexClient, ApexError, type RawReply, type Word } from '../../clients/js/apex_kv.mjs';
 import { AccessError } from './access.ts';
+import { readRefusal } from './refusals.ts';
 
 type Bytes = Uint8Array | string;
 
@@ -52,11 +53,12 @@ async function call(client: ApexClient, db: number, words: readonly Word[]): Pro
 }
 
 function refusalOf({ detail }: ApexError): AccessError {
-  if (detail.startsWith('NOINDEX ')) return new AccessError('NO_INDEX', 'the prefix has no index');
-  if (detail.startsWith('BUILDING ')) {
+  const { code } = readRefusal(detail);
+  if (code === 'NO_INDEX') return new AccessError('NO_INDEX', 'the prefix has no index');
+  if (code === 'INDEX_BUILDING') {
     return new AccessError('INDEX_BUILDING', 'the index is not complete yet');
   }
-  if (detail.startsWith('ERR unknown ')) {
+  if (code === 'UNKNOWN_COMMAND') {
     return new AccessError('FEATURE_LEVEL_TOO_LOW', 'this node runs a version without ranges');
   }
   return new AccessError('MALFORMED', detail.replace(/^ERR /, ''));

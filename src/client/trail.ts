@@ -10,6 +10,7 @@ import type { Action, Kind } from '../core/commands/audit/actions.ts';
 import { decodeRecord, NO_ID, type TrailRecord } from '../core/commands/audit/record.ts';
 import { escapeControls, printable, shellWord } from '../terminal/quoting.ts';
 import { AccessError } from './access.ts';
+import { readRefusal } from './refusals.ts';
 import type { GroupRevision, Trail, TrailEntry } from './trail-types.ts';
 
 /** What stands for the archive's address in an undo command. */
@@ -44,7 +45,8 @@ export async function readTrail(client: ApexClient, query: TrailQuery): Promise<
 }
 
 function explainLevel(error: unknown): never {
-  if (!(error instanceof ApexError && /unknown command/.test(error.detail))) throw error;
+  const code = error instanceof ApexError ? readRefusal(error.detail).code : null;
+  if (code !== 'UNKNOWN_COMMAND') throw error;
   throw new AccessError('FEATURE_LEVEL_TOO_LOW', 'the audit trail needs feature level 5');
 }
 

@@ -8,8 +8,8 @@ import {
   watchIdOf,
   watchWords,
 } from '../core/protocol/resp/watch-pushes.ts';
+import { readRefusal } from './refusals.ts';
 import type { RespConnection } from './resp-connection.ts';
-import { accessErrorOf } from './resp-login.ts';
 
 /** A node sends progress every second, and says within 5 s why it cannot. */
 const SILENCE_MS_MAX = 7000;
@@ -49,12 +49,11 @@ export async function watchOn(
 }
 
 function refusalIn(reply: RespReply): Failure {
-  const denial = accessErrorOf(reply);
-  if (denial !== null) return denial;
-  const [, code = '', ...words] = textOf(reply)!.split(' ');
-  if (isErrorCode(code)) return { code, detail: words.join(' ') };
-  const detail = [code, ...words].join(' ');
-  if (code === 'unknown') return { code: 'UNKNOWN_COMMAND', detail: 'this version has no watches' };
-  if (code === 'DB') return { code: 'FEATURE_LEVEL_TOO_LOW', detail };
-  return { code: 'MALFORMED', detail };
+  const { code, detail } = readRefusal(textOf(reply)!);
+  if (code === 'UNKNOWN_COMMAND') return { code, detail: 'this version has no watches' };
+  if (code === 'NO_DATABASE') return { code: 'FEATURE_LEVEL_TOO_LOW', detail };
+  // After CLUSTERDOWN and its like, the detail begins with the exact code.
+  const exact = code === 'UNAVAILABLE' ? readRefusal(detail) : { code, detail };
+  if (isErrorCode(exact.code)) return { code: exact.code, detail: exact.detail };
+  return { code: isErrorCode(code) ? code : 'MALFORMED', detail };
 }

@@ -1,4 +1,6 @@
 /** Asks a server when the fields of hashes expire. Redis before 7.4 and Valkey before 9 have no such fields. */
+
+import { codeOf } from '../client/refusals.ts';
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
 import { hasChanged, type Server } from './pages.ts';
 import type { HashPart } from './parts.ts';
@@ -48,7 +50,7 @@ export class FieldTimes {
 
   async #probe(key: Uint8Array): Promise<boolean> {
     const [reply] = await this.#server.send([onFields('HPEXPIRETIME', key, [''])]);
-    if (!textOf(reply!)?.startsWith('NOPERM')) return !isUnknownCommand(reply!);
+    if (codeOf(reply!) !== 'FORBIDDEN') return !isUnknownCommand(reply!);
     this.#note(
       'fields of hashes lose their expiry, if they have one: the user lacks +hpexpiretime',
     );

@@ -1,4 +1,6 @@
 /** Reads one collection from a server in Redis' protocol, page by page. */
+
+import { codeOf } from '../client/refusals.ts';
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
 import type { Commands } from './connection.ts';
 import {
@@ -28,8 +30,7 @@ export const hasChanged = (reply: RespReply): boolean =>
   reply.kind === '-' && /^(WRONGTYPE|NOGROUP|ERR no such key)/.test(textOf(reply)!);
 
 /** A cluster may list a key above the limit, and refuse commands that name it. */
-export const isKeyRefused = (reply: RespReply): boolean =>
-  reply.kind === '-' && textOf(reply)!.startsWith('ERR KEY_TOO_LARGE ');
+export const isKeyRefused = (reply: RespReply): boolean => codeOf(reply) === 'KEY_TOO_LARGE';
 
 export const valuesOf = ({ items }: RespReply): Uint8Array[] => items.map(({ value }) => value!);
 

@@ -18,6 +18,7 @@ import { EXIT } from '../base/exit.ts';
 import { type Access, AccessError, clientOptionsOf } from '../client/access.ts';
 import type { Address } from '../client/address.ts';
 import { routesOf } from '../client/endpoints.ts';
+import { readRefusal } from '../client/refusals.ts';
 import { KEY_BYTES_MAX } from '../core/types.ts';
 import { CollectionCommands, KEY, type Template } from './commands.ts';
 import { TransferFailure } from './failure.ts';
@@ -236,7 +237,8 @@ export function throwFailure(error: unknown): never {
   if (!(error instanceof ApexError)) throw error;
   const { code, detail } = error;
   const refusal = (cause: string): string => `the cluster refused a write: ${cause}`;
-  if (detail.startsWith('NOPERM ')) throw new AccessError('FORBIDDEN', detail.slice(7));
+  const reply = readRefusal(detail);
+  if (reply.code === 'FORBIDDEN') throw new AccessError(reply.code, reply.detail);
   if (!isErrorCode(code)) throw new TransferFailure(EXIT.ERROR, refusal(detail));
   const { exit, remedy } = errorRow(code);
   if (exit === EXIT.NOT_AUTHORISED) throw new AccessError(code, detail);

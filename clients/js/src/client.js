@@ -4,7 +4,7 @@ const { Lock, uniqueName } = require('./locks.js');
 const { Mirror } = require('./mirror.js');
 const { Pool, split } = require('./pool.js');
 const { readRange } = require('./ranges.js');
-const { bare, COMMAND, swap, withKey, withValue } = require('./requests.js');
+const { bare, COMMAND, checkPayload, swap, withKey, withValue } = require('./requests.js');
 const { evalWords } = require('./script.js');
 const { TopicFeed } = require('./topics.js');
 const {
@@ -313,6 +313,15 @@ class ApexClient {
     const result = await this.#call(request.op, encode(request), options);
     const { status, revision, staleMs, value } = result;
     // A view would keep the whole chunk of replies in memory.
+    return { status, revision, staleMs, value: Buffer.from(value) };
+  }
+
+  /** @type {Client['callEncoded']} */
+  async callEncoded(bytes, options) {
+    if (!(bytes instanceof Uint8Array)) throw badArgument('callEncoded takes bytes');
+    const payload = Buffer.from(bytes.buffer, bytes.byteOffset, checkPayload(bytes.length));
+    const request = { command: COMMAND.CALL, payload, isWrite: true, key: null };
+    const { status, revision, staleMs, value } = await this.#call('callEncoded', request, options);
     return { status, revision, staleMs, value: Buffer.from(value) };
   }
 

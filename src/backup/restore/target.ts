@@ -6,6 +6,7 @@ import {
   type Word,
 } from '../../../clients/js/apex_kv.mjs';
 import { isErrorCode } from '../../base/errors.ts';
+import { readRefusal } from '../../client/refusals.ts';
 import type { NamedSettings } from '../../core/named-settings.ts';
 import { keyRing, type Ring } from '../../core/router/ring.ts';
 import type { Durability } from '../../core/types.ts';
@@ -81,7 +82,7 @@ export class Target {
     const at = replies?.findIndex((reply) => reply instanceof ApexError) ?? -1;
     if (at < 0) return replies;
     const { detail } = replies![at] as ApexError;
-    if (detail.includes('CLUSTER_NOT_EMPTY')) {
+    if (readRefusal(detail).code === 'CLUSTER_NOT_EMPTY') {
       throw new BackupError('CLUSTER_NOT_EMPTY', 'a client has just written to the cluster');
     }
     throw new BackupError('RESTORE_FAILED', `the cluster refused ${commands[at]![0]}: ${detail}`);
@@ -90,7 +91,7 @@ export class Target {
 
 function asBackupError(error: unknown): never {
   if (!(error instanceof ApexError)) throw error;
-  if (/unknown command/.test(error.detail)) {
+  if (readRefusal(error.detail).code === 'UNKNOWN_COMMAND') {
     throw new BackupError('WRONG_VERSION', 'the nodes run a version that cannot restore');
   }
   throw new BackupError(isErrorCode(error.code) ? error.code : 'RESTORE_FAILED', error.detail);

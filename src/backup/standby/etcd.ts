@@ -10,7 +10,6 @@
  */
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { STAMPS_MAX, type StampPage } from '../../core/commands/follow/etcd.ts';
-import { NOT_APPLIED } from '../../core/commands/follow/phases.ts';
 import type { Word } from '../../core/protocol/resp/client.ts';
 import { attachedKeysOf, leasesOf } from '../../core/store/etcd/leases.ts';
 import { stampsOf } from '../../core/store/etcd/mirror.ts';
@@ -19,6 +18,7 @@ import { followRecordOf } from '../../core/store/fence.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
+import { isRefusal } from '../../transfer/follow/fence.ts';
 import { Overtaken } from '../../transfer/follow/lane.ts';
 import { etcdKeysOf, type Stamps } from '../../transfer/follow/scan.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
@@ -132,7 +132,7 @@ export async function applyToEtcd(
   let [words, bytes]: [Word[], number] = [[], 0];
   const send = async (): Promise<void> => {
     await fence.demand([...head, ...words]).catch((error) => {
-      throw error.message.endsWith(NOT_APPLIED.OTHER_ATTEMPT) ? new Overtaken() : error;
+      throw isRefusal(error, 'OTHER_ATTEMPT') ? new Overtaken() : error;
     });
     [words, bytes] = [[], 0];
   };

@@ -10,7 +10,6 @@
  * claims after the seals were read, so its claim or the lifting fails.
  */
 import { EXIT } from '../../base/exit.ts';
-import { CLAIMED, NOT_APPLIED } from '../../core/commands/follow/phases.ts';
 import { DATABASES } from '../../core/types.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import type { ClusterConnection } from '../../transfer/connection.ts';
@@ -20,6 +19,7 @@ import {
   demandNoPromotion,
   type Fence,
   type GroupStatus,
+  isRefusal,
   PROMOTER,
   randomName,
 } from '../../transfer/follow/fence.ts';
@@ -32,12 +32,16 @@ import { applyToEtcd, REVISION_MARGIN } from './etcd.ts';
 import { isPartial } from './mirror.ts';
 import type { ClusterOrigin } from './origin.ts';
 
-const NOT_SEALED =
-  'no cut-over: the source takes writes. It was reopened, or the cluster promoted.';
+class NotSealed extends TransferFailure {
+  constructor() {
+    super(
+      EXIT.ERROR,
+      'no cut-over: the source takes writes. It was reopened, or the cluster promoted.',
+    );
+  }
+}
 
 const failure = (message: string): TransferFailure => new TransferFailure(EXIT.ERROR, message);
-const endsWith = (error: unknown, text: string): boolean =>
-  error instanceof TransferFailure && error.message.endsWith(text);
 const isFollowing = ({ phase }: GroupStatus): boolean => phase === 'following';
 const isSealed = ({ phase }: GroupStatus): boolean => phase === 'sealed';
 
@@ -69,7 +73,7 @@ export async function cutOverFrom(
     await claim(old, seals);
     await fence.end(seen);
   } catch (error) {
-    if (endsWith(error, NOT_SEALED)) throw error;
+    if (error instanceof NotSealed) throw error;
     progress.say('the source stays sealed. Repeat --cut-over, or give up with --reopen');
     throw error;
   }
@@ -109,11 +113,11 @@ async function allOf(requests: readonly Promise<unknown>[]): Promise<void> {
 }
 
 async function claim(old: Fence, seals: readonly GroupStatus[]): Promise<void> {
-  if (!seals.every(isSealed)) throw failure(NOT_SEALED);
+  if (!seals.every(isSealed)) throw new NotSealed();
   await allOf(
     seals.map(({ group, attempt }) => old.demand(['FOLLOW', 'CLAIM', `${group}`, attempt])),
   ).catch((error) => {
-    throw endsWith(error, NOT_APPLIED.OTHER_ATTEMPT) ? failure(NOT_SEALED) : error;
+    throw isRefusal(error, 'OTHER_ATTEMPT') ? new NotSealed() : error;
   });
 }
 
@@ -131,7 +135,7 @@ export async function reopen(old: Fence, standby: Standby | null): Promise<void>
   const seals = (await old.statuses()).filter(isSealed);
   if (standby !== null) await callOff(standby);
   await unseal(old, seals).catch((error) => {
-    if (!endsWith(error, CLAIMED) && !endsWith(error, NOT_APPLIED.OTHER_ATTEMPT)) throw error;
+    if (!isRefusal(error, 'SEAL_CLAIMED', 'OTHER_ATTEMPT')) throw error;
     throw failure('a cut-over is running. Wait until it ends, and repeat --reopen if it fails.');
   });
 }

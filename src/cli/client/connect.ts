@@ -1,16 +1,10 @@
 /** The JavaScript client as `kv client` sets it up. */
 import { ApexClient } from '../../../clients/js/apex_kv.mjs';
-import {
-  type Access,
-  AccessError,
-  ANONYMOUS,
-  clientOptionsOf,
-  type Login,
-} from '../../client/access.ts';
-import { type Address, addressText } from '../../client/address.ts';
+import { type Access, ANONYMOUS, clientOptionsOf, type Login } from '../../client/access.ts';
+import type { Address } from '../../client/address.ts';
 import type { Link } from '../../client/link.ts';
-import { ConnectionLost, type RespConnection } from '../../client/resp-connection.ts';
-import { openResp } from '../../client/resp-login.ts';
+import { RespCaller } from '../../client/resp-caller.ts';
+import type { RespConnection } from '../../client/resp-connection.ts';
 
 export type {
   ApexClient as Client,
@@ -76,18 +70,8 @@ export class ClusterLink implements Link {
   }
 
   /** At the first address that accepts. */
-  async openResp(): Promise<RespConnection> {
-    const faults: string[] = [];
-    let tlsError: AccessError | null = null;
-    for (const address of this.#addresses) {
-      try {
-        return await openResp(address, this.#access, this.#timeoutMs);
-      } catch (error) {
-        if (error instanceof AccessError && error.code === 'TLS_FAILED') tlsError = error;
-        else if (!(error instanceof ConnectionLost)) throw error;
-        faults.push(`${addressText(address)}: ${error.message}`);
-      }
-    }
-    throw tlsError ?? new ConnectionLost(faults.join('; '), null);
+  openResp(): Promise<RespConnection> {
+    const caller = new RespCaller(this.#addresses, this.#access, this.#timeoutMs);
+    return caller.withConnection({ isRepeatable: true }, async (connection) => connection);
   }
 }

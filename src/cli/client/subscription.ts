@@ -3,7 +3,7 @@
  *
  * It never reconnects, because that would hide the messages that were missed meanwhile.
  */
-import { AccessError } from '../../client/access.ts';
+import { CommandError } from '../../client/access.ts';
 import type { Link } from '../../client/link.ts';
 import { ConnectionLost, type RespConnection } from '../../client/resp-connection.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
@@ -37,7 +37,7 @@ export async function subscribe(
   try {
     connection = await link.openResp();
   } catch (error) {
-    if (error instanceof AccessError) return refused(error.code, error.detail);
+    if (error instanceof CommandError) return refused(error.code, error.detail);
     if (error instanceof ConnectionLost) return refused('UNAVAILABLE', error.message);
     throw error;
   }

@@ -1,5 +1,5 @@
 /** BLPOP and the other blocking commands wait on a connection of their own: a native call cannot. */
-import { AccessError } from '../../client/access.ts';
+import { CommandError } from '../../client/access.ts';
 import type { Link } from '../../client/link.ts';
 import { ConnectionLost, type RespConnection } from '../../client/resp-connection.ts';
 import { encodeCommands, type RespReply, textOf } from '../../core/protocol/resp/client.ts';
@@ -29,7 +29,7 @@ export async function wait(link: Link, what: Waiting, listener: Listener): Promi
     if (error !== undefined) return refusalIn(error);
     return listener.signal.aborted ? null : await replyOn(connection, what, listener);
   } catch (error) {
-    if (error instanceof AccessError) return refused(error.code, error.detail);
+    if (error instanceof CommandError) return refused(error.code, error.detail);
     if (error instanceof ConnectionLost) return refused('UNAVAILABLE', error.message);
     throw error;
   } finally {

@@ -2,9 +2,9 @@
 
 import { type Failure, failure } from '../../base/errors.ts';
 import { fieldsIn } from '../../base/json.ts';
-import type { Access } from '../../client/access.ts';
-import { type Address, addressText } from '../../client/address.ts';
-import { denialIn, httpGet } from '../../client/http.ts';
+import { type Access, asFailure, isDenial } from '../../client/access.ts';
+import type { Address } from '../../client/address.ts';
+import { HttpCaller } from '../../client/http-caller.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { DOCTOR_PATH } from '../../runtime/doctor/routes.ts';
 import type {
@@ -22,22 +22,20 @@ export async function examineCluster(
   access: Access,
   timeoutMs: number,
 ): Promise<ClusterExamination | Failure> {
-  let outsider: ClusterExamination | null = null;
-  let refusal: Failure | null = null;
-  const reasons: string[] = [];
-  for (const node of nodes) {
-    const name = addressText(node);
-    const page = await httpGet(node, DOCTOR_PATH, timeoutMs, access);
-    const found = typeof page === 'string' ? null : examinationIn(page.body);
-    if (found?.isMember) return found;
-    outsider ??= found;
-    const denial = denialIn(page);
-    if (denial !== null) refusal ??= failure(denial.code, `${name}: ${denial.detail}`);
-    else if (typeof page === 'string') reasons.push(`${name}: ${page}`);
-    else if (page.status !== 404) reasons.push(`${name}: HTTP status ${page.status}`);
-    else reasons.push(`${name} runs a version without kv doctor; upgrade one node first`);
+  try {
+    return await new HttpCaller(nodes, { access, timeoutMs, staysAtGiven: true }).call({
+      path: DOCTOR_PATH,
+      isRepeatable: true,
+      read: examinationIn,
+      isGood: ({ isMember }) => isMember,
+      asksNextAfter: () => true,
+      rankOf: (code) => Number(isDenial(code)),
+      whyMissing: 'the node runs a version without kv doctor; upgrade one node first',
+    });
+  } catch (error) {
+    const { code, detail } = asFailure(error);
+    return failure(isDenial(code) ? code : 'UNAVAILABLE', detail);
   }
-  return outsider ?? refusal ?? failure('UNAVAILABLE', reasons.join('; '));
 }
 
 function examinationIn(body: string): ClusterExamination | null {

@@ -2,7 +2,9 @@
 import type { Command } from 'commander';
 import { EXIT } from '../../base/exit.ts';
 import { parseDuration } from '../../base/quantities.ts';
+import { isDenial } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
+import { codeOf } from '../../client/refusals.ts';
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { CROSSINGS_MS_MAX } from '../../core/protocol/resp/commands/crossslot.ts';
 import { durationText } from '../../runtime/groups/texts.ts';
@@ -50,22 +52,24 @@ export function addCheck(group: Command): void {
 async function check(flags: Flags, progress: Progress): Promise<number> {
   const { for: forMs = FOR_MS, tagPatterns } = flags;
   const access = await accessOf(flags);
-  const ask = async (nodes: readonly Address[], ...commands: Word[][]) => {
+  const ask = async (nodes: readonly Address[], words: Word[]) => {
     const connection = new ClusterConnection(nodes, flags.timeout, access);
-    const replies = await connection.send(commands).finally(() => connection.close());
-    return replies.map(accepted)[0]!;
+    const replies = await connection.send([words]).finally(() => connection.close());
+    return accepted(replies[0]!);
   };
   // A lone node may not know its address.
   const { items } = await ask(flags.nodes, ['MEMBER', 'LIST']);
   const members =
     items.length < 2 ? [flags.nodes] : items.map((it) => addresses(textOf(it.items[1]!)!));
-  const askAll = (...commands: Word[][]) => Promise.all(members.map((it) => ask(it, ...commands)));
+  const askAll = (words: Word[]) => Promise.all(members.map((it) => ask(it, words)));
 
   const patterns = tagPatterns === undefined ? [] : [tagPatterns];
   await askAll(['CROSSSLOT', 'START', `${forMs}`, ...patterns]);
   progress.say(`watching ${countText(members.length, 'node')} for ${durationText(forMs)}`);
   await timeOrInterrupt(forMs);
-  const reports = await askAll(['CROSSSLOT', 'REPORT'], ['CROSSSLOT', 'START', '0']);
+  const reports = await askAll(['CROSSSLOT', 'REPORT']);
+  // This clears the report, so one pipeline of both would not be repeatable.
+  await askAll(['CROSSSLOT', 'START', '0']);
 
   const sumOf = (at: number): number =>
     reports.reduce((sum, it) => sum + numberOf(it.items[at]!), 0);
@@ -83,10 +87,10 @@ async function check(flags: Flags, progress: Progress): Promise<number> {
 function accepted(reply: RespReply): RespReply {
   if (reply.kind !== '-') return reply;
   const text = textOf(reply)!;
-  if (text.startsWith('ERR unknown command')) {
+  if (codeOf(reply) === 'UNKNOWN_COMMAND') {
     throw new TransferFailure(EXIT.ERROR, 'the check needs feature level 5.');
   }
-  const exit = /^NO(PERM|AUTH) /.test(text) ? EXIT.NOT_AUTHORISED : EXIT.ERROR;
+  const exit = isDenial(codeOf(reply)) ? EXIT.NOT_AUTHORISED : EXIT.ERROR;
   throw new TransferFailure(exit, `a node refused the check: ${text}`);
 }
 

@@ -7,9 +7,10 @@
 
 import { lookup } from 'node:dns/promises';
 import { fieldsIn } from '../../base/json.ts';
-import type { Access } from '../../client/access.ts';
+import { type Access, asFailure } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
-import { httpAddressesIn, httpGet } from '../../client/http.ts';
+import { httpAddressesIn } from '../../client/http.ts';
+import { HttpCaller } from '../../client/http-caller.ts';
 import type { ClusterView, NodeView } from '../../runtime/api/types.ts';
 import type { NodeStatus } from '../status.ts';
 
@@ -49,12 +50,11 @@ async function firstView(
   access: Access,
 ): Promise<ClusterView | null> {
   const inState = (state: string) => given.filter(({ status }) => status.state === state);
-  for (const { http } of [...inState('ready'), ...inState('not ready')]) {
-    const page = await httpGet(http, '/api/v1/cluster', timeoutMs, access);
-    const view = typeof page === 'string' ? null : viewIn(page.body);
-    if (view !== null) return view;
-  }
-  return null;
+  const nodes = [...inState('ready'), ...inState('not ready')].map(({ http }) => http);
+  const view = await new HttpCaller(nodes, { access, timeoutMs, staysAtGiven: true })
+    .call({ path: '/api/v1/cluster', isRepeatable: true, read: viewIn, asksNextAfter: () => true })
+    .catch(asFailure);
+  return 'code' in view ? null : view;
 }
 
 function viewIn(body: string): ClusterView | null {

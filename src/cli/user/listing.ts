@@ -19,7 +19,7 @@ import type { AdminLinks } from './cluster.ts';
 export type Accounts = ReadonlyMap<string, Account>;
 
 export async function readAccounts(links: AdminLinks): Promise<Accounts> {
-  const { items } = await links.call(['ACL', 'LIST']);
+  const { items } = await links.call(['ACL', 'LIST'], { isRepeatable: true });
   return new Map(
     items.map((item) => {
       const [, name, ...rules] = textOf(item)!.split(' ');

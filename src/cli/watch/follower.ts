@@ -4,19 +4,19 @@
  * It learns the members from the nodes, so it outlives the given ones.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Failure } from '../../base/errors.ts';
-import { type Access, AccessError } from '../../client/access.ts';
+import type { ErrorCode, Failure } from '../../base/errors.ts';
+import { type Access, asFailure, CommandError } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
-import { allEndpointsOf } from '../../client/endpoints.ts';
-import { ConnectionLost, type RespConnection } from '../../client/resp-connection.ts';
-import { openResp } from '../../client/resp-login.ts';
+import { NodeFault, RETRY_PAUSE_MS, Unserved } from '../../client/failover.ts';
+import type { KnownNode } from '../../client/known-nodes.ts';
+import { RespCaller } from '../../client/resp-caller.ts';
+import type { RespConnection } from '../../client/resp-connection.ts';
 import { isResumable, type WatchStep, watchOn } from '../../client/watch.ts';
 import { encodeCommands, type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import type { Change, WatchOptions } from '../../core/protocol/resp/watch-pushes.ts';
 import { readAddress } from '../../core/roster/record.ts';
 
 const CONNECT_MS_MAX = 3000;
-const PAUSE_MS = 200;
 const LIST_EVERY_MS = 1000;
 const LIST = ['MEMBER', 'LIST'];
 
@@ -35,76 +35,75 @@ export interface Audience {
 type Options = WatchOptions & { readonly database: number };
 
 /** These depend on the node, so the others are asked too. */
-const isOwnFault = ({ code }: Failure): boolean =>
+const isOwnFault = ({ code }: Pick<Failure, 'code'>): boolean =>
   ['COMPACTED', 'WATCH_DISABLED', 'UNKNOWN_COMMAND', 'TLS_FAILED'].includes(code);
+
+const rankOf = (code: ErrorCode): number =>
+  code === 'COMPACTED' ? 2 : Number(isOwnFault({ code }));
 
 export class Follower {
   /** All changes through it have been printed. */
   cursor: string | null;
-  /** When a node last served the watch, and whether the current one has. */
-  #servedAt = performance.now();
+  /** Whether the current node has served the watch. */
   #hasStarted = false;
-  #members: readonly Address[] = [];
+  #hasWarned = false;
   #listedAt = 0;
-  readonly #cluster: Cluster;
+  readonly #caller: RespCaller;
+  readonly #timeoutMs: number;
   readonly #options: Options;
   readonly #audience: Audience;
 
-  constructor(cluster: Cluster, options: Options, audience: Audience) {
+  constructor({ nodes, access, timeoutMs }: Cluster, options: Options, audience: Audience) {
     this.cursor = options.after;
-    this.#cluster = cluster;
+    this.#caller = new RespCaller(nodes, access, Math.min(timeoutMs, CONNECT_MS_MAX));
+    this.#timeoutMs = timeoutMs;
     this.#options = options;
     this.#audience = audience;
   }
 
   /** Returns why it cannot go on. Null: the signal has ended it. */
   async run(): Promise<Failure | null> {
-    const { signal, note } = this.#audience;
-    const faults = new Map<string, Failure>();
-    for (let hasWarned = false; !signal.aborted; ) {
-      const given: readonly Address[] = await allEndpointsOf(this.#cluster.nodes);
-      for (const endpoint of this.#candidates(given)) {
-        const name = addressText(endpoint);
-        const end = await this.#watchAt(endpoint);
-        if (signal.aborted) return null;
-        // Behind NAT, a member's address may lead to a stranger.
-        const isTrusted = given.includes(endpoint) || this.#hasStarted;
-        if (isTrusted && !isResumable(end) && !isOwnFault(end)) return end;
-        if (this.#hasStarted) {
-          note(`${name}: ${end.detail}`);
-          faults.clear();
-          hasWarned = false;
-        }
-        faults.set(name, end);
+    const { signal } = this.#audience;
+    const mayPass = (round: Unserved): boolean => this.#mayPass(round);
+    const rules = { isRepeatable: true, retryForMs: this.#timeoutMs, rankOf, mayPass, signal };
+    try {
+      for (;;) {
+        await this.#caller.withConnection(rules, (link, node) => this.#follow(link, node));
+        await sleep(RETRY_PAUSE_MS, null, { signal });
       }
-      const endpoints = [...this.#candidates(given)];
-      if (endpoints.some((endpoint) => !faults.has(addressText(endpoint)))) continue;
-      const ends = [...faults.values()];
-      const verdict = ends.find(({ code }) => code === 'COMPACTED') ?? ends.find(isOwnFault);
-      const detail = [...faults].map(([name, end]) => `${name}: ${end.detail}`).join('; ');
-      const isLate = performance.now() - this.#servedAt >= this.#cluster.timeoutMs;
-      // A node that is down has lost its history.
-      if (verdict?.code === 'COMPACTED' || (verdict && ends.every(isOwnFault))) return verdict;
-      if (isLate) return verdict ?? { code: 'UNAVAILABLE', detail };
-      if (!hasWarned) note(`no node serves the watch; trying on. ${detail}`);
-      hasWarned = true;
-      await sleep(PAUSE_MS);
+    } catch (error) {
+      if (signal.aborted) return null;
+      const isOutage = error instanceof Unserved && !isOwnFault(error);
+      return isOutage ? { code: 'UNAVAILABLE', detail: error.reasons } : asFailure(error);
     }
-    return null;
   }
 
-  /** The members come last, because the given nodes may just have named them. */
-  *#candidates(given: readonly Address[]): Generator<Address> {
-    yield* given;
-    const names = given.map((node) => addressText(node));
-    yield* this.#members.filter((member) => !names.includes(addressText(member)));
+  #mayPass({ code, faults, reasons }: Unserved): boolean {
+    // A node that is down has lost its history.
+    if (code === 'COMPACTED' || faults.every(isOwnFault)) return false;
+    if (!this.#hasWarned) this.#audience.note(`no node serves the watch; trying on. ${reasons}`);
+    this.#hasWarned = true;
+    return true;
+  }
+
+  /** It returns if the node has served the watch for a while, so that the timeout begins again. */
+  async #follow(connection: RespConnection, node: KnownNode): Promise<void> {
+    const end = await this.#watchAt(connection, node);
+    this.#audience.signal.throwIfAborted();
+    const isTrusted = node.isGiven || this.#hasStarted;
+    const isFinal = isTrusted && !isResumable(end) && !isOwnFault(end);
+    if (isFinal) throw new CommandError(end.code, end.detail);
+    if (!this.#hasStarted) throw new NodeFault('refused', end.code, end.detail);
+    this.#audience.note(`${addressText(node)}: ${end.detail}`);
+    this.#hasWarned = false;
+    this.#caller.nodes.askLast(node);
   }
 
   #learn({ items }: RespReply): void {
     const addresses = items.flatMap(
       ({ items: [, it] }) => (it && readAddress(`${textOf(it)}`)) ?? [],
     );
-    if (addresses.length > 0) this.#members = addresses;
+    this.#caller.nodes.learn(addresses);
   }
 
   /** Returns whether the node has MEMBER LIST. The watch reports a lost connection. */
@@ -116,18 +115,9 @@ export class Follower {
     return true;
   }
 
-  async #watchAt(endpoint: Address): Promise<Failure> {
-    const { access, timeoutMs } = this.#cluster;
+  async #watchAt(connection: RespConnection, endpoint: Address): Promise<Failure> {
     const { signal } = this.#audience;
     this.#hasStarted = false;
-    const connection = await openResp(endpoint, access, Math.min(timeoutMs, CONNECT_MS_MAX)).catch(
-      (error: unknown): Failure => {
-        if (error instanceof ConnectionLost) return { code: 'UNAVAILABLE', detail: error.message };
-        if (error instanceof AccessError) return error;
-        throw error;
-      },
-    );
-    if ('code' in connection) return connection;
     const close = (): void => connection.close();
     signal.addEventListener('abort', close);
     if (signal.aborted) close();
@@ -141,7 +131,6 @@ export class Follower {
       return this.#take(steps, endpoint);
     };
     const end = await watchOn(connection, options, take, (reply) => this.#learn(reply));
-    if (this.#hasStarted) this.#servedAt = performance.now();
     signal.removeEventListener('abort', close);
     close();
     return end;

@@ -5,6 +5,8 @@
  * in the cluster once that has caught up, and in the source again. One match clears it. It differs
  * only if neither side has changed in any round.
  */
+
+import { codeOf } from '../../client/refusals.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { DATABASES, KEY_BYTES_MAX } from '../../core/types.ts';
@@ -124,7 +126,7 @@ export class Comparison {
     const { connection } = this.#sides;
     const [probe] = await source.send([etcdScanOf('', 1)]);
     if (isUnknownCommand(probe!)) return;
-    if (textOf(probe!)?.startsWith('NOPERM')) {
+    if (codeOf(probe!) === 'FORBIDDEN') {
       return this.#progress.say("note: etcd's keys are not compared; that needs the right `admin`");
     }
     const space: Space = {

@@ -1,13 +1,11 @@
 /** The cluster that follows a source, as the FOLLOW commands show and change it (ADR 0073). */
 import { randomBytes } from 'node:crypto';
-import type { Result } from '../../../clients/js/apex_kv.js';
-import { ApexError } from '../../../clients/js/apex_kv.mjs';
-import { Pool } from '../../../clients/js/src/pool.js';
-import { COMMAND } from '../../../clients/js/src/requests.js';
+import { ApexClient, ApexError, type Result } from '../../../clients/js/apex_kv.mjs';
 import { EXIT } from '../../base/exit.ts';
 import { type Access, clientOptionsOf } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
 import { routesOf } from '../../client/endpoints.ts';
+import { type RefusalCode, readRefusal } from '../../client/refusals.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
 import type { FollowRecord } from '../../core/commands/follow/phases.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
@@ -38,6 +36,20 @@ export class TooLarge extends TransferFailure {
   }
 }
 
+/** The cluster has answered a command with an error. */
+class Refused extends TransferFailure {
+  readonly code: RefusalCode;
+
+  constructor(code: RefusalCode, message: string) {
+    super(EXIT.ERROR, message);
+    this.code = code;
+  }
+}
+
+/** Whether `demand` has thrown this error for a reply with one of these codes. */
+export const isRefusal = (error: unknown, ...codes: RefusalCode[]): boolean =>
+  error instanceof Refused && codes.includes(error.code);
+
 export const repliesIn = ({ value }: Result): RespReply[] => new RespReader().receive(value);
 
 export const randomName = (): string => randomBytes(6).toString('hex');
@@ -55,18 +67,17 @@ export function demandNoPromotion(statuses: readonly GroupStatus[]): void {
 
 export class Fence {
   ring: Ring = keyRing(1);
-  readonly #pool: InstanceType<typeof Pool>;
+  readonly #client: ApexClient;
 
-  private constructor(pool: InstanceType<typeof Pool>) {
-    this.#pool = pool;
+  private constructor(client: ApexClient) {
+    this.#client = client;
   }
 
   /** `timeoutMs`: how long the cluster may be unavailable. */
   static async open(to: readonly Address[], timeoutMs: number, given: Access): Promise<Fence> {
     const { addresses, access } = await routesOf(to, given);
     const waits = { timeoutMs, stallTimeoutMs: Math.ceil(timeoutMs / 3) };
-    // The client's own methods would encode each word again, and take one database for all commands.
-    const fence = new Fence(new Pool(addresses, { ...clientOptionsOf(access), ...waits }));
+    const fence = new Fence(new ApexClient(addresses, { ...clientOptionsOf(access), ...waits }));
     try {
       const fields = await fence.#fieldsOf(0);
       fence.ring = keyRing(Number(fields.get('groups')), fields.get('tagPatterns'));
@@ -150,19 +161,19 @@ export class Fence {
     );
     if (reply!.kind !== '-') return reply!;
     const text = textOf(reply!)!;
-    if (/^ERR unknown command/.test(text)) throw new TransferFailure(EXIT.ERROR, NEEDS_LEVEL);
+    const { code } = readRefusal(text);
+    if (code === 'UNKNOWN_COMMAND') throw new TransferFailure(EXIT.ERROR, NEEDS_LEVEL);
     const message = `the cluster refused ${words[0]}: ${text}`;
-    throw accessErrorOf(reply!) ?? new TransferFailure(EXIT.ERROR, message);
+    throw accessErrorOf(reply!) ?? new Refused(code, message);
   }
 
   /** Sends an encoded list of commands. Throws TransferFailure or AccessError. */
   async call(bytes: Uint8Array): Promise<Result> {
     if (bytes.length > PAYLOAD_BYTES_MAX) throw new TooLarge('it exceeds 16 MiB.');
-    const payload = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-    const request = { command: COMMAND.CALL, payload, isWrite: true, key: null };
     for (let attempt = 1; ; attempt++) {
       try {
-        return (await this.#pool.call('callAll', request, undefined)) as Result;
+        // `callAll` would encode each word again, and take one database for all commands.
+        return await this.#client.callEncoded(bytes);
       } catch (error) {
         const { code, detail } = error instanceof ApexError ? error : { code: '', detail: '' };
         if (code === 'TRANSACTION_TOO_LARGE') throw new TooLarge(detail);
@@ -173,7 +184,7 @@ export class Fence {
   }
 
   close(): Promise<void> {
-    return this.#pool.close();
+    return this.#client.close();
   }
 
   async #fieldsOf(group: number): Promise<Map<string, string>> {

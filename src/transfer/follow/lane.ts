@@ -7,9 +7,9 @@
  * 3. A batch that exceeds a limit is halved, down to one unit.
  */
 import { EXIT } from '../../base/exit.ts';
+import { readRefusal } from '../../client/refusals.ts';
 import { accessErrorOf } from '../../client/resp-login.ts';
 import { Arguments, latin1Bytes } from '../../core/commands/arguments.ts';
-import { NOT_APPLIED } from '../../core/commands/follow/phases.ts';
 import { CommandList, LIST_HEAD_BYTES } from '../../core/commands/payload.ts';
 import { ListReader } from '../../core/commands/payload-reader.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
@@ -156,9 +156,10 @@ export class Lane {
       const replies = repliesIn(result);
       const failed = replies.findIndex(({ kind }) => kind === '-');
       const text = textOf(replies[failed]!)!;
-      if (text === NOT_APPLIED.EARLY) return false;
-      if (text === NOT_APPLIED.OTHER_ATTEMPT) throw new Overtaken();
-      if (text !== NOT_APPLIED.REPEATED) {
+      const { code } = readRefusal(text);
+      if (code === 'EARLY') return false;
+      if (code === 'OTHER_ATTEMPT') throw new Overtaken();
+      if (code !== 'REPEATED') {
         throw accessErrorOf(replies[failed]!) ?? refusalOf(payload, failed, text);
       }
     }

@@ -1,4 +1,6 @@
 /** The keys of an RDB file as the records of an import, and what a cluster cannot take of it. */
+
+import { readRefusal } from '../../client/refusals.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import type { FileEvent, KeyStart } from '../../core/rdb/file.ts';
@@ -134,4 +136,4 @@ export const nameOf = (source: Uint8Array): string =>
   /name=(\w+)/.exec(latin1(source.subarray(0, NAME_BYTES_SHOWN)))?.[1] ?? '?';
 
 const whyRefused = (error: string): string =>
-  /^ERR unknown (sub)?command/.test(error) ? 'needs feature level 5' : escapeControls(error);
+  readRefusal(error).code === 'UNKNOWN_COMMAND' ? 'needs feature level 5' : escapeControls(error);

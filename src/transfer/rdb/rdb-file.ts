@@ -1,6 +1,12 @@
 /** An RDB file, plain or gzipped, that can be read several times and by several readers at once. */
 import type { FileHandle } from 'node:fs/promises';
-import { type FileEvent, HEADER_BYTES, readFile, versionIn } from '../../core/rdb/file.ts';
+import {
+  COMMANDS_FOLLOW,
+  type FileEvent,
+  HEADER_BYTES,
+  readFile,
+  versionIn,
+} from '../../core/rdb/file.ts';
 import { damageIn } from '../../core/rdb/format.ts';
 import { RdbInput } from '../../core/rdb/input.ts';
 import { printable } from '../../terminal/quoting.ts';
@@ -78,7 +84,11 @@ export class RdbFile {
   }
 }
 
+/** The file is an append-only file that begins with a snapshot. */
+export class CommandsFollow extends FileFault {}
+
 function faultAt(offset: number, key: Uint8Array | null, damage: string): FileFault {
+  if (damage === COMMANDS_FOLLOW) return new CommandsFollow(damage, offset);
   const where = key === null ? '' : `, in the key ${printable(key.subarray(0, NAME_BYTES_SHOWN))}`;
   return new FileFault(`${damage}${where}`, offset);
 }

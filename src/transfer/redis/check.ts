@@ -1,5 +1,6 @@
 /** Reads a live Redis, and tells what a move would bring along and what it would not. */
 import { EXIT } from '../../base/exit.ts';
+import { codeOf } from '../../client/refusals.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { CELL_OVERHEAD_BYTES } from '../../core/commands/collections/collection.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
@@ -104,7 +105,7 @@ export class RedisCheck {
       if (!BUILT_IN_MODULES.includes(name)) this.#add('stays', `the module ${name}`, true);
     }
     // A Redis before 7.0 has no functions.
-    if (libraries!.kind === '-' && textOf(libraries!)!.startsWith('NOPERM'))
+    if (codeOf(libraries!) === 'FORBIDDEN')
       this.#add('unknown', 'libraries of functions: Redis refused FUNCTION LIST');
     if (modules!.kind === '-') this.#add('unknown', 'modules: Redis refused MODULE LIST');
   }

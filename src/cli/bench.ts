@@ -28,7 +28,13 @@ import { fillSharesOf, type Plan, parseMix, type Share, sharesOf, WIRES } from '
 import { jsonLine, tableReport } from './bench/report.ts';
 import { type Finding, runShares } from './bench/run.ts';
 import { type AccessFlags, accessOf, withAccess } from './options/access-flags.ts';
-import { addresses, integerWithin, parserOf, timeoutOption } from './options/arguments.ts';
+import {
+  addresses,
+  integerWithin,
+  parserOf,
+  sizeUpTo,
+  timeoutOption,
+} from './options/arguments.ts';
 
 const CONNECTIONS_MAX = 1024;
 const OPERATIONS_MAX = 1_000_000_000;
@@ -65,11 +71,11 @@ export function register(program: Command): void {
     ['--threads <n>', 'connections', 8, CONNECTIONS_MAX],
     ['--ops <n>', 'total number of requests', 100_000, OPERATIONS_MAX],
     ['--pipeline <n>', 'requests in flight on each connection', 64, PIPELINE_MAX],
-    ['--value-bytes <n>', 'size of a value', 100, VALUE_BYTES_MAX],
+    ['--value-bytes <size>', 'size of a value', 100, VALUE_BYTES_MAX],
     ['--keys <n>', 'number of keys', 100_000, KEYS_MAX],
   ];
   for (const [flags, description, otherwise, highest] of numbers) {
-    const parse = integerWithin(flags.includes('value') ? 0 : 1, highest);
+    const parse = flags.endsWith('<size>') ? sizeUpTo(highest) : integerWithin(1, highest);
     command.addOption(new Option(flags, description).argParser(parse).default(otherwise));
   }
   withAccess(command)

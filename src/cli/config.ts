@@ -34,6 +34,7 @@ import {
   settingText,
 } from '../core/setting-table.ts';
 import { column, formOf, type OutputForm, printFailure, textIn } from '../terminal/output.ts';
+import { addFileCommands } from './configuration/commands.ts';
 import { type AccessFlags, accessOf } from './options/access-flags.ts';
 import { outputOption, timeoutOption } from './options/arguments.ts';
 import { nodesOf, withNodes } from './options/http-nodes.ts';
@@ -85,6 +86,7 @@ export function register(program: Command): void {
     const body = JSON.stringify({ [key]: value });
     await requestAndPrint(flags, (address) => post(address, body, flags));
   });
+  addFileCommands(command);
 }
 
 /** Returns the change that the arguments ask for, or why it is refused. */

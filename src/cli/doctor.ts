@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander';
 import { EXIT } from '../base/exit.ts';
 import type { Address } from '../client/address.ts';
-import { exitOnClosedStdout, printFailure } from '../terminal/output.ts';
+import { exitOnClosedStdout, note, printFailure } from '../terminal/output.ts';
 import { examineCluster, judgeCluster } from './doctor/cluster.ts';
 import type { Diagnosis } from './doctor/findings.ts';
 import { judgeThisMachine } from './doctor/machine.ts';
@@ -55,6 +55,7 @@ async function checkCluster(flags: Flags, command: Command): Promise<void> {
 
 async function checkMachine(flags: Flags, command: Command): Promise<void> {
   const serve = readServeFlags(command);
+  for (const warning of serve.sourceWarnings) note(`warning: ${warning}`);
   // The TLS variables are the node's own.
   const { APEX_USER, APEX_PASSWORD, APEX_PASSWORD_FILE } = process.env;
   const { login } = await accessOf(

@@ -12,6 +12,7 @@ import { EXIT } from '../base/exit.ts';
 import { type Access, ANONYMOUS } from '../client/access.ts';
 import { type Address, addressText, parseAddresses } from '../client/address.ts';
 import { denialIn, httpGet, readinessIn } from '../client/http.ts';
+import { DEFAULT_PORT, ownNodeValue } from './configuration/own-node.ts';
 import { type AccessFlags, accessOf, hasAccessFlag, withAccess } from './options/access-flags.ts';
 import { addresses, duration, timeoutOption } from './options/arguments.ts';
 import { httpAddressOrExit } from './options/http-nodes.ts';
@@ -30,7 +31,7 @@ export function register(program: Command): void {
     .description('exit with 0 if the node is ready, with 9 if not')
     .argument(
       '[address]',
-      "the node's client address, HOST:PORT (default: 127.0.0.1:$APEX_PORT)",
+      "the node's client address, HOST:PORT (default: from APEX_PORT and APEX_LISTEN, or APEX_CONFIG)",
       addresses,
     )
     .option('--http', 'the address is the HTTP address (default: client port + 2000)')
@@ -53,8 +54,12 @@ export function register(program: Command): void {
 
 /** For an image without a shell, which cannot put a variable into a command. */
 function ownNode(command: Command): readonly Address[] {
-  const { APEX_PORT } = process.env;
-  const parsed = APEX_PORT ? parseAddresses(`127.0.0.1:${APEX_PORT}`) : 'unset';
+  const { APEX_CONFIG } = process.env;
+  const port = ownNodeValue('port') ?? (APEX_CONFIG ? DEFAULT_PORT : null);
+  const listen = ownNodeValue('listen');
+  const host = listen === null || ['::', '0.0.0.0'].includes(listen) ? '127.0.0.1' : listen;
+  const parsed =
+    port === null ? 'unset' : parseAddresses(addressText({ host, port: Number(port) }));
   if (typeof parsed !== 'string') return parsed;
   return command.error("error: missing required argument 'address', and APEX_PORT is no port");
 }

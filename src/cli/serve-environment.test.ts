@@ -53,6 +53,19 @@ const ready = (): Promise<string> =>
     return body;
   }, PATIENCE);
 
+test('a translated redis.conf starts a node, which kv healthcheck finds through its file', async () => {
+  const kv = (...args: string[]) => promisify(execFile)(process.execPath, [MAIN, ...args], { cwd });
+  writeFileSync(join(cwd, 'redis.conf'), `bind ${HOST}\nport ${port}\nmaxmemory 64MB\nsave ""\n`);
+  writeFileSync(join(cwd, 'kv.yaml'), (await kv('config', 'translate', 'redis.conf')).stdout);
+  vi.stubEnv('APEX_CONFIG', 'kv.yaml').stubEnv('APEX_TSL', 'require');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { logged } = start();
+  await kv('healthcheck', '--wait', '1m');
+  const settings = await (await fetch(`http://${http()}/api/v1/config`)).json();
+  expect(settings).toMatchObject({ maxmemory: 64 * 2 ** 20 });
+  expect(JSON.stringify(logged('node.warning'))).toContain('Did you mean APEX_TLS?');
+});
+
 /** If a debugger opens after all, it takes no fixed port. */
 const ANY_DEBUG_PORT = '--inspect-port=0';
 

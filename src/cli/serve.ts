@@ -10,7 +10,6 @@
  */
 
 import { existsSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
 import { join, resolve as resolvePath } from 'node:path';
 import type { Command } from 'commander';
 import { errorRow, type Failure } from '../base/errors.ts';
@@ -22,21 +21,17 @@ import { Daemon, type DaemonEnd } from '../runtime/daemon.ts';
 import { type DataDirectory, openDataDirectory } from '../runtime/disk/data-directory.ts';
 import { DaemonLog } from '../runtime/log/log.ts';
 import { RaftTraceFile } from '../runtime/log/raft-trace-file.ts';
-import {
-  type Choice,
-  chooseImplementation,
-  chooseNet,
-  type NetChoice,
-} from '../runtime/native/choice.ts';
+import type { Choice, NetChoice } from '../runtime/native/choice.ts';
 import type { NativeListeners } from '../runtime/native/listeners.ts';
-import { loadAddon, loadAddonWithTls } from '../runtime/native/load.ts';
 import type { Listeners } from '../runtime/net/listeners.ts';
 import { openListenersFor } from '../runtime/net/open-listeners.ts';
 import type { NodeTls } from '../runtime/tls/node-tls.ts';
 import { Console } from './client/console.ts';
 import { COMMANDS, complete } from './client/help.ts';
+import { explainForeignFlags } from './configuration/foreign-flags.ts';
 import { firstUsersOf } from './serve/admin.ts';
 import { addServeFlags, readServeFlags, type ServeFlags } from './serve/flags.ts';
+import { chooseImplementations } from './serve/implementations.ts';
 import {
   askedOf,
   endpointsOf,
@@ -60,7 +55,7 @@ export function register(program: Command): void {
     .command('serve')
     .description('run a node (the default when --id is given)')
     .allowExcessArguments(false);
-  addServeFlags(command).action(async () => {
+  explainForeignFlags(addServeFlags(command)).action(async () => {
     process.exit(await serve(readServeFlags(command)));
   });
 }
@@ -68,6 +63,8 @@ export function register(program: Command): void {
 async function serve(flags: ServeFlags): Promise<number> {
   const { id: node, debug, logFormat: format } = flags;
   const log = DaemonLog.open({ format, debug, service: SERVICE, version: VERSION, node });
+  for (const text of flags.sourceWarnings)
+    log.warn({ component: 'node', event: 'node.warning' }, text);
   const opening = openTls(flags, log);
   ignoreSignals(async (signal) => {
     const tls = await opening;
@@ -82,11 +79,9 @@ async function serve(flags: ServeFlags): Promise<number> {
 }
 
 async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Promise<number> {
-  const disk = chooseImplementation('--disk', flags.disk);
-  if ('code' in disk) return logFailure(log, disk);
-  const load = tls === null ? loadAddon : loadAddonWithTls;
-  const net = chooseNet(flags.net, flags.netThread, availableParallelism(), load);
-  if ('code' in net) return logFailure(log, net);
+  const chosen = chooseImplementations(flags);
+  if ('code' in chosen) return logFailure(log, chosen);
+  const { disk, net } = chosen;
   const firstUsers = await firstUsersOf(flags);
   if (typeof firstUsers !== 'string') return logFailure(log, firstUsers);
   const directory = openDataDirectory(flags.walDir, flags.id);

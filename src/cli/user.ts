@@ -6,6 +6,7 @@ import { DEFAULT_USER, isUserName } from '../core/access/record.ts';
 import { type Account, PASSWORDS_MAX, rightsOf } from '../core/access/rules.ts';
 import { mayRun } from '../core/protocol/resp/table.ts';
 import { exitOnClosedStdout, formOf, type OutputForm } from '../terminal/output.ts';
+import { ownNodeValue } from './configuration/own-node.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
 import { outputOption, timeoutOption } from './options/arguments.ts';
 import { AdminLinks } from './user/cluster.ts';
@@ -80,7 +81,7 @@ export function register(program: Command): void {
     withAccess(command.addOption(nodesOption()).addOption(timeoutOption(TIMEOUT_MS))).addOption(
       new Option(
         '--local [directory]',
-        "on a node's machine: log in with the secret in its data directory (default: APEX_WAL_DIR or .)",
+        "on a node's machine: log in with the secret in its data directory (default: APEX_WAL_DIR, wal-dir in APEX_CONFIG, or .)",
       ).conflicts(['user', 'passwordFile']),
     );
   }
@@ -135,13 +136,13 @@ const revoke: Plan = (name, flags, account) => {
 
 async function withLinks(flags: Flags, use: (links: AdminLinks) => Promise<void>): Promise<void> {
   const { local, nodes, timeout } = flags;
-  const { APEX_WAL_DIR = '.', APEX_USER, APEX_PASSWORD_FILE, ...environment } = process.env;
+  const { APEX_USER, APEX_PASSWORD_FILE, ...environment } = process.env;
   const access =
     local === undefined
       ? await accessOf(flags)
       : {
           ...(await accessOf(flags, environment)),
-          login: localLogin(local === true ? APEX_WAL_DIR : local),
+          login: localLogin(local === true ? (ownNodeValue('wal-dir') ?? '.') : local),
         };
   const links = await AdminLinks.open(nodes, access, timeout);
   try {

@@ -78,6 +78,11 @@ export const MEMBERSHIP = {
 
 /** Errors that stop a node or keep it from starting. */
 export const NODES = {
+  BAD_CONFIG: notApplied(
+    EXIT.USAGE,
+    'A configuration file cannot be read, or has an unknown key or an invalid value.',
+    'Correct the line that the message names. `kv config check` tests a file, and `kv config translate` converts one of Redis or etcd.',
+  ),
   BAD_FLAG: notApplied(
     EXIT.USAGE,
     'A flag is unknown or has an invalid value.',

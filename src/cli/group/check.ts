@@ -1,13 +1,12 @@
 /** `kv group check`: watches a cluster of one group for requests that several groups would refuse. */
 import type { Command } from 'commander';
 import { EXIT } from '../../base/exit.ts';
-import { parseDuration } from '../../base/quantities.ts';
+import { exactDurationText, parseDuration } from '../../base/quantities.ts';
 import { isDenial } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
 import { codeOf } from '../../client/refusals.ts';
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { CROSSINGS_MS_MAX } from '../../core/protocol/resp/commands/crossslot.ts';
-import { durationText } from '../../runtime/groups/texts.ts';
 import { column, formOf, type Listing, type OutputForm, textIn } from '../../terminal/output.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
@@ -65,7 +64,7 @@ async function check(flags: Flags, progress: Progress): Promise<number> {
 
   const patterns = tagPatterns === undefined ? [] : [tagPatterns];
   await askAll(['CROSSSLOT', 'START', `${forMs}`, ...patterns]);
-  progress.say(`watching ${countText(members.length, 'node')} for ${durationText(forMs)}`);
+  progress.say(`watching ${countText(members.length, 'node')} for ${exactDurationText(forMs)}`);
   await timeOrInterrupt(forMs);
   const reports = await askAll(['CROSSSLOT', 'REPORT']);
   // This clears the report, so one pipeline of both would not be repeatable.

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { exactDurationText } from '../../base/quantities.ts';
 import type { GroupId, NodeId } from '../../base/units.ts';
-import { durationText } from '../../runtime/groups/texts.ts';
 import { troublesOf } from '../../runtime/groups/troubles.ts';
 import type { GroupPlace, GroupsView } from '../../runtime/groups/types.ts';
 import { Diagnosis } from '../doctor/findings.ts';
@@ -88,5 +88,5 @@ test.each([
   [600_000, '10m'],
   [172_800_000, '2d'],
 ])('%i ms are written as %s', (ms, text) => {
-  expect(durationText(ms)).toBe(text);
+  expect(exactDurationText(ms)).toBe(text);
 });

@@ -1,7 +1,7 @@
 /** Argument parsers that commands share. Each throws commander's `InvalidArgumentError`. */
 
 import { InvalidArgumentError, Option } from 'commander';
-import { parseDuration, parseInteger, parseSize } from '../../base/quantities.ts';
+import { exactSizeText, parseDuration, parseInteger, parseSize } from '../../base/quantities.ts';
 import { parseAddresses } from '../../client/address.ts';
 import { DATABASES } from '../../core/types.ts';
 import type { OutputForm } from '../../terminal/output.ts';
@@ -35,6 +35,12 @@ export const textParser = (expected: string, isValid: (text: string) => boolean)
 export const addresses = parserOf(parseAddresses);
 
 export const size = valueParser('a size such as 64MiB', (text) => parseSize(text) || null);
+
+export const sizeUpTo = (bytesMax: number) =>
+  valueParser(`a size of at most ${exactSizeText(bytesMax)}`, (text) => {
+    const bytes = parseSize(text);
+    return bytes !== null && bytes <= bytesMax ? bytes : null;
+  });
 
 /** `150ms`, `2s`, `1m30s`: whole milliseconds. */
 export function duration(text: string): number {

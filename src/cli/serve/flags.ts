@@ -1,6 +1,6 @@
 /**
  * The flags of `kv serve`. One name everywhere: `--wal-dir`, APEX_WAL_DIR, `walDir`.
- * A flag overrides the environment, which overrides the default.
+ * A flag overrides the environment, which overrides the file of `--config`.
  */
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
@@ -20,6 +20,9 @@ import {
   NET_THREADS,
   type NetThread,
 } from '../../runtime/native/choice.ts';
+import { applyFile } from '../configuration/file.ts';
+import { DEFAULT_PORT } from '../configuration/own-node.ts';
+import { isServiceLink, unknownVariables, variableOf } from '../configuration/variables.ts';
 import { integerWithin, parserOf, valueParser } from '../options/arguments.ts';
 import type { PasswordFlags } from './admin.ts';
 import { zoneOption } from './groups.ts';
@@ -65,31 +68,34 @@ export interface ServeFlags extends PasswordFlags {
   readonly httpAnonymous: AnonymousFrom;
   /** Empty, as from a variable without a value: none. */
   readonly zone?: string;
+  /** `FILE:LINE` for each flag that took its value from the file. */
+  readonly fileOrigins: ReadonlyMap<string, string>;
+  /** Warnings of variables that are unknown, or that override the file. */
+  readonly sourceWarnings: readonly string[];
 }
 
 export function addServeFlags(command: Command): Command {
   for (const option of serveOptions()) {
     // `kv doctor machine` has a --timeout of its own.
     if (command.options.some(({ long }) => long === option.long)) continue;
-    const name = environmentName(option.name());
+    const name = variableOf(option.name());
     command.addOption(isServiceLink(name) ? option : option.env(name));
   }
   return command;
 }
 
-/** Kubernetes sets `APEX_PORT=tcp://…` for a Service named `apex`, and likewise for `apex-peer`. */
-function isServiceLink(name: string): boolean {
-  return name.endsWith('_PORT') && /^(tcp|udp|sctp):\/\//.test(process.env[name] ?? '');
-}
-
-function serveOptions(): Option[] {
+export function serveOptions(): Option[] {
   return [
+    new Option(
+      '--config <file>',
+      'a YAML file whose keys are these flags; flags and variables win',
+    ),
     new Option('--id <n>', `this node's id, 1 to ${NODE_ID_MAX}`)
       .argParser(integerWithin(1, NODE_ID_MAX))
       .default(1),
     new Option('--port <p>', 'client and peer port; gossip at p + 1000, HTTP at p + 2000')
       .argParser(integerWithin(1, CLIENT_PORT_MAX))
-      .default(7001),
+      .default(DEFAULT_PORT),
     new Option('--peers <list>', 'the other nodes, "HOST:PORT:ID,…"; none: a cluster of one')
       .argParser(parserOf(parsePeers))
       .default([], 'none'),
@@ -157,8 +163,10 @@ function awaitRestoreOption(): Option {
   return Object.assign(switchOption('--await-restore [flag]', text), { flags: '--await-restore' });
 }
 
-/** The parsed flags, with null for those that are not set. */
+/** The parsed flags with the file's values, and with null for those that are not set. */
 export function readServeFlags(command: Command): ServeFlags {
+  const options = serveOptions();
+  const file = applyFile(command, options);
   const {
     advertise = null,
     peerPort = null,
@@ -172,6 +180,8 @@ export function readServeFlags(command: Command): ServeFlags {
     advertise,
     peerPort,
     settings: readServeSettings(command),
+    fileOrigins: file.origins,
+    sourceWarnings: [...unknownVariables(options.map((it) => it.name())), ...file.warnings],
   };
   const others = flags.peers.filter(({ id }) => id !== flags.id);
   if (others.length >= IDS_MAX) {
@@ -187,8 +197,6 @@ export function readServeFlags(command: Command): ServeFlags {
   }
   return { ...flags, raftTrace, disk, net, tls };
 }
-
-const environmentName = (name: string): string => `APEX_${name.replaceAll('-', '_').toUpperCase()}`;
 
 function sizeOrZero(text: string): number {
   const bytes = parseSize(text);

@@ -52,9 +52,11 @@ export function readServeTls(command: Command, hasPeers: boolean): ServeTls | nu
     command.error(`error: ${message}`, { exitCode: EXIT.USAGE });
   if (tls === 'off') return null;
   if (tls === undefined) {
-    // A shell may have the variables for the clients' sake. A flag cannot be meant for them.
-    const isStray = FILES.some((name) => command.getOptionValueSource(name) === 'cli');
-    if (command.getOptionValueSource('tlsUsers') === 'cli') usage('--tls-users needs --tls');
+    // A shell may have the variables for the clients' sake. A flag or a key is the node's.
+    const isOwn = (name: string) =>
+      ['cli', 'config'].includes(command.getOptionValueSource(name) ?? '');
+    const isStray = FILES.some(isOwn);
+    if (isOwn('tlsUsers')) usage('--tls-users needs --tls');
     return isStray ? usage(`the TLS files need --tls ${TLS_MODES.join(', ')} or off`) : null;
   }
   if (!tlsCert) return usage('--tls needs --tls-cert; `kv tls init` makes certificates');

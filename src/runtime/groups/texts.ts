@@ -1,23 +1,10 @@
 /** Words about groups that the log, the command line and the dashboard share. */
+import { exactDurationText } from '../../base/quantities.ts';
 import type { Move } from '../../core/placement/record.ts';
 import type { GroupsView, NodePlace } from './types.ts';
 
 export const listText = (noun: string, ids: readonly number[]): string =>
   `${noun}${ids.length === 1 ? '' : 's'} ${ids.join(', ')}`;
-
-const DURATION_UNITS = [
-  ['d', 86_400_000],
-  ['h', 3_600_000],
-  ['m', 60_000],
-  ['s', 1000],
-  ['ms', 1],
-] as const;
-
-/** Exactly, as `--heal-after` takes it. */
-export function durationText(ms: number): string {
-  const [unit, unitMs] = DURATION_UNITS.find(([, size]) => ms % size === 0)!;
-  return `${ms / unitMs}${unit}`;
-}
 
 const MOVE_REASONS: Readonly<Record<Move['reason'], string>> = {
   heal: 'to replace a dead replica',
@@ -51,7 +38,7 @@ export const deadHolders = ({ nodes }: GroupsView): NodePlace[] =>
 export function healingText(view: GroupsView): string {
   const ids = deadHolders(view).map(({ id }) => id);
   const dead = `${listText('node', ids)} ${ids.length === 1 ? 'is' : 'are'} dead`;
-  const after = durationText(view.healAfterMs ?? 0);
+  const after = exactDurationText(view.healAfterMs ?? 0);
   switch (view.healing) {
     case 'off':
       return 'every node holds the only group';

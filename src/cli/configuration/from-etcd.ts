@@ -1,0 +1,179 @@
+/** Translates the options of one member of etcd. What they leave out has etcd's default. */
+import type { Option } from 'commander';
+import { exactSizeText, parseSize } from '../../base/quantities.ts';
+import { addressText, isLoopback } from '../../client/address.ts';
+import { checkQuota } from '../../core/settings.ts';
+import { adviceOn } from './foreign-names.ts';
+import { type Directive, SECRETS_FOLDER, Translation } from './translation.ts';
+
+interface Endpoint {
+  /** The member's name, in `initial-cluster`. */
+  readonly name: string;
+  readonly host: string;
+  readonly port: number;
+}
+
+const DEFAULT_CLIENT: Endpoint = { name: '', host: '127.0.0.1', port: 2379 };
+const DEFAULT_PEER: Endpoint = { ...DEFAULT_CLIENT, port: 2380 };
+
+/** etcd's sample file lists every option, many without a value or turned off. */
+const isUnset = ({ name, value }: Directive): boolean =>
+  value === '' ||
+  (/(cert-auth|auto-tls|^debug)$/.test(name) && /^(false|f|no|off|0)$/i.test(value));
+
+export function translateEtcd(all: readonly Directive[], options: readonly Option[]): Translation {
+  const to = new Translation(
+    'etcd',
+    all.filter((it) => !isUnset(it)),
+    options,
+  );
+  to.remarks.push(
+    'etcd keeps its users with its data, so this file has none: if `etcdctl user list` shows any, set admin-password-file and use `kv user add`.',
+    '`etcdctl make-mirror` copies the keys.',
+  );
+  const client = chosenEndpoint(to, 'listen-client-urls') ?? DEFAULT_CLIENT;
+  to.set('listen', client.host);
+  to.set('port', `${DEFAULT_CLIENT.port}`);
+  to.carry(to.find('listen-client-urls'), 'port', `${client.port}`);
+  const advertised = chosenEndpoint(to, 'advertise-client-urls');
+  if (advertised !== null) to.carry(to.find('advertise-client-urls'), 'advertise', advertised.host);
+  translateMembers(to, client);
+  translateTls(to);
+  to.carryDirectory(to.find('data-dir') ?? to.find('wal-dir'));
+  translateQuota(to);
+  if (to.find('log-level')?.value === 'debug') to.carry(to.find('log-level'), 'debug', 'true');
+  to.carry(to.find('debug'), 'debug');
+  to.close(to.find('config-file'));
+  return to;
+}
+
+function endpointsIn(to: Translation, directive: Directive | null): Endpoint[] {
+  return (directive?.value.split(',') ?? []).flatMap((part) => {
+    const [, name = '', ipv6, host = ipv6, port] =
+      /^(?:(.+)=)?https?:\/\/(?:\[(.+)\]|([^:/@]+)):(\d+)\/?$/i.exec(part.trim()) ?? [];
+    if (host !== undefined) {
+      return { name, host: host === 'localhost' ? '127.0.0.1' : host, port: Number(port) };
+    }
+    to.warn(
+      directive,
+      'An address that is not http://HOST:PORT or https://HOST:PORT was left out. Correct it, and translate again.',
+    );
+    return [];
+  });
+}
+
+/** Of several URLs, the first one that other machines can reach. */
+function chosenEndpoint(to: Translation, name: string): Endpoint | null {
+  const all = endpointsIn(to, to.find(name));
+  const chosen = all.find(({ host }) => !isLoopback(host)) ?? all[0] ?? null;
+  if (all.length > 1) {
+    to.note(
+      to.find(name),
+      `A node has one address, here ${addressText(chosen!)}. Set listen to "::" to be reached at all addresses.`,
+    );
+  }
+  return chosen;
+}
+
+/** Ids follow the order of the names, so that all members' files agree. */
+function translateMembers(to: Translation, client: Endpoint): void {
+  const cluster = to.find('initial-cluster');
+  const listed = endpointsIn(to, cluster);
+  const names = [...new Set(listed.map(({ name }) => name))].sort();
+  const discovery = to.find('discovery', 'discovery-srv', 'discovery-endpoints');
+  if (names.length <= 1 && discovery === null) return;
+  const peer = chosenEndpoint(to, 'listen-peer-urls') ?? DEFAULT_PEER;
+  translatePeerAddress(to, client, peer);
+  to.set('id', null);
+  to.set('peers', null);
+  if (names.length <= 1) {
+    to.warn(
+      discovery,
+      'Nodes do not discover each other. Fill in id, and peers as HOST:PORT/PEERPORT:ID.',
+    );
+    return;
+  }
+  const peers = names.map((name, index) => {
+    const { host, port } = listed.find((member) => member.name === name)!;
+    return `${addressText({ host, port: port + client.port - peer.port })}/${port}:${index + 1}`;
+  });
+  to.carry(cluster, 'peers', peers);
+  to.note(
+    cluster,
+    "etcd does not list the other members' client ports, so check them in peers. Nodes also gossip over UDP at the client port + 1000.",
+  );
+  const advertised = to.find('initial-advertise-peer-urls');
+  const addresses = endpointsIn(to, advertised).map(addressText);
+  const own =
+    listed.find(({ name }) => name === to.find('name')?.value) ??
+    listed.find((member) => addresses.includes(addressText(member)));
+  if (own === undefined) {
+    to.warn(cluster, 'The file does not say which of the members this is. Fill in id.');
+    return;
+  }
+  const id = `${names.indexOf(own.name) + 1}`;
+  to.set('id', id);
+  to.cover(to.find('name'));
+  to.cover(advertised);
+}
+
+function translatePeerAddress(to: Translation, client: Endpoint, peer: Endpoint): void {
+  const urls = to.find('listen-peer-urls');
+  to.set('peer-port', `${peer.port}`);
+  to.cover(urls);
+  if (peer.host === client.host) return;
+  const shared = 'Clients and peers share one address';
+  if (isLoopback(client.host) && !isLoopback(peer.host)) {
+    to.set('listen', peer.host);
+    to.close(urls, `${shared}, so other machines now reach the client port.`);
+  } else {
+    to.warn(
+      urls,
+      `${shared}, now ${client.host}. Check that the peers reach it, and that strangers do not reach peer-port.`,
+    );
+  }
+}
+
+function translateTls(to: Translation): void {
+  const urls = to.find('listen-client-urls');
+  const secured = (it: Directive | null) => (/(https|unixs):/i.test(it?.value ?? '') ? it : null);
+  const peerUrls = secured(to.find('listen-peer-urls')) ?? secured(to.find('initial-cluster'));
+  const cause = secured(urls) ?? (to.has('peers') ? peerUrls : null);
+  if (cause === null) return;
+  to.set('tls', cause === urls ? 'require' : 'require-peers');
+  if (cause === urls && /http:/i.test(urls.value)) {
+    to.warn(
+      urls,
+      'A node has one port, which now requires TLS. For plain clients too, set tls to require-peers.',
+    );
+  }
+  if (to.has('peers') || to.find('cert-file') === null) {
+    to.set('tls-cert', `${SECRETS_FOLDER}/node.crt`);
+    to.set('tls-key', `${SECRETS_FOLDER}/node.key`);
+    to.set('tls-ca', `${SECRETS_FOLDER}/ca.crt`);
+    to.warn(cause, adviceOn('etcd', 'peer-cert-file')!.text);
+    to.carry(to.find('cert-file'), 'tls-public-cert');
+    to.carry(to.find('key-file'), 'tls-public-key');
+  } else {
+    to.carry(to.find('cert-file'), 'tls-cert');
+    to.carry(to.find('key-file'), 'tls-key');
+    to.carry(to.find('trusted-ca-file'), 'tls-ca');
+  }
+  // etcd demands certificates as soon as it has an authority for them.
+  const demand = to.find('client-cert-auth') ?? to.find('trusted-ca-file');
+  to.close(demand, adviceOn('etcd', 'client-cert-auth')!.text);
+  if (demand?.name === 'client-cert-auth') to.set('tls-users', 'common-name');
+}
+
+function translateQuota(to: Translation): void {
+  const quota = to.find('quota-backend-bytes');
+  const bytes = parseSize(quota?.value ?? '0');
+  if (bytes === 0) {
+    to.cover(quota);
+    to.remarks.push(
+      "The default quota is 1GiB at most, and etcd's is 2GiB: set quota if you need more.",
+    );
+  } else if (bytes === null || checkQuota(bytes) !== null) {
+    to.warn(quota, "etcd's keys lie in one group. Set quota to a size of up to 16GiB.");
+  } else to.carry(quota, 'quota', exactSizeText(bytes));
+}

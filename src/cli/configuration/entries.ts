@@ -39,7 +39,10 @@ export function readTextFile(path: string): TextFile {
     throw new CommandError('BAD_CONFIG', `cannot read ${path}: ${(error as Error).message}`);
   }
   const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
-  return { path, text: new TextDecoder(encoding).decode(bytes).replace(/\r\n?/g, '\n') };
+  const text = new TextDecoder(encoding).decode(bytes).replace(/\r\n?/g, '\n');
+  // A failed `command > kv.yaml` leaves such a file, and it would start an open node.
+  if (text.trim() === '') throw lineError(path, 1, 'the file is empty. Add a key or a comment');
+  return { path, text };
 }
 
 export function entriesIn({ path, text }: TextFile): Entry[] {

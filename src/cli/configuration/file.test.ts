@@ -89,6 +89,7 @@ test('flags win over variables, and variables over the file, unless they are emp
 
 test.each([
   ['id: 1\n\ntsl: require', 'FILE:3: the key tsl is unknown. Did you mean tls?'],
+  ['', 'the file is empty'],
   ['walDir: /data', 'Did you mean wal-dir?'],
   ['tls:\n  cert: a', 'FILE:2: the key tls.cert is unknown. Did you mean tls-cert?'],
   ['config: other.yaml', 'the key config is unknown'],

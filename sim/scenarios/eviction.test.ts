@@ -73,7 +73,7 @@ test('CONFIG SET changes all settings for all nodes, or none', () => {
 test('below feature level 5 the settings stay as they are', () => {
   const settings = { ...DEFAULT_SETTINGS, featureLevel: 4 };
   const { client } = start('maxmemory 0 maxmemory-policy noeviction', { settings }, 1);
-  expect(client.say('CONFIG SET maxmemory 1mb')).toMatch(/can't set immutable config$/);
+  expect(client.say('CONFIG SET maxmemory 1mb')).toMatch(/it needs feature level 5$/);
   expect(client.say('CONFIG GET maxmem*')).toBe('maxmemory 0 maxmemory-policy noeviction');
 });
 

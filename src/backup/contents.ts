@@ -1,4 +1,5 @@
 /** What a replica holds: its keys, its scripts and its catalog. All bytes are views of the store. */
+
 import { getU64BE } from '../base/bytes.ts';
 import { USERS_RECORD } from '../core/access/record.ts';
 import { latin1 } from '../core/commands/arguments.ts';
@@ -7,8 +8,12 @@ import { type Collection, viewOf } from '../core/commands/collections/collection
 import { COLLECTION_TYPES } from '../core/commands/collections/types.ts';
 import { sourceIn } from '../core/commands/functions/records.ts';
 import { revisionIn } from '../core/commands/leases.ts';
-import { NOTIFICATIONS_RECORD } from '../core/commands/notifications.ts';
 import { SHA_BYTES } from '../core/commands/scripts.ts';
+import { NOTIFICATIONS_RECORD } from '../core/commands/settings/notifications.ts';
+import { isSameValue } from '../core/named-settings.ts';
+import { PLACEMENT_RECORD, readPlacement } from '../core/placement/record.ts';
+import { valuesIn } from '../core/setting-stores.ts';
+import { type Assignment, assignmentsIn } from '../core/setting-table.ts';
 import { readCatalog } from '../core/store/catalog.ts';
 import { DraftCollections } from '../core/store/collections/draft-collections.ts';
 import { OpenCollection } from '../core/store/collections/open-collection.ts';
@@ -190,10 +195,17 @@ export function scriptsOf({ tables }: StoreState): LoadedScript[] {
 export const librariesOf = (state: StoreState): Uint8Array[] =>
   storedLibraries(state).map(sourceIn);
 
-/** The classes of keyspace notifications. */
-export function notificationsOf(state: StoreState): string {
-  const record = readCatalog(state, NOTIFICATIONS_RECORD);
-  return record === null ? state.settings!.named.notifyKeyspaceEvents : latin1(record.value);
+/** The settings in group 0 that have a default, and differ from it. */
+export function unusualSettingsOf(state: StoreState): Assignment[] {
+  const settings = state.settings!;
+  const [notifications = null, placement] = [NOTIFICATIONS_RECORD, PLACEMENT_RECORD]
+    .map((name) => readCatalog(state, name))
+    .map((record) => record && latin1(record.value));
+  const values = valuesIn({ settings, notifications, policy: readPlacement(placement ?? '') });
+  return assignmentsIn(values).filter(
+    ([{ level, usual }, value]) =>
+      level <= settings.featureLevel && !isSameValue(value, usual ?? value),
+  );
 }
 
 /** The lines of the catalog's record. None: the cluster never had users. */

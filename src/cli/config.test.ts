@@ -45,10 +45,14 @@ async function openEndpoint(
   return { at: `127.0.0.1:${(endpoint.address() as AddressInfo).port}`, hosts };
 }
 
-const set = (...words: readonly string[]): Promise<number | null> =>
-  runProgram(newProgram([config]), ['config', 'set', ...words]);
-const setQuota = (...nodes: readonly string[]): Promise<number | null> =>
-  set('quota', '1GiB', '--http', nodes.join());
+/** Ends as the entry point does: a command's failure becomes the exit status. */
+async function run(...words: readonly string[]): Promise<void> {
+  process.exitCode =
+    (await runProgram(newProgram([config]), ['config', ...words])) ?? process.exitCode;
+}
+
+const set = (...words: readonly string[]): Promise<void> => run('set', ...words);
+const setQuota = (...nodes: readonly string[]) => set('quota', '1GiB', '--http', nodes.join());
 
 const takes: http.RequestListener = (_, response) => void response.end('{"quota":1073741824}');
 
@@ -104,13 +108,13 @@ test('a quota below what the leader stores must be forced', async () => {
   ]);
   await set('quota', '2GiB', '--http', nodes.join());
   await set('quota', '1GiB', '--force', '--http', nodes.join());
-  expect(follower.hosts).toHaveLength(2);
+  expect([...follower.hosts, ...leader.hosts]).toHaveLength(2);
 });
 
 test('when no node answers, every address and --http are named', async () => {
   const broken = await openEndpoint(({ socket }) => void socket.destroy());
   const foreign = await openEndpoint((_, response) => void response.end('<html>'));
-  await runProgram(newProgram([config]), ['config', 'get', '--http', `${broken.at},${foreign.at}`]);
+  await run('get', '--http', `${broken.at},${foreign.at}`);
   for (const part of [broken.at, foreign.at, '--http']) expect(complaints).toContain(part);
   expect(process.exitCode).toBe(EXIT.UNAVAILABLE);
 });

@@ -8,21 +8,11 @@
  */
 
 import type { Command } from 'commander';
-import { type ErrorCode, errorRow, type Failure, isErrorCode } from '../base/errors.ts';
-import { type Fields, fieldsIn } from '../base/json.ts';
-import type { Access } from '../client/access.ts';
-import { type Address, addressText } from '../client/address.ts';
-import { endpointsOf } from '../client/endpoints.ts';
-import {
-  denialIn,
-  HTTP_HINT,
-  type HttpResponse,
-  headersOf,
-  httpAsk,
-  httpGet,
-  leaderIn,
-  readMetric,
-} from '../client/http.ts';
+import { type ErrorCode, errorRow } from '../base/errors.ts';
+import type { Fields } from '../base/json.ts';
+import { CommandError } from '../client/access.ts';
+import { readMetric } from '../client/http.ts';
+import { HttpCaller } from '../client/http-caller.ts';
 import { plainText } from '../core/setting-kinds.ts';
 import {
   type Assignment,
@@ -33,7 +23,7 @@ import {
   SETTING_TABLE,
   settingText,
 } from '../core/setting-table.ts';
-import { column, formOf, type OutputForm, printFailure, textIn } from '../terminal/output.ts';
+import { column, formOf, type OutputForm, textIn } from '../terminal/output.ts';
 import { addFileCommands } from './configuration/commands.ts';
 import { type AccessFlags, accessOf } from './options/access-flags.ts';
 import { outputOption, timeoutOption } from './options/arguments.ts';
@@ -41,7 +31,6 @@ import { nodesOf, withNodes } from './options/http-nodes.ts';
 
 const TIMEOUT_MS = 10_000;
 const PATH = '/api/v1/config';
-const HEADERS = headersOf('config');
 
 const NAMES = SETTING_TABLE.flatMap(({ name, isFixed }) => (isFixed ? [] : name)).join(', ');
 
@@ -51,21 +40,14 @@ interface ConfigFlags extends AccessFlags {
   readonly force?: true;
 }
 
-interface Target extends ConfigFlags {
-  readonly http: readonly Address[];
-  readonly access: Access;
-}
-
 export function register(program: Command): void {
   const command = program
     .command('config')
     .description("show or change the cluster's replicated settings");
   withFlags(command.command('get').description('show the settings')).action(
-    async (_, given: ConfigFlags, get: Command) => {
-      const flags = { ...given, http: nodesOf(get), access: await accessOf(given) };
-      await requestAndPrint(flags, (address) =>
-        httpGet(address, PATH, flags.timeout, flags.access),
-      );
+    async (_, flags: ConfigFlags, get: Command) => {
+      const caller = await callerOf(get, flags);
+      printSettings(await caller.call({ path: PATH, isRepeatable: true }), flags);
     },
   );
   const set = command
@@ -74,17 +56,19 @@ export function register(program: Command): void {
     .argument('<setting>', `one of ${NAMES}`)
     .argument('<value>', 'the new value')
     .option('--force', 'allow a quota below the stored size');
-  withFlags(set).action(async (name: string, text: string, _, given: ConfigFlags) => {
-    const flags = { ...given, http: nodesOf(set), access: await accessOf(given) };
+  withFlags(set).action(async (name: string, text: string, _, flags: ConfigFlags) => {
+    const caller = await callerOf(set, flags);
     const assignment = readAssignment(name, text);
     if (typeof assignment === 'string') return printError('BAD_SETTING', assignment);
     const [{ key }, value] = assignment;
     if (key === 'quota' && flags.force !== true) {
-      const stored = await storedBytes(flags);
+      const stored = await storedBytes(caller);
       if (stored > Number(value)) return printError('BAD_SETTING', tooSmall(text, stored));
     }
-    const body = JSON.stringify({ [key]: value });
-    await requestAndPrint(flags, (address) => post(address, body, flags));
+    printSettings(
+      await caller.call({ path: PATH, body: { [key]: value }, isRepeatable: false }),
+      flags,
+    );
   });
   addFileCommands(command);
 }
@@ -111,64 +95,33 @@ function withFlags(command: Command): Command {
 const tooSmall = (text: string, stored: number): string =>
   `quota ${text}: ${stored} bytes are stored, so writes would be refused; --force sets it anyway`;
 
+const callerOf = async (command: Command, flags: ConfigFlags): Promise<HttpCaller> =>
+  new HttpCaller(nodesOf(command), {
+    access: await accessOf(flags),
+    timeoutMs: flags.timeout,
+    tool: 'config',
+  });
+
 /** The bytes of the largest group. 0 without a leader: the change then reports why. */
-async function storedBytes({ http: nodes, timeout, access }: Target): Promise<number> {
-  for await (const address of endpointsOf(nodes)) {
-    const page = await httpGet(address, '/metrics', timeout, access);
-    const text = typeof page === 'string' ? '' : page.body;
-    const isSplit = readMetric(text, 'apex_groups') > 1;
-    if (!isSplit && readMetric(text, 'apex_raft_role', 'role="leader"') !== 1) continue;
-    const groups = [...text.matchAll(/^apex_group_bytes\{.*\} (\S+)$/gm)].map((it) =>
-      Number(it[1]),
-    );
-    return groups.length > 0 ? Math.max(...groups) : readMetric(text, 'apex_store_bytes') || 0;
+async function storedBytes(caller: HttpCaller): Promise<number> {
+  try {
+    return await caller.call({ path: '/metrics', read: storedBytesIn, isRepeatable: true });
+  } catch (error) {
+    if (error instanceof CommandError) return 0;
+    throw error;
   }
-  return 0;
 }
 
-/** Tries each node and prints the first definite answer. Skips nodes that answer 503. */
-async function requestAndPrint(
-  { http: nodes, output }: Target,
-  ask: (address: Address) => Promise<HttpResponse | string>,
-): Promise<void> {
-  let refusal: { code: ErrorCode; detail: string } | null = null;
-  let denial: Failure | null = null;
-  const reasons: string[] = [];
-  const candidates = [...nodes];
-  for await (const address of endpointsOf(candidates)) {
-    const page = await ask(address);
-    const body = typeof page === 'string' ? null : bodyOf(page);
-    if (typeof page === 'string' || body === null) {
-      const reason = typeof page === 'string' ? page : `not a node's answer, HTTP ${page.status}`;
-      reasons.push(`${addressText(address)}: ${reason}`);
-      continue;
-    }
-    if (page.status === 200) return void process.stdout.write(settingsText(body, formOf(output)));
-    const denied = denialIn(page);
-    if (denied !== null) {
-      denial = { ...denied, detail: `${addressText(address)}: ${denied.detail}` };
-      // Another node may have a better certificate.
-      if (denied.code === 'TLS_FAILED') continue;
-      break;
-    }
-    const { code, detail } = body;
-    refusal = { code: code as ErrorCode, detail: `${detail}` };
-    // It is tried last, and once: the given addresses may be the only ones that reach the nodes.
-    if (candidates.length === nodes.length) candidates.push(...leaderIn(page));
-    if (page.status === 503) continue;
-    denial = null;
-    break;
-  }
-  if (denial !== null) process.exitCode = printFailure(denial);
-  else if (refusal !== null) printError(refusal.code, refusal.detail);
-  else printError('UNAVAILABLE', `no node answers (${reasons.join('; ')})\n  ${HTTP_HINT}`);
+/** Null: the metrics are those of a follower, which may be behind. */
+function storedBytesIn(text: string): number | null {
+  const isSplit = readMetric(text, 'apex_groups') > 1;
+  if (!isSplit && readMetric(text, 'apex_raft_role', 'role="leader"') !== 1) return null;
+  const groups = [...text.matchAll(/^apex_group_bytes\{.*\} (\S+)$/gm)].map((it) => Number(it[1]));
+  return groups.length > 0 ? Math.max(...groups) : readMetric(text, 'apex_store_bytes') || 0;
 }
 
-/** Settings or an error; null: some other server has answered. */
-function bodyOf({ status, body }: HttpResponse): Fields | null {
-  const fields = fieldsIn(body);
-  const { code } = fields ?? {};
-  return status === 200 || isErrorCode(`${code}`) ? fields : null;
+function printSettings(settings: Fields, { output }: ConfigFlags): void {
+  process.stdout.write(settingsText(settings, formOf(output)));
 }
 
 /** A table has the names and units that people write. The other forms have those of JSON. */
@@ -186,22 +139,4 @@ function settingsText(settings: Record<string, unknown>, form: OutputForm): stri
 function printError(code: ErrorCode, detail: string): void {
   process.stderr.write(`${code} ${detail}\n`);
   process.exitCode = errorRow(code).exit;
-}
-
-/** A string says why the change was not sent. */
-async function post(
-  address: Address,
-  body: string,
-  { timeout: timeoutMs, access }: Target,
-): Promise<HttpResponse | string> {
-  const page = await httpAsk(address, { path: PATH, headers: HEADERS, body, timeoutMs, access });
-  if ('reason' in page) return page.wasSent ? unanswered(page.reason) : page.reason;
-  // A proxy may have forwarded the change before it failed.
-  return page.status >= 500 && bodyOf(page) === null ? unanswered(`HTTP ${page.status}`) : page;
-}
-
-/** Builds the response that a node gives when a change has an unknown outcome. */
-function unanswered(reason: string): HttpResponse {
-  const body = { code: 'UNCERTAIN', detail: `the change was sent and not answered: ${reason}` };
-  return { status: 504, body: JSON.stringify(body) };
 }

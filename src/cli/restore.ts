@@ -23,7 +23,7 @@ import { HttpCaller } from '../client/http-caller.ts';
 import { revisionsText } from '../client/trail.ts';
 import type { GroupRevision } from '../client/trail-types.ts';
 import { escapePattern } from '../core/access/rights.ts';
-import { plainText } from '../core/setting-kinds.ts';
+import { assignmentsIn, settingText } from '../core/setting-table.ts';
 import { countText, leasedText, type Progress, sizeText } from '../terminal/progress.ts';
 import { type EntryFlags, omissionsOf, withEntryFlags } from './backup/entry-flags.ts';
 import {
@@ -219,11 +219,11 @@ function reportWhole(report: WholeReport | null, isDryRun: boolean, progress: Pr
     );
     return;
   }
-  const { keys, expired, leased, indexes, scripts, libraries, users, notifications } = report;
-  const notify = notifications === '' ? {} : { 'notify-keyspace-events': notifications };
+  const { keys, expired, leased, indexes, scripts, libraries, users } = report;
   if (leased > 0) progress.say(leasedText(leased));
-  for (const [name, value] of Object.entries({ ...report.settings, ...notify })) {
-    const text = name === 'quota' ? sizeText(value as number) : plainText(value);
+  for (const [setting, value] of assignmentsIn({ ...report.settings, ...report.lateSettings })) {
+    const { name } = setting;
+    const text = name === 'quota' ? sizeText(value as number) : settingText(setting, value);
     progress.print(`${isDryRun ? 'would set' : 'set'} ${name} to ${text}`);
   }
   const incomplete =

@@ -4,9 +4,11 @@
  *
  * Their data comes from their /readyz?verbose, /health, /metrics and /api/v1/config.
  */
+
 import type { Command } from 'commander';
 import type { Failure } from '../base/errors.ts';
 import { EXIT } from '../base/exit.ts';
+import { fieldsIn } from '../base/json.ts';
 import type { Access } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import {
@@ -57,6 +59,8 @@ export interface NodeStatus {
   readonly keys: number | null;
   readonly bytes: number | null;
   readonly featureLevel: number | null;
+  /** Missing: its cluster has no name. */
+  readonly clusterName?: string;
   /** Only with several groups: those with keys that it holds, and those that it leads. */
   readonly groups?: number;
   readonly leads?: number;
@@ -80,6 +84,9 @@ export function register(program: Command): void {
       const denial = found.find((each) => each.denial !== null)?.denial ?? null;
       const form = formOf(output);
       const others = await otherMembers(found, timeout, access);
+      // Scripts read one line for each node from the raw form, and JSON has the name as a field.
+      if (form === 'table') process.stdout.write(namesText(nodes));
+      if (form === 'raw') process.stderr.write(namesText(nodes));
       process.stdout.write(statusText([...nodes, ...others], form, process.stdout));
       if (denial === null && nodes.every(({ state }) => state === 'unreachable'))
         process.stderr.write(`${HTTP_HINT}\n`);
@@ -88,6 +95,12 @@ export function register(program: Command): void {
       process.exitCode = nodes.every(isHealthy) ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
       if (denial !== null) process.exitCode = printFailure(denial);
     });
+}
+
+/** The given nodes may belong to several clusters. */
+function namesText(nodes: readonly NodeStatus[]): string {
+  const names = new Set(nodes.flatMap(({ clusterName }) => clusterName ?? []));
+  return [...names].map((name) => `cluster ${name}\n`).join('');
 }
 
 /** A node stays ready while some of several groups have no leader. */
@@ -108,6 +121,7 @@ async function statusOf(
   const text = typeof metrics === 'string' || metrics.status !== 200 ? '' : metrics.body;
   const isReached = typeof readiness !== 'string';
   const groups = readMetric(text, 'apex_groups') > 1 ? reading(text, 'apex_groups_held') : null;
+  const { clusterName } = (typeof config === 'string' ? null : fieldsIn(config.body)) ?? {};
   const status: NodeStatus = {
     address: addressText(address),
     node: numberIn(health, 'node'),
@@ -120,6 +134,7 @@ async function statusOf(
     keys: reading(text, 'apex_store_keys'),
     bytes: reading(text, 'apex_store_bytes'),
     featureLevel: numberIn(config, 'featureLevel'),
+    ...(clusterName ? { clusterName: `${clusterName}` } : {}),
     ...(groups === null ? {} : { groups, leads: reading(text, 'apex_groups_led') ?? 0 }),
     notes: isReached ? readiness.notes : [readiness],
   };

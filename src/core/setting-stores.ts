@@ -15,7 +15,7 @@ import type { Durability, Settings } from './types.ts';
 type Unformed = Omit<Settings, 'clusterId' | 'tableSeed'>;
 
 export interface Stores {
-  readonly settings: Unformed;
+  readonly settings: Settings;
   /** Null: the cluster has one group, or its record is not known. */
   readonly policy: Policy | null;
   /** Null: the catalog has no record of notifications. */

@@ -206,3 +206,6 @@ export const NODE_DEFAULTS = {
     slowReaderMs: 10_000,
   },
 } as const;
+
+/** The address of the connections that the HTTP server opens. It has checked their callers. */
+export const HTTP_ADDRESS = 'http:0';

@@ -6,6 +6,7 @@ import type { TrailRecord } from '../core/commands/audit/record.ts';
 /** Why a node closes a client's connection. */
 export type CloseCause =
   | 'too-many-connections'
+  | 'idle'
   | 'slow-reader'
   | 'unsent-total'
   | 'protocol-error'

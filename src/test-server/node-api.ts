@@ -9,7 +9,7 @@ import type { NodeId } from '../base/units.ts';
 import { Console } from '../cli/client/console.ts';
 import { COMMANDS, complete } from '../cli/client/help.ts';
 import { VERSION } from '../cli/version.ts';
-import { HTTP_ADDRESS } from '../node/membership/changes.ts';
+import { HTTP_ADDRESS } from '../node/config.ts';
 import type { NodeState } from '../node/state.ts';
 import { AccessHost } from '../runtime/access/host.ts';
 import { type Answer, refusal, unavailable } from '../runtime/api/answer.ts';

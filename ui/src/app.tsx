@@ -1,4 +1,5 @@
 /** The frame of every page: navigation, the state of the connection, and the theme. */
+
 import type { ComponentType } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { NodeAddress } from '../../src/runtime/api/types.ts';
@@ -18,7 +19,9 @@ import { LatencyPage } from './pages/latency.tsx';
 import { Account, LoginForm, refreshMe } from './pages/login.tsx';
 import { LogsPage } from './pages/logs.tsx';
 import { OverviewPage } from './pages/overview.tsx';
+import { SettingsPage } from './pages/settings.tsx';
 import { Empty, Notice } from './parts/basics.tsx';
+import { ClusterName } from './parts/cluster-name.tsx';
 import { Icon, type IconName } from './parts/icon.tsx';
 import { RingPage } from './ring/page.tsx';
 import { linkTo, route } from './route.ts';
@@ -75,6 +78,7 @@ const PAGES: readonly Page[] = [
     about: 'Who may do what, and what was refused',
     Body: UsersPage,
   },
+  { name: 'settings', title: 'Settings', about: 'How the cluster is set up', Body: SettingsPage },
   { name: 'logs', title: 'Logs', about: 'The last lines of every node', Body: LogsPage },
   { name: 'audit', title: 'Audit', about: 'Who changed the cluster, and when', Body: AuditPage },
   {
@@ -120,6 +124,7 @@ export function App() {
             {page.title}
           </h1>
           <p>{page.about}</p>
+          <ClusterName />
         </div>
         <Connection state={state} />
         {needsLogin && <LoginForm />}

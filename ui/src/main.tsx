@@ -8,6 +8,7 @@ import './styles/collections.css';
 import './styles/memory.css';
 import './styles/console.css';
 import './styles/users.css';
+import './styles/settings.css';
 import './styles/audit.css';
 import './styles/simulator.css';
 import { render } from 'preact';

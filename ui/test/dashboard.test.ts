@@ -1,4 +1,5 @@
 /** `npm run test:ui`: every page in Chromium, against one real cluster. */
+
 import { after, suite } from 'node:test';
 import { activityTests } from './activity.ts';
 import { auditTests } from './audit.ts';
@@ -15,6 +16,7 @@ import { loginTests } from './login.ts';
 import { memberTests } from './members.ts';
 import { memoryTests } from './memory.ts';
 import { proxyTests } from './proxy.ts';
+import { settingTests } from './settings.ts';
 import { simulatorTests } from './simulator.ts';
 import { userTests } from './users.ts';
 
@@ -38,6 +40,7 @@ suite('clusters', { concurrency: 2 }, () => {
 suite('console', () => consoleTests(site));
 suite('etcd', () => etcdTests(site));
 suite('activity and backups', () => activityTests(site));
+suite('settings', () => settingTests(site));
 suite('memory', () => memoryTests(site));
 suite('finding keys', () => findingTests(site));
 suite('collections', () => collectionTests(site));

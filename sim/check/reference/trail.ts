@@ -35,6 +35,7 @@ export const AUDITED: ReadonlyMap<string, Show> = new Map<string, Show>([
   ...['SETUSER', 'DELUSER'].map((it) => shown('users', `ACL ${it}`, redacted)),
   ...['ADD', 'REMOVE', 'MOVE'].map((it) => shown('members', `MEMBER ${it}`, untilFrom)),
   shown('settings', 'GROUPS SET'),
+  shown('settings', 'SETTINGS SET'),
   shown('settings', 'EVICTION SET'),
   shown('settings', 'NOTIFICATIONS SET'),
   shown('functions', 'FUNCTION LOAD', withName),

@@ -5,31 +5,18 @@
  *
  * Only one group of the backup is in memory at a time. Nothing is written before the first is.
  */
+
 import { randomBytes } from 'node:crypto';
-import {
-  isSameValue,
-  NAMED_SETTINGS,
-  type NamedChange,
-  type NamedSettings,
-  namedChanges,
-  USUAL_NAMED,
-} from '../../core/named-settings.ts';
+import { wordsToSet } from '../../core/commands/settings/general.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
-import { DEFAULT_SETTINGS, LEVEL_5 } from '../../core/settings.ts';
+import { assignmentsIn, type SettingValues } from '../../core/setting-table.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import type { StoreState } from '../../core/store/state.ts';
-import { CATALOG_GROUP, type Settings } from '../../core/types.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
 import { endOf } from '../archive.ts';
-import {
-  etcdItemsOf,
-  itemsOf,
-  librariesOf,
-  notificationsOf,
-  scriptsOf,
-  usersOf,
-} from '../contents.ts';
+import { etcdItemsOf, itemsOf, librariesOf, scriptsOf, usersOf } from '../contents.ts';
 import { BackupError } from '../failure.ts';
 import { largePairText } from '../large-pairs.ts';
 import { isTooLong, longKeyText } from '../long-keys.ts';
@@ -38,6 +25,7 @@ import { timeText } from '../time.ts';
 import type { GroupPlan } from '../timeline.ts';
 import { Filler } from './fill.ts';
 import { chooseQuota } from './quota.ts';
+import { earlySettings, lateSettings } from './settings.ts';
 import type { GroupStatus, Job } from './target.ts';
 import { chooseUsers, latestUsers } from './users.ts';
 
@@ -50,9 +38,7 @@ export const CLOCK_ERROR_MS = 5000;
 /** No cluster has a higher revision at this time. */
 export const revisionAt = (time: number): number => REVISIONS_PER_MS * (time - EPOCH_MS);
 
-export type SettingsChange = Partial<
-  Pick<GroupStatus, 'quota' | 'durability' | 'scriptBudget'> & NamedSettings
->;
+export type SettingsChange = SettingValues;
 
 export interface WholeJob extends Job {
   readonly trustsClock: boolean;
@@ -75,8 +61,8 @@ export interface WholeReport {
   libraries: number;
   users: number;
   settings: SettingsChange;
-  /** The classes of keyspace notifications that it sets. Empty: none. */
-  notifications: string;
+  /** The settings that it sets after the keys. */
+  lateSettings: SettingsChange;
 }
 
 /** Null: it has only ended an earlier restore, which had passed its check. */
@@ -131,7 +117,7 @@ class WholeRestore {
     libraries: 0,
     users: 0,
     settings: {},
-    notifications: '',
+    lateSettings: {},
   };
   isClosed = false;
   readonly #job: WholeJob;
@@ -162,9 +148,11 @@ class WholeRestore {
     for (let group = 0; group < this.#status.groups; group++) {
       this.#filler.check(group, await target.status(group));
     }
-    // Only now, so that subscribers do not hear of keys that they cannot read yet.
-    const { notifications } = this.report;
-    if (notifications !== '') await target.write(0, [['NOTIFICATIONS', 'SET', notifications]]);
+    // Only now, so that subscribers do not hear of keys that they cannot read yet, and no limit
+    // on clients hinders the restore.
+    for (const assignment of assignmentsIn(this.report.lateSettings)) {
+      await target.write(0, [wordsToSet(assignment)]);
+    }
   }
 
   async readUsers(): Promise<void> {
@@ -194,9 +182,8 @@ class WholeRestore {
     const { time: now } = await this.#job.target.status(0);
     if (group.group === CATALOG_GROUP) {
       const quota = await chooseQuota(this.#job, state, this.#status);
-      this.report.settings = this.#within(quota, changeOf(this.#status, state.settings!, quota));
-      const [own] = (await this.#job.target.write(0, [['NOTIFICATIONS', 'GET']]))!;
-      if (`${own}` === '') this.report.notifications = notificationsOf(state);
+      this.report.settings = this.#within(quota, earlySettings(this.#status, state, quota));
+      this.report.lateSettings = await lateSettings(this.#job, state);
       this.#notePatterns(state.settings!.named.tagPatterns);
       await this.#takeUsers(state);
     }
@@ -324,26 +311,4 @@ class WholeRestore {
     this.#users = await chooseUsers(this.#job, usersOf(state), this.#latestUsers);
     this.report.users = this.#users.length;
   }
-}
-
-/** A setting that the new cluster was given stays. One that has its default takes the backup's. */
-function changeOf(status: GroupStatus, old: Settings, quota: number): SettingsChange {
-  const rows = [
-    ['quota', status.quota, quota],
-    ['durability', DEFAULT_SETTINGS.durability, old.durability],
-    ['scriptBudget', DEFAULT_SETTINGS.scriptBudget, old.scriptBudget],
-  ] as const;
-  const changed = rows.filter(([name, usual, value]) => status[name] === usual && value !== usual);
-  return Object.fromEntries([
-    ...changed.map(([name, , value]) => [name, value]),
-    ...namedToTake(status, old).map(({ name, value }) => [name, value]),
-  ]);
-}
-
-function namedToTake(status: GroupStatus, old: Settings): NamedChange[] {
-  if (status.named === undefined || old.featureLevel < LEVEL_5) return [];
-  const own = JSON.parse(status.named) as NamedSettings;
-  return namedChanges(USUAL_NAMED, old.named).filter(
-    ({ name }) => !NAMED_SETTINGS[name].isFixed && isSameValue(own[name], USUAL_NAMED[name]),
-  );
 }

@@ -1,12 +1,14 @@
 /** What comes along beside the keys: scripts, libraries, indexes and users. */
+import { exactSizeText } from '../../base/quantities.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import type { Words } from '../../core/commands/replayed/effects.ts';
 import { librariesRevision } from '../../core/store/scripts/stored-libraries.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import { type LoadedScript, librariesOf, notificationsOf, usersOf } from '../contents.ts';
+import { type LoadedScript, librariesOf, unusualSettingsOf, usersOf } from '../contents.ts';
 import { isOpen } from '../restore/users.ts';
 import type { Write } from './keys.ts';
+import { assignmentText } from './settings.ts';
 
 export const loadOf = ({ source, place }: LoadedScript): Words => [
   'SCRIPT',
@@ -81,11 +83,14 @@ export class MirroredCatalog {
 /** What does not come along, or only later. `state` is group 0's. */
 export function exceptionsOf(state: StoreState): string[] {
   const { etcd } = state;
-  const notifications = notificationsOf(state);
-  const notes = ['settings stay behind; compare `kv config` on both sides, above all the quota'];
-  if (notifications !== '') {
-    notes.push(`so does CONFIG SET notify-keyspace-events ${notifications}`);
-  }
+  const behind = unusualSettingsOf(state).filter(([{ standby, isFixed }]) => !standby && !isFixed);
+  const texts = [
+    `quota ${exactSizeText(state.settings!.quotaBytes)}`,
+    ...behind.map(assignmentText),
+  ];
+  const notes = [
+    `these settings stay behind: ${texts.join(', ')}. Compare \`kv config\` on both sides`,
+  ];
   if (usersOf(state).length > 0) notes.push('users take effect with the cut-over or a promotion');
   if (etcd?.isUsed === true) {
     notes.push("etcd's history stays behind, and its leases come only with a cut-over");

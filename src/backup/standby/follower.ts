@@ -4,6 +4,7 @@
  * An attempt loads a snapshot of every group. It copies them if the target has no whole copy yet.
  * Otherwise it sends only what the target lacks. It outlasts an outage of the source.
  */
+
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT } from '../../base/exit.ts';
@@ -32,6 +33,7 @@ import { leftoversOf } from './leftovers.ts';
 import { LogQueue } from './log-queue.ts';
 import { Mirror, type Tail } from './mirror.ts';
 import type { ClusterOrigin } from './origin.ts';
+import { MirroredSettings } from './settings.ts';
 
 const TICK_MS = 100;
 const WATCH_MS = 500;
@@ -53,6 +55,7 @@ export class ClusterFollower {
   readonly #connection: ClusterConnection;
   readonly #progress: Progress;
   readonly #note: (topic: string, text: string) => void;
+  readonly #settings: MirroredSettings;
   #sink: CommandSink | null = null;
   #tails: Tail[] = [];
   /** The nodes lack the entries that follow their older snapshots. */
@@ -64,6 +67,7 @@ export class ClusterFollower {
     this.#connection = connection;
     this.#progress = progress;
     this.#note = notesOn(progress);
+    this.#settings = new MirroredSettings(fence, this.#note);
   }
 
   /** Returns once the target takes writes. */
@@ -122,6 +126,7 @@ export class ClusterFollower {
     const isTargetOpen = users.some((line) => isOpen(line.replace(/^user (\S+)/, '$1 0')));
     const [connection, notes] = [this.#connection, this.#keyNotes];
     const shared = { sink, connection, cluster: source.cluster, tails, isTargetOpen, notes };
+    await this.#settings.update(this.#tails[0]!.replica.state);
     const mirrors = tails.map((tail) => new Mirror(shared, tail));
     const hasCopy = mirrors.every(({ mark }) => sink.spanOf(mark.source) !== null);
     await (hasCopy ? this.#resume(mirrors) : this.#copy(sink, mirrors));
@@ -208,12 +213,13 @@ export class ClusterFollower {
     for (; !signal.aborted; await sleep(TICK_MS)) sink.advance();
   }
 
-  /** Shows the lag. Without changes, nothing else would tell of a cut-over. */
+  /** Shows the lag, and copies changed settings. Without changes, nothing else would tell of a cut-over. */
   async #watch(sink: CommandSink, signal: AbortSignal): Promise<void> {
     const lag = new Lag(this.#progress, this.#origin.distanceText);
     for (; !signal.aborted; await sleep(WATCH_MS)) {
       const { phase, attempt } = await this.#fence.status(0);
       if (phase !== 'following' || attempt !== sink.attempt) throw new Overtaken();
+      await this.#settings.update(this.#tails[0]!.replica.state);
       const tips = await this.#origin.tips(0).catch(expecting('UNAVAILABLE'));
       if (!signal.aborted) lag.show(sink.stored, tips instanceof BackupError ? null : tips);
     }

@@ -148,3 +148,21 @@ test('a source opens again if the cut-over fails, and a promotion ends the lease
   await source.run('DEL lock');
   expect(await target.lease('lock')).toBeGreaterThan(await source.lease('lock'));
 });
+
+test('a standby follows the settings that it carries, and names the others', async () => {
+  const { source, target, progress, sides, follow, caughtUp, ended } = await start(1, 1);
+  await source.run('SETTINGS SET cluster-mode on cluster-name old');
+  await target.run('SETTINGS SET sentinel-names own');
+  await follow();
+  await caughtUp();
+  const settled = (name: string) =>
+    expect.poll(() => target.run(`SETTINGS GET ${name}`), { timeout: TIMEOUT_MS });
+  await settled('cluster-mode').toBe('on');
+  await source.run('SETTINGS SET cluster-mode off');
+  await settled('cluster-mode').toBe('off');
+  await settled('sentinel-names').toBe('own');
+  await settled('cluster-name').toBe('');
+  expect(progress.lines.join()).toContain('stay behind: quota 1GiB, cluster-name old');
+  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await ended();
+});

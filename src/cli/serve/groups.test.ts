@@ -2,6 +2,7 @@ import { Command } from 'commander';
 import { expect, test, vi } from 'vitest';
 import { DEFAULT_POLICY } from '../../core/placement/record.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
+import type { Settings } from '../../core/types.ts';
 import { ignoredFlags } from '../../runtime/log/ignored-flags.ts';
 import { addServeFlags, readServeFlags } from './flags.ts';
 import { askedOf, nodeConfigOf } from './node-config.ts';
@@ -13,7 +14,7 @@ function flagsOf(...words: string[]) {
 
 const ignored = (groupCount: number, ...words: string[]): string[] =>
   ignoredFlags(askedOf(flagsOf(...words)), {
-    settings: { ...DEFAULT_SETTINGS, groupCount },
+    settings: { ...DEFAULT_SETTINGS, groupCount } as Settings,
     policy: groupCount > 1 ? DEFAULT_POLICY : null,
     notifications: null,
   });
@@ -62,7 +63,9 @@ test('--await-restore closes a new cluster, and is reported only where the clust
   const asked = askedOf(flagsOf('--await-restore'));
   const { settings } = nodeConfigOf(flagsOf('--await-restore'), '1');
   expect(settings.awaitsRestore).toBe(true);
-  expect(ignoredFlags(asked, { settings, policy: null, notifications: null })).toEqual([]);
+  expect(
+    ignoredFlags(asked, { settings: settings as Settings, policy: null, notifications: null }),
+  ).toEqual([]);
   expect(ignored(1, '--await-restore')).toEqual([expect.stringContaining('has no effect')]);
   vi.stubEnv('APEX_AWAIT_RESTORE', 'false');
   const { awaitRestore } = flagsOf();

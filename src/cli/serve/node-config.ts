@@ -46,7 +46,7 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
     healAfterMs: healAfterMs ?? NODE_DEFAULTS.healAfterMs,
     isHealingPaused: healing === 'paused',
     historyBytesMax: flags.watchHistory,
-    limits: { ...limits, connectionsMax: Math.min(limits.connectionsMax, CLIENTS_MAX) },
+    limits: { ...limits, connectionsMax: CLIENTS_MAX },
   };
 }
 

@@ -7,7 +7,8 @@
 
 import { asciiBytes, encodeUtf8 } from '../../base/text.ts';
 import { ETCD_KEY_BYTES_MAX, REQUEST_BYTES_MAX } from '../etcd/checks.ts';
-import { type NamedChange, namedAt } from '../named-settings.ts';
+import { namedAt } from '../named-settings.ts';
+import type { SettingChange } from '../settings.ts';
 import { COMMANDS_LEVEL, LEVEL_5 } from '../settings.ts';
 import type { Settings } from '../types.ts';
 import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
@@ -37,7 +38,7 @@ export interface WholeGroup {
   /** The request gets a revision, although it changes no key. */
   takeRevision(): void;
   /** They take effect when the request commits. */
-  changeSettings(changes: readonly NamedChange[]): void;
+  changeSettings(changes: readonly SettingChange[]): void;
   /** The request's revision becomes higher than this. */
   raiseRevision(floor: number): void;
   /** These three act on etcd's keys at once, not on the draft. They return why they cannot, or null. */

@@ -1,7 +1,6 @@
 /** The settings of eviction, as CONFIG reads and changes them, and what OBJECT tells of a key's use. */
 
-import { equalBytes } from '../../base/bytes.ts';
-import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
+import { encodeUtf8 } from '../../base/text.ts';
 import {
   NAMED_SETTINGS,
   type NamedChange,
@@ -16,6 +15,7 @@ import { audited } from './audit/actions.ts';
 import type { KeyUse } from './key-space.ts';
 import { SYNTAX_ERROR_TEXT } from './replies.ts';
 import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SHALLOW } from './row.ts';
+import { settingWord } from './settings/general.ts';
 
 export const EVICTION_SETTINGS: readonly NamedKey[] = [
   'maxmemory',
@@ -24,7 +24,6 @@ export const EVICTION_SETTINGS: readonly NamedKey[] = [
   'maxmemoryDatabases',
 ];
 
-const WORD_BYTES_MAX = 4096;
 const UNKNOWN = `ERR The settings are ${EVICTION_SETTINGS.map((key) => NAMED_SETTINGS[key].name).join(', ')}`;
 
 function settingIn(args: Arguments, word: number): NamedKey | null {
@@ -33,11 +32,9 @@ function settingIn(args: Arguments, word: number): NamedKey | null {
 }
 
 /** The change that the word asks for, or why it is refused. */
-export function changeIn(key: NamedKey, args: Arguments, word: number): NamedChange | string {
-  const fits = args.bytes[word]! <= WORD_BYTES_MAX;
-  const text = fits ? decodeUtf8(args.view(word), 0, args.bytes[word]!) : null;
-  const isText = text !== null && equalBytes(encodeUtf8(text), args.view(word));
-  const change = isText ? readNamed(key, text) : null;
+function changeIn(key: NamedKey, args: Arguments, word: number): NamedChange | string {
+  const text = settingWord(args, word);
+  const change = text === null ? null : readNamed(key, text);
   return change ?? `argument must be ${NAMED_SETTINGS[key].kind.help}`;
 }
 

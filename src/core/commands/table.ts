@@ -27,11 +27,12 @@ import { DATABASE_COMMANDS, KEY_COMMANDS, OBJECT_COMMANDS, SWAP_COMMANDS } from 
 import { LEASE_COMMANDS } from './leases.ts';
 import { CommandIndex, hasArity } from './lookup.ts';
 import { MEMBER_COMMANDS } from './members.ts';
-import { NOTIFICATION_COMMANDS } from './notifications.ts';
 import { PUBLISH_COMMANDS } from './publish.ts';
 import { RANGE_COMMANDS } from './ranges/table.ts';
 import { COMMAND, type Command, someKey } from './row.ts';
 import { SCRIPT_COMMANDS } from './scripts.ts';
+import { SETTING_COMMANDS } from './settings/general.ts';
+import { NOTIFICATION_COMMANDS } from './settings/notifications.ts';
 import { STREAM_COMMANDS } from './streams/table.ts';
 import { BITFIELD_COMMANDS } from './strings/bitfield.ts';
 import { BITMAP_COMMANDS } from './strings/bitmaps.ts';
@@ -82,6 +83,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...AUDIT_COMMANDS,
   ...NOTIFICATION_COMMANDS,
   ...EVICTION_COMMANDS,
+  ...SETTING_COMMANDS,
   ...SCRIPT_COMMANDS,
   ...FUNCTION_COMMANDS,
 ];

@@ -18,6 +18,7 @@ import { type Identity, LOCAL_ADMIN, newIdentity, type User, Users } from '../ac
 import { Arguments, latin1, latin1Bytes } from '../commands/arguments.ts';
 import { redacted } from '../commands/audit/actions.ts';
 import { COMMAND, type Command, hasFlag, type Traits } from '../commands/row.ts';
+import { SETTING_WORD_BYTES_MAX } from '../commands/settings/general.ts';
 import { BAD_USER_NAME, ruleError, USER_WORDS_MAX } from '../commands/users.ts';
 import { Authors, type Behalf } from './authors.ts';
 
@@ -66,6 +67,8 @@ export interface Refusal {
   /** For Redis clients. Null: the code's own text. */
   readonly text: string | null;
 }
+
+const CONFIG_SET = { name: 'config|set', flags: COMMAND.LOCAL | COMMAND.ADMIN, group: 'server' };
 
 const UNKNOWN: Refusal = { code: 'UNAVAILABLE', text: null };
 const NO_LOGIN: Refusal = { code: 'AUTH_REQUIRED', text: null };
@@ -177,6 +180,13 @@ export class Gate {
     return null;
   }
 
+  /** For a connection that has just set the password of `default`. */
+  admitAsDefault(login: Login): void {
+    login.proof = 'password';
+    login.created = this.users.find(DEFAULT_USER)!.created;
+    this.users.resolve(login);
+  }
+
   logOut(login: Login): null {
     login.proof = 'none';
     login.name = DEFAULT_USER;
@@ -189,14 +199,27 @@ export class Gate {
     if (!hasFlag(command, COMMAND.WRITES)) return args;
     if (this.isSeeding) return UNKNOWN;
     if (args.count > USER_WORDS_MAX) return malformed('ERR too many words');
+    const isOfSettings = command.record === 'settings';
+    // A rule that denies CONFIG SET must also stop the command that CONFIG SET sends.
+    const denied = isOfSettings && !login.rights.allows(CONFIG_SET);
+    if (denied)
+      return this.judge(
+        login,
+        { denial: 'command', command: CONFIG_SET.name, name: null },
+        command.name,
+      )!;
+    // A word that is cut here is still too long to be accepted.
+    const bytesMax = (isOfSettings ? SETTING_WORD_BYTES_MAX : PASSWORD_BYTES_MAX) + 2;
     const words = Array.from({ length: args.count }, (_, word) =>
-      latin1(args.view(word).subarray(0, PASSWORD_BYTES_MAX + 2)),
+      latin1(args.view(word).subarray(0, bytesMax)),
     );
     const refusal = hasFlag(command, COMMAND.SECRET) ? this.#hashPasswords(login, words) : null;
     if (refusal !== null) return refusal;
     const { record } = command;
     const logged =
-      record === null || record === 'users' ? words : this.checkMembers(login, { words, record });
+      record === null || record === 'users' || isOfSettings
+        ? words
+        : this.checkMembers(login, { words, record });
     if ('code' in logged) return logged;
     this.report(login, 'change-requested', words.map(redacted).join(' '));
     return Arguments.of(logged.map(latin1Bytes));

@@ -10,7 +10,15 @@ import {
   USUAL_NAMED,
 } from '../named-settings.ts';
 import { plainText } from '../setting-kinds.ts';
-import { decodeChanges, decodeFormation, encodeChanges, encodeFormation } from '../settings.ts';
+import {
+  checkChanges,
+  decodeChanges,
+  decodeFormation,
+  encodeChanges,
+  encodeFormation,
+  encodeTail,
+  withTail,
+} from '../settings.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import { CONFIGURATION, put, Replica, SETTINGS } from './testing/fixture.ts';
 
@@ -95,4 +103,17 @@ test('a replica with another value has another state hash after the next entry',
   });
   expect(chains[1]).toBe(chains[0]);
   expect(chains[2]).not.toBe(chains[0]);
+});
+
+test('level 5 neither writes, reads nor applies a setting of level 6', () => {
+  const [newer, older] = [6, 5].map((featureLevel) => ({
+    ...SETTINGS,
+    featureLevel,
+    named: { ...USUAL_NAMED, timeout: 9 },
+  }));
+  const tail = encodeTail(newer!);
+  expect(withTail(newer!, tail, 0, tail.length)).toEqual(newer);
+  expect(withTail(older!, tail, 0, tail.length)).toBeNull();
+  expect(encodeTail(older!)).toHaveLength(0);
+  expect(checkChanges(older!, [{ name: 'timeout', value: 9 }])?.detail).toMatch(/level to 6/);
 });

@@ -6,6 +6,7 @@
  *
  * A group that awaits a restore is closed from its first entry on, until it has a record (ADR 0047).
  */
+
 import { latin1 } from '../commands/arguments.ts';
 import {
   attemptIn,
@@ -16,7 +17,7 @@ import {
 import type { EtcdChange, StampPage } from '../commands/follow/etcd.ts';
 import type { ListReader } from '../commands/payload-reader.ts';
 import { COMMAND, hasFlag } from '../commands/row.ts';
-import type { NamedChange } from '../named-settings.ts';
+import type { SettingChange } from '../settings.ts';
 import { changeSettings } from '../settings.ts';
 import { CATALOG_GROUP, DATABASES, type Settings, STATUS } from '../types.ts';
 import { readCatalog } from './catalog.ts';
@@ -120,7 +121,7 @@ export class DraftGroup implements WholeGroup {
     this.#draft.isChanged = true;
   }
 
-  changeSettings(changes: readonly NamedChange[]): void {
+  changeSettings(changes: readonly SettingChange[]): void {
     const draft = this.#draft;
     draft.settings = changeSettings(this.settings, changes);
     draft.isChanged = true;

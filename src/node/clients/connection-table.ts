@@ -5,7 +5,7 @@
  * 2. When a request ends as unknown, so do the connection's later writes that were already proposed
  *    or forwarded. Its other later requests are refused, so nothing overtakes a lost write. Those of
  *    other groups go on.
- * 3. The number of connections is limited. flow-control.ts limits what each may hold.
+ * 3. The number of connections is limited (admission.ts). flow-control.ts limits what each may hold.
  * 4. A client that half-closes is closed once it has read all its replies, or stops reading.
  * 5. A monitor or a subscriber cannot slow its source down, so it is closed at its limit of unsent
  *    bytes.
@@ -30,6 +30,7 @@ import type { ConnectionId, NetPort } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';
 import type { Latencies } from '../metrics/latencies.ts';
 import type { SlowStages } from '../metrics/slow-stage.ts';
+import { Admission } from './admission.ts';
 import { ClientRequester } from './client-requester.ts';
 import { clientsOf } from './client-status.ts';
 import {
@@ -62,6 +63,7 @@ const PUSHED_BYTES_MAX = 32 * 1024 * 1024;
 export class Connections {
   readonly out: ProtocolOut;
   readonly stages: SlowStages;
+  readonly admission: Admission;
   readonly intake: Intake;
   readonly logins: Logins;
   readonly loans: Loans;
@@ -102,6 +104,7 @@ export class Connections {
   }) {
     this.out = new ProtocolOut(options.local, clientsOf(this, options.net, options.nodeId));
     this.out.estimate = options.estimate;
+    this.admission = new Admission(options.net);
     this.logins = new Logins(this, options.access);
     this.loans = new Loans(this, options.reader ?? null);
     this.http = new HttpConnections(this, options.net, options.limits);
@@ -164,6 +167,7 @@ export class Connections {
     const connection = this.#rows.get(id);
     this.#lastFound = null;
     if (connection === undefined) return;
+    this.admission.leave(connection.address);
     this.flow.unsentBytes -= connection.unsent;
     this.#partial.forget(connection);
     this.intake.forget(connection);
@@ -198,10 +202,11 @@ export class Connections {
   }
 
   open(id: ConnectionId, now: Millis, address = ''): void {
-    if (this.#rows.size >= this.#limits.connectionsMax) {
+    const isFull = this.#rows.size >= this.#limits.connectionsMax;
+    if (isFull || !this.admission.enter(id, address, now)) {
       this.refused++;
       this.#access.closed({ cause: 'too-many-connections', address, name: '', user: '' });
-      this.#net.close(id, true);
+      if (isFull) this.#net.close(id, true);
       return;
     }
     this.#activity.counts.connections++;
@@ -220,6 +225,7 @@ export class Connections {
   /** Parses received bytes into rows of `out.requests`. */
   receive(id: ConnectionId, bytes: Uint8Array, now: Millis): void {
     const connection = this.find(id);
+    if (connection === null) this.admission.receive(id, bytes);
     if (connection === null || connection.isClosing) return;
     connection.activeAt = now;
     connection.bytesIn += bytes.length;
@@ -245,6 +251,7 @@ export class Connections {
   }
 
   closed(id: ConnectionId): void {
+    this.admission.forget(id);
     this.#delete(id);
   }
 

@@ -10,13 +10,14 @@ import type { NodeState } from '../state.ts';
 import { forgetAddresses, noteService, receiveCard, sendCards } from './cards.ts';
 import { DIRECTORY_TYPE, readMessage, send } from './messages.ts';
 import { advancePolls, killOwn, ownList, receiveAnswer } from './polls.ts';
-import { namedOf, placeOf, reachableLeader, topologyOf } from './topology.ts';
+import { namedOf, placeOf, reachableLeader, storesOf, topologyOf } from './topology.ts';
 
 const SWITCH_MASTER = latin1Bytes('+switch-master');
 
 /** `getNode` is asked only when a command runs, because the node holds the result. */
 export const directoryServer = (getNode: () => NodeState): Directory => ({
   named: () => namedOf(getNode()),
+  stores: () => storesOf(getNode()),
   topology: () => topologyOf(getNode()),
   noteService: (name) => noteService(getNode().directory, name),
 });

@@ -9,7 +9,7 @@
 
 import { asciiBytes } from '../../base/text.ts';
 import { readClasses } from '../../core/commands/events.ts';
-import { NOTIFICATIONS_RECORD } from '../../core/commands/notifications.ts';
+import { NOTIFICATIONS_RECORD } from '../../core/commands/settings/notifications.ts';
 import { entryIndex } from '../../core/entry.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
 import { isAtCommandsLevel } from '../../core/store/databases.ts';

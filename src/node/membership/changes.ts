@@ -1,4 +1,5 @@
 /** How a change of the wanted members gets into the log: from a client, or from a leader itself. */
+
 import { type Failure, failure } from '../../base/errors.ts';
 import { allMembers } from '../../core/members.ts';
 import { type Host, zoneCount } from '../../core/placement/planner.ts';
@@ -18,14 +19,12 @@ import {
 } from '../../core/roster/record.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
+import { HTTP_ADDRESS } from '../config.ts';
 import { type Group, isLeading } from '../group.ts';
 import { mayProposeOwn, proposeWords } from '../proposals/own-entries.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { hostsOf, plannedMoves } from './hosts.ts';
 import { planChange } from './plan.ts';
-
-/** The address of the HTTP API's connections. Its routes have checked where the caller is. */
-export const HTTP_ADDRESS = 'http:0';
 
 /** The members of a cluster that has no record yet, or why they are not known. */
 export function firstRecord(node: NodeState): MemberRecord | string {

@@ -48,7 +48,7 @@ export function serverStatus(node: NodeState): ServerStatus {
     wallMs: node.wall,
     uptimeMs: node.now,
     connections: connections.count,
-    connectionsMax: config.limits.connectionsMax,
+    connectionsMax: Math.min(config.limits.connectionsMax, connections.admission.clientsMax),
     connectionsRefused: connections.refused,
     connectionsEvicted: connections.evicted,
     slowReadersClosed: connections.slowReadersClosed,

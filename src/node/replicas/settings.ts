@@ -27,6 +27,8 @@ export function applySettings(node: NodeState): void {
   for (let at = 0; at < node.awake.length; at++) {
     if (node.awake[at]!.store.eviction !== null) node.cache.isOn = true;
   }
+  const settings = zero?.store.settings ?? null;
+  if (settings !== null) node.connections.admission.clientsMax = settings.named.maxclients;
   if (node.ring === null) learnRing(node);
   applyDurability(node, node.wal, requiredDurability(node, zero));
 }

@@ -4,6 +4,7 @@
  * A read, or a request that was never proposed or forwarded, was certainly not applied. A proposed
  * write may still be applied. Its outcome is unknown, and the node does not retry it.
  */
+
 import { millis } from '../../base/units.ts';
 import { sweepDirectory } from '../directory/step.ts';
 import { expireForwards } from '../forwarding/follower.ts';
@@ -13,6 +14,7 @@ import { refuseExpiring } from '../reads/expiring-reads.ts';
 import { endUnknown, refuse } from '../requests/requester.ts';
 import type { Route } from '../route.ts';
 import type { NodeState } from '../state.ts';
+import { closeIdleClients } from './idle-clients.ts';
 
 const SWEEP_MS = 100;
 
@@ -27,13 +29,15 @@ export function expireRequests(node: NodeState): void {
   sweepDirectory(node);
   node.connections.loans.expire(before);
   node.connections.loans.count();
+  closeIdleClients(node);
+  node.connections.admission.closeSilent(node.now);
   node.served.forgetSilent(node.now - node.config.forwardIdleMs);
   node.connections.flow.closeSlowReaders(node.now);
 }
 
 /** Only a node with clients wakes up for the sweep. */
 export const sweepDeadline = ({ connections, nextSweep }: NodeState): number =>
-  connections.count > 0 ? nextSweep : Number.POSITIVE_INFINITY;
+  connections.count > 0 || connections.admission.hasWaiting ? nextSweep : Number.POSITIVE_INFINITY;
 
 function expireGroup(node: NodeState, group: Group, before: number): void {
   const hasReadExpired =

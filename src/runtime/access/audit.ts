@@ -35,6 +35,7 @@ function messageOf({ kind, user, what }: Audited): string {
 
 const CLOSE_TEXTS: Readonly<Record<CloseCause, string>> = {
   'too-many-connections': 'this node has as many connections as it allows',
+  idle: 'it was idle for longer than the setting timeout',
   'slow-reader': 'it does not read what it is sent',
   'unsent-total': 'the unsent replies of all clients are at their limit, and it has the most',
   'protocol-error': 'it sent bytes that are no request',
@@ -75,7 +76,7 @@ export class Audit {
     if (omitted === null) return;
     const line = { component: 'node', event: 'client.closed', reason: cause } as const;
     const client = name === '' ? address : `${address} (${name.slice(0, NAME_BYTES_SHOWN_MAX)})`;
-    this.#log[cause === 'stopping' || cause === 'killed' ? 'info' : 'warn'](
+    this.#log[['stopping', 'killed', 'idle'].includes(cause) ? 'info' : 'warn'](
       { ...line, address, user, omitted },
       `closed client ${client}: ${CLOSE_TEXTS[cause]}`,
     );

@@ -11,6 +11,7 @@ import { DoctorRoutes, type DoctorSources } from '../doctor/routes.ts';
 import { settingsOf } from '../groups/catalog.ts';
 import { GroupRoutes } from '../groups/routes.ts';
 import { groupsView } from '../groups/view.ts';
+import { settingRoute } from '../http/setting-route.ts';
 import type { HttpListener } from '../net/listeners.ts';
 import { securityOf } from '../tls/http.ts';
 import { UsageRoutes } from '../usage/routes.ts';
@@ -135,6 +136,7 @@ export class Api {
       ...loginRoutes({ log: sources.log, callers, logins, members }),
       ...new MemberRoutes(sources, members, this.#links).routes(),
       ...this.groups.routes(),
+      settingRoute(this.#links),
       ...new DoctorRoutes(sources, members).routes(),
       ...new BackupRoutes(sources, members, new BackupNotes(trail, sources)).routes(),
       ...userRoutes(node, members),

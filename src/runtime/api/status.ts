@@ -61,13 +61,14 @@ function settingsStatus(node: NodeState): SettingsStatus | null {
   if (settings === null) return null;
   const { quotaBytes: quota, durability, groupCount, named } = settings;
   const patterns = named.tagPatterns === '' ? {} : { tagPatterns: named.tagPatterns };
+  const name = named.clusterName === '' ? {} : { clusterName: named.clusterName };
   const eviction = {
     maxmemory: named.maxmemory,
     policy: named.maxmemoryPolicy,
     prefixes: named.maxmemoryPrefixes,
     databases: named.maxmemoryDatabases,
   };
-  return { quota, durability, groups: dataGroupCount(groupCount), eviction, ...patterns };
+  return { quota, durability, groups: dataGroupCount(groupCount), eviction, ...patterns, ...name };
 }
 
 function groupStatus({ id, raft, store }: Group): GroupStatus {

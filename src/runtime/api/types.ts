@@ -72,6 +72,8 @@ export interface SettingsStatus {
   readonly groups: number;
   /** Missing: there are none. */
   readonly tagPatterns?: string;
+  /** Missing: the cluster has no name. */
+  readonly clusterName?: string;
   /** Older nodes leave it out, like the counts of hits, misses and evicted keys. */
   readonly eviction?: EvictionStatus;
 }

@@ -43,7 +43,7 @@ test('a change of settings is answered when every group has it', async () => {
 
 test('one invalid setting refuses the whole change', async () => {
   expect(await set({ durability: 'strict', replicas: 8 })).toMatchObject({ code: 'BAD_SETTING' });
-  expect(await set({ replicas: '3' })).toMatchObject({ status: 400 });
+  expect(await set({ replicas: 'three' })).toMatchObject({ status: 400 });
   expect(await read('/api/v1/config')).toMatchObject({ durability: 'durable', replicas: 1 });
 });
 

@@ -1,12 +1,15 @@
 /** /api/v1/groups, and what a change of settings needs from a cluster of several groups. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Failure, failure } from '../../base/errors.ts';
+import { wordsToSet } from '../../core/commands/settings/general.ts';
 import { isNamedKey, isSameValue } from '../../core/named-settings.ts';
-import { changePolicy } from '../../core/placement/record.ts';
-import { textOf } from '../../core/protocol/resp/client.ts';
 import { isCommitHeld } from '../../core/raft/commit.ts';
+import { valuesIn } from '../../core/setting-stores.ts';
+import type { Assignment } from '../../core/setting-table.ts';
 import { type SettingChange, settingValue } from '../../core/settings.ts';
 import type { Settings } from '../../core/types.ts';
+import { storesOf } from '../../node/directory/topology.ts';
 import { type Group, isLeading } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
 import { type Answer, errorBody, json } from '../api/answer.ts';
@@ -14,14 +17,12 @@ import type { Route } from '../api/api.ts';
 import type { Caller } from '../api/callers.ts';
 import type { Links } from '../api/links.ts';
 import type { Members } from '../api/members.ts';
+import { sendChanges } from '../http/setting-route.ts';
 import { groupsView } from './view.ts';
 
 export const GROUPS_PATH = '/api/v1/groups';
 const SETTINGS_PATH = '/api/v1/peer/settings';
 const LOOK_EVERY_MS = 50;
-
-/** The words of GROUPS SET. */
-export type PolicyChange = readonly [name: string, value: string];
 
 /** The settings in force in each group that a node leads. */
 interface LedSettings {
@@ -59,20 +60,15 @@ export class GroupRoutes {
   }
 
   /** Sends the caller's own commands. Null: the changes are in force on this node. */
-  async setPolicy(changes: readonly PolicyChange[], caller: Caller): Promise<Failure | null> {
-    const connection = await this.#links.of(caller).openResp();
-    try {
-      for (const change of changes) {
-        const text = textOf(await connection.call('GROUPS', 'SET', ...change)) ?? '';
-        if (text === 'OK') continue;
-        if (text.startsWith('ERR ')) return failure('BAD_SETTING', text.slice(4));
-        if (text.startsWith('NOPERM ')) return failure('FORBIDDEN', text.slice(7));
-        return failure(text.startsWith('UNCERTAIN') ? 'UNCERTAIN' : 'UNAVAILABLE', text);
-      }
-    } finally {
-      connection.close();
-    }
-    const isApplied = await this.#within(async () => this.#hasPolicy(changes));
+  async setInCatalog(changes: readonly Assignment[], caller: Caller): Promise<Failure | null> {
+    const failed = await sendChanges(this.#links, caller, changes.map(wordsToSet));
+    if (failed !== null) return failed;
+    const isApplied = await this.#within(async () => {
+      const stores = storesOf(this.#node);
+      return (
+        stores !== null && changes.every(([{ key }, value]) => valuesIn(stores)[key] === value)
+      );
+    });
     return isApplied ? null : failure('UNCERTAIN', 'the change is not known to be in force');
   }
 
@@ -108,13 +104,6 @@ export class GroupRoutes {
       return settings === null ? [] : [{ id: group.id, settings }];
     });
     return { groups };
-  }
-
-  #hasPolicy(changes: readonly PolicyChange[]): boolean {
-    const { record } = this.#node.placement;
-    const isKept = (change: PolicyChange): boolean =>
-      JSON.stringify(changePolicy(record!, ...change)) === JSON.stringify(record);
-    return record !== null && changes.every(isKept);
   }
 
   async #within(isReached: () => Promise<boolean>): Promise<boolean> {

@@ -1,9 +1,8 @@
 /**
- * /api/v1/config: the cluster's settings, the only thing that HTTP may change.
+ * /api/v1/config: the cluster's settings.
  *
  * 1. GET returns the settings in force on this node.
- * 2. POST {"quota": bytes, "durability": "…", "featureLevel": n, "scriptBudget": n,
- *    "readLeases": "on" or "off"}, any of them or of core/named-settings.ts, proposes a change at
+ * 2. POST with an object of settings, by their names in core/setting-table.ts, proposes a change at
  *    the leader and replies when it is in force there. Errors: 400 BAD_SETTING, 503 with the leader's id if this
  *    node is not the leader, 504 UNCERTAIN if the proposal was not applied in time. Matching
  *    settings prove nothing, because an earlier change may still be in the log. So the proposal
@@ -13,7 +12,7 @@
  *    which prevents DNS rebinding.
  * 4. The log says who proposed a change.
  * 5. With several groups it is the leader of group 0, and it replies once the other leaders have
- *    copied the change. There are three more settings: "replicas", "healAfterMs" and "healing".
+ *    copied the change.
  */
 
 import type { IncomingMessage } from 'node:http';
@@ -23,24 +22,26 @@ import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { fieldsIn } from '../../base/json.ts';
 import { NOBODY, type Term } from '../../base/units.ts';
 import { encodeCommand } from '../../core/command.ts';
-import { isNamedKey, type NamedChange } from '../../core/named-settings.ts';
-import { changePolicy, DEFAULT_POLICY, type Policy } from '../../core/placement/record.ts';
+import { checkRequest } from '../../core/commands/settings/general.ts';
 import { signed } from '../../core/protocol/authors.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { lastIndex } from '../../core/raft/log.ts';
-import { dataGroupCount } from '../../core/router/ring.ts';
+import { changeOf, isInGroups, valuesIn } from '../../core/setting-stores.ts';
 import {
-  checkChanges,
-  checkMaxMemory,
-  checkQuota,
-  DURABILITIES,
-  encodeChanges,
-  LEVEL_5,
-  numberIn,
-  type SettingChange,
-} from '../../core/settings.ts';
-import { type Durability, OPERATION, type Settings } from '../../core/types.ts';
+  type Assignment,
+  acceptedValue,
+  assignmentsIn,
+  findSetting,
+  fixedText,
+  parseSetting,
+  type Setting,
+  type SettingValue,
+  valuesFrom,
+} from '../../core/setting-table.ts';
+import { encodeChanges, numberIn, type SettingChange } from '../../core/settings.ts';
+import { OPERATION, type Settings } from '../../core/types.ts';
 import type { AdminRequest } from '../../node/contract.ts';
+import { storesOf } from '../../node/directory/topology.ts';
 import { type Group, isLeading } from '../../node/group.ts';
 import { authorAt } from '../../node/proposals/own-entries.ts';
 import { checkLevel } from '../../node/replication/feature-level.ts';
@@ -48,23 +49,14 @@ import type { NodeState } from '../../node/state.ts';
 import { CHANGE_HEADER } from '../api/access.ts';
 import { type Answer, json, LOGIN_ENDED } from '../api/answer.ts';
 import { addressOf, type Caller, isProven } from '../api/callers.ts';
-import type { BodyLimit, Transfer } from '../api/transfer.ts';
-import { catalogOf, hasSeveralGroups, settingsOf } from '../groups/catalog.ts';
-import {
-  type GroupRoutes,
-  includesChanges,
-  type PolicyChange,
-  settingsInForce,
-} from '../groups/routes.ts';
+import type { Transfer } from '../api/transfer.ts';
+import { catalogOf, hasSeveralGroups } from '../groups/catalog.ts';
+import { type GroupRoutes, includesChanges, settingsInForce } from '../groups/routes.ts';
 import { listText } from '../groups/texts.ts';
 import { unformedFailure } from '../health/health.ts';
 import type { DaemonLog } from '../log/log.ts';
+import { BODY_LIMIT, refusalOf } from './setting-route.ts';
 
-const BODY_LIMIT: BodyLimit = {
-  bytesMax: 4096,
-  code: 'BAD_SETTING',
-  detail: 'the settings have at most 4 KiB',
-};
 const LOOK_EVERY_MS = 10;
 
 export interface ConfigEndpoint {
@@ -73,18 +65,6 @@ export interface ConfigEndpoint {
   readonly ask: (request: AdminRequest) => void;
   readonly groups: GroupRoutes;
 }
-
-interface Changes {
-  readonly settings: readonly SettingChange[];
-  readonly policy: readonly PolicyChange[];
-}
-
-/** By their names in JSON: the names for GROUPS SET, and the types. */
-const POLICY_SETTINGS = new Map([
-  ['replicas', ['replicas', 'number']],
-  ['healAfterMs', ['heal-after', 'number']],
-  ['healing', ['healing', 'string']],
-]);
 
 export async function answerConfig(
   endpoint: ConfigEndpoint,
@@ -115,30 +95,13 @@ export async function answerConfig(
 }
 
 function inForce(node: NodeState): Answer {
-  const settings = settingsOf(node);
-  if (settings === null) return refusal(503, 'UNAVAILABLE', 'this node has no settings yet');
-  const { record } = node.placement;
-  return json(200, { ...settingsJson(settings), ...(record && policyJson(record)) });
+  const stores = storesOf(node);
+  if (stores === null) return refusal(503, 'UNAVAILABLE', 'this node has no settings yet');
+  const shown = assignmentsIn(valuesIn(stores)).filter(
+    ([{ store, level }]) => store === 'header' || level <= stores.settings.featureLevel,
+  );
+  return json(200, valuesFrom(shown));
 }
-
-const policyJson = ({ replicas, healAfterMs, isPaused }: Policy): object => ({
-  replicas,
-  healAfterMs,
-  healing: isPaused ? 'paused' : 'on',
-});
-
-const settingsJson = ({ quotaBytes, durability, groupCount, ...rest }: Settings): object => ({
-  quota: quotaBytes,
-  durability,
-  groups: dataGroupCount(groupCount),
-  sessionsMax: rest.sessionsMax,
-  sessionIdleMs: rest.sessionIdleMs,
-  sessionResultBytesMax: rest.sessionResultBytesMax,
-  featureLevel: rest.featureLevel,
-  scriptBudget: rest.scriptBudget,
-  readLeases: rest.readLeases ? 'on' : 'off',
-  ...(rest.featureLevel >= LEVEL_5 ? rest.named : {}),
-});
 
 function refusal(status: number, code: ErrorCode, detail: string): Answer {
   return json(status, { code, detail });
@@ -152,37 +115,27 @@ function isAllowed({ roster }: NodeState, { headers }: IncomingMessage, caller: 
   return host === 'localhost' || net.isIP(host) !== 0 || names.includes(host);
 }
 
-function readChanges(body: string): Changes | Failure {
+function readChanges(body: string): Assignment[] | Failure {
   const wanted = fieldsIn(body);
   if (wanted === null) return failure('BAD_SETTING', 'the body is not an object of settings');
-  const settings: SettingChange[] = [];
-  const policy: PolicyChange[] = [];
-  for (const [name, value] of Object.entries(wanted)) {
-    const change = changeOf(name, value);
-    const [word, type] = POLICY_SETTINGS.get(name) ?? [];
-    if (change !== null) settings.push(change);
-    else if (typeof value === type) policy.push([word!, `${value}`]);
-    else return failure('BAD_SETTING', `${name}: ${JSON.stringify(value)}`);
+  const changes = new Map<Setting, SettingValue>();
+  for (const [name, given] of Object.entries(wanted)) {
+    const setting = findSetting(name);
+    if (setting === null) return failure('BAD_SETTING', `${name} is not a setting`);
+    if (setting.isFixed) return failure('BAD_SETTING', fixedText(setting));
+    if (changes.has(setting)) return failure('BAD_SETTING', `${setting.name} is named twice`);
+    // A list must be an array, because a text with a space could mean one item or two.
+    const isText = typeof given === 'string' && !Array.isArray(setting.usual);
+    const value = isText ? parseSetting(setting, given) : acceptedValue(setting, given);
+    if (value === null) return failure('BAD_SETTING', `${setting.name} is ${setting.kind.help}`);
+    changes.set(setting, value);
   }
-  const isEmpty = settings.length + policy.length === 0;
-  return isEmpty ? failure('BAD_SETTING', 'no setting is named') : { settings, policy };
-}
-
-function changeOf(name: string, value: unknown): SettingChange | null {
-  // `checkChanges` says what is wrong with the value.
-  if (isNamedKey(name)) return { name, value } as NamedChange;
-  if (name === 'quota' && typeof value === 'number') return { name: 'quotaBytes', value };
-  const isNumber = name === 'featureLevel' || name === 'scriptBudget';
-  if (isNumber && typeof value === 'number') return { name, value };
-  const isSwitch = value === 'on' || value === 'off';
-  if (name === 'readLeases' && isSwitch) return { name, value: Number(value === 'on') };
-  const place = DURABILITIES.indexOf(value as Durability);
-  return name === 'durability' && place >= 0 ? { name, value: place } : null;
+  return changes.size === 0 ? failure('BAD_SETTING', 'no setting is named') : [...changes];
 }
 
 async function change(
   endpoint: ConfigEndpoint,
-  { settings: changes, policy }: Changes,
+  wanted: readonly Assignment[],
   caller: Caller,
   proposed: () => void,
 ): Promise<Answer> {
@@ -194,19 +147,19 @@ async function change(
     const { code, detail } = unformedFailure(group);
     return refusal(503, code, detail);
   }
+  const changes = wanted.filter(([setting]) => isInGroups(setting)).map(changeOf);
+  const inCatalog = wanted.filter(([setting]) => !isInGroups(setting));
   const problem =
-    checkChanges(settings, changes) ??
-    checkMaxMemory(settings, changes) ??
-    checkQuota(numberIn(changes, 'quotaBytes') ?? 0) ??
+    checkRequest(settings, changes) ??
     checkLevel(node, group, numberIn(changes, 'featureLevel') ?? 0) ??
-    checkPolicy(node, policy);
+    checkCatalog(settings, inCatalog);
   if (problem !== null) return refusal(400, problem.code, problem.detail);
   if (changes.length === 0) proposed();
   const refused =
     changes.length === 0 ? null : await propose(endpoint, group, { changes, caller }, proposed);
   if (refused !== null) return refused;
-  const failed = policy.length === 0 ? null : await groups.setPolicy(policy, caller);
-  if (failed !== null) return refusal(STATUS_OF[failed.code] ?? 503, failed.code, failed.detail);
+  const failed = inCatalog.length === 0 ? null : await groups.setInCatalog(inCatalog, caller);
+  if (failed !== null) return refusalOf(failed);
   const late =
     changes.length > 0 && hasSeveralGroups(node) ? await groups.untilCopied(changes) : [];
   if (late.length === 0) return inForce(node);
@@ -214,18 +167,19 @@ async function change(
   return refusal(504, 'UNCERTAIN', detail);
 }
 
-const STATUS_OF: Partial<Record<ErrorCode, number>> = {
-  BAD_SETTING: 400,
-  FORBIDDEN: 403,
-  UNCERTAIN: 504,
-};
-
-function checkPolicy(node: NodeState, changes: readonly PolicyChange[]): Failure | null {
-  for (const [name, value] of changes) {
-    const result = hasSeveralGroups(node)
-      ? changePolicy(DEFAULT_POLICY, name, value)
-      : `${name} needs several groups, and this cluster has one, which every node holds`;
-    if (typeof result === 'string') return failure('BAD_SETTING', result);
+function checkCatalog(
+  { groupCount, featureLevel }: Settings,
+  changes: readonly Assignment[],
+): Failure | null {
+  for (const [{ name, store, level }] of changes) {
+    if (store === 'placement' && groupCount === 1) {
+      return failure(
+        'BAD_SETTING',
+        `${name} needs several groups, and this cluster has one, which every node holds`,
+      );
+    }
+    if (featureLevel < level)
+      return failure('BAD_SETTING', `${name}: raise the feature level to ${level} first`);
   }
   return null;
 }

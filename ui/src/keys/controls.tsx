@@ -1,7 +1,9 @@
 /** The controls that the editors of strings and of collections share. */
+
 import { useRef, useState } from 'preact/hooks';
 import { duration } from '../format.ts';
 import { Select } from '../parts/basics.tsx';
+import { ClusterName } from '../parts/cluster-name.tsx';
 import type { Bytes, Ttl } from './store.ts';
 
 const UNITS = [
@@ -79,6 +81,7 @@ export function DeleteButton({ what, name, along, onDelete }: DeleteProps) {
       </button>
       <dialog ref={question} class="card" aria-label={`Delete this ${what}?`}>
         <strong>Delete this {what}?</strong>
+        <ClusterName />
         <p class="mono">{name}</p>
         <small>
           It is deleted on every node{along && `, with ${along}`}. This cannot be undone.

@@ -1,6 +1,8 @@
 /** A question in front of the page. It is open for as long as it is rendered. */
+
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
+import { ClusterName } from './cluster-name.tsx';
 
 export function Dialog(props: {
   title: string;
@@ -18,6 +20,7 @@ export function Dialog(props: {
   return (
     <dialog ref={dialog} class="card" aria-label={props.title} onCancel={props.onCancel}>
       <strong>{props.title}</strong>
+      <ClusterName />
       {props.children}
     </dialog>
   );

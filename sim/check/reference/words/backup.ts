@@ -25,7 +25,7 @@ export function refusalOf(keys: KeySpace, commands: readonly (readonly string[])
   )
     return null;
   if (!has('BACKUP'))
-    return attempt === null || has('ACL', 'MEMBER', 'GROUPS') ? null : STATUS.RESTORING;
+    return attempt === null || has('ACL', 'MEMBER', 'GROUPS', 'SETTINGS') ? null : STATUS.RESTORING;
   const [name, verb, , own] = commands[0]!;
   if (upper(`${name} ${verb}`) === 'BACKUP FILL') return own === attempt ? null : STATUS.RESTORING;
   return commands.length > 1 ? STATUS.MALFORMED : null;

@@ -39,7 +39,8 @@ export function fenceRefusalOf(
     const leads = upper(commands[0]!.slice(0, 2).join(' ')) === 'FOLLOW APPLY';
     return leads || commands.length === 1 ? null : STATUS.MALFORMED;
   }
-  if (!refusesWrites(keys) || has('ACL', 'MEMBER', 'GROUPS', 'NOTIFICATIONS')) return null;
+  if (!refusesWrites(keys) || has('ACL', 'MEMBER', 'GROUPS', 'NOTIFICATIONS', 'SETTINGS'))
+    return null;
   if (commands.some((words) => upper(words.slice(0, 2).join(' ')) === 'AUDIT NOTE')) return null;
   return commands.some(mayWrite) ? STATUS.READ_ONLY : null;
 }

@@ -6,7 +6,8 @@ import { fail, OK, type Rows } from './row.ts';
 const RECORD = 'notify';
 const ALL = [...'g$lshzxetd'];
 
-const current = (draft: Draft): string => draft.text(RECORD, CATALOG) ?? '';
+const current = (draft: Draft): string =>
+  draft.text(RECORD, CATALOG) ?? draft.settings.named.notifyKeyspaceEvents;
 
 function normalised(text: string): string {
   const stranger = text.length > 64 ? '?' : /[^Ag$lshzxetdnKE]/.exec(text)?.[0];

@@ -32,6 +32,7 @@ import { PUBLISH_ROWS } from './publish.ts';
 import { RANGE_ROWS } from './ranges.ts';
 import { type Access, ErrorReply, fail, type Reply, type Run, upper } from './row.ts';
 import { SET_ROWS } from './sets.ts';
+import { SETTING_COMMAND_ROWS } from './settings.ts';
 import { SORT_ROWS } from './sort.ts';
 import { STREAM_ROWS } from './streams.ts';
 import { STRING_ROWS } from './strings.ts';
@@ -89,6 +90,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...AUDIT_ROWS,
     ...NOTIFICATION_ROWS,
     ...EVICTION_ROWS,
+    ...SETTING_COMMAND_ROWS,
   }).map(([name, [arity, access, run, level = LEVEL.COMMANDS]]) => [
     name,
     { arity, access, run, level, nameWords: name.split(' ').length },

@@ -1,6 +1,7 @@
 /**
  * The changes of users that the simulator sends: a `reset` with rules in the order in which ACL LIST
- * shows them, `on` or `off` alone, and DELUSER. The other rules have tests of their own.
+ * shows them, `on` or `off` alone, those of `requirepass`, and DELUSER.
+ * The other rules have tests of their own.
  */
 import type { Draft } from '../draft.ts';
 import { CATALOG, NEVER } from '../key-space.ts';
@@ -22,9 +23,14 @@ function writeUsers(draft: Draft, users: ReadonlyMap<string, string[]>): void {
 
 function setUser(draft: Draft, name: string, first: string, ...rest: string[]) {
   const users = readUsers(draft);
-  const [, created, , ...old] = users.get(name) ?? [name, `${draft.revision}`, 'off', '-@all'];
-  if (first !== 'reset' && rest.length > 0) fail('the reference does not know these rules');
-  users.set(name, [name, created!, ...(first === 'reset' ? rest : [first, ...old])]);
+  const [, created, state, ...old] = users.get(name) ?? [name, `${draft.revision}`, 'off', '-@all'];
+  const rights = old.filter((rule) => rule !== 'nopass' && !rule.startsWith('#'));
+  let rules = [first, ...old];
+  if (first === 'reset') rules = rest;
+  else if (first === 'resetpass') rules = [state!, ...rest, ...rights];
+  else if (rest.length > 0) fail('the reference does not know these rules');
+  else if (first === 'nopass') rules = [state!, first, ...rights];
+  users.set(name, [name, created!, ...rules]);
   writeUsers(draft, users);
   return OK;
 }

@@ -1,6 +1,8 @@
 /** What commands ask about the cluster's other nodes. node/directory answers it. */
+
 import type { Reply } from '../../commands/replies.ts';
 import { type NamedSettings, USUAL_NAMED } from '../../named-settings.ts';
+import type { Stores } from '../../setting-stores.ts';
 
 /** A client's id is its node's id times this, plus the number of its connection. */
 export const CLIENT_IDS_PER_NODE = 100_000_000_000;
@@ -32,6 +34,8 @@ export interface Topology {
 
 export interface Directory {
   named(): NamedSettings;
+  /** All settings, as this node has applied them. Null: it has none yet. */
+  stores(): Stores | null;
   topology(): Topology;
   /** A client of Sentinel uses this name, so it must hear when the master changes. */
   noteService(name: string): void;
@@ -60,6 +64,7 @@ const NOWHERE: Place = { id: 0, host: '', port: 0, name: '', isUp: false };
 /** For a protocol machine that runs without a node. */
 export const NO_DIRECTORY: Directory = {
   named: () => USUAL_NAMED,
+  stores: () => null,
   topology: () => ({ self: NOWHERE, master: null, replicas: [], epoch: 0, offset: 0 }),
   noteService: () => {},
 };

@@ -1,32 +1,36 @@
 /**
- * CONFIG, for Redis' settings that programs read or set. A change lasts until the node stops, except
- * for the keyspace notifications and the settings of eviction, which the store keeps.
+ * CONFIG. The settings in this file are those of one node, and a change lasts until it stops.
+ * cluster-config.ts has those of the cluster.
  */
 
 import { Glob } from '../../../../base/glob.ts';
+import { parseLargeSize } from '../../../../base/quantities.ts';
 import { encodeUtf8 } from '../../../../base/text.ts';
-import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
+import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { spanOf } from '../../../commands/collections/collection.ts';
-import { classesText, readClasses } from '../../../commands/events.ts';
-import { changeIn, EVICTION_SETTINGS } from '../../../commands/eviction.ts';
-import { error, NEXT_REPLY, OK, SYNTAX_ERROR } from '../../../commands/replies.ts';
+import { error, NEXT_REPLY, OK, type Reply, SYNTAX_ERROR } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY } from '../../../commands/row.ts';
-import { storeCommand } from '../../../commands/table.ts';
-import { NAMED_SETTINGS, type NamedChange, type NamedKey } from '../../../named-settings.ts';
-import { plainText } from '../../../setting-kinds.ts';
-import { COMMANDS_LEVEL, LEVEL_5 } from '../../../settings.ts';
+import { SETTING_TABLE, type Setting } from '../../../setting-table.ts';
+import { LEVEL_5 } from '../../../settings.ts';
 import { VALUE_BYTES_MAX } from '../../../types.ts';
 import { SLOW_ENTRIES_MAX } from '../activity/slow-log.ts';
 import { ADMIN, type Answer, inOrder, localCommands, SECRET } from '../local.ts';
 import type { Call } from '../state.ts';
+import {
+  askStore,
+  ClusterChange,
+  IMMUTABLE,
+  isInConfig,
+  localText,
+  NO_SIZE,
+  setFailure,
+} from './cluster-config.ts';
 import { totalsOf } from './info.ts';
 
 type Change = (call: Call) => void;
 
-interface Setting {
+interface NodeSetting {
   get(call: Call): string;
-  /** The command that reads it from the store, if it can be sent now. */
-  question?(call: Call): readonly string[] | null;
   /** The change that the word asks for, or why it is refused. */
   parse(args: Arguments, word: number, call: Call): Change | string;
 }
@@ -34,27 +38,16 @@ interface Setting {
 const ERROR_MARK = 0x2d;
 const I64_MAX = 2n ** 63n - 1n;
 const I32_MAX = 2n ** 31n - 1n;
-const UNITS: Readonly<Record<string, bigint>> = {
-  '': 1n,
-  b: 1n,
-  k: 1000n,
-  kb: 1024n,
-  m: 1000n ** 2n,
-  mb: 1024n ** 2n,
-  g: 1000n ** 3n,
-  gb: 1024n ** 3n,
-};
 
 /** It accepts only the value that it has. */
-const fixed = (get: Setting['get']): Setting => ({
+const fixed = (get: NodeSetting['get']): NodeSetting => ({
   get,
-  parse: (args, word, call) =>
-    args.is(word, get(call).toUpperCase()) ? () => {} : "can't set immutable config",
+  parse: (args, word, call) => (args.is(word, get(call).toUpperCase()) ? () => {} : IMMUTABLE),
 });
 
-type Store = Pick<Setting, 'get'> & { set(call: Call, value: bigint): void };
+type Store = Pick<NodeSetting, 'get'> & { set(call: Call, value: bigint): void };
 
-const integer = (min: bigint, max: bigint, { get, set }: Store): Setting => ({
+const integer = (min: bigint, max: bigint, { get, set }: Store): NodeSetting => ({
   get,
   parse(args, word) {
     const value = args.bigint(word);
@@ -64,23 +57,16 @@ const integer = (min: bigint, max: bigint, { get, set }: Store): Setting => ({
   },
 });
 
-const NO_SIZE = 'argument must be a memory value';
-
-function sizeIn(args: Arguments, word: number): bigint | null {
-  const [, digits, unit] = /^(\d{1,19})([kmg]?b?)$/i.exec(args.quoted(word)) ?? [];
-  return digits === undefined ? null : BigInt(digits) * UNITS[unit!.toLowerCase()]!;
-}
-
-const bytes = ({ get, set }: Store): Setting => ({
+const bytes = ({ get, set }: Store): NodeSetting => ({
   get,
   parse(args, word) {
-    const size = sizeIn(args, word);
+    const size = parseLargeSize(args.quoted(word), 'redis');
     return size === null ? NO_SIZE : (call) => set(call, size);
   },
 });
 
 /** It has no effect. GET returns what SET stored, because tools restore the value that they read. */
-function ignored(name: string, initial: number, kind: (store: Store) => Setting) {
+function ignored(name: string, initial: number, kind: (store: Store) => NodeSetting) {
   const setting = kind({
     get: ({ ignoredSettings }) => `${ignoredSettings.get(name) ?? initial}`,
     set: ({ ignoredSettings }, value) => ignoredSettings.set(name, value),
@@ -90,7 +76,7 @@ function ignored(name: string, initial: number, kind: (store: Store) => Setting)
   return names.map((one) => [one, setting] as const);
 }
 
-const count = (store: Store): Setting => integer(0n, I64_MAX, store);
+const count = (store: Store): NodeSetting => integer(0n, I64_MAX, store);
 
 const CONSTANTS = {
   appendonly: 'yes',
@@ -98,67 +84,10 @@ const CONSTANTS = {
   'proto-max-bulk-len': `${VALUE_BYTES_MAX}`,
   'replica-read-only': 'yes',
   save: '',
-  timeout: '0',
 };
-
-const NOTIFY = 'notify-keyspace-events';
-
-const STARTING = 'the cluster is starting. Try again';
-
-const hasCatalog = (call: Call): boolean =>
-  call.mayAskStore && call.server.level() >= COMMANDS_LEVEL;
-
-function askCatalog({ list }: Call, ...words: string[]): void {
-  const args = Arguments.of(words.map(encodeUtf8));
-  list.add(args, storeCommand(args)!.flags, 0, false);
-}
-
-const NOTIFICATIONS: Setting = {
-  get: ({ server }) => classesText(server.watching.notifications()),
-  question: (call) => (hasCatalog(call) ? ['NOTIFICATIONS', 'GET'] : null),
-  parse(args, word, call) {
-    const classes = readClasses(args.view(word));
-    if (typeof classes === 'string') return classes;
-    if (hasCatalog(call)) {
-      if (call.gate.isSeeding) return STARTING;
-      askCatalog(call, 'NOTIFICATIONS', 'SET', classesText(classes));
-    } else if (classes !== call.server.watching.notifications()) {
-      return call.mayAskStore ? 'it needs feature level 4' : 'use NOTIFICATIONS SET here';
-    }
-    return () => {};
-  },
-};
-
-const hasEviction = (call: Call): boolean => call.mayAskStore && call.server.level() >= LEVEL_5;
-
-/** The store takes `maxmemory` in plain bytes. */
-function maxMemoryIn(args: Arguments, word: number, { server }: Call): NamedChange | string {
-  const size = sizeIn(args, word);
-  if (size === null) return NO_SIZE;
-  const { quotaBytes } = server.status();
-  if (size <= quotaBytes) return { name: 'maxmemory', value: Number(size) };
-  return `argument must be at most the cluster's quota of ${quotaBytes} bytes. Raise that first`;
-}
-
-function evictionSetting(key: NamedKey): readonly [string, Setting] {
-  const { name } = NAMED_SETTINGS[key];
-  const get: Setting['get'] = ({ server }) => plainText(server.directory.named()[key]);
-  const parse: Setting['parse'] = (args, word, call) => {
-    if (call.server.level() < LEVEL_5) return fixed(get).parse(args, word, call);
-    const change = key === 'maxmemory' ? maxMemoryIn(args, word, call) : changeIn(key, args, word);
-    if (typeof change === 'string') return change;
-    const text = plainText(change.value);
-    if (!call.mayAskStore) return text === get(call) ? () => {} : 'use EVICTION SET here';
-    if (call.gate.isSeeding) return STARTING;
-    askCatalog(call, 'EVICTION', 'SET', name, text);
-    return () => {};
-  };
-  const question = (call: Call) => (hasEviction(call) ? ['EVICTION', 'GET', name] : null);
-  return [name, { get, parse, question }];
-}
 
 /** They came with LATENCY, at feature level 5. */
-const LATENCY_SETTINGS: Readonly<Record<string, Setting>> = {
+const LATENCY_SETTINGS: Readonly<Record<string, NodeSetting>> = {
   'latency-monitor-threshold': count({
     get: ({ activity }) => `${activity.counts.latency.thresholdMs}`,
     set({ activity }, value) {
@@ -178,17 +107,9 @@ const LATENCY_SETTINGS: Readonly<Record<string, Setting>> = {
   },
 };
 
-const AT_LEVEL_5 = [...Object.keys(LATENCY_SETTINGS), 'maxmemory-prefixes', 'maxmemory-databases'];
-
-const isOffered = ({ server }: Call, name: string): boolean =>
-  !AT_LEVEL_5.includes(name) || server.offeredLevel() >= LEVEL_5;
-
-const SETTINGS: ReadonlyMap<string, Setting> = new Map([
+const NODE_SETTINGS: ReadonlyMap<string, NodeSetting> = new Map([
   ...Object.entries(LATENCY_SETTINGS),
-  [NOTIFY, NOTIFICATIONS],
-  ...EVICTION_SETTINGS.map(evictionSetting),
   ...Object.entries(CONSTANTS).map(([name, value]) => [name, fixed(() => value)] as const),
-  ['maxclients', fixed(({ server }) => `${server.status().connectionsMax}`)],
   [
     'slowlog-log-slower-than',
     integer(-1n, I64_MAX, {
@@ -222,11 +143,26 @@ const SETTINGS: ReadonlyMap<string, Setting> = new Map([
   ...ignored('zset-max-listpack-value', 64, bytes),
 ]);
 
+const SETTINGS = new Map<string, NodeSetting | Setting>([
+  ...SETTING_TABLE.map((setting) => [setting.name, setting] as const),
+  ...NODE_SETTINGS,
+]);
+
 const NAMES = [...SETTINGS.keys()].map((name) => ({ name, text: latin1Bytes(name) }));
+
+/** Only its hash is stored, so CONFIG GET does not have it. */
+const PASSWORD = 'requirepass';
+
+/** Null: CONFIG has no such setting in this cluster. */
+function offered(call: Call, name: string): NodeSetting | Setting | null {
+  const setting = SETTINGS.get(name) ?? null;
+  if (setting !== null && 'store' in setting) return isInConfig(call, setting) ? setting : null;
+  return name in LATENCY_SETTINGS && call.server.offeredLevel() < LEVEL_5 ? null : setting;
+}
 
 const get: Answer = (call) => {
   const { args } = call;
-  const found = new Map<string, readonly [name: string, setting: Setting]>();
+  const found = new Map<string, readonly [name: string, setting: NodeSetting | Setting]>();
   const named = new Set<string>();
   for (let word = 2; word < args.count; word++) {
     const typed = args.quoted(word);
@@ -234,49 +170,60 @@ const get: Answer = (call) => {
     named.add(pattern);
     const glob = new Glob(latin1Bytes(pattern));
     for (const { name, text } of NAMES) {
-      if (!glob.matches(text, 0, text.length) || found.has(name) || !isOffered(call, name))
+      if (!glob.matches(text, 0, text.length) || found.has(name) || offered(call, name) === null)
         continue;
       found.set(name, [pattern === name ? typed : name, SETTINGS.get(name)!]);
     }
   }
-  const asked = new Set<Setting>();
+  const asked = new Set<NodeSetting | Setting>();
   for (const [name, [, setting]] of found) {
     // A pattern is answered from this replica, so that it needs no leader.
-    const question = named.has(name) ? (setting.question?.(call) ?? null) : null;
-    if (question === null) continue;
-    askCatalog(call, ...question);
-    asked.add(setting);
+    if ('store' in setting && named.has(name) && askStore(call, setting)) asked.add(setting);
   }
   return (out, rows) => {
     out.map(found.size);
     for (const [name, setting] of found.values()) {
       out.string(name);
       if (asked.has(setting)) NEXT_REPLY(out, rows);
-      else out.span(spanOf(encodeUtf8(setting.get(call))));
+      else
+        out.span(
+          spanOf(encodeUtf8('store' in setting ? localText(call, setting) : setting.get(call))),
+        );
     }
   };
 };
 
-/** Changes all settings or none. */
-const set: Answer = (call) => {
+/** Sorts the words of CONFIG SET into `cluster` and `changes`. Returns the refusal, or null. */
+function readChanges(call: Call, cluster: ClusterChange, changes: Change[]): Reply | null {
   const { args } = call;
-  if (args.count % 2 === 1) return SYNTAX_ERROR;
-  const changes = new Map<Setting, Change>();
+  const seen = new Set<unknown>();
   for (let word = 2; word < args.count; word += 2) {
     const name = args.quoted(word);
-    const setting = SETTINGS.get(name.toLowerCase());
-    if (setting === undefined || !isOffered(call, name.toLowerCase())) {
-      call.list.clear();
+    const setting = name.toLowerCase() === PASSWORD ? PASSWORD : offered(call, name.toLowerCase());
+    if (setting === null)
       return error(`ERR Unknown option or number of arguments for CONFIG SET - '${name}'`);
-    }
-    const change = changes.has(setting)
-      ? 'duplicate parameter'
-      : setting.parse(args, word + 1, call);
-    if (typeof change === 'string') {
-      call.list.clear();
-      return error(`ERR CONFIG SET failed (possibly related to argument '${name}') - ${change}`);
-    }
-    changes.set(setting, change);
+    if (seen.has(setting)) return setFailure(name, 'duplicate parameter');
+    seen.add(setting);
+    let outcome: Change | string | null;
+    if (setting === PASSWORD) outcome = cluster.takePassword(word + 1);
+    else if ('store' in setting) outcome = cluster.take(setting, word + 1);
+    else outcome = setting.parse(args, word + 1, call);
+    if (typeof outcome === 'string') return setFailure(name, outcome);
+    if (outcome !== null) changes.push(outcome);
+  }
+  return null;
+}
+
+/** Changes all settings or none. */
+const set: Answer = (call, { login }) => {
+  const { args } = call;
+  if (args.count % 2 === 1) return SYNTAX_ERROR;
+  const cluster = new ClusterChange(call);
+  const changes: Change[] = [];
+  const refusal = readChanges(call, cluster, changes) ?? cluster.submit(login);
+  if (refusal !== null) {
+    call.list.clear();
+    return refusal;
   }
   const asked = call.list.commands;
   return inOrder(call, (out, rows) => {
@@ -284,7 +231,8 @@ const set: Answer = (call) => {
       if (rows.source[rows.at] === ERROR_MARK) return NEXT_REPLY(out, rows);
       rows.skipReply();
     }
-    for (const change of changes.values()) change(call);
+    for (const change of changes) change(call);
+    cluster.finish(login);
     OK(out, rows);
   });
 };
@@ -299,8 +247,8 @@ const resetstat: Answer = (call) =>
 // biome-ignore format: a table
 export const CONFIG_COMMANDS = localCommands('server', [
   ['CONFIG|GET pattern [pattern ...]', -3, LOCAL | ADMIN, NO_KEY, get,
-    'Returns the settings that programs ask for'],
+    "Returns the cluster's settings, and those of Redis that programs ask for"],
   ['CONFIG|SET setting value [setting value ...]', -4, LOCAL | ADMIN | SECRET, NO_KEY, set,
-    "Changes eviction, keyspace notifications or this node's slow log and latency monitor, and accepts settings for encodings"],
+    "Changes the cluster's settings, the password of default, or this node's slow log and latency monitor"],
   ['CONFIG|RESETSTAT', 2, LOCAL | ADMIN, NO_KEY, resetstat, "Resets this node's counters in INFO"],
 ]);

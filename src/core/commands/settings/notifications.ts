@@ -1,11 +1,11 @@
 /** Redis' setting notify-keyspace-events. It is a record of the catalog, so it holds on all nodes. */
 
-import { COMMANDS_LEVEL } from '../settings.ts';
-import { latin1, latin1Bytes } from './arguments.ts';
-import { audited } from './audit/actions.ts';
-import { classesText, readClasses } from './events.ts';
-import type { KeySpace } from './key-space.ts';
-import { COMMAND, commands, FREES, NO_KEY, READS, type Run } from './row.ts';
+import { COMMANDS_LEVEL } from '../../settings.ts';
+import { latin1, latin1Bytes } from '../arguments.ts';
+import { audited } from '../audit/actions.ts';
+import { classesText, readClasses } from '../events.ts';
+import type { KeySpace } from '../key-space.ts';
+import { COMMAND, commands, FREES, NO_KEY, READS, type Run } from '../row.ts';
 
 export const NOTIFICATIONS_RECORD = latin1Bytes('notify');
 

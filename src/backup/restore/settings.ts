@@ -1,0 +1,51 @@
+/**
+ * Chooses the settings that a restore takes from the backup, by the table's column `restore`.
+ * A setting that the new cluster was given stays. One that has its default takes the backup's.
+ */
+import { wordsToGet } from '../../core/commands/settings/general.ts';
+import { isSameValue } from '../../core/named-settings.ts';
+import { plainText } from '../../core/setting-kinds.ts';
+import {
+  type Assignment,
+  type SettingValues,
+  settingText,
+  valuesFrom,
+} from '../../core/setting-table.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import { unusualSettingsOf } from '../contents.ts';
+import { BackupError, expecting } from '../failure.ts';
+import type { GroupStatus, Job } from './target.ts';
+
+/** The settings that come before the keys. quota.ts has chosen `quota`. */
+export function earlySettings(
+  status: GroupStatus,
+  state: StoreState,
+  quota: number,
+): SettingValues {
+  const own: SettingValues = { ...status, ...JSON.parse(status.named ?? '{}') };
+  const taken = unusualSettingsOf(state).filter(
+    ([{ key, restore, usual }]) => restore === 'early' && isSameValue(own[key], usual),
+  );
+  return { ...(quota === status.quota ? {} : { quota }), ...valuesFrom(taken) };
+}
+
+/** The settings that come after the keys. */
+export async function lateSettings(
+  { target, progress }: Job,
+  state: StoreState,
+): Promise<SettingValues> {
+  const taken: Assignment[] = [];
+  for (const [setting, value] of unusualSettingsOf(state)) {
+    if (setting.restore !== 'late') continue;
+    const own = await target
+      .write(0, [wordsToGet(setting)])
+      .catch(expecting('WRONG_VERSION', 'FEATURE_LEVEL_TOO_LOW', 'RESTORE_FAILED'));
+    if (own instanceof BackupError) {
+      const what = `${setting.name} ${settingText(setting, value)}`;
+      progress.say(
+        `note: the setting ${what} is left out, because the cluster's feature level is too low`,
+      );
+    } else if (`${own![0]}` === plainText(setting.usual)) taken.push([setting, value]);
+  }
+  return valuesFrom(taken);
+}

@@ -1,0 +1,189 @@
+/**
+ * The part of CONFIG that belongs to the cluster: the rows of setting-table.ts, and `requirepass`.
+ *
+ * One CONFIG SET becomes one request with a command for each store. An error in one command would
+ * not undo the others, so the node checks all of them first.
+ */
+import { encodeUtf8 } from '../../../../base/text.ts';
+import { DEFAULT_USER } from '../../../access/record.ts';
+import { Arguments, latin1, latin1Bytes } from '../../../commands/arguments.ts';
+import { readClasses } from '../../../commands/events.ts';
+import { EVICTION_SETTINGS } from '../../../commands/eviction.ts';
+import { error, type Reply } from '../../../commands/replies.ts';
+import {
+  checkRequest,
+  settingWord,
+  wordsToGet,
+  wordsToSet,
+} from '../../../commands/settings/general.ts';
+import { storeCommand } from '../../../commands/table.ts';
+import { plainText } from '../../../setting-kinds.ts';
+import { changeOf, isInGroups, valuesIn } from '../../../setting-stores.ts';
+import { type Assignment, parseSetting, type Setting, valuesFrom } from '../../../setting-table.ts';
+import { COMMANDS_LEVEL, LEVEL_6 } from '../../../settings.ts';
+import { type Login, PASSWORD_BYTES_MAX } from '../../logins.ts';
+import { refuse, WAIT } from '../local.ts';
+import type { Call } from '../state.ts';
+
+export const IMMUTABLE = "can't set immutable config";
+export const NO_SIZE = 'argument must be a memory value';
+
+/** Programs ask for these, so CONFIG GET has them at every feature level. */
+const ALWAYS_OFFERED = ['maxmemory', 'maxmemory-policy', 'timeout', 'maxclients'];
+
+const isOfEviction = ({ key }: Setting): boolean => EVICTION_SETTINGS.some((it) => it === key);
+
+/** The first feature level that has a command for the setting. */
+const levelOf = (setting: Setting): number =>
+  setting.store === 'notify' || isOfEviction(setting)
+    ? setting.level
+    : Math.max(LEVEL_6, setting.level);
+
+export function isInConfig({ server }: Call, setting: Setting): boolean {
+  if (setting.store === 'placement' && !server.directory.stores()?.policy) return false;
+  return ALWAYS_OFFERED.includes(setting.name) || server.offeredLevel() >= levelOf(setting);
+}
+
+/** The value in force on this node. */
+export function localText({ server }: Call, { key, usual }: Setting): string {
+  if (key === 'maxclients') return `${server.status().connectionsMax}`;
+  const stores = server.directory.stores();
+  return plainText((stores && valuesIn(stores)[key]) ?? usual ?? 0);
+}
+
+/** Adds the command that reads the setting from the store. False: `localText` must do. */
+export function askStore(call: Call, setting: Setting): boolean {
+  const { server } = call;
+  if (!call.mayAskStore || server.level() < levelOf(setting)) return false;
+  // A node with few file descriptors has a lower limit than the cluster.
+  const { maxclients } = server.directory.named();
+  if (setting.key === 'maxclients' && server.status().connectionsMax < maxclients) return false;
+  add(
+    call,
+    argumentsOf(isOfEviction(setting) ? ['EVICTION', 'GET', setting.name] : wordsToGet(setting)),
+  );
+  return true;
+}
+
+const argumentsOf = (words: readonly string[]): Arguments => Arguments.of(words.map(encodeUtf8));
+
+function add({ list }: Call, args: Arguments): void {
+  list.add(args, storeCommand(args)!.flags, 0, false);
+}
+
+/** What one CONFIG SET asks of the cluster. */
+export class ClusterChange {
+  readonly #call: Call;
+  readonly #assignments: Assignment[] = [];
+  /** One character for each byte. Null: the password stays. Empty: `default` needs none. */
+  #password: string | null = null;
+
+  constructor(call: Call) {
+    this.#call = call;
+  }
+
+  /** Takes the value in that word. Returns why it is refused, or null. */
+  take(setting: Setting, word: number): string | null {
+    const { args } = this.#call;
+    const text = settingWord(args, word);
+    const value = text === null ? null : parseSetting(setting, text, 'redis');
+    if (value === null) {
+      if (setting.store === 'notify') return `${readClasses(args.view(word))}`;
+      return setting.key === 'maxmemory' ? NO_SIZE : `argument must be ${setting.kind.help}`;
+    }
+    const obstacle = this.#obstacleTo(setting);
+    // Tools set the values that they have read, which must succeed.
+    if (obstacle !== null)
+      return plainText(value) === localText(this.#call, setting) ? null : obstacle;
+    this.#assignments.push([setting, value]);
+    return null;
+  }
+
+  takePassword(word: number): string | null {
+    const { args } = this.#call;
+    if (args.bytes[word]! > PASSWORD_BYTES_MAX)
+      return `a password has at most ${PASSWORD_BYTES_MAX} bytes`;
+    this.#password = latin1(args.view(word));
+    return this.#obstacleAt(COMMANDS_LEVEL, 'ACL SETUSER');
+  }
+
+  #obstacleTo(setting: Setting): string | null {
+    if (setting.isFixed) return IMMUTABLE;
+    if (setting.key === 'featureLevel') return 'use kv config set, which checks every member first';
+    const command = isOfEviction(setting) ? 'EVICTION' : wordsToSet([setting, ''])[0];
+    return this.#obstacleAt(levelOf(setting), `${command} SET`);
+  }
+
+  #obstacleAt(level: number, command: string): string | null {
+    const { server, gate, mayAskStore } = this.#call;
+    if (gate.isSeeding || server.level() === 0) return 'the cluster is starting. Try again';
+    if (server.level() < level) return `it needs feature level ${level}`;
+    return mayAskStore ? null : `use ${command} here`;
+  }
+
+  /** Adds the commands to the call. If it returns a reply, the caller must clear them. */
+  submit(login: Login): Reply | null {
+    const inGroups = this.#assignments.filter(([setting]) => isInGroups(setting));
+    // A node that boots looks for a change of users only in the first command of a request.
+    const refusal =
+      this.#checkSizes(inGroups) ?? this.#addPassword(login) ?? this.#addToGroups(login, inGroups);
+    if (refusal !== null) return refusal;
+    for (const assignment of this.#assignments.filter((it) => !inGroups.includes(it))) {
+      const args = argumentsOf(wordsToSet(assignment));
+      const refused = this.#add(login, args, assignment[0].store === 'placement');
+      if (refused !== null) return refused;
+    }
+    return null;
+  }
+
+  /** Call it on success. Whoever has set the password knows it, and so stays logged in. */
+  finish(login: Login): void {
+    if (this.#password && login.proof === 'none') this.#call.gate.admitAsDefault(login);
+  }
+
+  #checkSizes(assignments: readonly Assignment[]): Reply | null {
+    const stores = this.#call.server.directory.stores();
+    const problem = stores && checkRequest(stores.settings, assignments.map(changeOf));
+    if (problem === null) return null;
+    if ('quota' in valuesFrom(assignments)) return setFailure('quota', problem.detail);
+    const { quotaBytes } = this.#call.server.status();
+    return setFailure(
+      'maxmemory',
+      `argument must be at most the cluster's quota of ${quotaBytes} bytes. Raise that first`,
+    );
+  }
+
+  #addPassword(login: Login): Reply | null {
+    if (this.#password === null) return null;
+    const rules = this.#password === '' ? ['nopass'] : ['resetpass', `>${this.#password}`];
+    return this.#add(
+      login,
+      Arguments.of(['ACL', 'SETUSER', DEFAULT_USER, ...rules].map(latin1Bytes)),
+      true,
+    );
+  }
+
+  #addToGroups(login: Login, assignments: readonly Assignment[]): Reply | null {
+    if (assignments.length === 0) return null;
+    const command = assignments.every(([it]) => isOfEviction(it)) ? 'EVICTION' : 'SETTINGS';
+    const pairs = assignments.flatMap(([{ name }, value]) => [name, plainText(value)]);
+    const isGuarded = assignments.some(([{ store }]) => store === 'header');
+    return this.#add(login, argumentsOf([command, 'SET', ...pairs]), isGuarded);
+  }
+
+  /** A guarded command needs its own right too: CONFIG SET alone must not change users or durability. */
+  #add(login: Login, args: Arguments, isGuarded: boolean): Reply | null {
+    const { gate } = this.#call;
+    const command = storeCommand(args)!;
+    const words = isGuarded
+      ? (gate.check(login, command, args, 0) ?? gate.prepareChange(login, command, args))
+      : args;
+    if (words === 'wait') return WAIT;
+    if (!(words instanceof Arguments)) return refuse(this.#call, words);
+    add(this.#call, words);
+    return null;
+  }
+}
+
+export const setFailure = (name: string, cause: string): Reply =>
+  error(`ERR CONFIG SET failed (possibly related to argument '${name}') - ${cause}`);

@@ -23,7 +23,7 @@ enum class RecordKind : uint8_t {
   received = 2,          // id; a, b: offset and size of the bytes
   closed = 3,            // id
   unsent = 4,            // id; a: bytes that the kernel has not taken
-  peer_opened = 5,       // id; a: the node that calls
+  peer_opened = 5,       // id; a: the node that calls; b: 1 for its express link
   peer_received = 6,     // id; a, b: offset and size of the bytes
   link_up = 7,           // id; a, b: offset and size of the address, as text
   gossip = 8,            // a, b: offset and size of the datagram

@@ -12,6 +12,7 @@ constexpr uint8_t kPeerMagic[4] = {0xa9, 0x50, 0x45, 0x52};
 constexpr size_t kPeerHeaderBytes = 80;
 constexpr uint8_t kHelloCommand = 0x20;
 constexpr uint8_t kRolePeer = 1;
+constexpr uint32_t kFeatureExpress = 1;
 // Role, versions, features; node, zero; cluster, store.
 constexpr size_t kPeerHelloBytes = 8 + 4 + 16 + 16;
 
@@ -77,7 +78,7 @@ size_t Delimiter::frame_bytes(const uint8_t* head) const {
 }
 
 Hello read_hello(const uint8_t* frame, size_t size, uint8_t peer_version) {
-  const Hello client = {false, 0, 0};
+  const Hello client = {false, 0, 0, false};
   if (size < kHeadBytes + kPeerHelloBytes) return client;
   if (std::memcmp(frame, kClientMagic, 4) != 0 || frame[4] != kHelloCommand) return client;
   if (u32be(frame + 8) != kPeerHelloBytes) return client;
@@ -85,7 +86,7 @@ Hello read_hello(const uint8_t* frame, size_t size, uint8_t peer_version) {
   if (payload[0] != kRolePeer || payload[3] != 0) return client;
   if (payload[1] > peer_version || payload[2] < peer_version) return client;
   const auto node = static_cast<uint16_t>(payload[8] << 8 | payload[9]);
-  return {true, node, kHeadBytes + kPeerHelloBytes};
+  return {true, node, kHeadBytes + kPeerHelloBytes, (u32be(payload + 4) & kFeatureExpress) != 0};
 }
 
 }  // namespace apex::net

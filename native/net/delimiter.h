@@ -55,6 +55,7 @@ struct Hello {
   bool is_peer;
   uint16_t node;
   size_t bytes;
+  bool is_express;
 };
 
 // `frame` is the start of a stream. `is_peer` is true only for a complete peer greeting.

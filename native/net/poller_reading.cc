@@ -115,7 +115,7 @@ void Poller::introduce(Connection& connection, const Hello& hello) {
   if (hello.is_peer) {
     // A slow peer was announced as a client, so report that client as closed.
     if (connection.is_known) batch_.add(RecordKind::closed, connection.id);
-    batch_.add(RecordKind::peer_opened, connection.id, hello.node);
+    batch_.add(RecordKind::peer_opened, connection.id, hello.node, hello.is_express ? 1 : 0);
   }
   connection.is_known = true;
   connection.is_unheard = false;

@@ -3,7 +3,7 @@ import { networkInterfaces } from 'node:os';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { concatBytes } from '../../src/base/bytes.ts';
 import { nodeId } from '../../src/base/units.ts';
-import { PeerFrameWriter } from '../../src/core/protocol/peer-frame.ts';
+import { EXPRESS, PeerFrameWriter } from '../../src/core/protocol/peer-frame.ts';
 import type { ConnectionId, NetEvent } from '../../src/ports/net.ts';
 import { type NetUnderTest, type NodeUnderTest, netWorlds, type TestClient } from './net-worlds.ts';
 
@@ -20,10 +20,10 @@ function pattern(length: number, salt = 0): Uint8Array {
 }
 
 /** A peer frame from node 1 with a body of `bytes` bytes. */
-function peerFrame(bytes: number, salt = 0): Uint8Array {
+function peerFrame(bytes: number, salt = 0, flags = 0): Uint8Array {
   const writer = new PeerFrameWriter();
   const none = new Uint8Array(16);
-  writer.begin({ from: 1, to: 2, cluster: none, fromStore: none, toStore: none });
+  writer.begin({ from: 1, to: 2, cluster: none, fromStore: none, toStore: none }, flags);
   writer.addMessage({ channel: 1, type: 1, group: 0 }, [pattern(bytes, salt)]);
   return writer.finish();
 }
@@ -305,6 +305,17 @@ describe.each(netWorlds)('$name', ({ open, missing }) => {
       await net.until(() => framesOf(net.two, 'peer-frame').length === 1);
       await net.until(() => framesOf(net.one, 'peer-frame').length === 1);
       expect(same(framesOf(net.one, 'peer-frame')[0]!, peerFrame(100, 2))).toBe(true);
+    });
+
+    test('express frames arrive, and their connection is not reported', async () => {
+      await linked();
+      const frame = peerFrame(100, 1, EXPRESS);
+      while (framesOf(net.two, 'peer-frame').length === 0) {
+        net.one.port.sendPeer(nodeId(2), frame);
+        await net.rest();
+      }
+      expect(same(framesOf(net.two, 'peer-frame')[0]!, frame)).toBe(true);
+      expect([linksOf(net.one), linksOf(net.two)]).toEqual([['2 up'], ['1 up']]);
     });
 
     test('a frame for an unknown or stopped node is dropped silently', async () => {

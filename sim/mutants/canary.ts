@@ -79,9 +79,8 @@ const inCluster: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/replication/peers.ts',
-        find: '    this.#net.sendPeer(outgoing.to, outgoing.writer.finish());\n',
-        replace: `    const frame = outgoing.writer.finish();
-    if (this.framesSent < 500) this.#net.sendPeer(outgoing.to, frame);
+        find: '    this.#net.sendPeer(outgoing.to, frame);\n',
+        replace: `    if (this.framesSent < 500) this.#net.sendPeer(outgoing.to, frame);
 `,
       },
     ],

@@ -14,10 +14,13 @@
  *    length. That frame is probably of the same kind, so an old response arrives when a new one is
  *    due.
  * 7. Rules intercept single messages at delivery: `hold` sets them aside and `drop` discards them.
+ * 8. Express frames have a path of their own, which shares the faults of the frames' path. They do
+ *    not wait for the uplink, because the packets of two connections take turns.
  */
 import { assert } from '../../src/base/assert.ts';
 import { BytePool } from '../../src/base/byte-pool.ts';
 import type { NodeId } from '../../src/base/units.ts';
+import { isExpressFrame } from '../../src/core/protocol/peer-frame.ts';
 import type { NetEvent } from '../../src/ports/net.ts';
 import type { PathKnobs, PeerKnobs } from './config.ts';
 import type { FaultLedger } from './faults.ts';
@@ -39,6 +42,10 @@ const RARE_FRAMES = 100;
 const RARE_FACTOR = 10;
 
 export type Channel = 'frame' | 'gossip';
+type Lane = Channel | 'express';
+
+const laneOf = (channel: Channel, bytes: Uint8Array): Lane =>
+  channel === 'frame' && isExpressFrame(bytes) ? 'express' : channel;
 
 export interface Message {
   readonly channel: Channel;
@@ -105,7 +112,7 @@ export type MessageFate = 'sent' | 'delivered' | 'dropped' | 'held';
 export class PeerNetwork {
   private readonly options: PeerOptions;
   private readonly hosts = new Map<NodeId, Host>();
-  private readonly paths: Record<Channel, Map<number, Path>>;
+  private readonly paths: Record<Lane, Map<number, Path>>;
   private readonly pool = new BytePool();
   private rules: Rule[] = [];
   /** Called with the outcome of every message. Used for traces and online checks. */
@@ -113,7 +120,7 @@ export class PeerNetwork {
 
   constructor(options: PeerOptions) {
     this.options = options;
-    this.paths = { frame: new Map(), gossip: new Map() };
+    this.paths = { frame: new Map(), express: new Map(), gossip: new Map() };
   }
 
   up(node: NodeId, deliver: (event: NetEvent) => void): void {
@@ -138,7 +145,7 @@ export class PeerNetwork {
     const { knobs, faults } = this.options;
     const isTooLong = channel === 'gossip' && content.length > knobs.datagramBytesMax;
     assert(!isTooLong, 'swim-bounds', 'a datagram exceeds the largest size');
-    const path = this.path(channel, source, target);
+    const path = this.path(laneOf(channel, content), source, target);
     const { stream } = path;
     const isLost = stream.permille(path.knobs.lossPermille);
     const isRepeated = stream.permille(path.knobs.duplicatePermille);
@@ -174,7 +181,7 @@ export class PeerNetwork {
 
   /** Drops all messages from `source` to `target`, including those in flight. */
   cut(source: NodeId, target: NodeId): void {
-    this.both(source, target, (path) => {
+    this.eachPath(source, target, (path) => {
       path.isCut = true;
       path.epoch++;
     });
@@ -182,7 +189,7 @@ export class PeerNetwork {
   }
 
   uncut(source: NodeId, target: NodeId): void {
-    this.both(source, target, (path) => {
+    this.eachPath(source, target, (path) => {
       path.isCut = false;
     });
   }
@@ -193,14 +200,14 @@ export class PeerNetwork {
 
   /** Holds all messages from `source` to `target` until `unclog`. */
   clog(source: NodeId, target: NodeId): void {
-    this.both(source, target, (path) => {
+    this.eachPath(source, target, (path) => {
       path.isClogged = true;
     });
     this.options.faults.count('net-clog', target);
   }
 
   unclog(source: NodeId, target: NodeId): void {
-    this.both(source, target, (path) => {
+    this.eachPath(source, target, (path) => {
       path.isClogged = false;
       for (const transit of path.clogged.splice(0)) {
         const nowUs = this.options.scheduler.nowUs();
@@ -212,11 +219,13 @@ export class PeerNetwork {
   /** Drops the frames in flight on the path, as a broken connection does. */
   reset(source: NodeId, target: NodeId): void {
     this.path('frame', source, target).epoch++;
+    this.path('express', source, target).epoch++;
     this.options.faults.count('net-reset', target);
   }
 
   setKnobs(channel: Channel, source: NodeId, target: NodeId, knobs: PathKnobs): void {
     this.path(channel, source, target).knobs = knobs;
+    if (channel === 'frame') this.path('express', source, target).knobs = knobs;
   }
 
   addRule(action: Rule['action'], matches: (message: Message) => boolean): Rule {
@@ -229,7 +238,11 @@ export class PeerNetwork {
   release(rule: Rule): void {
     this.rules = this.rules.filter((other) => other !== rule);
     for (const message of rule.held.splice(0)) {
-      const path = this.path(message.channel, message.source, message.target);
+      const path = this.path(
+        laneOf(message.channel, message.bytes),
+        message.source,
+        message.target,
+      );
       this.launch(message, path, this.options.scheduler.nowUs());
     }
   }
@@ -254,14 +267,14 @@ export class PeerNetwork {
     return host;
   }
 
-  private path(channel: Channel, source: NodeId, target: NodeId): Path {
+  private path(lane: Lane, source: NodeId, target: NodeId): Path {
     const key = source * 0x1_0000 + target;
-    const known = this.paths[channel].get(key);
+    const known = this.paths[lane].get(key);
     if (known !== undefined) return known;
     const { streams, knobs } = this.options;
     const path: Path = {
-      stream: streams.stream(`${channel}:${source}-${target}`),
-      knobs: channel === 'frame' ? knobs.frames : knobs.gossip,
+      stream: streams.stream(`${lane}:${source}-${target}`),
+      knobs: lane === 'gossip' ? knobs.gossip : knobs.frames,
       isCut: false,
       isClogged: false,
       epoch: 0,
@@ -272,12 +285,13 @@ export class PeerNetwork {
       kept: new Map(),
       countByLength: new Map(),
     };
-    this.paths[channel].set(key, path);
+    this.paths[lane].set(key, path);
     return path;
   }
 
-  private both(source: NodeId, target: NodeId, change: (path: Path) => void): void {
+  private eachPath(source: NodeId, target: NodeId, change: (path: Path) => void): void {
     change(this.path('frame', source, target));
+    change(this.path('express', source, target));
     change(this.path('gossip', source, target));
   }
 
@@ -285,7 +299,7 @@ export class PeerNetwork {
   private transmit({ channel, source, bytes }: Message): number {
     const nowUs = this.options.scheduler.nowUs();
     const { uplinkBytesPerMs } = this.options.knobs;
-    if (uplinkBytesPerMs === 0 || channel === 'gossip') return nowUs;
+    if (uplinkBytesPerMs === 0 || laneOf(channel, bytes) !== 'frame') return nowUs;
     const host = this.host(source);
     const spanUs = Math.ceil((bytes.length * 1_000) / uplinkBytesPerMs);
     host.idleAtUs = Math.max(host.idleAtUs, nowUs) + spanUs;

@@ -15,7 +15,8 @@ export type ConnectionId = number;
 export interface NetPort {
   /**
    * Best effort, bounded: when the link's queue is full the frame is dropped and counted. A frame
-   * for NOBODY goes to the seeds of a joining node.
+   * for NOBODY goes to the seeds of a joining node. A frame with the flag EXPRESS takes a second
+   * connection, so it may overtake others. It is dropped if the peer has no such connection.
    */
   sendPeer(target: NodeId, frame: Uint8Array): void;
   /** A SWIM datagram to a node's gossip port. */

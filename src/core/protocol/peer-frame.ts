@@ -59,6 +59,8 @@ export const CHANNEL = {
 
 /** The sender's catalog has users. It is never set below feature level 4. */
 export const HAS_USERS = 1;
+/** The frame takes the express link, or is dropped if there is none. */
+export const EXPRESS = 2;
 
 const FLAGS_AT = 6;
 const LEVEL_AT = 20;
@@ -202,6 +204,9 @@ export interface PeerFrameView {
 export const peerFrameCount = (frame: Uint8Array): number => getU32(frame, 12);
 
 export const peerFrameFlags = ({ bytes }: PeerFrameView): number => getU16(bytes, FLAGS_AT);
+
+export const isExpressFrame = (frame: Uint8Array): boolean =>
+  frame.length >= PEER_HEADER_BYTES && (frame[FLAGS_AT]! & EXPRESS) !== 0;
 
 export function newPeerFrameView(): PeerFrameView {
   return {

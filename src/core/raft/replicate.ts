@@ -5,11 +5,11 @@
  * next heartbeat at the latest: the follower rejects it and says where its log ends.
  */
 import { assert } from '../../base/assert.ts';
-import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
+import { type LogIndex, ZERO_INDEX, ZERO_TERM } from '../../base/units.ts';
 import { sameMember } from '../members.ts';
 import type { Member } from '../types.ts';
 import { entriesAfter, findConflictByTerm, lastIndex, termAt } from './log.ts';
-import type { AppendReply } from './message.ts';
+import type { Append, AppendReply } from './message.ts';
 import type { RaftOut } from './out.ts';
 import { send } from './persist.ts';
 import { awaitSnapshot, findProgress, isWindowFull, probeFrom } from './progress.ts';
@@ -49,6 +49,13 @@ export function tellCommit(state: RaftState, out: RaftOut, member: Member): void
   const progress = state.leading === null ? null : findProgress(state.leading, member);
   if (progress?.mode !== 'replicate' || sameMember(member, state.config.self)) return;
   heartbeat(state, out, progress, 0);
+}
+
+/** A copy of a heartbeat that the follower accepts even before the appends that are in flight. */
+export function overtakingHeartbeat({ log }: RaftState, to: Progress, usual: Append): Append {
+  const term = termAt(log, to.matchIndex);
+  const previousIndex = term === null ? ZERO_INDEX : to.matchIndex;
+  return { ...usual, previousIndex, previousTerm: term ?? ZERO_TERM };
 }
 
 function heartbeat(state: RaftState, out: RaftOut, progress: Progress, clock: number): void {

@@ -3,7 +3,7 @@
  *
  * A frame starts with its first message and is sent when it is full or the turn ends. Messages to
  * one peer keep their order. A target that is idle for a minute is forgotten, because its buffer
- * takes memory and replaced stores never return.
+ * takes memory and replaced stores never return. Messages for the express link have their own frame.
  */
 
 import { fromHex } from '../../base/bytes.ts';
@@ -20,6 +20,7 @@ import { FORWARD_TYPE } from '../../core/forward/codec.ts';
 import { encodeLeaderAddress } from '../../core/forward/leader-address.ts';
 import {
   CHANNEL,
+  EXPRESS,
   HAS_USERS,
   type MessageHead,
   type PeerAddress,
@@ -31,6 +32,11 @@ import type { Member } from '../../core/types.ts';
 import type { NetPort } from '../../ports/net.ts';
 
 const IDLE_MS = 60_000;
+/** This many bytes ahead of a heartbeat delay it noticeably on a slow link. */
+export const BULK_BYTES = 64 * 1024;
+/** The kernel hides what it has not sent yet. So a link counts as crowded as if it had this rate. */
+const SLOW_BYTES_PER_MS = 128;
+const CROWDED_MS_MAX = 5000;
 const UNKNOWN_ID = new Uint8Array(16);
 /** Addresses a peer whose store id is unknown. Only for formation and repair messages. */
 export const ANY_STORE = '' as StoreId;
@@ -40,7 +46,10 @@ interface Outgoing {
   readonly store: StoreId;
   readonly address: PeerAddress;
   readonly writer: PeerFrameWriter;
+  readonly isExpress: boolean;
   isOpen: boolean;
+  /** For how long after `sentAt` large frames may still be on their way. */
+  crowdedMs: number;
   /** When its last frame was sent. */
   sentAt: Millis;
 }
@@ -50,7 +59,7 @@ export class Peers {
   readonly #self: Member;
   readonly #advertised: string | null;
   #cluster: Uint8Array = UNKNOWN_ID;
-  /** A short list with one item per target member. A replacement store is a new target. */
+  /** A short list with one item per target member and link. A replacement store is a new target. */
   readonly #outgoing: Outgoing[] = [];
   hasUsers = false;
   framesSent = 0;
@@ -70,12 +79,26 @@ export class Peers {
   }
 
   sendRaft(group: GroupId, message: Message): void {
+    this.#addRaft(group, message, false);
+    if (message.type === 'append') this.sendAddress(message.to, group, message.term);
+  }
+
+  sendExpress(group: GroupId, message: Message): void {
+    this.#addRaft(group, message, true);
+  }
+
+  /** Whether a message on the main link may have to wait behind large frames. */
+  isCrowded(to: Member, now: Millis): boolean {
+    const { sentAt, crowdedMs } = this.#find(to, false);
+    return now - sentAt < crowdedMs;
+  }
+
+  #addRaft(group: GroupId, message: Message, isExpress: boolean): void {
     const head = { channel: CHANNEL.RAFT, type: MESSAGE_TYPE[message.type], group };
     const bodyBytes = messageBytes(message);
-    const writer = this.#writerFor(message.to, bodyBytes);
+    const writer = this.#writerFor(message.to, bodyBytes, isExpress);
     const at = writer.addBlank(head, bodyBytes);
     writeMessage(message, writer.bytes, at);
-    if (message.type === 'append') this.sendAddress(message.to, group, message.term);
   }
 
   /** After a leader's message that brings the other node to its term: see redirect-address.ts. */
@@ -88,15 +111,16 @@ export class Peers {
   send(to: Member, head: MessageHead, parts: readonly Uint8Array[]): void {
     let bytes = 0;
     for (const part of parts) bytes += part.length;
-    this.#writerFor(to, bytes).addMessage(head, parts);
+    this.#writerFor(to, bytes, false).addMessage(head, parts);
   }
 
   /** Its open frame has space for one more message with a body of `bytes`. */
-  #writerFor(to: Member, bytes: number): PeerFrameWriter {
-    const outgoing = this.#find(to);
+  #writerFor(to: Member, bytes: number, isExpress: boolean): PeerFrameWriter {
+    const outgoing = this.#find(to, isExpress);
     if (outgoing.isOpen && outgoing.writer.wouldExceed(bytes)) this.#finish(outgoing);
     if (!outgoing.isOpen) {
-      outgoing.writer.begin(outgoing.address, this.hasUsers ? HAS_USERS : 0);
+      const flags = (this.hasUsers ? HAS_USERS : 0) | (isExpress ? EXPRESS : 0);
+      outgoing.writer.begin(outgoing.address, flags);
       outgoing.isOpen = true;
     }
     this.messagesSent++;
@@ -105,7 +129,7 @@ export class Peers {
 
   /** The number of target members with a buffer. */
   get targets(): number {
-    return this.#outgoing.length;
+    return this.#outgoing.filter(({ isExpress }) => !isExpress).length;
   }
 
   /** Runs every turn, so it avoids copying the list. */
@@ -113,6 +137,7 @@ export class Peers {
     for (let at = 0; at < this.#outgoing.length; at++) {
       const outgoing = this.#outgoing[at]!;
       if (outgoing.isOpen) {
+        outgoing.crowdedMs = Math.max(0, outgoing.crowdedMs - (now - outgoing.sentAt));
         outgoing.sentAt = now;
         this.#finish(outgoing);
       } else if (now - outgoing.sentAt >= IDLE_MS) {
@@ -124,13 +149,19 @@ export class Peers {
   #finish(outgoing: Outgoing): void {
     outgoing.isOpen = false;
     this.framesSent++;
-    this.#net.sendPeer(outgoing.to, outgoing.writer.finish());
+    const frame = outgoing.writer.finish();
+    if (frame.length >= BULK_BYTES) {
+      const spanMs = Math.ceil(frame.length / SLOW_BYTES_PER_MS);
+      outgoing.crowdedMs = Math.min(CROWDED_MS_MAX, outgoing.crowdedMs + spanMs);
+    }
+    this.#net.sendPeer(outgoing.to, frame);
     if (!this.#net.keepsBytes) outgoing.writer.rewind();
   }
 
-  #find(to: Member): Outgoing {
+  #find(to: Member, isExpress: boolean): Outgoing {
     for (const known of this.#outgoing) {
-      if (known.to === to.id && known.store === to.store) return known;
+      if (known.to === to.id && known.store === to.store && known.isExpress === isExpress)
+        return known;
     }
     const address = {
       from: this.#self.id,
@@ -141,7 +172,16 @@ export class Peers {
     };
     const writer = new PeerFrameWriter();
     const sentAt = millis(0);
-    const outgoing = { to: to.id, store: to.store, address, writer, isOpen: false, sentAt };
+    const outgoing = {
+      to: to.id,
+      store: to.store,
+      address,
+      writer,
+      isExpress,
+      isOpen: false,
+      crowdedMs: 0,
+      sentAt,
+    };
     this.#outgoing.push(outgoing);
     return outgoing;
   }

@@ -10,6 +10,7 @@ import type { ProposalOutcome } from '../../core/raft/out.ts';
 import { raft } from '../../core/raft/step.ts';
 import type { Group } from '../group.ts';
 import { type NodeState, wake } from '../state.ts';
+import { sendOnLinks } from './express.ts';
 
 export function stepRaft(node: NodeState, group: Group, event: RaftEvent): ProposalOutcome {
   wake(node, group);
@@ -25,7 +26,7 @@ export function stepRaft(node: NodeState, group: Group, event: RaftEvent): Propo
     }
     group.unsynced.turnTicket = out.ticket;
   }
-  for (const message of out.sendNow) node.peers!.sendRaft(group.id, message);
+  for (const message of out.sendNow) sendOnLinks(node, group, event, message);
   for (const held of out.sendAfter) group.unsynced.held.hold(held);
   if (out.applyThrough > group.applyThrough) group.applyThrough = out.applyThrough;
   for (const read of out.readsSafe) group.readRounds.confirmed.push(read);

@@ -92,6 +92,10 @@ class NativeLinkSocket implements LinkSocket {
     this.#isTls = isTls;
   }
 
+  get id(): number | null {
+    return this.#id;
+  }
+
   get unsentBytes(): number {
     return this.#id === null ? 0 : this.#poller.unsentBytes(this.#id);
   }

@@ -27,7 +27,7 @@ export const RECORD = {
   CLOSED: 3,
   /** id; a: bytes that the kernel has not taken */
   UNSENT: 4,
-  /** id; a: the node that calls */
+  /** id; a: the node that calls; b: 1 for its express link */
   PEER_OPENED: 5,
   /** id; a, b: bytes */
   PEER_RECEIVED: 6,

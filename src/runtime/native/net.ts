@@ -3,7 +3,7 @@
  *
  *   accepted ──first frame──► client: bytes to the node and back
  *                        └──► peer: frames to the node              (peers/streams.ts)
- *   dialled, one per peer ──► frames from the node                  (links.ts, peers/link.ts)
+ *   dialled, two per peer ──► frames from the node                  (links.ts, peers/link.ts)
  *
  * 1. It follows the rules of src/runtime/net/plain-net.ts. sim/conformance tests both.
  * 2. `received` bytes are not copied, and are valid until the turn ends. Peer frames and datagrams
@@ -237,7 +237,7 @@ export class NativeNet implements DaemonNet {
         if (a === 0 && this.#isOpen(id)) this.#deliver({ kind: 'drained', connection: id });
         break;
       case RECORD.PEER_OPENED:
-        this.#adopt(id, a as NodeId);
+        this.#adopt(id, a as NodeId, b === 1);
         break;
       case RECORD.LINK_UP:
         this.#dialled.up(id, this.#poller.text(a, b));
@@ -310,9 +310,10 @@ export class NativeNet implements DaemonNet {
     else this.#dialled.received(connection, bytes);
   }
 
-  #adopt(id: ConnectionId, node: NodeId): void {
+  #adopt(id: ConnectionId, node: NodeId, isExpress: boolean): void {
     const incoming = {
       ...(this.#gate?.takeSpeaker() ?? UNKNOWN),
+      isExpress,
       end: () => this.#poller.order(ORDER.CLOSE, id),
       unsentBytes: () => this.#poller.unsentBytes(id),
       write: (bytes: Uint8Array) => this.#poller.send(id, bytes),

@@ -16,7 +16,7 @@ import type { NodeId } from '../../base/units.ts';
 import type { ConnectionId, NetEvent } from '../../ports/net.ts';
 import { PeerLinks } from '../peers/connections.ts';
 import { plainDial } from '../peers/dial.ts';
-import { readGreeting } from '../peers/greeting.ts';
+import { type PeerGreeting, readGreeting } from '../peers/greeting.ts';
 import { NameLookup } from '../peers/name-lookup.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
 import { plainNetHelpers } from '../supervision/disk-and-sockets.ts';
@@ -180,7 +180,7 @@ export class PlainNet implements DaemonNet {
     const mayBeTls = this.#tls !== null && accepted.handshake === null;
     if (mayBeTls && accepted.unread[0] === TLS_FIRST_BYTE) this.#secure(accepted, chunk);
     else if (greeting.kind === 'client' || !accepted.mayBePeer) this.#becomeClient(accepted);
-    else this.#becomePeer(accepted, greeting.node, greeting.bytes);
+    else this.#becomePeer(accepted, greeting);
   }
 
   #secure(accepted: Accepted, first: Buffer): void {
@@ -226,11 +226,12 @@ export class PlainNet implements DaemonNet {
     accepted.socket.on('data', (chunk: Buffer) => this.clients.received(id, plainBytes(chunk)));
   }
 
-  #becomePeer(accepted: Accepted, node: NodeId, greetingBytes: number): void {
+  #becomePeer(accepted: Accepted, { node, isExpress, bytes: greetingBytes }: PeerGreeting): void {
     const { socket, unread } = accepted;
     this.#withdraw(accepted);
     const incoming = {
       ...remoteOf(accepted),
+      isExpress,
       unsentBytes: () => socket.writableLength,
       write: (bytes: Uint8Array) => void socket.write(bytes),
       end: () => end(socket),

@@ -13,14 +13,14 @@ import { diagnosePeers, type PeerDiagnosis } from './diagnosis.ts';
 import { FirstContact } from './first-contact.ts';
 import { peerGreeting } from './greeting.ts';
 import { encodeAnswer, type Instance } from './greeting-answer.ts';
-import { type DialLink, PeerLink } from './link.ts';
+import { type DialLink, type LinkSocket, PeerLink } from './link.ts';
 import { LinkSet, type PeerSet } from './link-set.ts';
 import { type IncomingSocket, type PeerStream, PeerStreams } from './streams.ts';
 
 const LOOK_MS = 1000;
 /** A running peer dials at least once in this time. */
 const CALLED_WITHIN_MS = 4000;
-const REFUSED: PeerStream = { push: () => {}, closed: () => {} };
+const REFUSED: PeerStream = { isAdmitted: false, push: () => {}, closed: () => {} };
 
 export class PeerLinks {
   readonly #links: LinkSet;
@@ -34,6 +34,8 @@ export class PeerLinks {
   #uncalledSince: number | null = performance.now();
   #sweep: NodeJS.Timeout | undefined;
   #isClosed = false;
+  /** Gets the socket of a peer's express link whenever it changes. Null: there is none. */
+  expressChanged: (peer: NodeId, socket: LinkSocket | null) => void = () => {};
 
   /** None is dialled yet. */
   constructor(
@@ -58,7 +60,12 @@ export class PeerLinks {
         if (up) this.#firstContact.update(performance.now());
         if (this.#links.isReported(link)) deliver({ kind: 'peer-link', peer: endpoint.id, up });
       };
-      const link = new PeerLink({ endpoint, greeting, dial, tls, changed });
+      const { id } = endpoint;
+      const express = {
+        greeting: peerGreeting(self, true),
+        changed: () => this.expressChanged(id, this.find(id)?.express.socket ?? null),
+      };
+      const link = new PeerLink({ endpoint, greeting, dial, tls, changed, express });
       return link;
     });
     this.#links.set({ members: peers.filter(({ id }) => id !== self), parting: [], seeds: [] });
@@ -122,7 +129,7 @@ export class PeerLinks {
       admitted?.closed();
       stream.closed();
     };
-    return { push: stream.push, closed };
+    return { ...stream, closed };
   }
 
   /** What the links show to be wrong with ids and addresses. `isRecorded`: the flags do not decide. */
@@ -147,9 +154,9 @@ export class PeerLinks {
     for (const link of this.#links.every) link.close(reset);
   }
 
-  #newGossipKey({ handshake }: IncomingSocket, node: NodeId): Uint8Array | null {
+  #newGossipKey({ handshake, isExpress }: IncomingSocket, node: NodeId): Uint8Array | null {
     const tls = this.#tls;
-    if (tls === null || this.find(node) === undefined) return null;
+    if (tls === null || isExpress || this.find(node) === undefined) return null;
     if (handshake === null) {
       tls.gossip.stopSigning(node);
       return null;
@@ -168,6 +175,7 @@ export class PeerLinks {
       isUnreachable: link?.isUnreachable ?? false,
       reached: link?.answer?.from ?? null,
       tls: this.#tls === null ? 'off' : offer,
+      offersExpress: true,
       gossipKey,
     });
   }

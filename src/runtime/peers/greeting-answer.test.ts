@@ -4,7 +4,7 @@ import { nodeId } from '../../base/units.ts';
 import { AnswerReader, encodeAnswer, type GreetingAnswer } from './greeting-answer.ts';
 
 const from = { node: nodeId(2), nonce: 0xf1f2f3f4 };
-const plain = { from, tls: 'off', gossipKey: null } as const;
+const plain = { from, tls: 'off', offersExpress: false, gossipKey: null } as const;
 const bare: GreetingAnswer = { ...plain, address: null, isUnreachable: false, reached: null };
 const reached = { node: nodeId(3), nonce: 9 };
 const full = { ...plain, address: 'a:1', isUnreachable: true, reached };

@@ -17,6 +17,7 @@ const ADDRESS_BYTES_MAX = ANSWER_BYTES_MAX - FIXED_BYTES - GOSSIP_KEY_BYTES;
 const FLAG_UNREACHABLE = 1;
 const TLS_FLAGS = { off: 0, allow: 2, require: 2 | 4 } as const;
 const FLAG_GOSSIP_KEY = 8;
+const FLAG_EXPRESS = 16;
 /** Where a FAILURE frame has its code. */
 const CODE_AT = FRAME_HEADER_BYTES + 12;
 
@@ -36,6 +37,8 @@ export interface GreetingAnswer {
   readonly reached: Instance | null;
   /** What the sender asks of its peers. */
   readonly tls: keyof typeof TLS_FLAGS;
+  /** The sender accepts an express link. */
+  readonly offersExpress: boolean;
   /** Only over TLS. */
   readonly gossipKey: Uint8Array | null;
 }
@@ -44,7 +47,10 @@ export function encodeAnswer(answer: GreetingAnswer): Uint8Array {
   const address = encodeUtf8(answer.address ?? '').subarray(0, ADDRESS_BYTES_MAX);
   const { gossipKey } = answer;
   const bytes = new Uint8Array(FIXED_BYTES + address.length + (gossipKey?.length ?? 0));
-  const flags = TLS_FLAGS[answer.tls] | (gossipKey === null ? 0 : FLAG_GOSSIP_KEY);
+  const flags =
+    TLS_FLAGS[answer.tls] |
+    (gossipKey === null ? 0 : FLAG_GOSSIP_KEY) |
+    (answer.offersExpress ? FLAG_EXPRESS : 0);
   putU32BE(bytes, 0, MAGIC);
   putU16BE(bytes, 4, bytes.length);
   putU16BE(bytes, 6, flags | (answer.isUnreachable ? FLAG_UNREACHABLE : 0));
@@ -101,6 +107,7 @@ function decodeAnswer(bytes: Uint8Array): GreetingAnswer {
     isUnreachable: has(FLAG_UNREACHABLE),
     reached: reached.nonce === 0 ? null : reached,
     tls: (['require', 'allow'] as const).find((mode) => has(TLS_FLAGS[mode])) ?? 'off',
+    offersExpress: has(FLAG_EXPRESS),
     gossipKey: has(FLAG_GOSSIP_KEY) ? bytes.slice(keyAt) : null,
   };
 }

@@ -18,12 +18,20 @@ import {
   ROLE,
 } from '../../core/protocol/wire.ts';
 
+/** The feature bit in the HELLO of an express link. native/net/delimiter.cc reads it too. */
+const FEATURE_EXPRESS = 1;
+
+export interface PeerGreeting {
+  readonly kind: 'peer';
+  readonly node: NodeId;
+  readonly isExpress: boolean;
+  /** Frames follow after this many bytes. */
+  readonly bytes: number;
+}
+
 export type Greeting =
   /** More bytes are needed. */
-  | { readonly kind: 'more' }
-  | { readonly kind: 'client' }
-  /** Frames follow after `bytes` bytes. */
-  | { readonly kind: 'peer'; readonly node: NodeId; readonly bytes: number };
+  { readonly kind: 'more' } | { readonly kind: 'client' } | PeerGreeting;
 
 const MORE: Greeting = { kind: 'more' };
 const CLIENT: Greeting = { kind: 'client' };
@@ -40,7 +48,8 @@ export function readGreeting(bytes: Uint8Array): Greeting {
   if (bytes.length < size) return MORE;
   const hello = readHello(bytes, FRAME_HEADER_BYTES, payloadBytes);
   if (typeof hello === 'string' || hello.role !== ROLE.PEER) return CLIENT;
-  return { kind: 'peer', node: hello.node as NodeId, bytes: size };
+  const isExpress = (hello.features & FEATURE_EXPRESS) !== 0;
+  return { kind: 'peer', node: hello.node as NodeId, isExpress, bytes: size };
 }
 
 /** Whether the bytes so far can start a HELLO with a payload. */
@@ -54,13 +63,13 @@ function mayBeHello(bytes: Uint8Array): boolean {
 }
 
 /** The first bytes that a dialling node sends. Its later frames carry cluster and store ids. */
-export function peerGreeting(self: NodeId): Uint8Array {
+export function peerGreeting(self: NodeId, isExpress = false): Uint8Array {
   const writer = new FrameWriter(self);
   writeHello(writer, 0, {
     role: ROLE.PEER,
     versionMin: PEER_VERSION,
     versionMax: PEER_VERSION,
-    features: 0,
+    features: isExpress ? FEATURE_EXPRESS : 0,
     node: self,
     cluster: new Uint8Array(16),
     store: new Uint8Array(16),

@@ -14,14 +14,17 @@
  * 6. Under `--tls allow` a link starts plain. If the peer's answer offers TLS, a second connection
  *    is made, and takes over once it works. So the switch loses no frame, and a bad certificate
  *    does not break the link.
+ * 7. The express link (express.ts) ends with the main connection. Its heartbeats would keep a leader
+ *    in office whose appends are lost. So with such a peer, only answers count for rule 2.
  *
  * A `LinkSocket` of Node (dial.ts) or of the native helper carries the bytes.
  */
 import type { Failure } from '../../base/errors.ts';
-import { PEER_FRAME_BYTES_MAX } from '../../core/protocol/peer-frame.ts';
+import { isExpressFrame, PEER_FRAME_BYTES_MAX } from '../../core/protocol/peer-frame.ts';
 import type { PeerEndpoint } from '../net/endpoints.ts';
 import type { Handshake } from '../tls/node-tls.ts';
 import { Attempt, type AttemptEvents, type AttemptOptions } from './attempt.ts';
+import { ExpressLink, type ExpressOptions } from './express.ts';
 import type { GreetingAnswer } from './greeting-answer.ts';
 
 /** Two frames of the largest size. */
@@ -37,6 +40,8 @@ const GONE_AFTER_DIALS = 6;
 
 /** One attempt to reach the other node, and the connection if it succeeds. */
 export interface LinkSocket {
+  /** The connection's id in the native poller. Node's sockets have none. */
+  readonly id?: number | null;
   /** Bytes written that have not left yet. */
   readonly unsentBytes: number;
   write(bytes: Uint8Array): void;
@@ -62,10 +67,12 @@ export type DialLink = (endpoint: PeerEndpoint, events: LinkEvents, isTls: boole
 
 export interface PeerLinkOptions extends AttemptOptions {
   readonly changed: (up: boolean) => void;
+  readonly express: ExpressOptions;
 }
 
 export class PeerLink {
   readonly endpoint: PeerEndpoint;
+  readonly express: ExpressLink;
   readonly #options: PeerLinkOptions;
   readonly #events: AttemptEvents = {
     ready: (attempt) => this.#ready(attempt),
@@ -107,6 +114,7 @@ export class PeerLink {
   constructor(options: PeerLinkOptions) {
     this.#options = options;
     this.endpoint = options.endpoint;
+    this.express = new ExpressLink({ ...options, ...options.express });
   }
 
   /** The link is up, and no other node than the expected one has answered. */
@@ -127,6 +135,10 @@ export class PeerLink {
   }
 
   send(frame: Uint8Array, now: number): void {
+    if (isExpressFrame(frame)) {
+      this.express.send(frame);
+      return;
+    }
     const socket = this.#current?.socket ?? null;
     if (socket === null || !this.isUp || socket.unsentBytes + frame.length > QUEUE_BYTES_MAX) {
       this.framesDropped++;
@@ -140,7 +152,7 @@ export class PeerLink {
   heard(): void {
     if (this.#failuresSinceHeard > 0) this.#failuresWhileRunning++;
     this.#failuresSinceHeard = 0;
-    this.#unansweredSince = null;
+    if (this.answer?.offersExpress !== true) this.#unansweredSince = null;
   }
 
   /** The other node has dialled us: rule 3. */
@@ -148,9 +160,11 @@ export class PeerLink {
     if (this.isUp && now - this.#upSince >= SILENCE_MS_MAX) this.#recycle();
   }
 
-  /** Called now and then: rules 2 and 6. */
+  /** Called now and then: rules 2, 6 and 7. */
   look(now: number): void {
     this.#upgradeIfOffered(now);
+    this.express.look();
+    this.#openExpress();
     if (this.#unansweredSince === null || now - this.#unansweredSince < SILENCE_MS_MAX) return;
     this.#unansweredSince = null;
     this.#recycle();
@@ -161,6 +175,7 @@ export class PeerLink {
     this.#isClosed = true;
     if (this.#redial !== null) clearTimeout(this.#redial);
     this.#dropUpgrade();
+    this.express.close();
     if (reset || !this.isUp) this.#current?.abandon();
     else this.#current?.socket.end();
   }
@@ -176,10 +191,18 @@ export class PeerLink {
     // A link to the wrong node must keep reconnecting: the name may lead to the right one by now.
     if (!this.reachesPeer) return;
     this.heard();
+    this.#unansweredSince = null;
     this.isTlsRequiredThere = attempt.kind === 'tls' && answer.tls === 'require';
     // The refusal of an upgrade stays until one succeeds.
     if (attempt.kind === 'tls' || !this.#isTlsOffered()) this.refusal = null;
     this.#upgradeIfOffered(performance.now());
+    this.#openExpress();
+  }
+
+  #openExpress(): void {
+    const isOffered = this.reachesPeer && this.answer?.offersExpress === true;
+    if (!isOffered || this.#isClosed || this.#upgrade !== null) return;
+    this.express.open(this.#current!.kind === 'tls');
   }
 
   #isTlsOffered(): boolean {
@@ -202,6 +225,7 @@ export class PeerLink {
     this.remoteAddress = attempt.address;
     this.#upSince = performance.now();
     if (attempt === this.#upgrade) {
+      this.express.close();
       this.#current!.socket.end();
       this.#current = attempt;
       this.#upgrade = null;
@@ -231,6 +255,7 @@ export class PeerLink {
 
   #lost(): void {
     this.#dropUpgrade();
+    this.express.close();
     this.#current = null;
     this.#unansweredSince = null;
     if (!this.isUp && ++this.#failuresSinceHeard >= GONE_AFTER_DIALS)

@@ -8,6 +8,7 @@ import { until } from '../testing/cluster.ts';
 import { freePort } from '../testing/ports.ts';
 import { plainDial } from './dial.ts';
 import { GREETING_BYTES_MAX, peerGreeting, readGreeting } from './greeting.ts';
+import { encodeAnswer } from './greeting-answer.ts';
 import { PeerLink } from './link.ts';
 import { NameLookup } from './name-lookup.ts';
 import { FrameCutter } from './streams.ts';
@@ -27,7 +28,7 @@ describe('a greeting', () => {
     for (let bytes = 0; bytes < greeting.length; bytes++) {
       expect(readGreeting(greeting.subarray(0, bytes))).toEqual({ kind: 'more' });
     }
-    const expected = { kind: 'peer', node: 513, bytes: greeting.length };
+    const expected = { kind: 'peer', node: 513, isExpress: false, bytes: greeting.length };
     expect(readGreeting(greeting)).toEqual(expected);
     expect(readGreeting(concatBytes([greeting, frame(8)]))).toEqual(expected);
   });
@@ -129,6 +130,7 @@ describe('a link', () => {
     const link = new PeerLink({
       endpoint: { id: nodeId(2), host, port, gossipPort: 1 },
       greeting: peerGreeting(nodeId(1)),
+      express: { greeting: peerGreeting(nodeId(1), true), changed: () => {} },
       dial: plainDial(new NameLookup().lookup),
       tls: null,
       changed: (up) => changes.push(up),
@@ -149,6 +151,43 @@ describe('a link', () => {
       sockets[1]!.once('data', (data: Buffer) => resolve([data]));
     })) as [Buffer];
     expect(new Uint8Array(chunk)).toEqual(peerGreeting(nodeId(1)));
+  });
+
+  const answerOf = (offersExpress: boolean): Uint8Array =>
+    encodeAnswer({
+      ...{ from: { node: nodeId(2), nonce: 1 }, address: null, isUnreachable: false },
+      ...{ reached: null, tls: 'off', gossipKey: null, offersExpress },
+    });
+
+  async function answered(offersExpress: boolean) {
+    const { server, sockets } = await listen(await freePort(new Set()));
+    server.on('connection', (socket) => socket.write(answerOf(offersExpress)));
+    const dialled = dial(portOf(server));
+    const opened = vi.spyOn(dialled.link.express, 'open');
+    await until(() => (offersExpress ? dialled.link.express.socket : dialled.link.answer) !== null);
+    return { server, sockets, opened, ...dialled };
+  }
+
+  test('opens no express connection to an older node', async () => {
+    const { link, opened } = await answered(false);
+    link.look(0);
+    expect(opened).not.toHaveBeenCalled();
+  });
+
+  test('replaces a silent express connection, and keeps the main one', async () => {
+    const { link, sockets, changes } = await answered(true);
+    for (let n = 0; n < 5; n++) link.look(0);
+    expect(link.express.socket).toBe(null);
+    await until(() => link.express.socket !== null);
+    expect([sockets.length, changes]).toEqual([3, [true]]);
+  });
+
+  test('with an express connection reconnects without answers, even if frames come', async () => {
+    const { link, sockets } = await answered(true);
+    link.send(frame(8), 0);
+    link.heard();
+    link.look(4_000);
+    await until(() => sockets.length === 4 && link.express.socket !== null);
   });
 
   test('finds a peer by its name', async () => {

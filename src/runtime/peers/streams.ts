@@ -6,12 +6,14 @@
  * 2. An invalid length closes the connection, because the next frame cannot be found.
  * 3. We send frames only over our own links (connections.ts). So nodes need not agree on which one
  *    dials, and a half-open connection harms only one direction.
- * 4. Only the newest `STREAMS_PER_NODE_MAX` connections of a node are kept. A restarted node may
- *    leave a dead one behind until keep-alive detects it.
+ * 4. Only the newest `STREAMS_PER_NODE_MAX` connections of a node and kind are kept. A restarted node
+ *    may leave a dead one behind until keep-alive detects it.
  * 5. A greeting is answered at once. The answer is repeated when it changes or more bytes have
  *    come, so the caller knows that its link works even if its frames need no reply.
  * 6. Over TLS the greeting was checked against the certificate. A frame of another sender closes
  *    the connection.
+ * 7. An express connection says nothing about the main links, so it counts neither as a call nor as
+ *    a sign of life. Its answer is always repeated, because the poller may take its frames.
  */
 import { getU16 } from '../../base/bytes.ts';
 import type { NodeId } from '../../base/units.ts';
@@ -77,12 +79,15 @@ export class FrameCutter {
 
 /** A connection over which a node sends us frames. */
 export interface PeerStream {
+  /** False: the caller was refused, and its bytes are dropped. */
+  readonly isAdmitted: boolean;
   readonly push: (bytes: Uint8Array) => void;
   /** The connection is gone. */
   readonly closed: () => void;
 }
 
 export interface IncomingSocket extends Remote {
+  readonly isExpress: boolean;
   readonly unsentBytes: () => number;
   readonly write: (bytes: Uint8Array) => void;
   /** Sends what is queued, then closes. */
@@ -92,7 +97,7 @@ export interface IncomingSocket extends Remote {
 interface Incoming {
   readonly socket: IncomingSocket;
   readonly gossipKey: Uint8Array | null;
-  /** The last answer; null: bytes have come since. */
+  /** The last answer; null: it must be repeated. */
   answered: Uint8Array | null;
 }
 
@@ -121,22 +126,24 @@ export class PeerStreams {
     const { deliver, heard, reportNoise } = this.#options;
     const incoming: Incoming = { socket, gossipKey, answered: null };
     this.#keep(incoming, node);
-    heard(node);
-    this.#options.called(node);
+    if (!socket.isExpress) {
+      heard(node);
+      this.#options.called(node);
+    }
     this.#answer(incoming, node);
     const cutter = new FrameCutter(
       socket.handshake === null ? deliver : this.#onlyOf(node, socket),
     );
     let isNoise = false;
     const push = (bytes: Uint8Array): void => {
-      heard(node);
+      if (!socket.isExpress) heard(node);
       incoming.answered = null;
       if (isNoise || cutter.push(bytes)) return;
       isNoise = true;
       reportNoise(node);
       socket.destroy();
     };
-    return { push, closed: () => this.#forget(incoming, node) };
+    return { isAdmitted: true, push, closed: () => this.#forget(incoming, node) };
   }
 
   isCalledBy(node: NodeId): boolean {
@@ -170,7 +177,7 @@ export class PeerStreams {
     if (incoming.socket.unsentBytes() > 0) return;
     const answer = this.#options.answerFor(node, incoming.gossipKey);
     if (incoming.answered !== null && Buffer.compare(answer, incoming.answered) === 0) return;
-    incoming.answered = answer;
+    incoming.answered = incoming.socket.isExpress ? null : answer;
     incoming.socket.write(answer);
   }
 
@@ -178,7 +185,8 @@ export class PeerStreams {
     const all = this.#incoming.get(node) ?? [];
     this.#incoming.set(node, all);
     all.push(incoming);
-    if (all.length > STREAMS_PER_NODE_MAX) all[0]!.socket.destroy();
+    const alike = all.filter(({ socket }) => socket.isExpress === incoming.socket.isExpress);
+    if (alike.length > STREAMS_PER_NODE_MAX) alike[0]!.socket.destroy();
   }
 
   #forget(incoming: Incoming, node: NodeId): void {

@@ -33,8 +33,9 @@ const datagramOf = (from: number): Uint8Array => new Uint8Array(48).with(0, 2).w
 const count = ({ events }: Station, wanted: string): number =>
   events.filter(({ kind }) => kind === wanted).length;
 
+/** Each direction has a main and an express connection. */
 const isEncrypted = ({ tls }: Station): boolean =>
-  tls.connections('peer', true) === 2 && tls.connections('peer', false) === 0;
+  tls.connections('peer', true) === 4 && tls.connections('peer', false) === 0;
 
 const problems = ({ net }: Station): string => net.peers.diagnose().problems.join('\n');
 

@@ -212,7 +212,7 @@ describe.skipIf(spawnSync('openssl', ['version']).status !== 0)('files from open
       const [first, second] = [filesOf('ec'), filesOf('rsa')];
       const one = await openStation({ id: 1, mode: 'require', files: first, all });
       await openStation({ id: 2, mode: 'require', files: second, all });
-      await until(() => one.tls.connections('peer', true) === 2);
+      await until(() => one.tls.connections('peer', true) === 4);
       const caller = Caller.secure(one.ports.port, user);
       expect(await caller.echoes()).toBe(true);
       expect(one.events).toContainEqual(expect.objectContaining({ user: 'app' }));

@@ -92,7 +92,7 @@ const untilPeersEncrypted = (cluster: Cluster): Promise<void> =>
     cluster,
     'TLS between all peers',
     (value) =>
-      value('apex_tls_connections{kind="peer",encrypted="true"}') === 4 &&
+      value('apex_tls_connections{kind="peer",encrypted="true"}') === 8 &&
       value('apex_tls_connections{kind="peer",encrypted="false"}') === 0,
   );
 

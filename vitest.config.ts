@@ -29,6 +29,7 @@ const LONG = [
 const SLOW = [
   'src/**/{before,catching-up,large-pairs,races,standby,whole,upkeep}.test.ts',
   'src/cli/audit.test.ts',
+  'src/cli/serve/settings.test.ts',
   'src/runtime/native/daemon.test.ts',
   'src/runtime/peers/diagnosis.test.ts',
   'src/test-server/example.test.ts',

@@ -142,8 +142,8 @@ test('config: settings are shown, and changed wherever the leader is', async () 
   ]);
   expect(JSON.parse(got!.out)).toMatchObject({ durability: 'durable' });
   expect([bad!.exit, odd!.exit]).toEqual([2, 2]);
-  expect(bad!.complaints).toMatch(/^BAD_SETTING quota much: a quota is a size, .*\n$/);
-  expect(odd!.complaints).toMatch(/^BAD_SETTING colour blue: the settings are .*\n$/);
+  expect(bad!.complaints).toMatch(/^BAD_SETTING quota much: it is a size, .*\n$/);
+  expect(odd!.complaints).toMatch(/^BAD_SETTING colour: the settings are .*\n$/);
   expect(unreachable).toMatchObject({ exit: 5, out: '' });
 });
 

@@ -155,11 +155,11 @@ describe('an invalid command line', () => {
     ['server', 'Did you mean serve?'],
     ['serve --port 70000', 'Expected an integer from 1 to 63535.'],
     ['serve --peers localhost', 'is not HOST:PORT:ID'],
-    ['serve --durability none', 'Allowed choices are unsafe, durable, strict.'],
-    ['serve --quota lots', 'Expected a size such as 64MiB.'],
+    ['serve --durability none', 'Expected one of unsafe, durable, strict.'],
+    ['serve --quota lots', 'Expected a size, like 512MiB, or a whole number of bytes.'],
     ['serve --net raw', 'Allowed choices are native, node.'],
     ['serve more', 'too many arguments'],
-    ['serve --groups 33', 'Expected an integer from 1 to 32.'],
+    ['serve --groups 33', 'Expected a whole number from 1 to 32.'],
   ])('%s', async (line, reason) => {
     const { status, said } = await run(line);
     expect(said).toContain(reason);

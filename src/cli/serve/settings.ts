@@ -27,15 +27,14 @@ function optionOf(setting: Setting): Option {
   const { key, name, usual, summary } = setting;
   const kind = key === 'featureLevel' ? NEW_LEVELS : setting.kind;
   const usualText = settingText(setting, usual ?? '');
-  const notes = [
-    ...(kind.choices === undefined ? [] : [kind.help]),
-    ...(usualText === '' ? [] : [`default: ${usualText}`]),
-  ];
   const help = summary[0]!.toLowerCase() + summary.slice(1);
-  return new Option(
+  const option = new Option(
     `--${name} <${kind.noun}>`,
-    notes.length === 0 ? help : `${help} (${notes.join('; ')})`,
-  )
+    usualText === '' ? help : `${help} (default: ${usualText})`,
+  );
+  // The help and the shells' completion list the choices. The parser takes other spellings too.
+  if (kind.choices !== undefined) option.choices(kind.choices);
+  return option
     .helpGroup(HEADING)
     .argParser(valueParser(kind.help, (text) => parseSetting({ kind }, text)));
 }

@@ -3,6 +3,7 @@ import {
   COMMANDS_LEVEL,
   FEATURE_LEVEL_MAX,
   LEVEL_5,
+  LEVEL_6,
   TRANSACTIONS_LEVEL,
 } from '../../../src/core/settings.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
@@ -35,6 +36,7 @@ const COMMANDS: readonly Command[] = [
   { text: 'HGETDEL no-hash FIELDS 1 a', level: LEVEL_5 },
   { text: 'HEXPIRE no-hash 9 FIELDS 1 a', level: LEVEL_5 },
   { text: 'FUNCTION STATS', level: LEVEL_5 },
+  { text: 'SETTINGS GET timeout', level: LEVEL_6 },
 ];
 
 /** A command above level 4 is unknown, unless the node is not sure of its level. */

@@ -37,7 +37,7 @@ export function expireRequests(node: NodeState): void {
 
 /** Only a node with clients wakes up for the sweep. */
 export const sweepDeadline = ({ connections, nextSweep }: NodeState): number =>
-  connections.count > 0 || connections.admission.hasWaiting ? nextSweep : Number.POSITIVE_INFINITY;
+  connections.count > 0 ? nextSweep : Number.POSITIVE_INFINITY;
 
 function expireGroup(node: NodeState, group: Group, before: number): void {
   const hasReadExpired =

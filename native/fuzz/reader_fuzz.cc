@@ -1,10 +1,11 @@
 // Fuzzes the reader's parser against a naive model, and the reader around it.
 //
-// 1. The parser accepts exactly the canonical reads whose keys are granted.
+// 1. The parser accepts exactly the canonical reads whose commands and keys are granted.
 // 2. However the stream is cut, and whatever the core permits between the pieces, the reader gives
 //    the model's replies in order. It returns or holds every byte that it has not answered.
+// 3. The cursor over cells stays inside a value of any bytes.
 //
-// Input: one option byte (protocol, grants, flags), four bytes that choose the cuts and the core's
+// Input: one option byte (protocol, rights, flags), four bytes that choose the cuts and the core's
 // steps, then the stream.
 #include <algorithm>
 #include <cctype>
@@ -36,6 +37,36 @@ const std::map<std::string, std::string>& values() {
   return all;
 }
 
+struct Collection {
+  uint8_t type;
+  std::vector<std::pair<std::string, std::string>> cells;
+  bool has_only_integers = false;
+  bool is_tree = false;
+};
+
+const std::map<std::string, Collection>& collections() {
+  static const std::map<std::string, Collection> all = {
+      {"h", {kHashType, {{"f", "1"}, {"", "no name"}, {"gf", ""}, {"ff", "\r\n"}}}},
+      {"a:h", {kHashType, {{"f", std::string(12'000, 'h')}}}},
+      {"s", {kSetType, {{"2", ""}, {"1", ""}, {"-0", ""}}}},
+      {"i", {kSetType, {{"10", ""}, {"-9223372036854775808", ""}, {"9", ""}, {"0", ""}}, true}},
+      {"t", {kHashType, {}, false, true}}};
+  return all;
+}
+
+std::string value_of(const Collection& collection) {
+  const auto u16 = [](size_t number) {
+    return std::string{static_cast<char>(number), static_cast<char>(number >> 8)};
+  };
+  std::string cells;
+  for (const auto& [key, value] : collection.cells) {
+    cells.append(u16(4 + key.size() + value.size())).append(u16(key.size()));
+    cells.append(key).append(value);
+  }
+  const std::string head = u16(collection.type + (collection.is_tree ? 256U : 0U));
+  return head + std::string(6, '\0') + u16(collection.cells.size()) + u16(cells.size()) + cells;
+}
+
 Terms terms_of(uint8_t options) {
   Terms terms = {static_cast<Wire>((options & 3) % 3), 0, 0, kNode, 1'000'000, {}};
   if (terms.wire == Wire::frames) terms.flags = options & (kRedirectFlag | kTypedFlag);
@@ -43,6 +74,7 @@ Terms terms_of(uint8_t options) {
   terms.grants.push_back({"a:", true, 0});
   terms.grants.push_back({"b", false, kEveryDatabase});
   terms.grants.push_back({"", true, 3});
+  if ((options & 64) != 0) terms.commands = (options & 128) != 0 ? 0x155 : 0xaa;
   return terms;
 }
 
@@ -51,6 +83,7 @@ struct Request {
   Command command = Command::get;
   uint8_t database = 0;
   std::vector<std::string> keys;
+  std::vector<std::string> fields = {};
 };
 
 std::string bulk(const std::string& text) {
@@ -82,8 +115,16 @@ std::optional<Request> model_words(const std::string& rest) {
   std::string name = request.keys.front();
   request.keys.erase(request.keys.begin());
   for (char& letter : name) letter = static_cast<char>(std::toupper(static_cast<uint8_t>(letter)));
-  if (name == "MGET") request.command = Command::mget;
-  const bool is_read = name == "MGET" || (name == "GET" && count == 2);
+  static const std::vector<std::string> names = {
+      "GET", "MGET", "EXISTS", "HGET", "HMGET", "HGETALL", "HEXISTS", "SISMEMBER", "SMEMBERS"};
+  const auto known = std::find(names.begin(), names.end(), name);
+  if (known == names.end()) return std::nullopt;
+  request.command = static_cast<Command>(known - names.begin());
+  if (name == "MGET" || name == "EXISTS") return request;
+  request.fields.assign(request.keys.begin() + 1, request.keys.end());
+  request.keys.resize(1);
+  const bool has_no_field = name == "GET" || name == "HGETALL" || name == "SMEMBERS";
+  const bool is_read = name == "HMGET" ? count >= 3 : count == (has_no_field ? 2 : 3);
   return is_read ? std::optional(request) : std::nullopt;
 }
 
@@ -97,6 +138,7 @@ std::optional<Request> model_frame(const std::string& rest) {
 }
 
 bool is_granted(const Terms& terms, const Request& request) {
+  if ((terms.commands >> static_cast<int>(request.command) & 1) == 0) return false;
   return std::all_of(request.keys.begin(), request.keys.end(), [&](const std::string& key) {
     return std::any_of(terms.grants.begin(), terms.grants.end(), [&](const Grant& grant) {
       const bool is_here = grant.database == kEveryDatabase || grant.database == request.database;
@@ -111,15 +153,66 @@ std::vector<Request> model_reads(const Terms& terms, std::string rest) {
   for (;;) {
     const auto read = terms.wire == Wire::frames ? model_frame(rest) : model_words(rest);
     if (!read || !rest.starts_with(read->bytes) || !is_granted(terms, *read)) return reads;
-    if (read->keys.size() > kRequestKeysMax) return reads;
+    if (read->keys.size() > kRequestKeysMax || read->fields.size() > kRequestFieldsMax)
+      return reads;
     rest.erase(0, read->bytes.size());
     reads.push_back(*read);
   }
 }
 
-std::string model_reply(const Terms& terms, const Request& read) {
+std::string line(char kind, size_t number) { return kind + std::to_string(number) + "\r\n"; }
+
+// Whether the read meets a key of another type, or a tree.
+bool is_for_core(const Request& read) {
+  if (read.database != 0 || read.command == Command::exists) return false;
+  const uint8_t type = read.command >= Command::sismember ? kSetType
+                       : read.command >= Command::hget    ? kHashType
+                                                          : 0;
+  return std::any_of(read.keys.begin(), read.keys.end(), [&](const std::string& key) {
+    if (!collections().contains(key)) return type != 0 && values().contains(key);
+    return collections().at(key).type != type || collections().at(key).is_tree;
+  });
+}
+
+std::string model_cells(bool is_resp3, const Request& read) {
+  const std::string& key = read.keys[0];
+  Collection found = collections().contains(key) ? collections().at(key) : Collection{};
+  auto& cells = found.cells;
+  if (found.has_only_integers) {
+    std::sort(cells.begin(), cells.end(), [](const auto& left, const auto& right) {
+      return std::stoll(left.first) < std::stoll(right.first);
+    });
+  }
+  const std::map<std::string, std::string> by_key(cells.begin(), cells.end());
   std::string reply;
-  if (read.command == Command::mget) reply = "*" + std::to_string(read.keys.size()) + "\r\n";
+  if (read.command == Command::hgetall) {
+    reply = is_resp3 ? line('%', cells.size()) : line('*', 2 * cells.size());
+    for (const auto& [field, value] : cells) reply += bulk(field) + bulk(value);
+  } else if (read.command == Command::smembers) {
+    reply = line(is_resp3 ? '~' : '*', cells.size());
+    for (const auto& cell : cells) reply += bulk(cell.first);
+  } else if (read.command == Command::hexists || read.command == Command::sismember) {
+    reply = line(':', by_key.count(read.fields[0]));
+  } else {
+    if (read.command == Command::hmget) reply = line('*', read.fields.size());
+    for (const std::string& field : read.fields) {
+      reply += by_key.contains(field) ? bulk(by_key.at(field)) : is_resp3 ? "_\r\n" : "$-1\r\n";
+    }
+  }
+  return reply;
+}
+
+std::string model_reply(const Terms& terms, const Request& read) {
+  must(!is_for_core(read));
+  if (read.command >= Command::hget) return model_cells(terms.wire == Wire::resp3, read);
+  if (read.command == Command::exists) {
+    size_t count = 0;
+    for (const std::string& key : read.keys)
+      count += values().count(key) + collections().count(key);
+    return line(':', count);
+  }
+  std::string reply;
+  if (read.command == Command::mget) reply = line('*', read.keys.size());
   for (const std::string& key : read.keys) {
     const bool is_hit = read.database == 0 && values().contains(key);
     const std::string value = is_hit ? values().at(key) : "";
@@ -146,6 +239,7 @@ void check_parser(const Terms& terms, Bytes stream, const std::vector<Request>& 
     next = parse(terms, stream, &reads);
     must(next != Next::read || reads.count > 0);
     size_t key = 0;
+    size_t field = 0;
     for (size_t row = 0; row < reads.count; row++) {
       must(count < expected.size());
       const Request& read = expected[count++];
@@ -155,8 +249,10 @@ void check_parser(const Terms& terms, Bytes stream, const std::vector<Request>& 
         must(text_of({reads.bytes + reads.from[key], reads.bytes + reads.to[key]}) == name);
         key++;
       }
+      must(reads.rows[row].fields == read.fields.size());
+      for (const std::string& name : read.fields) must(text_of(reads.field_names[field++]) == name);
     }
-    must(key == reads.keys);
+    must(key == reads.keys && field == reads.fields);
   }
   must(count == expected.size());
 }
@@ -165,6 +261,7 @@ void check_parser(const Terms& terms, Bytes stream, const std::vector<Request>& 
 struct Node {
   Node() {
     for (const auto& [key, value] : values()) core.put(key, value);
+    for (const auto& [key, collection] : collections()) core.put_typed(key, value_of(collection));
     core.shared.is_leader = 1;
   }
 
@@ -238,6 +335,16 @@ class Run final {
   std::string returned_;
 };
 
+void check_cells(Bytes value) {
+  auto cells = Cells::open(value);
+  if (!cells) return;
+  const Cells all = *cells;
+  while (const auto cell = cells->next()) {
+    must(cell->value.data() + cell->value.size() <= value.data() + value.size());
+    must(all.find(cell->key).has_value());
+  }
+}
+
 void check(Bytes input) {
   const Terms terms = terms_of(input[0]);
   // The model knows no limit on the bytes of a request.
@@ -249,6 +356,7 @@ void check(Bytes input) {
   std::memcpy(&seed, &input[1], sizeof seed);
   static Node node;
   Run(node, terms, seed).check(stream, expected);
+  check_cells(stream);
   (void)decode_terms(stream);
 }
 

@@ -22,10 +22,11 @@ void append(std::vector<double>& to, Numbers... numbers) {
 
 void Counts::add(CountsRow& row, const Occasion& occasion, const Answered& answered) {
   const double micros = occasion.took_ms * 1000;
-  const size_t reads[2] = {answered.reads - answered.mgets, answered.mgets};
+  const auto& reads = answered.by_command;
   const std::lock_guard<std::mutex> lock(mutex_);
-  for (size_t command = 0; command < 2; command++) {
+  for (size_t command = 0; command < kCommands; command++) {
     if (reads[command] == 0) continue;
+    has_durations_[command] = true;
     Duration& duration = durations_[command][bucket_of(micros)];
     duration.reads += reads[command];
     duration.micros += micros * static_cast<double>(reads[command]);
@@ -52,12 +53,14 @@ std::vector<double> Counts::take() {
   const std::lock_guard<std::mutex> lock(mutex_);
   append(numbers, ticketed_, sum_.hits, sum_.misses, sum_.bytes_in, sum_.bytes_out, 0);
   const size_t count_at = numbers.size() - 1;
-  for (size_t command = 0; command < 2; command++) {
+  for (size_t command = 0; command < kCommands; command++) {
+    if (!has_durations_[command]) continue;
     for (const auto& [reads, micros] : durations_[command]) {
       if (reads == 0) continue;
       append(numbers, command, micros / static_cast<double>(reads), reads);
       numbers[count_at]++;
     }
+    durations_[command] = {};
   }
   for (const auto& [last, reads, bytes_in, bytes_out] : connections_) {
     append(numbers, last.connection, reads, bytes_in, bytes_out, last.consumed_bytes, last.at_ms,
@@ -66,7 +69,7 @@ std::vector<double> Counts::take() {
   period_++;
   ticketed_ = 0;
   sum_ = {};
-  durations_ = {};
+  has_durations_ = {};
   connections_.clear();
   shared_.has_counts = 0;
   return numbers;

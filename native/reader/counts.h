@@ -63,7 +63,8 @@ class Counts final {
   size_t ticketed_ = 0;
   Answered sum_;
   // By command.
-  std::array<std::array<Duration, kBuckets>, 2> durations_ = {};
+  std::array<std::array<Duration, kBuckets>, kCommands> durations_ = {};
+  std::array<bool, kCommands> has_durations_ = {};
   std::vector<Connection> connections_;
 };
 

@@ -1,4 +1,4 @@
-// The reader: answers GET and MGET of lent connections straight from the table, when the core has
+// The reader: answers plain reads of lent connections straight from the table, when the core has
 // permitted it. src/ports/reader.ts has the rules. It has no socket; net/poller_loans.cc drives it.
 //
 //   input ──parse──► batch ──gate open, and a permit or a ticket──► replies, counts

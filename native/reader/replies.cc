@@ -21,6 +21,12 @@ constexpr size_t kResultBytes = 20;
 constexpr size_t kFramingBytesMax = 64;
 constexpr size_t kDigitsMax = 10;
 
+// A lease's record has its deadline on a clock that only the core knows.
+bool is_lease(const base::Record& record) {
+  constexpr uint8_t kLeaseType = 6;
+  return record.is_typed && record.value != nullptr && record.value[0] == kLeaseType;
+}
+
 const double* doubles_at(double place) {
   // NOLINTNEXTLINE(performance-no-int-to-ptr): JavaScript has numbers only.
   return reinterpret_cast<const double*>(static_cast<uintptr_t>(place));
@@ -32,39 +38,42 @@ Reason objection_to(const base::Record& record, double horizon) {
   return record.value == nullptr ? Reason::large : Reason::none;
 }
 
+// Accepts only the one way in which Redis writes a 64-bit integer.
+std::optional<int64_t> integer_of(Bytes word) {
+  const std::string_view text(reinterpret_cast<const char*>(word.data()), word.size());
+  if (text.starts_with("-0") || (text.starts_with('0') && text.size() > 1)) return std::nullopt;
+  int64_t integer = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), integer);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return integer;
+}
+
 }  // namespace
 
 Answered Replies::answer(Shared& shared, const Terms& terms, const Reads& reads) {
   const base::Regions regions = find(shared.tables[reads.database], reads);
-  const uint32_t* address = addresses_.data();
+  uint32_t* address = addresses_.data();
+  const Bytes* field = reads.field_names.data();
   Answered done;
   for (; done.reads < reads.count; done.reads++) {
     const Read& read = reads.rows[done.reads];
     const size_t start = size_;
-    size_t hits = 0;
-    if ((read.flags & kRedirectFlag) != 0 && shared.is_leader == 0) done.stop = Reason::unusual;
-    for (uint32_t n = 0; n < read.keys && done.stop == Reason::none; n++, address++) {
-      const bool is_hit = *address != 0;
-      const base::Record record = is_hit ? base::read_record(regions, *address) : base::Record{};
-      if (is_hit) done.stop = objection_to(record, shared.horizon);
-      const bool fits = size_ + record.value_bytes + kFramingBytesMax <= kReplyBytesMax;
-      if (done.stop == Reason::none && !fits) done.stop = Reason::large;
-      if (done.stop != Reason::none) break;
-      hits += is_hit ? 1 : 0;
-      if (n == 0 && read.command == Command::mget) put_line('*', read.keys);
-      if (terms.wire == Wire::frames) {
-        put_frame(terms.node, read, is_hit ? &record : nullptr);
-      } else {
-        put_word(terms.wire, is_hit ? &record : nullptr);
-      }
-    }
+    const Lookup lookup = {
+        read, terms, regions, shared.horizon, {address, read.keys}, {field, read.fields}};
+    const bool is_redirected = (read.flags & kRedirectFlag) != 0 && shared.is_leader == 0;
+    done.stop = is_redirected ? Reason::unusual : put_reply(lookup);
     if (done.stop != Reason::none) {
       size_ = start;
       break;
     }
-    done.mgets += read.command == Command::mget ? 1 : 0;
-    done.hits += hits;
-    done.misses += read.keys - hits;
+    const auto misses = static_cast<size_t>(std::count(address, address + read.keys, 0U));
+    // For eviction, EXISTS is no use of its keys.
+    if (read.command == Command::exists) std::fill_n(address, read.keys, 0);
+    address += read.keys;
+    field += read.fields;
+    done.by_command[static_cast<size_t>(read.command)]++;
+    done.hits += read.keys - misses;
+    done.misses += misses;
     done.bytes_in += read.bytes;
     done.bytes_out += size_ - start;
   }
@@ -91,11 +100,130 @@ base::Regions Replies::find(const Table& table, const Reads& reads) {
   return regions;
 }
 
-void Replies::put_word(Wire wire, const base::Record* record) {
-  if (record == nullptr) return put(wire == Wire::resp3 ? "_\r\n" : "$-1\r\n");
-  put_line('$', record->value_bytes);
-  put(record->value, record->value_bytes);
+Reason Replies::put_reply(const Lookup& lookup) {
+  // This leaves room for the first line of any reply.
+  if (!fits(0)) return Reason::large;
+  const Command command = lookup.read.command;
+  if (command == Command::get || command == Command::mget) return put_strings(lookup);
+  return command == Command::exists ? put_existing(lookup) : put_collection(lookup);
+}
+
+Reason Replies::put_strings(const Lookup& lookup) {
+  const Terms& terms = lookup.terms;
+  if (lookup.read.command == Command::mget) put_line('*', lookup.read.keys);
+  for (const uint32_t address : lookup.addresses) {
+    const bool is_hit = address != 0;
+    const base::Record record =
+        is_hit ? base::read_record(lookup.regions, address) : base::Record{};
+    const Reason objection = is_hit ? objection_to(record, lookup.horizon) : Reason::none;
+    if (objection != Reason::none) return objection;
+    if (!fits(record.value_bytes)) return Reason::large;
+    if (terms.wire == Wire::frames) {
+      put_frame(terms.node, lookup.read, is_hit ? &record : nullptr);
+    } else if (is_hit) {
+      put_bulk({record.value, record.value_bytes});
+    } else {
+      put_word(terms.wire, std::nullopt);
+    }
+  }
+  return Reason::none;
+}
+
+// A hash whose fields expire may outlive its record's deadline, but never ends before.
+Reason Replies::put_existing(const Lookup& lookup) {
+  uint32_t count = 0;
+  for (const uint32_t address : lookup.addresses) {
+    if (address == 0) continue;
+    const base::Record record = base::read_record(lookup.regions, address);
+    if (is_lease(record)) return Reason::collection;
+    if (record.deadline < lookup.horizon) return Reason::expiring;
+    count++;
+  }
+  put_line(':', count);
+  return Reason::none;
+}
+
+Reason Replies::put_collection(const Lookup& lookup) {
+  Cells cells;
+  if (lookup.addresses[0] != 0) {
+    const base::Record record = base::read_record(lookup.regions, lookup.addresses[0]);
+    const Command command = lookup.read.command;
+    const bool is_on_set = command == Command::sismember || command == Command::smembers;
+    if (!record.is_typed || record.value == nullptr) return Reason::unusual;
+    if (record.value[0] != (is_on_set ? kSetType : kHashType)) return Reason::unusual;
+    const auto small = Cells::open({record.value, record.value_bytes});
+    if (!small) return Reason::collection;
+    if (record.deadline < lookup.horizon) return Reason::expiring;
+    cells = *small;
+  }
+  return put_cells(lookup, cells) ? Reason::none : Reason::large;
+}
+
+bool Replies::put_cells(const Lookup& lookup, Cells cells) {
+  const Command command = lookup.read.command;
+  const bool is_resp3 = lookup.terms.wire == Wire::resp3;
+  if (command == Command::hexists || command == Command::sismember) {
+    put_line(':', cells.find(lookup.fields[0]) ? 1 : 0);
+    return true;
+  }
+  if (command == Command::smembers) {
+    put_line(is_resp3 ? '~' : '*', cells.count());
+    return put_members(cells);
+  }
+  if (command == Command::hgetall) {
+    put_line(is_resp3 ? '%' : '*', is_resp3 ? cells.count() : 2 * cells.count());
+    while (const auto cell = cells.next()) {
+      if (!put_bulk(cell->key) || !put_bulk(cell->value)) return false;
+    }
+    return true;
+  }
+  if (command == Command::hmget) put_line('*', lookup.read.fields);
+  for (const Bytes field : lookup.fields) {
+    if (!put_word(lookup.terms.wire, cells.find(field))) return false;
+  }
+  return true;
+}
+
+// As in Redis, a set that has only integers comes in ascending order.
+bool Replies::put_members(Cells cells) {
+  size_t count = 0;
+  for (Cells walk = cells; const auto cell = walk.next();) {
+    const auto integer = integer_of(cell->key);
+    if (!integer || count == integers_.size()) break;
+    integers_[count++] = {*integer, cell->key};
+  }
+  if (count == cells.count()) {
+    const auto members = std::span(integers_).first(count);
+    std::sort(members.begin(), members.end(),
+              [](const auto& left, const auto& right) { return left.first < right.first; });
+    for (const auto& [integer, text] : members) {
+      if (!put_bulk(text)) return false;
+    }
+    return true;
+  }
+  while (const auto cell = cells.next()) {
+    if (!put_bulk(cell->key)) return false;
+  }
+  return true;
+}
+
+bool Replies::put_word(Wire wire, std::optional<Bytes> word) {
+  if (word) return put_bulk(*word);
+  if (!fits(0)) return false;
+  put(wire == Wire::resp3 ? "_\r\n" : "$-1\r\n");
+  return true;
+}
+
+bool Replies::put_bulk(Bytes word) {
+  if (!fits(word.size())) return false;
+  put_line('$', static_cast<uint32_t>(word.size()));
+  put(word.data(), word.size());
   put("\r\n");
+  return true;
+}
+
+bool Replies::fits(size_t value_bytes) const {
+  return size_ + value_bytes + kFramingBytesMax <= kReplyBytesMax;
 }
 
 void Replies::put_frame(uint16_t node, const Read& read, const base::Record* record) {

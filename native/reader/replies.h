@@ -3,9 +3,12 @@
 
 #include <array>
 #include <memory>
+#include <optional>
 #include <string_view>
+#include <utility>
 
 #include "base/key_lookup.h"
+#include "reader/cells.h"
 #include "reader/request.h"
 #include "reader/shared.h"
 
@@ -17,7 +20,7 @@ inline constexpr size_t kReplyBytesMax = 512 * 1024;
 // The reads at the start of a batch that have got a reply.
 struct Answered {
   size_t reads = 0;
-  size_t mgets = 0;
+  std::array<uint32_t, kCommands> by_command = {};
   size_t hits = 0;
   size_t misses = 0;
   size_t bytes_in = 0;
@@ -35,9 +38,30 @@ class Replies final {
   Answered answer(Shared& shared, const Terms& terms, const Reads& reads);
 
  private:
+  // One read, with what the lookup has found for it.
+  struct Lookup {
+    const Read& read;
+    const Terms& terms;
+    const base::Regions& regions;
+    double horizon;
+    // For each key. 0: it is missing.
+    std::span<const uint32_t> addresses;
+    std::span<const Bytes> fields;
+  };
+
   base::Regions find(const Table& table, const Reads& reads);
+  // These four say why the read is the core's. They may have written a part of its reply then.
+  Reason put_reply(const Lookup& lookup);
+  Reason put_strings(const Lookup& lookup);
+  Reason put_existing(const Lookup& lookup);
+  Reason put_collection(const Lookup& lookup);
+  // These four return false if the reply does not fit.
+  bool put_cells(const Lookup& lookup, Cells cells);
+  bool put_members(Cells cells);
+  bool put_word(Wire wire, std::optional<Bytes> word);
+  bool put_bulk(Bytes word);
+  bool fits(size_t value_bytes) const;
   // `record` is null for a missing key.
-  void put_word(Wire wire, const base::Record* record);
   void put_frame(uint16_t node, const Read& read, const base::Record* record);
   void put_line(char kind, uint32_t number);
   void put_u32(size_t value);
@@ -47,6 +71,8 @@ class Replies final {
   const std::unique_ptr<uint8_t[]> bytes_{new uint8_t[kReplyBytesMax]};
   size_t size_ = 0;
   std::array<uint32_t, kBatchKeys + kRequestKeysMax> high_, low_, slots_, addresses_;
+  // The members of a set of integers. The core sorts no larger set either.
+  std::array<std::pair<int64_t, Bytes>, 512> integers_;
 };
 
 }  // namespace apex::reader

@@ -1,5 +1,6 @@
 #include "reader/request.h"
 
+#include <algorithm>
 #include <cstring>
 #include <string_view>
 
@@ -9,13 +10,35 @@ namespace apex::reader {
 
 namespace {
 
-constexpr size_t kTermsBytes = 9;
+constexpr size_t kTermsBytes = 11;
 constexpr size_t kGrantBytes = 6;
 constexpr size_t kFrameHeadBytes = 16;
 // The magic and the command.
 constexpr std::string_view kGetFrame = "\xa9\xec\xbd\x10\x01";
 constexpr int kDatabaseShift = 4;
 constexpr int kDigitsMax = 7;
+
+struct Syntax {
+  std::string_view name;
+  // The least number of words, with the name.
+  uint32_t words;
+  bool takes_more;
+};
+
+// By `Command`. In a command of at least three words, those after the key are fields.
+constexpr std::array<Syntax, kCommands> kSyntax = {{
+    {"get", 2, false},
+    {"mget", 2, true},
+    {"exists", 2, true},
+    {"hget", 3, false},
+    {"hmget", 3, true},
+    {"hgetall", 2, false},
+    {"hexists", 3, false},
+    {"sismember", 3, false},
+    {"smembers", 2, false},
+}};
+
+bool is_letter(uint8_t byte, char lower_case) { return (byte | 0x20) == lower_case; }
 
 uint32_t u32le(const uint8_t* at) {
   return uint32_t{at[3]} << 24 | uint32_t{at[2]} << 16 | uint32_t{at[1]} << 8 | uint32_t{at[0]};
@@ -49,6 +72,7 @@ class Parser final {
     read.bytes = static_cast<uint32_t>(at_ - start_);
     reads_.count++;
     reads_.keys += read.keys;
+    reads_.fields += read.fields;
     reads_.size += read.bytes;
     return true;
   }
@@ -65,11 +89,10 @@ class Parser final {
     return static_cast<size_t>(end_ - at_) >= bytes || fail(Next::incomplete);
   }
 
-  // `fold` is 0x20 for letters of either case.
-  bool expect(std::string_view text, uint8_t fold = 0) {
+  bool expect(std::string_view text) {
     for (const char wanted : text) {
       if (!has(1)) return false;
-      if ((*at_++ | fold) != static_cast<uint8_t>(wanted)) return fail(Next::other);
+      if (*at_++ != static_cast<uint8_t>(wanted)) return fail(Next::other);
     }
     return true;
   }
@@ -84,9 +107,38 @@ class Parser final {
     return has(1) && (at_ > first || fail(Next::other)) && expect("\r\n");
   }
 
-  bool key(uint32_t number, size_t bytes) {
+  bool has_word(size_t bytes) {
     if (static_cast<size_t>(at_ - start_) + bytes > kRequestBytesMax) return fail(Next::large);
-    if (!has(bytes)) return false;
+    return has(bytes);
+  }
+
+  bool allows(size_t command) const { return (terms_.commands >> command & 1) != 0; }
+
+  // Finds the command whose name has `bytes` and that takes `count` words.
+  bool name(uint32_t count, size_t bytes, Read& read) {
+    const uint8_t* const seen = at_ + std::min(bytes, static_cast<size_t>(end_ - at_));
+    for (size_t command = 0; command < kCommands; command++) {
+      const auto& [text, least, takes_more] = kSyntax[command];
+      if (text.size() != bytes || (takes_more ? count < least : count != least)) continue;
+      if (!allows(command) || !std::equal(at_, seen, text.begin(), is_letter)) continue;
+      if (!has(bytes)) return false;
+      at_ += bytes;
+      const uint32_t fields = least > 2 ? count - 2 : 0;
+      read = {0, count - 1 - fields, fields, 0, static_cast<Command>(command), 0};
+      return true;
+    }
+    return fail(Next::other);
+  }
+
+  bool field(uint32_t number, size_t bytes) {
+    if (!has_word(bytes)) return false;
+    reads_.field_names[reads_.fields + number] = {at_, bytes};
+    at_ += bytes;
+    return true;
+  }
+
+  bool key(uint32_t number, size_t bytes) {
+    if (!has_word(bytes)) return false;
     if (!is_granted(terms_, reads_.database, {at_, bytes})) return fail(Next::unusual);
     reads_.from[reads_.keys + number] = static_cast<uint32_t>(at_ - reads_.bytes);
     at_ += bytes;
@@ -100,18 +152,19 @@ class Parser final {
     if (!expect("*") || !number(&count)) return false;
     if (count < 2) return fail(Next::other);
     if (!expect("$") || !number(&bytes)) return false;
-    const bool is_get = bytes == 3 && count == 2;
-    if (!is_get && bytes != 4) return fail(Next::other);
-    if (!expect(is_get ? "get" : "mget", 0x20) || !expect("\r\n")) return false;
-    read = {0, count - 1, 0, is_get ? Command::get : Command::mget, 0};
-    if (read.keys > kRequestKeysMax) return fail(Next::large);
+    if (!name(count, bytes, read) || !expect("\r\n")) return false;
+    if (read.keys > kRequestKeysMax || read.fields > kRequestFieldsMax) return fail(Next::large);
     for (uint32_t n = 0; n < read.keys; n++) {
       if (!expect("$") || !number(&bytes) || !key(n, bytes) || !expect("\r\n")) return false;
+    }
+    for (uint32_t n = 0; n < read.fields; n++) {
+      if (!expect("$") || !number(&bytes) || !field(n, bytes) || !expect("\r\n")) return false;
     }
     return true;
   }
 
   bool frame(Read& read) {
+    if (!allows(static_cast<size_t>(Command::get))) return fail(Next::other);
     if (!expect(kGetFrame) || !has(kFrameHeadBytes - kGetFrame.size())) return false;
     const uint32_t payload = u32be(start_ + 8);
     if (payload < 4) return fail(Next::other);
@@ -124,7 +177,7 @@ class Parser final {
     if (!has(4)) return false;
     if (u32be(at_) != payload - 4) return fail(Next::other);
     at_ += 4;
-    read = {0, 1, u32be(start_ + 12), Command::get, flags};
+    read = {0, 1, 0, u32be(start_ + 12), Command::get, flags};
     return key(0, payload - 4);
   }
 
@@ -143,6 +196,7 @@ Terms decode_terms(Bytes bytes) {
   if (bytes[0] > static_cast<uint8_t>(Wire::frames) || bytes[1] >= kDatabases) return {};
   const auto node = static_cast<uint16_t>(bytes[3] | bytes[4] << 8);
   Terms terms = {static_cast<Wire>(bytes[0]), bytes[1], bytes[2], node, u32le(&bytes[5]), {}};
+  terms.commands = static_cast<uint16_t>(bytes[9] | bytes[10] << 8);
   for (Bytes rest = bytes.subspan(kTermsBytes); !rest.empty();) {
     if (rest.size() < kGrantBytes || u32le(&rest[2]) > rest.size() - kGrantBytes) return {};
     const Bytes name = rest.subspan(kGrantBytes, u32le(&rest[2]));
@@ -155,9 +209,9 @@ Terms decode_terms(Bytes bytes) {
 Next parse(const Terms& terms, Bytes input, Reads* reads) {
   reads->bytes = input.data();
   reads->database = terms.database;
-  reads->count = reads->keys = reads->size = 0;
+  reads->count = reads->keys = reads->fields = reads->size = 0;
   while (reads->size < input.size()) {
-    if (reads->keys >= kBatchKeys) return Next::read;
+    if (reads->keys + reads->fields >= kBatchKeys) return Next::read;
     Parser parser(terms, input, *reads);
     if (!parser.add()) return parser.stop();
   }

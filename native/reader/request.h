@@ -1,6 +1,6 @@
 // Recognises the reads that the reader answers, in their canonical form only.
 //
-//   *2\r\n $3\r\nGET\r\n $1\r\nk\r\n     and MGET, in any letter case
+//   *2\r\n $3\r\nGET\r\n $1\r\nk\r\n     and the others of `Command`, in any letter case
 //   u32 magic · 0x01 · flags · u16 · u32 payload bytes · u32 seq · u32 key bytes · key
 //
 // It reports no errors. All other input is the core's, and is recognised at the first byte that
@@ -20,7 +20,9 @@ using Bytes = std::span<const uint8_t>;
 
 inline constexpr size_t kRequestBytesMax = 32 * 1024;
 inline constexpr size_t kRequestKeysMax = 1024;
-// A batch takes no further read once it has this many keys.
+// Each field of an HMGET costs a walk through the hash, during which the core cannot write.
+inline constexpr size_t kRequestFieldsMax = 128;
+// A batch takes no further read once it has this many keys and fields.
 inline constexpr size_t kBatchKeys = 128;
 
 // src/core/protocol/wire.ts has the same numbers.
@@ -30,10 +32,21 @@ inline constexpr uint8_t kTypedFlag = 8;
 // src/runtime/native/reader.ts has the same order, here and in the next two.
 enum class Wire : uint8_t { resp2, resp3, frames };
 
-enum class Command : uint8_t { get, mget };
+enum class Command : uint8_t {
+  get,
+  mget,
+  exists,
+  hget,
+  hmget,
+  hgetall,
+  hexists,
+  sismember,
+  smembers
+};
+inline constexpr size_t kCommands = static_cast<size_t>(Command::smembers) + 1;
 
 // Why reads go to the core. `none`: only because something else has come.
-enum class Reason : uint8_t { none, unusual, expiring, large, unread, late, revoked };
+enum class Reason : uint8_t { none, unusual, expiring, large, unread, late, revoked, collection };
 
 inline constexpr uint8_t kEveryDatabase = 0xff;
 
@@ -50,16 +63,21 @@ struct Terms {
   uint16_t node = 0;
   uint32_t wait_ms = 0;
   std::vector<Grant> grants;
+  // A bit for each `Command` that the reader may answer.
+  uint16_t commands = (1 << kCommands) - 1;
 };
 
-// Little-endian: u8 wire · u8 database · u8 flags · u16 node · u32 wait, and for each grant
-// u8 is prefix · u8 database · u32 bytes · name. Invalid bytes give terms that grant nothing.
+// Little-endian: u8 wire · u8 database · u8 flags · u16 node · u32 wait · u16 commands, and for
+// each grant u8 is prefix · u8 database · u32 bytes · name. Invalid bytes give terms that grant
+// nothing.
 Terms decode_terms(Bytes bytes);
 
 struct Read {
   // Of the whole request.
   uint32_t bytes;
   uint32_t keys;
+  // The fields or members that follow its key.
+  uint32_t fields;
   uint32_t seq;
   Command command;
   uint8_t flags;
@@ -71,11 +89,13 @@ struct Reads {
   uint8_t database = 0;
   size_t count = 0;
   size_t keys = 0;
+  size_t fields = 0;
   // Of all their requests.
   size_t size = 0;
   std::array<Read, kBatchKeys> rows;
   std::array<uint32_t, kBatchKeys + kRequestKeysMax> from;
   std::array<uint32_t, kBatchKeys + kRequestKeysMax> to;
+  std::array<Bytes, kBatchKeys + kRequestFieldsMax> field_names;
 };
 
 // What follows the reads of a batch.

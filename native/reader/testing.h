@@ -41,6 +41,13 @@ class Core final {
     std::sort(slots.begin(), slots.end());
   }
 
+  // The same for the value of a collection.
+  void put_typed(const std::string& key, const std::string& value, uint64_t deadline = 0) {
+    const size_t at = region_.size();
+    put(key, value, deadline);
+    region_[at + 3] |= 0x10;
+  }
+
   // In place: the key has no deadline, and its value has the same size.
   void rewrite(const std::string& key, const std::string& value) {
     const auto high = static_cast<uint32_t>(base::wyhash(key.data(), key.size(), 0) >> 32);

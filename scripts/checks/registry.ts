@@ -131,7 +131,7 @@ const FULL_ONLY = rows({ list: 'full' }, [
 const SANITIZED = rows({ turn: 'last', needs: 'cmake' }, [
   // A small scale is enough: the helper's memory errors do not depend on volume.
   { name: 'storms-sanitized', run: 'node test/system/storms/main.ts --scale 0.001 --sanitized' },
-  { name: 'direct-reads-sanitized', run: 'node test/system/direct-reads/main.ts churn --sanitized --net-thread on', short: '--short' },
+  { name: 'direct-reads-sanitized', run: 'node test/system/direct-reads/main.ts churn --sanitized --net-thread on', short: '--short', full: 'equal' },
   { name: 'native', run: 'node scripts/checks/native.ts', short: '--short', tally: ctestTally },
 ]);
 

@@ -12,10 +12,13 @@ import { newReplyView, writeResult } from '../../src/core/protocol/writer.ts';
 import type { RecordView } from '../../src/core/store/table/record.ts';
 import { STATUS } from '../../src/core/types.ts';
 import type { ReadCommand, Terms } from '../../src/ports/reader.ts';
+import { replyFromCells } from './reader-cells.ts';
 
 export interface ReadRequest {
   readonly command: ReadCommand;
   readonly keys: readonly Uint8Array[];
+  /** The fields or members that follow the key. */
+  readonly fields: readonly string[];
   readonly database: number;
   /** Its length on the wire. */
   readonly bytes: number;
@@ -24,7 +27,7 @@ export interface ReadRequest {
   readonly seq: number;
 }
 
-/** Null: `input` does not start with a whole GET or MGET. */
+/** Null: `input` does not start with a whole read that the terms list. */
 export const parseRead = (input: Uint8Array, terms: Terms): ReadRequest | null =>
   terms.protocol === 'frames' ? parseFrame(input, terms) : parseWords(input, terms);
 
@@ -33,10 +36,11 @@ function parseFrame(input: Uint8Array, terms: Terms): ReadRequest | null {
   if (input.length < keyAt || getU32BE(input, 0) !== FRAME_MAGIC) return null;
   const bytes = FRAME_HEADER_BYTES + getU32BE(input, 8);
   const isGet = input[4] === REQUEST.GET && keyAt + getU32BE(input, FRAME_HEADER_BYTES) === bytes;
-  if (!isGet || input.length < bytes) return null;
+  if (!isGet || input.length < bytes || !terms.commands.includes('get')) return null;
   return {
     command: 'get',
     keys: [input.subarray(keyAt, bytes)],
+    fields: [],
     database: input[5]! >>> DATABASE_SHIFT,
     bytes,
     flags: (input[5]! & ((1 << DATABASE_SHIFT) - 1)) | terms.flags,
@@ -47,7 +51,20 @@ function parseFrame(input: Uint8Array, terms: Terms): ReadRequest | null {
 const LENGTH_LINE = /^([*$])(0|[1-9]\d{0,5})\r\n/;
 const LENGTH_LINE_BYTES_MAX = 9;
 
-function parseWords(input: Uint8Array, { database }: Terms): ReadRequest | null {
+/** As in Redis, a negative arity is the least number of words. */
+const ARITY: Readonly<Record<ReadCommand, number>> = {
+  get: 2,
+  mget: -2,
+  exists: -2,
+  hget: 3,
+  hmget: -3,
+  hgetall: 2,
+  hexists: 3,
+  sismember: 3,
+  smembers: 2,
+};
+
+function parseWords(input: Uint8Array, { database, commands }: Terms): ReadRequest | null {
   let at = 0;
   const takeLength = (marker: string): number => {
     const line = LENGTH_LINE.exec(latin1(input.subarray(at, at + LENGTH_LINE_BYTES_MAX)));
@@ -62,11 +79,13 @@ function parseWords(input: Uint8Array, { database }: Terms): ReadRequest | null 
     words.push(input.subarray(at, at + length));
     at += length + 2;
   }
-  const [name, ...keys] = words;
-  if (name === undefined || keys.length === 0) return null;
-  const command = latin1(name).toLowerCase();
-  const isRead = command === 'mget' || (command === 'get' && keys.length === 1);
-  return isRead ? { command, keys, database, bytes: at, flags: 0, seq: 0 } : null;
+  const name = words.length === 0 ? '' : latin1(words[0]!).toLowerCase();
+  const command = commands.find((it) => it === name);
+  if (command === undefined) return null;
+  const arity = ARITY[command];
+  if (arity < 0 ? words.length < -arity : words.length !== arity) return null;
+  const fields = Math.abs(arity) > 2 ? words.splice(2).map(latin1) : [];
+  return { command, keys: words.slice(1), fields, database, bytes: at, flags: 0, seq: 0 };
 }
 
 /** `records` has one item for each key. Null: the key is missing. */
@@ -76,6 +95,10 @@ export function replyTo(
   terms: Terms,
 ): Uint8Array {
   if (terms.protocol === 'frames') return frameOf(request, records[0]!, terms.nodeId);
+  if (request.command === 'exists') return latin1Bytes(`:${records.filter(Boolean).length}\r\n`);
+  if (request.command !== 'get' && request.command !== 'mget') {
+    return latin1Bytes(replyFromCells(request, records[0]!, terms.protocol === 'resp3'));
+  }
   const missing = terms.protocol === 'resp3' ? '_\r\n' : '$-1\r\n';
   const parts = [latin1Bytes(request.command === 'mget' ? `*${records.length}\r\n` : '')];
   for (const record of records) {

@@ -15,6 +15,7 @@ const TERMS: Terms = {
   database: 0,
   flags: 0,
   nodeId: NODE,
+  commands: ['get'],
   grants: [{ name: 'k', isPrefix: true, database: -1 }],
   waitMs: 50,
 };

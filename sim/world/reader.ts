@@ -25,6 +25,7 @@ import type {
 } from '../../src/ports/reader.ts';
 import type { Clock } from './clock.ts';
 import { findInMap } from './key-lookup.ts';
+import { objectionTo } from './reader-cells.ts';
 import { countsOf } from './reader-counts.ts';
 import { parseRead, type ReadRequest, replyTo } from './reader-requests.ts';
 import type { Scheduler } from './scheduler.ts';
@@ -290,7 +291,8 @@ export class SimulatedReader implements ReaderPort {
     const flagsAllowed = FLAG.TYPED | (isLeader ? FLAG.REDIRECT : 0);
     if ((request.flags & ~flagsAllowed) !== 0 || !isGranted(request, terms)) return 'unusual';
     const records = request.keys.map((key) => findRecord(tables[request.database] ?? null, key));
-    if (records.some((record) => record?.isTyped === true)) return 'unusual';
+    const objection = objectionTo(request.command, records);
+    if (objection !== null) return objection;
     if (records.some((record) => record !== null && record.deadline < horizon)) return 'expiring';
     const reply = replyTo(request, records, terms);
     if (reply.length > REPLY_BYTES_MAX) return 'large';
@@ -309,7 +311,7 @@ export class SimulatedReader implements ReaderPort {
     net.send(connection, reply);
     this.#uncounted.push(read);
     for (const [at, key] of request.keys.entries()) {
-      if (records[at] === null) continue;
+      if (records[at] === null || request.command === 'exists') continue;
       this.#found?.push(hashOf(tables[request.database]!, key).high | 0, request.database);
     }
     this.reads++;

@@ -1,5 +1,5 @@
 /**
- * The reader port. The reader answers GET and MGET straight from the table, without a turn. It decides
+ * The reader port. The reader answers a `ReadCommand` straight from the table, without a turn. It decides
  * nothing: the core says in advance for whom, and when, the table is the answer (ADR 0056).
  *
  * 1. A *loan* hands a connection to the reader. It answers reads until it meets anything else. From
@@ -36,6 +36,8 @@ export interface Terms {
   /** For frames: the FLAG bits that HELLO adds to each request, and the sender of replies. */
   readonly flags: number;
   readonly nodeId: number;
+  /** The reader treats any other command as input for the core. */
+  readonly commands: readonly ReadCommand[];
   /** All that the user may read. */
   readonly grants: readonly ReadGrant[];
   readonly waitMs: number;
@@ -74,7 +76,7 @@ export interface ReaderPort {
   withdraw(): void;
   /** Covers every reply since the last call. Null: there was none. */
   takeCounts(): ReadCounts | null;
-  /** Whether it remembers the keys that it finds. At first it does not. */
+  /** Whether it remembers the keys that it finds, except for EXISTS. At first it does not. */
   noteFoundKeys(isWanted: boolean): void;
   /**
    * Those since the last call, each as the upper half of its hash and its database. Of very many it
@@ -85,8 +87,10 @@ export interface ReaderPort {
 
 /** Why the reader has left a read to the core. */
 export type ReturnReason =
-  /** The user may not read a key, a key is no string, or a frame has a flag for the core. */
+  /** The user may not read a key, a key has another type, or a frame has a flag for the core. */
   | 'unusual'
+  /** A hash or a set is a tree, a hash has fields with deadlines, or EXISTS names a lease. */
+  | 'collection'
   /** A key's deadline is before the horizon. */
   | 'expiring'
   /** The request, a value or the replies are too large. */
@@ -108,7 +112,16 @@ export type ReaderEvent =
       readonly waitedMs: number;
     };
 
-export type ReadCommand = 'get' | 'mget';
+export type ReadCommand =
+  | 'get'
+  | 'mget'
+  | 'exists'
+  | 'hget'
+  | 'hmget'
+  | 'hgetall'
+  | 'hexists'
+  | 'sismember'
+  | 'smembers';
 
 export interface ReadCounts {
   /** Every answered read is in one row. `micros` is the row's mean, from arrival to reply. */

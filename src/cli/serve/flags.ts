@@ -143,7 +143,7 @@ export function serveOptions(): Option[] {
     )
       .choices(NET_THREADS)
       .default('auto'),
-    new Option('--direct-reads <mode>', 'let the native helper answer GET and MGET from memory')
+    new Option('--direct-reads <mode>', 'let the native helper answer simple reads from memory')
       .choices(['on', 'off'])
       .default('on'),
     new Option('--disk <kind>', 'disk implementation (default: native if it is built)').choices(

@@ -1,11 +1,14 @@
 /**
  * Lends connections to the reader (ports/reader.ts), and counts what it has answered.
  *
- * 1. Only a connection that has sent a GET or MGET is lent, so other loads pay nothing.
- * 2. It must be *plain*: logged in, allowed to send both, and in no mode that changes a read or its reply.
+ * 1. Only a connection that has sent one of the reader's commands is lent, so other loads pay nothing.
+ * 2. It must be *plain*: logged in, and in no mode that changes a read or its reply. The terms list the
+ *    commands that its user may send.
  * 3. It must be *idle*: all its input is parsed and answered, and its entries are applied here. An
  *    UNCERTAIN write is answered, but may still come.
  * 4. A read that returns to the core keeps the time of its arrival, and so its deadline.
+ * 5. The reader sees that a collection is too large only after the read's round trip, and the core then
+ *    makes another. So the next loans of that connection have only GET and MGET.
  */
 import type { Millis } from '../../base/units.ts';
 import type { Rights } from '../../core/access/rights.ts';
@@ -15,14 +18,21 @@ import type { RespState } from '../../core/protocol/resp/state.ts';
 import { mayRun } from '../../core/protocol/resp/table.ts';
 import { REQUEST } from '../../core/protocol/wire.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import type { LoanCounts, ReadCounts, ReaderEvent, ReaderPort, Terms } from '../../ports/reader.ts';
+import type {
+  LoanCounts,
+  ReadCommand,
+  ReadCounts,
+  ReaderEvent,
+  ReaderPort,
+  Terms,
+} from '../../ports/reader.ts';
 import type { Connection } from './connection.ts';
 import type { Connections } from './connection-table.ts';
 
-/** Why a GET or MGET took a turn. docs/concepts/reads.md explains each. */
+/** Why one of the reader's commands took a turn. docs/concepts/reads.md explains each. */
 export const TURN_REASONS = [
   ...['off', 'groups', 'node', 'monitor', 'first', 'mode', 'busy'],
-  ...['unusual', 'expiring', 'large', 'unread', 'late', 'revoked'],
+  ...['unusual', 'expiring', 'large', 'unread', 'late', 'revoked', 'collection'],
 ] as const;
 
 export type TurnReason = (typeof TURN_REASONS)[number];
@@ -30,18 +40,42 @@ export type TurnReason = (typeof TURN_REASONS)[number];
 const FIRST = TURN_REASONS.indexOf('first');
 const MODE = TURN_REASONS.indexOf('mode');
 const BUSY = TURN_REASONS.indexOf('busy');
+const COLLECTION = TURN_REASONS.indexOf('collection');
 const NO_REASON = -1;
 
-const COMMANDS = {
-  get: { number: COUNTED.GET, request: REQUEST.GET },
-  mget: { number: COUNTED.MGET, request: REQUEST.READ_CALL },
-} as const;
+/** Rule 5 holds for this many loans, which bounds the share of wasted round trips. */
+export const NARROW_LOANS = 64;
+
+const NUMBERS: Readonly<Record<ReadCommand, number>> = {
+  get: COUNTED.GET,
+  mget: COUNTED.MGET,
+  exists: COUNTED.EXISTS,
+  hget: COUNTED.HGET,
+  hmget: COUNTED.HMGET,
+  hgetall: COUNTED.HGETALL,
+  hexists: COUNTED.HEXISTS,
+  sismember: COUNTED.SISMEMBER,
+  smembers: COUNTED.SMEMBERS,
+};
+const ALL_READS = Object.keys(NUMBERS) as readonly ReadCommand[];
+const STRING_READS: readonly ReadCommand[] = ['get', 'mget'];
+
+/** A set of commands has a bit for the number of each. */
+const bitsOf = (commands: readonly ReadCommand[]): number =>
+  commands.reduce((bits, command) => bits | (1 << NUMBERS[command]), 0);
+const ALL_BITS = bitsOf(ALL_READS);
+const STRING_BITS = bitsOf(STRING_READS);
 
 /** What the node keeps for a connection that has read. */
 export class Borrower {
   /** Those of its last loan, and the rights that they came from. */
   terms: Terms | null = null;
   rights: Rights | null = null;
+  /** The bits of the commands that took a turn so far, and of those that its user may not send. */
+  sent = 0;
+  forbidden = 0;
+  /** The number of further loans with only GET and MGET (rule 5). */
+  narrowLoans = 0;
   /** Why its next read would take a turn. */
   reason = FIRST;
   /** For how long the reads that have just returned had waited. */
@@ -89,15 +123,24 @@ export class Loans {
 
   /** Call it for each request that takes a turn. `at` is its place in the slots. */
   note(connection: Connection, at: number): void {
-    if (!isReadersKind(connection, at)) return;
+    const bit = readersBit(connection, at);
+    if (bit === 0) return;
     if (this.#options !== null && connection.borrower === null) {
       connection.borrower = new Borrower();
       this.borrowers++;
     }
     const { borrower, slots } = connection;
-    const isOwnReason = this.#refusal === NO_REASON || borrower?.reason === FIRST;
-    this.turnReads[isOwnReason ? borrower!.reason : this.#refusal]!++;
-    if (borrower !== null) slots.since[at]! -= borrower.waitedMicros;
+    if (borrower === null) {
+      this.turnReads[this.#refusal]!++;
+      return;
+    }
+    let { reason } = borrower;
+    if (reason !== FIRST && this.#refusal !== NO_REASON) reason = this.#refusal;
+    else if ((borrower.forbidden & bit) !== 0) reason = MODE;
+    else if (borrower.narrowLoans > 0 && (bit & STRING_BITS) === 0) reason = COLLECTION;
+    this.turnReads[reason]!++;
+    borrower.sent |= bit;
+    slots.since[at]! -= borrower.waitedMicros;
   }
 
   forget(connection: Connection): void {
@@ -114,6 +157,10 @@ export class Loans {
     borrower.reason = canRead ? BUSY : MODE;
     borrower.waitedMicros = 0;
     if (!canRead || !isIdle(connection, this.appliedIndex)) return;
+    if (borrower.narrowLoans > 0) {
+      if (--borrower.narrowLoans === 0) borrower.terms = null;
+      else if ((borrower.sent & STRING_BITS) === 0) return;
+    }
     const terms = this.#termsOf(connection, borrower);
     this.#options!.port.lend(connection.id, connection.bytesIn, terms);
   }
@@ -125,8 +172,12 @@ export class Loans {
     const isSame = terms?.protocol === protocol && terms.database === database;
     if (isSame && borrower.rights === login.rights) return terms;
     const { nodeId, waitMs } = this.#options!;
-    borrower.rights = login.rights;
-    borrower.terms = { protocol, database, flags, nodeId, grants: login.rights.readable, waitMs };
+    const { rights } = login;
+    const commands = allowedOf(borrower.narrowLoans > 0 ? STRING_READS : ALL_READS, rights);
+    borrower.rights = rights;
+    borrower.forbidden = ALL_BITS & ~bitsOf(allowedOf(ALL_READS, rights));
+    const grants = rights.readable;
+    borrower.terms = { protocol, database, flags, nodeId, commands, grants, waitMs };
     return borrower.terms;
   }
 
@@ -136,6 +187,10 @@ export class Loans {
     if (borrower === null) return;
     borrower.reason = TURN_REASONS.indexOf(event.reason);
     borrower.waitedMicros = event.waitedMs * 1000;
+    if (event.reason === 'collection') {
+      borrower.narrowLoans = NARROW_LOANS;
+      borrower.terms = null;
+    }
     if (event.waitedMs >= 1) this.#returned.set(connection!, now - event.waitedMs);
   }
 
@@ -147,7 +202,7 @@ export class Loans {
       this.#returned.delete(connection);
       for (let slot = slots.head; slot < slots.tail; slot++) {
         const at = slots.at(slot);
-        if (slots.since[at]! >= (before + 1) * 1000 || !isReadersKind(connection, at)) continue;
+        if (slots.since[at]! >= (before + 1) * 1000 || readersBit(connection, at) === 0) continue;
         this.#connections.refuse(id, slot, { code: 'UNAVAILABLE', detail: null });
       }
     }
@@ -171,7 +226,8 @@ export class Loans {
   #countDurations({ durations }: ReadCounts): number {
     let total = 0;
     for (const { command, micros, reads } of durations) {
-      const { number, request } = COMMANDS[command];
+      const number = NUMBERS[command];
+      const request = command === 'get' ? REQUEST.GET : REQUEST.READ_CALL;
       this.#counts.commands[number]!.calls += reads;
       this.#counts.commands[number]!.micros += micros * reads;
       if (this.#counts.latency.isTracking) this.#counts.latency.track(number, micros, reads);
@@ -192,24 +248,23 @@ export class Loans {
     // The core may have got a later command.
     if (loan.consumedBytes !== connection.bytesIn) return;
     const last = connection.protocol.resp ?? connection;
-    last.lastCommand = COMMANDS[loan.command].number;
+    last.lastCommand = NUMBERS[loan.command];
     last.database = loan.database;
   }
 }
 
-/** A native client's MGET is a CALL, which the reader does not know. */
-function isReadersKind({ slots, protocol }: Connection, at: number): boolean {
-  if (protocol.resp === null) return slots.command[at] === REQUEST.GET;
+/** 0: the reader does not know the command. A native client sends all but GET as a CALL. */
+function readersBit({ slots, protocol }: Connection, at: number): number {
+  if (protocol.resp === null) return slots.command[at] === REQUEST.GET ? 1 << COUNTED.GET : 0;
   const number = slots.tag[at]! & TAG.NUMBER;
-  return number === COUNTED.GET || number === COUNTED.MGET;
+  return number < 31 ? (1 << number) & ALL_BITS : 0;
 }
+
+const allowedOf = (commands: readonly ReadCommand[], rights: Rights): readonly ReadCommand[] =>
+  rights.isAll ? commands : commands.filter((command) => mayRun(rights, command));
 
 function isPlain({ protocol: { mode, login, resp } }: Connection): boolean {
   if (login.user === null || login.wait !== null) return false;
-  const { rights } = login;
-  if (!rights.isAll && !(mayRun(rights, 'get') && (resp === null || mayRun(rights, 'mget')))) {
-    return false;
-  }
   return mode === 'frames' || (mode === 'resp' && isPlainResp(resp!));
 }
 

@@ -142,7 +142,7 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
   const { loans } = node.connections;
   counter(
     'apex_direct_reads_total',
-    'GET and MGET that the native helper answered without a turn.',
+    'Reads that the native helper answered without a turn.',
     () => loans.directReads,
   );
   const { counts } = node.connections.out.call.activity;
@@ -159,8 +159,10 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
   counter('apex_evicted_keys_total', "Keys that this node's replicas removed to make room.", () =>
     sumOver(node, ({ store }) => store.evictedKeys),
   );
-  counter('apex_turn_reads_total', 'GET and MGET that needed a turn, by reason.', () =>
-    each('reason', TURN_REASONS, (reason) => loans.turnReads[TURN_REASONS.indexOf(reason)]!),
+  counter(
+    'apex_turn_reads_total',
+    'Reads that the native helper knows, but that needed a turn, by reason.',
+    () => each('reason', TURN_REASONS, (reason) => loans.turnReads[TURN_REASONS.indexOf(reason)]!),
   );
   counter('apex_bad_frames_total', 'Invalid peer frames.', () => node.counters.badFrames);
   counter(

@@ -37,7 +37,17 @@ const GATE = { CLOSED: 1, READING: 2, PERMIT: 4, WAITING: 8 } as const;
 
 /** native/reader/request.h has the same orders. Its reasons count from 1. */
 const PROTOCOLS: readonly Terms['protocol'][] = ['resp2', 'resp3', 'frames'];
-const COMMANDS: readonly ReadCommand[] = ['get', 'mget'];
+const COMMANDS: readonly ReadCommand[] = [
+  'get',
+  'mget',
+  'exists',
+  'hget',
+  'hmget',
+  'hgetall',
+  'hexists',
+  'sismember',
+  'smembers',
+];
 const REASONS: readonly ReturnReason[] = [
   'unusual',
   'expiring',
@@ -45,9 +55,10 @@ const REASONS: readonly ReturnReason[] = [
   'unread',
   'late',
   'revoked',
+  'collection',
 ];
 
-const TERMS_BYTES = 9;
+const TERMS_BYTES = 11;
 const GRANT_BYTES = 6;
 const CLOCK_SAMPLES = 8;
 
@@ -207,12 +218,15 @@ function clockOrigin(): number {
 }
 
 /** native/reader/request.h has the layout. */
-function encodeTerms({ protocol, database, flags, nodeId, waitMs, grants }: Terms): Uint8Array {
+function encodeTerms(terms: Terms): Uint8Array {
+  const { protocol, database, flags, nodeId, waitMs, commands, grants } = terms;
+  const commandBits = commands.reduce((bits, name) => bits | (1 << COMMANDS.indexOf(name)), 0);
   const size = grants.reduce((sum, { name }) => sum + GRANT_BYTES + name.length, TERMS_BYTES);
   const bytes = Buffer.alloc(size);
   bytes.set([PROTOCOLS.indexOf(protocol), database, flags]);
   putU16(bytes, 3, nodeId);
   putU32(bytes, 5, waitMs);
+  putU16(bytes, 9, commandBits);
   let at = TERMS_BYTES;
   for (const grant of grants) {
     // The byte of database -1 is 0xff.

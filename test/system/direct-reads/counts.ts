@@ -9,10 +9,15 @@ import { command, getFrame, shown, Wire } from './wire.ts';
 const ROUNDS = 50;
 const GET = command('GET', 'counted');
 const MGET = command('MGET', 'counted', 'absent', 'counted');
-const READS = ROUNDS * 5;
+/** They find eight keys, and miss two. */
+const OTHERS = [
+  ...['HGET fields a', 'HGET fields none', 'HGET absent a', 'HMGET fields a b', 'HGETALL fields'],
+  ...['HEXISTS fields a', 'EXISTS fields absent', 'SISMEMBER members a', 'SMEMBERS members'],
+].map((line) => command(...line.split(' ')));
+const READS = ROUNDS * (5 + OTHERS.length);
 
 const INFO_FIELDS =
-  /^(keyspace_(hits|misses)|total_(commands_processed|net_\w+_bytes)):\d+|^cmdstat_m?get:calls=\d+/gm;
+  /^(keyspace_(hits|misses)|total_(commands_processed|net_\w+_bytes)):\d+|^cmdstat_(h?m?get|hgetall|h?exists|sismember|smembers):calls=\d+/gm;
 const CLIENT_FIELDS = /\b(db|cmd|resp|idle|qbuf|oll|tot-cmds|tot-net-in|tot-net-out)=\S+/g;
 const SERIES = /^apex_(ops_total|request_duration_seconds_count)\{op="(get|read|read_call)"/;
 
@@ -20,7 +25,7 @@ export async function counts(lab: Lab): Promise<string> {
   const reference = await lab.reference('for-lone');
   const expected = await countReads(reference);
   demand(expected.direct === 0, `${expected.direct} direct reads with --direct-reads off`);
-  for (const line of [`cmdstat_get:calls=${4 * ROUNDS}`, `keyspace_hits:${4 * ROUNDS}`]) {
+  for (const line of [`cmdstat_get:calls=${4 * ROUNDS}`, `keyspace_hits:${12 * ROUNDS}`]) {
     demand(expected.lines.includes(line), `the reference lacks ${line}: ${expected.lines}`);
   }
   const figures: string[] = [];
@@ -43,10 +48,12 @@ async function countReads(node: Node): Promise<{ lines: string[]; direct: number
   const [resp, frames] = [await Wire.open(node, 'resp'), await Wire.open(node, 'frames')];
   await resp.call('SELECT', '2');
   await resp.call('SET', 'counted', 'a value');
+  await resp.call('HSET', 'fields', 'a', '1');
+  await resp.call('SADD', 'members', 'a');
   await control.call('CONFIG', 'RESETSTAT');
   const before = await node.samples();
   for (let round = 0; round < ROUNDS; round++) {
-    await resp.ask([GET, command('GET', 'absent'), MGET]);
+    await resp.ask([GET, command('GET', 'absent'), MGET, ...OTHERS]);
     await frames.ask([getFrame('counted', 2), getFrame('absent', 2)]);
   }
   const info = await control.call('INFO', 'stats', 'commandstats');

@@ -60,6 +60,15 @@ export const USERS: readonly User[] = [
       database === 1 || key.startsWith('b:') || (database === 3 && key.startsWith('a:')),
   },
 ];
+/** Each may send only some of the reader's commands. */
+export const PARTIAL_USERS: readonly User[] = [
+  { name: 'some', rules: '~* +@read -get -hget -smembers -exists', mayRead: () => true },
+  {
+    name: 'others',
+    rules: '~* +@read -mget -hmget -hgetall -hexists -sismember',
+    mayRead: () => true,
+  },
+];
 /** Has every key, but not the commands. */
 export const WRITER: User = { name: 'writer', rules: '~* +@write', mayRead: () => true };
 
@@ -72,7 +81,7 @@ export function textOf(salt: number, bytes: number): string {
 const VALUE_BYTES = [0, 1, 9, 10, 16, 31, 64, 99, 100, 101, 300, 999, 1000];
 
 export function* fillCommands(): Generator<string> {
-  for (const { name, rules } of [...USERS, WRITER]) {
+  for (const { name, rules } of [...USERS, ...PARTIAL_USERS, WRITER]) {
     yield command('ACL', 'SETUSER', name, 'on', 'nopass', ...rules.split(' '));
   }
   for (const [shift, database] of FILLED_DATABASES.entries()) {

@@ -10,11 +10,13 @@ import {
   WIRE_VERSION,
 } from '../../../src/core/protocol/wire.ts';
 import { Bytes } from '../storms/bytes.ts';
+import { CollectionRequests } from './collections.ts';
 import {
   DATABASES,
   DEFAULT_USER,
   LARGE,
   LONG,
+  PARTIAL_USERS,
   PLAIN,
   TYPED,
   textOf,
@@ -51,6 +53,9 @@ interface Requests {
   malformed(): string;
 }
 
+/** What a connection reads. One that reads collections also has a GET now and then. */
+export type Subject = 'strings' | 'collections';
+
 export class Session {
   readonly protocol: Protocol;
   readonly isTls: boolean;
@@ -59,14 +64,18 @@ export class Session {
   readonly user: User;
   readonly requests: Requests;
   readonly dice: Dice;
+  readonly #batchesPerOdd: number;
 
-  constructor(dice: Dice) {
+  constructor(dice: Dice, subject: Subject) {
     this.dice = dice;
-    this.protocol = dice.oneIn(3) ? 'frames' : 'resp';
+    this.#batchesPerOdd = subject === 'strings' ? 4 : 7;
+    this.protocol = subject === 'strings' && dice.oneIn(3) ? 'frames' : 'resp';
     this.isTls = dice.oneIn(8);
     this.isUnordered = this.protocol === 'frames' && dice.oneIn(4);
-    this.user = dice.oneIn(40) ? WRITER : dice.pick([DEFAULT_USER, DEFAULT_USER, ...USERS]);
-    this.requests = this.protocol === 'resp' ? respRequests(this) : frameRequests(this);
+    this.user = dice.oneIn(25)
+      ? dice.pick([WRITER, ...PARTIAL_USERS])
+      : dice.pick([DEFAULT_USER, DEFAULT_USER, ...USERS]);
+    this.requests = this.protocol === 'resp' ? respRequests(this, subject) : frameRequests(this);
   }
 
   batch(hasWrites: boolean): string[] {
@@ -76,7 +85,7 @@ export class Session {
     const insert = (count: number, draw: () => string[]): void => {
       for (let n = 0; n < count; n++) parts.splice(dice.below(parts.length + 1), 0, draw());
     };
-    if (dice.oneIn(4)) insert(dice.size(4), requests.odd);
+    if (dice.oneIn(this.#batchesPerOdd)) insert(dice.size(4), requests.odd);
     if (hasWrites) insert(dice.size(10), requests.write);
     return parts.flat();
   }
@@ -89,7 +98,7 @@ export class Session {
       const good = new Uint8Array(Buffer.from(requests.read(), 'latin1'));
       const bytes = Buffer.from(dice.mutated(good)).toString('latin1');
       // Other connections read meanwhile, so it must not become a write.
-      return bytes.charCodeAt(4) === REQUEST.DEL || /mset|del/i.test(bytes) ? mutated() : bytes;
+      return bytes.charCodeAt(4) === REQUEST.DEL || /[mh]set|del/i.test(bytes) ? mutated() : bytes;
     };
     const bytes = reads() + dice.pick([reads, mutated, mutated, requests.malformed])() + reads();
     return dice.oneIn(4) ? bytes.slice(0, dice.below(bytes.length + 1)) : bytes;
@@ -110,7 +119,7 @@ function anyKey(dice: Dice): string {
   return dice.pick(names);
 }
 
-function respRequests(session: Session): Requests {
+function respRequests(session: Session, subject: Subject): Requests {
   const { dice, user } = session;
   let database: number = dice.pick(DATABASES);
   const key = (): string => plainKey(session, database);
@@ -162,12 +171,20 @@ function respRequests(session: Session): Requests {
       (head) => `*2\r\n${bulk('GET')}${head}\r\na:1\r\n`,
     ),
   ];
-  return {
+  const strings: Requests = {
     opening: () => [login(user), select(), hello()],
     read: () => (dice.oneIn(5) ? command(dice.pick(['MGET', 'mget']), ...keys(12)) : get()),
     odd: () => dice.pick(odd)(),
     write: () => dice.pick(writes)(),
     malformed: () => dice.pick(malformed),
+  };
+  if (subject === 'strings') return strings;
+  const collections = new CollectionRequests(dice, (name) => user.mayRead(name, database));
+  return {
+    ...strings,
+    read: () => (dice.oneIn(20) ? strings.read() : collections.read()),
+    odd: () => (dice.oneIn(3) ? strings.odd() : [collections.odd(anyKey(dice))]),
+    write: () => collections.write(),
   };
 }
 

@@ -6,11 +6,13 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FLAG, FRAME_MAGIC, REPLY } from '../../../src/core/protocol/wire.ts';
+import { until } from '../harness/cluster.ts';
 import { demand } from '../harness/verdict.ts';
+import { EDGE_READS, fillCollections, SMALL_COLLECTIONS, TREE } from './collections.ts';
 import { fillCommands, PLAIN } from './data.ts';
-import { Dice, Session } from './draws.ts';
-import { DIRECT_READS, type Lab, type Node } from './lab.ts';
-import { command, shown, u32, Wire } from './wire.ts';
+import { Dice, Session, type Subject } from './draws.ts';
+import { DIRECT_READS, type Lab, type Node, turnReads } from './lab.ts';
+import { command, elementsOf, PATIENCE_MS, shown, u32, Wire } from './wire.ts';
 
 const LANES = 16;
 const BATCHES_PER_ROUND = 6;
@@ -28,42 +30,89 @@ interface Side {
 
 export async function equal(lab: Lab): Promise<string> {
   const nodes = await Promise.all([lab.reference('for-lone'), lab.lone()]);
-  return await compareNodes(nodes, lab, lab.plan.isShort ? 50_000 : 1_000_000, 0.6);
+  const summary = await compareNodes(nodes, lab, lab.plan.isShort ? 50_000 : 1_000_000, {
+    strings: 0.6,
+    collections: 0.5,
+  });
+  await compareEdges(...nodes);
+  return summary;
+}
+
+/** The reader answers collections up to their limits, and returns those beyond. */
+async function compareEdges(reference: Node, node: Node): Promise<void> {
+  const control = await Wire.open(reference, 'resp');
+  for (const { read, isDirect } of EDGE_READS) {
+    const expected = await control.one(read);
+    const wire = await Wire.open(node, 'resp');
+    const ask = async (): Promise<void> => {
+      // A connection's first read is never direct.
+      for (let n = 0; n < 2; n++) {
+        const reply = await wire.one(read);
+        demand(isSameReply(read, expected, reply), `${shown(read)} got ${shown(reply)}`);
+      }
+    };
+    const series = isDirect ? DIRECT_READS : turnReads('collection');
+    await until(`${shown(read)} counts in ${series}`, PATIENCE_MS, async () => {
+      return (await node.growth(series, ask)) > 0;
+    });
+    wire.close();
+  }
+  control.close();
 }
 
 /** On a busy machine tickets come late and the core takes over, so fewer reads must be direct. */
 export async function equalWithTickets(lab: Lab): Promise<string> {
   const nodes = await Promise.all([lab.reference('for-leader'), lab.leader()]);
-  return await compareNodes(nodes, lab, lab.plan.isShort ? 20_000 : 200_000, 0.1);
+  return await compareNodes(nodes, lab, lab.plan.isShort ? 20_000 : 200_000, {
+    strings: 0.1,
+    collections: 0.1,
+  });
 }
 
 async function compareNodes(
   nodes: readonly Node[],
   lab: Lab,
   requestsMin: number,
-  directShareMin: number,
+  directShareMin: Readonly<Record<Subject, number>>,
 ): Promise<string> {
   await Promise.all(nodes.map(fill));
-  const requests = await compareAt(nodes, requestsMin, new Dice(lab.plan.seed));
-  const [off, direct] = await Promise.all(nodes.map((node) => node.metric(DIRECT_READS)));
+  const dice = new Dice(lab.plan.seed);
+  const summaries: string[] = [];
+  for (const subject of ['strings', 'collections'] as const) {
+    // The full form sends twice as many, so that the lone node's reader alone answers a million.
+    const wanted = requestsMin * (subject === 'strings' ? 1 : lab.plan.isShort ? 0.5 : 2);
+    let requests = 0;
+    const direct = await nodes[1]!.growth(DIRECT_READS, async () => {
+      requests = await compareAt(nodes, wanted, dice, subject);
+    });
+    summaries.push(`${requests} requests on ${subject}, ${direct} of them from the reader`);
+    demand(
+      direct >= directShareMin[subject] * requests,
+      `too few direct reads: ${summaries.at(-1)}`,
+    );
+  }
+  const off = await nodes[0]!.metric(DIRECT_READS);
   demand(off === 0, `${off} direct reads with --direct-reads off`);
-  const summary = `${requests} requests with equal replies, ${direct} of them from the reader`;
-  demand(direct! >= directShareMin * requests, `too few direct reads: ${summary}`);
-  return summary;
+  return `equal replies to ${summaries.join('; ')}`;
 }
 
 /** The first node is the reference. Returns the number of requests. */
-async function compareAt(nodes: readonly Node[], requestsMin: number, dice: Dice): Promise<number> {
+async function compareAt(
+  nodes: readonly Node[],
+  requestsMin: number,
+  dice: Dice,
+  subject: Subject,
+): Promise<number> {
   const lanes = await Promise.all(
     Array.from({ length: LANES }, async () => {
       const own = new Dice(dice.below(2 ** 32));
-      return new Lane(await Promise.all(nodes.map(sideOf)), own);
+      return new Lane(await Promise.all(nodes.map(sideOf)), own, subject);
     }),
   );
   const requests = (): number => lanes.reduce((sum, lane) => sum + lane.requests, 0);
   while (requests() < requestsMin) {
     await dice.pick(lanes).compareBatch(true);
-    if (dice.oneIn(3)) await expireSome(lanes[0]!.sides, dice);
+    if (dice.oneIn(3)) await expireSome(lanes[0]!.sides, dice, subject);
     await Promise.all(lanes.map((lane) => lane.compareReads()));
   }
   await Promise.all(lanes.map((lane) => lane.close()));
@@ -80,7 +129,7 @@ const sideOf = async (node: Node): Promise<Side> => ({
 
 async function fill(node: Node): Promise<void> {
   const control = await Wire.open(node, 'resp');
-  const commands = [...fillCommands()];
+  const commands = [...fillCommands(), ...fillCollections()];
   for (let at = 0; at < commands.length; at += 100) {
     const replies = await control.ask(commands.slice(at, at + 100));
     const error = replies.find((reply) => reply.startsWith('-'));
@@ -90,10 +139,13 @@ async function fill(node: Node): Promise<void> {
 }
 
 /** Afterwards these keys' time is up, though their records may still be in the table. */
-async function expireSome(sides: readonly Side[], dice: Dice): Promise<void> {
+async function expireSome(sides: readonly Side[], dice: Dice, subject: Subject): Promise<void> {
   const ttlMs = dice.size(5);
   const keys = Array.from({ length: 10 }, () => dice.pick(PLAIN));
   const words = keys.map((key) => command('SET', key, 'expired', 'PX', `${ttlMs}`));
+  if (subject === 'collections' && dice.oneIn(3)) {
+    words.push(command('PEXPIRE', dice.pick(SMALL_COLLECTIONS), `${ttlMs}`));
+  }
   // One entry, so that no node sees one of them expire between two of these writes.
   const writes = [command('MULTI'), ...words, command('EXEC')];
   await Promise.all(sides.map(({ control }) => control.ask(writes)));
@@ -106,11 +158,13 @@ class Lane {
   abandoned = 0;
   readonly sides: readonly Side[];
   readonly #dice: Dice;
+  readonly #subject: Subject;
   #session: Session | null = null;
   #wires: readonly Wire[] = [];
 
-  constructor(sides: readonly Side[], dice: Dice) {
+  constructor(sides: readonly Side[], dice: Dice, subject: Subject) {
     this.sides = sides;
+    this.#subject = subject;
     this.#dice = dice;
   }
 
@@ -136,7 +190,7 @@ class Lane {
   }
 
   async #begin(): Promise<void> {
-    this.#session = new Session(this.#dice);
+    this.#session = new Session(this.#dice, this.#subject);
     const { protocol, isTls, requests } = this.#session;
     const opening = requests.opening();
     this.#wires = await Promise.all(this.sides.map(({ node }) => Wire.open(node, protocol, isTls)));
@@ -217,10 +271,19 @@ function staleSeqsIn(frames: string): string[] {
   return stale.map((head) => head.slice(8, 12));
 }
 
+const listsTree = (request: string): boolean =>
+  request.includes(TREE) && /hgetall|smembers/i.test(request);
+
+const inAnyOrder = (reply = ''): string =>
+  reply.split('\n', 1)[0] + elementsOf(reply).sort().join('');
+
+const isSameReply = (request: string, left?: string, right?: string): boolean =>
+  left === right || (listsTree(request) && inAnyOrder(left) === inAnyOrder(right));
+
 function compare(session: Session, sent: readonly string[], [core, reader]: string[][]): void {
   const { protocol, user, isTls, isUnordered } = session;
   for (let at = 0; at < Math.max(core!.length, reader!.length); at++) {
-    if (core![at] === reader![at]) continue;
+    if (isSameReply(sent[at] ?? '', core![at], reader![at])) continue;
     const lines = [
       `reply ${at} differs (${protocol}, user ${user.name}, TLS ${isTls})`,
       ...(isUnordered ? [] : [`request  ${shown(sent[at] ?? sent.at(-1))}`]),

@@ -4,7 +4,7 @@
  *
  *   --net-thread on|off  Default: one after the other
  *   --seed N             seeds the requests
- *   --short              compares 50,000 requests instead of a million, fills the table once instead
+ *   --short              compares 75,000 requests instead of 3 million, fills the table once instead
  *                        of ten times, and does not wait until a slow reader is closed
  *   --sanitized          uses the addon with ASan and UBSan, and fails on any memory error or leak
  *

@@ -1,4 +1,4 @@
-/** While eviction is on, each key that the reader finds counts as used. */
+/** While eviction is on, each key that the reader finds counts as used, except by EXISTS. */
 import { until } from '../harness/cluster.ts';
 import { demand } from '../harness/verdict.ts';
 import { DIRECT_READS, type Lab } from './lab.ts';
@@ -15,13 +15,24 @@ export async function uses(lab: Lab): Promise<string> {
     await control.call('CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lfu');
     for (const wire of [control, reader]) await wire.call('SELECT', '3');
     await control.call('SET', key, 'a value');
+    const [hash, set] = [`${key}-hash`, `${key}-set`];
+    await control.call('HSET', hash, 'a', '1');
+    await control.call('SADD', set, 'a');
     const before = await directReads();
     for (let round = 0; round < ROUNDS; round++) {
       await reader.ask([command('GET', key), command('MGET', 'absent', key)]);
+      await reader.ask([
+        command('EXISTS', key, hash, set),
+        command('HMGET', hash, 'a', 'b'),
+        command('HGETALL', hash),
+        command('SISMEMBER', set, 'b'),
+        command('SMEMBERS', set),
+      ]);
     }
-    demand((await directReads()) - before > ROUNDS, `${node.name}: few reads were direct`);
+    demand((await directReads()) - before > 3.5 * ROUNDS, `${node.name}: few reads were direct`);
     await until(`${node.name} counts each use once`, PATIENCE_MS, async () => {
-      return (await control.call('OBJECT', 'FREQ', key)) === `:${2 * ROUNDS + 1}\r\n`;
+      const counts = await control.ask([key, hash, set].map((it) => command('OBJECT', 'FREQ', it)));
+      return counts.every((count) => count === `:${2 * ROUNDS + 1}\r\n`);
     });
     await control.call('CONFIG', 'SET', 'maxmemory-policy', 'noeviction');
     for (const wire of [control, reader]) wire.close();

@@ -15,8 +15,20 @@ export interface CommandCounts {
   tracedTurn: number;
 }
 
-/** The numbers of the commands that skip the table. NONE: unknown or only queued. */
-export const COUNTED = { NONE: 0, GET: 1, SET: 2, MGET: 3 } as const;
+/** The numbers of the commands that skip the table or the core. NONE: unknown or only queued. */
+export const COUNTED = {
+  NONE: 0,
+  GET: 1,
+  SET: 2,
+  MGET: 3,
+  EXISTS: 4,
+  HGET: 5,
+  HMGET: 6,
+  HGETALL: 7,
+  HEXISTS: 8,
+  SISMEMBER: 9,
+  SMEMBERS: 10,
+} as const;
 
 /** Redis has this limit too. */
 const ERROR_WORDS_MAX = 128;
@@ -41,7 +53,8 @@ export class Counts {
   readonly #numbers = new Map<string, number>();
 
   constructor() {
-    for (const name of ['', 'get', 'set', 'mget']) this.numberOf(name);
+    for (const name of Object.keys(COUNTED))
+      this.numberOf(name === 'NONE' ? '' : name.toLowerCase());
   }
 
   numberOf(name: string): number {

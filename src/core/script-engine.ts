@@ -47,6 +47,12 @@ export interface Library {
 /** The inputs of one run. The engine keeps no reference after its end, so one object can serve all runs. */
 export interface ScriptRun {
   script: Script;
+  /**
+   * The table that holds the source in a committed record, or null, and that record's revision. Runs
+   * with the same SHA-1, table and revision must have the same source.
+   */
+  table: object | null;
+  revision: number;
   /** The function to call, if the script is a library. It gets KEYS and ARGV as its arguments. */
   functionName: string | null;
   /** KEYS are the `keys` words from `firstKey` on, and ARGV all that follow. */

@@ -56,6 +56,8 @@ describe('a run', () => {
     const script = scriptOf('pcall(redis.call, "x")');
     const run = {
       script,
+      table: null,
+      revision: 0,
       functionName: null,
       args: new Arguments(),
       firstKey: 0,

@@ -41,6 +41,8 @@ interface Instance {
 
 interface Compiled {
   readonly source: Uint8Array;
+  /** By table: the revision of the record that was last found equal to `source`. */
+  readonly revisions: WeakMap<object, number>;
   readonly image: Image;
   /** Null: it is a script. */
   readonly library: Registrations | null;
@@ -66,19 +68,19 @@ export class LuaEngine implements ScriptEngine {
   }
 
   compile(script: Script): string | null {
-    const compiled = this.#find(script, false);
+    const compiled = this.#find(script, false, null);
     return typeof compiled === 'string' ? compiled : null;
   }
 
   load(library: Script): Library | string {
-    const compiled = this.#find(library, true);
+    const compiled = this.#find(library, true, null);
     if (typeof compiled === 'string') return compiled;
     this.fuelUsed = compiled.fuel;
     return compiled.library!;
   }
 
   run(run: ScriptRun, host: ScriptHost, out: RespWriter): ScriptOutcome | PausedScript {
-    const compiled = this.#find(run.script, run.functionName !== null);
+    const compiled = this.#find(run.script, run.functionName !== null, run);
     this.fuelUsed = 0;
     if (typeof compiled === 'string') {
       out.error(compiled);
@@ -128,12 +130,12 @@ export class LuaEngine implements ScriptEngine {
   }
 
   /** The compiled script, or its error reply. */
-  #find(script: Script, isLibrary: boolean): Compiled | string {
+  #find(script: Script, isLibrary: boolean, run: ScriptRun | null): Compiled | string {
     this.localFuel = 0;
     const known = this.#cache.get(script.sha);
     // Two sources can have one SHA-1, and replicas may have compiled different ones.
     const isOfKind = known !== undefined && (known.library !== null) === isLibrary;
-    if (isOfKind && isSame(known.source, script.source)) {
+    if (isOfKind && hasSource(known, script, run)) {
       known.wasUsed = true;
       return known;
     }
@@ -156,7 +158,7 @@ export class LuaEngine implements ScriptEngine {
       const image = machine.capture();
       if (library !== null && image.heap.length > LIBRARY_HEAP_BYTES) return LOAD_TOO_LARGE;
       const source = new Uint8Array(script.source);
-      return { source, image, library, fuel: used(), wasUsed: false };
+      return { source, revisions: new WeakMap(), image, library, fuel: used(), wasUsed: false };
     } catch (thrown) {
       const outcome = machine.outcomeOf(thrown);
       if (library === null) return `${COMPILE_ERROR} the script is too large`;
@@ -183,8 +185,15 @@ export class LuaEngine implements ScriptEngine {
 const sizeOf = ({ image, source, library }: Compiled): number =>
   image.variables.length + image.heap.length + source.length + (library?.bytes ?? 0);
 
-const isSame = (left: Uint8Array, right: Uint8Array): boolean =>
-  left.length === right.length && equalRanges(left, 0, right, 0, left.length);
+/** Compares the bytes only once for each stored record, because that can cost more than the run. */
+function hasSource(known: Compiled, { source }: Script, run: ScriptRun | null): boolean {
+  const table = run?.table ?? null;
+  if (table !== null && known.revisions.get(table) === run!.revision) return true;
+  if (source.length !== known.source.length) return false;
+  if (!equalRanges(source, 0, known.source, 0, source.length)) return false;
+  if (table !== null) known.revisions.set(table, run!.revision);
+  return true;
+}
 
 function instantiate(binary: Uint8Array): Instance {
   const machine = new Machine(binary);

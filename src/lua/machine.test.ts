@@ -28,6 +28,8 @@ test('an image restores every byte that Lua can read, also after a trap', () => 
     const script = scriptOf(text);
     const run = {
       script,
+      table: null,
+      revision: 0,
       functionName: null,
       args: new Arguments(),
       firstKey: 0,

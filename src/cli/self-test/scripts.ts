@@ -67,6 +67,8 @@ export const scriptChecks: readonly Check[] = [
         const script = { sha: sha1Hex(source), source };
         const run = {
           script,
+          table: null,
+          revision: 0,
           functionName: null,
           args: new Arguments(),
           firstKey: 0,

@@ -64,6 +64,8 @@ export function evaluate(text: string, options: Partial<Options> = {}): Evaluate
   const words = Arguments.of([...keys, ...args].map(latin1Bytes));
   const run = {
     script: scriptOf(text),
+    table: null,
+    revision: 0,
     functionName: options.functionName ?? null,
     args: words,
     firstKey: 0,

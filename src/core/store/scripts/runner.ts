@@ -37,6 +37,8 @@ import {
 } from '../../script-engine.ts';
 import { LEVEL_5 } from '../../settings.ts';
 import { SCRIPT_FLAG, scriptFlags } from '../../shebang.ts';
+import { SCRIPTS } from '../../types.ts';
+import { tableOf } from '../databases.ts';
 import { logicalBytes, type StoreState } from '../state.ts';
 import type { TxContext } from '../transactions/context.ts';
 import type { DraftKey } from '../transactions/draft.ts';
@@ -76,6 +78,8 @@ export class ScriptRunner implements Scripts {
     const { args } = this.#context.list;
     this.#run = {
       script: NOTHING,
+      table: null,
+      revision: 0,
       functionName: null,
       args,
       firstKey: 3,
@@ -105,6 +109,7 @@ export class ScriptRunner implements Scripts {
     this.stop = RUN.DONE;
     this.#fuelUsed = 0;
     this.#run.script = NOTHING;
+    this.#run.table = null;
     this.#host.release();
   }
 
@@ -126,6 +131,10 @@ export class ScriptRunner implements Scripts {
     const fault = record.exists ? null : source === null ? NO_SCRIPT : this.#compile(script);
     if (fault !== null) out.error(fault);
     else {
+      // A request that is undone leaves its revision to the next, so its own records do not count.
+      const isCommitted = isBySha && !record.isChanged;
+      this.#run.table = isCommitted ? tableOf(this.#state, SCRIPTS) : null;
+      this.#run.revision = record.revision;
       if (!isReadOnly && record.exists) this.library.refresh(record);
       else if (!isReadOnly) this.library.add(record, script.source, false, this.#spareBytes());
       this.#run.script = script;
@@ -145,6 +154,7 @@ export class ScriptRunner implements Scripts {
     const { budget, config } = this.#state;
     const before = budget.spent;
     this.#run.script = call.script;
+    this.#run.table = null;
     this.#run.functionName = call.name;
     this.#run.keys = keys;
     this.#run.seed = this.#context.call.hashOf(args.span(1));

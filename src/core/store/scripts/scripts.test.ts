@@ -2,11 +2,13 @@
 import { describe, expect, test } from 'vitest';
 import { shaOf } from '../../../../sim/check/reference/scripts/rows.ts';
 import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';
+import { LuaEngine } from '../../../lua/engine.ts';
+import { readModule } from '../../../lua/module-file.ts';
 import { WORK } from '../../budget.ts';
 import { COMMAND_FLAG } from '../../command.ts';
 import { Arguments, latin1Bytes } from '../../commands/arguments.ts';
 import { CommandList, encodeCommandList } from '../../commands/payload.ts';
-import type { ScriptEngine } from '../../script-engine.ts';
+import type { Script, ScriptEngine } from '../../script-engine.ts';
 import { OPERATION, type Settings, STATUS } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
 import { contentDigest, logicalBytes } from '../state.ts';
@@ -43,6 +45,47 @@ test('a source of more than 1 MiB is refused', () => {
   expect(run(formed(), evalOf(source))).toMatch(refusal);
   expect(run(formed(), ['SCRIPT', 'LOAD', source])).toMatch(refusal);
   expect(run(formed(), evalOf(source.slice(0, -1)))).toBe(':1');
+});
+
+describe('with an engine to which all sources have one SHA-1', () => {
+  const load = (source: string): string[] => ['SCRIPT', 'LOAD', source];
+  const bySha = (source: string): string[] => ['EVALSHA', shaOf(source), '0'];
+
+  function colliding(sourceOf = (script: Script) => script.source): () => Replica {
+    const real = new LuaEngine(readModule);
+    const realRun = real.run.bind(real);
+    real.run = (it, host, out) =>
+      realRun({ ...it, script: { sha: '', source: sourceOf(it.script) } }, host, out);
+    return () => Replica.formed({ scriptBudget: 200_000, featureLevel: 4 }, configOf(real));
+  }
+
+  test('EVALSHA compares the source of a stored record only once', () => {
+    let runs = 0;
+    // The first run compiles and the second compares. The third must not notice other bytes.
+    const replica = colliding(() => latin1Bytes(++runs < 3 ? 'return 1' : 'return 2'))();
+    run(replica, load('return 1'));
+    for (let n = 0; n < 3; n++) expect(run(replica, bySha('return 1'))).toBe(':1');
+    expect(run(replica, evalOf('return 1'))).toBe(':2');
+  });
+
+  test('another store and a later record run their own source', () => {
+    const newReplica = colliding();
+    const [first, second] = [newReplica(), newReplica()];
+    for (const [n, replica] of [first, second, first].entries()) {
+      const source = `return ${n}`;
+      run(replica, load(source));
+      expect(run(replica, bySha(source), bySha(source))).toBe(`:${n} :${n}`);
+    }
+  });
+
+  test('so does a record that gets the revision of an undone request', () => {
+    const replica = colliding()();
+    const undone = [load('return 1'), bySha('return 1'), bySha('return 1')];
+    const { status } = replica.one(call(...undone, evalOf('while true do end')));
+    expect(status).toBe(STATUS.SCRIPT_WORK_LIMIT);
+    run(replica, load('return 2'));
+    expect(run(replica, bySha('return 2'))).toBe(':2');
+  });
 });
 
 /** long.test.ts has the limits of later levels. */

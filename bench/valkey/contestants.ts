@@ -31,6 +31,7 @@ export interface Arena {
 /** Where a load goes. */
 export interface Entrance {
   readonly port: number;
+  readonly isValkey: boolean;
   /** The authority's certificate. Null: no TLS. */
   readonly ca: Buffer | null;
   /** All of the contestant's processes. That of the port comes first. */
@@ -45,7 +46,10 @@ export interface Contestant {
 }
 
 /** Returns the reply's text. Throws if it is an error. */
-export async function callAt({ port, ca }: Entrance, words: readonly string[]): Promise<string> {
+export async function callAt(
+  { port, ca }: Pick<Entrance, 'port' | 'ca'>,
+  words: readonly string[],
+): Promise<string> {
   const options = { timeoutMs: REPLY_WITHIN_MS, tls: ca === null ? null : { ca } };
   const connection = new RespConnection({ host: HOST, port }, options);
   const reply = await connection.call(...words).finally(() => connection.close());
@@ -87,7 +91,12 @@ export async function startTree(
       const ports = (await servers.addresses()).map((it) => Number(it.split(':').at(-1)));
       if (setup === 'follower') ports.reverse();
       const pids = ports.map((port) => servers.pids[servers.ports.indexOf(port)]!);
-      return { port: ports[0]!, ca: isSecure ? readFileSync(servers.caFile) : null, pids };
+      return {
+        port: ports[0]!,
+        isValkey: false,
+        ca: isSecure ? readFileSync(servers.caFile) : null,
+        pids,
+      };
     },
     metrics: ({ port }) => servers.metrics(port),
   };
@@ -109,7 +118,7 @@ export async function startValkey(program: string, arena: Arena): Promise<Contes
     while (pids.length < 3) await start(['--replicaof', HOST, `${port}`]);
     await untilReplicating(port, 2);
   }
-  const entrance = { port: secure?.port ?? port, ca: secure?.ca ?? null, pids };
+  const entrance = { port: secure?.port ?? port, isValkey: true, ca: secure?.ca ?? null, pids };
   return { entrance: async () => entrance, metrics: async () => '' };
 }
 

@@ -1,7 +1,9 @@
 /** The loads of `npm run bench -- valkey`, and the ratios that they should reach. */
+import { sharesOf } from '../../src/cli/bench/plan.ts';
+import { NO_NATIVE_LOAD, nativeLoad, planFor, runOrThrow } from '../compare/contestant.ts';
 import { RANDOM_MAX, sendBurst } from '../compare/redis-benchmark.ts';
 import { LOCK_TOKEN, UNLOCK, UNLOCK_SHA } from '../lock-script.ts';
-import { callAt, type Entrance, type Setup } from './contestants.ts';
+import { callAt, type Entrance, SETUPS, type Setup } from './contestants.ts';
 import { MIXED_CONNECTIONS, openMixed } from './mixed.ts';
 
 /** A load that is ready to run against one server. */
@@ -24,7 +26,9 @@ export interface Load {
   readonly name: string;
   readonly connections: number;
   readonly pipeline: number;
-  /** It runs only on one node, with TLS. */
+  /** The setups in which it runs. */
+  readonly setups: readonly Setup[];
+  /** It uses TLS. */
   readonly isSecure: boolean;
   readonly targets: Partial<Record<Setup, Target>>;
   /** Writes what the load reads. `server` is Valkey's program. */
@@ -37,6 +41,7 @@ const KEY = `key:${NUMBER}`;
 const GET = ['GET', KEY];
 const SET = ['SET', KEY, 'xxx'];
 const HSET = ['HSET', 'hash', `element:${NUMBER}`, 'xxx'];
+const SMALL_HASH = `object:${NUMBER}`;
 const AT_CPU_LIMIT: Load['targets'] = { one: { cpuMax: 2.5 } };
 
 /** Sends `words` once with each number below `count`. */
@@ -49,24 +54,72 @@ export async function writeKeys(server: string, entrance: Entrance): Promise<voi
   if (count !== `${RANDOM_MAX}`) throw new Error(`${count} of ${RANDOM_MAX} keys were written`);
 }
 
+const senderOf = (send: Sender['send']): Sender => ({
+  prepare: async () => {},
+  send,
+  [Symbol.dispose]() {},
+});
+
 /** The name ends with connections × pipeline. */
 function loadOf(name: string, words: readonly string[], targets: Load['targets'] = {}): Load {
   const [connections, pipeline] = name.split('-')[1]!.split('x').map(Number) as [number, number];
-  const open: Load['open'] = async (server, { port }) => ({
-    prepare: async () => {},
-    send: (requests) => sendBurst(server, port, { words, connections, pipeline, requests }),
-    [Symbol.dispose]() {},
-  });
-  return { name, connections, pipeline, isSecure: false, targets, open };
+  const open: Load['open'] = async (server, { port }) =>
+    senderOf((requests) => sendBurst(server, port, { words, connections, pipeline, requests }));
+  return { name, connections, pipeline, setups: SETUPS, isSecure: false, targets, open };
 }
 
-function hashReads(): Load {
-  const load = loadOf('hget-50x16', ['HGET', 'hash', `element:${NUMBER}`]);
+/** `write` is sent once with each number before the load begins. */
+function filledBy(write: readonly string[], load: Load): Load {
   const open: Load['open'] = async (server, entrance) => {
-    await sendEach(server, entrance.port, HSET, RANDOM_MAX);
+    await sendEach(server, entrance.port, write, RANDOM_MAX);
     return load.open(server, entrance);
   };
   return { ...load, open };
+}
+
+const largeHashReads = (name: string): Load =>
+  filledBy(HSET, loadOf(name, ['HGET', 'hash', `element:${NUMBER}`]));
+
+/** Each key is a hash of five fields. `unleased` is the target of three nodes without a lease. */
+function smallHashReads(name: string, words: readonly string[], unleased: number): Load {
+  const fields = [1, 2, 3, 4, 5].flatMap((n) => [`field${n}`, 'xxx']);
+  const without = { rateMin: unleased };
+  const targets = { one: { rateMin: 0.9 }, 'no-lease': without, follower: without };
+  return filledBy(['HSET', SMALL_HASH, ...fields], loadOf(name, words, targets));
+}
+
+/**
+ * Each request is a GET, or with a chance of one in ten a SET. valkey-benchmark would pipeline them,
+ * so the native helper sends them. It names its keys in the same way.
+ */
+function readsAndWrites(name: string): Load {
+  const load = loadOf(name, GET);
+  const open: Load['open'] = async (_, { port }) => {
+    const addon = nativeLoad();
+    if (addon === null) throw new Error(NO_NATIVE_LOAD);
+    const shape = { ...load, keys: RANDOM_MAX, valueBytes: 3 };
+    const mix = { get: 9, put: 1, del: 0 };
+    return senderOf(async (operations) => {
+      const plan = planFor({ port, wire: 'resp' }, shape, { mix, operations });
+      return operations / (await runOrThrow(addon, plan, sharesOf(plan))).seconds;
+    });
+  };
+  return { ...load, open };
+}
+
+/** A SET that is on two disks. Three nodes promise that anyway, and Valkey needs WAITAOF for it. */
+function writesToTwoDisks(name: string): Load {
+  const load = loadOf(name, SET);
+  const open: Load['open'] = async (server, entrance) => {
+    if (!entrance.isValkey) return load.open(server, entrance);
+    const words = [...SET, ';', 'WAITAOF', '1', '1', '0'];
+    // valkey-benchmark sends both commands together, and counts each as a request.
+    return senderOf(async (writes) => {
+      const burst = { words, connections: load.connections, pipeline: 1, requests: 2 * writes };
+      return (await sendBurst(server, entrance.port, burst)) / 2;
+    });
+  };
+  return { ...load, setups: SETUPS.filter((setup) => setup !== 'one'), open };
 }
 
 /** Each request releases a lock that is held. */
@@ -105,21 +158,26 @@ function searches(): Load {
   return { ...load, open };
 }
 
-function readTargets(rateMin: number, cpuMax: number, leased: number, unleased: number | null) {
-  const without = unleased === null ? {} : { rateMin: unleased };
+function readTargets(rateMin: number, cpuMax: number, leased: number, unleased: number) {
+  const without = { rateMin: unleased };
   const one = { rateMin, cpuMax };
   return { one, three: { rateMin: leased }, 'no-lease': without, follower: without };
 }
 
 const READS: readonly Load[] = [
-  loadOf('get-1x1', GET, readTargets(0.9, 1.1, 0.85, null)),
+  loadOf('get-1x1', GET, readTargets(0.9, 1.1, 0.85, 0.35)),
   loadOf('get-50x1', GET, readTargets(0.95, 0.9, 0.95, 0.8)),
   loadOf('get-50x16', GET, readTargets(0.95, 0.85, 0.95, 0.85)),
   loadOf('mget-50x16', ['MGET', ...Array(10).fill(KEY)], readTargets(1.4, 0.55, 1.3, 1.1)),
+  smallHashReads('hget-1x1', ['HGET', SMALL_HASH, 'field3'], 0.35),
+  smallHashReads('hget-50x1', ['HGET', SMALL_HASH, 'field3'], 0.8),
+  smallHashReads('hgetall-50x1', ['HGETALL', SMALL_HASH], 0.8),
+  readsAndWrites('mix-50x1'),
   {
     name: 'mixed',
     connections: MIXED_CONNECTIONS,
     pipeline: 1,
+    setups: ['one'],
     isSecure: true,
     targets: { one: { directMin: 0.95 } },
     open: (_, entrance) => openMixed(entrance),
@@ -129,11 +187,15 @@ const READS: readonly Load[] = [
 /** Each collection is one key, as in valkey-benchmark's own tests. */
 const WRITES: readonly Load[] = [
   loadOf('set-1x1', SET),
+  loadOf('set-2x1', SET),
   loadOf('set-50x1', SET),
   loadOf('set-50x16', SET),
+  writesToTwoDisks('waitaof-1x1'),
+  writesToTwoDisks('waitaof-50x1'),
   loadOf('setex-50x16', [...SET, 'EX', '3600']),
   loadOf('hset-50x16', ['HSET', 'hash', `element:${NUMBER}`, NUMBER]),
-  hashReads(),
+  largeHashReads('hgetlarge-1x1'),
+  largeHashReads('hget-50x16'),
   loadOf('lpush-50x16', ['LPUSH', 'list', 'xxx']),
   loadOf('zadd-50x16', ['ZADD', 'zset', NUMBER, `element:${NUMBER}`]),
   unlocks(),

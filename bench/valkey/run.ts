@@ -57,8 +57,9 @@ function problemOf({ server, against, only, setups }: ValkeyPlan): string | null
   }
   const stranger = strangerAmong(against);
   if (stranger !== null) return stranger;
-  const hasWork = setups.includes('one') || loadsNamed(only).some(({ isSecure }) => !isSecure);
-  return hasWork ? null : 'the mixed load runs only in the setup "one"';
+  const loads = loadsNamed(only);
+  if (loads.some((load) => load.setups.some((setup) => setups.includes(setup)))) return null;
+  return loads.map((load) => `${load.name} runs only with --setups ${load.setups}`).join('\n');
 }
 
 async function startAll(plan: ValkeyPlan, arena: Arena): Promise<Entry[]> {
@@ -128,8 +129,10 @@ export async function runValkey(
   if (problem !== null) return problem;
   const rows: ValkeyRow[] = [];
   for (const setup of plan.setups) {
-    for (const isSecure of setup === 'one' ? [false, true] : [false]) {
-      const loads = loadsNamed(plan.only).filter((load) => load.isSecure === isSecure);
+    for (const isSecure of [false, true]) {
+      const loads = loadsNamed(plan.only).filter(
+        (load) => load.isSecure === isSecure && load.setups.includes(setup),
+      );
       if (loads.length === 0) continue;
       await using cleanup = new AsyncDisposableStack();
       const folder = await mkdtemp(join(tmpdir(), 'apex-kv-bench-'));

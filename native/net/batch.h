@@ -42,6 +42,8 @@ enum class RecordKind : uint8_t {
   reads_waiting = 15,
   // id; a: a reader::Reason; b: milliseconds that they have waited. Their `received` follows.
   reads_returned = 16,
+  // a: the follower whose reads wait for a commit that it has not heard of
+  commit_wanted = 20,
 };
 
 inline bool has_bytes(RecordKind kind) {
@@ -73,11 +75,15 @@ enum class OrderKind : uint8_t {
   terms = 9,   // id; a, b: offset and size of the terms of its next loans (reader/request.h)
   lend = 10,   // id; a: the received bytes that the driver has consumed; b: the epoch
   retry = 11,  // the reads that wait may run now, or must return
+  // a, b: offset and size of the quorum of the next mandates (reader/confirmer.h)
+  quorum = 12,
+  // id: a link or a peer's connection, which the reader may use; a: the node at its other end
+  entrust = 13,
 };
 
 inline bool has_bytes(OrderKind kind) {
   return kind == OrderKind::send || kind == OrderKind::gossip || kind == OrderKind::dial ||
-         kind == OrderKind::dial_tls || kind == OrderKind::terms;
+         kind == OrderKind::dial_tls || kind == OrderKind::terms || kind == OrderKind::quorum;
 }
 
 inline constexpr uint64_t kDialledIds = uint64_t{1} << 40;

@@ -62,6 +62,8 @@ struct Connection {
   uint64_t round = 0;
   uint64_t reported_unsent = 0;
   uint32_t interest = 0;
+  // The reader may take this node's frames from it. 0: it takes none.
+  uint16_t trusted_node = 0;
   Role role;
   Security security = Security::plain;
   Lending lending = Lending::no;

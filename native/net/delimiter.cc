@@ -65,6 +65,12 @@ size_t Delimiter::take(const uint8_t* bytes, size_t size) {
   return size;
 }
 
+size_t Delimiter::whole_frame_bytes(const uint8_t* bytes, size_t size) const {
+  if (size < kHeadBytes || std::memcmp(bytes, magic_of(protocol_), 4) != 0) return 0;
+  const size_t total = frame_bytes(bytes);
+  return total <= size ? total : 0;
+}
+
 // Returns 0 for an invalid frame. The caller has checked the magic.
 size_t Delimiter::frame_bytes(const uint8_t* head) const {
   if (protocol_ == Protocol::client) {

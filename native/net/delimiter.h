@@ -39,6 +39,11 @@ class Delimiter final {
   // The stream is no longer valid frames, so all bytes are delivered.
   bool is_raw() const { return is_raw_; }
 
+  // Whether the next bytes that `take` gets should start a frame.
+  bool is_between_frames() const { return !is_raw_ && passing_ == 0; }
+  // The size of the frame that starts at `bytes`. 0: it is invalid or incomplete.
+  size_t whole_frame_bytes(const uint8_t* bytes, size_t size) const;
+
  private:
   size_t frame_bytes(const uint8_t* head) const;
 

@@ -5,7 +5,7 @@
 //
 // 1. It decides nothing. It sends no heartbeat, dials only on an order, and reads only when polled.
 //    It answers only the reads that its driver has permitted (poller_loans.cc), and a permit soon
-//    ends. So if its driver stalls, so does the node.
+//    ends. So does a mandate (poller_rounds.cc). If its driver stalls, so does the node.
 // 2. One `poll` per wake-up reads all that is ready. One `exchange` per turn sends all output.
 //    Input that does not fit the batch stays in the kernel, which stops the sender.
 // 3. `closed` is the last record of a connection and comes once. Ids are never reused.
@@ -38,7 +38,7 @@ inline constexpr uint64_t kTimerId = ~uint64_t{0};
 inline constexpr uint64_t kGossipId = kTimerId - 1;
 inline constexpr uint64_t kListenerId = kTimerId - 3;  // and the one after it
 
-class Poller final : public Net {
+class Poller final : public Net, private reader::Outlet {
  public:
   // 0, or a negative errno.
   static int open(const PollerConfig& config, const Tables& tables,
@@ -146,7 +146,15 @@ class Poller final : public Net {
   void list_loan(Connection& connection);
   void retry_loans() { retries_ = listed_.size(); }
   void run_retries();
+  void plan_retry();
   void finish_loans();
+
+  void entrust(Connection& connection, uint16_t node);
+  size_t sift(const Connection& connection, uint8_t* bytes, size_t size);
+  void step_rounds();
+  bool send_confirm(uint16_t node, const reader::ConfirmFrame& frame) override;
+  void want_commit(uint16_t node) override;
+  void want_ticket(reader::Question question) override;
 
   void receive_datagrams();
   void run_deadlines();
@@ -179,6 +187,8 @@ class Poller final : public Net {
   // A lent connection is read once in a round. A round lasts until a wake-up leaves none over.
   uint64_t round_ = 1;
   bool is_round_open_ = false;
+  // By node: the last link that was entrusted. It may be closed by now.
+  std::unordered_map<uint16_t, uint64_t> confirm_links_;
   NetStats stats_;
   uint64_t last_id_ = 0;
   bool is_started_ = false;

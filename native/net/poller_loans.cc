@@ -99,6 +99,10 @@ void Poller::give_back(Connection& connection, reader::Bytes rest) {
 
 void Poller::list_loan(Connection& connection) {
   if (!std::exchange(connection.is_listed, true)) listed_.push_back(connection.id);
+  plan_retry();
+}
+
+void Poller::plan_retry() {
   if (deadlines_.retry.entries.empty()) deadlines_.add(deadlines_.retry, 0);
 }
 
@@ -121,11 +125,14 @@ void Poller::run_retries() {
 
 // The end of a wake-up, or of an exchange.
 void Poller::finish_loans() {
+  if (reader_->confirmer().take_news()) {
+    // The next round travels while the reads of the last one are answered.
+    step_rounds();
+    retry_loans();
+  }
   run_retries();
   if (retries_ > 0) deadlines_.arm_at_once();
-  if (const auto question = reader_->take_question()) {
-    batch_.add(RecordKind::reads_waiting, 0, question->number, question->reads);
-  }
+  step_rounds();
 }
 
 }  // namespace apex::net

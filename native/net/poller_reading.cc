@@ -83,12 +83,15 @@ void Poller::deliver(Connection& connection, size_t size) {
   const Hello hello = is_sniffed ? sniff(connection, base, size) : Hello{};
   const size_t greeting = hello.bytes;
   const size_t rest = size - greeting;
-  const size_t whole = connection.delimiter.take(base + greeting, rest);
+  const bool is_sifted = connection.trusted_node != 0 && reader_ != nullptr &&
+                         connection.delimiter.is_between_frames();
+  size_t whole = connection.delimiter.take(base + greeting, rest);
   if (whole == rest) {
     connection.held = std::vector<uint8_t>();
   } else {
     connection.held.assign(base + greeting + whole, base + size);
   }
+  if (is_sifted) whole = sift(connection, batch_.cursor(), whole);
   if (greeting + whole == 0) return;
   const size_t at = batch_.keep(greeting + whole) + greeting;
   if (is_sniffed || connection.is_unheard) introduce(connection, hello);

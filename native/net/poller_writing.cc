@@ -51,6 +51,10 @@ void Poller::apply_order(const double* order, const Orders& orders) {
     if (is_within) dial(id, orders.bytes + at, size, security);
     return;
   }
+  if (kind == OrderKind::quorum) {
+    if (is_within && reader_ != nullptr) reader_->confirmer().set_quorum({orders.bytes + at, size});
+    return;
+  }
   if (kind == OrderKind::retry) return retry_loans();
   Connection* connection = find(id);
   if (connection == nullptr) return;
@@ -64,6 +68,9 @@ void Poller::apply_order(const double* order, const Orders& orders) {
       break;
     case OrderKind::lend:
       lend(*connection, at, static_cast<uint32_t>(size));
+      break;
+    case OrderKind::entrust:
+      entrust(*connection, static_cast<uint16_t>(at));
       break;
     case OrderKind::pause:
     case OrderKind::resume:

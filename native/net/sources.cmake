@@ -1,7 +1,7 @@
 add_library(apex_net STATIC
             net/address.cc net/batch.cc net/deadlines.cc net/delimiter.cc net/net_thread.cc
             net/net_thread_loop.cc net/poller.cc net/poller_loans.cc net/poller_reading.cc
-            net/poller_tls.cc net/poller_writing.cc net/sockets.cc)
+            net/poller_rounds.cc net/poller_tls.cc net/poller_writing.cc net/sockets.cc)
 target_link_libraries(apex_net PUBLIC apex_base apex_reader apex_tls)
 
 apex_test(net delimiter)
@@ -9,10 +9,11 @@ apex_test(net poller)
 apex_test(net faults)
 apex_test(net loans)
 apex_test(net net_thread)
+apex_test(net rounds)
 apex_test(net tls)
 # The same tests, with the poller on its own thread.
 if(APEX_TESTS)
-  foreach(name poller faults loans tls)
+  foreach(name poller faults loans rounds tls)
     add_test(NAME net/${name}_threaded COMMAND net_${name}_test)
     set_tests_properties(net/${name}_threaded PROPERTIES TIMEOUT 120 SKIP_RETURN_CODE 77
                          ENVIRONMENT APEX_TEST_NET_THREAD=on)

@@ -157,6 +157,12 @@ class Bench {
     exchange();
   }
 
+  void entrust(uint64_t id, uint16_t node) {
+    order(OrderKind::entrust, id);
+    orders_[(orders_used_ - 1) * kRecordDoubles + 2] = node;
+    exchange();
+  }
+
   // Submits the orders without reading records.
   void submit() {
     poller->exchange(orders_used_);

@@ -2,15 +2,13 @@
 
 #include <time.h>
 
-#include <cmath>
+#include <algorithm>
 #include <utility>
 
 namespace apex::reader {
 
 namespace {
 
-// The monotonic clock stops while the host is suspended. Only the wall clock shows that.
-constexpr double kWallDriftMsMax = 5;
 // An idle loan keeps this much memory, so that reads that wait need not allocate.
 constexpr size_t kSpareBytes = 4096;
 
@@ -39,6 +37,11 @@ void drop_front(std::vector<Item>& items, size_t count) {
 }  // namespace
 
 double Reader::now_ms() const { return clock_ms(CLOCK_MONOTONIC) - shared_.origin_ms; }
+
+Clocks Reader::clocks() const {
+  const double now = now_ms();
+  return {now, clock_ms(CLOCK_REALTIME) - now};
+}
 
 double Reader::busy_ms() {
   if (!woke_ms_) woke_ms_ = answered_ms_ = now_ms();
@@ -106,7 +109,7 @@ Reader::Access Reader::run(Loan& loan, Progress& progress, bool is_clogged) {
 
 // Answers `reads_`, and leaves the gate.
 void Reader::answer(Loan& loan, Progress& progress, Access access) {
-  const Answered answered = replies_.answer(shared_, loan.terms, reads_);
+  const Answered answered = replies_.answer(shared_, loan.terms, reads_, horizon_);
   shared_.leave(false);
   if (answered.stop != Reason::none) progress.end = answered.stop;
   if (answered.reads == 0) return;
@@ -165,19 +168,21 @@ Reader::Access Reader::enter(const Loan& loan, const Wait* wait) {
   const bool is_revoked = shared_.epoch != loan.epoch;
   if ((bits & kClosed) != 0) return is_revoked ? Access::revoked : Access::closed;
   if (!is_revoked) {
-    if ((bits & kPermit) != 0 && is_permit_current()) return Access::permit;
-    if (wait != nullptr && static_cast<double>(wait->number) <= shared_.ticket) {
-      return Access::ticket;
+    horizon_ = shared_.horizon;
+    if ((bits & kPermit) != 0 && clocks().are_within(shared_.end_ms, shared_.wall_offset_ms)) {
+      return Access::permit;
     }
+    if (wait != nullptr && is_confirmed(*wait)) return Access::ticket;
   }
   shared_.leave(!is_revoked);
   return is_revoked ? Access::revoked : Access::refused;
 }
 
-bool Reader::is_permit_current() const {
-  const double now = now_ms();
-  if (now >= shared_.end_ms) return false;
-  return std::abs(clock_ms(CLOCK_REALTIME) - now - shared_.wall_offset_ms) <= kWallDriftMsMax;
+bool Reader::is_confirmed(const Wait& wait) {
+  if (static_cast<double>(wait.number) <= shared_.ticket) return true;
+  const auto stamp = confirmer_.stamp_for(wait.number, shared_.applied_index);
+  if (stamp) horizon_ = std::max(horizon_, *stamp);
+  return stamp.has_value();
 }
 
 }  // namespace apex::reader

@@ -12,6 +12,7 @@
 #include <optional>
 #include <vector>
 
+#include "reader/confirmer.h"
 #include "reader/counts.h"
 #include "reader/replies.h"
 #include "reader/request.h"
@@ -54,15 +55,9 @@ struct Outcome {
   Bytes rest;
 };
 
-// A request for a ticket.
-struct Question {
-  uint64_t number;
-  size_t reads;
-};
-
 class Reader final {
  public:
-  explicit Reader(Shared& shared) : shared_(shared), counts_(shared) {}
+  explicit Reader(Shared& shared) : shared_(shared), counts_(shared), confirmer_(shared.mandate) {}
 
   // The input that follows counts as arrived at the next `busy_ms` or `serve`.
   void begin_wake() { woke_ms_.reset(); }
@@ -80,8 +75,11 @@ class Reader final {
   // Covers the reads that have found neither a permit nor a ticket since the last call.
   std::optional<Question> take_question();
   Counts& counts() { return counts_; }
+  Confirmer& confirmer() { return confirmer_; }
+  Clocks clocks() const;
 
  private:
+  // A round of the confirmer gives the same access as a ticket.
   enum class Access : uint8_t { permit, ticket, closed, refused, revoked };
 
   // How far `serve` has come in its input.
@@ -97,11 +95,14 @@ class Reader final {
   void answer(Loan& loan, Progress& progress, Access access);
   void wait(Loan& loan, Progress& progress, Access access);
   Access enter(const Loan& loan, const Wait* wait);
-  bool is_permit_current() const;
+  bool is_confirmed(const Wait& wait);
   double now_ms() const;
 
   Shared& shared_;
   Counts counts_;
+  Confirmer confirmer_;
+  // That of the last access.
+  double horizon_ = 0;
   Reads reads_;
   Replies replies_;
   std::optional<double> woke_ms_;

@@ -50,7 +50,7 @@ std::optional<int64_t> integer_of(Bytes word) {
 
 }  // namespace
 
-Answered Replies::answer(Shared& shared, const Terms& terms, const Reads& reads) {
+Answered Replies::answer(Shared& shared, const Terms& terms, const Reads& reads, double horizon) {
   const base::Regions regions = find(shared.tables[reads.database], reads);
   uint32_t* address = addresses_.data();
   const Bytes* field = reads.field_names.data();
@@ -59,7 +59,7 @@ Answered Replies::answer(Shared& shared, const Terms& terms, const Reads& reads)
     const Read& read = reads.rows[done.reads];
     const size_t start = size_;
     const Lookup lookup = {
-        read, terms, regions, shared.horizon, {address, read.keys}, {field, read.fields}};
+        read, terms, regions, horizon, {address, read.keys}, {field, read.fields}};
     const bool is_redirected = (read.flags & kRedirectFlag) != 0 && shared.is_leader == 0;
     done.stop = is_redirected ? Reason::unusual : put_reply(lookup);
     if (done.stop != Reason::none) {

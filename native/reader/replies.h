@@ -35,7 +35,7 @@ class Replies final {
   void clear() { size_ = 0; }
 
   // Appends replies, up to the first read that is the core's. The caller has entered the gate.
-  Answered answer(Shared& shared, const Terms& terms, const Reads& reads);
+  Answered answer(Shared& shared, const Terms& terms, const Reads& reads, double horizon);
 
  private:
   // One read, with what the lookup has found for it.

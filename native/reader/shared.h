@@ -17,6 +17,8 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "reader/mandate.h"
+
 namespace apex::reader {
 
 inline constexpr size_t kDatabases = 16;
@@ -68,8 +70,10 @@ struct Shared {
   double wall_offset_ms = 0;
   double ticket = 0;
   double horizon = 0;
+  double applied_index = 0;
   Table tables[kDatabases] = {};
   FoundKeys found;
+  SharedMandate mandate;
 
   // Returns the gate's bits. With kClosed it has not entered, and has set kWaiting.
   uint32_t enter();

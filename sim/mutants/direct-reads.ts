@@ -1,8 +1,11 @@
-/** Bugs in the permits, tickets and loans that the core gives to the reader. */
+/** Bugs in the permits, tickets, mandates and loans that the core gives to the reader. */
 import { type Edit, type Mutant, newMutant } from './mutant.ts';
 
 const PERMIT = 'src/node/direct/permit.ts';
 const STATE = 'src/node/direct/state.ts';
+const MANDATE = 'src/node/direct/mandate.ts';
+const MANDATE_STATE = 'src/node/direct/mandate-state.ts';
+const ROUNDS = 'sim/world/reader-rounds.ts';
 const LOANS = 'src/node/clients/loans.ts';
 
 const mutant = (id: string, note: string, ...edits: Edit[]): Mutant =>
@@ -44,5 +47,61 @@ export const DIRECT_READ_MUTANTS: readonly Mutant[] = [
     file: LOANS,
     find: '(lastEntries[CATALOG_GROUP] ?? 0) <= appliedIndex',
     replace: 'appliedIndex >= 0',
+  }),
+  mutant('MANDATE1', 'a round serves reads that arrived after its question', {
+    file: ROUNDS,
+    find: '{ number: open.number, index, stamp }',
+    replace: '{ number: this.#number, index, stamp }',
+  }),
+  mutant('MANDATE2', 'a leader has a mandate before its no-op is committed', {
+    file: MANDATE,
+    find: ' && commitIndex >= leading.noopIndex',
+    replace: '',
+  }),
+  mutant('MANDATE3', 'a reader answers a question of another term than its mandate’s', {
+    file: ROUNDS,
+    find: ' || message.term !== quorum.term',
+    replace: '',
+  }),
+  mutant('MANDATE4', 'a mandate stands while a vote of a later term leaves', {
+    file: MANDATE_STATE,
+    find: 'return hasRole && raft.currentTerm === term;',
+    replace: 'return true;',
+  }),
+  mutant(
+    'MANDATE5',
+    'a commit reaches the mandate only after the turn’s frames have left',
+    { file: MANDATE_STATE, find: 'raft.commitIndex !== published.commitIndex', replace: 'false' },
+    {
+      file: MANDATE,
+      find: 'const { raft } = group;',
+      replace:
+        'const { raft } = group; published.commitIndex = raft.commitIndex; published.end = 0;',
+    },
+  ),
+  mutant('MANDATE6', 'confirmed reads run before their index is applied', {
+    file: 'src/node/direct/step.ts',
+    find: 'permit.appliedIndex = group.store.appliedIndex',
+    replace: 'permit.appliedIndex = group.raft.commitIndex',
+  }),
+  mutant('MANDATE7', 'one voter confirms a leader of five', {
+    file: MANDATE,
+    find: 'majorityOf(configuration.voters.length) - 1',
+    replace: '1',
+  }),
+  mutant('MANDATE8', 'an answer to an earlier boot counts', {
+    file: MANDATE,
+    find: 'boot: nonce,',
+    replace: 'boot: 1,',
+  }),
+  mutant('MANDATE9', 'a round overtakes a forwarded write of unknown outcome', {
+    file: MANDATE,
+    find: '<= direct.mandate.doubtRound',
+    replace: '< 0',
+  }),
+  mutant('MANDATE10', 'a round’s stamp is that of the last applied entry', {
+    file: MANDATE,
+    find: 'stampOf(node, group) - now',
+    replace: 'group.store.logTime - published.end',
   }),
 ];

@@ -62,7 +62,14 @@ function start() {
   const publish = (changes: Partial<Permit>): void => {
     const now = world.clock(NODE).monotonicMs();
     const times = { end: now + 20, wallOffset: world.clock(NODE).wallMs() - now, horizon: 0 };
-    reader.publish({ ...times, ticket: 0, isLeader: true, tables: [], ...changes });
+    reader.publish({
+      ...times,
+      ticket: 0,
+      appliedIndex: 0,
+      isLeader: true,
+      tables: [],
+      ...changes,
+    });
   };
   send('');
   reader.lend(1, 0, TERMS);

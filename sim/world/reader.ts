@@ -13,6 +13,8 @@ import { latin1 } from '../../src/core/commands/arguments.ts';
 import { FLAG } from '../../src/core/protocol/wire.ts';
 import { UNIT_BYTES } from '../../src/core/store/table/blocks.ts';
 import { newRecordView, type RecordView, readRecord } from '../../src/core/store/table/record.ts';
+import { decodeConfirmFrame } from '../../src/node/direct/frames.ts';
+import type { ConfirmedCounts, Mandate } from '../../src/ports/mandate.ts';
 import type { ConnectionId, NetEvent, NetPort } from '../../src/ports/net.ts';
 import type {
   Permit,
@@ -28,12 +30,12 @@ import { findInMap } from './key-lookup.ts';
 import { objectionTo } from './reader-cells.ts';
 import { countsOf } from './reader-counts.ts';
 import { parseRead, type ReadRequest, replyTo } from './reader-requests.ts';
+import { type RoundNote, SimulatedRounds, stands } from './reader-rounds.ts';
 import type { Scheduler } from './scheduler.ts';
 import type { Delay, Stream } from './streams.ts';
 import { eventKind } from './trace.ts';
 
 const READER_EVENT = eventKind('reader');
-const CLOCKS_APART_MS_MAX = 5;
 /** Small, so that runs reach it. */
 const REPLY_BYTES_MAX = 4_096;
 const AT_ONCE_PERMILLE = 400;
@@ -47,7 +49,9 @@ export interface DirectRead {
   readonly request: ReadRequest;
   readonly records: readonly (RecordView | null)[];
   readonly bytesOut: number;
+  /** It ran without a permit, and then perhaps after a round of the readers. */
   readonly isTicketed: boolean;
+  readonly isConfirmed: boolean;
   readonly isMidTurn: boolean;
   readonly at: number;
   readonly micros: number;
@@ -62,6 +66,7 @@ export interface ReaderObserver {
   /** A read has arrived. The result is called if the reader answers it. */
   arrived(): (read: DirectRead) => void;
   returned(reason: ReturnReason): void;
+  noted(note: RoundNote): void;
 }
 
 export interface ReaderOptions {
@@ -111,9 +116,13 @@ export class SimulatedReader implements ReaderPort {
   #found: number[] | null = null;
   /** The reads that it has answered. */
   reads = 0;
+  readonly rounds: SimulatedRounds;
+  /** Other readers' frames that it has yet to look at. */
+  readonly #frames: Uint8Array[] = [];
 
   constructor(options: ReaderOptions) {
     this.#options = options;
+    this.rounds = new SimulatedRounds(options);
   }
 
   lend(connection: ConnectionId, consumedBytes: number, terms: Terms): void {
@@ -151,6 +160,16 @@ export class SimulatedReader implements ReaderPort {
     if (this.#permit !== null) this.#permit.end = 0;
   }
 
+  setMandate(mandate: Mandate): void {
+    this.interleave();
+    this.rounds.mandate = { ...mandate };
+    this.interleave();
+  }
+
+  takeConfirmed(): ConfirmedCounts | null {
+    return this.rounds.takeCounts();
+  }
+
   takeCounts(): ReadCounts | null {
     this.interleave();
     return this.#uncounted.length === 0 ? null : countsOf(this.#uncounted.splice(0));
@@ -175,15 +194,17 @@ export class SimulatedReader implements ReaderPort {
 
   /** Whether a read that arrives now would run under the permit. */
   hasPermit(): boolean {
-    const { clock } = this.#options;
-    const now = clock.monotonicMs();
-    if (this.#permit === null || now >= this.#permit.end) return false;
-    return Math.abs(clock.wallMs() - now - this.#permit.wallOffset) <= CLOCKS_APART_MS_MAX;
+    return this.#permit !== null && stands(this.#permit, this.#options.clock);
   }
 
   /** Takes every event of the net, and passes on what is not for the reader. */
   accept(event: NetEvent): void {
-    const { deliver, stream, guarded } = this.#options;
+    const { deliver } = this.#options;
+    if (event.kind === 'peer-frame' && decodeConfirmFrame(event.bytes) !== null) {
+      this.#frames.push(event.bytes);
+      this.#noticeInput();
+      return;
+    }
     if (event.kind === 'connected') this.#delivered.set(event.connection, 0);
     if (event.kind === 'half-closed' || event.kind === 'closed') {
       this.endLoan(event.connection);
@@ -200,6 +221,15 @@ export class SimulatedReader implements ReaderPort {
     }
     loan.input = concatBytes([loan.input, event.bytes]);
     this.#busy.add(loan);
+    this.#noticeInput();
+  }
+
+  get #hasInput(): boolean {
+    return this.#busy.size + this.#frames.length > 0;
+  }
+
+  #noticeInput(): void {
+    const { stream, guarded } = this.#options;
     if (stream.permille(AT_ONCE_PERMILLE)) guarded(() => this.#serve(false));
     else this.wakeSoon();
   }
@@ -211,12 +241,12 @@ export class SimulatedReader implements ReaderPort {
 
   /** The core is in the middle of a turn. The reader may run now. */
   interleave(): void {
-    if (this.#busy.size > 0 && this.#options.stream.permille(AT_ONCE_PERMILLE)) this.#serve(true);
+    if (this.#hasInput && this.#options.stream.permille(AT_ONCE_PERMILLE)) this.#serve(true);
   }
 
   wakeSoon(): void {
     const { scheduler, stream, wakeDelay } = this.#options;
-    if (this.#busy.size > 0) this.#wakeAt(scheduler.nowUs() + stream.delay(wakeDelay));
+    if (this.#hasInput) this.#wakeAt(scheduler.nowUs() + stream.delay(wakeDelay));
   }
 
   #wakeAt(timeUs: number): void {
@@ -231,10 +261,16 @@ export class SimulatedReader implements ReaderPort {
   }
 
   #serve(isMidTurn: boolean): void {
-    const { isRunning, clock } = this.#options;
+    const { isRunning, clock, deliver } = this.#options;
     if (!isRunning()) return;
+    for (const bytes of this.#frames.splice(0)) {
+      if (!this.rounds.receive(bytes)) deliver({ kind: 'peer-frame', bytes });
+    }
     for (const loan of [...this.#busy]) this.#serveLoan(loan, isMidTurn);
-    if (this.#permit !== null) this.#askForTicket();
+    const reads = this.#permit === null ? 0 : this.#numberReads();
+    this.rounds.step(this.#lastNumber, reads);
+    const { deadline } = this.rounds;
+    if (deadline !== NEVER) this.#wakeAt(clock.virtualTimeOf(millis(deadline)));
     for (const loan of this.#busy) this.#wakeAt(clock.virtualTimeOf(millis(lateAt(loan))));
   }
 
@@ -269,17 +305,23 @@ export class SimulatedReader implements ReaderPort {
   }
 
   #mayRun({ number }: WaitingRead): boolean {
+    if (this.#confirmedStamp(number) !== null) return true;
     return this.hasPermit() || (number > 0 && number <= (this.#permit?.ticket ?? 0));
   }
 
-  #askForTicket(): void {
+  /** Null: no round of the readers lets the read run. */
+  #confirmedStamp(number: number): number | null {
+    if (number === 0 || this.#permit === null) return null;
+    return this.rounds.stampFor(number, this.#permit.appliedIndex);
+  }
+
+  /** Returns how many reads had no number yet. */
+  #numberReads(): number {
     const before = this.#lastNumber;
     for (const { reads } of this.#busy) {
       for (const read of reads) read.number ||= ++this.#lastNumber;
     }
-    const number = this.#lastNumber;
-    const reads = number - before;
-    if (reads > 0) this.#options.deliver({ kind: 'reads-waiting', number, reads });
+    return this.#lastNumber - before;
   }
 
   /** Answers the loan's first read, or says why the core must. */
@@ -287,7 +329,9 @@ export class SimulatedReader implements ReaderPort {
     const { net, clock } = this.#options;
     const { connection, consumedBytes, terms, reads } = loan;
     const { request, sinceUs, answered } = reads[0]!;
-    const { tables, horizon, isLeader } = this.#permit!;
+    const { tables, isLeader } = this.#permit!;
+    const stamp = this.#confirmedStamp(reads[0]!.number);
+    const horizon = Math.max(this.#permit!.horizon, stamp ?? 0);
     const flagsAllowed = FLAG.TYPED | (isLeader ? FLAG.REDIRECT : 0);
     if ((request.flags & ~flagsAllowed) !== 0 || !isGranted(request, terms)) return 'unusual';
     const records = request.keys.map((key) => findRecord(tables[request.database] ?? null, key));
@@ -303,6 +347,7 @@ export class SimulatedReader implements ReaderPort {
       records,
       bytesOut: reply.length,
       isTicketed: !this.hasPermit(),
+      isConfirmed: stamp !== null,
       isMidTurn,
       at: clock.monotonicMs(),
       micros: clock.monotonicUs() - sinceUs,

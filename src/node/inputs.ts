@@ -37,6 +37,7 @@ import { queueFreeBytes } from '../core/wal/state.ts';
 import { runAdminRequest } from './admin.ts';
 import { receiveReads } from './cache/shared-reads.ts';
 import type { NodeEvent } from './contract.ts';
+import { tellCommit, wantMandate } from './direct/mandate.ts';
 import { noteWaitingReads } from './direct/tickets.ts';
 import { receiveDirectory } from './directory/step.ts';
 import { receiveAskForCommits } from './feeds/released-peers.ts';
@@ -108,6 +109,9 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       break;
     case 'reads-waiting':
       noteWaitingReads(node, event);
+      break;
+    case 'commit-wanted':
+      tellCommit(node, event.peer);
       break;
     case 'reads-returned':
       node.connections.loans.returned(event, node.now);
@@ -228,6 +232,9 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
     switch (view.channel) {
       case CHANNEL.RAFT:
         receiveRaft(node, view, from);
+        break;
+      case CHANNEL.CONFIRM:
+        wantMandate(node);
         break;
       case CHANNEL.TOKEN_KEYS:
         node.tokenKeys.receive(node, view, from);

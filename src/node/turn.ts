@@ -10,6 +10,7 @@
 import type { Millis } from '../base/units.ts';
 import { applyCommitted } from './apply.ts';
 import { serveCache } from './cache/step.ts';
+import { renewMandate } from './direct/mandate.ts';
 import { askForReader, permitReads, reopenGate } from './direct/step.ts';
 import { serveCalls, takeCalls } from './etcd/step.ts';
 import { serveFeeds } from './feeds/step.ts';
@@ -104,5 +105,6 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   // Rest.
   reclaimMemory(node); // compact memory, now that no result points into it
   reopenGate(node); // let the reader at the tables again
+  if (node.direct.mandate.isWanted) renewMandate(node); // and let it confirm reads with its peers
   if (isSplit) restIdleGroups(node); // groups without work sleep until their next timer
 }

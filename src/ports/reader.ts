@@ -8,13 +8,15 @@
  * 2. The reader touches the tables only while the *gate* is open.
  * 3. A read runs under the *permit*, if that stands at a moment after the read has arrived.
  * 4. Otherwise it waits, with a number. If the gate is open, the reader asks for a *ticket*. The read
- *    runs once the ticket has reached its number, or under a later permit.
+ *    runs once the ticket has reached its number, or under a later permit. Under a *mandate*, the
+ *    reader asks other nodes' readers instead of its core (mandate.ts).
  * 5. Waiting reads return to the core when their loan ends, before any later byte of their connection.
  *    A loan ends when a read has waited for `Terms.waitMs`.
  *
  * The reader may run on another thread, so also in the middle of a turn. Types only.
  */
 import type { ReadTable } from '../base/key-lookup.ts';
+import type { CommitWanted, MandatePort } from './mandate.ts';
 import type { ConnectionId } from './net.ts';
 
 export type { ReadTable };
@@ -51,6 +53,8 @@ export interface Permit {
   wallOffset: number;
   /** Reads up to this number may run, with or without a permit. */
   ticket: number;
+  /** The tables hold all entries through this index, and their users are in effect. */
+  appliedIndex: number;
   /** A log time. A key with an earlier deadline goes to the core. */
   horizon: number;
   /** False: a frame with FLAG.REDIRECT goes to the core. */
@@ -59,7 +63,7 @@ export interface Permit {
   readonly tables: (ReadTable | null)[];
 }
 
-export interface ReaderPort {
+export interface ReaderPort extends MandatePort {
   /**
    * Lends the connection, after all that was sent to it so far. `consumedBytes` is the sum of its
    * `received` events. The loan is void if the port has delivered more, or after the next `revoke`.
@@ -102,6 +106,7 @@ export type ReturnReason =
   | 'revoked';
 
 export type ReaderEvent =
+  | CommitWanted
   /** At most one for each wake-up. `reads` have begun to wait since the last, up to `number`. */
   | { readonly kind: 'reads-waiting'; readonly number: number; readonly reads: number }
   /** It precedes the `received` event with the reads. A loan that ends for no such reason has none. */
@@ -130,7 +135,7 @@ export interface ReadCounts {
     readonly micros: number;
     readonly reads: number;
   }[];
-  /** Those of them that ran under a ticket. */
+  /** Those of them that ran under a ticket, or after a round of the readers. */
   readonly ticketed: number;
   /** Keys. */
   readonly hits: number;

@@ -10,6 +10,8 @@
  *    expired by then.
  * 4. program-order: a lent connection has no unread input, no open request and no unapplied entry.
  * 5. access: a loan is used only under the users that it was made under.
+ * 6. linearizable: no frame leaves with a vote in a later term than its sender's mandate, or with a
+ *    later commit index. A leader's mandate has an index of its own term, and lasts at most 500 ms.
  */
 import type { NodeId } from '../../../src/base/units.ts';
 import { newPeerFrameView } from '../../../src/core/protocol/peer-frame.ts';
@@ -24,6 +26,7 @@ import type { ConnectionId } from '../../../src/ports/net.ts';
 import type { Permit, ReturnReason } from '../../../src/ports/reader.ts';
 import type { SimulatedProcess } from '../../world/process.ts';
 import type { DirectRead, ReaderObserver } from '../../world/reader.ts';
+import type { RoundNote } from '../../world/reader-rounds.ts';
 import { messagesIn } from '../online/frames.ts';
 import { violate } from '../online/violate.ts';
 import type { DirectReadProbes } from '../probes/direct-reads.ts';
@@ -69,6 +72,7 @@ export class DirectReadCheck {
 
   sent(id: NodeId, frame: Uint8Array): void {
     this.#readers.get(id)?.checkFrame(frame);
+    this.#readers.get(id)?.checkMandate(frame);
   }
 }
 
@@ -165,6 +169,26 @@ class ReaderCheck implements ReaderObserver {
       if (message.type !== 'append' || message.commitIndex <= appliedIndex) continue;
       this.#violate(`has a permit at index ${appliedIndex}, and announces ${message.commitIndex}`);
     }
+  }
+
+  checkMandate(frame: Uint8Array): void {
+    const mandate = this.#process.reader?.rounds.mandate ?? null;
+    if (mandate === null || mandate.quorum === null) return;
+    const { quorum, commitIndex, end } = mandate;
+    const has = `has a mandate of term ${quorum.term} at index ${commitIndex}`;
+    if (end > this.#stateOf().now + PERMIT_MS_MAX) this.#violate(`${has} for too long`);
+    const noopIndex = this.#stateOf().groups[0]?.raft.leading?.noopIndex ?? 0;
+    if (quorum.isLeader && commitIndex < noopIndex) this.#violate(`${has}, before its no-op`);
+    for (const { message } of messagesIn(view, frame)) {
+      const isVote = message.type === 'vote' || message.type === 'vote-reply';
+      if (isVote && message.term > quorum.term) this.#violate(`${has}, and votes in a later one`);
+      if (message.type !== 'append' || message.commitIndex <= commitIndex) continue;
+      this.#violate(`${has}, and announces ${message.commitIndex}`);
+    }
+  }
+
+  noted(note: RoundNote): void {
+    this.#cluster.probes.noted(note);
   }
 
   lent(id: ConnectionId, isVoid: boolean): void {

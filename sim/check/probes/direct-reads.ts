@@ -2,6 +2,7 @@
 import { currentConfiguration, type RaftState } from '../../../src/core/raft/state.ts';
 import type { ReturnReason } from '../../../src/ports/reader.ts';
 import type { DirectRead } from '../../world/reader.ts';
+import type { RoundNote } from '../../world/reader-rounds.ts';
 import type { ProbeLedger } from './ledger.ts';
 
 export class DirectReadProbes {
@@ -16,17 +17,27 @@ export class DirectReadProbes {
   }
 
   answered(read: DirectRead, raft: RaftState, isStalled: boolean): void {
-    const { isTicketed, isMidTurn, records } = read;
+    const { isTicketed, isConfirmed, isMidTurn, records } = read;
     const probes = this.#probes;
     const isSole = currentConfiguration(raft).voters.length === 1;
     probes.sometimes('direct-read-sole-voter', !isTicketed && isSole);
     probes.sometimes('direct-read-lease', !isTicketed && !isSole);
-    probes.sometimes('direct-read-leader-ticket', isTicketed && raft.leading !== null);
-    probes.sometimes('direct-read-follower-ticket', isTicketed && raft.leading === null);
+    const hasTicket = isTicketed && !isConfirmed;
+    probes.sometimes('direct-read-leader-ticket', hasTicket && raft.leading !== null);
+    probes.sometimes('direct-read-follower-ticket', hasTicket && raft.leading === null);
+    probes.sometimes('direct-read-leader-round', isConfirmed && raft.leading !== null);
+    probes.sometimes('direct-read-follower-round', isConfirmed && raft.leading === null);
     probes.sometimes('direct-read-mid-turn', isMidTurn);
     probes.sometimes('direct-read-stalled', isStalled);
     const hasDeadline = records.some((record) => Number.isFinite(record?.deadline));
     probes.sometimes('direct-read-deadline', hasDeadline);
+  }
+
+  noted(note: RoundNote): void {
+    this.#probes.sometimes('reader-round-failed', note === 'failed');
+    this.#probes.sometimes('reader-round-relayed', note === 'relayed');
+    this.#probes.sometimes('reader-old-answer', note === 'old-answer');
+    this.#probes.sometimes('reader-commit-wanted', note === 'commit-wanted');
   }
 
   returned(reason: ReturnReason): void {

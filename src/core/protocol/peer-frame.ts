@@ -55,6 +55,7 @@ export const CHANNEL = {
   DIRECTORY: 12,
   USES: 14,
   TOKEN_KEYS: 15,
+  CONFIRM: 16,
 } as const;
 
 /** The sender's catalog has users. It is never set below feature level 4. */

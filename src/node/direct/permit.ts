@@ -17,7 +17,7 @@ import type { NodeState } from '../state.ts';
 
 export const PERMIT_MS_MAX = 500;
 /** The wall clock may run ahead of the monotonic one by twice the reader's tolerance. */
-const HORIZON_MARGIN_MS = 11;
+export const HORIZON_MARGIN_MS = 11;
 
 /** Sets the permit's end, wall offset and horizon. */
 export function renewPermit(node: NodeState, group: Group): void {

@@ -10,6 +10,8 @@
  * The core publishes both after it has applied a turn's entries (step.ts). Between two such steps it
  * only takes away, through the two methods below: it withdraws the permit where Raft is stepped, and
  * closes the gate where the store is. clients/loans.ts chooses the connections.
+ *
+ * Under a mandate, the reader learns from other readers what a ticket would tell it (mandate.ts).
  */
 import type { LogIndex } from '../../base/units.ts';
 import { currentConfiguration, type LeaderState, type RaftState } from '../../core/raft/state.ts';
@@ -20,6 +22,7 @@ import { type Configuration, DATABASES } from '../../core/types.ts';
 import type { Permit, ReaderPort } from '../../ports/reader.ts';
 import { Asker } from '../feeds/state.ts';
 import type { ForwardStream } from '../forwarding/stream.ts';
+import { MandateState } from './mandate-state.ts';
 
 /** The reads up to `number`, which wait for a ticket. */
 export interface Wait {
@@ -48,6 +51,7 @@ export class DirectReads {
     end: 0,
     wallOffset: 0,
     ticket: 0,
+    appliedIndex: 0,
     horizon: 0,
     isLeader: false,
     tables: new Array(DATABASES).fill(null),
@@ -66,13 +70,18 @@ export class DirectReads {
   readonly asker = new Asker(null);
   /** After a ticket has failed, all reads go to the core until then. */
   restUntil = 0;
+  /** The number of reads that have asked for a ticket. */
+  ticketReads = 0;
+  readonly mandate: MandateState;
 
   constructor(port: ReaderPort | null) {
     this.port = port;
+    this.mandate = new MandateState(port);
   }
 
   /** Call it after each step of Raft, before a message of that step can leave. */
   afterRaftStep(raft: RaftState): void {
+    if (this.mandate.published.quorum !== null) this.mandate.follow(raft);
     if (this.permit.end === 0 || this.#stillHolds(raft)) return;
     this.permit.end = 0;
     this.port!.withdraw();

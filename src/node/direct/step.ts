@@ -8,6 +8,7 @@ import type { TurnReason } from '../clients/loans.ts';
 import { hasUnorderedRequest, mayReadHere } from '../forwarding/follower-reads.ts';
 import { type Group, isLeading, isTied, usesLeases } from '../group.ts';
 import { findGroup, hasSeveralGroups, type NodeState } from '../state.ts';
+import { countConfirmed } from './mandate.ts';
 import { renewPermit } from './permit.ts';
 import { isInsideEntry } from './state.ts';
 import { askForTickets, issueTickets } from './tickets.ts';
@@ -37,6 +38,7 @@ export function permitReads(node: NodeState): void {
   }
   const isUnordered = !isLeading(group) && hasUnorderedRequest(group.routing.stream!);
   connections.loans.appliedIndex = isUnordered ? -1 : group.store.appliedIndex;
+  direct.permit.appliedIndex = group.store.appliedIndex;
   publish(node, group);
 }
 
@@ -102,7 +104,7 @@ function isFit(node: NodeState, group: Group): boolean {
   return isLeading(group) || mayReadHere(node, group.route);
 }
 
-function revoke({ direct, connections: { loans } }: NodeState): void {
+function revoke({ direct, feeds, connections: { loans } }: NodeState): void {
   if (direct.source === null) return;
   direct.port!.revoke();
   loans.count();
@@ -110,6 +112,8 @@ function revoke({ direct, connections: { loans } }: NodeState): void {
   direct.isGateOpen = false;
   direct.permit.end = 0;
   direct.permit.ticket = 0;
+  direct.permit.appliedIndex = 0;
+  direct.mandate.doubtForwards(feeds.round);
   direct.ticketStamp = 0;
   direct.waits = [];
 }
@@ -119,6 +123,7 @@ export function countDirectReads(node: NodeState, reads: number, ticketed: numbe
   const { counters, direct } = node;
   const group = findGroup(node, CATALOG_GROUP)!;
   counters.gets += reads;
+  if (ticketed > 0) countConfirmed(node, group);
   // The leader has counted ticketed reads with their question.
   group.counters.reads += reads - ticketed;
   if (!direct.permit.isLeader) counters.followerReads += reads;

@@ -24,6 +24,8 @@ export function noteWaitingReads(
 ): void {
   const { direct, now } = node;
   if (direct.source === null) return;
+  direct.ticketReads += reads;
+  direct.mandate.isWanted = true;
   const round = newRound(node);
   const last = direct.waits.at(-1);
   if (last === undefined || last.round <= direct.askedRound) {

@@ -145,6 +145,16 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
     'Reads that the native helper answered without a turn.',
     () => loans.directReads,
   );
+  counter(
+    'apex_helper_confirmed_reads_total',
+    "Reads that the native helper confirmed with other nodes' helpers, without a turn.",
+    () => node.direct.mandate.confirmedReads,
+  );
+  counter(
+    'apex_ticket_reads_total',
+    'Reads for which the native helper asked the core to confirm the leader.',
+    () => node.direct.ticketReads,
+  );
   const { counts } = node.connections.out.call.activity;
   counter(
     'apex_keyspace_hits_total',

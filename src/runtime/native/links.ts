@@ -9,7 +9,7 @@ import type { PeerEndpoint } from '../net/endpoints.ts';
 import type { DialLink, LinkEvents, LinkSocket } from '../peers/link.ts';
 import type { NameLookup } from '../peers/name-lookup.ts';
 import type { Handshake } from '../tls/node-tls.ts';
-import { ORDER } from './net-binding.ts';
+import { ORDER, OUT_BYTES } from './net-binding.ts';
 import type { NativePoller } from './poller.ts';
 
 export class NativeLinks {
@@ -101,7 +101,10 @@ class NativeLinkSocket implements LinkSocket {
   }
 
   write(bytes: Uint8Array): void {
-    if (this.#id !== null && this.#isUp) this.#poller.send(this.#id, bytes);
+    if (this.#id === null || !this.#isUp) return;
+    // On an express link, the reader could put a frame of its own between two pieces.
+    if (bytes.length <= OUT_BYTES) this.#poller.orderWhole(ORDER.SEND, this.#id, bytes);
+    else this.#poller.send(this.#id, bytes);
   }
 
   end(): void {

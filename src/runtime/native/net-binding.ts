@@ -50,6 +50,8 @@ export const RECORD = {
   READS_WAITING: 15,
   /** id; a: the reason (reader.ts); b: milliseconds that they have waited. RECEIVED follows. */
   READS_RETURNED: 16,
+  /** a: the follower whose reads wait for a commit that it has not heard of */
+  COMMIT_WANTED: 20,
 } as const;
 
 export const ORDER = {
@@ -72,6 +74,10 @@ export const ORDER = {
   LEND: 10,
   /** The reads that wait may run now, or must return. */
   RETRY: 11,
+  /** a, b: the quorum of the next mandates, as bytes */
+  QUORUM: 12,
+  /** id: a link or a peer's connection, which the reader may use; a: the node at its other end */
+  ENTRUST: 13,
 } as const;
 
 /** The caller numbers dialled connections from here. The poller numbers accepted ones. */

@@ -83,6 +83,7 @@ export class NativeNet implements DaemonNet {
     this.#gate = tls && new NativeGate(poller, tls);
     this.#dialled = new NativeLinks(poller, new NameLookup());
     this.peers = new PeerLinks(options, this.#dialled.dial, deliver);
+    this.peers.expressChanged = (peer, socket) => this.#entrust(socket?.id ?? null, peer);
     poller.start((kind, id, a, b) => this.#take(kind, id, a, b), options.wakeUps);
     this.peers.start();
   }
@@ -221,6 +222,9 @@ export class NativeNet implements DaemonNet {
       case RECORD.READS_WAITING:
         this.#reader!.waiting(a, b);
         break;
+      case RECORD.COMMIT_WANTED:
+        this.#reader!.commitWanted(a);
+        break;
       case RECORD.READS_RETURNED:
         if (this.#isOpen(id)) this.#reader!.returned(id, a, b);
         break;
@@ -319,7 +323,14 @@ export class NativeNet implements DaemonNet {
       write: (bytes: Uint8Array) => this.#poller.send(id, bytes),
       destroy: () => this.#poller.order(ORDER.RESET, id),
     };
-    this.#streams.set(id, this.peers.adopt(incoming, node));
+    const stream = this.peers.adopt(incoming, node);
+    this.#streams.set(id, stream);
+    if (isExpress && stream.isAdmitted) this.#entrust(id, node);
+  }
+
+  /** Lets the reader confirm reads over an express link, until that connection closes. */
+  #entrust(id: number | null, node: NodeId): void {
+    if (id !== null) this.#poller.orderNumbers(ORDER.ENTRUST, id, node, 0);
   }
 
   #closed(id: ConnectionId): void {

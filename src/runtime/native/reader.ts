@@ -9,6 +9,7 @@
  */
 import { putU16, putU32 } from '../../base/bytes.ts';
 import { DATABASES } from '../../core/types.ts';
+import type { ConfirmedCounts, Mandate } from '../../ports/mandate.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import type {
   LoanCounts,
@@ -22,17 +23,27 @@ import type {
   Terms,
 } from '../../ports/reader.ts';
 import type { Addon } from './addon.ts';
+import { MANDATE_NUMBERS, NativeMandate } from './mandate.ts';
 import { ORDER, OUT_BYTES } from './net-binding.ts';
 import type { NativePoller } from './poller.ts';
 
 /** native/reader/shared.h has the same layout: four 32-bit words, then doubles. */
 const WORD = { GATE: 0, EPOCH: 1, HAS_COUNTS: 2, IS_LEADER: 3 } as const;
-const NUMBER = { ORIGIN: 2, END: 3, WALL_OFFSET: 4, TICKET: 5, HORIZON: 6, TABLES: 7 } as const;
+const NUMBER = {
+  ORIGIN: 2,
+  END: 3,
+  WALL_OFFSET: 4,
+  TICKET: 5,
+  HORIZON: 6,
+  APPLIED: 7,
+  TABLES: 8,
+} as const;
 const TABLE_NUMBERS = 7;
 /** The found keys follow the tables, as 32-bit words. */
 const FOUND_AT = NUMBER.TABLES + DATABASES * TABLE_NUMBERS;
 const FOUND = { IS_WANTED: 0, COUNT: 1, RING: 2 } as const;
 const FOUND_KEYS = 32 * 1024;
+const MANDATE_AT = FOUND_AT + 1 + FOUND_KEYS;
 const GATE = { CLOSED: 1, READING: 2, PERMIT: 4, WAITING: 8 } as const;
 
 /** native/reader/request.h has the same orders. Its reasons count from 1. */
@@ -79,8 +90,9 @@ export interface NativeReaderOptions {
 export class NativeReader implements ReaderPort {
   readonly #options: NativeReaderOptions;
   readonly #poller: NativePoller;
-  readonly #numbers = new Float64Array(new SharedArrayBuffer((FOUND_AT + 1 + FOUND_KEYS) * 8));
-  readonly #found = new Int32Array(this.#numbers.buffer, FOUND_AT * 8);
+  readonly #numbers = new Float64Array(new SharedArrayBuffer((MANDATE_AT + MANDATE_NUMBERS) * 8));
+  readonly #found = new Int32Array(this.#numbers.buffer, FOUND_AT * 8, FOUND.RING + 2 * FOUND_KEYS);
+  readonly #mandate: NativeMandate;
   #foundTaken = 0;
   readonly #words = new Int32Array(this.#numbers.buffer);
   /** By database. A layout's `regionPlaces` may be replaced at any time. */
@@ -93,6 +105,7 @@ export class NativeReader implements ReaderPort {
   constructor(options: NativeReaderOptions) {
     this.#options = options;
     this.#poller = options.poller;
+    this.#mandate = new NativeMandate(options.poller, this.#numbers.subarray(MANDATE_AT));
     this.#words[WORD.GATE] = GATE.CLOSED;
     this.#numbers[NUMBER.ORIGIN] = clockOrigin();
     this.#poller.openReader(this.#numbers);
@@ -134,6 +147,7 @@ export class NativeReader implements ReaderPort {
     numbers[NUMBER.WALL_OFFSET] = permit.wallOffset;
     numbers[NUMBER.TICKET] = permit.ticket;
     numbers[NUMBER.HORIZON] = permit.horizon;
+    numbers[NUMBER.APPLIED] = permit.appliedIndex;
     this.#words[WORD.IS_LEADER] = permit.isLeader ? 1 : 0;
     for (let database = 0; database < DATABASES; database++) {
       const table = permit.tables[database] ?? null;
@@ -151,6 +165,14 @@ export class NativeReader implements ReaderPort {
     if (!this.#hasPermit) return;
     this.#hasPermit = false;
     Atomics.and(this.#words, WORD.GATE, ~GATE.PERMIT);
+  }
+
+  setMandate(mandate: Mandate): void {
+    this.#mandate.setMandate(mandate);
+  }
+
+  takeConfirmed(): ConfirmedCounts | null {
+    return this.#mandate.takeConfirmed();
   }
 
   takeCounts(): ReadCounts | null {
@@ -181,6 +203,11 @@ export class NativeReader implements ReaderPort {
   /** The poller's record READS_WAITING. */
   waiting(number: number, reads: number): void {
     this.#options.deliver({ kind: 'reads-waiting', number, reads });
+  }
+
+  /** The poller's record COMMIT_WANTED. */
+  commitWanted(peer: number): void {
+    this.#options.deliver({ kind: 'commit-wanted', peer });
   }
 
   /** The poller's record READS_RETURNED. */

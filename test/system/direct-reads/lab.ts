@@ -97,12 +97,18 @@ export class Lab {
     return new Node('the reference', cluster, 1);
   }
 
-  /** It has no read lease, so its reads need tickets. */
+  /** It has no read lease, so its reads need a round trip. */
   async leader(): Promise<Node> {
     const cluster = await this.#cluster('three', 3);
     await cluster.untilReady();
     this.#term ??= await highestTerm(cluster);
     return new Node('the leader', cluster, await cluster.untilLeader());
+  }
+
+  async leaderOfFive(): Promise<Node> {
+    const cluster = await this.#cluster('five', 5);
+    await cluster.untilReady();
+    return new Node('the leader of five', cluster, await cluster.untilLeader());
   }
 
   async follower(): Promise<Node> {

@@ -5,7 +5,7 @@
  *   --net-thread on|off  Default: one after the other
  *   --seed N             seeds the requests
  *   --short              compares 75,000 requests instead of 3 million, fills the table once instead
- *                        of ten times, and does not wait until a slow reader is closed
+ *                        of ten times, starts no five nodes, and does not wait until a slow reader is closed
  *   --sanitized          uses the addon with ASan and UBSan, and fails on any memory error or leak
  *
  * Exits with 0 on success. Otherwise it exits with 1, and keeps the nodes' logs.
@@ -25,6 +25,7 @@ import { expiry } from './expiry.ts';
 import { Lab, type LabPlan } from './lab.ts';
 import { flood, largeValues, slowReader } from './limits.ts';
 import { rights } from './rights.ts';
+import { pausedLeader, rounds } from './rounds.ts';
 import { uses } from './uses.ts';
 
 const { values, positionals } = parseArgs({
@@ -50,6 +51,8 @@ const PARTS = new Map<string, (lab: Lab) => Promise<string>>([
   ['slow-reader', slowReader],
   ['large-values', largeValues],
   ['flood', flood],
+  ['rounds', rounds],
+  ['paused-leader', pausedLeader],
 ]);
 
 if (!positionals.every((name) => PARTS.has(name))) {

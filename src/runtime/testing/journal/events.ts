@@ -22,6 +22,7 @@ const KINDS = [
   'reads-returned',
   'secured',
   'acts-for',
+  'commit-wanted',
 ] as const satisfies NodeEvent['kind'][];
 
 const CODES = ['OK', 'EIO', 'ENOSPC', 'ENOENT'] as const satisfies DiskCode[];
@@ -57,6 +58,7 @@ export function writeEvent(writer: JournalWriter, event: NodeEvent): void {
     case 'passwords':
       writer.number(event.connection).text(JSON.stringify(event.answer));
       break;
+    case 'commit-wanted':
     case 'reads-waiting':
     case 'acts-for':
     case 'reads-returned':
@@ -94,6 +96,7 @@ export function readEvent(reader: JournalReader): NodeEvent {
       return { kind, completion: readCompletion(reader) };
     case 'passwords':
       return { kind, connection: reader.number(), answer: JSON.parse(reader.text()) };
+    case 'commit-wanted':
     case 'reads-waiting':
     case 'acts-for':
     case 'reads-returned':

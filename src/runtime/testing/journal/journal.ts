@@ -147,9 +147,18 @@ function tappedReader(reader: ReaderPort, ask: Ask, digest: OutputDigest): Reade
       digest.note(`lend ${JSON.stringify(terms)}`, [connection, consumedBytes], []);
       reader.lend(connection, consumedBytes, terms);
     },
+    takeConfirmed: () => ask(() => reader.takeConfirmed()),
+    setMandate(mandate) {
+      digest.note(`mandate ${JSON.stringify(mandate)}`, [], []);
+      reader.setMandate(mandate);
+    },
     publish(permit) {
-      const { end, wallOffset, ticket, horizon, isLeader } = permit;
-      digest.note('publish', [end, wallOffset, ticket, horizon, Number(isLeader)], []);
+      const { end, wallOffset, ticket, appliedIndex, horizon, isLeader } = permit;
+      digest.note(
+        'publish',
+        [end, wallOffset, ticket, appliedIndex, horizon, Number(isLeader)],
+        [],
+      );
       reader.publish(permit);
     },
   };

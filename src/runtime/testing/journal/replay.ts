@@ -88,6 +88,8 @@ function silentPorts(): NodePorts {
   return {
     memory: { allocate: (bytes) => new Uint8Array(bytes), keyLookup: null },
     reader: {
+      setMandate: nothing,
+      takeConfirmed: () => null,
       lend: nothing,
       revoke: nothing,
       closeGate: nothing,

@@ -1,0 +1,63 @@
+/** The published mandate, and the changes to it that cannot wait for the end of a turn (mandate.ts). */
+import { currentConfiguration, type RaftState } from '../../core/raft/state.ts';
+import type { Configuration } from '../../core/types.ts';
+import type { Mandate, MandatePort } from '../../ports/mandate.ts';
+
+export class MandateState {
+  readonly #port: MandatePort | null;
+  /** A read has waited here, or a peer's reader has asked. Until then, turns do no work for mandates. */
+  isWanted = false;
+  readonly published: Mandate = {
+    quorum: null,
+    end: 0,
+    wallOffset: 0,
+    commitIndex: 0,
+    stampOffset: 0,
+    mayAsk: false,
+  };
+  /** The published quorum was derived from these. */
+  raft: RaftState | null = null;
+  configuration: Configuration | null = null;
+  /** A follower's reader may ask only once the leader has answered a later round of the barrier. */
+  doubtRound = 0;
+  /** When the reader's counts are taken next. */
+  countAt = 0;
+  /** The number of this node's reads that readers have confirmed. */
+  confirmedReads = 0;
+
+  constructor(port: MandatePort | null) {
+    this.#port = port;
+  }
+
+  /** While there is a mandate, call it after each step of Raft, before its messages can leave. */
+  follow(raft: RaftState): void {
+    const { published } = this;
+    if (!this.#stillHolds(raft)) this.withdraw();
+    else if (raft.commitIndex !== published.commitIndex) {
+      published.commitIndex = raft.commitIndex;
+      this.#port!.setMandate(published);
+    }
+  }
+
+  #stillHolds(raft: RaftState): boolean {
+    const { term, isLeader } = this.published.quorum!;
+    if (raft !== this.raft || currentConfiguration(raft) !== this.configuration) return false;
+    const hasRole = isLeader ? raft.leading?.transfer === null : raft.leaderMember !== null;
+    return hasRole && raft.currentTerm === term;
+  }
+
+  withdraw(): void {
+    if (this.published.quorum === null) return;
+    this.published.quorum = null;
+    this.raft = null;
+    this.#port!.setMandate(this.published);
+  }
+
+  /** A forwarded write may commit after its client got a reply. `round` is the barrier's newest. */
+  doubtForwards(round: number): void {
+    this.doubtRound = round;
+    if (!this.published.mayAsk) return;
+    this.published.mayAsk = false;
+    this.#port!.setMandate(this.published);
+  }
+}

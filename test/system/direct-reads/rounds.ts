@@ -1,0 +1,99 @@
+/** The helpers of a cluster confirm reads among themselves, over TLS, and never a stale one. */
+import { until } from '../harness/cluster.ts';
+import { demand } from '../harness/verdict.ts';
+import { DIRECT_READS, type Lab, Node } from './lab.ts';
+import { bulk, command, PATIENCE_MS, shown, Wire } from './wire.ts';
+
+const CONFIRMED = 'apex_helper_confirmed_reads_total';
+const TICKETS = 'apex_ticket_reads_total';
+const TURNS = 'apex_turns_total';
+const KEY = 'confirmed';
+const GET = command('GET', KEY);
+const READS = 50;
+const WRITES = 10;
+
+const nodesOf = ({ cluster, id }: Node): Node[] =>
+  [id, ...cluster.others(id)].map((other) => new Node(`node ${other}`, cluster, other));
+
+/**
+ * Sends reads one by one until a whole series needs no ticket. A busy machine can make a round fail.
+ * Returns the most turns that any node has run during that series, for its timers and heartbeats.
+ * With tickets, each read would cost a turn at two nodes.
+ */
+async function readWithoutCores(node: Node, wire: Wire, value: string): Promise<number> {
+  const look = () => Promise.all(nodesOf(node).map((it) => it.samples()));
+  let turns = 0;
+  let figures = 'none';
+  await until(`${node.name} reads without turns and tickets`, PATIENCE_MS, async () => {
+    const before = await look();
+    for (let n = 0; n < READS; n++) await expectValue(node, wire, value);
+    const after = await look();
+    const growth = (series: string, at = 0) => after[at]!.get(series)! - before[at]!.get(series)!;
+    turns = Math.max(...after.map((_, at) => growth(TURNS, at)));
+    figures = `${growth(CONFIRMED)} confirmed, ${growth(TICKETS)} tickets, ${turns} turns`;
+    const areConfirmed = growth(DIRECT_READS) === READS && growth(CONFIRMED) === READS;
+    return areConfirmed && growth(TICKETS) === 0 && turns < READS;
+  }).catch((error: Error) => {
+    error.message += `; last series: ${figures}`;
+    throw error;
+  });
+  return turns;
+}
+
+async function expectValue(node: Node, wire: Wire, value: string): Promise<void> {
+  const reply = await wire.one(GET);
+  demand(reply === bulk(value), `${node.name} reads ${shown(reply)} instead of ${value}`);
+}
+
+export async function rounds(lab: Lab): Promise<string> {
+  const figures: string[] = [];
+  for (const leader of [
+    await lab.leader(),
+    ...(lab.plan.isShort ? [] : [await lab.leaderOfFive()]),
+  ]) {
+    const nodes = nodesOf(leader);
+    const writer = await Wire.open(leader, 'resp');
+    for (const node of [leader, nodes[1]!]) {
+      const wire = await Wire.open(node, 'resp');
+      await writer.call('SET', KEY, 'first');
+      const turns = await readWithoutCores(node, wire, 'first');
+      for (let n = 0; n < WRITES; n++) {
+        await writer.call('SET', KEY, `${n}`);
+        await expectValue(node, wire, `${n}`);
+      }
+      figures.push(
+        `${turns} at ${node === leader ? 'the leader' : 'a follower'} of ${nodes.length}`,
+      );
+      wire.close();
+    }
+    writer.close();
+  }
+  return `no ticket for ${READS} reads; turns of the busiest node: ${figures.join(', ')}`;
+}
+
+/** The reads wait in the old leader's socket, so its helper meets them before its core can step down. */
+export async function pausedLeader(lab: Lab): Promise<string> {
+  const leader = await lab.leader();
+  const other = nodesOf(leader)[1]!;
+  const wire = await Wire.open(leader, 'resp');
+  await leader.call('SET', KEY, 'old');
+  await readWithoutCores(leader, wire, 'old');
+  // This part causes an election, which must not excuse a failure.
+  lab.beginPart();
+  process.kill(leader.pid, 'SIGSTOP');
+  try {
+    await until('a new leader takes a write', PATIENCE_MS, () =>
+      other.call('SET', KEY, 'new').then(Boolean, () => false),
+    );
+    await new Promise((resolve) => wire.socket.write(GET.repeat(READS), resolve));
+  } finally {
+    process.kill(leader.pid, 'SIGCONT');
+  }
+  const values = (await wire.take(READS)).filter((reply) => !reply.startsWith('-'));
+  const wrong = values.find((reply) => reply !== bulk('new'));
+  demand(wrong === undefined, `the paused leader reads ${shown(wrong)}`);
+  await leader.cluster.untilReady();
+  await readWithoutCores(leader, wire, 'new');
+  wire.close();
+  return `${values.length} of ${READS} reads got the new value, and none the old one`;
+}

@@ -47,6 +47,7 @@ import { RedisClient } from './redis-client.ts';
 import { Removals } from './removals.ts';
 import { changePolicy } from './ring.ts';
 import { isWholeSchedule, type NemesisFault, WHOLE_SCHEDULE } from './schedule.ts';
+import { SettingsClient } from './settings-client.ts';
 import { SpanningClient } from './spanning-clients.ts';
 import { type Stall, whyStalled } from './stall.ts';
 import { TransactionClient } from './transaction-client.ts';
@@ -143,6 +144,7 @@ class Run {
   readonly #heavy: HeavyClients;
   readonly #pubsub: PubSubClients;
   readonly #queues: QueueClients;
+  readonly #settings: SettingsClient;
   readonly #cache: CacheClients;
   readonly #watches: WatchClients;
   readonly #etcd: EtcdClients;
@@ -185,6 +187,7 @@ class Run {
     this.#heavy = new HeavyClients(world, this.#scenario.reachable);
     this.#pubsub = new PubSubClients(this.#scenario);
     this.#queues = new QueueClients(this.#scenario);
+    this.#settings = new SettingsClient(this.#scenario);
     this.#cache = new CacheClients(this.#scenario);
     this.#watches = new WatchClients(this.#scenario);
     this.#etcd = new EtcdClients(this.#scenario);
@@ -312,6 +315,8 @@ class Run {
     this.#heavy.start();
     this.#pubsub.start();
     this.#queues.start();
+    // The runs without edge cases keep their first settings.
+    if (this.#config.workload.roughMs > 0) this.#settings.start();
     this.#cache.start();
     this.#watches.start();
     this.#etcd.start();
@@ -373,6 +378,7 @@ class Run {
     this.#heavy.end();
     this.#pubsub.end();
     this.#queues.end();
+    this.#settings.end();
     this.#cache.end();
     this.#watches.end();
     this.#etcd.end();

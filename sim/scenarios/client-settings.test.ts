@@ -1,5 +1,6 @@
 /** The settings `timeout`, `maxclients` and `requirepass`, as Redis clients see them. */
 import { expect, test } from 'vitest';
+import { SettingsClient } from '../run/settings-client.ts';
 import { startScenario } from './directed.ts';
 import { LentClient } from './lent-client.ts';
 
@@ -102,4 +103,15 @@ test('CONFIG SET and the commands that it sends give no way around the rights to
     '$2\r\n90\r\n',
     '$-1\r\n',
   ]);
+});
+
+test("the random operator's changes reach the log, and agree with the reference store", () => {
+  const { scenario, admin } = start();
+  const before = admin.ask('CONFIG GET *');
+  const operator = new SettingsClient(scenario);
+  operator.start(10);
+  scenario.pass(3000);
+  operator.end();
+  scenario.converge();
+  expect(admin.ask('CONFIG GET *')).not.toEqual(before);
 });

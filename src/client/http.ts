@@ -185,11 +185,6 @@ export function httpAddressesIn({ addresses }: { readonly addresses?: unknown })
   return clients.flatMap((client) => httpAddressOf(client) ?? []);
 }
 
-/** With several groups, a node that refuses a setting names the leader. Empty: it has not. */
-export function leaderIn({ status, body }: HttpResponse): Address[] {
-  return status === 503 ? httpAddressesIn(fieldsIn(body) ?? {}).slice(0, 1) : [];
-}
-
 /** The refusal, if TLS failed, or if TLS, a login or a right is missing. */
 export function denialIn(page: HttpResponse | string): Failure | null {
   if (typeof page === 'string' || page.status < 400 || page.status >= 500) return null;

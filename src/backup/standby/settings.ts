@@ -1,10 +1,14 @@
 /**
  * Gives a standby the source's settings that have `standby` in their row.
- * Where the source has always had the default, the standby keeps its own value.
+ *
+ * Where the source has the default when the importer starts, the standby keeps its value, and a note
+ * names it. The importer cannot tell whether an operator or an earlier importer has set that value.
  */
 import { AccessError } from '../../client/access.ts';
-import { wordsToSet } from '../../core/commands/settings/general.ts';
+import { wordsToGet, wordsToSet } from '../../core/commands/settings/general.ts';
 import { isSameValue } from '../../core/named-settings.ts';
+import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
+import { plainText } from '../../core/setting-kinds.ts';
 import {
   type Assignment,
   SETTING_TABLE,
@@ -35,21 +39,34 @@ export class MirroredSettings {
     const unusual = new Map(unusualSettingsOf(state));
     for (const setting of SETTING_TABLE.filter(({ standby }) => standby)) {
       const value = unusual.get(setting) ?? (setting.usual as SettingValue);
-      if (isSameValue(value, this.#sent.get(setting) ?? setting.usual)) continue;
-      await this.#send([setting, value]);
+      const sent = this.#sent.get(setting);
+      if (sent === undefined && !unusual.has(setting)) await this.#compare([setting, value]);
+      else if (!isSameValue(value, sent ?? setting.usual)) await this.#send([setting, value]);
       this.#sent.set(setting, value);
     }
   }
 
-  /** A refused setting is no reason to stop following the keys. */
+  async #compare([setting, value]: Assignment): Promise<void> {
+    const reply = await this.#ask(wordsToGet(setting));
+    if (reply === null || textOf(reply) === plainText(value)) return;
+    const text = `the standby keeps its own ${setting.name}, although the source has the default. Change it with \`kv config set\` if they should agree`;
+    this.#note(text, text);
+  }
+
   async #send(assignment: Assignment): Promise<void> {
+    if ((await this.#ask(wordsToSet(assignment))) !== null) return;
+    const text = `the setting ${assignmentText(assignment)} stays behind. The standby needs feature level 6 for it, and the right to run CONFIG SET`;
+    this.#note(text, text);
+  }
+
+  /** Null: the standby refuses the command, which is no reason to stop following the keys. */
+  async #ask(words: readonly string[]): Promise<RespReply | null> {
     try {
-      await this.#fence.demand(wordsToSet(assignment).map((word) => Buffer.from(word)));
+      return await this.#fence.demand(words.map((word) => Buffer.from(word)));
     } catch (error) {
       if (isPassing(error) || !(error instanceof TransferFailure || error instanceof AccessError))
         throw error;
-      const text = `the setting ${assignmentText(assignment)} stays behind. The standby needs feature level 6 for it, and the right to run CONFIG SET`;
-      this.#note(text, text);
+      return null;
     }
   }
 }

@@ -27,6 +27,9 @@ export async function firstUsersOf(
   } else if (password !== undefined) {
     lines.push(await lineOf('APEX_REQUIREPASS', { user: DEFAULT_USER, password }));
   } else if (adminPasswordFile) lines.push(DEFAULT_IS_OFF);
+  else if (requirepassFile === '') {
+    lines.push({ code: 'BAD_FLAG', detail: '--requirepass-file: the name of the file is empty' });
+  }
   if (adminPasswordFile) {
     lines.push(
       await lineOf('--admin-password-file', { user: FIRST_ADMIN, passwordFile: adminPasswordFile }),

@@ -174,5 +174,15 @@ test('a file or a variable gives default a password, which must not be empty', a
   writeFileSync(requirepassFile, 'filed\n');
   const firstUsers = `${await firstUsersOf({ requirepassFile }, { APEX_REQUIREPASS: 'other' })}`;
   await logIn(await LoneNode.boot({}, { firstUsers }), 'filed');
+  expect(await firstUsersOf({ requirepassFile: '' }, {})).toMatchObject({ code: 'BAD_FLAG' });
   expect(await firstUsersOf({}, { APEX_REQUIREPASS: '' })).toMatchObject({ code: 'BAD_FLAG' });
+});
+
+test('a node that restarts with a password warns while default needs none', async () => {
+  const node = await LoneNode.boot();
+  await node.run('ACL SETUSER default -flushall');
+  await node.start({}, { firstUsers: `${await firstUsersOf({}, { APEX_REQUIREPASS: 'late' })}` });
+  const health = async () =>
+    (await fetch(`http://${HOST}:${portsOf(node).httpPort}/readyz?verbose`)).text();
+  await expect.poll(health, { timeout: 60_000 }).toContain('was given a password');
 });

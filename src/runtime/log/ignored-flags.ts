@@ -13,10 +13,6 @@ const FIXED =
   '. The node with the lowest id fixed that when the cluster formed. ' +
   'For another value, restore a backup into a new cluster';
 
-export const PASSWORD_IGNORED =
-  "SETTING_IGNORED: this node was given a password, but the cluster's own users apply, and default " +
-  'needs none. Use CONFIG SET requirepass';
-
 export function ignoredFlags(asked: Asked, stores: Stores): string[] {
   const values = valuesIn(stores);
   const notes: string[] = [];

@@ -15,7 +15,8 @@ import { explainNoLeader, foreignText, stateCheck } from '../health/health.ts';
 import { phaseNames } from '../health/phase-names.ts';
 import type { PeerDiagnosis } from '../peers/diagnosis.ts';
 import { GroupWatch } from './group-changes.ts';
-import { type Asked, ignoredFlags, PASSWORD_IGNORED } from './ignored-flags.ts';
+import { type Asked, ignoredFlags } from './ignored-flags.ts';
+import { passwordWarning } from './ignored-password.ts';
 import type { DaemonLog } from './log.ts';
 
 /** Without a leader the log says why, this often. */
@@ -64,6 +65,7 @@ export class Watch {
   #isClockSkewed = false;
   #isDiskStalled = false;
   #foreign: string | null = null;
+  #passwordWarning: string | null = null;
   #state = '';
   #isSound = false;
   #checkAt = 0;
@@ -92,7 +94,8 @@ export class Watch {
   get warnings(): string[] {
     const { isSkewed, detail } = checkClock(this.#node);
     const problems = this.#leader === NOBODY ? [] : this.#peerProblems;
-    return [...this.ignored, ...problems, ...(isSkewed ? [detail] : [])];
+    const password = this.#passwordWarning === null ? [] : [this.#passwordWarning];
+    return [...this.ignored, ...password, ...problems, ...(isSkewed ? [detail] : [])];
   }
 
   look(now: number): void {
@@ -119,6 +122,14 @@ export class Watch {
     this.#checkAt = now + CHECK_EVERY_MS;
     this.#lookAtClock();
     this.#lookAtPeers();
+    this.#lookAtPassword();
+  }
+
+  #lookAtPassword(): void {
+    const warning = passwordWarning(this.#node);
+    if (warning !== null && warning !== this.#passwordWarning)
+      this.#log.warn({ component: 'node', event: 'setting.ignored' }, warning);
+    this.#passwordWarning = warning;
   }
 
   #lookAtPeers(): void {
@@ -181,9 +192,6 @@ export class Watch {
     this.#catalogChanges = catalogOf(this.#node)!.store.catalogChanges;
     const known = this.ignored;
     this.ignored = ignoredFlags(this.#options.asked, storesOf(this.#node)!);
-    const { config, connections } = this.#node;
-    if (config.firstUsers !== '' && connections.logins.users.anonymous?.rights.isAll === true)
-      this.ignored = [...this.ignored, PASSWORD_IGNORED];
     for (const difference of this.ignored.filter((it) => !known.includes(it))) {
       this.#log.warn({ component: 'node', event: 'setting.ignored' }, difference);
     }

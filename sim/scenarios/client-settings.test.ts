@@ -60,6 +60,9 @@ test('maxclients refuses a client with the error of Redis, until another leaves'
 test.each(['leader', 'follower'])('requirepass at a %s locks out all but its sender', (place) => {
   const { scenario, connect, admin } = start(place);
   expect(admin.ask('CONFIG SET cluster-name a requirepass one', 'SET k 1')).toEqual([OK, OK]);
+  expect(admin.ask('SETTINGS SET requirepass two')).toEqual([
+    '-ERR Use CONFIG SET requirepass\r\n',
+  ]);
   expect(admin.ask('CONFIG SET requirepass two')).toEqual([OK]);
   expect(admin.ask('CONFIG SET requirepass three quota 17gb')[0]).toMatch(/^-ERR .*'quota'/);
   scenario.converge();
@@ -86,10 +89,10 @@ test('CONFIG SET and the commands that it sends give no way around the rights to
       .ask(...lines)
       .map((it) => /\w+/.exec(it)![0])
       .join(' ');
-  const changes = ['timeout 90', 'requirepass x', 'durability unsafe'].map(
+  const changes = ['timeout 90', 'requirepass x', 'durability unsafe', 'cluster-mode on'].map(
     (it) => `CONFIG SET ${it}`,
   );
-  expect(marks('AUTH tuner x', ...changes)).toBe('OK OK NOPERM NOPERM');
+  expect(marks('AUTH tuner x', ...changes)).toBe('OK OK NOPERM NOPERM NOPERM');
   expect(marks('AUTH ops x', 'SETTINGS SET timeout 1')).toBe('OK NOPERM');
   const invalid = [
     'feature-level 7',
@@ -114,4 +117,12 @@ test("the random operator's changes reach the log, and agree with the reference 
   operator.end();
   scenario.converge();
   expect(admin.ask('CONFIG GET *')).not.toEqual(before);
+});
+
+test('CONFIG SET does not lower the quota below the stored size', () => {
+  const { scenario, admin } = start();
+  expect(admin.ask('CONFIG SET quota 4')[0]).toMatch(/bytes are stored.*--force/);
+  expect(admin.ask('CONFIG SET quota 1mb', 'SETTINGS SET quota 2')).toEqual([OK, OK]);
+  scenario.converge();
+  expect(admin.ask('CONFIG SET quota 2', 'CONFIG SET quota 4')).toEqual([OK, OK]);
 });

@@ -213,6 +213,9 @@ export class Gate {
     const words = Array.from({ length: args.count }, (_, word) =>
       latin1(args.view(word).subarray(0, bytesMax)),
     );
+    // Apply would refuse it too, but the password would then be in the logs.
+    if (isOfSettings && words.some((word, at) => at % 2 === 0 && /^requirepass$/i.test(word)))
+      return malformed('ERR Use CONFIG SET requirepass');
     const refusal = hasFlag(command, COMMAND.SECRET) ? this.#hashPasswords(login, words) : null;
     if (refusal !== null) return refusal;
     const { record } = command;

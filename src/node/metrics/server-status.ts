@@ -64,6 +64,7 @@ export function serverStatus(node: NodeState): ServerStatus {
       expiringKeys: sum(2 * at + 1),
     })),
     storeBytes: figures.reduce((all, { bytes }) => all + bytes, 0),
+    largestGroupBytes: figures.reduce((most, { bytes }) => Math.max(most, bytes), 0),
     quotaBytes: (first?.store.settings?.quotaBytes ?? 0) * dataGroupCount(routes.length),
   };
 }

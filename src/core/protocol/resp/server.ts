@@ -111,6 +111,7 @@ export interface ServerStatus {
   readonly evictedKeys: number;
   readonly databases: readonly DatabaseStatus[];
   readonly storeBytes: number;
+  readonly largestGroupBytes: number;
   readonly quotaBytes: number;
 }
 
@@ -158,6 +159,7 @@ export const NO_SERVER: Server = {
     evictedKeys: 0,
     databases: [],
     storeBytes: 0,
+    largestGroupBytes: 0,
     quotaBytes: 0,
   }),
 };

@@ -28,8 +28,8 @@ import type { Call } from '../state.ts';
 export const IMMUTABLE = "can't set immutable config";
 export const NO_SIZE = 'argument must be a memory value';
 
-/** Programs ask for these, so CONFIG GET has them at every feature level. */
-const ALWAYS_OFFERED = ['maxmemory', 'maxmemory-policy', 'timeout', 'maxclients'];
+/** Redis has these too. CONFIG GET has them at every level, and the right to CONFIG SET suffices. */
+const OF_REDIS = ['maxmemory', 'maxmemory-policy', 'timeout', 'maxclients'];
 
 const isOfEviction = ({ key }: Setting): boolean => EVICTION_SETTINGS.some((it) => it === key);
 
@@ -41,7 +41,7 @@ const levelOf = (setting: Setting): number =>
 
 export function isInConfig({ server }: Call, setting: Setting): boolean {
   if (setting.store === 'placement' && !server.directory.stores()?.policy) return false;
-  return ALWAYS_OFFERED.includes(setting.name) || server.offeredLevel() >= levelOf(setting);
+  return OF_REDIS.includes(setting.name) || server.offeredLevel() >= levelOf(setting);
 }
 
 /** The value in force on this node. */
@@ -144,12 +144,24 @@ export class ClusterChange {
   #checkSizes(assignments: readonly Assignment[]): Reply | null {
     const stores = this.#call.server.directory.stores();
     const problem = stores && checkRequest(stores.settings, assignments.map(changeOf));
-    if (problem === null) return null;
-    if ('quota' in valuesFrom(assignments)) return setFailure('quota', problem.detail);
+    const { quota } = valuesFrom(assignments);
+    if (problem === null) return quota === undefined ? null : this.#checkStored(quota);
+    if (quota !== undefined) return setFailure('quota', problem.detail);
     const { quotaBytes } = this.#call.server.status();
     return setFailure(
       'maxmemory',
       `argument must be at most the cluster's quota of ${quotaBytes} bytes. Raise that first`,
+    );
+  }
+
+  /** A quota may always stay or rise, even if the group is still over it. */
+  #checkStored(quota: number): Reply | null {
+    const { server } = this.#call;
+    const stored = server.status().largestGroupBytes;
+    if (quota >= Math.min(stored, server.directory.stores()?.settings.quotaBytes ?? 0)) return null;
+    return setFailure(
+      'quota',
+      `${stored} bytes are stored, so writes would be refused. kv config set --force sets it anyway`,
     );
   }
 
@@ -167,7 +179,7 @@ export class ClusterChange {
     if (assignments.length === 0) return null;
     const command = assignments.every(([it]) => isOfEviction(it)) ? 'EVICTION' : 'SETTINGS';
     const pairs = assignments.flatMap(([{ name }, value]) => [name, plainText(value)]);
-    const isGuarded = assignments.some(([{ store }]) => store === 'header');
+    const isGuarded = !assignments.every(([it]) => isOfEviction(it) || OF_REDIS.includes(it.name));
     return this.#add(login, argumentsOf([command, 'SET', ...pairs]), isGuarded);
   }
 

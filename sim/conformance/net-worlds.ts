@@ -108,7 +108,10 @@ async function openFake(): Promise<NetUnderTest> {
     two: two!,
     until,
     rest: async () => scheduler.runUntil(scheduler.nowUs() + 1_000_000),
-    stopTwo: () => world.down(TWO),
+    stopTwo: () => {
+      world.down(TWO);
+      world.exited(TWO);
+    },
     connect: () => connectFake(world, until),
     close: async () => {},
   };

@@ -307,7 +307,7 @@ describe.each(netWorlds)('$name', ({ open, missing }) => {
       expect(same(framesOf(net.one, 'peer-frame')[0]!, peerFrame(100, 2))).toBe(true);
     });
 
-    test('express frames arrive, and their connection is not reported', async () => {
+    test('express frames arrive, and a peer that stops is then reported as gone', async () => {
       await linked();
       const frame = peerFrame(100, 1, EXPRESS);
       while (framesOf(net.two, 'peer-frame').length === 0) {
@@ -316,6 +316,10 @@ describe.each(netWorlds)('$name', ({ open, missing }) => {
       }
       expect(same(framesOf(net.two, 'peer-frame')[0]!, frame)).toBe(true);
       expect([linksOf(net.one), linksOf(net.two)]).toEqual([['2 up'], ['1 up']]);
+      const isGone = () => net.one.events.some(({ kind }) => kind === 'peer-gone');
+      expect(isGone()).toBe(false);
+      net.stopTwo();
+      await net.until(isGone);
     });
 
     test('a frame for an unknown or stopped node is dropped silently', async () => {

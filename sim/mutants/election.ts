@@ -265,9 +265,9 @@ import { bytesBetween } from './log.ts';
     edits: [
       {
         file: 'src/core/raft/voter.ts',
-        find: `  const isDisturbing = hasFreshLeader(state, now) && asked.from.id !== state.leader;
+        find: `  const isDisturbing = hasOtherLeader || goesFirst(state, asked, now);
   send(`,
-        replace: '  const isDisturbing = false;\n  send(',
+        replace: '  const isDisturbing = goesFirst(state, asked, now);\n  send(',
       },
     ],
   },

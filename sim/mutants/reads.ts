@@ -34,6 +34,20 @@ const rows = [
     replace: 'ageMs < usedMs',
   },
   {
+    id: 'RLEASE5',
+    note: 'a follower drops its promise by its own copy of the setting, while leases are turned on',
+    file: 'src/core/raft/follower.ts',
+    find: '!append.isPromiseWaived',
+    replace: '!append.isPromiseWaived && !state.waivesPromises',
+  },
+  {
+    id: 'RLEASE6',
+    note: 'rounds without a promise give a lease once leases are turned on',
+    file: LEASE,
+    find: 'if (!state.waivesPromises) renewals.push',
+    replace: 'renewals.push',
+  },
+  {
     id: 'FREAD1',
     note: 'a follower reads before it has applied the read index',
     file: FOLLOWER,

@@ -41,6 +41,7 @@ const FAULT_WORDS: Readonly<Record<string, string>> = {
   partition: 'is partitioned',
   hunt: 'several leaders fail in a row',
   clog: 'one of its links is clogged',
+  firewall: 'lives, but its connections are refused',
   'link-reset': 'loses a link',
   'client-reset': 'loses a client',
   'client-cut': 'loses a client in the middle of a request',

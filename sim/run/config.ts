@@ -62,6 +62,7 @@ export interface NemesisConfig {
   readonly healMs: number;
   readonly clogMs: number;
   readonly linkResetMs: number;
+  readonly firewallMs: number;
   readonly connectionResetMs: number;
   readonly clockStepMs: number;
   readonly slowDiskMs: number;
@@ -435,6 +436,7 @@ function drawNemesis(stream: Stream): NemesisConfig {
     birthCrashes: stream.pick([0, 0, 2, 5]),
     eclipseMs: mean(400),
     stopMs: mean(1_000),
+    firewallMs: mean(700),
   };
 }
 
@@ -460,6 +462,7 @@ const SPAN_OF: Readonly<Record<NemesisFaultKind, keyof NemesisConfig>> = {
   standstill: 'standstillMs',
   partition: 'partitionMs',
   clog: 'clogMs',
+  firewall: 'firewallMs',
   'link-reset': 'linkResetMs',
   'connection-reset': 'connectionResetMs',
   'clock-step': 'clockStepMs',
@@ -513,6 +516,7 @@ function restrict(config: RunConfig, faults: readonly string[]): RunConfig {
       partitionMs: on('net', nemesis.partitionMs),
       eclipseMs: on('net', nemesis.eclipseMs),
       clogMs: on('net', nemesis.clogMs),
+      firewallMs: on('net', nemesis.firewallMs),
       linkResetMs: on('net', nemesis.linkResetMs),
       connectionResetMs: on('client', nemesis.connectionResetMs),
       clockStepMs: on('clock', nemesis.clockStepMs),

@@ -7,7 +7,7 @@ import type { Stream } from '../world/streams.ts';
 import type { World } from '../world/world.ts';
 
 /** Time for the reader to connect. */
-const CONNECT_MS = 30;
+export const CONNECT_MS = 30;
 /** The shortest may end before an election. The longest outlasts several. */
 const SPANS_MS = [800, 1_500, 3_000];
 

@@ -15,7 +15,8 @@ import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import type { World } from '../world/world.ts';
 import type { NemesisConfig } from './config.ts';
-import { eclipse } from './isolated-leader.ts';
+import { firewall } from './firewall.ts';
+import { type EclipseOptions, eclipse } from './isolated-leader.ts';
 import { hunt, POLL_MS, POLLS_MAX } from './leader-failures.ts';
 import { cutSome } from './partitions.ts';
 import type { NemesisFault, NemesisFaultKind, Schedule } from './schedule.ts';
@@ -84,7 +85,10 @@ export class Nemesis {
     this.#every('crash', config.crashMs, (stream) => this.#crash(stream));
     this.#every('all-crash', config.allCrashMs, (stream) => this.#crashAll(stream));
     this.#every('hunt', config.huntMs, (stream) => this.#hunt(stream));
-    this.#every('eclipse', config.eclipseMs, (stream) => this.#eclipse(stream));
+    this.#every('eclipse', config.eclipseMs, (stream) => eclipse(stream, this.#atLeader(stream)));
+    this.#every('firewall', config.firewallMs, (stream) =>
+      firewall(stream, this.#atLeader(stream)),
+    );
     this.#every('standstill', config.standstillMs, (stream) => this.#pauseAll(stream));
     this.#every('pause', config.pauseMs, (stream) => this.#pause(stream));
     this.#every('partition', config.partitionMs, (stream) => this.#partition(stream));
@@ -228,7 +232,9 @@ export class Nemesis {
     const { world, config } = this.#options;
     const process = world.process(node);
     if (process.current() === null) return;
-    process.crash(process.drawCrashKind());
+    const kind = process.drawCrashKind();
+    process.crash(kind);
+    if (kind === 'process') world.net.exited(node);
     this.#after(outageMs + stream.between(1, config.downMsMax), () => process.start());
   }
 
@@ -296,11 +302,11 @@ export class Nemesis {
     });
   }
 
-  #eclipse(stream: Stream): void {
+  #atLeader(stream: Stream): EclipseOptions {
     const { world, config, leaderOf, watch } = this.#options;
     const leader = leaderOf(this.#group(stream));
     const after = (delayMs: number, act: () => void): void => this.#after(delayMs, act);
-    eclipse(stream, { world, leader, healMs: config.healMs, watch, after });
+    return { world, leader, healMs: config.healMs, watch, after };
   }
 
   #clog(stream: Stream): void {

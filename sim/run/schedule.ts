@@ -45,6 +45,8 @@ export const NEMESIS_FAULT_KINDS = [
   'partition',
   'clog',
   'link-reset',
+  // The connections of a living leader are reset and refused.
+  'firewall',
   'connection-reset',
   'clock-step',
   'slow-disk',

@@ -23,7 +23,7 @@ function start(knobs: Partial<NodeKnobs> = {}) {
   scenario.converge();
   const leader = scenario.awaitLeader();
   const [one, other] = scenario.others(leader) as [NodeId, NodeId];
-  scenario.until(() => isHolding(scenario, leader));
+  scenario.until(() => isHolding(scenario, leader) === scenario.knobs.settings.readLeases);
   return { scenario, leader, one, other, reader: scenario.client(leader) };
 }
 
@@ -60,8 +60,9 @@ test('a leader reads without its followers only while leases are on and it holds
     scenario.isolate(leader);
     expect(readSoon(reader)).toBe(value === 1 ? 'old' : null);
   }
-  expect(scenario.state(leader).counters.leaseReads).toBe(2);
   scenario.pass(scenario.knobs.readLeaseMs);
+  // The reader's replies are counted with a delay.
+  expect(scenario.state(leader).counters.leaseReads).toBe(2);
   expect(readSoon(reader)).toBe(null);
   scenario.finish();
 });

@@ -158,9 +158,15 @@ export class Scenario {
     this.cluster.admin(id as NodeId, { kind: 'stop' });
   }
 
-  /** Kills the process. The kernel keeps what was written, synced or not. */
+  /** Kills the process, and its host stays silent. The kernel keeps what was written, synced or not. */
   kill(id: number): void {
     this.world.process(id as NodeId).crash('process');
+  }
+
+  /** The same, but its host refuses connections, so the peers know at once. */
+  exit(id: number): void {
+    this.kill(id);
+    this.world.net.exited(id as NodeId);
   }
 
   powerOff(id: number): void {

@@ -6,6 +6,7 @@
  * 2. A flap is a spurious down event followed by an up event. It loses no frame.
  * 3. A starting node has no links and gets an event for each that comes up. Its peers get a down
  *    event even after a quick restart, because a connection does not outlive a process.
+ * 4. A node whose connections a peer's host refuses learns after a delay that the peer is gone.
  */
 import type { NodeId } from '../../src/base/units.ts';
 import type { NetEvent } from '../../src/ports/net.ts';
@@ -62,6 +63,15 @@ export class LinkMonitor {
     end.linked.delete(peer);
     end.deliver({ kind: 'peer-link', peer, up: false });
     this.notify(node, peer);
+  }
+
+  /** Rule 4. The report may overtake the peer's last frames, or come after its return. */
+  refused(node: NodeId, peer: NodeId): void {
+    const end = this.ends.get(node);
+    if (end === undefined) return;
+    this.options.scheduler.after(end.stream.delay(this.options.detection), LINK_EVENT, node, () => {
+      if (this.ends.get(node) === end) end.deliver({ kind: 'peer-gone', peer });
+    });
   }
 
   private nodeChanged(node: NodeId): void {

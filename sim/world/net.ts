@@ -58,6 +58,20 @@ export class SimulatedNet {
     this.links.down(node);
   }
 
+  /** The node's process has ended, and its host refuses the peers that reach it. */
+  exited(node: NodeId): void {
+    for (const other of this.nodes) {
+      const isCut = this.peers.isCut(other, node) || this.peers.isCut(node, other);
+      if (other !== node && !isCut) this.links.refused(other, node);
+    }
+  }
+
+  /** Cuts the link with resets, as a firewall does. `caller` takes `target` for gone. */
+  refuse(caller: NodeId, target: NodeId): void {
+    this.cut(caller, target, false);
+    this.links.refused(caller, target);
+  }
+
   /** The port for one process run of `node`. Nodes 2, 3, 6, 7, … send without copying. */
   port(node: NodeId, isAlive: () => boolean): NetPort {
     const { peers, clients } = this;

@@ -15,6 +15,7 @@ import type { Command } from 'commander';
 import { errorRow, type Failure } from '../base/errors.ts';
 import { EXIT } from '../base/exit.ts';
 import { IDENTITY_FILE } from '../core/identity/state.ts';
+import { stretched } from '../node/replicas/timeouts.ts';
 import { violationRemedy } from '../runtime/apply/report.ts';
 import { SYSTEM_CLOCK } from '../runtime/clock.ts';
 import { Daemon, type DaemonEnd } from '../runtime/daemon.ts';
@@ -202,8 +203,9 @@ function stopOnSignal(daemon: Daemon, log: DaemonLog): Promise<number> {
     let isAsked = false;
     for (const signal of ['SIGINT', 'SIGTERM'] as const) {
       process.on(signal, () => {
+        const withinMs = stretched(STOP_WITHIN_MS, daemon.node.state.config);
         if (isAsked) resolve(SIGNAL_STATUS[signal]);
-        else setTimeout(() => resolve(SIGNAL_STATUS[signal]), STOP_WITHIN_MS).unref();
+        else setTimeout(() => resolve(SIGNAL_STATUS[signal]), withinMs).unref();
         isAsked = true;
         log.info({ component: 'node', event: 'node.stopping', signal }, `stopping: ${signal}`);
         daemon.stop();

@@ -90,6 +90,8 @@ const NAME = text('name', 'up to 63 letters, digits, dots, dashes and underscore
   /^[\w.-]{0,63}$/.test(it),
 );
 
+const ELECTION_TIMEOUT = { ...milliseconds(500, 5000), help: 'a duration from 500ms to 5s' };
+
 const LEVEL = { ...integer(0, 0xffff), help: 'the number of a feature level' };
 
 // biome-ignore format: a table
@@ -166,6 +168,9 @@ export const SETTING_ROWS = {
   clusterName: { name: 'cluster-name', kind: NAME, usual: '',
     level: 6, store: 'named', field: 274, restore: null, standby: false, page: 'reference/settings.md#the-name-of-a-cluster',
     summary: 'The name that kv status, the dashboard and confirmations show' },
+  electionTimeoutMs: { name: 'election-timeout', kind: ELECTION_TIMEOUT, usual: 500,
+    level: 6, store: 'named', field: 275, restore: null, standby: false, page: 'reference/settings.md#the-election-timeout',
+    summary: 'The shortest silence of a leader after which the others elect a new one' },
 } as const satisfies Record<string, Row>;
 
 export type SettingKey = keyof typeof SETTING_ROWS;

@@ -124,6 +124,9 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       noteLink(node, event.peer, event.up);
       node.pubsub.links.noteConnection(event.peer, event.up);
       break;
+    case 'peer-gone':
+      peerGone(node, event.peer);
+      break;
     case 'gossip':
       stepGossip(node, { kind: 'datagram', bytes: event.bytes });
       break;
@@ -156,6 +159,12 @@ function peerConnected(node: NodeState, peer: NodeId): void {
     for (const member of allMembers(currentConfiguration(group.raft))) {
       if (member.id === peer) stepRaft(node, group, { kind: 'peer-connected', member });
     }
+  }
+}
+
+function peerGone(node: NodeState, peer: NodeId): void {
+  for (const group of node.groups) {
+    if (group.raft.leader === peer) stepRaft(node, group, { kind: 'leader-gone' });
   }
 }
 

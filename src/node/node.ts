@@ -64,11 +64,12 @@ export class Node implements NodeDriver {
 
   /** `stopwatch` returns microseconds, for metrics within a turn. Null turns those off. */
   constructor(
-    config: NodeConfig,
+    givenConfig: NodeConfig,
     ports: NodePorts,
     stopwatch: (() => number) | null = null,
     observer: StepObserver | null = null,
   ) {
+    const config = { ...givenConfig };
     const crossings = new Crossings(() => state);
     const summary = new Summary();
     const roster = new Roster(config);
@@ -80,6 +81,7 @@ export class Node implements NodeDriver {
     const counted = (reads: number, ticketed: number) => countDirectReads(state, reads, ticketed);
     const state: NodeState = {
       config,
+      givenConfig,
       ports,
       observer,
       lifecycle: newLifecycle(),

@@ -94,7 +94,10 @@ export interface Counters {
 export type ProposalFailure = Refusal | 'no-room' | 'disk-full' | 'lost';
 
 export interface NodeState {
+  /** Its timeouts follow the cluster's setting (replicas/timeouts.ts), so do not keep their values. */
   readonly config: NodeConfig;
+  /** The configuration with which the node was started. */
+  readonly givenConfig: NodeConfig;
   readonly ports: NodePorts;
   readonly observer: StepObserver | null;
   readonly lifecycle: Lifecycle;

@@ -67,4 +67,6 @@ export type NetEvent =
   | { readonly kind: 'peer-frame'; readonly bytes: Uint8Array }
   /** The link to a peer came up or went down; a link may flap without any frame lost. */
   | { readonly kind: 'peer-link'; readonly peer: NodeId; readonly up: boolean }
+  /** The peer's connections have ended, and a new one has failed. It may be alive all the same. */
+  | { readonly kind: 'peer-gone'; readonly peer: NodeId }
   | { readonly kind: 'gossip'; readonly bytes: Uint8Array };

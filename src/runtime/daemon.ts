@@ -24,6 +24,7 @@ import type { NodeDriver, NodePorts } from '../node/contract.ts';
 import { Roster } from '../node/membership/roster.ts';
 import { Node } from '../node/node.ts';
 import { RaftTracer } from '../node/raft-trace/tracer.ts';
+import { stretched } from '../node/replicas/timeouts.ts';
 import { failNode } from '../node/state.ts';
 import type { NetEvent } from '../ports/net.ts';
 import type { ReaderPort } from '../ports/reader.ts';
@@ -173,6 +174,8 @@ export class Daemon {
       peers: endpointsIn(new Roster(config), options),
       deliver: (event) => this.#accept(event),
       wakeUps: this.#loop,
+      // The first dials start before the node exists.
+      stretch: (limitMs) => stretched(limitMs, this.node?.state.config ?? config),
       reportNoise: (peer) => this.#reportNoise(peer),
     });
     this.access = new AccessHost({

@@ -21,7 +21,7 @@ import { type Arrow, arrowsOf, pathOfState, statesOf } from './arrows.ts';
 /** The cause of each transition, for the docs. */
 export const ROLE_REASONS: Readonly<Record<Role, Readonly<Partial<Record<Role, string>>>>> = {
   follower: {
-    'pre-candidate': 'no leader was heard for an election timeout',
+    'pre-candidate': 'no leader was heard for an election timeout, or the leader is gone',
     candidate: 'the leader transfers leadership, or the cluster bootstraps',
   },
   'pre-candidate': {

@@ -22,6 +22,8 @@ interface Leadership {
   readonly leading: LeaderState;
   /** A new configuration restarts the interval: new members count as heard when they join. */
   readonly configurationIndex: number;
+  /** A new election timeout restarts it too. */
+  readonly spanMs: number;
   readonly sinceMs: number;
   /** No check is needed before this time. */
   nextCheckMs: number;
@@ -70,11 +72,13 @@ export class QuorumContactCheck {
     const known = this.#leaderships.get(raft);
     const index = configurationIndex(raft);
     const leading = raft.leading!;
-    if (known?.leading === leading && known.configurationIndex === index) return known;
     const spanMs = 2 * raft.config.electionTimeoutMs;
+    if (known?.leading === leading && known.spanMs === spanMs && known.configurationIndex === index)
+      return known;
     const leadership = {
       leading,
       configurationIndex: index,
+      spanMs,
       sinceMs: now,
       nextCheckMs: now + spanMs,
     };

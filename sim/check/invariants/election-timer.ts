@@ -1,6 +1,7 @@
 /**
  * liveness: a follower resets its election timer only when it hears from its leader or grants a vote
  * (§3.4). Otherwise a candidate that cannot win keeps all other nodes from campaigning.
+ * A leader that is gone and a new election timeout move the timer too. ../steps checks those.
  */
 import type { RaftState, Role } from '../../../src/core/raft/state.ts';
 import { violate } from '../online/violate.ts';
@@ -10,6 +11,8 @@ interface Seen {
   term: number;
   contact: number;
   deadline: number;
+  hurriesUntil: number;
+  timeoutMs: number;
 }
 
 export class TimerCheck {
@@ -21,13 +24,19 @@ export class TimerCheck {
       currentTerm: term,
       lastLeaderContact: contact,
       electionDeadline: deadline,
+      hurriesUntil,
     } = raft;
+    const timeoutMs = raft.config.electionTimeoutMs;
     const seen = this.#seen.get(raft);
     if (seen === undefined) {
-      this.#seen.set(raft, { role, term, contact, deadline });
+      this.#seen.set(raft, { role, term, contact, deadline, hurriesUntil, timeoutMs });
       return;
     }
-    if (seen.deadline !== deadline) {
+    if (
+      seen.deadline !== deadline &&
+      seen.hurriesUntil === hurriesUntil &&
+      seen.timeoutMs === timeoutMs
+    ) {
       // An expired timer always restarts.
       const isRunning = seen.deadline > now && seen.role === 'follower' && role === 'follower';
       // Two turns can share a millisecond, so a contact at `now` may be new.
@@ -43,5 +52,7 @@ export class TimerCheck {
     seen.term = term;
     seen.contact = contact;
     seen.deadline = deadline;
+    seen.hurriesUntil = hurriesUntil;
+    seen.timeoutMs = timeoutMs;
   }
 }

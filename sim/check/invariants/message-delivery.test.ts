@@ -29,7 +29,7 @@ function frameOf(message: object): Uint8Array {
 const append = (term: number, entries: readonly Uint8Array[] = []): Uint8Array =>
   frameOf({
     ...{ type: 'append', term, previousIndex: 0, previousTerm: 0, commitIndex: 0, round: 1 },
-    ...{ clock: 0, durability: 'durable', entries },
+    ...{ clock: 0, isPromiseWaived: false, durability: 'durable', entries },
   });
 
 const refusal = (term: number): Uint8Array =>

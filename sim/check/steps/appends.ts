@@ -56,7 +56,8 @@ export function checkAppended(step: Step, append: Append, fit: Fit): void {
     return;
   }
   checkFollows(step, append);
-  before.promise = { to: append.from, until: step.now + raft.config.readLeaseMs };
+  if (!append.isPromiseWaived)
+    before.promise = { to: append.from, until: step.now + raft.config.readLeaseMs };
   if (!fit.matches) checkRejected(step, reply, append);
   else checkAccepted(step, reply, append);
   const end = append.previousIndex + append.entries.length;

@@ -57,6 +57,7 @@ export interface Mirror {
   /** Derived from the appends that it has handled, not copied from the machine. */
   promise: { readonly to: Member | null; readonly until: number };
   electionDeadline: number;
+  hurriesUntil: number;
   heartbeatDeadline: number;
   commitIndex: number;
   appliedIndex: number;
@@ -140,6 +141,7 @@ export function newMirror(raft: RaftState): Mirror {
     },
     contact: 0,
     electionDeadline: 0,
+    hurriesUntil: 0,
     heartbeatDeadline: 0,
     commitIndex: 0,
     appliedIndex: 0,
@@ -241,6 +243,7 @@ export function copy(mirror: Mirror, raft: RaftState): void {
   mirror.role = raft.role;
   mirror.leader = raft.leader;
   mirror.contact = raft.lastLeaderContact;
+  mirror.hurriesUntil = raft.hurriesUntil;
   mirror.electionDeadline = raft.electionDeadline;
   mirror.heartbeatDeadline = raft.heartbeatDeadline;
   mirror.commitIndex = raft.commitIndex;

@@ -50,7 +50,7 @@ const heard = (message: Partial<Message>): RaftEvent => ({
 
 const append = (previousIndex: number, entries: Uint8Array[], commitIndex = 0): RaftEvent =>
   heard({
-    ...{ type: 'append', term: 3 as Term, round: 0, clock: 0, entries },
+    ...{ type: 'append', term: 3 as Term, round: 0, clock: 0, isPromiseWaived: false, entries },
     previousIndex: previousIndex as LogIndex,
     previousTerm: (previousIndex === 2 ? 1 : 2) as Term,
     commitIndex: commitIndex as LogIndex,

@@ -17,6 +17,7 @@ import type { StepObserver } from '../../../src/node/contract.ts';
 import { violate } from '../online/violate.ts';
 import { checkAppended, type Fit, fitOf } from './appends.ts';
 import { CodecCheck } from './codec-round-trip.ts';
+import { checkHurry } from './failover.ts';
 import {
   checkAppendReply,
   checkCommitIndex,
@@ -88,6 +89,7 @@ export class StepSpec implements StepObserver {
     checkRecorded(raft, before);
     checkDurable(raft, before);
     checkVote(step);
+    checkHurry(step, event);
     this.#draws.checkDeadline(step, event, before);
     noteTransferTarget(step, event);
     checkOutgoingVoteRequests(step, before);

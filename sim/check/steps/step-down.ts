@@ -50,11 +50,18 @@ export function checkLeaderTimers({ raft, now }: Step, event: RaftEvent, before:
   if (isHeartbeatMoved && !(isTick && now >= before.heartbeatDeadline)) {
     violate('liveness', `node ${self.id} postpones its heartbeat: ${event.kind}`);
   }
-  const isChecked = nextQuorumCheck !== before.nextQuorumCheck;
+  const isShortened = (deadline: number, was: number): boolean =>
+    event.kind === 'election-timeout' && deadline < was;
+  const isChecked =
+    nextQuorumCheck !== before.nextQuorumCheck &&
+    !isShortened(nextQuorumCheck, before.nextQuorumCheck);
   if (isChecked && !(isTick && now >= before.nextQuorumCheck)) {
     violate('liveness', `node ${self.id} postpones its quorum check: ${event.kind}`);
   }
-  const isUnderWay = transfer !== null && Number.isFinite(before.transferDeadline);
+  const isUnderWay =
+    transfer !== null &&
+    Number.isFinite(before.transferDeadline) &&
+    !isShortened(transfer.deadline, before.transferDeadline);
   if (isUnderWay && event.kind !== 'transfer' && transfer.deadline !== before.transferDeadline) {
     violate('liveness', `node ${self.id} moves the deadline of its leadership transfer`);
   }

@@ -2,7 +2,7 @@
  * Raft's timers (thesis §3.4, §6.2, §9.6).
  *
  * 1. Only leader contact, a granted vote, a campaign or a step-down resets the election timer. The
- *    timeout is random in [T, 2T).
+ *    timeout is random in [T, 2T). A change of T resets it too, and failover.ts has the shorter ones.
  * 2. An eligible node campaigns when the timer expires, and not before.
  * 3. A leader sends heartbeats to all members in every interval. It steps down if it hears no
  *    quorum within T. It aborts a transfer at its deadline.
@@ -38,7 +38,11 @@ export class TimeoutDraws {
   checkDeadline(step: Step, event: RaftEvent, before: Mirror): void {
     const { raft, now } = step;
     const { electionDeadline: deadline, config } = raft;
+    if (event.kind === 'election-timeout') this.#drawn.delete(`${config.self.id} ${config.group}`);
     if (deadline === before.electionDeadline) return;
+    const isRepeat =
+      event.kind === 'tick' && deadline > now && deadline <= now + config.heartbeatMs;
+    if (now < raft.hurriesUntil && (isRepeat || event.kind === 'leader-gone')) return;
     if (!isRenewalDue(step, event, before)) {
       violate('liveness', `node ${config.self.id} resets its timer for no reason: ${event.kind}`);
     }
@@ -83,6 +87,8 @@ function checkSpread({ self, electionTimeoutMs }: RaftState['config'], drawn: Dr
 
 function isRenewalDue({ raft, now, messages }: Step, event: RaftEvent, before: Mirror): boolean {
   if (before.role !== raft.role || before.role !== 'follower') return true;
+  const endsHurry = now < before.hurriesUntil && raft.currentTerm > before.term;
+  if (endsHurry || event.kind === 'election-timeout') return true;
   if (event.kind === 'tick') return now >= before.electionDeadline;
   if (event.kind !== 'message') return false;
   const { message } = event;

@@ -21,6 +21,7 @@ import type {
 import type { Member } from '../../../src/core/types.ts';
 import { isQuorum } from '../online/quorum.ts';
 import { violate } from '../online/violate.ts';
+import { hasPrecedence } from './failover.ts';
 import type { Mirror } from './mirror.ts';
 import { hasActiveLeader, isPromised, otherVoters, type Step, sentTo } from './step.ts';
 
@@ -88,7 +89,8 @@ export function checkPreVoteRequest(step: Step, request: PreVote, before: Mirror
     return;
   }
   const isDisturbing = hasActiveLeader(step) && request.from.id !== before.leader;
-  const mayBeGiven = request.askedTerm > before.term && !isDisturbing;
+  const mayBeGiven =
+    request.askedTerm > before.term && !isDisturbing && !hasPrecedence(step, request);
   const isDue = mayBeGiven && isUpToDate(request, before);
   const reply = sentTo(step, 'pre-vote-reply', request.from);
   if (reply === null || reply.askedTerm !== request.askedTerm) {

@@ -1,7 +1,9 @@
 /** Translates the options of one member of etcd. What they leave out has etcd's default. */
+
 import type { Option } from 'commander';
 import { exactSizeText, parseSize } from '../../base/quantities.ts';
 import { addressText, isLoopback } from '../../client/address.ts';
+import { SETTING_ROWS } from '../../core/setting-table.ts';
 import { checkQuota } from '../../core/settings.ts';
 import { adviceOn } from './foreign-names.ts';
 import { type Directive, SECRETS_FOLDER, Translation } from './translation.ts';
@@ -41,6 +43,7 @@ export function translateEtcd(all: readonly Directive[], options: readonly Optio
   translateTls(to);
   to.carryDirectory(to.find('data-dir') ?? to.find('wal-dir'));
   translateQuota(to);
+  translateElectionTimeout(to);
   if (to.find('log-level')?.value === 'debug') to.carry(to.find('log-level'), 'debug', 'true');
   to.carry(to.find('debug'), 'debug');
   to.close(to.find('config-file'));
@@ -176,4 +179,11 @@ function translateQuota(to: Translation): void {
   } else if (bytes === null || checkQuota(bytes) !== null) {
     to.warn(quota, "etcd's keys lie in one group. Set quota to a size of up to 16GiB.");
   } else to.carry(quota, 'quota', exactSizeText(bytes));
+}
+
+function translateElectionTimeout(to: Translation): void {
+  const timeout = to.find('election-timeout');
+  const ms = Number(timeout?.value);
+  if (SETTING_ROWS.electionTimeoutMs.kind.accepts(ms))
+    to.carry(timeout, 'election-timeout', `${ms}ms`);
 }

@@ -26,7 +26,7 @@ import { addServeFlags, readServeFlags } from './flags.ts';
 import { nodeConfigOf } from './node-config.ts';
 import { formationProblem } from './settings.ts';
 
-const SPELLINGS = ['2h', '3M', '5000', '2', 'AKE', 'größe: b', 'bull:*:'];
+const SPELLINGS = ['2h', '3M', '5000', '2', '600ms', 'AKE', 'größe: b', 'bull:*:'];
 
 /** A value other than the default. The feature level has a test of its own. */
 function sampleOf(setting: Setting): Assignment {

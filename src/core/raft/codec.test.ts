@@ -37,6 +37,7 @@ const appends: fc.Arbitrary<Append> = fc
       commitIndex: word,
       round: word,
       clock: word,
+      isPromiseWaived: fc.boolean(),
       durability: fc.constantFrom('unsafe' as const, 'durable' as const, 'strict' as const),
     }),
   })
@@ -164,6 +165,7 @@ describe('the decoder rejects', () => {
     commitIndex: 4 as LogIndex,
     round: 0,
     clock: 0,
+    isPromiseWaived: false,
     durability: 'durable',
     entries: [],
     ...part,
@@ -283,6 +285,7 @@ describe('docs/internals/formats/raft-message.md', () => {
       commitIndex: 41 as LogIndex,
       round: 7,
       clock: 1_700_000_000_000,
+      isPromiseWaived: false,
       durability: 'unsafe',
       entries: [madeEntry(43, 4)],
     },

@@ -9,7 +9,7 @@
  *   vote         8  u64 last index, u64 last term, u64 is transfer
  *   its reply    8  u64 granted, u64 wall
  *   append       8  u64 previous index, previous term, commit index, round, clock;
- *                   u32 entry count, u32 durability; the entries back to back
+ *                   u32 entry count, u16 durability, u16 flags; the entries back to back
  *   its reply    8  u64 round, u32 accepted, u32 durability, u64 match index,
  *                   u64 rejected index, hint index, hint term, wall
  *   timeout-now  nothing more
@@ -38,6 +38,8 @@ const DURABILITY: readonly Durability[] = ['unsafe', 'durable', 'strict'];
 /** u64 fields of each fixed body, term included. */
 const FIXED_WORDS = { 1: 4, 2: 3, 3: 4, 4: 3, 6: 8, 7: 1 } as const;
 const APPEND_HEAD_BYTES = 56;
+/** A flag of an append, in the word that it shares with the durability. */
+const PROMISE_WAIVED = 1 << 16;
 
 /** Writes the body, which has `messageBytes`, at `at`. */
 export function writeMessage(message: Message, bytes: Uint8Array, at: number): void {
@@ -101,7 +103,11 @@ function writeAppend(append: Append, bytes: Uint8Array, at: number): void {
   putU64(bytes, at + 32, append.round);
   putU64(bytes, at + 40, append.clock);
   putU32(bytes, at + 48, append.entries.length);
-  putU32(bytes, at + 52, DURABILITY.indexOf(append.durability));
+  putU32(
+    bytes,
+    at + 52,
+    DURABILITY.indexOf(append.durability) | (append.isPromiseWaived ? PROMISE_WAIVED : 0),
+  );
 }
 
 function writeAppendReply(reply: AppendReply, bytes: Uint8Array, at: number): void {
@@ -220,7 +226,8 @@ function readAppend(
   const count = getU32(bytes, at + 48);
   const previousTerm = getU64(bytes, at + 16) as Term;
   const expected = { group, previousIndex, previousTerm, count, term: envelope.term };
-  const durability = DURABILITY[getU32(bytes, at + 52)];
+  const demands = getU32(bytes, at + 52);
+  const durability = DURABILITY[demands & ~PROMISE_WAIVED];
   const entries = readEntries(expected, bytes, { at: at + APPEND_HEAD_BYTES, end });
   if (entries === null || durability === undefined) return null;
   return {
@@ -234,6 +241,7 @@ function readAppend(
     round: getU64(bytes, at + 32),
     clock: getU64(bytes, at + 40),
     durability,
+    isPromiseWaived: (demands & PROMISE_WAIVED) !== 0,
     entries,
   };
 }

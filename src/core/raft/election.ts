@@ -10,6 +10,7 @@ import type { Millis, Term } from '../../base/units.ts';
 import { allMembers, includesMember, isVoter, sameMember } from '../members.ts';
 import type { Member } from '../types.ts';
 import { isVoteNeeded } from './configurations.ts';
+import { hurriedStepMs } from './failover.ts';
 import { becomeLeader } from './leader.ts';
 import { isVoteWithheld } from './lease.ts';
 import { lastIndex, lastTerm } from './log.ts';
@@ -27,9 +28,25 @@ import {
 import { resetElectionDeadline } from './step-down.ts';
 import { mayCampaignByClock } from './time.ts';
 
+/** No running timer outlasts the new timeout. Promises and leases do not depend on it. */
+export function changeElectionTimeout(state: RaftState, timeoutMs: number, now: Millis): void {
+  state.config.electionTimeoutMs = timeoutMs;
+  const { leading } = state;
+  if (leading === null) {
+    resetElectionDeadline(state, now);
+    return;
+  }
+  const deadline = (now + timeoutMs) as Millis;
+  if (leading.nextQuorumCheck > deadline) leading.nextQuorumCheck = deadline;
+  if (leading.transfer !== null && leading.transfer.deadline > deadline) {
+    leading.transfer = { ...leading.transfer, deadline };
+  }
+}
+
 /** The election timeout passed without a leader. */
 export function electionTimeout(state: RaftState, out: RaftOut, now: Millis): void {
-  resetElectionDeadline(state, now);
+  if (now < state.hurriesUntil) state.electionDeadline = (now + hurriedStepMs(state)) as Millis;
+  else resetElectionDeadline(state, now);
   if (!isVoteNeeded(state) || state.isQuarantined) return;
   if (!mayCampaignByClock(state, now)) return;
   if (isVoteWithheld(state, state.config.self, now)) return;

@@ -52,6 +52,12 @@ export type RaftEvent =
     }
   /** A peer reconnected. Messages in flight to it may be lost. */
   | { readonly kind: 'peer-connected'; readonly member: Member }
+  /** The process of this node's leader seems to have ended. */
+  | { readonly kind: 'leader-gone' }
+  /** Whether this node, as a leader, does without read leases from now on. */
+  | { readonly kind: 'promises'; readonly areWaived: boolean }
+  /** The shortest election timeout has changed. */
+  | { readonly kind: 'election-timeout'; readonly timeoutMs: number }
   /** The member waits for the commit index, so it should not wait for the next heartbeat. */
   | { readonly kind: 'tell-commit'; readonly member: Member }
   /**

@@ -22,7 +22,13 @@ test('new entries do not keep resent entries of the same append in memory', () =
   const message: Append = {
     ...{ type: 'append', from: memberOf(1), to: memberOf(3), term: currentTerm },
     ...{ previousIndex: log.baseIndex, previousTerm: log.baseTerm, entries },
-    ...{ commitIndex: log.baseIndex, round: 0, clock: 0, durability: 'durable' },
+    ...{
+      commitIndex: log.baseIndex,
+      round: 0,
+      clock: 0,
+      isPromiseWaived: false,
+      durability: 'durable',
+    },
   };
   const follower = c.state(3);
   const before = follower.log.entries.length;

@@ -34,7 +34,7 @@ export function receiveAppend(
   }
   assert(state.role !== 'leader', 'election-safety', 'two leaders in one term');
   followLeader(state, out, append, now);
-  promiseLease(state, append.from, now);
+  if (!append.isPromiseWaived) promiseLease(state, append.from, now);
   noteClusterTime(state, append.clock, wall);
   if (!matchesLog(state, append)) {
     if (append.previousIndex < state.log.baseIndex) abandonFrom(state, append.previousIndex);

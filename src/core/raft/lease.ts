@@ -11,8 +11,8 @@
  *    counts only while both have advanced alike since it was sent.
  * 5. A transfer releases the voters from their promises, and TimeoutNow may arrive at any later time.
  *    So a leader has no lease during a transfer, and none in the rest of its term once it has sent that.
- *
- * Promises and rounds are kept whether or not reads use them, so the setting can change at any time.
+ * 6. A leader that uses no leases waives the promise in its appends, and such rounds give no lease.
+ *    Only the append decides, because a follower's copy of the setting may lag. Earlier promises stand.
  */
 import type { Millis } from '../../base/units.ts';
 import { sameMember } from '../members.ts';
@@ -42,7 +42,14 @@ export function renewLease(state: RaftState, leading: LeaderState, wall: number,
   if (readLeaseMs === 0) return;
   const { renewals } = leading;
   while (renewals.length > 0 && now - renewals[0]!.sentAt >= readLeaseMs) renewals.shift();
-  renewals.push({ round: ++leading.round, sentAt: now, wall });
+  leading.round++;
+  if (!state.waivesPromises) renewals.push({ round: leading.round, sentAt: now, wall });
+}
+
+/** Forgets the earlier rounds, because the reply to a waiving append would confirm them too. */
+export function waivePromises(state: RaftState, areWaived: boolean): void {
+  state.waivesPromises = areWaived;
+  if (areWaived) state.leading?.renewals.splice(0);
 }
 
 /** For how long after it was sent a confirmed round gives a lease. */

@@ -55,6 +55,8 @@ export interface Append extends Envelope {
   readonly clock: number;
   /** The durability level that the leader requires of the follower's log. */
   readonly durability: Durability;
+  /** No read lease will rest on this append, so the follower promises nothing (lease.ts). */
+  readonly isPromiseWaived: boolean;
   /** Whole entries as in entry.ts, consecutive from previousIndex + 1. */
   readonly entries: readonly Uint8Array[];
 }

@@ -80,6 +80,7 @@ describe('reads', () => {
       commitIndex: 3 as LogIndex,
       round: 9,
       clock: 0,
+      isPromiseWaived: false,
       durability: 'durable',
       entries: [],
     });

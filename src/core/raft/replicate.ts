@@ -125,6 +125,7 @@ function sendAppend(
     round: leading.round,
     clock,
     durability: state.durability,
+    isPromiseWaived: state.waivesPromises,
     entries,
   });
 }

@@ -50,6 +50,7 @@ describe('elections', () => {
       commitIndex: 0 as never,
       round: 0,
       clock: 0,
+      isPromiseWaived: false,
       entries: [],
     },
     {

@@ -143,6 +143,7 @@ describe('replication', () => {
       commitIndex: 9 as LogIndex,
       round: 0,
       clock: 0,
+      isPromiseWaived: false,
       durability: 'durable',
       entries: [],
     } as const;
@@ -215,6 +216,7 @@ describe('replication', () => {
       commitIndex: 5 as LogIndex,
       round: 0,
       clock: 0,
+      isPromiseWaived: false,
       durability: 'durable',
       entries: [],
     } as const;

@@ -46,6 +46,8 @@ export function newRaft(config: RaftConfig): RaftState {
     lastLeaderContact: 0 as Millis,
     promisedUntil: (mayHavePromised ? config.startedAt + config.readLeaseMs : 0) as Millis,
     promisedTo: null,
+    waivesPromises: false,
+    hurriesUntil: 0 as Millis,
     isQuarantined: false,
     isClockSkewed: false,
     durability: config.durability,

@@ -44,6 +44,8 @@ export interface RaftTuning {
 }
 
 export interface RaftConfig extends RaftTuning {
+  /** The event `election-timeout` changes it. */
+  electionTimeoutMs: number;
   readonly group: GroupId;
   readonly self: Member;
   readonly seed: readonly number[];
@@ -181,6 +183,10 @@ export interface RaftState {
   /** Until then only this member may get our vote (lease.ts). Null: nobody may. */
   promisedUntil: Millis;
   promisedTo: Member | null;
+  /** As a leader, this node asks for no promises and holds no lease. */
+  waivesPromises: boolean;
+  /** Until then this node campaigns at short intervals, because its leader is gone (failover.ts). */
+  hurriesUntil: Millis;
   /** The applied state is lost or wrong, and is being replaced (quarantine.ts). */
   isQuarantined: boolean;
   /** Whether this node's clock was far from the last cluster time that a leader sent. */

@@ -7,6 +7,7 @@ import { changeRole } from './roles.ts';
 import { forgetLeader, type RaftState } from './state.ts';
 
 export function resetElectionDeadline(state: RaftState, now: Millis): void {
+  state.hurriesUntil = 0 as Millis;
   const base = state.config.electionTimeoutMs;
   state.electionDeadline = (now + base + nextBelow(state.prng, base)) as Millis;
 }
@@ -26,5 +27,5 @@ export function becomeFollower(state: RaftState, out: RaftOut, term: Term, now: 
     persistHardState(state, out, term, null);
     forgetLeader(state);
   }
-  if (!wasFollower) resetElectionDeadline(state, now);
+  if (!wasFollower || now < state.hurriesUntil) resetElectionDeadline(state, now);
 }

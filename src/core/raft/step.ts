@@ -13,6 +13,7 @@
  *   transfer    leadership transfer       snapshot        compaction and installation
  *   persist     writes, held messages     time            log time
  *   quarantine  intact log, bad state     lease           read leases
+ *   failover    a leader that is gone
  *
  * Out of scope: I/O, snapshot contents, sessions, and the meaning of commands.
  */
@@ -25,6 +26,7 @@ import { checkRaft } from './check.ts';
 import { advanceCommit, applyCommitted } from './commit.ts';
 import { isVoteNeeded } from './configurations.ts';
 import {
+  changeElectionTimeout,
   countOwnVote,
   electionTimeout,
   receivePreVoteReply,
@@ -33,8 +35,10 @@ import {
   startElection,
 } from './election.ts';
 import type { RaftEvent } from './event.ts';
+import { leaderGone } from './failover.ts';
 import { receiveAppend } from './follower.ts';
 import { leaderTick, propose } from './leader.ts';
+import { waivePromises } from './lease.ts';
 import { advanceMembership, reconfigure } from './membership.ts';
 import type { Message, TimeoutNow } from './message.ts';
 import type { RaftOut } from './out.ts';
@@ -98,6 +102,15 @@ function step(state: RaftState, event: RaftEvent, now: Millis, out: RaftOut): vo
       break;
     case 'peer-connected':
       peerConnected(state, event.member);
+      break;
+    case 'leader-gone':
+      leaderGone(state, now);
+      break;
+    case 'promises':
+      waivePromises(state, event.areWaived);
+      break;
+    case 'election-timeout':
+      changeElectionTimeout(state, event.timeoutMs, now);
       break;
     case 'tell-commit':
       tellCommit(state, out, event.member);

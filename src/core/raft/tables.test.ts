@@ -171,6 +171,7 @@ describe('E04: the append rule', () => {
       commitIndex: (BASE_INDEX + commit) as LogIndex,
       round: 0,
       clock: 0,
+      isPromiseWaived: false,
       durability: 'durable',
       entries: entries.map((term, at) => madeEntry(BASE_INDEX + previous + 1 + at, term)),
     };

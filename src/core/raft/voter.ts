@@ -14,6 +14,7 @@
 import type { Millis } from '../../base/units.ts';
 import { NOBODY } from '../../base/units.ts';
 import { sameMember } from '../members.ts';
+import { goesFirst } from './failover.ts';
 import { isVoteWithheld } from './lease.ts';
 import { lastIndex, lastTerm } from './log.ts';
 import type { PreVote, Vote } from './message.ts';
@@ -38,7 +39,8 @@ export function hasFreshLeader(state: RaftState, now: Millis): boolean {
 export function receivePreVote(state: RaftState, out: RaftOut, asked: PreVote, now: Millis): void {
   // A denial might end the campaign, although this node knows no leader.
   if (!hasFreshLeader(state, now) && isVoteWithheld(state, asked.from, now)) return;
-  const isDisturbing = hasFreshLeader(state, now) && asked.from.id !== state.leader;
+  const hasOtherLeader = hasFreshLeader(state, now) && asked.from.id !== state.leader;
+  const isDisturbing = hasOtherLeader || goesFirst(state, asked, now);
   send(state, out, {
     type: 'pre-vote-reply',
     from: state.config.self,

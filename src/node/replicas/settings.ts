@@ -6,10 +6,11 @@
  * 2. A leader that demands stronger durability gets it. Settings travel in the log, and the leader
  *    may have applied less of it than this node.
  * 3. The log reaches a stronger durability only once all earlier writes are synced.
+ * 4. A group without read leases needs no promises. Nodes below level 6 could not read the waiver.
  */
 import { groupId, NOBODY } from '../../base/units.ts';
 import { ringOf } from '../../core/router/ring.ts';
-import { DURABILITIES } from '../../core/settings.ts';
+import { DURABILITIES, LEVEL_6 } from '../../core/settings.ts';
 import type { Durability } from '../../core/types.ts';
 import { guaranteedDurability } from '../../core/wal/queue.ts';
 import type { WalState } from '../../core/wal/state.ts';
@@ -18,6 +19,7 @@ import { stepWal } from '../replication/persist.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { routeOf } from './create-route.ts';
+import { applyTimeouts } from './timeouts.ts';
 
 const GROUP_ZERO = groupId(0);
 
@@ -25,10 +27,16 @@ export function applySettings(node: NodeState): void {
   const zero = findGroup(node, GROUP_ZERO);
   if (node.wal === null) return;
   for (let at = 0; at < node.awake.length; at++) {
-    if (node.awake[at]!.store.eviction !== null) node.cache.isOn = true;
+    const group = node.awake[at]!;
+    const { eviction, settings: own } = group.store;
+    if (eviction !== null) node.cache.isOn = true;
+    const areWaived = own !== null && own.featureLevel >= LEVEL_6 && !own.readLeases;
+    if (areWaived !== group.raft.waivesPromises)
+      stepRaft(node, group, { kind: 'promises', areWaived });
   }
   const settings = zero?.store.settings ?? null;
   if (settings !== null) node.connections.admission.clientsMax = settings.named.maxclients;
+  applyTimeouts(node, zero);
   if (node.ring === null) learnRing(node);
   applyDurability(node, node.wal, requiredDurability(node, zero));
 }

@@ -13,6 +13,7 @@
  * Under rule 3, a request that the known users allow is parked until the node has caught up. It is
  * refused if the users change before that.
  */
+
 import { type Millis, NOBODY } from '../../base/units.ts';
 import { linesOf, readLine, USERS_RECORD } from '../../core/access/record.ts';
 import { encodeCommand } from '../../core/command.ts';
@@ -25,6 +26,7 @@ import { readCatalog } from '../../core/store/catalog.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
+import { stretched } from '../replicas/timeouts.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { entryOf } from '../requests/batch.ts';
 import { refuseParked } from '../requests/park.ts';
@@ -111,8 +113,13 @@ function loadUsers(node: NodeState, { store, raft }: Group): void {
 }
 
 /** Whether the node has gone without a leader for long, or has been suspended. */
-const wasAway = ({ userWatch: { leaderAt, foundAt }, now, awakeSince }: NodeState): boolean =>
-  now - leaderAt > LAG_MS_MAX || awakeSince > (foundAt ?? now);
+const wasAway = ({
+  userWatch: { leaderAt, foundAt },
+  now,
+  awakeSince,
+  config,
+}: NodeState): boolean =>
+  now - leaderAt > stretched(LAG_MS_MAX, config) || awakeSince > (foundAt ?? now);
 
 function noteProgress(node: NodeState, group: Group): void {
   const { userWatch: watch, now } = node;
@@ -141,7 +148,8 @@ function knowsUsers(node: NodeState): boolean {
   if (group === null) return !watch.exist;
   if (group.raft.leader === NOBODY) return node.connections.logins.users.revision > 0;
   const { index, since } = group.freshness.goal;
-  const lags = group.store.appliedIndex < index && now - (since ?? now) > LAG_MS_MAX;
+  const lags =
+    group.store.appliedIndex < index && now - (since ?? now) > stretched(LAG_MS_MAX, node.config);
   return watch.isCaughtUp && !wasAway(node) && !lags;
 }
 

@@ -123,7 +123,7 @@ export class Api {
     this.#sources = sources;
     this.#members = members;
     this.#logins = logins;
-    this.#links = new Links(sources.openLocal);
+    this.#links = new Links(sources.openLocal, sources.node.config);
     this.#consoles = grammar && new Consoles(grammar, this.#links);
     this.#events = new Events(() => this.#view(members.addresses(tls !== null)));
     this.groups = new GroupRoutes(node, members, this.#links);

@@ -4,6 +4,8 @@ import { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import type { Link } from '../../client/link.ts';
 import { RespConnection } from '../../client/resp-connection.ts';
 import type { Behalf } from '../../core/protocol/authors.ts';
+import type { NodeConfig } from '../../node/config.ts';
+import { stretched } from '../../node/replicas/timeouts.ts';
 import { type Caller, hostOf } from './callers.ts';
 
 /** More than can have requests in progress. */
@@ -15,12 +17,18 @@ export type OpenLocal = (user: string | null, behalf: Behalf | null) => Duplex;
 
 export class Links {
   readonly #open: OpenLocal;
+  readonly #config: NodeConfig;
   /** Least recently used first. */
   readonly #clients = new Map<string, ApexClient>();
   #isClosed = false;
 
-  constructor(open: OpenLocal) {
+  constructor(open: OpenLocal, config: NodeConfig) {
     this.#open = open;
+    this.#config = config;
+  }
+
+  get #timeoutMs(): number {
+    return stretched(STORE_TIMEOUT_MS, this.#config);
   }
 
   /** `mayBeAudited`: the client is one for the caller's host, so that the audit trail can name that. */
@@ -31,8 +39,7 @@ export class Links {
       get client() {
         return clientOf();
       },
-      openResp: async () =>
-        new RespConnection(this.stream(caller), { timeoutMs: STORE_TIMEOUT_MS }),
+      openResp: async () => new RespConnection(this.stream(caller), { timeoutMs: this.#timeoutMs }),
     };
   }
 
@@ -47,7 +54,7 @@ export class Links {
   }
 
   #clientOf(user: string | null, address: string | null): ApexClient {
-    const key = `${user ?? ''} ${address ?? ''}`;
+    const key = `${user ?? ''} ${address ?? ''} ${this.#timeoutMs}`;
     const behalf = address === null ? null : { address, user: null };
     const client = this.#clients.get(key) ?? this.#newClient(user, behalf);
     this.#clients.delete(key);
@@ -67,7 +74,7 @@ export class Links {
       openStream: () => this.#open(user, behalf),
       environment: false,
       redirects: false,
-      timeoutMs: STORE_TIMEOUT_MS,
+      timeoutMs: this.#timeoutMs,
     });
   }
 }

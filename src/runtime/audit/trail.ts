@@ -2,9 +2,11 @@
  * Records the actions of HTTP routes that have no log entry of their own. A route waits for the record
  * before it acts, so that no failure leaves an action without one.
  */
+
 import { ApexClient, ApexError, type Word } from '../../../clients/js/apex_kv.mjs';
 import type { Kind } from '../../core/commands/audit/actions.ts';
 import { LEVEL_5 } from '../../core/settings.ts';
+import { stretched } from '../../node/replicas/timeouts.ts';
 import type { NodeState } from '../../node/state.ts';
 import { type Answer, unavailable } from '../api/answer.ts';
 import type { Caller } from '../api/callers.ts';
@@ -39,7 +41,7 @@ export class TrailWriter {
       openStream: () => this.#open(null, { address, user: user.name }),
       environment: false,
       redirects: false,
-      timeoutMs: TIMEOUT_MS,
+      timeoutMs: stretched(TIMEOUT_MS, this.#node.config),
     });
     try {
       await client.call(words, { db });

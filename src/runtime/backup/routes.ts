@@ -16,6 +16,7 @@ import { findFile, isSaving } from '../../core/snapshots/state.ts';
 import { storedBytes } from '../../core/store/state.ts';
 import type { AdminRequest } from '../../node/contract.ts';
 import { type Group, isLeading } from '../../node/group.ts';
+import { stretched } from '../../node/replicas/timeouts.ts';
 import { stampOf } from '../../node/replication/log-clock.ts';
 import { leaderOf, servingReplica } from '../../node/route.ts';
 import type { NodeState } from '../../node/state.ts';
@@ -178,7 +179,7 @@ export class BackupRoutes {
     const isTimed = clusterTime(raft, leading, node.wall, node.now) > 0;
     const [index, round, time] = [lastIndex(raft.log), leading.round + 1, stampOf(node, group)];
     ask({ kind: 'confirm', group: group.id });
-    const giveUpAt = performance.now() + POSITION_WITHIN_MS;
+    const giveUpAt = performance.now() + stretched(POSITION_WITHIN_MS, node.config);
     while (isTimed && raft.leading === leading && performance.now() < giveUpAt) {
       if (store.appliedIndex >= index && isConfirmed(raft, leading, round)) {
         const position = { index: store.appliedIndex, term, offset: store.clockOffset };

@@ -54,6 +54,8 @@ export interface DaemonNetOptions {
   readonly wakeUps?: WakeUps;
   /** A peer's connection carried no frames; it was closed. */
   readonly reportNoise: (node: NodeId) => void;
+  /** Adapts a link's time limit to the election timeout. Without it, the limits are fixed. */
+  readonly stretch?: (limitMs: number) => number;
   /** Without it, all connections are plain. */
   readonly tls?: NodeTls | null;
 }

@@ -21,6 +21,8 @@ export interface AttemptOptions {
   readonly greeting: Uint8Array;
   readonly dial: DialLink;
   readonly tls: NodeTls | null;
+  /** Adapts a time limit to the election timeout. */
+  readonly stretch: (limitMs: number) => number;
 }
 
 /** None fires before the constructor has returned. */
@@ -63,7 +65,7 @@ export class Attempt {
       },
       kind === 'tls',
     );
-    this.#timer = setTimeout(() => this.socket.destroy(), READY_WITHIN_MS);
+    this.#timer = setTimeout(() => this.socket.destroy(), options.stretch(READY_WITHIN_MS));
   }
 
   /** Ends it at once. Only `closed` follows. */

@@ -26,6 +26,7 @@ export class PeerLinks {
   readonly #links: LinkSet;
   readonly #streams: PeerStreams;
   readonly #firstContact: FirstContact;
+  readonly #deliver: (event: NetEvent) => void;
   readonly #self: Instance;
   readonly #tls: NodeTls | null;
   readonly #listening: Address;
@@ -45,6 +46,7 @@ export class PeerLinks {
       listeners,
       reportNoise,
       tls = null,
+      stretch = (limitMs) => limitMs,
     }: DaemonNetOptions & { readonly listeners: HttpListener },
     dial: DialLink,
     deliver: (event: NetEvent) => void,
@@ -52,6 +54,7 @@ export class PeerLinks {
     const { host, ports } = listeners;
     this.#self = { node: self, nonce: randomInt(1, 2 ** 32) };
     this.#tls = tls;
+    this.#deliver = deliver;
     this.#listening = { host, port: ports.peerPort ?? ports.port };
     this.#listed = peers.find(({ id }) => id === self) ?? null;
     const greeting = peerGreeting(self);
@@ -65,7 +68,17 @@ export class PeerLinks {
         greeting: peerGreeting(self, true),
         changed: () => this.expressChanged(id, this.find(id)?.express.socket ?? null),
       };
-      const link = new PeerLink({ endpoint, greeting, dial, tls, changed, express });
+      const vanished = (): void => this.#reportIfGone(id);
+      const link = new PeerLink({
+        endpoint,
+        stretch,
+        vanished,
+        greeting,
+        dial,
+        tls,
+        changed,
+        express,
+      });
       return link;
     });
     this.#links.set({ members: peers.filter(({ id }) => id !== self), parting: [], seeds: [] });
@@ -128,6 +141,7 @@ export class PeerLinks {
     const closed = (): void => {
       admitted?.closed();
       stream.closed();
+      this.#reportIfGone(node);
     };
     return { ...stream, closed };
   }
@@ -152,6 +166,12 @@ export class PeerLinks {
     clearInterval(this.#sweep);
     this.#isClosed = true;
     for (const link of this.#links.every) link.close(reset);
+  }
+
+  /** A peer that still has a connection to us is alive, or its last frames have yet to arrive. */
+  #reportIfGone(peer: NodeId): void {
+    const isGone = this.find(peer)?.seemsGone === true && !this.#streams.isCalledBy(peer);
+    if (isGone) this.#deliver({ kind: 'peer-gone', peer });
   }
 
   #newGossipKey({ handshake, isExpress }: IncomingSocket, node: NodeId): Uint8Array | null {

@@ -50,7 +50,8 @@ export class ExpressLink {
 
   /** Call it once a second. */
   look(): void {
-    if (this.socket !== null && ++this.#silentLooks > SILENT_LOOKS_MAX) this.close();
+    if (this.socket !== null && ++this.#silentLooks > this.#options.stretch(SILENT_LOOKS_MAX))
+      this.close();
   }
 
   close(): void {

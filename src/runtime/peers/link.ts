@@ -16,6 +16,8 @@
  *    does not break the link.
  * 7. The express link (express.ts) ends with the main connection. Its heartbeats would keep a leader
  *    in office whose appends are lost. So with such a peer, only answers count for rule 2.
+ * 8. When a connection that has lasted breaks, the link redials at once. If that ends without an
+ *    answer too, the peer's process may be gone. A proxy accepts such a connection and then closes it.
  *
  * A `LinkSocket` of Node (dial.ts) or of the native helper carries the bytes.
  */
@@ -68,6 +70,8 @@ export type DialLink = (endpoint: PeerEndpoint, events: LinkEvents, isTls: boole
 export interface PeerLinkOptions extends AttemptOptions {
   readonly changed: (up: boolean) => void;
   readonly express: ExpressOptions;
+  /** `seemsGone` has become true. */
+  readonly vanished: () => void;
 }
 
 export class PeerLink {
@@ -90,6 +94,7 @@ export class PeerLink {
   #failuresSinceHeard = 0;
   /** Failed dials after which the node was heard all the same. */
   #failuresWhileRunning = 0;
+  #wasAnswered = false;
   #isRecycling = false;
   #isReportedUp = false;
   #isClosed = false;
@@ -100,6 +105,8 @@ export class PeerLink {
   isUp = false;
   /** A dial has failed or a connection was lost since the start. Precautions do not count. */
   hasFailed = false;
+  /** The peer has answered before, but not the last dial (rule 8). */
+  seemsGone = false;
   framesSent = 0;
   framesDropped = 0;
   /** The remote address of the last connection; null before the first. */
@@ -157,7 +164,7 @@ export class PeerLink {
 
   /** The other node has dialled us: rule 3. */
   called(now: number): void {
-    if (this.isUp && now - this.#upSince >= SILENCE_MS_MAX) this.#recycle();
+    if (this.isUp && now - this.#upSince >= this.#options.stretch(SILENCE_MS_MAX)) this.#recycle();
   }
 
   /** Called now and then: rules 2, 6 and 7. */
@@ -165,7 +172,8 @@ export class PeerLink {
     this.#upgradeIfOffered(now);
     this.express.look();
     this.#openExpress();
-    if (this.#unansweredSince === null || now - this.#unansweredSince < SILENCE_MS_MAX) return;
+    const silenceMsMax = this.#options.stretch(SILENCE_MS_MAX);
+    if (this.#unansweredSince === null || now - this.#unansweredSince < silenceMsMax) return;
     this.#unansweredSince = null;
     this.#recycle();
   }
@@ -190,6 +198,8 @@ export class PeerLink {
     this.answer = answer;
     // A link to the wrong node must keep reconnecting: the name may lead to the right one by now.
     if (!this.reachesPeer) return;
+    this.#wasAnswered = true;
+    this.seemsGone = false;
     this.heard();
     this.#unansweredSince = null;
     this.isTlsRequiredThere = attempt.kind === 'tls' && answer.tls === 'require';
@@ -254,6 +264,7 @@ export class PeerLink {
   }
 
   #lost(): void {
+    const isUnanswered = this.answer === null;
     this.#dropUpgrade();
     this.express.close();
     this.#current = null;
@@ -271,7 +282,11 @@ export class PeerLink {
     if (this.#isReportedUp) this.#options.changed(false);
     this.#isReportedUp = false;
     if (this.#isClosed) return;
-    this.#redial = setTimeout(() => this.dial(), backoffMs(this.#failures++));
+    if (!isUnanswered && performance.now() - this.#upSince >= BACKOFF_MS_MAX) this.dial();
+    else this.#redial = setTimeout(() => this.dial(), backoffMs(this.#failures++));
+    if (!isUnanswered || !this.#wasAnswered || this.refusal !== null || this.seemsGone) return;
+    this.seemsGone = true;
+    this.#options.vanished();
   }
 }
 

@@ -133,6 +133,8 @@ describe('a link', () => {
       express: { greeting: peerGreeting(nodeId(1), true), changed: () => {} },
       dial: plainDial(new NameLookup().lookup),
       tls: null,
+      stretch: (limitMs) => limitMs,
+      vanished: () => {},
       changed: (up) => changes.push(up),
     });
     link.dial();
@@ -188,6 +190,16 @@ describe('a link', () => {
     link.heard();
     link.look(4_000);
     await until(() => sockets.length === 4 && link.express.socket !== null);
+  });
+
+  test('takes a peer for gone if the next dial fails too, and not after a mere reset', async () => {
+    const { link, server, sockets } = await answered(false);
+    sockets[0]!.resetAndDestroy();
+    await until(() => link.seemsGone || (sockets.length === 2 && link.answer !== null));
+    expect(link.seemsGone).toBe(false);
+    server.close();
+    sockets[1]!.destroy();
+    await until(() => link.seemsGone);
   });
 
   test('finds a peer by its name', async () => {

@@ -338,7 +338,8 @@ export class ReferenceEtcd {
       while (this.leases.has(id)) id++;
       this.#lastLeaseId = id;
     }
-    const ttl = Math.max(2, request.ttl);
+    const { electionTimeoutMs } = this.#host.settings.named;
+    const ttl = Math.max(2, request.ttl, Math.ceil((3 * electionTimeoutMs) / 2000));
     this.leases.set(id, { ttl, deadline: this.#host.time + 1000 * ttl });
     this.#hasHadLeases = true;
     return { id, ttl };

@@ -22,6 +22,8 @@ import { isDue, type Run, type Steps } from './walk.ts';
 
 /** As in etcd with its default election timeout. */
 const TTL_SECONDS_MIN = 2;
+/** As in etcd, a lease also lasts at least this many election timeouts. */
+const TTL_TIMEOUTS_MIN = 1.5;
 const RESPONSE = { ID: 2, TTL: 3, GRANTED_TTL: 4, KEYS: 5 } as const;
 const LIST_RESPONSE = { LEASES: 2, ID: 1 } as const;
 const LEASE_BYTES = 16;
@@ -41,7 +43,8 @@ export function* grant({ space, reply }: Run, request: LeaseRequest): Steps<Etcd
   if (space.records.locateLease(request.id)) return ETCD_ERROR.LEASE_EXISTS;
   if (!(yield* makeRoom(space, GRANT_BYTES))) return ETCD_ERROR.NO_SPACE;
   const id = request.id === 0n ? yield* chooseId(space) : request.id;
-  const ttlSeconds = Math.max(request.ttlSeconds, TTL_SECONDS_MIN);
+  const electionMs = TTL_TIMEOUTS_MIN * space.state.settings!.named.electionTimeoutMs;
+  const ttlSeconds = Math.max(request.ttlSeconds, TTL_SECONDS_MIN, Math.ceil(electionMs / 1000));
   setLease(space, { id, ttlSeconds, leftMs: 1000 * ttlSeconds });
   reply.writer.bigint(RESPONSE.ID, id);
   reply.writer.int(RESPONSE.TTL, ttlSeconds);

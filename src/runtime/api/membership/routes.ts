@@ -14,6 +14,7 @@ import { readId } from '../../../core/roster/record.ts';
 import type { AdminRequest } from '../../../node/contract.ts';
 import { isLeading, isTransferring } from '../../../node/group.ts';
 import { currentRecord } from '../../../node/membership/changes.ts';
+import { stretched } from '../../../node/replicas/timeouts.ts';
 import type { NodeState } from '../../../node/state.ts';
 import { catalogOf } from '../../groups/catalog.ts';
 import { planWithMoves } from '../../groups/plan.ts';
@@ -223,7 +224,7 @@ export class MemberRoutes {
   async #transfer(target: NodeId): Promise<boolean> {
     const { node } = this.#sources;
     const isDone = (): boolean => catalogOf(node)?.raft.leader === target;
-    const giveUpAt = performance.now() + TRANSFER_WITHIN_MS;
+    const giveUpAt = performance.now() + stretched(TRANSFER_WITHIN_MS, node.config);
     for (let askAt = 0; !isDone() && performance.now() < giveUpAt; await sleep(LOOK_EVERY_MS)) {
       if (performance.now() < askAt) continue;
       askAt = performance.now() + TRANSFER_AGAIN_MS;

@@ -23,6 +23,7 @@ const KINDS = [
   'secured',
   'acts-for',
   'commit-wanted',
+  'peer-gone',
 ] as const satisfies NodeEvent['kind'][];
 
 const CODES = ['OK', 'EIO', 'ENOSPC', 'ENOENT'] as const satisfies DiskCode[];
@@ -51,6 +52,9 @@ export function writeEvent(writer: JournalWriter, event: NodeEvent): void {
       break;
     case 'peer-link':
       writer.u32(event.peer).u8(Number(event.up));
+      break;
+    case 'peer-gone':
+      writer.u32(event.peer);
       break;
     case 'disk':
       writeCompletion(writer, event.completion);
@@ -92,6 +96,8 @@ export function readEvent(reader: JournalReader): NodeEvent {
       return { kind, bytes: reader.bytes() };
     case 'peer-link':
       return { kind, peer: reader.u32() as NodeId, up: reader.u8() === 1 };
+    case 'peer-gone':
+      return { kind, peer: reader.u32() as NodeId };
     case 'disk':
       return { kind, completion: readCompletion(reader) };
     case 'passwords':

@@ -17,6 +17,7 @@ describe('the encoding', () => {
     { kind: 'half-closed', connection: 7 },
     { kind: 'closed', connection: 7 },
     { kind: 'peer-frame', bytes: new Uint8Array(100_000).fill(9) },
+    { kind: 'peer-gone', peer: nodeId(3) },
     { kind: 'peer-link', peer: nodeId(65_535), up: true },
     { kind: 'gossip', bytes: new Uint8Array(0) },
     {

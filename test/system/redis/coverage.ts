@@ -1,9 +1,11 @@
 /** Finds the commands and options of collections that a run has not compared, by Redis' own manual. */
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
+import { LEVEL_5 } from '../../../src/core/settings.ts';
 import type { Words } from './random-commands.ts';
 
 const GROUPS = ['hash', 'list', 'set', 'sorted-set', 'stream', 'geo', 'hyperloglog'];
+const LEVEL_5_GROUPS = ['geo', 'hyperloglog'];
 const OPTION = /^[a-z$*=~]{1,12}$/i;
 /** Our help has its own text, and we lack the commands for debugging. */
 const UNCOMPARED = ['XGROUP HELP', 'XINFO HELP', 'PFDEBUG', 'PFSELFTEST'];
@@ -43,16 +45,18 @@ export class Coverage {
     }
   }
 
-  /** `names`: the commands that count. Null: those of collections. */
+  /** `names`: the commands that count. Null: those of the collections that `level` has. */
   async compareWith(
     redis: RespConnection,
     names: readonly string[] | null,
+    level: number,
   ): Promise<{ all: string[]; missed: string[] }> {
+    const groups = GROUPS.filter((it) => level >= LEVEL_5 || !LEVEL_5_GROUPS.includes(it));
     const forms = entriesOf(await redis.call('COMMAND', 'DOCS'))
       .filter(
         ([name, it]) =>
           names?.includes(name.toUpperCase()) ??
-          (GROUPS.includes(textOf(field(it, 'group')!)!) || name.startsWith('sort')),
+          (groups.includes(textOf(field(it, 'group')!)!) || name.startsWith('sort')),
       )
       .flatMap((it) => formsOf(...it));
     const all = [...new Set(forms)].sort();

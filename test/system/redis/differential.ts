@@ -151,7 +151,7 @@ class Run {
       shownAt += PROGRESS_COMMANDS;
     }
     const names = draw.reference === 'Redis' ? null : VALKEY_TESTS.flatMap((it) => it.names);
-    return await this.tally.coverage.compareWith(this.#pairs[0]!.redis, names);
+    return await this.tally.coverage.compareWith(this.#pairs[0]!.redis, names, this.#draw.level);
   }
 
   #round(): Promise<void> {

@@ -43,7 +43,9 @@ export function renewMandate(node: NodeState): void {
   const { raft } = group;
   const mayAsk = isLeading(group) ? !usesLeases(group) : mayFollowerAsk(node, group);
   if (published.quorum === null) {
-    if (!isSettled(raft)) return;
+    // A lone member has nobody to ask.
+    if (raft.leading?.progress.length === 1) mandate.isWanted = false;
+    if (!mandate.isWanted || !isSettled(raft)) return;
     mandate.raft = raft;
     mandate.configuration = currentConfiguration(raft);
     published.quorum = quorumOf(node, raft);
@@ -66,7 +68,7 @@ function isSettled(raft: RaftState): boolean {
   const configuration = currentConfiguration(raft);
   if (isJoint(configuration) || configurationIndex(raft) > commitIndex) return false;
   if (leading === null) return raft.leaderMember !== null;
-  if (leading.progress.length === 1 || !isVoter(configuration, raft.config.self)) return false;
+  if (!isVoter(configuration, raft.config.self)) return false;
   return leading.transfer === null && commitIndex >= leading.noopIndex;
 }
 

@@ -14,6 +14,8 @@ import type { NodeState } from '../state.ts';
 
 /** The limits that must outlast an election fit election timeouts up to this one. */
 const FITTING_MS_MAX = 1000;
+/** After this long a lag, a node doubts that it knows the users. */
+export const USERS_LAG_MS = 5000;
 
 /** A limit that must outlast an election, for this election timeout. */
 export const stretched = (
@@ -40,5 +42,6 @@ export function applyTimeouts(node: NodeState, zero: Group | null): void {
     requestTimeoutMs: stretched(given.requestTimeoutMs, setting),
     forwardIdleMs: stretched(given.forwardIdleMs, setting),
   });
+  node.userWatch.lagMsMax = stretched(USERS_LAG_MS, setting);
   for (const group of node.groups) stepRaft(node, group, { kind: 'election-timeout', timeoutMs });
 }

@@ -26,14 +26,11 @@ import { readCatalog } from '../../core/store/catalog.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
-import { stretched } from '../replicas/timeouts.ts';
+import { USERS_LAG_MS } from '../replicas/timeouts.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { entryOf } from '../requests/batch.ts';
 import { refuseParked } from '../requests/park.ts';
 import { findGroup, type NodeState } from '../state.ts';
-
-/** A replica may be this far behind, and this long without a leader. */
-const LAG_MS_MAX = 5000;
 
 export interface UserWatch {
   /** The store whose catalog was read, and its count of changes then. */
@@ -51,6 +48,8 @@ export interface UserWatch {
   /** When a leader was last known, and when one was found after a long time without. */
   leaderAt: Millis;
   foundAt: Millis | null;
+  /** A replica may be this far behind, and this long without a leader. */
+  lagMsMax: number;
 }
 
 export const newUserWatch = (): UserWatch => ({
@@ -63,6 +62,7 @@ export const newUserWatch = (): UserWatch => ({
   hasJustLearnt: false,
   leaderAt: 0 as Millis,
   foundAt: null,
+  lagMsMax: USERS_LAG_MS,
 });
 
 /** Before routing: this turn's frames may have shown that the node is behind. */
@@ -114,12 +114,10 @@ function loadUsers(node: NodeState, { store, raft }: Group): void {
 
 /** Whether the node has gone without a leader for long, or has been suspended. */
 const wasAway = ({
-  userWatch: { leaderAt, foundAt },
+  userWatch: { leaderAt, foundAt, lagMsMax },
   now,
   awakeSince,
-  config,
-}: NodeState): boolean =>
-  now - leaderAt > stretched(LAG_MS_MAX, config) || awakeSince > (foundAt ?? now);
+}: NodeState): boolean => now - leaderAt > lagMsMax || awakeSince > (foundAt ?? now);
 
 function noteProgress(node: NodeState, group: Group): void {
   const { userWatch: watch, now } = node;
@@ -148,8 +146,7 @@ function knowsUsers(node: NodeState): boolean {
   if (group === null) return !watch.exist;
   if (group.raft.leader === NOBODY) return node.connections.logins.users.revision > 0;
   const { index, since } = group.freshness.goal;
-  const lags =
-    group.store.appliedIndex < index && now - (since ?? now) > stretched(LAG_MS_MAX, node.config);
+  const lags = group.store.appliedIndex < index && now - (since ?? now) > watch.lagMsMax;
   return watch.isCaughtUp && !wasAway(node) && !lags;
 }
 

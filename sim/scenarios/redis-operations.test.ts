@@ -144,6 +144,23 @@ test('the slow log keeps its newest entries, and no password', () => {
   ]);
 });
 
+test('a password that is given to SETTINGS SET by mistake is shown nowhere', () => {
+  const { scenario, node, connect, client } = start(6);
+  const monitor = connect();
+  monitor.ask('MONITOR');
+  client.ask('CONFIG SET slowlog-log-slower-than 0');
+  expect(client.ask('SETTINGS SET requirepass secret')[0]).toContain('Use CONFIG SET');
+  call(scenario.connect(node, 'tool'), 'SETTINGS', 'SET', 'requirepass', 'secret');
+  client.ask('MULTI', 'SETTINGS SET requirepass secret', 'EXEC', 'GET a');
+  const logged = slowLog(client).map(({ words }) => words);
+  expect(logged.join()).not.toContain('secret');
+  expect(logged).toContain('SETTINGS SET (redacted) (redacted)');
+  for (let line = ''; !line.includes('"GET"'); ) {
+    line = monitor.texts(1)[0]!;
+    expect(line).not.toContain('secret');
+  }
+});
+
 test("MONITOR shows this node's clients, without passwords, until RESET", () => {
   const { scenario, node, connect, client } = start(4);
   const monitor = connect();

@@ -1,7 +1,8 @@
 /** What the prompt and the dashboard's console must know about a line before it is parsed. */
 
 const SECRET = /^\s*["']?(?:AUTH|HELLO|MIGRATE|ACL["']?\s+["']?SETUSER)\b["']?(?=\s*\S)/i;
-const SECRET_SETTING = /^\s*["']?CONFIG["']?\s+["']?SET\b["']?(?=.*(?:requirepass|masterauth))/i;
+const SECRET_SETTING =
+  /^\s*["']?(?:CONFIG|SETTINGS)["']?\s+["']?SET\b["']?(?=.*(?:requirepass|masterauth))/i;
 
 /** If the line may hold a password: its command's name, which is safe to show. Otherwise null. */
 export const secretCommandOf = (line: string): string | null =>

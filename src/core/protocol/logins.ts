@@ -216,7 +216,8 @@ export class Gate {
     // Apply would refuse it too, but the password would then be in the logs.
     if (isOfSettings && words.some((word, at) => at % 2 === 0 && /^requirepass$/i.test(word)))
       return malformed('ERR Use CONFIG SET requirepass');
-    const refusal = hasFlag(command, COMMAND.SECRET) ? this.#hashPasswords(login, words) : null;
+    const hasPasswords = hasFlag(command, COMMAND.SECRET) && !isOfSettings;
+    const refusal = hasPasswords ? this.#hashPasswords(login, words) : null;
     if (refusal !== null) return refusal;
     const { record } = command;
     const logged =

@@ -108,7 +108,7 @@ const ADMIN = COMMAND.ADMIN | COMMAND.CATALOG;
 
 // biome-ignore format: a table
 export const SETTING_COMMANDS = commands('server', LEVEL_6, [
-  ['SETTINGS|SET setting value [setting value ...]', -4, ADMIN | FREES, NO_KEY, set,
+  ['SETTINGS|SET setting value [setting value ...]', -4, ADMIN | FREES | COMMAND.SECRET, NO_KEY, set,
     'Changes settings to values without units; CONFIG SET sends it', { record: 'settings', audit: audited('settings') }],
   ['SETTINGS|GET setting', 3, ADMIN | READS, NO_KEY, get, "Returns one of the cluster's settings"],
 ]);

@@ -40,7 +40,7 @@ export class Arguments {
 
   /** An apostrophe inside this key must not pair with one in the rest of the line. */
   keyBeforeRest(): Uint8Array {
-    this.firstKey = toBytes(found(this.#words.next('leading'), 'key').text);
+    this.firstKey = toBytes(found(this.#words.next('unspaced'), 'key').text);
     return this.firstKey;
   }
 

@@ -131,3 +131,12 @@ test("single quotes around a command's name do not bring a password into the his
   const lines = ["'AUTH' secret", "ACL 'SETUSER' u >secret", "'CONFIG' 'SET' requirepass secret"];
   expect(lines.map(secretCommandOf)).toEqual(["'AUTH'", "ACL 'SETUSER'", "'CONFIG' 'SET'"]);
 });
+
+test('a password that is given to SETTINGS SET by mistake stays out of the history', () => {
+  expect(secretCommandOf('settings set requirepass secret')).toBe('settings set');
+});
+
+test('PUT and GET read the same key from a word with quotes inside', () => {
+  for (const text of ["PUT user:'bob' v", "GET user:'bob'"])
+    expect(line(text)).toContain('key=[user:bob]');
+});

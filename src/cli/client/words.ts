@@ -13,8 +13,11 @@ export interface Word {
   readonly isQuoted: boolean;
 }
 
-/** Where in a word `'` opens a quoted text. For redis-cli it does so anywhere. */
-export type SingleQuotes = 'anywhere' | 'leading' | 'nowhere';
+/**
+ * Where in a word `'` opens a quoted text. For redis-cli it does so anywhere. `unspaced` is the
+ * same, except that a quote inside a word must close before the next blank.
+ */
+export type SingleQuotes = 'anywhere' | 'unspaced' | 'leading' | 'nowhere';
 
 export interface Words {
   /** The next word; null: there is none. A string is an error message. */
@@ -50,7 +53,8 @@ export class LineWords implements Words {
     if (this.#at === this.#line.length) return null;
     if (this.#line[this.#at] === '"') return this.#quoted();
     if (this.#line[this.#at] === "'" && quotes !== 'nowhere') return this.#literal();
-    return (quotes === 'anywhere' ? this.#withQuotedEnd() : null) ?? this.#bare();
+    if (quotes === 'leading' || quotes === 'nowhere') return this.#bare();
+    return this.#withQuotedEnd(quotes) ?? this.#bare();
   }
 
   rest(): Word | string | null {
@@ -75,12 +79,13 @@ export class LineWords implements Words {
   }
 
   /** Reads a word like `name='a b'`. Null also for `O'Brien`, which redis-cli would refuse. */
-  #withQuotedEnd(): Word | null {
+  #withQuotedEnd(quotes: SingleQuotes): Word | null {
     UNTIL_QUOTE.lastIndex = this.#at;
     const [start] = UNTIL_QUOTE.exec(this.#line)!;
     const at = this.#at + start.length;
     const quoted = this.#line[at] === "'" ? readLiteral(this.#line, at) : null;
     if (quoted === null || !this.#isWordEnd(quoted.end)) return null;
+    if (quotes === 'unspaced' && /[ \t]/.test(quoted.text)) return null;
     this.#at = quoted.end;
     return { text: start + quoted.text, isQuoted: false };
   }

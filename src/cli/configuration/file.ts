@@ -6,6 +6,7 @@
  *    unfilled `APEX_TLS=` must not turn off what the file requires.
  * 3. For the same reason, a key without a value is an error unless something overrides it.
  */
+import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { type Command, InvalidArgumentError, type Option } from 'commander';
 import { findSetting } from '../../core/setting-table.ts';
@@ -43,7 +44,7 @@ export function applyFile(command: Command, options: readonly Option[]): Applied
     const attribute = option.attributeName();
     const isFlag = command.getOptionValueSource(attribute) === 'cli';
     const variable = overridingVariable(command, option);
-    if (value === null && (isFlag || variable !== null)) continue;
+    if (isUnfilled(option, value) && (isFlag || variable !== null)) continue;
     const read = readValue(option, value);
     if (typeof read === 'string') throw lineError(path, line, `${key} is invalid. ${read}`);
     // The --timeout of `kv doctor machine` has the same name as serve's, and another meaning.
@@ -71,7 +72,7 @@ function overridingVariable(command: Command, option: Option): string | null {
 
 /** Shows only the key's first word, since a line such as `requirepass a: b` is a pair too. */
 function unknownKeyText(key: string, keys: readonly string[]): string {
-  const [word = ''] = key.split(/[\s=]/);
+  const [word = ''] = key.split(/[\s=:]/);
   const name = word
     .replace(/^(--|APEX_)/, '')
     .replace(/(?<=[a-z])(?=[A-Z])|[_.]/g, '-')
@@ -84,14 +85,29 @@ function unknownKeyText(key: string, keys: readonly string[]): string {
 
 /** Returns what the flag's parser makes of a value, or a sentence that says what is wrong. */
 export function readValue(option: Option, given: Entry['value']): { value: unknown } | string {
-  if (given === null) return 'It has no value: give it one, or remove the line.';
+  if (isUnfilled(option, given)) return 'It has no value: give it one, or remove the line.';
   if (typeof given !== 'string' && !/<(list|patterns)>/.test(option.flags)) {
     return 'Expected one value, not a list.';
   }
   const text = typeof given === 'string' ? given : listText(option, given);
-  const read = parse(option, text);
+  const read = mistakeIn(option, text) ?? parse(option, text);
   if (typeof read !== 'string' || !/^(yes|no|true|false|on|off)$/i.test(text)) return read;
   return parse(option, /^(yes|true|on)$/i.test(text) ? 'on' : 'off');
+}
+
+/** A template leaves `""` for a missing value. For these keys, that would open the node. */
+const isUnfilled = (option: Option, value: Entry['value']): value is null | '' =>
+  value === null || (value === '' && ['listen', 'admin-password-file'].includes(option.name()));
+
+/** The flags' parsers take these texts, but the node would fail later or use a wrong folder. */
+function mistakeIn(option: Option, text: string): string | null {
+  if (/<(dir|file)>/.test(option.flags) && /^[~$]|\$\{/.test(text)) {
+    return 'The file does not expand ~ or variables. Write the whole path.';
+  }
+  if (/<(address|host)>/.test(option.flags) && isIP(text) === 0 && /[\s:,/*$]/.test(text)) {
+    return 'Expected one host name or address, without a port or brackets.';
+  }
+  return null;
 }
 
 /** An item of a setting's list may hold any character, so that list is passed as JSON. */

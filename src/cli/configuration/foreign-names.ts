@@ -89,6 +89,7 @@ const ETCD: readonly Row[] = [
   ['client-cert-* allowed-*', CLIENT_CERTIFICATES, 'security'],
   ['self-signed-cert-validity', 'A node makes no certificate itself. Use `kv tls init --days`.'],
   ['cipher-suites tls-*-version', CIPHERS, 'security'],
+  ['root-password*', 'The first user is admin, whom --admin-password-file creates.', 'security'],
   ['auth-token* bcrypt-cost', 'Tokens and the hashes of passwords have fixed forms. Add users with `kv user add`.', 'security'],
   ['cors host-whitelist', 'There is no list of origins or hosts. See docs/reference/api.md for who may use HTTP.', 'security'],
   ['auto-compaction-*', 'The store compacts its history before that fills the quota. Use `etcdctl compaction` to do it sooner.'],

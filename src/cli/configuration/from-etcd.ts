@@ -44,6 +44,8 @@ export function translateEtcd(all: readonly Directive[], options: readonly Optio
   if (to.find('log-level')?.value === 'debug') to.carry(to.find('log-level'), 'debug', 'true');
   to.carry(to.find('debug'), 'debug');
   to.close(to.find('config-file'));
+  // Bitnami's image turns on authentication with these variables.
+  to.close(to.find('root-password', 'root-password-file'));
   return to;
 }
 

@@ -55,6 +55,7 @@ test.each([
 test.each([
   ['requirepass hunter2', { 'requirepass-file': '/etc/apex-kv/default.password' }],
   ['user default on >hunter2 ~a* +get', CLOSED],
+  ['root-password: hunter2', CLOSED],
   ['aclfile users.acl', CLOSED],
   ['include local.conf', CLOSED],
   ['rename-command FLUSHALL hunter2', CLOSED],

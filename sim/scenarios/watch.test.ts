@@ -141,6 +141,19 @@ test('progress moves the cursor past other keys, and SYNC covers every write so 
   expect(watch(other, `KEY quiet AFTER ${quiet.cursor}`).next()).toEqual(['put quiet 2']);
 });
 
+test('progress comes every second under the longest election timeout too', () => {
+  const { scenario, one, watch, writer } = start({
+    electionTimeoutMs: NODE_DEFAULTS.electionTimeoutMs,
+  });
+  expect(writer.ask('CONFIG SET election-timeout 5s')).toEqual(['+OK\r\n']);
+  // A node does not know the age of its state for two election timeouts after its start.
+  scenario.pass(10_000);
+  const quiet = watch(one, 'KEY quiet');
+  const sinceUs = scenario.nowUs();
+  expect(quiet.next(3, true)).toEqual(['progress', 'progress', 'progress']);
+  expect(scenario.nowUs() - sinceUs).toBeLessThan(3_500_000);
+});
+
 test('a cursor that is too old, too new or foreign is refused', () => {
   const { one, open, watch, fill } = start({ historyBytesMax: 4096 });
   const { cursor } = watch(one, 'KEY k');

@@ -37,7 +37,7 @@ export function servePubSub(node: NodeState): void {
     return;
   }
   const { subscribers, changes, fanOut, outgoing, links } = pubsub;
-  const { turnWorkMax, heartbeatMs, electionTimeoutMs } = node.config;
+  const { turnWorkMax, heartbeatMs } = node.config;
   if (subscribers.byConnection.size > 0) {
     for (const route of node.routes) wantReports(node, route, KIND.MESSAGES);
   }
@@ -51,7 +51,7 @@ export function servePubSub(node: NodeState): void {
   connections.flush(node.now);
   const isListening = subscribers.byConnection.size > 0;
   pubsub.isListening = isListening;
-  const idleMs = isListening ? electionTimeoutMs : null;
+  const idleMs = isListening ? node.givenConfig.electionTimeoutMs : null;
   if (hasPubSub(node)) links.send(node, changes.isWaiting ? heartbeatMs : idleMs);
   else links.deadline = Number.POSITIVE_INFINITY;
 }

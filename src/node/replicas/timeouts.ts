@@ -5,6 +5,7 @@
  * 2. A node that starts cannot apply its log before an election, which may need the longer timeout.
  *    Until then its flag counts too.
  * 3. The setting scales the configured timeout, which tests shorten.
+ * 4. Signs of life keep the pace of `givenConfig`, because their receivers may not know the setting.
  */
 import { USUAL_NAMED } from '../../core/named-settings.ts';
 import type { NodeConfig } from '../config.ts';

@@ -29,7 +29,7 @@ export function serveTrackers(node: WatchNode, isBlind: boolean): void {
   if (now >= trackers.checkAt) checkTrackers(node);
   if (isBlind && now >= trackers.dropAt) {
     trackers.invalidateAll();
-    trackers.dropAt = now + config.electionTimeoutMs;
+    trackers.dropAt = now + node.givenConfig.electionTimeoutMs;
   }
   const budget = new Budget(config.turnWorkMax);
   for (const tracker of connections.logins.users.isKnown || isBlind ? [...trackers.due] : []) {

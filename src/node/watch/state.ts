@@ -24,7 +24,7 @@ import { Watchers } from './watcher-table.ts';
 
 /** What watches take of a node. */
 export type WatchNode = FeedNode &
-  Pick<NodeState, 'watch' | 'connections' | 'ports' | 'cluster' | 'stopping'>;
+  Pick<NodeState, 'watch' | 'connections' | 'ports' | 'cluster' | 'stopping' | 'givenConfig'>;
 
 const END_CODES = [
   'COMPACTED',

@@ -22,7 +22,7 @@ import { faultOfNode, faultOfRoute } from './scopes.ts';
 import type { EndCode, WatchNode } from './state.ts';
 import { ALL_GROUPS } from './watcher.ts';
 
-/** Progress is due after this many election timeouts. */
+/** Progress is due after this many default election timeouts. Clients leave a node that is silent. */
 const PROGRESS_TIMEOUTS = 2;
 
 const hasWatchers = ({ watch: { watchers, rounds } }: WatchNode): boolean =>
@@ -131,9 +131,9 @@ function endBroken(node: WatchNode, budget: Budget): void {
 
 /** Asks each watcher for progress, and ends those that have lost their rights. */
 function tick(node: WatchNode, budget: Budget): void {
-  const { watch, now, config } = node;
+  const { watch, now, givenConfig } = node;
   if (watch.unticked === null && now >= watch.progressAt) {
-    watch.progressAt = now + PROGRESS_TIMEOUTS * config.electionTimeoutMs;
+    watch.progressAt = now + PROGRESS_TIMEOUTS * givenConfig.electionTimeoutMs;
     watch.unticked = watch.watchers.all.values();
   }
   while (watch.unticked !== null && !budget.isSpent) {

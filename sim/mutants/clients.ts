@@ -145,8 +145,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/routing/timeouts.ts',
-        find: 'group.readRounds.safe.length > 0 && group.readRounds.safe[0]!.since < before',
-        replace: 'group.readRounds.safe.length > 1e9 && group.readRounds.safe[0]!.since < before',
+        find: 'queue.length > 0 && queue[0]!.since < before',
+        replace: 'queue.length > 1e9 && queue[0]!.since < before',
       },
     ],
   },

@@ -164,7 +164,7 @@ interface ReadRounds {
   triedAt: number;
   retry: Retry | null;
   /** Stale reads. They run after the entries that were waiting for the store when they arrived. */
-  readonly stale: { readonly index: LogIndex; readonly reads: ReadRows }[];
+  readonly stale: { readonly index: LogIndex; readonly since: Millis; readonly reads: ReadRows }[];
   /** The commit index when reads last timed out behind an entry (blocked-reads.ts). */
   blockedAt: LogIndex | null;
 }

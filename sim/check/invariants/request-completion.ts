@@ -142,6 +142,7 @@ const oldestOf = ({ routing, replica }: Route, isSwept: boolean): (number | unde
     routing.parked,
     replica?.proposals.waiting,
     replica?.readRounds.safe,
+    replica?.readRounds.stale,
     isSwept ? replica?.readRounds.expiring : [],
     replica?.readRounds.requested,
     routing.stream?.outstanding,

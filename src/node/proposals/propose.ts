@@ -93,7 +93,7 @@ export function proposeBatches(node: NodeState): void {
   for (const group of node.awake) {
     const { batch, readRounds, applyThrough: index } = group;
     if (batch.staleReads.rows.count > 0) {
-      readRounds.stale.push({ index, reads: batch.staleReads.take() });
+      readRounds.stale.push({ index, since: node.now, reads: batch.staleReads.take() });
     }
     const { nextId, questions } = readRounds;
     proposeGroup(node, group);

@@ -54,8 +54,11 @@ function expireGroup(node: NodeState, group: Group, before: number): void {
   }
   if (hasReadExpired) refuseBlockedReads(node, group);
   // Followers may commit entries that our slow disk has not stored, so we cannot apply them.
-  while (group.readRounds.safe.length > 0 && group.readRounds.safe[0]!.since < before) {
-    refuse(node, group.readRounds.safe.shift()!.reads.rows, 'UNAVAILABLE');
+  // Stale reads wait for apply too, which may be far behind.
+  for (const queue of [group.readRounds.safe, group.readRounds.stale]) {
+    while (queue.length > 0 && queue[0]!.since < before) {
+      refuse(node, queue.shift()!.reads.rows, 'UNAVAILABLE');
+    }
   }
   refuseExpiring(node, group, before);
   group.routing.kept.forgetSilent(node.now - node.config.forwardIdleMs);

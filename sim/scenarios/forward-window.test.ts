@@ -109,6 +109,8 @@ test('writers at a follower wait while the leader has to shorten its log', () =>
 
 test('a client is read again when the leader dies behind a full window', () => {
   const scenario = scaledScenario();
+  // An entry's limit is not scaled, so a follower that wins may put all ten values into one.
+  scenario.world.config.net.peers.frames.capacityBytes = (2 * 10 * VALUE_BYTES_MAX) / SCALE;
   const client = scenario.client(scenario.follower());
   scenario.kill(scenario.leader()!);
   for (let n = 1; n <= 10; n++) client.put('k', largeValue(n));

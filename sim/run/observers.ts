@@ -10,6 +10,10 @@ export const bothOf = (first: StepObserver, second: StepObserver): StepObserver 
     first.stepped(raft, event, out);
     second.stepped(raft, event, out);
   },
+  overtook: (raft, heartbeat) => {
+    first.overtook?.(raft, heartbeat);
+    second.overtook?.(raft, heartbeat);
+  },
   applied: (...results) => {
     first.applied?.(...results);
     second.applied?.(...results);

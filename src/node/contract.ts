@@ -10,6 +10,7 @@ import type { GroupId, Millis, NodeId } from '../base/units.ts';
 import type { DiskCompletion } from '../core/disk.ts';
 import type { ProcessFacts } from '../core/process-facts.ts';
 import type { RaftEvent } from '../core/raft/event.ts';
+import type { Append } from '../core/raft/message.ts';
 import type { RaftOut } from '../core/raft/out.ts';
 import type { RaftState } from '../core/raft/state.ts';
 import type { ResultLane } from '../core/results.ts';
@@ -89,6 +90,8 @@ export interface NodeDriver {
 export interface StepObserver {
   began(raft: RaftState): void;
   stepped(raft: RaftState, event: RaftEvent, out: RaftOut): void;
+  /** After a step, the node has sent this further heartbeat on the express link. */
+  overtook?(raft: RaftState, heartbeat: Append): void;
   /** The entry's results start at row `first` of the lane. */
   applied?(group: GroupId, entry: Uint8Array, lane: ResultLane, first: number): void;
 }

@@ -61,6 +61,12 @@ export class RaftTracer implements StepObserver {
     if (out.sendNow.length > 0 || event.kind === 'synced') this.#emit('Ready');
   }
 
+  overtook(raft: RaftState, heartbeat: Message): void {
+    if (raft.config.group !== 0 || this.#view === null) return;
+    this.#sent(heartbeat);
+    this.#emit('Ready');
+  }
+
   #emit(name: TraceName, detail: TraceDetail = {}): void {
     this.#sink({ ...eventOf(name, this.#view!), ...detail });
   }

@@ -39,5 +39,8 @@ function overtake(node: NodeState, { id, raft }: Group, heartbeat: Append, isTim
     (isTimed && now - progress.lastContact > OVERDUE_HEARTBEATS * config.heartbeatMs) ||
     progress.inflightBytes >= BULK_BYTES ||
     peers!.isCrowded(heartbeat.to, now);
-  if (mayWait) peers!.sendExpress(id, overtakingHeartbeat(raft, progress, heartbeat));
+  if (!mayWait) return;
+  const overtaking = overtakingHeartbeat(raft, progress, heartbeat);
+  node.observer?.overtook?.(raft, overtaking);
+  peers!.sendExpress(id, overtaking);
 }

@@ -115,7 +115,7 @@ TEST("bytes inside a large frame, or after noise, are never taken for a question
   }
 }
 
-TEST("a confirmed read waits for its index, and obeys the leader's stamp") {
+TEST("a confirmed read waits for its index, and uses the leader's stamp") {
   Follower follower;
   follower.entrust(Follower::kLeader, 2);
   for (uint64_t round = 1; round <= 2; round++) {

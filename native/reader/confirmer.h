@@ -4,7 +4,7 @@
 //   reads wait ──► a round ──enough answers──► confirmed ──their index is applied──► they run
 //        └────────────┴──no mandate, or no answer in time──► they ask for a ticket
 //
-// 1. It looks at the mandate anew for each frame and each step, after their input has arrived.
+// 1. It looks at the mandate again for each frame and each step, after their input has arrived.
 // 2. A busy leader asks only the voters that completed its last round. It asks the others too if
 //    those are slow, and now and then to find the quickest. Safety needs only the count.
 // 3. Only `set_quorum` allocates.

@@ -14,8 +14,8 @@
  * 6. Under `--tls allow` a link starts plain. If the peer's answer offers TLS, a second connection
  *    is made, and takes over once it works. So the switch loses no frame, and a bad certificate
  *    does not break the link.
- * 7. The express link (express.ts) ends with the main connection. Its heartbeats would keep a leader
- *    in office whose appends are lost. So with such a peer, only answers count for rule 2.
+ * 7. The express link (express.ts) ends with the main connection. Its heartbeats would hide that a
+ *    leader's appends are lost. So with such a peer, only answers count for rule 2.
  * 8. When a connection that has lasted breaks, the link redials at once. If that ends without an
  *    answer too, the peer's process may be gone. A proxy accepts such a connection and then closes it.
  *

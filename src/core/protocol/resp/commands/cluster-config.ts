@@ -136,7 +136,7 @@ export class ClusterChange {
     return null;
   }
 
-  /** Call it on success. Whoever has set the password knows it, and so stays logged in. */
+  /** Call it on success. The client that set the password knows it, and so stays logged in. */
   finish(login: Login): void {
     if (this.#password && login.proof === 'none') this.#call.gate.admitAsDefault(login);
   }

@@ -184,15 +184,23 @@ func (l *Lease) renewed(sentAt time.Time, err error) time.Time {
 		return time.Now().Add(renewalPause)
 	}
 	trusted := l.leftLocked() > 0
+	// The renewal that ends an outage may have waited so long that hardly any trust is left.
+	// If the next one is already due, the program is told only after that one.
+	within := l.trustFor()
+	if l.trouble != "" {
+		within = l.renewAfter()
+	}
 	l.renewedAt, l.trouble = sentAt, ""
-	if !trusted && l.life.Err() == nil && time.Since(sentAt) < l.trustFor() {
+	if !trusted && l.life.Err() == nil && time.Since(sentAt) < within {
 		l.trust, l.distrust = context.WithCancelCause(context.Background())
 		l.unclaimed, l.watched = l.watched, false
 	}
 	return l.renewAt()
 }
 
-func (l *Lease) renewAt() time.Time { return l.renewedAt.Add(l.ttl / 3) }
+func (l *Lease) renewAt() time.Time { return l.renewedAt.Add(l.renewAfter()) }
+
+func (l *Lease) renewAfter() time.Duration { return l.ttl / 3 }
 
 func (l *Lease) trustFor() time.Duration { return l.ttl - l.ttl/5 }
 

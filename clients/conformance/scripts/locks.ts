@@ -110,6 +110,25 @@ export const LOCKS: Script[] = [
     },
   },
   {
+    name: 'a late renewal at the end of an outage is repeated before the holder goes on',
+    on: 'fake',
+    async run({ server, open }) {
+      const client = await open();
+      let renewal = refuse('QUOTA_EXCEEDED');
+      const early = serveLeases(server, (verb) => (verb === 'GRANT' ? TOKEN : renewal));
+      await client.expect(lock('a', { ttlMs: 1000 }), 7);
+      await client.expect({ op: 'ended' }, LOST);
+      await until('a renewal has failed', () => early.length > 2);
+      const verbs: string[] = serveLeases(server, () =>
+        verbs.length === 1 ? { ...OK, after: sleep(500) } : renewal,
+      );
+      await until('it renews again', () => verbs.length > 1);
+      await client.expect(HELD, false);
+      renewal = OK;
+      await client.expect(REGAINED, true);
+    },
+  },
+  {
     name: 'a lease that its program has left is not kept alive',
     on: 'fake',
     async run({ server, open }) {

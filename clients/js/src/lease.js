@@ -175,8 +175,11 @@ class Lease {
   /** @param {number} sentAt */
   #noteRenewal(sentAt) {
     const wasTrusted = this.#isTrusted();
+    // The renewal that ends an outage may have waited so long that hardly any trust is left.
+    // If the next one is already due, the program is told only after that one.
+    const withinMs = (this.#trouble === '' ? TRUST_FOR : RENEW_AFTER) * this.#terms.ttlMs;
     [this.#renewedAt, this.#trouble] = [sentAt, ''];
-    if (wasTrusted || this.#life.signal.aborted || this.#leftMs() <= 0) return;
+    if (wasTrusted || this.#life.signal.aborted || performance.now() - sentAt >= withinMs) return;
     this.#trust = new AbortController();
     [this.#isUnclaimed, this.#isWatched] = [this.#isWatched, false];
     this.#expire();

@@ -169,6 +169,9 @@ class Tenure:
     def _note_renewal(self, sent_at: float) -> None:
         with self._lock:
             self.left()
+            # The renewal that ends an outage may have waited so long that hardly any trust is left.
+            # If the next one is already due, the program is told only after that one.
+            within = (RENEW_AFTER if self._trouble else _TRUST_FOR) * self.terms.ttl
             self._renewed_at, self._trouble = sent_at, ""
-            if not self.over and time.monotonic() - sent_at < _TRUST_FOR * self.terms.ttl:
+            if not self.over and time.monotonic() - sent_at < within:
                 self._trusted = True

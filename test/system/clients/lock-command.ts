@@ -69,7 +69,8 @@ async function outage(run: Run): Promise<void> {
     await until('the program is paused', () => state().startsWith('T'));
     it.child.stdin.end('42\n');
     await cluster.bringBack(1);
-    assert.equal((await it.ended()).status, 42);
+    const { status, stderr } = await it.ended();
+    assert.equal(status, 42, stderr);
   } finally {
     await cluster.close();
   }

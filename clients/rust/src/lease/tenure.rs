@@ -156,9 +156,12 @@ impl Tenure {
     }
 
     pub fn renewed(&mut self, outcome: Result<()>, sent_at: Instant, now: Instant) {
+        // The renewal that ends an outage may have waited so long that hardly any trust is left.
+        // If the next one is already due, the program is told only after that one.
+        let within = if self.trouble.is_empty() { self.trust_for } else { self.renew_after };
         match outcome {
             Ok(()) => {
-                if self.left(now).is_err() && !self.is_over && now < sent_at + self.trust_for {
+                if self.left(now).is_err() && !self.is_over && now < sent_at + within {
                     self.doubt = None;
                 }
                 (self.renewed_at, self.renew_at) = (sent_at, sent_at + self.renew_after);

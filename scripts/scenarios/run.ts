@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { literalOf, ROOT, type Scenario } from './index.ts';
 
-/** A mutant can make a test hang. */
+/** A mutant can make a test hang. The run without one has all scenarios, and needs longer. */
 const WALL_MS_MAX = 300_000;
 const VITEST = fileURLToPath(new URL('node_modules/vitest/vitest.mjs', ROOT));
 
@@ -44,7 +44,7 @@ function runTests(scenarios: readonly Scenario[], mutant: string | null): Result
       cwd: fileURLToPath(ROOT),
       env: { ...process.env, MUTANT: mutant ?? '' },
       stdio: 'ignore',
-      timeout: WALL_MS_MAX,
+      timeout: mutant === null ? 10 * WALL_MS_MAX : WALL_MS_MAX,
       killSignal: 'SIGKILL',
     },
   );

@@ -75,3 +75,18 @@ test('reads of a large hash seldom make two round trips, and GET stays direct be
   expect(reader.askDirectly('HGET h a')).toEqual([bulk('2')]);
   scenario.finish();
 });
+
+test('a client that reads only large hashes needs no permit, and later reads directly again', () => {
+  const { scenario, writer, node } = startLent('leader');
+  writer.ask(...FILL, ['HSET', 'large', 'a', '1', 'b', 'x'.repeat(20_000)]);
+  const { loans } = scenario.state(node).connections;
+  const others = loans.borrowers;
+  const client = new LentClient(scenario, node);
+  client.awaitLoan('HGET h a');
+  expect(loans.borrowers).toBe(others + 1);
+  expect(client.ask('HGET large a')).toEqual([bulk('1')]);
+  expect(loans.borrowers).toBe(others);
+  client.awaitLoan('HGET h a');
+  expect(loans.borrowers).toBe(others + 1);
+  scenario.finish();
+});

@@ -8,7 +8,8 @@
  *    UNCERTAIN write is answered, but may still come.
  * 4. A read that returns to the core keeps the time of its arrival, and so its deadline.
  * 5. The reader sees that a collection is too large only after the read's round trip, and the core then
- *    makes another. So the next loans of that connection have only GET and MGET.
+ *    makes another. So the next loans of that connection have only GET and MGET. If it has sent
+ *    neither, it gets no loan meanwhile, and the node needs no permit for it.
  */
 import type { Millis } from '../../base/units.ts';
 import type { Rights } from '../../core/access/rights.ts';
@@ -76,6 +77,8 @@ export class Borrower {
   forbidden = 0;
   /** The number of further loans with only GET and MGET (rule 5). */
   narrowLoans = 0;
+  /** It counts in `Loans.borrowers`. */
+  mayBorrow = false;
   /** Why its next read would take a turn. */
   reason = FIRST;
   /** For how long the reads that have just returned had waited. */
@@ -94,7 +97,7 @@ export interface LoanOptions {
 }
 
 export class Loans {
-  /** The open connections that have read. */
+  /** The open connections that have sent a read which a loan would now cover. */
   borrowers = 0;
   /** A connection is lent only if it needs no entry after this one. -1: none is lent. */
   appliedIndex = -1;
@@ -125,10 +128,7 @@ export class Loans {
   note(connection: Connection, at: number): void {
     const bit = readersBit(connection, at);
     if (bit === 0) return;
-    if (this.#options !== null && connection.borrower === null) {
-      connection.borrower = new Borrower();
-      this.borrowers++;
-    }
+    if (this.#options !== null) connection.borrower ??= new Borrower();
     const { borrower, slots } = connection;
     if (borrower === null) {
       this.turnReads[this.#refusal]!++;
@@ -141,11 +141,15 @@ export class Loans {
     this.turnReads[reason]!++;
     borrower.sent |= bit;
     slots.since[at]! -= borrower.waitedMicros;
+    const mayBorrow = borrower.narrowLoans <= 1 || (borrower.sent & STRING_BITS) !== 0;
+    if (mayBorrow !== borrower.mayBorrow) this.borrowers += mayBorrow ? 1 : -1;
+    borrower.mayBorrow = mayBorrow;
+    if (!mayBorrow) borrower.narrowLoans--;
   }
 
   forget(connection: Connection): void {
     if (connection.borrower === null) return;
-    this.borrowers--;
+    if (connection.borrower.mayBorrow) this.borrowers--;
     this.#returned.delete(connection);
   }
 
@@ -156,11 +160,8 @@ export class Loans {
     const canRead = isPlain(connection);
     borrower.reason = canRead ? BUSY : MODE;
     borrower.waitedMicros = 0;
-    if (!canRead || !isIdle(connection, this.appliedIndex)) return;
-    if (borrower.narrowLoans > 0) {
-      if (--borrower.narrowLoans === 0) borrower.terms = null;
-      else if ((borrower.sent & STRING_BITS) === 0) return;
-    }
+    if (!canRead || !borrower.mayBorrow || !isIdle(connection, this.appliedIndex)) return;
+    if (borrower.narrowLoans > 0 && --borrower.narrowLoans === 0) borrower.terms = null;
     const terms = this.#termsOf(connection, borrower);
     this.#options!.port.lend(connection.id, connection.bytesIn, terms);
   }

@@ -343,7 +343,17 @@ function drawSizes(stream: Stream, appendBytesMax: number) {
   const snapshotLogWork = stream.pick([100_000, 500_000, NODE_DEFAULTS.snapshotLogWork]);
   // The workloads' collections are small, so few of their entries are costly at the default.
   const paidWorkPerByte = stream.pick([1, NODE_DEFAULTS.paidWorkPerByte]);
-  return { ...sizes, messageBytesMax, historyBytesMax, logSizes, snapshotLogWork, paidWorkPerByte };
+  // At the defaults, the few clients and slow links of a run would never let a leader gather writes.
+  const gathering = stream.pick([{}, { gatheredWritersMin: 2, quickCommitMs: 20 }]);
+  return {
+    ...sizes,
+    ...gathering,
+    messageBytesMax,
+    historyBytesMax,
+    logSizes,
+    snapshotLogWork,
+    paidWorkPerByte,
+  };
 }
 
 /** The smallest budget is two or three keys, so most entries and transactions take several turns. */

@@ -21,6 +21,7 @@ import { hasFollowerReads, runFollowerReads } from './forwarding/follower-reads.
 import { answeringForwarded, noteNextEntry } from './forwarding/outcomes.ts';
 import type { Group, WaitingEntry } from './group.ts';
 import { notePart, noteStage, readStopwatch } from './metrics/stages.ts';
+import { noteCommit } from './proposals/gathering.ts';
 import { beginRetry, isRetryDue, retryNext } from './reads/expiring-reads.ts';
 import {
   hasSafeReads,
@@ -121,7 +122,10 @@ function applyEntry(node: NodeState, group: Group, index: LogIndex, entry: Uint8
   const lost = takeLost(group, index);
   const { stream } = group.routing;
   if (stream !== null) noteNextEntry(stream, index);
-  if (ours !== null) noteStage(node, 'replicate', ours.proposedAt);
+  if (ours !== null) {
+    noteStage(node, 'replicate', ours.proposedAt);
+    noteCommit(node, group, ours);
+  }
   const forwarded =
     ours === null && stream !== null ? answeringForwarded(node, stream, entry) : null;
   const reads = ours?.reads?.batch ?? forwarded?.reads ?? null;

@@ -78,6 +78,9 @@ export interface NodeConfig extends RaftTuning {
   readonly snapshotLogWork: number;
   /** An entry is costly if it does more work than this for each byte (storage/replay-work.ts). */
   readonly paidWorkPerByte: number;
+  /** A leader gathers the writes of this many clients if commits are this quick (proposals/gathering.ts). */
+  readonly gatheredWritersMin: number;
+  readonly quickCommitMs: number;
   /** Bytes of a snapshot that one turn encodes at full speed (snapshots/pace.ts). */
   readonly snapshotSliceBytes: number;
   readonly snapshotSizes: SnapshotSizes;
@@ -168,6 +171,8 @@ export const NODE_DEFAULTS = {
   // A few seconds.
   snapshotLogWork: 2_000_000_000,
   paidWorkPerByte: 256,
+  gatheredWritersMin: 24,
+  quickCommitMs: 1,
   snapshotSliceBytes: 256 * 1024,
   snapshotSizes: SNAPSHOT_SIZES,
   regionBytes: 64 * MIB,

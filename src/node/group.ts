@@ -141,6 +141,9 @@ interface Proposals {
   isUnordered: boolean;
   /** The newest entry whose writes timed out (timeouts.ts). */
   lastTimedOut: { readonly index: LogIndex; readonly term: Term } | null;
+  /** Until when commits count as quick, and until when the batch may stay open (gathering.ts). */
+  quickUntil: number;
+  gatherUntil: number;
 }
 
 /** Linearizable reads that wait for a read index, or for it to be applied. */

@@ -36,6 +36,7 @@ import { exceedsQuotaMax, hasDiskSpace, isRefusedForSpace } from '../storage/dis
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
 import { exceedsShare } from '../storage/shares.ts';
 import { makeRoom } from './expiry.ts';
+import { gatherWrites } from './gathering.ts';
 
 /** Adds a request to the turn's batch, or refuses it. A read keeps its place among the writes. */
 export function addToBatch(node: NodeState, group: Group, request: RoutedRequest): void {
@@ -96,7 +97,7 @@ export function proposeBatches(node: NodeState): void {
       readRounds.stale.push({ index, since: node.now, reads: batch.staleReads.take() });
     }
     const { nextId, questions } = readRounds;
-    proposeGroup(node, group);
+    if (!gatherWrites(node, group)) proposeGroup(node, group);
     if (questions.length === 0) continue;
     // While reads are blocked, the turn's last round may wait for an entry that never commits.
     confirmIndexQuestions(node, group, readRounds.nextId > nextId && !areReadsBlocked(group));

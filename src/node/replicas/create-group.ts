@@ -170,7 +170,13 @@ function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'has
       reads: new ReadBatchBuilder(),
       staleReads: new ReadBatchBuilder(),
     },
-    proposals: { waiting: [], isUnordered: false, lastTimedOut: null },
+    proposals: {
+      waiting: [],
+      isUnordered: false,
+      lastTimedOut: null,
+      quickUntil: 0,
+      gatherUntil: 0,
+    },
     readRounds: {
       nextId: 1,
       requested: [],

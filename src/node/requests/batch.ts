@@ -3,7 +3,7 @@
  *
  * 1. Each row records its requester and its slot, the request's number at that requester.
  * 2. Commands that are adjacent in their source are copied together when the run ends. A turn with
- *    one kind of request needs one copy. The source bytes must not change until `take`.
+ *    one kind of request needs one copy. The source bytes must not change until `take` or `keep`.
  * 3. The caller may recycle a batch after answering it. The batch after the next reuses its memory.
  */
 
@@ -98,6 +98,12 @@ class Bytes {
     return bytes;
   }
 
+  /** Copies the last run now, so that its source may change. */
+  keep(): void {
+    if (this.#to > this.#from) this.#copyRun();
+    this.#source = NONE;
+  }
+
   #copyRun(): void {
     const end = this.used;
     if (end > this.#bytes.length) {
@@ -127,6 +133,8 @@ export function entryOf(command: Uint8Array): Uint8Array {
 
 export class WriteBatchBuilder {
   rows = new Rows();
+  /** The number of rows that are from earlier turns. */
+  keptRows = 0;
   readonly origins: Origin[] = [];
   #spare: Rows | null = null;
   readonly #entries = new BytePool(ENTRY_POOL_BYTES);
@@ -136,12 +144,19 @@ export class WriteBatchBuilder {
     return this.#body.used;
   }
 
+  /** Call it when the batch stays open for a later turn. */
+  keep(): void {
+    this.#body.keep();
+    this.keptRows = this.rows.count;
+  }
+
   append(source: Uint8Array, at: number, size: number): void {
     this.#body.append(source, at, size);
   }
 
   /** Returns a copy of the collected writes and starts a new batch. */
   take(): WriteBatch {
+    this.keptRows = 0;
     const { rows, origins } = this;
     this.rows = this.#spare ?? new Rows();
     this.#spare = null;

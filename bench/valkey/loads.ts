@@ -107,6 +107,19 @@ function readsAndWrites(name: string): Load {
   return { ...load, open };
 }
 
+/**
+ * Valkey's replica reports its sync when the next writer asks, or else once a second. This asks every
+ * 10 ms, so that the last writes of a run do not add that second to it.
+ */
+async function askReplicasDuring(run: Promise<unknown>, entrance: Entrance): Promise<void> {
+  let isOver = false;
+  void Promise.allSettled([run]).then(() => {
+    isOver = true;
+  });
+  // There is no third replica, so each call lasts until its timeout.
+  while (!isOver) await callAt(entrance, ['WAIT', '3', '10']);
+}
+
 /** A SET that is on two disks. Three nodes promise that anyway, and Valkey needs WAITAOF for it. */
 function writesToTwoDisks(name: string): Load {
   const load = loadOf(name, SET);
@@ -116,7 +129,9 @@ function writesToTwoDisks(name: string): Load {
     // valkey-benchmark sends both commands together, and counts each as a request.
     return senderOf(async (writes) => {
       const burst = { words, connections: load.connections, pipeline: 1, requests: 2 * writes };
-      return (await sendBurst(server, entrance.port, burst)) / 2;
+      const rate = sendBurst(server, entrance.port, burst);
+      if (load.connections > 1) await askReplicasDuring(rate, entrance);
+      return (await rate) / 2;
     });
   };
   return { ...load, setups: SETUPS.filter((setup) => setup !== 'one'), open };

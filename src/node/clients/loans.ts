@@ -46,6 +46,8 @@ const NO_REASON = -1;
 
 /** Rule 5 holds for this many loans, which bounds the share of wasted round trips. */
 export const NARROW_LOANS = 64;
+/** It holds longer for a connection of which the reader has never answered a read. */
+const FRUITLESS_NARROW_LOANS = 1024;
 
 const NUMBERS: Readonly<Record<ReadCommand, number>> = {
   get: COUNTED.GET,
@@ -144,7 +146,6 @@ export class Loans {
     const mayBorrow = borrower.narrowLoans <= 1 || (borrower.sent & STRING_BITS) !== 0;
     if (mayBorrow !== borrower.mayBorrow) this.borrowers += mayBorrow ? 1 : -1;
     borrower.mayBorrow = mayBorrow;
-    if (!mayBorrow) borrower.narrowLoans--;
   }
 
   forget(connection: Connection): void {
@@ -160,6 +161,7 @@ export class Loans {
     const canRead = isPlain(connection);
     borrower.reason = canRead ? BUSY : MODE;
     borrower.waitedMicros = 0;
+    if (!borrower.mayBorrow && borrower.narrowLoans > 1) borrower.narrowLoans--;
     if (!canRead || !borrower.mayBorrow || !isIdle(connection, this.appliedIndex)) return;
     if (borrower.narrowLoans > 0 && --borrower.narrowLoans === 0) borrower.terms = null;
     const terms = this.#termsOf(connection, borrower);
@@ -189,7 +191,8 @@ export class Loans {
     borrower.reason = TURN_REASONS.indexOf(event.reason);
     borrower.waitedMicros = event.waitedMs * 1000;
     if (event.reason === 'collection') {
-      borrower.narrowLoans = NARROW_LOANS;
+      if (borrower.reads === 0) this.count();
+      borrower.narrowLoans = borrower.reads === 0 ? FRUITLESS_NARROW_LOANS : NARROW_LOANS;
       borrower.terms = null;
     }
     if (event.waitedMs >= 1) this.#returned.set(connection!, now - event.waitedMs);

@@ -125,6 +125,60 @@ const rows: readonly MutantRow[] = [
     ],
   },
   {
+    id: 'FREE1',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    also: ['memory-bound'],
+    note: 'a load begins before the old state is free',
+    edits: [
+      {
+        file: 'src/node/snapshots/install.ts',
+        find: 'return group.store.retired.length === 0;',
+        replace: 'return true;',
+      },
+    ],
+  },
+  {
+    id: 'FREE2',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    also: ['memory-bound'],
+    note: 'a vacated store drops its regions, and the load maps new ones',
+    edits: [
+      {
+        file: 'src/core/store/table/reclaim.ts',
+        find: '  if (state.vacated !== null) return;\n',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'FREE3',
+    tier: 'directed',
+    violates: ['DUR'],
+    note: 'a follower removes its old snapshot when it frees its state',
+    edits: [
+      {
+        file: 'src/node/snapshots/snapshots.ts',
+        find: '    freeState(node, group);\n',
+        replace: '    freeState(node, group);\n    group.files.releasedIndex = meta.index;\n',
+      },
+    ],
+  },
+  {
+    id: 'FREE4',
+    tier: 'directed',
+    violates: ['LIVE'],
+    note: 'a follower asks for no other snapshot after a failed load',
+    edits: [
+      {
+        file: 'src/node/snapshots/install.ts',
+        find: '  if (!isCatchingUp(group)) return;\n',
+        replace: '  if (group.id >= 0) return;\n',
+      },
+    ],
+  },
+  {
     id: 'S18',
     tier: 2,
     violates: ['LIVE'],

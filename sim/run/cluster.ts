@@ -10,7 +10,7 @@ import { guaranteedDurability } from '../../src/core/wal/queue.ts';
 import type { WalState } from '../../src/core/wal/state.ts';
 import { wal } from '../../src/core/wal/step.ts';
 import type { AdminRequest, StepObserver } from '../../src/node/contract.ts';
-import type { Group } from '../../src/node/group.ts';
+import { type Group, isReturning } from '../../src/node/group.ts';
 import { Node } from '../../src/node/node.ts';
 import type { TraceEvent } from '../../src/node/raft-trace/event.ts';
 import { RaftTracer } from '../../src/node/raft-trace/tracer.ts';
@@ -344,8 +344,7 @@ export class Cluster {
       this.#online.dropped(group, placement.vacancies.get(group.id)!.tombstone!);
       this.probes.sometimes('replica-dropped', true);
     }
-    const hasReturned = (it: Group): boolean =>
-      !before.includes(it) && it.rebuild?.code === 'UNAVAILABLE';
+    const hasReturned = (it: Group): boolean => !before.includes(it) && isReturning(it);
     this.probes.sometimes('replica-returned', groups.some(hasReturned));
     this.probes.sometimes('group-healed', placement.record?.move?.reason === 'heal');
   }

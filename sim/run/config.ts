@@ -155,6 +155,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
     node: {
       ...node,
       ...sizes,
+      oldStateBytesMax: streams.stream('old-state').pick([0, 0, 4_000, node.oldStateBytesMax]),
       turnWorkMax,
       limits: { ...node.limits, unsentTotalBytesMax, openWorkMax },
     },

@@ -136,7 +136,7 @@ async function statusOf(
     featureLevel: numberIn(config, 'featureLevel'),
     ...(clusterName ? { clusterName: `${clusterName}` } : {}),
     ...(groups === null ? {} : { groups, leads: reading(text, 'apex_groups_led') ?? 0 }),
-    notes: isReached ? readiness.notes : [readiness],
+    notes: isReached ? progressFirst(readiness.notes) : [readiness],
   };
   const denial = denialIn(metrics);
   return {
@@ -144,6 +144,12 @@ async function statusOf(
     status,
     denial: denial && { ...denial, detail: `${status.address}: ${denial.detail}` },
   };
+}
+
+/** A node that starts or catches up fails several checks, and its progress explains them. */
+function progressFirst(notes: readonly string[]): string[] {
+  const rank = (note: string): number => Number(!note.startsWith('progress: '));
+  return notes.toSorted((left, right) => rank(left) - rank(right));
 }
 
 /** The first field of that name in a page of JSON. */

@@ -87,6 +87,8 @@ export interface NodeConfig extends RaftTuning {
   readonly regionBytes: number;
   readonly expiredPerEntryMax: number;
   readonly preimageBytesMax: number;
+  /** The old states that may stay in memory while snapshots load, over all groups (snapshots/install.ts). */
+  readonly oldStateBytesMax: number;
   /** The interval of memory reclamation. Each slice covers about `reclaimRecords` records. */
   readonly reclaimMs: number;
   readonly reclaimRecords: number;
@@ -178,6 +180,7 @@ export const NODE_DEFAULTS = {
   regionBytes: 64 * MIB,
   expiredPerEntryMax: 256,
   preimageBytesMax: 64 * MIB,
+  oldStateBytesMax: 16 * MIB,
   reclaimMs: 10,
   reclaimRecords: 64,
   announceMs: 200,

@@ -109,9 +109,11 @@ export interface Parked {
 
 /** A state that is lost or wrong, until a leader's snapshot has replaced it. */
 export interface Rebuild {
-  /** UNAVAILABLE is no fault: the replica was dropped, and has returned. */
+  /** UNAVAILABLE is no fault: the replica was dropped and has returned, or it catches up. */
   readonly code: 'SNAPSHOT_DAMAGED' | 'STATE_DIVERGED' | 'UNAVAILABLE';
   readonly detail: string;
+  /** The replica has freed a correct state to load a newer one (snapshots/install.ts). */
+  isCatchUp: boolean;
   requestAt: Millis;
   minIndex: LogIndex;
 }
@@ -233,12 +235,19 @@ interface Saving {
   pinned: { readonly bytes: number; readonly snapshotIndex: LogIndex } | null;
 }
 
+/** A leader's snapshot that is durable here. snapshots/install.ts describes the stages. */
+export interface Incoming {
+  readonly meta: SnapshotMeta;
+  readonly from: Member;
+  stage: 'received' | 'freeing' | 'loading' | 'loaded';
+}
+
 /** Snapshots that travel between the leader and other members. */
 interface Install {
   /** Members to send a snapshot to in this turn. */
   targets: Member[];
   /** A leader's snapshot that is being loaded. */
-  incoming: { readonly meta: SnapshotMeta; readonly from: Member } | null;
+  incoming: Incoming | null;
   /** The state up to this index came from another node. */
   lastIndex: LogIndex;
 }
@@ -273,7 +282,10 @@ export const isLeading = (group: Group): boolean => group.raft.role === 'leader'
 export const isTied = ({ hashes: { tiedIndex } }: Group): boolean => tiedIndex > 0;
 
 /** It was dropped here, and waits for its state again (placement/drop.ts). */
-export const isReturning = ({ rebuild }: Group): boolean => rebuild?.code === 'UNAVAILABLE';
+export const isReturning = ({ rebuild }: Group): boolean =>
+  rebuild?.code === 'UNAVAILABLE' && !rebuild.isCatchUp;
+
+export const isCatchingUp = ({ rebuild }: Group): boolean => rebuild?.isCatchUp === true;
 
 export const usesLeases = ({ store }: Group): boolean => store.settings?.readLeases === true;
 

@@ -332,6 +332,7 @@ export class Daemon {
       moving: () => this.net.peers.moving,
       surroundings: () => this.#surroundings(),
       warnings: () => [
+        ...this.#watch.progress,
         ...this.#exposure(),
         ...this.#options.warnings,
         ...this.#watch.warnings,

@@ -6,6 +6,7 @@ import type { NodeId } from '../../../src/base/units.ts';
 import { isJoint } from '../../../src/core/members.ts';
 import { lastIndex, termAt } from '../../../src/core/raft/log.ts';
 import type { ConfigurationAt } from '../../../src/core/raft/state.ts';
+import { isReturning } from '../../../src/node/group.ts';
 import { findGroup, type NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
@@ -27,7 +28,7 @@ export class PromotionCheck {
         const other = stateOf(id);
         if (other?.phase !== 'serving' || other.self!.store !== store) continue;
         const replica = findGroup(other, group);
-        const isEmpty = replica === null || replica.rebuild?.code === 'UNAVAILABLE';
+        const isEmpty = replica === null || isReturning(replica);
         const held = isEmpty ? 0 : lastIndex(replica.raft.log);
         if (held >= before.index) continue;
         violate('membership', `node ${id} gets a vote with ${held} of ${before.index} entries`);

@@ -12,7 +12,8 @@ describe('started snapshots', () => {
       pending: new Map<number, object>(),
     };
     const raft = { commitIndex: 4 };
-    const node = { config: { id: 1 }, now: 50, groups: [{ files, raft }] } as unknown as NodeState;
+    const groups = [{ files, raft, install: { incoming: null } }];
+    const node = { config: { id: 1 }, now: 50, groups } as unknown as NodeState;
     const snapshotProgress = new SnapshotProgressCheck();
     return { files, turn: () => snapshotProgress.afterTurn(node) };
   }
@@ -117,9 +118,11 @@ describe('agreement within a node', () => {
   });
 
   test('a snapshot that is to be installed is being loaded, or waits for a paused job', () => {
-    runCheck({ install: { incoming: {} }, store: { paused: {} } });
-    runCheck({ install: { incoming: {} }, files: { ...SOUND.files, load: {} } });
-    expect(() => runCheck({ install: { incoming: {} } })).toThrow('is not being loaded');
+    runCheck({ install: { incoming: { stage: 'loading' } }, store: { paused: {} } });
+    runCheck({ install: { incoming: { stage: 'loading' } }, files: { ...SOUND.files, load: {} } });
+    expect(() => runCheck({ install: { incoming: { stage: 'loading' } } })).toThrow(
+      'is not being loaded',
+    );
   });
 
   test('the file of an abandoned snapshot is removed at once', () => {

@@ -12,6 +12,7 @@
 import type { Save, SnapshotFile, TempFile, Transfer } from '../../../src/core/snapshots/work.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
+import { nodeDeadline } from '../../../src/node/tick.ts';
 import { violate } from '../online/violate.ts';
 
 export class SnapshotProgressCheck {
@@ -22,7 +23,8 @@ export class SnapshotProgressCheck {
   /** Files that were fully received but not yet renamed. */
   readonly #whole = new WeakMap<Group, TempFile>();
 
-  afterTurn({ config, groups, now }: NodeState): void {
+  afterTurn(node: NodeState): void {
+    const { config, groups, now } = node;
     for (const group of groups) {
       const { save, transfers } = group.files;
       const before = this.#saves.get(group) ?? null;
@@ -35,7 +37,16 @@ export class SnapshotProgressCheck {
         this.#checkTimeoutReset(transfer, now);
       }
       this.#checkIncoming(config.id, group);
+      this.#checkStage(node, group);
     }
+  }
+
+  /** Outside the load itself, an install may wait only for committed entries to become durable. */
+  #checkStage(node: NodeState, { install: { incoming }, raft }: Group): void {
+    if (incoming === null || incoming.stage === 'loading') return;
+    if (incoming.stage === 'loaded' && raft.durableIndex < raft.commitIndex) return;
+    if (nodeDeadline(node) <= node.now) return;
+    violate('liveness', `node ${node.config.id} sleeps with a snapshot in stage ${incoming.stage}`);
   }
 
   #checkTimeoutReset(transfer: Transfer, now: number): void {
@@ -109,8 +120,11 @@ export function checkSnapshotStatesAgree({ config, groups }: NodeState): void {
       if (tempFile !== null || isBusy || !mayHaveFile) continue;
       violate('memory-bound', `${subject} keeps the file of an abandoned snapshot`);
     }
+    if (rebuild?.isCatchUp === true && incoming === null) {
+      violate('liveness', `${subject} has freed its state, and neither loads nor requests another`);
+    }
     // A loaded snapshot waits for the end of a paused job.
-    if (incoming !== null && files.load === null && store.paused === null) {
+    if (incoming?.stage === 'loading' && files.load === null && store.paused === null) {
       violate('liveness', `${subject} waits for a snapshot that is not being loaded`);
     }
   }

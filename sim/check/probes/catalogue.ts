@@ -55,6 +55,7 @@ const CLUSTER = {
   'snapshot-abandoned': 'A snapshot was abandoned because too much changed between two slices.',
   'snapshot-save-failed': 'Saving a snapshot to disk failed.',
   'state-lost': 'A node found its snapshot damaged, and asked a leader for its state.',
+  'state-freed': "A member freed its state to load a leader's snapshot.",
   'state-rebuilt': 'A member rebuilt its lost state.',
   // disks
   'torn-tail-cut': 'Recovery truncated the torn tail of a log.',

@@ -93,7 +93,7 @@ export function newGroupSeen({ raft, rebuild, routing, saving }: Group): GroupSe
     installedIndex: 0,
     sliceFactor,
     saveAt: retryAt,
-    isRebuilding: rebuild !== null,
+    isRebuilding: rebuild?.isCatchUp === false,
     settings: null,
     inheritedDeadline: Number.POSITIVE_INFINITY,
   };
@@ -224,7 +224,8 @@ function observeState(group: Group, seen: GroupSeen, context: ProbeContext): voi
     probes.sometimes('level-raised', isRaised && Number.isFinite(earliestDeadline(group.store)));
     seen.settings = settings;
   }
-  const isRebuilding = rebuild !== null;
+  if (rebuild?.isCatchUp === true) probes.sometimes('state-freed', true);
+  const isRebuilding = rebuild?.isCatchUp === false;
   if (isRebuilding !== seen.isRebuilding) {
     probes.sometimes('state-rebuilt', !isRebuilding);
     seen.isRebuilding = isRebuilding;

@@ -44,5 +44,7 @@ export type SnapshotsEvent =
     }
   /** The snapshot received at `index` is loaded, and Raft has installed it. */
   | { readonly kind: 'installed'; readonly index: LogIndex }
+  /** The log has all entries of the snapshot received at `index`, so the sender may go on after it. */
+  | { readonly kind: 'skipped'; readonly index: LogIndex }
   /** The snapshot received at `index` is obsolete or failed to load. */
   | { readonly kind: 'rejected'; readonly index: LogIndex };

@@ -11,7 +11,7 @@
  *    of older transfers change nothing. A fully received file is never replaced: verifying a large
  *    one takes long, and under steady writes a newer one always comes.
  * 5. The receiver reports a file only once it is durable and verified. It answers `installed` only
- *    after the caller has installed it.
+ *    after the caller has installed it, or has found its entries in the log.
  * 6. With the whole file, the receiver answers only while verifying or loading makes progress. The
  *    sender counts these answers as progress, so a stuck receiver must stop answering.
  *
@@ -197,7 +197,7 @@ export function endIncoming(
   state: SnapshotsState,
   out: SnapshotsOut,
   index: LogIndex,
-  isInstalled: boolean,
+  decision: 'installed' | 'skipped' | 'rejected',
 ): void {
   const { receiving } = state;
   const isExpected = receiving?.phase === 'landed' && receiving.identity.index === index;
@@ -205,15 +205,13 @@ export function endIncoming(
   const file = findFile(state, index);
   assert(file !== null, 'durable-quorum', 'a received snapshot is gone');
   state.receiving = null;
-  if (isInstalled) {
+  if (decision === 'installed') {
     assert(file.status === 'received', 'state-machine-safety', 'installed from a bad file');
     file.status = 'whole';
-    answerSender(out, receiving, 'installed', receiving.identity.fileBytes);
-  } else {
-    if (file.isReplacement) file.status = 'found';
-    else dropFile(state, out, file);
-    answerSender(out, receiving, 'refused', 0);
-  }
+  } else if (file.isReplacement) file.status = 'found';
+  else dropFile(state, out, file);
+  if (decision === 'rejected') answerSender(out, receiving, 'refused', 0);
+  else answerSender(out, receiving, 'installed', receiving.identity.fileBytes);
 }
 
 /** Drops an incoming snapshot and its temporary file when the sender times out. */

@@ -124,10 +124,9 @@ function dispatch(
       receive(state, event, now, out);
       break;
     case 'installed':
-      endIncoming(state, out, event.index, true);
-      break;
+    case 'skipped':
     case 'rejected':
-      endIncoming(state, out, event.index, false);
+      endIncoming(state, out, event.index, event.kind);
       break;
     default:
       unreachable(event);

@@ -131,6 +131,8 @@ export type StoreEvent =
   /** Requests at most `bytesMax` more bytes of the snapshot. */
   | { readonly kind: 'snapshot-slice'; readonly bytesMax: number }
   | { readonly kind: 'snapshot-abort' }
+  /** Gives up the keys to make room for a load. No entry or read may run until one has succeeded. */
+  | { readonly kind: 'vacate' }
   /** Begins to load a snapshot beside the state. `rebuild`: the index may go back. */
   | { readonly kind: 'load-begin'; readonly rebuild: boolean }
   | { readonly kind: 'load'; readonly bytes: Uint8Array }
@@ -199,6 +201,8 @@ export interface StoreState {
   /** The snapshot was abandoned since the last slice. */
   snapshotAbandoned: boolean;
   loading: SnapshotReader | null;
+  /** The size of the content that the store has given up for a load. Null: it has its content. */
+  vacated: { readonly logicalBytes: number; readonly records: number } | null;
   /** The database and the upper half of the hash at which the scrub resumes. */
   scrubDatabase: number;
   scrubHigh: number;
@@ -355,6 +359,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     snapshotCount: 0,
     snapshotAbandoned: false,
     loading: null,
+    vacated: null,
     scrubDatabase: 0,
     scrubHigh: 0,
     scrubPause: 0,

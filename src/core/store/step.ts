@@ -24,6 +24,7 @@ import {
   continueLoad,
   endLoad,
   takeSlice,
+  vacate,
 } from './snapshot/step.ts';
 import {
   initStore,
@@ -45,13 +46,19 @@ const EXCLUSIVE: ReadonlySet<StoreEvent['kind']> = new Set([
   'apply',
   'read',
   'snapshot-begin',
+  'vacate',
   'load-end',
   'background',
 ]);
 
+const NEEDS_CONTENT: ReadonlySet<StoreEvent['kind']> = new Set(['apply', 'read', 'snapshot-begin']);
+
 function step(state: StoreState, event: StoreEvent, _now: Millis, out: StoreOut): void {
   const { paused } = state;
   assert(paused === null || !EXCLUSIVE.has(event.kind), 'internal', 'half a command is exposed');
+  if (state.vacated !== null) {
+    assert(!NEEDS_CONTENT.has(event.kind), 'state-machine-safety', 'a vacated store is used');
+  }
   switch (event.kind) {
     case 'apply':
       applyEntry(state, event.entry, event.reads, out);
@@ -71,6 +78,9 @@ function step(state: StoreState, event: StoreEvent, _now: Millis, out: StoreOut)
       return;
     case 'snapshot-abort':
       abortSnapshot(state);
+      return;
+    case 'vacate':
+      vacate(state);
       return;
     case 'load-begin':
       beginLoad(state, event.rebuild);

@@ -15,7 +15,7 @@ import { readCatalog } from '../../core/store/catalog.ts';
 import { isAtCommandsLevel } from '../../core/store/databases.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
-import { type Group, isReturning } from '../group.ts';
+import type { Group } from '../group.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { noteKinds } from './deliver.ts';
 import { EntryMessages } from './entry-messages.ts';
@@ -135,7 +135,7 @@ function limitJournals({ routes, config }: NodeState): void {
 /** A snapshot has replaced the replica's state. Before a rebuild, its reports may have been wrong. */
 export function noteSnapshot(node: NodeState, group: Group): void {
   const { history, subscribers, waiters } = node.feeds;
-  const isRebuild = group.rebuild !== null && !isReturning(group);
+  const isRebuild = group.rebuild !== null && group.rebuild.code !== 'UNAVAILABLE';
   const { feed, journal, kept } = group.routing;
   const { appliedIndex } = group.store;
   journal.clear();

@@ -25,7 +25,7 @@ export function beginRebuild(
   code: Rebuild['code'],
   detail: string,
 ): void {
-  group.rebuild = { code, detail, requestAt: node.now, minIndex: logIndex(0) };
+  group.rebuild = { code, detail, isCatchUp: false, requestAt: node.now, minIndex: logIndex(0) };
   for (const { reads } of group.readRounds.safe) refuse(node, reads.rows, 'UNAVAILABLE');
   group.readRounds.safe = [];
   refuseUnrunReads(node, group);
@@ -34,8 +34,10 @@ export function beginRebuild(
 
 /** Raft enters quarantine by itself when the leader's log contradicts entries that we applied. */
 export function rebuildIfQuarantined(node: NodeState, group: Group): void {
-  const { raft, rebuild } = group;
-  if (!raft.isQuarantined || rebuild !== null) return;
+  const { raft, rebuild, store } = group;
+  // A replica that catches up is in quarantine already, so only its applied index shows that.
+  const isNew = rebuild === null || (rebuild.isCatchUp && raft.appliedIndex < store.appliedIndex);
+  if (!raft.isQuarantined || !isNew) return;
   group.applyThrough = raft.appliedIndex;
   const detail = `the leader has a different log after index ${raft.commitIndex}`;
   beginRebuild(node, group, 'STATE_DIVERGED', detail);
@@ -47,7 +49,7 @@ export function tickRebuilds(node: NodeState): void {
     if (rebuild === null || node.now < rebuild.requestAt) continue;
     rebuild.requestAt = millis(node.now + REQUEST_MS);
     const { leaderMember } = group.raft;
-    if (leaderMember === null) continue;
+    if (leaderMember === null || rebuild.isCatchUp) continue;
     const head = { channel: CHANNEL.REPAIR, type: REPAIR_TYPE.SNAPSHOT, group: group.id };
     node.peers!.send(leaderMember, head, [encodeIndex(neededIndex(group))]);
   }

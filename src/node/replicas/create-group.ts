@@ -26,6 +26,8 @@ import { routeOf } from './create-route.ts';
 
 /** About as many groups have their leader on one node and a follower on another. */
 const WINDOWS_MAX = 4;
+/** All groups may load or verify a snapshot at once. Their reads share this much memory. */
+const SNAPSHOT_READS_BYTES_MAX = 16 * 1024 * 1024;
 const NO_CONFIGURATION: Configuration = { voters: [], outgoing: [], learners: [] };
 
 export function newStore(node: NodeState, group: GroupId): StoreState {
@@ -65,9 +67,12 @@ const hasLeader = (node: NodeState, id: GroupId): boolean =>
 
 /** Starts to open a group's snapshot files. `mark`: the index of the WAL's newest snapshot mark. */
 export function openFiles(node: NodeState, group: GroupId, mark: LogIndex): SnapshotsState {
+  const groups = Math.max(1, node.routes.length, node.recovery?.groups.length ?? 0);
+  const shareBytes = Math.floor(SNAPSHOT_READS_BYTES_MAX / groups);
   const files = snapshots.init({
     ...defaultSnapshotsConfig(group),
     ...node.config.snapshotSizes,
+    readBytesMax: Math.min(node.config.snapshotSizes.readBytesMax, shareBytes),
   });
   const out = newSnapshotsOut();
   snapshots.step(files, { kind: 'open', mark }, node.now, out);
@@ -163,7 +168,12 @@ function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'has
     rebuild: null,
     drain: null,
     room: null,
-    freshness: { currentAt: null, awaited: null, goal: { index: ZERO_INDEX, since: null } },
+    freshness: {
+      currentAt: null,
+      awaited: null,
+      goal: { index: ZERO_INDEX, since: null },
+      leaderCommitIndex: ZERO_INDEX,
+    },
     logClock: { term: 0, offset: 0, reading: null, checkAt: millis(0) },
     batch: {
       writes: new WriteBatchBuilder(),

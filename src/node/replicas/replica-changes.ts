@@ -4,11 +4,12 @@ import { endTracking } from '../forwarding/outcomes.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 
-/** Whether requests still need the replica. Each ends in time, and a drop or a sleep waits for that. */
+/** Whether requests or a load need the replica. Each ends in time, and a drop or a sleep waits for that. */
 export function isReplicaBusy(node: NodeState, group: Group): boolean {
   const { requested, confirmed, refused, safe, expiring, stale, retry } = group.readRounds;
   const { writes, reads, staleReads } = group.batch;
   if (node.pausedJob?.group === group || retry !== null) return true;
+  if (group.install.incoming !== null) return true;
   if (writes.rows.count + reads.rows.count + staleReads.rows.count > 0) return true;
   if (group.readRounds.questions.length + group.readRounds.asked.length > 0) return true;
   if (group.routing.stream?.held.isEmpty === false) return true;

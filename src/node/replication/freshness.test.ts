@@ -7,7 +7,12 @@ import { type Freshness, noteCommitted } from './freshness.ts';
 /** `hear` delivers a leader's commit index at `now` and returns the resulting goal. */
 function newFollower() {
   const goal = { index: 0 as LogIndex, since: null };
-  const freshness: Freshness = { currentAt: null, awaited: null, goal };
+  const freshness: Freshness = {
+    currentAt: null,
+    awaited: null,
+    goal,
+    leaderCommitIndex: goal.index,
+  };
   const store = { appliedIndex: 0, appliedTerm: 0 };
   const group = { store, freshness };
   const hear = (index: number, now: number) => {

@@ -30,6 +30,8 @@ export interface Freshness {
   /** Gives the next `currentAt` once its index is applied. */
   awaited: CommitPoint | null;
   readonly goal: Goal;
+  /** The commit index that a leader announced last. */
+  leaderCommitIndex: LogIndex;
 }
 
 /** A leader's recent commit index. Health checks use it to see whether this store keeps up. */
@@ -48,6 +50,7 @@ interface CommitPoint {
 /** By `at` the leader of `term` had committed everything through `index`. */
 export function noteCommitted(node: Clock, group: Group, point: CommitPoint): void {
   const { now, awakeSince, config } = node;
+  group.freshness.leaderCommitIndex = point.index;
   moveGoal(group, point.index, now);
   if (now - awakeSince < STEP_DOWN_TIMEOUTS * config.electionTimeoutMs) return;
   advanceFreshness(group);

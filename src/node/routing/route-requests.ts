@@ -16,7 +16,7 @@ import { SEVERAL } from '../clients/slots.ts';
 import { hold } from '../directory/polls.ts';
 import { endStaleStreams } from '../forwarding/follower.ts';
 import { execute, hasLeader } from '../forwarding/to-leader.ts';
-import { type Group, isLeading, isTied } from '../group.ts';
+import { type Group, isCatchingUp, isLeading, isTied } from '../group.ts';
 import { noteWrite } from '../proposals/throttle.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { ageOf } from '../replication/freshness.ts';
@@ -178,10 +178,11 @@ function send(node: NodeState, group: GroupId, request: RoutedRequest): void {
   else park(node, node.routes[group]!, request);
 }
 
-/** A node without a replica reads through the leader. A reply is as old as its oldest part. */
+/** A node without the group's keys reads through the leader. A reply is as old as its oldest part. */
 function sendStale(node: NodeState, id: GroupId, request: RoutedRequest): void {
   const group = servingReplica(node.routes[id]!);
-  if (group === null || (node.ring!.isSplit && group.store.settings === null)) {
+  const isLoading = group !== null && isCatchingUp(group) && hasLeader(node, group.route);
+  if (group === null || isLoading || (node.ring!.isSplit && group.store.settings === null)) {
     send(node, id, request);
     return;
   }

@@ -9,6 +9,7 @@
  *    wait.
  * 4. It runs at full speed if no client would notice, or if something waits for it: a member, a
  *    short disk, or writers. It also does once costly entries have made the next one half due.
+ * 5. A slice stays in memory until it is written, so its size has a limit whatever is owed.
  */
 import { storedBytes } from '../../core/store/state.ts';
 import type { Group } from '../group.ts';
@@ -18,6 +19,7 @@ import { dueWork } from '../storage/replay-work.ts';
 
 /** A small slice is this fraction of `snapshotSliceBytes`. */
 const SMALL_SLICES = 16;
+const SLICE_BYTES_MAX = 32 * 1024 * 1024;
 const SLICE_EVERY_MS = 4;
 /** A node without requests and log writes for this long is idle. */
 const IDLE_MS = 20;
@@ -77,7 +79,7 @@ export function nextSliceBytes(node: NodeState, group: Group): number {
   pace.requests = requestsOf(node);
   pace.slicedAt = now;
   pace.dueAt = now;
-  return bytes * saving.sliceFactor;
+  return Math.min(bytes * saving.sliceFactor, SLICE_BYTES_MAX);
 }
 
 const requestsOf = ({ counters }: NodeState): number => counters.gets + counters.puts;

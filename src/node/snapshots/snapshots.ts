@@ -10,8 +10,7 @@ import { type GroupId, logIndex, millis, ZERO_INDEX } from '../../base/units.ts'
 import type { DiskCompletion } from '../../core/disk.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { configurationAt } from '../../core/raft/configurations.ts';
-import { isFromAbandonedHistory, isJoined } from '../../core/raft/quarantine.ts';
-import { isSnapshotUseful } from '../../core/raft/snapshot.ts';
+import { isFromAbandonedHistory } from '../../core/raft/quarantine.ts';
 import type { SnapshotsEvent } from '../../core/snapshots/event.ts';
 import { clearSnapshotsOut, type LoadEnd, type SnapshotsOut } from '../../core/snapshots/out.ts';
 import { isSaving, type SnapshotsState, wantsBytes } from '../../core/snapshots/state.ts';
@@ -20,17 +19,26 @@ import type { StoreState } from '../../core/store/state.ts';
 import { storedBytes } from '../../core/store/state.ts';
 import type { Member, SnapshotMeta } from '../../core/types.ts';
 import { noteSnapshot } from '../feeds/entries.ts';
-import { awaitsConfirmation, type Group, isLeading } from '../group.ts';
-import { refuseUnrunReads } from '../reads/leader-reads.ts';
-import { noteInstalled } from '../repair/hash-checks.ts';
+import { awaitsConfirmation, type Group, type Incoming, isLeading } from '../group.ts';
 import { neededIndex } from '../repair/rebuild.ts';
 import { TOO_NEW } from '../replication/feature-level.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { endUnknown, refuse } from '../requests/requester.ts';
 import { afterJob, stepStore } from '../requests/store-jobs.ts';
 import { failNode, findGroup, type Loading, type NodeState, wake } from '../state.ts';
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
 import { beginConfirmation, confirmationDeadline, mayFinishSave } from './confirmation.ts';
+import {
+  abortInstall,
+  adoptState,
+  awaitsLog,
+  canApplyInstead,
+  endWaiting,
+  freeState,
+  isLoadSuperseded,
+  isNeeded,
+  isStageOver,
+  mayKeepState,
+} from './install.ts';
 import { beginPace, nextSliceBytes } from './pace.ts';
 import { CUE_TYPE, cueFollowers, receiveCue } from './stagger.ts';
 
@@ -132,7 +140,7 @@ function stepFiles(node: NodeState, group: Group, event: SnapshotsEvent): void {
 function installAfterJob(node: NodeState, group: Group, done: LoadEnd): void {
   const { incoming } = group.install;
   afterJob(node, group, () => {
-    if (group.install.incoming === incoming) finishInstall(node, group, done);
+    if (group.install.incoming === incoming) finishInstall(node, group, done.failure);
   });
 }
 
@@ -159,28 +167,48 @@ function postpone(node: NodeState, group: Group, { code }: Failure): void {
 }
 
 /** A leader's snapshot is complete on disk. Loads it if it is still needed. */
-function receive(
-  node: NodeState,
-  group: Group,
-  received: { readonly meta: SnapshotMeta; readonly from: Member },
-): void {
+function receive(node: NodeState, group: Group, received: Omit<Incoming, 'stage'>): void {
   const { index } = received.meta;
-  const isUseful = isNeeded(group, received.meta);
-  if (isUseful) group.install.incoming = received;
-  else if (group.rebuild !== null && index <= group.raft.appliedIndex)
+  if (isNeeded(group, received.meta)) {
+    const stage = mayKeepState(node, group) ? 'loading' : 'received';
+    group.install.incoming = { ...received, stage };
+    if (stage === 'loading') stepFiles(node, group, { kind: 'load', index });
+    return;
+  }
+  if (group.rebuild !== null && index <= group.raft.appliedIndex)
     group.rebuild.minIndex = logIndex(index + 1);
-  stepFiles(node, group, { kind: isUseful ? 'load' : 'rejected', index });
+  stepFiles(node, group, { kind: 'rejected', index });
 }
 
-function finishInstall(node: NodeState, group: Group, done: LoadEnd): void {
-  const installing = group.install.incoming;
+/** Ends a stage that has nothing left to wait for (install.ts). */
+function continueInstall(node: NodeState, group: Group, incoming: Incoming): void {
+  const { meta, stage } = incoming;
+  if (stage === 'loaded') finishInstall(node, group, null);
+  else if (stage === 'freeing') {
+    incoming.stage = 'loading';
+    stepFiles(node, group, { kind: 'load', index: meta.index });
+  } else if (isNeeded(group, meta) && !canApplyInstead(group, meta)) {
+    incoming.stage = 'freeing';
+    stopSaving(node, group);
+    freeState(node, group);
+  } else {
+    group.install.incoming = null;
+    const kind = canApplyInstead(group, meta) ? 'skipped' : 'rejected';
+    stepFiles(node, group, { kind, index: meta.index });
+  }
+}
+
+function finishInstall(node: NodeState, group: Group, readFailure: Failure | null): void {
+  const { incoming } = group.install;
+  if (incoming === null) return;
+  const { meta } = incoming;
+  incoming.stage = 'loaded';
+  if (readFailure === null && awaitsLog(group, meta)) return;
   group.install.incoming = null;
-  if (installing === null) return;
-  const { meta, from } = installing;
   const isUseful = isNeeded(group, meta) && !isLoadSuperseded(group);
-  const failure = isUseful ? (done.failure ?? endLoad(node, group.store)) : null;
+  const failure = readFailure ?? (isUseful ? endLoad(node, group.store) : null);
   if (!isUseful || failure !== null) {
-    stepStore(node, group.store, { kind: 'load-abort' });
+    abortInstall(node, group, failure);
     stepFiles(node, group, { kind: 'rejected', index: meta.index });
     if (failure === TOO_NEW) failNode(node, TOO_NEW);
     return;
@@ -188,55 +216,8 @@ function finishInstall(node: NodeState, group: Group, done: LoadEnd): void {
   endWaiting(node, group, meta);
   noteSnapshot(node, group);
   stopSaving(node, group);
-  const stamp = group.store.logTime;
-  const { wall } = node;
-  if (isSnapshotUseful(group.raft, meta.index)) {
-    stepRaft(node, group, { kind: 'snapshot-installed', meta, stamp, from, wall });
-    group.applyThrough = meta.index;
-  } else {
-    stepRaft(node, group, { kind: 'state-rebuilt', meta, stamp });
-    group.applyThrough = group.raft.appliedIndex;
-    // The state is older than the one before, until the log has been applied again.
-    group.freshness.currentAt = null;
-  }
-  group.rebuild = null;
-  group.saving.isOutOfSpace = false;
-  group.install.lastIndex = meta.index;
-  noteInstalled(node, group);
-  group.saving.unpaidWork = 0;
-  group.saving.newBytes = 0;
-  group.saving.coveredBytes = 0;
+  adoptState(node, group, incoming);
   stepFiles(node, group, { kind: 'installed', index: meta.index });
-}
-
-/** Whether a snapshot is ahead of our log, or restores a lost state. */
-function isNeeded({ raft, rebuild }: Group, meta: SnapshotMeta): boolean {
-  return isSnapshotUseful(raft, meta.index) || (rebuild !== null && isJoined(raft, meta));
-}
-
-/** Whether a rebuild began during a normal load. Only a rebuild's load may move the state back. */
-const isLoadSuperseded = ({ rebuild, store }: Group): boolean =>
-  rebuild !== null && store.loading?.rebuild === false;
-
-/**
- * Ends the requests that wait for entries that the snapshot covers, because this node will never
- * apply those. Confirmed reads are refused too: the new state may include later writes of their own
- * connections.
- */
-function endWaiting(node: NodeState, group: Group, meta: SnapshotMeta): void {
-  const { waiting } = group.proposals;
-  refuseUnrunReads(node, group);
-  const { safe } = group.readRounds;
-  group.readRounds.safe = safe.filter(({ index }) => index > meta.index);
-  for (const { index, reads } of safe) {
-    if (index <= meta.index) refuse(node, reads.rows, 'UNAVAILABLE');
-  }
-  group.proposals.waiting = waiting.filter(({ index }) => index > meta.index);
-  for (const { index, writes, reads } of waiting) {
-    if (index > meta.index) continue;
-    endUnknown(writes);
-    if (reads !== null) refuse(node, reads.rows, 'UNAVAILABLE');
-  }
 }
 
 export function receiveSnapshotMessage(
@@ -398,12 +379,15 @@ export function pinSnapshot(node: NodeState, group: Group, index: number, isPinn
 export function tickSnapshots(node: NodeState): void {
   for (const group of node.awake) {
     if (node.now >= snapshots.deadline(group.files)) stepFiles(node, group, { kind: 'tick' });
+    const { incoming } = group.install;
+    if (incoming !== null && isStageOver(group, incoming)) continueInstall(node, group, incoming);
   }
 }
 
 /** A running save continues in the next turn, or when its state is confirmed. */
 export function snapshotsDeadline(node: NodeState, group: Group): number {
-  const { files } = group;
+  const { files, install } = group;
+  if (install.incoming !== null && isStageOver(group, install.incoming)) return node.now;
   const deadline = snapshots.deadline(files);
   if (!isSaving(files)) return deadline;
   if (awaitsConfirmation(group)) return Math.min(deadline, confirmationDeadline(node, group));

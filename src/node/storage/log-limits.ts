@@ -45,7 +45,7 @@ export function logLimitBytes(node: NodeState): number {
   let { contentBytes } = node.sleepers;
   let pinnedBytes = 0;
   for (const { store, saving } of node.awake) {
-    contentBytes += logicalBytes(store);
+    contentBytes += store.vacated?.logicalBytes ?? logicalBytes(store);
     pinnedBytes += saving.pinned?.bytes ?? 0;
   }
   return Math.max(node.config.logDiskBytesMax, contentBytes) + ROOM_PER_PINNED * pinnedBytes;

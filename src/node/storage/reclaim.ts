@@ -14,6 +14,9 @@ import type { Group } from '../group.ts';
 import { stepStore } from '../requests/store-jobs.ts';
 import { type NodeState, wake } from '../state.ts';
 
+/** A load waits for the memory of a vacated store, so its slices are this many times as large. */
+const VACATED_FACTOR = 128;
+
 export function reclaimMemory(node: NodeState): void {
   if (node.phase !== 'serving') return;
   const isDue = node.now >= node.nextReclaim;
@@ -26,7 +29,7 @@ export function reclaimMemory(node: NodeState): void {
 }
 
 function reclaimSlice(node: NodeState, group: Group): void {
-  const budget = node.config.reclaimRecords;
+  const budget = node.config.reclaimRecords * (group.store.vacated === null ? 1 : VACATED_FACTOR);
   stepStore(node, group.store, { kind: 'background', budget });
   if (isReclaimUrgent(node, group)) wake(node, group);
 }

@@ -32,6 +32,7 @@ const CHECK_WORDS: Readonly<Record<string, readonly [detail: string, remedy: str
 
 /** The advice for warnings that have no error code, by a word in their text. */
 const WARNING_REMEDIES: readonly (readonly [word: string, remedy: string])[] = [
+  ['progress: ', 'Wait. If the figures do not grow, check the disk and the network of the node.'],
   ['authentication', 'Let only trusted machines reach the ports of this node.'],
   ['durability', 'Run `kv config set durability durable`, unless you can afford to lose writes.'],
 ];

@@ -298,7 +298,8 @@ function applied(node: NodeState, { now, lastAppliedAt }: Surroundings): Check {
   let lag = 0;
   let isLate = false;
   const groups = [catalogOf(node) ?? [], followingReplicas(node)].flat();
-  for (const { raft, store, freshness } of groups) {
+  for (const { raft, store, freshness, rebuild } of groups) {
+    isLate ||= rebuild?.isCatchUp === true;
     lag = Math.max(lag, raft.commitIndex - store.appliedIndex);
     // A leader that still replays its log serves nothing, however few entries are left.
     isLate ||= store.appliedIndex < Math.min(raft.leading?.noopIndex ?? 0, raft.commitIndex);
@@ -336,7 +337,7 @@ export const evictionWarnings = ({ groups }: NodeState): string[] =>
 /** Other nodes serve a group whose state is lost or wrong, until a leader's snapshot arrives. */
 export function stateCheck(node: NodeState): Check {
   const faults = node.groups.flatMap(({ id, rebuild, hashes }) => {
-    // A replica that was dropped has returned, and is being filled.
+    // The replica is being filled, because it has returned after a drop or is far behind.
     if (rebuild?.code === 'UNAVAILABLE') return [];
     if (rebuild !== null) return [`${rebuild.code}: group ${id}: ${rebuild.detail}`];
     if (hashes.tiedIndex === 0) return [];

@@ -18,6 +18,7 @@ import { GroupWatch } from './group-changes.ts';
 import { type Asked, ignoredFlags } from './ignored-flags.ts';
 import { passwordWarning } from './ignored-password.ts';
 import type { DaemonLog } from './log.ts';
+import { ProgressLog } from './progress.ts';
 
 /** Without a leader the log says why, this often. */
 const EXPLAIN_EVERY_MS = 5000;
@@ -49,6 +50,7 @@ export class Watch {
   readonly #log: DaemonLog;
   readonly #options: WatchOptions;
   readonly #groups: GroupWatch;
+  readonly #progress: ProgressLog;
   #peerProblems: readonly string[] = [];
   #settings: Settings | null = null;
   #catalogChanges = 0;
@@ -83,6 +85,7 @@ export class Watch {
     this.#log = log;
     this.#options = options;
     this.#groups = new GroupWatch(node, log);
+    this.#progress = new ProgressLog(node, log);
   }
 
   /** Entries that became committed, as this node saw it. */
@@ -96,6 +99,11 @@ export class Watch {
     const problems = this.#leader === NOBODY ? [] : this.#peerProblems;
     const password = this.#passwordWarning === null ? [] : [this.#passwordWarning];
     return [...this.ignored, ...password, ...problems, ...(isSkewed ? [detail] : [])];
+  }
+
+  /** The steps of a long start or catch-up, for the health pages. */
+  get progress(): string[] {
+    return this.#progress.notes;
   }
 
   look(now: number): void {
@@ -120,6 +128,7 @@ export class Watch {
     if (this.#leader === NOBODY || this.#explainAt !== null) this.#explain(now);
     if (!isDue) return;
     this.#checkAt = now + CHECK_EVERY_MS;
+    this.#progress.look(now);
     this.#lookAtClock();
     this.#lookAtPeers();
     this.#lookAtPassword();

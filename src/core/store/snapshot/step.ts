@@ -2,16 +2,19 @@
  * Handles the store's snapshot events: begin, take a slice, load.
  *
  * A load builds a second state and swaps it in atomically at the end. It never lowers the applied
- * index, except to rebuild a store whose state is known to be wrong.
+ * index, except to rebuild a store whose state is known to be wrong. To have memory for only one
+ * state, the caller vacates the store first.
  */
 import { assert } from '../../../base/assert.ts';
 import { equalBytes } from '../../../base/bytes.ts';
 import { encodeConfiguration } from '../../members.ts';
-import { type SnapshotMeta, TABLES } from '../../types.ts';
+import { CATALOG, SCRIPTS, type SnapshotMeta, TABLES } from '../../types.ts';
 import { setSettings } from '../cache/eviction.ts';
 import { replaceTables, retireTable } from '../changes.ts';
+import { newTable } from '../databases.ts';
 import { loadEtcd } from '../etcd/space.ts';
 import { contentDigest, liveKeys, logicalBytes, type StoreOut, type StoreState } from '../state.ts';
+import { freeSome } from '../table/reclaim.ts';
 import type { SnapshotHead } from './format.ts';
 import { SnapshotReader } from './reader.ts';
 import { SnapshotWriter } from './writer.ts';
@@ -46,6 +49,26 @@ export function abortSnapshot(state: StoreState): void {
   state.snapshotAbandoned = false;
 }
 
+/**
+ * Retires the tables of keys, pages and etcd's records. The catalog, the scripts, the settings and
+ * the position in the log stay, because the node goes on using them for its other work.
+ */
+export function vacate(state: StoreState): void {
+  assert(state.snapshot === null, 'internal', 'a store is vacated during its snapshot');
+  state.vacated ??= { logicalBytes: logicalBytes(state), records: liveKeys(state) };
+  const kept = state.tables.filter(({ database }) => database === CATALOG || database === SCRIPTS);
+  state.tables = state.tables.filter((table) => !kept.includes(table));
+  replaceTables(state, [newTable(state, 0), ...kept]);
+  state.eviction?.leased.forget();
+  const { etcd } = state;
+  if (etcd === null) return;
+  // Replies to calls that began earlier still name the revision.
+  const { revision, compacted } = etcd;
+  etcd.load();
+  etcd.revision = revision;
+  etcd.compacted = compacted;
+}
+
 export function beginLoad(state: StoreState, rebuild: boolean): void {
   abortLoad(state);
   state.loading = new SnapshotReader({
@@ -59,8 +82,11 @@ export function beginLoad(state: StoreState, rebuild: boolean): void {
 
 export function continueLoad(state: StoreState, bytes: Uint8Array, out: StoreOut): void {
   assert(state.loading !== null, 'internal', 'load without load-begin');
+  const recordsBefore = liveKeys(state.loading);
   state.loading.push(bytes);
   out.failed = state.loading.fault;
+  // A load that starts over must not outrun the freeing of its first attempt.
+  if (state.paused === null) freeSome(state, 2 * (liveKeys(state.loading) - recordsBefore));
 }
 
 export function endLoad(state: StoreState, out: StoreOut): void {
@@ -89,6 +115,7 @@ function replaceState(state: StoreState, reader: SnapshotReader, out: StoreOut):
   state.snapshotAbandoned = state.snapshot !== null;
   state.snapshot = null;
   state.loading = null;
+  state.vacated = null;
   state.settings = head.settings;
   state.configuration = head.meta.configuration;
   state.appliedIndex = head.meta.index;

@@ -8,6 +8,8 @@
  * 3. Each entry also frees some records, so a flush in a loop cannot outrun the background work.
  * 4. The scrub checks values against their CRCs, and a mismatch stops the node. After a value that
  *    exceeds one slice's budget, it skips slices to make up for it.
+ * 5. A vacated store only frees. It keeps its empty regions for the load, because a dropped region
+ *    stays resident until the garbage collector runs.
  */
 import { assert } from '../../../base/assert.ts';
 import { crc32c } from '../../../base/crc32c.ts';
@@ -25,6 +27,7 @@ const SCRUB_PAUSE_SLICES = 16;
 /** Runs one slice of each job. `budget` is roughly a number of records. */
 export function doBackground(state: StoreState, budget: number): void {
   freeSome(state, budget);
+  if (state.vacated !== null) return;
   compactSome(state, budget);
   shrinkOne(state);
   scrubSome(state, budget);

@@ -1,5 +1,7 @@
 /** A leader with many writers puts the writes that arrive during one round trip into one entry. */
 import { expect, test } from 'vitest';
+import { CREDIT_NONCE } from '../../src/core/forward/codec.ts';
+import { receiveCredit } from '../../src/node/proposals/back-pressure.ts';
 import type { NodeKnobs } from '../run/config.ts';
 import { bulk, LentClient, startLent } from './lent-client.ts';
 
@@ -19,15 +21,18 @@ function start(knobs: Partial<NodeKnobs> = {}) {
     client.send([`SET k${at} v${at}`]);
     scenario.pass(3);
   }
-  const finish = (): void => {
+  const release = (): void => {
     for (const rule of rules) scenario.release(rule);
+  };
+  const finish = (): void => {
+    release();
     for (const [at, client] of clients.entries()) {
       expect(client.texts(1)[0]).toBe(OK);
       expect(writer.ask(`GET k${at}`)).toEqual([bulk(`v${at}`)]);
     }
     scenario.finish();
   };
-  return { scenario, leader, clients, finish, entries: () => counters.proposals - before };
+  return { scenario, leader, clients, release, finish, entries: () => counters.proposals - before };
 }
 
 test('the writes behind an entry in flight share the next one', () => {
@@ -65,4 +70,57 @@ test('gathered writes succeed through a transfer of leadership', () => {
   const { scenario, leader, finish } = start();
   scenario.transfer(leader, scenario.follower());
   finish();
+});
+
+test('a leader that throttles gathers nothing, so each writer pays for its own bytes', () => {
+  const { scenario, leader, finish, entries } = start();
+  const [node, group] = [scenario.state(leader), scenario.replica(leader)!];
+  const term = group.raft.currentTerm;
+  const credit = { nonce: CREDIT_NONCE, term, sequence: 1e6, lowestUnanswered: 0, count: 1000 };
+  for (const { member } of group.raft.leading!.progress) receiveCredit(node, group, member, credit);
+  const late = new LentClient(scenario, leader);
+  late.ask('PING');
+  expect(node.throttle.isOn).toBe(true);
+  late.askWithin('SET late 1', 3);
+  expect(group.batch.writes.rows.count).toBe(0);
+  expect(entries()).toBeGreaterThan(1);
+  finish();
+});
+
+test('the first write under strict durability does not join gathered ones', () => {
+  const { scenario, leader, clients, finish } = start();
+  const { raft, proposals } = scenario.replica(leader)!;
+  // A change of the setting takes effect after its turn has left the batch open.
+  clients[1]!.send(['SET late 1']);
+  scenario.until(
+    () => {
+      raft.durability = 'strict';
+      return proposals.waiting.length > 1;
+    },
+    { stepUs: 1 },
+  );
+  raft.durability = 'durable';
+  expect(proposals.waiting.map(({ writes }) => writes.count)).toEqual([1, WRITERS - 1, 1]);
+  finish();
+});
+
+test('gathered writes succeed through a clean stop', () => {
+  const { scenario, leader, clients, release } = start();
+  scenario.shutDown(leader);
+  scenario.pass(3);
+  release();
+  for (const client of clients) expect(client.texts(1)).toEqual([OK]);
+});
+
+test('a leader that steps down refuses its gathered writes, and never applies them', () => {
+  const { scenario, leader, clients, release, entries } = start({ quickCommitMs: 2000 });
+  scenario.until(() => scenario.replica(leader)!.raft.leading === null);
+  expect(entries()).toBe(1);
+  release();
+  scenario.converge();
+  for (let at = 1; at < WRITERS; at++) {
+    expect(clients[at]!.texts(1)[0]).toMatch(/^-(TRYAGAIN|CLUSTERDOWN)/);
+    expect(scenario.read(`k${at}`)).toBeNull();
+  }
+  scenario.finish();
 });

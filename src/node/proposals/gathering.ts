@@ -8,6 +8,7 @@
  *    fill entries by themselves. It also means that no earlier request can fail and end the write.
  * 3. No read waits for the batch.
  * 4. The entry in flight is young. The batch is proposed when that ends, even without an answer.
+ * 5. The node does not throttle. The throttle charges a turn's entries to the writers of that turn.
  */
 import type { Group, WaitingEntry } from '../group.ts';
 import type { NodeState } from '../state.ts';
@@ -31,6 +32,7 @@ export function gatherWrites(node: NodeState, group: Group): boolean {
   if (batch.writes.rows.count === 0 || node.now >= proposals.quickUntil) return false;
   if (batch.reads.rows.count > 0 || readRounds.questions.length > 0) return false;
   if (raft.leading === null || raft.leading.progress.length === 1) return false;
+  if (node.throttle.isOn) return false;
   const until = inFlight.since + YOUNG_COMMITS * node.config.quickCommitMs;
   if (node.now >= until || !areLoneWrites(node, group) || !hasManyWriters(node, group))
     return false;

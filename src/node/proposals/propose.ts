@@ -67,12 +67,15 @@ export function appendToBatch(node: NodeState, group: Group, given: RoutedReques
     return;
   }
   const { writes } = group.batch;
-  if (writes.bodyBytes + bytes > ENTRY_BODY_BYTES_MAX) proposeGroup(node, group);
+  const isStrict = group.raft.durability === 'strict';
+  const isFull = writes.bodyBytes + bytes > ENTRY_BODY_BYTES_MAX;
+  // Writes may have been gathered before the durability became strict.
+  if (isFull || (isStrict && writes.keptRows > 0)) proposeGroup(node, group);
   if (requester.origin !== null)
     addOrigin(writes.origins, requester.origin, slot, writes.rows.count);
   writes.append(source, at, bytes);
   writes.rows.push(requester, slot);
-  if (group.raft.durability === 'strict') proposeGroup(node, group);
+  if (isStrict) proposeGroup(node, group);
 }
 
 /** Why the leader must refuse the command now, or null. */

@@ -49,10 +49,12 @@ export interface ScriptRun {
   script: Script;
   /**
    * The table that holds the source in a committed record, or null, and that record's revision. Runs
-   * with the same SHA-1, table and revision must have the same source.
+   * with the same SHA-1, table, revision and library name must have the same source.
    */
   table: object | null;
   revision: number;
+  /** Empty for a script. One request can store two libraries that have one SHA-1. */
+  libraryName: string;
   /** The function to call, if the script is a library. It gets KEYS and ARGV as its arguments. */
   functionName: string | null;
   /** KEYS are the `keys` words from `firstKey` on, and ARGV all that follow. */

@@ -58,6 +58,7 @@ describe('a run', () => {
       script,
       table: null,
       revision: 0,
+      libraryName: '',
       functionName: null,
       args: new Arguments(),
       firstKey: 0,

@@ -41,8 +41,8 @@ interface Instance {
 
 interface Compiled {
   readonly source: Uint8Array;
-  /** By table: the revision of the record that was last found equal to `source`. */
-  readonly revisions: WeakMap<object, number>;
+  /** By table: the record that was last found equal to `source`. */
+  readonly records: WeakMap<object, Pick<ScriptRun, 'revision' | 'libraryName'>>;
   readonly image: Image;
   /** Null: it is a script. */
   readonly library: Registrations | null;
@@ -158,7 +158,7 @@ export class LuaEngine implements ScriptEngine {
       const image = machine.capture();
       if (library !== null && image.heap.length > LIBRARY_HEAP_BYTES) return LOAD_TOO_LARGE;
       const source = new Uint8Array(script.source);
-      return { source, revisions: new WeakMap(), image, library, fuel: used(), wasUsed: false };
+      return { source, records: new WeakMap(), image, library, fuel: used(), wasUsed: false };
     } catch (thrown) {
       const outcome = machine.outcomeOf(thrown);
       if (library === null) return `${COMPILE_ERROR} the script is too large`;
@@ -188,10 +188,17 @@ const sizeOf = ({ image, source, library }: Compiled): number =>
 /** Compares the bytes only once for each stored record, because that can cost more than the run. */
 function hasSource(known: Compiled, { source }: Script, run: ScriptRun | null): boolean {
   const table = run?.table ?? null;
-  if (table !== null && known.revisions.get(table) === run!.revision) return true;
+  const last = table === null ? undefined : known.records.get(table);
+  if (
+    last !== undefined &&
+    last.revision === run!.revision &&
+    last.libraryName === run!.libraryName
+  )
+    return true;
   if (source.length !== known.source.length) return false;
   if (!equalRanges(source, 0, known.source, 0, source.length)) return false;
-  if (table !== null) known.revisions.set(table, run!.revision);
+  if (table !== null)
+    known.records.set(table, { revision: run!.revision, libraryName: run!.libraryName });
   return true;
 }
 

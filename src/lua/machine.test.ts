@@ -30,6 +30,7 @@ test('an image restores every byte that Lua can read, also after a trap', () => 
       script,
       table: null,
       revision: 0,
+      libraryName: '',
       functionName: null,
       args: new Arguments(),
       firstKey: 0,

@@ -69,6 +69,7 @@ export const scriptChecks: readonly Check[] = [
           script,
           table: null,
           revision: 0,
+          libraryName: '',
           functionName: null,
           args: new Arguments(),
           firstKey: 0,

@@ -3,6 +3,7 @@ import type { LibraryFunction, Script } from '../script-engine.ts';
 import { COMMANDS_LEVEL } from '../settings.ts';
 import type { Arguments } from './arguments.ts';
 import type { Job } from './collections/collection.ts';
+import type { StringKey } from './key-space.ts';
 import { hasFlushSyntax } from './keys.ts';
 import { NOT_AN_INTEGER_TEXT } from './replies.ts';
 import {
@@ -33,6 +34,9 @@ export interface ScriptForm {
 export interface FunctionCall {
   /** The function's library. */
   readonly script: Script;
+  /** That library's name, and its record in the catalog. */
+  readonly library: string;
+  readonly record: StringKey;
   readonly name: string;
   /** SCRIPT_FLAG bits. */
   readonly flags: number;

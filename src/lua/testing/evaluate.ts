@@ -66,6 +66,7 @@ export function evaluate(text: string, options: Partial<Options> = {}): Evaluate
     script: scriptOf(text),
     table: null,
     revision: 0,
+    libraryName: '',
     functionName: options.functionName ?? null,
     args: words,
     firstKey: 0,

@@ -15,17 +15,23 @@ const call =
   (isReadOnly: boolean): Run =>
   (args, keys, out) => {
     keys.spend(2 * WORK.KEY);
-    const record = keys.catalog(functionKey(latin1(args.view(1).subarray(0, NAME_BYTES_MAX + 1))));
-    if (!record.exists) return out.error('ERR Function not found');
+    const named = keys.catalog(functionKey(latin1(args.view(1).subarray(0, NAME_BYTES_MAX + 1))));
+    if (!named.exists) return out.error('ERR Function not found');
     const count = args.integer(2);
     if (count === null) return out.error('ERR Bad number of keys provided');
     if (count < 0 || count > args.count - 3) return out.error(keyCountFault(count));
-    const { name, flags, library } = readFunction(keys.bytes(record));
-    const stored = keys.bytes(keys.catalog(libraryKey(library)));
+    const { name, flags, library } = readFunction(keys.bytes(named));
+    const record = keys.catalog(libraryKey(library));
+    const stored = keys.bytes(record);
     const script = scriptIn(stored);
     // Finding the source passes all descriptions, which may have megabytes.
     keys.spend(stored.length - script.source.length);
-    return keys.scripts.call(args, count, { script, name, flags, isReadOnly }, out);
+    return keys.scripts.call(
+      args,
+      count,
+      { script, library, record, name, flags, isReadOnly },
+      out,
+    );
   };
 
 /** It may compile for as long as a script runs, and other groups follow it in a second step. */

@@ -4,8 +4,9 @@ import { dumpOf } from '../../../../sim/check/reference/scripts/known-libraries.
 import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';
 import { LuaEngine } from '../../../lua/engine.ts';
 import { readModule } from '../../../lua/module-file.ts';
+import { latin1Bytes } from '../../commands/arguments.ts';
 import { encodeCommandList } from '../../commands/payload.ts';
-import type { ScriptEngine } from '../../script-engine.ts';
+import type { Script, ScriptEngine } from '../../script-engine.ts';
 import { OPERATION, type Settings, STATUS } from '../../types.ts';
 import { contentDigest, logicalBytes } from '../state.ts';
 import { store } from '../step.ts';
@@ -42,6 +43,37 @@ test("a call counts the descriptions that it passes on the way to its library's 
   const before = replica.state.budget.spent;
   expect(run(replica, fcall('f1'))).toBe('$-1');
   expect(replica.state.budget.spent - before).toBeGreaterThan(50 * 4000);
+});
+
+describe('with an engine to which all libraries have one SHA-1', () => {
+  function colliding(sourceOf = (script: Script) => script.source): Replica {
+    const real = new LuaEngine(readModule);
+    const realRun = real.run.bind(real);
+    real.run = (it, host, out) =>
+      realRun({ ...it, script: { sha: '', source: sourceOf(it.script) } }, host, out);
+    return formed({}, configOf(real));
+  }
+
+  test('FCALL compares the source of a stored library only once', () => {
+    let runs = 0;
+    // The first run compiles and the second compares. The third must not notice other bytes.
+    const replica = colliding(() => latin1Bytes(library('f', `return ${++runs < 3 ? 1 : 2}`)));
+    run(replica, load(library('f', 'return 1')));
+    for (let n = 0; n < 3; n++) expect(run(replica, fcall('f'))).toBe(':1');
+  });
+
+  test('two libraries of one request, and a later one, run their own source', () => {
+    const replica = colliding();
+    run(replica, load(library('f', 'return 1')), load(library('g', 'return 2')));
+    expect(run(replica, fcall('f'), fcall('f'), fcall('g'))).toBe(':1 :1 :2');
+    run(replica, load(library('f', 'return 3')));
+    expect(run(replica, fcall('f'))).toBe(':3');
+  });
+
+  test('so does a library that is replaced within its request', () => {
+    const use = (n: number) => [load(library('f', `return ${n}`)), fcall('f'), fcall('f')];
+    expect(run(colliding(), ...use(1), ...use(2))).toBe('$1 f :1 :1 $1 f :2 :2');
+  });
 });
 
 test('a call sees neither earlier calls nor the cache', () => {

@@ -37,7 +37,7 @@ import {
 } from '../../script-engine.ts';
 import { LEVEL_5 } from '../../settings.ts';
 import { SCRIPT_FLAG, scriptFlags } from '../../shebang.ts';
-import { SCRIPTS } from '../../types.ts';
+import { CATALOG, SCRIPTS } from '../../types.ts';
 import { tableOf } from '../databases.ts';
 import { logicalBytes, type StoreState } from '../state.ts';
 import type { TxContext } from '../transactions/context.ts';
@@ -80,6 +80,7 @@ export class ScriptRunner implements Scripts {
       script: NOTHING,
       table: null,
       revision: 0,
+      libraryName: '',
       functionName: null,
       args,
       firstKey: 3,
@@ -135,6 +136,7 @@ export class ScriptRunner implements Scripts {
       const isCommitted = isBySha && !record.isChanged;
       this.#run.table = isCommitted ? tableOf(this.#state, SCRIPTS) : null;
       this.#run.revision = record.revision;
+      this.#run.libraryName = '';
       if (!isReadOnly && record.exists) this.library.refresh(record);
       else if (!isReadOnly) this.library.add(record, script.source, false, this.#spareBytes());
       this.#run.script = script;
@@ -154,7 +156,10 @@ export class ScriptRunner implements Scripts {
     const { budget, config } = this.#state;
     const before = budget.spent;
     this.#run.script = call.script;
-    this.#run.table = null;
+    const record = call.record as DraftKey;
+    this.#run.table = record.isChanged ? null : tableOf(this.#state, CATALOG);
+    this.#run.revision = record.revision;
+    this.#run.libraryName = call.library;
     this.#run.functionName = call.name;
     this.#run.keys = keys;
     this.#run.seed = this.#context.call.hashOf(args.span(1));

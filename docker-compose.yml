@@ -10,6 +10,8 @@ name: apex-kv
 x-node: &node
   build: .
   restart: unless-stopped
+  # A stop takes up to 5 s, or 23 s at the longest election timeout.
+  stop_grace_period: 30s
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

@@ -46,7 +46,7 @@ import { ignoreSignals } from './serve/signals.ts';
 import { openTls } from './serve/tls.ts';
 import { SERVICE, VERSION } from './version.ts';
 
-const STOP_WITHIN_MS = 4500;
+export const STOP_WITHIN_MS = 4500;
 const SIGNAL_STATUS = { SIGINT: 130, SIGTERM: 143 } as const;
 /** At boot an address, its interface or its name may arrive after the node. */
 const ADDRESS_MISSING = /\b(EADDRNOTAVAIL|ENODEV|ENOTFOUND|EAI_AGAIN|EAI_FAIL)\b/;

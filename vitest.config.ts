@@ -17,6 +17,7 @@ const MACHINES = [
 /** The slowest of them, which `npm test` leaves to `npm run ci`. */
 const LONG = [
   'src/core/protocol/fuzz.test.ts',
+  'src/core/store/collections/quota.test.ts',
   'src/core/wal/recovery/crash.test.ts',
   'sim/budgets/{disk,log-bound}.test.ts',
   'sim/run/safety.test.ts',

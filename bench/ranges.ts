@@ -9,7 +9,6 @@ import { parseArgs } from 'node:util';
 import { accelerateCrc32c } from '../src/base/crc32c.ts';
 import { newPrng, nextBelow } from '../src/base/prng.ts';
 import { QUOTA_BYTES_MAX } from '../src/core/settings.ts';
-import { PAGE_BYTES } from '../src/core/store/collections/page.ts';
 import { STORE_DEFAULTS, type StoreEvent, timesAt } from '../src/core/store/state.ts';
 import {
   type Command,
@@ -65,10 +64,11 @@ function indexed(count: number): Replica {
       Array.from({ length: FEW }, (_, n) => put(nameOf(from + n), VALUE)),
     );
   }
+  const heldBefore = replica.state.slab.heldBytes;
   const steps = [run(replica, [call('INDEX ADD users/')])];
   while (replica.state.indexes.isBuilding) steps.push(run(replica, []));
   const micros = steps.reduce((sum, step) => sum + step) / count;
-  const bytes = (replica.state.pages.count * PAGE_BYTES) / count;
+  const bytes = (replica.state.slab.heldBytes - heldBefore) / count;
   console.log(
     `${count} keys: built in ${steps.length} entries of ${(median(steps) / 1000).toFixed(1)} ms; ` +
       `${micros.toFixed(1)} µs and ${bytes.toFixed(0)} bytes for each key`,

@@ -152,6 +152,7 @@ const BENCHMARKS = rows({ list: 'bench', short: '--rounds 1' }, [
   { name: 'bench-groups', run: 'node bench/main.ts groups' },
   { name: 'bench-path', run: 'node bench/main.ts path' },
   { name: 'bench-collections', run: 'node bench/collections.ts', programs: VALKEY },
+  { name: 'bench-collection-memory', run: 'node bench/collection-memory.ts', short: '--mib 16 --bytes 200 --elements 600' },
   { name: 'bench-collection-sizes', run: 'node --expose-gc bench/collection-sizes.ts', short: '--elements 100000' },
   { name: 'bench-etcd', run: 'node bench/etcd.ts', programs: KUBERNETES },
   { name: 'bench-follow', run: 'node bench/follow.ts', short: '' },

@@ -14,6 +14,7 @@ import { isSameValue } from '../core/named-settings.ts';
 import { PLACEMENT_RECORD, readPlacement } from '../core/placement/record.ts';
 import { valuesIn } from '../core/setting-stores.ts';
 import { type Assignment, assignmentsIn } from '../core/setting-table.ts';
+import { LEVEL_5 } from '../core/settings.ts';
 import { readCatalog } from '../core/store/catalog.ts';
 import { DraftCollections } from '../core/store/collections/draft-collections.ts';
 import { OpenCollection } from '../core/store/collections/open-collection.ts';
@@ -116,11 +117,16 @@ export function expiryOf({ leaseClock, clockOffset }: StoreState, record: Record
   return deadline === NO_DEADLINE ? null : deadline - clockOffset;
 }
 
-/** The keys that exist at log time `time`, by database. */
-export function* itemsOf(state: StoreState, time: number, wants: KeyFilter): Generator<Item> {
+/** The keys that exist at log time `time`, by database. Their bytes count as at feature level `level`. */
+export function* itemsOf(
+  state: StoreState,
+  time: number,
+  wants: KeyFilter,
+  level = LEVEL_5,
+): Generator<Item> {
   for (const table of state.tables.filter(({ database }) => database < DATABASES)) {
     const { database } = table;
-    yield* itemsAmong({ state, database, records: () => recordsOf(table) }, time, wants);
+    yield* itemsAmong({ state, database, records: () => recordsOf(table) }, time, wants, level);
   }
 }
 
@@ -134,6 +140,7 @@ export function* itemsAmong(
   { state, database, records }: Database,
   time: number,
   wants: KeyFilter,
+  level = LEVEL_5,
 ): Generator<Item> {
   const opened = opener(state, time);
   const isLeased = leasedAmong(state, records());
@@ -147,7 +154,7 @@ export function* itemsAmong(
       value: record.isTyped ? opened(record) : bytes.subarray(valueAt, valueAt + valueBytes),
       expiresAt: expiryOf(state, record),
       endsAt: deadline === NO_DEADLINE ? null : deadline - state.clockOffset,
-      bytes: logicalBytesOf(record),
+      bytes: logicalBytesOf(record, level),
       isLeased: isLeased(record),
     };
   }

@@ -22,7 +22,7 @@ export function readAt(fd: number, position: number, length: number): Uint8Array
 }
 
 /** What a cursor needs to read a tree. The address of a page is its id, and each has its own bytes. */
-export class SpooledPages implements Pick<Pages, 'addressOf' | 'pageAt' | 'blobAt'> {
+export class SpooledPages implements Pick<Pages, 'addressOf' | 'pageAt' | 'blobAt' | 'sizeAt'> {
   readonly slab = { bytesAt: (id: number): Uint8Array => this.#cache.get(id) ?? this.#load(id) };
   readonly #fd: number;
   readonly #start: number;
@@ -48,6 +48,7 @@ export class SpooledPages implements Pick<Pages, 'addressOf' | 'pageAt' | 'blobA
   addressOf = (id: number): number => id;
   pageAt = (): number => 0;
   blobAt = (): number => 0;
+  sizeAt = (id: number): number => this.slab.bytesAt(id).length;
 
   #load(id: number): Uint8Array {
     const { slot } = this.#find(id);

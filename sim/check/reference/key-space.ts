@@ -1,6 +1,7 @@
 /** A group's databases as Maps, with the sums that the state hash covers. */
 import { crc32c } from '../../../src/base/crc32c.ts';
 import { Wyhash } from '../../../src/base/hash.ts';
+import { LEVEL_6 } from '../../../src/core/settings.ts';
 import { Element, Sum } from '../../../src/core/store/digest.ts';
 import { bytesOf } from './commands.ts';
 
@@ -20,8 +21,11 @@ export interface Model {
   /** As TYPE and OBJECT ENCODING reply. */
   readonly type: string;
   readonly encoding: string;
-  /** What its cells count towards the quota. */
+  /** What its cells count towards the quota up to level 5. */
   readonly bytes: number;
+  /** The cells of all its sequences, and what they and its metadata add from level 6 on. */
+  readonly cells: number;
+  readonly overhead: number;
   /** Commands that only read, and show all of it. */
   probes(key: string): string[][];
   /** Only for a hash: the earliest deadline of a field, and the one after which none is left. */
@@ -31,12 +35,15 @@ export interface Model {
 
 export type Value = string | Model;
 
-export const quotaOf = (key: string, value: Value): number =>
-  key.length + (typeof value === 'string' ? value.length : value.bytes) + KEY_OVERHEAD;
+function quotaOfModel({ bytes, cells, overhead }: Model, level: number): number {
+  if (level < LEVEL_6) return bytes;
+  return Math.min(bytes, Math.floor(((bytes - 24 * cells) * 17) / 16) + overhead);
+}
 
-/** The audit trail counts nothing. */
-const countedOf = (database: number, key: string, value: Value): number =>
-  database === CATALOG && key.startsWith('@') ? 0 : quotaOf(key, value);
+export const quotaOf = (key: string, value: Value, level: number): number =>
+  key.length +
+  (typeof value === 'string' ? value.length : quotaOfModel(value, level)) +
+  KEY_OVERHEAD;
 
 export const typeOf = (value: Value): string => (typeof value === 'string' ? 'string' : value.type);
 
@@ -81,6 +88,7 @@ export class KeySpace {
   readonly #databases = Array.from({ length: TABLES }, () => new Map<string, StoredKey>());
   readonly #elements = new Map<StoredKey, Element>();
   readonly #hash: Wyhash;
+  #level = 0;
   /** Every scan sorts all keys by their hashes. */
   readonly #hashes = new Map<string, bigint>();
 
@@ -93,11 +101,25 @@ export class KeySpace {
     return this.#databases;
   }
 
+  /** Counts the collections again, by the rules of this feature level. */
+  setLevel(level: number): void {
+    if (level === this.#level) return;
+    for (const [{ value }, { key }] of this.collections) {
+      this.logicalBytes += quotaOf(key, value, level) - quotaOf(key, value, this.#level);
+    }
+    this.#level = level;
+  }
+
+  /** The audit trail counts nothing. */
+  #countedOf(database: number, key: string, value: Value): number {
+    return database === CATALOG && key.startsWith('@') ? 0 : quotaOf(key, value, this.#level);
+  }
+
   /** What one table counts towards the quota. */
   bytesIn(database: number): number {
     let bytes = 0;
     for (const [key, { value }] of this.#databases[database]!) {
-      bytes += countedOf(database, key, value);
+      bytes += this.#countedOf(database, key, value);
     }
     return bytes;
   }
@@ -109,7 +131,7 @@ export class KeySpace {
     if (old !== null) {
       keys.delete(key);
       this.size--;
-      this.logicalBytes -= countedOf(database, key, old.value);
+      this.logicalBytes -= this.#countedOf(database, key, old.value);
       if (!this.collections.delete(old)) this.digest.subtract(this.#elements.get(old)!);
       this.#elements.delete(old);
     }
@@ -119,7 +141,7 @@ export class KeySpace {
       this.size++;
       // An index has pages too.
       this.hasHadCollections ||= database === CATALOG && key === INDEXES_RECORD;
-      this.logicalBytes += countedOf(database, key, value);
+      this.logicalBytes += this.#countedOf(database, key, value);
       if (typeof value === 'string') {
         const element = this.#elementOf(database, key, value, stored);
         this.digest.add(element);

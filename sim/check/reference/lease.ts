@@ -9,6 +9,8 @@ export class Lease implements Model {
   readonly type = 'lease';
   readonly encoding = 'lease';
   readonly bytes: number;
+  readonly cells: number;
+  readonly overhead: number;
   readonly token: number;
   readonly owner: string;
   readonly value: string;
@@ -19,6 +21,8 @@ export class Lease implements Model {
     this.owner = owner;
     this.value = value;
     this.attached = attached;
+    this.cells = 2 + attached.size;
+    this.overhead = 8 + 6 * this.cells;
     this.bytes = owner.length + value.length + 2 * CELL_OVERHEAD;
     for (const name of attached.keys()) this.bytes += name.length + 8 + CELL_OVERHEAD;
   }

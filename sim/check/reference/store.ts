@@ -75,6 +75,7 @@ export class ReferenceStore {
 
   constructor(settings: Settings, group: number, expiredPerEntryMax: number) {
     this.keys = new KeySpace(settings.tableSeed);
+    this.keys.setLevel(settings.featureLevel);
     this.settings = settings;
     this.sessions = new ReferenceSessions(this);
     this.etcd = new ReferenceEtcd(this, expiredPerEntryMax);
@@ -341,6 +342,7 @@ export class ReferenceStore {
     const settings = settingsAfter(this.settings, command.value, words);
     if (settings === null) return MALFORMED;
     this.settings = settings;
+    this.keys.setLevel(settings.featureLevel);
     this.revision++;
     record(this, command, [['settings', null, words]]);
     return answer(STATUS.OK, this.revision);

@@ -50,7 +50,7 @@ async function fullestBytes({ plan, progress }: Job, first: StoreState, status: 
   for (const group of plan.groups) {
     const isLoaded = group.group === CATALOG_GROUP;
     const state = isLoaded ? first : (await replicaAt(plan.archive, group, progress)).state;
-    for (const item of itemsOf(state, group.time, () => true)) {
+    for (const item of itemsOf(state, group.time, () => true, status.level)) {
       if (item.isLeased || (item.endsAt !== null && item.endsAt <= status.time)) continue;
       bytes[ring.ownerOf(item.key, 0, item.key.length)]! += item.bytes;
     }

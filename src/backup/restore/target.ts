@@ -38,6 +38,8 @@ export interface GroupStatus {
   readonly scriptBudget: number;
   /** The named settings as JSON, from feature level 5 on. */
   readonly named?: string;
+  /** The feature level, from level 6 on. */
+  readonly level?: number;
 }
 
 /** The ring of the cluster that has this status. */

@@ -200,6 +200,16 @@ test.each([1, 2])('keys of %d groups that exceed a share raise the quota', async
   ]);
 });
 
+test("a restore counts collections by the target's feature level", async () => {
+  const source = await LoneNode.boot({ featureLevel: 5 });
+  await source.run(['RPUSH', 'list', ...Array.from({ length: 5000 }, () => 'v')]);
+  const plan = await source.backUp();
+  const older = await LoneNode.boot({ featureLevel: 5, quotaBytes: 60_000 });
+  await expect(older.restore(plan, { isDryRun: true })).rejects.toEqual(code('QUOTA_EXCEEDED'));
+  const newer = await LoneNode.boot({ quotaBytes: 60_000 });
+  expect(await newer.restore(plan)).toMatchObject({ keys: 1 });
+});
+
 test('a restore to an earlier moment names the users that return or change', async () => {
   const [[source, target], place] = [await boot(), new MemoryPlace()];
   const names = ['ann', 'bob', 'cat', 'dan'];

@@ -211,7 +211,7 @@ class WholeRestore {
       await sending;
       progress.show('writing the keys', done, total, sizeText);
     }
-    for (const item of itemsOf(state, group.time, () => true)) {
+    for (const item of itemsOf(state, group.time, () => true, this.#status.level)) {
       if (item.isLeased || (item.endsAt !== null && item.endsAt <= now)) continue;
       if (isTooLong(item.key)) continue;
       done += item.bytes;
@@ -262,7 +262,8 @@ class WholeRestore {
   #measure(state: StoreState, time: number, now: number): number {
     const { ring } = this.#filler;
     let total = 0;
-    for (const { key, database, endsAt, bytes, isLeased } of itemsOf(state, time, () => true)) {
+    const items = itemsOf(state, time, () => true, this.#status.level);
+    for (const { key, database, endsAt, bytes, isLeased } of items) {
       const hasExpired = endsAt !== null && endsAt <= now;
       const ifLive = isTooLong(key) ? 'tooLong' : 'keys';
       const fate = isLeased ? 'leased' : hasExpired ? 'expired' : ifLive;

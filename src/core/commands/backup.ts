@@ -9,7 +9,7 @@ import { asciiBytes, encodeUtf8 } from '../../base/text.ts';
 import { ETCD_KEY_BYTES_MAX, REQUEST_BYTES_MAX } from '../etcd/checks.ts';
 import { namedAt } from '../named-settings.ts';
 import type { SettingChange } from '../settings.ts';
-import { COMMANDS_LEVEL, LEVEL_5 } from '../settings.ts';
+import { COMMANDS_LEVEL, LEVEL_5, LEVEL_6 } from '../settings.ts';
 import type { Settings } from '../types.ts';
 import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
 import { auditAttempt } from './audit/actions.ts';
@@ -92,6 +92,7 @@ function* status(_: Arguments, keys: KeySpace, out: RespWriter): Job {
       latin1(encodeUtf8(JSON.stringify(namedAt(keys.level, group.settings.named)))),
     ]);
   }
+  if (keys.level >= LEVEL_6) fields.push(['level', keys.level]);
   out.map(fields.length);
   for (const [name, value] of fields) {
     out.string(name);

@@ -129,7 +129,9 @@ function checkShard(state: StoreState, table: Table, index: number): number {
       table.database >= PAGES ? state.appliedIndex + Number(state.paused !== null) : state.revision;
     assert(record.revision <= revisionMax, 'state-machine-safety', 'record revision too high');
     const isOfTrail = table.database === CATALOG && record.bytes[record.keyAt] === TRAIL_MARK;
-    if (table.database !== PAGES && !isOfTrail) logicalBytes += logicalBytesOf(record);
+    if (table.database !== PAGES && !isOfTrail) {
+      logicalBytes += logicalBytesOf(record, state.settings!.featureLevel);
+    }
     if (record.deadline !== NO_DEADLINE) {
       deadlines++;
       assert(

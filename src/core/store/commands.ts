@@ -356,7 +356,7 @@ function checkLimits(state: StoreState): number {
   const { table } = state;
   const valueBytes = write.headBytes + write.tailBytes;
   if (valueBytes > VALUE_BYTES_MAX) return STATUS.VALUE_TOO_LARGE;
-  const before = table.address === 0 ? 0 : logicalBytesOf(record);
+  const before = table.address === 0 ? 0 : logicalBytesOf(record, table.level);
   const addedBytes = write.keyBytes + valueBytes + KEY_OVERHEAD_BYTES - before;
   const isOverQuota = logicalBytes(state) + addedBytes > state.limitBytes;
   return addedBytes > 0 && isOverQuota ? STATUS.QUOTA_EXCEEDED : STATUS.OK;

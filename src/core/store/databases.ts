@@ -17,7 +17,9 @@ export const hasLeaseClock = ({ settings }: StoreState): boolean =>
   settings !== null && settings.featureLevel >= LEVEL_5;
 
 export function newTable({ slab, settings, leaseClock }: StoreState, database: number): Table {
-  return new Table(slab, hashOfTable(database, settings!.tableSeed), leaseClock, database);
+  const table = new Table(slab, hashOfTable(database, settings!.tableSeed), leaseClock, database);
+  table.setLevel(settings!.featureLevel);
+  return table;
 }
 
 export function tableOf(state: StoreState, database: number): Table {

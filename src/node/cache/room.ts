@@ -176,7 +176,7 @@ function choose(
     for (let at = 0; at < sweep.count && victims.bytes < wanted; at++) {
       const record = sweep.recordOf(at);
       victims.list.add(sweep.databases[at]!, record);
-      victims.bytes += logicalBytesOf(record);
+      victims.bytes += logicalBytesOf(record, store.settings!.featureLevel);
       victims.ids.push(sweep.ids[at]!);
       sweep.chosen.add(sweep.ids[at]!);
     }

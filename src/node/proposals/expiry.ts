@@ -5,15 +5,15 @@
  * 1. An idle leader proposes as many as the expired keys need, a few at a time.
  * 2. Expired keys count towards the quota until they are removed. So near the quota, writes are
  *    preceded by enough entries to free what they may add.
- * 3. Only an entry frees the pages of deleted collections or etcd's history, or builds an index. An
- *    idle leader proposes one at a time until that is done, or a few for an index.
+ * 3. Only an entry frees the pages of deleted collections or etcd's history, trims old pages, or builds
+ *    an index. An idle leader proposes one at a time until that is done, or a few for an index.
  * 4. The time after a leader's last entry does not count against leases (lease-clock.ts). So a leader
  *    with leases writes an entry each second. A new one does so sooner, whenever the age of its term
  *    has doubled. Then about half of even a short term counts, and a lease without a holder ends.
  */
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../core/entry.ts';
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
-import { hasGarbage } from '../../core/store/collections/garbage.ts';
+import { hasPagesToTidy } from '../../core/store/collections/garbage.ts';
 import { countExpired, expiringKeys, hasLeaseClock } from '../../core/store/databases.ts';
 import { hasHistoryWork } from '../../core/store/etcd/compaction.ts';
 import { LEASE_STEP_MS_MAX } from '../../core/store/lease-clock.ts';
@@ -85,7 +85,7 @@ const hasSpaceFor = (node: NodeState, bytes: number): boolean =>
 function isPageWorkDue(node: NodeState, group: Group): boolean {
   const { store } = group;
   const isSweepDue = store.etcd !== null && hasHistoryWork(store.etcd);
-  if (!store.indexes.isBuilding && !isSweepDue && !hasGarbage(store)) return false;
+  if (!store.indexes.isBuilding && !isSweepDue && !hasPagesToTidy(store)) return false;
   const isLagging = 8 * (store.snapshot?.pendingBytes ?? 0) > store.config.preimageBytesMax;
   return !isLagging && hasSpaceFor(node, BUILD_ENTRIES * ENTRY_HEADER_BYTES);
 }

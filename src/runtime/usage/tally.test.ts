@@ -15,7 +15,7 @@ function tallyOf(keys: readonly Key[], prefix = ''): Tally {
     record.bytes = encodeUtf8(name);
     record.keyBytes = record.bytes.length;
     record.valueBytes = bytes - record.keyBytes - 64;
-    tally.add(record);
+    tally.add(record, 6);
   }
   return tally;
 }

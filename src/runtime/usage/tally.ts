@@ -76,10 +76,10 @@ export class Tally {
     return this.#counters.size;
   }
 
-  add(record: RecordView): void {
+  add(record: RecordView, featureLevel: number): void {
     const { prefix } = this.#root;
     if (record.keyBytes < prefix.length || !continues(record, prefix, 0)) return;
-    const bytes = logicalBytesOf(record);
+    const bytes = logicalBytesOf(record, featureLevel);
     const type = record.isTyped ? record.bytes[record.valueAt]! : TYPE.STRING;
     const isLasting = lasts(record);
     this.#bytes += bytes;

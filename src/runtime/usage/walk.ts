@@ -80,7 +80,7 @@ function visit(table: Table, tally: Tally, slice: { from: number; to: number; ke
       // Keys with equal halves stay in one slice.
       if (keys-- <= 0 && high !== last) return high;
       readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
-      tally.add(record);
+      tally.add(record, table.level);
       last = high;
     }
   }

@@ -2,7 +2,6 @@
 import { EXIT } from '../../base/exit.ts';
 import { codeOf } from '../../client/refusals.ts';
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
-import { CELL_OVERHEAD_BYTES } from '../../core/commands/collections/collection.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { COMMANDS } from '../../core/protocol/resp/table.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES } from '../../core/types.ts';
@@ -10,9 +9,10 @@ import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
 import { TransferFailure } from '../failure.ts';
 import { KeyChanged } from '../pages.ts';
-import { bytesIn, type Part, whyTooLarge } from '../parts.ts';
+import { type Part, whyTooLarge } from '../parts.ts';
 import { type Batch, CHANGED } from '../reader.ts';
 import { type Info, infoIn, type RedisOrigin } from './origin.ts';
+import { QuotaEstimate } from './quota-estimate.ts';
 import { psyncRefusalOf } from './replica-link.ts';
 import type { Source } from './source.ts';
 
@@ -20,9 +20,6 @@ const MIB = 1024 * 1024;
 /** Room for growth, and for the error of the estimate. */
 const QUOTA_FACTOR = 1.5;
 const BACKLOG_BYTES_WANTED = 64 * MIB;
-/** A stream's id, or a pending entry with its place in the consumer's list. */
-const STREAM_BYTES = { ENTRY: 16, WORD: 1, PENDING: 118 };
-const SCORE_BYTES = 8;
 const OURS = new Set(COMMANDS.flatMap(({ name }) => [name, name.split('|')[0]!]));
 /** Only operators and other servers send these. */
 const OF_OPERATORS =
@@ -171,22 +168,24 @@ export class RedisCheck {
 
   async #checkBatch({ items, large, skipped }: Batch, database: number): Promise<void> {
     for (const { key, parts, expiry } of items) {
-      const bytes = parts.reduce((sum, part) => sum + quotaBytesOf(part), 0);
-      this.#count(key, isSketch(parts[0]!) ? 'HyperLogLog' : parts[0]!.type, bytes);
+      const estimate = new QuotaEstimate();
+      for (const part of parts) estimate.add(part);
+      this.#count(key, isSketch(parts[0]!) ? 'HyperLogLog' : parts[0]!.type, estimate.bytes);
       if (expiry !== null) this.#expiring++;
     }
     const left = skipped.filter(({ reason }) => reason !== CHANGED);
     for (const { key, type, parts } of large) {
-      let [bytes, reason] = [0, null as string | null];
+      const estimate = new QuotaEstimate();
+      let reason: string | null = null;
       try {
         for await (const part of parts) {
-          bytes += quotaBytesOf(part);
+          estimate.add(part);
           reason ??= whyTooLarge(key, part);
         }
       } catch (error) {
         if (!(error instanceof KeyChanged)) throw error;
       }
-      if (reason === null) this.#count(key, type, bytes);
+      if (reason === null) this.#count(key, type, estimate.bytes);
       else left.push({ key, type, reason });
     }
     // There may be any number of these, so they are not kept.
@@ -230,23 +229,3 @@ const nameIn = ({ items }: RespReply): string => textOf(items[1]!)!;
 
 const isSketch = (part: Part): boolean =>
   part.type === 'string' && latin1(part.value.subarray(0, 4)) === 'HYLL';
-
-/** About what the part counts towards the quota (docs/internals/formats/collections.md). */
-function quotaBytesOf(part: Part): number {
-  if (part.type === 'string') return part.value.length;
-  if (part.type === 'stream') {
-    const { ENTRY, WORD, PENDING } = STREAM_BYTES;
-    return part.entries.reduce(
-      (sum, { fields }) =>
-        sum + CELL_OVERHEAD_BYTES + ENTRY + bytesIn(fields) + WORD * fields.length,
-      PENDING * part.pending.length,
-    );
-  }
-  const { type, elements } = part;
-  if (type === 'zset') {
-    // A member has a cell in each of two sequences.
-    const members = elements.filter((_, at) => at % 2 === 0);
-    return 2 * (bytesIn(members) + members.length * (CELL_OVERHEAD_BYTES + SCORE_BYTES));
-  }
-  return bytesIn(elements) + (CELL_OVERHEAD_BYTES * elements.length) / (type === 'hash' ? 2 : 1);
-}

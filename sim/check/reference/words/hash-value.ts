@@ -34,6 +34,14 @@ export class HashValue implements Model {
     return bytes;
   }
 
+  get cells(): number {
+    return this.stored.size + 2 * this.deadlines.size;
+  }
+
+  get overhead(): number {
+    return this.stored.overhead + (10 + 6) * this.deadlines.size;
+  }
+
   /** The level may rise while the hash stays as it is. */
   get encoding(): string {
     const { size, hasShortParts } = this.stored;

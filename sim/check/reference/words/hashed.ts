@@ -46,6 +46,10 @@ export class Hashed {
     return this.#partBytes + CELL_OVERHEAD * this.size;
   }
 
+  get overhead(): number {
+    return (this.isSmall ? 4 : 10) * this.size;
+  }
+
   /** Whether Redis would use a listpack. */
   get isCompact(): boolean {
     return this.size <= 128 && this.hasShortParts;

@@ -105,7 +105,7 @@ const usage: Run = (draft, key, ...rest) => {
   if (rest.length !== (upper(rest[0]) === 'SAMPLES' ? 2 : 0)) fail(SYNTAX);
   if (rest.length > 0) integer(rest[1]!);
   const stored = draft.find(key);
-  return stored && quotaOf(key, stored.value);
+  return stored && quotaOf(key, stored.value, draft.level);
 };
 
 const type: Run = (draft, key) => {

@@ -29,6 +29,8 @@ export function store(draft: Draft, key: string, elements: readonly string[]): n
     type: 'list',
     elements,
     bytes: bytes + CELL_OVERHEAD * length,
+    cells: length,
+    overhead: 6 * length,
     encoding: bytes + 2 * length <= 8192 ? 'listpack' : 'quicklist',
     probes: (name) => [['LRANGE', name, '0', '-1']],
   };

@@ -19,6 +19,8 @@ const modelOf = (members: Hashed): SetModel => ({
   type: 'set',
   members,
   bytes: members.bytes,
+  cells: members.size,
+  overhead: members.overhead,
   encoding: isOfIntegers(members) ? 'intset' : members.isCompact ? 'listpack' : 'hashtable',
   probes: (name) => [['SDIFF', name]],
 });

@@ -34,6 +34,14 @@ export class SortedSet implements Model {
     return [...this.scores.keys()].reduce((sum, member) => sum + 2 * cellBytes(member), 0);
   }
 
+  get cells(): number {
+    return 2 * this.size;
+  }
+
+  get overhead(): number {
+    return this.hashed.overhead + 6 * this.size;
+  }
+
   get encoding(): string {
     return this.hashed.isCompact ? 'listpack' : 'skiplist';
   }

@@ -59,6 +59,17 @@ export class Stream implements Model {
     return sum(cells) + CELL_OVERHEAD * cells.length;
   }
 
+  get cells(): number {
+    const groups = [...this.groups.values()];
+    return (
+      this.entries.length + sum(groups.map((it) => 1 + 2 * (it.consumers.size + it.pending.length)))
+    );
+  }
+
+  get overhead(): number {
+    return 48 + 6 * this.cells;
+  }
+
   /** How many entries `~` removes at once. */
   get block(): number {
     const fitting = Math.floor((4096 * this.entries.length) / sum(this.entries.map(valueBytesOf)));

@@ -20,7 +20,7 @@ export const EMPTY: Span = spanOf(new Uint8Array(0));
 
 /** The limit on a cell's key, and on its value. */
 export const CELL_PART_BYTES_MAX = 8 * 1024 * 1024 + 1024;
-/** What a cell counts towards the quota, in addition to its key and value. */
+/** A cell's flat bytes are its key, its value and this overhead (quota.ts). */
 export const CELL_OVERHEAD_BYTES = 24;
 
 export const ORDER = {
@@ -42,7 +42,7 @@ export const ORDER = {
  */
 export interface Cells {
   readonly count: number;
-  /** What the cells count towards the quota. */
+  /** The flat bytes of the cells (quota.ts). */
   readonly bytes: number;
   /** It lies inside the key's record. */
   readonly isSmall: boolean;
@@ -86,7 +86,7 @@ export interface CollectionType {
   readonly name: string;
   /** The ORDER of each of its sequences. At most six. */
   readonly orders: readonly number[];
-  /** At most 256. They start as zeros, and do not count towards the quota. */
+  /** At most 256. They start as zeros. */
   readonly metaBytes: number;
   /** False: the key goes when a command leaves the first sequence empty. */
   readonly staysEmpty: boolean;
@@ -102,7 +102,7 @@ export interface Collection {
   /** The first sequence. */
   readonly cells: Cells;
   readonly sequences: readonly Cells[];
-  /** What all cells count towards the quota. */
+  /** What the collection counts towards the quota at the group's feature level. */
   readonly bytes: number;
   /** Call `touch` before changing it. */
   readonly meta: DataView;

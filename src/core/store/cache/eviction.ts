@@ -38,6 +38,7 @@ export interface Eviction {
 export function setSettings(state: StoreState, settings: Settings): void {
   const { quotaBytes, groupCount, named } = settings;
   state.settings = settings;
+  for (const table of state.tables) table.setLevel(settings.featureLevel);
   const hasKeys = groupCount === 1 || state.config.group !== CATALOG_GROUP;
   const share = maxMemoryShare(settings);
   const shareBytes = hasKeys && share > 0 ? Math.min(share, quotaBytes) : quotaBytes;

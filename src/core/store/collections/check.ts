@@ -7,8 +7,19 @@ import { TableIterator } from '../table/iterator.ts';
 import { newRecordView, readRecord } from '../table/record.ts';
 import type { Table } from '../table/table.ts';
 import { addOwned, namesRoot, ROOTS_AT, stackIn } from './garbage.ts';
-import { CHILD, cellHeadOf, childBytesOf, getU48, PAGE, PAGE_BYTES, quotaOfCell } from './page.ts';
-import { META_ID, type Pages } from './page-table.ts';
+import {
+  CHILD,
+  cellHeadOf,
+  childBytesOf,
+  getU48,
+  IS_TRIMMED_AT,
+  META_ID,
+  PAGE,
+  PAGE_BYTES,
+  quotaOfCell,
+  trimmedBytesOf,
+} from './page.ts';
+import type { Pages } from './page-table.ts';
 import { rootsOfTyped } from './typed-value.ts';
 
 /** Every record of table PAGES belongs to exactly one key, the indexes or etcd's keys, or is garbage. */
@@ -72,7 +83,7 @@ function checkRoots(pages: Pages, first: number, roots: Set<number>): void {
   assert(roots.size === 0, 'internal', 'a tree is not in the list of its database');
 }
 
-/** Returns the subtree's cells and their quota bytes. */
+/** Returns the subtree's cells and their flat bytes. */
 function checkPage(pages: Pages, id: number, level: number): [number, number] {
   const address = pages.addressOf(id);
   const bytes = pages.slab.bytesAt(address);
@@ -99,7 +110,16 @@ function checkPage(pages: Pages, id: number, level: number): [number, number] {
     'internal',
     'a page is misread',
   );
-  const isClean = bytes.subarray(at, page + PAGE_BYTES).every((byte) => byte === 0);
+  const size = pages.sizeAt(address);
+  const mayBeWhole =
+    pages.slab.bytesAt(pages.meta())[pages.pageAt(pages.meta()) + IS_TRIMMED_AT] === 0;
+  const isTrimmed = pages.areTrimmed && size === trimmedBytesOf(bytes, page);
+  assert(
+    isTrimmed || (mayBeWhole && size === PAGE_BYTES),
+    'memory-bound',
+    'a page has the wrong size',
+  );
+  const isClean = bytes.subarray(at, page + size).every((byte) => byte === 0);
   assert(isClean, 'internal', 'a page keeps removed data');
   return [count, quota];
 }

@@ -17,6 +17,7 @@ import {
   KEY_IS_BLOB,
   KEY_LENGTH,
   PAGE,
+  PAGE_BYTES,
   PREFIX_BYTES,
   VALUE_IS_BLOB,
 } from './page.ts';
@@ -273,7 +274,8 @@ export class Cursor {
       const bytes = pages.slab.bytesAt(address);
       const page = pages.pageAt(address);
       if (this.#enter(address, depth, bytes, page)) break;
-      const last = getU16(bytes, page + PAGE.CELLS) - 1;
+      // The number of a page's cells fits its first byte.
+      const last = bytes[page + PAGE.CELLS]! - 1;
       const first = page + PAGE.BODY + CHILD.SEPARATOR;
       const guess = (((soughtHash - least) / (most - least + 1)) * (last + 1)) | 0;
       let slot = Math.max(0, Math.min(last, guess));
@@ -376,7 +378,9 @@ export class Cursor {
   #searchByBytes(key: Span): boolean {
     const { leaf, end } = this;
     let high = 0;
-    for (let at = this.start; at < end; at += getU16(leaf, at)) OFFSETS[high++] = at;
+    let { start: at } = this;
+    if (this.root === 0) for (; at < end; at += getU16(leaf, at)) OFFSETS[high++] = at;
+    else for (; at < end; at += leaf[at]!) OFFSETS[high++] = at;
     OFFSETS[high] = end;
     let low = 0;
     let isFound = false;
@@ -417,8 +421,18 @@ export class Cursor {
     part.bytes = getU32(bytes, at + 4) | 0;
     part.source = pages.slab.bytesAt(address);
     part.at = pages.blobAt(address, part.bytes);
+    if (part.bytes === PAGE_BYTES) padBlob(part, pages.sizeAt(address));
     budget.spent += PAGE_WORK / 4;
   }
+}
+
+/** Gives a blob the zeros back that old-pages.ts has trimmed. */
+function padBlob(part: Part, storedBytes: number): void {
+  if (storedBytes === part.bytes) return;
+  const whole = new Uint8Array(part.bytes);
+  whole.set(part.source.subarray(part.at, part.at + storedBytes));
+  part.source = whole;
+  part.at = 0;
 }
 
 /** A hash has 31 bits, so it can stay a signed integer. */

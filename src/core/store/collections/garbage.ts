@@ -13,18 +13,27 @@ import { getU16, getU32, putU16, putU32 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { DATABASES } from '../../types.ts';
 import type { StoreState } from '../state.ts';
-import { addBlobs, cellHeadOf, childBytesOf, PAGE, PAGE_BYTES } from './page.ts';
+import { compactSome } from '../table/reclaim.ts';
+import { hasOldPages, openOldPages } from './old-pages.ts';
+import {
+  addBlobs,
+  cellHeadOf,
+  childBytesOf,
+  IS_TRIMMED_AT,
+  PAGE,
+  PAGE_BYTES,
+  STACK_LEVEL,
+} from './page.ts';
 import type { Pages } from './page-table.ts';
 
 /** Each entry frees this many records, plus two for each that it has added. */
 export const FREED_PER_ENTRY = 1024;
+const MOVES_PER_PAGE = 2;
 
 const NAMES_ROOT_AT = 8;
 export const ROOTS_AT = PAGE.BODY;
 const STACK_AT = ROOTS_AT + 4 * DATABASES;
 const STACK_IDS_MAX = Math.floor((PAGE_BYTES - STACK_AT) / 4);
-/** The level of a page that holds a full stack. */
-const STACK_LEVEL = 255;
 
 function readField(pages: Pages, address: number, offset: number): number {
   return getU32(pages.slab.bytesAt(address), pages.pageAt(address) + offset);
@@ -100,6 +109,17 @@ export function hasGarbage({ pages }: StoreState): boolean {
   return getU16(pages.slab.bytesAt(meta), pages.pageAt(meta) + PAGE.CELLS) > 0;
 }
 
+/** Whether the next entry would free or trim pages. Every turn asks, so it finds the meta page once. */
+export function hasPagesToTidy({ pages }: StoreState): boolean {
+  if (pages.count === 0) return false;
+  const meta = pages.meta();
+  const bytes = pages.slab.bytesAt(meta);
+  const at = pages.pageAt(meta);
+  return (
+    getU16(bytes, at + PAGE.CELLS) > 0 || (bytes[at + IS_TRIMMED_AT] === 0 && pages.areTrimmed)
+  );
+}
+
 /** The ids on the stack in the page at `at`. */
 export const stackIn = (bytes: Uint8Array, at: number): number[] =>
   Array.from({ length: getU16(bytes, at + PAGE.CELLS) }, (_, n) =>
@@ -144,12 +164,19 @@ function freeOne(pages: Pages): number {
 /** What an entry does for the pages after its commands. It yields when the budget is spent. */
 export function* endEntry(state: StoreState): Generator<void, void, void> {
   const { pages, budget } = state;
-  for (let left = FREED_PER_ENTRY + 2 * pages.added; left > 0 && hasGarbage(state); ) {
+  const isUntidy = hasPagesToTidy(state);
+  let left = isUntidy ? FREED_PER_ENTRY + 2 * pages.added : 0;
+  while (left > 0 && hasGarbage(state)) {
     left -= freeOne(pages);
     budget.spent += PAGE_BYTES;
     if (budget.isSpent) yield;
   }
   pages.commit();
   while (pages.removeFreed()) if (budget.isSpent) yield;
-  while (pages.seal()) if (budget.isSpent) yield;
+  if (isUntidy && hasOldPages(state)) yield* openOldPages(state);
+  while (pages.seal()) {
+    // One command can move many pages, and each leaves a free slot behind.
+    if (state.slab.isFragmented()) compactSome(state, MOVES_PER_PAGE);
+    if (budget.isSpent) yield;
+  }
 }

@@ -10,7 +10,8 @@ import {
   TYPE,
 } from '../../commands/collections/collection.ts';
 import { ExpiringFields, NO_DEADLINE } from '../../commands/collections/expiring-fields.ts';
-import { LEVEL_5 } from '../../settings.ts';
+import { cellOverheadOf, discountOf } from '../../commands/collections/quota.ts';
+import { LEVEL_5, LEVEL_6 } from '../../settings.ts';
 import type { DraftKey } from '../transactions/draft.ts';
 import type { DraftCollections } from './draft-collections.ts';
 import { linkRoot, unlinkRoot } from './garbage.ts';
@@ -26,10 +27,10 @@ import {
 } from './typed-value.ts';
 
 /** They keep the record below LARGE_VALUE_BYTES. A type with over two sequences has half the bytes. */
-const SMALL: Limits = { cells: 128, bytes: 4096 };
+export const SMALL: Limits = { cells: 128, bytes: 4096 };
 const SMALL_HALF: Limits = { cells: 128, bytes: 2048 };
 /** From level 5 on. Redis keeps the order of as many fields. */
-const SMALL_HASH: Limits = { cells: 512, bytes: 12 * 1024 };
+export const SMALL_HASH: Limits = { cells: 512, bytes: 12 * 1024 };
 /** For each of the two sequences of a hash's deadlines. They fit beside the largest small hash. */
 const SMALL_DEADLINES: Limits = { cells: 32, bytes: 768 };
 const SMALL_DEADLINES_AGAIN: Limits = { cells: 8, bytes: 192 };
@@ -75,10 +76,18 @@ export class OpenCollection implements Collection, Owner {
   }
 
   get bytes(): number {
-    const { sequences } = this;
-    let bytes = 0;
-    for (let n = 0; n < sequences.length; n++) bytes += sequences[n]!.bytes;
-    return bytes;
+    const { sequences, type } = this;
+    let flatBytes = 0;
+    let cells = 0;
+    let overheadBytes = type.metaBytes;
+    for (let n = 0; n < sequences.length; n++) {
+      const { bytes, count, root } = sequences[n]!;
+      flatBytes += bytes;
+      cells += count;
+      overheadBytes += count * cellOverheadOf(type, n, root === 0);
+    }
+    if (this.#space.level < LEVEL_6) return flatBytes;
+    return flatBytes - discountOf(flatBytes, cells, overheadBytes);
   }
 
   touch(): void {
@@ -209,8 +218,10 @@ export class OpenCollection implements Collection, Owner {
     const { sequences, type } = this;
     const meta = this.#metaBytes;
     let trees = this.expiring === null ? 0 : HAS_FIELD_DEADLINES;
+    let flatBytes = 0;
     for (let n = 0, next = at + TYPED.META + meta.length; n < sequences.length; n++) {
       const { root, count, leaf, start, end } = sequences[n]!;
+      flatBytes += sequences[n]!.bytes;
       if (root === 0) {
         putU16(bytes, next, count);
         putU16(bytes, next + 2, end - start);
@@ -227,7 +238,7 @@ export class OpenCollection implements Collection, Owner {
     }
     bytes[at + TYPED.TYPE] = type.code;
     bytes[at + TYPED.TREES] = trees;
-    putU48(bytes, at + TYPED.QUOTA, this.bytes);
+    putU48(bytes, at + TYPED.QUOTA, flatBytes);
     if (meta.length > 0) copyBytes(bytes, at + TYPED.META, meta, 0, meta.length);
   }
 

@@ -6,19 +6,24 @@
  *    digest, and its revision becomes the entry's index. `seal` computes its CRC and puts it back.
  *    So a page that many commands of an entry change is hashed once.
  * 3. While a page is open, the place of its CRC tells which request has saved all of it.
- * 4. A freed record stays until `removeFreed`. Records do not move during a request.
+ * 4. A freed record stays until `removeFreed`. During a request, only `withRoom` moves a record.
  * 5. The work that is counted before `seal` depends only on the request and on the replicated state.
+ * 6. From feature level 6 on, `seal` trims a page to about the size of its cells (ADR 0088). The work
+ *    that is counted does not depend on that size.
  */
 import { assert } from '../../../base/assert.ts';
-import { getU32, putU32 } from '../../../base/bytes.ts';
+import { getU32, putU16, putU32 } from '../../../base/bytes.ts';
+import { copyWords } from '../../../base/copier.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import { crc32c } from '../../../base/crc32c.ts';
 import { WORK } from '../../budget.ts';
 import type { Span } from '../../commands/collections/collection.ts';
+import { LEVEL_6 } from '../../settings.ts';
 import { ETCD, PAGES } from '../../types.ts';
 import { saveLocated } from '../changes.ts';
 import { tableOf } from '../databases.ts';
 import type { StoreState } from '../state.ts';
+import { UNIT_BYTES } from '../table/blocks.ts';
 import { allocateRecord } from '../table/large-records.ts';
 import {
   CRC_AT,
@@ -33,7 +38,17 @@ import {
 import { shardOf } from '../table/shard.ts';
 import type { Slab } from '../table/slab.ts';
 import { PageHash, type Table } from '../table/table.ts';
-import { addToChild, cutCells, openCell, PAGE_BYTES } from './page.ts';
+import {
+  addToChild,
+  cutCells,
+  IS_TRIMMED_AT,
+  META_ID,
+  openCell,
+  PAGE,
+  PAGE_BYTES,
+  pageBytesFor,
+  trimmedBytesOf,
+} from './page.ts';
 import { UndoLog } from './undo-log.ts';
 
 const ID_BYTES = 4;
@@ -42,8 +57,7 @@ const ID_AT = 16;
 const VALUE_AT = ID_AT + ID_BYTES;
 const LARGE_VALUE_AT = 32;
 
-/** The page with the next id, and with the lists of garbage.ts. */
-export const META_ID = 1;
+/** The offset of the next id in the meta page. */
 const NEXT_ID_AT = 4;
 /** A request that has saved this many ranges saves only whole pages. */
 const PARTS_MAX = 64;
@@ -79,6 +93,11 @@ export class Pages {
     return this.count === 0;
   }
 
+  /** Whether rule 6 is in force. */
+  get areTrimmed(): boolean {
+    return this.#state.table.level >= LEVEL_6;
+  }
+
   /** Pages and blobs. */
   get count(): number {
     const { tables } = this.#state;
@@ -104,12 +123,14 @@ export class Pages {
     return table.pageAddresses!.get(id) || this.#search(table, id);
   }
 
-  #search({ shards, pageAddresses }: Table, id: number): number {
+  /** Looks the id up in the table. With `movedTo`, its slot first gets that address. */
+  #search({ shards, pageAddresses }: Table, id: number, movedTo = 0): number {
     const high = PageHash.highOf(id);
     const shard = shards[shardOf(high)]!;
     const { slots } = shard;
     let at = 2 * shard.home(high);
     while (at < slots.length && slots[at + 1] !== 0 && slots[at]! < high) at += 2;
+    if (movedTo !== 0) slots[at + 1] = movedTo;
     const address = at < slots.length && slots[at] === high ? slots[at + 1]! : 0;
     pageAddresses!.set(id, address);
     return address;
@@ -121,18 +142,43 @@ export class Pages {
 
   /** The offset of the page in `slab.bytesAt(address)`. */
   pageAt(address: number): number {
-    return this.slab.blocks.offsetAt(address) + VALUE_AT;
+    return (address & this.slab.blocks.unitMask) * UNIT_BYTES + VALUE_AT;
+  }
+
+  /** The bytes that the record has for its page or blob. */
+  sizeAt(address: number): number {
+    const { blocks } = this.slab;
+    const at = (address & blocks.unitMask) * UNIT_BYTES;
+    return blocks.viewAt(address).getInt32(at, true) & 0xff_ffff;
   }
 
   blobAt(address: number, length: number): number {
     return this.slab.offsetAt(address) + (isLarge(length) ? LARGE_VALUE_AT : VALUE_AT);
   }
 
+  /** Call it before a page's cells grow to `used` bytes. Returns the page's address, which may be new. */
+  withRoom(address: number, used: number): number {
+    const size = this.sizeAt(address);
+    if (PAGE.BODY + used <= size) return address;
+    const openedBefore = this.#opened.length;
+    this.#open(address);
+    // A page that changes twice in an entry is likely to go on growing, as the end of a queue does.
+    const newSize = this.#opened.length === openedBefore ? PAGE_BYTES : pageBytesFor(used);
+    const moved = this.#resize(address, newSize);
+    this.#undo.noteMove(address, moved, VALUE_AT + size, VALUE_AT + newSize);
+    return moved;
+  }
+
+  /** Opens a page without changing it. */
+  touch(address: number): void {
+    this.#open(address);
+  }
+
   /** Call it before a page changes. Returns its offset. */
   change(address: number): number {
     if (this.#open(address)) return this.pageAt(address);
     const at = this.slab.offsetAt(address);
-    this.#undo.save(address, at + VALUE_AT, PAGE_BYTES);
+    this.#undo.save(address, at + VALUE_AT, this.sizeAt(address));
     putU32(this.slab.bytesAt(address), at + CRC_AT, this.#request);
     this.#hold(PAGE_BYTES);
     return at + VALUE_AT;
@@ -187,7 +233,7 @@ export class Pages {
 
   /** The address of page META_ID, which the first call creates. */
   meta(): number {
-    return this.addressOf(META_ID) || this.#createPage(META_ID);
+    return this.addressOf(META_ID) || this.#createMeta();
   }
 
   commit(): void {
@@ -226,11 +272,16 @@ export class Pages {
       if (this.#newBlobs.ids.length > 0) this.#newBlobs.ids.length = 0;
       return false;
     }
-    const address = this.addressOf(id);
+    let address = this.addressOf(id);
     if (address === 0) return true;
+    let size = PAGE_BYTES;
+    if (this.areTrimmed && id !== META_ID) {
+      size = trimmedBytesOf(this.slab.bytesAt(address), this.pageAt(address));
+      if (size !== this.sizeAt(address)) address = this.#resize(address, size);
+    }
     const bytes = this.slab.bytesAt(address);
     const at = this.slab.offsetAt(address);
-    putU32(bytes, at + CRC_AT, crc32c(bytes, at + VALUE_AT, at + VALUE_AT + PAGE_BYTES));
+    putU32(bytes, at + CRC_AT, crc32c(bytes, at + VALUE_AT, at + VALUE_AT + size));
     this.#table().joinDigest(address, id);
     this.#state.budget.spent += PAGE_BYTES;
     return true;
@@ -256,7 +307,7 @@ export class Pages {
   #open(address: number): boolean {
     const { blocks } = this.slab;
     const words = blocks.viewAt(address);
-    const at = blocks.offsetAt(address);
+    const at = (address & blocks.unitMask) * UNIT_BYTES;
     this.#isChanged = true;
     const isOpen = recordRevision(words, at) === this.#state.appliedIndex + 1;
     if (!isOpen) this.#openFirst(address, at);
@@ -272,6 +323,32 @@ export class Pages {
     setRevision(bytes, at, this.#state.appliedIndex + 1);
     putU32(bytes, at + CRC_AT, 0);
     this.#opened.push(id);
+  }
+
+  /** Moves an open page into a record of another size, and returns that record's address. */
+  #resize(address: number, size: number): number {
+    const { slab } = this;
+    const oldSize = this.sizeAt(address);
+    const kept = VALUE_AT + Math.min(size, oldSize);
+    const moved = slab.allocate((VALUE_AT + size) / UNIT_BYTES);
+    const bytes = slab.bytesAt(moved);
+    const at = slab.offsetAt(moved);
+    const from = slab.offsetAt(address);
+    if (bytes === slab.bytesAt(address)) bytes.copyWithin(at, from, from + kept);
+    else copyWords(slab.blocks.viewAt(moved), at, slab.blocks.viewAt(address), from, kept);
+    if (size > oldSize) bytes.fill(0, at + kept, at + VALUE_AT + size);
+    putU16(bytes, at, size);
+    const table = this.#table();
+    this.#search(table, getU32(bytes, at + ID_AT), moved);
+    table.surplusBytes += size - oldSize;
+    slab.free(address);
+    return moved;
+  }
+
+  #createMeta(): number {
+    const address = this.#createPage(META_ID);
+    this.slab.bytesAt(address)[this.pageAt(address) + IS_TRIMMED_AT] = Number(this.areTrimmed);
+    return address;
   }
 
   #createPage(id: number): number {

@@ -5,7 +5,7 @@
  *   page    0 u8 level (0: a leaf) · 1 u8 ORDER · 2 u16 cells · 4 u16 their bytes · 8 u32 previous root
  *           12 u32 next root · 16 the cells, back to back, then zeros
  *   leaf    0 u16 size · 2 u16 key bytes and flags · only in ORDER.HASH: u32 hash · key · value
- *   inner   0 u32 child · 4 u32 its cells · 8 u48 their quota bytes · 14 separator
+ *   inner   0 u32 child · 4 u32 its cells · 8 u48 their flat bytes · 14 separator
  *
  * A small sequence has leaf cells without the hash. In a page, a long key or value is a record of
  * its own, a *blob*. The cell then has its u32 id and u32 length.
@@ -13,7 +13,7 @@
 import { getU16, getU32, putU16, putU32 } from '../../../base/bytes.ts';
 import { CELL_OVERHEAD_BYTES, ORDER } from '../../commands/collections/collection.ts';
 
-/** With its record's head and its id, a page takes 1 KiB. */
+/** With its record's head and its id, a whole page takes 1 KiB. */
 export const PAGE_BYTES = 1004;
 export const PAGE = {
   LEVEL: 0,
@@ -27,6 +27,24 @@ export const PAGE = {
 export const BODY_BYTES = PAGE_BYTES - PAGE.BODY;
 /** Cells are found by walking, so their number is limited too. */
 export const LEAF_CELLS_MAX = 64;
+
+/** The page with the next id, and with the lists of garbage.ts. */
+export const META_ID = 1;
+/** This byte of the meta page is 1 once no page from below level 6 is left (old-pages.ts). */
+export const IS_TRIMMED_AT = 1;
+/** The level of a page that holds a full stack of garbage.ts. */
+export const STACK_LEVEL = 255;
+/** A trimmed page lacks a multiple of so many of the zeros at its end. */
+const TRIM_BYTES = 32;
+
+/** The size of a trimmed page whose cells have `used` bytes. */
+export const pageBytesFor = (used: number): number =>
+  PAGE_BYTES - (Math.max(0, BODY_BYTES - used) & -TRIM_BYTES);
+
+export const trimmedBytesOf = (bytes: Uint8Array, page: number): number =>
+  bytes[page + PAGE.LEVEL] === STACK_LEVEL
+    ? PAGE_BYTES
+    : pageBytesFor(getU16(bytes, page + PAGE.USED));
 
 export const CELL_HEAD_BYTES = 4;
 export const HASH_BYTES = 4;
@@ -63,7 +81,7 @@ export function putU48(bytes: Uint8Array, at: number, value: number): void {
   putU16(bytes, at + 4, value < TWO_32 ? 0 : Math.floor(value / TWO_32));
 }
 
-/** What the leaf cell at `at` counts towards the quota. */
+/** The flat bytes of the leaf cell at `at` (commands/collections/quota.ts). */
 export function quotaOfCell(bytes: Uint8Array, at: number, headBytes: number): number {
   const flags = getU16(bytes, at + 2);
   const end = at + getU16(bytes, at);

@@ -9,7 +9,7 @@ export interface Peeked {
   readonly type: number;
   /** The cells of a collection's first sequence. 0 for a string. */
   readonly count: number;
-  /** A string's length, or what the cells count towards the quota. */
+  /** A string's length, or the flat bytes of the cells. */
   readonly bytes: number;
 }
 

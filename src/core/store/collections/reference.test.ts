@@ -5,11 +5,14 @@ import { RIGHTS } from '../../../../sim/check/reference/scripts/family.ts';
 import { ReferenceStore } from '../../../../sim/check/reference/store.ts';
 import { FIELD_CALLS, HASH_CALLS } from '../../../../sim/run/calls/hashes.ts';
 import { LEASE_CALLS, noteTokens } from '../../../../sim/run/calls/leases.ts';
+import { LIST_CALLS } from '../../../../sim/run/calls/lists.ts';
+import { SET_CALLS } from '../../../../sim/run/calls/sets.ts';
 import { STREAM_CALLS } from '../../../../sim/run/calls/streams.ts';
 import { ZSET_CALLS } from '../../../../sim/run/calls/zsets.ts';
 import { drawCall, encodeCall } from '../../../../sim/run/random-calls.ts';
 import { STORE_SCRIPTS as scripts } from '../../../../sim/world/scripts.ts';
 import { Streams } from '../../../../sim/world/streams.ts';
+import { encodeChanges } from '../../settings.ts';
 import { OPERATION } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
 import { logicalBytes } from '../state.ts';
@@ -17,6 +20,12 @@ import { GROUP, Replica, SETTINGS, textOf } from '../testing/fixture.ts';
 
 const PLAIN = { flags: 0, key: '', database: 0, session: 0, sequence: 0, lowestUnacknowledged: 0 };
 const EXPIRED_PER_ENTRY = 1;
+/** The second half of a run is at level 6. */
+const RAISED_AT = 600;
+const RAISE = {
+  operation: OPERATION.SETTINGS,
+  value: encodeChanges([{ name: 'featureLevel', value: 6 }]),
+};
 const TAKING_FIELDS = {
   ...HASH_CALLS,
   templates: HASH_CALLS.templates.filter((it) => /^H(SET|GETDEL) /.test(it)),
@@ -29,6 +38,8 @@ test.each([
     favourite: { ...HASH_CALLS, ...FIELD_CALLS },
     wanted: [/^\*\d{3}/m, /^-ERR invalid expire time in 'h/m],
   },
+  { favourite: LIST_CALLS, wanted: [/^:\d{3}/m] },
+  { favourite: SET_CALLS, wanted: [/^:\d{3}/m] },
   { favourite: ZSET_CALLS, wanted: [/^\*\d{3}/m, /^,-inf/m] },
   { favourite: STREAM_CALLS, wanted: [/^-BUSYGROUP/m, /pel-count\r\n:[1-9]/] },
   { favourite: LEASE_CALLS, wanted: [/^-NOLEASE Not run/m, /keys\r\n:[1-9]/] },
@@ -47,6 +58,13 @@ test.each([
   };
   let replies = '';
   for (let n = 0; n < 1_200; n++) {
+    if (n === RAISED_AT && level === 5) {
+      reference.beginEntry({ term: 1, stamp: reference.time });
+      reference.apply({ ...PLAIN, ...RAISE, value: textOf(RAISE.value) });
+      reference.endEntry();
+      replica.run([RAISE]);
+      expect(replica.state.settings!.featureLevel).toBe(6);
+    }
     const wall = reference.time + stream.pick([0, 0, 1, 10, 100]);
     const drawn = drawCall(stream, { ...setting, wall }, true);
     const value = encodeCall({ ...drawn, conditions: [] }, stream.pick(['', '', ...RIGHTS.keys()]));

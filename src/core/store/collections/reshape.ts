@@ -83,13 +83,21 @@ function putPart({ space }: Cursor, at: number, part: Span, isBlob: boolean): nu
 /** Inserts CELL at this offset of the page's body. The pages above already count it. */
 function insertCell(tree: Cursor, depth: number, offset: number, size: number): void {
   const { pages } = tree.space;
-  const address = tree.addresses[depth]!;
-  const bytes = pages.slab.bytesAt(address);
-  const page = pages.pageAt(address);
+  const found = tree.addresses[depth]!;
+  let bytes = pages.slab.bytesAt(found);
+  let page = pages.pageAt(found);
   const cells = getU16(bytes, page + PAGE.CELLS);
   const used = getU16(bytes, page + PAGE.USED);
+  const fits =
+    used + size <= BODY_BYTES && (cells < LEAF_CELLS_MAX || bytes[page + PAGE.LEVEL] !== 0);
+  const address = pages.withRoom(found, fits ? used + size : BODY_BYTES);
+  if (address !== found) {
+    tree.addresses[depth] = address;
+    bytes = pages.slab.bytesAt(address);
+    page = pages.pageAt(address);
+  }
   const body = page + PAGE.BODY;
-  if (used + size <= BODY_BYTES && (cells < LEAF_CELLS_MAX || bytes[page + PAGE.LEVEL] !== 0)) {
+  if (fits) {
     pages.openCell(address, body + offset, size);
     copyBytes(bytes, body + offset, CELL, 0, size);
     return;
@@ -120,10 +128,12 @@ function deepen(tree: Cursor): void {
   tree.slots[0] = 0;
 }
 
-/** Copies all of a page but the links of a root. */
+/** Copies all of a page but the links of a root. The target is a whole page. */
 function copyContent(target: Uint8Array, to: number, source: Uint8Array, from: number): void {
   copyBytes(target, to, source, from, PAGE.PREVIOUS);
-  copyBytes(target, to + PAGE.BODY, source, from + PAGE.BODY, BODY_BYTES);
+  const used = getU16(source, from + PAGE.USED);
+  copyBytes(target, to + PAGE.BODY, source, from + PAGE.BODY, used);
+  target.fill(0, to + PAGE.BODY + used, to + PAGE_BYTES);
 }
 
 /** Whether the page at `depth` is the first of its level, or with `isLast` the last. */
@@ -293,9 +303,10 @@ function tryJoin(tree: Cursor, parent: number, at: number): boolean {
   const { childBytes } = tree;
   const bytes = pages.slab.bytesAt(parent);
   const next = at + childBytes;
-  const kept = pages.addressOf(getU32(bytes, at));
+  const first = pages.addressOf(getU32(bytes, at));
   const gone = pages.addressOf(getU32(bytes, next));
-  if (8 * (fillOf(tree, kept) + fillOf(tree, gone)) > 7 * FULL) return false;
+  if (8 * (fillOf(tree, first) + fillOf(tree, gone)) > 7 * FULL) return false;
+  const kept = pages.withRoom(first, BODY_BYTES);
   const left = pages.slab.bytesAt(kept);
   const right = pages.slab.bytesAt(gone);
   const leftAt = pages.change(kept);
@@ -319,13 +330,16 @@ function tryJoin(tree: Cursor, parent: number, at: number): boolean {
 
 /** While the root has one child, it takes that child's place. */
 function shortenRoot({ space: { pages }, addresses }: Cursor): void {
-  const root = addresses[0]!;
-  const bytes = pages.slab.bytesAt(root);
-  const page = pages.pageAt(root);
-  while (bytes[page + PAGE.LEVEL] !== 0 && getU16(bytes, page + PAGE.CELLS) === 1) {
+  for (;;) {
+    const bytes = pages.slab.bytesAt(addresses[0]!);
+    const page = pages.pageAt(addresses[0]!);
+    if (bytes[page + PAGE.LEVEL] === 0 || getU16(bytes, page + PAGE.CELLS) !== 1) return;
     const id = getU32(bytes, page + PAGE.BODY);
     const child = pages.addressOf(id);
-    copyContent(bytes, pages.change(root), pages.slab.bytesAt(child), pages.pageAt(child));
+    const root = pages.withRoom(addresses[0]!, BODY_BYTES);
+    const target = pages.slab.bytesAt(root);
+    addresses[0] = root;
+    copyContent(target, pages.change(root), pages.slab.bytesAt(child), pages.pageAt(child));
     pages.freePage(id);
   }
 }

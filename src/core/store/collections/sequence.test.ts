@@ -182,7 +182,10 @@ test.each(CASES)('a sequence by %s equals an array, seed %i', (shape, seed) => {
   }
   expect(recordsDigest(trial.replica.restored().state)).toEqual(recordsDigest(state));
   const others = shape === 'bytes' ? 65 + 24 : trial.model.length > 0 ? 65 : 0;
+  // Level 5 counts the flat bytes.
+  state.table.setLevel(5);
   expect(logicalBytes(state)).toBe(others + quotaOf(trial.model));
+  state.table.setLevel(6);
   trial.request((cells) => cells.removeRange(0, cells.count));
   do trial.endEntry();
   while (hasGarbage(state));

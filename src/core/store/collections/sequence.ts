@@ -90,7 +90,7 @@ export class Sequence extends Cursor implements Cells {
   setValue(value: Span): void {
     const old = this.value;
     const isBlob = (getU16(this.leaf, this.at + 2) & VALUE_IS_BLOB) !== 0;
-    if (this.isSmall && this.#fits(0, value.bytes - old.bytes)) this.#setSmallValue(value);
+    if (this.root === 0 && this.#fits(0, value.bytes - old.bytes)) this.#setSmallValue(value);
     else if (value.bytes !== old.bytes || isBlob) this.#replaceCell(value);
     else if (!equalRanges(old.source, old.at, value.source, value.at, value.bytes)) {
       this.space.pages.changePart(this.addresses[this.depth]!, old.at, old.bytes);

@@ -158,7 +158,7 @@ test.each([
 });
 
 test('a full quota and a full disk let a queue drain, also into another list and by a script', () => {
-  const replica = withList(400, { quotaBytes: 65 + 400 * 254 });
+  const replica = withList(400, { quotaBytes: 65 + 400 * ((230 * 17) / 16 + 6) });
   const script = "local job = redis.call('rpop', 'k') redis.call('hset', 'taken', job, job)";
   const full = (words: Words) =>
     replica.one({ ...call(words), flags: COMMAND_FLAG.NO_GROWTH }).status;

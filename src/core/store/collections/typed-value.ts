@@ -1,10 +1,10 @@
 /**
  * The value of a typed record. Little-endian.
  *
- *   0 u8 TYPE · 1 u8 a bit for each sequence that is a tree · 2 u48 quota bytes of all cells
+ *   0 u8 TYPE · 1 u8 a bit for each sequence that is a tree · 2 u48 flat bytes of all cells
  *   8 the type's metadata, then each sequence:
  *       small   u16 cells · u16 their bytes · the cells
- *       tree    u32 root · u32 cells · u48 their quota bytes
+ *       tree    u32 root · u32 cells · u48 their flat bytes
  *
  * A hash whose fields have deadlines has bit 7 in byte 1, two more sequences, and this metadata:
  *
@@ -12,6 +12,7 @@
  *   24 u32 the stored fields that had expired when it was written
  */
 import { getU16, getU32, getU64 } from '../../../base/bytes.ts';
+import { cellOverheadOf, discountOf } from '../../commands/collections/quota.ts';
 import { COLLECTION_TYPES } from '../../commands/collections/types.ts';
 import { getU48 } from './page.ts';
 
@@ -20,11 +21,33 @@ export const HAS_FIELD_DEADLINES = 0x80;
 /** Offsets in the value of such a hash. */
 export const EXPIRING = { OWN: 8, LAST: 16, EXPIRED: 24 } as const;
 export const EXPIRING_META_BYTES = 20;
+const EXPIRING_SEQUENCES = 3;
 export const SMALL_HEAD_BYTES = 4;
 export const TREE_BYTES = 14;
 
 export const quotaOfTyped = (bytes: Uint8Array, at: number): number =>
   getU48(bytes, at + TYPED.QUOTA);
+
+/** By how much the value counts less than its flat bytes, from feature level 6 on. */
+export function discountOfTyped(bytes: Uint8Array, at: number): number {
+  const type = COLLECTION_TYPES[bytes[at + TYPED.TYPE]!];
+  // The records of a damaged snapshot are counted before its digest refuses it.
+  if (type === undefined || type === null) return 0;
+  const trees = bytes[at + TYPED.TREES]!;
+  const hasDeadlines = trees >= HAS_FIELD_DEADLINES;
+  const sequences = hasDeadlines ? EXPIRING_SEQUENCES : type.orders.length;
+  let next = at + TYPED.META + (hasDeadlines ? EXPIRING_META_BYTES : type.metaBytes);
+  let cells = 0;
+  let overheadBytes = type.metaBytes;
+  for (let n = 0; n < sequences; n++) {
+    const isSmall = (trees & (1 << n)) === 0;
+    const count = isSmall ? getU16(bytes, next) : getU32(bytes, next + 4);
+    cells += count;
+    overheadBytes += count * cellOverheadOf(type, n, isSmall);
+    next += isSmall ? SMALL_HEAD_BYTES + getU16(bytes, next + 2) : TREE_BYTES;
+  }
+  return discountOf(getU48(bytes, at + TYPED.QUOTA), cells, overheadBytes);
+}
 
 /** The number of cells in the first sequence. */
 export function countOfTyped(bytes: Uint8Array, at: number): number {

@@ -11,10 +11,16 @@ const ROWS_KEPT = 1024;
 const ROW = 5;
 const KIND = { BYTES: 0, TOTALS: 1, INSERTED: 2, CUT: 3 } as const;
 
+/** A move has the number of rows before it, the old and the new address, and both records' bytes. */
+const MOVE = 5;
+
 export class UndoLog {
   count = 0;
   readonly #slab: Slab;
   readonly #rows: number[] = [];
+  /** Moves are no rows, because the work that a request counts depends on `count`. */
+  readonly #moves: number[] = [];
+  #movesEnd = 0;
   /** Buffers of BYTES_KEPT, so that growing copies nothing. No range spans two. */
   readonly #buffers = [new Uint8Array(BYTES_KEPT)];
   readonly #usedBefore: number[] = [];
@@ -53,26 +59,61 @@ export class UndoLog {
     this.#rows[rest + 1] = page;
   }
 
+  /** A page has moved into a larger record. It stays there when its changes are taken back. */
+  noteMove(from: number, to: number, oldBytes: number, newBytes: number): void {
+    const moves = this.#moves;
+    moves[this.#movesEnd++] = this.count;
+    moves[this.#movesEnd++] = from;
+    moves[this.#movesEnd++] = to;
+    moves[this.#movesEnd++] = oldBytes;
+    moves[this.#movesEnd++] = newBytes;
+  }
+
   /** Takes all changes back, the latest first. */
   undo(): void {
-    const rows = this.#rows;
-    for (let row = ROW * (this.count - 1); row >= 0; row -= ROW) {
-      const kind = rows[row];
-      const bytes = this.#slab.bytesAt(rows[row + 1]!);
-      const at = rows[row + 2]!;
-      const first = rows[row + 3]!;
-      if (kind === KIND.TOTALS) addToChild(bytes, at, -first, -rows[row + 4]!);
-      else if (kind === KIND.INSERTED) cutCells(bytes, rows[row + 4]!, at, at + first, 1);
-      else {
-        if (kind === KIND.CUT) openCell(bytes, rows[row + 4]!, at, first);
-        this.#restore(bytes, at, first);
-      }
+    /** The present address of each page that has left the address that it had at the current row. */
+    const present = new Map<number, number>();
+    for (let row = this.count - 1; row >= 0; row--) {
+      while (this.#movesEnd > 0 && this.#moves[this.#movesEnd - MOVE]! > row)
+        this.#undoMove(present);
+      const address = this.#rows[ROW * row + 1]!;
+      this.#undoRow(ROW * row, present.get(address) ?? address);
     }
     this.clear();
   }
 
+  /** The earlier rows do not cover the bytes that the page has gained, which were zeros. */
+  #undoMove(present: Map<number, number>): void {
+    this.#movesEnd -= MOVE;
+    const [, from, to, oldBytes, newBytes] = this.#moves.slice(
+      this.#movesEnd,
+      this.#movesEnd + MOVE,
+    );
+    const address = present.get(to!) ?? to!;
+    const at = this.#slab.offsetAt(address);
+    this.#slab.bytesAt(address).fill(0, at + oldBytes!, at + newBytes!);
+    present.set(from!, address);
+  }
+
+  #undoRow(row: number, address: number): void {
+    const rows = this.#rows;
+    const kind = rows[row];
+    const bytes = this.#slab.bytesAt(address);
+    const shift = this.#slab.offsetAt(address) - this.#slab.offsetAt(rows[row + 1]!);
+    const at = rows[row + 2]! + shift;
+    const first = rows[row + 3]!;
+    if (kind === KIND.TOTALS) addToChild(bytes, at, -first, -rows[row + 4]!);
+    else if (kind === KIND.INSERTED) cutCells(bytes, rows[row + 4]! + shift, at, at + first, 1);
+    else {
+      if (kind === KIND.CUT) openCell(bytes, rows[row + 4]! + shift, at, first);
+      this.#restore(bytes, at, first);
+    }
+  }
+
   clear(): void {
     if (this.count > ROWS_KEPT) this.#rows.length = 0;
+    if (this.#moves.length > MOVE * ROWS_KEPT) this.#moves.length = 0;
+    this.#movesEnd = 0;
     if (this.#buffers.length > 1) {
       this.#buffers.length = 1;
       this.#usedBefore.length = 0;

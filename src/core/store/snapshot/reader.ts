@@ -198,6 +198,7 @@ export class SnapshotReader {
         if (database > 0 && keys <= 0) continue;
         const hash = hashOfTable(database, head.settings.tableSeed);
         const table = new Table(this.#options.slab, hash, this.#options.leaseClock, database);
+        table.setLevel(head.settings.featureLevel);
         table.reserve(keys);
         this.tables.push(table);
       }

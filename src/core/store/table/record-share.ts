@@ -6,7 +6,12 @@
  */
 import { TYPE } from '../../commands/collections/collection.ts';
 import { CATALOG, KEY_OVERHEAD_BYTES, PAGES, TRAIL_MARK } from '../../types.ts';
-import { EXPIRING, HAS_FIELD_DEADLINES, TYPED as TYPED_VALUE } from '../collections/typed-value.ts';
+import {
+  discountOfTyped,
+  EXPIRING,
+  HAS_FIELD_DEADLINES,
+  TYPED as TYPED_VALUE,
+} from '../collections/typed-value.ts';
 import { Element } from '../digest.ts';
 import type { Blocks } from './blocks.ts';
 import {
@@ -29,9 +34,11 @@ const WORDS = new Int32Array(9);
 
 export class RecordShare {
   readonly element = new Element();
-  /** Key, value and overhead as they are stored, and as the quota counts them. */
+  /** Key, value and overhead as they are stored, and as the quota counts them up to level 5. */
   storedBytes = 0;
   logicalBytes = 0;
+  /** Only with `isTyped`: what the record counts less from level 6 on. */
+  discountBytes = 0;
   isTyped = false;
   isLease = false;
   hasDeadline = false;
@@ -84,10 +91,12 @@ export class RecordShare {
     this.hasDeadline = hasDeadline;
     if (!isTyped) return;
     const keyAt = at + HEAD_BYTES + (hasDeadline ? DEADLINE_BYTES : 0);
-    this.#readTyped(view, valueStart(keyAt + keyBytes, valueBytes), keyBytes);
+    this.#readTyped(address, valueStart(keyAt + keyBytes, valueBytes), keyBytes);
   }
 
-  #readTyped(view: DataView, valueAt: number, keyBytes: number): void {
+  #readTyped(address: number, valueAt: number, keyBytes: number): void {
+    const view = this.#blocks.viewAt(address);
+    this.discountBytes = discountOfTyped(this.#blocks.bytesAt(address), valueAt);
     const high = view.getUint16(valueAt + TYPED_VALUE.QUOTA + 4, true);
     const low = view.getUint32(valueAt + TYPED_VALUE.QUOTA, true);
     this.logicalBytes = keyBytes + (high === 0 ? low : high * TWO_32 + low) + KEY_OVERHEAD_BYTES;

@@ -8,13 +8,16 @@
  *    update logical bytes, digests and expiry through the same two functions.
  * 3. `logicalBytes` = Σ(key + value + 64). The quota limits it. A collection counts its cells in
  *    place of its value, and pages count nothing.
+ * 4. Collections count less from feature level 6 on. The table sums that discount at every level, so
+ *    raising the level visits no record.
  */
 import { assert } from '../../../base/assert.ts';
 import { compareBytes, fromHex, getU32, getU32BE } from '../../../base/bytes.ts';
 import { Wyhash } from '../../../base/hash.ts';
 import { NO_SLOT, type ReadTable } from '../../../base/key-lookup.ts';
+import { LEVEL_6 } from '../../settings.ts';
 import { KEY_OVERHEAD_BYTES, PAGES } from '../../types.ts';
-import { quotaOfTyped } from '../collections/typed-value.ts';
+import { discountOfTyped, quotaOfTyped } from '../collections/typed-value.ts';
 import { type Element, Sum } from '../digest.ts';
 import type { LeaseClock } from '../lease-clock.ts';
 import { PageAddresses } from '../page-addresses.ts';
@@ -38,9 +41,12 @@ import { TableMap } from './table-map.ts';
 /** The limit for `reserve`. Reserved slots use no physical memory until they are touched. */
 const KEYS_RESERVED_MAX = 2 ** 27;
 
-/** What a key counts towards the quota. */
-export function logicalBytesOf(record: RecordView): number {
-  const value = record.isTyped ? quotaOfTyped(record.bytes, record.valueAt) : record.valueBytes;
+const cellBytesOf = ({ bytes, valueAt }: RecordView, level: number): number =>
+  quotaOfTyped(bytes, valueAt) - (level >= LEVEL_6 ? discountOfTyped(bytes, valueAt) : 0);
+
+/** What a key counts towards the quota at this feature level. */
+export function logicalBytesOf(record: RecordView, level: number): number {
+  const value = record.isTyped ? cellBytesOf(record, level) : record.valueBytes;
   return record.keyBytes + value + KEY_OVERHEAD_BYTES;
 }
 
@@ -100,6 +106,10 @@ export class Table {
   logicalBytes = 0;
   /** Σ(key + value + 64) of the records as they are stored, minus `logicalBytes`. */
   surplusBytes = 0;
+  /** The feature level by which `logicalBytes` counts. Only `setLevel` changes it. */
+  level = 0;
+  /** Rule 4. It leaves out a record between `openRecord` and `closeRecord`. */
+  #discountBytes = 0;
   typedKeys = 0;
   leaseKeys = 0;
   /** The number of records with a deadline. At 0, expiry skips its search. */
@@ -158,6 +168,13 @@ export class Table {
 
   get hash(): KeyHash {
     return this.#hash;
+  }
+
+  /** No record may be open. */
+  setLevel(level: number): void {
+    if (this.level >= LEVEL_6) this.addCellBytes(this.#discountBytes);
+    if (level >= LEVEL_6) this.addCellBytes(0 - this.#discountBytes);
+    this.level = level;
   }
 
   /** For the reader (ports/reader.ts). It is valid until the table changes. */
@@ -315,10 +332,12 @@ export class Table {
   /** The same for a key whose collection changes in its record. Ends the last `locate`. */
   openRecord(key: StoredKey): void {
     this.#digestOf(key).subtract(this.elementOf(key.address));
+    this.#discountBytes -= this.#share.discountBytes;
   }
 
   closeRecord(key: StoredKey): void {
     this.#digestOf(key).add(this.elementOf(key.address));
+    this.#discountBytes += this.#share.discountBytes;
   }
 
   #digestOf({ hashHigh, hashLow }: StoredKey): Sum {
@@ -328,7 +347,7 @@ export class Table {
     return this.shards[shardOf(hashHigh)]!.digest;
   }
 
-  /** The cells of an open record count so much more towards the quota. */
+  /** Counts so much more towards the quota, while the stored bytes stay as they are. */
   addCellBytes(bytes: number): void {
     this.logicalBytes += bytes;
     this.surplusBytes -= bytes;
@@ -498,8 +517,17 @@ export class Table {
     const { storedBytes, logicalBytes, isTyped } = this.#share;
     this.logicalBytes += sign * logicalBytes;
     if (logicalBytes !== storedBytes) this.surplusBytes += sign * (storedBytes - logicalBytes);
-    if (!isTyped) return;
+    if (isTyped) this.#countTyped(sign);
+  }
+
+  #countTyped(sign: number): void {
     this.typedKeys += sign;
+    const { discountBytes } = this.#share;
+    // Multiplying 0 by the sign would give -0, which V8 stores as a double.
+    if (discountBytes > 0) {
+      this.#discountBytes += sign * discountBytes;
+      if (this.level >= LEVEL_6) this.addCellBytes(-sign * discountBytes);
+    }
     if (this.#share.isLease) this.leaseKeys += sign;
     if (!this.#share.hasFieldDeadlines) return;
     this.expiringHashes += sign;

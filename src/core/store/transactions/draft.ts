@@ -481,10 +481,10 @@ export class Draft {
   }
 
   /** Fills `key` from the record that the table located last. */
-  #load({ slab, address, leaseClock }: Table, key: DraftKey): void {
+  #load({ slab, address, leaseClock, level }: Table, key: DraftKey): void {
     const record = this.#record;
     readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
-    key.logicalBytes = logicalBytesOf(record);
+    key.logicalBytes = logicalBytesOf(record, level);
     key.storedBytes = key.logicalBytes;
     // No call takes or returns the deadline of an ordinary key, because V8 would box it.
     key.deadline = record.deadline;

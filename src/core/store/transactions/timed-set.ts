@@ -43,7 +43,7 @@ function set(state: StoreState, { source, at, bytes, count }: Arguments, ms: num
   if (table.locate(source, at[1]!, at[1]! + bytes[1]!)) {
     readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
     if (record.isTyped || hasPassed(record.deadline, logTime)) return false;
-    addedBytes -= logicalBytesOf(record);
+    addedBytes -= logicalBytesOf(record, table.level);
   }
   if (addedBytes > 0 && logicalBytes(state) + addedBytes > state.limitBytes) return false;
   write.key = source;

@@ -10,6 +10,7 @@ import { parseArgs } from 'node:util';
 import { accelerateCrc32c } from '../src/base/crc32c.ts';
 import { DEFAULT_SETTINGS, QUOTA_BYTES_MAX } from '../src/core/settings.ts';
 import { logicalBytes } from '../src/core/store/state.ts';
+import { storeFootprint } from '../src/core/store/table/footprint.ts';
 import { SHARDS } from '../src/core/store/table/shard.ts';
 import { Replica } from '../src/core/store/testing/fixture.ts';
 import {
@@ -18,7 +19,6 @@ import {
   fillCollections,
   removeQuarter,
 } from '../src/core/store/testing/fixture-collections.ts';
-import { storeFootprint } from '../src/core/store/testing/footprint.ts';
 import { nativeLoad } from './compare/contestant.ts';
 import { tableOf } from './table.ts';
 

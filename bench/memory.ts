@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { newPrng, nextBelow } from '../src/base/prng.ts';
 import { DEFAULT_SETTINGS } from '../src/core/settings.ts';
-import { overheadPerKey } from '../src/core/store/testing/footprint.ts';
+import { overheadPerKey } from '../src/core/store/table/footprint.ts';
 import { KEY_OVERHEAD_BYTES } from '../src/core/types.ts';
 import { NODE_DEFAULTS } from '../src/node/config.ts';
 import { type DiskUsage, diskUsage, watchDiskUsage } from './disk-usage.ts';

@@ -38,6 +38,12 @@ export class VirtualTime {
       clearTimeout: clear,
       clearInterval: clear,
     });
+    // A node that looks idle collects its garbage, at a moment that depends on the real clock.
+    performance.eventLoopUtilization = () => ({
+      idle: 0,
+      active: performance.now(),
+      utilization: 1,
+    });
     performance.now = () => {
       this.readings++;
       return this.#now;

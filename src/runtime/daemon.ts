@@ -53,9 +53,11 @@ import { scriptLog } from './log/script-log.ts';
 import { Watch } from './log/state-changes.ts';
 import { endpointsIn, RosterHost, type RosterSources } from './members/roster-host.ts';
 import { loadRoster } from './members/saved-roster.ts';
+import { openCollector } from './memory/collector.ts';
 import { warnOfSmallHeap } from './memory/heap.ts';
 import { capacityBytes, MemoryCheck, memoryLimitBytes } from './memory/limit.ts';
 import { openMemory } from './memory/open.ts';
+import { bufferBytes, storesOf } from './memory/purposes.ts';
 import { releaseFreedMemory } from './memory/release.ts';
 import { Metrics } from './metrics/registry.ts';
 import type { Choice } from './native/choice.ts';
@@ -210,7 +212,9 @@ export class Daemon {
     });
     this.#metrics = this.#openHttp();
     this.#stopReleasing = releaseFreedMemory({
-      slabs: () => node.state.groups.map(({ store }) => store.slab),
+      slabs: () => storesOf(node.state).map(({ slab }) => slab),
+      bufferBytes: () => bufferBytes(node.state),
+      collector: openCollector(options.disk.addon),
       addon: options.disk.addon,
       clock: SYSTEM_CLOCK,
     });

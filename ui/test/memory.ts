@@ -77,6 +77,18 @@ export function memoryTests(site: Site): void {
     });
   });
 
+  test("it shows each node's memory by purpose", () =>
+    site.visit(async (page) => {
+      await page.goto(site.url(2, 'memory'));
+      const table = page.getByLabel("Table of the nodes' memory");
+      await until(async () => (await table.locator('.mix').count()) === cluster.ids.length);
+      const cells = await table.getByRole('row').last().getByRole('cell').allTextContents();
+      const [resident, , ...parts] = cells.map((it) => Number(/^(.+) MiB$/.exec(it)?.[1] ?? 0));
+      assert(parts[0]! > 4, `the shop's data is missing in ${cells}`);
+      const sum = parts.reduce((all, part) => all + part);
+      assert(Math.abs(sum - resident!) < 5, `the parts do not add up in ${cells}`);
+    }));
+
   test('a part of the keys gives an estimate that says so, and Stop ends the reading', () =>
     site.visit(async (page) => {
       // A store of this size has one page. So the first starts at three quarters of the hashes, and claims a quarter.

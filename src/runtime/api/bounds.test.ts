@@ -70,6 +70,10 @@ test('an event of the largest cluster fits in 64 kB, with old counters and many 
       ...{ startedAt: large, uptimeMs: large, keys: large, bytes: large, connections: large },
       ...{ memoryBytes: large, diskFreeBytes: large, peersDown: ids, groups: [group] },
       ...{ hits: large, misses: large },
+      memory: {
+        ...{ data: large, log: large, history: large, snapshots: large },
+        ...{ clients: large, heap: large, other: large },
+      },
       problems: [{ ...problem, detail: `${node}`.padEnd(600) }],
       latency: { reads: histogram, writes: histogram, stages },
     } as unknown as NodeStatus;

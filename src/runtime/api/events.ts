@@ -50,13 +50,14 @@ export class Events {
   }
 }
 
-/** In a very large cluster, the last nodes lose their histograms until the event fits. */
+/** In a very large cluster, the last nodes lose their details until the event fits. */
 export function eventOf(view: ClusterView): string {
   const nodes = [...view.nodes];
   for (let at = nodes.length - 1; ; at--) {
     const event = `event: cluster\ndata: ${JSON.stringify({ ...view, nodes })}\n\n`;
     const node = nodes[at];
     if (node === undefined || Buffer.byteLength(event) <= UPDATE_BYTES_MAX) return event;
-    nodes[at] = { ...node, figures: node.figures && { ...node.figures, latency: null } };
+    const figures = node.figures && { ...node.figures, latency: null, memory: null };
+    nodes[at] = { ...node, figures };
   }
 }

@@ -11,6 +11,7 @@ import { settingsOf } from '../groups/catalog.ts';
 import { idsOf } from '../groups/view.ts';
 import { checksOf, isReady, type Surroundings } from '../health/health.ts';
 import { phaseNames } from '../health/phase-names.ts';
+import { memoryByPurpose } from '../memory/purposes.ts';
 import { withoutTrailingZeros } from './histograms.ts';
 import { nodeProblems } from './problems.ts';
 import type { GroupStatus, Histogram, Latency, NodeStatus, SettingsStatus } from './types.ts';
@@ -33,6 +34,7 @@ export function statusOf(sources: StatusSources): NodeStatus {
   const dead = [...(node.swim?.members.values() ?? [])].filter(({ state }) => state === 'dead');
   const { clients, counts } = node.connections.out.call.activity;
   clients.updateCounts();
+  const memoryBytes = process.memoryUsage.rss();
   return {
     node: node.config.id,
     cluster: node.cluster,
@@ -46,7 +48,8 @@ export function statusOf(sources: StatusSources): NodeStatus {
     connections: node.connections.count,
     hits: counts.hits,
     misses: counts.misses,
-    memoryBytes: process.memoryUsage.rss(),
+    memoryBytes,
+    memory: memoryByPurpose(node, memoryBytes),
     diskFreeBytes: sources.freeBytes(),
     peersDown: [...new Set([...around.linksDown, ...dead.map(({ id }) => id)])],
     settings: settingsStatus(node),

@@ -101,6 +101,11 @@ export interface GroupStatus {
   readonly lags: Readonly<Record<number, number>>;
 }
 
+/** A node's resident bytes by purpose (docs/operate/sizing.md#memory-by-purpose). */
+export type MemoryByPurpose = Readonly<
+  Record<'data' | 'log' | 'history' | 'snapshots' | 'clients' | 'heap' | 'other', number>
+>;
+
 /** What both /api/v1/status and /api/v1/cluster say about a node that answers. */
 export interface NodeFigures {
   readonly version: string;
@@ -117,6 +122,8 @@ export interface NodeFigures {
   readonly hits?: number;
   readonly misses?: number;
   readonly memoryBytes: number;
+  /** An older node does not send it. It is null in an event that would otherwise be too large. */
+  readonly memory?: MemoryByPurpose | null;
   readonly diskFreeBytes: number;
   /** Peers that this node cannot reach, or that gossip has declared dead. */
   readonly peersDown: readonly number[];

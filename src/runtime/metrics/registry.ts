@@ -27,6 +27,7 @@ import { checksOf, isReady } from '../health/health.ts';
 import type { DaemonLog } from '../log/log.ts';
 import type { Watch } from '../log/state-changes.ts';
 import { memoryLimitBytes } from '../memory/limit.ts';
+import { memoryByPurpose } from '../memory/purposes.ts';
 import type { DaemonNet } from '../net/contract.ts';
 import type { PeerLink } from '../peers/link.ts';
 import type { HelperStatus } from '../supervision/supervisor.ts';
@@ -306,6 +307,11 @@ function registerLabelled({ counter, gauge }: Series, sources: MetricSources): v
   const { node, net, version, implementations } = sources;
   counter('apex_ops_total', 'Client requests.', () =>
     fieldsOf('op', { get: node.counters.gets, put: node.counters.puts }),
+  );
+  gauge(
+    'apex_memory_bytes',
+    'Resident memory by purpose: data, log, history, snapshots, clients, heap or other.',
+    () => fieldsOf('purpose', memoryByPurpose(node, process.memoryUsage.rss())),
   );
   gauge('apex_raft_role', 'The Raft role of this node: 1 for the current role, else 0.', () =>
     each('role', ROLES, (role) => role === catalogOf(node)?.raft.role),

@@ -13,6 +13,7 @@ import { Card, Empty, Failure, Legend, Select, Tile } from '../parts/basics.tsx'
 import { linkTo, linkWith } from '../route.ts';
 import { useShared } from '../shared-value.ts';
 import { Cache, storedBytes } from './cache.tsx';
+import { NodeMemory } from './nodes.tsx';
 import { LargestKeys, Prefixes } from './tables.tsx';
 import { colourOf, Treemap } from './treemap.tsx';
 import { useSurvey } from './use-survey.ts';
@@ -53,6 +54,7 @@ export function MemoryPage({ view, query }: PageProps) {
       {survey === null && error === null && <Empty title="Reading the keys…" />}
       {survey !== null && <Findings survey={survey} stored={storedBytes(view)} />}
       <Cache view={view} />
+      <NodeMemory view={view} />
     </>
   );
 }

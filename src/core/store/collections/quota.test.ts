@@ -5,6 +5,7 @@ import { encodeChanges } from '../../settings.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
 import { contentDigest, liveKeys, logicalBytes, storedBytes } from '../state.ts';
+import { storeFootprint } from '../table/footprint.ts';
 import { commandsEntry, Replica } from '../testing/fixture.ts';
 import {
   COLLECTION_KINDS,
@@ -12,7 +13,6 @@ import {
   removeQuarter,
 } from '../testing/fixture-collections.ts';
 import { call, reply } from '../testing/fixture-words.ts';
-import { storeFootprint } from '../testing/footprint.ts';
 import { hasOldPages, VISITED_PER_ENTRY } from './old-pages.ts';
 import { PAGE_BYTES } from './page.ts';
 

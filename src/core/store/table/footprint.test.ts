@@ -1,6 +1,6 @@
 /** The footprint counts content in bytes and memory in blocks. */
 import { expect, test } from 'vitest';
-import { type Command, putUntil, Replica } from './fixture.ts';
+import { type Command, putUntil, Replica } from '../testing/fixture.ts';
 import { overheadPerKey, storeFootprint } from './footprint.ts';
 
 const REGION_BYTES = 64 * 1024;

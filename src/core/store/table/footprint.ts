@@ -1,5 +1,5 @@
 /**
- * The store's memory use, for benchmarks. Apply never depends on it.
+ * The store's memory use, for metrics and benchmarks. Apply never depends on it.
  *
  * 1. A byte counts once it is touched. The operating system backs only the written pages of a
  *    reserved region. Freed blocks count as touched until their region is dropped.
@@ -9,8 +9,8 @@
  */
 
 import { liveKeys, type StoreState } from '../state.ts';
-import { UNIT_BYTES } from '../table/blocks.ts';
-import type { Table } from '../table/table.ts';
+import { UNIT_BYTES } from './blocks.ts';
+import type { Table } from './table.ts';
 
 export interface StoreFootprint {
   readonly keys: number;

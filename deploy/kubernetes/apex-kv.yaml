@@ -152,10 +152,11 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           resources:
-            # The memory rule of docs/operate/sizing.md, for the default quota of 1 GiB.
+            # The request is the memory rule of docs/operate/sizing.md, for the default quota of 1 GiB.
+            # The limit adds room for the largest request of a client.
             # A CPU limit would delay heartbeats.
-            requests: { cpu: "1", memory: 3584Mi }
-            limits: { memory: 3584Mi }
+            requests: { cpu: "1", memory: 1792Mi }
+            limits: { memory: 3328Mi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

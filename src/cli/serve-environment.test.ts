@@ -134,8 +134,8 @@ test('a lone node warns when it starts an empty store, and only then', async () 
 test('a quota too large for the memory limit is a warning until it is lowered', async () => {
   // A real cgroup would need privileges.
   const node = start([], ['--import', 'data:text/javascript,process.constrainedMemory=()=>2**30']);
-  expect(await ready()).toMatch(/limited to 1024MiB, but a quota of 1024MiB.*set quota 128MiB/);
-  const args = [MAIN, 'config', 'set', 'quota', '128MiB', '--http', http()];
+  expect(await ready()).toMatch(/limited to 1024MiB, but a quota of 1024MiB.*set quota 409MiB/);
+  const args = [MAIN, 'config', 'set', 'quota', '409MiB', '--http', http()];
   await promisify(execFile)(process.execPath, args);
   expect(await ready()).not.toContain('memory is limited');
   await node.stop();

@@ -55,10 +55,11 @@ import { endpointsIn, RosterHost, type RosterSources } from './members/roster-ho
 import { loadRoster } from './members/saved-roster.ts';
 import { openCollector } from './memory/collector.ts';
 import { warnOfSmallHeap } from './memory/heap.ts';
-import { capacityBytes, MemoryCheck, memoryLimitBytes } from './memory/limit.ts';
+import { MemoryCheck, memoryLimitBytes } from './memory/limit.ts';
 import { openMemory } from './memory/open.ts';
 import { bufferBytes, storesOf } from './memory/purposes.ts';
 import { releaseFreedMemory } from './memory/release.ts';
+import { capacityBytes } from './memory/rule.ts';
 import { Metrics } from './metrics/registry.ts';
 import type { Choice } from './native/choice.ts';
 import type { NativeListeners } from './native/listeners.ts';

@@ -1,6 +1,6 @@
 /** Judges the facts about one machine. They are the same before it joins and while it runs. */
 import type { ClockOffset, MachineFacts, TlsFacts } from '../../runtime/doctor/types.ts';
-import { neededMemoryBytes } from '../../runtime/memory/limit.ts';
+import { neededMemoryBytes, neededMemoryText } from '../../runtime/memory/rule.ts';
 import type { Diagnosis } from './findings.ts';
 
 const GIB = 2 ** 30;
@@ -46,7 +46,11 @@ export function judgeMachine(to: Diagnosis, subject: Machine): void {
   judgeDisk(to, subject);
   judgeLimits(to, subject);
   const needed = neededMemoryBytes(groups * quotaBytes);
-  const memory = `${sizeText(machine.memoryBytes)}; ${quotaText(subject)} needs ${sizeText(needed)}`;
+  // A size that is rounded down would be too little.
+  const sizes = neededMemoryText(groups * quotaBytes, (bytes) =>
+    sizeText(bytes < GIB ? bytes : (Math.ceil((10 * bytes) / GIB) * GIB) / 10),
+  );
+  const memory = `${sizeText(machine.memoryBytes)}; ${quotaText(subject)} needs ${sizes}`;
   if (machine.memoryBytes < needed) to.find('MEMORY_SMALL', node, `the memory is ${memory}`);
   else to.note('memory', node, memory);
 }

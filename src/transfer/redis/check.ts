@@ -5,6 +5,7 @@ import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
 import { COMMANDS } from '../../core/protocol/resp/table.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES } from '../../core/types.ts';
+import { neededMemoryText } from '../../runtime/memory/rule.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
 import { escapeControls, printable } from '../../terminal/quoting.ts';
 import { TransferFailure } from '../failure.ts';
@@ -221,6 +222,8 @@ export class RedisCheck {
       'quota',
       `the keys need about ${sizeText(bytes)}${grown}; give all groups together ${wanted} MiB or more`,
     );
+    const needed = neededMemoryText(wanted * MIB, (size) => `${Math.ceil(size / MIB)} MiB`);
+    this.#add('memory', `a node that holds this quota needs ${needed}`);
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * `node test/system/memory/main.ts`: measures the peak resident memory of three nodes, and compares
- * it with the rule in src/runtime/memory/limit.ts.
+ * it with the rule in src/runtime/memory/rule.ts.
  *
  *   --quota-mib N    default: 256
  *   --value-bytes N  default: 4000
@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { KEY_OVERHEAD_BYTES } from '../../../src/core/types.ts';
 import { NODE_DEFAULTS } from '../../../src/node/config.ts';
-import { neededMemoryBytes } from '../../../src/runtime/memory/limit.ts';
+import { neededMemoryBytes } from '../../../src/runtime/memory/rule.ts';
 import { Cluster, until } from '../harness/cluster.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
 import { run } from '../harness/run.ts';

@@ -1,98 +1,161 @@
 /**
- * `node test/system/memory/main.ts`: measures the peak resident memory of three nodes, and compares
- * it with the rule in src/runtime/memory/rule.ts.
+ * `node test/system/memory/main.ts [SHAPE…]`: compares the peak resident memory of three nodes with
+ * the rule in src/runtime/memory/rule.ts. By default it runs every shape of shapes.ts.
  *
- *   --quota-mib N    default: 256
- *   --value-bytes N  default: 4000
+ *   --quota-mib N      default: 256
+ *   --value-bytes N    the size of a string; default: 4000
+ *   --largest-request  ends with scripts of a million keys, for which the rule has an extra
  *
- * It fills the quota and overwrites it at full speed. Then it pauses a follower until the leader
- * has dropped the entries that it needs. The follower loads a snapshot beside its own full state,
- * while the writes go on. Exits with 0 if every node stayed within the rule, otherwise with 1.
+ * 1. It fills the quota.
+ * 2. It pauses a follower, and overwrites at full speed until the leader has dropped the entries that
+ *    the follower needs. The follower then loads a snapshot, while the writes go on.
+ * 3. The nodes are idle. They must give their garbage back, without an election.
+ * 4. It kills all nodes shortly before a snapshot would shorten the log, and starts them again.
  */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { KEY_OVERHEAD_BYTES } from '../../../src/core/types.ts';
-import { NODE_DEFAULTS } from '../../../src/node/config.ts';
-import { neededMemoryBytes } from '../../../src/runtime/memory/rule.ts';
-import { Cluster, until } from '../harness/cluster.ts';
-import { LAUNCHER } from '../harness/node-process.ts';
-import { run } from '../harness/run.ts';
+import { encodeCommands } from '../../../src/core/protocol/resp/client.ts';
+import { neededMemoryBytes, safeMemoryBytes } from '../../../src/runtime/memory/rule.ts';
+import { type Cluster, until } from '../harness/cluster.ts';
 import { demand } from '../harness/verdict.ts';
+import { exchange, succeed } from '../heavy/exchange.ts';
+import { residentBytesMax } from '../storms/figures.ts';
+import { inMib, MIB, pidOf, showPurposes, snapshotIndexOf, statusOf, withNodes } from './nodes.ts';
+import { type Shape, shapesOf } from './shapes.ts';
 
-const MIB = 2 ** 20;
-/** No key of `kv bench` is longer. */
-const KEY_BYTES = 24;
 const CATCH_UP_WITHIN_MS = 300_000;
+const REST_WITHIN_MS = 120_000;
+/** Node itself, its heap, and the buffers of the disk and the links. */
+const RESTING_BYTES_MAX = 224 * MIB;
+const FULL_SHARE = 0.96;
+const MILLION_KEYS = "for i = 1, 1e6 do redis.call('PFADD', 'visitors:' .. i, 'v') end";
 
-const { values } = parseArgs({
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
   options: {
     'quota-mib': { type: 'string', default: '256' },
     'value-bytes': { type: 'string', default: '4000' },
+    'largest-request': { type: 'boolean', default: false },
   },
 });
 const quotaBytes = Number(values['quota-mib']) * MIB;
-const valueBytes = Number(values['value-bytes']);
-const keys = Math.floor((0.99 * quotaBytes) / (KEY_BYTES + valueBytes + KEY_OVERHEAD_BYTES));
-const logBytes = Math.max(NODE_DEFAULTS.logDiskBytesMax, quotaBytes);
-const ruleBytes = neededMemoryBytes(quotaBytes);
+/** The last batch of the fill must fit into the rest of the quota. */
+const batchBytes = Math.min(8 * MIB, quotaBytes / 100);
 
-const inMib = (bytes: number): number => Math.ceil(bytes / MIB);
+class Writer {
+  readonly #cluster: Cluster;
+  readonly #shape: Shape;
+  readonly leader: number;
+  #pieces = Number.POSITIVE_INFINITY;
+  #written = 0;
 
-function peakBytes(cluster: Cluster, id: number): number {
-  const status = readFileSync(`/proc/${cluster.member(id).process!.pid}/status`, 'utf8');
-  return Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)![1]) * 1024;
+  constructor(cluster: Cluster, shape: Shape, leader: number) {
+    this.#cluster = cluster;
+    this.#shape = shape;
+    this.leader = leader;
+  }
+
+  async fill(): Promise<void> {
+    do await this.writeBatch();
+    while ((await statusOf(this.#cluster, this.leader)).bytes < FULL_SHARE * quotaBytes);
+    this.#pieces = this.#written;
+  }
+
+  async writeBatch(): Promise<void> {
+    const batch: Uint8Array[] = [];
+    for (let bytes = 0; bytes < batchBytes; bytes += batch.at(-1)!.length) {
+      const round = Math.floor(this.#written / this.#pieces);
+      batch.push(encodeCommands(this.#shape(this.#written++ % this.#pieces, round)));
+    }
+    await succeed(this.#cluster.address(this.leader), batch);
+  }
+
+  /** Writes until the leader has finished its next snapshot. Returns the number of batches. */
+  async untilSnapshot(): Promise<number> {
+    const before = await snapshotIndexOf(this.#cluster, this.leader);
+    for (let batches = 1; ; batches++) {
+      await this.writeBatch();
+      if ((await snapshotIndexOf(this.#cluster, this.leader)) > before) return batches;
+    }
+  }
 }
 
-/** Writes about `bytes` through `id`, with at most 16 MiB in flight. */
-async function overwrite(cluster: Cluster, id: number, bytes: number, ...flags: string[]) {
-  const { host, port } = cluster.address(id);
-  const pipeline = Math.max(1, Math.min(64, Math.floor((2 * MIB) / valueBytes)));
-  const ops = Math.ceil(bytes / (KEY_BYTES + valueBytes));
-  const load = Object.entries({ keys, 'value-bytes': valueBytes, pipeline, ops, mix: 'put=100' });
-  const args = load.flatMap(([flag, value]) => [`--${flag}`, `${value}`]);
-  const ran = await run(LAUNCHER, ['bench', `${host}:${port}`, '--json', ...args, ...flags]);
-  const last = ran.out.trimEnd().split('\n').at(-1)!;
-  demand(last.startsWith('{'), `kv bench failed: ${ran.complaints}`);
-  const { errors, p50us, maxus } = JSON.parse(last);
-  console.log(`  ${ops} writes, ${errors} errors; p50 ${p50us} µs, longest ${maxus} µs`);
-}
+const statusesOf = (cluster: Cluster) =>
+  Promise.all(cluster.ids.map((id) => statusOf(cluster, id)));
 
-async function catchUp(cluster: Cluster, leader: number, follower: number): Promise<void> {
-  cluster.signal(follower, 'SIGSTOP');
-  await overwrite(cluster, leader, 0.75 * logBytes);
-  cluster.signal(follower, 'SIGCONT');
-  await overwrite(cluster, leader, 0.75 * logBytes);
-  await until('the follower catches up', CATCH_UP_WITHIN_MS, async () => {
-    const [ours, theirs] = await cluster.healthOf([follower, leader]);
-    const appliedIndex = ours?.groups[0]?.appliedIndex;
-    return appliedIndex !== undefined && appliedIndex === theirs?.groups[0]?.appliedIndex;
+const untilApplied = (cluster: Cluster): Promise<void> =>
+  until('all nodes have applied the log', CATCH_UP_WITHIN_MS, async () => {
+    const groups = (await cluster.healthOf(cluster.ids)).map((health) => health?.groups[0]);
+    return groups.every((it) => it !== undefined && it.appliedIndex === groups[0]!.commitIndex);
   });
+
+/** Returns the number of batches between two snapshots. */
+async function catchUp(cluster: Cluster, writer: Writer, follower: number): Promise<number> {
+  cluster.signal(follower, 'SIGSTOP');
+  // The first snapshot may have begun before the pause.
+  await writer.untilSnapshot();
+  const batches = await writer.untilSnapshot();
+  cluster.signal(follower, 'SIGCONT');
+  await writer.untilSnapshot();
+  await untilApplied(cluster);
+  return batches;
 }
 
-/** Returns whether all nodes are within the rule. */
-function report(cluster: Cluster, phase: string, ids: readonly number[]): boolean {
-  const peaks = ids.map((id) => peakBytes(cluster, id));
-  console.log(`${phase}: ${peaks.map(inMib).join(', ')} MiB`);
-  return Math.max(...peaks) <= ruleBytes;
+async function rest(cluster: Cluster): Promise<void> {
+  const terms = async () => `${(await statusesOf(cluster)).map(({ groups }) => groups[0]!.term)}`;
+  const before = await terms();
+  await until('idle nodes give their garbage back', REST_WITHIN_MS, async () => {
+    // Frequent questions would keep the nodes busy.
+    await sleep(10_000);
+    const statuses = await statusesOf(cluster);
+    return statuses.every(({ memory }) => memory!.heap + memory!.other <= RESTING_BYTES_MAX);
+  }).finally(() => showPurposes(cluster));
+  demand((await terms()) === before, 'the idle nodes had an election');
 }
 
-const folder = mkdtempSync(join(tmpdir(), 'apex-memory-'));
-const quota = `${inMib(quotaBytes)}MiB`;
-const argsOf = (flags: readonly string[]) => ['serve', ...flags, '--quota', quota];
-const cluster = await Cluster.boot({ name: 'memory', folder, argsOf }, false);
-try {
-  const leader = await cluster.untilLeader();
-  const ids = [leader, ...cluster.others(leader)];
-  console.log(`A quota of ${quota} may need ${inMib(ruleBytes)} MiB. The leader comes first.`);
-  await overwrite(cluster, leader, 0.5 * logBytes, '--fill');
-  report(cluster, 'overwrites', ids);
-  await catchUp(cluster, leader, ids[2]!);
-  const isWithin = report(cluster, 'the last node catches up', ids);
-  console.log(isWithin ? 'within the rule' : 'above the rule');
-  process.exitCode = isWithin ? 0 : 1;
-} finally {
-  await cluster.close();
-  rmSync(folder, { recursive: true });
+async function runLargestRequests(cluster: Cluster): Promise<void> {
+  // The later ones meet the garbage of the earlier ones.
+  for (let round = 0; round < 3; round++) {
+    const script = encodeCommands([['EVAL', MILLION_KEYS, '0']]);
+    const { error, lost } = await exchange(cluster.address(await cluster.untilLeader()), [script]);
+    demand(lost === null && /^(OOM|UNCERTAIN)/.test(error ?? 'OOM'), `${lost ?? error}`);
+    await untilApplied(cluster);
+  }
 }
+
+function judge(cluster: Cluster, phase: string, bytesMax = neededMemoryBytes(quotaBytes)): void {
+  const peaks = cluster.ids.map((id) => residentBytesMax(pidOf(cluster, id)));
+  const isWithin = Math.max(...peaks) <= bytesMax;
+  const verdict = `${isWithin ? 'within' : 'ABOVE'} ${inMib(bytesMax)}`;
+  console.log(`  ${phase}: peaks of ${peaks.map(inMib).join(', ')} MiB, ${verdict}`);
+  if (!isWithin) process.exitCode = 1;
+}
+
+async function check(cluster: Cluster, shape: Shape): Promise<void> {
+  const writer = new Writer(cluster, shape, await cluster.untilLeader());
+  await writer.fill();
+  judge(cluster, `node ${writer.leader} leads, and the quota is full`);
+  const follower = cluster.others(writer.leader)[0]!;
+  const batches = await catchUp(cluster, writer, follower);
+  await rest(cluster);
+  for (let batch = 0; batch < Math.floor(0.9 * batches); batch++) await writer.writeBatch();
+  judge(cluster, `node ${follower} has caught up`);
+  await Promise.all(cluster.ids.map((id) => cluster.end(id, 'SIGKILL')));
+  for (const id of cluster.ids) cluster.start(id);
+  await cluster.untilReady(cluster.ids, CATCH_UP_WITHIN_MS);
+  await untilApplied(cluster);
+  judge(cluster, 'a restart with a full log');
+  if (!values['largest-request']) return;
+  await runLargestRequests(cluster);
+  judge(cluster, 'the largest requests', safeMemoryBytes(quotaBytes));
+  await rest(cluster);
+}
+
+const shapes = shapesOf(Number(values['value-bytes']));
+for (const name of positionals.length > 0 ? positionals : shapes.keys()) {
+  const shape = shapes.get(name);
+  demand(shape !== undefined, `there is no shape ${name}; choose from ${[...shapes.keys()]}`);
+  console.log(`${name} in a quota of ${inMib(quotaBytes)} MiB`);
+  await withNodes(['--quota', `${quotaBytes}`], (cluster) => check(cluster, shape));
+}
+console.log(process.exitCode === 1 ? 'above the rule' : 'within the rule');

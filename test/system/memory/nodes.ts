@@ -1,0 +1,56 @@
+/** Starts three nodes for a check of their memory, and reads their figures. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { NodeStatus } from '../../../src/runtime/api/types.ts';
+import { Cluster } from '../harness/cluster.ts';
+import { demand } from '../harness/verdict.ts';
+
+export const MIB = 2 ** 20;
+/** This node runs without the native helper. */
+const PLAIN_NODE = 2;
+
+export const inMib = (bytes: number): number => Math.ceil(bytes / MIB);
+
+export const pidOf = (cluster: Cluster, id: number): number => cluster.member(id).process!.pid;
+
+export async function withNodes(
+  flags: readonly string[],
+  check: (cluster: Cluster) => Promise<void>,
+): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'apex-memory-'));
+  const argsOf = (own: readonly string[], id: number) => [
+    ...['serve', ...own, ...flags],
+    ...(id === PLAIN_NODE ? ['--disk', 'node', '--net', 'node'] : []),
+  ];
+  const cluster = await Cluster.boot({ name: 'memory', folder, argsOf }, false);
+  try {
+    console.log(`  node ${PLAIN_NODE} runs without the native helper`);
+    await check(cluster);
+  } finally {
+    await cluster.close();
+    rmSync(folder, { recursive: true });
+  }
+}
+
+async function read(cluster: Cluster, id: number, path: string): Promise<string> {
+  // A node that was paused closes the idle connection that the first attempt reuses.
+  const text = (await cluster.get(id, path)) ?? (await cluster.get(id, path));
+  demand(text !== null, `node ${id} does not answer ${path}`);
+  return text;
+}
+
+export const statusOf = async (cluster: Cluster, id: number): Promise<NodeStatus> =>
+  JSON.parse(await read(cluster, id, '/api/v1/status'));
+
+export async function snapshotIndexOf(cluster: Cluster, id: number): Promise<number> {
+  return Number(/^apex_raft_snapshot_index (\d+)/m.exec(await read(cluster, id, '/metrics'))![1]);
+}
+
+export async function showPurposes(cluster: Cluster): Promise<void> {
+  for (const id of cluster.ids) {
+    const { memory, memoryBytes } = await statusOf(cluster, id);
+    const parts = Object.entries(memory!).map(([name, bytes]) => `${name} ${inMib(bytes)}`);
+    console.log(`  node ${id} has ${inMib(memoryBytes)} MiB: ${parts.join(', ')}`);
+  }
+}

@@ -21,7 +21,6 @@ import { hasFollowerReads, runFollowerReads } from './forwarding/follower-reads.
 import { answeringForwarded, noteNextEntry } from './forwarding/outcomes.ts';
 import type { Group, WaitingEntry } from './group.ts';
 import { notePart, noteStage, readStopwatch } from './metrics/stages.ts';
-import { noteCommit } from './proposals/gathering.ts';
 import { beginRetry, isRetryDue, retryNext } from './reads/expiring-reads.ts';
 import {
   hasSafeReads,
@@ -124,7 +123,8 @@ function applyEntry(node: NodeState, group: Group, index: LogIndex, entry: Uint8
   if (stream !== null) noteNextEntry(stream, index);
   if (ours !== null) {
     noteStage(node, 'replicate', ours.proposedAt);
-    noteCommit(node, group, ours);
+    const micros = node.connections.stages.committedAt - ours.proposedAt;
+    if (micros <= 1000 * node.config.quickCommitMs) group.proposals.quickAt = node.now;
   }
   const forwarded =
     ours === null && stream !== null ? answeringForwarded(node, stream, entry) : null;

@@ -141,8 +141,8 @@ interface Proposals {
   isUnordered: boolean;
   /** The newest entry whose writes timed out (timeouts.ts). */
   lastTimedOut: { readonly index: LogIndex; readonly term: Term } | null;
-  /** Until when commits count as quick, and until when the batch may stay open (gathering.ts). */
-  quickUntil: number;
+  /** When an entry was last committed quickly, and until when the batch may stay open (gathering.ts). */
+  quickAt: number;
   gatherUntil: number;
 }
 

@@ -14,7 +14,6 @@ import { stepFormation } from './membership/bootstrap.ts';
 import { stepGossip } from './membership/gossip.ts';
 import { noteLeaderContact } from './metrics/leader-contact.ts';
 import { expiryDeadline, tickExpiry } from './proposals/expiry.ts';
-import { gatheringDeadline } from './proposals/gathering.ts';
 import { throttleDeadline } from './proposals/throttle.ts';
 import { pubSubDeadline } from './pubsub/step.ts';
 import { answerDiscardRequests } from './repair/discard-requests.ts';
@@ -84,7 +83,7 @@ function servingDeadline(node: NodeState): number {
     earliest = Math.min(
       earliest,
       raft.deadline(group.raft),
-      gatheringDeadline(group),
+      group.batch.writes.keptRows > 0 ? group.proposals.gatherUntil : NEVER,
       snapshotsDeadline(node, group),
       group.rebuild?.requestAt ?? NEVER,
       // An idle node has nothing to compact. Scrubbing waits for turns that happen anyway.

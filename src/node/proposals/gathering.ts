@@ -10,7 +10,7 @@
  * 4. The entry in flight is young. The batch is proposed when that ends, even without an answer.
  * 5. The node does not throttle. The throttle charges a turn's entries to the writers of that turn.
  */
-import type { Group, WaitingEntry } from '../group.ts';
+import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 
 /** A quick commit counts for this long. */
@@ -18,18 +18,12 @@ const QUICK_FOR_MS = 1000;
 /** An entry is young for this many times the duration of a quick commit. */
 const YOUNG_COMMITS = 4;
 
-/** Call it when an entry of this node's clients is committed. */
-export function noteCommit(node: NodeState, { proposals }: Group, entry: WaitingEntry): void {
-  if (node.connections.micros - entry.proposedAt > 1000 * node.config.quickCommitMs) return;
-  proposals.quickUntil = node.now + QUICK_FOR_MS;
-}
-
-/** Returns whether the group's batch stays open after this turn. */
+/** Returns whether the batch stays open after this turn. It has writes, and an entry waits. */
 export function gatherWrites(node: NodeState, group: Group): boolean {
   const { batch, raft, proposals, readRounds } = group;
-  const inFlight = proposals.waiting.at(-1);
-  if (inFlight === undefined || inFlight.index <= raft.commitIndex) return false;
-  if (batch.writes.rows.count === 0 || node.now >= proposals.quickUntil) return false;
+  const inFlight = proposals.waiting.at(-1)!;
+  if (inFlight.index <= raft.commitIndex) return false;
+  if (node.now >= proposals.quickAt + QUICK_FOR_MS) return false;
   if (batch.reads.rows.count > 0 || readRounds.questions.length > 0) return false;
   if (raft.leading === null || raft.leading.progress.length === 1) return false;
   if (node.throttle.isOn) return false;
@@ -40,10 +34,6 @@ export function gatherWrites(node: NodeState, group: Group): boolean {
   batch.writes.keep();
   return true;
 }
-
-/** When an open batch must be proposed. */
-export const gatheringDeadline = ({ batch, proposals }: Group): number =>
-  batch.writes.keptRows > 0 ? proposals.gatherUntil : Number.POSITIVE_INFINITY;
 
 function hasManyWriters({ config }: NodeState, { batch, proposals: { waiting } }: Group): boolean {
   let missing = config.gatheredWritersMin - batch.writes.rows.count;

@@ -100,7 +100,8 @@ export function proposeBatches(node: NodeState): void {
       readRounds.stale.push({ index, since: node.now, reads: batch.staleReads.take() });
     }
     const { nextId, questions } = readRounds;
-    if (!gatherWrites(node, group)) proposeGroup(node, group);
+    const mayGather = batch.writes.rows.count > 0 && group.proposals.waiting.length > 0;
+    if (!mayGather || !gatherWrites(node, group)) proposeGroup(node, group);
     if (questions.length === 0) continue;
     // While reads are blocked, the turn's last round may wait for an entry that never commits.
     confirmIndexQuestions(node, group, readRounds.nextId > nextId && !areReadsBlocked(group));
@@ -109,7 +110,7 @@ export function proposeBatches(node: NodeState): void {
 
 /** Submits the batch so far. It is called early when an entry is full. */
 export function proposeGroup(node: NodeState, group: Group): void {
-  if (areReadsBlocked(group)) {
+  if (group.batch.reads.rows.count > 0 && areReadsBlocked(group)) {
     const unblocked = takeUnblockedReads(group);
     if (unblocked.rows.count > 0) requestReadIndex(node, group, unblocked.take());
   }

@@ -174,7 +174,7 @@ function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'has
       waiting: [],
       isUnordered: false,
       lastTimedOut: null,
-      quickUntil: 0,
+      quickAt: Number.NEGATIVE_INFINITY,
       gatherUntil: 0,
     },
     readRounds: {

@@ -7,6 +7,7 @@ import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
+import { sampleMemory } from '../heavy/figures.ts';
 import { insist } from '../scripts/agreement.ts';
 import { withJobs } from './jobs.ts';
 import { setQuota } from './quota.ts';
@@ -97,8 +98,12 @@ export async function cache(cluster: Cluster, plan: CachePlan): Promise<string> 
       await killLeaders(cluster, plan.kills, half);
       for (const share of [0.75, 1]) {
         allow(share);
-        await until('the work goes on', 5 * PATIENCE_MS, async () => progress() >= share);
-        resident.push(await ofAll('used_memory_rss'));
+        // A node returns its garbage while stalled jobs leave it idle, so each quarter's peak counts.
+        const peaks: number[] = [];
+        await sampleMemory(cluster, peaks, async () => {
+          await until('the work goes on', 5 * PATIENCE_MS, async () => progress() >= share);
+        });
+        resident.push(Math.max(...Object.values(peaks), await ofAll('used_memory_rss')));
       }
     };
     await Promise.all([pages.write(count), disturb()]).finally(() => {

@@ -157,13 +157,16 @@ export class Pages {
   }
 
   /** Call it before a page's cells grow to `used` bytes. Returns the page's address, which may be new. */
-  withRoom(address: number, used: number): number {
+  withRoom(address: number, used: number, growsAtEnd = false): number {
     const size = this.sizeAt(address);
     if (PAGE.BODY + used <= size) return address;
     const openedBefore = this.#opened.length;
     this.#open(address);
-    // A page that changes twice in an entry is likely to go on growing, as the end of a queue does.
-    const newSize = this.#opened.length === openedBefore ? PAGE_BYTES : pageBytesFor(used);
+    // A page that changes again in an entry, and at one of its ends, is likely the end of a queue.
+    const newSize =
+      growsAtEnd && this.#opened.length === openedBefore
+        ? PAGE_BYTES
+        : pageBytesFor(this.slab.bytesAt(address), this.pageAt(address), used);
     const moved = this.#resize(address, newSize);
     this.#undo.noteMove(address, moved, VALUE_AT + size, VALUE_AT + newSize);
     return moved;

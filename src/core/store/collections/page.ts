@@ -36,15 +36,29 @@ export const IS_TRIMMED_AT = 1;
 export const STACK_LEVEL = 255;
 /** A trimmed page lacks a multiple of so many of the zeros at its end. */
 const TRIM_BYTES = 32;
+/**
+ * A page of short cells that is about half full or more has larger steps, so that few inserts move it.
+ * Short cells count enough to pay for that room. The pages of a stream may all waste a whole step, so
+ * their order has the smaller one. Lists grow at their ends, and need none.
+ */
+const COARSE = { BY_HASH: 128, BY_BYTES: 64, CELLS_MIN: 10, FREE_BYTES_BELOW: 512 } as const;
 
-/** The size of a trimmed page whose cells have `used` bytes. */
-export const pageBytesFor = (used: number): number =>
-  PAGE_BYTES - (Math.max(0, BODY_BYTES - used) & -TRIM_BYTES);
+/** The trimmed size of the page at `page`, if its cells had `used` bytes. */
+export function pageBytesFor(bytes: Uint8Array, page: number, used: number): number {
+  const free = Math.max(0, BODY_BYTES - used);
+  let step = TRIM_BYTES;
+  if (free < COARSE.FREE_BYTES_BELOW && bytes[page + PAGE.CELLS]! >= COARSE.CELLS_MIN) {
+    const order = bytes[page + PAGE.ORDER];
+    if (order === ORDER.HASH) step = COARSE.BY_HASH;
+    else if (order === ORDER.BYTES) step = COARSE.BY_BYTES;
+  }
+  return PAGE_BYTES - (free & -step);
+}
 
 export const trimmedBytesOf = (bytes: Uint8Array, page: number): number =>
   bytes[page + PAGE.LEVEL] === STACK_LEVEL
     ? PAGE_BYTES
-    : pageBytesFor(getU16(bytes, page + PAGE.USED));
+    : pageBytesFor(bytes, page, getU16(bytes, page + PAGE.USED));
 
 export const CELL_HEAD_BYTES = 4;
 export const HASH_BYTES = 4;

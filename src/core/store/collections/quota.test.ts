@@ -1,5 +1,5 @@
 /** What collections count from feature level 6 on, and the trimmed pages that make it true. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { concatBytes } from '../../../base/bytes.ts';
 import { encodeChanges } from '../../settings.ts';
 import { OPERATION, STATUS } from '../../types.ts';
@@ -45,7 +45,7 @@ const summaryOf = ({ state }: Replica) => [
 
 test.each(COLLECTION_KINDS)('each %s takes about what it counts, also after removals', (kind) => {
   for (const elements of [8, 100, 160, 1200]) {
-    for (const elementBytes of [4, 10, 60, 200, 300]) {
+    for (const elementBytes of [4, 10, 35, 60, 200, 300]) {
       const shape = { kind, keys: 1, elements, elementBytes };
       // Its flat bytes limit its count, and they leave out a stream's metadata.
       const isCapped = kind === 'stream' && elements === 8 && elementBytes === 300;
@@ -114,6 +114,14 @@ test('raising the level makes room in a full store at once, and trims its pages 
     checkWholeStore(each.state);
   }
   expect(replica.snapshot().length).toBeLessThan(1.15 * logicalBytes(replica.state));
+});
+
+test('few inserts of short elements move their page', () => {
+  const replica = Replica.formed({}, CONFIG);
+  reply(replica, ['SADD', 's', ...names(2000, 20)]);
+  const moves = vi.spyOn(replica.state.slab, 'free');
+  for (const name of names(1000, 20, 'n')) replica.one(call(['SADD', 's', name]));
+  expect(moves.mock.calls.length).toBeLessThan(400);
 });
 
 test('elements that look like pages keep their bytes when old pages are trimmed', () => {

@@ -90,7 +90,8 @@ function insertCell(tree: Cursor, depth: number, offset: number, size: number): 
   const used = getU16(bytes, page + PAGE.USED);
   const fits =
     used + size <= BODY_BYTES && (cells < LEAF_CELLS_MAX || bytes[page + PAGE.LEVEL] !== 0);
-  const address = pages.withRoom(found, fits ? used + size : BODY_BYTES);
+  const isAtEnd = offset === 0 || offset === used;
+  const address = pages.withRoom(found, fits ? used + size : BODY_BYTES, isAtEnd);
   if (address !== found) {
     tree.addresses[depth] = address;
     bytes = pages.slab.bytesAt(address);

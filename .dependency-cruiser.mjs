@@ -27,12 +27,12 @@ const nodeFolders = (...names) => `^src/node/(${names.join('|')})/`;
 export const NODE_ORDER = [
   ...['charts', 'metrics', 'raft-trace', 'clients', 'requests', 'spreading'],
   ...['replication', 'storage', 'feeds', 'reads', 'cache', 'proposals', 'leadership', 'forwarding'],
-  ...['repair', 'snapshots', 'replicas', 'membership', 'placement'],
+  ...['entries', 'repair', 'snapshots', 'replicas', 'membership', 'placement'],
   ...['pubsub', 'directory', 'watch', 'waiters', 'etcd', 'routing', 'direct', 'lifecycle'],
 ];
 /** The folders that keep the node and its replicas running. */
 const UPKEEP = nodeFolders(
-  ...['replication', 'storage', 'leadership', 'repair', 'snapshots'],
+  ...['replication', 'storage', 'leadership', 'entries', 'repair', 'snapshots'],
   ...['replicas', 'membership', 'placement', 'lifecycle'],
 );
 /** The folders that only track or record what the others do. */

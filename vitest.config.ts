@@ -23,7 +23,7 @@ const LONG = [
   'sim/run/safety.test.ts',
   'sim/scenarios/{audit,crash-points,discard-approval,full-disk,large-state,lease-time}.test.ts',
   'sim/scenarios/{mandates,member-changes,permanent-node-loss,slow-snapshots}.test.ts',
-  'sim/scenarios/{freed-state,state-divergence,store-replacement}.test.ts',
+  'sim/scenarios/{freed-state,state-divergence,store-replacement,unloaded-entries}.test.ts',
 ];
 
 /** The slowest tests with real sockets and processes. Only `npm run ci` runs them. */

@@ -107,7 +107,7 @@ function figuresOf({ groups, wal }: NodeState): NodeFigures {
     digest: [high, low].map((half) => half.toString(16).padStart(8, '0')).join(''),
     revision: store.revision,
     raftLogBytes: bytesBetween(raft.log, raft.log.baseIndex, lastIndex(raft.log)),
-    raftLogEntries: raft.log.entries.length,
+    raftLogEntries: lastIndex(raft.log) - raft.log.baseIndex,
     appliedIndex: store.appliedIndex,
     snapshotIndex: raft.snapshotIndex,
     snapshotsBegun: store.snapshotCount,

@@ -38,6 +38,7 @@ function watchedNode(keys: number, changes = {}) {
   const seen = {
     snapshots: 0,
     newSegments: 0,
+    removedSegments: 0,
     flushBytesMax: 0,
     pieces: [] as { bytes: number; sync: boolean }[],
   };
@@ -50,6 +51,8 @@ function watchedNode(keys: number, changes = {}) {
     } else if (operation.kind === 'create' && operation.file === 'wal-next.tmp') {
       if (!isRecycled) seen.newSegments++;
       isRecycled = false;
+    } else if (operation.kind === 'remove') {
+      if (operation.file.startsWith('wal-')) seen.removedSegments++;
     } else if (operation.kind === 'write') {
       const bytes = operation.parts.reduce((sum, part) => sum + part.length, 0);
       if (operation.file.startsWith('snapshot-')) seen.pieces.push({ bytes, sync: operation.sync });
@@ -74,12 +77,13 @@ test('at 2,000 PUTs per second, none waits for another', () => {
 test('at 10,000 PUTs per second, two share a block, and no block is zeroed twice', () => {
   const { state, seen, send } = watchedNode(100);
   const { stats } = state.wal!;
-  while (seen.snapshots < 1) send(REQUEST.PUT, 0.1);
+  // The first snapshot leaves the files of its trailing entries pinned, so the log still grows.
+  while (seen.snapshots < 2) send(REQUEST.PUT, 0.1);
   const before = { ...stats };
   seen.flushBytesMax = 0;
   seen.newSegments = 0;
   let puts = 0;
-  for (; seen.snapshots < 3; puts++) send(REQUEST.PUT, 0.1);
+  for (; seen.snapshots < 4; puts++) send(REQUEST.PUT, 0.1);
   const writtenBytes = stats.writtenBytes - before.writtenBytes;
   // Half a block and half a sync each. Copies that free padded segments add a little.
   expect(writtenBytes / puts).toBeLessThan(0.6 * BLOCK_BYTES);
@@ -87,7 +91,7 @@ test('at 10,000 PUTs per second, two share a block, and no block is zeroed twice
   expect(seen.flushBytesMax).toBe(32 * KIB);
   // Each of the two snapshots needed at least three eighths of the log's limit.
   expect(writtenBytes / 2).toBeGreaterThanOrEqual((3 / 8) * SCALED.logDiskBytesMax);
-  expect(seen.newSegments).toBe(0);
+  expect([seen.newSegments, seen.removedSegments]).toEqual([0, 0]);
 });
 
 test('of 2,100 sequential PUTs, at most four wait for a second one', () => {

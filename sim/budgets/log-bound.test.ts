@@ -91,7 +91,12 @@ const entriesHeld = (calm: CalmCluster): number =>
   Math.max(
     ...calm.cluster
       .running()
-      .map(({ state }) => state.groups.reduce((sum, { raft }) => sum + raft.log.entries.length, 0)),
+      .map(({ state }) =>
+        state.groups.reduce(
+          (sum, { raft }) => sum + raft.log.outline.count + raft.log.entries.length,
+          0,
+        ),
+      ),
   );
 
 const crowd = (calm: CalmCluster) =>

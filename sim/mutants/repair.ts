@@ -95,13 +95,18 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/core/wal/recovery/repair.ts',
-        find: '  if (isSameEntry(entry.bytes, bytes))\n',
-        replace: '  if (bytes.length > 0)\n',
+        find: '  if (isSameEntry(entry.bytes!, bytes))',
+        replace: '  if (bytes.length > 0)',
       },
       {
         file: 'src/core/wal/recovery/repair.ts',
-        find: 'const isMatch = header?.term === wanted.term && header.bodyCrc === wanted.bodyCrc;',
-        replace: 'const isMatch = header !== null;',
+        find: 'entry.term === wanted.term ? entry : null',
+        replace: 'entry',
+      },
+      {
+        file: 'src/node/repair/supply.ts',
+        find: 'header?.term !== missing.term || header.bodyCrc !== missing.bodyCrc',
+        replace: 'header === null',
       },
     ],
   },

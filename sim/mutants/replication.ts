@@ -241,7 +241,7 @@ const rows: readonly MutantRow[] = [
         find: '      synced(state, out, event.ticket, now);\n',
         replace: `      markDurable(state, event.ticket);
       if (event.index > state.durableIndex) {
-        const last = state.log.baseIndex + state.log.entries.length;
+        const last = state.log.unloadedIndex + state.log.entries.length;
         state.durableIndex = Math.min(event.index, last);
       }
       synced(state, out, event.ticket, now);
@@ -438,7 +438,9 @@ import type { Refusal } from '../../core/raft/out.ts';`,
     edits: [
       {
         file: 'src/core/raft/start.ts',
-        find: '  for (const entry of config.entries) restoreEntry(state, entry);\n',
+        find: `  if (config.outline !== undefined) restoreOutline(state, config.outline);
+  else for (const entry of config.entries) restoreEntry(state, entry);
+`,
         replace: '',
       },
     ],

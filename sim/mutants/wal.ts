@@ -300,8 +300,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/storage/log-limits.ts',
-        find: 'entries += raft.log.entries.length;',
-        replace: 'entries = Math.max(entries, raft.log.entries.length);',
+        find: 'entries += raft.log.outline.count + raft.log.entries.length;',
+        replace: 'entries = Math.max(entries, raft.log.outline.count + raft.log.entries.length);',
       },
     ],
   },
@@ -344,6 +344,58 @@ const rows: readonly MutantRow[] = [
         file: 'src/node/inputs.ts',
         find: '  if (queueFreeBytes(node.wal!) < bytes.length + reservedBytes(node)) return;\n',
         replace: '  if (queueFreeBytes(node.wal!) < 0) return;\n',
+      },
+    ],
+  },
+  {
+    id: 'UNLOAD1',
+    tier: 'directed',
+    violates: ['LM'],
+    note: 'a leader sends an entry that was truncated while it was being read',
+    edits: [
+      {
+        file: 'src/core/raft/replicate.ts',
+        find: '  if (!entries.every((entry) => isInLog(state.log, entry))) return;\n',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'UNLOAD2',
+    tier: 'directed',
+    violates: ['DUR'],
+    note: 'the file of a dead segment is reused while a read has pinned it',
+    edits: [
+      {
+        file: 'src/core/wal/pins.ts',
+        find: "if (isIdle && segment.access === 'closed') {",
+        replace: "if (segment.access === 'closed') {",
+      },
+    ],
+  },
+  {
+    id: 'UNLOAD3',
+    tier: 'directed',
+    violates: ['LIVE'],
+    note: 'the file of a dead segment is reused although a member still needs its entries',
+    edits: [
+      {
+        file: 'src/core/wal/pins.ts',
+        find: "access !== 'closed' && retainedCount > 0",
+        replace: 'false',
+      },
+    ],
+  },
+  {
+    id: 'UNLOAD4',
+    tier: 'directed',
+    violates: ['LM'],
+    note: 'an entry is read back without a check of its body',
+    edits: [
+      {
+        file: 'src/core/wal/reads.ts',
+        find: '      if (!isEntryBodyIntact(bytes, 0, bytes.length, header)) return valid;\n',
+        replace: '',
       },
     ],
   },

@@ -44,6 +44,7 @@ import {
   ServingChecks,
 } from '../check/online/node-checks.ts';
 import { RecoverySchedule, recoverFrom } from '../check/online/recovery.ts';
+import { beginWholeLog, followLog } from '../check/online/whole-log.ts';
 import { ClusterProbes } from '../check/probes/cluster.ts';
 import type { Journal } from '../check/reference/journal.ts';
 import type { ReferenceStore } from '../check/reference/store.ts';
@@ -216,8 +217,14 @@ export class Cluster {
     this.#stepCheckers.set(id, stepChecker);
     const sink = this.#raftTrace;
     const checkers: StepObserver = {
-      began: (raft) => stepChecker.began(raft),
-      stepped: (raft, event, out) => stepChecker.stepped(raft, event, out),
+      began: (raft) => {
+        beginWholeLog(raft, this.#nodes.get(id)!.state.wal!, this.world.disk(id));
+        stepChecker.began(raft);
+      },
+      stepped: (raft, event, out) => {
+        followLog(raft, out);
+        stepChecker.stepped(raft, event, out);
+      },
       applied: (group, entry, lane, first) => {
         noteResults(lane, first);
         if (this.#allowsDataLoss || this.corrupted.has(id)) return;

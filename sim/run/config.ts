@@ -155,6 +155,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
     node: {
       ...node,
       ...sizes,
+      ...drawEntryMemory(streams.stream('entry-memory')),
       oldStateBytesMax: streams.stream('old-state').pick([0, 0, 4_000, node.oldStateBytesMax]),
       turnWorkMax,
       limits: { ...node.limits, unsentTotalBytesMax, openWorkMax },
@@ -297,6 +298,23 @@ function withReads(node: NodeKnobs, stream: Stream): NodeKnobs {
     readLeaseMs: Math.floor(node.electionTimeoutMs * stream.pick([1, 1, 1, 0.5])),
     followerReadsMax: stream.pick([0, 2, node.followerReadsMax, node.followerReadsMax]),
     settings: { ...node.settings, readLeases: stream.permille(600) },
+  };
+}
+
+/** Most runs keep only a few entries in memory. With 0, even a leader applies from its disk. */
+function drawEntryMemory(stream: Stream) {
+  return {
+    entryMemoryBytes: stream.pick([
+      0,
+      300,
+      300,
+      1_000,
+      1_000,
+      4_000,
+      20_000,
+      NODE_DEFAULTS.entryMemoryBytes,
+    ]),
+    entryReadBytesMax: stream.pick([5_000, 65_536, NODE_DEFAULTS.entryReadBytesMax]),
   };
 }
 

@@ -6,7 +6,7 @@
  * A few sectors get bit rot, zeros, or data from elsewhere. A long run of them models a misdirected
  * write. Or all log files vanish, and the rest of the disk stays intact.
  */
-import type { NodeId } from '../../src/base/units.ts';
+import { type GroupId, logIndex, type NodeId } from '../../src/base/units.ts';
 import { comparePositions } from '../../src/core/wal/flush.ts';
 import { sequenceOf, type WalState } from '../../src/core/wal/state.ts';
 import type { SimulatedDisk } from '../world/disk.ts';
@@ -26,6 +26,7 @@ import { loseLog } from './log-damage.ts';
 const DECAY_EVENT = eventKind('decay');
 const POLL_US = 20_000;
 const POLLS_MAX = 150;
+const ARCHIVE_PERMILLE = 500;
 const LOST_LOG_PERMILLE = 200;
 
 interface Plan {
@@ -44,12 +45,14 @@ export class DiskDamage {
   readonly #isOver: () => boolean;
   /** A separate stream, so that log losses do not change the other damage. */
   readonly #losses: Stream;
+  readonly #archives: Stream;
 
   constructor(cluster: Cluster, isOver: () => boolean) {
     this.#cluster = cluster;
     this.#isOver = isOver;
     this.#atlas = cluster.atlas;
     this.#losses = cluster.world.streams.stream('decay:lost-log');
+    this.#archives = cluster.world.streams.stream('decay:archive');
   }
 
   inject(stream: Stream): void {
@@ -114,9 +117,25 @@ export class DiskDamage {
       this.#atlas.release(claim);
       return;
     }
+    if (isLog) this.#readLogs(node);
     // Usually soon, because compaction may drop the damaged part of the log.
     const delayUs = stream.between(1, stream.pick([5_000, 100_000, 1_000_000]));
     this.#after(delayUs, () => this.#restart(node, stream));
+  }
+
+  /** An archive reads what has left the node's memory, so the running node meets the damage. */
+  #readLogs(node: NodeId): void {
+    const cluster = this.#cluster;
+    if (!this.#archives.permille(ARCHIVE_PERMILLE)) return;
+    const readFrom = (group: GroupId, first: number): void => {
+      const range = { first: logIndex(first), entries: 1_000, bytes: 1_000_000 };
+      const onRead = ({ length }: readonly Uint8Array[]): void => {
+        if (length > 0) this.#after(1, () => readFrom(group, first + length));
+      };
+      cluster.admin(node, { kind: 'read-log', group, range, onRead });
+    };
+    for (const { id, raft } of cluster.node(node)!.state.groups)
+      readFrom(id, raft.log.baseIndex + 1);
   }
 
   #loseLog(node: NodeId): void {

@@ -1,6 +1,8 @@
 /** Followers answer heartbeats but accept no entries. The leader stays, and commits nothing. */
+
 import { expect, test } from 'vitest';
 import { NO_STATUS } from '../../src/core/protocol/replies.ts';
+import { entriesOf } from '../check/online/whole-log.ts';
 import type { Client } from './client.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
@@ -86,12 +88,12 @@ test('no write is appended behind one that has waited for half the request timeo
   const { config, groups } = scenario.state(leader);
   const [{ raft }] = groups as [(typeof groups)[0]];
   work(config.requestTimeoutMs / 2 + 200);
-  const before = raft.log.entries.length;
+  const before = entriesOf(raft.log).length;
   const late = scenario.client(leader);
   late.put('other', 'late');
   expect(late.answer()).toMatchObject({ code: 'OVERLOADED', outcome: 'not-applied' });
   work(2 * config.requestTimeoutMs);
-  expect(raft.log.entries.length).toBe(before);
+  expect(entriesOf(raft.log).length).toBe(before);
   takeAll();
   scenario.pass(500);
   late.put('other', 'newer');

@@ -1,8 +1,10 @@
 /** Peers send a damaged store its missing entries, or approve discarding it. */
+
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/base/units.ts';
 import { nodeId } from '../../src/base/units.ts';
 import { ENTRY_HEADER_BYTES } from '../../src/core/entry.ts';
+import { entriesOf } from '../check/online/whole-log.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -14,7 +16,7 @@ function repaired(waitMs: number): { scenario: Scenario; id: number } {
   scenario.until(() => scenario.hasApplied(60));
   const id = scenario.follower();
   const { log } = scenario.state(id).groups[0]!.raft;
-  const { file, at } = scenario.locate(id, log.entries[19 - log.baseIndex]!);
+  const { file, at } = scenario.locate(id, entriesOf(log)[19 - log.baseIndex]!);
   file.damage(at + ENTRY_HEADER_BYTES, 8, (bytes) => bytes.fill(0xee));
   scenario.powerOff(id);
   scenario.isolate(id);
@@ -63,7 +65,7 @@ test('a peer with a different entry at the index does not supply a lost entry', 
   writeInTurn(scenario, newLeader, 'committed');
   const { log } = scenario.state(damaged).groups[0]!.raft;
   const shared = scenario.log(old).lastIndex - log.baseIndex - 1;
-  const { file, at } = scenario.locate(damaged, log.entries[shared]!);
+  const { file, at } = scenario.locate(damaged, entriesOf(log)[shared]!);
   scenario.powerOff(damaged);
   file.damage(at + ENTRY_HEADER_BYTES, 8, (bytes) => bytes.fill(0xee));
   // It can reach only the old leader.
@@ -83,7 +85,7 @@ test('a peer with a different entry at the index does not supply a lost entry', 
 /** A whole flush of its log is lost, so the missing entries are unknown. */
 function damageDisk(scenario: Scenario, id: number, position: number): void {
   const { log } = scenario.state(id).groups[0]!.raft;
-  const { file, at } = scenario.locate(id, log.entries[position]!);
+  const { file, at } = scenario.locate(id, entriesOf(log)[position]!);
   file.damage(at - (at % BLOCK_BYTES), BLOCK_BYTES, (bytes) => bytes.fill(0));
 }
 

@@ -1,4 +1,5 @@
 /** Damage in the middle of a log or in a snapshot, on one node or on all. */
+
 import { expect, test } from 'vitest';
 import { crc32c } from '../../src/base/crc32c.ts';
 import { asciiBytes } from '../../src/base/text.ts';
@@ -13,6 +14,7 @@ import {
   readHeader,
 } from '../../src/core/snapshots/file-format.ts';
 import type { NodeState } from '../../src/node/state.ts';
+import { entriesOf } from '../check/online/whole-log.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -31,7 +33,7 @@ function lived(nodes: number, knobs: Parameters<typeof startScenario>[1] = {}): 
 
 function entry(scenario: Scenario, id: number, index: number): Uint8Array {
   const { log } = scenario.state(id).groups[0]!.raft;
-  return log.entries[index - log.baseIndex - 1]!;
+  return entriesOf(log)[index - log.baseIndex - 1]!;
 }
 
 /** Damages an entry's body. Its header still identifies it. */

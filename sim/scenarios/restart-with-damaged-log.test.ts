@@ -1,4 +1,5 @@
 /** A node finds its log damaged, and restarts before a peer can help. */
+
 import { expect, test } from 'vitest';
 import { ENTRY_HEADER_BYTES } from '../../src/core/entry.ts';
 import { lastIndex } from '../../src/core/raft/log.ts';
@@ -6,6 +7,7 @@ import { FLUSH_HEADER_BYTES } from '../../src/core/wal/flush.ts';
 import { encodeFlush } from '../../src/core/wal/payload.ts';
 import type { WalState } from '../../src/core/wal/state.ts';
 import { tailOf } from '../../src/core/wal/state.ts';
+import { entriesOf } from '../check/online/whole-log.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -31,7 +33,7 @@ function written(nodes: number): Scenario {
  */
 function damageLastEntry(scenario: Scenario, id: number): void {
   const { wal, groups } = scenario.state(id);
-  const { file, at } = scenario.locate(id, groups[0]!.raft.log.entries.at(-1)!);
+  const { file, at } = scenario.locate(id, entriesOf(groups[0]!.raft.log).at(-1)!);
   const header = nextFlush(wal!);
   const [tail] = scenario.files(id, tailOf(wal!)!.file);
   scenario.powerOff(id);

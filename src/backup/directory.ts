@@ -8,7 +8,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { logIndex, type Millis } from '../base/units.ts';
 import type { DiskCompletion, DiskOperation } from '../core/disk.ts';
-import { entryStamp, entryTerm } from '../core/entry.ts';
+import { entryStamp } from '../core/entry.ts';
 import { decodeIdentity } from '../core/identity/format.ts';
 import { IDENTITY_FILE, type Identity } from '../core/identity/state.ts';
 import { HEADER_BYTES_MAX, readHeader } from '../core/snapshots/file-format.ts';
@@ -110,9 +110,9 @@ function survivorOf(path: string, row: GroupLedger): Survivor {
   let lastTerm = snapshotTerm;
   for (;;) {
     const entry = row.entries.get(logIndex(snapshotIndex + entries.length + 1));
-    if (!entry?.intact || entryTerm(entry.bytes) < lastTerm) break;
-    entries.push(plain(entry.bytes));
-    lastTerm = entryTerm(entry.bytes);
+    if (!entry?.intact || entry.term < lastTerm) break;
+    entries.push(plain(entry.bytes!));
+    lastTerm = entry.term;
   }
   const lastIndex = snapshotIndex + entries.length;
   return { path, group, hardState, snapshotIndex, snapshotTerm, entries, lastIndex, lastTerm };

@@ -41,6 +41,20 @@ test('an archive that two runs have written restores to each moment', async () =
   }
 });
 
+test('an archive gets the entries that have left memory', async () => {
+  const node = await LoneNode.boot({}, { entryMemoryBytes: 1_000 });
+  const [target, place] = [await LoneNode.boot(), new MemoryPlace()];
+  await (await node.follow(place)).stop();
+  for (let count = 0; count < 30; count++) await node.run('INCR count');
+  const { follower, stop, untilStored } = await node.follow(place);
+  await untilStored();
+  await stop();
+  expect(node.members[0]!.daemon.node.state.wal!.stats.entriesRead).toBeGreaterThan(20);
+  expect([follower.counts.gaps, await faultsIn(place)]).toEqual([0, []]);
+  await target.restore(planLatest(await archiveIn(place)));
+  expect(await target.run('GET count')).toBe('30');
+});
+
 test('a place that is down does not hold the log back, and the gap is named', async () => {
   const node = await LoneNode.boot({}, { snapshotLogEntries: 10, trailingEntries: 1 });
   const [target, place] = [await LoneNode.boot(), new MemoryPlace()];

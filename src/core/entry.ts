@@ -21,7 +21,7 @@
 import { getU32, getU64, isSafeU64, putU32, putU64 } from '../base/bytes.ts';
 import { crc32c } from '../base/crc32c.ts';
 import type { GroupId, LogIndex, Term } from '../base/units.ts';
-import { ENTRY_BODY_BYTES_MAX } from './types.ts';
+import { ENTRY_BODY_BYTES_MAX, OPERATION } from './types.ts';
 
 export const ENTRY_VERSION = 1;
 export const ENTRY_HEADER_BYTES = 48;
@@ -113,3 +113,16 @@ export const entryIndex = (bytes: Uint8Array): LogIndex => getU64(bytes, 16) as 
 export const entryStamp = (bytes: Uint8Array): number => getU64(bytes, 24);
 export const entryCount = (bytes: Uint8Array): number => getU32(bytes, 32);
 export const entryKind = (bytes: Uint8Array): EntryKind => bytes[1] as EntryKind;
+
+/** The offset of the first command's operation (command.ts). */
+export const FIRST_OPERATION_AT = ENTRY_HEADER_BYTES + 4;
+
+/**
+ * Whether the entry changes the members, the settings or the offset of log time. A node needs these
+ * rare entries before it applies them, so they stay in memory.
+ */
+export function isControlEntry(bytes: Uint8Array): boolean {
+  if (bytes[1] !== ENTRY_KIND.COMMANDS) return true;
+  const operation = bytes.length > FIRST_OPERATION_AT ? bytes[FIRST_OPERATION_AT] : 0;
+  return operation === OPERATION.SETTINGS || operation === OPERATION.CLOCK;
+}

@@ -3,7 +3,9 @@
  *
  * Entries and commands are passed as bytes. See entry.ts and command.ts for their layouts.
  */
+
 import type { ClusterId, GroupId, LogIndex, NodeId, StoreId, Term } from '../base/units.ts';
+import type { LogOutline } from './log-outline.ts';
 import type { NamedSettings } from './named-settings.ts';
 
 /** A voter or learner: a node together with the store that votes. A wiped node is another member. */
@@ -112,8 +114,10 @@ export interface RecoveredGroup {
   /** Index and term of the newest snapshot mark; (0, 0) if there is none. */
   readonly snapshotIndex: LogIndex;
   readonly snapshotTerm: Term;
-  /** Entry bytes in index order, without gaps, from snapshotIndex + 1 or below. */
+  /** The entries after the snapshot that recovery has kept in memory, in index order. */
   readonly entries: readonly Uint8Array[];
+  /** All entries after the snapshot. It is absent if `entries` has them all. */
+  readonly outline?: LogOutline;
   /** The newest mark is that of a drop. */
   readonly isDropped?: true;
 }

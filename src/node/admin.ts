@@ -1,9 +1,11 @@
 /** Carries out an operator's requests. */
+
 import { unreachable } from '../base/assert.ts';
 import { ZERO_INDEX } from '../base/units.ts';
 import { ENTRY_KIND } from '../core/entry.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
 import type { AdminRequest } from './contract.ts';
+import { readForArchive } from './entries/reads.ts';
 import { type Group, isLeading } from './group.ts';
 import { transferLeadership } from './leadership/transfer.ts';
 import { beginStopping } from './lifecycle/stopping.ts';
@@ -16,6 +18,10 @@ import { findGroup, type NodeState, wake } from './state.ts';
 export function runAdminRequest(node: NodeState, request: AdminRequest): void {
   if (request.kind === 'stop') {
     beginStopping(node);
+    return;
+  }
+  if (request.kind === 'read-log') {
+    readForArchive(node, request);
     return;
   }
   const group = findGroup(node, request.group);

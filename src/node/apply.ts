@@ -9,6 +9,7 @@
  *    can begin and memory can be compacted.
  * 4. After a turn that has spent its budget, the next group goes first.
  * 5. An entry that throws is never skipped. It stays in `node.running`, where the driver finds it.
+ * 6. While its next entry is being read from disk, a group runs only the reads that precede it.
  */
 
 import { assert } from '../base/assert.ts';
@@ -16,6 +17,7 @@ import { takeFirst } from '../base/lists.ts';
 import type { LogIndex } from '../base/units.ts';
 import { entryIndex, entryTerm } from '../core/entry.ts';
 import { entryAt } from '../core/raft/log.ts';
+import { nextFromDisk } from './entries/read-ahead.ts';
 import { beginReports } from './feeds/entries.ts';
 import { hasFollowerReads, runFollowerReads } from './forwarding/follower-reads.ts';
 import { answeringForwarded, noteNextEntry } from './forwarding/outcomes.ts';
@@ -65,11 +67,14 @@ export function hasStoreWork({ pausedJob, awake }: NodeState): boolean {
 
 function hasJob(group: Group): boolean {
   if (group.rebuild !== null) return false;
-  if (group.store.appliedIndex < group.applyThrough) return true;
+  const { appliedIndex } = group.store;
+  const isBehind = appliedIndex < group.applyThrough;
+  if (isBehind && (appliedIndex >= group.raft.log.unloadedIndex || nextFromDisk(group) !== null))
+    return true;
   const { stale, safe, expiring, retry } = group.readRounds;
   if (retry !== null || (group.routing.stream !== null && hasFollowerReads(group))) return true;
   if (stale.length + safe.length + expiring.length === 0) return false;
-  return hasStaleReads(group) || hasSafeReads(group) || isRetryDue(group, false);
+  return hasStaleReads(group) || hasSafeReads(group) || (!isBehind && isRetryDue(group, false));
 }
 
 function runJobs(node: NodeState, group: Group): void {
@@ -93,7 +98,7 @@ function applyNext(node: NodeState, group: Group): void {
     'the store is older than the start of its log',
   );
   const index = (store.appliedIndex + 1) as LogIndex;
-  const entry = entryAt(raft.log, index);
+  const entry = index > raft.log.unloadedIndex ? entryAt(raft.log, index) : nextFromDisk(group)!;
   if (isTooNew(entry)) failNode(node, TOO_NEW);
   else if (isRetryDue(group, true)) beginRetry(group, entry);
   else applyEntry(node, group, index, entry);

@@ -70,6 +70,10 @@ export interface NodeConfig extends RaftTuning {
   readonly logSizes: WalSizes;
   /** The log's size limit on disk. If the stored data is larger, its size is the limit. */
   readonly logDiskBytesMax: number;
+  /** The newest applied entries of all groups stay in memory up to this size (entries/unload.ts). */
+  readonly entryMemoryBytes: number;
+  /** The size limit of one read of entries from the log's files. A single entry may exceed it. */
+  readonly entryReadBytesMax: number;
   /** A snapshot is due after this many bytes of entries, or more if the content is large. */
   readonly snapshotLogBytes: number;
   /** It is also due after this many entries in all groups. The log holds four times as many. */
@@ -167,8 +171,10 @@ export const NODE_DEFAULTS = {
   idleMarkMs: 1000,
   logSizes: WAL_SIZES,
   logDiskBytesMax: 256 * MIB,
+  entryMemoryBytes: 8 * MIB,
+  entryReadBytesMax: 4 * MIB,
   snapshotLogBytes: 64 * MIB,
-  // Each entry has about 300 bytes of heap overhead.
+  // An entry on disk takes about 56 bytes of memory.
   snapshotLogEntries: 1_000_000,
   // A few seconds.
   snapshotLogWork: 2_000_000_000,

@@ -6,10 +6,11 @@
  * replays the node.
  */
 
-import type { GroupId, Millis, NodeId } from '../base/units.ts';
+import type { GroupId, LogIndex, Millis, NodeId } from '../base/units.ts';
 import type { DiskCompletion } from '../core/disk.ts';
 import type { ProcessFacts } from '../core/process-facts.ts';
 import type { RaftEvent } from '../core/raft/event.ts';
+import type { LogSize } from '../core/raft/log.ts';
 import type { Append } from '../core/raft/message.ts';
 import type { RaftOut } from '../core/raft/out.ts';
 import type { RaftState } from '../core/raft/state.ts';
@@ -22,6 +23,7 @@ import type { MemoryPort } from '../ports/memory.ts';
 import type { NetEvent, NetPort } from '../ports/net.ts';
 import type { ReaderEvent, ReaderPort } from '../ports/reader.ts';
 import type { ScriptsPort } from '../ports/scripts.ts';
+import type { OnRead } from './entries/state.ts';
 
 export type NodeEvent =
   | NetEvent
@@ -44,6 +46,13 @@ export type AdminRequest =
       readonly group: GroupId;
       readonly index: number;
       readonly isPinned: boolean;
+    }
+  /** For an archive: reads entries that have left memory. A later turn calls `onRead`. */
+  | {
+      readonly kind: 'read-log';
+      readonly group: GroupId;
+      readonly range: LogSize & { readonly first: LogIndex };
+      readonly onRead: OnRead;
     }
   /** Starts a read round without reads. */
   | { readonly kind: 'confirm'; readonly group: GroupId }

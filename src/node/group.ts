@@ -14,6 +14,7 @@ import type { ChainAt, HashesState } from '../core/state-hashes/state.ts';
 import type { StoreState } from '../core/store/state.ts';
 import type { Member, SnapshotMeta } from '../core/types.ts';
 import type { Room } from './cache/state.ts';
+import type { GroupReads } from './entries/state.ts';
 import type { IndexQuestion, IndexRound } from './feeds/read-indexes.ts';
 import type { Retry } from './reads/expiring-reads.ts';
 import type { PendingDiscard } from './repair/discard-requests.ts';
@@ -34,6 +35,7 @@ export interface Group {
   readonly hashes: HashesState;
   /** Entries up to this index are committed and locally durable, so they may be applied. */
   applyThrough: LogIndex;
+  readonly logReads: GroupReads;
   /** Null while it is in `node.awake`. */
   sleep: Sleep | null;
   /** Null while the state is intact. */

@@ -26,6 +26,7 @@ import { countDirectReads } from './direct/step.ts';
 import { waitMsOf } from './direct/tickets.ts';
 import { newDirectory } from './directory/state.ts';
 import { directoryServer } from './directory/step.ts';
+import { EntryTraffic } from './entries/state.ts';
 import { TokenKeys } from './etcd/token-keys.ts';
 import { Feeds } from './feeds/state.ts';
 import { ServedStreams } from './forwarding/leader.ts';
@@ -103,6 +104,7 @@ export class Node implements NodeDriver {
       adopting: null,
       wal: null,
       walOut: newWalOut(),
+      entries: new EntryTraffic(),
       toldDurability: null,
       walEvents: [],
       formation: null,

@@ -23,6 +23,7 @@ import type { NodeConfig } from './config.ts';
 import type { NodeEvent, NodePorts, StepObserver } from './contract.ts';
 import type { DirectReads } from './direct/state.ts';
 import type { DirectoryState } from './directory/state.ts';
+import type { EntryTraffic } from './entries/state.ts';
 import type { Etcd } from './etcd/state.ts';
 import type { TokenKeys } from './etcd/token-keys.ts';
 import type { Feeds } from './feeds/state.ts';
@@ -126,6 +127,7 @@ export interface NodeState {
   adopting: ClusterId | null;
   wal: WalState | null;
   readonly walOut: WalOut;
+  entries: EntryTraffic;
   /** What the Raft machines were last told: the required durability, and the log's. */
   toldDurability: { readonly durability: Durability; readonly kept: Durability } | null;
   /** Events that came up while the WAL's outbox was being read. */

@@ -54,6 +54,8 @@ export function nodeDeadline(node: NodeState): Millis {
   const { phase } = node;
   // Records that were made after the turn's WAL append go to disk in the next turn.
   if (phase === 'serving' && (node.records.length > 0 || hasStoreWork(node))) return node.now;
+  const isRunning = phase === 'serving' || phase === 'repairing';
+  if (isRunning && node.entries.results.length > 0) return node.now;
   return Math.min(
     phase === 'repairing' ? repairDeadline(node) : NEVER,
     phase === 'serving' ? servingDeadline(node) : NEVER,

@@ -12,6 +12,7 @@ import { applyCommitted } from './apply.ts';
 import { serveCache } from './cache/step.ts';
 import { renewMandate } from './direct/mandate.ts';
 import { askForReader, permitReads, reopenGate } from './direct/step.ts';
+import { moveEntries, takeReads } from './entries/step.ts';
 import { serveCalls, takeCalls } from './etcd/step.ts';
 import { serveFeeds } from './feeds/step.ts';
 import { sendForwards } from './forwarding/follower.ts';
@@ -55,6 +56,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   wakeDueGroups(node); // the steps below visit only groups that are awake
   node.connections.beginTurn(node.now); // parse what has waited for its turn
   takeInputs(node); // parse requests, deliver peer messages and disk completions
+  if (node.entries.results.length > 0) takeReads(node); // entries that were read from the log
 
   // Keep up: what must be current before a request is routed.
   if (node.phase !== 'serving') continueBoot(node);
@@ -72,7 +74,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   askForReader(node); // reads that wait in the reader need a round too
   proposeBatches(node); // one entry or one read round per group
   sendForwards(node); // one batch per group that another node leads
-  persistRecords(node); // one WAL append for all groups
+  if (node.records.length > 0) persistRecords(node); // one WAL append for all groups
 
   // Apply what is committed.
   applyCommitted(node); // run entries and reads on the stores up to the budget, answer them
@@ -103,6 +105,7 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   node.peers?.flush(node.now); // send one frame per peer
 
   // Rest.
+  moveEntries(node); // free old entries, read those that members and stores wait for
   reclaimMemory(node); // compact memory, now that no result points into it
   reopenGate(node); // let the reader at the tables again
   if (node.direct.mandate.isWanted) renewMandate(node); // and let it confirm reads with its peers

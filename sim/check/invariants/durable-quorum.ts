@@ -8,7 +8,7 @@
  */
 import type { LogIndex } from '../../../src/base/units.ts';
 import { entryTerm } from '../../../src/core/entry.ts';
-import { entryAt, termAt } from '../../../src/core/raft/log.ts';
+import { termAt } from '../../../src/core/raft/log.ts';
 import {
   configurationIndex,
   type LeaderState,
@@ -99,7 +99,7 @@ export function checkClaims(
  */
 export function checkDurable({ store, stores, raft }: Replica, before: Configuration | null): void {
   const { commitIndex: index } = raft;
-  const term = entryTerm(entryAt(raft.log, index));
+  const term = termAt(raft.log, index)!;
   const configuration = configurationInForce(store);
   if (configuration === null) violate('durable-quorum', `${index} is committed without voters`);
   const isHeldBy = (voters: Configuration): boolean =>

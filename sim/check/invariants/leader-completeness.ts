@@ -7,9 +7,9 @@
  *    memory; durable-quorum.ts covers crashes.
  * 4. A node remembers every configuration that a truncation could bring back into force.
  */
+
 import { type LogIndex, NOBODY } from '../../../src/base/units.ts';
-import { entryTerm } from '../../../src/core/entry.ts';
-import { entryAt, type Log, lastIndex, lastTerm, termAt } from '../../../src/core/raft/log.ts';
+import { type Log, lastIndex, lastTerm, termAt } from '../../../src/core/raft/log.ts';
 import type { RaftState } from '../../../src/core/raft/state.ts';
 import { isQuorum } from '../online/quorum.ts';
 import {
@@ -22,6 +22,7 @@ import {
   type StoreRecord,
 } from '../online/records.ts';
 import { violate } from '../online/violate.ts';
+import { entriesOf } from '../online/whole-log.ts';
 
 export function checkUpToDate({ store, stores, raft }: Replica, vote: string): void {
   const candidate = stores.get(vote)?.candidacies.get(raft.currentTerm);
@@ -40,7 +41,7 @@ export function checkCompleteness(group: GroupRecord, log: Log, term: number): v
   for (let index = log.baseIndex + 1; index < group.committed.length; index++) {
     const committedTerm = group.committedTerms[index]!;
     if (committedTerm === 0 || committedTerm >= term) continue;
-    const entry = log.entries[index - log.baseIndex - 1];
+    const entry = entriesOf(log)[index - log.baseIndex - 1];
     if (entry === undefined || crcOf(entry) !== group.committed[index]) {
       violate('leader-completeness', `the leader of term ${term} lacks entry ${index}`);
     }
@@ -76,7 +77,7 @@ export function checkConfigurationsKept(
 /** Call when a commit is first observed. */
 export function checkElectable({ stores, raft }: Replica): void {
   const { commitIndex: index } = raft;
-  const term = entryTerm(entryAt(raft.log, index));
+  const term = termAt(raft.log, index)!;
   for (const record of stores.values()) {
     if (record.raft === null || hasEntry(record.raft, index, term)) continue;
     if (!isElectable(record, record.raft, stores)) continue;

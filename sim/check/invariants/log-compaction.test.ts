@@ -24,7 +24,7 @@ describe('the log in memory', () => {
 
   /** A log of 20 entries, compacted to `baseIndex`, whose snapshot moves from 8 to 18. */
   function shorten(baseIndex: number, contentBytes = 0, snapshotLogEntries = 1_000): () => void {
-    const log = { baseIndex: 0, entries: new Array(20).fill(ENTRY) };
+    const log = { baseIndex: 0, unloadedIndex: 0, entries: new Array(20).fill(ENTRY) };
     const raft = { snapshotIndex: 8, log, config: { trailingEntries: 2 } };
     const store = { tables: [{ logicalBytes: contentBytes }] };
     const config = { logDiskBytesMax: 1_200, snapshotLogEntries };
@@ -32,7 +32,7 @@ describe('the log in memory', () => {
     const check = new LogRetentionCheck();
     check.afterTurn(node);
     raft.snapshotIndex = 18;
-    raft.log = { baseIndex, entries: log.entries.slice(baseIndex) };
+    raft.log = { baseIndex, unloadedIndex: baseIndex, entries: log.entries.slice(baseIndex) };
     // Content that the turn removed still existed when the snapshot was taken.
     store.tables[0]!.logicalBytes = 0;
     return () => check.afterTurn(node);

@@ -25,6 +25,7 @@ import {
 } from '../online/records.ts';
 import type { SyncedFile } from '../online/recovery.ts';
 import { violate } from '../online/violate.ts';
+import { entriesOf } from '../online/whole-log.ts';
 import { noteMembers } from './placement.ts';
 import { checkBase } from './quorum-overlap.ts';
 import { checkUnchanged } from './state-machine-safety.ts';
@@ -35,7 +36,7 @@ export function checkLog(replica: Replica): void {
   const { log } = raft;
   if (store.seenBase !== log.baseIndex) rebase(replica);
   const { seen } = store;
-  const { entries } = log;
+  const entries = entriesOf(log);
   let agreed = Math.min(seen.length, entries.length);
   while (agreed > 0 && seen[agreed - 1] !== entries[agreed - 1]) agreed--;
   if (agreed < seen.length) forgetFrom(store, agreed);

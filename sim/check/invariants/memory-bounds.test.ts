@@ -10,7 +10,10 @@ import {
 const KIB = 1024;
 
 const nodeWith = (entries: readonly Uint8Array[]): NodeState =>
-  ({ config: { id: 1 }, groups: [{ raft: { log: { entries } } }] }) as unknown as NodeState;
+  ({
+    config: { id: 1 },
+    groups: [{ raft: { log: { entries, controlEntries: [] } } }],
+  }) as unknown as NodeState;
 
 test('entries may share a buffer that is about as large as they are', () => {
   const frame = new Uint8Array(300 * KIB);

@@ -26,6 +26,8 @@ const CONTENT: ReadonlySet<string> = new Set([
   ...['config', 'ports', 'log', 'store', 'wal', 'files'],
   // The WAL's outbox keeps the recovered data and the last flush until it is reused.
   ...['recovered', 'parts'],
+  // Entries that were read back have a limit in bytes (entry-memory.ts).
+  'ahead',
   // Request columns, sized by the busiest turn.
   ...['error', 'requester'],
 ]);
@@ -116,7 +118,8 @@ export function checkRetainedBuffers({ config, groups }: NodeState): void {
 /** Runs when a node starts serving. All its entries then come from recovery. */
 export function checkRecoveryBuffersFreed({ config, groups }: NodeState): void {
   for (const { raft } of groups) {
-    const bytes = wastedBytes(raft.log.entries).reduce((sum, more) => sum + more, 0);
+    const { entries, controlEntries } = raft.log;
+    const bytes = wastedBytes([...entries, ...controlEntries]).reduce((sum, more) => sum + more, 0);
     if (bytes === 0) continue;
     violate('memory-bound', `node ${config.id} retains ${bytes} bytes of recovery buffers`);
   }

@@ -20,6 +20,7 @@ function newNode(pending: readonly object[] = []): NodeState {
     pending: new Map(pending.entries()),
     segments: [{ file: 'wal-0000000000000003.segment' }],
     spare: null,
+    pinned: [],
     free: [],
   };
   const groups = [{ id: 0, files }];

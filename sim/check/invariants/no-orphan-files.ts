@@ -30,11 +30,13 @@ export function checkNoOrphanFiles(node: NodeState, listed: readonly DiskFile[])
 /** Whether WAL files are being removed or renamed. */
 function isMovingFiles({ preallocation, pending }: WalState): boolean {
   if (preallocation !== null) return true;
-  return pending.values().some(({ kind }) => kind === 'removal' || kind === 'recycling');
+  return pending
+    .values()
+    .some(({ kind }) => kind === 'removal' || kind === 'recycling' || kind === 'pinning');
 }
 
-const isOfLog = ({ segments, spare, free }: WalState, name: string): boolean =>
-  spare?.file === name || [...segments, ...free].some(({ file }) => file === name);
+const isOfLog = ({ segments, spare, pinned, free }: WalState, name: string): boolean =>
+  spare?.file === name || [...segments, ...pinned, ...free].some(({ file }) => file === name);
 
 function isOfGroup(state: SnapshotsState, name: string): boolean {
   const { config, phase, files, removals, own, incoming } = state;

@@ -11,18 +11,25 @@
  * 5. Requests that wait for a leader continue in the turn after one is known, unless we are the leader
  *    and hold them (patience.ts), or must first learn whether the users have changed. Once
  *    we have learnt that, the next turn is due at once.
- * 6. Entries that are committed and locally durable are applied.
+ * 6. Entries that are committed and locally durable are applied, or are being read from disk.
  * 7. A leader that has applied its whole log is free to propose an entry of its own.
  */
 
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import { holdsPatientRequests } from '../../../src/node/forwarding/patience.ts';
 import { type ForwardStream, outlastsSilence } from '../../../src/node/forwarding/stream.ts';
+import type { Group } from '../../../src/node/group.ts';
 import { mayProposeOwn } from '../../../src/node/proposals/own-entries.ts';
 import { leaderOf, type Route, termOf } from '../../../src/node/route.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { nodeDeadline } from '../../../src/node/tick.ts';
 import { violate } from '../online/violate.ts';
+
+/** The group may also wait for the memory that the read of another group takes. */
+function awaitsRead({ groups }: NodeState, { store, raft, logReads }: Group): boolean {
+  if (store.appliedIndex >= raft.log.unloadedIndex || logReads.ahead.length > 0) return false;
+  return groups.some((group) => group.logReads.awaitedBytes > 0);
+}
 
 export class StalledWorkCheck {
   /** Streams whose leader was already gone at the end of a turn. */
@@ -46,7 +53,7 @@ export class StalledWorkCheck {
         violate('liveness', `node ${config.id} holds messages after their sync`);
       }
       const hasUnapplied = group.rebuild === null && store.appliedIndex < group.applyThrough;
-      if (hasUnapplied && nodeDeadline(node) > now) {
+      if (hasUnapplied && !awaitsRead(node, group) && nodeDeadline(node) > now) {
         violate('liveness', `node ${config.id} sleeps with entries to apply`);
       }
       const isIdleLeader = raft.leading !== null && store.appliedIndex === lastIndex(raft.log);

@@ -14,7 +14,10 @@ function groupHeldBy(...holders: number[]): ApprovingGroup {
   group.committed.push(77);
   const configuration = { voters: nodes.map(memberOf), outgoing: [], learners: [] };
   group.configurations.push({ index: 1, configuration } as never);
-  const raft = { commitIndex: 1, log: { baseIndex: 1, baseTerm: TERM, entries: [] } };
+  const raft = {
+    commitIndex: 1,
+    log: { baseIndex: 1, unloadedIndex: 1, baseTerm: TERM, entries: [] },
+  };
   const stores = new Map<string, StoreRecord>();
   for (const id of nodes) {
     const record = newStoreRecord(`${id}/s${id}`);

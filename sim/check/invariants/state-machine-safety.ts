@@ -2,10 +2,12 @@
  * state-machine-safety: all nodes commit the same entry at an index, and its bytes do not change
  * in memory before it is applied.
  */
+
 import type { LogIndex } from '../../../src/base/units.ts';
 import { configurationOf } from '../../../src/core/raft/configurations.ts';
 import { crcOf, type GroupRecord, type Replica, type StoreRecord } from '../online/records.ts';
 import { violate } from '../online/violate.ts';
+import { entriesOf } from '../online/whole-log.ts';
 import { checkCounted } from './leader-completeness.ts';
 
 /** Records committed entries. Returns true if this node is the first to commit an index. */
@@ -15,7 +17,7 @@ export function checkCommitted(replica: Replica): boolean {
   checkCounted(replica);
   const newest = group.committed.length - 1;
   for (let index = Math.max(log.baseIndex, store.commit) + 1; index <= commitIndex; index++) {
-    noteCommitted(group, index, log.entries[index - log.baseIndex - 1]!, raft.currentTerm);
+    noteCommitted(group, index, entriesOf(log)[index - log.baseIndex - 1]!, raft.currentTerm);
   }
   return commitIndex > newest && commitIndex > log.baseIndex;
 }

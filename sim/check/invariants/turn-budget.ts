@@ -13,7 +13,7 @@
 import type { LogIndex } from '../../../src/base/units.ts';
 import { WORK } from '../../../src/core/budget.ts';
 import { isResumable } from '../../../src/core/protocol/state.ts';
-import { entryAt, lastIndex } from '../../../src/core/raft/log.ts';
+import { bytesBetween, lastIndex } from '../../../src/core/raft/log.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
 import { liveKeys } from '../../../src/core/store/state.ts';
 import type { Group } from '../../../src/node/group.ts';
@@ -91,7 +91,10 @@ export class TurnBudgetCheck {
       // An entry's checksum is one slice. Only the last entry that began can exceed the budget.
       const last = Math.min(appliedIndex + 1, lastIndex(raft.log));
       for (let index = Math.max(appliedIndex, raft.log.baseIndex + 1); index <= last; index++) {
-        entryBytes = Math.max(entryBytes, entryAt(raft.log, index as LogIndex).length);
+        entryBytes = Math.max(
+          entryBytes,
+          bytesBetween(raft.log, (index - 1) as LogIndex, index as LogIndex),
+        );
       }
     }
     return { newKeys, newPages, entryBytes, isReplaced };

@@ -23,6 +23,7 @@ import { StalenessCheck } from '../invariants/bounded-staleness.ts';
 import { QuorumContactCheck } from '../invariants/check-quorum.ts';
 import { VerdictCheck } from '../invariants/divergence-detection.ts';
 import { checkDurabilityLevel } from '../invariants/durability-level.ts';
+import { EntryMemoryCheck } from '../invariants/entry-memory.ts';
 import { LeadershipTransferCheck } from '../invariants/leadership-transfer.ts';
 import { checkWalReleased, LogRetentionCheck } from '../invariants/log-compaction.ts';
 import {
@@ -57,6 +58,7 @@ export class NodeChecks {
   readonly #delivery = new DeliveryCheck();
   readonly #backpressure = new BackpressureCheck();
   readonly #retention = new LogRetentionCheck();
+  readonly #entryMemory = new EntryMemoryCheck();
   readonly #verdicts = new VerdictCheck();
   readonly #busyLoop = new BusyLoopCheck();
   readonly #budget = new TurnBudgetCheck();
@@ -114,6 +116,7 @@ export class NodeChecks {
     this.#backpressure.afterTurn(state);
     this.#budget.afterTurn(state);
     this.#retention.afterTurn(state);
+    this.#entryMemory.afterTurn(state);
     this.#verdicts.afterTurn(state);
     this.#busyLoop.afterTurn(state, this.#process.dueAt);
     if (++this.#turns % COLLECTION_CHECK_TURNS === 0) checkCollectionSizes(state);

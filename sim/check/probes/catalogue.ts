@@ -38,6 +38,14 @@ const CLUSTER = {
   'crash-between-persist-and-send':
     'A node crashed after it persisted entries and before it acknowledged them.',
   'committed-before-own-disk': 'A leader committed an entry before it was durable on its own disk.',
+  'read-for-member': 'A leader read entries from its disk for a member that lagged.',
+  'read-for-store': 'A node applied entries that it had read from its disk.',
+  'read-for-copy': 'The log read entries back in order to copy them forward.',
+  'read-for-repair': 'A node read entries from its disk for a peer with a damaged log.',
+  'read-pinned': 'A node read entries from a segment that a snapshot had freed.',
+  'read-slow': 'A read of entries took longer than a heartbeat.',
+  'read-repeated': 'A read of entries failed or returned wrong bytes, and was repeated.',
+  'read-failed': 'A running node found that an entry on its disk was damaged.',
   'whole-cluster-down': 'All nodes were down at once.',
   // members
   'joint-leader-crashed': 'A leader crashed in the middle of a change of voters.',

@@ -20,6 +20,7 @@ import { SCRIPTS } from '../../../src/core/types.ts';
 import { isAwaitingOutcomes } from '../../../src/node/forwarding/outcomes.ts';
 import type { ForwardStream } from '../../../src/node/forwarding/stream.ts';
 import type { Group } from '../../../src/node/group.ts';
+import { entriesOf } from '../online/whole-log.ts';
 import type { ProbeLedger } from './ledger.ts';
 
 /** A group's state after its last turn. */
@@ -165,27 +166,28 @@ function observeLog(raft: RaftState, seen: GroupSeen, context: ProbeContext): vo
   seen.durable = raft.durableIndex;
   seen.durableTicket = durableTicket;
   seen.lastTicket = raft.lastTicket;
-  if (lastIndex(log) !== seen.lastIndex || log.entries.at(-1) !== seen.last) noteLog(seen, raft);
+  if (lastIndex(log) !== seen.lastIndex || entriesOf(log).at(-1) !== seen.last) noteLog(seen, raft);
 }
 
 /** Whether the previous last entry was truncated. */
 function isTruncated({ log }: RaftState, { last, lastIndex: index }: GroupSeen): boolean {
   if (last === null || index <= log.baseIndex) return false;
-  return log.entries[index - log.baseIndex - 1] !== last;
+  return entriesOf(log)[index - log.baseIndex - 1] !== last;
 }
 
 function truncated({ log }: RaftState, seen: GroupSeen, probes: ProbeLedger): void {
   probes.sometimes('truncation', true);
   const { runIndex, runBefore } = seen;
   const isHeld = runBefore === null || runIndex - 1 <= log.baseIndex;
-  const before = isHeld ? null : log.entries[runIndex - 2 - log.baseIndex];
+  const before = isHeld ? null : entriesOf(log)[runIndex - 2 - log.baseIndex];
   probes.sometimes('conflict-over-terms', !isHeld && before !== runBefore);
   if (seen.lastIndex > seen.durable) seen.truncatedTicket = seen.lastTicket;
 }
 
 /** Where the log ends now, and where its last term begins. */
 function noteLog(seen: GroupSeen, { log }: RaftState): void {
-  const { baseIndex, entries } = log;
+  const { baseIndex } = log;
+  const entries = entriesOf(log);
   const isSameTerm = seen.last !== null && entryTerm(seen.last) === lastTerm(log);
   const isGrown = isSameTerm && entries[seen.lastIndex - baseIndex - 1] === seen.last;
   seen.lastIndex = lastIndex(log);

@@ -21,6 +21,11 @@ export interface NodeSeen {
   isSlowing: boolean;
   /** The old address of the last moved record, in any group. */
   movedFrom: number;
+  /** The entries that the log had read back, and when it last had no read or finished one. */
+  entriesRead: number;
+  readAt: number;
+  readRetries: number;
+  readFailures: number;
 }
 
 export const newNodeSeen = (state: NodeState): NodeSeen => ({
@@ -31,6 +36,10 @@ export const newNodeSeen = (state: NodeState): NodeSeen => ({
   evicted: 0,
   isSlowing: false,
   movedFrom: 0,
+  entriesRead: 0,
+  readAt: 0,
+  readRetries: 0,
+  readFailures: 0,
 });
 
 export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedger): void {
@@ -44,6 +53,7 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
     seen.evicted = connections.evicted;
     probes.sometimes('reader-evicted', true);
   }
+  observeReads(state, seen, probes);
   const { reads } = storeOut;
   if (reads.count > 0) probes.sometimes('answer-short', reads.isShort(reads.count - 1));
   if (swim !== null && swim.counters.refutations !== seen.refutations) {
@@ -68,6 +78,34 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
     if (movedFrom === 0 || movedFrom === seen.movedFrom) continue;
     seen.movedFrom = movedFrom;
     probes.sometimes('record-moved', true);
+  }
+}
+
+function observeReads(
+  { wal, groups, entries, now, config }: NodeState,
+  seen: NodeSeen,
+  probes: ProbeLedger,
+): void {
+  if (wal === null) return;
+  const { entriesRead, readRetries, readFailures } = wal.stats;
+  probes.sometimes('read-repeated', readRetries > seen.readRetries);
+  probes.sometimes('read-failed', readFailures > seen.readFailures);
+  if (wal.runningReads === 0) seen.readAt = Number.POSITIVE_INFINITY;
+  else seen.readAt = entriesRead === seen.entriesRead ? Math.min(seen.readAt, now) : now;
+  seen.entriesRead = entriesRead;
+  seen.readRetries = readRetries;
+  seen.readFailures = readFailures;
+  if (wal.runningReads === 0) return;
+  probes.sometimes('read-slow', now - seen.readAt > config.heartbeatMs);
+  probes.sometimes('read-for-copy', wal.isFetching);
+  probes.sometimes('read-for-repair', entries.repairing.size > 0);
+  probes.sometimes(
+    'read-pinned',
+    wal.pinned.some(({ readsInFlight }) => readsInFlight > 0),
+  );
+  for (const { logReads } of groups) {
+    probes.sometimes('read-for-member', logReads.members.size > 0);
+    probes.sometimes('read-for-store', logReads.awaitedBytes > 0);
   }
 }
 

@@ -105,7 +105,8 @@ function checkBacktracking(step: Step, row: ProgressCopy, reply: AppendReply): v
   if (!isFresh || reply.rejectedIndex <= row.matchIndex) return;
   const append = sentTo(step, 'append', reply.from);
   const isSnapshotAsked = step.out.snapshotsWanted.some((to) => sameMember(to, reply.from));
-  if (append === null && !isSnapshotAsked && progress.nextIndex <= lastIndex(raft.log)) {
+  const isWaiting = isSnapshotAsked || needsRead(raft, progress);
+  if (append === null && !isWaiting && progress.nextIndex <= lastIndex(raft.log)) {
     violate('liveness', `node ${reply.from.id} lacks entries, but is not probed`);
   }
   if (progress.mode === 'snapshot') return;
@@ -123,15 +124,23 @@ function checkBacktracking(step: Step, row: ProgressCopy, reply: AppendReply): v
 }
 
 /** Computed from the limits, so that a machine that does not pipeline is caught. */
-function isFull(progress: Progress, { inflightBytesMax, inflightEntriesMax }: RaftConfig): boolean {
+export function isFull(
+  progress: Progress,
+  { inflightBytesMax, inflightEntriesMax }: RaftConfig,
+): boolean {
   const { mode, isProbeOut, inflightBytes, nextIndex, matchIndex } = progress;
   if (mode !== 'replicate') return mode === 'snapshot' || isProbeOut;
   return inflightBytes >= inflightBytesMax || nextIndex - 1 - matchIndex >= inflightEntriesMax;
 }
 
+/** ../invariants/entry-memory.ts checks that the node reads for such a member. */
+export const needsRead = ({ log }: RaftState, { nextIndex }: Progress): boolean =>
+  nextIndex > log.baseIndex && nextIndex <= log.unloadedIndex;
+
 /** The leader sends missing entries whenever the window allows. */
 function checkWindowUsed({ raft }: Step, progress: Progress): void {
   if (progress.nextIndex > lastIndex(raft.log) || isFull(progress, raft.config)) return;
+  if (needsRead(raft, progress)) return;
   violate('liveness', `node ${progress.member.id} lacks entries, but is not sent them`);
 }
 

@@ -4,6 +4,7 @@
  * The log is rebuilt only from the machine's WAL records. It holds the term, write ticket and size
  * of each entry after the base.
  */
+
 import type { NodeId } from '../../../src/base/units.ts';
 import { entryTerm } from '../../../src/core/entry.ts';
 import type {
@@ -16,6 +17,7 @@ import type {
 import type { Configuration, Member, WalRecord } from '../../../src/core/types.ts';
 import { hasVote } from '../online/quorum.ts';
 import { violate } from '../online/violate.ts';
+import { entriesOf } from '../online/whole-log.ts';
 
 export interface LogMirror {
   baseIndex: number;
@@ -145,7 +147,7 @@ export function newMirror(raft: RaftState): Mirror {
     heartbeatDeadline: 0,
     commitIndex: 0,
     appliedIndex: 0,
-    durableIndex: log.baseIndex + log.entries.length,
+    durableIndex: log.baseIndex + entriesOf(log).length,
     durableTicket: raft.durableTicket,
     snapshotIndex: 0,
     startIndex: 0,
@@ -165,7 +167,7 @@ export function newMirror(raft: RaftState): Mirror {
     nextQuorumCheck: 0,
     rows: [],
   };
-  for (const entry of log.entries) push(mirror.log, entryTerm(entry), 0, entry.length);
+  for (const entry of entriesOf(log)) push(mirror.log, entryTerm(entry), 0, entry.length);
   copy(mirror, raft);
   return mirror;
 }

@@ -6,11 +6,13 @@
  *    that are durable and committed.
  * 3. Only entries that conflict with a leader's append or snapshot are truncated (spec.ts).
  */
+
 import { entryTerm } from '../../../src/core/entry.ts';
 import { sameMember } from '../../../src/core/members.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import type { RaftState } from '../../../src/core/raft/state.ts';
 import { violate } from '../online/violate.ts';
+import { entriesOf } from '../online/whole-log.ts';
 import { lastOf, type Mirror, termOf, ticketOf } from './mirror.ts';
 
 /** `mirror` must already include the records of the step. */
@@ -32,7 +34,7 @@ export function checkRecorded(raft: RaftState, mirror: Mirror): void {
 }
 
 function lastTermOf({ log }: RaftState): number {
-  const entry = log.entries[log.entries.length - 1];
+  const entry = entriesOf(log)[entriesOf(log).length - 1];
   return entry === undefined ? log.baseTerm : entryTerm(entry);
 }
 

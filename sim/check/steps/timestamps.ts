@@ -6,6 +6,7 @@
  * in this term, a new entry gets the lower median of the clocks, but at least the previous stamp and
  * the floor that the node sets after the clocks were set back.
  */
+
 import { entryStamp } from '../../../src/core/entry.ts';
 import { sameMember } from '../../../src/core/members.ts';
 import type { RaftEvent } from '../../../src/core/raft/event.ts';
@@ -14,6 +15,7 @@ import type { Progress } from '../../../src/core/raft/state.ts';
 import type { Member } from '../../../src/core/types.ts';
 import { hasVote } from '../online/quorum.ts';
 import { violate } from '../online/violate.ts';
+import { entriesOf } from '../online/whole-log.ts';
 import { otherVoters, type Step } from './step.ts';
 
 type Proposed = Extract<RaftEvent, { readonly kind: 'propose' }>;
@@ -43,7 +45,7 @@ export class TimestampCheck {
     }
     offsets.sort((left, right) => left - right);
     const time = now + offsets[(offsets.length - 1) >> 1]!;
-    const { entries } = raft.log;
+    const entries = entriesOf(raft.log);
     const earlier = entries.at(-2);
     const previous = earlier === undefined ? raft.baseStamp : entryStamp(earlier);
     const stamp = entryStamp(entries.at(-1)!);

@@ -19,6 +19,8 @@ function checkIndices(state: RaftState): void {
   const { log } = state;
   const last = lastIndex(log);
   assert(log.entries.length === log.tickets.length, 'internal', 'a ticket for every entry');
+  assert(log.baseIndex + log.outline.count === log.unloadedIndex, 'internal', 'a wrong outline');
+  assert(log.unloadedIndex <= state.durableIndex, 'index-order', 'unloaded beyond durable');
   assert(log.baseIndex <= state.snapshotIndex, 'index-order', 'purged beyond the snapshot');
   assert(state.snapshotIndex <= state.appliedIndex, 'index-order', 'snapshot beyond applied');
   assert(state.appliedIndex <= state.commitIndex, 'index-order', 'applied beyond committed');

@@ -81,6 +81,16 @@ export type RaftEvent =
       readonly index: LogIndex;
       readonly isInstalled: boolean;
     }
+  /** The entries through `index`, which are durable, leave memory. */
+  | { readonly kind: 'unload'; readonly index: LogIndex }
+  /** Consecutive entries that were read from disk for `member`. They may be out of date. */
+  | {
+      readonly kind: 'entries-read';
+      readonly member: Member;
+      readonly entries: readonly Uint8Array[];
+    }
+  /** The disk no longer has the entry at `index`, which the snapshot covers. */
+  | { readonly kind: 'entry-lost'; readonly index: LogIndex }
   /** Entry 1 of a new cluster. Only formation sends this, and only to an empty store. */
   | {
       readonly kind: 'form';

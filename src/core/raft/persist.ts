@@ -11,7 +11,7 @@ import type { LogIndex, Term } from '../../base/units.ts';
 import { ENTRY_KIND, entryIndex, entryKind, entryTerm } from '../entry.ts';
 import type { Member, WalRecord } from '../types.ts';
 import { adoptConfiguration, dropConfigurationsFrom } from './configurations.ts';
-import { appendEntry, lastIndex, termAt, ticketAt, truncateLog } from './log.ts';
+import { appendEntry, lastIndex, termAt, ticketAt, truncateLog, unloadThrough } from './log.ts';
 import type { Message } from './message.ts';
 import type { RaftOut } from './out.ts';
 import type { RaftState } from './state.ts';
@@ -103,4 +103,13 @@ export function markDurable(state: RaftState, ticket: number): void {
   while (index < last && ticketAt(state.log, (index + 1) as LogIndex) <= ticket) index++;
   state.durableIndex = index as LogIndex;
   assert(termAt(state.log, state.durableIndex) !== null, 'index-order', 'durable but not held');
+}
+
+export function unload(state: RaftState, index: LogIndex): void {
+  assert(
+    index <= state.durableIndex,
+    'durable-quorum',
+    'an entry is unloaded before it is durable',
+  );
+  unloadThrough(state.log, index);
 }

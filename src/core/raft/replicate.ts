@@ -3,12 +3,26 @@
  *
  * A heartbeat is an append without entries at nextIndex - 1, so that a lost append shows at the
  * next heartbeat at the latest: the follower rejects it and says where its log ends.
+ *
+ * A member whose next entry is only on disk waits for the driver. The driver finds such members
+ * with `wantedFromDisk`, and answers with the event `entries-read`. Raft remembers nothing of a
+ * read, so it may be late, repeated or lost.
  */
+
 import { assert } from '../../base/assert.ts';
 import { type LogIndex, ZERO_INDEX, ZERO_TERM } from '../../base/units.ts';
+import { entryIndex } from '../entry.ts';
 import { sameMember } from '../members.ts';
 import type { Member } from '../types.ts';
-import { entriesAfter, findConflictByTerm, lastIndex, termAt } from './log.ts';
+import {
+  entriesAfter,
+  findConflictByTerm,
+  isInLog,
+  type LoadedEntries,
+  type LogSize,
+  lastIndex,
+  termAt,
+} from './log.ts';
 import type { Append, AppendReply } from './message.ts';
 import type { RaftOut } from './out.ts';
 import { send } from './persist.ts';
@@ -27,6 +41,34 @@ export function replicate(state: RaftState, out: RaftOut, progress: Progress): v
   while (progress.nextIndex <= lastIndex(state.log) && !isWindowFull(progress, state.config)) {
     if (!sendEntries(state, out, progress)) return;
   }
+}
+
+/** How much to read for the member from its `nextIndex` on. Null: it does not wait for the disk. */
+export function wantedFromDisk({ log, config }: RaftState, progress: Progress): LogSize | null {
+  const { member, mode, nextIndex, matchIndex, inflightBytes } = progress;
+  if (nextIndex > log.unloadedIndex || nextIndex <= log.baseIndex) return null;
+  if (sameMember(member, config.self) || isWindowFull(progress, config)) return null;
+  // A member that is down is probed with every heartbeat, so a probe reads little.
+  const entries = mode === 'probe' ? 1 : config.inflightEntriesMax - (nextIndex - 1 - matchIndex);
+  return { entries, bytes: config.inflightBytesMax - inflightBytes };
+}
+
+/** Sends the entries that the member needs now, if the log still has them. */
+export function entriesRead(
+  state: RaftState,
+  out: RaftOut,
+  member: Member,
+  entries: readonly Uint8Array[],
+): void {
+  const progress = state.leading === null ? null : findProgress(state.leading, member);
+  if (progress === null || entries.length === 0) return;
+  if (!entries.every((entry) => isInLog(state.log, entry))) return;
+  const first = entryIndex(entries[0]!);
+  const read = { unloadedIndex: (first - 1) as LogIndex, entries };
+  while (progress.nextIndex >= first && progress.nextIndex < first + entries.length) {
+    if (isWindowFull(progress, state.config) || !sendEntries(state, out, progress, read)) return;
+  }
+  replicate(state, out, progress);
 }
 
 /**
@@ -75,16 +117,23 @@ function heartbeat(state: RaftState, out: RaftOut, progress: Progress, clock: nu
 }
 
 /**
- * Sends one append with entries. Returns false after a probe, or if the member needs a snapshot.
+ * Sends one append with entries. Returns false after a probe, or if the member needs a snapshot
+ * or a read from disk.
  */
-function sendEntries(state: RaftState, out: RaftOut, progress: Progress): boolean {
+function sendEntries(
+  state: RaftState,
+  out: RaftOut,
+  progress: Progress,
+  source: LoadedEntries = state.log,
+): boolean {
   const previousIndex = (progress.nextIndex - 1) as LogIndex;
   if (termAt(state.log, previousIndex) === null) {
     wantSnapshot(state, out, progress);
     return false;
   }
+  if (previousIndex < source.unloadedIndex) return false;
   const { appendEntriesMax, appendBytesMax } = state.config;
-  const entries = entriesAfter(state.log, previousIndex, appendEntriesMax, appendBytesMax);
+  const entries = entriesAfter(source, previousIndex, appendEntriesMax, appendBytesMax);
   sendAppend(state, out, { progress, previousIndex, entries, clock: 0 });
   if (progress.mode === 'probe') {
     progress.isProbeOut = true;

@@ -9,7 +9,6 @@
  */
 import { assert } from '../../base/assert.ts';
 import type { LogIndex, Millis } from '../../base/units.ts';
-import { entryStamp } from '../entry.ts';
 import type { Member, SnapshotMeta } from '../types.ts';
 import {
   compactConfigurations,
@@ -20,18 +19,18 @@ import {
 import {
   bytesBetween,
   compactLog,
-  entryAt,
   type Log,
   type LogSize,
   lastIndex,
   resetLog,
+  stampAt,
   termAt,
   ticketAt,
 } from './log.ts';
 import type { RaftOut } from './out.ts';
 import { persistSnapshotMark, persistTruncation, send } from './persist.ts';
 import { findProgress, probeFrom } from './progress.ts';
-import { replicate } from './replicate.ts';
+import { replicate, replicateToAll } from './replicate.ts';
 import type { RaftState } from './state.ts';
 import { becomeFollower } from './step-down.ts';
 
@@ -59,6 +58,15 @@ export function snapshotTaken(
   );
   const oldest = Math.min(before, isAwaited ? newestWithin(log, index, keptMax) : base) as LogIndex;
   forgetThrough(state, neededBase(state, { base, before, oldest }, now));
+  resumeCompacted(state, out);
+}
+
+/** A member that was waiting for a read of entries that are now compacted needs the snapshot. */
+function resumeCompacted(state: RaftState, out: RaftOut): void {
+  for (const progress of state.leading?.progress ?? []) {
+    const isCompacted = progress.mode === 'replicate' && progress.nextIndex <= state.log.baseIndex;
+    if (isCompacted) replicate(state, out, progress);
+  }
 }
 
 /**
@@ -88,16 +96,23 @@ function newestWithin(log: Log, index: LogIndex, max: LogSize): LogIndex {
   let base = index;
   let bytes = 0;
   while (base > lowest) {
-    bytes += entryAt(log, base).length;
+    bytes += bytesBetween(log, (base - 1) as LogIndex, base);
     if (bytes > max.bytes) break;
     base = (base - 1) as LogIndex;
   }
   return base;
 }
 
+/** The disk no longer has the entry at `index`. A member that needs it gets the snapshot. */
+export function entryLost(state: RaftState, out: RaftOut, index: LogIndex): void {
+  assert(index <= state.snapshotIndex, 'committed-immutable', 'no snapshot covers a lost entry');
+  forgetThrough(state, index);
+  if (state.leading !== null) replicateToAll(state, out, state.leading);
+}
+
 function forgetThrough(state: RaftState, base: LogIndex): void {
   if (base <= state.log.baseIndex) return;
-  state.baseStamp = entryStamp(entryAt(state.log, base));
+  state.baseStamp = stampAt(state.log, base);
   compactLog(state.log, base, ticketAt(state.log, base));
   compactConfigurations(state, state.snapshotIndex);
 }
@@ -138,6 +153,7 @@ export function snapshotInstalled(
     // We were elected during the transfer. Entries in the snapshot no longer count as uncommitted.
     const { log } = state;
     state.leading.uncommittedBytes = bytesBetween(log, meta.index, lastIndex(log));
+    resumeCompacted(state, out);
   }
   // Stop campaigning if the snapshot's configuration gives us no vote.
   if (state.candidate !== null && !isVoteNeeded(state)) {

@@ -1,4 +1,5 @@
 /** A machine's initial state: from a fresh store, from recovery, or from formation. */
+
 import { assert } from '../../base/assert.ts';
 import { newPrng } from '../../base/prng.ts';
 import {
@@ -9,7 +10,8 @@ import {
   type Term,
   ZERO_INDEX,
 } from '../../base/units.ts';
-import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryIndex, sealEntry } from '../entry.ts';
+import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryIndex, isControlEntry, sealEntry } from '../entry.ts';
+import type { LogOutline } from '../log-outline.ts';
 import { isVoter } from '../members.ts';
 import { CATALOG_GROUP, type Configuration } from '../types.ts';
 import { adoptConfiguration } from './configurations.ts';
@@ -59,9 +61,19 @@ export function newRaft(config: RaftConfig): RaftState {
     electionsStarted: 0,
     leaderChanges: 0,
   };
-  for (const entry of config.entries) restoreEntry(state, entry);
+  if (config.outline !== undefined) restoreOutline(state, config.outline);
+  else for (const entry of config.entries) restoreEntry(state, entry);
   state.durableIndex = lastIndex(log);
   return state;
+}
+
+function restoreOutline(state: RaftState, outline: LogOutline): void {
+  const { log, config } = state;
+  assert(outline.follows(log.baseTerm), 'log-matching', 'terms in a log never decrease');
+  log.outline = outline;
+  log.unloadedIndex = (log.baseIndex + outline.count) as LogIndex;
+  log.controlEntries = config.entries.filter(isControlEntry);
+  for (const control of log.controlEntries) adoptConfiguration(state, control);
 }
 
 /** Recovered entries are already durable, so they need no ticket. */

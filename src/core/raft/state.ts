@@ -6,6 +6,7 @@
  * 2. Everything below "volatile" is lost in a crash and must be safe to lose.
  * 3. Role-specific state is null in every other role.
  */
+
 import type { Prng } from '../../base/prng.ts';
 import {
   type GroupId,
@@ -15,6 +16,7 @@ import {
   type NodeId,
   type Term,
 } from '../../base/units.ts';
+import type { LogOutline } from '../log-outline.ts';
 import type { Configuration, Durability, HardState, Member } from '../types.ts';
 import type { Log } from './log.ts';
 
@@ -58,6 +60,8 @@ export interface RaftConfig extends RaftTuning {
   /** The configuration in force at snapshotIndex. */
   readonly configuration: Configuration;
   readonly entries: readonly Uint8Array[];
+  /** The machine takes it over as its unloaded log. `entries` then needs only the control entries. */
+  readonly outline?: LogOutline | undefined;
   readonly durability: Durability;
   /** When the machine was created. */
   readonly startedAt: Millis;

@@ -42,13 +42,13 @@ import { waivePromises } from './lease.ts';
 import { advanceMembership, reconfigure } from './membership.ts';
 import type { Message, TimeoutNow } from './message.ts';
 import type { RaftOut } from './out.ts';
-import { markDurable } from './persist.ts';
+import { markDurable, unload } from './persist.ts';
 import { findProgress, probeFrom } from './progress.ts';
 import { quarantine, stateRebuilt } from './quarantine.ts';
 import { confirmReads, endReads, receiveRead } from './reads.ts';
-import { tellCommit } from './replicate.ts';
+import { entriesRead, tellCommit } from './replicate.ts';
 import { receiveAppendReply } from './replies.ts';
-import { snapshotInstalled, snapshotSent, snapshotTaken } from './snapshot.ts';
+import { entryLost, snapshotInstalled, snapshotSent, snapshotTaken } from './snapshot.ts';
 import { formCluster, newRaft } from './start.ts';
 import type { RaftConfig, RaftState } from './state.ts';
 import { becomeFollower, resetElectionDeadline } from './step-down.ts';
@@ -123,6 +123,15 @@ function step(state: RaftState, event: RaftEvent, now: Millis, out: RaftOut): vo
       break;
     case 'snapshot-sent':
       snapshotSent(state, out, event);
+      break;
+    case 'unload':
+      unload(state, event.index);
+      break;
+    case 'entries-read':
+      entriesRead(state, out, event.member, event.entries);
+      break;
+    case 'entry-lost':
+      entryLost(state, out, event.index);
       break;
     case 'form':
       formCluster(state, out, event, now);

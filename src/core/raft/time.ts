@@ -7,18 +7,21 @@
  * because setting it would shift all readings (ADR 0010). Until a quorum's clocks are known, each
  * entry keeps the previous stamp, including the no-op.
  */
+
 import type { Millis } from '../../base/units.ts';
 import { entryStamp } from '../entry.ts';
 import { isVoter, sameMember } from '../members.ts';
 import type { Member } from '../types.ts';
+import { stampAt } from './log.ts';
 import { findProgress } from './progress.ts';
 import { hasQuorum } from './quorum.ts';
 import { currentConfiguration, type LeaderState, type RaftState } from './state.ts';
 
 /** The stamp of the newest entry. Stamps never decrease along a log. */
 export function previousStamp(state: RaftState): number {
-  const entry = state.log.entries[state.log.entries.length - 1];
-  return entry === undefined ? state.baseStamp : entryStamp(entry);
+  const { log } = state;
+  if (log.entries.length > 0) return entryStamp(log.entries[log.entries.length - 1]!);
+  return log.unloadedIndex > log.baseIndex ? stampAt(log, log.unloadedIndex) : state.baseStamp;
 }
 
 const isKnown = (member: Member, leading: LeaderState): boolean =>

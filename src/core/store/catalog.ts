@@ -23,10 +23,15 @@ export function readCatalog({ tables, slab }: StoreState, name: Uint8Array): Cat
   return { value: bytes.subarray(valueAt, valueAt + valueBytes), revision };
 }
 
-/** Whether one of the entries may change the users. Such commands come first in their payload. */
-export function mayChangeUsers(entries: readonly Uint8Array[]): boolean {
-  const view = newCommandView();
+/** `mayChangeUsers` for one entry at a time. The function keeps its last entry in memory. */
+export function newUsersFilter(): (entry: Uint8Array) => boolean {
   const list = new ListReader();
+  return (entry) => mayChangeUsers([entry], list);
+}
+
+/** Whether one of the entries may change the users. Such commands come first in their payload. */
+export function mayChangeUsers(entries: readonly Uint8Array[], list = new ListReader()): boolean {
+  const view = newCommandView();
   for (const entry of entries) {
     if (entryKind(entry) !== ENTRY_KIND.COMMANDS) continue;
     const { length } = entry;

@@ -1,7 +1,9 @@
 /** Invariants of the write-ahead log. A check costs one pass over the live records. */
+
 import { assert } from '../../base/assert.ts';
 import { comparePositions } from './flush.ts';
 import type { GroupLedger, Segment } from './ledger.ts';
+import { RUNNING_READS_MAX } from './reads.ts';
 import type { WalState } from './state.ts';
 import { queueBoundBytes, tailOf } from './state.ts';
 
@@ -9,6 +11,7 @@ export function check(state: WalState): void {
   checkPositions(state);
   checkSegments(state);
   checkQueue(state);
+  checkReads(state);
   if (state.phase === 'ready') for (const row of state.ledger.groups.values()) checkGroup(row);
 }
 
@@ -74,6 +77,21 @@ function checkQueue(state: WalState): void {
   const isExact = state.phase === 'failed' || queued === state.queuedBytes;
   assert(isExact, 'queue-bound', 'miscounted queue');
   assert(state.queuedBytes <= queueBoundBytes(state), 'queue-bound', 'WAL queue overrun');
+}
+
+/** The file of every read in flight still belongs to its segment. */
+export function checkReads({ pending, segments, pinned, runningReads }: WalState): void {
+  assert(runningReads <= RUNNING_READS_MAX, 'queue-bound', 'too many reads in flight');
+  for (const waiting of pending.values()) {
+    if (waiting.kind !== 'read') continue;
+    const { segment } = waiting.extent;
+    const isKept = segments.includes(segment) || pinned.includes(segment);
+    assert(
+      isKept && segment.access !== 'renaming',
+      'effect-order',
+      'a segment lost its file during a read',
+    );
+  }
 }
 
 /** A recovery at this moment would find no gap in the group's log. */

@@ -7,21 +7,30 @@
  *    `footprintBytes` and take a snapshot.
  * 2. A round writes fewer bytes than it frees, and no more than the caller wrote since the last
  *    round. So no record is copied endlessly, and an idle log writes nothing.
- * 3. A copy is flagged and repeats durable state from memory. It waits while the group has a
+ * 3. A copy is flagged and repeats durable state. It waits while the group has a
  *    truncation, hard state or snapshot mark in flight, because it would follow and undo them.
  * 4. Copies fill the space after a flush's appended records. Writers wait for that flush or behind
  *    it, so it grows only to COPY_BYTES, or to twice its size. Small writes leave segments that are
  *    mostly padding, so a round can have tens of thousands of copies.
+ * 5. Entries are read back first, a bounded amount ahead of the copies. Old segments never change,
+ *    so an entry that is still live in one is the entry that was read. An unreadable entry ends the
+ *    round, and stays where it is.
  */
-import type { LogIndex } from '../../base/units.ts';
+import { assert } from '../../base/assert.ts';
+import { clearList } from '../../base/lists.ts';
+import type { GroupId, LogIndex } from '../../base/units.ts';
 import { ZERO_INDEX, ZERO_TICKET } from '../../base/units.ts';
+import { entryIndex } from '../entry.ts';
 import type { WalRecord } from '../types.ts';
 import { BLOCK_BYTES, FLUSH_HEADER_BYTES, flushBytes } from './flush.ts';
 import type { GroupLedger } from './ledger.ts';
 import { entryCopy, hardStateCopy, snapshotCopy, sortedGroups } from './ledger.ts';
+import { hasHeaderOf } from './live-entries.ts';
+import { queueRead, type ReadResult } from './reads.ts';
 import type { LoggedRecord } from './record.ts';
 import { recordBytes } from './record.ts';
-import type { CopyCandidate, WalState } from './state.ts';
+import type { CopyCandidate, WalOut, WalState } from './state.ts';
+import { fail } from './state.ts';
 
 const LIVE_SHARE_MAX = 4;
 /** Filling a whole flush with small records would make the turn too long. */
@@ -72,27 +81,84 @@ export function listCopies(state: WalState, through: number): void {
   for (const row of sortedGroups(state.ledger)) {
     const { group } = row;
     if ((row.hardStateSegment?.sequence ?? Number.POSITIVE_INFINITY) <= through) {
-      state.copies.push({ group, what: 'hard-state', index: ZERO_INDEX, lastIndex: ZERO_INDEX });
+      state.copies.push(newCandidate(group, 'hard-state'));
     }
     if ((row.snapshotSegment?.sequence ?? Number.POSITIVE_INFINITY) <= through) {
-      state.copies.push({ group, what: 'snapshot', index: ZERO_INDEX, lastIndex: ZERO_INDEX });
+      state.copies.push(newCandidate(group, 'snapshot'));
     }
     const isOld = (at: number) => (row.entries.segmentOf(at)?.sequence ?? through + 1) <= through;
     let lastIndex = row.highIndex;
     while (lastIndex >= row.lowIndex && !isOld(lastIndex)) lastIndex--;
     if (lastIndex >= row.lowIndex) {
-      state.copies.push({ group, what: 'entry', index: row.lowIndex, lastIndex });
+      state.copies.push({ ...newCandidate(group, 'entry'), index: row.lowIndex, lastIndex });
     }
   }
   // The next candidate is the last.
   state.copies.reverse();
 }
 
+function newCandidate(group: GroupId, what: CopyCandidate['what']): CopyCandidate {
+  return { group, what, index: ZERO_INDEX, lastIndex: ZERO_INDEX, fetched: [], fetchIndex: 1 };
+}
+
+/** Asks for the next entries that the round needs from the disk (rule 5). */
+export function fetchCopies(state: WalState): void {
+  const { copies, config } = state;
+  if (state.isFetching || state.fetchedBytes >= Math.max(COPY_BYTES, config.readBytesMax)) return;
+  for (let at = copies.length - 1; at >= 0; at--) {
+    const candidate = copies[at]!;
+    const { group, index, fetchIndex, lastIndex } = candidate;
+    const row = state.ledger.groups.get(group)!;
+    let first = Math.max(index, fetchIndex, row.lowIndex) as LogIndex;
+    while (first <= lastIndex && !needsRead(state, row, first)) first++;
+    candidate.fetchIndex = first;
+    if (first > lastIndex) continue;
+    state.isFetching = true;
+    const countMax = lastIndex - first + 1;
+    queueRead(state, { id: 0, group, first, countMax, bytesMax: config.readBytesMax }, candidate);
+    return;
+  }
+}
+
+function needsRead({ copyThrough }: WalState, row: GroupLedger, index: LogIndex): boolean {
+  const entry = row.entries.get(index);
+  return entry !== undefined && entry.segment.sequence <= copyThrough && entry.bytes === null;
+}
+
+export function onFetched(
+  state: WalState,
+  candidate: CopyCandidate,
+  result: ReadResult,
+  out: WalOut,
+): void {
+  const { request, entries, fault } = result;
+  state.isFetching = false;
+  if (fault !== null) {
+    clearList(state.copies);
+    state.fetchedBytes = 0;
+    if (state.phase === 'repairing') fail(state, out, fault);
+    else out.reads.push(result);
+    return;
+  }
+  candidate.fetchIndex = request.first + entries.length;
+  for (const entry of entries) {
+    if (entryIndex(entry) < candidate.index) continue;
+    // A view would keep the dead bytes around the entry in memory.
+    candidate.fetched.push(entry.slice());
+    state.fetchedBytes += entry.length;
+  }
+  fetchCopies(state);
+}
+
 /** The size of the next copy that is possible now; 0: none. Drops obsolete candidates. */
 export function nextCopyBytes(state: WalState): number {
+  // A flush for each small read would be mostly padding.
+  if (state.isFetching && state.fetchedBytes < COPY_BYTES) return 0;
   while (state.copies.length > 0) {
-    const row = state.ledger.groups.get(state.copies.at(-1)!.group)!;
-    const record = copyOf(state, row, state.copies.at(-1)!);
+    const candidate = state.copies.at(-1)!;
+    const row = state.ledger.groups.get(candidate.group)!;
+    if (candidate.fetched.length === 0 && needsRead(state, row, candidate.index)) return 0;
+    const record = copyOf(state, row, candidate);
     if (record !== null) return row.unsettledCount === 0 ? recordBytes(record) : 0;
     advance(state, row);
   }
@@ -100,10 +166,14 @@ export function nextCopyBytes(state: WalState): number {
 }
 
 /** Moves on to the next candidate, past entries that were released meanwhile. */
-function advance({ copies }: WalState, { lowIndex }: GroupLedger): void {
-  const candidate = copies.at(-1)!;
+function advance(state: WalState, { lowIndex }: GroupLedger): void {
+  const candidate = state.copies.at(-1)!;
+  const { fetched } = candidate;
   candidate.index = Math.max(candidate.index + 1, lowIndex) as LogIndex;
-  if (candidate.index > candidate.lastIndex) copies.pop();
+  while (fetched.length > 0 && entryIndex(fetched[0]!) < candidate.index) {
+    state.fetchedBytes -= fetched.shift()!.length;
+  }
+  if (candidate.index > candidate.lastIndex) state.copies.pop();
 }
 
 /** Appends copies to a flush's records as long as its payload stays within `bytesMax`. */
@@ -147,7 +217,10 @@ function copyOf(state: WalState, row: GroupLedger, candidate: CopyCandidate): Wa
   if (candidate.what === 'snapshot') {
     return (row.snapshotSegment?.sequence ?? 0) <= through ? snapshotCopy(row) : null;
   }
-  const segment = row.entries.segmentOf(candidate.index);
-  if (segment === null || segment.sequence > through) return null;
-  return entryCopy(row, candidate.index);
+  const entry = row.entries.get(candidate.index);
+  if (entry === undefined || entry.segment.sequence > through) return null;
+  const bytes = entry.bytes ?? candidate.fetched[0]!;
+  assert(entry.intact, 'durable-quorum', 'a lost entry cannot be copied');
+  assert(hasHeaderOf(entry, bytes), 'log-matching', 'a copy differs from its entry');
+  return entryCopy(row, bytes);
 }

@@ -13,20 +13,21 @@
  * 5. Each live record points to the segment of its newest copy. A segment with none can be freed.
  * 6. After unknown records are lost, a group's hard state is in doubt until a later one appears.
  *    Its log is in doubt until a snapshot mark covers all entries.
+ * 7. The ledger has the position of each entry. It has the bytes only of those that recovery keeps.
  */
-import { assert } from '../../base/assert.ts';
 import { compareBytes } from '../../base/bytes.ts';
 import type { GroupId, LogIndex, Term } from '../../base/units.ts';
-import { logIndex, ZERO_INDEX, ZERO_TERM } from '../../base/units.ts';
-import { ENTRY_HEADER_BYTES, entryTerm } from '../entry.ts';
+import { ZERO_INDEX, ZERO_TERM } from '../../base/units.ts';
+import { ENTRY_HEADER_BYTES, entryIndex, entryTerm } from '../entry.ts';
 import type { HardState, WalRecord } from '../types.ts';
-import { LiveEntries, type LiveEntry } from './live-entries.ts';
+import { type EntryRecord, hasHeaderOf, LiveEntries } from './live-entries.ts';
 import type { LoggedRecord } from './record.ts';
 
 /** A file of the log. */
 export interface Segment {
   readonly sequence: number;
-  readonly file: string;
+  /** The name changes when a dead segment is pinned (pins.ts). */
+  file: string;
   /** The file's size. */
   readonly bytes: number;
   /** Where the next flush goes. */
@@ -34,6 +35,11 @@ export interface Segment {
   liveCount: number;
   liveBytes: number;
   flushesInFlight: number;
+  /** Its entries that a snapshot covers, and that the caller may still want to read. */
+  retainedCount: number;
+  readsInFlight: number;
+  /** A read may start only while the segment is `open`. `closed` is final. */
+  access: 'open' | 'renaming' | 'closed';
 }
 
 export interface GroupLedger {
@@ -61,16 +67,20 @@ export interface GroupLedger {
   unsettledCount: number;
   /** Set by `release`. Takes effect up to the durable snapshot mark. */
   releasedIndex: LogIndex;
+  /** Set by `release`. The released entries above it are retained. */
+  retainedAfter: LogIndex;
 }
 
 export interface Ledger {
   readonly groups: Map<GroupId, GroupLedger>;
   /** Records were lost that cannot be identified (rule 6). */
   hasUnknownLoss: boolean;
+  /** Selects the entries whose bytes stay in memory. Null once the log is ready. */
+  keepsEntry: ((entry: Uint8Array) => boolean) | null;
 }
 
-export function newLedger(): Ledger {
-  return { groups: new Map(), hasUnknownLoss: false };
+export function newLedger(keepsEntry: Ledger['keepsEntry']): Ledger {
+  return { groups: new Map(), hasUnknownLoss: false, keepsEntry };
 }
 
 export function newSegment(sequence: number, file: string, bytes: number): Segment {
@@ -82,6 +92,9 @@ export function newSegment(sequence: number, file: string, bytes: number): Segme
     liveCount: 0,
     liveBytes: 0,
     flushesInFlight: 0,
+    retainedCount: 0,
+    readsInFlight: 0,
+    access: 'open',
   };
 }
 
@@ -108,6 +121,7 @@ export function groupOf(ledger: Ledger, group: GroupId): GroupLedger {
     appendedSnapshotIndex: ZERO_INDEX,
     unsettledCount: 0,
     releasedIndex: ZERO_INDEX,
+    retainedAfter: ZERO_INDEX,
   };
   ledger.groups.set(group, made);
   return made;
@@ -118,15 +132,24 @@ export function sortedGroups(ledger: Ledger): GroupLedger[] {
   return [...ledger.groups.values()].sort((left, right) => left.group - right.group);
 }
 
-/** Applies the next record of the log. False: it contradicts earlier records. */
-export function applyRecord(ledger: Ledger, logged: LoggedRecord, segment: Segment): boolean {
+/** Applies the next record, which is at `offset`. False: it contradicts earlier records. */
+export function applyRecord(
+  ledger: Ledger,
+  logged: LoggedRecord,
+  segment: Segment,
+  offset: number,
+): boolean {
   const { record } = logged;
   const row = groupOf(ledger, record.group);
   switch (record.kind) {
     case 'entry':
-      return logged.copied
-        ? applyCopy(row, logged, record, segment)
-        : applyEntry(row, logged, record, segment);
+      if (logged.copied && record.index <= row.snapshotIndex) return true;
+      if (!(logged.copied ? isCopyOfLog(row, record) : extendLog(row, record))) return false;
+      placeEntry(row, logged, segment, offset);
+      if (!logged.intact || ledger.keepsEntry?.(record.bytes) === true) {
+        row.entries.hold(record.index, record.bytes.slice(), logged.intact);
+      }
+      return true;
     case 'truncate':
       return applyTruncate(row, record.from);
     case 'hard-state':
@@ -136,38 +159,19 @@ export function applyRecord(ledger: Ledger, logged: LoggedRecord, segment: Segme
   }
 }
 
-type EntryRecord = Extract<WalRecord, { kind: 'entry' }>;
 type SnapshotRecord = Extract<WalRecord, { kind: 'snapshot' }>;
 
-function applyEntry(
-  row: GroupLedger,
-  logged: LoggedRecord,
-  record: EntryRecord,
-  segment: Segment,
-): boolean {
+function extendLog(row: GroupLedger, record: EntryRecord): boolean {
   if (row.lastIndex !== null && record.index !== row.lastIndex + 1) return false;
   if (record.index <= row.highIndex) return false;
-  placeEntry(row, record.index, liveEntry(logged, record, segment));
   row.lastIndex = record.index;
   return true;
 }
 
-function applyCopy(
-  row: GroupLedger,
-  logged: LoggedRecord,
-  record: EntryRecord,
-  segment: Segment,
-): boolean {
-  if (record.index <= row.snapshotIndex) return true;
+function isCopyOfLog(row: GroupLedger, record: EntryRecord): boolean {
   const known = row.entries.get(record.index);
-  if (known !== undefined && !isSameEntry(known.bytes, record.bytes)) return false;
-  if (known === undefined && row.lastIndex !== null && record.index > row.lastIndex) return false;
-  placeEntry(row, record.index, liveEntry(logged, record, segment));
-  return true;
-}
-
-function liveEntry(logged: LoggedRecord, record: EntryRecord, segment: Segment): LiveEntry {
-  return { bytes: record.bytes, intact: logged.intact, recordBytes: logged.bytes, segment };
+  if (known !== undefined) return known.term === record.term && hasHeaderOf(known, record.bytes);
+  return row.lastIndex === null || record.index <= row.lastIndex;
 }
 
 /** Compares only the headers, which hold group, term, index, stamp and the body's CRC. */
@@ -211,6 +215,7 @@ function applySnapshot(
     releaseEntries(row, record.index);
     row.isLogInDoubt = false;
     if (row.isDropped) row.releasedIndex = record.index;
+    if (row.isDropped) forgetEntries(row, record.index);
   }
   row.lastIndex = logged.lastIndex;
   return true;
@@ -228,16 +233,28 @@ function moveSmall(source: Segment | null, target: Segment, kind: keyof typeof S
 }
 
 /** Adds an entry, replacing any older copy. */
-export function placeEntry(row: GroupLedger, index: LogIndex, entry: LiveEntry): void {
-  row.lowIndex = row.entries.size === 0 ? index : logIndex(Math.min(row.lowIndex, index));
-  row.highIndex = row.entries.size === 0 ? index : logIndex(Math.max(row.highIndex, index));
-  row.entries.set(index, entry);
+function placeEntry(
+  row: GroupLedger,
+  logged: LoggedRecord,
+  segment: Segment,
+  offset: number,
+): void {
+  const { index } = logged.record as EntryRecord;
+  if (row.entries.size === 0 || index < row.lowIndex) row.lowIndex = index;
+  if (row.entries.size === 0 || index > row.highIndex) row.highIndex = index;
+  row.entries.set(logged, segment, offset);
 }
 
 /** Forgets the entries at or below `index`: they are in a durable snapshot. */
+export function forgetEntries(row: GroupLedger, index: LogIndex): void {
+  releaseEntries(row, index);
+  row.entries.remove(0, index);
+}
+
+/** The same, but the entries are retained. */
 export function releaseEntries(row: GroupLedger, index: LogIndex): void {
   const end = Math.min(index, row.highIndex);
-  row.entries.remove(row.lowIndex, end);
+  row.entries.release(row.lowIndex, end);
   if (row.lowIndex <= end) row.lowIndex = (end + 1) as LogIndex;
 }
 
@@ -258,16 +275,8 @@ export function noteUnknownLoss(ledger: Ledger): void {
 }
 
 /** The record that copies a live entry forward. */
-export function entryCopy(row: GroupLedger, index: LogIndex): WalRecord {
-  const entry = row.entries.get(index);
-  assert(entry?.intact === true, 'durable-quorum', 'a lost entry cannot be copied');
-  return {
-    kind: 'entry',
-    group: row.group,
-    index,
-    term: entryTerm(entry.bytes),
-    bytes: entry.bytes,
-  };
+export function entryCopy({ group }: GroupLedger, bytes: Uint8Array): WalRecord {
+  return { kind: 'entry', group, index: entryIndex(bytes), term: entryTerm(bytes), bytes };
 }
 
 /** The group's hard state as a record: from memory, never from old bytes. */

@@ -1,9 +1,14 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { logIndex } from '../../base/units.ts';
+import { getU32 } from '../../base/bytes.ts';
+import { logIndex, ZERO_INDEX, ZERO_TICKET } from '../../base/units.ts';
 import { newSegment } from './ledger.ts';
-import { LiveEntries, type LiveEntry } from './live-entries.ts';
+import { type EntryRecord, LiveEntries, type LiveEntry } from './live-entries.ts';
+import { entry } from './testing/bench.ts';
 
+const RECORD = entry(0, 1, 7) as EntryRecord;
+const HEADER = { term: RECORD.term, stamp: 0, headerCrc: getU32(RECORD.bytes, 44) };
+const LOGGED = { copied: false, intact: true, lastIndex: ZERO_INDEX, ticket: ZERO_TICKET };
 const SPAN = 1000;
 const anyChange = fc.record({
   isRemoval: fc.boolean(),
@@ -23,8 +28,11 @@ test.each([1, 2 ** 40 - 300])('entries from index %d on behave like a map', (bas
         model.delete(index);
         if (isRemoval) continue;
         const fields = { intact: index % 3 > 0, recordBytes: count, segment: segments[segment]! };
-        model.set(index, { bytes: new Uint8Array(1), ...fields });
-        entries.set(logIndex(index), model.get(index)!);
+        const bytes = index % 3 === 2 ? null : new Uint8Array(1);
+        model.set(index, { bytes, offset: first, ...HEADER, ...fields });
+        const record = { ...RECORD, index: logIndex(index) };
+        entries.set({ ...LOGGED, record, bytes: count }, fields.segment, first);
+        if (bytes !== null) entries.hold(index, bytes, fields.intact);
       }
     }
     expect([entries.size, [...entries.segments()].length]).toEqual([model.size, model.size]);

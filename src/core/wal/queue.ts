@@ -101,6 +101,7 @@ export function release(state: WalState, event: Extract<WalEvent, { kind: 'relea
   if (state.phase !== 'ready') return;
   const row = groupOf(state.ledger, event.group);
   row.releasedIndex = Math.max(row.releasedIndex, event.index) as LogIndex;
+  row.retainedAfter = Math.min(event.retainedAfter ?? event.index, event.index) as LogIndex;
   releaseSettled(state, event.group);
 }
 

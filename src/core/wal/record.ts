@@ -147,7 +147,7 @@ interface EntryPlace {
   readonly copied: boolean;
 }
 
-/** Copies the entry's bytes: the segment's buffer is not kept alive, nor shared with a reader. */
+/** The entry is a view of `bytes`. Whoever keeps it must copy it. */
 function readEntryRecord(bytes: Uint8Array, place: EntryPlace): LoggedRecord | null {
   const header = readEntryHeader(bytes, place.bodyAt, place.end);
   if (header === null || header.group !== place.group) return null;
@@ -160,7 +160,7 @@ function readEntryRecord(bytes: Uint8Array, place: EntryPlace): LoggedRecord | n
       group: place.group,
       index: header.index,
       term: header.term,
-      bytes: bytes.slice(place.bodyAt, place.bodyAt + kept),
+      bytes: bytes.subarray(place.bodyAt, place.bodyAt + kept),
     },
     copied: place.copied,
     intact,

@@ -12,7 +12,7 @@
 import { clearList } from '../../base/lists.ts';
 import type { DiskCompletion } from '../disk.ts';
 import type { FreeFile, WalOut, WalState } from './state.ts';
-import { fail, footprintBytes, freeFileOf, submit } from './state.ts';
+import { fail, footprintBytes, freeFileOf, isFreeFile, submit } from './state.ts';
 
 /** Takes a dead file of at most `bytes`, or returns null. */
 export function takeDeadFile({ retired, free }: WalState, bytes: number): string | null {
@@ -33,8 +33,9 @@ export function recycleRetired(state: WalState, out: WalOut): void {
       remove(state, file, out);
       continue;
     }
-    const kept: FreeFile = { file: freeFileOf(file), isRenamed: false };
+    const kept: FreeFile = { file: freeFileOf(file), isRenamed: isFreeFile(file) };
     free.push(kept);
+    if (kept.isRenamed) continue;
     const rename = { kind: 'rename', source: file, target: kept.file } as const;
     submit(state, out, rename, { kind: 'recycling', kept, source: file });
   }

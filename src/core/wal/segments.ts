@@ -173,7 +173,7 @@ function finishPreallocation(state: WalState, preallocation: Preallocation): voi
   state.stats.segmentsMade++;
 }
 
-/** Moves the segments that a durable header declares dead to `retired`. */
+/** Moves the segments that a durable header declares dead to `pinned` (pins.ts). */
 export function retireSegments(state: WalState): void {
   while (state.segments.length > 1) {
     const oldest = state.segments[0]!;
@@ -181,6 +181,7 @@ export function retireSegments(state: WalState): void {
     const isDead = oldest.liveCount === 0 && oldest.flushesInFlight === 0;
     assert(isDead, 'durable-quorum', 'retired a segment with live records');
     state.segments.shift();
-    state.retired.push({ file: oldest.file, bytes: oldest.bytes });
+    state.pinned.push(oldest);
+    state.arePinsStale = true;
   }
 }

@@ -24,6 +24,7 @@ import { BLOCK_BYTES, LOG_START } from './flush.ts';
 import type { Ledger, Segment } from './ledger.ts';
 import { newLedger } from './ledger.ts';
 import { FlushEncoder } from './payload.ts';
+import type { Extent, Read, ReadRequest, ReadResult } from './reads.ts';
 import type { LoggedRecord } from './record.ts';
 import type { Recovery } from './recovery/replay.ts';
 
@@ -45,7 +46,7 @@ export interface WalConfig {
   readonly queueBytesMax: number;
   /** Extra queue capacity for votes, truncations, snapshot marks and record headers. */
   readonly queueHeadroomBytes: number;
-  /** The size limit of one read during recovery. */
+  /** The size limit of one read during recovery, or for copying forward. */
   readonly readBytesMax: number;
   /** A flush that waits in vain stops this many later ones from waiting (flush-wait.ts). */
   readonly missCredit: number;
@@ -90,8 +91,8 @@ export function defaultWalConfig(storeId: StoreId): WalConfig {
 }
 
 export type WalEvent =
-  /** Starts recovery; once. */
-  | { readonly kind: 'open' }
+  /** Starts recovery; once. It keeps the selected entries in memory, or by default all. */
+  | { readonly kind: 'open'; readonly keepsEntry?: (entry: Uint8Array) => boolean }
   | { readonly kind: 'disk'; readonly completion: DiskCompletion }
   /** Tickets strictly increase. Only in phase `ready`. Entry bytes must not change afterwards. */
   | {
@@ -103,8 +104,20 @@ export type WalEvent =
   /** Writes a sync marker if the log is empty. `hasFlush` is true once it is durable. */
   | { readonly kind: 'begin' }
   | { readonly kind: 'durability'; readonly durability: Durability }
-  /** Frees entries up to `index`, as far as a durable snapshot mark covers them. */
-  | { readonly kind: 'release'; readonly group: GroupId; readonly index: LogIndex }
+  /**
+   * Frees entries up to `index`, as far as a durable snapshot mark covers them. Those above
+   * `retainedAfter` stay readable while there is room for their files.
+   */
+  | {
+      readonly kind: 'release';
+      readonly group: GroupId;
+      readonly index: LogIndex;
+      readonly retainedAfter?: LogIndex;
+    }
+  /** Reads durable entries. `out.reads` has the result, possibly in the same step. */
+  | { readonly kind: 'read'; readonly request: ReadRequest }
+  /** Keeps the files of retained entries while the footprint is within `bytesMax`. Initially 0. */
+  | { readonly kind: 'retain'; readonly bytesMax: number }
   /** Keeps dead files for reuse while the log's footprint is within `bytesMax`. Initially 0. */
   | { readonly kind: 'recycle'; readonly bytesMax: number }
   /** Supplies the missing entries listed in `recovered.damage`. Others are ignored. */
@@ -141,10 +154,19 @@ export interface WalOut {
   repaired: readonly RecoveredGroup[] | null;
   /** All tickets up to this one are durable; 0: nothing new. */
   durable: Ticket;
+  /** The reads that have ended. The log reports a read of its own only if it has failed. */
+  reads: ReadResult[];
 }
 
 export function newWalOut(): WalOut {
-  return { failed: null, submissions: [], recovered: null, repaired: null, durable: ZERO_TICKET };
+  return {
+    failed: null,
+    submissions: [],
+    recovered: null,
+    repaired: null,
+    durable: ZERO_TICKET,
+    reads: [],
+  };
 }
 
 export function clearWalOut(out: WalOut): void {
@@ -153,11 +175,13 @@ export function clearWalOut(out: WalOut): void {
   out.recovered = null;
   out.repaired = null;
   out.durable = ZERO_TICKET;
+  if (out.reads.length > 0) out.reads = [];
 }
 
 /** A flush that is in flight, or done but waiting for an earlier one. */
 export interface Flush {
   readonly segment: Segment;
+  readonly offset: number;
   readonly end: Position;
   readonly records: readonly LoggedRecord[];
   readonly parts: readonly Uint8Array[];
@@ -205,6 +229,8 @@ export type Pending =
   | { readonly kind: 'barrier'; readonly end: Position }
   | { readonly kind: 'preallocation' }
   | { readonly kind: 'removal' }
+  | { readonly kind: 'read'; readonly read: Read; readonly extent: Extent }
+  | { readonly kind: 'pinning'; readonly segment: Segment }
   | { readonly kind: 'recycling'; readonly kept: FreeFile; readonly source: string }
   | { readonly kind: 'recovery'; readonly operation: DiskOperation };
 
@@ -215,6 +241,10 @@ export interface CopyCandidate {
   /** The next entry of the range, and its last. Entries in newer segments are skipped. */
   index: LogIndex;
   readonly lastIndex: LogIndex;
+  /** The entries of the range that were read from disk and are not copied yet, in order. */
+  readonly fetched: Uint8Array[];
+  /** No entry below this index needs to be read any more. */
+  fetchIndex: number;
 }
 
 export interface WalStats {
@@ -225,6 +255,10 @@ export interface WalStats {
   copiedRecords: number;
   writtenBytes: number;
   segmentsMade: number;
+  /** Entries that were read back, attempts that were repeated, and reads that failed for good. */
+  entriesRead: number;
+  readRetries: number;
+  readFailures: number;
   /** Entries per flush, without copies. */
   readonly flushEntries: Distribution;
 }
@@ -249,6 +283,11 @@ export interface WalState {
   preallocation: Preallocation | null;
   /** When to retry the preallocation after the disk was full. */
   retryAt: Millis;
+  /** Dead segments whose files are still read or retained, oldest first. */
+  readonly pinned: Segment[];
+  /** The pins, or the room for them, may have changed since `settlePins` ran. */
+  arePinsStale: boolean;
+  retainBytesMax: number;
   /** Files of dead segments. */
   readonly retired: { readonly file: string; readonly bytes: number }[];
   /** Oldest first. */
@@ -291,6 +330,13 @@ export interface WalState {
   copyThrough: number;
   /** Bytes that the caller has written since the last round of copies. */
   copyCreditBytes: number;
+  /** The bytes of all candidates' `fetched`, and whether a read for them is under way. */
+  fetchedBytes: number;
+  isFetching: boolean;
+
+  /** Reads that wait for their turn, oldest first. */
+  readonly waitingReads: Read[];
+  runningReads: number;
 
   nextDiskTicket: number;
   readonly pending: InFlight<Pending>;
@@ -310,13 +356,16 @@ export function initialState(config: WalConfig): WalState {
     failure: null,
     durability: config.durability,
     recovery: null,
-    ledger: newLedger(),
+    ledger: newLedger(null),
     damage: null,
     damagedThrough: 0,
     segments: [],
     spare: null,
     preallocation: null,
     retryAt: NEVER,
+    pinned: [],
+    arePinsStale: false,
+    retainBytesMax: 0,
     retired: [],
     free: [],
     recycleBytesMax: 0,
@@ -350,6 +399,10 @@ export function initialState(config: WalConfig): WalState {
     copiesInFlight: 0,
     copyThrough: 0,
     copyCreditBytes: 0,
+    fetchedBytes: 0,
+    isFetching: false,
+    waitingReads: [],
+    runningReads: 0,
     nextDiskTicket: 1,
     pending: new InFlight(),
     encoder: new FlushEncoder(config.storeId),
@@ -362,6 +415,9 @@ export function initialState(config: WalConfig): WalState {
       copiedRecords: 0,
       writtenBytes: 0,
       segmentsMade: 0,
+      entriesRead: 0,
+      readRetries: 0,
+      readFailures: 0,
       flushEntries: new Distribution(FLUSH_ENTRIES_EDGES),
     },
   };
@@ -401,7 +457,7 @@ export function segmentFile(sequence: number): string {
   return `wal-${sequence.toString(16).padStart(16, '0')}.segment`;
 }
 
-/** The name of a dead segment's file while it is kept for reuse. */
+/** The name of a dead segment's file while it is pinned or kept for reuse. */
 export const freeFileOf = (segment: string): string => segment.replace('.segment', '.free');
 
 export const isFreeFile = (file: string): boolean => /^wal-[0-9a-f]{16}\.free$/.test(file);
@@ -441,6 +497,7 @@ export function usedBytes(state: WalState): number {
 export function footprintBytes(state: WalState): number {
   let bytes = (state.spare?.bytes ?? 0) + (state.preallocation?.bytes ?? 0);
   for (const segment of state.segments) bytes += segment.bytes;
+  for (const segment of state.pinned) bytes += segment.bytes;
   for (const file of state.retired) bytes += file.bytes;
   return bytes + state.free.length * state.config.segmentBytes;
 }

@@ -7,6 +7,7 @@
  *   flush-wait.ts                   when a small flush waits for the next append
  *   segments.ts copy-forward.ts     creating and freeing segments
  *   recycle.ts                      reusing their files
+ *   reads.ts pins.ts                reading entries back, and keeping their files meanwhile
  *   recovery/                       reading, truncating and repairing the log at start
  *
  * The log does not decode commands, take snapshots or know other machines. It describes disk
@@ -19,8 +20,10 @@ import { NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';
 import type { DiskCompletion } from '../disk.ts';
 import { check } from './check.ts';
-import { chooseCopies } from './copy-forward.ts';
+import { chooseCopies, fetchCopies, onFetched } from './copy-forward.ts';
+import { onPinned, settlePins } from './pins.ts';
 import { append, applyDurability, release } from './queue.ts';
+import { onExtent, queueRead, type Read, type ReadResult, startReads } from './reads.ts';
 import { onRecovery, openLog } from './recovery/read.ts';
 import { finishRepair, repair } from './recovery/repair.ts';
 import { onRecycled, recycleRetired } from './recycle.ts';
@@ -41,20 +44,36 @@ export const wal: Core<WalConfig, WalState, WalEvent, WalOut> = {
 
 function step(state: WalState, event: WalEvent, now: Millis, out: WalOut): void {
   dispatch(state, event, now, out);
+  // A damaged log still supplies entries to its peers.
+  if (state.phase === 'damaged') startReads(state, out, endRead);
   if (state.phase !== 'ready' && state.phase !== 'repairing') return;
   const hasOldSegments = state.segments.length > 1;
   if (hasOldSegments) retireSegments(state);
+  if (state.arePinsStale) settlePins(state, out);
   if (now >= state.retryAt || state.retired.length > 0) state.retryAt = NEVER;
   if (hasOldSegments) chooseCopies(state);
+  if (state.copies.length + state.waitingReads.length > 0) continueReads(state, out);
   startFlushes(state, now, out);
+  if (state.copies.length > 0) continueReads(state, out);
   keepSpare(state, out);
   recycleRetired(state, out);
   if (state.phase === 'repairing') finishRepair(state, out);
 }
 
+function continueReads(state: WalState, out: WalOut): void {
+  fetchCopies(state);
+  startReads(state, out, endRead);
+}
+
+function endRead(state: WalState, { candidate }: Read, result: ReadResult, out: WalOut): void {
+  if (candidate === null) out.reads.push(result);
+  else onFetched(state, candidate, result, out);
+}
+
 function dispatch(state: WalState, event: WalEvent, now: Millis, out: WalOut): void {
   switch (event.kind) {
     case 'open':
+      state.ledger.keepsEntry = event.keepsEntry ?? (() => true);
       openLog(state, out);
       return;
     case 'disk':
@@ -74,6 +93,13 @@ function dispatch(state: WalState, event: WalEvent, now: Millis, out: WalOut): v
     case 'release':
       release(state, event);
       return;
+    case 'read':
+      queueRead(state, event.request, null);
+      return;
+    case 'retain':
+      state.retainBytesMax = event.bytesMax;
+      state.arePinsStale = true;
+      return;
     case 'recycle':
       state.recycleBytesMax = event.bytesMax;
       return;
@@ -89,6 +115,7 @@ function dispatch(state: WalState, event: WalEvent, now: Millis, out: WalOut): v
 function onCompletion(state: WalState, completion: DiskCompletion, now: Millis, out: WalOut): void {
   const pending = state.pending.take(completion.ticket);
   if (pending === null || state.phase === 'failed') return;
+  if (pending.kind !== 'flush') state.arePinsStale = true;
   switch (pending.kind) {
     case 'flush':
       onFlush(state, pending.flush, completion, out);
@@ -101,6 +128,14 @@ function onCompletion(state: WalState, completion: DiskCompletion, now: Millis, 
       return;
     case 'removal':
       if (completion.code === 'EIO') fail(state, out, 'EIO while removing a dead segment');
+      return;
+    case 'read': {
+      const result = onExtent(state, pending, completion);
+      if (result !== null) endRead(state, pending.read, result, out);
+      return;
+    }
+    case 'pinning':
+      onPinned(state, pending.segment, completion, out);
       return;
     case 'recycling':
       onRecycled(state, pending, completion, out);

@@ -20,7 +20,7 @@ import { appendCopies, hasCopies, nextCopyBytes } from './copy-forward.ts';
 import { comparePositions, FLUSH_HEADER_BYTES, flushBytes } from './flush.ts';
 import { mustFlushWait } from './flush-wait.ts';
 import type { Segment } from './ledger.ts';
-import { applyRecord, groupOf, releaseEntries } from './ledger.ts';
+import { applyRecord, forgetEntries, groupOf, releaseEntries } from './ledger.ts';
 import type { LoggedRecord } from './record.ts';
 import { firstLiveSequence, hasUndeclaredDead, rollOver, tailFreeBytes } from './segments.ts';
 import type { Flush, WalOut, WalState } from './state.ts';
@@ -180,7 +180,7 @@ function submitFlush(
   };
   const parts = state.encoder.encode(header, records);
   const end = { sequence: segment.sequence, offset: offset + bytes };
-  const flush: Flush = { segment, end, records, parts, isSynced, firstLive, isDone: false };
+  const flush: Flush = { segment, offset, end, records, parts, isSynced, firstLive, isDone: false };
   segment.usedBytes += bytes;
   segment.flushesInFlight++;
   state.flushes.push(flush);
@@ -224,8 +224,10 @@ function settleFlush(state: WalState, flush: Flush, out: WalOut): void {
   segment.flushesInFlight--;
   state.doneEnd = flush.end;
   state.encoder.recycle(flush.parts);
+  let offset = flush.offset + FLUSH_HEADER_BYTES;
   for (const logged of flush.records) {
-    settleRecord(state, logged, segment);
+    settleRecord(state, logged, segment, offset);
+    offset += logged.bytes;
     if (logged.ticket !== ZERO_TICKET) reportDurable(state, logged.ticket, out);
   }
   if (!flush.isSynced) {
@@ -239,8 +241,13 @@ function settleFlush(state: WalState, flush: Flush, out: WalOut): void {
   state.isLastFlushUncovered = flush.records.length > 0;
 }
 
-function settleRecord(state: WalState, logged: LoggedRecord, segment: Segment): void {
-  const isConsistent = applyRecord(state.ledger, logged, segment);
+function settleRecord(
+  state: WalState,
+  logged: LoggedRecord,
+  segment: Segment,
+  offset: number,
+): void {
+  const isConsistent = applyRecord(state.ledger, logged, segment, offset);
   assert(isConsistent, 'index-order', 'the log contradicts itself');
   if (logged.copied) state.copiesInFlight--;
   else state.queuedBytes -= logged.bytes;
@@ -253,6 +260,8 @@ function settleRecord(state: WalState, logged: LoggedRecord, segment: Segment): 
 export function releaseSettled(state: WalState, group: GroupId): void {
   const row = groupOf(state.ledger, group);
   releaseEntries(row, logIndex(Math.min(row.releasedIndex, row.snapshotIndex)));
+  state.arePinsStale = true;
+  forgetEntries(row, logIndex(Math.min(row.retainedAfter, row.snapshotIndex)));
 }
 
 function reportDurable(state: WalState, ticket: Ticket, out: WalOut): void {

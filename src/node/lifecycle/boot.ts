@@ -10,14 +10,16 @@
  */
 
 import { NEVER, ZERO_INDEX } from '../../base/units.ts';
+import { isControlEntry } from '../../core/entry.ts';
 import { formation } from '../../core/formation/step.ts';
 import type { Identity } from '../../core/identity/state.ts';
 import { allMembers, includesMember } from '../../core/members.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import { mayChangeUsers } from '../../core/store/catalog.ts';
+import { mayChangeUsers, newUsersFilter } from '../../core/store/catalog.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { defaultWalConfig, type WalRecovery } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
+import { EntryTraffic } from '../entries/state.ts';
 import { hasNoHistory } from '../membership/bootstrap.ts';
 import { startGossip } from '../membership/gossip.ts';
 import { checkOwnMembership } from '../membership/update.ts';
@@ -64,7 +66,7 @@ function beginRecovery(node: NodeState, { storeId, clusterId, hasLog }: Identity
     startGossip(node, clusterId);
   }
   advance(node, 'identified');
-  const { config } = node;
+  const { config, wal: discarded } = node;
   node.wal = wal.init({
     ...defaultWalConfig(storeId),
     ...config.logSizes,
@@ -74,7 +76,14 @@ function beginRecovery(node: NodeState, { storeId, clusterId, hasLog }: Identity
     idleMarkMs: config.idleMarkMs,
     durability: config.settings.durability,
   });
-  stepWal(node, { kind: 'open' });
+  if (discarded !== null) {
+    // Reads of the discarded log may still complete, and must match no operation of the new one.
+    node.wal.nextDiskTicket = discarded.nextDiskTicket;
+    node.entries = new EntryTraffic();
+  }
+  const isAboutUsers = newUsersFilter();
+  const keepsEntry = (entry: Uint8Array) => isControlEntry(entry) || isAboutUsers(entry);
+  stepWal(node, { kind: 'open', keepsEntry });
 }
 
 /** WAL recovery has finished. */
@@ -91,7 +100,7 @@ function loadGroups(node: NodeState, recovery: WalRecovery): void {
   for (const recovered of recovery.groups) {
     const { group, snapshotIndex, isDropped = false } = recovered;
     routeOf(node, group);
-    if (isDropped && recovered.entries.length === 0) {
+    if (isDropped && recovered.entries.length === 0 && recovered.outline === undefined) {
       node.placement.vacancies.set(group, { tombstone: recovered, ticket: 0, files: null });
       continue;
     }

@@ -5,7 +5,7 @@
  * 2. Only a leader approves discarding a store (discard-requests.ts).
  */
 import type { GroupId } from '../../base/units.ts';
-import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
+import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import {
   decodeDiscard,
   decodeIndex,
@@ -14,15 +14,12 @@ import {
   REPAIR_TYPE,
 } from '../../core/repair/codec.ts';
 import type { Member } from '../../core/types.ts';
-import { heldEntry } from '../../core/wal/recovery/repair.ts';
 import { findGroup, type NodeState, wake } from '../state.ts';
 import { noteLowSpace } from '../storage/disk-space.ts';
 import { noteDiscardRequest } from './discard-requests.ts';
 import { receiveDiscardApproval, supplyEntries } from './log-repair.ts';
 import { answerSnapshotRequest } from './rebuild.ts';
-
-/** Limits the entry bytes sent in response to one request. */
-const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
+import { supplyPeer } from './supply.ts';
 
 export function receiveRepair(node: NodeState, view: PeerFrameView, from: Member): void {
   const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
@@ -63,19 +60,8 @@ export function receiveRepair(node: NodeState, view: PeerFrameView, from: Member
 
 function sendEntries(node: NodeState, from: Member, body: Uint8Array): void {
   const wanted = decodeWant(body);
-  if (wanted === null) {
-    node.counters.badFrames++;
-    return;
-  }
-  let bytes = 0;
-  for (const missing of wanted) {
-    const entry = heldEntry(node.wal!, missing);
-    if (entry === null) continue;
-    bytes += entry.length;
-    const head = { channel: CHANNEL.REPAIR, type: REPAIR_TYPE.ENTRY, group: missing.group };
-    node.peers!.send(from, head, [entry]);
-    if (bytes >= ANSWER_BYTES_MAX) return;
-  }
+  if (wanted === null) node.counters.badFrames++;
+  else supplyPeer(node, from, wanted);
 }
 
 function receiveDiscardRequest(node: NodeState, from: Member, body: Uint8Array): void {

@@ -1,4 +1,5 @@
 /** Creates a group: its Raft machine from the recovered log, and its store, empty or loaded. */
+
 import { type GroupId, type LogIndex, millis, ZERO_INDEX } from '../../base/units.ts';
 import { RaftOut } from '../../core/raft/out.ts';
 import { raft } from '../../core/raft/step.ts';
@@ -16,6 +17,7 @@ import {
 import type { Configuration, RecoveredGroup } from '../../core/types.ts';
 import { guaranteedDurability } from '../../core/wal/queue.ts';
 import { usedBytes } from '../../core/wal/state.ts';
+import { GroupReads } from '../entries/state.ts';
 import { type Group, isLeading } from '../group.ts';
 import { HeldMessages } from '../replication/held-messages.ts';
 import { ReadBatchBuilder, WriteBatchBuilder } from '../requests/batch.ts';
@@ -134,6 +136,7 @@ export function addGroup(
     snapshotStamp: storeState.logTime,
     configuration: storeState.configuration ?? NO_CONFIGURATION,
     entries: recovered.entries,
+    outline: recovered.outline,
     durability: guaranteedDurability(node.wal!),
   });
   node.observer?.began(state);
@@ -164,6 +167,7 @@ function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'has
     files,
     hashes,
     applyThrough: raft.appliedIndex,
+    logReads: new GroupReads(),
     sleep: null,
     rebuild: null,
     drain: null,

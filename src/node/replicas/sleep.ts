@@ -63,7 +63,7 @@ function putToSleep(node: NodeState, group: Group): void {
     isLeading(group) ? Math.max(node.now + 1, group.hashes.askAt) : Number.POSITIVE_INFINITY,
   );
   const contentBytes = logicalBytes(group.store);
-  const entries = group.raft.log.entries.length;
+  const entries = group.raft.log.outline.count + group.raft.log.entries.length;
   group.sleep = { until, contentBytes, entries };
   sleepers.wakeAt = Math.min(sleepers.wakeAt, until);
   sleepers.contentBytes += contentBytes;

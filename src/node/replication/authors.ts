@@ -2,9 +2,10 @@
  * Below feature level 5 no command has an author. A node that is not sure of the level adds one, and
  * it is removed again on the way to a log that cannot take it.
  */
-import type { LogIndex } from '../../base/units.ts';
+
 import { withAuthor } from '../../core/command.ts';
-import { entryAt } from '../../core/raft/log.ts';
+import { entryIndex } from '../../core/entry.ts';
+import { controlEntriesAfter } from '../../core/raft/log.ts';
 import { LEVEL_5 } from '../../core/settings.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
@@ -29,11 +30,9 @@ function inheritsLevel({ raft: { leading, log }, store }: Group): boolean {
   if (leading === null) return false;
   let inherits = INHERITED.get(leading) ?? null;
   if (inherits !== null) return inherits;
-  inherits = false;
-  const first = Math.max(store.appliedIndex, log.baseIndex) + 1;
-  for (let index = first; index < leading.noopIndex; index++) {
-    inherits ||= levelSetBy(entryAt(log, index as LogIndex)) >= LEVEL_5;
-  }
+  inherits = controlEntriesAfter(log, store.appliedIndex).some(
+    (entry) => entryIndex(entry) < leading.noopIndex && levelSetBy(entry) >= LEVEL_5,
+  );
   INHERITED.set(leading, inherits);
   return inherits;
 }

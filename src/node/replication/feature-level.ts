@@ -12,7 +12,7 @@ import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { NOBODY } from '../../base/units.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
 import { ALL_COMMANDS_LEVEL } from '../../core/commands/table.ts';
-import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind } from '../../core/entry.ts';
+import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind, FIRST_OPERATION_AT } from '../../core/entry.ts';
 import { allMembers, sameMember } from '../../core/members.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import {
@@ -27,8 +27,6 @@ import type { Group } from '../group.ts';
 import type { RoutedRequest } from '../requests/batch.ts';
 import type { NodeState } from '../state.ts';
 
-const OPERATION_AT = ENTRY_HEADER_BYTES + 4;
-
 export const TOO_NEW: Failure = {
   code: 'DATA_DIR_TOO_NEW',
   detail: `the cluster runs above feature level ${FEATURE_LEVEL_MAX}, the highest that this version supports`,
@@ -41,7 +39,10 @@ export function levelSetBy(entry: Uint8Array): number {
   if (entryKind(entry) === ENTRY_KIND.FORMATION) {
     return decodeFormation(entry, ENTRY_HEADER_BYTES, entry.length)?.settings.featureLevel ?? 0;
   }
-  if (entryKind(entry) !== ENTRY_KIND.COMMANDS || entry[OPERATION_AT] !== OPERATION.SETTINGS) {
+  if (
+    entryKind(entry) !== ENTRY_KIND.COMMANDS ||
+    entry[FIRST_OPERATION_AT] !== OPERATION.SETTINGS
+  ) {
     return 0;
   }
   const view = newCommandView();

@@ -10,10 +10,10 @@
  *    jump from downtime. It assumes a jump only if the clocks alone have reached the previous stamp.
  */
 import { getU64, isSafeU64, putU64 } from '../../base/bytes.ts';
-import { logIndex, type Millis, millis } from '../../base/units.ts';
+import { type Millis, millis } from '../../base/units.ts';
 import { encodeCommand, newCommandView, readCommand } from '../../core/command.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind } from '../../core/entry.ts';
-import { entryAt, lastIndex } from '../../core/raft/log.ts';
+import { controlEntriesAfter } from '../../core/raft/log.ts';
 import { clusterTime, isQuorumBefore, nextStamp, previousStamp } from '../../core/raft/time.ts';
 import { isAtCommandsLevel } from '../../core/store/databases.ts';
 import { OPERATION } from '../../core/types.ts';
@@ -75,9 +75,7 @@ function beginTerm({ raft, store, logClock: clock }: Group): void {
   clock.reading = null;
   clock.checkAt = millis(0);
   const command = newCommandView();
-  const first = Math.max(store.appliedIndex, raft.log.baseIndex) + 1;
-  for (let index = first; index <= lastIndex(raft.log); index++) {
-    const entry = entryAt(raft.log, logIndex(index));
+  for (const entry of controlEntriesAfter(raft.log, store.appliedIndex)) {
     if (entryKind(entry) !== ENTRY_KIND.COMMANDS) continue;
     if (!readCommand(entry, ENTRY_HEADER_BYTES, entry.length, command)) continue;
     const isClock = command.operation === OPERATION.CLOCK && command.valueBytes === 8;

@@ -49,6 +49,7 @@ export function stepWal(node: NodeState, event: WalEvent): void {
     return;
   }
   if (out.submissions.length > 0) node.diskRouter.submit('wal', 0, out.submissions);
+  if (out.reads.length > 0) node.entries.results.push(...out.reads.splice(0));
   const { durable, recovered, repaired } = out;
   if (recovered !== null) node.recovery = recovered;
   if (repaired !== null) node.recovery = { verdict: 'clean', groups: repaired, damage: null };
@@ -80,7 +81,7 @@ function groupDurable(node: NodeState, group: Group, raftTicket: number): void {
   while (group.unsynced.marks.length > 0 && group.unsynced.marks[0]!.raftTicket <= raftTicket) {
     const { index } = group.unsynced.marks.shift()!;
     group.saving.releasable = index;
-    stepWalLater(node, { kind: 'release', group: group.id, index });
+    stepWalLater(node, { kind: 'release', group: group.id, index, retainedAfter: log.baseIndex });
   }
 }
 

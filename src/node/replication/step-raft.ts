@@ -6,6 +6,7 @@
  */
 
 import type { RaftEvent } from '../../core/raft/event.ts';
+import { ENTRY_OVERHEAD_BYTES } from '../../core/raft/log.ts';
 import type { ProposalOutcome } from '../../core/raft/out.ts';
 import { raft } from '../../core/raft/step.ts';
 import type { Group } from '../group.ts';
@@ -22,7 +23,9 @@ export function stepRaft(node: NodeState, group: Group, event: RaftEvent): Propo
   if (out.records.length > 0) {
     for (const record of out.records) {
       node.records.push(record);
-      if (record.kind === 'entry') node.reservedBytes += record.bytes.length;
+      if (record.kind !== 'entry') continue;
+      node.reservedBytes += record.bytes.length;
+      node.entries.addedBytes += record.bytes.length + ENTRY_OVERHEAD_BYTES;
     }
     group.unsynced.turnTicket = out.ticket;
   }

@@ -34,6 +34,7 @@ import type { Group } from '../group.ts';
 import { stepWal } from '../replication/persist.ts';
 import type { NodeState } from '../state.ts';
 import { isSnapshotOutOfSpace, logLimitBytes, reservedBytes } from './log-limits.ts';
+import { limitRetention } from './retention.ts';
 
 const POLL_MS = 100;
 const REPORT_MS = 500;
@@ -86,6 +87,7 @@ export function watchDiskSpace(node: NodeState): void {
     space.level = levelOf(node);
     noteNearlyFull(node);
     limitRecycling(node);
+    limitRetention(node);
     if (space.level !== 'ample') requestSnapshots(node);
   }
   if (space.level === 'ample') space.ampleAt = now;

@@ -19,7 +19,7 @@
  *    replay. It makes a snapshot due only when the log is five eighths full.
  * 5. Even a tiny entry costs memory, so the number of entries has a fixed limit: four times the
  *    number that makes a snapshot due.
- * 6. While a member receives a snapshot, the leader keeps later entries in memory, even past newer
+ * 6. While a member receives a snapshot, the leader keeps later entries on disk, even past newer
  *    snapshots. It keeps up to the larger of the data size and the log's disk limit, and up to half
  *    the entries of a full log. Beyond that, sending the next snapshot is cheaper.
  */
@@ -107,7 +107,7 @@ export const isAboutToBeLong = (node: NodeState): boolean =>
 
 /**
  * The entry bytes that make a snapshot due. Twice the content keeps snapshots at a third of all
- * bytes written. But the entries also stay in memory, so large content gets less: a quarter.
+ * bytes written. But a start must replay the entries, so large content gets less: a quarter.
  */
 export function replayBytesMax(leastBytes: number, contentBytes: number): number {
   return Math.max(leastBytes, Math.min(2 * contentBytes, 1.5 * leastBytes), contentBytes / 4);
@@ -149,11 +149,11 @@ export function fullBytes(node: NodeState): number {
   return logLimitBytes(node) - SEGMENTS_ON_TOP * node.config.segmentBytes;
 }
 
-/** The entries in memory as a fraction of their limit (rule 5). */
+/** The log's entries as a fraction of their limit (rule 5). */
 function entryShare({ awake, sleepers, config }: NodeState): number {
   let { entries } = sleepers;
   for (const { raft, saving } of awake) {
-    if (saving.pinned === null) entries += raft.log.entries.length;
+    if (saving.pinned === null) entries += raft.log.outline.count + raft.log.entries.length;
   }
   return entries / (FULL_ENTRIES * config.snapshotLogEntries);
 }

@@ -1,13 +1,16 @@
 /**
  * Sends a group's applied entries to an archive as they come.
  *
- * It reads the log that the node holds anyway, and keeps nothing for a slow reader. The stream ends
- * when the next entry has been compacted.
+ * It reads the log that the node holds anyway, in memory or on disk, and keeps nothing for a slow
+ * reader. The stream ends when the next entry has been compacted or cannot be read.
  */
+
 import type { ServerResponse } from 'node:http';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { logIndex } from '../../base/units.ts';
 import { entriesAfter } from '../../core/raft/log.ts';
+import type { AdminRequest } from '../../node/contract.ts';
+import type { OnRead } from '../../node/entries/state.ts';
 import type { Group } from '../../node/group.ts';
 import { STREAM_HEADERS } from '../api/answer.ts';
 import { CHUNK_HEAD_BYTES } from './types.ts';
@@ -20,6 +23,7 @@ const LOOK_EVERY_MS = 20;
 const IDLE_CHUNK_EVERY_MS = 1000;
 
 export interface LogReader {
+  readonly ask: (request: AdminRequest) => void;
   readonly mayGoOn: () => boolean;
   /** It has been sent all that is applied. */
   readonly onCurrent: () => void;
@@ -29,7 +33,7 @@ export async function streamLog(
   response: ServerResponse,
   group: Group,
   first: number,
-  { mayGoOn, onCurrent }: LogReader,
+  { ask, mayGoOn, onCurrent }: LogReader,
 ): Promise<void> {
   response.writeHead(200, { ...STREAM_HEADERS, 'content-type': 'application/octet-stream' });
   let after = first;
@@ -38,7 +42,17 @@ export async function streamLog(
     const count = Math.min(group.store.appliedIndex - after, CHUNK_ENTRIES_MAX);
     const isDue = count > 0 || performance.now() - sentAt >= IDLE_CHUNK_EVERY_MS;
     if (isDue && !response.writableNeedDrain) {
-      const entries = entriesAfter(group.raft.log, logIndex(after), count, CHUNK_BYTES_MAX);
+      const { log } = group.raft;
+      let entries: readonly Uint8Array[] = [];
+      if (after >= log.unloadedIndex)
+        entries = entriesAfter(log, logIndex(after), count, CHUNK_BYTES_MAX);
+      else if (count > 0) {
+        const range = { first: logIndex(after + 1), entries: count, bytes: CHUNK_BYTES_MAX };
+        entries = await unlessClosed(response, (onRead) =>
+          ask({ kind: 'read-log', group: group.id, range, onRead }),
+        );
+        if (entries.length === 0 || !mayGoOn()) break;
+      }
       const chunk = Buffer.concat([Buffer.alloc(CHUNK_HEAD_BYTES), ...entries]);
       chunk.writeUInt32LE(chunk.length - CHUNK_HEAD_BYTES);
       response.write(chunk);
@@ -51,6 +65,21 @@ export async function streamLog(
     else await sleep(LOOK_EVERY_MS, null, { ref: false });
   }
   response.end();
+}
+
+/** A node that stops answers no read, but it closes the response. */
+function unlessClosed(
+  response: ServerResponse,
+  read: (onRead: OnRead) => void,
+): Promise<readonly Uint8Array[]> {
+  return new Promise((resolve) => {
+    const onClose = (): void => resolve([]);
+    response.once('close', onClose);
+    read((entries) => {
+      response.off('close', onClose);
+      resolve(entries);
+    });
+  });
 }
 
 function drained(response: ServerResponse): Promise<void> {

@@ -245,7 +245,8 @@ export class BackupRoutes {
     this.#note(exchange, caller, `the log of group ${group.id}`);
     const mayGoOn = () => this.#replicaOf(group.id) === group && this.#mayRead(caller);
     const onCurrent = () => this.#fetches.noteLog(group.id);
-    await streamLog(exchange.response, group, after, { mayGoOn, onCurrent });
+    const { ask } = this.#sources;
+    await streamLog(exchange.response, group, after, { ask, mayGoOn, onCurrent });
     return null;
   }
 

@@ -66,6 +66,7 @@ export class Watch {
   #appliedIndex = 0;
   #isClockSkewed = false;
   #isDiskStalled = false;
+  #readFault: string | null = null;
   #foreign: string | null = null;
   #passwordWarning: string | null = null;
   #state = '';
@@ -132,6 +133,15 @@ export class Watch {
     this.#lookAtClock();
     this.#lookAtPeers();
     this.#lookAtPassword();
+    if (node.entries.lastFault !== this.#readFault) this.#noteReadFault();
+  }
+
+  #noteReadFault(): void {
+    const fault = this.#node.entries.lastFault;
+    this.#readFault = fault;
+    if (fault === null) return;
+    const line = { component: 'node', event: 'disk.unreadable' } as const;
+    this.#log.warn(line, `the log is damaged: ${fault}; test or replace the disk`);
   }
 
   #lookAtPassword(): void {

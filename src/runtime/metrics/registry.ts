@@ -124,6 +124,16 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
   );
   counter('apex_wal_bytes_total', 'Bytes written to the log.', () => wal()?.writtenBytes ?? 0);
   counter('apex_wal_flushes_total', 'Flushes of the log.', () => wal()?.flushes ?? 0);
+  counter(
+    'apex_wal_entries_read_total',
+    'Entries read back from the log.',
+    () => wal()?.entriesRead ?? 0,
+  );
+  counter(
+    'apex_wal_read_failures_total',
+    'Reads of the log that found an entry damaged or unreadable.',
+    () => wal()?.readFailures ?? 0,
+  );
   counter('apex_wal_records_total', 'Records written to the log.', () => wal()?.records ?? 0);
   counter(
     'apex_overloaded_total',

@@ -9,13 +9,16 @@
  * 4. The torn tail may hold the only proof of damage. A sync marker replaces it first (sync-marker.ts).
  * 5. The operations run one at a time and end with a directory sync.
  */
+import { assert } from '../../../base/assert.ts';
 import type { GroupId } from '../../../base/units.ts';
 import { logIndex } from '../../../base/units.ts';
 import { readEntryHeader } from '../../entry.ts';
+import { LogOutline } from '../../log-outline.ts';
 import type { MissingEntry, RecoveredGroup } from '../../types.ts';
 import { BLOCK_BYTES, isBlank } from '../flush.ts';
 import type { GroupLedger, Segment } from '../ledger.ts';
-import { lastKnownIndex, noteUnknownLoss, releaseEntries, sortedGroups } from '../ledger.ts';
+import { forgetEntries, lastKnownIndex, noteUnknownLoss, sortedGroups } from '../ledger.ts';
+import { RECORD_HEADER_BYTES } from '../record.ts';
 import type { WalDamage, WalOut, WalRecovery, WalState } from '../state.ts';
 import type { Recovery } from './replay.ts';
 import { submitRecovery } from './replay.ts';
@@ -158,12 +161,12 @@ function assessDamage(state: WalState, recovery: Recovery): WalDamage | null {
 }
 
 function assessGroup(row: GroupLedger, missing: MissingEntry[]): void {
-  releaseEntries(row, row.snapshotIndex);
+  forgetEntries(row, row.snapshotIndex);
   const lastIndex = lastKnownIndex(row);
   for (let at = row.snapshotIndex + 1; at <= lastIndex; at++) {
     const entry = row.entries.get(logIndex(at));
     if (entry === undefined) row.isLogInDoubt = true;
-    else if (!entry.intact) missing.push(missingEntry(row, at, entry.bytes));
+    else if (!entry.intact) missing.push(missingEntry(row, at, entry.bytes!));
   }
   row.lastIndex = lastIndex;
   row.releasedIndex = row.snapshotIndex;
@@ -177,16 +180,24 @@ function missingEntry(row: GroupLedger, index: number, head: Uint8Array): Missin
   return { group: row.group, index: logIndex(index), term: header.term, bodyCrc: header.bodyCrc };
 }
 
-/** The log's content for the caller. */
+/** The log's content for the caller. From now on the ledger keeps the bytes of no further entry. */
 export function recoveredGroups(state: WalState): RecoveredGroup[] {
+  state.ledger.keepsEntry = null;
   return sortedGroups(state.ledger).map((row) => {
-    const entries: Uint8Array[] = [];
-    for (let at = row.snapshotIndex + 1; at <= row.highIndex; at++) {
-      const entry = row.entries.get(logIndex(at));
-      if (entry !== undefined) entries.push(entry.bytes);
-    }
     const { group, hardState, snapshotIndex, snapshotTerm } = row;
-    const recovered = { group, hardState, snapshotIndex, snapshotTerm, entries };
+    const recovered = { group, hardState, snapshotIndex, snapshotTerm, ...entriesOf(row) };
     return row.isDropped ? { ...recovered, isDropped: true } : recovered;
   });
+}
+
+function entriesOf(row: GroupLedger): Pick<RecoveredGroup, 'entries' | 'outline'> {
+  const entries: Uint8Array[] = [];
+  const outline = new LogOutline(row.entries.size);
+  for (let at = row.snapshotIndex + 1; at <= row.highIndex; at++) {
+    const entry = row.entries.get(at);
+    assert(entry !== undefined, 'log-matching', 'a recovered log has no gaps');
+    outline.push(entry.term, entry.stamp, entry.recordBytes - RECORD_HEADER_BYTES);
+    if (entry.bytes !== null) entries.push(entry.bytes);
+  }
+  return entries.length === outline.count ? { entries } : { entries, outline };
 }

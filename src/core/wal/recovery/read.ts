@@ -13,6 +13,7 @@
  * 3. A flush of a later version is neither torn nor damaged. The node stops and changes nothing.
  * 4. Files below the `firstLive` of any flush header are dead, whatever a crash left in them. If a
  *    bad flush is in a dead file, replay restarts without the dead files.
+ * 5. Two segments are in memory at a time, and all those that follow a bad flush.
  */
 import { assert } from '../../../base/assert.ts';
 import { crc32c } from '../../../base/crc32c.ts';
@@ -72,7 +73,7 @@ function onListed(state: WalState, listed: readonly DiskFile[], out: WalOut): vo
 
 function startReplay(state: WalState, recovery: Recovery, out: WalOut): void {
   state.recovery = recovery;
-  state.ledger = newLedger();
+  state.ledger = newLedger(state.ledger.keepsEntry);
   if (recovery.files.length === 0) planEnd(state, recovery, out);
   else loadNext(state, recovery, out);
 }
@@ -80,7 +81,9 @@ function startReplay(state: WalState, recovery: Recovery, out: WalOut): void {
 function loadNext(state: WalState, recovery: Recovery, out: WalOut): void {
   const segment = recovery.files[recovery.nextFile++]!;
   const salt = segmentSalt(state.config.storeId, segment.sequence);
-  const target = { segment, salt, bytes: new Uint8Array(segment.bytes) };
+  const used = recovery.buffers.pop();
+  const bytes = used?.length === segment.bytes ? used : new Uint8Array(segment.bytes);
+  const target = { segment, salt, bytes };
   recovery.loaded.push(target);
   readFrom(state, recovery, { target, at: 0 }, out);
 }
@@ -151,7 +154,7 @@ function rereadTail(state: WalState, recovery: Recovery, out: WalOut): void {
   recovery.reread = { crc: crcAfterEnd(recovery), readings };
   const head = recovery.loaded[0]!;
   recovery.nextFile -= recovery.loaded.length - 1;
-  recovery.loaded.length = 1;
+  for (const { bytes } of recovery.loaded.splice(1).reverse()) recovery.buffers.push(bytes);
   readFrom(state, recovery, { target: head, at: recovery.end.offset }, out);
 }
 

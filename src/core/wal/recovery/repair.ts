@@ -10,11 +10,13 @@
  *    damage again, with fewer missing entries.
  * 3. The log cannot request records that it cannot identify. The caller reformats such a store.
  */
+
 import type { GroupId } from '../../../base/units.ts';
 import { isEntryBodyIntact, readEntryHeader } from '../../entry.ts';
 import type { MissingEntry } from '../../types.ts';
 import { listCopies } from '../copy-forward.ts';
-import { isSameEntry, placeEntry } from '../ledger.ts';
+import { isSameEntry } from '../ledger.ts';
+import type { LiveEntry } from '../live-entries.ts';
 import type { WalOut, WalState } from '../state.ts';
 import { recoveredGroups } from './finish.ts';
 
@@ -36,21 +38,18 @@ function supply(state: WalState, bytes: Uint8Array): void {
   const row = state.ledger.groups.get(header.group as GroupId);
   const entry = row?.entries.get(header.index);
   if (row === undefined || entry === undefined || entry.intact) return;
-  if (isSameEntry(entry.bytes, bytes))
-    placeEntry(row, header.index, { ...entry, bytes, intact: true });
+  if (isSameEntry(entry.bytes!, bytes)) row.entries.hold(header.index, bytes, true);
 }
 
 function isStillMissing(state: WalState, missing: MissingEntry): boolean {
   return state.ledger.groups.get(missing.group)?.entries.get(missing.index)?.intact === false;
 }
 
-/** Returns an entry that a peer is missing, or null. Works even while this log is damaged. */
-export function heldEntry(state: WalState, wanted: MissingEntry): Uint8Array | null {
+/** Finds an entry that a peer is missing. Works even while this log is damaged. */
+export function heldEntry(state: WalState, wanted: MissingEntry): LiveEntry | null {
   const entry = state.ledger.groups.get(wanted.group)?.entries.get(wanted.index);
   if (state.recovery !== null || entry === undefined || !entry.intact) return null;
-  const header = readEntryHeader(entry.bytes, 0, entry.bytes.length);
-  const isMatch = header?.term === wanted.term && header.bodyCrc === wanted.bodyCrc;
-  return isMatch ? entry.bytes : null;
+  return entry.term === wanted.term ? entry : null;
 }
 
 /** The repair ends once a durable header declares all damaged segments dead. */

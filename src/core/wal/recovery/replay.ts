@@ -9,9 +9,9 @@ import type { DiskOperation } from '../../disk.ts';
 import type { FlushHeader, Position } from '../flush.ts';
 import { comparePositions, flushBytes, LOG_START, readFlushHeader } from '../flush.ts';
 import type { Segment } from '../ledger.ts';
-import { applyRecord, groupOf } from '../ledger.ts';
+import { applyRecord, forgetEntries, groupOf } from '../ledger.ts';
 import { readFlushRecords } from '../payload.ts';
-import type { LoggedRecord } from '../record.ts';
+import { type LoggedRecord, RECORD_HEADER_BYTES } from '../record.ts';
 import type { WalOut, WalState } from '../state.ts';
 import { submit } from '../state.ts';
 
@@ -35,6 +35,8 @@ export interface Recovery {
   readonly deadFiles: string[];
   /** The segment that holds `end`, then the later segments read so far. */
   readonly loaded: LoadedSegment[];
+  /** The buffers of segments that are no longer loaded. The next segments reuse them. */
+  readonly buffers: Uint8Array[];
   nextFile: number;
   /** The segment being read, and the next offset. */
   reading: { readonly target: LoadedSegment; at: number } | null;
@@ -66,6 +68,7 @@ export function newRecovery(state: WalState, files: Segment[], deadFiles: string
     files,
     deadFiles,
     loaded: [],
+    buffers: [],
     nextFile: 0,
     reading: null,
     reread: null,
@@ -91,7 +94,7 @@ export function replayNext(state: WalState, recovery: Recovery): boolean {
   const [head, next] = recovery.loaded;
   if (replayAt(state, recovery, head!, recovery.end.offset)) return true;
   if (next === undefined || !replayAt(state, recovery, next, 0)) return false;
-  recovery.loaded.shift();
+  recovery.buffers.push(recovery.loaded.shift()!.bytes);
   return true;
 }
 
@@ -132,8 +135,14 @@ export function replayRecords(
   segment: Segment,
 ): void {
   for (const logged of records) {
-    if (applyRecord(state.ledger, logged, segment)) continue;
-    const row = groupOf(state.ledger, logged.record.group);
+    const { record } = logged;
+    const row = groupOf(state.ledger, record.group);
+    // An entry is a view of the buffer that has its whole segment.
+    const offset = record.kind === 'entry' ? record.bytes.byteOffset - RECORD_HEADER_BYTES : 0;
+    if (applyRecord(state.ledger, logged, segment, offset)) {
+      if (record.kind === 'snapshot') forgetEntries(row, row.snapshotIndex);
+      continue;
+    }
     row.isLogInDoubt = true;
     row.isHardStateInDoubt = true;
     row.lastIndex = null;

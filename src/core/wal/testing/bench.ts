@@ -4,12 +4,14 @@
  * After any crash, the log must recover a prefix of the appended records. That prefix must include
  * every record reported durable.
  */
+
 import { assert } from '../../../base/assert.ts';
 import { toHex } from '../../../base/bytes.ts';
 import type { GroupId, LogIndex, StoreId, Term } from '../../../base/units.ts';
 import { groupId, logIndex, millis, term, ticket } from '../../../base/units.ts';
 import { ENTRY_KIND, encodeEntry } from '../../entry.ts';
 import type { RecoveredGroup, WalRecord } from '../../types.ts';
+import type { ReadResult } from '../reads.ts';
 import type { WalConfig, WalEvent, WalOut, WalRecovery, WalState } from '../state.ts';
 import { clearWalOut, defaultWalConfig, newWalOut } from '../state.ts';
 import { wal } from '../step.ts';
@@ -69,6 +71,7 @@ export class Bench {
   recovered: WalRecovery | null = null;
   repaired: readonly RecoveredGroup[] | null = null;
   failed = false;
+  readonly reads: ReadResult[] = [];
   appended: Appended[] = [];
   /** Highest ticket reported durable. */
   durable = 0;
@@ -87,6 +90,7 @@ export class Bench {
     for (const submission of this.out.submissions) this.disk.submit(submission);
     if (this.out.recovered !== null) this.recovered = this.out.recovered;
     if (this.out.repaired !== null) this.repaired = this.out.repaired;
+    this.reads.push(...this.out.reads);
     if (this.out.failed !== null) this.failed = true;
     if (this.out.durable > 0) this.durable = this.out.durable;
   }

@@ -1,0 +1,35 @@
+/**
+ * Decides how much disk the log may use for entries that a snapshot covers. Raft keeps them for
+ * members that lag (core/raft/snapshot.ts). Without them, such a member gets a newer snapshot.
+ *
+ * 1. Usually they get what the log leaves unused of its limit.
+ * 2. While a member catches up from a snapshot, the log's files may take three times that limit.
+ * 3. They get only space that is free anyway. They give it back before the disk is short, so they
+ *    never keep the log or a snapshot from growing.
+ */
+import { footprintBytes } from '../../core/wal/state.ts';
+import type { Group } from '../group.ts';
+import { stepWal } from '../replication/persist.ts';
+import type { NodeState } from '../state.ts';
+import { logLimitBytes } from './log-limits.ts';
+
+const CATCH_UP_FACTOR = 3;
+
+/** Runs after each poll of the free disk space. */
+export function limitRetention(node: NodeState): void {
+  const { space, config, groups, wal } = node;
+  const wantedBytes = logLimitBytes(node) * (groups.some(isCatchingUp) ? CATCH_UP_FACTOR : 1);
+  // The margin is for what the node writes until the next poll has freed files.
+  const spareBytes = space.freeBytes - config.diskReserveBytes - config.logDiskBytesMax;
+  const roomBytes = space.level === 'ample' ? Math.max(0, footprintBytes(wal!) + spareBytes) : 0;
+  const bytesMax = Math.min(wantedBytes, roomBytes);
+  if (bytesMax !== wal!.retainBytesMax) stepWal(node, { kind: 'retain', bytesMax });
+}
+
+/** Whether a member that was sent a snapshot still needs entries that the newest one covers. */
+function isCatchingUp({ raft }: Group): boolean {
+  return (raft.leading?.progress ?? []).some(({ snapshotIndex, matchIndex }) => {
+    if (snapshotIndex === 0 || matchIndex >= raft.snapshotIndex) return false;
+    return Math.max(snapshotIndex, matchIndex) >= raft.log.baseIndex;
+  });
+}

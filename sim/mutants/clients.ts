@@ -145,8 +145,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/routing/timeouts.ts',
-        find: 'queue.length > 0 && queue[0]!.since < before',
-        replace: 'queue.length > 1e9 && queue[0]!.since < before',
+        find: 'round.since < before',
+        replace: 'round.since < before - 1e15',
       },
     ],
   },

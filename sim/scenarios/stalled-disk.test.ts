@@ -84,3 +84,25 @@ test('a stalled leader tries another transfer target when the first cannot lead'
   scenario.stallDisk(leader, 30_000);
   scenario.until(() => scenario.leaders().some((id) => id !== leader), { ms: 25_000 });
 });
+
+test('a confirmed read times out although a newer one is ahead of it', () => {
+  const scenario = startScenario(
+    3,
+    { requestTimeoutMs: 500, electionTimeoutMs: 1_000 },
+    { clients: 0 },
+  );
+  scenario.request((client) => client.put('k', 'v'));
+  const leader = scenario.awaitLeader();
+  const { readRounds } = scenario.replica(leader)!;
+  scenario.stallDisk(leader, 1_500);
+  scenario.appendEntry('unused');
+  for (let n = 0; n < 2; n++) {
+    scenario.pass(300);
+    scenario.client(leader).get('k');
+  }
+  scenario.until(() => readRounds.safe.length === 2, { ms: 100 });
+  // Raft confirms them in this order if the older one also waits for a later entry.
+  const [newer] = readRounds.safe.reverse();
+  scenario.pass(350);
+  expect(readRounds.safe.map(({ since }) => since)).toEqual([newer!.since]);
+});

@@ -56,9 +56,13 @@ function expireGroup(node: NodeState, group: Group, before: number): void {
   // Followers may commit entries that our slow disk has not stored, so we cannot apply them.
   // Stale reads wait for apply too, which may be far behind.
   for (const queue of [group.readRounds.safe, group.readRounds.stale]) {
-    while (queue.length > 0 && queue[0]!.since < before) {
-      refuse(node, queue.shift()!.reads.rows, 'UNAVAILABLE');
+    // Confirmed reads are ordered by index, so an old one may wait behind a newer one.
+    let keptCount = 0;
+    for (const round of queue) {
+      if (round.since < before) refuse(node, round.reads.rows, 'UNAVAILABLE');
+      else queue[keptCount++] = round;
     }
+    queue.length = keptCount;
   }
   refuseExpiring(node, group, before);
   group.routing.kept.forgetSilent(node.now - node.config.forwardIdleMs);

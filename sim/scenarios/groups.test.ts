@@ -309,6 +309,8 @@ describe('one group holds up no other', () => {
     write(scenario, stuck);
     scenario.until(() => scenario.replica(leader, stuck)!.hashes.tiedIndex > 0);
     for (let n = 0; n < 10; n++) write(scenario, stuck, 10_000);
+    // Only the leader knows of the tie. The follower is stuck once its snapshot awaits confirmation.
+    scenario.snapshot(3 - leader, stuck);
     scenario.until(() => [1, 2].every((id) => scenario.replica(id, stuck)!.saving.pinned !== null));
     expect(exceedsShare(scenario.state(leader), scenario.replica(leader, stuck)!, 1)).toBe(true);
 

@@ -4,9 +4,11 @@
  * The node counts its own buffers, V8 reports the heap, and `other` is the rest of the resident memory.
  * A buffer counts before its pages are first written, so `other` is a lower bound.
  */
+
 import { getHeapStatistics } from 'node:v8';
 import type { StoreState } from '../../core/store/state.ts';
 import { storeFootprint } from '../../core/store/table/footprint.ts';
+import { logMemoryBytes } from '../../node/entries/unload.ts';
 import type { NodeState } from '../../node/state.ts';
 import type { MemoryByPurpose } from '../api/types.ts';
 
@@ -27,7 +29,7 @@ function buffersOf(node: NodeState) {
   const { groups, connections, watch, pubsub } = node;
   return {
     data: sumOf(storesOf(node), dataBytes),
-    log: sumOf(groups, ({ raft }) => sumOf(raft.log.entries, ({ length }) => length)),
+    log: logMemoryBytes(node),
     history: watch.history.bytes,
     snapshots: sumOf(groups, ({ store }) => store.snapshot?.pendingBytes ?? 0),
     clients: connections.unsentBytes + connections.partialBytes + pubsub.fanOut.queuedBytes,

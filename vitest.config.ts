@@ -22,7 +22,7 @@ const LONG = [
   'sim/budgets/{disk,log-bound}.test.ts',
   'sim/run/safety.test.ts',
   'sim/scenarios/{audit,crash-points,discard-approval,full-disk,large-state,lease-time}.test.ts',
-  'sim/scenarios/{mandates,member-changes,permanent-node-loss,slow-snapshots}.test.ts',
+  'sim/scenarios/{mandates,member-changes,permanent-node-loss,slow-snapshots,snapshot-room}.test.ts',
   'sim/scenarios/{freed-state,state-divergence,store-replacement,unloaded-entries}.test.ts',
 ];
 

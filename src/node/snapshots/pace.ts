@@ -10,6 +10,7 @@
  * 4. It runs at full speed if no client would notice, or if something waits for it: a member, a
  *    short disk, or writers. It also does once costly entries have made the next one half due.
  * 5. A slice stays in memory until it is written, so its size has a limit whatever is owed.
+ * 6. Groups that write at once share that limit, and the limit for pre-images.
  */
 import { storedBytes } from '../../core/store/state.ts';
 import type { Group } from '../group.ts';
@@ -79,7 +80,23 @@ export function nextSliceBytes(node: NodeState, group: Group): number {
   pace.requests = requestsOf(node);
   pace.slicedAt = now;
   pace.dueAt = now;
-  return Math.min(bytes * saving.sliceFactor, SLICE_BYTES_MAX);
+  const writers = node.awake.reduce((sum, it) => sum + Number(it.store.snapshot !== null), 0);
+  return Math.min(bytes * saving.sliceFactor, Math.floor(SLICE_BYTES_MAX / Math.max(1, writers)));
+}
+
+/**
+ * Whether the group's pre-images do not fit beside those of the snapshots that began earlier. The
+ * first snapshot never gives way, so groups cannot keep each other from finishing.
+ */
+export function mustGiveWay({ awake, config }: NodeState, group: Group): boolean {
+  const ownBytes = group.store.snapshot?.pendingBytes ?? 0;
+  if (ownBytes === 0) return false;
+  let earlierBytes = 0;
+  for (const { id, saving, store } of awake) {
+    const order = saving.logBytesAtStart - group.saving.logBytesAtStart || id - group.id;
+    if (order < 0) earlierBytes += store.snapshot?.pendingBytes ?? 0;
+  }
+  return earlierBytes > 0 && earlierBytes + ownBytes > config.preimageBytesMax;
 }
 
 const requestsOf = ({ counters }: NodeState): number => counters.gets + counters.puts;

@@ -39,7 +39,7 @@ import {
   isStageOver,
   mayKeepState,
 } from './install.ts';
-import { beginPace, nextSliceBytes } from './pace.ts';
+import { beginPace, mustGiveWay, nextSliceBytes } from './pace.ts';
 import { CUE_TYPE, cueFollowers, receiveCue } from './stagger.ts';
 
 export function snapshotsCompleted(node: NodeState, id: number, completion: DiskCompletion): void {
@@ -331,6 +331,12 @@ function beginSave(node: NodeState, group: Group): void {
 }
 
 function continueSave(node: NodeState, group: Group): void {
+  if (mustGiveWay(node, group)) {
+    stepStore(node, group.store, { kind: 'snapshot-abort' });
+    abandon(node, group);
+    group.saving.retryAt = millis(node.now + node.config.heartbeatMs);
+    return;
+  }
   if (!awaitsConfirmation(group)) saveSlice(node, group);
   if (!awaitsConfirmation(group) || !mayFinishSave(node, group)) return;
   group.saving.confirmation = null;

@@ -62,6 +62,8 @@ export class ScriptRunner implements Scripts {
   readonly #context: TxContext;
   readonly #host: Host;
   readonly #run: ScriptRun;
+  /** Every EVAL and EVALSHA reuses this object. */
+  readonly #script = { ...NOTHING };
   readonly #names = new Names();
   /** By the request's scripts that have ended. */
   #fuelUsed = 0;
@@ -106,6 +108,7 @@ export class ScriptRunner implements Scripts {
 
   /** Call it when a request ends. */
   end(): void {
+    this.#script.source = NOTHING.source;
     if (this.#run.script === NOTHING) return;
     this.stop = RUN.DONE;
     this.#fuelUsed = 0;
@@ -128,7 +131,9 @@ export class ScriptRunner implements Scripts {
       return;
     }
     const record = source === null ? this.#named(args, 1) : this.#recordOf(source);
-    const script = { sha: this.#shaOf(record), source: source ?? sourceIn(record) };
+    const script = this.#script;
+    script.sha = this.#shaOf(record);
+    script.source = source ?? sourceIn(record);
     const fault = record.exists ? null : source === null ? NO_SCRIPT : this.#compile(script);
     if (fault !== null) out.error(fault);
     else {

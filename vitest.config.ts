@@ -20,7 +20,10 @@ const LONG = [
   'src/core/store/collections/quota.test.ts',
   'src/core/wal/recovery/crash.test.ts',
   'sim/budgets/{disk,log-bound}.test.ts',
-  'sim/run/safety.test.ts',
+  'sim/run/{raft-trace,safety}.test.ts',
+  'sim/swim/world.test.ts',
+  'sim/scenarios/{blocked-followers,costly-entries,forward-window,large-requests}.test.ts',
+  'sim/scenarios/{low-disk-space,removed-members,rolling-restart,superseded-snapshots}.test.ts',
   'sim/scenarios/{audit,crash-points,discard-approval,full-disk,large-state,lease-time}.test.ts',
   'sim/scenarios/{mandates,member-changes,permanent-node-loss,slow-snapshots,snapshot-room}.test.ts',
   'sim/scenarios/{freed-state,state-divergence,store-replacement,unloaded-entries}.test.ts',
@@ -29,7 +32,8 @@ const LONG = [
 /** The slowest tests with real sockets and processes. Only `npm run ci` runs them. */
 const SLOW = [
   'src/**/{before,catching-up,large-pairs,races,standby,whole,upkeep}.test.ts',
-  'src/cli/audit.test.ts',
+  'src/cli/{audit,completion,serve,user,client/value-files}.test.ts',
+  'src/runtime/{access/refusals,members/members,tls/peers}.test.ts',
   'src/cli/serve/settings.test.ts',
   'src/runtime/native/daemon.test.ts',
   'src/runtime/peers/diagnosis.test.ts',
@@ -42,6 +46,7 @@ const SLOW = [
 const TOOLS = [
   'bench/{memory,path,cost/limits,latency/latency}.test.ts',
   'sim/cli/{canaries,kills,main,twice}.test.ts',
+  'test/{purity,walls}.test.ts',
   'test/{bootstrap,dev-run,engines,pure-types,release,scenarios,static-launcher,deploy/bench-graph}.test.ts',
 ];
 

@@ -1,7 +1,8 @@
 /** Logs what happens to the groups with keys in a cluster of several, and counts their commits. */
+
+import { CATALOG_GROUP } from '../../core/types.ts';
 import { type Group, isLeading } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
-import { heldGroups, replicasWithKeys } from '../groups/catalog.ts';
 import { healingText, movesLeftText, moveText } from '../groups/texts.ts';
 import type { GroupsView } from '../groups/types.ts';
 import { groupsView } from '../groups/view.ts';
@@ -34,7 +35,7 @@ export class GroupWatch {
 
   /** Unless `isDue`, it only notices that a replica has come or gone, and allocates nothing. */
   look(isDue: boolean): void {
-    if (isDue || heldGroups(this.#node) !== this.#replicas.size) this.#lookAtReplicas();
+    if (isDue || this.#node.groups.length - 1 !== this.#replicas.size) this.#lookAtReplicas();
     if (!isDue) return;
     const view = groupsView(this.#node);
     if (view === null) return;
@@ -44,7 +45,7 @@ export class GroupWatch {
   }
 
   #lookAtReplicas(): void {
-    const replicas = replicasWithKeys(this.#node);
+    const replicas = this.#node.groups.filter(({ id }) => id !== CATALOG_GROUP);
     for (const group of this.#replicas.keys()) {
       if (replicas.includes(group)) continue;
       this.#replicas.delete(group);

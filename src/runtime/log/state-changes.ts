@@ -125,7 +125,8 @@ export class Watch {
     const isSplit = (settings?.groupCount ?? 1) > 1;
     // With several groups it would visit all of them in every turn.
     if (isDue || (!isSplit && (!this.#isSound || mayBeUnsound(node)))) this.#lookAtState();
-    if (isSplit) this.#groups.look(isDue);
+    // After a start, a replica can be dropped in the same turn in which the settings are applied.
+    if (isSplit || node.groups.length > 1) this.#groups.look(isDue && isSplit);
     if (this.#leader === NOBODY || this.#explainAt !== null) this.#explain(now);
     if (!isDue) return;
     this.#checkAt = now + CHECK_EVERY_MS;

@@ -237,6 +237,44 @@ test.each(FAULTS)(
   },
 );
 
+test.each(FAULTS)(
+  "a copy of an etcd has that etcd's revision and leases through %s",
+  (_, fault) => {
+    const { scenario, ask } = start(startScenario(3, { turnWorkMax: 20_000 }, { clients: 0 }));
+    const etcd = () => new ScriptedEtcdClient(scenario, scenario.awaitLeader());
+    const copy = (words: string) => ask(`FOLLOW ETCDCOPY 0 ${words}`)[0];
+    etcd().ask('LeaseGrant', { id: 9n, ttl: 600 });
+    etcd().put('/old', '1');
+    etcd().ask('DeleteRange', under('/'));
+    ask('FOLLOW BEGIN 0 one');
+    expect(copy('one 9 PUT /a 1 5 9 3 0')).toContain('must begin with CLEAR');
+    const many = Array.from(
+      { length: 300 },
+      (_, n) => `PUT many${n} ${'v'.repeat(n + 1)} 2 2 1 -7`,
+    );
+    expect(copy(`one 9 CLEAR PUT /a 1 5 9 3 0 PUT /b 1 6 6 1 0 ${many.join(' ')}`)).toBe(OK);
+    expect(copy('one 20 PUT /held 1 8 20 2 8 PUT /orphan 1 6 6 1 6 DEL /b')).toBe(OK);
+    expect(copy('one 12 GRANT 5 60 60000 GRANT 4 60 60000 DROP 4 DROP 8 DROP 3')).toBe(OK);
+    fault(scenario);
+    scenario.converge();
+    expect(copy('two 40 DEL /a')).toContain('not the current one');
+    expect(copy('one 0 GRANT 8 600 400000 GRANT -7 600 400000')).toBe(OK);
+    expect(etcd().list('/')).toEqual(['/a=1', '/held=1', '/orphan=1']);
+    expect(etcd().ask('Range', under('/')).header!.revision).toBe(20);
+    expect(ask('FOLLOW END 0 one')).toEqual([OK]);
+    scenario.pass(500);
+    const watchFrom = (startRevision: number) => etcd().watch({ ...under('/'), startRevision });
+    expect(watchFrom(20).next()).toMatchObject({ canceled: true, compactRevision: 21 });
+    expect(watchFrom(21).next().events).toMatchObject([{ kv: { key: bytes('/orphan') } }]);
+    expect(etcd().ask('LeaseLeases', {}).leases).toEqual([{ id: 5n }, { id: 8n }, { id: -7n }]);
+    const { prevKv, header } = etcd().ask('Put', { key: bytes('/held'), prevKv: true });
+    expect(prevKv).toMatchObject({ createRevision: 8, modRevision: 20, version: 2, lease: 8n });
+    expect(header!.revision).toBe(22);
+    etcd().ask('Compact', { revision: etcd().put('/a', '4') });
+    scenario.finish();
+  },
+);
+
 test("ending etcd's leases in a standby removes their keys, and no others", () => {
   const { scenario, ask } = start();
   const changes =

@@ -14,7 +14,7 @@ import type { Settings } from '../types.ts';
 import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
 import { auditAttempt } from './audit/actions.ts';
 import type { Job } from './collections/collection.ts';
-import type { EtcdChange, StampPage } from './follow/etcd.ts';
+import type { CopiedChange, CopyPage, CopyQuery, EtcdChange, StampPage } from './follow/etcd.ts';
 import type { KeySpace } from './key-space.ts';
 import { CHANGES, COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from './row.ts';
 import { mergeUsers } from './users.ts';
@@ -41,10 +41,15 @@ export interface WholeGroup {
   changeSettings(changes: readonly SettingChange[]): void;
   /** The request's revision becomes higher than this. */
   raiseRevision(floor: number): void;
-  /** These three act on etcd's keys at once, not on the draft. They return why they cannot, or null. */
+  /** These four act on etcd's keys at once, not on the draft. They return why they cannot, or null. */
   beginEtcd(floor: number): string | null;
   addToEtcd(restored: RestoredKey): string | null;
   mirrorEtcd(floor: number, changes: readonly EtcdChange[]): Generator<void, string | null, void>;
+  copyEtcd(
+    revision: number,
+    changes: readonly CopiedChange[],
+  ): Generator<void, string | null, void>;
+  etcdPage(query: CopyQuery): CopyPage;
   etcdStamps(from: Uint8Array, count: number): StampPage;
 }
 

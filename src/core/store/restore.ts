@@ -14,13 +14,20 @@ import {
   type RestoredKey,
   type WholeGroup,
 } from '../commands/backup.ts';
-import type { EtcdChange, StampPage } from '../commands/follow/etcd.ts';
+import type {
+  CopiedChange,
+  CopyPage,
+  CopyQuery,
+  EtcdChange,
+  StampPage,
+} from '../commands/follow/etcd.ts';
 import type { ListReader } from '../commands/payload-reader.ts';
 import { COMMAND, hasFlag } from '../commands/row.ts';
 import type { SettingChange } from '../settings.ts';
 import { changeSettings } from '../settings.ts';
 import { CATALOG_GROUP, DATABASES, type Settings, STATUS } from '../types.ts';
 import { readCatalog } from './catalog.ts';
+import { copy, pageOf } from './etcd/copy.ts';
 import { mirror, stampsOf } from './etcd/mirror.ts';
 import { addRestored, beginRestore } from './etcd/restore.ts';
 import { etcdSpace } from './etcd/space.ts';
@@ -143,6 +150,17 @@ export class DraftGroup implements WholeGroup {
 
   *mirrorEtcd(floor: number, changes: readonly EtcdChange[]): Generator<void, string | null, void> {
     return this.#etcdRefusal() ?? (yield* mirror(etcdSpace(this.#state), floor, changes));
+  }
+
+  *copyEtcd(
+    revision: number,
+    changes: readonly CopiedChange[],
+  ): Generator<void, string | null, void> {
+    return this.#etcdRefusal() ?? (yield* copy(etcdSpace(this.#state), revision, changes));
+  }
+
+  etcdPage(query: CopyQuery): CopyPage {
+    return pageOf(this.#state.etcd, query);
   }
 
   etcdStamps(from: Uint8Array, count: number): StampPage {

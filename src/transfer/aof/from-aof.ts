@@ -11,7 +11,8 @@ import { TransferFailure } from '../failure.ts';
 import { refusing } from '../files/input-file.ts';
 import { FileFault } from '../files/records.ts';
 import type { Fence } from '../follow/fence.ts';
-import { CommandSink } from '../follow/sink.ts';
+import { fill } from '../follow/fill.ts';
+import type { CommandSink } from '../follow/sink.ts';
 import { evictionAt } from '../safety/eviction.ts';
 import type { AofFile } from './aof-file.ts';
 
@@ -56,33 +57,20 @@ export class AofImport {
     }
   }
 
-  async write(fence: Fence): Promise<void> {
-    const others = (await fence.statuses()).filter(
-      ({ phase, attempt }) => phase === 'following' && !attempt.startsWith(`${IMPORTER}_`),
-    );
-    if (others.length > 0) {
-      throw new TransferFailure(EXIT.ERROR, 'the cluster follows a source. Use a new cluster.');
+  write(fence: Fence): Promise<void> {
+    const clear = (sink: CommandSink) => sink.reset(OWN_KEYS);
+    const write = (sink: CommandSink) => this.#replay(sink);
+    return fill(fence, { importer: IMPORTER, clear, write }, this.#progress);
+  }
+
+  async #replay(sink: CommandSink): Promise<void> {
+    let base = 0;
+    for (const file of this.#files) {
+      await file.replay(sink, base).catch(refusing(file.path, 'byte'));
+      base += file.end;
     }
-    const sink = await CommandSink.begin(fence, IMPORTER);
-    try {
-      // An interrupted import has left its keys.
-      await sink.reset(OWN_KEYS);
-      let base = 0;
-      for (const file of this.#files) {
-        await file.replay(sink, base).catch(refusing(file.path, 'byte'));
-        base += file.end;
-      }
-      await sink.drain();
-      await demandReplayed(fence, base);
-    } catch (error) {
-      const isUndone = await undo(fence, sink.attempt, error).catch(() => false);
-      const state = isUndone
-        ? 'is empty again'
-        : 'may refuse writes until an import ends; repeat it';
-      this.#progress.say(`the cluster ${state}`);
-      throw error;
-    }
-    await fence.end(await ownStatuses(fence, sink.attempt));
+    await sink.drain();
+    await demandReplayed(sink.fence, base);
   }
 }
 
@@ -93,22 +81,4 @@ async function demandReplayed(fence: Fence, end: number): Promise<void> {
     ? `group ${late.group} of ${fence.name} lacks the last commands`
     : await evictionAt(fence);
   if (fault !== null) throw new TransferFailure(EXIT.ERROR, `${fault}. Import the files again.`);
-}
-
-/** Throws if another importer has taken over. */
-async function ownStatuses(fence: Fence, own: string) {
-  const statuses = await fence.statuses();
-  if (statuses.every(({ phase, attempt }) => phase === 'following' && attempt === own))
-    return statuses;
-  throw new TransferFailure(EXIT.ERROR, 'another import has taken over.');
-}
-
-/** A new attempt also shuts out the writes that are still under way. */
-async function undo(fence: Fence, attempt: string, cause: unknown): Promise<boolean> {
-  if (cause instanceof TransferFailure && cause.exit === EXIT.UNAVAILABLE) return false;
-  await ownStatuses(fence, attempt);
-  const sink = await CommandSink.begin(fence, IMPORTER);
-  await sink.reset(OWN_KEYS);
-  await fence.end(await ownStatuses(fence, sink.attempt));
-  return true;
 }

@@ -48,7 +48,7 @@ export const etcdScanOf = (from: Word, count: number): Word[] => [
   ...[from, `${count}`],
 ];
 
-function stampsIn({ items }: RespReply): Stamps {
+export function stampsIn({ items }: RespReply): Stamps {
   const stamps: Stamps = new Map();
   for (let at = 1; at < items.length; at += 2) {
     stamps.set(latin1(items[at]!.value!), textOf(items[at + 1]!)!);

@@ -37,6 +37,9 @@ export type Mirrored =
   | { readonly id: bigint; readonly ttl: number; readonly leftMs: number }
   | 'REVOKEALL';
 
+/** One of FOLLOW ETCDCOPY. A bare id is a DROP. */
+export type Copied = Exclude<Mirrored, string> | bigint | 'CLEAR';
+
 type Outcome = EtcdError | Draft<MessageName>;
 
 /** By KIND. */
@@ -139,6 +142,40 @@ export class ReferenceEtcd {
     }
     this.#count();
     return true;
+  }
+
+  /** Returns why it is refused, or null. */
+  copy(revision: number, changes: readonly Copied[]): string | null {
+    const { history, leases } = this;
+    if (this.#swept.revision <= history.revision && changes[0] !== 'CLEAR')
+      return 'a copy must begin with CLEAR';
+    let growth = 0;
+    for (const it of changes) {
+      if (typeof it !== 'object') continue;
+      if ('id' in it || it.lease !== 0n) growth += 256;
+      if ('key' in it && it.version > 0) growth += 2 * it.key.length + it.value.length + 384;
+    }
+    if (growth > 0 && growth > this.#room) return 'QUOTA_EXCEEDED the keys do not fit';
+    this.#host.keys.hasHadCollections = true;
+    history.compactTo(revision);
+    this.compacted = history.revision + 1;
+    this.#swept = { revision: this.compacted, position: 0 };
+    for (const it of changes) {
+      if (it === 'CLEAR') {
+        for (const kv of history.at(history.revision, ALL)) history.replace({ ...kv, version: 0 });
+        leases.clear();
+      } else if (typeof it === 'bigint') {
+        if (this.keysOf(it).length === 0) leases.delete(it);
+      } else if ('id' in it) {
+        leases.set(it.id, { ttl: it.ttl, deadline: this.#host.time + it.leftMs });
+      } else {
+        if (it.lease !== 0n && !leases.has(it.lease))
+          leases.set(it.lease, { ttl: 1, deadline: this.#host.time });
+        history.replace(it);
+      }
+    }
+    this.#count();
+    return null;
   }
 
   get isEmpty(): boolean {

@@ -5,7 +5,7 @@
 import { STATUS } from '../../../../src/core/types.ts';
 import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
-import type { Mirrored } from '../etcd/store.ts';
+import type { Copied, Mirrored } from '../etcd/store.ts';
 import { CATALOG, type KeySpace, NEVER } from '../key-space.ts';
 import type { Lease } from '../lease.ts';
 import { LEVEL } from '../operands.ts';
@@ -174,9 +174,10 @@ function splice(draft: Draft, key: string, from: string, count: string, ...added
   store(draft, key, list.toSpliced(Number(from), Number(count), ...added));
 }
 
-function mirroredIn([kind, ...words]: string[]): Mirrored[] {
+function mirroredIn([kind, ...words]: string[]): (Mirrored | Copied)[] {
   if (kind === undefined) return [];
-  if (kind === 'REVOKEALL') return [kind, ...mirroredIn(words)];
+  if (kind === 'DROP') return [BigInt(words[0]!), ...mirroredIn(words.slice(1))];
+  if (kind === 'REVOKEALL' || kind === 'CLEAR') return [kind, ...mirroredIn(words)];
   if (kind === 'GRANT') {
     const [id, ttl, leftMs, ...rest] = words;
     return [{ id: BigInt(id!), ttl: Number(ttl), leftMs: Number(leftMs) }, ...mirroredIn(rest)];
@@ -198,8 +199,14 @@ function applyToEtcd(draft: Draft, _group: string, ...[attempt, floor, ...words]
   const old = recordOf(draft);
   if (old.phase !== 'following' || old.attempt !== attempt) fail(OTHER_ATTEMPT);
   if (draft.isChanged) fail('it cannot follow a write in its transaction');
-  const fits = draft.etcd.mirror(Number(floor), mirroredIn(words));
+  const fits = draft.etcd.mirror(Number(floor), mirroredIn(words) as Mirrored[]);
   return fits ? OK : fail('QUOTA_EXCEEDED the keys do not fit');
+}
+
+function copyToEtcd(draft: Draft, ...[revision, ...words]: string[]) {
+  if (draft.isChanged) fail('it cannot follow a write in its transaction');
+  const refusal = draft.etcd.copy(Number(revision), mirroredIn(words) as Copied[]);
+  return refusal === null ? OK : fail(refusal);
 }
 
 export const FOLLOW_ROWS: Rows = {
@@ -216,6 +223,7 @@ export const FOLLOW_ROWS: Rows = {
   'FOLLOW DELUSER': [5, 'free', fenced(deleteUser), LEVEL.SIX],
   'FOLLOW SETTING': [6, 'free', fenced(setSettings), LEVEL.SIX],
   'FOLLOW ETCDAPPLY': [-5, 'write', applyToEtcd, LEVEL.FIVE],
+  'FOLLOW ETCDCOPY': [-5, 'write', fenced(copyToEtcd), LEVEL.SIX],
   'FOLLOW USERS': [3, 'free', edit(setUsers), LEVEL.FIVE],
   'FOLLOW TOKEN': [4, 'free', edit(setToken), LEVEL.FIVE],
   'FOLLOW SPLICE': [-5, 'write', edit(splice), LEVEL.FIVE],

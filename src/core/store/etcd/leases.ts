@@ -35,7 +35,8 @@ const NONE = new Uint8Array(0);
 const leaseTimeOf = ({ state }: EtcdSpace): number => state.logTime - state.leaseClock.lagMs;
 
 /** Both read the lease that was located last. */
-const ttlOf = ({ records: { found } }: EtcdSpace): number => getU64(found.bytes, found.valueAt);
+export const ttlOf = ({ records: { found } }: EtcdSpace): number =>
+  getU64(found.bytes, found.valueAt);
 const deadlineOf = ({ records: { found } }: EtcdSpace): number =>
   getU64(found.bytes, found.valueAt + 8);
 

@@ -6,7 +6,7 @@
  *    missed something.
  */
 import { crc32c } from '../../../base/crc32c.ts';
-import type { EtcdChange, StampPage } from '../../commands/follow/etcd.ts';
+import type { CopiedChange, EtcdChange, StampPage } from '../../commands/follow/etcd.ts';
 import { eraseKey, restoreKey, storedBytesMax } from './changes.ts';
 import { ATTACHED_PREFIX_BYTES, GRANT_BYTES, revoke, setLease } from './leases.ts';
 import { LIST } from './names.ts';
@@ -15,7 +15,17 @@ import type { EtcdSpace } from './space.ts';
 import type { Steps } from './walk.ts';
 
 /** A page ends once it has read so much. */
-const PAGE_BYTES = 1024 * 1024;
+export const PAGE_BYTES = 1024 * 1024;
+
+/** The most that these changes add to the quota. */
+export function growthOf(changes: readonly (EtcdChange | CopiedChange)[]): number {
+  let bytes = 0;
+  for (const change of changes) {
+    if (change.kind === 'PUT') bytes += storedBytesMax(change.key, change.value.length);
+    if (change.kind === 'GRANT') bytes += GRANT_BYTES;
+  }
+  return bytes;
+}
 
 /** Returns why it cannot, or null. A refusal has changed nothing. */
 export function* mirror(
@@ -23,11 +33,7 @@ export function* mirror(
   floor: number,
   changes: readonly EtcdChange[],
 ): Steps<string | null> {
-  let growth = 0;
-  for (const change of changes) {
-    if (change.kind === 'PUT') growth += storedBytesMax(change.key, change.value.length);
-    if (change.kind === 'GRANT') growth += GRANT_BYTES;
-  }
+  const growth = growthOf(changes);
   if (growth > 0 && growth > space.roomBytes + space.historyBytes) return NO_ROOM;
   const { revision, compacted, sweptRevision, historyBytes } = space;
   // A group has no keys when it begins to follow, but it may have a history.

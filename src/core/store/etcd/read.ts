@@ -37,6 +37,8 @@ export class EtcdRead {
   #run: Run | null = null;
   #job: Steps<EtcdError | null> | null = null;
   #startsLeft = STARTS_MAX;
+  /** The space's counter at the start. An importer changes it with the keys (copy.ts). */
+  #restoredKeys = 0;
 
   /** The request has passed `checkRequest`, and is no write. Its bytes must not change. */
   constructor(state: StoreState, request: Request, options: ReadOptions) {
@@ -72,7 +74,9 @@ export class EtcdRead {
 
   /** A replica that rebuilds its state may also fall behind a read. */
   #isOvertaken({ space, oldest, present }: Run): boolean {
-    return this.#request.kind <= KIND.TXN && (oldest < space.oldest || present > space.revision);
+    if (this.#request.kind > KIND.TXN) return false;
+    const isRewritten = space.restoredKeys !== this.#restoredKeys;
+    return isRewritten || oldest < space.oldest || present > space.revision;
   }
 
   #start(): void {
@@ -87,6 +91,7 @@ export class EtcdRead {
     this.#job =
       request.kind <= KIND.TXN ? runOperation(run, request as Operation) : this.#leases(run);
     this.#startsLeft--;
+    this.#restoredKeys = space.restoredKeys;
     this.revision = present;
   }
 

@@ -127,6 +127,12 @@ describe('a restricted user', () => {
     expect((await ask('GET /api/v1/kv/app:a', APP)).text).toBe('mine');
     const { keys } = JSON.parse((await ask('GET /api/v1/keys?prefix=app:', APP)).text);
     expect(keys).toEqual(['app:a']);
+    const listed = async (filter: string) =>
+      JSON.parse((await ask(`GET /api/v1/keys?prefix=app:&${filter}`, APP)).text).keys;
+    expect(await listed('type=string&pattern=*a')).toEqual(['app:a']);
+    expect(await listed('type=string&pattern=*b')).toEqual([]);
+    expect(await listed('type=hash')).toEqual([]);
+    expect(await statusOf('GET /api/v1/keys?type=string', APP)).toBe(403);
     for (const line of ['GET /api/v1/kv/hidden', 'DELETE /api/v1/kv/hidden', 'GET /api/v1/keys']) {
       expect([line, await statusOf(line, headers)]).toEqual([line, 403]);
     }

@@ -93,3 +93,26 @@ export function microsAt(position: number | null, edges: readonly number[]): num
 
 export const quantile = (histogram: Histogram, fraction: number, edges: readonly number[]) =>
   microsAt(quantilePosition(histogram, fraction), edges);
+
+/** The members for which a sample has no figures, because they are down or have restarted since. */
+export const missingFrom = (sample: Sample, members: readonly number[]): number[] =>
+  members.filter((member) => !sample.nodes.some(({ node }) => node === member));
+
+/**
+ * The cluster's rate, or null if a member's figures are missing. Clients often use one node, so the
+ * sum of the others would show no traffic for the time before that node crashed.
+ */
+export const wholeRate = (sample: Sample, members: readonly number[], select: Selector) =>
+  missingFrom(sample, members).length === 0 ? rate([sample], select) : null;
+
+/** Where `wholeRate` has a gap: the requests of the nodes that did report, if they had any. */
+export const partialRate = (sample: Sample, members: readonly number[]) =>
+  missingFrom(sample, members).length === 0 ? null : rate([sample], REQUESTS) || null;
+
+/** The members whose figures a chart expects. A running node without a replica has none. */
+export const reportersOf = ({ nodes }: ClusterView): number[] =>
+  nodes.filter(({ figures }) => figures === null || figures.latency).map(({ node }) => node);
+
+/** The members that some step of a chart lacks. The nodes' histories begin within the first step. */
+export const gapsIn = (steps: readonly Sample[], members: readonly number[]): number[] =>
+  members.filter((member) => steps.slice(1).some((step) => missingFrom(step, [member]).length > 0));

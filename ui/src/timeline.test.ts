@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { HISTORY_MS } from '../../src/runtime/api/types.ts';
-import { READS, rate } from './samples.ts';
+import { gapsIn, partialRate, READS, rate, wholeRate } from './samples.ts';
 import { EMPTY_TIMELINE, inSteps, type Timeline, withHistory } from './timeline.ts';
 
 function step(ageMs: number, spanMs: number, reads: number) {
@@ -42,4 +42,19 @@ test("a later history replaces a node's samples, and keeps those of a node that 
   ];
   expect(rates(withHistory(FIRST, { nodes }, 110_000))).toEqual([12, 22, null, 100]);
   expect(withHistory(FIRST, { nodes: [] }, 100_000 + HISTORY_MS)).toEqual(EMPTY_TIMELINE);
+});
+
+test('the time before a restart is a gap, because the node has forgotten its traffic', () => {
+  const nodes = [
+    { node: 1, steps: [step(0, 5000, 500)], elections: [] },
+    {
+      node: 2,
+      steps: [step(10_000, 5000, 0), step(5000, 5000, 50), step(0, 5000, 0)],
+      elections: [],
+    },
+  ];
+  const steps = inSteps(withHistory(EMPTY_TIMELINE, { nodes }, 100_000).samples);
+  expect(steps.map((each) => wholeRate(each, [1, 2], READS))).toEqual([null, null, 100]);
+  expect(steps.map((each) => partialRate(each, [1, 2]))).toEqual([null, 10, null]);
+  expect(gapsIn(steps, [1, 2])).toEqual([1]);
 });

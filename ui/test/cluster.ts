@@ -182,6 +182,12 @@ export function failureTests(site: Site): void {
       await page.getByRole('row', { name: `${leader} Down` }).waitFor();
       await see(page, 'If the disk is lost, start it empty');
       await see(page, new RegExp(`elections: node [^${leader}] won term`));
+      // A page that opens now cannot know what the dead node served.
+      await page.reload();
+      await see(page, new RegExp(`times without figures from nodes? [\\d, ]*${leader}`));
+      const legend = page.getByRole('img', { name: 'Reads and writes a second' });
+      assert.doesNotMatch(await textOf(legend.locator('.u-series', { hasText: 'reads' })), /\d/);
+      assert.equal(await page.getByText('No requests in the last').count(), 0);
       await checkView(page, 'overview-degraded');
       await cluster.end(third, 'SIGKILL');
       await see(page, 'QUORUM_LOST');

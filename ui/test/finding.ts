@@ -42,6 +42,23 @@ export function findingTests(site: Site): void {
       );
     }));
 
+  test('a filter shows the keys of one type, and offers no deletion of the hidden ones', () =>
+    site.visit(async (page) => {
+      await client.call(['HSET', 'k2:hash', 'field', 'v'], { db });
+      await client.call(['HSET', 'other:hash', 'field', 'v'], { db });
+      const shows = (names: string) =>
+        until(async () => `${await page.locator('.list li > a').allTextContents()}` === names);
+      await page.goto(site.url(2, `keys?db=${db}`));
+      await page.getByLabel('Filter by type').selectOption('Hash');
+      await shows('k2:hash,other:hash');
+      await page.getByLabel('Prefix or pattern').fill('k2');
+      await shows('k2:hash');
+      assert.equal(await button(page, 'Delete all that match…').count(), 0);
+      await checkView(page, 'keys-by-type');
+      await page.getByLabel('Filter by type').selectOption('Stream');
+      await see(page, 'No key of this type was found');
+    }));
+
   test('a key is copied and renamed, but never onto another', () =>
     site.visit(async (page) => {
       await client.call(['RPUSH', 'todo', 'milk'], { db });

@@ -20,6 +20,11 @@ const RECORD_PROGRESS = `{
 export function simulatorTests(site: Site): void {
   test('a seed gives the digest of the command line, and one can step and share a moment', () =>
     site.visit(async (page) => {
+      await page.goto(site.url(1, 'simulator'));
+      await see(page, 'It does not touch your cluster');
+      await see(page, 'No simulation has run yet');
+      await checkView(page, 'simulator-idle');
+      assert.equal(page.workers().length, 0);
       await page.goto(site.url(1, 'simulator?seed=none'));
       await see(page, 'A seed is a whole number');
       await page.getByLabel('Seed').fill('1');

@@ -35,6 +35,12 @@ export function userTests(site: Site): void {
       await refusals.getByText(MARKUP).waitFor();
       await see(page, 'read, db 3');
       assert.equal(await page.locator('main img').count(), 0);
+      const byBackup = page.getByRole('row', {
+        name: /^shop .*all keys read, through the right backup/,
+      });
+      assert.equal(await byBackup.count(), 0);
+      await setUser('+@backup');
+      await byBackup.waitFor();
       await checkView(page, 'users');
       await page.getByLabel('Find a command').fill('flushall');
       await commands.getByRole('row', { name: 'generic none FLUSHALL' }).waitFor();

@@ -23,6 +23,7 @@ import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { type Answer, json, LOGIN_ENDED, MISSING, refusal, withHeaders } from './answer.ts';
 import type { Exchange } from './api.ts';
+import { SCANNED_TYPES, scanType } from './collections/typed-scan.ts';
 import { bytesParameter, decodeKey, encodeKey } from './key-text.ts';
 import type { BodyLimit } from './transfer.ts';
 import type { DatabaseCounts, KeyPage } from './types.ts';
@@ -107,7 +108,14 @@ export async function listKeys({ query, search, link }: KeyExchange, db: number)
   const prefix = bytesParameter(search, 'prefix') ?? '';
   const pattern = bytesParameter(search, 'pattern') ?? undefined;
   const count = Number(query.get('count') ?? VISITS_DEFAULT);
-  const page = await link.client.scanPage(BigInt(cursor), { prefix, pattern, count, db });
+  const type = query.get('type');
+  if (type !== null && !SCANNED_TYPES.includes(type)) {
+    return refusal(400, 'MALFORMED', `type is one of ${SCANNED_TYPES.join(', ')}`);
+  }
+  const filter = { prefix, pattern, count, db };
+  const page = await (type === null
+    ? link.client.scanPage(BigInt(cursor), filter)
+    : scanType(link, cursor, { ...filter, type }));
   const next = page.cursor === 0n ? null : `${page.cursor}`;
   return json(200, { keys: page.keys.map(encodeKey), cursor: next } satisfies KeyPage);
 }

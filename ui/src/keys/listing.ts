@@ -22,6 +22,8 @@ export interface Search {
   readonly prefix: string;
   /** Null: every key with the prefix. */
   readonly pattern: string | null;
+  /** Null: keys of every type. */
+  readonly type: string | null;
 }
 
 export const isFound = ({ prefix, pattern }: Search, key: string): boolean =>
@@ -77,7 +79,8 @@ async function* batch(from: Listing): AsyncGenerator<Listing> {
   let visits = VISITS_MIN;
   let characters = 0;
   try {
-    const ordered = from.visited === 0 && from.pattern === null ? await fromIndex(from) : null;
+    const isPlain = from.pattern === null && from.type === null;
+    const ordered = from.visited === 0 && isPlain ? await fromIndex(from) : null;
     if (ordered !== null) return yield ordered;
     while (listing.isBusy && listing.cursor !== null) {
       const page = await scan(listing, listing.cursor, visits);
@@ -104,12 +107,16 @@ async function* batch(from: Listing): AsyncGenerator<Listing> {
 }
 
 export function useListing(search: Search) {
-  const { db, prefix, pattern } = search;
+  const { db, prefix, pattern, type } = search;
   const [listing, setListing] = useState(started(search));
   /** A new value starts a batch. */
   const [order, setOrder] = useState({ isRestart: true });
   useEffect(() => {
-    const isSame = db === listing.db && prefix === listing.prefix && pattern === listing.pattern;
+    const isSame =
+      db === listing.db &&
+      prefix === listing.prefix &&
+      pattern === listing.pattern &&
+      type === listing.type;
     const from =
       order.isRestart || !isSame ? started(search) : { ...listing, isBusy: true, error: null };
     let isWanted = true;
@@ -124,9 +131,13 @@ export function useListing(search: Search) {
       isWanted = false;
       clearTimeout(timer);
     };
-  }, [db, prefix, pattern, order]);
-  /** Records the page's own change, without a new scan. */
-  const note = (key: string, exists: boolean): void =>
+  }, [db, prefix, pattern, type, order]);
+  /** Records the page's own change. Only a new key under a filter by type needs a new scan. */
+  const note = (key: string, exists: boolean): void => {
+    if (type !== null && exists && !listing.keys.includes(key)) {
+      setOrder({ isRestart: true });
+      return;
+    }
     setListing((old) => {
       if (old.db !== db) return old;
       const others = old.keys.filter((each) => each !== key);
@@ -136,6 +147,7 @@ export function useListing(search: Search) {
         keys: exists && isFound(old, key) ? [...others, key].sort(order) : others,
       };
     });
+  };
   return {
     listing,
     note,

@@ -48,6 +48,8 @@ export function useLiveListing(
   const isSeen = seen.scope === scope;
   const keys = useMemo(() => {
     if (!isSeen) return scanned.keys;
+    // A change does not name its key's type, so new keys wait for the next scan.
+    if (scanned.type !== null) return scanned.keys.filter((key) => seen.keys.get(key) !== false);
     const added = [...seen.keys]
       .filter(([key, exists]) => exists && isFound(scanned, key))
       .map(([key]) => key);

@@ -3,8 +3,9 @@ import { useMemo, useState } from 'preact/hooks';
 import { DATABASES } from '../../../src/core/types.ts';
 import { count, plural } from '../format.ts';
 import type { PageProps } from '../page-props.ts';
-import { Card, Empty, Failure, Pager } from '../parts/basics.tsx';
+import { Card, Empty, Failure, Pager, Select } from '../parts/basics.tsx';
 import { linkWith, replaceQuery } from '../route.ts';
+import { KINDS } from './collections/kinds.ts';
 import { DatabaseSelect, useKeyCounts } from './databases.tsx';
 import { DeleteMatching } from './delete-matching.tsx';
 import { Facts, useFacts } from './facts.tsx';
@@ -19,15 +20,24 @@ import { Tree } from './tree.tsx';
 /** Together with the tree's rows, at most 200 are in the document. */
 const LIST_ROWS = 100;
 
+const TYPE_OPTIONS: readonly (readonly [type: string | null, title: string])[] = [
+  [null, 'All types'],
+  ...Object.entries(KINDS)
+    .filter(([type]) => type !== 'lease')
+    .map(([type, { title }]) => [type, title] as const),
+];
+
 export function KeysPage({ view, query }: PageProps) {
   const db = Math.max(0, Math.min(DATABASES - 1, Number(query.get('db')) | 0));
   const readable = useReadable(db);
   const pattern = query.get('match') ? canonicalKey(query.get('match')!) : null;
   const asked = query.get('prefix') ?? readable?.find(({ isPrefix }) => isPrefix)?.name ?? '';
   const prefix = pattern === null ? asked : prefixOf(pattern);
+  const type = TYPE_OPTIONS.find(([name]) => name === query.get('type'))?.[0] ?? null;
+  const search = { db, prefix, pattern, type };
   const key = query.get('key');
   const isEditing = key !== null || query.has('new');
-  const { listing: scanned, note, more, refresh: rescan } = useListing({ db, prefix, pattern });
+  const { listing: scanned, note, more, refresh: rescan } = useListing(search);
   const isLive = query.has('live');
   const shown = { scope: isLive ? `${db} ${prefix}` : null, openKey: key };
   const { listing, version, listener, refresh } = useLiveListing(scanned, shown, rescan);
@@ -44,7 +54,7 @@ export function KeysPage({ view, query }: PageProps) {
     if (pattern === null) location.hash = linkWith({ key: prefix, new: null });
   };
   // Names such as URLs often have a `?` or a `[`, so only a `*` starts a pattern.
-  const search = (text: string): void => {
+  const searchFor = (text: string): void => {
     const isPattern = (pattern === null ? /\*/ : /[*?[]/).test(text);
     const typed = typedKey(text);
     replaceQuery(isPattern ? { match: typed, prefix: null } : { match: null, prefix: typed });
@@ -69,7 +79,13 @@ export function KeysPage({ view, query }: PageProps) {
           spellcheck={false}
           autocapitalize="off"
           value={plainKey(pattern ?? prefix)}
-          onInput={({ currentTarget }) => search(currentTarget.value)}
+          onInput={({ currentTarget }) => searchFor(currentTarget.value)}
+        />
+        <Select
+          label="Filter by type"
+          value={type}
+          options={TYPE_OPTIONS}
+          onChange={(chosen) => replaceQuery({ type: chosen })}
         />
         <button type="button" onClick={refresh}>
           Refresh
@@ -88,7 +104,7 @@ export function KeysPage({ view, query }: PageProps) {
       <div class={`keys ${isEditing ? 'editing' : ''}`} hidden={isBlank}>
         <Tree listing={listing} total={total} />
         <List
-          key={`${db} ${listing.pattern ?? listing.prefix}`}
+          key={`${db} ${type} ${listing.pattern ?? listing.prefix}`}
           listing={listing}
           total={total}
           current={key}
@@ -166,7 +182,8 @@ function List(props: {
           </button>
         </div>
       )}
-      {keys.length > 0 && (pattern ?? prefix) !== '' && (
+      {/* The deletion ignores types, so it would remove keys that the filter hides. */}
+      {keys.length > 0 && (pattern ?? prefix) !== '' && listing.type === null && (
         <div class="toolbar partial">
           <button type="button" class="risky" onClick={onDelete}>
             Delete all that match…
@@ -177,7 +194,8 @@ function List(props: {
   );
 }
 
-function NoKeys({ listing: { db, prefix, pattern } }: { listing: Listing }) {
+function NoKeys({ listing: { db, prefix, pattern, type } }: { listing: Listing }) {
+  if (type !== null) return <Empty title="No key of this type was found" />;
   if (pattern !== null) return <Empty title="No key matches this pattern" />;
   if (prefix === '') return <Empty title={`Database ${db} is empty`} />;
   const asPattern = <a href={linkWith({ match: prefix, prefix: null })}>Search as a pattern</a>;

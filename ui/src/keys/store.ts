@@ -83,12 +83,18 @@ export async function describe(db: number, keys: readonly string[]) {
 }
 
 export function scan(
-  { db, prefix, pattern }: { db: number; prefix: string; pattern: string | null },
+  {
+    db,
+    prefix,
+    pattern,
+    type,
+  }: { db: number; prefix: string; pattern: string | null; type?: string | null },
   cursor: string,
   count: number,
 ): Promise<KeyPage> {
   const filter = `prefix=${prefix}${pattern === null ? '' : `&pattern=${pattern}`}`;
-  return callJson(`keys?${filter}&db=${db}`, { query: { cursor, count: `${count}` } });
+  const query = { cursor, count: `${count}`, ...(type ? { type } : {}) };
+  return callJson(`keys?${filter}&db=${db}`, { query });
 }
 
 const NO_RANGE = ['NO_INDEX', 'INDEX_BUILDING', 'FEATURE_LEVEL_TOO_LOW'];

@@ -6,8 +6,9 @@ import { type Histogram, type LatencyChange, STEP_MS } from '../../../src/runtim
 import { compact, micros, percentile } from '../format.ts';
 import type { PageProps } from '../page-props.ts';
 import { Card, Empty, Head, NodeSelect, Scroll, Segments, Tile } from '../parts/basics.tsx';
-import { IDLE, type Line, Plot, STEP, TimeHint } from '../parts/plot.tsx';
+import { idleText, type Line, Plot, STEP, TimeHint } from '../parts/plot.tsx';
 import {
+  gapsIn,
   latenciesOf,
   mean,
   merged,
@@ -16,6 +17,7 @@ import {
   quantilePosition,
   READS,
   REQUESTS,
+  reportersOf,
   type Sample,
   type Selector,
   total,
@@ -79,7 +81,13 @@ export function LatencyPage({ view, timeline }: PageProps) {
           </Tile>
         ))}
       </div>
-      <HeatMap samples={inSteps(samples)} elections={elections} select={select} edges={edges} />
+      <HeatMap
+        samples={inSteps(samples)}
+        members={only === null ? reportersOf(view) : [only]}
+        elections={elections}
+        select={select}
+        edges={edges}
+      />
       <Stages latencies={latencies} edges={edges} />
     </>
   );
@@ -87,11 +95,12 @@ export function LatencyPage({ view, timeline }: PageProps) {
 
 function HeatMap(props: {
   samples: readonly Sample[];
+  members: readonly number[];
   elections: readonly Mark[];
   select: Selector;
   edges: readonly number[];
 }) {
-  const { samples, elections, select, edges } = props;
+  const { samples, members, elections, select, edges } = props;
   const histogramOf = (sample: Sample): Histogram => merged(latenciesOf([sample]), select);
   const columns = samples.map(histogramOf);
   const used = columns.map(({ counts }) => counts.findLastIndex((count) => count > 0) + 1);
@@ -115,7 +124,7 @@ function HeatMap(props: {
         range={[0, Math.max(BUCKETS_MIN, ...used)]}
         backdrop={(plot) => drawCells(plot, columns)}
       >
-        {!used.some(Boolean) && IDLE}
+        {!used.some(Boolean) && idleText(gapsIn(samples, members))}
       </Plot>
       <TimeHint elections={elections}>
         The stronger a cell's colour, the more of that column's requests took that long. Nodes

@@ -17,18 +17,22 @@ import { Fill, limitOf } from '../memory/cache.tsx';
 import type { PageProps } from '../page-props.ts';
 import { Card, Head, Notice, Prose, Scroll, Tile } from '../parts/basics.tsx';
 import { Graph, type GraphNode, linkOf, pairsOf } from '../parts/graph.tsx';
-import { IDLE, type Line, Plot, STEP, TimeHint } from '../parts/plot.tsx';
+import { idleText, type Line, Plot, STEP, TimeHint } from '../parts/plot.tsx';
 import { MoveCard } from '../ring/moving.tsx';
 import { linkTo } from '../route.ts';
 import {
+  gapsIn,
   latenciesOf,
   merged,
+  partialRate,
   quantile,
   READS,
   REQUESTS,
   rate,
+  reportersOf,
   type Sample,
   WRITES,
+  wholeRate,
 } from '../samples.ts';
 import { inSteps, lastOf } from '../timeline.ts';
 import { majorityOf, verdictOf } from '../verdict.ts';
@@ -189,9 +193,10 @@ function Topology({ view }: { view: ClusterView }) {
   );
 }
 
-const RATE_LINES: readonly Line[] = [
-  { label: 'reads', color: 'follower', value: (sample) => rate([sample], READS) },
-  { label: 'writes', color: 'leader', value: (sample) => rate([sample], WRITES) },
+const rateLines = (members: readonly number[]): Line[] => [
+  { label: 'reads', color: 'follower', value: (sample) => wholeRate(sample, members, READS) },
+  { label: 'writes', color: 'leader', value: (sample) => wholeRate(sample, members, WRITES) },
+  { label: 'at least', color: 'muted', value: (sample) => partialRate(sample, members) },
 ];
 
 function Traffic({ view, timeline }: Omit<PageProps, 'query'>) {
@@ -204,17 +209,33 @@ function Traffic({ view, timeline }: Omit<PageProps, 'query'>) {
     { label: 'median', color: 'leader', value: at(0.5) },
   ];
   const isIdle = !rate(samples, REQUESTS);
+  const members = reportersOf(view);
+  const gaps = gapsIn(samples, members);
+  const lines = rateLines(members).slice(0, gaps.length === 0 ? 2 : 3);
   const shared = { samples, elections, height: 164 };
   return (
     <div class="stack">
       <Card title="Requests a second">
-        <Plot {...shared} label="Reads and writes a second" lines={RATE_LINES} format={compact}>
-          {isIdle && IDLE}
+        <Plot
+          key={lines.length}
+          {...shared}
+          label="Reads and writes a second"
+          lines={lines}
+          format={compact}
+        >
+          {isIdle && idleText(gaps)}
         </Plot>
+        {gaps.length > 0 && (
+          <p class="hint">
+            The gaps are times without figures from {gaps.length === 1 ? 'node' : 'nodes'}{' '}
+            {gaps.join(', ')}. A node loses its figures when it stops. The grey line shows the
+            requests of the other nodes.
+          </p>
+        )}
       </Card>
       <Card title={`Latency per ${STEP}`}>
         <Plot {...shared} label="Latency over time" lines={percentiles} format={micros}>
-          {isIdle && IDLE}
+          {isIdle && idleText(gaps)}
         </Plot>
         <TimeHint elections={elections} />
       </Card>

@@ -12,7 +12,12 @@ import type { Mark } from '../timeline.ts';
 const SPAN_SECONDS_MIN = 60;
 const NAMED_ELECTIONS_MAX = 3;
 export const STEP = duration(STEP_MS);
-export const IDLE = `No requests in the last ${duration(HISTORY_MS)}`;
+
+/** The text of an empty chart. `gaps` are the nodes whose figures are incomplete. */
+export const idleText = (gaps: readonly number[]): string =>
+  gaps.length === 0
+    ? `No requests in the last ${duration(HISTORY_MS)}`
+    : 'Some figures are missing, and the others show no requests';
 
 export interface Line {
   readonly label: string;

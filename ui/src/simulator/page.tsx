@@ -26,6 +26,10 @@ export function SimulatorPage({ query: given }: PageProps) {
   const mutant = query.get('mutant');
   return (
     <>
+      <p class="hint">
+        The simulator runs a made-up cluster in this browser. It does not touch your cluster, and
+        the faults that it shows are not real.
+      </p>
       <Form key={`form ${name}`} query={query} />
       {mutant !== null && mutant !== MUTANT && (
         <Notice tone="warn" title={`This run needs the known bug ${mutant}, which this page lacks`}>
@@ -34,8 +38,14 @@ export function SimulatorPage({ query: given }: PageProps) {
       )}
       {typeof order === 'string' ? (
         <Notice tone="bad" title={order} />
-      ) : (
+      ) : given.has('seed') ? (
         <Run key={name} order={order} query={query} />
+      ) : (
+        <div class="card">
+          <Empty title="No simulation has run yet">
+            Choose a seed and the faults, then click Run.
+          </Empty>
+        </div>
       )}
     </>
   );

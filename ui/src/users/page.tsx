@@ -99,7 +99,12 @@ function Row({ user, isChosen }: { user: UserView; isChosen: boolean }) {
       <td data-title="Keys">
         <Grants grants={keys} note={keyNote} />
         <Grants grants={etcdKeys} note={(grant) => `${keyNote(grant)}, etcd`} />
-        {keys.length + etcdKeys.length === 0 && <small>none</small>}
+        {user.takesBackups && (
+          <div>
+            <strong>all keys</strong> <small>read, through the right backup</small>
+          </div>
+        )}
+        {keys.length + etcdKeys.length === 0 && !user.takesBackups && <small>none</small>}
       </td>
       <td data-title="Channels">
         <Grants grants={channels} note={() => ''} />

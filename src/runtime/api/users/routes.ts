@@ -1,4 +1,5 @@
 /** Users and their rights as this node has applied them, and the nodes' ACL LOG. No password's hash is shown. */
+import { RIGHT } from '../../../core/access/categories.ts';
 import { commandRules } from '../../../core/access/command-rules.ts';
 import { REFUSALS_MAX } from '../../../core/access/refusal-log.ts';
 import { EVERY_DATABASE, type Grant } from '../../../core/access/rights.ts';
@@ -32,6 +33,7 @@ const userView = ({ name, isEnabled, isOpen, passwords, rights, etcdKeys }: User
   isEnabled,
   passwords: isOpen ? null : passwords.length,
   isAdmin: actsAsAdmin(rights),
+  takesBackups: rights.has(RIGHT.BACKUP),
   commands: commandRules(rights),
   keys: rights.keys.map(grantView),
   etcdKeys: etcdKeys.map(grantView),

@@ -14,6 +14,8 @@ export interface UserView {
   /** How many it has. Null: any password is right. */
   readonly passwords: number | null;
   readonly isAdmin: boolean;
+  /** Whether the user has the right `backup`, which reads all keys whatever `keys` says. */
+  readonly takesBackups: boolean;
   /** As ACL LIST has them. */
   readonly commands: readonly string[];
   readonly keys: readonly GrantView[];

@@ -39,7 +39,7 @@ const SLOW = [
   'src/{backup/standby/catalog,transfer/writer}.test.ts',
   'src/runtime/native/daemon.test.ts',
   'src/runtime/peers/diagnosis.test.ts',
-  'src/test-server/example.test.ts',
+  'src/test-server/{example,remote}.test.ts',
   'src/transfer/safety/second-check.test.ts',
   'sim/conformance/net.test.ts',
   'test/deploy/{image,log-schemas,status}.test.ts',

@@ -86,6 +86,11 @@ async function run(
   words: string[],
   flags: Flags,
 ): Promise<number> {
+  if (words.length > 0 && process.platform === 'win32') {
+    const detail =
+      'on Windows, kv lock could not stop a program that loses its lock. Use WSL or a library';
+    return printFailure(failure('BAD_FLAG', detail));
+  }
   const stopping = new AbortController();
   const stop = (signal: NodeJS.Signals) => stopping.abort(signal);
   for (const signal of STOP_SIGNALS) process.on(signal, stop);

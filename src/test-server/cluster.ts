@@ -20,6 +20,8 @@ export interface Addresses {
   readonly shared: string;
   /** One for each node, from node 1 on. */
   readonly own: readonly string[];
+  /** Whether other machines can reach the ports. */
+  readonly isExposed: boolean;
 }
 
 export class Cluster {

@@ -3,15 +3,18 @@
  * (docs/develop/testing.md).
  */
 import { spawn } from 'node:child_process';
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { failure } from '../base/errors.ts';
 import { EXIT } from '../base/exit.ts';
 import { integerWithin } from '../cli/options/arguments.ts';
+import { type Address, parseAddresses } from '../client/address.ts';
 import { printFailure } from '../terminal/output.ts';
 import type { TestServer } from './server.ts';
 
 interface Flags {
   readonly port?: number;
+  readonly host: string;
+  readonly advertise?: Address;
   readonly nodes: number;
   readonly groups: number;
   readonly seed: string;
@@ -21,6 +24,12 @@ interface Flags {
 }
 
 const DEFAULT_PORT = 7001;
+
+function oneAddress(text: string): Address {
+  const addresses = parseAddresses(text);
+  if (typeof addresses !== 'string' && addresses.length === 1) return addresses[0]!;
+  throw new InvalidArgumentError('Give one address as HOST:PORT.');
+}
 
 export function register(program: Command): void {
   const clock = new Option('--clock <mode>', 'whether time passes by itself');
@@ -32,6 +41,12 @@ export function register(program: Command): void {
       '--port <port>',
       `for all protocols; 0: a free one (default: ${DEFAULT_PORT}; with a command, a free one)`,
       integerWithin(0, 65_535),
+    )
+    .option('--host <address>', 'the address to listen on; use 0.0.0.0 in a container', '127.0.0.1')
+    .option(
+      '--advertise <host:port>',
+      'the address that the nodes tell their clients, if clients use another name or port',
+      oneAddress,
     )
     .option('--nodes <count>', 'how many nodes', integerWithin(1, 7), 3)
     .option('--groups <count>', 'how many groups share the keys', integerWithin(1, 32), 1)
@@ -59,8 +74,16 @@ async function run(command: readonly string[], flags: Flags): Promise<number> {
   const port = flags.port ?? (command.length === 0 ? DEFAULT_PORT : 0);
   const options = checkOptions({ ...flags, port, seed: seeds[0]! });
   if (typeof options === 'string') return printFailure(failure('BAD_FLAG', `--${options}`));
-  const server = await TestServer.open(options);
+  const { host, advertise } = flags;
+  if (host === '') return printFailure(failure('BAD_FLAG', '--host needs an address'));
+  const server = await TestServer.open({ ...options, host, advertise });
   if (!(server instanceof TestServer)) return printFailure(server);
+  if (server.cluster.addresses.isExposed) {
+    process.stderr.write(
+      `warning: the test server listens on ${host} without TLS, and its controls need no login. ` +
+        'Anyone who reaches it can read, change and reset its data.\n',
+    );
+  }
   try {
     return await (command.length === 0 ? serve(server, flags) : repeat(server, command, seeds));
   } finally {
@@ -69,11 +92,11 @@ async function run(command: readonly string[], flags: Flags): Promise<number> {
 }
 
 /** The helpers of the client libraries read the address from the first line. */
-async function serve({ cluster }: TestServer, { untilEof }: Flags): Promise<number> {
+async function serve({ cluster, address }: TestServer, { untilEof }: Flags): Promise<number> {
   const { promise: isOver, resolve } = Promise.withResolvers();
   process.once('SIGINT', resolve).once('SIGTERM', resolve);
   if (untilEof) process.stdin.once('close', resolve).once('end', resolve).resume();
-  process.stdout.write(`listening on ${cluster.addresses.shared}\n`);
+  process.stdout.write(`listening on ${address}\n`);
   await isOver;
   if (untilEof) process.stdin.destroy();
   else process.stdout.write(`${cluster.run.story}`);
@@ -81,8 +104,11 @@ async function serve({ cluster }: TestServer, { untilEof }: Flags): Promise<numb
 }
 
 /** Returns the exit status of the first run that fails. */
-async function repeat({ cluster }: TestServer, command: readonly string[], seeds: string[]) {
-  const address = cluster.addresses.shared;
+async function repeat(
+  { cluster, address }: TestServer,
+  command: readonly string[],
+  seeds: string[],
+) {
   const env = { ...process.env, APEX_NODES: address, REDIS_URL: `redis://${address}` };
   for (const seed of seeds) {
     cluster.control(['reset', 'seed', seed]);

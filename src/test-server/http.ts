@@ -62,8 +62,12 @@ export class HttpFront {
   /** `/test/delay/2s?on=INCR` is `TEST DELAY 2s ON INCR`. */
   #control({ headers, method }: IncomingMessage, path: string, search: string): Answer {
     const source = { address: null, headers, isEncrypted: false };
-    if (isOtherOrigin(source) || whyNotLocal(source, []) !== null) {
-      return refusal(403, 'HTTP_FORBIDDEN', 'the controls answer only programs on this machine');
+    if (isOtherOrigin(source)) {
+      return refusal(403, 'HTTP_FORBIDDEN', 'the controls do not answer the pages of other sites');
+    }
+    if (!this.#cluster.addresses.isExposed && whyNotLocal(source, []) !== null) {
+      const detail = 'without --host, the controls answer only programs on this machine';
+      return refusal(403, 'HTTP_FORBIDDEN', detail);
     }
     const parts = path
       .split('/')

@@ -1,12 +1,20 @@
-/** The test server inside a test's own process (docs/develop/testing.md). */
+/** The test server for JavaScript, in the test's own process or in another one (docs/develop/testing.md). */
 import { errorRow, type Failure, failure } from '../base/errors.ts';
+import { parseAddresses } from '../client/address.ts';
 import { realImmediate } from './host-clock.ts';
 import { checkOptions, parseSeeds } from './options.ts';
-import { TestServer } from './server.ts';
+import { readNow, sendControl } from './remote.ts';
+import { type ServerOptions, TestServer } from './server.ts';
 import type { Status } from './types.ts';
 
 export interface TestClusterOptions {
-  /** On 127.0.0.1. Default: a free one. */
+  /**
+   * The `HOST:PORT` of a test server that already runs. That server is reset, and keeps its own
+   * numbers of nodes and groups. Without `port`, the default is the variable APEX_TEST_SERVER.
+   * An empty text starts a cluster in this process.
+   */
+  readonly server?: string;
+  /** The port on 127.0.0.1. The default is a free one. */
   readonly port?: number;
   /** From 1 to 7. Default: 3. */
   readonly nodes?: number;
@@ -33,12 +41,12 @@ export type Duration = number | string;
 
 /** Each call resolves when its effect is complete. Without a node, it acts on the leader. */
 export interface TestCluster extends AsyncDisposable {
-  /** `127.0.0.1:PORT`, for all protocols. */
+  /** `HOST:PORT`, for all protocols. */
   readonly address: string;
   readonly port: number;
-  /** `redis://127.0.0.1:PORT` */
+  /** `redis://HOST:PORT` */
   readonly redisUrl: string;
-  /** `http://127.0.0.1:PORT` */
+  /** `http://HOST:PORT` */
   readonly httpUrl: string;
   status(): Status;
   /** The seed, and what clients and cluster have done since the start or reset. */
@@ -63,7 +71,7 @@ export interface TestCluster extends AsyncDisposable {
   reset(options?: Pick<TestClusterOptions, 'seed' | 'clock' | 'faults'>): Promise<Status>;
   /** Any control, by its words. */
   control(...words: (string | number)[]): Promise<Status>;
-  /** Stops the cluster and frees its ports. */
+  /** Stops the cluster and frees its ports. A server that ran before keeps running. */
   close(): Promise<void>;
 }
 
@@ -71,31 +79,28 @@ export interface TestCluster extends AsyncDisposable {
 export async function testCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const checked = checkOptions(options);
   if (typeof checked === 'string') throw errorOf(failure('BAD_SETTING', checked));
-  const server = await TestServer.open(checked);
-  if (!(server instanceof TestServer)) throw errorOf(server);
-  const { cluster, port } = server;
-  const address = cluster.addresses.shared;
-  const ask = (words: readonly unknown[]): string => {
-    const result = cluster.control(words.filter((word) => word !== undefined).map(String));
-    if (typeof result !== 'string') throw errorOf(result);
-    return result;
-  };
+  const { APEX_TEST_SERVER } = process.env;
+  const { server: running = options.port === undefined ? APEX_TEST_SERVER : '' } = options;
+  const { address, port, send, read, close } = running ? useRunning(running) : await start(checked);
   const control = async (...words: unknown[]): Promise<Status> => {
     await pollSockets();
-    ask(words);
+    const given = words.filter((word) => word !== undefined).map(String);
+    const isReset = given[0]?.toLowerCase() === 'reset';
+    // A server that already runs has defaults of its own, so each reset names ours.
+    answerOf(await send(running && isReset ? withDefaults(given, checked) : given));
     await pollSockets();
-    return cluster.status();
+    return JSON.parse(answerOf(await send(['status'])));
   };
   const pairs = (values: object = {}): unknown[] =>
     Object.entries(values).flatMap((pair) => (pair[1] === undefined ? [] : pair));
-  const close = (): Promise<void> => server.close();
+  if (running) await control('reset');
   return {
     address,
     port,
     redisUrl: `redis://${address}`,
     httpUrl: `http://${address}`,
-    status: () => JSON.parse(ask(['status'])),
-    story: () => `${cluster.run.story}`,
+    status: () => JSON.parse(answerOf(read('status'))),
+    story: () => answerOf(read('story')),
     advance: (by) => control('advance', by),
     stop: (node) => control('stop', node),
     start: (node) => control('start', node),
@@ -115,6 +120,57 @@ export async function testCluster(options: TestClusterOptions = {}): Promise<Tes
     close,
     [Symbol.asyncDispose]: close,
   };
+}
+
+/** How the library reaches its server. */
+interface Controlled {
+  readonly address: string;
+  readonly port: number;
+  readonly send: (words: readonly string[]) => Promise<string | Failure>;
+  readonly read: (name: 'status' | 'story') => string | Failure;
+  readonly close: () => Promise<void>;
+}
+
+async function start(options: ServerOptions): Promise<Controlled> {
+  const server = await TestServer.open(options);
+  if (!(server instanceof TestServer)) throw errorOf(server);
+  const { cluster, address, port } = server;
+  return {
+    address,
+    port,
+    send: async (words) => cluster.control(words),
+    // The story can still be read after the cluster has stopped.
+    read: (name) => (name === 'story' ? `${cluster.run.story}` : cluster.control([name])),
+    close: () => server.close(),
+  };
+}
+
+function useRunning(address: string): Controlled {
+  const parsed = parseAddresses(address);
+  if (typeof parsed === 'string' || parsed.length > 1) {
+    throw errorOf(
+      failure('BAD_SETTING', `the test server's address "${address}" is not HOST:PORT`),
+    );
+  }
+  return {
+    address,
+    port: parsed[0]!.port,
+    send: (words) => sendControl(address, words),
+    read: (name) => readNow(address, name),
+    close: async () => {},
+  };
+}
+
+/** Adds the options that the words of a RESET leave out. */
+function withDefaults(words: readonly string[], { seed, clock, faults }: ServerOptions): string[] {
+  const named = words.map((word) => word.toLowerCase());
+  const defaults = Object.entries({ seed, clock, faults: faults.join() || 'none' });
+  return [...words, ...defaults.filter(([name]) => !named.includes(name)).flat()];
+}
+
+function answerOf(result: string | Failure): string {
+  if (typeof result !== 'string') throw errorOf(result);
+  return result;
 }
 
 export interface RepeatOptions extends TestClusterOptions {

@@ -76,7 +76,8 @@ function openApi(cluster: Cluster, node: NodeState): NodeApi {
   const { id } = node.config;
   const { nodes } = cluster.run;
   const [log, clock, server] = [DaemonLog.silent(), SYSTEM_CLOCK, http.createServer()];
-  const httpPortOf = (member: number) => Number(cluster.addresses.own[member - 1]?.split(':')[1]);
+  const httpPortOf = (member: number) =>
+    Number(cluster.addresses.own[member - 1]?.split(':').at(-1));
   const surroundings = (): Surroundings => ({
     now: nodes.world.clock(id).monotonicMs(),
     lastSyncedAt: node.now,
@@ -105,7 +106,10 @@ function openApi(cluster: Cluster, node: NodeState): NodeApi {
     httpPortOf,
     listeners: { host: '127.0.0.1', ports, http: server },
     grammar: { commands: COMMANDS, complete, open: (link) => new Console(link) },
-    browsers: undefined,
+    browsers: {
+      urlPattern: null,
+      anonymousFrom: cluster.addresses.isExposed ? 'anywhere' : 'loopback',
+    },
     directory: tmpdir(),
     syncs: new RecentSyncs(),
     links: () => [],

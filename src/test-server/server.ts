@@ -3,50 +3,66 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { type Failure, failure } from '../base/errors.ts';
 import { type NodeId, nodeId } from '../base/units.ts';
+import { type Address, addressText, isLoopback } from '../client/address.ts';
 import { Cluster } from './cluster.ts';
 import type { HttpFront } from './http.ts';
 import type { RunOptions } from './run.ts';
 
-const HOST = '127.0.0.1';
+const LOOPBACK = '127.0.0.1';
+const WILDCARDS = ['0.0.0.0', '::'];
 const HTTP_LINE = /^[A-Z]+ \/\S* HTTP\/1\.[01]\r$/;
 const LINE_BYTES_MAX = 16 * 1024;
 
 export interface ServerOptions extends RunOptions {
   /** 0: a free one. */
   readonly port: number;
+  /** The address that the server listens on. The default is 127.0.0.1. */
+  readonly host?: string | undefined;
+  /** The address that the nodes tell their clients. The default is the one that they listen on. */
+  readonly advertise?: Address | undefined;
 }
 
 export class TestServer {
   readonly cluster: Cluster;
   readonly port: number;
+  /** Where a program on this machine reaches the server. */
+  readonly address: string;
   readonly #listeners: readonly net.Server[];
   readonly #sockets = new Set<net.Socket>();
   /** Loaded on demand, so that the server starts sooner. */
   #http: Promise<HttpFront> | null = null;
 
   static async open(options: ServerOptions): Promise<TestServer | Failure> {
+    const { host = LOOPBACK } = options;
     const listeners: net.Server[] = [];
     try {
       for (let node = 0; node <= options.nodes; node++) {
         const listener = net.createServer({ noDelay: true, allowHalfOpen: true });
         listeners.push(listener);
-        await once(listener.listen(node === 0 ? options.port : 0, HOST), 'listening');
+        await once(listener.listen(node === 0 ? options.port : 0, host), 'listening');
       }
     } catch (error) {
       for (const listener of listeners) listener.close();
       const { code, message } = error as NodeJS.ErrnoException;
-      if (code === 'EADDRINUSE') return failure('PORT_TAKEN', `${HOST}:${options.port} is in use`);
+      if (code === 'EADDRINUSE') return failure('PORT_TAKEN', `${host}:${options.port} is in use`);
       return failure('BAD_FLAG', `cannot listen: ${message}`);
     }
     return new TestServer(options, listeners);
   }
 
   /** The first listener is the shared one. Each node has one more. */
-  private constructor(options: RunOptions, listeners: readonly net.Server[]) {
+  private constructor(options: ServerOptions, listeners: readonly net.Server[]) {
     const ports = listeners.map((listener) => (listener.address() as net.AddressInfo).port);
-    const [shared, ...own] = ports.map((port) => `${HOST}:${port}`);
-    this.port = ports[0]!;
-    this.cluster = new Cluster(options, { shared: shared!, own });
+    const bound = (listeners[0]!.address() as net.AddressInfo).address;
+    const local = { host: WILDCARDS.includes(bound) ? LOOPBACK : bound, port: ports[0]! };
+    const { advertise = local } = options;
+    this.port = local.port;
+    this.address = addressText(local);
+    this.cluster = new Cluster(options, {
+      shared: addressText(advertise),
+      own: ports.slice(1).map((port) => addressText({ ...advertise, port })),
+      isExposed: !isLoopback(bound),
+    });
     this.#listeners = listeners;
     listeners.forEach((listener, at) => {
       listener.on('connection', (socket) => this.#accept(socket, at === 0 ? null : nodeId(at)));

@@ -122,7 +122,9 @@ async function makeFolder(path: string): Promise<void> {
   await syncFolder(dirname(path));
 }
 
-async function syncFolder(path: string): Promise<void> {
+/** Makes the names in a folder durable. Node cannot sync a folder on Windows. */
+export async function syncFolder(path: string): Promise<void> {
+  if (process.platform === 'win32') return;
   await using folder = await open(path);
   await folder.sync();
 }

@@ -8,7 +8,6 @@
  */
 
 import { existsSync } from 'node:fs';
-import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { EXIT } from '../../base/exit.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
@@ -31,6 +30,7 @@ import { etcdKeysOf } from '../../transfer/follow/scan.ts';
 import { CommandSink } from '../../transfer/follow/sink.ts';
 import { demandKeysInFile } from '../../transfer/safety/read-back.ts';
 import { contentOf } from '../full.ts';
+import { syncFolder } from '../places/folder.ts';
 import { Replica } from '../replica.ts';
 import { applyToEtcd } from './etcd.ts';
 import { type Fork, LEFT_OUT, LostWrites } from './lost-writes.ts';
@@ -163,8 +163,7 @@ async function save(
     demandKeysInFile(file, { format: 'jsonl', keys: lost.keys }, progress),
   );
   // The file will be the only copy, so its name must outlast a power loss too.
-  const folder = await open(dirname(path));
-  await folder.sync().finally(() => folder.close());
+  await syncFolder(dirname(path));
   const counts = `${countText(lost.keys, 'key')} and ${countText(lost.others, 'other change')}`;
   progress.say(
     `saved ${counts} to ${path}, which ${old.fence.name} has and ${active.fence.name} never got`,

@@ -27,6 +27,7 @@ import {
   type Installation,
   simulateInClone,
 } from './exercise.ts';
+import { exercisePortable } from './portable.ts';
 import { checkStatic } from './static.ts';
 
 /** What the launcher and git need. */
@@ -77,6 +78,7 @@ async function checkInstalls(packing: Promise<string>, isPacked: boolean): Promi
     checks.push(exerciseSimulator(installation, reference));
     checks.push(exerciseTestServer(installation));
     if (isPacked) checks.push(exerciseLibrary(node, installation.cwd, node === oldest));
+    if (isPacked && node === oldest) checks.push(exercisePortable(node, installation.cwd));
   }
   await step('the self-test, the simulator and the library', Promise.all(checks));
 }

@@ -15,7 +15,7 @@ const LAUNCHER = 'node_modules/.bin/apex-kv';
 
 const TOOLS = [
   'client $ SET greeting hello',
-  'status --nodes $',
+  'status --http $',
   'export keys.jsonl --nodes $',
   'client $ FLUSHALL',
   'import keys.jsonl --nodes $',

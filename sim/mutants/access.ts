@@ -25,6 +25,28 @@ const rows: readonly MutantRow[] = [
     edits: [{ file: 'src/core/store/changes.ts', find: 'state.catalogChanges++;', replace: '' }],
   },
   {
+    id: 'ETCD17',
+    tier: 'directed',
+    violates: [],
+    also: ['state-machine-safety'],
+    note: "etcd's root can set the password of a user who has Redis keys",
+    edits: [
+      {
+        file: 'src/core/commands/etcd-auth/table.ts',
+        find: ' && !hasCommands && keys.length + channels.length === 0',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'ETCD18',
+    tier: 'directed',
+    violates: [],
+    also: ['access'],
+    note: 'a user keeps the permissions that its role has lost',
+    edits: [{ file: 'src/core/access/users.ts', find: ' && hasSameGrants', replace: '' }],
+  },
+  {
     id: 'AUDIT1',
     tier: 'directed',
     violates: [],

@@ -33,6 +33,10 @@ const withName = (rest: readonly string[]) => [
 /** By the name of their row. Each gets the words after the name. */
 export const AUDITED: ReadonlyMap<string, Show> = new Map<string, Show>([
   ...['SETUSER', 'DELUSER'].map((it) => shown('users', `ACL ${it}`, redacted)),
+  ...['ADDUSER', 'PASSWD'].map((it) => shown('users', `ETCDAUTH ${it}`, redacted)),
+  ...'ENABLE DISABLE DELUSER GRANTROLE REVOKEROLE ADDROLE DELROLE GRANTKEYS REVOKEKEYS'
+    .split(' ')
+    .map((it) => shown('users', `ETCDAUTH ${it}`)),
   ...['ADD', 'REMOVE', 'MOVE'].map((it) => shown('members', `MEMBER ${it}`, untilFrom)),
   shown('settings', 'GROUPS SET'),
   shown('settings', 'SETTINGS SET'),

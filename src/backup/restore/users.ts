@@ -3,6 +3,7 @@
  * of a user or the change of a stolen password.
  */
 
+import { isEtcdRule } from '../../core/access/etcd-rules.ts';
 import { promotedLines } from '../../core/access/promotion.ts';
 import { DEFAULT_USER, linesOf, nameIn, readLine } from '../../core/access/record.ts';
 import type { StoreState } from '../../core/store/state.ts';
@@ -44,7 +45,19 @@ export function restoredUsersOf(state: StoreState): string[] {
 export const asRecorded = (line: string): string => line.replace(/^user (\S+)/, '$1 0');
 
 /** Whether this line lets anonymous clients in. */
-export const isOpen = (line: string): boolean => /^default \d+ on nopass /.test(line);
+const isOpen = (line: string): boolean => /^default \d+ on nopass /.test(line);
+
+/** Whether this line lets anonymous clients into etcd's API. */
+const isOpenForEtcd = (line: string): boolean =>
+  /^default .* %etcd-auth=open /.test(line) || (isOpen(line) && !line.includes(' %etcd-auth=on '));
+
+/** Whether this line would let anonymous clients into an API that the `own` lines keep closed. */
+export const wouldOpen = (own: readonly string[], line: string): boolean =>
+  [isOpen, isOpenForEtcd].some((opens) => opens(line) && !own.some(opens));
+
+/** Whether these lines have rules that a cluster below feature level 6 refuses. */
+export const needLevel6 = (lines: readonly string[]): boolean =>
+  lines.some((line) => readLine(line).rules.some(isEtcdRule));
 
 /** Of the backup's lines, those to set. A restore never lets anonymous clients into a closed cluster. */
 export async function chooseUsers(
@@ -54,7 +67,7 @@ export async function chooseUsers(
 ): Promise<string[]> {
   const [listed] = (await target.write(0, [['ACL', 'LIST']])) as Buffer[][];
   const own = listed!.map((line) => asRecorded(line.toString('latin1')));
-  const staysClosed = !own.some(isOpen) && lines.some(isOpen);
+  const staysClosed = lines.some((line) => wouldOpen(own, line));
   if (staysClosed)
     progress.say('note: the user default stays as it is, so a login is still needed');
   const chosen = lines.filter((line) => !staysClosed || nameIn(line) !== DEFAULT_USER);

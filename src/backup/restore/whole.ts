@@ -41,7 +41,7 @@ import { Filler } from './fill.ts';
 import { chooseQuota } from './quota.ts';
 import { earlySettings, lateSettings } from './settings.ts';
 import type { GroupStatus, Job } from './target.ts';
-import { chooseUsers, latestUsers, restoredUsersOf } from './users.ts';
+import { chooseUsers, latestUsers, needLevel6, restoredUsersOf } from './users.ts';
 
 export type SettingsChange = SettingValues;
 
@@ -388,6 +388,12 @@ class WholeRestore {
       );
     }
     this.#users = await chooseUsers(this.#job, restoredUsersOf(state), this.#latestUsers);
+    if (this.#status.level === undefined && needLevel6(this.#users)) {
+      throw new BackupError(
+        'FEATURE_LEVEL_TOO_LOW',
+        "the backup has etcd's roles, which need level 6",
+      );
+    }
     this.report.users = this.#users.length;
     return null;
   }

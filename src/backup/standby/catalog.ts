@@ -7,6 +7,7 @@ import { isSameValue } from '../../core/named-settings.ts';
 import { plainText } from '../../core/setting-kinds.ts';
 import { librariesRevision } from '../../core/store/scripts/stored-libraries.ts';
 import type { StoreState } from '../../core/store/state.ts';
+import { hasLevel6 } from '../../core/switch-over/status.ts';
 import { CATALOG, CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
 import { unlessRefused } from '../../transfer/failure.ts';
 import { type Ask, settingsNote } from '../../transfer/follow/listings.ts';
@@ -18,7 +19,7 @@ import {
   settingsOf,
   usersOf,
 } from '../contents.ts';
-import { absentFrom, isOpen } from '../restore/users.ts';
+import { absentFrom, needLevel6, wouldOpen } from '../restore/users.ts';
 import type { Write } from './keys.ts';
 import type { MirroredPart, Mirroring, Step } from './mirror.ts';
 import { awaitingIn, removeUsers, usersIn } from './users.ts';
@@ -62,15 +63,22 @@ export function mirroredSettings(state: StoreState, shared: Mirroring): Mirrored
 /** users.ts has the rules. The source's users never let anonymous clients into a closed standby. */
 export function mirroredUsers(state: StoreState, { sink, progress }: Mirroring): MirroredPart {
   const { fence } = sink;
-  let [isTargetOpen, lines] = [false, [] as string[]];
+  let own: string[] = [];
+  let lines: string[] = [];
   let sent: string | null = null;
   return {
     async prepare(step) {
       if (!touchesCatalog(step)) return;
       const isFirst = step.kind !== 'round';
-      if (isFirst) isTargetOpen = (await usersIn(fence)).some(isOpen);
+      if (isFirst) own = await usersIn(fence);
       const before = step.kind === 'catch-up' ? ((await awaitingIn(fence)) ?? []) : lines;
-      lines = usersOf(state).filter((line) => isTargetOpen || !isOpen(line));
+      lines = usersOf(state).filter((line) => !wouldOpen(own, line));
+      const getsRoles = needLevel6(lines) && (isFirst || !needLevel6(before));
+      if (getsRoles && !hasLevel6(await fence.status(CATALOG_GROUP))) {
+        progress.say(
+          `note: the source has etcd's roles, so ${fence.name} cannot open until you run there: kv config set feature-level 6`,
+        );
+      }
       await removeUsers(sink, absentFrom(lines, before), progress);
     },
     *writes(step) {

@@ -1,7 +1,9 @@
 /** The flags of `kv user` that name rights, as ACL rules. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { AccessError } from '../../client/access.ts';
 import { CATEGORY_NAMES, RIGHT } from '../../core/access/categories.ts';
+import { roleRule } from '../../core/access/etcd-rules.ts';
 import { escapePattern } from '../../core/access/rights.ts';
 import { type Account, accountOf, applyRule, etcdRule, rightsOf } from '../../core/access/rules.ts';
 import { isCommandName } from '../../core/protocol/resp/table.ts';
@@ -131,7 +133,9 @@ export function changedBy(rules: readonly string[], account: Account): Account {
 /** Scripts go with the last keys: SCRIPT FLUSH needs no key, and hits every other user. */
 export function revokeRules(flags: GrantFlags, account: Account): string[] {
   const etcdKeys = flags.all === true ? changedBy(namedRevokes(flags), account).etcdKeys : [];
-  const rules = [...namedRevokes(flags), ...etcdKeys.map((grant) => `-${etcdRule(grant)}`)];
+  const etcdRoles = flags.all === true ? account.etcdRoles : [];
+  const forEtcd = [...etcdKeys.map(etcdRule), ...etcdRoles.map(roleRule)];
+  const rules = [...namedRevokes(flags), ...forEtcd.map((rule) => `-${rule}`)];
   const after = rightsOf(changedBy(rules, account));
   const losesAll = namesKeys(flags) && after.keys.length === 0 && !after.has(RIGHT.ADMIN);
   return losesAll ? [...rules, '-@scripting'] : rules;

@@ -6,9 +6,9 @@ import {
   type Account,
   accountOf,
   channelRule,
-  etcdRule,
   keyRule,
   rightsOf,
+  rulesForEtcd,
 } from '../../core/access/rules.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { actsAsAdmin, mayRun } from '../../core/protocol/resp/table.ts';
@@ -31,7 +31,7 @@ export async function readAccounts(links: AdminLinks): Promise<Accounts> {
 const utf8 = (bytes: string): string => Buffer.from(bytes, 'latin1').toString();
 
 function rowOf([name, account]: readonly [string, Account]) {
-  const { isEnabled, isOpen, passwords, keys, etcdKeys, channels } = account;
+  const { isEnabled, isOpen, passwords, keys, channels } = account;
   const rights = rightsOf(account);
   return {
     name,
@@ -40,7 +40,7 @@ function rowOf([name, account]: readonly [string, Account]) {
     passwords: passwords.length,
     admin: actsAsAdmin(rights),
     backup: rights.has(RIGHT.BACKUP),
-    keys: [...keys.map(keyRule), ...etcdKeys.map(etcdRule)].map(utf8),
+    keys: [...keys.map(keyRule), ...rulesForEtcd(account)].map(utf8),
     channels: channels.map((grant) => utf8(channelRule(grant))),
     commands: commandRules(account),
   };

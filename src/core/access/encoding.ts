@@ -53,8 +53,8 @@ export class RightsDecoder {
 
 function parse(text: string): Decoded | null {
   const rules = text.split(' ');
-  const older = text.length <= LEVEL_4_BYTES_MAX ? accountOf(rules, false) : null;
-  const account = older ?? accountOf(rules);
+  const older = text.length <= LEVEL_4_BYTES_MAX ? accountOf(rules, COMMANDS_LEVEL) : null;
+  const account = older ?? accountOf(rules, LEVEL_5);
   if (account === null) return null;
   return { rights: rightsOf(account), level: older === null ? LEVEL_5 : COMMANDS_LEVEL };
 }

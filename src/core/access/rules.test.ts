@@ -60,14 +60,14 @@ test("only an admin has etcd's keys without a rule, and such a rule gives no oth
 });
 
 test("below level 5, a rule about etcd's keys fails as it does in a release", () => {
-  expect(applyRule(newAccount(), '%RW:etcd~*', false)).toBe('Syntax error');
-  expect(applyRule(newAccount(), '-%RW:etcd~*', false)).toContain('only by these categories');
+  expect(applyRule(newAccount(), '%RW:etcd~*', 4)).toBe('Syntax error');
+  expect(applyRule(newAccount(), '-%RW:etcd~*', 4)).toContain('only by these categories');
 });
 
 test.each(['+get', '-ping', '-@connection', '+@hash', '-@slow', '+@nosuch'])(
   'below level 5, %s fails as it does in a release',
   (rule) => {
-    expect(applyRule(newAccount(), rule, false)).toBe(
+    expect(applyRule(newAccount(), rule, 4)).toBe(
       'Commands are allowed only by these categories: ' +
         '@read, @write, @pubsub, @scripting, @admin, @dangerous, @backup, @all',
     );

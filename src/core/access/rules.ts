@@ -3,8 +3,10 @@
  * docs/operate/security.md lists them. Apply runs this code, so its results and errors are
  * replicated.
  */
+import { FEATURE_LEVEL_MAX, LEVEL_5, LEVEL_6 } from '../settings.ts';
 import { DATABASES } from '../types.ts';
 import { applyCommandRule, type CommandRules, commandRules } from './command-rules.ts';
+import { applyEtcdRule, type EtcdRules, etcdRules, isEtcdRule } from './etcd-rules.ts';
 import {
   ACCESS,
   EVERY_DATABASE,
@@ -20,7 +22,7 @@ export const GRANTS_MAX = 128;
 export const RULE_BYTES_MAX = 512;
 
 /** A user while rules change it. */
-export interface Account extends CommandRules {
+export interface Account extends CommandRules, EtcdRules {
   isEnabled: boolean;
   /** Any password is right. */
   isOpen: boolean;
@@ -41,6 +43,9 @@ export const newAccount = (): Account => ({
   keys: [],
   channels: [],
   etcdKeys: [],
+  isEtcdManaged: false,
+  etcdRoles: [],
+  etcdAuth: null,
 });
 
 /** The PHC string format, with a salt of 16 bytes and a key of 32. */
@@ -71,9 +76,16 @@ const GRANT = /^(-?)(?:(&)|(?:%(R|W|RW|WR)(?:(\d{1,2})|(:etcd))?)?~)(.*)$/is;
 /**
  * Returns why the rule is refused, or null. It never changes one of the account's lists in place.
  * Below feature level 5 there are no rules about etcd's keys or single commands, and few categories.
+ * Below level 6 there are none about etcd's roles.
  */
-export function applyRule(account: Account, rule: string, isLevel5 = true): string | null {
+export function applyRule(
+  account: Account,
+  rule: string,
+  level: number = FEATURE_LEVEL_MAX,
+): string | null {
   if (rule.length > RULE_BYTES_MAX) return `A rule has at most ${RULE_BYTES_MAX} bytes`;
+  if (level >= LEVEL_6 && isEtcdRule(rule)) return applyEtcdRule(account, rule);
+  const isLevel5 = level >= LEVEL_5;
   const lower = rule.toLowerCase();
   const change = WORDS.get(lower);
   if (change !== undefined) {
@@ -127,9 +139,12 @@ function applyGrant(account: Account, parts: RegExpExecArray): string | null {
 }
 
 /** Null: a rule is not valid. */
-export function accountOf(rules: readonly string[], isLevel5 = true): Account | null {
+export function accountOf(
+  rules: readonly string[],
+  level: number = FEATURE_LEVEL_MAX,
+): Account | null {
   const account = newAccount();
-  return rules.every((rule) => applyRule(account, rule, isLevel5) === null) ? account : null;
+  return rules.every((rule) => applyRule(account, rule, level) === null) ? account : null;
 }
 
 export const rightsOf = (account: Account): Rights =>
@@ -159,9 +174,14 @@ export const rulesOfRights = (held: Held): string[] => [
   ...commandRules(held),
 ];
 
+export const rulesForEtcd = (account: Account): string[] => [
+  ...etcdRules(account),
+  ...account.etcdKeys.map(etcdRule),
+];
+
 export const rulesOf = (account: Account): string[] => [
   account.isEnabled ? 'on' : 'off',
   ...(account.isOpen ? ['nopass'] : account.passwords.map((hash) => `#${hash}`)),
-  ...account.etcdKeys.map(etcdRule),
+  ...rulesForEtcd(account),
   ...rulesOfRights(account),
 ];

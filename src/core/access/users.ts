@@ -2,6 +2,7 @@
 
 import { RIGHT } from './categories.ts';
 import { encodeRights } from './encoding.ts';
+import { type EtcdRules, ROLE_PREFIX, ROOT } from './etcd-rules.ts';
 import { DEFAULT_USER, linesOf, readLine } from './record.ts';
 import { ALL_RIGHTS, EVERYTHING, type Grant, NO_RIGHTS, type Rights } from './rights.ts';
 import { accountOf, rightsOf } from './rules.ts';
@@ -11,7 +12,7 @@ export const LOCAL_ADMIN = '(local)';
 
 const NONE = new Uint8Array(0);
 
-export interface User {
+export interface User extends Readonly<EtcdRules> {
   readonly name: string;
   /** The revision that created it. 0: it is older than the record. */
   readonly created: number;
@@ -21,7 +22,7 @@ export interface User {
   readonly passwords: readonly string[];
   readonly rights: Rights;
   readonly encodedRights: Uint8Array;
-  /** Its rights on the keys of etcd's API. An admin has all. */
+  /** Its rights on the keys of etcd's API, with those of its roles. An admin has all. */
   readonly etcdKeys: readonly Grant[];
 }
 
@@ -34,6 +35,18 @@ const LOCAL_USER: User = {
   rights: ALL_RIGHTS,
   encodedRights: NONE,
   etcdKeys: [EVERYTHING],
+  isEtcdManaged: false,
+  etcdRoles: [],
+  etcdAuth: null,
+};
+
+/** Who etcd's clients are after `auth disable` in a closed cluster. It has no right outside etcd's API. */
+const ETCD_GUEST: User = {
+  ...LOCAL_USER,
+  name: '(anonymous)',
+  rights: NO_RIGHTS,
+  encodedRights: encodeRights(NO_RIGHTS),
+  etcdRoles: [ROOT],
 };
 
 export interface Identity {
@@ -60,6 +73,9 @@ export class Users {
   isKnown = true;
   /** The revision of the record. 0: there is none. */
   revision = 0;
+  /** Who all of etcd's clients are while their logins are turned off. Null: logins count. */
+  etcdGuest: User | null = null;
+  /** These users lack the grants of their roles. */
   #byLine = new Map<string, User>();
   #byName = new Map<string, User>();
 
@@ -73,8 +89,46 @@ export class Users {
     const known = this.#byLine;
     this.#byLine = new Map(linesOf(record).map((line) => [line, known.get(line) ?? userOf(line)]));
     this.#byName = new Map([...this.#byLine.values()].map((user) => [user.name, user]));
+    const holders = this.all.filter(({ etcdRoles }) => etcdRoles.length > 0);
+    const resolved = holders.map((user) => this.#withRoles(user, before.get(user.name)));
+    for (const user of resolved) this.#byName.set(user.name, user);
+    this.etcdGuest = this.#findEtcdGuest();
     const names = new Set([...before.keys(), ...this.#byName.keys()]);
     return [...names].filter((name) => before.get(name) !== this.#byName.get(name));
+  }
+
+  #withRoles(user: User, old: User | undefined): User {
+    const granted = user.etcdRoles.map((role) => this.findRole(role)?.etcdKeys ?? []);
+    const etcdKeys = user.etcdRoles.includes(ROOT)
+      ? [EVERYTHING]
+      : user.etcdKeys.concat(...granted);
+    // An unchanged line keeps its rights and its grants, so comparing the objects is enough.
+    const hasSameGrants =
+      old?.etcdKeys.length === etcdKeys.length &&
+      etcdKeys.every((it, at) => it === old.etcdKeys[at]);
+    return old?.rights === user.rights && hasSameGrants ? old : { ...user, etcdKeys };
+  }
+
+  #findEtcdGuest(): User | null {
+    const etcdAuth = this.#byName.get(DEFAULT_USER)?.etcdAuth;
+    if (etcdAuth === 'open') return ETCD_GUEST;
+    const anonymous = etcdAuth === 'off' ? this.anonymous : null;
+    return anonymous?.rights.has(RIGHT.ADMIN) === true ? anonymous : null;
+  }
+
+  /** The user that stores one of etcd's roles. */
+  findRole(name: string): User | null {
+    const role = this.#byName.get(ROLE_PREFIX + name);
+    return role?.isEtcdManaged === true ? role : null;
+  }
+
+  /**
+   * Who a caller of etcd's API acts as, if it has proved to be `user`. Null: it must log in. After
+   * `auth enable` a `default` without a password is nobody, because everybody can log in as it.
+   */
+  forEtcd(user: User | null): User | null {
+    if (this.etcdGuest !== null) return this.etcdGuest;
+    return user?.etcdAuth === 'on' && user === this.anonymous ? null : user;
   }
 
   /** In the order of their names. */
@@ -123,9 +177,21 @@ export class Users {
 function userOf(line: string): User {
   const { name, created, rules } = readLine(line);
   const account = accountOf(rules)!;
-  const { isEnabled, isOpen, passwords } = account;
+  const { isEnabled, isOpen, passwords, isEtcdManaged, etcdRoles, etcdAuth } = account;
   const rights = rightsOf(account);
   const encodedRights = encodeRights(rights);
   const etcdKeys = rights.has(RIGHT.ADMIN) ? [EVERYTHING] : account.etcdKeys;
-  return { name, created, isEnabled, isOpen, passwords, rights, encodedRights, etcdKeys };
+  return {
+    name,
+    created,
+    isEnabled,
+    isOpen,
+    passwords,
+    rights,
+    encodedRights,
+    etcdKeys,
+    isEtcdManaged,
+    etcdRoles,
+    etcdAuth,
+  };
 }

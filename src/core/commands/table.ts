@@ -13,6 +13,7 @@ import { SET_ALGEBRA_COMMANDS } from './collections/set-algebra.ts';
 import { SET_TYPE_COMMANDS } from './collections/sets.ts';
 import { SORT_COMMANDS } from './collections/sort.ts';
 import { DUMP_COMMANDS } from './dump/table.ts';
+import { ETCD_AUTH_COMMANDS } from './etcd-auth/table.ts';
 import { EVICTION_COMMANDS, USE_COMMANDS } from './eviction.ts';
 import { EXPIRY_COMMANDS } from './expiry.ts';
 import { FOLLOW_CATALOG_COMMANDS } from './follow/catalog.ts';
@@ -80,6 +81,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...RANGE_COMMANDS,
   ...PUBLISH_COMMANDS,
   ...USER_COMMANDS,
+  ...ETCD_AUTH_COMMANDS,
   ...MEMBER_COMMANDS,
   ...GROUP_COMMANDS,
   ...BACKUP_COMMANDS,

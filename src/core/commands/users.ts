@@ -21,13 +21,13 @@ import {
   accountOf,
   applyRule,
   channelRule,
-  etcdRule,
   keyRule,
   newAccount,
   PASSWORDS_MAX,
+  rulesForEtcd,
   rulesOf,
 } from '../access/rules.ts';
-import { COMMANDS_LEVEL, LEVEL_5, LEVEL_6 } from '../settings.ts';
+import { COMMANDS_LEVEL, LEVEL_6 } from '../settings.ts';
 import { latin1, latin1Bytes } from './arguments.ts';
 import { auditUsers } from './audit/actions.ts';
 import type { KeySpace } from './key-space.ts';
@@ -41,7 +41,7 @@ export const BAD_USER_NAME =
 /** Work for each byte of the record. */
 const TEXT_WORK = 16;
 
-function readLines(keys: KeySpace): string[] {
+export function readLines(keys: KeySpace): string[] {
   const bytes = keys.bytes(keys.catalog(USERS_RECORD));
   keys.charge(TEXT_WORK * bytes.length);
   return linesOf(latin1(bytes));
@@ -63,7 +63,7 @@ const setuser: Run = (args, keys, out) => {
   const account = old === null ? newAccount() : accountOf(old.rules)!;
   for (let word = 3; word < args.count; word++) {
     const rule = latin1(args.view(word).subarray(0, USERS_BYTES_MAX));
-    const cause = applyRule(account, rule, keys.level >= LEVEL_5);
+    const cause = applyRule(account, rule, keys.level);
     if (cause !== null) return out.error(ruleError(rule, word - 2, cause));
   }
   if (account.passwords.length > PASSWORDS_MAX) {
@@ -92,7 +92,7 @@ export function mergeUsers(keys: KeySpace, given: Uint8Array, isPromotion = fals
   const lines = new Map(own.map((line) => [nameIn(line), line]));
   const taken = isPromotion && keys.level >= LEVEL_6 ? promotedLines({ own, awaiting }) : awaiting;
   for (const { name, rules } of taken.map(readLine)) {
-    const account = isUserName(name) ? accountOf(rules, keys.level >= LEVEL_5) : null;
+    const account = isUserName(name) ? accountOf(rules, keys.level) : null;
     const isValid = account !== null && account.passwords.length <= PASSWORDS_MAX;
     if (!isValid || accountOf(rulesOf(account)) === null) return 'ERR A user is not valid';
     const old = lines.get(name);
@@ -151,7 +151,7 @@ const getuser: Run = (args, keys, out) => {
   out.array(account.passwords.length);
   writeAll(account.passwords);
   writeAll(['commands', commandRules(account).join(' ')]);
-  writeAll(['keys', [...account.keys.map(keyRule), ...account.etcdKeys.map(etcdRule)].join(' ')]);
+  writeAll(['keys', [...account.keys.map(keyRule), ...rulesForEtcd(account)].join(' ')]);
   writeAll(['channels', account.channels.map(channelRule).join(' '), 'selectors']);
   out.array(0);
 };

@@ -26,8 +26,11 @@ export interface EtcdError {
   readonly text: string;
 }
 
-const etcd = (code: number, text: string): EtcdError => ({ code, text: `etcdserver: ${text}` });
-const ours = (code: number, text: string): EtcdError => ({ code, text: `apex-kv: ${text}` });
+export const etcd = (code: number, text: string): EtcdError => ({
+  code,
+  text: `etcdserver: ${text}`,
+});
+export const ours = (code: number, text: string): EtcdError => ({ code, text: `apex-kv: ${text}` });
 
 export const ETCD_ERROR = {
   EMPTY_KEY: etcd(GRPC.INVALID_ARGUMENT, 'key is not provided'),

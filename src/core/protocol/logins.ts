@@ -82,7 +82,7 @@ const NO_LOGIN_AT_SENTINEL: Refusal = {
 
 /** What the check of a rule asks the node. */
 export interface Vocabulary {
-  isLevel5(): boolean;
+  level(): number;
   /** Whether a rule can name this command or subcommand. */
   has(name: string): boolean;
 }
@@ -307,7 +307,7 @@ function faultOf(rule: string, vocabulary: Vocabulary): string | null {
     const adding = rule.replace(/^-(?=[~%&])/, '').replace(/^!/, '#');
     const name = commandIn(rule);
     const unknown = name === null || vocabulary.has(name) ? null : UNKNOWN_NAME;
-    return applyRule(newAccount(), adding, vocabulary.isLevel5()) ?? unknown;
+    return applyRule(newAccount(), adding, vocabulary.level()) ?? unknown;
   }
   if (rule.length > PASSWORD_BYTES_MAX + 1)
     return `A password has at most ${PASSWORD_BYTES_MAX} bytes`;

@@ -29,7 +29,6 @@ import type { Arguments } from '../commands/arguments.ts';
 import { LoneWriter } from '../commands/payload.ts';
 import type { Reply } from '../commands/replies.ts';
 import { RespWriter } from '../commands/writer.ts';
-import { LEVEL_5 } from '../settings.ts';
 import { EXPECT_ABSENT, type Frame, newFrame } from './frame.ts';
 import type { CallEvent } from './grpc/call.ts';
 import type { HttpState } from './http/state.ts';
@@ -306,7 +305,7 @@ export class ProtocolOut {
 
   constructor(server: Server = NO_SERVER, clients: Clients = NO_CLIENTS) {
     const activity = new Activity(clients);
-    const gate = new Gate({ isLevel5: () => server.offeredLevel() >= LEVEL_5, has: isCommandName });
+    const gate = new Gate({ level: () => server.offeredLevel(), has: isCommandName });
     this.call = new Call({ server, activity, gate, ignoredSettings: new Map() });
   }
 

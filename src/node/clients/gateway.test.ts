@@ -150,7 +150,7 @@ test('HTTP/1.0 and `Connection: close` end the connection, and `Expect` is answe
 test.each([
   [post('/v3/kv/put', '{"key":"?"}'), 400],
   [post('/v3/kv/put', '{}{}'), 400],
-  [post('/v3/auth/user/add', '{}'), 501],
+  [post('/v3/cluster/member/add', '{}'), 501],
   ['GET /v3/kv/put HTTP/1.1\r\n\r\n', 405],
   ['GET /v2/keys HTTP/1.1\r\n\r\n', 404],
 ])('%j gets %d, and the connection stays', (request, status) => {

@@ -8,6 +8,7 @@ import { lineOf } from '../../core/roster/record.ts';
 import { leaderOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
 import { OWN_ALARMS } from './errors.ts';
+import { isRoot } from './rights.ts';
 import { groupOf, type Outcome, spaceOf } from './state.ts';
 
 /** Tools take a size of 0 for a fault. */
@@ -74,8 +75,11 @@ export function alarm(node: NodeState, message: Uint8Array): Outcome {
   return responseOf(node, encodeMessage('AlarmResponse', { alarms }));
 }
 
+/** Authentication counts as enabled unless a caller without a login may do everything. */
 export function authStatus(node: NodeState): Outcome {
-  const { revision } = node.connections.logins.users;
-  const fields = { enabled: revision > 0, authRevision: Math.max(1, revision) };
+  const { users } = node.connections.logins;
+  const anonymous = users.forEtcd(users.anonymous);
+  const enabled = anonymous === null || !isRoot(anonymous);
+  const fields = { enabled, authRevision: Math.max(1, users.revision) };
   return responseOf(node, encodeMessage('AuthStatusResponse', fields));
 }

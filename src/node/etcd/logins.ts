@@ -6,12 +6,13 @@
  * 1. No node needs to store a token. The signature covers the other fields and the password's stored
  *    hash, under a random key (token-keys.ts). So it tells nothing about the password.
  * 2. A token ends after 12 hours, and when its user or its password goes. Clients then log in again.
- * 3. A cluster without users ignores tokens, as etcd does.
+ * 3. A cluster without users ignores tokens, as etcd does. So does one after `auth disable`.
+ * 4. Before a login the node catches up with its leader, so a user who was just added can log in anywhere.
  */
 import { encodeUtf8 } from '../../base/text.ts';
-import type { PasswordAnswer, Secret } from '../../core/access/events.ts';
+import type { PasswordAnswer, PasswordJob, Secret } from '../../core/access/events.ts';
 import { isUserName } from '../../core/access/record.ts';
-import type { User } from '../../core/access/users.ts';
+import type { User, Users } from '../../core/access/users.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { ETCD_ERROR, type EtcdError } from '../../core/etcd/errors.ts';
 import type { Call } from '../../core/protocol/grpc/call.ts';
@@ -36,6 +37,9 @@ interface Token {
   readonly hash: string;
 }
 
+/** Rule 3. */
+const usesTokens = (users: Users): boolean => users.revision > 0 && users.etcdGuest === null;
+
 export class Logins {
   /** Those whose signature was right, the oldest first. */
   readonly #tokens = new Map<string, Token>();
@@ -53,13 +57,15 @@ export class Logins {
   /** Null: ask again later. */
   userOf(node: EtcdNode, call: Call): User | EtcdError | null {
     const { users, gate } = node.connections.logins;
-    if (call.token === '' || users.revision === 0) {
-      if (call.login.user === null) gate.report(call.login, 'login-missing', call.method.name);
-      return call.login.user ?? ETCD_ERROR.USER_EMPTY;
+    if (call.token === '' || !usesTokens(users)) {
+      const user = users.forEtcd(call.login.user);
+      if (user === null) gate.report(call.login, 'login-missing', call.method.name);
+      return user ?? ETCD_ERROR.USER_EMPTY;
     }
     const token = this.#tokens.get(call.token) ?? this.#open(node, call);
     if (token === 'wait') return null;
-    const user = token === null || node.wall >= token.endsAt ? null : users.ofLogin(token);
+    const user =
+      token === null || node.wall >= token.endsAt ? null : users.forEtcd(users.ofLogin(token));
     if (user !== null && (user.isOpen || user.passwords.includes(token!.hash))) return user;
     gate.report(call.login, 'login-missing', call.method.name);
     return ETCD_ERROR.INVALID_AUTH_TOKEN;
@@ -84,18 +90,27 @@ export class Logins {
     return token;
   }
 
+  /** Rule 4. */
   authenticate(node: EtcdNode, call: Call, message: Uint8Array): void {
-    const { users, gate } = node.connections.logins;
     const request = decodeMessage('AuthenticateRequest', message);
-    if (request === null || users.revision === 0) {
-      answer(node, call, request === null ? ETCD_ERROR.MALFORMED : ETCD_ERROR.AUTH_NOT_ENABLED);
+    if (request === null) {
+      answer(node, call, ETCD_ERROR.MALFORMED);
       return;
     }
     const name = isUserName(request.name) ? request.name : '';
-    const found = users.find(name);
-    const user = found?.isEnabled === true ? found : null;
     const password = encodeUtf8(request.password.slice(0, PASSWORD_BYTES_MAX + 1));
     const secret = { text: latin1(password), isDigest: false };
+    node.etcd.reads.tryCatchUp(node, call, (error) => {
+      if (error === null && usesTokens(node.connections.logins.users))
+        this.#logIn(node, call, name, secret);
+      else answer(node, call, error ?? ETCD_ERROR.AUTH_NOT_ENABLED);
+    });
+  }
+
+  #logIn(node: EtcdNode, call: Call, name: string, secret: Secret): void {
+    const { users, gate } = node.connections.logins;
+    const found = users.find(name);
+    const user = found?.isEnabled === true ? users.forEtcd(found) : null;
     const checked = (verdict: PasswordAnswer): void => {
       if (verdict === null) answer(node, call, ETCD_ERROR.TOO_MANY_REQUESTS);
       else if (user !== null && verdict.length > 0) {
@@ -110,14 +125,22 @@ export class Logins {
         answer(node, call, ETCD_ERROR.AUTH_FAILED);
       }
     };
+    const [created, hashes] = [user?.created ?? 0, user?.passwords ?? []];
+    const job = { isLogin: true, user: name, created, hashes, secrets: [secret] };
     if (user?.isOpen === true) checked(['']);
-    else this.#check(node, call, { name, user, secret }, checked);
+    else this.#check(node, call, job, checked);
+  }
+
+  /** Hashes a new password, which has one character for each byte. */
+  hash(node: NodeState, call: Call, text: string, hashed: (answer: PasswordAnswer) => void): void {
+    const secrets = [{ text, isDigest: false }];
+    this.#check(node, call, { isLogin: false, user: '', created: 0, hashes: [], secrets }, hashed);
   }
 
   #check(
     { ports, connections }: NodeState,
     call: Call,
-    { name, user, secret }: { name: string; user: User | null; secret: Secret },
+    question: Omit<PasswordJob, 'connection'>,
     checked: (answer: PasswordAnswer) => void,
   ): void {
     if (this.#checks.size >= CHECKS_MAX) {
@@ -125,8 +148,7 @@ export class Logins {
       return;
     }
     const connection = this.#next--;
-    const [created, hashes] = [user?.created ?? 0, user?.passwords ?? []];
-    const job = { connection, isLogin: true, user: name, created, hashes, secrets: [secret] };
+    const job = { connection, ...question };
     this.#checks.set(connection, checked);
     ports.access.checkPasswords(job, connections.find(call.connection)?.address ?? '');
   }
@@ -148,5 +170,6 @@ export function deny({ connections }: NodeState, { call, user }: Caller): EtcdEr
 
 /** Whether a stream's user still has the rights that it began with. An open stream outlasts its token. */
 export function isUnchanged({ connections }: NodeState, { call, user }: Caller): boolean {
-  return user === (call.token === '' ? call.login.user : connections.logins.users.find(user.name));
+  const { users } = connections.logins;
+  return user === users.forEtcd(call.token === '' ? call.login.user : users.find(user.name));
 }

@@ -4,6 +4,9 @@ import type { MethodName } from '../../core/protocol/grpc/methods.ts';
 import { alarm, authStatus, memberList, responseOf, status } from './cluster.ts';
 import { KeepAlive } from './keep-alive.ts';
 import { RECIPES } from './locks.ts';
+import { AUTH_STARTS } from './operators/auth.ts';
+import { hashKeys } from './operators/hash.ts';
+import { moveLeader } from './operators/leader-moves.ts';
 import { type Recipe, Run } from './recipes.ts';
 import { answer, openStream } from './replies.ts';
 import { streamRange, submit } from './requests.ts';
@@ -39,10 +42,16 @@ export const STARTS: Readonly<Record<Exclude<MethodName, 'Authenticate'>, Start>
   LeaseLeases: request(KIND.LEASES),
   MemberList: (node, { call }) => answer(node, call, memberList(node, call)),
   Alarm: (node, { call }, message) => answer(node, call, alarm(node, message)),
+  HashKV: hashKeys,
+  MoveLeader: moveLeader,
   Status: (node, { call }) => answer(node, call, status(node)),
   // Memory is compacted all the time.
   Defragment: (node, { call }) => answer(node, call, responseOf(node)),
-  AuthStatus: (node, { call }) => answer(node, call, authStatus(node)),
+  AuthStatus: (node, { call }) =>
+    node.etcd.reads.tryCatchUp(node, call, (error) =>
+      answer(node, call, error ?? authStatus(node)),
+    ),
+  ...AUTH_STARTS,
   Lock: recipe(RECIPES.Lock),
   Unlock: recipe(RECIPES.Unlock),
   Campaign: recipe(RECIPES.Campaign),

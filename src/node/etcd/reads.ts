@@ -23,14 +23,19 @@ const FIRST_SLICE_WORK = 64 * 1024;
 const LONG_SLICE_WORK = 1024 * 1024;
 const LONG_READS_MAX = 4;
 
+/** Work on the store that runs in slices. */
+export type ReadJob = Pick<EtcdRead, 'step' | 'error' | 'revision' | 'takeParts'>;
+
+const NO_WORK: ReadJob = { step: () => true, error: null, revision: 0, takeParts: () => [] };
+
 export interface Read {
   readonly call: Call;
-  /** Its bytes must not change. */
-  readonly request: Request;
+  /** Its bytes must not change. Null: the read brings its own job. */
+  readonly request: Request | null;
   readonly done: Done;
   /** Takes the parts of a stream before its last. Null: it is no stream. */
   readonly sendPart: ((parts: readonly Uint8Array[]) => void) | null;
-  job: EtcdRead | null;
+  job: ReadJob | null;
 }
 
 interface Round {
@@ -55,6 +60,20 @@ export class Reads {
 
   add(read: Read, isStale: boolean): void {
     (isStale ? this.ready : this.#arrived).push(read);
+  }
+
+  /** Calls `then` once this node has applied all that is committed now, changes of users included. */
+  catchUp(call: Call, then: (error: EtcdError | null) => void): void {
+    const done: Done = (outcome) => then('code' in outcome ? outcome : null);
+    this.add({ call, request: null, done, sendPart: null, job: NO_WORK }, false);
+  }
+
+  /** Like `catchUp`, for a call that goes on with this node's own state if no leader answers. */
+  tryCatchUp(node: NodeState, call: Call, then: (error: EtcdError | null) => void): void {
+    const isLeaderless = (error: EtcdError | null): boolean =>
+      error === ETCD_ERROR.NO_LEADER || error === ETCD_ERROR.TIMEOUT;
+    if (leaderOf(node, node.routes[0]!) === null) then(null);
+    else this.catchUp(call, (error) => then(isLeaderless(error) ? null : error));
   }
 
   /** The stream's client reads again, or has gone. */
@@ -118,8 +137,8 @@ export class Reads {
     const { budget } = store;
     budget.spent = 0;
     budget.limit = work;
-    const stampNow = request.kind === KIND.LEASE_TIME_TO_LIVE ? stampOf(node, groupOf(node)) : 0;
-    read.job ??= new EtcdRead(store, request, { stampNow, isStream: sendPart !== null });
+    const stampNow = request?.kind === KIND.LEASE_TIME_TO_LIVE ? stampOf(node, groupOf(node)) : 0;
+    read.job ??= new EtcdRead(store, request!, { stampNow, isStream: sendPart !== null });
     const { job } = read;
     const isDone = job.step();
     const spent = WORK.KEY + budget.spent;

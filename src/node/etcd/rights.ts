@@ -1,7 +1,14 @@
 /** Checks etcd's key ranges against a user's grants. A range must lie within one of them. */
+import { RIGHT } from '../../core/access/categories.ts';
+import { ROOT } from '../../core/access/etcd-rules.ts';
 import { ACCESS, type Grant } from '../../core/access/rights.ts';
 import type { User } from '../../core/access/users.ts';
 import { hasNoEnd, type KeyRange } from '../../core/etcd/requests.ts';
+
+export const isAdmin = ({ rights }: User): boolean => rights.has(RIGHT.ADMIN);
+
+/** Whether the user may make the calls that etcd keeps for the role `root`. */
+export const isRoot = (user: User): boolean => isAdmin(user) || user.etcdRoles.includes(ROOT);
 
 /** The length of the longest prefix that all keys of the range have. */
 export function sharedBytes(range: KeyRange): number {

@@ -6,6 +6,7 @@
  *           logins.ts                  │   rights.ts   └─ reads.ts → the barrier → slices
  *                                      ├─ watch-streams.ts → watchers.ts, progress.ts
  *                                      ├─ keep-alive.ts, locks.ts: they make such requests
+ *                                      ├─ operators/: users and roles, HashKV, MoveLeader
  *                                      └─ cluster.ts
  *
  * 1. A write is answered once this node shows it. Its client's next watch or stale read starts there.
@@ -26,6 +27,7 @@ import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import type { WaitingCall } from './admission.ts';
 import type { Logins } from './logins.ts';
+import type { LeaderMove } from './operators/leader-moves.ts';
 import type { Progress } from './progress.ts';
 import type { Reads } from './reads.ts';
 import type { Replies } from './replies.ts';
@@ -42,6 +44,8 @@ export interface Etcd {
   /** Calls that cannot be judged yet, oldest first, and the bytes of their messages. */
   readonly waiting: Map<Call, WaitingCall>;
   waitingBytes: number;
+  /** The calls of MoveLeader that wait for the new leader. */
+  readonly leaderMoves: Set<LeaderMove>;
   /** Of the writes that wait for the check of their leases' keys. */
   checkedBytes: number;
   readonly streams: Set<Stream>;

@@ -5,6 +5,7 @@ import type { NodeState } from '../state.ts';
 import { hasState, reviewStreams, reviewWaiting, takeEvent } from './admission.ts';
 import { NOT_READY } from './errors.ts';
 import { Logins } from './logins.ts';
+import { answerLeaderMoves } from './operators/leader-moves.ts';
 import { Progress } from './progress.ts';
 import { Reads } from './reads.ts';
 import { Replies } from './replies.ts';
@@ -23,6 +24,7 @@ const newEtcd = (node: NodeState): Etcd => ({
   progress: new Progress(),
   waiting: new Map(),
   waitingBytes: 0,
+  leaderMoves: new Set(),
   checkedBytes: 0,
   streams: new Set(),
   reviewAt: 0,
@@ -57,6 +59,7 @@ export function serveCalls(state: NodeState): void {
   etcd.hasWork = false;
   if (etcd.streams.size > 0) reviewStreams(node);
   if (writes.hasHeld) writes.answer();
+  if (etcd.leaderMoves.size > 0) answerLeaderMoves(node);
   if (!hasState(node)) {
     reads.failAll(NOT_READY);
     return;
@@ -96,6 +99,6 @@ export function etcdDeadline({ etcd, now, config, phase }: NodeState): number {
   const { writes, reads, waiting, streams } = etcd;
   if (etcd.hasWork) return now;
   if (waiting.size > 0) return Math.min(writes.retryAt, Math.max(now + 1, etcd.reviewAt));
-  const isWaiting = writes.bytes + reads.rounds.length + streams.size > 0;
+  const isWaiting = writes.bytes + reads.rounds.length + streams.size + etcd.leaderMoves.size > 0;
   return isWaiting ? Math.min(writes.retryAt, now + config.heartbeatMs) : Number.POSITIVE_INFINITY;
 }

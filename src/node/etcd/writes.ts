@@ -26,6 +26,7 @@ const WRITE_BYTES = 256;
 const NO_PARTS: readonly Uint8Array[] = [];
 
 interface Write {
+  readonly operation: typeof OPERATION.ETCD | typeof OPERATION.COMMANDS;
   readonly command: Uint8Array;
   readonly since: number;
   readonly done: Done;
@@ -76,24 +77,31 @@ export class Writes implements Requester {
 
   /** `message` is the request's. It is copied. */
   add(request: Request, message: Uint8Array, done: Done): void {
+    const compacted = request.kind === KIND.COMPACT ? request.revision : 0;
+    this.#add(OPERATION.ETCD, encodeEtcdCommand(request.kind, message), compacted, done);
+  }
+
+  /** For a command on the catalog. The outcome's part is its result, which rule 1 does not hold back. */
+  addCommands(command: Uint8Array, done: Done): void {
+    this.#add(OPERATION.COMMANDS, command, 0, done);
+  }
+
+  #add(operation: Write['operation'], command: Uint8Array, compacted: number, done: Done): void {
     const { now: since, config, counters } = this.#node;
     if (this.bytes > config.waitingBytesMax) {
       counters.overloaded++;
       done(ETCD_ERROR.TOO_MANY_REQUESTS);
       return;
     }
-    const command = encodeEtcdCommand(request.kind, message);
-    const compacted = request.kind === KIND.COMPACT ? request.revision : 0;
-    const write = { command, since, done, compacted, revision: 0, outcome: null };
+    const write = { operation, command, since, done, compacted, revision: 0, outcome: null };
     this.bytes += bytesOf(write);
     counters.puts++;
     this.#unsent.push(write);
   }
 
   #send(write: Write): void {
-    const { command: source } = write;
+    const { operation, command: source } = write;
     const slot = this.#next++;
-    const operation = OPERATION.ETCD;
     const request = { requester: this, slot, operation, source, at: 0, bytes: source.length };
     this.#sent.set(slot, write);
     execute(this.#node, this.#node.routes[0]!, request);
@@ -152,7 +160,7 @@ export class Writes implements Requester {
     const value = lane.value(row);
     const error = errorOfResult(lane.status[row]!, value);
     const revision = lane.revision[row]!;
-    write.revision = error === null ? revision : 0;
+    write.revision = error === null && write.operation === OPERATION.ETCD ? revision : 0;
     this.#hold(write, error ?? { revision, parts: value.length > 0 ? [value.slice()] : NO_PARTS });
   }
 

@@ -40,7 +40,7 @@ test('a backup goes on if its record fails, and the next read tries again withou
 });
 
 test("the log names the backup's user, and not the node's own login that sends the note", () => {
-  const gate = new Gate({ isLevel5: () => true, has: () => true });
+  const gate = new Gate({ level: () => 5, has: () => true });
   const login = { ...newLogin(1), behalf: { address: 'a:1', user: 'ann' } };
   const args = Arguments.of('AUDIT NOTE backup READ LOG'.split(' ').map(latin1Bytes));
   gate.prepareChange(login, storeCommand(args)!, args);

@@ -15,6 +15,7 @@ import { AUDIT_ROWS } from './audit.ts';
 import { BACKUP_ROWS } from './backup.ts';
 import { BITMAP_ROWS } from './bitmaps.ts';
 import { DUMP_ROWS } from './dump.ts';
+import { ETCD_AUTH_ROWS } from './etcd-auth.ts';
 import { EVICTION_ROWS } from './eviction.ts';
 import { EXPIRY_ROWS } from './expiry.ts';
 import { FIELD_EXPIRY_ROWS } from './field-expiry.ts';
@@ -83,6 +84,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...RANGE_ROWS,
     ...PUBLISH_ROWS,
     ...USER_ROWS,
+    ...ETCD_AUTH_ROWS,
     ...MEMBER_ROWS,
     ...GROUP_ROWS,
     ...BACKUP_ROWS,

@@ -10,13 +10,13 @@ import { fail, OK, type Rows } from './row.ts';
 const RECORD = 'users';
 
 /** Each user's line as its words. */
-function readUsers(draft: Draft): Map<string, string[]> {
+export function readUsers(draft: Draft): Map<string, string[]> {
   const record = draft.text(RECORD, CATALOG) ?? 'default 0 on nopass ~* &* +@all';
   const lines = record.split('\n').map((line) => line.split(' '));
   return new Map(lines.map((words) => [words[0]!, words]));
 }
 
-function writeUsers(draft: Draft, users: ReadonlyMap<string, string[]>): void {
+export function writeUsers(draft: Draft, users: ReadonlyMap<string, string[]>): void {
   const lines = [...users.keys()].sort().map((name) => users.get(name)!.join(' '));
   draft.put(RECORD, lines.join('\n'), NEVER, CATALOG);
 }

@@ -31,6 +31,7 @@ function randomMessage(random: Mutator, name: MessageName, depth = 0): Values {
   const oneOf = ({ kind, message, valueNames }: Field): unknown =>
     ({
       int: () => random.pick([0, 1, -1, 300, Number.MAX_SAFE_INTEGER]),
+      uint32: () => random.pick([0, 2 ** 32 - 1]),
       id: () => random.pick([0n, -(2n ** 63n), 2n ** 63n - 1n, 2n ** 53n + 1n]),
       uid: () => random.pick([0n, 2n ** 64n - 1n]),
       bool: () => random.below(2) === 0,

@@ -107,6 +107,8 @@ function scalarOf({ kind, valueNames }: Field, given: unknown): unknown {
     case 'enumeration':
       if (typeof given !== 'string') return integerOf(given, 0n, 0x7fff_ffffn);
       return valueNames.includes(given) ? valueNames.indexOf(given) : null;
+    case 'uint32':
+      return integerOf(given, 0n, 0xffff_ffffn);
     case 'int':
     case 'id':
       return integerOf(given, I64_MIN, I64_MAX);

@@ -95,6 +95,7 @@ export class JsonWriter {
 function scalarText({ kind, valueNames }: Field, reader: ProtoReader): string {
   if (kind === 'string') return jsonString(decodeUtf8(reader.view()));
   if (kind === 'bool') return `${reader.bool()}`;
+  if (kind === 'uint32') return `${reader.int()}`;
   if (kind === 'uid') return `"${BigInt.asUintN(64, reader.bigint())}"`;
   if (kind !== 'enumeration') return `"${reader.bigint()}"`;
   const value = reader.int();

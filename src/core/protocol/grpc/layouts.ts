@@ -3,7 +3,7 @@ import { assert } from '../../../base/assert.ts';
 import { bytesTag, intTag } from '../../etcd/protobuf.ts';
 import { ENUMERATIONS, MESSAGES, type MessageName } from './messages.ts';
 
-const SCALARS = ['int', 'id', 'uid', 'bool', 'bytes', 'string'] as const;
+const SCALARS = ['int', 'uint32', 'id', 'uid', 'bool', 'bytes', 'string'] as const;
 
 /** A Txn inside a Txn is two levels deeper. */
 export const DEPTH_MAX = 100;

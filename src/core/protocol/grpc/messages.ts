@@ -5,10 +5,12 @@
  * A field is its number, its type, and its name in JSON if that is not ours with underscores.
  *
  *   int        an integer of 64 bits, as a number
+ *   uint32     an integer that JSON has as a number, and not as a string
  *   id, uid    a signed or unsigned integer of 64 bits, as a bigint
  *   Type[]     a repeated field
  *   Type?      a member of the message's only `oneof`
  */
+import { AUTH_MESSAGES } from './auth-messages.ts';
 
 /** The names of an enumeration's values, from 0 on. */
 export const ENUMERATIONS = {
@@ -18,6 +20,7 @@ export const ENUMERATIONS = {
   CompareTarget: ['VERSION', 'CREATE', 'MOD', 'VALUE', 'LEASE'],
   EventType: ['PUT', 'DELETE'],
   FilterType: ['NOPUT', 'NODELETE'],
+  PermissionType: ['READ', 'WRITE', 'READWRITE'],
   AlarmAction: ['GET', 'ACTIVATE', 'DEACTIVATE'],
   AlarmType: ['NONE', 'NOSPACE', 'CORRUPT'],
 } as const;
@@ -185,6 +188,17 @@ export const MESSAGES = {
   DefragmentRequest: {},
   DefragmentResponse: { header },
 
+  HashKVRequest: { revision: [1, 'int'] },
+  HashKVResponse: {
+    header,
+    hash: [2, 'uint32'],
+    compactRevision: [3, 'int'],
+    hashRevision: [4, 'int'],
+  },
+  MoveLeaderRequest: { targetId: [1, 'uid', 'targetID'] },
+  MoveLeaderResponse: { header },
+
+  ...AUTH_MESSAGES,
   AuthenticateRequest: { name: [1, 'string'], password: [2, 'string'] },
   AuthenticateResponse: { header, token: [2, 'string'] },
   AuthStatusRequest: {},

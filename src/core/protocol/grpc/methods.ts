@@ -16,6 +16,7 @@ type Row = readonly [string, Shape, string, ...string[]];
 const KV = 'etcdserverpb.KV';
 const LEASE = 'etcdserverpb.Lease';
 const MAINTENANCE = 'etcdserverpb.Maintenance';
+const AUTH = 'etcdserverpb.Auth';
 const ELECTION = 'v3electionpb.Election';
 
 const ROWS = {
@@ -33,10 +34,27 @@ const ROWS = {
   LeaseLeases: [LEASE, 'unary', 'LeaseLeases', 'lease/leases', 'kv/lease/leases'],
   MemberList: ['etcdserverpb.Cluster', 'unary', 'MemberList', 'cluster/member/list'],
   Alarm: [MAINTENANCE, 'unary', 'Alarm', 'maintenance/alarm'],
+  HashKV: [MAINTENANCE, 'unary', 'HashKV', 'maintenance/hashkv'],
+  MoveLeader: [MAINTENANCE, 'unary', 'MoveLeader', 'maintenance/transfer-leadership'],
   Status: [MAINTENANCE, 'unary', 'Status', 'maintenance/status'],
   Defragment: [MAINTENANCE, 'unary', 'Defragment', 'maintenance/defragment'],
-  Authenticate: ['etcdserverpb.Auth', 'unary', 'Authenticate', 'auth/authenticate'],
-  AuthStatus: ['etcdserverpb.Auth', 'unary', 'AuthStatus', 'auth/status'],
+  Authenticate: [AUTH, 'unary', 'Authenticate', 'auth/authenticate'],
+  AuthStatus: [AUTH, 'unary', 'AuthStatus', 'auth/status'],
+  AuthEnable: [AUTH, 'unary', 'AuthEnable', 'auth/enable'],
+  AuthDisable: [AUTH, 'unary', 'AuthDisable', 'auth/disable'],
+  UserAdd: [AUTH, 'unary', 'UserAdd', 'auth/user/add'],
+  UserGet: [AUTH, 'unary', 'UserGet', 'auth/user/get'],
+  UserList: [AUTH, 'unary', 'UserList', 'auth/user/list'],
+  UserDelete: [AUTH, 'unary', 'UserDelete', 'auth/user/delete'],
+  UserChangePassword: [AUTH, 'unary', 'UserChangePassword', 'auth/user/changepw'],
+  UserGrantRole: [AUTH, 'unary', 'UserGrantRole', 'auth/user/grant'],
+  UserRevokeRole: [AUTH, 'unary', 'UserRevokeRole', 'auth/user/revoke'],
+  RoleAdd: [AUTH, 'unary', 'RoleAdd', 'auth/role/add'],
+  RoleGet: [AUTH, 'unary', 'RoleGet', 'auth/role/get'],
+  RoleList: [AUTH, 'unary', 'RoleList', 'auth/role/list'],
+  RoleDelete: [AUTH, 'unary', 'RoleDelete', 'auth/role/delete'],
+  RoleGrantPermission: [AUTH, 'unary', 'RoleGrantPermission', 'auth/role/grant'],
+  RoleRevokePermission: [AUTH, 'unary', 'RoleRevokePermission', 'auth/role/revoke'],
   Lock: ['v3lockpb.Lock', 'waiting', 'Lock', 'lock/lock'],
   Unlock: ['v3lockpb.Lock', 'unary', 'Unlock', 'lock/unlock'],
   Campaign: [ELECTION, 'waiting', 'Campaign', 'election/campaign'],

@@ -13,6 +13,7 @@ export type Values = Record<string, unknown>;
 const NO_BYTES = new Uint8Array(0);
 const ZERO = {
   int: 0,
+  uint32: 0,
   enumeration: 0,
   id: 0n,
   uid: 0n,
@@ -61,6 +62,7 @@ function readPacked(field: Field, reader: ProtoReader, list: unknown[]): void {
 function readValue(field: Field, reader: ProtoReader, depth: number): unknown {
   switch (field.kind) {
     case 'int':
+    case 'uint32':
     case 'enumeration':
       return reader.int();
     case 'id':

@@ -1,5 +1,5 @@
 /**
- * `kv import`: copies keys into a cluster, from a running Redis or from a file.
+ * `kv import`: copies keys into a cluster, from a running Redis or etcd, or from a file.
  *
  * It replaces keys and deletes none, so it can be repeated. The keys of Redis that it cannot take
  * go to stdout, one a line. Progress and errors go to stderr.
@@ -14,6 +14,7 @@ import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import { countText, type Progress } from '../terminal/progress.ts';
 import { startsWithCommand } from '../transfer/aof/aof-file.ts';
 import { manifestAt } from '../transfer/aof/manifest.ts';
+import { ETCD_URL_FORM, isEtcdUrl } from '../transfer/etcd/url.ts';
 import { notesOn, runTransfer, TransferFailure, unsureText, usage } from '../transfer/failure.ts';
 import {
   FileImport,
@@ -36,6 +37,7 @@ import { Target } from '../transfer/redis/target.ts';
 import { parseRedisUrl, URL_FORM } from '../transfer/redis/url.ts';
 import { type FileFlags, type FileJob, fromAof, fromManifest } from './import/aof.ts';
 import { CLUSTER_URL_FORM, fromCluster } from './import/cluster.ts';
+import { fromEtcd } from './import/etcd.ts';
 import { addLiveFlags, isClusterUrl, type LiveFlags, runStep, stepOf } from './import/live.ts';
 import { addTlsFlags, NEED_TLS, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
 import {
@@ -57,7 +59,9 @@ interface ImportFlags extends TlsFlags, LiveFlags, FileFlags, Omit<AccessFlags, 
 export function register(program: Command): void {
   const command = program
     .command('import')
-    .description('copy the keys of a running Redis, or of a file in JSON lines, CSV, RDB or AOF')
+    .description(
+      'copy the keys of a running Redis or etcd, or of a file in JSON lines, CSV, RDB or AOF',
+    )
     .argument('<source>', `a file, Redis' append-only folder, - for standard input, or ${URL_FORM}`)
     .addOption(nodesOption('--to <addresses>'))
     .option('--nodes <addresses>', 'the same as --to', addresses)
@@ -74,18 +78,24 @@ export function register(program: Command): void {
     .addOption(timeoutOption(TIMEOUT_MS))
     .addHelpText(
       'after',
-      `\nREDISCLI_AUTH may hold Redis' password, and APEX_SENTINEL_PASSWORD that of a Sentinel.\nAnother cluster is ${CLUSTER_URL_FORM}. APEX_SOURCE_PASSWORD holds its password.`,
+      `\nREDISCLI_AUTH may hold Redis' password, and APEX_SENTINEL_PASSWORD that of a Sentinel.\nAnother cluster is ${CLUSTER_URL_FORM}. APEX_SOURCE_PASSWORD holds its password.\nAn etcd is ${ETCD_URL_FORM}. ETCDCTL_USER and ETCDCTL_PASSWORD may hold its login.`,
     );
   // With a URL, --tls is redis-cli's flag, for the source.
   const toTls = new Option('--to-tls', 'connect to the cluster with TLS (env: APEX_TLS)');
   addTlsFlags(addLiveFlags(command)).addOption(toTls.helpGroup(ACCESS_HEADING));
   withAccess(command, ['tls']).action((source: string, flags: ImportFlags) => {
-    const from = isClusterUrl(source) ? fromCluster : source.includes('://') ? fromRedis : fromFile;
+    const from = importerOf(source);
     return runTransfer((progress) => {
       if (flags.http && from !== fromCluster) throw usage('--http is only for an apex:// URL.');
       return from(source, flags, progress);
     });
   });
+}
+
+function importerOf(source: string) {
+  if (isClusterUrl(source)) return fromCluster;
+  if (isEtcdUrl(source)) return fromEtcd;
+  return source.includes('://') ? fromRedis : fromFile;
 }
 
 const encoding = valueParser('a name such as windows-1252 or shift_jis', (name) =>
@@ -94,6 +104,7 @@ const encoding = valueParser('a name such as windows-1252 or shift_jis', (name) 
 
 async function fromRedis(text: string, flags: ImportFlags, progress: Progress): Promise<number> {
   const url = parseRedisUrl(text);
+  if (/^https?:/.test(text)) throw usage(`name an etcd as ${ETCD_URL_FORM}.`);
   // The message leaves out the text, which may hold a password.
   if (url === null) throw usage(`the source must be ${URL_FORM}.`);
   if (flags.dryRun || flags.encoding) throw usage('--dry-run and --encoding are only for a file.');

@@ -31,7 +31,7 @@ export function translateEtcd(all: readonly Directive[], options: readonly Optio
   );
   to.remarks.push(
     'etcd keeps its users with its data, so this file has none: if `etcdctl user list` shows any, set admin-password-file and use `kv user add`.',
-    '`etcdctl make-mirror` copies the keys.',
+    '`kv import etcd://…` copies the keys.',
   );
   const client = chosenEndpoint(to, 'listen-client-urls') ?? DEFAULT_CLIENT;
   to.set('listen', client.host);

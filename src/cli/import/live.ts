@@ -1,6 +1,6 @@
 /**
  * The steps of a move from a live Redis: check, follow, compare and cut over
- * (docs/migrate/from-redis.md).
+ * (docs/migrate/from-redis.md). Other sources share their flags and their reports.
  */
 import { type Command, Option } from 'commander';
 import { EXIT } from '../../base/exit.ts';
@@ -19,7 +19,10 @@ import { type RedisAccess, RedisOrigin } from '../../transfer/redis/origin.ts';
 import { demandSameStreams } from '../../transfer/redis/trimmed-streams.ts';
 
 const STEPS = {
-  check: ['--check', 'only tell what a move from this Redis would bring along, and what not'],
+  check: [
+    '--check',
+    'only tell what a move from this Redis or etcd would bring along, and what not',
+  ],
   follow: [
     '--follow',
     'copy the source into an empty cluster, and then its changes until the cut-over',
@@ -49,7 +52,7 @@ export function addLiveFlags(command: Command): Command {
   }
   return command.option(
     '--force',
-    'with --cut-over from Redis, --promote or --reopen: do not ask the other side; with --follow: copy a source that has lost its keys; with a plain import: overwrite values that were written after a cut-over',
+    'with --cut-over from Redis or etcd, --promote or --reopen: do not ask the other side; with --follow: copy a source that has lost its keys; with a plain import: overwrite values that were written after a cut-over',
   );
 }
 
@@ -99,6 +102,7 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
     const { timeoutMs } = redis;
     const comparison = new Comparison({ origin, fence, connection }, progress, timeoutMs);
     if (step !== 'cutOver') return await compare(comparison, progress);
+    await demandNoStandby({ origin, fence });
     const checkValues = () => demandSameStreams(origin, comparison, progress);
     return await open(move.isForced ? null : origin, fence, { timeoutMs, checkValues }, progress);
   } finally {
@@ -111,7 +115,10 @@ export async function runStep(step: Step, move: Move, progress: Progress): Promi
 async function check(origin: RedisOrigin, progress: Progress): Promise<number> {
   const check = new RedisCheck(origin, progress);
   await check.run();
-  const { obstacles } = check;
+  return reportCheck(check.obstacles, progress);
+}
+
+export function reportCheck(obstacles: number, progress: Progress): number {
   progress.say(
     obstacles === 0 ? 'all keys can move' : `${countText(obstacles, 'thing')} cannot move`,
   );
@@ -119,10 +126,17 @@ async function check(origin: RedisOrigin, progress: Progress): Promise<number> {
 }
 
 async function follow(following: Following, progress: Progress): Promise<number> {
-  const { fence } = following;
   await demandNoStandby(following);
+  return await untilCutOver(followRedis(following, progress), following.fence, progress);
+}
+
+export async function untilCutOver(
+  importer: Promise<void>,
+  fence: Fence,
+  progress: Progress,
+): Promise<number> {
   try {
-    await followRedis(following, progress);
+    await importer;
   } catch (error) {
     const isFailure = error instanceof TransferFailure && error.exit !== EXIT.UNAVAILABLE;
     const status = isFailure ? await fence.status(0).catch(() => null) : null;
@@ -137,7 +151,10 @@ async function follow(following: Following, progress: Progress): Promise<number>
   return EXIT.OK;
 }
 
-export async function compare(comparison: Comparison, progress: Progress): Promise<number> {
+export async function compare(
+  comparison: Pick<Comparison, 'run' | 'keys' | 'differing' | 'undecided'>,
+  progress: Progress,
+): Promise<number> {
   await comparison.run();
   const { keys, differing, undecided } = comparison;
   const busy = undecided === 0 ? '' : `; ${undecided} kept changing, and could not be compared`;
@@ -154,8 +171,17 @@ async function open(
   progress: Progress,
 ) {
   await cutOver(fence, origin, progress, options);
-  if (origin === null)
+  return reportOpened(origin?.name ?? 'Redis', fence, origin === null, progress);
+}
+
+export function reportOpened(
+  source: string,
+  fence: Fence,
+  isForced: boolean,
+  progress: Progress,
+): number {
+  if (isForced)
     progress.say('note: the cluster may lack changes of the source, or a part of its keys');
-  progress.say(openedText(origin?.name ?? 'Redis', fence.name));
+  progress.say(openedText(source, fence.name));
   return EXIT.OK;
 }

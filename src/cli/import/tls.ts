@@ -1,4 +1,4 @@
-/** redis-cli's flags for TLS. Unlike redis-cli, the import also checks the server's name. */
+/** redis-cli's flags for TLS, three of which etcdctl has too. Unlike redis-cli, the import also checks the server's name. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
@@ -21,21 +21,28 @@ export const NEED_TLS = ['cacert', 'cacertdir', 'cert', 'key', 'sni', 'insecure'
 
 export function addTlsFlags(command: Command): Command {
   return command
-    .option('--tls', 'connect to Redis with TLS, as rediss:// does')
-    .option('--cacert <file>', "the CA certificate that Redis' certificate is checked against")
+    .option('--tls', 'connect to the source with TLS, as rediss:// and etcds:// do')
+    .option(
+      '--cacert <file>',
+      "the CA certificate that the source's certificate is checked against",
+    )
     .option('--cacertdir <dir>', 'a directory of such CA certificates')
     .option('--cert <file>', 'the client certificate')
     .option('--key <file>', "the client certificate's private key (default: in the --cert file)")
-    .option('--sni <host>', "the server name to send, and to expect in Redis' certificate")
-    .option('--insecure', "do not check Redis' certificate");
+    .option('--sni <host>', "the server name to send, and to expect in the source's certificate")
+    .option('--insecure', "do not check the source's certificate");
 }
 
 /** Null: no TLS. Throws TransferFailure. */
-export function tlsOptionsOf(flags: TlsFlags, urlUsesTls: boolean): ConnectionOptions | null {
+export function tlsOptionsOf(
+  flags: TlsFlags,
+  urlUsesTls: boolean,
+  scheme = 'rediss',
+): ConnectionOptions | null {
   if (!urlUsesTls && flags.tls === undefined) {
     const stray = NEED_TLS.find((name) => flags[name] !== undefined);
     if (stray === undefined) return null;
-    throw usage(`--${stray} needs TLS. Begin the URL with rediss://, or add --tls.`);
+    throw usage(`--${stray} needs TLS. Begin the URL with ${scheme}://, or add --tls.`);
   }
   // Node's own check of the name stays: a Redis server's certificate often has only a common name.
   return {

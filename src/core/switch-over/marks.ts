@@ -1,5 +1,8 @@
 /** Places in the histories that a cluster follows. Each group stores its own with its data. */
 
+/** The source in the mark of an etcd. Its history is etcd's cluster id, and its offset a revision. */
+export const ETCD_SOURCE = 'etcd';
+
 export interface Mark {
   /** One of several streams that are independent of each other, such as a master of a Redis Cluster. */
   readonly source: string;

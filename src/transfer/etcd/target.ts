@@ -16,6 +16,7 @@ import { TransferFailure } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
 import { failureOf } from '../follow/lane.ts';
 import { type Stamps, stampsIn } from '../follow/scan.ts';
+import type { Interval } from './keys.ts';
 
 const LIMITS = { commands: 2000, words: Infinity, bytes: 1024 * 1024 };
 const SHOWN_KEY_BYTES_MAX = 200;
@@ -115,7 +116,7 @@ export interface HeldPage {
   readonly next: string | null;
 }
 
-export async function heldPage(
+async function heldPage(
   fence: Fence,
   list: CopyQuery['list'],
   from: string,
@@ -129,6 +130,17 @@ export async function heldPage(
     total: Number(textOf(total!)),
     stamps: stampsIn(page!),
     next: next === null ? null : latin1(next),
+  };
+}
+
+/** The first page of the keys in this interval. */
+export async function heldKeysIn(fence: Fence, { from, until }: Interval): Promise<HeldPage> {
+  const page = await heldPage(fence, 'KEYS', from);
+  if (until === null || (page.next !== null && page.next < until)) return page;
+  return {
+    ...page,
+    stamps: new Map([...page.stamps].filter(([name]) => name < until)),
+    next: null,
   };
 }
 

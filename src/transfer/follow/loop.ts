@@ -15,12 +15,12 @@ import { EXIT } from '../../base/exit.ts';
 import { bytesBehind, type Tip } from '../../core/switch-over/marks.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { isPassing, Overtaken, TransferFailure } from '../failure.ts';
-import type { Counts } from '../safety/counts.ts';
+import { type Counts, countsOf } from '../safety/counts.ts';
 import { demandSameCounts } from '../safety/second-check.ts';
 import type { Fence } from './fence.ts';
 import { Heartbeat } from './heartbeat.ts';
 import { Lag } from './lag.ts';
-import type { Origin } from './origin.ts';
+import type { Followed } from './origin.ts';
 import { CommandSink } from './sink.ts';
 
 const TICK_MS = 100;
@@ -44,7 +44,7 @@ export interface Occasion {
 
 /** A kind of source. */
 export interface Feed {
-  readonly origin: Origin;
+  readonly origin: Followed;
   readonly retryMs: number;
   /** Reaches the source and changes nothing. The loop then closes the target, and calls the result. */
   open(occasion: Occasion): Promise<(sink: CommandSink) => Attempt>;
@@ -150,7 +150,7 @@ class Importer {
 
   /** Says that the target has caught up, once both sides count the same keys. False: one is unavailable. */
   async #confirm(attempt: Attempt, sink: CommandSink, signal: AbortSignal): Promise<boolean> {
-    const { name } = this.#feed.origin;
+    const { name, heldCounts = countsOf } = this.#feed.origin;
     const tips = async (): Promise<Tip[]> => {
       signal.throwIfAborted();
       const latest = await attempt.tips();
@@ -164,7 +164,7 @@ class Importer {
         if (behind === null) wanted = await tips();
       }
     };
-    const origin = { name, tips, counts: () => attempt.counts() };
+    const origin = { name, tips, heldCounts, counts: () => attempt.counts() };
     try {
       await demandSameCounts({ origin, fence: this.#fence, catchUp }, this.#progress);
     } catch (error) {

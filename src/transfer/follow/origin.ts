@@ -4,6 +4,7 @@ import type { Tip } from '../../core/switch-over/marks.ts';
 import type { ClusterConnection } from '../connection.ts';
 import type { KeyReader } from '../reader.ts';
 import type { Counts } from '../safety/counts.ts';
+import type { Fence } from './fence.ts';
 
 /** The keys of one source. */
 export interface OriginKeys {
@@ -18,7 +19,8 @@ export interface OriginKeys {
   missing(keys: readonly Uint8Array[]): Promise<Uint8Array[]>;
 }
 
-export interface Origin {
+/** What the importer's loop and a cut-over need of any source. */
+export interface Followed {
   /** For messages. */
   readonly name: string;
   /** By default offsets count bytes. */
@@ -26,6 +28,12 @@ export interface Origin {
   tips(): Promise<Tip[]>;
   /** The numbers of keys that its servers report. It does not rely on what `keys` finds. */
   counts(): Promise<Counts>;
+  /** Counts the target's keys in the same way. By default these are the keys of its databases. */
+  readonly heldCounts?: (target: Fence) => Promise<Counts>;
+}
+
+/** A source with Redis' types of keys. */
+export interface Origin extends Followed {
   /** Each is closed when the next is asked for. */
   keys(): AsyncIterable<OriginKeys>;
 }

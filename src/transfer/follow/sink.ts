@@ -80,6 +80,15 @@ export class CommandSink {
     await this.drain();
   }
 
+  /** Removes only the marks, so that no group counts as a whole copy. Call it before any unit. */
+  async forgetMarks(): Promise<void> {
+    for (const lane of this.#lanes) {
+      lane.forgetMarks();
+      lane.endUnit(null);
+    }
+    await this.drain();
+  }
+
   /** Sends one change at once, outside the units. Null: it was refused, as it is below feature level 6. */
   changeCatalog(verb: 'DELUSER' | 'SETTING', ...words: Word[]): Promise<RespReply | null> {
     return this.fence

@@ -1,9 +1,10 @@
 /** What a tool checks before it reports success. No check relies on what the copy has read (ADR 0091). */
 import { EXIT } from '../../base/exit.ts';
+import { ETCD } from '../../core/types.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { TransferFailure } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
-import type { Origin } from '../follow/origin.ts';
+import type { Followed } from '../follow/origin.ts';
 import {
   type Counters,
   countsOf,
@@ -15,7 +16,7 @@ import {
 import { evictionAt } from './eviction.ts';
 
 export interface Checked {
-  readonly origin: Pick<Origin, 'name' | 'counts' | 'tips'>;
+  readonly origin: Pick<Followed, 'name' | 'counts' | 'heldCounts' | 'tips'>;
   readonly fence: Fence;
   /** Waits until the target has the changes that the source has had so far. */
   readonly catchUp: () => Promise<unknown>;
@@ -23,12 +24,13 @@ export interface Checked {
 
 const countersOf = ({ origin, fence, catchUp }: Checked): Counters => ({
   source: () => origin.counts(),
-  target: () => catchUp().then(() => countsOf(fence)),
+  target: () => catchUp().then(() => (origin.heldCounts ?? countsOf)(fence)),
   writes: async () => (await origin.tips()).map(({ writes }) => writes).join(),
 });
 
 function mismatchText({ origin, fence }: Checked, { database, sourceKeys, targetKeys }: Mismatch) {
-  return `${origin.name} counts ${countText(sourceKeys, 'key')} in database ${database}, and ${fence.name} counts ${targetKeys}`;
+  const place = database === ETCD ? '' : ` in database ${database}`;
+  return `${origin.name} counts ${countText(sourceKeys, 'key')}${place}, and ${fence.name} counts ${targetKeys}`;
 }
 
 /** Clients may write meanwhile. If that leaves the result open, a note says so. */

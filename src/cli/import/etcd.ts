@@ -1,0 +1,86 @@
+/** `kv import etcd://…`: a plain copy, and the steps of a live move (docs/migrate/from-etcd.md). */
+import { EXIT } from '../../base/exit.ts';
+import { countText, type Progress } from '../../terminal/progress.ts';
+import { ClusterConnection } from '../../transfer/connection.ts';
+import { checkEtcd } from '../../transfer/etcd/check.ts';
+import { EtcdClient } from '../../transfer/etcd/client.ts';
+import { EtcdComparison } from '../../transfer/etcd/compare.ts';
+import { copyOnce } from '../../transfer/etcd/copy.ts';
+import { cutOverFromEtcd } from '../../transfer/etcd/cut-over.ts';
+import { EtcdFeed } from '../../transfer/etcd/feed.ts';
+import { revisionOf } from '../../transfer/etcd/keys.ts';
+import { ETCD_URL_FORM, parseEtcdUrl, withLoginOf } from '../../transfer/etcd/url.ts';
+import { usage } from '../../transfer/failure.ts';
+import { Fence } from '../../transfer/follow/fence.ts';
+import { follow } from '../../transfer/follow/loop.ts';
+import { type AccessFlags, accessOf } from '../options/access-flags.ts';
+import type { FileFlags } from './aof.ts';
+import {
+  compare,
+  type LiveFlags,
+  reportCheck,
+  reportOpened,
+  stepOf,
+  untilCutOver,
+} from './live.ts';
+import { type TlsFlags, tlsOptionsOf } from './tls.ts';
+
+interface Flags extends TlsFlags, LiveFlags, FileFlags, Omit<AccessFlags, 'tls'> {
+  readonly toTls?: true;
+}
+
+export async function fromEtcd(text: string, flags: Flags, progress: Progress): Promise<number> {
+  const [step, isForced] = [stepOf(flags, text), flags.force === true];
+  if (isForced && step === null)
+    throw usage('with etcd as the source, --force is only for --follow and --cut-over.');
+  const client = clientOf(text, flags);
+  let fence: Fence | null = null;
+  try {
+    if (step === 'check') return reportCheck(await checkEtcd(client, progress), progress);
+    fence = await openTarget(flags);
+    fence.source = { name: client.name };
+    if (step === null) return await copy(client, fence, progress);
+    if (step === 'compare')
+      return await compare(new EtcdComparison(client, fence, progress), progress);
+    if (step === 'follow') {
+      const feed = new EtcdFeed(client, fence, isForced, progress);
+      return await untilCutOver(follow(feed, fence, progress), fence, progress);
+    }
+    await cutOverFromEtcd(client, fence, isForced, progress);
+    return reportOpened(client.name, fence, isForced, progress);
+  } finally {
+    client.close();
+    await fence?.close();
+  }
+}
+
+function clientOf(text: string, flags: Flags): EtcdClient {
+  const url = parseEtcdUrl(text);
+  // The message leaves out the text, which may hold a password.
+  if (url === null) throw usage(`the source must be ${ETCD_URL_FORM}.`);
+  if (flags.db !== undefined || flags.match !== '*')
+    throw usage('an etcd is copied whole: without --db and --match.');
+  if (flags.dryRun || flags.encoding || flags.skipCutTail) {
+    throw usage('--dry-run, --encoding and --skip-cut-tail are only for a file. Try --check.');
+  }
+  const tls = tlsOptionsOf(flags, url.usesTls, 'etcds');
+  return new EtcdClient({ ...withLoginOf(process.env, url), tls, timeoutMs: flags.timeout });
+}
+
+async function openTarget(flags: Flags): Promise<Fence> {
+  const [to, access] = [flags.nodes ?? flags.to, await accessOf({ ...flags, tls: flags.toTls })];
+  const connection = new ClusterConnection(to, flags.timeout, access);
+  await connection.open('--to').finally(() => connection.close());
+  return await Fence.open(to, flags.timeout, access);
+}
+
+async function copy(client: EtcdClient, fence: Fence, progress: Progress): Promise<number> {
+  const before = await revisionOf(client);
+  const { revision, keyCount } = await copyOnce(client, fence, progress);
+  progress.say(`copied ${countText(keyCount, 'key')} and all leases, at revision ${revision}`);
+  if ((await revisionOf(client).catch(() => revision)) > before) {
+    const cause = `${client.name} has changed meanwhile, and ${fence.name} gets no later revision`;
+    progress.say(`note: ${cause}. To move an etcd that is in use, run --follow into a new cluster`);
+  }
+  return EXIT.OK;
+}

@@ -1,0 +1,85 @@
+/**
+ * The changes of all keys of an etcd, in whole revisions and without a gap.
+ *
+ * Every revision changes a key, so a revision without an event shows a loss. Older versions of etcd
+ * leave out the deletes of the revision that was compacted last, and report no error.
+ */
+import { EXIT } from '../../base/exit.ts';
+import { GRPC } from '../../core/etcd/errors.ts';
+import type { Message } from '../../core/protocol/grpc/messages.ts';
+import { TransferFailure } from '../failure.ts';
+import { type EtcdClient, OutOfRange } from './client.ts';
+import { ALL_KEYS } from './keys.ts';
+import { GrpcStatus, type Responses } from './link.ts';
+
+export type Event = Message<'Event'>;
+
+export const isDelete = ({ type }: Event): boolean => type !== 0;
+
+interface Start {
+  /** The changes after this revision are wanted. */
+  readonly after: number;
+  /** The watch begins one revision early, so a compaction of the first wanted one is reported. */
+  readonly overlaps?: true;
+  readonly prevKv?: true;
+}
+
+export class Changes {
+  /** All events up to this revision have been taken. */
+  revision: number;
+  readonly #after: number;
+  readonly #client: EtcdClient;
+  readonly #responses: Responses;
+
+  private constructor(client: EtcdClient, responses: Responses, after: number) {
+    this.revision = after;
+    this.#after = after;
+    this.#client = client;
+    this.#responses = responses;
+  }
+
+  static async open(client: EtcdClient, { after, overlaps, prevKv }: Start): Promise<Changes> {
+    const startRevision = overlaps ? after : after + 1;
+    const responses = await client.watch({ ...ALL_KEYS, startRevision, prevKv: prevKv === true });
+    return new Changes(client, responses, after);
+  }
+
+  /** Waits for a response, which may have no event. `isDue`: the source is known to have more. */
+  wait(isDue: boolean): Promise<void> {
+    return this.#responses.wait(isDue ? this.#client.timeoutMs : null);
+  }
+
+  /** The events that have come. It throws OutOfRange if the source no longer has the next ones. */
+  take(): Event[] {
+    try {
+      return this.#responses.take().flatMap((bytes) => this.#eventsIn(bytes));
+    } catch (error) {
+      if (!(error instanceof GrpcStatus)) throw error;
+      const message = `${this.#client.name} has ended the watch: ${error.message}.`;
+      throw this.#client.refusalOf(error) ?? new TransferFailure(EXIT.UNAVAILABLE, message);
+    }
+  }
+
+  close(): void {
+    this.#responses.cancel();
+  }
+
+  #eventsIn(bytes: Uint8Array): Event[] {
+    const response = this.#client.decode('WatchResponse', bytes);
+    if (response.compactRevision > 0) throw this.#gap();
+    if (response.canceled) throw new GrpcStatus(GRPC.CANCELLED, response.cancelReason);
+    const events = response.events.filter(({ kv }) => kv!.modRevision > this.#after);
+    for (const { kv } of events) {
+      const step = kv!.modRevision - this.revision;
+      if (step !== 0 && step !== 1) throw this.#gap();
+      this.revision += step;
+    }
+    return events;
+  }
+
+  #gap(): OutOfRange {
+    return new OutOfRange(
+      `${this.#client.name} has compacted changes after revision ${this.revision}.`,
+    );
+  }
+}

@@ -1,0 +1,44 @@
+/** Tells what a move from an etcd would bring along, and what not. It needs no cluster. */
+import { storedBytesMax } from '../../core/store/etcd/changes.ts';
+import { GRANT_BYTES } from '../../core/store/etcd/leases.ts';
+import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
+import { escapeControls } from '../../terminal/quoting.ts';
+import { unlessRefused } from '../failure.ts';
+import type { EtcdClient } from './client.ts';
+import { pagesOf, revisionOf } from './keys.ts';
+import { leaseIdsOf } from './leases.ts';
+import { keyText, obstacleOf } from './target.ts';
+
+const GIB = 1024 ** 3;
+/** The advised quota leaves as much room again for the history. */
+const HEADROOM = 2;
+
+/** Returns the number of keys that cannot move. */
+export async function checkEtcd(client: EtcdClient, progress: Progress): Promise<number> {
+  const print = (topic: string, text: string) =>
+    progress.print(`${topic.padEnd(10)}${escapeControls(text)}`);
+  const revision = await revisionOf(client);
+  // Some versions tell their status only to root.
+  const status = await client.call('Status', {}).catch(unlessRefused);
+  const server = status === null ? 'etcd' : `etcd ${status.version}`;
+  print('source', `${server}, cluster ${client.clusterId}, at revision ${revision}`);
+  for (const alarm of status?.errors ?? []) print('alarm', alarm.trim());
+  const leases = (await leaseIdsOf(client)).size;
+  let [keys, leased, obstacles, bytes] = [0, 0, 0, leases * GRANT_BYTES];
+  for await (const page of pagesOf(client)) {
+    for (const fields of page.keys) {
+      const obstacle = obstacleOf(fields);
+      if (obstacle !== null) print('refused', `${keyText(fields.key)}: ${obstacle}`);
+      obstacles += Number(obstacle !== null);
+      leased += Number(fields.lease !== 0n);
+      bytes += storedBytesMax(fields.key, fields.value.length);
+    }
+    keys += page.keys.length;
+    progress.show("reading etcd's keys", keys, keys + page.remaining);
+  }
+  print('keys', `${keys}, of which ${leased} belong to ${countText(leases, 'lease')}`);
+  const quota = `kv config set quota ${Math.max(1, Math.ceil((HEADROOM * bytes) / GIB))}GiB`;
+  print('quota', `they count up to ${sizeText(bytes)}; \`${quota}\` leaves room for their history`);
+  print('stays', 'users and roles, and the history before the cut-over');
+  return obstacles;
+}

@@ -11,11 +11,11 @@ namespace {
 // Without this OpenSSL would ask for the password of an encrypted key on the terminal.
 int no_password(char*, int, int, void*) { return -1; }
 
-// ALPN, which gRPC requires. A client that also offers HTTP/1.1 wants the JSON gateway. A client
-// with other protocols gets no choice, and may go on. OpenSSL has checked the list's lengths.
+// ALPN, which gRPC requires. HTTP/2 goes first, because a proxy that offers both may carry gRPC.
+// A client with other protocols gets no choice, and may go on. OpenSSL has checked the lengths.
 int choose_protocol(Ssl*, const uint8_t** chosen, uint8_t* chosen_bytes, const uint8_t* offered,
                     unsigned offered_bytes, void*) {
-  for (const std::string_view wanted : {"http/1.1", "h2"}) {
+  for (const std::string_view wanted : {"h2", "http/1.1"}) {
     for (unsigned at = 0; at < offered_bytes; at += 1U + offered[at]) {
       const uint8_t* const name = offered + at + 1;
       if (std::string_view(reinterpret_cast<const char*>(name), offered[at]) != wanted) continue;

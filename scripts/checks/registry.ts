@@ -106,6 +106,7 @@ const READ_MODES = ['on', 'off'].flatMap((thread) =>
 const FULL_ONLY = rows({ list: 'full' }, [
   ...READ_MODES,
   { name: 'fuzz-etcd', run: 'vitest run --testTimeout 3600000 node-http2 http-fuzz hpack.test grpc/codecs', full: 'APEX_FUZZ_RUNS=1000' },
+  { name: 'etcd-haproxy', run: 'node test/system/etcd/main.ts haproxy' },
   { name: 'fuzz-rdb', run: 'vitest run restored-keys', full: 'RDB_FUZZ_ROUNDS=300000' },
   { name: 'fuzz-native', run: 'scripts/native-fuzz.sh', short: '2', full: '60' },
   { name: 'scenario-mutants', run: 'node scripts/scenarios/main.ts' },

@@ -12,6 +12,7 @@ interface Stems {
   RangeStream: 'Range';
   Compact: 'Compaction';
   Observe: 'Leader';
+  HealthWatch: 'HealthCheck';
 }
 type Stem<Name> = Name extends keyof Stems ? Stems[Name] : Name;
 type RequestOf<Name extends MethodName> = Draft<`${Stem<Name>}Request` & MessageName>;
@@ -86,7 +87,7 @@ export class ScriptedEtcdClient {
   readonly scenario: Scenario;
   readonly grpc = new GrpcClient();
   /** For the calls that follow. */
-  readonly headers: { token?: string; needsLeader?: boolean } = {};
+  readonly headers: { token?: string; needsLeader?: boolean; timeout?: string } = {};
   readonly #connection: ClientConnection;
   readonly #calls = new Map<number, ScriptedCall<MethodName>>();
 

@@ -19,6 +19,9 @@ export type CloseCause =
   | 'cut-off'
   | 'stopping';
 
+/** A limit of memory at which a node refuses a request, and keeps the connection. */
+export type ClientLimit = 'etcd-streams' | 'etcd-watchers' | 'etcd-waiting-calls' | 'watches';
+
 export interface ClosedClient {
   readonly cause: CloseCause;
   readonly address: string;
@@ -36,6 +39,7 @@ export interface AccessPort {
   report(event: AccessEvent, address: string): void;
   /** The node closes a connection, and the client has not asked for that. */
   closed(client: ClosedClient): void;
+  limited(limit: ClientLimit, address: string): void;
   /** This node has applied a change of these users. */
   usersChanged(names: readonly string[]): void;
   /** This node has applied a record of the audit trail. Null: the host wants no trail. */

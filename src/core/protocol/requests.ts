@@ -31,6 +31,7 @@ import type { Reply } from '../commands/replies.ts';
 import { RespWriter } from '../commands/writer.ts';
 import { EXPECT_ABSENT, type Frame, newFrame } from './frame.ts';
 import type { CallEvent } from './grpc/call.ts';
+import { Deadlines } from './http/deadlines.ts';
 import type { HttpState } from './http/state.ts';
 import { Gate } from './logins.ts';
 import { Activity } from './resp/activity/activity.ts';
@@ -293,6 +294,7 @@ export class ProtocolOut {
   readonly calls: CallEvent[] = [];
   /** HTTP connections that have something to send. `clear` leaves them too. */
   readonly ready: HttpState[] = [];
+  readonly deadlines = new Deadlines();
   /** Scratch space for the frame or RESP command being parsed. Private to the machine. */
   readonly frame = newFrame();
   readonly call: Call;

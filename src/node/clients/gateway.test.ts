@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../base/bytes.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
+import { millis } from '../../base/units.ts';
 import { ETCD_ERROR } from '../../core/etcd/errors.ts';
 import { type CallEvent, OK } from '../../core/protocol/grpc/call.ts';
 import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.ts';
@@ -119,20 +120,51 @@ test('a large reply is translated in several turns, and a larger one is refused'
   expect(say()).toMatch(/^HTTP\/1.1 429 .*use gRPC/s);
 });
 
-test('health is a linearizable read that needs a leader, and a refused login is healthy', () => {
-  for (const [status, code] of [
-    [OK, 200],
-    [ETCD_ERROR.USER_EMPTY, 200],
-    [ETCD_ERROR.NO_LEADER, 503],
-  ] as const) {
-    const { events, say } = setUp(({ call }) => call.end(status));
-    expect(say('GET /readyz HTTP/1.1\r\n\r\n')).toContain(`HTTP/1.1 ${code} `);
-    expect(bodyOf(say('GET /health HTTP/1.1\r\n\r\n')).health).toBe(`${code === 200}`);
-    expect(say('GET /livez HTTP/1.1\r\n\r\n')).toContain('HTTP/1.1 200 ');
-    expect(events.map(({ call }) => [call.method.name, call.needsLeader])).toEqual(
-      Array(2).fill(['Range', true]),
-    );
-  }
+test("a stream's error has all the fields of etcd 3.4 and 3.7", () => {
+  const { say } = setUp(({ call }) => call.end(ETCD_ERROR.STOPPED));
+  expect(bodyOf(say(post('/v3/watch', '{}'))).error).toEqual({
+    code: 14,
+    grpc_code: 14,
+    http_code: 503,
+    http_status: 'Service Unavailable',
+    message: ETCD_ERROR.STOPPED.text,
+  });
+});
+
+test('a call ends with 504 at its own deadline, and not at that of an earlier call', () => {
+  const { bench, events, say } = setUp();
+  const sayAfter = (ms: number): string => {
+    bench.now = millis(bench.now + ms);
+    return say();
+  };
+  say(post(TTL, '', 'Grpc-Timeout: 1S\r\n'));
+  renew(events.pop()!);
+  say(post('/v3/lock/lock', '', 'Grpc-Timeout: 2S\r\n'));
+  expect(sayAfter(1900)).toBe('');
+  expect(sayAfter(100)).toMatch(/^HTTP\/1.1 504 .*"code":4,"message":"context deadline exceeded"/s);
+  expect(events.map(({ kind }) => kind)).toEqual(['message', 'cancel']);
+});
+
+test.each([
+  ['/health', { isFull: true }, 503, '{"health":"false","reason":"ALARM NOSPACE"}'],
+  ['/health?serializable=true', { isFull: true }, 503, 'ALARM NOSPACE"}'],
+  ['/health?exclude=A&exclude=NOSPACE', { isFull: true }, 200, '{"health":"true","reason":""}'],
+  ['/health', { readError: 'late' }, 503, '"RANGE ERROR:late"}'],
+  ['/readyz', { isFull: true }, 200, '\r\nok\n'],
+  ['/readyz', { isLearner: true }, 503, 'ok\n[-]non_learner failed: not supported for learner\n'],
+  ['/readyz?exclude=non_learner', { isLearner: true }, 200, '\r\nok\n'],
+  ['/readyz/data_corruption', { isCorrupt: true }, 503, 'failed: alarm activated: CORRUPT\n'],
+  ['/readyz/serializable_read', { readError: 'late' }, 200, '\r\nok\n'],
+  ['/livez?verbose', { localError: 'loading' }, 200, '\r\n[+]serializable_read ok\nok\n'],
+  ['/livez/non_learner', {}, 404, 'Not Found'],
+])('the probe %s with %j gives %d', (path, facts, status, text) => {
+  const { say } = setUp(({ call }) => {
+    call.send(encodeMessage('ProbeResponse', facts));
+    call.end(OK);
+  });
+  const response = say(`GET ${path} HTTP/1.1\r\n\r\n`);
+  expect(response).toContain(`HTTP/1.1 ${status} `);
+  expect(response).toContain(text);
 });
 
 test('HTTP/1.0 and `Connection: close` end the connection, and `Expect` is answered', () => {

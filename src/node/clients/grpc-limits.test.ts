@@ -11,10 +11,10 @@ import { putBytes } from '../../core/protocol/http/bytes.ts';
 import { FAULT, FLAG, FRAME, kindOf, putHead } from '../../core/protocol/http/frames.ts';
 import { encodeHeaders } from '../../core/protocol/http/hpack.ts';
 import {
+  CONGESTED_BYTES,
   IDLE_FRAMES_MAX,
   PERIOD_MS,
   RESETS_MAX,
-  STREAMS_MAX,
 } from '../../core/protocol/http/limits.ts';
 import type { ConnectionLimits } from '../config.ts';
 import { echo, HttpBench } from './testing/http-bench.ts';
@@ -136,13 +136,32 @@ test('input waits while unanswered calls have much work, but locks do not count'
   }
 });
 
-test('a stream beyond the limit is refused before it runs', () => {
-  const { events, talk, ask } = setUp();
-  for (let count = 0; count < STREAMS_MAX; count++) ask(METHOD.Lock);
-  talk();
-  const id = ask(METHOD.Put);
-  expect(talk()).toEqual([{ kind: 'end', id, code: GRPC.UNAVAILABLE, text: REFUSED }]);
-  expect(events.length).toBe(STREAMS_MAX);
+test('a client may open many watches, make other calls beside them, and close them at once', () => {
+  const { bench, client, talk, ask } = setUp();
+  bench.serve = echo;
+  const ids = Array.from({ length: RESETS_MAX + 1 }, () => ask(METHOD.Watch));
+  expect(talk().length).toBe(ids.length);
+  ask(METHOD.Put);
+  expect(kinds(talk())).toEqual(['message', 'end']);
+  for (const id of ids) client.cancel(id);
+  expect([talk(), client.goAway]).toEqual([[], null]);
+});
+
+test('the many streams of a slow connection share a limit, and all go on when it reads', () => {
+  const { bench, socket, talk, ask } = setUp();
+  const batch = new Uint8Array(60 * KIB);
+  bench.serve = ({ call }) => {
+    if (!call.isWritable) return;
+    call.sendParts([batch]);
+    call.end(OK);
+  };
+  socket.unsentBytes = MIB;
+  for (let count = 0; count < 200; count++) ask(METHOD.Watch);
+  const early = talk();
+  expect(bench.connections.http.queuedBytes).toBeLessThan(CONGESTED_BYTES + MIB);
+  socket.unsentBytes = 0;
+  bench.connections.flow.drained(socket.id, bench.now);
+  expect(early.length + talk().length).toBe(2 * 200);
 });
 
 test('a reset or a lost connection cancels a call once, and later sends do nothing', () => {

@@ -9,6 +9,7 @@
  */
 import type { Millis } from '../../base/units.ts';
 import { Arena } from '../../core/arena.ts';
+import { STREAM_BYTES } from '../../core/protocol/http/limits.ts';
 import type { HttpState } from '../../core/protocol/http/state.ts';
 import type { NetPort } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';
@@ -66,7 +67,9 @@ export class HttpConnections {
     http.directBytesMax = hasRoomLeft ? Math.min(DIRECT_BYTES_MAX, this.#shareBytes) : 0;
     if (http.ending !== null) connection.isClosing = true;
     this.#connections.intake.setWork(connection, http.openWork);
-    this.#count(connection, http.queuedBytes);
+    // An unread response also keeps its stream, which may be much larger than the response.
+    const streamBytes = http.queuedBytes === 0 ? 0 : 2 * STREAM_BYTES * dialect.openCalls;
+    this.#count(connection, http.queuedBytes + streamBytes);
     return bytes;
   }
 
@@ -104,6 +107,7 @@ export class HttpConnections {
 
   forget(connection: Connection, http: HttpState): void {
     http.dialect.abandon();
+    http.out.deadlines.forget(http);
     this.#count(connection, 0);
   }
 }

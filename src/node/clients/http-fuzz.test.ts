@@ -5,10 +5,14 @@
 import { expect, test } from 'vitest';
 import { concatBytes, fromHex } from '../../base/bytes.ts';
 import { encodeUtf8 } from '../../base/text.ts';
+import { Arena } from '../../core/arena.ts';
 import { type Call, OK } from '../../core/protocol/grpc/call.ts';
 import { GrpcClient } from '../../core/protocol/grpc/client.ts';
 import { METHOD, METHODS } from '../../core/protocol/grpc/methods.ts';
 import { decodeMessage } from '../../core/protocol/grpc/objects.ts';
+import { putBytes } from '../../core/protocol/http/bytes.ts';
+import { FLAG, FRAME, kindOf, putHead } from '../../core/protocol/http/frames.ts';
+import { encodeHeaders } from '../../core/protocol/http/hpack.ts';
 import { Mutator } from '../../core/protocol/testing/mutator.ts';
 import { HttpBench } from './testing/http-bench.ts';
 
@@ -50,7 +54,32 @@ const REQUESTS = [
 const gatewayInput = (random: Mutator): Uint8Array =>
   encodeUtf8([0, 1, 2].map(() => random.pick(REQUESTS)).join(''));
 
+/** The gateway's requests as streams of HTTP/2. Some are not ended, and some are reset. */
+function jsonStreamsInput(random: Mutator): Uint8Array {
+  const arena = new Arena();
+  const put = (kind: number, id: number, payload: Uint8Array): void => {
+    putHead(arena, kind, id, payload.length);
+    putBytes(arena, payload);
+  };
+  putBytes(arena, new GrpcClient(random.pick([3, 100, 65_535])).take());
+  for (let id = 1; id < 10; id += 2) {
+    const [verb, path] = random.pick(REQUESTS).split(' ') as [string, string];
+    put(
+      kindOf(FRAME.HEADERS, FLAG.END_HEADERS),
+      id,
+      encodeHeaders([
+        [':method', verb],
+        [':path', path],
+      ]),
+    );
+    put(kindOf(FRAME.DATA, random.below(4) > 0 ? FLAG.END_STREAM : 0), id, encodeUtf8(TXN));
+    if (random.below(4) === 0) put(kindOf(FRAME.RESET), 1, new Uint8Array(4));
+  }
+  return concatBytes([arena.take(), ...RARE_FRAMES.filter(() => random.below(2) === 0)]);
+}
+
 test.each([
+  ['JSON over HTTP/2', jsonStreamsInput],
   ['HTTP/2', grpcInput],
   ['HTTP/1.1', gatewayInput],
 ])('mutated streams of %s', (_, inputOf) => {

@@ -18,6 +18,7 @@ export const NO_ACCESS: AccessPort = {
   isTokenSigned: () => false,
   report() {},
   closed() {},
+  limited() {},
   usersChanged() {},
   audited: null,
   arePeersProtected: () => true,

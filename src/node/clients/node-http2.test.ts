@@ -5,8 +5,10 @@ import { Duplex } from 'node:stream';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { GRPC } from '../../core/etcd/errors.ts';
-import type { Call } from '../../core/protocol/grpc/call.ts';
+import { type Call, OK } from '../../core/protocol/grpc/call.ts';
 import { METHOD } from '../../core/protocol/grpc/methods.ts';
+import { encodeMessage } from '../../core/protocol/grpc/objects.ts';
+import { BODY_BYTES_MAX } from '../../core/protocol/http/limits.ts';
 import { echo, HttpBench } from './testing/http-bench.ts';
 
 const { APEX_FUZZ_RUNS = '40' } = process.env;
@@ -211,3 +213,39 @@ test('a ping is answered, and a stopping node names the last stream that it has 
   expect((await goAway).slice(0, 2)).toEqual([constants.NGHTTP2_NO_ERROR, 1]);
   session.destroy();
 });
+
+test.each([7, 65_535])(
+  'the gateway works over HTTP/2, with windows of %d bytes',
+  async (initialWindowSize) => {
+    const bench = new HttpBench();
+    const { session } = open(bench, [5000], { initialWindowSize });
+    await once(session, 'localSettings');
+    bench.serve = ({ kind, call, bytes }) => {
+      if (kind === 'message')
+        call.send(encodeMessage('LeaseKeepAliveResponse', { ttl: bytes.length }));
+      if (kind === 'half-close' || call.method.shape === 'unary') call.end(OK);
+    };
+    const ask = async (path: string, text: string, verb = 'POST'): Promise<string> => {
+      const headers = { ':path': path, ':method': verb, 'content-type': 'text/plain' };
+      const { status, body } = await call(session, headers, Buffer.from(text));
+      return `${status} ${body}`;
+    };
+    expect(
+      await Promise.all([
+        ask('/v3/lease/timetolive', '{"ID":1}'.padEnd(1_200_000)),
+        ask('/v3/lease/keepalive', '{"ID":1}{"ID":200}'),
+        ask('/livez?a', '', 'GET'),
+        ask('/v3/kv/put', '{'),
+        ask('/v3/kv/put', ' '.repeat(BODY_BYTES_MAX + 1)),
+      ]),
+    ).toEqual([
+      '200 {"TTL":"2"}',
+      '200 {"result":{"TTL":"2"}}\n{"result":{"TTL":"3"}}\n',
+      '200 ok\n',
+      expect.stringMatching(/^400 {"error"/),
+      expect.stringMatching(/^413 {"error"/),
+    ]);
+    expect(bench.connections.out.call.activity.clients.list()).toMatchObject([{ openRequests: 0 }]);
+    session.destroy();
+  },
+);

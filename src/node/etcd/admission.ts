@@ -4,23 +4,18 @@
  * A call waits while the node boots, catches up with its users, or has its token checked. It gets an
  * error after the request timeout. Its messages wait with it, and keep their order.
  */
-import { ETCD_ERROR, type EtcdError } from '../../core/etcd/errors.ts';
+import { ETCD_ERROR } from '../../core/etcd/errors.ts';
 import type { Call, CallEvent } from '../../core/protocol/grpc/call.ts';
 import { CALL_WORK } from '../../core/protocol/http/state.ts';
-import { LEVEL_5 } from '../../core/settings.ts';
 import { etcdSpace } from '../../core/store/etcd/space.ts';
-import { isTied } from '../group.ts';
-import { knownLevel } from '../replication/feature-level.ts';
-import { leaderOf } from '../route.ts';
-import { isClosing, type NodeState } from '../state.ts';
-import { LEVEL_TOO_LOW, NO_MEMBER, NOT_READY, USER_CHANGED } from './errors.ts';
+import { NOT_READY, USER_CHANGED } from './errors.ts';
+import { hasRoomFor, refuseAtLimit, streamBytesOf } from './limits.ts';
 import { isUnchanged } from './logins.ts';
 import { STARTS } from './methods.ts';
+import { dismissal, hasState, isLeaderless, obstacleOf } from './readiness.ts';
 import { endStream } from './replies.ts';
 import { type EtcdNode, type Stream, storeOf } from './state.ts';
 
-/** A call that needs a leader outlasts an election of this many timeouts. */
-const LEADERLESS_TIMEOUTS = 6;
 /** The memory of a waiting event without its message. */
 const EVENT_BYTES = 128;
 
@@ -28,26 +23,6 @@ export interface WaitingCall {
   readonly since: number;
   readonly events: CallEvent[];
   bytes: number;
-}
-
-/** Whether group 0's replica may be read. */
-export function hasState(node: NodeState): boolean {
-  const group = node.routes[0]?.replica ?? null;
-  if (node.phase !== 'serving' || group === null || group.store.settings === null) return false;
-  return group.rebuild === null && !isTied(group);
-}
-
-/** Why the node takes no calls, and waiting does not help. */
-function dismissal({ stopping, roster: { standing } }: NodeState): EtcdError | null {
-  if (isClosing(stopping)) return ETCD_ERROR.STOPPED;
-  return standing === 'leaving' || standing === 'removed' ? NO_MEMBER : null;
-}
-
-function isLeaderless(node: NodeState): boolean {
-  const { now, leaderContactAt, config, routes } = node;
-  const silentMs = now - (leaderContactAt ?? Number.NEGATIVE_INFINITY);
-  const isOverdue = silentMs > LEADERLESS_TIMEOUTS * config.electionTimeoutMs;
-  return isOverdue && (routes[0] === undefined || leaderOf(node, routes[0]) === null);
 }
 
 export function takeEvent(node: EtcdNode, event: CallEvent): void {
@@ -59,6 +34,7 @@ export function takeEvent(node: EtcdNode, event: CallEvent): void {
     if (kind === 'cancel') endStream(node, stream, null);
     else if (call.isOpen) stream.take(event);
   } else if (waiting !== undefined) wait(node, waiting, event);
+  else if (kind === 'cancel') etcd.health.forget(call);
   else if (kind === 'begin' || (kind === 'message' && call.method.shape !== 'streams')) {
     etcd.replies.calls[call.method.number]!++;
     if (call.isOpen && !tryStart(node, event)) {
@@ -70,19 +46,22 @@ export function takeEvent(node: EtcdNode, event: CallEvent): void {
 /** False: it must wait. */
 function tryStart(node: EtcdNode, { call, bytes }: CallEvent): boolean {
   const { logins, replies } = node.etcd;
-  const level = knownLevel(node);
-  const error =
-    dismissal(node) ??
-    (call.needsLeader && isLeaderless(node) ? ETCD_ERROR.NO_LEADER : null) ??
-    (level > 0 && level < LEVEL_5 && hasState(node) ? LEVEL_TOO_LOW : null);
+  const { name, shape } = call.method;
+  if (name === 'HealthCheck' || name === 'HealthList' || name === 'HealthWatch') {
+    node.etcd.health.start(node, call, bytes);
+    return true;
+  }
+  const error = obstacleOf(node, call.needsLeader);
+  if (error === NOT_READY) return false;
   if (error !== null) {
     replies.fail(call, error);
     return true;
   }
-  const isCurrent = node.roster.standing === 'member' && node.connections.logins.users.isKnown;
-  if (level < LEVEL_5 || !isCurrent || !hasState(node)) return false;
+  if (shape !== 'unary' && !hasRoomFor(node, call)) {
+    replies.fail(call, refuseAtLimit(node, call, 'etcd-streams'));
+    return true;
+  }
   etcdSpace(storeOf(node));
-  const { name } = call.method;
   if (name === 'Authenticate') {
     logins.authenticate(node, call, bytes);
     return true;
@@ -98,10 +77,11 @@ function wait(node: EtcdNode, waiting: WaitingCall, { kind, call, bytes }: CallE
   const { etcd } = node;
   etcd.waiting.set(call, waiting);
   waiting.events.push({ kind, call, bytes: new Uint8Array(bytes) });
-  waiting.bytes += EVENT_BYTES + bytes.length;
-  etcd.waitingBytes += EVENT_BYTES + bytes.length;
-  if (etcd.waitingBytes > node.config.waitingBytesMax) {
-    etcd.replies.fail(call, ETCD_ERROR.TOO_MANY_REQUESTS);
+  const held = bytes.length + (waiting.bytes === 0 ? streamBytesOf(call) : EVENT_BYTES);
+  waiting.bytes += held;
+  etcd.waitingBytes += held;
+  if (call.isOpen && etcd.waitingBytes > node.config.waitingBytesMax) {
+    etcd.replies.fail(call, refuseAtLimit(node, call, 'etcd-waiting-calls'));
   }
   if (!call.isOpen) endWait(node, call, waiting);
 }
@@ -140,7 +120,7 @@ export function reviewStreams(node: EtcdNode): void {
   const lacksLeader = isLeaderless(node);
   if (error === null && !lacksLeader && revision === etcd.usersRevision) return;
   etcd.usersRevision = revision;
-  for (const stream of etcd.streams) {
+  for (const stream of etcd.streams.keys()) {
     if (error !== null) endStream(node, stream, error);
     else if (lacksLeader && stream.call.needsLeader) endStream(node, stream, ETCD_ERROR.NO_LEADER);
     else if (!isUnchanged(node, stream)) endStream(node, stream, USER_CHANGED);

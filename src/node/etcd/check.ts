@@ -9,7 +9,9 @@ export function checkEtcd({ etcd }: NodeState): void {
   assert(writes.countBytes() === writes.bytes, 'memory-bound', 'miscounted bytes of writes');
   const waitingBytes = [...waiting.values()].reduce((sum, { bytes }) => sum + bytes, 0);
   assert(waitingBytes === etcd.waitingBytes, 'memory-bound', 'miscounted bytes of waiting calls');
-  for (const stream of streams)
+  const streamBytes = [...streams.values()].reduce((sum, bytes) => sum + bytes, 0);
+  assert(streamBytes === etcd.streamBytes, 'memory-bound', 'miscounted bytes of streams');
+  for (const stream of streams.keys())
     assert(stream.call.owner === stream, 'watch', 'a stream has no call');
   for (const stream of progress.asking)
     assert(streams.has(stream), 'watch', 'an ended stream asks');
@@ -20,7 +22,10 @@ export function checkEtcd({ etcd }: NodeState): void {
 }
 
 /** A watcher that is nowhere gets nothing more. A wrong count of those behind overstates progress. */
-function checkWatchers({ all, due, touched, bytes }: Watchers, streams: ReadonlySet<object>): void {
+function checkWatchers(
+  { all, due, touched, bytes }: Watchers,
+  streams: ReadonlyMap<object, number>,
+): void {
   const behind = new Map<Outlet, number>();
   let counted = 0;
   for (const watcher of all) {

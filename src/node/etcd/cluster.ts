@@ -20,7 +20,7 @@ export const responseOf = (node: NodeState, ...parts: Uint8Array[]): Outcome => 
   parts,
 });
 
-const isLearner = ({ roster: { record } }: NodeState, id: number): boolean =>
+export const isLearner = ({ roster: { record } }: NodeState, id: number): boolean =>
   record !== null && lineOf(record, id)?.role === 'learner';
 
 export function status(node: NodeState): Outcome {

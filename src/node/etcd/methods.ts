@@ -26,8 +26,10 @@ const recipe =
   (node, caller, message) =>
     new Run(node, caller, steps, message).start();
 
-/** Authenticate needs no user, so admission.ts starts it. */
-export const STARTS: Readonly<Record<Exclude<MethodName, 'Authenticate'>, Start>> = {
+/** Authenticate and the health checks need no user, so admission.ts starts them. */
+type WithUser = Exclude<MethodName, 'Authenticate' | `Health${string}`>;
+
+export const STARTS: Readonly<Record<WithUser, Start>> = {
   Range: request(KIND.RANGE),
   RangeStream: streamRange,
   Put: request(KIND.PUT),

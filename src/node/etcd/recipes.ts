@@ -9,6 +9,7 @@ import { type KeyRange, KIND } from '../../core/etcd/requests.ts';
 import { type Call, type CallEvent, OK } from '../../core/protocol/grpc/call.ts';
 import type { Draft, Message } from '../../core/protocol/grpc/messages.ts';
 import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.ts';
+import { refuseAtLimit } from './limits.ts';
 import { endStream, openStream, send } from './replies.ts';
 import { submit } from './requests.ts';
 import {
@@ -38,6 +39,7 @@ export class Run implements Stream, Outlet {
   undo: Draft<'TxnRequest'> | null = null;
   readonly #node: EtcdNode;
   readonly #steps: Steps<Outcome>;
+  readonly #requestBytes: number;
   #watcher: Watcher | null = null;
   /** Ends the wait for the watcher, or for the client to read. Null: a request is open instead. */
   #wake: Done | null = null;
@@ -47,11 +49,12 @@ export class Run implements Stream, Outlet {
     this.#node = node;
     this.call = call;
     this.user = user;
+    this.#requestBytes = message.length;
     this.#steps = recipe(this, new Uint8Array(message));
   }
 
   start(): void {
-    openStream(this.#node, this);
+    openStream(this.#node, this, this.#requestBytes);
     this.#next({ revision: 0, parts: [] });
   }
 
@@ -98,7 +101,9 @@ export class Run implements Stream, Outlet {
     const { watchers } = this.#node.etcd;
     const kinds = { wantsPuts, wantsDeletes: true, previousAfter: Number.POSITIVE_INFINITY };
     const response = yield (done) => {
-      if (watchers.bytes >= WATCHER_BYTES_MAX) return done(ETCD_ERROR.TOO_MANY_REQUESTS);
+      if (watchers.bytes >= WATCHER_BYTES_MAX) {
+        return done(refuseAtLimit(this.#node, this.call, 'etcd-watchers'));
+      }
       this.#wake = done;
       this.#watcher = new Watcher(this, { id: 0n, key, end, start: revision + 1, ...kinds });
       watchers.add(this.#watcher, spaceOf(this.#node));

@@ -4,6 +4,7 @@ import { ProtoWriter } from '../../core/etcd/protobuf.ts';
 import { type Call, type CallStatus, OK } from '../../core/protocol/grpc/call.ts';
 import { METHODS } from '../../core/protocol/grpc/methods.ts';
 import type { NodeState } from '../state.ts';
+import { streamBytesOf } from './limits.ts';
 import { type EtcdNode, groupOf, type Outcome, type Stream } from './state.ts';
 
 /** A smaller message is copied, because a list of parts costs more. */
@@ -70,13 +71,17 @@ export function answer(node: EtcdNode, call: Call, outcome: Outcome): void {
   }
 }
 
-export function openStream({ etcd }: EtcdNode, stream: Stream): void {
+/** `requestBytes`: the size of the request that the stream keeps. */
+export function openStream({ etcd }: EtcdNode, stream: Stream, requestBytes = 0): void {
+  const bytes = streamBytesOf(stream.call) + requestBytes;
   stream.call.owner = stream;
-  etcd.streams.add(stream);
+  etcd.streams.set(stream, bytes);
+  etcd.streamBytes += bytes;
 }
 
 /** Null: the client has cancelled it. */
 export function endStream({ etcd }: EtcdNode, stream: Stream, status: CallStatus | null): void {
+  etcd.streamBytes -= etcd.streams.get(stream) ?? 0;
   if (!etcd.streams.delete(stream)) return;
   const { call } = stream;
   call.owner = null;

@@ -152,7 +152,7 @@ export function streamRange(node: EtcdNode, caller: Caller, message: Uint8Array)
       sendPart([replies.begin(node, outcome.revision).copy(), ...outcome.parts]);
     endStream(node, stream, 'code' in outcome ? outcome : OK);
   };
-  openStream(node, stream);
+  openStream(node, stream, message.length);
   node.counters.gets++;
   reads.add({ call, request, done, sendPart, job: null }, request.isSerializable);
 }

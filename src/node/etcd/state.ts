@@ -4,7 +4,7 @@
  *
  *   calls → admission.ts → methods.ts ─┬─ requests.ts ─┬─ writes.ts → the leader → applied here
  *           logins.ts                  │   rights.ts   └─ reads.ts → the barrier → slices
- *                                      ├─ watch-streams.ts → watchers.ts, progress.ts
+ *           health.ts                  ├─ watch-streams.ts → watchers.ts, progress.ts
  *                                      ├─ keep-alive.ts, locks.ts: they make such requests
  *                                      ├─ operators/: users and roles, HashKV, MoveLeader
  *                                      └─ cluster.ts
@@ -26,6 +26,7 @@ import type { StoreState } from '../../core/store/state.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import type { WaitingCall } from './admission.ts';
+import type { Health } from './health.ts';
 import type { Logins } from './logins.ts';
 import type { LeaderMove } from './operators/leader-moves.ts';
 import type { Progress } from './progress.ts';
@@ -48,7 +49,10 @@ export interface Etcd {
   readonly leaderMoves: Set<LeaderMove>;
   /** Of the writes that wait for the check of their leases' keys. */
   checkedBytes: number;
-  readonly streams: Set<Stream>;
+  /** The open streams with the memory of each, and its sum (limits.ts). */
+  readonly streams: Map<Stream, number>;
+  streamBytes: number;
+  readonly health: Health;
   /** When waiting calls and streams are looked at again, and the users' revision at the last time. */
   reviewAt: number;
   usersRevision: number;

@@ -2,11 +2,13 @@
 import { clearList } from '../../base/lists.ts';
 import { askForCommits } from '../feeds/barrier.ts';
 import type { NodeState } from '../state.ts';
-import { hasState, reviewStreams, reviewWaiting, takeEvent } from './admission.ts';
+import { reviewStreams, reviewWaiting, takeEvent } from './admission.ts';
 import { NOT_READY } from './errors.ts';
+import { Health } from './health.ts';
 import { Logins } from './logins.ts';
 import { answerLeaderMoves } from './operators/leader-moves.ts';
 import { Progress } from './progress.ts';
+import { hasState } from './readiness.ts';
 import { Reads } from './reads.ts';
 import { Replies } from './replies.ts';
 import { type Etcd, type EtcdNode, groupOf, spaceOf, storeOf } from './state.ts';
@@ -26,7 +28,9 @@ const newEtcd = (node: NodeState): Etcd => ({
   waitingBytes: 0,
   leaderMoves: new Set(),
   checkedBytes: 0,
-  streams: new Set(),
+  streams: new Map(),
+  streamBytes: 0,
+  health: new Health(),
   reviewAt: 0,
   usersRevision: 0,
   hasWork: false,
@@ -37,7 +41,8 @@ export function takeCalls(state: NodeState): void {
   state.etcd ??= newEtcd(state);
   const node = state as EtcdNode;
   const { etcd, now } = node;
-  const { calls } = node.connections.out;
+  const { calls, deadlines } = node.connections.out;
+  if (now >= deadlines.dueAt) deadlines.expire(now);
   if (etcd.streams.size > 0) reviewStreams(node);
   if (etcd.waiting.size > 0 && now >= etcd.reviewAt) {
     etcd.reviewAt = now + REVIEW_MS;
@@ -58,6 +63,7 @@ export function serveCalls(state: NodeState): void {
   const { writes, reads, watchers } = etcd;
   etcd.hasWork = false;
   if (etcd.streams.size > 0) reviewStreams(node);
+  if (etcd.health.watches.size > 0) etcd.health.review(node);
   if (writes.hasHeld) writes.answer();
   if (etcd.leaderMoves.size > 0) answerLeaderMoves(node);
   if (!hasState(node)) {
@@ -94,11 +100,12 @@ function serveWatchers(node: EtcdNode): void {
   etcd.hasWork ||= watchers.hasWork(space) || progress.hasWork;
 }
 
-export function etcdDeadline({ etcd, now, config, phase }: NodeState): number {
+export function etcdDeadline({ etcd, now, config, phase, connections }: NodeState): number {
   if (etcd === null || phase === 'stopped' || phase === 'failed') return Number.POSITIVE_INFINITY;
   const { writes, reads, waiting, streams } = etcd;
   if (etcd.hasWork) return now;
-  if (waiting.size > 0) return Math.min(writes.retryAt, Math.max(now + 1, etcd.reviewAt));
+  const { dueAt } = connections.out.deadlines;
+  if (waiting.size > 0) return Math.min(dueAt, writes.retryAt, Math.max(now + 1, etcd.reviewAt));
   const isWaiting = writes.bytes + reads.rounds.length + streams.size + etcd.leaderMoves.size > 0;
-  return isWaiting ? Math.min(writes.retryAt, now + config.heartbeatMs) : Number.POSITIVE_INFINITY;
+  return isWaiting ? Math.min(dueAt, writes.retryAt, now + config.heartbeatMs) : dueAt;
 }

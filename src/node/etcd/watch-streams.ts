@@ -14,6 +14,7 @@ import { hasNoEnd, type KeyRange } from '../../core/etcd/requests.ts';
 import type { Call, CallEvent } from '../../core/protocol/grpc/call.ts';
 import { type Draft, ENUMERATIONS, type Message } from '../../core/protocol/grpc/messages.ts';
 import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.ts';
+import { refuseAtLimit } from './limits.ts';
 import { deny } from './logins.ts';
 import { endStream, send } from './replies.ts';
 import { allowsRange } from './rights.ts';
@@ -125,7 +126,7 @@ export class WatchStream implements Stream, Outlet {
     }
     if (Math.max(key.length, end.length) > ETCD_KEY_BYTES_MAX) return ETCD_ERROR.KEY_TOO_LARGE.text;
     const isFull = this.#node.etcd.watchers.bytes >= WATCHER_BYTES_MAX;
-    return isFull ? ETCD_ERROR.TOO_MANY_REQUESTS.text : null;
+    return isFull ? refuseAtLimit(this.#node, this.call, 'etcd-watchers').text : null;
   }
 
   #cancel(watchId: bigint, cause: Draft<'WatchResponse'>): void {

@@ -66,6 +66,8 @@ export class Rounds {
       if (watcher.hasEnded || hasStarted(watcher)) continue;
       if (node.watch.history.bytesMax === 0) endWatcher(node, watcher, 'WATCH_DISABLED');
       else if (!hasRoom(node, watcher)) {
+        const connection = node.connections.find(watcher.outlet.observer.connection);
+        node.ports.access.limited('watches', connection?.address ?? '');
         endWatcher(node, watcher, 'OVERLOADED', 'too many watches on this connection or node');
       }
     }

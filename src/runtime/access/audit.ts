@@ -2,7 +2,7 @@
 import { changeOf } from '../../client/trail.ts';
 import type { AccessEvent } from '../../core/access/events.ts';
 import type { TrailRecord } from '../../core/commands/audit/record.ts';
-import type { CloseCause, ClosedClient } from '../../ports/access.ts';
+import type { ClientLimit, CloseCause, ClosedClient } from '../../ports/access.ts';
 import type { Clock } from '../clock.ts';
 import type { DaemonLog } from '../log/log.ts';
 
@@ -49,6 +49,15 @@ const CLOSE_TEXTS: Readonly<Record<CloseCause, string>> = {
   stopping: 'this node is stopping',
 };
 
+const SPREAD = 'close unused watches, or spread them over more nodes';
+
+const LIMIT_TEXTS: Readonly<Record<ClientLimit, string>> = {
+  'etcd-streams': `the streams of etcd's API are at their limit of memory; ${SPREAD}`,
+  'etcd-watchers': `the watchers of etcd's API are at their limit of memory; ${SPREAD}`,
+  'etcd-waiting-calls': "too many calls of etcd's API wait for this node; check it with kv status",
+  watches: `the watches of this connection or node are at their limit of memory; ${SPREAD}`,
+};
+
 export class Audit {
   readonly #log: DaemonLog;
   readonly #clock: Clock;
@@ -79,6 +88,15 @@ export class Audit {
     this.#log[['stopping', 'killed', 'idle'].includes(cause) ? 'info' : 'warn'](
       { ...line, address, user, omitted },
       `closed client ${client}: ${CLOSE_TEXTS[cause]}`,
+    );
+  }
+
+  limited(limit: ClientLimit, address: string): void {
+    const omitted = this.#admit(limit, 1);
+    if (omitted === null) return;
+    this.#log.warn(
+      { component: 'node', event: 'client.limited', reason: limit, address, omitted },
+      `refused a request of client ${address}: ${LIMIT_TEXTS[limit]}`,
     );
   }
 

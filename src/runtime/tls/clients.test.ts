@@ -90,7 +90,7 @@ describe.each(TLS_NETS)('clients of the $name net', ({ open }) => {
     },
   );
 
-  test('ALPN chooses HTTP/1.1, else HTTP/2, and refuses nobody', async () => {
+  test('ALPN chooses HTTP/2, else HTTP/1.1, and refuses nobody', async () => {
     const { port, ca } = await boot('require');
     const chosen = async (...ALPNProtocols: string[]) => {
       const caller = Caller.secure(port, { ca }, { ALPNProtocols });
@@ -98,7 +98,8 @@ describe.each(TLS_NETS)('clients of the $name net', ({ open }) => {
       return (caller.socket as TLSSocket).alpnProtocol;
     };
     expect(await chosen('grpc-exp', 'h2')).toBe('h2');
-    expect(await chosen('h2', 'http/1.1')).toBe('http/1.1');
+    expect(await chosen('http/1.1', 'h2')).toBe('h2');
+    expect(await chosen('http/1.1')).toBe('http/1.1');
     expect([false, 'other']).toContain(await chosen('other'));
   });
 

@@ -128,11 +128,11 @@ export class TlsSockets {
 }
 
 /**
- * A client that also offers HTTP/1.1 wants the JSON gateway. Node ends a handshake in which nothing is
- * chosen, so a client with other protocols gets its first.
+ * HTTP/2 goes first, because a proxy that offers both may carry gRPC. Node ends a handshake in which
+ * nothing is chosen, so a client with other protocols gets its first.
  */
 function chooseProtocol({ protocols }: { protocols: string[] }): string | undefined {
-  return ['http/1.1', 'h2'].find((name) => protocols.includes(name)) ?? protocols[0];
+  return ['h2', 'http/1.1'].find((name) => protocols.includes(name)) ?? protocols[0];
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
  * Runs etcd's own programs against three real nodes that require TLS and a login:
- * `node test/system/etcd/main.ts [etcdctl] [kubernetes]`.
+ * `node test/system/etcd/main.ts [etcdctl] [haproxy] [kubernetes]`.
  *
  * `etcdctl` is the default. `kubernetes` takes some minutes, and needs kube-apiserver on the PATH:
  *
@@ -13,11 +13,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CheckFailed } from '../harness/verdict.ts';
 import { etcdctl } from './etcdctl.ts';
+import { haproxy } from './haproxy.ts';
 import { kubernetes } from './kubernetes.ts';
 import { Lab } from './lab.ts';
 
 const PARTS = new Map([
   ['etcdctl', etcdctl],
+  ['haproxy', haproxy],
   ['kubernetes', kubernetes],
 ]);
 

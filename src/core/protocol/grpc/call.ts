@@ -29,7 +29,7 @@ export interface Call {
   readonly token: string;
   /** The header `hasleader` is true. */
   readonly needsLeader: boolean;
-  /** When the client gives up, on the node's monotonic clock. Infinity: never. */
+  /** When the connection cancels the call, on the node's monotonic clock. Infinity: never. */
   readonly deadline: number;
   /** The connection's login: the user of its certificate, or else the default user. */
   readonly login: Login;

@@ -66,7 +66,7 @@ export class GrpcClient {
   /** Returns the call's id. */
   start(
     { path }: { readonly path: string },
-    options: { token?: string; needsLeader?: boolean } = {},
+    options: { token?: string; needsLeader?: boolean; timeout?: string } = {},
   ): number {
     const id = this.#nextId;
     this.#nextId += 2;
@@ -77,6 +77,7 @@ export class GrpcClient {
       ['content-type', 'application/grpc'],
       ...(options.token === undefined ? [] : [['token', options.token] as const]),
       ...(options.needsLeader === true ? [['hasleader', 'true'] as const] : []),
+      ...(options.timeout === undefined ? [] : [['grpc-timeout', options.timeout] as const]),
     ]);
     putHead(this.#output, kindOf(FRAME.HEADERS, FLAG.END_HEADERS), id, block.length);
     putBytes(this.#output, block);

@@ -23,6 +23,7 @@ export const ENUMERATIONS = {
   PermissionType: ['READ', 'WRITE', 'READWRITE'],
   AlarmAction: ['GET', 'ACTIVATE', 'DEACTIVATE'],
   AlarmType: ['NONE', 'NOSPACE', 'CORRUPT'],
+  ServingStatus: ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'],
 } as const;
 
 const header = [1, 'ResponseHeader'] as const;
@@ -217,6 +218,24 @@ export const MESSAGES = {
   LeaderResponse: { header, kv: [2, 'KeyValue'] },
   ResignRequest: { leader: [1, 'LeaderKey'] },
   ResignResponse: { header },
+
+  // These are from gRPC's health.proto.
+  HealthCheckRequest: { service: [1, 'string'] },
+  HealthCheckResponse: { status: [1, 'ServingStatus'] },
+  HealthListRequest: {},
+  HealthListEntry: { key: [1, 'string'], value: [2, 'HealthCheckResponse'] },
+  HealthListResponse: { statuses: [1, 'HealthListEntry[]'] },
+
+  // These two pass only between the gateway and its node (http/probes.ts).
+  ProbeRequest: { wantsRead: [1, 'bool'], needsLeader: [2, 'bool'] },
+  ProbeResponse: {
+    isFull: [1, 'bool'],
+    isCorrupt: [2, 'bool'],
+    isLearner: [3, 'bool'],
+    lacksLeader: [4, 'bool'],
+    localError: [5, 'string'],
+    readError: [6, 'string'],
+  },
 } as const;
 
 export type MessageName = keyof typeof MESSAGES;

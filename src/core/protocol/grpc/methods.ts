@@ -18,6 +18,7 @@ const LEASE = 'etcdserverpb.Lease';
 const MAINTENANCE = 'etcdserverpb.Maintenance';
 const AUTH = 'etcdserverpb.Auth';
 const ELECTION = 'v3electionpb.Election';
+const HEALTH = 'grpc.health.v1.Health';
 
 const ROWS = {
   Range: [KV, 'unary', 'Range', 'kv/range'],
@@ -62,6 +63,9 @@ const ROWS = {
   Leader: [ELECTION, 'unary', 'Leader', 'election/leader'],
   Observe: [ELECTION, 'responses', 'Leader', 'election/observe'],
   Resign: [ELECTION, 'unary', 'Resign', 'election/resign'],
+  HealthCheck: [HEALTH, 'unary', 'HealthCheck'],
+  HealthList: [HEALTH, 'unary', 'HealthList'],
+  HealthWatch: [HEALTH, 'responses', 'HealthCheck'],
 } as const satisfies Record<string, Row>;
 
 export type MethodName = keyof typeof ROWS;
@@ -82,7 +86,7 @@ export const METHODS: readonly Method[] = Object.entries<Row>(ROWS).map(
   ([name, [service, shape, stem, ...gatewayPaths]], number) => ({
     name: name as MethodName,
     number,
-    path: `/${service}/${name}`,
+    path: `/${service}/${service === HEALTH ? name.slice('Health'.length) : name}`,
     shape,
     request: `${stem}Request` as MessageName,
     response: `${name === 'RangeStream' ? name : stem}Response` as MessageName,
@@ -93,3 +97,10 @@ export const METHODS: readonly Method[] = Object.entries<Row>(ROWS).map(
 export const METHOD = Object.fromEntries(
   METHODS.map((method) => [method.name, method]),
 ) as Readonly<Record<MethodName, Method>>;
+
+/** The call behind an HTTP probe. It counts as a HealthCheck. */
+export const PROBE: Method = {
+  ...METHOD.HealthCheck,
+  request: 'ProbeRequest',
+  response: 'ProbeResponse',
+};

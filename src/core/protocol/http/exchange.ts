@@ -6,38 +6,32 @@
  */
 import { concatBytes } from '../../../base/bytes.ts';
 import { takeFirst } from '../../../base/lists.ts';
-import { asciiBytes } from '../../../base/text.ts';
 import { GRPC } from '../../etcd/errors.ts';
 import type { Call, CallStatus } from '../grpc/call.ts';
 import { JsonWriter } from '../grpc/json-writer.ts';
 import type { Method } from '../grpc/methods.ts';
 import type { Login } from '../logins.ts';
-import { ByteQueue, putText } from './bytes.ts';
 import type { RequestHead } from './headers.ts';
 import { GATEWAY_REPLY_BYTES_MAX, STREAM_QUEUE_BYTES_MAX } from './limits.ts';
-import {
-  errorResponse,
-  headText,
-  healthResponse,
-  readyResponse,
-  responseText,
-  streamError,
-} from './responses.ts';
+import { type Probe, probeResponse } from './probes.ts';
+import type { Responder } from './responder.ts';
+import { errorResponse, streamError } from './responses.ts';
 import type { HttpState } from './state.ts';
 
-/** One message, a line for each message, or only whether the call has succeeded. */
-export type Form = 'single' | 'stream' | 'health' | 'ready';
-
-interface Request {
+/** The call that a request asks for. */
+export interface Routed {
   readonly method: Method;
-  readonly form: Form;
-  readonly head: RequestHead;
-  readonly now: number;
-  readonly isOld: boolean;
-  readonly isLast: boolean;
+  readonly messages: readonly Uint8Array[];
+  /** The response is one message, a line for each message, or the verdict of a probe. */
+  readonly form: 'single' | 'stream' | Probe;
 }
 
-const SUCCESS = { status: 200, type: 'json' } as const;
+interface Request {
+  readonly routed: Routed;
+  readonly head: RequestHead;
+  readonly now: number;
+}
+
 const TOO_LARGE = {
   code: GRPC.RESOURCE_EXHAUSTED,
   text: `the reply has more than ${GATEWAY_REPLY_BYTES_MAX} bytes; set a limit, or use gRPC`,
@@ -52,39 +46,40 @@ export class Exchange implements Call {
   readonly deadline: number;
   owner: unknown = null;
   isOpen = true;
-  /** The connection closes after this response. */
-  isLast: boolean;
   readonly #http: HttpState;
-  readonly #form: Form;
-  readonly #isChunked: boolean;
+  readonly #responder: Responder;
+  readonly #form: Routed['form'];
   #messages: Uint8Array[] = [];
+  #messageBytes = 0;
   /** The first message, while it is translated. */
   #writer: JsonWriter | null = null;
-  #text = new ByteQueue();
-  #hasHead = false;
   /** Not null: the call has ended, and the response's end is still to be written. */
   #status: CallStatus | null = null;
   #work = 0;
 
-  constructor(http: HttpState, { method, form, head, now, isOld, isLast }: Request) {
+  constructor(http: HttpState, responder: Responder, { routed, head, now }: Request) {
     this.#http = http;
-    this.#form = form;
-    this.#isChunked = !isOld;
+    this.#form = routed.form;
+    this.#responder = responder;
     this.connection = http.connection;
     this.login = http.login;
-    this.method = method;
+    this.method = routed.method;
     this.token = head.token;
     this.needsLeader = head.needsLeader;
     this.deadline = now + head.timeoutMs;
-    this.isLast = isLast;
+    if (this.deadline < http.deadline) http.out.deadlines.add(http, this.deadline);
+  }
+
+  get queuedBytes(): number {
+    return this.#messageBytes + this.#responder.queuedBytes;
   }
 
   get isWritable(): boolean {
-    return this.isOpen && this.#http.queuedBytes < STREAM_QUEUE_BYTES_MAX;
+    return this.isOpen && this.queuedBytes < STREAM_QUEUE_BYTES_MAX;
   }
 
   get hasOutput(): boolean {
-    return this.#messages.length > 0 || this.#text.bytes > 0 || this.#status !== null;
+    return this.#messages.length > 0 || this.#responder.hasOutput || this.#status !== null;
   }
 
   get isComplete(): boolean {
@@ -103,16 +98,15 @@ export class Exchange implements Call {
   }
 
   sendParts(parts: readonly Uint8Array[]): void {
-    if (!this.isOpen || this.#form === 'health' || this.#form === 'ready') return;
+    if (!this.isOpen) return;
     const size = parts.reduce((sum, { length }) => sum + length, 0);
     if (size > GATEWAY_REPLY_BYTES_MAX) {
-      this.#http.emit('cancel', this);
-      this.end(TOO_LARGE);
+      this.fail(TOO_LARGE);
       return;
     }
     this.#messages.push(concatBytes(parts));
-    this.#http.queuedBytes += size;
-    this.#http.markReady();
+    this.#count(size);
+    this.#responder.framing.wake();
   }
 
   end(status: CallStatus): void {
@@ -120,32 +114,46 @@ export class Exchange implements Call {
     this.isOpen = false;
     this.#status = status;
     this.#http.openWork -= this.#work;
-    this.#http.markReady();
+    this.#responder.framing.wake();
+  }
+
+  /** The connection ends the call, and tells both sides. */
+  fail(status: CallStatus): void {
+    if (this.isOpen) this.#http.emit('cancel', this);
+    this.end(status);
   }
 
   cancel(): void {
-    if (this.isOpen) this.#http.emit('cancel', this);
-    this.end({ code: GRPC.CANCELLED, text: '' });
+    this.fail({ code: GRPC.CANCELLED, text: '' });
     this.#messages = [];
     this.#writer = this.#status = null;
-    this.#text = new ByteQueue();
-    this.#http.queuedBytes = 0;
+    this.#count(-this.#messageBytes);
+    this.#responder.cancel();
   }
 
-  pump(room: number): void {
-    const http = this.#http;
+  /** Moves at most `room` bytes to the output. Returns the bytes that it has moved or translated. */
+  pump(room: number): number {
     const wasWritable = this.isWritable;
     let left = room;
     while (left > 0 && this.hasOutput) {
-      const size = Math.min(left, this.#text.bytes);
-      this.#text.moveTo(http.output, size);
-      http.queuedBytes -= size;
-      left -= size;
-      if (size > 0) continue;
-      if (this.#messages.length > 0) left -= this.#translate();
-      else this.#finish(this.#status!);
+      if (this.#responder.hasOutput) left -= this.#responder.pump(left);
+      else if (this.#messages.length === 0) this.#finish(this.#status!);
+      else if (typeof this.#form === 'string') left -= this.#translate();
+      else this.#responder.respond(probeResponse(this.#form, this.#takeMessage()));
     }
-    if (!wasWritable && this.isWritable) http.emit('writable', this);
+    if (!wasWritable && this.isWritable) this.#http.emit('writable', this);
+    return room - left;
+  }
+
+  #count(bytes: number): void {
+    this.#messageBytes += bytes;
+    this.#http.queuedBytes += bytes;
+  }
+
+  #takeMessage(): Uint8Array {
+    const message = takeFirst(this.#messages);
+    this.#count(-message.length);
+    return message;
   }
 
   /** Returns the bytes that it has written. */
@@ -155,49 +163,23 @@ export class Exchange implements Call {
     const before = writer.bytes;
     if (writer.step()) {
       this.#writer = null;
-      this.#http.queuedBytes -= takeFirst(this.#messages).length;
-      const [opening, closing] = this.#frame(writer.bytes);
-      for (const piece of [asciiBytes(opening), ...writer.pieces, asciiBytes(closing)])
-        this.#text.push(piece);
-      this.#http.queuedBytes += this.#text.bytes;
+      this.#takeMessage();
+      if (this.#form === 'single') this.#responder.succeed(writer.pieces, writer.bytes);
+      else this.#responder.addLine(['{"result":', ...writer.pieces, '}\n']);
     }
     return writer.bytes - before;
   }
 
-  /** What stands before and after a message's JSON. */
-  #frame(size: number): readonly [string, string] {
-    if (this.#form === 'single') return [this.#head(`Content-Length: ${size}`), ''];
-    const [opening, closing] = ['{"result":', '}\n'];
-    if (!this.#isChunked) return [this.#streamHead() + opening, closing];
-    const length = (opening.length + size + closing.length).toString(16);
-    return [`${this.#streamHead()}${length}\r\n${opening}`, `${closing}\r\n`];
-  }
-
-  #head(length: string): string {
-    if (this.#hasHead) return '';
-    this.#hasHead = true;
-    return headText(SUCCESS, length, this.isLast);
-  }
-
-  #streamHead(): string {
-    return this.#head(this.#isChunked ? 'Transfer-Encoding: chunked' : '');
-  }
-
   #finish(status: CallStatus): void {
+    const responder = this.#responder;
+    const hasFailed = status.code !== GRPC.OK;
     this.#status = null;
-    putText(this.#http.output, this.#lastText(status));
-  }
-
-  #lastText(status: CallStatus): string {
-    const form = this.#form;
-    if (form === 'health') return responseText(healthResponse(status), this.isLast);
-    if (form === 'ready') return responseText(readyResponse(status), this.isLast);
-    if (form === 'single')
-      return this.#hasHead ? '' : responseText(errorResponse(status), this.isLast);
-    const error = status.code === GRPC.OK ? null : streamError(status);
-    if (error !== null && !this.#hasHead) return responseText(error, this.isLast);
-    if (!this.#isChunked) return this.#streamHead() + (error?.body ?? '');
-    const line = error === null ? '' : `${error.body.length.toString(16)}\r\n${error.body}\r\n`;
-    return `${this.#streamHead()}${line}0\r\n\r\n`;
+    if (this.#form !== 'stream') {
+      if (!responder.hasHead) responder.respond(errorResponse(status));
+    } else if (hasFailed && !responder.hasHead) responder.respond(streamError(status));
+    else {
+      if (hasFailed) responder.addLine([streamError(status).body]);
+      responder.addLine([]);
+    }
   }
 }

@@ -10,37 +10,23 @@ import { assert } from '../../../base/assert.ts';
 import type { Millis } from '../../../base/units.ts';
 import { WORK } from '../../budget.ts';
 import { ETCD_ERROR, GRPC } from '../../etcd/errors.ts';
-import { type CallStatus, unimplemented } from '../grpc/call.ts';
-import { messagesOfJson } from '../grpc/json-reader.ts';
-import { ETCD_VERSION, METHOD, METHODS, type Method } from '../grpc/methods.ts';
-import { encodeMessage } from '../grpc/objects.ts';
 import { putText } from './bytes.ts';
-import { Exchange, type Form } from './exchange.ts';
-import { BODY_BYTES_MAX, JSON_ITEMS_MAX, MESSAGE_BYTES_MAX } from './limits.ts';
+import { expireCall } from './deadlines.ts';
+import { Exchange } from './exchange.ts';
+import { BODY_BYTES_MAX } from './limits.ts';
 import { RequestReader } from './request-reader.ts';
-import { errorResponse, type Response, responseText } from './responses.ts';
+import { type Framing, Responder } from './responder.ts';
+import {
+  errorResponse,
+  headText,
+  type Response,
+  type ResponseHead,
+  responseText,
+} from './responses.ts';
+import { route } from './routes.ts';
 import type { Dialect, HttpState } from './state.ts';
-import { tooLarge } from './stream.ts';
 
-const BY_PATH = new Map<string, Method>(
-  METHODS.flatMap((method) =>
-    method.gatewayPaths.flatMap((path) => [
-      [`/v3/${path}`, method] as const,
-      [`/v3beta/${path}`, method] as const,
-    ]),
-  ),
-);
-
-/** Parsing JSON and Base64 costs more than a copy. */
-const BYTE_WORK = 2 * WORK.STEP;
-
-const VERSION = JSON.stringify({
-  etcdserver: ETCD_VERSION,
-  etcdcluster: ETCD_VERSION,
-  storage: ETCD_VERSION,
-});
-
-export class Gateway implements Dialect {
+export class Gateway implements Dialect, Framing {
   readonly name = 'http';
   readonly #http: HttpState;
   readonly #reader = new RequestReader();
@@ -86,52 +72,42 @@ export class Gateway implements Dialect {
   }
 
   #serve(now: Millis): void {
+    const http = this.#http;
     const reader = this.#reader;
-    const body = reader.takeBody();
-    const { verb, path } = reader.head;
-    const method = BY_PATH.get(path);
+    const { head } = reader;
+    const routed = route(http, head, reader.takeBody());
     reader.expects = false;
-    this.#http.out.credit -= WORK.KEY + BYTE_WORK * body.length;
-    if (method !== undefined && verb === 'POST') this.#call(method, body, now);
-    else if (method !== undefined) this.#refuse(405, GRPC.UNIMPLEMENTED, 'Method Not Allowed');
-    else if (/^\/v3(beta)?\//.test(path)) this.#respond(errorResponse(unimplemented(path)));
-    else if (verb === 'GET') this.#get(path, now);
-    else this.#refuse(404, GRPC.NOT_FOUND, 'Not Found');
+    if ('status' in routed) this.#respond(routed);
+    else {
+      http.isWaiting = true;
+      this.#exchange = new Exchange(http, new Responder(http, this), { routed, head, now });
+      this.#exchange.start(routed.messages);
+    }
     reader.next();
   }
 
-  #get(path: string, now: Millis): void {
-    if (path === '/version') this.#respond({ status: 200, type: 'json', body: VERSION });
-    else if (path === '/livez') this.#respond({ status: 200, type: 'text', body: 'ok\n' });
-    else if (path === '/health' || path === '/readyz') {
-      // As in etcd, a node is healthy if it can serve a linearizable read.
-      const read = encodeMessage('RangeRequest', { key: Uint8Array.of(0), countOnly: true });
-      this.#reader.head.needsLeader = true;
-      this.#begin(METHOD.Range, path === '/health' ? 'health' : 'ready', now).start([read]);
-    } else this.#refuse(404, GRPC.NOT_FOUND, 'Not Found');
+  get isChunked(): boolean {
+    return !this.#reader.isOld;
   }
 
-  #call(method: Method, body: Uint8Array, now: Millis): void {
-    const messages = messagesOfJson(method.request, body, JSON_ITEMS_MAX);
-    if (typeof messages === 'string') {
-      this.#refuse(400, GRPC.INVALID_ARGUMENT, messages);
-      return;
-    }
-    const refusal = refusalOf(method, messages);
-    const isStream = method.shape === 'streams' || method.shape === 'responses';
-    if (refusal !== null) this.#respond(errorResponse(refusal));
-    else this.#begin(method, isStream ? 'stream' : 'single', now).start(messages);
+  /** The connection closes after the present response. */
+  get #isLast(): boolean {
+    return this.#reader.isLast || this.#isDraining;
   }
 
-  #begin(method: Method, form: Form, now: Millis): Exchange {
-    const { head, isOld, isLast } = this.#reader;
-    this.#http.isWaiting = true;
-    this.#exchange = new Exchange(this.#http, { method, form, head, now, isOld, isLast });
-    return this.#exchange;
+  beginResponse(head: ResponseHead, length: number | null): string {
+    if (length !== null) return headText(head, `Content-Length: ${length}`, this.#isLast);
+    return headText(head, this.isChunked ? 'Transfer-Encoding: chunked' : '', this.#isLast);
   }
 
-  #refuse(status: number, code: number, text: string): void {
-    this.#respond({ ...errorResponse({ code, text }), status });
+  beginData(): void {}
+
+  wake(): void {
+    this.#http.markReady();
+  }
+
+  expire(now: Millis): number {
+    return expireCall(this.#exchange, now);
   }
 
   #respond(response: Response, isLast = this.#reader.isLast): void {
@@ -149,12 +125,11 @@ export class Gateway implements Dialect {
   pump(room: number): void {
     const exchange = this.#exchange;
     if (exchange === null) return;
-    exchange.isLast ||= this.#isDraining;
     exchange.pump(room);
     if (!exchange.isComplete) return;
     this.#exchange = null;
     this.#http.isWaiting = false;
-    if (exchange.isLast) this.#http.ending ??= 'done';
+    if (this.#isLast) this.#http.ending ??= 'done';
   }
 
   drain(): void {
@@ -179,12 +154,4 @@ export class Gateway implements Dialect {
     const isIdle = openWork === 0 && queuedBytes === 0;
     assert(this.#exchange !== null || isIdle, 'internal', 'work or bytes without a request');
   }
-}
-
-function refusalOf(method: Method, messages: readonly Uint8Array[]): CallStatus | null {
-  if (messages.length > 1 && method.shape !== 'streams') {
-    return { code: GRPC.INVALID_ARGUMENT, text: 'the body has more than one message' };
-  }
-  const large = messages.find(({ length }) => length > MESSAGE_BYTES_MAX);
-  return large === undefined ? null : tooLarge(large.length);
 }

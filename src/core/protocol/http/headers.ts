@@ -38,6 +38,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
 
 export class RequestHead {
   verb = '';
+  /** It includes the query. */
   path = '';
   contentType = '';
   token = '';

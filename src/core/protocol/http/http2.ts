@@ -1,5 +1,5 @@
 /**
- * The server side of HTTP/2 (RFC 9113), as far as gRPC needs it: reads frames, and answers those
+ * The server side of HTTP/2 (RFC 9113), for gRPC and the gateway: reads frames, and answers those
  * that concern the connection. See docs/internals/protocol/grpc.md.
  *
  * 1. Whole frames are read in place. Each costs credit, so no input can fill a turn.
@@ -10,12 +10,12 @@
 import { assert } from '../../../base/assert.ts';
 import { getU16BE, getU32BE } from '../../../base/bytes.ts';
 import { clearList } from '../../../base/lists.ts';
-import type { Millis } from '../../../base/units.ts';
+import { type Millis, NEVER } from '../../../base/units.ts';
 import { WORK } from '../../budget.ts';
 import { ETCD_ERROR, GRPC } from '../../etcd/errors.ts';
 import { appendGather, emptyGather, gatherUpTo, newGather } from '../gather.ts';
 import { unimplemented } from '../grpc/call.ts';
-import { METHODS } from '../grpc/methods.ts';
+import { METHODS, type Method } from '../grpc/methods.ts';
 import { putBytes } from './bytes.ts';
 import {
   FAULT,
@@ -36,10 +36,11 @@ import {
 } from './frames.ts';
 import { RequestHead } from './headers.ts';
 import { encodeHeaders, HeaderDecoder, type HeaderField, TABLE_BYTES_MAX } from './hpack.ts';
+import { JsonStream } from './json-stream.ts';
 import { HEADER_BYTES_MAX, IDLE_FRAMES_MAX, PERIOD_MS, RESETS_MAX, STREAMS_MAX } from './limits.ts';
 import type { Dialect, HttpState } from './state.ts';
 import { Stream } from './stream.ts';
-import { STREAM_WINDOW_BYTES, Streams, statusBlock } from './stream-table.ts';
+import { type Http2Stream, STREAM_WINDOW_BYTES, Streams, statusBlock } from './stream-table.ts';
 
 /** The node slows a client by not reading. So this window need only be large enough. */
 const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
@@ -110,6 +111,12 @@ export class Http2 implements Dialect {
 
   pump(room: number): void {
     this.#streams.pump(room);
+  }
+
+  expire(now: Millis): number {
+    let next: number = NEVER;
+    for (const stream of this.#streams.byId.values()) next = Math.min(next, stream.expire(now));
+    return next;
   }
 
   drain(): void {
@@ -307,10 +314,12 @@ export class Http2 implements Dialect {
   #begin(id: number, isLast: boolean): void {
     const streams = this.#streams;
     const method = BY_PATH.get(head.path);
-    const refusal =
-      refusalOf(head) ?? (method === undefined ? statusBlock(unimplemented(head.path)) : null);
+    const isGrpc = head.contentType.startsWith('application/grpc');
+    const refusal = refusalOf(head, isGrpc, method);
     if (refusal === null && streams.byId.size < STREAMS_MAX) {
-      const stream = new Stream(streams, id, method!, head);
+      const stream = isGrpc
+        ? new Stream(streams, id, method!, head)
+        : new JsonStream(streams, id, head);
       streams.byId.set(id, stream);
       if (isLast) stream.halfClose();
       return;
@@ -320,7 +329,7 @@ export class Http2 implements Dialect {
     else putWordFrame(this.#http.output, FRAME.RESET, id, FAULT.REFUSED_STREAM);
   }
 
-  #trailers(stream: Stream | undefined): void {
+  #trailers(stream: Http2Stream | undefined): void {
     if (stream === undefined) this.#streams.idleFrames++;
     else if (stream.isHalfClosed) this.#streams.reset(stream, FAULT.STREAM_CLOSED);
     else if (this.#block.isLast) stream.halfClose();
@@ -429,13 +438,20 @@ function faultOfSetting(setting: number, value: number): number {
   return isWrong ? FAULT.PROTOCOL : FAULT.NONE;
 }
 
-/** The response to a request that is no gRPC call. */
-function refusalOf({ isFromPage, verb, contentType }: RequestHead): Uint8Array | null {
+/** The response to a request that its headers rule out. `method` is the one that its path names. */
+function refusalOf(
+  { isFromPage, verb, path }: RequestHead,
+  isGrpc: boolean,
+  method: Method | undefined,
+): Uint8Array | null {
   if (isFromPage) return httpRefusal(403, GRPC.PERMISSION_DENIED, 'web pages may not call etcd');
-  if (!contentType.startsWith('application/grpc')) {
-    return httpRefusal(415, GRPC.INTERNAL, 'HTTP/2 is only for gRPC here; use HTTP/1.1 for JSON');
+  if (!isGrpc && method !== undefined) {
+    return httpRefusal(415, GRPC.INTERNAL, 'this path is for gRPC; send JSON to a path under /v3');
   }
-  return verb === 'POST' ? null : httpRefusal(405, GRPC.INTERNAL, 'a call must use POST');
+  if (verb !== 'POST' && (isGrpc || verb !== 'GET')) {
+    return httpRefusal(405, GRPC.INTERNAL, 'a call must use POST');
+  }
+  return isGrpc && method === undefined ? statusBlock(unimplemented(path)) : null;
 }
 
 const httpRefusal = (status: number, code: number, text: string): Uint8Array =>

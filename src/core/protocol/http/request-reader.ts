@@ -20,7 +20,7 @@ export interface HttpFault {
 
 const BROKEN = { status: 400, text: 'the request is not valid HTTP/1.1' };
 const LONG_HEAD = { status: 431, text: `the headers have more than ${HEADER_BYTES_MAX} bytes` };
-const LONG_BODY = { status: 413, text: 'etcdserver: request is too large' };
+export const LONG_BODY = { status: 413, text: 'etcdserver: request is too large' };
 const FROM_PAGE = { status: 403, text: 'web pages may not call etcd' };
 
 /** etcd's gateway passes headers with this prefix on to gRPC. */
@@ -104,7 +104,7 @@ export class RequestReader {
   }
 
   #takeFirstLine(line: string): HttpFault | null {
-    const match = /^([A-Z]+) (\/[^ ?]*)(?:\?[^ ]*)? HTTP\/1\.([01])$/.exec(line);
+    const match = /^([A-Z]+) (\/[^ ]*) HTTP\/1\.([01])$/.exec(line);
     if (match === null) return BROKEN;
     this.head.verb = match[1]!;
     this.head.path = match[2]!;

@@ -1,11 +1,15 @@
 /** The gateway's short responses, and the head of any. All text is ASCII. */
-import { ETCD_ERROR, GRPC } from '../../etcd/errors.ts';
 import type { CallStatus } from '../grpc/call.ts';
 import { jsonString } from '../grpc/json-writer.ts';
 
-export interface Response {
+export const CONTENT_TYPES = { json: 'application/json', text: 'text/plain' } as const;
+
+export interface ResponseHead {
   readonly status: number;
-  readonly type: 'json' | 'text';
+  readonly type: keyof typeof CONTENT_TYPES;
+}
+
+export interface Response extends ResponseHead {
   readonly body: string;
 }
 
@@ -36,15 +40,11 @@ const REASONS: Readonly<Record<number, string>> = {
 };
 
 /** `length`: a header about the body's length, or nothing. */
-export function headText(
-  { status, type }: Omit<Response, 'body'>,
-  length: string,
-  isLast: boolean,
-): string {
+export function headText({ status, type }: ResponseHead, length: string, isLast: boolean): string {
   const lines = [
     `HTTP/1.1 ${status} ${REASONS[status]}`,
     `Server: ${GATEWAY_SERVER}`,
-    `Content-Type: ${type === 'json' ? 'application/json' : 'text/plain'}`,
+    `Content-Type: ${CONTENT_TYPES[type]}`,
     length,
     isLast ? 'Connection: close' : '',
   ];
@@ -63,24 +63,8 @@ export function errorResponse({ code, text }: CallStatus): Response {
 /** The last line of a stream that fails. It too has the older and the newer names. */
 export function streamError(status: CallStatus): Response {
   const response = errorResponse(status);
-  const older = `"grpc_code":${status.code},"http_code":${response.status}`;
+  const http = `"http_code":${response.status},"http_status":"${REASONS[response.status]}"`;
+  const older = `"grpc_code":${status.code},${http}`;
   const body = `{"error":{"code":${status.code},${older},"message":${jsonString(status.text)}}}\n`;
   return { ...response, body };
-}
-
-/** A refused login shows that the node serves, as in etcd. */
-function isHealthy({ code, text }: CallStatus): boolean {
-  const isRefused = code === GRPC.PERMISSION_DENIED || code === GRPC.UNAUTHENTICATED;
-  return code === GRPC.OK || isRefused || text === ETCD_ERROR.USER_EMPTY.text;
-}
-
-export function healthResponse(status: CallStatus): Response {
-  const isWell = isHealthy(status);
-  const body = `{"health":"${isWell}","reason":${jsonString(isWell ? '' : status.text)}}`;
-  return { status: isWell ? 200 : 503, type: 'json', body };
-}
-
-export function readyResponse(status: CallStatus): Response {
-  if (isHealthy(status)) return { status: 200, type: 'text', body: 'ok\n' };
-  return { status: 503, type: 'text', body: `not ready: ${jsonString(status.text)}\n` };
 }

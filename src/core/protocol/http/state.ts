@@ -5,18 +5,20 @@
  * decides by its windows what may be sent. A connection with output puts itself into the outbox.
  * The node then calls `pump`, and sends what is in `output`.
  */
-import type { Millis } from '../../../base/units.ts';
+import { type Millis, NEVER } from '../../../base/units.ts';
 import { Arena } from '../../arena.ts';
 import { WORK } from '../../budget.ts';
 import type { Call, CallEvent } from '../grpc/call.ts';
 import type { Method } from '../grpc/methods.ts';
 import type { Login } from '../logins.ts';
+import type { Deadlines } from './deadlines.ts';
 
 /** The part of the protocol's outbox that HTTP uses. */
 export interface HttpOut {
   credit: number;
   readonly calls: CallEvent[];
   readonly ready: HttpState[];
+  readonly deadlines: Deadlines;
 }
 
 export interface Dialect {
@@ -30,6 +32,8 @@ export interface Dialect {
   receive(bytes: Uint8Array, now: Millis): number;
   /** Moves about `room` queued bytes to the output. */
   pump(room: number): void;
+  /** Ends the calls whose deadline has passed. Returns the earliest deadline of the others. */
+  expire(now: Millis): number;
   /** Accepts no more calls, and ends the connection after the open ones. */
   drain(): void;
   /** Cancels all calls, and drops what is queued. */
@@ -64,6 +68,8 @@ export class HttpState {
   queuedBytes = 0;
   /** The partial requests that count towards the node's limit, as of the last step. */
   heldBytes = 0;
+  /** No open call has an earlier deadline. */
+  deadline: number = NEVER;
   requests = 0;
   lastMethod: Method | null = null;
 

@@ -5,6 +5,7 @@
 import { assert } from '../../../base/assert.ts';
 import { concatBytes } from '../../../base/bytes.ts';
 import { encodeUtf8 } from '../../../base/text.ts';
+import type { Millis } from '../../../base/units.ts';
 import { GRPC } from '../../etcd/errors.ts';
 import type { CallStatus } from '../grpc/call.ts';
 import { putBytes, putText } from './bytes.ts';
@@ -19,7 +20,7 @@ import {
   WINDOW_BYTES_FIRST,
 } from './frames.ts';
 import { EMPTY_TABLE, encodeHeaders } from './hpack.ts';
-import { STREAMS_MAX } from './limits.ts';
+import { CONGESTED_BYTES, CONGESTED_STREAMS, STREAMS_MAX } from './limits.ts';
 import type { HttpState } from './state.ts';
 import type { Stream } from './stream.ts';
 
@@ -53,10 +54,42 @@ function trailersOf({ code, text }: CallStatus): Uint8Array {
 export const statusBlock = (status: CallStatus): Uint8Array =>
   concatBytes([RESPONSE, trailersOf(status)]);
 
+/** A stream with a gRPC call (stream.ts), or with a request to the gateway (json-stream.ts). */
+export interface Http2Stream {
+  readonly id: number;
+  /** The node may still add to the response. */
+  readonly isOpen: boolean;
+  readonly isWritable: boolean;
+  /** The client sends no more. */
+  readonly isHalfClosed: boolean;
+  readonly hasSentHeaders: boolean;
+  readonly hasOutput: boolean;
+  readonly queuedBytes: number;
+  readonly partialBytes: number;
+  readonly window: number;
+  /** What the client allows beyond the initial window of its settings. */
+  windowExtra: number;
+  /** Received bytes for which the client has not got new window. */
+  receivedBytes: number;
+  /** Takes a frame's data. `isLasting`: the bytes stay unchanged until the turn ends. */
+  receive(bytes: Uint8Array, from: number, to: number, isLasting: boolean): void;
+  halfClose(): void;
+  /** Writes up to a frame's payload from the queue. Both windows must be open. Returns the work. */
+  sendQueued(): number;
+  /** The stream may have become writable. */
+  resume(): void;
+  /** Ends the call if its deadline has passed, and otherwise returns the deadline. */
+  expire(now: Millis): number;
+  /** Refuses a partly received request. */
+  fail(status: CallStatus): void;
+  /** Nothing more is sent. */
+  cancel(): void;
+}
+
 export class Streams {
   readonly http: HttpState;
   /** In the order of their ids. */
-  readonly byId = new Map<number, Stream>();
+  readonly byId = new Map<number, Http2Stream>();
   /** When the present input arrived. */
   now = 0;
   /** The highest stream that the client has begun. */
@@ -72,8 +105,10 @@ export class Streams {
   mustResizeTable = false;
   /** GOAWAY was sent. Later streams are ignored, and the client knows that they have not run. */
   isDraining = false;
+  /** Without it, each of many thousand watches would queue a batch (limits.ts). */
+  isCongested = false;
   /** Streams with queued bytes and, when they came here, an open window. They take turns. */
-  readonly #sendable = new Set<Stream>();
+  readonly #sendable = new Set<Http2Stream>();
 
   constructor(http: HttpState) {
     this.http = http;
@@ -83,19 +118,24 @@ export class Streams {
     return this.#sendable.size > 0 && this.window > 0;
   }
 
-  offer(stream: Stream): void {
-    if (stream.queuedBytes > 0 && stream.window > 0) this.#sendable.add(stream);
+  offer(stream: Http2Stream): void {
+    if (stream.hasOutput && stream.window > 0) this.#sendable.add(stream);
+    this.isCongested ||=
+      this.#sendable.size >= CONGESTED_STREAMS && this.http.queuedBytes >= CONGESTED_BYTES;
   }
 
   pump(room: number): void {
     let left = room;
     for (const stream of this.#sendable) {
-      if (left <= 0 || this.window <= 0) return;
+      if (left <= 0 || this.window <= 0) break;
       this.#sendable.delete(stream);
       if (stream.window > 0) left -= stream.sendQueued();
       this.idleFrames = 0;
       this.offer(stream);
     }
+    if (!this.isCongested || this.#sendable.size > CONGESTED_STREAMS / 2) return;
+    this.isCongested = false;
+    for (const stream of this.byId.values()) stream.resume();
   }
 
   /** Call it before each message. */
@@ -120,6 +160,18 @@ export class Streams {
     if (!isHalfClosed) putWordFrame(this.http.output, FRAME.RESET, id, FAULT.NONE);
   }
 
+  /** Sends the headers of a response that has a body and no trailers. */
+  beginBody(id: number, block: Uint8Array): void {
+    this.#putHeaders(MORE, id, block);
+  }
+
+  endBody(stream: Http2Stream): void {
+    const { output } = this.http;
+    putHead(output, kindOf(FRAME.DATA, FLAG.END_STREAM), stream.id, 0);
+    if (!stream.isHalfClosed) putWordFrame(output, FRAME.RESET, stream.id, FAULT.NONE);
+    this.#remove(stream);
+  }
+
   #putHeaders(kind: number, id: number, block: Uint8Array): void {
     const { output } = this.http;
     putHead(output, kind, id, block.length + (this.mustResizeTable ? 1 : 0));
@@ -129,7 +181,7 @@ export class Streams {
   }
 
   /** A client that does not read a stream's responses cannot go on sending its requests. */
-  grantWindow(stream: Stream): void {
+  grantWindow(stream: Http2Stream): void {
     if (stream.receivedBytes < STREAM_WINDOW_BYTES / 2) return;
     if (stream.isHalfClosed || !stream.isWritable) return;
     putWordFrame(this.http.output, FRAME.WINDOW_UPDATE, stream.id, stream.receivedBytes);
@@ -137,14 +189,16 @@ export class Streams {
   }
 
   /** `fault` is null if the client has reset it. */
-  reset(stream: Stream, fault: number | null): void {
+  reset(stream: Http2Stream, fault: number | null): void {
     if (fault !== null) putWordFrame(this.http.output, FRAME.RESET, stream.id, fault);
-    this.resets++;
+    // A client may close all its watches at once.
+    if (fault !== null || !stream.hasSentHeaders) this.resets++;
+    if (this.isCongested) this.http.markReady();
     stream.cancel();
     this.#remove(stream);
   }
 
-  #remove(stream: Stream): void {
+  #remove(stream: Http2Stream): void {
     this.byId.delete(stream.id);
     if (this.#sendable.size > 0) this.#sendable.delete(stream);
     if (this.isDraining && this.byId.size === 0) this.http.ending ??= 'done';
@@ -168,8 +222,8 @@ export class Streams {
     for (const stream of this.byId.values()) {
       queued += stream.queuedBytes;
       partial += stream.partialBytes;
-      assert(stream.isOpen || stream.queuedBytes > 0, 'internal', 'an ended stream is kept');
-      const maySend = stream.queuedBytes > 0 && stream.window > 0;
+      assert(stream.isOpen || stream.hasOutput, 'internal', 'an ended stream is kept');
+      const maySend = stream.hasOutput && stream.window > 0;
       assert(!maySend || this.#sendable.has(stream), 'internal', 'a stream misses its turn');
     }
     assert(this.byId.size <= STREAMS_MAX, 'memory-bound', 'too many streams');

@@ -9,20 +9,20 @@
  *    own queue, so a stalled stream holds up no other.
  */
 import { getU32BE } from '../../../base/bytes.ts';
+import type { Millis } from '../../../base/units.ts';
 import { GRPC } from '../../etcd/errors.ts';
 import { type Gather, gatherUpTo, newGather, takeGathered } from '../gather.ts';
 import type { Call, CallStatus } from '../grpc/call.ts';
 import type { Method } from '../grpc/methods.ts';
 import type { Login } from '../logins.ts';
 import { ByteQueue, putBytes } from './bytes.ts';
+import { expireCall } from './deadlines.ts';
 import { FRAME, kindOf, PAYLOAD_BYTES_MAX, PREFIX_BYTES, putHead, putPrefix } from './frames.ts';
 import type { RequestHead } from './headers.ts';
-import { MESSAGE_BYTES_MAX, STREAM_QUEUE_BYTES_MAX } from './limits.ts';
-import type { Streams } from './stream-table.ts';
+import { MESSAGE_BYTES_MAX, STREAM_BYTES, STREAM_QUEUE_BYTES_MAX } from './limits.ts';
+import type { Http2Stream, Streams } from './stream-table.ts';
 
 const DATA = kindOf(FRAME.DATA);
-/** About what a stream takes on the heap. */
-const STREAM_BYTES = 256;
 
 const COMPRESSED = { code: GRPC.UNIMPLEMENTED, text: 'grpc: compression is not supported' };
 const CUT_OFF = { code: GRPC.INTERNAL, text: 'grpc: the request ended before its message did' };
@@ -33,7 +33,7 @@ export const tooLarge = (bytes: number): CallStatus => ({
   text: `grpc: received message larger than max (${bytes} vs. ${MESSAGE_BYTES_MAX})`,
 });
 
-export class Stream implements Call {
+export class Stream implements Call, Http2Stream {
   readonly id: number;
   readonly method: Method;
   readonly token: string;
@@ -43,12 +43,9 @@ export class Stream implements Call {
   isOpen = true;
   /** Not null: the node has ended the call, and this follows the queue. */
   status: CallStatus | null = null;
-  /** The client sends no more. */
   isHalfClosed = false;
   hasSentHeaders = false;
-  /** What the client allows beyond the initial window of its settings. */
   windowExtra = 0;
-  /** Received bytes for which the client has not got new window. */
   receivedBytes = 0;
   queue: ByteQueue | null = null;
   partial: Gather | null = null;
@@ -66,8 +63,10 @@ export class Stream implements Call {
     this.token = head.token;
     this.needsLeader = head.needsLeader;
     this.deadline = streams.now + head.timeoutMs;
+    const { http } = streams;
+    if (this.deadline < http.deadline) http.out.deadlines.add(http, this.deadline);
     this.#isKnown = method.shape === 'streams';
-    if (this.#isKnown) streams.http.emit('begin', this);
+    if (this.#isKnown) http.emit('begin', this);
     else this.#headBytes = STREAM_BYTES + this.token.length;
     streams.partialBytes += this.#headBytes;
   }
@@ -84,19 +83,22 @@ export class Stream implements Call {
     return this.queue === null ? 0 : this.queue.bytes;
   }
 
+  get hasOutput(): boolean {
+    return this.queuedBytes > 0;
+  }
+
   get partialBytes(): number {
     return this.#headBytes + (this.partial === null ? 0 : this.partial.bytes.length);
   }
 
   get isWritable(): boolean {
-    return this.isOpen && this.queuedBytes < STREAM_QUEUE_BYTES_MAX;
+    return this.isOpen && this.queuedBytes < STREAM_QUEUE_BYTES_MAX && !this.#streams.isCongested;
   }
 
   get window(): number {
     return this.#streams.initialWindow + this.windowExtra;
   }
 
-  /** Takes a frame's data. `isLasting`: the bytes stay unchanged until the turn ends. */
   receive(bytes: Uint8Array, from: number, to: number, isLasting: boolean): void {
     let at = from;
     while (at < to && this.isOpen && (this.method.shape === 'streams' || !this.#isKnown)) {
@@ -211,7 +213,6 @@ export class Stream implements Call {
     this.#streams.offer(this);
   }
 
-  /** Writes one frame from the queue. Both windows must be open. Returns its payload's size. */
   sendQueued(): number {
     const streams = this.#streams;
     const { http } = streams;
@@ -221,11 +222,14 @@ export class Stream implements Call {
     this.queue!.moveTo(http.output, size);
     http.queuedBytes -= size;
     if (this.status !== null && this.queuedBytes === 0) streams.finish(this, this.status);
-    else if (!wasWritable && this.isWritable) {
-      http.emit('writable', this);
-      streams.grantWindow(this);
-    }
+    else if (!wasWritable) this.resume();
     return size;
+  }
+
+  resume(): void {
+    if (!this.isWritable) return;
+    if (this.#isKnown) this.#streams.http.emit('writable', this);
+    this.#streams.grantWindow(this);
   }
 
   end(status: CallStatus): void {
@@ -238,11 +242,14 @@ export class Stream implements Call {
   /** The connection ends the call, and tells both sides. */
   fail(status: CallStatus): void {
     if (this.#isKnown) this.#streams.http.emit('cancel', this);
-    this.#streams.resets++;
+    if (status.code !== GRPC.DEADLINE_EXCEEDED) this.#streams.resets++;
     this.end(status);
   }
 
-  /** Nothing more is sent. */
+  expire(now: Millis): number {
+    return expireCall(this, now);
+  }
+
   cancel(): void {
     const { http } = this.#streams;
     http.queuedBytes -= this.queuedBytes;

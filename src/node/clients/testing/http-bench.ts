@@ -109,6 +109,7 @@ export class HttpBench {
     takeInput();
     for (const { connection } of out.closes) connections.close(connection, 'protocol-error');
     out.clear();
+    if (this.now >= out.deadlines.dueAt) out.deadlines.expire(this.now);
     for (const event of out.calls) this.serve(event);
     clearList(out.calls);
     connections.flush(this.now);

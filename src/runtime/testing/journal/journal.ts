@@ -66,6 +66,7 @@ export function tappedPorts(ports: NodePorts, ask: Ask, digest: OutputDigest): N
       isTokenSigned: (...given) => ask(() => Number(access.isTokenSigned(...given))) === 1,
       report: (event, address) => access.report(event, address),
       closed: (client) => access.closed(client),
+      limited: (limit, address) => access.limited(limit, address),
       usersChanged: (names) => access.usersChanged(names),
       audited:
         ask(() => Number(access.audited !== null)) === 1

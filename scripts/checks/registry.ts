@@ -126,6 +126,7 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'heavy-appends', run: 'node test/system/heavy/main.ts appends', short: '--rounds 1' },
   { name: 'clients-released', run: 'node test/system/clients/main.ts released', after: 'clients-build' },
   { name: 'btrfs', run: 'scripts/btrfs-test.sh' },
+  { name: 'etcd-operators', run: 'node test/system/etcd/operators.ts', full: '--groups 3', programs: KUBERNETES },
   { name: 'kubernetes-api', run: 'node test/system/etcd/main.ts kubernetes', programs: KUBERNETES },
   { name: 'kubernetes-manifests', run: 'node scripts/deploy/kubernetes.ts', programs: KUBERNETES },
   { name: 'git-package', run: 'node scripts/package/check.ts git', short: '--short' },

@@ -292,6 +292,7 @@ export class ProtocolOut {
   readonly closes: Close[] = [];
   /** What has happened to calls of etcd's API. `clear` leaves them: their reader removes them. */
   readonly calls: CallEvent[] = [];
+  callBytesSent = 0;
   /** HTTP connections that have something to send. `clear` leaves them too. */
   readonly ready: HttpState[] = [];
   readonly deadlines = new Deadlines();

@@ -3,6 +3,7 @@ import { type EtcdError, GRPC } from '../../core/etcd/errors.ts';
 import { ProtoWriter } from '../../core/etcd/protobuf.ts';
 import { type Call, type CallStatus, OK } from '../../core/protocol/grpc/call.ts';
 import { METHODS } from '../../core/protocol/grpc/methods.ts';
+import { CallCounts } from '../metrics/call-counts.ts';
 import type { NodeState } from '../state.ts';
 import { streamBytesOf } from './limits.ts';
 import { type EtcdNode, groupOf, type Outcome, type Stream } from './state.ts';
@@ -15,10 +16,15 @@ export class Replies {
   readonly calls = METHODS.map(() => 0);
   /** By gRPC's code: the calls that ended with it. */
   readonly errors = Object.values(GRPC).map(() => 0);
+  readonly counts: CallCounts;
   /** It holds nothing between two messages. */
   readonly #writer = new ProtoWriter();
   /** The fields of a header that never change. */
   #ids: Uint8Array | null = null;
+
+  constructor(node: NodeState) {
+    this.counts = new CallCounts(node);
+  }
 
   /** Starts a message with its header. Pass the writer to `send`. */
   begin(node: NodeState, revision: number): ProtoWriter {
@@ -34,7 +40,12 @@ export class Replies {
 
   fail(call: Call, error: EtcdError): void {
     if (call.isOpen) this.errors[error.code]!++;
-    call.end(error);
+    this.end(call, error);
+  }
+
+  end(call: Call, status: CallStatus): void {
+    if (call.isOpen) this.counts.noteEnd(call, status.code);
+    call.end(status);
   }
 }
 
@@ -67,7 +78,7 @@ export function answer(node: EtcdNode, call: Call, outcome: Outcome): void {
   if ('code' in outcome) replies.fail(call, outcome);
   else {
     send(call, replies.begin(node, outcome.revision), outcome.parts);
-    call.end(OK);
+    replies.end(call, OK);
   }
 }
 
@@ -85,7 +96,7 @@ export function endStream({ etcd }: EtcdNode, stream: Stream, status: CallStatus
   if (!etcd.streams.delete(stream)) return;
   const { call } = stream;
   call.owner = null;
-  if (status === OK) call.end(OK);
+  if (status === OK) etcd.replies.end(call, OK);
   else if (status !== null) etcd.replies.fail(call, status);
   stream.close(status === null);
 }

@@ -49,10 +49,13 @@ function start(node: EtcdNode, { call }: Caller, request: Request, bytes: Uint8A
   if (isWrite(request)) {
     const connection = connections.find(call.connection);
     if (connection !== null) noteWrite(throttle.turn, connection, bytes.length);
+    call.countsAs = 'write';
     etcd.writes.add(request, bytes, done);
   } else {
+    const isStale = isSerializable(request);
+    call.countsAs = isStale ? 'staleRead' : 'read';
     counters.gets++;
-    etcd.reads.add({ call, request, done, sendPart: null, job: null }, isSerializable(request));
+    etcd.reads.add({ call, request, done, sendPart: null, job: null }, isStale);
   }
 }
 

@@ -18,7 +18,7 @@ import { Writes } from './writes.ts';
 const REVIEW_MS = 20;
 
 const newEtcd = (node: NodeState): Etcd => ({
-  replies: new Replies(),
+  replies: new Replies(node),
   logins: new Logins(),
   writes: new Writes(node),
   reads: new Reads(),
@@ -48,7 +48,10 @@ export function takeCalls(state: NodeState): void {
     etcd.reviewAt = now + REVIEW_MS;
     reviewWaiting(node);
   }
-  for (const event of calls) takeEvent(node, event);
+  for (const event of calls) {
+    etcd.replies.counts.noteEvent(event);
+    takeEvent(node, event);
+  }
   clearList(calls);
   etcd.writes.send();
   if (!hasState(node)) return;

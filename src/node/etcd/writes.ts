@@ -44,6 +44,8 @@ export class Writes implements Requester {
   readonly origin = null;
   /** Of all unanswered writes. */
   bytes = 0;
+  /** How many writes did not reach the log, or have an unknown outcome. */
+  failed = 0;
   retryAt = Number.POSITIVE_INFINITY;
   readonly #node: NodeState;
   #next = 0;
@@ -150,6 +152,11 @@ export class Writes implements Requester {
     this.#node.etcd!.hasWork = true;
   }
 
+  #fail(write: Write, error: Outcome): void {
+    this.failed++;
+    this.#hold(write, error);
+  }
+
   isOpen(slot: number): boolean {
     return this.#sent.has(slot);
   }
@@ -172,12 +179,12 @@ export class Writes implements Requester {
     if (code === 'UNAVAILABLE' && mayRetry) {
       this.#refused.push(write);
       this.retryAt = Math.min(this.retryAt, now + RETRY_MS);
-    } else this.#hold(write, errorOfRefusal(code));
+    } else this.#fail(write, errorOfRefusal(code));
   }
 
   endUnknown(slot: number): void {
     const write = this.#take(slot);
-    if (write !== undefined) this.#hold(write, ETCD_ERROR.TIMEOUT);
+    if (write !== undefined) this.#fail(write, ETCD_ERROR.TIMEOUT);
   }
 
   noteEntry(): void {}

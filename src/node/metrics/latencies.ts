@@ -7,6 +7,7 @@
  */
 import type { Distribution } from '../../base/distribution.ts';
 import { bucketOf, upperEdge } from '../../base/log-buckets.ts';
+import type { RequestKind } from '../../core/protocol/grpc/call.ts';
 import { COMMAND_ROWS, commandRow } from '../../core/protocol/wire.ts';
 import { isRead } from '../../core/types.ts';
 import { newDurations } from './stages.ts';
@@ -50,6 +51,11 @@ export class Latencies {
   readonly #puts = new LatencyTable();
   /** Two rows per command byte: linearizable and stale. Null: no such request. */
   readonly #requests: (RequestDurations | null)[] = new Array(2 * COMMANDS).fill(null);
+  readonly #etcd: Readonly<Record<RequestKind, RequestDurations>> = {
+    read: { op: 'etcd_read', isStale: false, durations: newDurations() },
+    staleRead: { op: 'etcd_read', isStale: true, durations: newDurations() },
+    write: { op: 'etcd_write', isStale: false, durations: newDurations() },
+  };
   /** A run of equal samples, not yet counted. Requests of one batch have the same latency. */
   #row = 0;
   #micros = 0;
@@ -77,7 +83,13 @@ export class Latencies {
 
   get requests(): RequestDurations[] {
     this.#countPending();
-    return this.#requests.filter((row) => row !== null);
+    return [...this.#requests.filter((row) => row !== null), ...Object.values(this.#etcd)];
+  }
+
+  /** For a call of etcd's API. */
+  noteEtcd(kind: RequestKind, micros: number): void {
+    (kind === 'write' ? this.#puts : this.#gets).note(micros);
+    this.#etcd[kind].durations.note(micros);
   }
 
   note(command: number, isStale: boolean, micros: number, count = 1): void {

@@ -100,7 +100,7 @@ async function respond(
     case '/metrics': {
       const caller = await gate.admitUser(request, { needs: 'user' });
       if ('status' in caller) return caller;
-      const { registry } = sources.metrics;
+      const registry = sources.metrics.currentRegistry();
       sources.node.connections.loans.count();
       return { status: 200, type: registry.contentType, body: await registry.metrics() };
     }

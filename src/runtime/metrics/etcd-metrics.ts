@@ -29,11 +29,15 @@ export function registerEtcdMetrics({ counter, gauge }: Series, node: NodeState)
     () => node.etcd?.watchers.all.size ?? 0,
   );
   gauge('apex_etcd_keys', "Keys of etcd's API.", () => space()?.keys ?? 0);
-  gauge('apex_etcd_leases', 'Their leases.', () => space()?.leases ?? 0);
-  gauge('apex_etcd_revision', 'Their revision.', () => space()?.revision ?? 1);
+  gauge(
+    'apex_etcd_leases',
+    "The number of leases granted through etcd's API.",
+    () => space()?.leases ?? 0,
+  );
+  gauge('apex_etcd_revision', "The revision of etcd's keys.", () => space()?.revision ?? 1);
   gauge(
     'apex_etcd_history_bytes',
-    'The part of the quota that their old versions take.',
+    "The part of the quota that old versions of etcd's keys take.",
     () => space()?.historyBytes ?? 0,
   );
 }

@@ -41,6 +41,41 @@ test('requests, stages and batches have their durations and sizes', async () => 
   expect(moved(all)).toBe(20);
 });
 
+const KEY = { key: btoa('a') };
+
+const callEtcd = ({ listeners }: Member, path: string, body: object) =>
+  fetch(`http://127.0.0.1:${listeners.ports.port}/v3/${path}`, {
+    method: 'POST',
+    body: JSON.stringify(body),
+  });
+
+test("etcd's calls count in the latencies, and bring etcd's series", async () => {
+  const member = await bootOne();
+  expect((await scrape(member))('etcd_server_has_leader')).toBeNaN();
+  for (const body of [KEY, KEY, {}]) await (await callEtcd(member, 'kv/put', body)).text();
+  await (await callEtcd(member, 'kv/range', { ...KEY, serializable: true })).text();
+  const watch = await callEtcd(member, 'watch', { create_request: KEY });
+  const value = await scrape(member);
+  const put = 'grpc_type="unary",grpc_service="etcdserverpb.KV",grpc_method="Put"';
+  const stream = 'grpc_type="bidi_stream",grpc_service="etcdserverpb.Watch",grpc_method="Watch"';
+  const cancelled = `grpc_server_handled_total{${stream},grpc_code="Canceled"}`;
+  const wanted = {
+    etcd_server_has_leader: 1,
+    etcd_server_quota_backend_bytes: value('apex_store_quota_bytes'),
+    'apex_request_duration_seconds_count{op="etcd_write",consistency="linearizable"}': 2,
+    'apex_request_duration_seconds_count{op="etcd_read",consistency="stale"}': 1,
+    [`grpc_server_handled_total{${put},grpc_code="OK"}`]: 2,
+    [`grpc_server_handled_total{${put},grpc_code="InvalidArgument"}`]: 1,
+    [`grpc_server_handling_seconds_count{${put}}`]: 3,
+    [`grpc_server_started_total{${stream}}`]: 1,
+    [cancelled]: 0,
+  };
+  for (const [series, count] of Object.entries(wanted)) expect(value(series), series).toBe(count);
+  expect(value(`grpc_server_handling_seconds_sum{${put}}`)).toBeGreaterThan(0);
+  await watch.body!.cancel();
+  await until(async () => (await scrape(member))(cancelled) === 1);
+});
+
 test('a proposal that does not fit the log is counted, as an entry and as requests', async () => {
   const member = await bootOne();
   Object.assign(member.daemon.node.state.wal!.config, { queueBytesMax: 0 });
@@ -81,8 +116,9 @@ test('readiness falls when the quorum is lost', async () => {
 const INTRODUCTION = `# Metrics
 
 Each node serves \`http://HOST:P+2000/metrics\` in Prometheus' text format. Durations are in seconds, sizes in bytes.
-A series exists from boot, with three exceptions: \`apex_peer_\` exists for each current peer, \`apex_tls_\` only with
+A series exists from boot, with these exceptions: \`apex_peer_\` exists for each current peer, \`apex_tls_\` only with
 [\`--tls\`](../operate/security.md#tls), and \`apex_group_\` and \`apex_groups\` once the cluster has formed.
+\`etcd_\` and \`grpc_\` appear [once etcd's API is in use](../operate/etcd.md#monitoring).
 
 The node that replies counts the request, and the node that proposes an entry counts the entry. The stages and their resolution
 are defined in \`src/node/metrics/stages.ts\`. The [archive of backups](../operate/backup.md#archive-every-write) has series of its own.
@@ -93,6 +129,7 @@ The label \`op\` of \`apex_ops_total\` is \`get\` for every read and \`put\` for
 | \`op\` | requests |
 |---|---|
 | \`get\`, \`put\`, \`del\`, \`compare_and_swap\`, \`increment\`, \`append\` | these operations on one key, in either protocol |
+| \`etcd_read\`, \`etcd_write\` | the calls of etcd's API on keys and leases, except for streams |
 | \`open_session\`, \`close_session\` | sessions of the libraries |
 | \`read\`, \`transaction\` | [transactions](../internals/protocol/transactions.md) that only read, and those that write. Below feature level 4, most Redis commands |
 | \`read_call\`, \`call\` | from feature level 4: most Redis commands and the libraries' [generic call](../internals/protocol/commands.md), also split into reads and writes |
@@ -133,6 +170,7 @@ function pageOf(text: string): string {
 test('docs/reference/metrics.md has every series that a node has', async () => {
   await stage.boot(3, { tls: { mode: 'allow', authority: await testAuthority() } });
   await stage.settle();
+  await (await callEtcd(stage.members[0]!, 'kv/put', KEY)).text();
   const { httpPort } = stage.members[0]!.listeners.ports;
   const answer = await fetch(`http://127.0.0.1:${httpPort}/metrics`);
   const page = INTRODUCTION + pageOf(await answer.text());

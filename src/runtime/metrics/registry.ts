@@ -4,7 +4,7 @@
  * 1. Only two histograms are updated between scrapes: once per sync, and ten times a second for
  *    event loop lag. The node's per-batch counts are read from its tables.
  * 2. A series exists from boot, at 0 until something happens. Only those of peers, of groups and
- *    of TLS exist just while the node has such a thing.
+ *    of TLS exist just while the node has such a thing, and etcd's names once its API is in use.
  * 3. Terms, indexes and roles are those of group 0. Amounts are sums over this node's replicas.
  *    Only group-metrics.ts names groups.
  */
@@ -33,13 +33,17 @@ import type { PeerLink } from '../peers/link.ts';
 import type { HelperStatus } from '../supervision/supervisor.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { registerEtcdMetrics } from './etcd-metrics.ts';
+import { isEtcdInUse, registerEtcdNames } from './etcd-names.ts';
 import { registerGroupMetrics } from './group-metrics.ts';
 import { registerNodeMetrics } from './node-metrics.ts';
 import { each, fieldsOf, newSeries, type Reading, type Series } from './series.ts';
 import { registerStandbyMetrics } from './standby-metrics.ts';
 import { registerTlsMetrics } from './tls-metrics.ts';
 
-const FSYNC_BUCKETS = [1e-4, 2e-4, 5e-4, 1e-3, 2e-3, 5e-3, 0.01, 0.02, 0.05, 0.1, 0.25, 1];
+/** etcd's alerts fire above 0.5 s and 1 s, and a quantile never exceeds the last edge. */
+const FSYNC_BUCKETS = [
+  1e-4, 2e-4, 5e-4, 1e-3, 2e-3, 5e-3, 0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2, 5,
+];
 const LAG_BUCKETS = [1e-3, 2e-3, 5e-3, 0.01, 0.02, 0.05, 0.1, 0.25, 1];
 const LAG_EVERY_MS = 100;
 const ROLES: readonly Role[] = ['follower', 'pre-candidate', 'candidate', 'leader'];
@@ -59,13 +63,15 @@ export interface MetricSources extends Omit<StatusSources, 'warnings'> {
 }
 
 export class Metrics {
-  readonly registry: Registry;
+  readonly #series = newSeries();
+  readonly #sources: MetricSources;
+  #hasEtcdNames = false;
   readonly #fsync = new Distribution(FSYNC_BUCKETS);
   readonly #lagTimer: NodeJS.Timeout;
 
   constructor(sources: MetricSources) {
-    const series = newSeries();
-    this.registry = series.registry;
+    const series = this.#series;
+    this.#sources = sources;
     registerCounters(series, sources);
     registerGauges(series, sources);
     registerLabelled(series, sources);
@@ -78,7 +84,7 @@ export class Metrics {
     registerAccess(series, sources);
     if (sources.tls !== null) registerTlsMetrics(series, sources.tls);
     const histogram = (name: string, help: string, buckets: number[]): Histogram =>
-      new Histogram({ name, help, buckets, registers: [this.registry] });
+      new Histogram({ name, help, buckets, registers: [series.registry] });
     series.histogram(
       'apex_wal_fsync_duration_seconds',
       'Duration of file data syncs.',
@@ -88,6 +94,16 @@ export class Metrics {
     this.#lagTimer = sampleLag(
       histogram('apex_eventloop_lag_seconds', 'How late an event loop timer fired.', LAG_BUCKETS),
     );
+  }
+
+  /** Call it for each scrape. */
+  currentRegistry(): Registry {
+    const { node, net } = this.#sources;
+    if (!this.#hasEtcdNames && isEtcdInUse(node)) {
+      this.#hasEtcdNames = true;
+      registerEtcdNames(this.#series, { node, links: () => net.peers.links, syncs: this.#fsync });
+    }
+    return this.#series.registry;
   }
 
   synced(seconds: number): void {
@@ -395,7 +411,7 @@ function registerAccess({ counter, gauge }: Series, { node }: MetricSources): vo
   gauge(
     'apex_anonymous_access',
     'Whether the node serves connections that have not logged in.',
-    () => users.anonymous !== null,
+    () => users.anonymous !== null || users.etcdGuest !== null,
   );
 }
 

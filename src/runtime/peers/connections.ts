@@ -87,6 +87,7 @@ export class PeerLinks {
       reportForgery: ({ address }, node, sender) => tls?.forgedFrame(address, node, sender),
       deliver: (bytes) => deliver({ kind: 'peer-frame', bytes }),
       heard: (node) => this.find(node)?.heard(),
+      trafficOf: (node) => this.find(node) ?? null,
       called: (node) => this.find(node)?.called(performance.now()),
       reportNoise,
     });

@@ -42,10 +42,12 @@ export class ExpressLink {
     this.#attempt ??= new Attempt(this.#options, isTls ? 'tls' : 'answered-plain', this.#events);
   }
 
-  send(frame: Uint8Array): void {
+  /** Returns false if it drops the frame. */
+  send(frame: Uint8Array): boolean {
     const { socket } = this;
-    if (socket !== null && socket.unsentBytes + frame.length <= QUEUE_BYTES_MAX)
-      socket.write(frame);
+    if (socket === null || socket.unsentBytes + frame.length > QUEUE_BYTES_MAX) return false;
+    socket.write(frame);
+    return true;
   }
 
   /** Call it once a second. */

@@ -109,6 +109,9 @@ export class PeerLink {
   seemsGone = false;
   framesSent = 0;
   framesDropped = 0;
+  /** The bytes on both connections to the peer, and on those from it. */
+  bytesSent = 0;
+  bytesReceived = 0;
   /** The remote address of the last connection; null before the first. */
   remoteAddress: string | null = null;
   /** The newest answer on this connection; null: none. Older versions never answer. */
@@ -143,7 +146,7 @@ export class PeerLink {
 
   send(frame: Uint8Array, now: number): void {
     if (isExpressFrame(frame)) {
-      this.express.send(frame);
+      if (this.express.send(frame)) this.bytesSent += frame.length;
       return;
     }
     const socket = this.#current?.socket ?? null;
@@ -152,6 +155,7 @@ export class PeerLink {
       return;
     }
     this.framesSent++;
+    this.bytesSent += frame.length;
     this.#unansweredSince ??= now;
     socket.write(frame);
   }

@@ -106,6 +106,8 @@ export interface PeerStreamsOptions {
   readonly deliver: (frame: Uint8Array) => void;
   /** Something came from `node`: it is there, and it reaches us. */
   readonly heard: (node: NodeId) => void;
+  /** The counter of the bytes from `node`. Null: there is no link to it yet. */
+  readonly trafficOf: (node: NodeId) => { bytesReceived: number } | null;
   readonly reportNoise: (node: NodeId) => void;
   readonly reportForgery: (socket: IncomingSocket, node: NodeId, sender: number) => void;
   /** `node` has dialled us. */
@@ -135,8 +137,11 @@ export class PeerStreams {
       socket.handshake === null ? deliver : this.#onlyOf(node, socket),
     );
     let isNoise = false;
+    let traffic = this.#options.trafficOf(node);
     const push = (bytes: Uint8Array): void => {
       if (!socket.isExpress) heard(node);
+      traffic ??= this.#options.trafficOf(node);
+      if (traffic !== null) traffic.bytesReceived += bytes.length;
       incoming.answered = null;
       if (isNoise || cutter.push(bytes)) return;
       isNoise = true;

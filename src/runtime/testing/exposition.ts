@@ -12,7 +12,7 @@ interface Family {
 }
 
 const NAME = /^[a-z][a-z0-9_]*$/;
-const SAMPLE = /^([a-z][a-z0-9_]*)(\{[a-z_]+="[^"\\]*"(?:,[a-z_]+="[^"\\]*")*})? (\S+)$/;
+const SAMPLE = /^([a-z][a-z0-9_]*)(\{[A-Za-z_]+="[^"\\]*"(?:,[A-Za-z_]+="[^"\\]*")*})? (\S+)$/;
 const PARTS = /_(?:bucket|sum|count)$/;
 const OTHER_UNITS = /_(?:milliseconds|ms|micros|minutes|hours|kilobytes|mb|percent)(?:_|$)/;
 

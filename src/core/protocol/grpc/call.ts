@@ -21,6 +21,8 @@ export const unimplemented = (path: string): CallStatus => ({
   text: `apex-kv: ${path.slice(0, 200)} is not served; see docs/reference/differences.md`,
 });
 
+export type RequestKind = 'read' | 'staleRead' | 'write';
+
 export interface Call {
   /** The connection's number in the net port. */
   readonly connection: number;
@@ -38,6 +40,10 @@ export interface Call {
   readonly isWritable: boolean;
   /** For the node's own use. It starts as null. */
   owner: unknown;
+  /** For the node's metrics: when the node got the call's first event. It starts as NaN. */
+  sinceMicros: number;
+  /** For the node's metrics: what the call does to the keys. It starts as null. */
+  countsAs: RequestKind | null;
   /** Sends one protobuf message. The bytes are copied. */
   send(bytes: Uint8Array, from?: number, to?: number): void;
   /** Sends the parts as one message. They are kept without a copy, so they must never change. */

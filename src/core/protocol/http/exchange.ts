@@ -45,6 +45,8 @@ export class Exchange implements Call {
   readonly needsLeader: boolean;
   readonly deadline: number;
   owner: unknown = null;
+  sinceMicros = Number.NaN;
+  countsAs: Call['countsAs'] = null;
   isOpen = true;
   readonly #http: HttpState;
   readonly #responder: Responder;
@@ -105,6 +107,7 @@ export class Exchange implements Call {
       return;
     }
     this.#messages.push(concatBytes(parts));
+    this.#http.out.callBytesSent += size;
     this.#count(size);
     this.#responder.framing.wake();
   }

@@ -16,6 +16,8 @@ import type { Deadlines } from './deadlines.ts';
 /** The part of the protocol's outbox that HTTP uses. */
 export interface HttpOut {
   credit: number;
+  /** The bytes of all protobuf messages that calls have sent, for the metrics. */
+  callBytesSent: number;
   readonly calls: CallEvent[];
   readonly ready: HttpState[];
   readonly deadlines: Deadlines;

@@ -40,6 +40,8 @@ export class Stream implements Call, Http2Stream {
   readonly needsLeader: boolean;
   readonly deadline: number;
   owner: unknown = null;
+  sinceMicros = Number.NaN;
+  countsAs: Call['countsAs'] = null;
   isOpen = true;
   /** Not null: the node has ended the call, and this follows the queue. */
   status: CallStatus | null = null;
@@ -189,6 +191,7 @@ export class Stream implements Call, Http2Stream {
     const streams = this.#streams;
     const { output, directBytesMax } = streams.http;
     const size = PREFIX_BYTES + messageBytes;
+    streams.http.out.callBytesSent += messageBytes;
     streams.beginResponse(this);
     const room = Math.min(PAYLOAD_BYTES_MAX, directBytesMax - output.pendingBytes);
     if (this.queuedBytes > 0 || size > Math.min(room, streams.window, this.window)) return false;

@@ -17,10 +17,12 @@ export type Form = readonly Slot[];
 /** Words for the placeholders for which `1` is invalid, or selects little. A form is made for each. */
 const WORDS: Readonly<Record<string, readonly string[]>> = {
   classes: ['e'],
+  access: ['RW'],
   command: ['MGET'],
   cursor: ['0'],
   end: ['-1'],
   numkeys: ['0'],
+  'password-rule': ['resetpass'],
   protover: ['3'],
   setting: ['hash-max-listpack-entries'],
   start: ['0'],

@@ -173,10 +173,10 @@ const REDACTED = { record: 'users', audit: auditUsers } as const;
 export const ETCD_AUTH_COMMANDS = commands('server', LEVEL_6, [
   ['ETCDAUTH|ENABLE', 2, FLAGS, NO_KEY, changing(enable, SWITCH_BYTES), "Makes etcd's clients log in", SHOWN],
   ['ETCDAUTH|DISABLE', 2, FLAGS, NO_KEY, changing(disable, SWITCH_BYTES), "Opens etcd's API to clients without a login", SHOWN],
-  ['ETCDAUTH|ADDUSER username rule', 4, FLAGS | COMMAND.SECRET, NO_KEY, changing(addUser),
+  ['ETCDAUTH|ADDUSER username password-rule', 4, FLAGS | COMMAND.SECRET, NO_KEY, changing(addUser),
     "Creates a user for etcd's API. The rule gives its password, or is resetpass", REDACTED],
   ['ETCDAUTH|DELUSER username', 3, FLAGS, NO_KEY, changing(deleteUser), "Removes a user that etcd's API has created", SHOWN],
-  ['ETCDAUTH|PASSWD username rule', 4, FLAGS | COMMAND.SECRET, NO_KEY, changing(setPassword),
+  ['ETCDAUTH|PASSWD username password-rule', 4, FLAGS | COMMAND.SECRET, NO_KEY, changing(setPassword),
     "Replaces the password of a user that etcd's API has created", REDACTED],
   ['ETCDAUTH|GRANTROLE username role', 4, FLAGS, NO_KEY, changing(grantRole), "Gives a user one of etcd's roles", SHOWN],
   ['ETCDAUTH|REVOKEROLE username role', 4, FLAGS, NO_KEY, changing(revokeRole), "Takes one of etcd's roles from a user", SHOWN],

@@ -104,9 +104,8 @@ const encoding = valueParser('a name such as windows-1252 or shift_jis', (name) 
 
 async function fromRedis(text: string, flags: ImportFlags, progress: Progress): Promise<number> {
   const url = parseRedisUrl(text);
-  if (/^https?:/.test(text)) throw usage(`name an etcd as ${ETCD_URL_FORM}.`);
   // The message leaves out the text, which may hold a password.
-  if (url === null) throw usage(`the source must be ${URL_FORM}.`);
+  if (url === null) throw usage(`the source must be ${URL_FORM}. An etcd is ${ETCD_URL_FORM}.`);
   if (flags.dryRun || flags.encoding) throw usage('--dry-run and --encoding are only for a file.');
   if (flags.skipCutTail) throw usage('--skip-cut-tail is only for an append-only file.');
   const access = await accessOf({ ...flags, tls: flags.toTls });

@@ -167,7 +167,7 @@ const LEVEL_5_ROWS = commands('server', LEVEL_5, [
 const LEVEL_6_ROWS = commands('server', LEVEL_6, [
   ['FOLLOW|ETCDCOPY group attempt revision [change ...]', -5, FLAGS | CHANGES | COMMAND.SECRET, NO_KEY, inGroup(copy),
     "Changes etcd's keys and leases in a group that follows an etcd, and takes its revision", TRAITS],
-  ['FOLLOW|ETCDLIST group KEYS|LEASES from count', 6, FLAGS | READS, NO_KEY, inGroup(listPage),
+  ['FOLLOW|ETCDLIST group <KEYS | LEASES> from count', 6, FLAGS | READS, NO_KEY, inGroup(listPage),
     "Lists etcd's keys with their numbers and a checksum, or its leases with their TTLs", TRAITS],
 ]);
 

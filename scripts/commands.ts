@@ -1,32 +1,78 @@
-/** Writes docs/reference/commands.md from the table of commands. */
+/** Writes the manual's two pages of commands from the tables of commands and settings. */
 import { writeFileSync } from 'node:fs';
 import { COMMAND, hasFlag } from '../src/core/commands/row.ts';
 import type { AnyCommand } from '../src/core/protocol/resp/local.ts';
 import { COMMANDS } from '../src/core/protocol/resp/table.ts';
+import { SETTING_TABLE } from '../src/core/setting-table.ts';
 
-export const PAGE = new URL('../docs/reference/commands.md', import.meta.url);
+const GENERATED = '<!-- "node scripts/commands.ts" writes this page. -->';
 
-const HEAD = `# Commands
+/** Only nodes, `kv` and the dashboard send the commands with these names. */
+const INTERNAL =
+  /^(backup|follow|etcdauth|crossslot|eviction)\||^(audit\|deleting|groups\|place|member\|forget)$/;
 
-\`node scripts/commands.ts\` writes this page from the table in the source. [redis.md](../develop/redis.md) and [differences.md](differences.md) say how the commands
-differ from Redis'. *Level* is the feature level that a command needs. A command without one is answered by the node
-that gets it. The prompt, the console and the libraries' generic call can send all but those marked *Redis only*.
-`;
+const SORTED = COMMANDS.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 
-function lineOf(command: AnyCommand): string {
-  const { name, syntax, summary, level } = command;
-  const usage = `${name.toUpperCase().replace('|', ' ')} ${syntax}`.trimEnd();
-  const note = hasFlag(command, COMMAND.CONNECTION) ? 'Redis only' : level || '';
-  return `| \`${usage.replaceAll('|', '\\|')}\` | ${summary} | ${note} |\n`;
-}
+const nameOf = ({ name }: AnyCommand): string => name.toUpperCase().replace('|', ' ');
 
-export function commandsPage(): string {
-  const sections = [...Map.groupBy(COMMANDS, ({ group }) => group)].map(([group, commands]) => {
-    const lines = commands.toSorted((a, b) => (a.name < b.name ? -1 : 1)).map(lineOf);
-    const title = group[0]!.toUpperCase() + group.slice(1);
-    return `\n## ${title}\n\n| command | what it does | level |\n|---|---|---|\n${lines.join('')}`;
+function tableOf(commands: readonly AnyCommand[]): string {
+  const lines = commands.map((command) => {
+    const usage = `${nameOf(command)} ${command.syntax}`.trimEnd();
+    const note = hasFlag(command, COMMAND.CONNECTION) ? ' (*Redis only*)' : '';
+    return `| \`${usage.replaceAll('|', '\\|')}\` | ${command.summary}${note} |\n`;
   });
-  return HEAD + sections.join('');
+  return `| command | what it does |\n|---|---|\n${lines.join('')}`;
 }
 
-if (import.meta.main) writeFileSync(PAGE, commandsPage());
+function referencePage(): string {
+  const sections = [...new Set(COMMANDS.map(({ group }) => group))].map((group) => {
+    const commands = SORTED.filter((it) => it.group === group && !INTERNAL.test(it.name));
+    return `\n## ${group[0]!.toUpperCase()}${group.slice(1)}\n\n${tableOf(commands)}`;
+  });
+  return `# Commands
+
+${GENERATED}
+
+[redis.md](../develop/redis.md) and [differences.md](differences.md) say how these commands differ from Redis'.
+The prompt, the console and the libraries' generic call can send all but those marked *Redis only*.
+\`COMMAND LIST\` also shows the [commands that only nodes and \`kv\` send](../internals/commands.md).
+${sections.join('')}`;
+}
+
+function levelLines(): string[] {
+  const levels = new Set([...COMMANDS, ...SETTING_TABLE].map(({ level }) => level).filter(Boolean));
+  return [...levels]
+    .sort((a, b) => a - b)
+    .map((level) => {
+      const commands = SORTED.filter((it) => it.level === level).map(nameOf);
+      const settings = SETTING_TABLE.filter((it) => it.level === level).map(
+        (it) => `\`${it.name}\``,
+      );
+      return `| ${level} | ${commands.join(', ')} | ${settings.join(', ')} |\n`;
+    });
+}
+
+const internalPage = (): string => `# Internal commands
+
+${GENERATED}
+
+Nodes, \`kv\` and the dashboard send these commands as steps of longer procedures. Programs use [the other commands](../reference/commands.md).
+
+${tableOf(SORTED.filter(({ name }) => INTERNAL.test(name)))}
+## Feature levels
+
+This table has the [feature level](../operate/upgrades.md#feature-levels) that each command needs in its full form, and the first level at which
+each setting can be set. The node that gets one of the remaining commands answers it at any level.
+
+| level | commands | settings |
+|---|---|---|
+${levelLines().join('')}`;
+
+export const PAGES = [
+  { path: 'docs/reference/commands.md', text: referencePage() },
+  { path: 'docs/internals/commands.md', text: internalPage() },
+];
+
+if (import.meta.main) {
+  for (const { path, text } of PAGES) writeFileSync(new URL(`../${path}`, import.meta.url), text);
+}

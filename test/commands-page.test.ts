@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { commandsPage, PAGE } from '../scripts/commands.ts';
+import { PAGES } from '../scripts/commands.ts';
 
-test('docs/reference/commands.md is what `node scripts/commands.ts` writes', () => {
-  expect(readFileSync(PAGE, 'utf8')).toBe(commandsPage());
+test.each(PAGES)('$path is what `node scripts/commands.ts` writes', ({ path, text }) => {
+  expect(readFileSync(new URL(`../${path}`, import.meta.url), 'utf8')).toBe(text);
 });

@@ -6,16 +6,15 @@ import { SETTING_TABLE, type Setting, settingText } from '../src/core/setting-ta
 
 const PAGE = fileURLToPath(new URL('../docs/reference/settings.md', import.meta.url));
 const HEAD =
-  '| setting, and its name in JSON | default | means | value | level | carried by |\n|---|---|---|---|---|---|\n';
+  '| setting, and its name in JSON | default | means | value | carried by |\n|---|---|---|---|---|\n';
 
 function rowOf(setting: Setting): string {
-  const { key, name, page, usual, summary, kind, level, isFixed, restore, standby } = setting;
+  const { key, name, page, usual, summary, kind, isFixed, restore, standby } = setting;
   const cells = [
     `[\`${name}\`](../${page})${key === name ? '' : `, \`${key}\``}`,
     settingText(setting, usual ?? ''),
     `${summary}.${isFixed ? ' It is fixed when the cluster forms.' : ''}`,
     kind.help.replace(/[*$]/g, '\\$&'),
-    level || 'any',
     [restore && 'restore', standby && 'standby'].filter(Boolean).join(', '),
   ];
   return `| ${cells.join(' | ')} |\n`;

@@ -35,4 +35,4 @@ export const largePairText = (
   leftOut: 'that element' | 'the key',
 ): string =>
   `the key that starts with ${printable(key.subarray(0, BYTES_SHOWN))} in database ${database} has a field or ` +
-  `a consumer of more than 15 MiB, so ${leftOut} is left out. See docs/reference/limits.md#elements-above-the-limit`;
+  `a consumer of more than 15 MiB, so ${leftOut} is left out. See docs/operate/upgrades.md#elements-above-the-limit`;

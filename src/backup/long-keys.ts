@@ -12,4 +12,4 @@ export const isTooLong = (key: Uint8Array): boolean => key.length > KEY_BYTES_MA
 export const longKeyText = (key: Uint8Array, database: number): string =>
   `the key that starts with ${printable(key.subarray(0, BYTES_SHOWN))} in database ${database} is left out, ` +
   `because its name has ${key.length} bytes and the limit is ${KEY_BYTES_MAX}. ` +
-  'See docs/reference/limits.md#keys-above-the-limit';
+  'See docs/operate/upgrades.md#keys-above-the-limit';

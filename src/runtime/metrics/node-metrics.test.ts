@@ -131,15 +131,14 @@ The label \`op\` of \`apex_ops_total\` is \`get\` for every read and \`put\` for
 | \`get\`, \`put\`, \`del\`, \`compare_and_swap\`, \`increment\`, \`append\` | these operations on one key, in either protocol |
 | \`etcd_read\`, \`etcd_write\` | the calls of etcd's API on keys and leases, except for streams |
 | \`open_session\`, \`close_session\` | sessions of the libraries |
-| \`read\`, \`transaction\` | [transactions](../internals/protocol/transactions.md) that only read, and those that write. Below feature level 4, most Redis commands |
-| \`read_call\`, \`call\` | from feature level 4: most Redis commands and the libraries' [generic call](../internals/protocol/commands.md), also split into reads and writes |
+| \`read\`, \`transaction\` | [transactions](../internals/protocol/transactions.md) that only read, and those that write |
+| \`read_call\`, \`call\` | most Redis commands and the libraries' [generic call](../internals/protocol/commands.md), also split into reads and writes |
 
 The \`apex_store_\` series without a label, also the quota, are sums over all databases and all [groups](../concepts/groups.md) that the node holds.
 Roles, terms, indexes and elections in \`apex_raft_\` are those of group 0. Each node reports all groups in \`apex_group_\`, as their
 leaders announce them.
 
-A test generates this page from a running node, and fails when it is out of date. To update it:
-\`vitest run src/runtime/metrics/node-metrics.test.ts -u\`.
+<!-- "vitest run src/runtime/metrics/node-metrics.test.ts -u" writes this page from a running node. -->
 
 | metric | type | labels | |
 |---|---|---|---|

@@ -48,8 +48,8 @@ test('HELP lists every subcommand, with its arguments', () => {
   const client = new ScriptedRedisClient(start(1), 1);
   expect(client.ask('object help', 'OBJECT HELP me')).toEqual([
     '*11\r\n+OBJECT <subcommand> [<argument> ...]. The subcommands are:\r\n' +
-      '+ENCODING key\r\n+    Names the encoding that Redis would use.\r\n' +
-      '+REFCOUNT key\r\n+    Returns 1: keys share no values.\r\n' +
+      "+ENCODING key\r\n+    Names the encoding that Redis would use for a key's value.\r\n" +
+      "+REFCOUNT key\r\n+    Returns a value's reference count, which is always 1.\r\n" +
       '+FREQ key\r\n+    Returns how often a key was used lately, while eviction is on.\r\n' +
       '+IDLETIME key\r\n+    Returns the seconds since a key was used, while eviction is on.\r\n' +
       '+HELP\r\n+    Lists the subcommands.\r\n',

@@ -13,11 +13,19 @@ function registryOf(follower: Follower): Registry {
   const { counts, writer } = follower;
   const age = 'A restore from the archive would lose the writes of this many seconds.';
   gauge('apex_backup_age_seconds', age, () => Math.round(follower.ageMs) / 1000);
-  gauge('apex_backup_buffered_bytes', 'Log that is not stored yet.', () => writer.bufferedBytes);
-  counter('apex_backup_gaps_total', 'Gaps recorded since the start.', () => counts.gaps);
+  gauge(
+    'apex_backup_buffered_bytes',
+    'Bytes of log entries that are not stored in the archive yet.',
+    () => writer.bufferedBytes,
+  );
+  counter(
+    'apex_backup_gaps_total',
+    'Gaps that this process has recorded in the archive.',
+    () => counts.gaps,
+  );
   counter(
     'apex_backup_failures_total',
-    'Steps that failed and were retried.',
+    'Steps of archiving that failed and were retried.',
     () => counts.failures,
   );
   return registry;

@@ -27,8 +27,8 @@ export function register(program: Command): void {
   const command = program
     .command('audit')
     .description('show who changed users, settings or members, flushed, or took a backup')
-    .addOption(new Option('--kind <kind>', 'only actions of this kind').choices(KINDS))
-    .option('--count <number>', 'how many of the latest actions', count, COUNT_DEFAULT)
+    .addOption(new Option('--kind <kind>', 'show only actions of this kind').choices(KINDS))
+    .option('--count <number>', 'how many of the latest actions to show', count, COUNT_DEFAULT)
     .addOption(outputOption('table on a terminal, else raw'));
   withCluster(command).action((flags: Flags) => show(flags, flagsToRepeat(command, flags)));
 }

@@ -71,14 +71,19 @@ export function register(program: Command): void {
   };
   const commands = [
     withNodeFlags(add('create', 'write a consistent backup', create))
-      .option('--force', 'replace a file of that name')
+      .option('--force', 'replace the backup file if it exists')
       .addOption(timeoutOption(TIMEOUT_MS)),
     withNodeFlags(add('follow', 'archive every write, for a restore to any moment', follow))
-      .addOption(spanOption('--interval <duration>', 'how often the log is stored', '5s'))
+      .addOption(
+        spanOption('--interval <duration>', 'how often new writes are stored in the archive', '5s'),
+      )
       .addOption(spanOption('--snapshot-every <duration>', 'how often a snapshot is taken', '6h'))
       .addOption(spanOption('--keep <duration>', 'how far back a restore can go', '7d'))
       .addOption(
-        new Option('--buffer <size>', 'log to hold while the place is down')
+        new Option(
+          '--buffer <size>',
+          'memory for writes that wait while the archive is unreachable',
+        )
           .argParser(size)
           .default(size('256MiB'), '256MiB'),
       )
@@ -86,14 +91,14 @@ export function register(program: Command): void {
     add('list', 'show what can be restored', list)
       .addOption(clusterOption())
       .addOption(outputOption('table on a terminal, else raw')),
-    add('verify', 'read and replay everything, and name each fault', verify).addOption(
+    add('verify', 'read and replay the backups, and report each fault', verify).addOption(
       clusterOption(),
     ),
     add('history', "print a key's changes, with their times", history)
-      .argument('<key>', 'the key')
+      .argument('<key>', 'the key whose changes to print')
       .option('--db <number>', "the key's database", databaseNumber, 0)
-      .option('--since <time>', 'leave out earlier changes', moment)
-      .option('--until <time>', 'leave out later changes', moment)
+      .option('--since <time>', 'leave out the changes before this time', moment)
+      .option('--until <time>', 'leave out the changes after this time', moment)
       .addOption(clusterOption())
       .addOption(outputOption('raw').choices(['raw', 'jsonl'])),
   ];

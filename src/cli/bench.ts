@@ -61,14 +61,14 @@ interface BenchFlags extends AccessFlags, PlanFlags {
 export function register(program: Command): void {
   const command = program
     .command('bench')
-    .description('measure a cluster: pipelined requests, latencies from send to reply')
+    .description("measure a cluster's throughput and latency with pipelined requests")
     .argument(
       '<addresses>',
       'HOST:PORT, or a comma-separated list to spread the load over',
       addresses,
     );
   const numbers: readonly [string, string, number, number][] = [
-    ['--threads <n>', 'connections', 8, CONNECTIONS_MAX],
+    ['--threads <n>', 'number of connections', 8, CONNECTIONS_MAX],
     ['--ops <n>', 'total number of requests', 100_000, OPERATIONS_MAX],
     ['--pipeline <n>', 'requests in flight on each connection', 64, PIPELINE_MAX],
     ['--value-bytes <size>', 'size of a value', 100, VALUE_BYTES_MAX],
@@ -96,7 +96,7 @@ export function register(program: Command): void {
     )
     .option(
       '--rate <n>',
-      'open loop: requests per second, each timed from when it was due',
+      'send this many requests per second (open loop), and time each from when it was due',
       integerWithin(1, OPERATIONS_MAX),
     )
     .option('--fill', 'write every key once before measuring')
@@ -104,20 +104,23 @@ export function register(program: Command): void {
     .addOption(
       new Option(
         '--load <kind>',
-        'native threads, or JavaScript (default: native, where built)',
+        'generate the load in native threads or in JavaScript (default: native if it is built)',
       ).choices(IMPLEMENTATIONS),
     )
     .option(
       '--load-threads <n>',
-      'threads that share the connections (default: native 1 per 4 cores, node 1 per core)',
+      'number of threads that share the connections (default: 1 per 4 cores with --load native, else 1 per core)',
       integerWithin(1, LOAD_THREADS_MAX),
     )
     .addOption(
-      new Option('--wire <protocol>', 'client: the APEX-KV protocol; resp: the Redis protocol')
+      new Option(
+        '--wire <protocol>',
+        "the protocol to speak: APEX-KV's own (client) or Redis' (resp)",
+      )
         .choices(WIRES)
         .default('client'),
     )
-    .option('--json', 'print one JSON object as the last line')
+    .option('--json', 'print the results as one JSON object on the last line')
     .action(run);
 }
 

@@ -53,12 +53,20 @@ export function register(program: Command): void {
     .description('talk to a cluster: a prompt, one command, or a script on standard input')
     .argument('[addresses]', 'HOST:PORT, or several with commas to try in turn (env: APEX_NODES)')
     .argument('[command...]', 'one command to run, as in: kv client 127.0.0.1:7001 GET key')
-    .addOption(new Option('--nodes <addresses>', 'the same as the argument').argParser(addresses))
+    .addOption(
+      new Option(
+        '--nodes <addresses>',
+        "the cluster's nodes, instead of the addresses argument",
+      ).argParser(addresses),
+    )
     .option('--db <number>', 'the database, 0 to 15 (default: 0)', databaseNumber)
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('text').choices(['text', ...OUTPUT_FORMS]))
-    .option('--files', 'a value @name of PUT, SET or EVAL is always a file, also in a script')
-    .option('--no-files', 'the values @name and - are always text');
+    .option(
+      '--files',
+      'always read a value @name of PUT, SET or EVAL from that file, also in a script',
+    )
+    .option('--no-files', 'take the values @name and - as text, not as a file and standard input');
   const parseOptions = command.parseOptions.bind(command);
   command.parseOptions = (args) =>
     parseOptions(args.map((arg) => arg.replace(LOWEST_SCORE, '\0$1')));

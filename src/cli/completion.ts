@@ -9,7 +9,9 @@ export function register(program: Command): void {
   program
     .command('completion')
     .description('print the completion script for a shell')
-    .addArgument(new Argument('<shell>', 'the shell').choices(Object.keys(SCRIPTS)))
+    .addArgument(
+      new Argument('<shell>', 'the shell that will load the script').choices(Object.keys(SCRIPTS)),
+    )
     .addHelpText(
       'after',
       `

@@ -30,7 +30,9 @@ export function register(program: Command): void {
     .description('check every member, and the ports between them (the default)')
     .action((_, flags: Flags, command: Command) => checkCluster(flags, command));
   const machine = addServeFlags(withFlags(doctor.command('machine')))
-    .description('check this machine; it takes the flags and variables of kv serve')
+    .description(
+      'check this machine before it runs a node; takes the flags and environment variables of kv serve',
+    )
     .option(
       '--nodes <addresses>',
       "members' client addresses (default: --join, --peers)",

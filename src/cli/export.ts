@@ -36,8 +36,14 @@ interface ExportFlags extends ClusterFlags {
 }
 
 export function register(program: Command): void {
-  const format = new Option('--format <format>', 'default: by the name of the file, else jsonl');
-  const delimiter = new Option('--delimiter <name>', 'for CSV (default: comma; tab for .tsv)');
+  const format = new Option(
+    '--format <format>',
+    "the format to write (default: by the file's extension, else jsonl)",
+  );
+  const delimiter = new Option(
+    '--delimiter <name>',
+    'the character between the fields of CSV (default: comma; tab for .tsv)',
+  );
   const command = program
     .command('export')
     .description("write the keys as JSON lines or Redis' RDB, or the strings as CSV")
@@ -45,14 +51,20 @@ export function register(program: Command): void {
     .addOption(nodesOption())
     .addOption(format.choices(['jsonl', 'csv', 'rdb']))
     .addOption(delimiter.choices(Object.keys(DELIMITERS)))
-    .option('--db <number>', 'only this database (default: all)', databaseNumber)
-    .option('--match <pattern>', 'only the keys that match this Redis pattern')
-    .addOption(new Option('--prefix <text>', 'only the keys that start so').conflicts('match'))
+    .option('--db <number>', 'export only this database (default: all)', databaseNumber)
+    .option('--match <pattern>', 'export only the keys that match this Redis pattern')
+    .addOption(
+      new Option('--prefix <text>', 'export only the keys with this prefix').conflicts('match'),
+    )
     .option(
       '--redis-8',
-      'for RDB: write for Redis 8.8, with expiring fields and all state of streams',
+      'write RDB for Redis 8.8, which keeps the expiry of hash fields and all state of streams',
     )
-    .option('--http <addresses>', 'for RDB, if not at the client ports + 2000', addresses)
+    .option(
+      '--http <addresses>',
+      "the nodes' HTTP addresses, which an RDB export reads from (default: client ports + 2000)",
+      addresses,
+    )
     .addOption(timeoutOption(TIMEOUT_MS));
   withAccess(command).action((path: string, flags: ExportFlags) => {
     const isRdb = flags.format === undefined ? /\.rdb$/i.test(path) : flags.format === 'rdb';

@@ -17,7 +17,9 @@ import { duration } from './options/arguments.ts';
 const CONFIG_PATH = '/api/v1/config';
 
 export function register(program: Command): void {
-  const group = program.command('group').description('show the groups, and control their healing');
+  const group = program
+    .command('group')
+    .description("show the Raft groups, and control whether a dead node's replicas are replaced");
   withClusterFlags(group.command('list'))
     .description("show each group's leader, replicas and size, and a move in progress")
     .action((_, command: Command) => show(command, groupsText));
@@ -26,13 +28,13 @@ export function register(program: Command): void {
     .action((_, command: Command) => show(command, nodesText));
   withClusterFlags(group.command('wait'))
     .description('wait until every group has a leader and all its replicas, and none moves')
-    .option('--timeout <duration>', 'how long to wait (default: until it is so)', duration)
+    .option('--timeout <duration>', 'how long to wait for the groups (default: no limit)', duration)
     .action(({ timeout = Number.POSITIVE_INFINITY }, command: Command) => wait(command, timeout));
   withClusterFlags(group.command('pause-healing'))
     .description('let dead nodes keep their replicas, as during long maintenance')
     .action((_, command: Command) => setHealing(command, 'paused'));
   withClusterFlags(group.command('resume-healing'))
-    .description("replace a dead node's replicas again")
+    .description("end pause-healing, so that a dead node's replicas are replaced again")
     .action((_, command: Command) => setHealing(command, 'on'));
   addCheck(group);
 }

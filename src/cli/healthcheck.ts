@@ -34,7 +34,10 @@ export function register(program: Command): void {
       "the node's client address, HOST:PORT (default: from APEX_PORT and APEX_LISTEN, or APEX_CONFIG)",
       addresses,
     )
-    .option('--http', 'the address is the HTTP address (default: client port + 2000)')
+    .option(
+      '--http',
+      "take the address as the node's HTTP address, and do not add 2000 to its port",
+    )
     .option('--wait <duration>', 'keep asking for this long, until the node is ready', duration)
     .addOption(timeoutOption(TIMEOUT_MS))
     .addHelpText(

@@ -65,14 +65,22 @@ export function register(program: Command): void {
     .argument('<source>', `a file, Redis' append-only folder, - for standard input, or ${URL_FORM}`)
     .addOption(nodesOption('--to <addresses>'))
     .option('--nodes <addresses>', 'the same as --to', addresses)
-    .option('--db <number>', "the target of a file, or of the URL's database or 0", databaseNumber)
+    .option(
+      '--db <number>',
+      "the database to import into; from Redis it gets the URL's database, or database 0",
+      databaseNumber,
+    )
     .option('--match <pattern>', 'copy only the keys that match this Redis pattern', '*')
-    .option('--encoding <name>', "a file's, such as windows-1252 (default: UTF-8 or 16)", encoding)
-    .option('--dry-run', 'only check the file')
+    .option(
+      '--encoding <name>',
+      'the text encoding of the file, such as windows-1252 (default: UTF-8 or UTF-16)',
+      encoding,
+    )
+    .option('--dry-run', 'check the file, and write nothing')
     .option('--skip-cut-tail', 'leave out an incomplete command at the end of an append-only file')
     .option(
       '--http <addresses>',
-      "a source cluster's HTTP ports (default: its ports + 2000)",
+      'the HTTP addresses of a source cluster (default: its client ports + 2000)',
       addresses,
     )
     .addOption(timeoutOption(TIMEOUT_MS))

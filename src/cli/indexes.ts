@@ -27,10 +27,10 @@ export function register(program: Command): void {
     index
       .command(name)
       .description(description)
-      .argument('<prefix>', "what the keys start with; '' for all keys")
+      .argument('<prefix>', "the prefix of the indexed keys; '' for all keys")
       .option('--db <number>', 'the database, 0 to 15 (default: 0)', databaseNumber);
   onPrefix('add', 'index the keys with a prefix, and wait until that is done')
-    .option('--no-wait', 'return at once; the cluster builds it all the same')
+    .option('--no-wait', 'return at once, while the cluster builds the index in the background')
     .action(add);
   onPrefix('remove', 'remove an index; its keys stay').action(remove);
   index

@@ -36,7 +36,7 @@ export function register(program: Command): void {
     .argument('<name>', "the lock's key")
     .argument(
       '[command...]',
-      'gets APEX_LOCK_NAME and APEX_LOCK_TOKEN; without one, print the token and hold the lock until a signal',
+      'the program to run, which gets APEX_LOCK_NAME and APEX_LOCK_TOKEN; without one, print the token and hold the lock until a signal',
     )
     .addOption(nodesOption())
     .option('--db <number>', "the lock's database", databaseNumber, 0)
@@ -45,12 +45,19 @@ export function register(program: Command): void {
         .argParser(duration)
         .default(TTL_MS, `${TTL_MS / 1000}s`),
     )
-    .option('--value <text>', 'what others see of the holder (default: the host and process id)')
-    .option('--wait <duration>', 'give up after this long (default: never)', duration)
-    .option('--no-wait', 'give up if another holds the lock')
+    .option(
+      '--value <text>',
+      'the text that tells other clients who holds the lock (default: the host and process id)',
+    )
+    .option(
+      '--wait <duration>',
+      'stop waiting for the lock after this long (default: never)',
+      duration,
+    )
+    .option('--no-wait', 'give up at once if another client holds the lock')
     .option(
       '--kill-after <duration>',
-      'from SIGTERM to SIGKILL when the lock is lost (default: a tenth of --ttl)',
+      'how long the program has between SIGTERM and SIGKILL when the lock is lost (default: a tenth of --ttl)',
       duration,
     )
     .option(

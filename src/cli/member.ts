@@ -24,38 +24,47 @@ export function register(program: Command): void {
     .action((_, command: Command) => list(command));
   withChangeFlags(member.command('add'))
     .description('add nodes, or change whether members vote')
-    .argument('<id>', 'its --id', id)
-    .argument('<address>', 'its HOST:PORT, or HOST:PORT/PEERPORT', address)
-    .argument('[more...]', 'further ids and addresses; all get their votes together')
-    .option('--learner', 'give no vote: a copy for reads')
+    .argument('<id>', "the node's --id", id)
+    .argument('<address>', "the node's address, HOST:PORT or HOST:PORT/PEERPORT", address)
+    .argument('[more...]', 'the ids and addresses of further nodes; all become voters together')
+    .option('--learner', 'make the nodes learners, which hold a copy for reads and do not vote')
     .action((first: number, at: string, more: string[], flags: Flags, command: Command) => {
       const role = flags.learner ? 'learner' : 'voter';
       const all = [{ id: first, address: at }, ...pairsIn(more, command)];
       return change(command, { add: all.map((one) => ({ ...one, role })) });
     });
   withChangeFlags(member.command('remove'))
-    .description('remove members; a leader hands over first')
-    .argument('<ids...>', 'their ids', (text, ids: number[] = []) => [...ids, id(text)])
+    .description('remove members; a leader transfers its leadership first')
+    .argument('<ids...>', 'the ids of the members to remove', (text, ids: number[] = []) => [
+      ...ids,
+      id(text),
+    ])
     .action((remove: number[], _, command: Command) => change(command, { remove }));
   withChangeFlags(member.command('move'))
     .description('give a member another address; then restart it there')
-    .argument('<id>', 'its id', id)
-    .argument('<address>', 'its new HOST:PORT, or HOST:PORT/PEERPORT', address)
+    .argument('<id>', "the member's id", id)
+    .argument('<address>', "the member's new address, HOST:PORT or HOST:PORT/PEERPORT", address)
     .action((moved: number, to: string, _, command: Command) =>
       change(command, { move: { id: moved, address: to } }),
     );
   withClusterFlags(member.command('transfer-leader'))
-    .description('make another voter the leader; with several groups, that of group 0')
+    .description('make another voter the leader; with several groups, the leader of group 0')
     .argument('[id]', 'the new leader (default: the voter with the least lag)', id)
     .action((to: number | undefined, _, command: Command) => transfer(command, to));
 }
 
 const withChangeFlags = (command: Command): Command =>
   withClusterFlags(command)
-    .option('--plan', 'show the steps and what each survives, and change nothing')
+    .option(
+      '--plan',
+      'show the steps and how many failures the cluster survives at each, and change nothing',
+    )
     .option('--no-wait', 'return once the change is recorded')
     .addOption(
-      new Option('--timeout <duration>', 'how long to wait (default: until it is done)')
+      new Option(
+        '--timeout <duration>',
+        'how long to wait for the change (default: until it is done)',
+      )
         .argParser(duration)
         .conflicts('plan'),
     );

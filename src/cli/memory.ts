@@ -25,8 +25,8 @@ export function register(program: Command): void {
   const command = program
     .command('memory')
     .description('show which prefixes, types and keys take the memory')
-    .argument('[prefix]', 'only the keys that start with it', '')
-    .option('--db <number>', 'only this database, 0 to 15', databaseNumber)
+    .argument('[prefix]', 'count only the keys with this prefix', '')
+    .option('--db <number>', 'count only this database, 0 to 15', databaseNumber)
     .option('--largest', 'list only the largest keys')
     .addOption(timeoutOption(READ_FOR_MS, 'read keys for this long, and estimate the rest'));
   withClusterFlags(command).action(async (prefix: string, flags: Flags) => {

@@ -25,13 +25,17 @@ export function register(program: Command): void {
   const command = program
     .command('range')
     .description('print keys and values in order; the prefix needs an index (kv index add)')
-    .argument('<prefix>', 'what the keys start with')
-    .option('--from <key>', 'only this key and later ones')
-    .option('--after <key>', 'only later keys')
-    .option('--to <key>', 'only this key and earlier ones')
-    .option('--before <key>', 'only earlier keys')
-    .option('--reverse', 'the last key first')
-    .option('--limit <number>', 'at most this many keys', integerWithin(1, Number.MAX_SAFE_INTEGER))
+    .argument('<prefix>', 'the prefix of the keys to print')
+    .option('--from <key>', 'print only this key and those that sort after it')
+    .option('--after <key>', 'print only the keys that sort after this one')
+    .option('--to <key>', 'print only this key and those that sort before it')
+    .option('--before <key>', 'print only the keys that sort before this one')
+    .option('--reverse', 'print the keys in descending order')
+    .option(
+      '--limit <number>',
+      'print at most this many keys',
+      integerWithin(1, Number.MAX_SAFE_INTEGER),
+    )
     .option('--keys-only', 'leave out the values')
     .addOption(new Option('--count', 'print only the number of keys').conflicts('limit'))
     .option('--db <number>', 'the database, 0 to 15 (default: 0)', databaseNumber)

@@ -23,10 +23,20 @@ export function register(program: Command): void {
   const command = program
     .command('recover')
     .description('make a backup from the directories of stopped nodes')
-    .argument('<directories...>', "each a node's directory, or its --wal-dir; none is changed")
-    .option('--to <place>', `${PLACE}; without it, only say what may be missing`)
-    .option('--force', 'replace a file of that name')
-    .option('--at <time>', 'leave out the writes after it, such as "2026-03-01 14:03:05"', moment);
+    .argument(
+      '<directories...>',
+      "each node's data directory, or its --wal-dir; they are only read",
+    )
+    .option(
+      '--to <place>',
+      `where to write the backup: ${PLACE}; without it, only report which writes may be missing`,
+    )
+    .option('--force', 'replace the backup file if it exists')
+    .option(
+      '--at <time>',
+      'leave out the writes after this time, such as "2026-03-01 14:03:05"',
+      moment,
+    );
   withPlaceFlags(withEntryFlags(command)).action((paths: string[], flags: Flags) =>
     runAction((progress) => withWatchdog(() => run(paths, flags, progress))),
   );

@@ -65,32 +65,62 @@ export function register(program: Command): void {
     .command('restore')
     .description('fill an empty cluster from a backup, or bring back some keys')
     .argument('<place>', PLACE)
-    .option('--at <time>', 'as it was then, such as "2026-03-01 14:03:05" or "10m ago"', moment)
+    .option(
+      '--at <time>',
+      'restore the data as it was at this time, such as "2026-03-01 14:03:05" or "10m ago"',
+      moment,
+    )
     .option(
       '--occurrence <n>',
-      'which one, if the clocks showed that time again',
+      'which occurrence of the --at time to use, if the clocks showed it more than once',
       integerWithin(1, 999),
     )
     .option(
       '--match <pattern>',
-      'only the keys that match this Redis pattern, into a running cluster',
+      'restore only the keys that match this Redis pattern, into a running cluster',
     )
-    .addOption(new Option('--prefix <text>', 'or only the keys that start so').conflicts('match'))
     .addOption(
-      new Option('--before <revisions>', 'for some keys: as before a record of `kv audit`')
+      new Option(
+        '--prefix <text>',
+        'restore only the keys with this prefix, into a running cluster',
+      ).conflicts('match'),
+    )
+    .addOption(
+      new Option(
+        '--before <revisions>',
+        'with --match or --prefix: restore the keys as they were before these revisions, which `kv audit` shows',
+      )
         .argParser(revisions)
         .conflicts(['at', 'beforeEntry']),
     )
-    .option('--db <number>', 'for some keys: only those of this database', databaseNumber)
-    .option('--to-prefix <text>', 'for some keys: in place of --prefix, or before each name')
-    .option('--to-db <number>', 'for some keys of one --db: into this database', databaseNumber)
-    .option('--overwrite', 'for some keys: replace those that have another value')
+    .option(
+      '--db <number>',
+      'with --match or --prefix: restore only the keys of this database',
+      databaseNumber,
+    )
+    .option(
+      '--to-prefix <text>',
+      'rename the restored keys: this text replaces --prefix, or with --match goes before each name',
+    )
+    .option(
+      '--to-db <number>',
+      'with --db: restore the keys into this other database',
+      databaseNumber,
+    )
+    .option(
+      '--overwrite',
+      'with --match or --prefix: replace existing keys that have another value',
+    )
     .option('--dry-run', 'show what would change, and write nothing')
     .option('--keep-users', "leave the cluster's users as they are")
     .option('--trust-clock', "restore although the cluster's clock is before the backup's end")
     .addOption(clusterOption())
     .addOption(nodesOption())
-    .option('--http <addresses>', 'for settings, if not at the client ports + 2000', addresses)
+    .option(
+      '--http <addresses>',
+      "the nodes' HTTP addresses, used to restore settings (default: client ports + 2000)",
+      addresses,
+    )
     .addOption(timeoutOption(TIMEOUT_MS));
   withPlaceFlags(withAccess(withEntryFlags(command))).action((place: string, given: Flags) => {
     const { prefix } = given;

@@ -14,7 +14,12 @@ export function register(program: Command): void {
   program
     .command('test')
     .description('self-test of this installation (also: kv --test)')
-    .option('--seeds <count>', 'how many simulated clusters', integerWithin(1, 1_000_000), 20)
+    .option(
+      '--seeds <count>',
+      'how many simulated clusters to run',
+      integerWithin(1, 1_000_000),
+      20,
+    )
     .action(async ({ seeds }: { seeds: number }) => {
       process.exitCode = await selfTest(seeds);
     });

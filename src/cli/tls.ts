@@ -16,9 +16,11 @@ const nodeId = integerWithin(1, NODE_ID_MAX);
 const folder = () => import('./tls/folder.ts');
 
 export function register(program: Command): void {
-  const command = program.command('tls').description('make an authority and certificates');
+  const command = program
+    .command('tls')
+    .description('make a certificate authority (CA) and certificates');
   withFolder(command.command('init'))
-    .description('make an authority, and a certificate for each node')
+    .description('make a certificate authority (CA), and a certificate for each node')
     .addOption(
       new Option('--nodes <list>', 'the nodes, "HOST[:PORT[:ID]],…"; ids count from 1')
         .env('APEX_NODES')
@@ -26,9 +28,16 @@ export function register(program: Command): void {
         .default(nodes(LOCAL_NODES), 'the nodes of npm start'),
     )
     .option('--name <cluster>', "the cluster's name in its certificates", clusterName, 'apex')
-    .option('--ca-days <n>', 'how long the authority lasts', integerWithin(1, DAYS_MAX), 3650)
+    .option(
+      '--ca-days <n>',
+      'how many days the CA certificate is valid',
+      integerWithin(1, DAYS_MAX),
+      3650,
+    )
     .action(async (flags: InitFlags) => (await folder()).init(flags));
-  const issue = command.command('issue').description('make a certificate with that authority');
+  const issue = command
+    .command('issue')
+    .description('make a certificate, signed by the CA that kv tls init made');
   withOutput(issue.command('node'))
     .description("make a node's certificate: node-ID.crt and node-ID.key")
     .argument('<id>', "the node's id, or * for node.crt, which all nodes can share", idOrAny)
@@ -56,8 +65,8 @@ export function register(program: Command): void {
 
 const withFolder = (command: Command): Command =>
   command
-    .option('--dir <folder>', 'the folder of the authority: ca.crt and ca.key', 'tls')
-    .option('--days <n>', 'how long a certificate lasts', integerWithin(1, DAYS_MAX), 365);
+    .option('--dir <folder>', "the folder with the CA's files, ca.crt and ca.key", 'tls')
+    .option('--days <n>', 'how many days a certificate is valid', integerWithin(1, DAYS_MAX), 365);
 
 const withOutput = (command: Command): Command =>
   withFolder(command)

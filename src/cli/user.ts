@@ -56,7 +56,10 @@ export function register(program: Command): void {
   withExceptions(withGrants(withNewPassword(changing('add', 'add a user', add))));
   withNewPassword(changing('passwd', "set a user's password", passwd))
     .addOption(
-      new Option('--keep-old', 'the old one stays valid too, for a rotation').conflicts('password'),
+      new Option(
+        '--keep-old',
+        'begin a rotation: keep the old password valid beside the new one',
+      ).conflicts('password'),
     )
     .addOption(
       new Option('--drop-old', 'end a rotation: keep only the newer password').conflicts([
@@ -69,7 +72,7 @@ export function register(program: Command): void {
   withExceptions(withGrants(changing('grant', 'give a user rights', grant)));
   withForce(withGrants(changing('revoke', 'take rights from a user', revoke)));
   changing('enable', 'let a user log in again', () => ({ rules: ['on'], done: 'turned on' }));
-  const disable = 'turn a user off; for default, that ends anonymous access';
+  const disable = 'turn a user off; turning off the user default ends anonymous access';
   withForce(changing('disable', disable, () => ({ rules: ['off'], done: 'turned off' })));
   withForce(changing('remove', 'remove a user', () => ({ rules: null, done: 'removed' })));
   user
@@ -88,7 +91,10 @@ export function register(program: Command): void {
 }
 
 const withForce = (command: Command): Command =>
-  command.option('--force', 'even if no admin remains, or peers are not protected by TLS');
+  command.option(
+    '--force',
+    'make the change even if no admin remains, or peers are not protected by TLS',
+  );
 
 function userName(text: string): string {
   if (isUserName(text)) return text;

@@ -35,11 +35,14 @@ export function register(program: Command): void {
   const clock = new Option('--clock <mode>', 'whether time passes by itself');
   program
     .command('test-server')
-    .description('a simulated cluster for tests, with time travel and faults on demand')
-    .argument('[command...]', 'after --: a test suite, which runs once for each seed')
+    .description('run a simulated cluster for tests, with time travel and faults on demand')
+    .argument(
+      '[command...]',
+      'after --: the command of a test suite, which runs once for each seed',
+    )
     .option(
       '--port <port>',
-      `for all protocols; 0: a free one (default: ${DEFAULT_PORT}; with a command, a free one)`,
+      `the port for all protocols; 0 picks a free one (default: ${DEFAULT_PORT}; with a command, a free one)`,
       integerWithin(0, 65_535),
     )
     .option('--host <address>', 'the address to listen on; use 0.0.0.0 in a container', '127.0.0.1')
@@ -48,11 +51,19 @@ export function register(program: Command): void {
       'the address that the nodes tell their clients, if clients use another name or port',
       oneAddress,
     )
-    .option('--nodes <count>', 'how many nodes', integerWithin(1, 7), 3)
+    .option('--nodes <count>', 'how many nodes the cluster has', integerWithin(1, 7), 3)
     .option('--groups <count>', 'how many groups share the keys', integerWithin(1, 32), 1)
-    .option('--seed <seed>', 'a number; with a command also a range such as 1..50', '1')
+    .option(
+      '--seed <seed>',
+      'the number that determines the run; with a command, also a range such as 1..50',
+      '1',
+    )
     .addOption(clock.choices(['running', 'stopped']).default('running'))
-    .option('--faults <kinds>', 'the faults that the seed draws: all, none, or a list', 'none')
+    .option(
+      '--faults <kinds>',
+      'the kinds of faults to inject at random: all, none, or a list',
+      'none',
+    )
     .option('--until-eof', 'stop when the standard input ends')
     .action(async (command: readonly string[], flags: Flags) => {
       process.exitCode = await run(command, flags);

@@ -16,8 +16,8 @@ export const AVAILABILITY = {
   ),
   QUORUM_LOST: notApplied(
     EXIT.UNAVAILABLE,
-    'A quorum of the stores that hold the data is missing. The cluster serves no requests and discards no data.',
-    'Start one of the nodes named in the message on its original directory. Do not empty any directory, and do not restart the nodes that run. If those are destroyed, `kv recover` makes a backup from the rest.',
+    'Too few nodes run with their data to form a quorum. The cluster serves no requests and discards no data.',
+    'Start one of the nodes named in the message on its original directory. Do not empty any directory, and do not restart the nodes that run. If the missing directories are destroyed, `kv recover` makes a backup from the remaining ones.',
   ),
   UNAVAILABLE: notApplied(
     EXIT.UNAVAILABLE,
@@ -36,12 +36,12 @@ export const AVAILABILITY = {
   ),
   CLOCK_SKEW: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
-    "This node's clock is far from the median of the voters' clocks, so it does not campaign.",
+    "This node's clock is far from the median of the voters' clocks, so the node does not stand for election.",
     'Repair time synchronisation on the machine; the node recovers by itself.',
   ),
   STATE_DIVERGED: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
-    'Replicas differ at the same index. Either this one is in the minority and is rebuilding its state, or there is no majority.',
+    'Replicas hold different data at the same log index. Either this replica is in the minority and is rebuilding its state, or no majority agrees.',
     'Try another node. If all return this error, keep all data directories and compare the nodes at the reported index.',
   ),
 } as const;
@@ -66,13 +66,13 @@ export const REQUESTS = {
   ),
   NO_INDEX: notApplied(
     EXIT.PRECONDITION_FAILED,
-    'No index of this database covers the prefix, so its keys have no order. RANGE calls it NOINDEX.',
-    'Add one with `kv index add PREFIX`, or list the keys with SCAN.',
+    'No index of this database covers the prefix, so its keys have no order. RANGE reports this error as NOINDEX.',
+    'Add an index with `kv index add PREFIX`, or list the keys with SCAN.',
   ),
   INDEX_BUILDING: notApplied(
     EXIT.PRECONDITION_FAILED,
-    'The index that covers the prefix is still being built. RANGE calls it BUILDING.',
-    'Retry when it is complete. `kv index add PREFIX` waits for that.',
+    'The index that covers the prefix is still being built. RANGE reports this error as BUILDING.',
+    'Retry when the index is complete. `kv index add PREFIX` waits until it is.',
   ),
   NOT_A_FLOAT: notApplied(
     EXIT.ERROR,
@@ -111,13 +111,13 @@ export const REQUESTS = {
   ),
   FEATURE_LEVEL_TOO_LOW: notApplied(
     EXIT.ERROR,
-    'The cluster runs at a feature level that lacks this. Expiry and transactions need 3; databases, bitmaps and generic calls need 4; HGETDEL needs 5.',
-    'Upgrade every node, then run `kv config set feature-level 5`.',
+    'The cluster runs at a feature level that is too low for this request. docs/operate/upgrades.md says what each level adds.',
+    'Upgrade every node, then run `kv config set feature-level 6`.',
   ),
   CROSSSLOT: notApplied(
     EXIT.ERROR,
     'The keys of one command belong to different groups.',
-    'Give them a common part in braces, `{user1}.name`, or send one command for each.',
+    'Give the keys a common tag in braces, as in `{user1}.name`, or send one command for each key.',
   ),
   MALFORMED: notApplied(
     EXIT.ERROR,
@@ -132,7 +132,7 @@ export const REQUESTS = {
   UNKNOWN_COMMAND: notApplied(
     EXIT.ERROR,
     'The command does not exist in this version.',
-    'Check its spelling and the version of the server.',
+    "Check the command's spelling and the version of the server.",
   ),
   QUOTA_EXCEEDED: notApplied(
     EXIT.OVERLOADED,
@@ -156,17 +156,17 @@ export const WATCHES = {
   COMPACTED: notApplied(
     EXIT.PRECONDITION_FAILED,
     "The node's history of changes no longer reaches back to the watch's cursor.",
-    'Read the keys again, and watch from there. If that happens often, raise `--watch-history`.',
+    'Read the keys again, and start a new watch from that read. If this error is frequent, raise `--watch-history`.',
   ),
   BAD_CURSOR: notApplied(
     EXIT.PRECONDITION_FAILED,
-    "The watch's cursor is malformed, from another cluster, or ahead of this one.",
-    'Read the keys again, and watch from there.',
+    "The watch's cursor is malformed, comes from another cluster, or is ahead of this cluster's revision.",
+    'Read the keys again, and start a new watch from that read.',
   ),
   WATCH_DISABLED: notApplied(
     EXIT.ERROR,
     'The node keeps no history of changes, which watches and client tracking need.',
-    'Restart it with a `--watch-history` above 0.',
+    'Restart the node with a `--watch-history` above 0.',
   ),
 } as const;
 
@@ -213,27 +213,27 @@ export const SECURITY = {
   ),
   AUTH_FAILED: notApplied(
     EXIT.NOT_AUTHORISED,
-    'The password is wrong, or the user does not exist or is disabled. Spaces in a password file count.',
-    'Check the name and the password. An admin sets a new one with `kv user passwd`.',
+    'The password is wrong, or the user does not exist or is disabled. Spaces in a password file are part of the password.',
+    'Check the name and the password. An admin can set a new password with `kv user passwd`.',
   ),
   FORBIDDEN: notApplied(
     EXIT.NOT_AUTHORISED,
     'The user lacks the right for a key, a channel or a command.',
-    'An admin gives the right with `kv user grant`.',
+    'Ask an admin to give the user the missing right with `kv user grant`.',
   ),
   TLS_REQUIRED: notApplied(
     EXIT.NOT_AUTHORISED,
     'The node runs with `--tls require`, and the connection is not encrypted.',
-    "Connect with TLS, and give the cluster's authority with `--tls-ca`.",
+    "Connect with TLS, and give the cluster's CA certificate with `--tls-ca`.",
   ),
   TLS_FAILED: notApplied(
     EXIT.NOT_AUTHORISED,
     "The TLS handshake failed: one side does not trust the other's certificate, or does not speak TLS.",
-    "Check the authority, the certificate's names and dates, and the node's `--tls`.",
+    "Check the CA certificate, the certificate's names and dates, and the node's `--tls`.",
   ),
   BAD_CERTIFICATE: notApplied(
     EXIT.USAGE,
-    'A certificate, key or authority file cannot be used. The message names the file and the cause.',
+    'A certificate, private key or CA file cannot be used. The message names the file and the cause.',
     'Correct the file, or make a new one with `kv tls issue`.',
   ),
 } as const;

@@ -16,48 +16,48 @@ export const MEMBERSHIP = {
   ),
   CHANGE_PENDING: applied(
     EXIT.CLUSTER_UNHEALTHY,
-    'A change of members is recorded, but the wait for it has ended before it was done.',
-    'See `kv member list`. The cluster goes on with what is recorded.',
+    'The cluster has recorded a change of members, but the command stopped waiting before the change was complete.',
+    'See `kv member list` for the progress. The cluster continues the recorded change by itself.',
   ),
   GROUP_UNAVAILABLE: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
-    'Some of several groups have no leader, so their keys are not served. The other groups are.',
+    'Some groups have no leader, so their keys are not served. The other groups still serve their keys.',
     'Start the nodes that `kv group list` names on their original directories. Do not empty any directory.',
   ),
   HEALING_STOPPED: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
     'A dead node holds replicas, and the cluster does not replace them by itself.',
-    'Start the dead nodes, or add a node. Take those that are gone for good out with `kv member remove`. End a pause with `kv group resume-healing`.',
+    'Start the dead nodes, or add a node. Remove nodes that will not return with `kv member remove`. If healing is paused, run `kv group resume-healing`.',
   ),
   PLACEMENT_BLOCKED: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
-    'Groups have fewer replicas than the setting, or a leaving node cannot hand its groups over.',
-    'Add nodes in further zones or with more memory, or lower the number with `kv config set replicas`.',
+    'Some groups have fewer replicas than the setting `replicas` asks for, or no node can take the replicas of a node that is leaving.',
+    'Add nodes in further zones or with more memory, or lower the number of replicas with `kv config set replicas`.',
   ),
   UNSAFE_CHANGE: notApplied(
     EXIT.PRECONDITION_FAILED,
     'A change of members would leave the cluster without a reachable majority.',
-    'Start the nodes that are down, or remove those first.',
+    'Start the nodes that are down, or remove them before you make this change.',
   ),
   WRONG_CLUSTER: notApplied(
     EXIT.ERROR,
-    'The peer belongs to another cluster. A store never changes its cluster.',
+    'The peer belongs to another cluster. A data directory always stays with the cluster that it first joined.',
     'Correct the addresses in `--peers`, or start the node on its own directory. Start it on an empty one only while the other nodes are ready.',
   ),
   WRONG_VERSION: notApplied(
     EXIT.ERROR,
-    'The two sides have no protocol version in common.',
-    'Upgrade the older side, one release at a time.',
+    'The two ends of the connection have no protocol version in common.',
+    'Upgrade the older node or client, one release at a time.',
   ),
   STORE_IN_USE: notApplied(
     EXIT.ERROR,
-    'A node with this id and another store was active recently, so it cannot be replaced.',
+    'A node with the same id and another data directory was active recently, so this node cannot replace it.',
     'Stop the old node permanently, or give the new one its own id.',
   ),
   FORMATION_LISTS_DIFFER: notApplied(
     EXIT.USAGE,
     'The empty nodes were not all started with the same set of ids in `--peers`.',
-    'Start every node with the same list. A node may omit itself.',
+    'Start every node with the same list in `--peers`. A node may omit itself.',
   ),
   FORMATION_INCOMPLETE: notApplied(
     EXIT.UNAVAILABLE,
@@ -67,12 +67,12 @@ export const MEMBERSHIP = {
   FORMATION_REFUSED: notApplied(
     EXIT.ERROR,
     'A listed peer already has data, so this empty node does not form a new cluster with it.',
-    'Wait: if the other nodes have a quorum, their leader adds this node in place of the lost store. To form a new cluster, use empty nodes.',
+    'Wait: if the other nodes have a quorum, their leader adds this node in place of the one that lost its data. To form a new cluster, start every node on an empty directory.',
   ),
   STORES_MISSING: notApplied(
     EXIT.UNAVAILABLE,
-    'The cluster was formed, but not every initial member has its first entry yet.',
-    'Start the initial members on their original directories. Commands are accepted once all have the entry.',
+    'The cluster was formed, but not every initial member has stored the first log entry yet.',
+    'Start the initial members on their original directories. The cluster accepts commands once all of them have its first log entry.',
   ),
 } as const;
 
@@ -81,7 +81,7 @@ export const NODES = {
   BAD_CONFIG: notApplied(
     EXIT.USAGE,
     'A configuration file cannot be read, or has an unknown key or an invalid value.',
-    'Correct the line that the message names. `kv config check` tests a file, and `kv config translate` converts one of Redis or etcd.',
+    'Correct the line that the message names. `kv config check` tests a file, and `kv config translate` converts a file from Redis or etcd.',
   ),
   BAD_FLAG: notApplied(
     EXIT.USAGE,
@@ -90,13 +90,13 @@ export const NODES = {
   ),
   PORT_TAKEN: notApplied(
     EXIT.ERROR,
-    'Another process listens on one of the ports: P, P + 1000 (gossip) or P + 2000 (HTTP).',
-    'Stop that process, or choose another `--port`.',
+    "Another process listens on one of the node's ports: `--port`, that port + 1000 (gossip) or that port + 2000 (HTTP).",
+    'Stop the process that uses the port, or choose another `--port`.',
   ),
   DATA_DIR_LOCKED: notApplied(
     EXIT.ERROR,
     'Another process uses the data directory.',
-    'Stop it first. Two nodes need different ids or a different `--wal-dir`. Never remove `lock.sqlite` by hand: a second process could then open the directory.',
+    'Stop the process that uses the directory. Two nodes need different ids or a different `--wal-dir`. Never remove `lock.sqlite` by hand: a second process could then open the directory.',
   ),
   DATA_DIR_FOREIGN: notApplied(
     EXIT.ERROR,
@@ -106,12 +106,12 @@ export const NODES = {
   DATA_DIR_UNWRITABLE: notApplied(
     EXIT.ERROR,
     'The data directory, or a file in it, cannot be created, read or written.',
-    'Check owner, permissions and whether the file system is mounted read-only.',
+    "Check the data directory's owner and permissions, and whether the file system is mounted read-only.",
   ),
   DATA_DIR_TOO_NEW: notApplied(
     EXIT.ERROR,
     'A later version wrote the data, with a format or rules that this version does not support.',
-    'Run the version that wrote it, or a later one.',
+    'Run the version that wrote the data, or a later one.',
   ),
   WAL_DAMAGED: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
@@ -121,7 +121,7 @@ export const NODES = {
   SNAPSHOT_DAMAGED: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
     'A snapshot does not match its recorded hash, or a bug has written one that does not load. The message says which.',
-    'A node with peers fetches a new one from the leader. For a single node, restore a backup.',
+    'A node with peers fetches a new snapshot from the leader. For a single node, restore a backup.',
   ),
   APPLY_FAILED: notApplied(
     EXIT.ERROR,
@@ -141,7 +141,7 @@ export const NODES = {
   HTTP_FORBIDDEN: notApplied(
     EXIT.NOT_AUTHORISED,
     'An HTTP request comes from a page of another origin, lacks the required header, names an unknown Host, or asks without a login for keys, the console or logs from another machine or through a proxy.',
-    'Log in, use `kv`, or send the request from the same machine; docs/api.md has the rules.',
+    "Log in, use `kv`, or send the request from the node's own machine; docs/reference/api.md has the rules.",
   ),
   HTTP_TIMEOUT: notApplied(
     EXIT.UNAVAILABLE,
@@ -151,7 +151,7 @@ export const NODES = {
   SETTING_IGNORED: notApplied(
     EXIT.OK,
     "A flag differs from the cluster's replicated setting, which applies instead.",
-    'Change the setting with `kv config set`, or drop the flag.',
+    'Change the setting with `kv config set`, or remove the flag.',
   ),
 } as const;
 
@@ -165,7 +165,7 @@ export const BACKUPS = {
   IMPORTER_SILENT: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
     'No importer reports to this standby, so it may be falling behind.',
-    'Start `kv standby follow` or `kv import --follow`, or read its log. Only an importer that knows feature level 6 reports.',
+    'Start the importer (`kv standby follow` or `kv import --follow`). If it already runs, read its log, and upgrade it if it is older than the cluster.',
   ),
   SOURCE_SILENT: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
@@ -185,7 +185,7 @@ export const BACKUPS = {
   BAD_PLACE: notApplied(
     EXIT.USAGE,
     'The file, folder or bucket cannot be used for this command.',
-    'Correct what the message names; docs/backup.md describes the places.',
+    'Correct what the message names; docs/operate/backup.md describes where backups can be stored.',
   ),
   PLACE_FAILED: notApplied(
     EXIT.UNAVAILABLE,
@@ -195,27 +195,27 @@ export const BACKUPS = {
   CREDENTIALS_EXPIRED: notApplied(
     EXIT.NOT_AUTHORISED,
     'The credentials for S3 have expired, and their source gives no new ones.',
-    'Start the command with new ones, or with a source that renews them (`--s3-credentials`).',
+    'Run the command again with new credentials, or with a source that renews them (`--s3-credentials`).',
   ),
   BACKUP_COLD: notApplied(
     EXIT.PRECONDITION_FAILED,
     'A file that is needed is in cold storage, such as Glacier, and cannot be read now.',
-    'Have the store bring it back (`aws s3api restore-object`), and run the command again.',
+    'Retrieve the file from cold storage (`aws s3api restore-object`), and run the command again.',
   ),
   BACKUP_NOT_FOUND: notApplied(
     EXIT.NOT_FOUND,
-    'The place has no backup of that cluster, or none for that time.',
+    'The file, folder or bucket has no backup of the requested cluster, or none for the requested time.',
     'Run `kv backup list` to see what can be restored.',
   ),
   REPLAY_FAILED: notApplied(
     EXIT.ERROR,
-    'A tool could not apply an entry of the log. The files are intact: the entry meets a bug, or needs more memory.',
+    'A tool could not apply an entry of the log. The files are intact: the entry triggers a bug, or needs more memory.',
     'Run `kv recover` or `kv restore` with a flag from the message, and report the bug. See "An entry stops every node" in docs/operate/backup.md.',
   ),
   BACKUP_AMBIGUOUS: notApplied(
     EXIT.USAGE,
-    'The place has backups of several clusters, or the clocks showed that time more than once.',
-    'Add one of the choices in the message.',
+    'The folder or bucket has backups of several clusters, or the clocks showed the requested time more than once.',
+    'Run the command again with one of the choices that the message lists.',
   ),
   BACKUP_DAMAGED: notApplied(
     EXIT.VIOLATION_FOUND,
@@ -224,13 +224,13 @@ export const BACKUPS = {
   ),
   BACKUP_GAP: notApplied(
     EXIT.PRECONDITION_FAILED,
-    'The node no longer has the log entries that follow the archive.',
-    'Give `kv backup follow` a faster place or more buffer. It records the gap and takes a snapshot.',
+    'The node has already discarded the log entries that the archive needs next.',
+    'Give `kv backup follow` faster storage or a larger `--buffer`. It records the gap and takes a new snapshot by itself.',
   ),
   BACKUP_DIVERGED: notApplied(
     EXIT.PRECONDITION_FAILED,
     'The log of the cluster does not continue the archive: the cluster has lost committed entries.',
-    'Keep the archive, and follow into a new place.',
+    'Keep the archive, and run `kv backup follow` with a new folder or bucket prefix.',
   ),
   CLUSTER_NOT_EMPTY: notApplied(
     EXIT.PRECONDITION_FAILED,
@@ -240,7 +240,7 @@ export const BACKUPS = {
   CLOCK_BEHIND: notApplied(
     EXIT.PRECONDITION_FAILED,
     "The cluster's clock is before the end of the backup, so new revisions might be too low.",
-    "Set the nodes' clocks. If the old cluster's were wrong, add `--trust-clock`.",
+    "Correct the nodes' clocks. If the clocks of the cluster that was backed up were wrong, add `--trust-clock`.",
   ),
   RESTORE_FAILED: unknown(
     EXIT.OUTCOME_UNKNOWN,
@@ -274,7 +274,7 @@ export const TOOLS = {
   LOCK_LOST: unknown(
     EXIT.OUTCOME_UNKNOWN,
     'The lock was lost while the program ran. `kv lock` stopped the program if it had not ended.',
-    'Check what the program has done. A longer `--ttl` outlasts a longer outage.',
+    'Check what the program has done. With a longer `--ttl`, the lock survives a longer outage.',
   ),
   VIOLATION_FOUND: notApplied(
     EXIT.VIOLATION_FOUND,

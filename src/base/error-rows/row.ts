@@ -1,4 +1,9 @@
-/** What the error table says about one code (../errors.ts). */
+/**
+ * What the error table says about one code (../errors.ts).
+ *
+ * Apply puts the texts of KEY_TOO_LARGE and of the store's statuses (core/types.ts) into replies,
+ * where scripts can read them. Those texts belong to released feature levels, and must not change.
+ */
 import type { ExitStatus } from '../exit.ts';
 
 export type Outcome = 'not-applied' | 'unknown' | 'applied';

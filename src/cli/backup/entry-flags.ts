@@ -13,12 +13,12 @@ export const withEntryFlags = (command: Command): Command =>
   command
     .option(
       '--skip-entry <group:index>',
-      "leave out this entry's writes, or with :REQUEST one of them; repeatable",
+      "leave out this log entry's writes; GROUP:INDEX:REQUEST leaves out only one request; repeatable",
       addSkip,
     )
     .option(
       '--before-entry <group:index>',
-      "stop that group's log before this entry; repeatable",
+      "replay the group's log only up to the entry before this one; repeatable",
       addStop,
     );
 

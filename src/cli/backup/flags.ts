@@ -17,16 +17,22 @@ const S3_HEADING = 'S3:';
 
 export function withPlaceFlags(command: Command): Command {
   const options = [
-    new Option('--s3-endpoint <url>', 'the server (env: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL)'),
+    new Option(
+      '--s3-endpoint <url>',
+      'the URL of the S3 server (env: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL)',
+    ),
     new Option('--s3-region <name>', "the bucket's region (env: AWS_REGION)"),
     new Option(
       '--s3-credentials <source>',
-      'AWS_ACCESS_KEY_ID, a profile or a web identity are found without it (env: APEX_S3_CREDENTIALS)',
+      'where to get the credentials for S3; AWS_ACCESS_KEY_ID, a profile and a web identity are found without this flag (env: APEX_S3_CREDENTIALS)',
     ).choices(CREDENTIAL_SOURCES),
-    new Option('--s3-ca <file>', "the server's private authority (env: AWS_CA_BUNDLE)"),
+    new Option(
+      '--s3-ca <file>',
+      'the CA certificate of an S3 server with a private CA (env: AWS_CA_BUNDLE)',
+    ),
     new Option(
       '--s3-virtual-hosts',
-      "put the bucket's name before the server's (env: APEX_S3_VIRTUAL_HOSTS)",
+      'address the bucket as BUCKET.HOST instead of HOST/BUCKET (env: APEX_S3_VIRTUAL_HOSTS)',
     ),
   ];
   for (const option of options) command.addOption(option.helpGroup(S3_HEADING));
@@ -34,12 +40,13 @@ export function withPlaceFlags(command: Command): Command {
 }
 
 export const clusterOption = (): Option =>
-  new Option('--cluster <id>', 'which cluster, if the place has backups of several').argParser(
-    (id) => {
-      if (/^[0-9a-f]{1,32}$/i.test(id)) return id;
-      throw new InvalidArgumentError('Expected the id that `kv backup list` shows.');
-    },
-  );
+  new Option(
+    '--cluster <id>',
+    'the cluster whose backups to use, if the place has backups of several',
+  ).argParser((id) => {
+    if (/^[0-9a-f]{1,32}$/i.test(id)) return id;
+    throw new InvalidArgumentError('Expected the id that `kv backup list` shows.');
+  });
 
 export const moment = parserOf(parseMoment);
 

@@ -6,9 +6,12 @@ import { addServeFlags } from '../serve/flags.ts';
 export function addFileCommands(config: Command): void {
   addServeFlags(config.command('check'))
     .description(
-      "check a node's file, and show each value's origin; it takes the flags of kv serve",
+      "check a node's configuration file, and show where each value comes from; takes the flags of kv serve",
     )
-    .argument('[file]', 'the file (default: --config, or only the flags and variables)')
+    .argument(
+      '[file]',
+      'the configuration file (default: --config; without one, only flags and environment variables are checked)',
+    )
     .addOption(outputOption('table on a terminal, else raw'))
     .action(async (file: string | undefined, _, command: Command) => {
       if (file !== undefined) command.setOptionValueWithSource('config', file, 'cli');
@@ -16,8 +19,10 @@ export function addFileCommands(config: Command): void {
     });
   config
     .command('translate')
-    .description('print a file for kv serve --config, made from one of Redis, Valkey or etcd')
-    .argument('<file>', "a redis.conf, a valkey.conf, or etcd's YAML or file of variables")
+    .description(
+      'convert a configuration file of Redis, Valkey or etcd, and print it for kv serve --config',
+    )
+    .argument('<file>', "a redis.conf, a valkey.conf, or etcd's YAML file or environment file")
     .addHelpText('after', '\nIt exits with 1 if you must act on a line, such as a password.')
     .action(async (file: string) => (await import('./translate.ts')).printTranslation(file));
 }

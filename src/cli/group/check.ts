@@ -39,9 +39,15 @@ const span = valueParser('a duration of up to 24h, like 90s or 10m', (text) => {
 export function addCheck(group: Command): void {
   const command = group
     .command('check')
-    .description('with one group: list the requests that several groups would refuse')
+    .description(
+      'watch a cluster with one group, and list the requests that several groups would refuse',
+    )
     .option('--for <duration>', 'how long to watch, unless Ctrl-C ends it (default: 1m)', span)
-    .option('--tag-patterns <patterns>', "try these, not the cluster's own", tagPatternsParser)
+    .option(
+      '--tag-patterns <patterns>',
+      "check with these tag patterns instead of the cluster's setting",
+      tagPatternsParser,
+    )
     .addOption(nodesOption())
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('table on a terminal, else raw'));

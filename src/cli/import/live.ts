@@ -21,14 +21,20 @@ import { demandSameStreams } from '../../transfer/redis/trimmed-streams.ts';
 const STEPS = {
   check: [
     '--check',
-    'only tell what a move from this Redis or etcd would bring along, and what not',
+    'report what a move from this Redis or etcd would copy and leave behind, and write nothing',
   ],
   follow: [
     '--follow',
     'copy the source into an empty cluster, and then its changes until the cut-over',
   ],
-  compare: ['--compare', 'list the keys that differ; writers may run'],
-  cutOver: ['--cut-over', 'wait until nothing is left to follow, and open the cluster to writers'],
+  compare: [
+    '--compare',
+    'list the keys that differ between the source and the cluster; clients may keep writing',
+  ],
+  cutOver: [
+    '--cut-over',
+    "wait until the cluster has all of the source's writes, and open the cluster to writers",
+  ],
   reopen: ['--reopen', 'let a source cluster take writes again, after a cut-over that failed'],
   promote: ['--promote', 'open a standby to writers, because its source cluster is gone'],
 } as const;

@@ -26,8 +26,11 @@ export function addTlsFlags(command: Command): Command {
       '--cacert <file>',
       "the CA certificate that the source's certificate is checked against",
     )
-    .option('--cacertdir <dir>', 'a directory of such CA certificates')
-    .option('--cert <file>', 'the client certificate')
+    .option(
+      '--cacertdir <dir>',
+      "a directory of CA certificates that the source's certificate is checked against",
+    )
+    .option('--cert <file>', 'the client certificate to present to the source')
     .option('--key <file>', "the client certificate's private key (default: in the --cert file)")
     .option('--sni <host>', "the server name to send, and to expect in the source's certificate")
     .option('--insecure', "do not check the source's certificate");

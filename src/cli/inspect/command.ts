@@ -31,19 +31,23 @@ export function register(program: Command): void {
     .command('inspect')
     .description("show a stopped node's identity, snapshots and log entries")
     .argument('<directory>', "a node's directory, or its --wal-dir; it is not changed")
-    .option('--group <id>', 'only this group', count)
-    .option('--from <index>', 'the entries from this index on, in place of the last ones', count)
+    .option('--group <id>', 'show only this group', count)
+    .option(
+      '--from <index>',
+      'show the log entries from this index on, instead of the last ones',
+      count,
+    )
     .option(
       '--limit <count>',
-      `entries of each group (default: ${USUAL_ENTRIES}; with --from, all)`,
+      `how many log entries to show for each group (default: ${USUAL_ENTRIES}; with --from, all)`,
       count,
     )
     .addOption(
-      new Option('--entry <group:index>', 'only this entry')
+      new Option('--entry <group:index>', 'show only this log entry')
         .argParser(wholeEntry)
         .conflicts(['group', 'from', 'limit']),
     )
-    .option('--values', 'show values and scripts too, and cut nothing')
+    .option('--values', 'show values and scripts too, and truncate nothing')
     .option('--json', 'print one JSON object on each line')
     .action((path: string, flags: Flags) =>
       runAction((progress) => inspect(path, flags, progress)),

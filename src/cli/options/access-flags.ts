@@ -19,13 +19,17 @@ const OFF = /^(|0|off|false)$/i;
 
 /** Each flag's syntax, variable and description. */
 const FLAGS = {
-  tls: ['--tls', 'APEX_TLS', 'connect with TLS; each of the next four implies it'],
-  tlsCa: ['--tls-ca <file>', 'APEX_TLS_CA', "the nodes' authority, in place of the system's"],
+  tls: ['--tls', 'APEX_TLS', 'connect with TLS; every other TLS flag of this section implies it'],
+  tlsCa: [
+    '--tls-ca <file>',
+    'APEX_TLS_CA',
+    "the CA certificate that the nodes' certificates are checked against, instead of the system's CAs",
+  ],
   tlsCert: ['--tls-cert <file>', 'APEX_TLS_CERT', 'a client certificate, which may name a user'],
   tlsKey: [
     '--tls-key <file>',
     'APEX_TLS_KEY',
-    "its private key, unless the certificate's file has it",
+    "the client certificate's private key, unless the --tls-cert file has it",
   ],
   tlsServerName: [
     '--tls-server-name <name>',
@@ -36,7 +40,7 @@ const FLAGS = {
   passwordFile: [
     '--password-file <file>',
     'APEX_PASSWORD_FILE',
-    'a file with the password; without one, APEX_PASSWORD holds it or the terminal asks',
+    'a file with the password; without one, kv reads APEX_PASSWORD or prompts for it',
   ],
 } as const;
 

@@ -7,7 +7,7 @@ import { addresses } from './arguments.ts';
 
 /** Call it after adding the command's other arguments. It also adds the flags of TLS and login. */
 export function withNodes(command: Command): Command {
-  command.argument('[addresses]', 'client addresses, as for --nodes', addresses);
+  command.argument('[addresses]', "the nodes' client addresses, as for --nodes", addresses);
   return withNodeFlags(command);
 }
 
@@ -15,7 +15,11 @@ export function withNodes(command: Command): Command {
 export function withNodeFlags(command: Command): Command {
   command
     .addOption(nodesOption())
-    .option('--http <addresses>', 'HTTP addresses in their place: client ports + 2000', addresses);
+    .option(
+      '--http <addresses>',
+      "the nodes' HTTP addresses (default: client ports + 2000)",
+      addresses,
+    );
   return withAccess(command);
 }
 

@@ -88,7 +88,7 @@ export function serveOptions(): Option[] {
   return [
     new Option(
       '--config <file>',
-      'a YAML file whose keys are these flags; flags and variables win',
+      'a YAML file whose keys are these flags; flags and environment variables override it',
     ),
     new Option('--id <n>', `this node's id, 1 to ${NODE_ID_MAX}`)
       .argParser(integerWithin(1, NODE_ID_MAX))
@@ -96,15 +96,21 @@ export function serveOptions(): Option[] {
     new Option('--port <p>', 'client and peer port; gossip at p + 1000, HTTP at p + 2000')
       .argParser(integerWithin(1, CLIENT_PORT_MAX))
       .default(DEFAULT_PORT),
-    new Option('--peers <list>', 'the other nodes, "HOST:PORT:ID,…"; none: a cluster of one')
+    new Option(
+      '--peers <list>',
+      'the other nodes, "HOST:PORT:ID,…"; without any, the node forms a cluster of one',
+    )
       .argParser(parserOf(parsePeers))
       .default([], 'none'),
-    new Option('--join <list>', 'join the cluster of these members, "HOST:PORT,…"; never form one')
+    new Option(
+      '--join <list>',
+      'join the cluster of these members, "HOST:PORT,…", and never form a new one',
+    )
       .argParser(seeds)
       .default([], 'none'),
     switchOption(
       '--learner [flag]',
-      'with --join and a certificate that admits it: ask for no vote',
+      'join as a learner, which does not vote; needs --join and a certificate that admits this node',
     ),
     new Option('--wal-dir <dir>', 'parent of the data directory apex-<id>').default('.'),
     switchOption('--debug [flag]', 'log debug messages'),
@@ -121,15 +127,18 @@ export function serveOptions(): Option[] {
     ...serveHttpOptions(),
     new Option(
       '--admin-password-file <file>',
-      'while the cluster has no users: create admin with this password, and turn default off',
+      'if the cluster has no users yet, create the user admin with the password in this file, and disable the user default',
     ),
     new Option(
       '--requirepass-file <file>',
-      'while the cluster has no users: give default this password, or the one in APEX_REQUIREPASS',
+      'if the cluster has no users yet, give the user default the password in this file, or the one in APEX_REQUIREPASS',
     ),
     zoneOption(),
     awaitRestoreOption(),
-    new Option('--watch-history <size>', 'memory for the changes that watches resume from; 0: none')
+    new Option(
+      '--watch-history <size>',
+      'memory for the recent changes that watches resume from; 0 turns watches off',
+    )
       .argParser(sizeOrZero)
       .default(NODE_DEFAULTS.historyBytesMax, '"64MiB"'),
     new Option('--log-format <format>', 'format of log lines').choices(LOG_FORMATS).default('json'),

@@ -7,7 +7,7 @@ import { textParser, valueParser } from '../options/arguments.ts';
 export const zoneOption = (): Option =>
   new Option(
     '--zone <name>',
-    "with groups: this node's machine, rack or zone; a group has one replica in it at most",
+    "this node's machine, rack or zone; with several groups, each has at most one replica in a zone",
   ).argParser(zone);
 
 export const tagPatternsParser = valueParser(TAG_PATTERNS_HELP, readTagPatterns);

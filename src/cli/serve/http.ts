@@ -7,11 +7,11 @@ export function serveHttpOptions(): Option[] {
   return [
     new Option(
       '--http-url <pattern>',
-      "where browsers reach each node's HTTP port; may have {id}, {host} and {port}",
+      "the URL at which browsers reach each node's HTTP port; may contain {id}, {host} and {port}",
     ).argParser(urlPattern),
     new Option(
       '--http-anonymous <from>',
-      'from where keys, the console and logs answer over HTTP without a login',
+      'from where HTTP clients may reach keys, the console and logs without a login',
     )
       .choices(ANONYMOUS_FROM)
       .default('loopback'),

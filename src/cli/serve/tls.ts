@@ -29,17 +29,32 @@ const FILES = ['tlsCert', 'tlsKey', 'tlsCa', 'tlsPublicCert', 'tlsPublicKey'] as
 
 export function serveTlsOptions(): Option[] {
   return [
-    new Option('--tls <mode>', 'accept TLS, or also refuse plain peers, or all plain connections')
+    new Option(
+      '--tls <mode>',
+      'allow accepts TLS beside plain connections, require-peers refuses plain peers, and require refuses all plain connections',
+    )
       .choices(CHOICES)
       .argParser(mode),
     new Option('--tls-cert <file>', "this node's certificate, with its intermediates"),
-    new Option('--tls-key <file>', 'its private key (default: in the --tls-cert file)'),
-    new Option('--tls-ca <file>', "the authorities of peers' and clients' certificates"),
-    new Option('--tls-public-cert <file>', 'another certificate, shown to clients'),
-    new Option('--tls-public-key <file>', 'its private key (default: in that file)'),
+    new Option(
+      '--tls-key <file>',
+      "the private key of this node's certificate (default: in the --tls-cert file)",
+    ),
+    new Option(
+      '--tls-ca <file>',
+      "the CA certificates that peers' and clients' certificates are checked against",
+    ),
+    new Option(
+      '--tls-public-cert <file>',
+      'a certificate to present to clients instead of --tls-cert',
+    ),
+    new Option(
+      '--tls-public-key <file>',
+      'the private key of the public certificate (default: in the --tls-public-cert file)',
+    ),
     new Option(
       '--tls-users <name>',
-      "what in a client's certificate names its user (default: uri)",
+      "the field of a client's certificate that names its user (default: uri)",
     ).choices(['uri', 'common-name']),
   ];
 }

@@ -20,14 +20,14 @@ const STATUS_TIMEOUT_MS = 10_000;
 
 // biome-ignore format: a table
 const VERBS: readonly (readonly [verb: string, step: Step, text: string, force?: string])[] = [
-  ['follow', 'follow', 'copy the source into an empty cluster, and keep that equal to it',
-    'replace an unfinished copy that has far more keys, or close an empty cluster that has taken over'],
-  ['compare', 'compare', 'list what differs between the source and its standby; writers may run'],
-  ['switch-over', 'cutOver', 'seal the source, and open its standby without losing a write'],
+  ['follow', 'follow', "copy the source into an empty cluster, and keep applying the source's writes there",
+    'replace an unfinished copy that has far more keys than the source, or make a standby of an empty cluster that has taken over'],
+  ['compare', 'compare', 'list what differs between the source and its standby; clients may keep writing'],
+  ['switch-over', 'cutOver', 'make the source refuse writes, and open its standby without losing a write'],
   ['reopen', 'reopen', 'let the source take writes again, after a switch-over that failed',
-    'do it even if the standby has opened, or does not answer'],
+    'reopen the source even if the standby already takes writes, or does not answer'],
   ['promote', 'promote', 'open the standby to writers, because its source is gone',
-    'do it even if the source may be alive, or the copy is not whole'],
+    'promote the standby even if the source may be alive, or the copy is incomplete'],
 ];
 
 export function register(program: Command): void {
@@ -55,9 +55,16 @@ export function register(program: Command): void {
   withSides(standby.command('go-back'))
     .description('save what only the old cluster (--to) has, and empty it to become the standby')
     .requiredOption('--save <file>', 'a new file for the writes that only the old cluster has')
-    .option('--to-http <addresses>', 'its HTTP ports (default: its ports + 2000)', addresses)
+    .option(
+      '--to-http <addresses>',
+      "the old cluster's HTTP addresses (default: its client ports + 2000)",
+      addresses,
+    )
     .option('--clients-moved', 'do not ask before emptying an old cluster that takes writes')
-    .option('--force', 'go on although the source has no record of that cluster, and save all keys')
+    .option(
+      '--force',
+      "continue although the source has no record of the old cluster, and save all of the old cluster's keys",
+    )
     .action((url: string, flags: GoBackFlags) =>
       runNamingBoth(url, flags.to, (progress) => runGoBack(url, flags, progress)),
     );
@@ -69,10 +76,17 @@ function withSides(command: Command): Command {
     .argument('<source>', CLUSTER_URL_FORM)
     .requiredOption('--to <addresses>', "the standby's nodes, HOST:PORT with commas", addresses)
     .option('--to-tls', 'connect to the standby with TLS (env: APEX_TLS)')
-    .option('--http <addresses>', "the source's HTTP ports (default: its ports + 2000)", addresses)
-    .option('--cacert <file>', "the authority of the source's nodes")
+    .option(
+      '--http <addresses>',
+      "the source's HTTP addresses (default: its client ports + 2000)",
+      addresses,
+    )
+    .option(
+      '--cacert <file>',
+      "the CA certificate that the source's certificates are checked against",
+    )
     .option('--cert <file>', 'a client certificate for the source')
-    .option('--key <file>', 'its private key (default: in the --cert file)')
+    .option('--key <file>', "the client certificate's private key (default: in the --cert file)")
     .option('--sni <host>', "the name to expect in the source's certificates")
     .addOption(timeoutOption(TIMEOUT_MS))
     .addHelpText('after', "\nAPEX_SOURCE_PASSWORD holds the password of the source's user.");

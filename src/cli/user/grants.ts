@@ -25,21 +25,44 @@ export interface GrantFlags {
 
 export const withGrants = (command: Command): Command =>
   command
-    .option('--read <prefix>', 'read the keys that start with this; repeatable', prefixes)
-    .option('--write <prefix>', 'set and delete them', prefixes)
-    .option('--read-write <prefix>', 'both, which commands such as INCR need', prefixes)
-    .option('--db <number>', 'those three only in this database (default: in all)', databaseNumber)
-    .addOption(
-      new Option('--etcd', "those three on the keys of etcd's API instead").conflicts('db'),
+    .option('--read <prefix>', 'the right to read the keys with this prefix; repeatable', prefixes)
+    .option(
+      '--write <prefix>',
+      'the right to set and delete the keys with this prefix; repeatable',
+      prefixes,
     )
-    .option('--channel <prefix>', 'publish and subscribe on such channels; repeatable', prefixes)
-    .option('--command <name>', "run a command, 'config|get' or a @category; repeatable", commands)
-    .option('--all', 'every key and channel')
-    .option('--backup', 'read every key, and take backups')
-    .option('--admin', 'manage users, settings and nodes; granting it includes --all');
+    .option(
+      '--read-write <prefix>',
+      'the right to read and write the keys with this prefix, which commands such as INCR need; repeatable',
+      prefixes,
+    )
+    .option(
+      '--db <number>',
+      'apply --read, --write and --read-write only to this database (default: all)',
+      databaseNumber,
+    )
+    .addOption(
+      new Option(
+        '--etcd',
+        "apply --read, --write and --read-write to the keys of etcd's API instead",
+      ).conflicts('db'),
+    )
+    .option(
+      '--channel <prefix>',
+      'the right to publish and subscribe on the channels with this prefix; repeatable',
+      prefixes,
+    )
+    .option(
+      '--command <name>',
+      "the right to run a command, a subcommand such as 'config|get', or a @category; repeatable",
+      commands,
+    )
+    .option('--all', 'the right to use every key and channel')
+    .option('--backup', 'the right to read every key, and to take backups')
+    .option('--admin', 'the right to manage users, settings and nodes; granting it includes --all');
 
 export const withExceptions = (command: Command): Command =>
-  command.option('--except <name>', 'but not this command or @category; repeatable', commands);
+  command.option('--except <name>', 'forbid this command or @category; repeatable', commands);
 
 /** `config get` means the same as `config|get`. */
 function commands(text: string, earlier: readonly string[] = []): string[] {

@@ -21,7 +21,7 @@ export const withNewPassword = (command: Command): Command =>
     .addOption(
       new Option(
         '--new-password-file <file>',
-        'a file with the new password; without one, APEX_NEW_PASSWORD holds it or the terminal asks',
+        'a file with the new password; without one, kv reads APEX_NEW_PASSWORD or prompts for it',
       ).conflicts('generate'),
     )
     .option('--generate', 'make a random password, and print it')

@@ -182,7 +182,7 @@ const LEVEL_4_ROWS = commands('server', COMMANDS_LEVEL, [
   ['BACKUP|BEGIN group attempt revision', 5, FLAGS | FREES, NO_KEY, inGroup(begin),
     'Closes an empty group to clients, and raises its revision', { audit: auditRestore }],
   ['BACKUP|FILL group attempt', 4, FLAGS | FREES | COMMAND.FILLS, NO_KEY, inGroup(fill),
-    'Lets the rest of its transaction write to a closed group'],
+    'Lets the rest of its transaction write to a group that is being restored'],
   ['BACKUP|SCRIPT group script', 4, FLAGS | CHANGES | SLOW, NO_KEY, inGroup(script),
     'Loads a script as EVAL does, without running it'],
   ['BACKUP|END group attempt [users]', -4, FLAGS | FREES | SLOW | COMMAND.SECRET, NO_KEY, inGroup(end),
@@ -192,10 +192,10 @@ const LEVEL_4_ROWS = commands('server', COMMANDS_LEVEL, [
 // biome-ignore format: a table
 const LEVEL_5_ROWS = commands('server', LEVEL_5, [
   ['BACKUP|ETCDBEGIN group attempt revision', 5, FLAGS | FREES | COMMAND.FILLS, NO_KEY, inGroup(beginEtcd),
-    "Removes etcd's keys from a closed group, and raises their revision"],
+    "Removes etcd's keys from a group that is being restored, and raises their revision"],
   ['BACKUP|ETCDFILL group attempt key value created modified version [key value created modified version ...]', -9,
     FLAGS | CHANGES | SLOW | COMMAND.FILLS, NO_KEY, inGroup(fillEtcd),
-    "Adds etcd's keys to a closed group, with their numbers"],
+    "Adds etcd's keys to a group that is being restored, with their revisions and versions"],
 ]);
 
 export const BACKUP_COMMANDS = [...LEVEL_4_ROWS, ...LEVEL_5_ROWS];

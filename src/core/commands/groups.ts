@@ -58,5 +58,5 @@ export const GROUP_COMMANDS = commands('server', COMMANDS_LEVEL, [
   ['GROUPS|SET name value', 4, FLAGS, NO_KEY, set,
     'Sets replicas, heal-after (in milliseconds), or healing (on or paused)', { record: 'group-settings', audit: audited('settings') }],
   ['GROUPS|PLACE before after', 4, FLAGS, NO_KEY, place,
-    'Replaces the record of placement; only a leader may send it', { record: 'placement' }],
+    'Replaces the record of which nodes hold which groups; only a leader may send it', { record: 'placement' }],
 ]);

@@ -154,5 +154,5 @@ export const LISTING_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
   ['RANDOMKEY', 1, READS | SPANS_KEYS, NO_KEY, randomkey,
     'Returns a random key', { split: 'to-all', merge: 'random-key' }],
   ['DBSIZE', 1, READS | SPANS_KEYS, NO_KEY, dbsize,
-    'Counts the keys', { split: 'to-all', merge: 'sum', scope: 'count' }],
+    'Counts the keys of the selected database', { split: 'to-all', merge: 'sum', scope: 'count' }],
 ]);

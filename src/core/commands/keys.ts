@@ -161,7 +161,7 @@ export const KEY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
   ['UNLINK key [key ...]', -2, FREES | NATIVE | SHALLOW | BLIND, ALL_KEYS, forEachKey(TX.DELETE, COUNT),
     'The same as DEL', { split: 'by-key', merge: 'sum', effect: 'deletes' }],
   ['EXISTS key [key ...]', -2, READS | SHALLOW, ALL_KEYS, forEachKey(TX.LENGTH, COUNT),
-    'Counts the keys that exist', { ...NO_USE, split: 'by-key', merge: 'sum' }],
+    'Counts how many of the given keys exist', { ...NO_USE, split: 'by-key', merge: 'sum' }],
   ['TOUCH key [key ...]', -2, READS | SHALLOW, ALL_KEYS, forEachKey(TX.LENGTH, COUNT),
     'The same as EXISTS, but it counts as a use of the keys', { touches: true, split: 'by-key', merge: 'sum' }],
   ['TYPE key', 2, READS | SHALLOW, ONE_KEY, forEachKey(TX.LENGTH, TYPE), 'Names the type of a value', NO_USE],
@@ -175,9 +175,9 @@ export const KEY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
   ['FLUSHALL [ASYNC | SYNC]', -1, FLUSHES, NO_KEY, flush(ALL_DATABASES),
     'Deletes all keys of all databases', { split: 'to-all' }],
   ['OBJECT|ENCODING key', 3, READS, SECOND_WORD, encoding,
-    'Names the encoding that Redis would use', NO_USE],
+    "Names the encoding that Redis would use for a key's value", NO_USE],
   ['MEMORY|USAGE key [SAMPLES count]', -3, READS | SHALLOW, SECOND_WORD, usage,
-    'Returns the bytes that count for the quota', NO_USE],
+    'Returns how many bytes of the quota a key takes', NO_USE],
 ]);
 
 const refcount: Run = (args, keys, out) =>
@@ -186,7 +186,7 @@ const refcount: Run = (args, keys, out) =>
 // biome-ignore format: a table
 export const OBJECT_COMMANDS = commands('generic', LEVEL_5, [
   ['OBJECT|REFCOUNT key', 3, READS | SHALLOW, SECOND_WORD, refcount,
-    'Returns 1: keys share no values', NO_USE],
+    "Returns a value's reference count, which is always 1", NO_USE],
 ]);
 
 export const DATABASE_COMMANDS = translated('generic', COMMANDS_LEVEL, [

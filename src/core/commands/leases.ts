@@ -266,7 +266,7 @@ export const LEASE_COMMANDS = commands('lease', COMMANDS_LEVEL, [
   ['LEASE|GUARD key token', 4, READS | SHALLOW, KEY, guarding(() => null),
     'Lets the rest of the transaction run only while the lease has this token'],
   ['LEASE|ATTACH key token numkeys key [key ...]', -6, GROWS | SHALLOW, [2, 2, 1, 4],
-    guarding(attach), 'Makes keys end with a lease, and guards the rest of the transaction', { events: NO_EVENTS }],
+    guarding(attach), 'Attaches keys to a lease, so that they are deleted with it, and acts as LEASE GUARD', { events: NO_EVENTS }],
   ['LEASE|INFO key', 3, READS | SHALLOW, KEY, info,
     "Returns a lease's token, time to live, owner and value"],
   ['LEASE|KEYS key prefix', 4, READS | SHALLOW, KEY, names,

@@ -40,9 +40,9 @@ const CHANGE = { record: 'members', audit: auditMembers } as const;
 // biome-ignore format: a table
 export const MEMBER_COMMANDS = commands('server', COMMANDS_LEVEL, [
   ['MEMBER|ADD id address [LEARNER] [id address [LEARNER] ...]', -4, FLAGS, NO_KEY, change,
-    'Adds members, or changes whether they vote', CHANGE],
-  ['MEMBER|REMOVE id [id ...]', -3, FLAGS, NO_KEY, change, 'Removes members', CHANGE],
+    'Adds nodes to the cluster, or changes whether members vote', CHANGE],
+  ['MEMBER|REMOVE id [id ...]', -3, FLAGS, NO_KEY, change, 'Removes nodes from the cluster', CHANGE],
   ['MEMBER|MOVE id address', -4, FLAGS, NO_KEY, change, 'Gives a member another address', CHANGE],
   ['MEMBER|FORGET id [store ...]', -3, FLAGS, NO_KEY, change,
-    'Ends a removal; only a leader may send it', { record: 'members' }],
+    'Completes the removal of a member; only a leader may send it', { record: 'members' }],
 ]);

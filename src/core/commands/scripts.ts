@@ -100,7 +100,7 @@ export const WORDS = 'numkeys [key ...] [argument ...]';
 // biome-ignore format: a table
 export const SCRIPT_COMMANDS = commands('scripting', COMMANDS_LEVEL, [
   [`EVAL script ${WORDS}`, -3, RUNS, COUNTED_KEYS,
-    evaluate({ isBySha: false, isReadOnly: false }), 'Runs a Lua script, and loads it', { scriptCache: 'keeps' }],
+    evaluate({ isBySha: false, isReadOnly: false }), 'Runs a Lua script, and keeps it for EVALSHA', { scriptCache: 'keeps' }],
   [`EVALSHA sha1 ${WORDS}`, -3, RUNS, COUNTED_KEYS,
     evaluate({ isBySha: true, isReadOnly: false }), 'Runs a loaded script'],
   [`EVAL_RO script ${WORDS}`, -3, RUNS_READ_ONLY, COUNTED_KEYS,
@@ -108,7 +108,7 @@ export const SCRIPT_COMMANDS = commands('scripting', COMMANDS_LEVEL, [
   [`EVALSHA_RO sha1 ${WORDS}`, -3, RUNS_READ_ONLY, COUNTED_KEYS,
     evaluate({ isBySha: true, isReadOnly: true }), 'Runs a loaded script that only reads'],
   ['SCRIPT|LOAD script', 3, CHANGES, NO_KEY, load,
-    'Loads a script for good, and returns its SHA-1', { scriptCache: 'pins' }],
+    'Loads a script until SCRIPT FLUSH, and returns its SHA-1', { scriptCache: 'pins' }],
   ['SCRIPT|KEEP script', 3, CHANGES, NO_KEY, keep, 'Loads a script as EVAL does, without running it'],
   ['SCRIPT|EXISTS sha1 [sha1 ...]', -3, READS, NO_KEY, exists, 'Tells which scripts are loaded'],
   ['SCRIPT|FLUSH [ASYNC | SYNC]', -2, FREES, NO_KEY, flush, 'Removes all loaded scripts', { scriptCache: 'clears' }],

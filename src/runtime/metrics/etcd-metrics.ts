@@ -15,20 +15,26 @@ export function registerEtcdMetrics({ counter, gauge }: Series, node: NodeState)
       value: node.etcd?.replies.calls[number] ?? 0,
     })),
   );
-  counter('apex_etcd_errors_total', "Calls that ended with an error, by gRPC's code.", () =>
-    each('code', ERROR_NAMES, (name) => node.etcd?.replies.errors[GRPC[name]] ?? 0),
+  counter(
+    'apex_etcd_errors_total',
+    "Calls of etcd's API that ended with an error, by gRPC status code.",
+    () => each('code', ERROR_NAMES, (name) => node.etcd?.replies.errors[GRPC[name]] ?? 0),
   );
   counter(
     'apex_etcd_events_total',
-    'Events sent, one per watcher.',
+    "Events sent to watchers of etcd's API, counted once for each watcher.",
     () => node.etcd?.watchers.events ?? 0,
   );
   gauge(
     'apex_etcd_watchers',
-    'Watchers, and calls that wait for a lock or an election.',
+    "Watchers of etcd's API on this node, including calls that wait for a lock or an election.",
     () => node.etcd?.watchers.all.size ?? 0,
   );
-  gauge('apex_etcd_keys', "Keys of etcd's API.", () => space()?.keys ?? 0);
+  gauge(
+    'apex_etcd_keys',
+    "The number of keys stored through etcd's API.",
+    () => space()?.keys ?? 0,
+  );
   gauge(
     'apex_etcd_leases',
     "The number of leases granted through etcd's API.",

@@ -56,9 +56,11 @@ export function registerEtcdNames(series: Series, sources: Sources): void {
 
 function registerServer({ counter, gauge, histogram }: Series, { node, syncs }: Sources): void {
   const group = () => catalogOf(node);
-  gauge('etcd_server_version', "Always 1. Names the version of etcd's API.", () => [
-    { labels: { server_version: ETCD_VERSION }, value: 1 },
-  ]);
+  gauge(
+    'etcd_server_version',
+    "The version of etcd's API that this node reports, as a label. The value is always 1.",
+    () => [{ labels: { server_version: ETCD_VERSION }, value: 1 }],
+  );
   gauge(
     'etcd_server_has_leader',
     'Whether this node knows a leader of group 0.',
@@ -154,7 +156,7 @@ function registerNetwork({ counter, histogram }: Series, { node, links }: Source
   );
   counter(
     'etcd_network_peer_sent_failures_total',
-    'Frames dropped because the link was down or its queue was full.',
+    'Frames for the peer that were dropped because the link was down or its queue was full.',
     byPeer('To', (it) => it.framesDropped),
   );
   histogram(

@@ -31,20 +31,32 @@ export function registerGroupMetrics({ counter, gauge }: Series, node: NodeState
       groups.map((it) => ({ labels: { group: it.id }, value: read(it) })),
     );
 
-  ofAll('apex_groups', 'Groups with keys in the cluster.', (it) => it.groups.length);
-  ofAll('apex_groups_held', 'Groups with keys that this node holds.', () => heldGroups(node));
+  ofAll(
+    'apex_groups',
+    "The number of Raft groups that share the cluster's keys.",
+    (it) => it.groups.length,
+  );
+  ofAll(
+    'apex_groups_held',
+    'The number of groups with keys of which this node holds a replica.',
+    () => heldGroups(node),
+  );
   ofAll(
     'apex_groups_led',
-    'Groups with keys that this node leads.',
+    'The number of groups with keys whose leader is this node.',
     () => replicasWithKeys(node).filter(isLeading).length,
   );
   ofAll('apex_groups_quota_bytes', 'The quota of each group.', (it) => it.quota);
   ofAll(
     'apex_groups_replicas_wanted',
-    'The replicas that each group should have.',
+    'The number of replicas that each group should have.',
     (it) => it.replicas,
   );
-  ofAll('apex_groups_moves_left', 'Planned moves, the running one included.', (it) => it.movesLeft);
+  ofAll(
+    'apex_groups_moves_left',
+    'Planned moves of replicas between nodes, including the move in progress.',
+    (it) => it.movesLeft,
+  );
   ofAll(
     'apex_groups_healing_stopped',
     'Whether a dead node holds groups, and healing needs an operator.',
@@ -55,13 +67,23 @@ export function registerGroupMetrics({ counter, gauge }: Series, node: NodeState
     'Whether the group has had a leader lately.',
     (it) => it.isAvailable,
   );
-  ofEach('apex_group_leader', "The id of the group's leader, or 0.", (it) => it.leader ?? 0);
-  ofEach('apex_group_term', "The group's term.", (it) => it.term);
+  ofEach(
+    'apex_group_leader',
+    "The node id of the group's leader, or 0 if no leader is known.",
+    (it) => it.leader ?? 0,
+  );
+  ofEach('apex_group_term', "The group's current Raft term.", (it) => it.term);
   ofEach('apex_group_keys', 'Keys in the group.', (it) => it.keys);
   ofEach('apex_group_bytes', "Bytes that count against the group's quota.", (it) => it.bytes);
-  ofEach('apex_group_replicas', "The group's voters that work.", (it) => it.able.length);
-  ofAll('apex_groups_healing', 'The state of healing: 1 for it, else 0.', ({ healing }) =>
-    each('state', HEALING_STATES, (state) => state === healing),
+  ofEach(
+    'apex_group_replicas',
+    "The number of the group's voting replicas that are working.",
+    (it) => it.able.length,
+  );
+  ofAll(
+    'apex_groups_healing',
+    "The state of healing, which replaces a dead node's replicas: 1 for the current state, else 0.",
+    ({ healing }) => each('state', HEALING_STATES, (state) => state === healing),
   );
   const ofHeld = (name: string, help: string, field: 'ratio' | 'pinnedBytes' | 'limitBytes') =>
     gauge(name, help, () =>
@@ -69,7 +91,7 @@ export function registerGroupMetrics({ counter, gauge }: Series, node: NodeState
     );
   ofHeld(
     'apex_store_fill_ratio',
-    "The pinned bytes of this node's replica, as a share of its limit. Writes that add data fail at 1.",
+    "The share of a replica's limit taken by data that can be neither evicted nor compacted. Writes that add data fail at 1.",
     'ratio',
   );
   ofHeld(

@@ -18,23 +18,27 @@ export function registerNodeMetrics(series: Series, node: NodeState): void {
   registerDurations(series, node);
   histogram(
     'apex_wal_batch_entries',
-    'Entries per log flush.',
+    'The number of entries in each flush of the write-ahead log.',
     1,
     () => node.wal?.stats.flushEntries ?? NO_FLUSHES,
   );
   counter(
     'apex_raft_proposals_failed_total',
-    'Entries that were refused here, or lost to another leader.',
+    'Proposed log entries that this node refused, or lost to another leader.',
     () => fieldsOf('reason', node.counters.proposalsFailed),
   );
-  gauge('apex_gossip_members', 'Other nodes, by gossip state.', () => {
-    const members = [...(node.swim?.members.values() ?? [])];
-    return each(
-      'state',
-      MEMBER_STATES,
-      (state) => members.filter((it) => it.state === state).length,
-    );
-  });
+  gauge(
+    'apex_gossip_members',
+    'The number of other nodes that this node knows, by gossip state.',
+    () => {
+      const members = [...(node.swim?.members.values() ?? [])];
+      return each(
+        'state',
+        MEMBER_STATES,
+        (state) => members.filter((it) => it.state === state).length,
+      );
+    },
+  );
   registerPubSub(series, node);
   registerWatches(series, node);
 }
@@ -65,17 +69,17 @@ function registerPubSub({ counter, gauge }: Series, node: NodeState): void {
   const { subscribers, fanOut, outgoing } = node.pubsub;
   gauge(
     'apex_pubsub_subscribers',
-    'Connections that subscribe.',
+    'Connections to this node that subscribe to a channel or a pattern.',
     () => subscribers.byConnection.size,
   );
   gauge(
     'apex_pubsub_subscriptions',
-    'Their channels and patterns.',
+    "Subscriptions to channels and patterns, summed over this node's connections.",
     () => subscribers.subscriptions,
   );
   gauge(
     'apex_pubsub_queued_bytes',
-    'Messages that wait for their turn to be sent.',
+    'Bytes of pub/sub messages that wait to be sent.',
     () => fanOut.queuedBytes + outgoing.bytes,
   );
   counter('apex_pubsub_messages_total', 'Published messages that this node has applied.', () =>
@@ -83,7 +87,7 @@ function registerPubSub({ counter, gauge }: Series, node: NodeState): void {
   );
   counter(
     'apex_pubsub_deliveries_total',
-    'Messages for subscribers, one per subscription.',
+    'Pub/sub messages delivered to subscribers, counted once for each subscription.',
     () => fanOut.deliveries,
   );
   counter(
@@ -95,18 +99,34 @@ function registerPubSub({ counter, gauge }: Series, node: NodeState): void {
 
 function registerWatches({ counter, gauge }: Series, { watch }: NodeState): void {
   const { watchers, trackers, history } = watch;
-  gauge('apex_watchers', 'Watches of keys and prefixes.', () => watchers.all.size);
-  gauge('apex_watch_history_bytes', 'Memory of the history of changes.', () => history.bytes);
+  gauge(
+    'apex_watchers',
+    'Open watches of keys and prefixes on this node.',
+    () => watchers.all.size,
+  );
+  gauge(
+    'apex_watch_history_bytes',
+    'Memory taken by the history of changes that watches resume from.',
+    () => history.bytes,
+  );
   gauge(
     'apex_tracking_clients',
-    'Connections with CLIENT TRACKING.',
+    'Connections that have turned CLIENT TRACKING on.',
     () => trackers.byConnection.size,
   );
-  gauge('apex_tracking_keys', 'Keys that they may have cached.', () => trackers.names.size);
-  counter('apex_watch_events_total', 'Events sent, one per watch.', () => watch.events);
+  gauge(
+    'apex_tracking_keys',
+    'Keys that clients with CLIENT TRACKING may have cached.',
+    () => trackers.names.size,
+  );
+  counter(
+    'apex_watch_events_total',
+    'Change events sent to clients, counted once for each watch.',
+    () => watch.events,
+  );
   counter(
     'apex_watch_history_written_bytes_total',
-    'Bytes added to the history.',
+    'Bytes added to the history of changes that watches resume from.',
     () => history.end,
   );
   counter('apex_watches_ended_total', 'Watches that the node has ended or refused.', () =>

@@ -119,15 +119,19 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
   const { node, watch, log, net, turns } = sources;
   const raft = () => catalogOf(node)?.raft;
   const wal = () => node.wal?.stats;
-  counter('apex_raft_commits_total', 'Entries that this node saw committed.', () => watch.commits);
+  counter(
+    'apex_raft_commits_total',
+    'Log entries that this node saw committed.',
+    () => watch.commits,
+  );
   counter(
     'apex_state_hash_mismatch_total',
-    "State hashes that differed from the majority's, or had no majority.",
+    "Comparisons of the replicas' state hashes in which one differed from the majority, or there was no majority.",
     () => node.counters.stateHashMismatches,
   );
   counter(
     'apex_raft_proposals_total',
-    'Entries proposed by this node.',
+    'Log entries proposed by this node.',
     () => node.counters.proposals,
   );
   counter(
@@ -137,22 +141,34 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
   );
   counter(
     'apex_raft_leader_changes_total',
-    'Leader changes seen.',
+    "Changes of group 0's leader that this node has seen.",
     () => raft()?.leaderChanges ?? 0,
   );
-  counter('apex_wal_bytes_total', 'Bytes written to the log.', () => wal()?.writtenBytes ?? 0);
-  counter('apex_wal_flushes_total', 'Flushes of the log.', () => wal()?.flushes ?? 0);
+  counter(
+    'apex_wal_bytes_total',
+    'Bytes written to the write-ahead log.',
+    () => wal()?.writtenBytes ?? 0,
+  );
+  counter(
+    'apex_wal_flushes_total',
+    'Batches of records flushed to the write-ahead log.',
+    () => wal()?.flushes ?? 0,
+  );
   counter(
     'apex_wal_entries_read_total',
-    'Entries read back from the log.',
+    'Entries read back from the write-ahead log.',
     () => wal()?.entriesRead ?? 0,
   );
   counter(
     'apex_wal_read_failures_total',
-    'Reads of the log that found an entry damaged or unreadable.',
+    'Reads of the write-ahead log that found an entry damaged or unreadable.',
     () => wal()?.readFailures ?? 0,
   );
-  counter('apex_wal_records_total', 'Records written to the log.', () => wal()?.records ?? 0);
+  counter(
+    'apex_wal_records_total',
+    'Records written to the write-ahead log.',
+    () => wal()?.records ?? 0,
+  );
   counter(
     'apex_overloaded_total',
     'Requests refused with OVERLOADED.',
@@ -171,17 +187,17 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
   const { loans } = node.connections;
   counter(
     'apex_direct_reads_total',
-    'Reads that the native helper answered without a turn.',
+    "Reads that the native helper answered from memory, without the node's main loop.",
     () => loans.directReads,
   );
   counter(
     'apex_helper_confirmed_reads_total',
-    "Reads that the native helper confirmed with other nodes' helpers, without a turn.",
+    "Reads for which the native helper confirmed the leader with other nodes' helpers, without the node's main loop.",
     () => node.direct.mandate.confirmedReads,
   );
   counter(
     'apex_ticket_reads_total',
-    'Reads for which the native helper asked the core to confirm the leader.',
+    "Reads for which the native helper asked the node's main loop to confirm the leader.",
     () => node.direct.ticketReads,
   );
   const { counts } = node.connections.out.call.activity;
@@ -195,18 +211,22 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
     "Keys that this node's reads did not find.",
     () => counts.earlier.misses + counts.misses,
   );
-  counter('apex_evicted_keys_total', "Keys that this node's replicas removed to make room.", () =>
+  counter('apex_evicted_keys_total', "Keys that this node's replicas evicted to free memory.", () =>
     sumOver(node, ({ store }) => store.evictedKeys),
   );
   counter(
     'apex_turn_reads_total',
-    'Reads that the native helper knows, but that needed a turn, by reason.',
+    "Reads of a kind that the native helper supports, but that the node's main loop had to answer, by reason.",
     () => each('reason', TURN_REASONS, (reason) => loans.turnReads[TURN_REASONS.indexOf(reason)]!),
   );
-  counter('apex_bad_frames_total', 'Invalid peer frames.', () => node.counters.badFrames);
+  counter(
+    'apex_bad_frames_total',
+    'Invalid frames that this node received from peers.',
+    () => node.counters.badFrames,
+  );
   counter(
     'apex_foreign_frames_total',
-    'Peer frames for another cluster or store.',
+    'Frames from peers that were addressed to another cluster or data directory.',
     () => node.counters.foreignFrames,
   );
   counter(
@@ -221,17 +241,17 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
   );
   counter(
     'apex_slow_readers_closed_total',
-    'Clients closed because they stopped reading.',
+    'Client connections closed because the client stopped reading its replies.',
     () => node.connections.slowReadersClosed,
   );
   counter(
     'apex_readers_evicted_total',
-    'Clients closed because the total of unsent bytes was too high.',
+    'Client connections closed because the unsent replies of all clients took too much memory.',
     () => node.connections.evicted,
   );
   counter(
     'apex_gossip_dropped_total',
-    'Datagrams that could not be sent.',
+    'Gossip datagrams that this node could not send.',
     () => net.gossip.datagramsDropped,
   );
   counter(
@@ -239,7 +259,7 @@ function registerCounters({ counter }: Series, sources: MetricSources): void {
     'Log lines dropped because the buffer was full.',
     () => log.linesDropped,
   );
-  counter('apex_turns_total', 'Turns of the node.', turns);
+  counter('apex_turns_total', "Passes of the node's main loop over its pending input.", turns);
   counter('process_cpu_seconds_total', 'User and system CPU time spent.', cpuSeconds);
 }
 
@@ -260,12 +280,12 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
   );
   gauge(
     'apex_maxmemory_bytes',
-    'The setting maxmemory. 0: the quota is the limit.',
+    'The value of the setting maxmemory. It is 0 if only the quota limits the data.',
     () => settingsOf(node)?.named.maxmemory ?? 0,
   );
   gauge(
     'apex_evicting_groups',
-    "This node's replicas whose policy evicts.",
+    "The number of this node's replicas whose maxmemory-policy allows eviction.",
     total(({ store }) => Number(store.eviction !== null)),
   );
   gauge(
@@ -273,38 +293,50 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
     "This node's replicas that are full, and have no key left that may be evicted.",
     total(({ store }) => Number(store.eviction?.isExhausted === true)),
   );
-  gauge('apex_memory_limit_bytes', 'Memory of the container or machine.', memoryLimitBytes);
+  gauge(
+    'apex_memory_limit_bytes',
+    "The memory limit of the node's container, or else the memory of its machine.",
+    memoryLimitBytes,
+  );
   gauge('apex_raft_has_leader', 'Whether this node knows a leader.', hasLeader);
   gauge(
     'apex_read_lease_held',
-    'Groups in which read leases are on, and this node holds one.',
+    'The number of groups in which this node holds a read lease.',
     total((group) => Number(usesLeases(group) && holdsLease(group.raft, node.wall, node.now))),
   );
-  gauge('apex_raft_term', 'Current term.', () => raft()?.currentTerm ?? 0);
-  gauge('apex_raft_commit_index', 'Highest committed index.', () => raft()?.commitIndex ?? 0);
+  gauge(
+    'apex_raft_term',
+    "This node's current Raft term in group 0.",
+    () => raft()?.currentTerm ?? 0,
+  );
+  gauge(
+    'apex_raft_commit_index',
+    'The highest log index of group 0 that this node knows to be committed.',
+    () => raft()?.commitIndex ?? 0,
+  );
   gauge(
     'apex_raft_applied_index',
-    'Highest applied index.',
+    'The highest log index of group 0 that this node has applied.',
     () => catalogOf(node)?.store.appliedIndex ?? 0,
   );
   gauge(
     'apex_raft_proposals_pending',
-    'Entries proposed here that wait to be applied.',
+    'Log entries that this node has proposed and not yet applied.',
     total(({ proposals }) => proposals.waiting.length),
   );
   gauge(
     'apex_raft_snapshot_index',
-    'The index of the newest finished snapshot.',
+    "The log index of this node's newest finished snapshot of group 0.",
     () => raft()?.snapshotIndex ?? 0,
   );
   gauge(
     'apex_store_keys',
-    'Keys in the store.',
+    "The number of keys in this node's replicas, over all databases.",
     total(({ store }) => clientKeys(store)),
   );
   gauge(
     'apex_store_bytes',
-    'Bytes that count against the quota.',
+    "Bytes in this node's replicas that count against the quota.",
     total(({ store }) => logicalBytes(store)),
   );
   gauge(
@@ -312,7 +344,11 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
     'Pages and long elements of large collections, including those that wait to be freed.',
     total(({ store }) => store.pages.count),
   );
-  gauge('apex_store_quota_bytes', 'The store quota.', quota);
+  gauge(
+    'apex_store_quota_bytes',
+    'The sum of the quotas of the groups that this node holds.',
+    quota,
+  );
   gauge('apex_client_connections', 'Open client connections.', () => node.connections.count);
   gauge(
     'apex_client_unsent_bytes',
@@ -320,10 +356,12 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
     () => node.connections.unsentBytes,
   );
   gauge('apex_disk_free_bytes', 'Free space on the data disk.', freeBytes);
-  gauge('apex_wal_reserved_bytes', 'Bytes preallocated for the log.', () =>
+  gauge('apex_wal_reserved_bytes', 'Disk space preallocated for the write-ahead log.', () =>
     node.wal === null ? 0 : reservedBytes(node.wal),
   );
-  gauge('process_resident_memory_bytes', 'Resident memory.', () => process.memoryUsage.rss());
+  gauge('process_resident_memory_bytes', "Resident memory of the node's process.", () =>
+    process.memoryUsage.rss(),
+  );
   gauge(
     'process_start_time_seconds',
     'Start time of the process since the Unix epoch.',
@@ -333,8 +371,10 @@ function registerGauges({ gauge }: Series, sources: MetricSources): void {
 
 function registerLabelled({ counter, gauge }: Series, sources: MetricSources): void {
   const { node, net, version, implementations } = sources;
-  counter('apex_ops_total', 'Client requests.', () =>
-    fieldsOf('op', { get: node.counters.gets, put: node.counters.puts }),
+  counter(
+    'apex_ops_total',
+    'Client requests that this node received: get for reads, and put for writes.',
+    () => fieldsOf('op', { get: node.counters.gets, put: node.counters.puts }),
   );
   gauge(
     'apex_memory_bytes',
@@ -348,14 +388,19 @@ function registerLabelled({ counter, gauge }: Series, sources: MetricSources): v
     const { durability } = settingsOf(node) ?? node.config.settings;
     return each('mode', DURABILITIES, (mode) => mode === durability);
   });
-  gauge('apex_build_info', 'Always 1.', () => [
-    { labels: { version, runtime: `node ${process.version}` }, value: 1 },
-  ]);
-  gauge('apex_port_info', 'Always 1. Names the implementation of each port: native or node.', () =>
-    Object.entries(implementations).map(([port, implementation]) => ({
-      labels: { port, implementation },
-      value: 1,
-    })),
+  gauge(
+    'apex_build_info',
+    'The versions of APEX-KV and Node.js, as labels. The value is always 1.',
+    () => [{ labels: { version, runtime: `node ${process.version}` }, value: 1 }],
+  );
+  gauge(
+    'apex_port_info',
+    'The implementation, native or node, of each I/O interface such as the disk. The value is always 1.',
+    () =>
+      Object.entries(implementations).map(([port, implementation]) => ({
+        labels: { port, implementation },
+        value: 1,
+      })),
   );
   gauge('apex_net_thread', 'Whether a dedicated thread serves the sockets.', () => net.isThreaded);
 }
@@ -365,7 +410,7 @@ function registerPeers({ counter, gauge }: Series, { node, net }: MetricSources)
     net.peers.links.map((link) => ({ labels: { peer: link.endpoint.id }, value: read(link) }));
   gauge(
     'apex_peer_link_up',
-    'Whether our link to the peer is up.',
+    "Whether this node's connection to the peer is up.",
     byPeer((it) => it.isUp),
   );
   gauge(
@@ -380,7 +425,7 @@ function registerPeers({ counter, gauge }: Series, { node, net }: MetricSources)
   );
   counter(
     'apex_peer_frames_dropped_total',
-    'Frames dropped because the link was down or its queue was full.',
+    'Frames for the peer that were dropped because the link was down or its queue was full.',
     byPeer((it) => it.framesDropped),
   );
 }
@@ -388,15 +433,17 @@ function registerPeers({ counter, gauge }: Series, { node, net }: MetricSources)
 function registerHelpers({ counter, gauge }: Series, { helpers }: MetricSources): void {
   gauge(
     'apex_helper_up',
-    'Whether the helper works: a listener, the gossip socket, the disk.',
+    'Whether a supervised part of the node works: a listener, the gossip socket or the disk.',
     () =>
       helpers().map(({ name, state }) => ({
         labels: { helper: name },
         value: state === 'running',
       })),
   );
-  counter('apex_helper_restarts_total', 'Restarts of the helper after a failure.', () =>
-    helpers().map(({ name, restarts }) => ({ labels: { helper: name }, value: restarts })),
+  counter(
+    'apex_helper_restarts_total',
+    'Restarts of a supervised part of the node, such as a listener, after a failure.',
+    () => helpers().map(({ name, restarts }) => ({ labels: { helper: name }, value: restarts })),
   );
 }
 

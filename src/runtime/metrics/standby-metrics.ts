@@ -13,13 +13,19 @@ export function registerStandbyMetrics({ gauge }: Series, node: NodeState): void
   const reported = (read: (view: StandbyView) => number | boolean) => () =>
     isStandby() && !standbyOf(node)!.takesReports ? [] : ofStandby(read)();
   const isStandby = ofStandby(() => true);
-  gauge('apex_standby', 'Whether the cluster follows a source.', () => [
-    { labels: { source: standbyOf(node)?.source ?? '' }, value: isStandby() },
-  ]);
-  gauge('apex_standby_phase', 'Whether the cluster is copying, following or sealed.', () => {
-    const view = standbyOf(node);
-    return each('phase', STANDBY_PHASES, (phase) => phase === view?.phase);
-  });
+  gauge(
+    'apex_standby',
+    'Whether the cluster is a standby, which copies the writes of a source.',
+    () => [{ labels: { source: standbyOf(node)?.source ?? '' }, value: isStandby() }],
+  );
+  gauge(
+    'apex_standby_phase',
+    "The cluster's phase in a move or as a standby (copying, following or sealed): 1 for the current phase, else 0.",
+    () => {
+      const view = standbyOf(node);
+      return each('phase', STANDBY_PHASES, (phase) => phase === view?.phase);
+    },
+  );
   gauge(
     'apex_standby_importer_up',
     "Whether a standby's importer has reported in the last 10 s.",
@@ -27,12 +33,12 @@ export function registerStandbyMetrics({ gauge }: Series, node: NodeState): void
   );
   gauge(
     'apex_standby_source_up',
-    'Whether the importer runs, and the source answers it.',
+    "Whether a standby's importer runs, and the source answers the importer.",
     reported((view) => isImporterUp(view) && view.isSourceUp),
   );
   gauge(
     'apex_standby_lag_seconds',
-    "A standby has all of its source's writes that are older than this. +Inf if that is not known.",
+    "How far the standby may be behind: it has all of its source's writes that are older. +Inf if that is not known.",
     reported(({ lagMs }) => (lagMs ?? Number.POSITIVE_INFINITY) / 1000),
   );
 }

@@ -194,36 +194,36 @@ const ADDS = GROWS | SHALLOW;
 // biome-ignore format: a table
 const LEVEL_4_ROWS = commands('hash', COMMANDS_LEVEL, [
   ['HSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hset'),
-    'Sets fields, and counts the new ones', { events: emits('h', 'hset'), replaces: 'fields' }],
+    'Sets hash fields, and counts the new ones', { events: emits('h', 'hset'), replaces: 'fields' }],
   ['HMSET key field value [field value ...]', -4, ADDS | BLIND, ONE_KEY, setFields('hmset'),
-    'Sets fields', { events: emits('h', 'hset'), replaces: 'fields' }],
+    'Sets hash fields', { events: emits('h', 'hset'), replaces: 'fields' }],
   ['HSETNX key field value', 4, ADDS | BLIND, ONE_KEY, hsetnx,
-    'Sets a field if it is missing', { events: emits('h', 'hset'), replaces: 'fields' }],
-  ['HGET key field', 3, READS, ONE_KEY, hget, 'Returns the value of a field', { portion: ONE_CELL }],
+    'Sets a hash field if it is missing', { events: emits('h', 'hset'), replaces: 'fields' }],
+  ['HGET key field', 3, READS, ONE_KEY, hget, 'Returns the value of a hash field', { portion: ONE_CELL }],
   ['HMGET key field [field ...]', -3, READS, ONE_KEY, hmget,
-    'Returns the values of several fields', { portion: CELL_PER_WORD }],
-  ['HGETALL key', 2, READS, ONE_KEY, listParts(true, true), 'Returns all fields and their values'],
-  ['HKEYS key', 2, READS, ONE_KEY, listParts(true, false), 'Returns all fields'],
-  ['HVALS key', 2, READS, ONE_KEY, listParts(false, true), 'Returns the values of all fields'],
+    'Returns the values of several hash fields', { portion: CELL_PER_WORD }],
+  ['HGETALL key', 2, READS, ONE_KEY, listParts(true, true), 'Returns all fields and values of a hash'],
+  ['HKEYS key', 2, READS, ONE_KEY, listParts(true, false), 'Returns the names of all fields of a hash'],
+  ['HVALS key', 2, READS, ONE_KEY, listParts(false, true), 'Returns the values of all fields of a hash'],
   ['HDEL key field [field ...]', -3, FREES | SHALLOW | BLIND, ONE_KEY, onHash(removeKeys),
-    'Deletes fields', { events: emits('h', 'hdel') }],
-  ['HLEN key', 2, READS | SHALLOW, ONE_KEY, hlen, 'Counts the fields'],
-  ['HEXISTS key field', 3, READS | SHALLOW, ONE_KEY, hexists, 'Tells whether a field exists'],
-  ['HSTRLEN key field', 3, READS | SHALLOW, ONE_KEY, hstrlen, 'Returns the length of the value of a field'],
+    'Deletes fields from a hash', { events: emits('h', 'hdel') }],
+  ['HLEN key', 2, READS | SHALLOW, ONE_KEY, hlen, 'Counts the fields of a hash'],
+  ['HEXISTS key field', 3, READS | SHALLOW, ONE_KEY, hexists, 'Tells whether a hash has a field'],
+  ['HSTRLEN key field', 3, READS | SHALLOW, ONE_KEY, hstrlen, 'Returns the length of the value of a hash field'],
   ['HINCRBY key field increment', 4, ADDS, ONE_KEY, hincrby,
-    'Adds an integer to a field', { events: emits('h', 'hincrby') }],
+    'Adds an integer to a hash field', { events: emits('h', 'hincrby') }],
   ['HINCRBYFLOAT key field increment', 4, ADDS, ONE_KEY, hincrbyfloat,
-    'Adds a float to a field', { events: emits('h', 'hincrbyfloat') }],
+    'Adds a float to a hash field', { events: emits('h', 'hincrbyfloat') }],
   ['HRANDFIELD key [count [WITHVALUES]]', -2, READS, ONE_KEY,
-    randomCells(HASH, { word: 'WITHVALUES', write: writeValue }), 'Returns random fields', { portion: COUNTED_CELLS }],
+    randomCells(HASH, { word: 'WITHVALUES', write: writeValue }), 'Returns random fields of a hash', { portion: COUNTED_CELLS }],
   [`HSCAN ${SCAN_SYNTAX} [NOVALUES]`, -3, READS, ONE_KEY, scanCells(HASH, writeValue),
-    'Returns a page of fields and values, and the next cursor', { portion: SCANNED_CELLS }],
+    "Returns a page of a hash's fields and values, and the next cursor", { portion: SCANNED_CELLS }],
 ]);
 
 // biome-ignore format: a table
 const LEVEL_5_ROWS = commands('hash', LEVEL_5, [
   ['HGETDEL key FIELDS numfields field [field ...]', -5, FREES, ONE_KEY, hgetdel,
-    'Returns the values of fields, and deletes them', { events: emits('h', 'hdel'), portion: CELL_PER_WORD }],
+    'Returns the values of hash fields, and deletes them', { events: emits('h', 'hdel'), portion: CELL_PER_WORD }],
 ]);
 
 export const HASH_COMMANDS = [...LEVEL_4_ROWS, ...LEVEL_5_ROWS];

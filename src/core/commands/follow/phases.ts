@@ -216,7 +216,7 @@ const LEVEL_5_ROWS = commands('server', LEVEL_5, [
   ['FOLLOW|SEAL group attempt', 4, FLAGS | FREES, NO_KEY, inGroup(seal),
     'Makes a group refuse writes, because its clients move to another cluster', AUDITED],
   ['FOLLOW|CLAIM group attempt', 4, FLAGS | FREES, NO_KEY, inGroup(claim),
-    'Keeps a seal in place, because a cut-over is about to open the other cluster', AUDITED],
+    'Keeps a group closed to writes, because a cut-over is about to open the other cluster', AUDITED],
   ['FOLLOW|UNSEAL group attempt [claims]', -4, FLAGS | FREES, NO_KEY, inGroup(unseal),
     'Lets a sealed group take writes again', AUDITED],
 ]);

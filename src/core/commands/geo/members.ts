@@ -93,9 +93,9 @@ export const GEO_MEMBER_COMMANDS = commands('geo', LEVEL_5, [
   ['GEOADD key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]', -5,
     GROWS | SHALLOW | BLIND, ONE_KEY, geoadd,
     'Adds members with their positions to a sorted set', { events: emits('z', 'zadd') }],
-  ['GEOPOS key [member ...]', -2, READS | SHALLOW, ONE_KEY, geopos, 'Returns the positions of members'],
+  ['GEOPOS key [member ...]', -2, READS | SHALLOW, ONE_KEY, geopos, 'Returns the longitudes and latitudes of members'],
   ['GEOHASH key [member ...]', -2, READS | SHALLOW, ONE_KEY, geohash,
     'Returns the positions of members as geohashes'],
   [`GEODIST key member1 member2 [${UNIT_SYNTAX}]`, -4, READS | SHALLOW, ONE_KEY, geodist,
-    'Returns the distance between two members'],
+    'Returns the distance between two members of a geospatial index'],
 ]);

@@ -169,7 +169,7 @@ export const GEO_SEARCH_COMMANDS = commands('geo', LEVEL_5, [
   [`GEOSEARCH key ${AREA} ${LIMITS} ${DETAILS}`, -7, READS, ONE_KEY, search({ source: 1, center: null, mayStore: false }),
     'Returns the members in a circle, a box or a polygon', READING],
   [`GEOSEARCHSTORE destination source ${AREA} ${LIMITS} [STOREDIST]`, -8, STORES, TWO_KEYS,
-    search({ source: 2, center: null, mayStore: false }), 'Stores what GEOSEARCH finds', storing('geosearchstore', 'stores-first')],
+    search({ source: 2, center: null, mayStore: false }), 'Stores the members that GEOSEARCH finds in a key', storing('geosearchstore', 'stores-first')],
   [`GEORADIUS key longitude latitude ${AROUND} ${TARGET}`, -6, STORES, withTarget(6), radius('FROMLONLAT', true),
     'Returns or stores the members around a position', storing('georadiusstore', 'stores-last')],
   [`GEORADIUS_RO key longitude latitude ${AROUND}`, -6, READS, ONE_KEY, radius('FROMLONLAT', false),

@@ -312,16 +312,16 @@ const ALL_OR_COUNT = countOption(Number.MAX_SAFE_INTEGER);
 // biome-ignore format: a table
 export const ENTRY_COMMANDS = commands('stream', COMMANDS_LEVEL, [
   [`XADD key [NOMKSTREAM] ${POLICY_SYNTAX} [IDMPAUTO pid | IDMP pid iid] [${TRIMMING}] <* | id> field value [field value ...]`, -5, GROWS | SHALLOW | BLIND,
-    ONE_KEY, xadd, 'Adds an entry, and returns its id', { events: emits('t', 'xadd') }],
+    ONE_KEY, xadd, 'Adds an entry to a stream, and returns its id', { events: emits('t', 'xadd') }],
   [`XTRIM key ${TRIMMING} ${POLICY_SYNTAX}`, -4, FREES | SHALLOW | BLIND, ONE_KEY, xtrim,
-    'Removes the oldest entries', { events: emits('t', 'xtrim') }],
+    'Removes the oldest entries of a stream', { events: emits('t', 'xtrim') }],
   ['XDEL key id [id ...]', -3, FREES | SHALLOW | BLIND, ONE_KEY, xdel,
-    'Removes entries', { events: emits('t', 'xdel') }],
-  ['XLEN key', 2, READS | SHALLOW, ONE_KEY, xlen, 'Counts the entries'],
+    'Removes entries from a stream', { events: emits('t', 'xdel') }],
+  ['XLEN key', 2, READS | SHALLOW, ONE_KEY, xlen, 'Counts the entries of a stream'],
   ['XRANGE key start end [COUNT count]', -4, READS, ONE_KEY, range(false),
-    'Returns the entries between two ids', { portion: ALL_OR_COUNT }],
+    "Returns a stream's entries between two ids", { portion: ALL_OR_COUNT }],
   ['XREVRANGE key end start [COUNT count]', -4, READS, ONE_KEY, range(true),
-    'Returns the entries between two ids, the newest first', { portion: ALL_OR_COUNT }],
+    "Returns a stream's entries between two ids, the newest first", { portion: ALL_OR_COUNT }],
   ['XSETID key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]', -3, CHANGES | SHALLOW | BLIND,
-    ONE_KEY, xsetid, 'Sets the last id and the counters', { events: emits('t', 'xsetid') }],
+    ONE_KEY, xsetid, 'Sets the last id and the counters of a stream', { events: emits('t', 'xsetid') }],
 ]);

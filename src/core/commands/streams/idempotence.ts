@@ -159,7 +159,7 @@ export const IDEMPOTENCE_COMMANDS = commands('stream', LEVEL_6, [
   ['XCFGSET key [IDMP-DURATION duration] [IDMP-MAXSIZE maxsize]', -2, FREES | SHALLOW | BLIND, ONE_KEY, xcfgset,
     'Sets how long and how many messages idempotent XADD remembers', { events: NO_EVENTS }],
   ['XIDMPRECORD key pid iid id', 5, GROWS | SHALLOW | BLIND, ONE_KEY, xidmprecord,
-    'Remembers an entry as a message of a producer', { events: NO_EVENTS }],
+    "Records a stream entry as a producer's message, so that idempotent XADD does not add it again", { events: NO_EVENTS }],
   ['XIDMPRESTORE key duration maxsize added duplicates [pid iid id ...]', -6, GROWS | SHALLOW | BLIND, ONE_KEY, xidmprestore,
     'Sets what idempotent XADD remembers, for imports and restores. The id 0 forgets a message', { events: NO_EVENTS }],
 ]);

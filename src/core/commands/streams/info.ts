@@ -246,9 +246,9 @@ export const INFO_COMMANDS = commands('stream', COMMANDS_LEVEL, [
   ['XINFO|STREAM key [FULL [COUNT count]]', -3, READS, AFTER_SUBCOMMAND, whole,
     'Describes a stream', { portion: SHOWN }],
   ['XINFO|GROUPS key', 3, READS, AFTER_SUBCOMMAND, groups,
-    'Describes the consumer groups and their lag', { portion: SOME }],
+    "Describes a stream's consumer groups and their lag", { portion: SOME }],
   ['XINFO|CONSUMERS key group', 4, READS, AFTER_SUBCOMMAND, consumers,
-    'Describes the consumers of a group', { portion: SOME }],
+    'Describes the consumers of a consumer group', { portion: SOME }],
 ]);
 
 // biome-ignore format: a table

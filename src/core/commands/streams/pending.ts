@@ -308,7 +308,7 @@ const CLAIMER = 'key group consumer min-idle-time';
 // biome-ignore format: a table
 export const PENDING_COMMANDS = commands('stream', COMMANDS_LEVEL, [
   ['XACK key group id [id ...]', -4, FREES | SHALLOW | BLIND, ONE_KEY, xack,
-    'Acknowledges entries, so that they are no longer pending', { events: NO_EVENTS }],
+    'Acknowledges stream entries, so that they are no longer pending in a consumer group', { events: NO_EVENTS }],
   ['XPENDING key group [[IDLE min-idle-time] start end count [consumer]]', -3, READS, ONE_KEY, xpending,
     'Counts or lists the entries that are delivered and not acknowledged', { portion: costly(LISTED) }],
   [`XCLAIM ${CLAIMER} id [id ...] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] ` +

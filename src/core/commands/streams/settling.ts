@@ -120,9 +120,9 @@ const FLAGS = FREES | SHALLOW | BLIND;
 // biome-ignore format: a table
 export const SETTLING_COMMANDS = commands('stream', LEVEL_6, [
   [`XDELEX key ${POLICY_SYNTAX} ${IDS}`, -5, FLAGS, ONE_KEY, deletion(false),
-    'Removes entries, with a choice about the groups that still need them', { events: NO_EVENTS }],
+    'Removes entries from a stream, with a choice about the consumer groups that still need them', { events: NO_EVENTS }],
   [`XACKDEL key group ${POLICY_SYNTAX} ${IDS}`, -6, FLAGS, ONE_KEY, deletion(true),
-    'Acknowledges entries and removes them', { events: NO_EVENTS }],
+    'Acknowledges entries and removes them from the stream', { events: NO_EVENTS }],
   [`XNACK key group <SILENT | FAIL | FATAL> ${IDS} [RETRYCOUNT count] [FORCE]`, -7, FLAGS, ONE_KEY, xnack,
     'Releases pending entries, so that any consumer can claim them at once', { events: NO_EVENTS }],
 ]);

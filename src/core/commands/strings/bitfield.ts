@@ -155,7 +155,7 @@ const FIELDS =
 // biome-ignore format: a table
 export const BITFIELD_COMMANDS = commands('bitmap', COMMANDS_LEVEL, [
   [`BITFIELD key ${FIELDS}`, -2, GROWS | EXPANDS | SHALLOW, ONE_KEY, bitfield(true),
-    'Reads, sets and increments integers of any width', { events: emits('$', 'setbit'), reach }],
+    'Reads, sets and increments integers of any width in a string', { events: emits('$', 'setbit'), reach }],
   ['BITFIELD_RO key [GET type offset ...]', -2, READS | SHALLOW, ONE_KEY, bitfield(false),
-    'Reads integers of any width'],
+    'Reads integers of any width from a string'],
 ]);

@@ -172,13 +172,13 @@ const bitop: Run = (args, keys, out) => {
 // biome-ignore format: a table
 export const BITMAP_COMMANDS = commands('bitmap', COMMANDS_LEVEL, [
   ['SETBIT key offset value', 4, GROWS | EXPANDS | SHALLOW, ONE_KEY, setbit,
-    'Sets a bit and returns the previous one',
+    'Sets one bit of a string, and returns its previous value',
     { events: emits('$', 'setbit'), reach: (args) => (args.integer(2) ?? 0) >>> 3 }],
-  ['GETBIT key offset', 3, READS | SHALLOW, ONE_KEY, getbit, 'Returns a bit'],
+  ['GETBIT key offset', 3, READS | SHALLOW, ONE_KEY, getbit, 'Returns one bit of a string'],
   ['BITCOUNT key [start end [BYTE | BIT]]', -2, READS, ONE_KEY, bitcount,
-    'Counts the bits that are set', { readsRange: true }],
+    'Counts the bits that are set in a string', { readsRange: true }],
   ['BITPOS key bit [start [end [BYTE | BIT]]]', -3, READS, ONE_KEY, bitpos,
-    'Finds the first bit that is set, or clear'],
+    'Finds the first set or clear bit in a string'],
   ['BITOP <AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]', -4, GROWS | EXPANDS, AFTER_OPERATION, bitop,
     'Combines values bit by bit, and stores the result', { events: emitsStored('$', 'set'), effect: 'stores-first' }],
 ]);

@@ -175,5 +175,5 @@ export const HYPERLOGLOG_COMMANDS = commands('hyperloglog', LEVEL_5, [
   ['PFCOUNT key [key ...]', -2, READS, ALL_KEYS, pfcount,
     'Estimates how many distinct elements the HyperLogLogs have together'],
   ['PFMERGE destkey [sourcekey ...]', -2, GROWS | EXPANDS, ALL_KEYS, pfmerge,
-    'Adds the elements of other HyperLogLogs to one', { events: ADDS, effect: 'stores-first' }],
+    'Merges HyperLogLogs into the destination key', { events: ADDS, effect: 'stores-first' }],
 ]);

@@ -155,7 +155,7 @@ const delex: Translate = (call) => {
 
 // biome-ignore format: a table
 export const STRING_COMMANDS = translated('string', TRANSACTIONS_LEVEL, [
-  ['GET key', 2, READS | NATIVE, ONE_KEY, forEachKey(TX.GET, VALUE), 'Returns a value'],
+  ['GET key', 2, READS | NATIVE, ONE_KEY, forEachKey(TX.GET, VALUE), "Returns a key's string value"],
   ['MGET key [key ...]', -2, READS, ALL_KEYS, mget,
     'Returns several values at once', { split: 'by-key', merge: 'in-key-order' }],
   ['GETDEL key', 2, FREES, ONE_KEY, getdel, 'Returns a value and deletes its key'],
@@ -165,13 +165,13 @@ export const STRING_COMMANDS = translated('string', TRANSACTIONS_LEVEL, [
   ['SETRANGE key offset value', 4, GROWS | EXPANDS | SHALLOW, ONE_KEY, setrange,
     'Overwrites a part of a value', { reach: (args) => (args.integer(2) ?? 0) + args.bytes[3]! }],
   ['APPEND key value', 3, GROWS | NATIVE | SHALLOW, ONE_KEY, withValue(TX.APPEND, NUMBER),
-    'Appends to a value'],
-  ['INCR key', 2, GROWS | NATIVE, ONE_KEY, step('1'), 'Adds 1'],
-  ['DECR key', 2, GROWS | NATIVE, ONE_KEY, step('-1'), 'Subtracts 1'],
-  ['INCRBY key increment', 3, GROWS | NATIVE, ONE_KEY, incrby, 'Adds an integer'],
-  ['DECRBY key decrement', 3, GROWS | NATIVE, ONE_KEY, decrby, 'Subtracts an integer'],
+    "Appends to a key's string"],
+  ['INCR key', 2, GROWS | NATIVE, ONE_KEY, step('1'), "Adds 1 to a key's integer"],
+  ['DECR key', 2, GROWS | NATIVE, ONE_KEY, step('-1'), "Subtracts 1 from a key's integer"],
+  ['INCRBY key increment', 3, GROWS | NATIVE, ONE_KEY, incrby, "Adds an amount to a key's integer"],
+  ['DECRBY key decrement', 3, GROWS | NATIVE, ONE_KEY, decrby, "Subtracts an amount from a key's integer"],
   ['INCRBYFLOAT key increment', 3, GROWS, ONE_KEY, withValue(TX.INCREMENT_FLOAT, FLOAT),
-    'Adds a float'],
+    "Adds a floating-point amount to a key's number"],
   ['DELIFEQ key value', 3, FREES, ONE_KEY, delifeq, 'Deletes a key if it has a given value'],
   ['DELEX key [IFEQ expected | IFNE expected | IFDEQ digest | IFDNE digest]', -2, FREES, ONE_KEY, delex,
     'Deletes a key if its value meets a condition'],

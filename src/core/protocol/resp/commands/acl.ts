@@ -154,7 +154,7 @@ export const ACL_COMMANDS = [
   ...localCommands('server', [
     ['ACL|WHOAMI', 2, LOCAL, NO_KEY, whoami, "Returns the connection's user"],
     ['ACL|READABLE', 2, LOCAL, NO_KEY, readable, 'Lists the keys and prefixes that the user may read'],
-    ['ACL|SAVE', 2, LOCAL | ADMIN, NO_KEY, () => OK, 'Succeeds: users are always saved'],
+    ['ACL|SAVE', 2, LOCAL | ADMIN, NO_KEY, () => OK, 'Returns OK and does nothing, because users are always saved'],
   ]),
   ...translated<Answer>('server', LEVEL_6, [
     ['ACL|GENPASS [bits]', -2, LOCAL, NO_KEY, generatePassword, 'Returns a random password in hexadecimal'],
@@ -166,7 +166,7 @@ export const ACL_COMMANDS = [
 export const aclCommandsOfLevel5 = (index: IndexOf): readonly AnyCommand[] =>
   translated<Answer>('server', LEVEL_5, [
     ['ACL|CAT [category]', -2, LOCAL | SLOW, NO_KEY, categories(index),
-      'Lists the categories, or the commands that a rule about one reaches'],
+      'Lists the ACL categories, or the commands in one category'],
     ['ACL|DRYRUN username command [argument ...]', -4, LOCAL | ADMIN | SECRET, NO_KEY, dryRun(index),
       'Says whether a user may run a command'],
     ['ACL|LOG [count | RESET]', -2, LOCAL | ADMIN | REVEALS | SLOW, NO_KEY, log,

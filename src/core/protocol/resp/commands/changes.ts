@@ -68,6 +68,6 @@ export const CHANGES_COMMANDS = localCommands('generic', [
   ['CHANGES|WATCH id <KEY | PREFIX> name [AFTER cursor] [NOVALUES]', -5, CONNECTION | READS, NO_KEY,
     watch, 'Pushes every change of a key or a prefix'],
   ['CHANGES|SYNC id', 3, CONNECTION, NO_KEY, byId('sync'),
-    'Asks for a push once the watch has every write so far'],
+    'Asks for a push message once a watch has delivered every write made so far'],
   ['CHANGES|UNWATCH id', 3, CONNECTION, NO_KEY, byId('unwatch'), 'Ends a watch'],
 ]);

@@ -289,7 +289,7 @@ export const CLIENT_COMMANDS = [
   ...translated<Answer>('connection', LEVEL_6, [
     ['CLIENT|PAUSE timeout [WRITE | ALL]', -3, LOCAL | ADMIN, NO_KEY, pause,
       "Holds the commands of this node's Redis clients for some milliseconds"],
-    ['CLIENT|UNPAUSE', 2, LOCAL | ADMIN, NO_KEY, unpause, "Ends this node's pause", { passesPause: true }],
+    ['CLIENT|UNPAUSE', 2, LOCAL | ADMIN, NO_KEY, unpause, 'Resumes the clients that CLIENT PAUSE holds at this node', { passesPause: true }],
     ['CLIENT|NO-TOUCH <ON | OFF>', 3, CONNECTION, NO_KEY, noTouch,
       "Keeps the connection's reads from counting as uses for eviction"],
   ]),

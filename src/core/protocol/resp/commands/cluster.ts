@@ -147,19 +147,19 @@ const accept = inClusterMode(() => OK);
 // biome-ignore format: a table
 export const CLUSTER_COMMANDS = [
   ...translated<Answer>('server', LEVEL_5, [
-    ['CLUSTER|SLOTS', 2, LOCAL, NO_KEY, slots, 'Gives all slots to one node, with the others as replicas'],
-    ['CLUSTER|SHARDS', 2, LOCAL, NO_KEY, shards, 'Describes the same as one shard'],
-    ['CLUSTER|NODES', 2, LOCAL, NO_KEY, nodes, 'Describes the same with a line for each live node'],
+    ['CLUSTER|SLOTS', 2, LOCAL, NO_KEY, slots, 'Reports one node as the master of all slots, and the others as its replicas'],
+    ['CLUSTER|SHARDS', 2, LOCAL, NO_KEY, shards, 'Describes the cluster as one shard that has all slots'],
+    ['CLUSTER|NODES', 2, LOCAL, NO_KEY, nodes, 'Describes each live node on one line, as a master or a replica'],
     ['CLUSTER|INFO', 2, LOCAL, NO_KEY, info, 'Says whether this node knows a master'],
     ['CLUSTER|KEYSLOT name', 3, LOCAL, NO_KEY, keySlot, 'Returns the slot that a key has in Redis'],
-    ['CLUSTER|MYID', 2, LOCAL, NO_KEY, myId, "Returns this node's name"],
+    ['CLUSTER|MYID', 2, LOCAL, NO_KEY, myId, "Returns this node's id in the format of Redis Cluster"],
   ]),
   ...translated<Answer>('server', LEVEL_6, [
-    ['CLUSTER|REPLICAS node', 3, LOCAL, NO_KEY, replicasOf, "Returns the lines of the master's live replicas"],
+    ['CLUSTER|REPLICAS node', 3, LOCAL, NO_KEY, replicasOf, "Describes the master's live replicas in the format of CLUSTER NODES"],
     ['CLUSTER|SLAVES node', 3, LOCAL, NO_KEY, replicasOf, 'The same as CLUSTER REPLICAS'],
   ]),
   ...translated<Answer>('connection', LEVEL_5, [
-    ['READONLY', 1, CONNECTION, NO_KEY, accept, 'Succeeds in cluster mode: every node serves reads'],
-    ['READWRITE', 1, CONNECTION, NO_KEY, accept, 'Succeeds in cluster mode: every node serves writes'],
+    ['READONLY', 1, CONNECTION, NO_KEY, accept, 'Returns OK in cluster mode and does nothing, because every node serves reads'],
+    ['READWRITE', 1, CONNECTION, NO_KEY, accept, 'Returns OK in cluster mode and does nothing, because every node serves writes'],
   ]),
 ];

@@ -248,8 +248,8 @@ export function describingCommands(indexAt: (level: number) => Index): readonly 
     ['COMMAND|LIST [FILTERBY <MODULE name | ACLCAT category | PATTERN pattern>]', -2, LOCAL, NO_KEY,
       list, "Returns the commands' names"],
     ['COMMAND|GETKEYS command [argument ...]', -3, LOCAL, NO_KEY, getKeys(index, false),
-      "Returns the keys among a command's words"],
+      "Returns the keys among a command's arguments"],
     ['COMMAND|GETKEYSANDFLAGS command [argument ...]', -3, LOCAL, NO_KEY, getKeys(index, true),
-      'Returns those keys, and what the command does with each'],
+      "Returns the keys among a command's arguments, and what the command does with each"],
   ]);
 }

@@ -251,6 +251,6 @@ export const CONFIG_COMMANDS = localCommands('server', [
   ['CONFIG|GET pattern [pattern ...]', -3, LOCAL | ADMIN, NO_KEY, get,
     "Returns the cluster's settings, and those of Redis that programs ask for"],
   ['CONFIG|SET setting value [setting value ...]', -4, LOCAL | ADMIN | SECRET, NO_KEY, set,
-    "Changes the cluster's settings, the password of default, or this node's slow log and latency monitor"],
+    "Changes the cluster's settings, the default user's password, or this node's slow log and latency monitor"],
   ['CONFIG|RESETSTAT', 2, LOCAL | ADMIN, NO_KEY, resetstat, "Resets this node's counters in INFO"],
 ]);

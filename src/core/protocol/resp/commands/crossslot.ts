@@ -46,5 +46,5 @@ export const CROSSSLOT_COMMANDS = translated<Answer>('server', LEVEL_5, [
   ['CROSSSLOT|START milliseconds [tag-patterns]', -3, LOCAL | ADMIN, NO_KEY, start,
     'Counts the requests at this node that several groups would refuse'],
   ['CROSSSLOT|REPORT', 2, LOCAL | ADMIN | REVEALS | SLOW, NO_KEY, report,
-    'Returns what it has counted, with examples of the keys'],
+    'Returns the requests counted since CROSSSLOT START, with examples of their keys'],
 ]);

@@ -121,10 +121,10 @@ const FLAGS = LOCAL | ADMIN;
 
 // biome-ignore format: a table
 export const LATENCY_COMMANDS = translated<Answer>('server', LEVEL_5, [
-  ['LATENCY|LATEST', 2, FLAGS, NO_KEY, latest, 'Returns the latest and the longest spike'],
-  ['LATENCY|HISTORY event', 3, FLAGS, NO_KEY, history, 'Returns the latest 160 spikes'],
-  ['LATENCY|GRAPH event', 3, FLAGS, NO_KEY, graph, 'Draws the latest spikes'],
-  ['LATENCY|DOCTOR', 2, FLAGS, NO_KEY, doctor, 'Describes the spikes, and says where to look next'],
-  ['LATENCY|RESET [event ...]', -2, FLAGS, NO_KEY, reset, 'Forgets the spikes'],
+  ['LATENCY|LATEST', 2, FLAGS, NO_KEY, latest, 'Returns the latest and the longest latency spike'],
+  ['LATENCY|HISTORY event', 3, FLAGS, NO_KEY, history, "Returns an event's latest 160 latency spikes"],
+  ['LATENCY|GRAPH event', 3, FLAGS, NO_KEY, graph, "Draws a graph of an event's latest latency spikes"],
+  ['LATENCY|DOCTOR', 2, FLAGS, NO_KEY, doctor, 'Describes the latency spikes, and says where to look next'],
+  ['LATENCY|RESET [event ...]', -2, FLAGS, NO_KEY, reset, 'Clears the recorded latency spikes'],
   ['LATENCY|HISTOGRAM [command ...]', -2, FLAGS, NO_KEY, histogram, 'Returns how long commands have taken'],
 ]);

@@ -221,9 +221,9 @@ const inArray =
 
 // biome-ignore format: a table
 export const MULTI_COMMANDS = localCommands('transactions', [
-  ['MULTI', 1, CONTROL, NO_KEY, multi, 'Starts to queue commands'],
+  ['MULTI', 1, CONTROL, NO_KEY, multi, 'Starts a transaction, whose commands are queued until EXEC'],
   ['EXEC', 1, CONTROL, NO_KEY, exec, 'Runs the queued commands as one transaction'],
-  ['DISCARD', 1, CONTROL, NO_KEY, discard, 'Drops the queued commands'],
+  ['DISCARD', 1, CONTROL, NO_KEY, discard, 'Drops the commands queued since MULTI'],
   ['WATCH key [key ...]', -2, CONTROL, ALL_KEYS, watch,
     'Makes EXEC fail if one of the keys changes'],
   ['UNWATCH', 1, CONNECTION, NO_KEY, unwatch, 'Forgets the watched keys'],

@@ -73,22 +73,22 @@ const NOT_BUSY = error('NOTBUSY No scripts in execution right now.');
 // biome-ignore format: a table
 export const LOCAL_SCRIPT_COMMANDS = [
   ...localCommands('scripting', [
-    ['SCRIPT|KILL', 2, LOCAL, NO_KEY, () => NOT_BUSY, 'Fails: a script ends by itself at its budget'],
+    ['SCRIPT|KILL', 2, LOCAL, NO_KEY, () => NOT_BUSY, 'Returns an error, because a script stops by itself when it exceeds its budget'],
   ]),
   ...translated<Answer>('scripting', LEVEL_5, [
-    ['FUNCTION|KILL', 2, LOCAL, NO_KEY, () => NOT_BUSY, 'Fails: a function ends by itself at its budget'],
+    ['FUNCTION|KILL', 2, LOCAL, NO_KEY, () => NOT_BUSY, 'Returns an error, because a function stops by itself when it exceeds its budget'],
   ]),
 ];
 
 // biome-ignore format: a table
 export const SERVER_COMMANDS = localCommands('server', [
-  ['INFO [section ...]', -1, LOCAL, NO_KEY, info, 'Describes the node'],
-  ['TIME', 1, LOCAL, NO_KEY, time, "Returns the node's clock"],
+  ['INFO [section ...]', -1, LOCAL, NO_KEY, info, "Returns the node's state and statistics"],
+  ['TIME', 1, LOCAL, NO_KEY, time, "Returns the time on the node's clock"],
   ['WAIT replicas timeout', 3, LOCAL, NO_KEY, wait,
     'Counts the followers that have every acknowledged write'],
   ['CLUSTER subcommand [argument ...]', -2, LOCAL, NO_KEY, () => NO_CLUSTER,
-    'Fails without the setting cluster-mode'],
-  ['MODULE|LIST', 2, LOCAL, NO_KEY, () => EMPTY_ARRAY, 'Returns no modules'],
+    'Returns an error unless the setting cluster-mode is on'],
+  ['MODULE|LIST', 2, LOCAL, NO_KEY, () => EMPTY_ARRAY, 'Returns an empty list, because modules are not supported'],
 ]);
 
 // biome-ignore format: a table

@@ -137,11 +137,11 @@ const CHANGING = CONNECTION | COMMAND.WHILE_SUBSCRIBED;
 // biome-ignore format: a table
 export const SUBSCRIBE_COMMANDS = localCommands('pubsub', [
   ['SUBSCRIBE channel [channel ...]', -2, CHANGING, NO_KEY, changing(CHANNEL, true),
-    'Receives the messages of channels', { scope: 'channels', findsMaster: true }],
+    'Subscribes to channels', { scope: 'channels', findsMaster: true }],
   ['PSUBSCRIBE pattern [pattern ...]', -2, CHANGING, NO_KEY, changing(PATTERN, true),
-    'Receives the messages of the channels that match', { scope: 'patterns', findsMaster: true }],
+    'Subscribes to the channels that match patterns', { scope: 'patterns', findsMaster: true }],
   ['SSUBSCRIBE shardchannel [shardchannel ...]', -2, CHANGING, NO_KEY, changing(SHARD, true),
-    'Receives the messages of shard channels', { scope: 'channels' }],
+    'Subscribes to shard channels', { scope: 'channels' }],
   ['UNSUBSCRIBE [channel ...]', -1, CHANGING, NO_KEY, changing(CHANNEL, false),
     'Ends subscriptions to channels, by default all', { findsMaster: true }],
   ['PUNSUBSCRIBE [pattern ...]', -1, CHANGING, NO_KEY, changing(PATTERN, false),

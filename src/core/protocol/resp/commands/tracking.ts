@@ -272,8 +272,8 @@ export const TRACKING_COMMANDS = localCommands('connection', [
   [`CLIENT|TRACKING <ON | OFF> ${OPTIONS}`, -3, CONNECTION, NO_KEY, tracking,
     'Pushes the names of cached keys when any node changes them'],
   ['CLIENT|CACHING <YES | NO>', 3, CONNECTION, NO_KEY, caching,
-    "Says whether the next command's keys are tracked"],
+    "Chooses whether the next command's keys are tracked for client-side caching"],
   ['CLIENT|GETREDIR', 2, CONNECTION, NO_KEY, getredir,
-    'Returns the connection that gets the invalidations'],
-  ['CLIENT|TRACKINGINFO', 2, CONNECTION, NO_KEY, trackinginfo, "Describes the connection's tracking"],
+    "Returns the id of the client that gets this connection's invalidation messages"],
+  ['CLIENT|TRACKINGINFO', 2, CONNECTION, NO_KEY, trackinginfo, "Describes the connection's CLIENT TRACKING settings"],
 ]);

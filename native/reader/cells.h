@@ -4,7 +4,7 @@
 //   value   u8 type · u8 trees and deadlines · u48 quota · u16 cells · u16 their bytes · the cells
 //   cell    u16 size · u16 key bytes · key · value
 //
-// It never reads outside the value, whatever the bytes are.
+// The code here never reads outside the value, whatever the bytes are.
 #pragma once
 
 #include <algorithm>
@@ -22,10 +22,11 @@ struct Cell {
   Bytes value;
 };
 
-// A cursor. A copy walks by itself, and the default stands for a missing key.
+// A cursor over the cells. A copy advances independently, and a default-constructed cursor stands
+// for a missing key.
 class Cells final {
  public:
-  // Null: the collection is a tree, or its fields have deadlines.
+  // Returns null if the collection is a tree, or its fields have deadlines.
   static std::optional<Cells> open(Bytes value) {
     if (value.size() < kHeadBytes || value[1] != 0) return std::nullopt;
     if (kHeadBytes + u16(&value[10]) != value.size()) return std::nullopt;

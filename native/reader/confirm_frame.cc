@@ -39,7 +39,8 @@ uint32_t message_crc(const uint8_t* frame) {
   return base::crc32c(frame + kMessageAt, kConfirmFrameBytes - kMessageAt);
 }
 
-// The flags and the sender's feature level may differ.
+// Whether `frame` has the header of `blank` with sender and receiver swapped. The flags and the
+// sender's feature level may differ.
 bool is_reverse(const ConfirmFrame& blank, const uint8_t* frame) {
   const auto is_same = [&](size_t from, size_t until) {
     return std::memcmp(frame + from, &blank[from], until - from) == 0;

@@ -29,7 +29,7 @@ struct ConfirmMessage {
 
 uint16_t target_of(const ConfirmFrame& blank);
 ConfirmFrame encode_confirm(const ConfirmFrame& blank, const ConfirmMessage& message);
-// Null unless `frame` is an intact question or answer with the reverse address of `blank`.
+// Returns null unless `frame` is an intact question or answer with the reverse address of `blank`.
 std::optional<ConfirmMessage> decode_confirm(const ConfirmFrame& blank,
                                              std::span<const uint8_t> frame);
 

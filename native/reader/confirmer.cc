@@ -11,10 +11,11 @@ namespace {
 
 // The monotonic clock stops while the host is suspended. Only the wall clock shows that.
 constexpr double kWallDriftMsMax = 5;
-// Rule 2.
+// A leader asks all voters when a round is this slow, and also at this interval (rule 2).
 constexpr double kSlowMs = 1;
 constexpr double kAskAllEveryMs = 10;
-// Beyond this many unapplied indexes, the reads of the newest wait for a later one.
+// At most this many confirmed indexes wait to be applied. Beyond that, a new index replaces the
+// newest one, whose reads then wait longer.
 constexpr size_t kConfirmedMax = 32;
 constexpr size_t kPeerBytes = 1 + kConfirmFrameBytes;
 
@@ -41,7 +42,8 @@ void Confirmer::set_quorum(std::span<const uint8_t> bytes) {
   }
 }
 
-// Rule 1. Without a mandate, all that is under way ends.
+// Reloads the mandate (rule 1). If it no longer holds, the open round fails and the peers'
+// questions are dropped.
 bool Confirmer::check_mandate(Clocks clocks) {
   mandate_ = shared_.load();
   const bool is_ours = quorum_.number > 0 && mandate_.quorum == static_cast<double>(quorum_.number);

@@ -4,7 +4,7 @@
 //   reads wait ──► a round ──enough answers──► confirmed ──their index is applied──► they run
 //        └────────────┴──no mandate, or no answer in time──► they ask for a ticket
 //
-// 1. It looks at the mandate again for each frame and each step, after their input has arrived.
+// 1. The confirmer reloads the mandate for each frame and each step, after their input has arrived.
 // 2. A busy leader asks only the voters that completed its last round. It asks the others too if
 //    those are slow, and now and then to find the quickest. Safety needs only the count.
 // 3. Only `set_quorum` allocates.
@@ -17,18 +17,18 @@
 
 namespace apex::reader {
 
-// `reads` have begun to wait, and the last of them has `number`.
+// A request for confirmation: `reads` reads have begun to wait, and the last has `number`.
 struct Question {
   uint64_t number;
   size_t reads;
 };
 
-// The turns' monotonic clock, and the wall clock minus that.
+// The turns' monotonic clock, and the wall clock's offset from it.
 struct Clocks {
   double now_ms;
   double wall_offset_ms;
 
-  // Whether a permit or a mandate with this end and this offset stands.
+  // Whether a permit or a mandate with this end and this offset is still valid.
   bool are_within(double end_ms, double expected_offset_ms) const;
 };
 
@@ -40,7 +40,7 @@ struct QuorumHead {
 
 class Outlet {
  public:
-  // False: there is no usable link to that node.
+  // Returns false if there is no usable link to that node.
   virtual bool send_confirm(uint16_t node, const ConfirmFrame& frame) = 0;
   virtual void want_commit(uint16_t node) = 0;
   virtual void want_ticket(Question question) = 0;
@@ -54,9 +54,9 @@ class Confirmer final {
   explicit Confirmer(SharedMandate& shared);
 
   void set_quorum(std::span<const uint8_t> bytes);
-  // `frame` has come over a connection of `node`. False: it is the core's.
+  // Handles a frame that came from `node`. Returns false if the core must handle it instead.
   bool receive(uint16_t node, std::span<const uint8_t> frame, Clocks clocks, Outlet& outlet);
-  // The next `step` deals with these reads.
+  // Queues reads for the next `step` to confirm.
   void add(Question question);
   // Whether `step` is needed, now and again after some milliseconds.
   bool is_busy() const { return open_.has_value() || waiting_.reads > 0 || has_questions_; }
@@ -64,7 +64,7 @@ class Confirmer final {
 
   // Whether reads were confirmed since the last call.
   bool take_news();
-  // The stamp under which the read with this number may run. Null: it may not.
+  // Returns the stamp under which the read with this number may run, or null if it must wait.
   std::optional<double> stamp_for(uint64_t number, double applied_index);
 
  private:
@@ -76,17 +76,17 @@ class Confirmer final {
     ConfirmFrame blank = {};
     uint16_t node = 0;
     bool is_voter = false;
-    // The last rounds that it was asked in and has answered.
+    // The last round in which the peer was asked, and the last that it has answered.
     uint64_t asked_round = 0;
     uint64_t answered_round = 0;
-    // Its newest question, and the round of ours that it waits for.
+    // The peer's newest question, and the round of ours that must succeed before we answer it.
     ConfirmBody question = {};
     uint64_t awaited_round = 0;
-    // The highest index for which the core was asked to tell it the commit.
+    // The highest commit index that the core was asked to send to the peer.
     uint64_t told_index = 0;
   };
 
-  // Its number is `round_`.
+  // The open round of confirmation. Its number is `round_`.
   struct Round {
     Question reads;
     ReadIndex read_index;
@@ -115,14 +115,14 @@ class Confirmer final {
   std::vector<Peer> peers_;
   // The last round has succeeded, so reads wait for the next one instead of a ticket.
   bool is_proven_ = false;
-  // Rounds are never numbered again, whatever happens to quorums.
+  // The number of the newest round. A number is never reused, even when the quorum changes.
   uint64_t round_ = 0;
   std::optional<Round> open_;
   double ask_all_at_ms_ = 0;
-  // What the next round will serve.
+  // The reads that the next round will confirm.
   Question waiting_ = {0, 0};
   bool has_questions_ = false;
-  // Oldest first.
+  // The successful rounds and their read indexes, oldest first.
   std::vector<Confirmed> confirmed_;
   bool has_news_ = false;
 };

@@ -11,7 +11,7 @@
 
 namespace apex::reader {
 
-// A connection's row in the counts. It is valid until they are taken.
+// A connection's row in the counts. It is valid until the counts are taken.
 struct CountsRow {
   uint64_t period = 0;
   size_t at = 0;
@@ -21,10 +21,10 @@ struct CountsRow {
 struct Occasion {
   uint64_t connection;
   uint64_t consumed_bytes;
-  // On the turns' clock.
+  // When the batch was answered, on the turns' clock.
   double at_ms;
   double took_ms;
-  // Of its last read.
+  // The command of the batch's last read.
   Command command;
   uint8_t database;
   bool is_ticketed;
@@ -36,7 +36,7 @@ class Counts final {
 
   void add(CountsRow& row, const Occasion& occasion, const Answered& answered);
 
-  // Returns them and starts again:
+  // Returns the counts in this layout, and resets them:
   //   ticketed · hits · misses · bytes in · bytes out · the number of durations
   //   for each duration:   command · mean microseconds · reads
   //   for each connection: id · reads · bytes in · bytes out · consumed bytes · at · command ·
@@ -44,7 +44,7 @@ class Counts final {
   std::vector<double> take();
 
  private:
-  // Four for each power of two of microseconds, up to 2^32.
+  // The histogram has four buckets for each power of two of microseconds, up to 2^32.
   static constexpr size_t kBuckets = 128;
 
   struct Duration {
@@ -62,7 +62,7 @@ class Counts final {
   uint64_t period_ = 1;
   size_t ticketed_ = 0;
   Answered sum_;
-  // By command.
+  // A histogram of durations for each command.
   std::array<std::array<Duration, kBuckets>, kCommands> durations_ = {};
   std::array<bool, kCommands> has_durations_ = {};
   std::vector<Connection> connections_;

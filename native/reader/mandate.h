@@ -12,7 +12,8 @@ namespace apex::reader {
 
 template <typename Number>
 struct MandateFields {
-  // The number of its quorum, which travels as an order. 0: there is no mandate.
+  // The number of the mandate's quorum, or 0 if there is no mandate. The quorum itself reaches the
+  // reader as an order.
   Number quorum = 0;
   Number end_ms = 0;
   Number wall_offset_ms = 0;
@@ -24,7 +25,7 @@ struct MandateFields {
 using Mandate = MandateFields<double>;
 
 struct SharedMandate {
-  // Its lowest bit names the valid slot.
+  // The lowest bit of the version selects the valid slot.
   std::atomic<uint32_t> version{0};
   // The numbers of confirmed reads. The reader adds to them, and the core exchanges them for 0.
   std::atomic<uint32_t> own_reads{0};

@@ -18,7 +18,7 @@ double clock_ms(clockid_t clock) {
   return static_cast<double>(now.tv_sec) * 1e3 + static_cast<double>(now.tv_nsec) * 1e-6;
 }
 
-// Null: the loan goes on.
+// Returns why the loan ends at this input, or null if the loan continues.
 std::optional<Reason> end_at(Next next) {
   if (next == Next::other) return Reason::none;
   if (next == Next::unusual) return Reason::unusual;
@@ -161,10 +161,11 @@ void Reader::wait(Loan& loan, Progress& progress, Access access) {
   }
 }
 
-// With a permit or a ticket it stays inside the gate. `wait` is null for reads without a number.
+// Tries to enter the gate, and stays inside only with a permit or a ticket. `wait` is null for
+// reads that have no number yet.
 Reader::Access Reader::enter(const Loan& loan, const Wait* wait) {
   const uint32_t bits = shared_.enter();
-  // After `enter`: a later revocation then finds kWaiting or kReading.
+  // The epoch is read after `enter`, so that a later revocation finds kWaiting or kReading.
   const bool is_revoked = shared_.epoch != loan.epoch;
   if ((bits & kClosed) != 0) return is_revoked ? Access::revoked : Access::closed;
   if (!is_revoked) {

@@ -5,8 +5,8 @@
 //             │        └──otherwise──► waits, with a number
 //             └──anything else──► the loan is over
 //
-// 1. It is inside the gate for one batch at a time, only to look up and copy.
-// 2. Only one thread uses it. Any thread may take its counts.
+// 1. The reader is inside the gate for one batch at a time, only to look up and copy.
+// 2. Only one thread uses the reader. Any thread may take its counts.
 #pragma once
 
 #include <optional>
@@ -20,7 +20,7 @@
 
 namespace apex::reader {
 
-// Of requests that wait or are incomplete: for one connection, and for all.
+// The most bytes of waiting or incomplete requests that are held for one connection, and for all.
 inline constexpr size_t kHeldBytesMax = 128 * 1024;
 inline constexpr size_t kAllHeldBytesMax = 16 * 1024 * 1024;
 
@@ -28,13 +28,13 @@ inline constexpr size_t kAllHeldBytesMax = 16 * 1024 * 1024;
 struct Wait {
   size_t bytes;
   size_t reads;
-  // That of the last of them.
+  // The sequence number of the last of these reads.
   uint64_t number;
   double arrived_ms;
   bool has_asked;
 };
 
-// One for each connection. It serves all of its loans.
+// The state of a lent connection. Each connection has one, which all of its loans reuse.
 struct Loan {
   uint64_t connection = 0;
   uint64_t consumed_bytes = 0;
@@ -47,11 +47,12 @@ struct Loan {
 };
 
 struct Outcome {
-  // The core gets the held bytes, and then `rest`. At most one of the two has any.
+  // Whether the loan has ended. The core then gets the held bytes, followed by `rest`. At least one
+  // of the two is empty.
   bool is_over = false;
   Reason reason = Reason::none;
   double waited_ms = 0;
-  // The end of the fresh bytes.
+  // The unanswered tail of the fresh bytes.
   Bytes rest;
 };
 
@@ -61,18 +62,19 @@ class Reader final {
 
   // The input that follows counts as arrived at the next `busy_ms` or `serve`.
   void begin_wake() { woke_ms_.reset(); }
-  // From then until the last batch.
+  // Returns the time from the start of this wake-up until the last batch was answered.
   double busy_ms();
 
   // Answers what it can of `held` followed by `fresh`, and leaves the remainder in `held`. Without
   // fresh bytes it retries the reads that wait. `is_clogged`: earlier replies are still unsent.
   Outcome serve(Loan& loan, std::vector<uint8_t>& held, Bytes fresh, bool is_clogged = false);
-  // Those of the last `serve`.
+  // Returns the replies that the last `serve` wrote.
   Bytes replies() const { return replies_.bytes(); }
-  // Ends a loan that `serve` has not ended. Its held bytes are the caller's.
+  // Ends a loan that `serve` has not ended. The caller takes over the held bytes.
   void forget(Loan& loan);
 
-  // Covers the reads that have found neither a permit nor a ticket since the last call.
+  // Returns a question for the reads that have found neither a permit nor a ticket since the last
+  // call.
   std::optional<Question> take_question();
   Counts& counts() { return counts_; }
   Confirmer& confirmer() { return confirmer_; }
@@ -85,9 +87,9 @@ class Reader final {
   // How far `serve` has come in its input.
   struct Progress {
     Bytes rest;
-    // The number of waits that it has answered in full.
+    // The number of waits that `serve` has answered in full.
     size_t waits = 0;
-    // Set if the loan is over.
+    // Why the loan has ended, or null while it continues.
     std::optional<Reason> end;
   };
 
@@ -101,7 +103,7 @@ class Reader final {
   Shared& shared_;
   Counts counts_;
   Confirmer confirmer_;
-  // That of the last access.
+  // The horizon of the last `enter`. Keys that expire before it are left to the core.
   double horizon_ = 0;
   Reads reads_;
   Replies replies_;

@@ -17,7 +17,7 @@ constexpr uint32_t kValueStatus = 1;
 constexpr uint32_t kNotFoundStatus = 2;
 constexpr size_t kResultBytes = 20;
 
-// More than all that a key adds to its value, with the head of its reply.
+// An upper bound on the bytes that a reply puts around one value, including the reply's header.
 constexpr size_t kFramingBytesMax = 64;
 constexpr size_t kDigitsMax = 10;
 
@@ -67,7 +67,7 @@ Answered Replies::answer(Shared& shared, const Terms& terms, const Reads& reads,
       break;
     }
     const auto misses = static_cast<size_t>(std::count(address, address + read.keys, 0U));
-    // For eviction, EXISTS is no use of its keys.
+    // EXISTS does not count as a use of its keys for eviction.
     if (read.command == Command::exists) std::fill_n(address, read.keys, 0);
     address += read.keys;
     field += read.fields;
@@ -83,7 +83,7 @@ Answered Replies::answer(Shared& shared, const Terms& terms, const Reads& reads,
   return done;
 }
 
-// Fills `addresses_`.
+// Looks up all keys of the batch, and stores their records' addresses in `addresses_`.
 base::Regions Replies::find(const Table& table, const Reads& reads) {
   const base::Regions regions = {doubles_at(table.region_places),
                                  static_cast<uint32_t>(table.unit_shift)};
@@ -256,7 +256,7 @@ void Replies::put_line(char kind, uint32_t number) {
   put("\r\n");
 }
 
-// The low 32 bits, big-endian.
+// Appends the low 32 bits of `value`, big-endian.
 void Replies::put_u32(size_t value) {
   const uint32_t swapped = __builtin_bswap32(static_cast<uint32_t>(value));
   put(&swapped, sizeof swapped);

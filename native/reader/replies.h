@@ -14,7 +14,7 @@
 
 namespace apex::reader {
 
-// For one connection and wake-up.
+// The most bytes of replies that one connection gets in one wake-up.
 inline constexpr size_t kReplyBytesMax = 512 * 1024;
 
 // The reads at the start of a batch that have got a reply.
@@ -25,7 +25,7 @@ struct Answered {
   size_t misses = 0;
   size_t bytes_in = 0;
   size_t bytes_out = 0;
-  // Why the next read has got none.
+  // Why the next read of the batch was not answered.
   Reason stop = Reason::none;
 };
 
@@ -34,7 +34,8 @@ class Replies final {
   Bytes bytes() const { return {bytes_.get(), size_}; }
   void clear() { size_ = 0; }
 
-  // Appends replies, up to the first read that is the core's. The caller has entered the gate.
+  // Appends replies, up to the first read that the core must answer. The caller has entered the
+  // gate.
   Answered answer(Shared& shared, const Terms& terms, const Reads& reads, double horizon);
 
  private:
@@ -44,13 +45,14 @@ class Replies final {
     const Terms& terms;
     const base::Regions& regions;
     double horizon;
-    // For each key. 0: it is missing.
+    // The address of each key's record, or 0 for a missing key.
     std::span<const uint32_t> addresses;
     std::span<const Bytes> fields;
   };
 
   base::Regions find(const Table& table, const Reads& reads);
-  // These four say why the read is the core's. They may have written a part of its reply then.
+  // These four return why the core must answer the read, or `Reason::none`. If the core must, they
+  // may already have written a part of the reply.
   Reason put_reply(const Lookup& lookup);
   Reason put_strings(const Lookup& lookup);
   Reason put_existing(const Lookup& lookup);

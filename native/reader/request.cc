@@ -13,19 +13,20 @@ namespace {
 constexpr size_t kTermsBytes = 11;
 constexpr size_t kGrantBytes = 6;
 constexpr size_t kFrameHeadBytes = 16;
-// The magic and the command.
+// A GET frame starts with these bytes: the magic and the command.
 constexpr std::string_view kGetFrame = "\xa9\xec\xbd\x10\x01";
 constexpr int kDatabaseShift = 4;
 constexpr int kDigitsMax = 7;
 
 struct Syntax {
   std::string_view name;
-  // The least number of words, with the name.
+  // The minimum number of words, including the command's name.
   uint32_t words;
   bool takes_more;
 };
 
-// By `Command`. In a command of at least three words, those after the key are fields.
+// The syntax of each `Command`. In a command of at least three words, those after the key are
+// fields.
 constexpr std::array<Syntax, kCommands> kSyntax = {{
     {"get", 2, false},
     {"mget", 2, true},
@@ -65,7 +66,7 @@ class Parser final {
         end_(input.data() + input.size()),
         at_(start_) {}
 
-  // Adds the read to the batch, or says why not.
+  // Adds the read to the batch, or returns false and leaves the reason in `stop_`.
   bool add() {
     Read& read = reads_.rows[reads_.count];
     if (!(terms_.wire == Wire::frames ? frame(read) : words(read))) return false;
@@ -97,7 +98,7 @@ class Parser final {
     return true;
   }
 
-  // The rest of a line such as `$12`: no sign and no leading zero.
+  // Parses the rest of a line such as `$12`. It accepts no sign and no leading zero.
   bool number(uint32_t* value) {
     const uint8_t* const first = at_;
     for (*value = 0; at_ < end_ && *at_ >= '0' && *at_ <= '9'; at_++) {

@@ -3,8 +3,8 @@
 //   *2\r\n $3\r\nGET\r\n $1\r\nk\r\n     and the others of `Command`, in any letter case
 //   u32 magic · 0x01 · flags · u16 · u32 payload bytes · u32 seq · u32 key bytes · key
 //
-// It reports no errors. All other input is the core's, and is recognised at the first byte that
-// differs.
+// The parser reports no errors. It leaves all other input to the core, and stops at the first byte
+// that differs.
 #pragma once
 
 #include <array>
@@ -29,7 +29,7 @@ inline constexpr size_t kBatchKeys = 128;
 inline constexpr uint8_t kRedirectFlag = 4;
 inline constexpr uint8_t kTypedFlag = 8;
 
-// src/runtime/native/reader.ts has the same order, here and in the next two.
+// src/runtime/native/reader.ts lists `Wire`, `Command` and `Reason` in the same order.
 enum class Wire : uint8_t { resp2, resp3, frames };
 
 enum class Command : uint8_t {
@@ -45,7 +45,7 @@ enum class Command : uint8_t {
 };
 inline constexpr size_t kCommands = static_cast<size_t>(Command::smembers) + 1;
 
-// Why reads go to the core. `none`: only because something else has come.
+// Why reads go to the core. `none` means only that a request of another kind has arrived.
 enum class Reason : uint8_t { none, unusual, expiring, large, unread, late, revoked, collection };
 
 inline constexpr uint8_t kEveryDatabase = 0xff;
@@ -67,16 +67,16 @@ struct Terms {
   uint16_t commands = (1 << kCommands) - 1;
 };
 
-// Little-endian: u8 wire · u8 database · u8 flags · u16 node · u32 wait · u16 commands, and for
-// each grant u8 is prefix · u8 database · u32 bytes · name. Invalid bytes give terms that grant
-// nothing.
+// The terms are little-endian: u8 wire · u8 database · u8 flags · u16 node · u32 wait · u16
+// commands, and for each grant u8 is prefix · u8 database · u32 bytes · name. Invalid bytes give
+// terms that grant nothing.
 Terms decode_terms(Bytes bytes);
 
 struct Read {
-  // Of the whole request.
+  // The size of the whole request.
   uint32_t bytes;
   uint32_t keys;
-  // The fields or members that follow its key.
+  // The number of fields or members that follow the key.
   uint32_t fields;
   uint32_t seq;
   Command command;
@@ -90,7 +90,7 @@ struct Reads {
   size_t count = 0;
   size_t keys = 0;
   size_t fields = 0;
-  // Of all their requests.
+  // The total bytes of the batch's requests.
   size_t size = 0;
   std::array<Read, kBatchKeys> rows;
   std::array<uint32_t, kBatchKeys + kRequestKeysMax> from;
@@ -100,9 +100,9 @@ struct Reads {
 
 // What follows the reads of a batch.
 enum class Next : uint8_t {
-  // Another batch.
+  // More input follows, which needs another batch.
   read,
-  // Nothing, or what may become a read.
+  // The input has ended, or its rest may still become a read.
   incomplete,
   other,
   // A read with a key that the terms do not grant, or with a flag for the core.
@@ -110,7 +110,7 @@ enum class Next : uint8_t {
   large,
 };
 
-// Fills `reads` with the batch at the start of `input`. It may be empty.
+// Fills `reads` with the batch at the start of `input`. The batch may be empty.
 Next parse(const Terms& terms, Bytes input, Reads* reads);
 
 }  // namespace apex::reader

@@ -31,7 +31,7 @@ inline constexpr uint32_t kWaiting = 8;
 
 // The arguments of base::find_keys. The four arrays are given by their addresses.
 struct Table {
-  // 0: the database is empty.
+  // This address is 0 if the database is empty.
   double slot_places;
   double capacities;
   double lengths;
@@ -45,14 +45,14 @@ inline constexpr uint32_t kFoundKeys = 32 * 1024;
 
 // The keys that reads have found. The reader never waits for the core: it overwrites the oldest.
 struct FoundKeys {
-  // The core sets it at any time.
+  // Whether the reader should record found keys. The core may change this at any time.
   std::atomic<uint32_t> is_wanted{0};
-  // Keys so far, modulo 2^32. Raising it publishes them.
+  // The number of keys recorded so far, modulo 2^32. Raising it publishes their slots in `ring`.
   std::atomic<uint32_t> count{0};
   // For each key: the upper half of its hash, and its database.
   std::atomic<uint32_t> ring[2 * kFoundKeys] = {};
 
-  // Adds those of the keys whose address is not 0.
+  // Records the keys that were found, which are those whose address is not 0.
   void add(uint32_t database, const uint32_t* high, const uint32_t* addresses, size_t keys);
 };
 
@@ -60,7 +60,7 @@ struct Shared {
   std::atomic<uint32_t> gate{kClosed};
   // A loan of another epoch is void.
   std::atomic<uint32_t> epoch{0};
-  // 1: there are counts to take.
+  // This flag is 1 while the reader has counts that the core has not taken.
   std::atomic<uint32_t> has_counts{0};
   uint32_t is_leader = 0;
   // What CLOCK_MONOTONIC showed when the turns' clock was 0, or a little less. It never changes.
@@ -75,11 +75,12 @@ struct Shared {
   FoundKeys found;
   SharedMandate mandate;
 
-  // Returns the gate's bits. With kClosed it has not entered, and has set kWaiting.
+  // Enters the gate, and returns its previous bits. If they include kClosed, the reader has not
+  // entered, and has set kWaiting instead.
   uint32_t enter();
-  // `is_waiting`: reads wait for the next `publish`.
+  // Leaves the gate. `is_waiting` tells the core that reads wait for the next `publish`.
   void leave(bool is_waiting);
-  // For the core, after it has set kClosed. Returns once the reader has left.
+  // Blocks until the reader has left the gate. The core calls it after setting kClosed.
   void await_reader() const;
 };
 

@@ -23,7 +23,7 @@ import { KEY_OVERHEAD_BYTES, OPERATION, VALUE_BYTES_MAX } from '../../core/types
 import { mayGrow } from '../requests/guesses.ts';
 import type { RequestVisitor, Summary } from '../requests/summary.ts';
 
-/** Further keys are compared only with their stored size. */
+/** The forecast tracks this many sizes in flight. Further keys are compared only with their stored size. */
 const SIZES_MAX = 64 * 1024;
 
 export class Forecast implements RequestVisitor {
@@ -33,7 +33,7 @@ export class Forecast implements RequestVisitor {
   /** The ids of the victims in flight. */
   readonly #chosen: ReadonlySet<number>;
   readonly #record = newRecordView();
-  /** The rest is about the entry that is being read. */
+  /** This field and those below describe the entry that is being read. */
   #bytes = 0;
   #written: number[] = [];
   #database = 0;
@@ -44,7 +44,7 @@ export class Forecast implements RequestVisitor {
     this.#chosen = chosen;
   }
 
-  /** Pass `written` to `forget` once the entry is applied. */
+  /** Returns the bytes that the entry may add. Pass `written` to `forget` once the entry is applied. */
   read(summary: Summary, entry: Uint8Array): { bytes: number; written: readonly number[] } {
     this.#bytes = 0;
     this.#written = [];
@@ -56,7 +56,10 @@ export class Forecast implements RequestVisitor {
     for (const id of written) this.#sizes.delete(id);
   }
 
-  /** Evicting such a key frees nothing, because a write in flight counts on its room. */
+  /**
+   * Whether a write in flight replaces the key. Evicting it then frees nothing, because the write
+   * counts on its space.
+   */
   isWritten(id: number): boolean {
     return this.#sizes.has(id);
   }
@@ -107,7 +110,7 @@ export class Forecast implements RequestVisitor {
 
   #replaceFields({ source, at, bytes, count }: Arguments): void {
     const key = idOf(this.#database, this.#hashOf(source, at[1]!, bytes[1]!));
-    // The key may be new. Its own id stands for a whole value, so the name gets another.
+    // The key may be new. Its id stands for a whole value, so its name is counted under `~key`.
     this.#grow(~key, 0, bytes[1]! + KEY_OVERHEAD_BYTES);
     for (let word = 2; word + 1 < count; word += 2) {
       const id = idOf(key, this.#hashOf(source, at[word]!, bytes[word]!));

@@ -1,4 +1,4 @@
-/** The keys that a node uses most. It counts them only while somebody asks. */
+/** The keys that a node uses most. The node counts them only while somebody asks. */
 import { type HotCount, HotCounts } from '../../core/store/cache/hot-counts.ts';
 import { renewUses } from '../../core/store/cache/uses.ts';
 import type { StoreState } from '../../core/store/state.ts';
@@ -13,15 +13,18 @@ const WINDOW_MS = 10_000;
 export interface HotKey {
   readonly database: number;
   readonly key: Uint8Array;
-  /** Those that this node ran, also in the reader. */
+  /** The rate of the key's reads on this node, including direct reads. */
   readonly readsPerSecond: number;
-  /** Uses by entries, which every replica applies: writes, and reads within them. */
+  /**
+   * The rate of the key's uses in log entries, which every replica applies: writes, and reads
+   * within them.
+   */
   readonly writesPerSecond: number;
 }
 
 /**
- * The hottest first. Call it between turns. The first call only starts the counting, which goes on for
- * 30 s after the last. Keys that do not exist are left out.
+ * Returns the most used keys, hottest first. Call it between turns. The first call only starts the
+ * counting, which goes on for 30 s after the last. Keys that do not exist are left out.
  */
 export function hotKeys(node: NodeState, most: number): HotKey[] {
   const { cache, groups, now } = node;
@@ -56,7 +59,7 @@ export function hotKeys(node: NodeState, most: number): HotKey[] {
 
 const usesOf = ({ reads, writes }: HotCount): number => reads + writes;
 
-/** It leaves the table's last `locate` as it is, because an entry may have paused. */
+/** Finds a key's name by its hash. It avoids `locate`, whose last result a paused entry may still need. */
 function nameOf({ tables, slab }: StoreState, { database, hashHigh }: HotCount): Uint8Array | null {
   const shard = tables.find((table) => table.database === database)?.shards[shardOf(hashHigh)];
   const address = shard?.addressOf(hashHigh) ?? 0;

@@ -16,58 +16,61 @@ import type { Settings } from '../../core/types.ts';
 import { Forecast } from './forecast.ts';
 
 export class Cache {
-  /** Some store counts uses, so the turn runs `serveCache`. */
+  /** Whether any store counts uses. Only then does the turn run `serveCache`. */
   isOn = false;
   isReaderNoting = false;
-  /** See requests/guesses.ts. */
+  /** The work that a request is charged for each byte whose growth is only guessed (requests/guesses.ts). */
   guessWork = 0;
-  /** The next turn that it needs, and the next visit of all groups. */
+  /** When the cache next needs a turn, and when all groups are visited next. */
   dueAt = Number.POSITIVE_INFINITY;
   visitAt = 0;
-  /** The keys that this turn has visited. */
+  /** The number of keys that this turn has visited. */
   visitedKeys = 0;
   /** When the keys of leases are surveyed again. */
   surveyAt = 0;
-  /** Null: nobody looks at the hot keys. Their counts stand for the time since `since`. */
+  /** The period in which hot keys are counted, or null if nobody has asked for them lately. */
   hot: { since: number; until: number } | null = null;
 }
 
 /** An entry of the leader that is not applied yet. */
 export interface InFlight {
   readonly index: number;
-  /** What it may add to the logical bytes. Negative for an eviction. */
+  /** The logical bytes that the entry may add. The number is negative for an eviction. */
   readonly bytes: number;
   readonly victims: readonly number[];
-  /** The ids that it has added to the forecast. */
+  /** The ids of the keys and fields that the entry has added to the forecast. */
   readonly written: readonly number[];
 }
 
-/** After a round without a victim, a leader waits until then, and until the keys or settings change. */
+/**
+ * A leader's back-off after a round without a victim. It ends when the settings change, or when
+ * `until` has passed and the keys have changed.
+ */
 interface Rest {
-  /** False: it has passed over victims in flight, which apply may spare. */
+  /** This is false if the round skipped victims in flight, which apply may still spare. */
   readonly isFinal: boolean;
   readonly until: number;
-  /** The store's, when the round ended. */
+  /** The store's revision, applied index and settings when the round ended. */
   readonly revision: number;
   readonly index: number;
   readonly settings: Settings;
 }
 
-/** What a leader knows while it makes room in its group. */
+/** The state of eviction that a leader keeps for its group, for the time of one leadership. */
 export class Room {
   readonly leading: LeaderState;
   readonly sweep: Sweep;
   readonly forecast: Forecast;
-  /** Oldest first. */
+  /** The entries that the leader has proposed and not yet applied, oldest first. */
   readonly inFlight: InFlight[] = [];
-  /** What the writes among them may add, and what the evictions free. */
+  /** The bytes that the writes in flight may add, and the bytes that the evictions in flight free. */
   addedBytes = 0;
   freedBytes = 0;
-  /** Its last EVICT, until that is applied. */
+  /** The leader's last EVICT entry, or null once that entry is applied. */
   last: { readonly index: number; readonly isExhausted: boolean } | null = null;
-  /** The applied entries alone exceed the target. */
+  /** Whether the stored data exceeds the target, without counting the entries in flight. */
   isOver = false;
-  /** When it last chose victims. */
+  /** When the leader last chose victims. */
   choseAt = 0;
   rest: Rest | null = null;
 

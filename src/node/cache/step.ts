@@ -7,15 +7,15 @@ import { findGroup, type NodeState } from '../state.ts';
 import { evictExcess, visitsLeft } from './room.ts';
 import { shareReads } from './shared-reads.ts';
 
-/** Between two visits of all groups: while keys are read, and otherwise. */
+/** The interval between two visits of all groups: BUSY while keys are being read, and IDLE otherwise. */
 const VISIT_MS = { BUSY: 25, IDLE: 200 } as const;
-/** Between two surveys of the leases' keys. A large store waits 1 ms more for each 100 keys. */
+/** The shortest interval between two surveys of leased keys. It grows by 1 ms for each 100 keys. */
 const SURVEY_MS_MIN = 10_000;
 const KEYS_PER_SURVEY_MS = 100;
 /** A census is in no hurry, so it takes only this part of a turn's visits. */
 const CENSUS_SHARE = 32;
 
-/** After apply. */
+/** Collects reads, and advances eviction, surveys and the census. Call it after apply. */
 export function serveCache(node: NodeState): void {
   const { cache, now } = node;
   cache.dueAt = Number.POSITIVE_INFINITY;
@@ -33,7 +33,7 @@ export function serveCache(node: NodeState): void {
   cache.visitedKeys = 0;
 }
 
-/** The reader serves only a cluster with one group. */
+/** Counts the keys that direct reads have found as used. The reader serves only a cluster with one group. */
 export function takeDirectReads(node: NodeState): void {
   const { cache, direct } = node;
   const uses = findGroup(node, CATALOG_GROUP)?.store.uses ?? null;
@@ -75,7 +75,7 @@ function beginSurveys({ cache, groups, now }: NodeState): void {
   cache.surveyAt = now + SURVEY_MS_MIN + keys / KEYS_PER_SURVEY_MS;
 }
 
-/** Returns when it has more to do. */
+/** Does one group's background work, and returns when the group has more to do. */
 function serveGroup(node: NodeState, group: Group): number {
   const { eviction, paused } = group.store;
   if (eviction === null) return Number.POSITIVE_INFINITY;

@@ -2,10 +2,10 @@
  * Lends connections to the reader (ports/reader.ts), and counts what it has answered.
  *
  * 1. Only a connection that has sent one of the reader's commands is lent, so other loads pay nothing.
- * 2. It must be *plain*: logged in, and in no mode that changes a read or its reply. The terms list the
- *    commands that its user may send.
- * 3. It must be *idle*: all its input is parsed and answered, and its entries are applied here. An
- *    UNCERTAIN write is answered, but may still come.
+ * 2. The connection must be *plain*: logged in, and in no mode that changes a read or its reply.
+ *    The terms list the commands that its user may send.
+ * 3. The connection must be *idle*: all its input is parsed and answered, and its entries are
+ *    applied here. An UNCERTAIN write is answered, but may still come.
  * 4. A read that returns to the core keeps the time of its arrival, and so its deadline.
  * 5. The reader sees that a collection is too large only after the read's round trip, and the core then
  *    makes another. So the next loans of that connection have only GET and MGET. If it has sent
@@ -46,7 +46,7 @@ const NO_REASON = -1;
 
 /** Rule 5 holds for this many loans, which bounds the share of wasted round trips. */
 export const NARROW_LOANS = 64;
-/** It holds longer for a connection of which the reader has never answered a read. */
+/** Rule 5 holds longer for a connection of which the reader has never answered a read. */
 const FRUITLESS_NARROW_LOANS = 1024;
 
 const NUMBERS: Readonly<Record<ReadCommand, number>> = {
@@ -71,7 +71,7 @@ const STRING_BITS = bitsOf(STRING_READS);
 
 /** What the node keeps for a connection that has read. */
 export class Borrower {
-  /** Those of its last loan, and the rights that they came from. */
+  /** The terms of the connection's last loan, and the rights that they came from. */
   terms: Terms | null = null;
   rights: Rights | null = null;
   /** The bits of the commands that took a turn so far, and of those that its user may not send. */
@@ -79,13 +79,16 @@ export class Borrower {
   forbidden = 0;
   /** The number of further loans with only GET and MGET (rule 5). */
   narrowLoans = 0;
-  /** It counts in `Loans.borrowers`. */
+  /** Whether the connection counts in `Loans.borrowers`. */
   mayBorrow = false;
-  /** Why its next read would take a turn. */
+  /** Why the connection's next read would take a turn, as an index into TURN_REASONS. */
   reason = FIRST;
   /** For how long the reads that have just returned had waited. */
   waitedMicros = 0;
-  /** What the reader has answered. `Connection.bytesIn` has only the core's input. */
+  /**
+   * The reads that the reader has answered, and their bytes. `Connection.bytesIn` has only the
+   * core's input.
+   */
   reads = 0;
   bytesIn = 0;
 }
@@ -101,12 +104,12 @@ export interface LoanOptions {
 export class Loans {
   /** The open connections that have sent a read which a loan would now cover. */
   borrowers = 0;
-  /** A connection is lent only if it needs no entry after this one. -1: none is lent. */
+  /** A connection is lent only if it needs no entry after this one. With -1, no connection is lent. */
   appliedIndex = -1;
   directReads = 0;
-  /** By TURN_REASONS. */
+  /** The number of reads that took a turn, for each of TURN_REASONS. */
   readonly turnReads = new Float64Array(TURN_REASONS.length);
-  /** A reason that holds for all connections. */
+  /** The reason why the reader may answer no connection at all, or NO_REASON. */
   #refusal: number;
   /** Connections with returned reads that had waited, and when the last of those arrived. */
   readonly #returned = new Map<Connection, number>();
@@ -121,7 +124,7 @@ export class Loans {
     this.#refusal = options === null ? TURN_REASONS.indexOf('off') : NO_REASON;
   }
 
-  /** Null: the node lets the reader answer. */
+  /** Sets why the reader may answer no connection. Null means that the node lets the reader answer. */
   setRefusal(reason: TurnReason | null): void {
     this.#refusal = reason === null ? NO_REASON : TURN_REASONS.indexOf(reason);
   }
@@ -257,7 +260,10 @@ export class Loans {
   }
 }
 
-/** 0: the reader does not know the command. A native client sends all but GET as a CALL. */
+/**
+ * Returns the bit of the request's command, or 0 if the reader does not know the command. A native
+ * client sends all but GET as a CALL.
+ */
 function readersBit({ slots, protocol }: Connection, at: number): number {
   if (protocol.resp === null) return slots.command[at] === REQUEST.GET ? 1 << COUNTED.GET : 0;
   const number = slots.tag[at]! & TAG.NUMBER;

@@ -53,7 +53,7 @@ export function encodeConfirmFrame(address: PeerAddress, message: ConfirmMessage
   return new Uint8Array(writer.finish());
 }
 
-/** Null: it is another frame. The caller checks the address and the checksums. */
+/** Returns null for a frame of another kind. The caller checks the address and the checksums. */
 export function decodeConfirmFrame(frame: Uint8Array): ConfirmMessage | null {
   if (frame.length !== BODY_AT + BODY_BYTES) return null;
   if (frame[PEER_HEADER_BYTES + 4] !== CHANNEL.CONFIRM) return null;

@@ -5,7 +5,10 @@ import type { Mandate, MandatePort } from '../../ports/mandate.ts';
 
 export class MandateState {
   readonly #port: MandatePort | null;
-  /** A read has waited here, or a peer's reader has asked. Until then, turns do no work for mandates. */
+  /**
+   * Whether a read has waited here, or a peer's reader has asked. Until then, turns do no work for
+   * mandates.
+   */
   isWanted = false;
   readonly published: Mandate = {
     quorum: null,
@@ -15,7 +18,7 @@ export class MandateState {
     stampOffset: 0,
     mayAsk: false,
   };
-  /** The published quorum was derived from these. */
+  /** The Raft state and the configuration from which the published quorum was derived. */
   raft: RaftState | null = null;
   configuration: Configuration | null = null;
   /** A follower's reader may ask only once the leader has answered a later round of the barrier. */
@@ -29,7 +32,10 @@ export class MandateState {
     this.#port = port;
   }
 
-  /** While there is a mandate, call it after each step of Raft, before its messages can leave. */
+  /**
+   * Updates or withdraws the mandate to match Raft. While there is a mandate, call it after each
+   * step of Raft, before its messages can leave.
+   */
   follow(raft: RaftState): void {
     const { published } = this;
     if (!this.#stillHolds(raft)) this.withdraw();
@@ -53,7 +59,10 @@ export class MandateState {
     this.#port!.setMandate(this.published);
   }
 
-  /** A forwarded write may commit after its client got a reply. `round` is the barrier's newest. */
+  /**
+   * Stops the reader from asking the leader until a barrier round after `round` is answered,
+   * because a forwarded write may commit after its client got a reply.
+   */
   doubtForwards(round: number): void {
     this.doubtRound = round;
     if (!this.published.mayAsk) return;

@@ -5,7 +5,7 @@
  *    its commit index covers all that any node has applied, so it needs the term's no-op.
  * 2. A mandate is given at the end of a turn, for at most 500 ms. It follows each step of Raft before
  *    a message of that step can leave (mandate-state.ts).
- * 3. There is none during a change of members, a transfer, a repair or a stop.
+ * 3. There is no mandate during a change of members, a transfer, a repair or a stop.
  * 4. A reader's question overtakes the forwarding stream. That is harmless for a write with a result,
  *    which is committed. After any other end of a write, the follower first needs an answer through
  *    the stream, which the leader gives only once the stream's writes are committed.
@@ -26,7 +26,7 @@ import { HORIZON_MARGIN_MS, PERMIT_MS_MAX } from './permit.ts';
 /** With up to this many voters, the leader and one other voter are a quorum. */
 const PAIR_VOTERS_MAX = 3;
 
-/** The reader had no mandate for a peer's frame. That peer uses tickets, and asks again. */
+/** Notes that the reader had no mandate to answer a peer. That peer uses tickets, and asks again. */
 export function wantMandate({ direct }: NodeState): void {
   direct.mandate.isWanted = direct.port !== null;
 }
@@ -95,7 +95,7 @@ function quorumOf({ nonce, cluster, config }: NodeState, raft: RaftState): Quoru
 function mayFollowerAsk({ direct }: NodeState, group: Group): boolean {
   const { stream } = group.routing;
   if (stream === null || stream !== direct.source) return false;
-  // Rule 4.
+  // A question must not overtake a forwarded write whose outcome is unknown (rule 4).
   if (stream.held.asker.answer.round <= direct.mandate.doubtRound) return false;
   if ((stream.outstanding[0]?.waitingClients ?? 'all') !== 'all') return false;
   if (!usesLeases(group)) return true;
@@ -105,7 +105,10 @@ function mayFollowerAsk({ direct }: NodeState, group: Group): boolean {
   return isPair && isVoter(configuration, group.raft.config.self);
 }
 
-/** A follower's reads wait for a commit of which it would otherwise hear with the next append. */
+/**
+ * Sends the commit index to a follower whose reads wait for it. The follower would otherwise learn
+ * it only with the next append.
+ */
 export function tellCommit(node: NodeState, peer: number): void {
   const group = findGroup(node, CATALOG_GROUP);
   if (node.phase !== 'serving' || group === null) return;
@@ -114,7 +117,10 @@ export function tellCommit(node: NodeState, peer: number): void {
   }
 }
 
-/** A group's reads count at its leader, as they do under tickets. */
+/**
+ * Counts the reads that readers have confirmed. A group's reads count at its leader, as they do
+ * under tickets.
+ */
 export function countConfirmed({ direct, now, config }: NodeState, group: Group): void {
   direct.mandate.countAt = now + config.heartbeatMs;
   const counts = direct.port!.takeConfirmed();

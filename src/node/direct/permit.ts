@@ -5,7 +5,7 @@
  * 2. The *store* has applied all that is committed, including the term's no-op. Raft's own applied
  *    index runs ahead of the store's.
  * 3. A permit is short, so that a stalled core soon looks stalled.
- * 4. Its horizon is the log time that the cluster can reach by its end.
+ * 4. A permit's horizon is the log time that the cluster can reach before the permit ends.
  */
 import { sameMember } from '../../core/members.ts';
 import { leasedMs, newestRenewal } from '../../core/raft/lease.ts';
@@ -45,7 +45,7 @@ function isCurrent({ raft: { leading, commitIndex }, store }: Group): boolean {
   return store.appliedIndex === commitIndex && commitIndex >= leading.noopIndex;
 }
 
-/** Also notes the configuration that the permit rests on. */
+/** Whether this node alone is a quorum. It also records the configuration that the permit depends on. */
 function isOnlyVoter({ direct }: NodeState, { raft }: Group): boolean {
   const configuration = currentConfiguration(raft);
   if (configuration !== direct.configuration) {

@@ -26,12 +26,12 @@ import { MandateState } from './mandate-state.ts';
 
 /** The reads up to `number`, which wait for a ticket. */
 export interface Wait {
-  /** The barrier's round that began after they had arrived. */
+  /** The barrier's round that began after these reads had arrived. */
   round: number;
   number: number;
   reads: number;
   readonly since: number;
-  /** From the leader's answer. 0: there is none yet. */
+  /** The read index and the stamp from the leader's answer. Both are 0 until the answer arrives. */
   index: number;
   stamp: number;
 }
@@ -42,11 +42,14 @@ export const isInsideEntry = ({ paused }: StoreState): boolean =>
 
 export class DirectReads {
   readonly port: ReaderPort | null;
-  /** All loans and tickets belong to this leadership, or this follower's stream. Null: there are none. */
+  /**
+   * The leadership, or the follower's forwarding stream, that all loans and tickets belong to. It
+   * is null while there are no loans.
+   */
   source: LeaderState | ForwardStream | null = null;
   usersRevision = 0;
   isGateOpen = false;
-  /** What was published last. Its `end` is 0 once it is withdrawn. */
+  /** The permit that was published last. Its `end` is 0 once it is withdrawn. */
   readonly permit: Permit = {
     end: 0,
     wallOffset: 0,
@@ -56,19 +59,19 @@ export class DirectReads {
     isLeader: false,
     tables: new Array(DATABASES).fill(null),
   };
-  /** What the permit rests on. */
+  /** The permit is valid only while Raft has this commit index and this configuration. */
   commitIndex = 0 as LogIndex;
   configuration: Configuration | null = null;
   isOnlyVoter = false;
-  /** Oldest first. */
+  /** The reads that wait for a ticket, oldest first. */
   waits: Wait[] = [];
-  /** The round of the last question about them. */
+  /** The barrier's round in which the leader was last asked about waiting reads. */
   askedRound = 0;
   /** The leader's stamp for the last ticket. */
   ticketStamp = 0;
-  /** For a leader's tickets. A follower asks through its stream. */
+  /** A leader confirms its own tickets through this asker. A follower asks through its stream. */
   readonly asker = new Asker(null);
-  /** After a ticket has failed, all reads go to the core until then. */
+  /** After a ticket has failed, all reads go to the core until this time. */
   restUntil = 0;
   /** The number of reads that have asked for a ticket. */
   ticketReads = 0;
@@ -79,7 +82,10 @@ export class DirectReads {
     this.mandate = new MandateState(port);
   }
 
-  /** Call it after each step of Raft, before a message of that step can leave. */
+  /**
+   * Withdraws a permit or mandate that no longer holds. Call it after each step of Raft, before a
+   * message of that step can leave.
+   */
   afterRaftStep(raft: RaftState): void {
     if (this.mandate.published.quorum !== null) this.mandate.follow(raft);
     if (this.permit.end === 0 || this.#stillHolds(raft)) return;
@@ -96,7 +102,7 @@ export class DirectReads {
     return previousStamp(raft) <= this.permit.horizon;
   }
 
-  /** Call it before each step of a store. */
+  /** Closes the gate if the event may change the tables. Call it before each step of a store. */
   beforeStoreStep(store: StoreState, { kind }: StoreEvent): void {
     if (!this.isGateOpen || kind === 'read' || kind === 'snapshot-slice') return;
     if (kind === 'resume' && !isInsideEntry(store)) return;

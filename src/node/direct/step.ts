@@ -15,17 +15,17 @@ import { askForTickets, issueTickets } from './tickets.ts';
 
 /** After a failed ticket, reads stay with the core for this many election timeouts. */
 const REST_TIMEOUTS = 2;
-/** The slow log sees only reads that take a turn. Below this threshold, it wants any read. */
+/** The slow log sees only reads that take a turn, so a threshold below this turns direct reads off. */
 const SLOW_MICROS_MIN = 1000;
 
-/** After routing, so that a ticket shares the read round of the turn. */
+/** Asks for tickets. Call it after routing, so that a ticket shares the turn's read round. */
 export function askForReader(node: NodeState): void {
   if (node.direct.source === null) return;
   const group = followSource(node);
   if (group !== null && node.direct.waits.length > 0) askForTickets(node, group);
 }
 
-/** After apply, and after its users are in effect. */
+/** Issues tickets and publishes the permit. Call it after apply, once changes of users are in effect. */
 export function permitReads(node: NodeState): void {
   const { direct, connections } = node;
   if (direct.source === null && connections.loans.borrowers === 0) return;
@@ -42,7 +42,10 @@ export function permitReads(node: NodeState): void {
   publish(node, group);
 }
 
-/** The turn's last step. The steps since `permitReads` may have closed the gate, or ended the source. */
+/**
+ * Reopens the gate, as the turn's last step. The steps since `permitReads` may have closed the
+ * gate, or ended the source.
+ */
 export function reopenGate(node: NodeState): void {
   const { direct } = node;
   if (direct.source === null) return;

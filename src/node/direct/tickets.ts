@@ -40,7 +40,7 @@ export function noteWaitingReads(
 const askerOf = ({ direct }: NodeState, group: Group): Asker =>
   isLeading(group) ? direct.asker : group.routing.stream!.held.asker;
 
-/** Asks for the reads that have no answer. */
+/** Asks the leader for a read index for the waiting reads that have none yet. */
 export function askForTickets(node: NodeState, group: Group): void {
   const { direct } = node;
   // An asker has one question open. This turn's frames may have confirmed it.
@@ -62,7 +62,10 @@ function takeAnswer({ direct }: NodeState, { answer }: Asker): void {
   }
 }
 
-/** Raises the permit's ticket as far as the store allows. False: rule 4. */
+/**
+ * Raises the permit's ticket as far as the store allows. Returns false if the leader's answer is
+ * refused or late (rule 4).
+ */
 export function issueTickets(node: NodeState, group: Group): boolean {
   const { direct, now, config } = node;
   const { waits } = direct;

@@ -1,5 +1,5 @@
 /**
- * Counts the bytes that may be evicted. It is local to a replica, and costs a write nothing.
+ * Counts the bytes that may be evicted. The census is local to a replica, and costs a write nothing.
  *
  * 1. If all keys of a database may be evicted, or none, its table has the answer.
  * 2. The other tables are *mixed*. A walk in the background adds up their keys that must stay. A sample
@@ -13,11 +13,11 @@ import { logicalBytesOf, type Table } from '../table/table.ts';
 import { Walk } from './walk.ts';
 
 const REST_MS_MIN = 1000;
-/** A large store rests 1 ms longer for so many keys, which keeps the walks near 1 % of a core. */
+/** The pause between walks grows by 1 ms per this many keys, which keeps them near 1 % of a core. */
 const KEYS_PER_REST_MS = 100;
 
 class Tally {
-  /** The bytes that must stay, by database. */
+  /** The bytes that may not be evicted, by database. */
   readonly pinned = new Array<number>(DATABASES).fill(0);
   pinnedKeys = 0;
   evictableKeys = 0;
@@ -42,7 +42,7 @@ class Tally {
 
 export class Census {
   readonly #state: StoreState;
-  /** Null: no walk has ended yet. */
+  /** The result of the last complete walk, or null if no walk has ended yet. */
   #last: Tally | null = null;
   #running: Tally | null = null;
   #restsUntil = 0;
@@ -77,7 +77,10 @@ export class Census {
     return this.#tables().every((table) => areAllPinned && this.#isMixed(table));
   }
 
-  /** Call it when the settings or the tables are new. The old figures hold until the next walk ends. */
+  /**
+   * Starts over after the settings or the tables have changed. The old figures hold until the next
+   * walk ends.
+   */
   restart(): void {
     this.#running = null;
     this.#isOutdated = true;

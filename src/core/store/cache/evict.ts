@@ -27,7 +27,7 @@ import {
 export const isEvictionHeld = (state: StoreState): boolean =>
   state.fence.refusesWrites || isRestoring(state);
 
-/** Returns a STATUS. */
+/** Removes the victims that an EVICT command lists, and returns a STATUS. */
 export function evict(state: StoreState, bytes: Uint8Array, view: CommandView): number {
   const { valueAt } = view;
   const end = valueAt + view.valueBytes;
@@ -57,7 +57,7 @@ function locateVictim(state: StoreState, { scope }: Eviction, bytes: Uint8Array,
   state.budget.spent += WORK.KEY / 2;
   if (!table.locate(bytes, keyAt, keyAt + keyBytesAt(bytes, at))) return false;
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
-  // Expiry removes such a key, with the event that belongs to it.
+  // An expired key is left to expiry, so that its event says expired and not evicted.
   if (hasPassed(record.deadline, state.logTime)) return false;
   return record.revision === revisionAt(bytes, at) && scope.allows(database, record);
 }

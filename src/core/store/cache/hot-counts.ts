@@ -21,7 +21,7 @@ export class HotCounts {
   readonly #reads = new Float64Array(CELLS);
   readonly #writes = new Float64Array(CELLS);
 
-  /** `hashHigh` is signed. */
+  /** Counts one use of a key. `hashHigh` is the upper half of its hash, as a signed integer. */
   note(database: number, hashHigh: number, isRead: boolean): void {
     const votes = this.#votes;
     const bucket = idOf(database, hashHigh) & (CELLS - WAYS);
@@ -42,14 +42,14 @@ export class HotCounts {
     this.#count(weakest, isRead);
   }
 
-  /** Keeps this share of every count. */
+  /** Multiplies every count by `share`, so that older uses weigh less. */
   fade(share: number): void {
     for (const counts of [this.#votes, this.#reads, this.#writes]) {
       for (let at = 0; at < CELLS; at++) counts[at]! *= share;
     }
   }
 
-  /** In no order. */
+  /** Returns the counts of the tracked keys, unsorted. */
   list(): HotCount[] {
     return Array.from(this.#hashes, (hash, at) => ({
       database: this.#databases[at]!,

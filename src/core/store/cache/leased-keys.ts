@@ -4,7 +4,7 @@
  *
  * 1. This is a set of such revisions. LEASE ATTACH adds one, and a *survey* of the tables finds the
  *    earlier ones, a slice at a time. Until the first survey ends, any key may be leased.
- * 2. The set may have too many. Another survey drops those of leases that have ended.
+ * 2. The set may keep the revisions of leases that have ended. The next survey drops them.
  * 3. A key that is attached after the leader has chosen it has a new revision, so apply spares it.
  */
 import { revisionIn } from '../../commands/leases.ts';
@@ -13,7 +13,7 @@ import type { StoreState } from '../state.ts';
 import { isLease, type RecordView } from '../table/record.ts';
 import { Walk } from './walk.ts';
 
-/** A Set holds at most 2^24 items. */
+/** The revisions are spread over this many sets, because a Set holds at most 2^24 items. */
 const SETS = 16;
 
 type Revisions = readonly Set<number>[];
@@ -24,7 +24,7 @@ const setOf = (sets: Revisions, revision: number): Set<number> => sets[revision 
 
 export class LeasedKeys {
   readonly #state: StoreState;
-  /** Null: no survey has ended yet. */
+  /** The revisions of the keys that may be leased, or null if no survey has ended yet. */
   #known: Revisions | null = null;
   #survey: { readonly found: Revisions; readonly walk: Walk } | null = null;
 
@@ -54,7 +54,7 @@ export class LeasedKeys {
     if (this.#survey !== null) this.#add(revision);
   }
 
-  /** The tables are new. */
+  /** Starts over after the store's tables have been replaced. */
   forget(): void {
     const hasLeases = this.#state.tables.some(({ leaseKeys }) => leaseKeys > 0);
     this.#known = hasLeases ? null : noRevisions();

@@ -8,7 +8,7 @@ import { HAS_FIELD_DEADLINES, ownDeadlineOf, TYPED } from '../collections/typed-
 import { isLease, NO_DEADLINE, type RecordView } from '../table/record.ts';
 
 export class Scope {
-  /** Only keys with a time to live. */
+  /** Whether only keys with a time to live may be evicted. */
   readonly isVolatile: boolean;
   readonly #prefixes: readonly Uint8Array[];
   readonly #databases: readonly number[];
@@ -40,7 +40,10 @@ export class Scope {
     return this.hasDatabase(database) && this.#hasName(key, keyAt, keyBytes);
   }
 
-  /** It does not know the keys of leases (leased-keys.ts). */
+  /**
+   * Whether the settings allow evicting the record. Keys attached to a lease need a further check
+   * (leased-keys.ts).
+   */
   allows(database: number, record: RecordView): boolean {
     if (isLease(record) || (this.isVolatile && keyDeadlineOf(record) === NO_DEADLINE)) return false;
     return this.hasDatabase(database) && this.#hasName(record.bytes, record.keyAt, record.keyBytes);
@@ -54,7 +57,7 @@ export class Scope {
   }
 }
 
-/** The record of a hash may have the deadline of a field. */
+/** Returns the key's own deadline. The deadline in a hash's record may be that of a field. */
 export const keyDeadlineOf = ({ isTyped, bytes, valueAt, deadline }: RecordView): number =>
   isTyped && bytes[valueAt + TYPED.TREES]! >= HAS_FIELD_DEADLINES
     ? ownDeadlineOf(bytes, valueAt)

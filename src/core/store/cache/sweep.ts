@@ -1,5 +1,5 @@
 /**
- * How a leader finds victims. It only reads the store.
+ * How a leader finds victims. The sweep only reads the store.
  *
  * A hand sweeps over the hashes, through all databases at once. Of the keys in each stretch that may
  * be evicted, those with the lowest ranks are the candidates. Hashes are random, so a stretch is a fair
@@ -16,15 +16,18 @@ import { idOf } from './use-counts.ts';
 const HASHES = 0x1_0000_0000;
 const SHARD_HASHES = HASHES / SHARDS;
 const CANDIDATES_MAX = 32;
-/** The hand moves by about so many keys at a time. */
+/** The hand moves by about this many keys at a time. */
 const STRIDE_KEYS = 64;
-/** A stretch ends after so many keys, even if few of them may be evicted. */
+/** A stretch ends after this many keys, even if few of them may be evicted. */
 const STRETCH_KEYS_MAX = 8192;
 /** The estimate of the cache's size keeps this share of earlier stretches. */
 const MEMORY = 7 / 8;
 
 export class Sweep {
-  /** The candidates of the last stretch, lowest rank first. They are valid until the store's next step. */
+  /**
+   * The number of candidates from the last stretch. The arrays below hold them, lowest rank first,
+   * and are valid until the store's next step.
+   */
   count = 0;
   readonly ids = new Int32Array(CANDIDATES_MAX);
   readonly databases = new Uint8Array(CANDIDATES_MAX);
@@ -36,7 +39,7 @@ export class Sweep {
   touched = 0;
   #hand = 0;
   #rounds = 0;
-  /** The hashes that it has passed since the last candidate. */
+  /** The number of hashes that the hand has passed since the last candidate. */
   #barren = 0;
   #seenKeys = 0;
   #seenHashes = 0;
@@ -48,7 +51,7 @@ export class Sweep {
     this.#state = state;
   }
 
-  /** A whole round has found no candidate. */
+  /** Whether the hand has gone a whole round without finding a candidate. */
   get isBarren(): boolean {
     return this.#barren >= HASHES;
   }
@@ -94,7 +97,7 @@ export class Sweep {
     return visited;
   }
 
-  /** The next call reuses the view. */
+  /** Returns a candidate's record, in a view that the next call overwrites. */
   recordOf(candidate: number): RecordView {
     return this.#read(this.#addresses[candidate]!);
   }
@@ -139,7 +142,7 @@ export class Sweep {
     return !hasPassed(record.deadline, this.#state.logTime);
   }
 
-  /** Moves the candidates with a higher rank back. The last may drop out. */
+  /** Frees and returns the place for a candidate of this rank. The highest rank may drop out. */
   #makePlace(rank: number): number {
     if (this.count < CANDIDATES_MAX) this.count++;
     let place = this.count - 1;
@@ -154,7 +157,7 @@ export class Sweep {
   }
 }
 
-/** False: every key of these tables may be evicted, so the sweep need not read their records. */
+/** Whether the sweep must read each record. It need not if every key of these tables may be evicted. */
 function isPickyAbout({ scope, leased }: Eviction, tables: readonly Table[]): boolean {
   if (scope.hasPrefixes || scope.isVolatile || !leased.isEmpty) return true;
   return tables.some(({ leaseKeys }) => leaseKeys > 0);

@@ -1,11 +1,13 @@
 /**
- * How often and how lately keys were used, by their hash. It is local to a replica (ADR 0093).
+ * Tracks how often and how recently keys were used, by their hash. The counts are local to a
+ * replica (ADR 0093).
  *
  * 1. Under LRU a key's rank is the time of its last use, and nothing else. *Ticks* order the uses within
  *    one second. They advance as keys are used.
- * 2. Under LFU it is the key's *weight*, to which each use adds 1. So a scan of cold keys displaces no
- *    warm one. Weights fade with the ticks, which here advance as new keys enter the cache: the more it
- *    misses, the faster it forgets. They also fade with each minute in which their key is idle.
+ * 2. Under LFU the rank is the key's *weight*, to which each use adds 1. So a scan of cold keys
+ *    displaces no warm one. Weights fade with the ticks, which here advance as new keys enter the
+ *    cache: the more it misses, the faster it forgets. They also fade with each minute in which
+ *    their key is idle.
  * 3. Under LFU a key that was used very lately ranks above all others. That gives a new key time for its
  *    second use, like the window of W-TinyLFU.
  * 4. There are two or three cells for each key. So a key that returns soon has its weight back, like
@@ -25,7 +27,10 @@ const KEYS_PER_FIT = 64;
 const TWO_32 = 0x1_0000_0000;
 const NO_CELLS = new Int32Array(0);
 
-/** In so many ticks, as many keys enter the cache, or under LRU are used, as it holds. */
+/**
+ * The cache turns over once in this many ticks: as many keys as it holds are added, or under LRU
+ * are used.
+ */
 const TURNOVER_TICKS = 64;
 /** A shorter window loses sessions, and a shorter half-life loses warm keys to scans (bench/cache). */
 const WINDOW_TICKS = 24;
@@ -33,14 +38,14 @@ const HALF_LIFE_TICKS = 3 * TURNOVER_TICKS;
 /** The weight of one use. */
 const USE = 256;
 const WEIGHT_MAX = 255 * USE;
-/** It is above every weight. */
+/** This bonus ranks a recently used key above every weight (rule 3). */
 const WINDOW_RANK = 0x1_0000;
 /** Ranks are small integers, so that V8 need not box them. */
 const RANK_MAX = 0x7fff_ffff;
 /** Under LRU, ticks no longer order the keys that have been idle for this long. */
 const FINE_SECONDS = 0x4000;
 
-/** Tells apart equal names in several databases. It is signed, so that V8 need not box it. */
+/** Returns a key's id, which differs between databases. The id is signed, so that V8 need not box it. */
 export const idOf = (database: number, hashHigh: number): number =>
   hashHigh ^ Math.imul(database, 0x9e37_79b1);
 
@@ -48,18 +53,18 @@ const bucketOf = (cells: Int32Array, id: number): number =>
   BUCKET_WORDS * Math.floor((((id << 6) >>> 0) * (cells.length / BUCKET_WORDS)) / TWO_32);
 
 export class UseCounts {
-  /** True: LFU. False: LRU. */
+  /** Whether keys are ranked by frequency (LFU) instead of recency (LRU). */
   isByFrequency = false;
   /** About how many keys may be evicted. Each eviction brings the leader's estimate. */
   cacheKeys = 0;
-  /** The node's clock. -1: the node has not set it yet. */
+  /** The node's clock in seconds, or -1 until the node sets it. */
   #seconds = -1;
   #firstSecond = 0;
   #tick = 0;
   #keysUntilTick = 1;
   #newKeys = 0;
   #bucketsWanted = BUCKETS_MIN;
-  /** They are split like a table, so that one resize is short. */
+  /** The cells are sharded like a table, so that each resize is short. */
   readonly #shards = new Array<Int32Array>(SHARDS).fill(NO_CELLS);
   readonly #countKeys: () => number;
 
@@ -72,7 +77,7 @@ export class UseCounts {
     this.#seconds = seconds;
   }
 
-  /** Call it when the number of keys may have jumped. */
+  /** Recomputes how many buckets are needed. Call it when the number of keys may have jumped. */
   fit(): void {
     const keys = this.#countKeys();
     this.#newKeys = 0;
@@ -109,7 +114,7 @@ export class UseCounts {
     cells[at + TIMES] = this.#seconds;
   }
 
-  /** The key with the lowest rank is evicted first. 0: no use of it is known. */
+  /** Returns the key's rank, or 0 if no use of it is known. The lowest rank is evicted first. */
   rankOf(id: number): number {
     const at = this.#cellOf(id);
     return at < 0 ? 0 : this.#rankAt(this.#shards[shardOf(id)]!, at);
@@ -127,7 +132,7 @@ export class UseCounts {
     return this.#secondsSince(at < 0 ? 0 : this.#shards[shardOf(id)]![at + TIMES]!);
   }
 
-  /** Its place in its shard, or -1. */
+  /** Returns the index of the key's cell in its shard, or -1 if the key has no cell. */
   #cellOf(id: number): number {
     const cells = this.#shards[shardOf(id)]!;
     return cells === NO_CELLS ? -1 : find(cells, bucketOf(cells, id), id);

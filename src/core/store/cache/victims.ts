@@ -13,7 +13,7 @@ import type { RecordView } from '../table/record.ts';
 
 export const HEAD_BYTES = 8;
 export const VICTIM_BYTES = 12;
-/** Of one command, because apply cannot pause inside it. */
+/** One command has at most this many victims, because apply cannot pause inside a command. */
 export const VICTIMS_MAX = 256;
 
 export const keyBytesAt = (bytes: Uint8Array, at: number): number => getU32(bytes, at) & 0xff_ffff;
@@ -57,7 +57,7 @@ export class VictimList {
     copyBytes(this.#bytes, at + VICTIM_BYTES, bytes, keyAt, keyBytes);
   }
 
-  /** The entry, with room for its header. */
+  /** Encodes the victims as an entry of EVICT commands, and leaves room for the entry's header. */
   entry(cacheKeys: number, isExhausted: boolean): Uint8Array {
     const parts = this.#starts.map((at, n) =>
       this.#bytes.subarray(at, this.#starts[n + 1] ?? this.used),

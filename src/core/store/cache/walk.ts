@@ -8,10 +8,10 @@ import type { Table } from '../table/table.ts';
 
 const HASHES = 0x1_0000_0000;
 const SHARD_HASHES = HASHES / SHARDS;
-/** About so many keys are visited between two looks at the budget. */
+/** The walk visits about this many keys between two checks of its budget. */
 const STRIDE_KEYS = 1024;
 
-/** Returns its work, in keys. */
+/** Visits one record, and returns the work that this took, counted in keys. */
 type Visit = (record: RecordView, database: number) => number;
 
 export class Walk {

@@ -51,6 +51,39 @@ const rows: readonly MutantRow[] = [
       },
     ],
   },
+  {
+    id: 'ETCD14',
+    tier: 'directed',
+    violates: ['SMS'],
+    note: "the leader evicts keys to make room for etcd's history",
+    edits: [
+      {
+        file: 'src/node/cache/room.ts',
+        find: 'countedBytes(store, target)',
+        replace: 'logicalBytes(store)',
+      },
+    ],
+  },
+  {
+    id: 'ETCD15',
+    tier: 'directed',
+    violates: ['SMS'],
+    note: "other keys take etcd's reserve",
+    edits: [{ file: 'src/core/store/etcd/share.ts', find: ' + reservedBytes;', replace: ';' }],
+  },
+  {
+    id: 'ETCD16',
+    tier: 'directed',
+    violates: ['SMS'],
+    note: 'history is compacted before it has its age',
+    edits: [
+      {
+        file: 'src/node/etcd/operators/compactor.ts',
+        find: 'isOlder(samples[0], ageMs) ?',
+        replace: 'true ?',
+      },
+    ],
+  },
 ];
 
 export const ETCD_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

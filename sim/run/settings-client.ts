@@ -30,12 +30,14 @@ const VALID: readonly Choice[] = [
   ['sentinel-names', ['', 'a b', '["a b"]']],
   ['timeout', [0, 2 ** 31 - 1]],
   ['maxclients', [5_000, 10_000, 16_000]],
+  ['etcd-reserve', [0, 2_000]],
   ['Cluster-Name', ['', 'a', 'n'.repeat(63)]],
 ];
 
 const INVALID: readonly Choice[] = [
   ['quota', [0, 2 ** 40]],
   ['maxmemory', [2 ** 50]],
+  ['etcd-reserve', [2 ** 50]],
   ['maxclients', [0, 16_001, '']],
   ['cluster-name', ['a b', 'n'.repeat(64)]],
   ['feature-level', [99]],

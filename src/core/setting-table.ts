@@ -177,6 +177,21 @@ export const SETTING_ROWS = {
   electionTimeoutMs: { name: 'election-timeout', kind: ELECTION_TIMEOUT, usual: 500,
     level: 6, store: 'named', field: 275, restore: null, standby: false, page: 'reference/settings.md#the-election-timeout',
     summary: 'The shortest silence of a leader after which the others elect a new one' },
+  etcdReserve: { name: 'etcd-reserve', kind: size(0), usual: 0,
+    level: 6, store: 'named', field: 285, restore: 'late', standby: false, page: 'operate/etcd.md#room-beside-other-keys',
+    summary: "The part of the quota that only etcd's keys and their history may use" },
+  etcdHistoryAgeMs: { name: 'etcd-history-age', kind: milliseconds(0, 365 * DAY_MS), usual: 0,
+    level: 6, store: 'named', field: 286, restore: 'late', standby: true, page: 'operate/etcd.md#options',
+    summary: "The age at which the history of etcd's keys is compacted. With 0 its age does not count" },
+  etcdHistoryRevisions: { name: 'etcd-history-revisions', kind: integer(0, 2 ** 31 - 1), usual: 0,
+    level: 6, store: 'named', field: 287, restore: 'late', standby: true, page: 'operate/etcd.md#options',
+    summary: "The number of revisions beyond which the history of etcd's keys is compacted. With 0 their number does not count" },
+  etcdRequestBytesMax: { name: 'etcd-max-request', kind: size(1024, 7 * MIB), usual: 1.5 * MIB,
+    level: 6, store: 'named', field: 288, restore: 'late', standby: true, page: 'operate/etcd.md#options',
+    summary: "The size of the largest request that etcd's API accepts" },
+  etcdTxnOperationsMax: { name: 'etcd-max-txn-ops', kind: integer(8, 2048), usual: 128,
+    level: 6, store: 'named', field: 289, restore: 'late', standby: true, page: 'operate/etcd.md#options',
+    summary: "The most conditions, and the most operations in each branch, of a transaction of etcd's API" },
 } as const satisfies Record<string, Row>;
 
 export type SettingKey = keyof typeof SETTING_ROWS;

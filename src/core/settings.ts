@@ -281,6 +281,17 @@ export function checkMaxMemory(
   return badSetting("maxmemory is more than the cluster's quota. Raise that first");
 }
 
+/** Returns a failure if the changes ask for an `etcd-reserve` that leaves other keys nothing, or null. */
+export function checkEtcdReserve(
+  settings: Settings,
+  changes: readonly SettingChange[],
+): Failure | null {
+  if (!changes.some(({ name }) => name === 'etcdReserve' || name === 'quotaBytes')) return null;
+  const { named, quotaBytes } = changeSettings(settings, changes);
+  if (named.etcdReserve < quotaBytes) return null;
+  return badSetting('etcd-reserve must be less than the quota. Raise the quota, or reserve less');
+}
+
 /** Returns `settings` with `changes` applied. They must have passed `checkChanges`. */
 export function changeSettings(settings: Settings, changes: readonly SettingChange[]): Settings {
   assert(checkChanges(settings, changes) === null, 'internal', 'settings change not checked');

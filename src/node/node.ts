@@ -152,6 +152,7 @@ export class Node implements NodeDriver {
       watch: new WatchState(feeds.history, config, nonce),
       feeds,
       etcd: null,
+      compactsEtcd: false,
       tokenKeys: new TokenKeys(),
       summary,
       planner: new Planner(),

@@ -164,6 +164,8 @@ export interface NodeState {
   readonly feeds: Feeds;
   /** Null until the first call of etcd's API. */
   etcd: Etcd | null;
+  /** A setting limits etcd's history. The leader must then compact it, even if it has had no call. */
+  compactsEtcd: boolean;
   readonly tokenKeys: TokenKeys;
   /** Of the request that was read last. */
   readonly summary: Summary;

@@ -70,7 +70,8 @@ export function turn(node: NodeState, now: Millis, wall: number, micros: number)
   // Propose: requests become entries and read rounds, here or at their leader.
   routeRequests(node); // batch, forward, park or refuse each request
   serveWaiters(node); // try blocking commands again, or end them
-  if (node.etcd !== null || node.connections.out.calls.length > 0) takeCalls(node); // etcd's API
+  const hasCalls = node.connections.out.calls.length > 0;
+  if (node.etcd !== null || node.compactsEtcd || hasCalls) takeCalls(node); // etcd's API
   askForReader(node); // reads that wait in the reader need a round too
   proposeBatches(node); // one entry or one read round per group
   sendForwards(node); // one batch per group that another node leads

@@ -121,7 +121,7 @@ export class Draft {
   get spareBytes(): number {
     const limit = limitOf(this.#before);
     const margin = Math.min(Math.floor(limit / 16), 16 * 1024 * 1024);
-    return limit + margin - this.#before.keys.logicalBytes;
+    return this.etcd.ceilingOfOthers(limit) + margin - this.#before.keys.logicalBytes;
   }
 
   get settings(): Settings {

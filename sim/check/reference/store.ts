@@ -294,7 +294,8 @@ export class ReferenceStore {
       const margin = Math.min(Math.floor(quotaBytes / 16), 16 * 1024 * 1024);
       const bytes =
         this.keys.logicalBytes - this.keys.bytesIn(CATALOG) + catalogBefore + libraryBytes;
-      if (bytes <= quotaBytes + (draft.request.hasMargin ? margin : 0)) return result;
+      const ceiling = this.etcd.ceilingOfOthers(quotaBytes);
+      if (bytes <= ceiling + (draft.request.hasMargin ? margin : 0)) return result;
       throw new Stopped(STATUS.QUOTA_EXCEEDED);
     } catch (thrown) {
       if (!(thrown instanceof Stopped)) throw thrown;

@@ -33,10 +33,15 @@ export function earlySettings(
 export async function lateSettings(
   { target, progress }: Job,
   state: StoreState,
+  quota: number,
 ): Promise<SettingValues> {
   const taken: Assignment[] = [];
   for (const [setting, value] of unusualSettingsOf(state)) {
     if (setting.restore !== 'late') continue;
+    if (setting.key === 'etcdReserve' && Number(value) >= quota) {
+      progress.say('note: the setting etcd-reserve is left out, because the quota is not above it');
+      continue;
+    }
     const own = await target
       .write(0, [wordsToGet(setting)])
       .catch(expecting('WRONG_VERSION', 'FEATURE_LEVEL_TOO_LOW', 'RESTORE_FAILED'));

@@ -246,7 +246,7 @@ class WholeRestore {
   async #takeSettings(state: StoreState): Promise<null> {
     const quota = await chooseQuota(this.#job, state, this.#status);
     this.report.settings = this.#within(quota, earlySettings(this.#status, state, quota));
-    this.report.lateSettings = await lateSettings(this.#job, state);
+    this.report.lateSettings = await lateSettings(this.#job, state, quota);
     this.#notePatterns(state.settings!.named.tagPatterns);
     return null;
   }

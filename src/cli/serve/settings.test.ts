@@ -26,11 +26,13 @@ import { addServeFlags, readServeFlags } from './flags.ts';
 import { nodeConfigOf } from './node-config.ts';
 import { formationProblem } from './settings.ts';
 
-const SPELLINGS = ['2h', '3M', '5000', '2', '600ms', 'AKE', 'größe: b', 'bull:*:'];
+const SPELLINGS = ['2h', '3M', '5000', '2', '200', '600ms', 'AKE', 'größe: b', 'bull:*:'];
 
 /** A value other than the default. The feature level has a test of its own. */
 function sampleOf(setting: Setting): Assignment {
   const { kind, usual } = setting;
+  // It must be less than the sample of the quota.
+  if (setting.key === 'etcdReserve') return [setting, 5000];
   const spellings =
     kind.choices ?? (Array.isArray(usual) ? SPELLINGS.slice(0, -1).toReversed() : SPELLINGS);
   const values = spellings.map((text) => parseSetting(setting, text));

@@ -60,6 +60,10 @@ export function formationProblem(settings: SettingValues): Failure | null {
     const detail = `--${tooNew.name} needs feature level ${levelOfFlag(tooNew)}, not ${featureLevel}`;
     return { code: 'BAD_SETTING', detail };
   }
+  if ((settings.etcdReserve ?? 0) >= quota) {
+    const detail = `--etcd-reserve must be less than the quota of ${exactSizeText(quota)}. Raise --quota too`;
+    return { code: 'BAD_SETTING', detail };
+  }
   if (maxmemory <= quota * groups) return checkQuota(quota);
   const [wanted, total] = [maxmemory, quota * groups].map(exactSizeText);
   const detail = `--maxmemory ${wanted} is more than the cluster's quota of ${total}. Raise --quota too`;

@@ -6,7 +6,7 @@
  */
 
 import { asciiBytes, encodeUtf8 } from '../../base/text.ts';
-import { ETCD_KEY_BYTES_MAX, REQUEST_BYTES_MAX } from '../etcd/checks.ts';
+import { ETCD_KEY_BYTES_MAX, limitsAt } from '../etcd/checks.ts';
 import { namedAt } from '../named-settings.ts';
 import type { SettingChange } from '../settings.ts';
 import { COMMANDS_LEVEL, LEVEL_5, LEVEL_6 } from '../settings.ts';
@@ -140,7 +140,9 @@ function* fillEtcd(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   if ((args.count - 4) % KEY_WORDS !== 0) return out.error('ERR syntax error');
   for (let at = 4; at < args.count; at += KEY_WORDS) {
     const restored = restoredKeyIn(args, at);
-    const error = isValidKey(restored) ? keys.group.addToEtcd(restored) : 'a key is not valid';
+    const error = isValidKey(restored, keys.level)
+      ? keys.group.addToEtcd(restored)
+      : 'a key is not valid';
     if (error !== null) return out.error(`ERR ${error}`);
     if (keys.isDue) yield;
   }
@@ -154,8 +156,12 @@ export function restoredKeyIn(args: Arguments, at: number): RestoredKey {
   return { key, value, create: numberAt(2), mod: numberAt(3), count: numberAt(4) };
 }
 
-export function isValidKey({ key, value, create, mod, count }: RestoredKey): boolean {
-  const fits = key.length <= ETCD_KEY_BYTES_MAX && value.length <= REQUEST_BYTES_MAX;
+export function isValidKey(
+  { key, value, create, mod, count }: RestoredKey,
+  level = LEVEL_6,
+): boolean {
+  const fits =
+    key.length <= ETCD_KEY_BYTES_MAX && value.length <= limitsAt(level).etcdRequestBytesMax;
   return fits && key.length > 0 && count > 0 && create > 0 && create <= mod && count <= mod;
 }
 

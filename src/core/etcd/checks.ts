@@ -1,5 +1,8 @@
 /** What can be said about a request without the store: whether it is valid, and what it touches. */
 import { compareBytes, equalBytes } from '../../base/bytes.ts';
+import { type NamedSettings, USUAL_NAMED } from '../named-settings.ts';
+import { SETTING_ROWS } from '../setting-table.ts';
+import { LEVEL_6 } from '../settings.ts';
 import { ETCD_ERROR, type EtcdError } from './errors.ts';
 import {
   type DeleteRange,
@@ -19,9 +22,19 @@ import {
   type Txn,
 } from './requests.ts';
 
-/** etcd's defaults. */
-export const REQUEST_BYTES_MAX = 1.5 * 1024 * 1024;
-const TXN_OPERATIONS_MAX = 128;
+export type RequestLimits = Pick<NamedSettings, 'etcdRequestBytesMax' | 'etcdTxnOperationsMax'>;
+
+const HIGHEST_LIMITS: RequestLimits = {
+  etcdRequestBytesMax: SETTING_ROWS.etcdRequestBytesMax.kind.high,
+  etcdTxnOperationsMax: SETTING_ROWS.etcdTxnOperationsMax.kind.high,
+};
+
+/** What apply accepts. Only nodes enforce the settings, so a change of them fails no write in flight. */
+export const limitsAt = (level: number): RequestLimits =>
+  level < LEVEL_6 ? USUAL_NAMED : HIGHEST_LIMITS;
+
+/** etcd's default. */
+export const REQUEST_BYTES_MAX = SETTING_ROWS.etcdRequestBytesMax.usual;
 export const TTL_SECONDS_MAX = 9_000_000_000;
 /** With a tag and a lease's id, a key must fit a key of the store. */
 export const ETCD_KEY_BYTES_MAX = 65_000;
@@ -32,13 +45,14 @@ const NONE = new Uint8Array(0);
 export function checkRequest(
   kind: number,
   bytes: Uint8Array,
+  limits: RequestLimits = USUAL_NAMED,
   at = 0,
   end = bytes.length,
 ): Request | EtcdError {
-  if (end - at > REQUEST_BYTES_MAX) return ETCD_ERROR.REQUEST_TOO_LARGE;
+  if (end - at > limits.etcdRequestBytesMax) return ETCD_ERROR.REQUEST_TOO_LARGE;
   const request = parseRequest(kind, bytes, at, end);
   if (request === null) return ETCD_ERROR.MALFORMED;
-  const error = errorIn(request, TXN_OPERATIONS_MAX);
+  const error = errorIn(request, limits.etcdTxnOperationsMax);
   if (error !== null || request.kind !== KIND.TXN) return error ?? request;
   return hasDuplicate(request.success) || hasDuplicate(request.failure)
     ? ETCD_ERROR.DUPLICATE_KEY

@@ -50,6 +50,7 @@ export const APPLY_ERRORS: readonly EtcdError[] = [
   ETCD_ERROR.NO_SPACE,
   ETCD_ERROR.LEASE_NOT_FOUND,
   ETCD_ERROR.LEASE_EXISTS,
+  ETCD_ERROR.WRITE_REPLY_TOO_LARGE,
 ];
 
 /** Null: it succeeded, and the value is the response. */

@@ -62,6 +62,10 @@ export const ETCD_ERROR = {
   MALFORMED: ours(GRPC.INTERNAL, 'the request is not valid protobuf'),
   KEY_TOO_LARGE: ours(GRPC.INVALID_ARGUMENT, 'a key has at most 65,000 bytes'),
   REPLY_TOO_LARGE: ours(GRPC.RESOURCE_EXHAUSTED, 'the reply exceeds 256 MiB; read it in pages'),
+  WRITE_REPLY_TOO_LARGE: ours(
+    GRPC.RESOURCE_EXHAUSTED,
+    'nothing has changed, because the reply would exceed 8 MiB; use smaller ranges, or read the keys separately',
+  ),
   RESULT_DROPPED: ours(
     GRPC.RESOURCE_EXHAUSTED,
     'the request took effect, but its reply is too large; read the keys separately',

@@ -32,6 +32,7 @@ import { RespWriter } from '../commands/writer.ts';
 import { EXPECT_ABSENT, type Frame, newFrame } from './frame.ts';
 import type { CallEvent } from './grpc/call.ts';
 import { Deadlines } from './http/deadlines.ts';
+import { MESSAGE_BYTES_MAX } from './http/limits.ts';
 import type { HttpState } from './http/state.ts';
 import { Gate } from './logins.ts';
 import { Activity } from './resp/activity/activity.ts';
@@ -293,6 +294,7 @@ export class ProtocolOut {
   /** What has happened to calls of etcd's API. `clear` leaves them: their reader removes them. */
   readonly calls: CallEvent[] = [];
   callBytesSent = 0;
+  messageBytesMax = MESSAGE_BYTES_MAX;
   /** HTTP connections that have something to send. `clear` leaves them too. */
   readonly ready: HttpState[] = [];
   readonly deadlines = new Deadlines();

@@ -40,11 +40,12 @@ import {
   storeRecord,
 } from './changes.ts';
 import { isAtCommandsLevel, select } from './databases.ts';
+import { countedBytes } from './etcd/share.ts';
 import { beginEtcdWrite } from './etcd/write.ts';
 import { isRestoring } from './restore.ts';
 import { newSessionId } from './sessions/session-ids.ts';
 import type { Session } from './sessions/sessions.ts';
-import { logicalBytes, type StoreState } from './state.ts';
+import type { StoreState } from './state.ts';
 import { hasPassed, isLarge, NO_DEADLINE, readRecord } from './table/record.ts';
 import { logicalBytesOf } from './table/table.ts';
 import { noteSettings } from './trail.ts';
@@ -358,7 +359,7 @@ function checkLimits(state: StoreState): number {
   if (valueBytes > VALUE_BYTES_MAX) return STATUS.VALUE_TOO_LARGE;
   const before = table.address === 0 ? 0 : logicalBytesOf(record, table.level);
   const addedBytes = write.keyBytes + valueBytes + KEY_OVERHEAD_BYTES - before;
-  const isOverQuota = logicalBytes(state) + addedBytes > state.limitBytes;
+  const isOverQuota = countedBytes(state, state.limitBytes) + addedBytes > state.limitBytes;
   return addedBytes > 0 && isOverQuota ? STATUS.QUOTA_EXCEEDED : STATUS.OK;
 }
 

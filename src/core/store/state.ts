@@ -172,6 +172,8 @@ export interface StoreState {
   readonly endedLeases: EndedLeases;
   /** The logical bytes beyond which writes are refused. It follows from the state (cache/eviction.ts). */
   limitBytes: number;
+  /** The setting `etcd-reserve`, if this group has both etcd's keys and others. Otherwise it is 0. */
+  etcdReserveBytes: number;
   /** Null: the policy evicts nothing. */
   eviction: Eviction | null;
   /** Null: nobody needs to know which keys are used. */
@@ -343,6 +345,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     indexes: null,
     endedLeases: null,
     limitBytes: 0,
+    etcdReserveBytes: 0,
     eviction: null,
     uses: null,
     etcd: null,

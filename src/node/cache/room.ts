@@ -11,6 +11,7 @@
  *    chooses with less care. A leader that must evict very fast takes less care too.
  * 4. If the group exceeds its share and a whole round finds no victim, the log says that the cache is
  *    exhausted (core/store/cache/eviction.ts).
+ * 5. etcd's history evicts nothing, and its unused reserve lowers the quota (core/store/etcd/share.ts).
  */
 import { takeFirst } from '../../base/lists.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
@@ -19,6 +20,7 @@ import { lastIndex } from '../../core/raft/log.ts';
 import { isEvictionHeld } from '../../core/store/cache/evict.ts';
 import { ceilingUnder } from '../../core/store/cache/eviction.ts';
 import { VictimList } from '../../core/store/cache/victims.ts';
+import { countedBytes, unreservedQuotaBytes } from '../../core/store/etcd/share.ts';
 import { clientKeys, logicalBytes } from '../../core/store/state.ts';
 import { logicalBytesOf } from '../../core/store/table/table.ts';
 import type { Group } from '../group.ts';
@@ -60,14 +62,10 @@ export function evictAhead(node: NodeState, group: Group, entry: Uint8Array): vo
 /** A forecast looks up every key. It is spared while counting them all as new can do little harm. */
 function foresee({ summary }: NodeState, group: Group, room: Room, entry: Uint8Array) {
   const bytes = summary.growthOf(entry, false);
-  const ceiling = ceilingOf(group);
+  const ceiling = ceilingUnder(unreservedQuotaBytes(group.store));
   const harmless = Math.max((ceiling - logicalBytes(group.store)) / 2, ceiling / EXTRA_SHARE);
   if (room.addedBytes + bytes <= harmless) return { bytes, written: NONE };
   return room.forecast.read(summary, entry);
-}
-
-function ceilingOf({ store }: Group): number {
-  return ceilingUnder(store.settings!.quotaBytes);
 }
 
 /** Call it after apply. Returns when to call it again. */
@@ -121,10 +119,10 @@ interface Coming {
 function makeRoom(node: NodeState, group: Group, room: Room, coming: Coming): void {
   const { store } = group;
   const eviction = store.eviction!;
-  const { quotaBytes } = store.settings!;
-  const ceiling = ceilingOf(group);
+  const quotaBytes = unreservedQuotaBytes(store);
+  const ceiling = ceilingUnder(quotaBytes);
   const target = Math.min(eviction.shareBytes, ceiling);
-  const storedBytes = logicalBytes(store);
+  const storedBytes = countedBytes(store, target);
   const keptBytes = storedBytes - room.freedBytes;
   const expected = keptBytes + room.addedBytes + coming.bytes;
   const wasExhausted = room.last?.isExhausted ?? eviction.isExhausted;

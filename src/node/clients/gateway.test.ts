@@ -6,7 +6,7 @@ import { millis } from '../../base/units.ts';
 import { ETCD_ERROR } from '../../core/etcd/errors.ts';
 import { type CallEvent, OK } from '../../core/protocol/grpc/call.ts';
 import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.ts';
-import { BODY_BYTES_MAX, GATEWAY_REPLY_BYTES_MAX } from '../../core/protocol/http/limits.ts';
+import { GATEWAY_REPLY_BYTES_MAX } from '../../core/protocol/http/limits.ts';
 import { HttpBench } from './testing/http-bench.ts';
 
 /** Answers with the request's lease id. */
@@ -204,7 +204,7 @@ test.each([
     `${START}Transfer-Encoding: chunked\r\n\r\n1\r\n{}\r\n0\r\n\r\n`,
     400,
   ],
-  ['with a long body', `${START}Content-Length: ${BODY_BYTES_MAX + 1}\r\n\r\n`, 413],
+  ['with a long body', `${START}Content-Length: ${3 * 2 ** 20 + 1}\r\n\r\n`, 413],
   ['with a long chunk', `${START}Transfer-Encoding: chunked\r\n\r\nffffff\r\n`, 413],
   ['with many headers', START + 'A: b\r\n'.repeat(3000), 431],
 ])('a request %s closes the connection, and nothing after it runs', (_, request, status) => {

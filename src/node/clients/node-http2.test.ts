@@ -8,7 +8,6 @@ import { GRPC } from '../../core/etcd/errors.ts';
 import { type Call, OK } from '../../core/protocol/grpc/call.ts';
 import { METHOD } from '../../core/protocol/grpc/methods.ts';
 import { encodeMessage } from '../../core/protocol/grpc/objects.ts';
-import { BODY_BYTES_MAX } from '../../core/protocol/http/limits.ts';
 import { echo, HttpBench } from './testing/http-bench.ts';
 
 const { APEX_FUZZ_RUNS = '40' } = process.env;
@@ -236,7 +235,7 @@ test.each([7, 65_535])(
         ask('/v3/lease/keepalive', '{"ID":1}{"ID":200}'),
         ask('/livez?a', '', 'GET'),
         ask('/v3/kv/put', '{'),
-        ask('/v3/kv/put', ' '.repeat(BODY_BYTES_MAX + 1)),
+        ask('/v3/kv/put', ' '.repeat(3 * 2 ** 20 + 1)),
       ]),
     ).toEqual([
       '200 {"TTL":"2"}',

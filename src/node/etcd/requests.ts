@@ -18,7 +18,14 @@ import { noteWrite } from '../proposals/throttle.ts';
 import { deny } from './logins.ts';
 import { bytesIn, endStream, openStream } from './replies.ts';
 import { allowsAllKeys, allowsRange } from './rights.ts';
-import type { Caller, Done, EtcdNode, Outcome, Stream } from './state.ts';
+import {
+  type Caller,
+  type Done,
+  type EtcdNode,
+  type Outcome,
+  type Stream,
+  storeOf,
+} from './state.ts';
 
 const NONE = new Uint8Array(0);
 /** The memory of a read of one lease's keys, before it runs. */
@@ -33,7 +40,7 @@ export function submit(
 ): void {
   // The request has views into it, and a read outlives the turn.
   const bytes = kind === KIND.PUT ? message : new Uint8Array(message);
-  const request = checkRequest(kind, bytes);
+  const request = checkRequest(kind, bytes, storeOf(node).settings?.named);
   if ('code' in request) done(request);
   else if (allowsAllKeys(caller.user)) start(node, caller, request, bytes, done);
   else if (!allows(caller.user, request)) done(deny(node, caller));
@@ -132,7 +139,11 @@ function startWithLeases(
 export function streamRange(node: EtcdNode, caller: Caller, message: Uint8Array): void {
   const { call, user } = caller;
   const { reads, replies } = node.etcd;
-  const request = checkRequest(KIND.RANGE, new Uint8Array(message)) as Range | EtcdError;
+  const request = checkRequest(
+    KIND.RANGE,
+    new Uint8Array(message),
+    storeOf(node).settings?.named,
+  ) as Range | EtcdError;
   if ('code' in request) {
     replies.fail(call, request);
     return;

@@ -13,10 +13,10 @@
  * 2. Reads and watchers look at the store between two entries, each with a budget of its own.
  * 3. A call that lasts is a *stream*. It ends when its user changes, the node stops or loses its state,
  *    or it needs a leader and there is none. Clients then resume at another node.
- * 4. The state is created by the first call. Until then a turn only tests two fields.
+ * 4. The state is created by the first call, or by a setting for compaction. Until then a turn only tests three fields.
  *
- * Leases expire and history is swept in entries (proposals/expiry.ts), so this folder proposes nothing
- * of its own.
+ * Leases expire and history is swept in entries (proposals/expiry.ts). This folder's only proposals
+ * of its own are those of operators/compactor.ts.
  */
 import type { User } from '../../core/access/users.ts';
 import type { EtcdError } from '../../core/etcd/errors.ts';
@@ -28,6 +28,7 @@ import type { NodeState } from '../state.ts';
 import type { WaitingCall } from './admission.ts';
 import type { Health } from './health.ts';
 import type { Logins } from './logins.ts';
+import type { Compactor } from './operators/compactor.ts';
 import type { LeaderMove } from './operators/leader-moves.ts';
 import type { Progress } from './progress.ts';
 import type { Reads } from './reads.ts';
@@ -53,6 +54,7 @@ export interface Etcd {
   readonly streams: Map<Stream, number>;
   streamBytes: number;
   readonly health: Health;
+  readonly compactor: Compactor;
   /** When waiting calls and streams are looked at again, and the users' revision at the last time. */
   reviewAt: number;
   usersRevision: number;

@@ -6,6 +6,7 @@ import { reviewStreams, reviewWaiting, takeEvent } from './admission.ts';
 import { NOT_READY } from './errors.ts';
 import { Health } from './health.ts';
 import { Logins } from './logins.ts';
+import { Compactor } from './operators/compactor.ts';
 import { answerLeaderMoves } from './operators/leader-moves.ts';
 import { Progress } from './progress.ts';
 import { hasState } from './readiness.ts';
@@ -31,6 +32,7 @@ const newEtcd = (node: NodeState): Etcd => ({
   streams: new Map(),
   streamBytes: 0,
   health: new Health(),
+  compactor: new Compactor(),
   reviewAt: 0,
   usersRevision: 0,
   hasWork: false,
@@ -53,6 +55,7 @@ export function takeCalls(state: NodeState): void {
     takeEvent(node, event);
   }
   clearList(calls);
+  if (node.compactsEtcd && now >= etcd.compactor.dueAt) etcd.compactor.runRound(node);
   etcd.writes.send();
   if (!hasState(node)) return;
   etcd.reads.ask(node);

@@ -16,8 +16,9 @@ import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
 import { hasPagesToTidy } from '../../core/store/collections/garbage.ts';
 import { countExpired, expiringKeys, hasLeaseClock } from '../../core/store/databases.ts';
 import { hasHistoryWork } from '../../core/store/etcd/compaction.ts';
+import { countedBytes } from '../../core/store/etcd/share.ts';
 import { LEASE_STEP_MS_MAX } from '../../core/store/lease-clock.ts';
-import { earliestDeadline, logicalBytes } from '../../core/store/state.ts';
+import { earliestDeadline } from '../../core/store/state.ts';
 import type { Table } from '../../core/store/table/table.ts';
 import { KEY_OVERHEAD_BYTES } from '../../core/types.ts';
 import type { Group } from '../group.ts';
@@ -64,10 +65,11 @@ export function makeRoom(node: NodeState, group: Group, entry: Uint8Array): void
   const growth = node.summary.growthOf(entry);
   const inFlight =
     GROWTH_PER_BYTE_MAX * bytesBetween(raft.log, store.appliedIndex, lastIndex(raft.log));
-  if (logicalBytes(store) + inFlight + growth <= store.limitBytes) return;
+  const usedBytes = countedBytes(store, store.limitBytes);
+  if (usedBytes + inFlight + growth <= store.limitBytes) return;
   // Entries in flight take the first of the expired keys, and `entry` takes the last.
   const taken = perEntry * (lastIndex(raft.log) - store.appliedIndex + 1);
-  const excess = Math.max(0, logicalBytes(store) - store.limitBytes);
+  const excess = Math.max(0, usedBytes - store.limitBytes);
   const wanted = Math.min(
     (growth + excess) / KEY_OVERHEAD_BYTES - perEntry,
     ROOM_ENTRIES_MAX * perEntry,

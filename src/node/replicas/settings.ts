@@ -9,6 +9,7 @@
  * 4. A group without read leases needs no promises. Nodes below level 6 could not read the waiver.
  */
 import { groupId, NOBODY } from '../../base/units.ts';
+import { MESSAGE_OVERHEAD_BYTES } from '../../core/protocol/http/limits.ts';
 import { ringOf } from '../../core/router/ring.ts';
 import { DURABILITIES, LEVEL_6 } from '../../core/settings.ts';
 import type { Durability } from '../../core/types.ts';
@@ -36,8 +37,13 @@ export function applySettings(node: NodeState): void {
       stepRaft(node, group, { kind: 'promises', areWaived });
   }
   const settings = zero?.store.settings ?? null;
-  if (settings !== null) node.connections.admission.clientsMax = settings.named.maxclients;
-  if (settings !== null) node.cache.guessWork = guessWorkOf(settings, node.config.limits);
+  if (settings !== null) {
+    const { named } = settings;
+    node.connections.admission.clientsMax = named.maxclients;
+    node.connections.out.messageBytesMax = named.etcdRequestBytesMax + MESSAGE_OVERHEAD_BYTES;
+    node.cache.guessWork = guessWorkOf(settings, node.config.limits);
+    node.compactsEtcd = named.etcdHistoryAgeMs > 0 || named.etcdHistoryRevisions > 0;
+  }
   const { gate } = node.connections.logins;
   if (gate.isSentinelOpen !== (settings?.named.sentinelWithoutLogin === 'on')) {
     gate.isSentinelOpen = !gate.isSentinelOpen;

@@ -8,8 +8,9 @@ import { checkRequest, isWrite } from '../../../../src/core/etcd/checks.ts';
 import { ETCD_ERROR, type EtcdError } from '../../../../src/core/etcd/errors.ts';
 import { ProtoWriter } from '../../../../src/core/etcd/protobuf.ts';
 import { KIND, type Request } from '../../../../src/core/etcd/requests.ts';
+import { USUAL_NAMED } from '../../../../src/core/named-settings.ts';
 import { decodeMessage, encodeMessage } from '../../../../src/core/protocol/grpc/objects.ts';
-import { LEVEL_5 } from '../../../../src/core/settings.ts';
+import { LEVEL_5, LEVEL_6 } from '../../../../src/core/settings.ts';
 import { checkWholeStore } from '../../../../src/core/store/check.ts';
 import { EtcdRead } from '../../../../src/core/store/etcd/read.ts';
 import { etcdSpace } from '../../../../src/core/store/etcd/space.ts';
@@ -22,7 +23,7 @@ import {
   Replica,
   SETTINGS,
 } from '../../../../src/core/store/testing/fixture.ts';
-import { OPERATION, STATUS } from '../../../../src/core/types.ts';
+import { OPERATION, type Settings, STATUS } from '../../../../src/core/types.ts';
 import { RandomRequests } from '../../../run/etcd/random-requests.ts';
 import { type Stream, Streams } from '../../../world/streams.ts';
 import type { EtcdRequest } from '../../etcd-replies.ts';
@@ -50,8 +51,7 @@ class Trial {
   #pausing: Replica;
   #reads: OpenRead[] = [];
 
-  constructor(seed: number, keysPerFolder: number, quotaBytes: number) {
-    const settings = { featureLevel: LEVEL_5, quotaBytes };
+  constructor(seed: number, keysPerFolder: number, settings: Partial<Settings>) {
     this.#stream = new Streams(`${seed}`).stream('etcd');
     this.#requests = new RandomRequests(this.#stream, 'v', keysPerFolder);
     this.#reference = new ReferenceStore({ ...SETTINGS, ...settings }, 0, 4);
@@ -204,8 +204,21 @@ test.each([
   { keysPerFolder: 60, quotaBytes: 1e9, errors: 5 },
   { keysPerFolder: 6, quotaBytes: 9000, errors: 6 },
 ])('$keysPerFolder keys in a folder and a quota of $quotaBytes act as in the reference', (size) => {
-  const trial = new Trial(1, size.keysPerFolder, size.quotaBytes);
+  const trial = new Trial(1, size.keysPerFolder, {
+    featureLevel: LEVEL_5,
+    quotaBytes: size.quotaBytes,
+  });
   trial.run(400);
   // Each error that can occur, and a read that writes have overtaken.
   expect(trial.seen.size).toBe(size.errors + 1);
 });
+
+test.each([{}, { maxmemory: 6000 }, { etcdReserve: 8000 }])(
+  'with %j, other keys and history share the room as in the reference',
+  (given) => {
+    const named = { ...USUAL_NAMED, ...given };
+    const trial = new Trial(2, 6, { featureLevel: LEVEL_6, quotaBytes: 9000, named });
+    trial.run(200);
+    expect(trial.seen).toContain('error 1');
+  },
+);

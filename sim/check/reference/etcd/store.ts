@@ -3,7 +3,7 @@
  * writes messages with the table of fields, which the real store does not use. It shares only
  * `checkRequest`.
  */
-import { checkRequest, isWrite } from '../../../../src/core/etcd/checks.ts';
+import { checkRequest, isWrite, limitsAt } from '../../../../src/core/etcd/checks.ts';
 import { APPLY_ERRORS } from '../../../../src/core/etcd/command.ts';
 import { ETCD_ERROR, type EtcdError } from '../../../../src/core/etcd/errors.ts';
 import { KIND } from '../../../../src/core/etcd/requests.ts';
@@ -94,7 +94,10 @@ export class ReferenceEtcd {
   #answer(value: string): Answer {
     const kind = value.charCodeAt(0);
     const message = bytesOf(value.slice(1));
-    const request = value === '' ? ETCD_ERROR.MALFORMED : checkRequest(kind, message);
+    const request =
+      value === ''
+        ? ETCD_ERROR.MALFORMED
+        : checkRequest(kind, message, limitsAt(this.#host.settings.featureLevel));
     if ('code' in request || !isWrite(request)) return answer(STATUS.MALFORMED);
     if (this.#host.isRestoring) return answer(STATUS.RESTORING);
     if (this.#host.refusesWrites) return answer(STATUS.READ_ONLY);
@@ -201,9 +204,12 @@ export class ReferenceEtcd {
   endEntry(): void {
     if (this.history.revision === 1 && this.compacted === 0 && !this.#hasHadLeases) return;
     this.#expire();
-    const { quotaBytes } = this.#host.settings;
-    const old = this.history.bytes - this.history.presentBytes;
-    const isShort = old > quotaBytes / 64 && this.#room < Math.min(quotaBytes / 16, old);
+    const { quotaBytes, featureLevel, groupCount, named } = this.#host.settings;
+    const hasMaxMemory = featureLevel >= 6 && groupCount === 1 && named.maxmemory > 0;
+    const limit = hasMaxMemory ? Math.min(quotaBytes, named.maxmemory) : quotaBytes;
+    const old = this.#oldBytes;
+    const kept = Math.max(limit / 64, Math.min(quotaBytes / 64, 2 ** 20));
+    const isShort = old > kept && this.#roomUnder(limit) < Math.min(limit / 16, old);
     if (isShort && !this.#isSweeping) this.#compactHalf();
     for (
       let points = 2 * (this.#perEntry + this.#addedVersions);
@@ -213,9 +219,30 @@ export class ReferenceEtcd {
       this.#sweepOne();
       points -= 1 + Math.floor((before - this.history.bytes) / 4096);
     }
+    while (featureLevel >= 6 && Math.min(this.#oldBytes, -this.#room) > quotaBytes / 64) {
+      if (this.#isSweeping) this.#sweepOne();
+      else this.#compactHalf();
+    }
     this.#addedVersions = 0;
     this.#hasCounters = true;
     this.#count();
+  }
+
+  /** The size of the whole group up to which other keys may grow, if their limit is `limit`. */
+  ceilingOfOthers(limit: number): number {
+    const { featureLevel, quotaBytes } = this.#host.settings;
+    if (featureLevel < 6) return limit;
+    const old = this.#oldBytes;
+    return old + Math.min(limit, quotaBytes - Math.max(0, this.#reserve - (this.#bytes - old)));
+  }
+
+  get #reserve(): number {
+    const { groupCount, quotaBytes, named } = this.#host.settings;
+    return groupCount === 1 ? Math.min(named.etcdReserve, quotaBytes) : 0;
+  }
+
+  get #oldBytes(): number {
+    return this.history.bytes - this.history.presentBytes;
   }
 
   get #bytes(): number {
@@ -224,8 +251,13 @@ export class ReferenceEtcd {
   }
 
   get #room(): number {
+    return this.#roomUnder(this.#host.settings.quotaBytes);
+  }
+
+  #roomUnder(limit: number): number {
     this.#count();
-    return this.#host.settings.quotaBytes - this.#host.keys.logicalBytes;
+    const left = limit - this.#host.keys.logicalBytes;
+    return this.#reserve > 0 ? Math.max(left, this.#reserve - this.#bytes) : left;
   }
 
   get #isSweeping(): boolean {

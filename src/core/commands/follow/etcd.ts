@@ -72,7 +72,12 @@ const WORDS = { PUT: 7, DEL: 2, GRANT: 4, DROP: 2, REVOKEALL: 1, CLEAR: 1 } as c
 const FIRST_CHANGE = 5;
 
 /** Null: it is not valid. */
-function changeAt(args: Arguments, at: number, kinds: readonly Change['kind'][]): Change | null {
+function changeAt(
+  args: Arguments,
+  at: number,
+  kinds: readonly Change['kind'][],
+  level: number,
+): Change | null {
   const kind = kinds.find((it) => args.is(at, it));
   if (kind === undefined || at + WORDS[kind] > args.count) return null;
   if (kind === 'REVOKEALL') return { kind };
@@ -80,7 +85,7 @@ function changeAt(args: Arguments, at: number, kinds: readonly Change['kind'][])
   if (kind === 'DEL') return { kind, key: args.view(at + 1) };
   if (kind === 'PUT') {
     const [restored, lease] = [restoredKeyIn(args, at + 1), args.bigint(at + 6)];
-    return lease !== null && isValidKey(restored) ? { kind, lease, ...restored } : null;
+    return lease !== null && isValidKey(restored, level) ? { kind, lease, ...restored } : null;
   }
   const id = args.bigint(at + 1) ?? 0n;
   if (kind === 'DROP') return id === 0n ? null : { kind, id };
@@ -102,7 +107,7 @@ function changesIn<Kind extends Change['kind']>(
   if (phase !== 'following' || attempt !== attemptIn(args)) return NOT_APPLIED.OTHER_ATTEMPT;
   const changes: Change[] = [];
   for (let at = FIRST_CHANGE; at < args.count; at += WORDS[changes.at(-1)!.kind]) {
-    const change = changeAt(args, at, kinds);
+    const change = changeAt(args, at, kinds, keys.level);
     if (change === null || (change.kind === 'PUT' && change.mod > floor)) {
       return 'ERR a change is not valid';
     }

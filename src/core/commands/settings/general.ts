@@ -13,6 +13,7 @@ import {
 } from '../../setting-table.ts';
 import {
   checkChanges,
+  checkEtcdReserve,
   checkMaxMemory,
   checkQuota,
   LEVEL_6,
@@ -47,6 +48,7 @@ export const checkRequest = (
 ): Failure | null =>
   checkChanges(settings, changes) ??
   checkMaxMemory(settings, changes) ??
+  checkEtcdReserve(settings, changes) ??
   checkQuota(numberIn(changes, 'quotaBytes') ?? 0);
 
 /** The command that changes one setting in its store. */

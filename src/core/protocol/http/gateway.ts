@@ -29,12 +29,13 @@ import type { Dialect, HttpState } from './state.ts';
 export class Gateway implements Dialect, Framing {
   readonly name = 'http';
   readonly #http: HttpState;
-  readonly #reader = new RequestReader();
+  readonly #reader: RequestReader;
   #exchange: Exchange | null = null;
   #isDraining = false;
 
   constructor(http: HttpState) {
     this.#http = http;
+    this.#reader = new RequestReader(http.out);
   }
 
   get partialBytes(): number {

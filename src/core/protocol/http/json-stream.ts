@@ -11,7 +11,7 @@ import { Exchange } from './exchange.ts';
 import { FRAME, kindOf, PAYLOAD_BYTES_MAX, putHead } from './frames.ts';
 import { RequestHead } from './headers.ts';
 import { encodeHeaders } from './hpack.ts';
-import { BODY_BYTES_MAX, STREAM_BYTES } from './limits.ts';
+import { bodyBytesMaxOf, STREAM_BYTES } from './limits.ts';
 import { LONG_BODY } from './request-reader.ts';
 import { type Framing, Responder } from './responder.ts';
 import {
@@ -83,7 +83,7 @@ export class JsonStream implements Http2Stream, Framing {
     const body = this.#body;
     const before = body.bytes.length;
     if (this.#head === null) return;
-    if (body.used + to - from > BODY_BYTES_MAX) this.#respond(TOO_LONG);
+    if (body.used + to - from > bodyBytesMaxOf(this.#streams.http.out)) this.#respond(TOO_LONG);
     else {
       appendGather(body, bytes.subarray(from, to));
       this.#hold(body.bytes.length - before);

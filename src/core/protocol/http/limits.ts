@@ -11,7 +11,9 @@ export const STREAMS_MAX = 256 * KIB;
 export const STREAM_BYTES = 256;
 /** Of a request's headers, both as they are sent and decoded. */
 export const HEADER_BYTES_MAX = 16 * KIB;
-/** Of one protobuf message from a client. etcd has the same limit. */
+/** As in etcd, a client's protobuf message may exceed the largest request by this much. */
+export const MESSAGE_OVERHEAD_BYTES = 512 * KIB;
+/** The limit of such a message while `etcd-max-request` has its default. */
 export const MESSAGE_BYTES_MAX = 2 * MIB;
 /** A stream with this many bytes queued is not writable, and its client gets no more window. */
 export const STREAM_QUEUE_BYTES_MAX = 64 * KIB;
@@ -29,8 +31,16 @@ export const RESETS_MAX = 20 * KIB;
 /** Pings and other frames that carry no call, while the node sends no message and no status. */
 export const IDLE_FRAMES_MAX = 1000;
 
+export interface MessageLimit {
+  /** The size of the largest protobuf message that a client may send. The node sets it. */
+  readonly messageBytesMax: number;
+}
+
 /** Base64 makes the largest message a third longer. */
-export const BODY_BYTES_MAX = 3 * MIB;
+export const bodyBytesMaxOf = ({ messageBytesMax }: MessageLimit): number =>
+  Math.ceil(1.5 * messageBytesMax);
+/** No setting allows a larger body. */
+export const BODY_BYTES_MAX = 12 * MIB;
 /** Objects, fields and elements in one body. */
 export const JSON_ITEMS_MAX = 32 * KIB;
 /** Of one protobuf message that the gateway translates. */

@@ -11,7 +11,7 @@
 import { emptyGather, gatherUpTo, newGather, takeGathered } from '../gather.ts';
 import { latin1Text } from './bytes.ts';
 import { meaningOf, RequestHead } from './headers.ts';
-import { BODY_BYTES_MAX, HEADER_BYTES_MAX } from './limits.ts';
+import { bodyBytesMaxOf, HEADER_BYTES_MAX, type MessageLimit } from './limits.ts';
 
 export interface HttpFault {
   readonly status: number;
@@ -45,6 +45,11 @@ export class RequestReader {
   #isChunked = false;
   /** The body's size at the end of the present chunk. */
   #wanted = 0;
+  readonly #limit: MessageLimit;
+
+  constructor(limit: MessageLimit) {
+    this.#limit = limit;
+  }
 
   /** Reads one line or one piece of the body. Returns the next offset. */
   step(bytes: Uint8Array, from: number): number {
@@ -86,7 +91,15 @@ export class RequestReader {
   /** The buffer may double beyond a chunk, or many small chunks would each copy it. */
   #takeBody(bytes: Uint8Array, from: number): number {
     const piece = bytes.subarray(from, from + this.#wanted - this.body.used);
-    return from + gatherUpTo(this.body, this.#length ?? BODY_BYTES_MAX, piece, 0);
+    return (
+      from +
+      gatherUpTo(
+        this.body,
+        this.#length ?? Math.max(this.#wanted, bodyBytesMaxOf(this.#limit)),
+        piece,
+        0,
+      )
+    );
   }
 
   #takeLine(line: string): HttpFault | null {
@@ -132,7 +145,7 @@ export class RequestReader {
   #endHead(): HttpFault | null {
     if (this.head.isFromPage) return FROM_PAGE;
     this.#wanted = this.#length ?? 0;
-    if (this.#wanted > BODY_BYTES_MAX) return LONG_BODY;
+    if (this.#wanted > bodyBytesMaxOf(this.#limit)) return LONG_BODY;
     this.#lineBytes = 0;
     this.phase = this.#isChunked ? 'size' : this.#wanted > 0 ? 'body' : 'whole';
     return null;
@@ -145,6 +158,6 @@ export class RequestReader {
     this.#wanted += size;
     this.#lineBytes = 0;
     this.phase = size === 0 ? 'trailers' : 'chunk';
-    return this.#wanted > BODY_BYTES_MAX ? LONG_BODY : null;
+    return this.#wanted > bodyBytesMaxOf(this.#limit) ? LONG_BODY : null;
   }
 }

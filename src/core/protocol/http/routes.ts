@@ -6,7 +6,7 @@ import { messagesOfJson } from '../grpc/json-reader.ts';
 import { ETCD_VERSION, METHODS, type Method } from '../grpc/methods.ts';
 import type { Routed } from './exchange.ts';
 import type { RequestHead } from './headers.ts';
-import { JSON_ITEMS_MAX, MESSAGE_BYTES_MAX } from './limits.ts';
+import { JSON_ITEMS_MAX, type MessageLimit } from './limits.ts';
 import { probeOf, routeProbe } from './probes.ts';
 import { errorResponse, type Response } from './responses.ts';
 import type { HttpState } from './state.ts';
@@ -41,7 +41,7 @@ export function route(http: HttpState, head: RequestHead, body: Uint8Array): Rou
   const path = head.path.split('?', 1)[0]!;
   const method = BY_PATH.get(path);
   http.out.credit -= WORK.KEY + BYTE_WORK * (head.path.length + body.length);
-  if (method !== undefined) return verb === 'POST' ? routeCall(method, body) : WRONG_VERB;
+  if (method !== undefined) return verb === 'POST' ? routeCall(method, body, http.out) : WRONG_VERB;
   if (/^\/v3(beta)?\//.test(path)) return errorResponse(unimplemented(path));
   if (verb !== 'GET') return NOT_FOUND;
   if (path === '/version') return { status: 200, type: 'json', body: VERSION };
@@ -49,21 +49,25 @@ export function route(http: HttpState, head: RequestHead, body: Uint8Array): Rou
   return probe === null ? NOT_FOUND : routeProbe(probe);
 }
 
-function routeCall(method: Method, body: Uint8Array): Routed | Response {
+function routeCall(method: Method, body: Uint8Array, limit: MessageLimit): Routed | Response {
   const messages = messagesOfJson(method.request, body, JSON_ITEMS_MAX);
   if (typeof messages === 'string') {
     return errorResponse({ code: GRPC.INVALID_ARGUMENT, text: messages });
   }
-  const refusal = refusalOf(method, messages);
+  const refusal = refusalOf(method, messages, limit);
   if (refusal !== null) return errorResponse(refusal);
   const isStream = method.shape === 'streams' || method.shape === 'responses';
   return { method, messages, form: isStream ? 'stream' : 'single' };
 }
 
-function refusalOf(method: Method, messages: readonly Uint8Array[]): CallStatus | null {
+function refusalOf(
+  method: Method,
+  messages: readonly Uint8Array[],
+  limit: MessageLimit,
+): CallStatus | null {
   if (messages.length > 1 && method.shape !== 'streams') {
     return { code: GRPC.INVALID_ARGUMENT, text: 'the body has more than one message' };
   }
-  const large = messages.find(({ length }) => length > MESSAGE_BYTES_MAX);
-  return large === undefined ? null : tooLarge(large.length);
+  const large = messages.find(({ length }) => length > limit.messageBytesMax);
+  return large === undefined ? null : tooLarge(large.length, limit);
 }

@@ -12,9 +12,10 @@ import type { Call, CallEvent } from '../grpc/call.ts';
 import type { Method } from '../grpc/methods.ts';
 import type { Login } from '../logins.ts';
 import type { Deadlines } from './deadlines.ts';
+import type { MessageLimit } from './limits.ts';
 
 /** The part of the protocol's outbox that HTTP uses. */
-export interface HttpOut {
+export interface HttpOut extends MessageLimit {
   credit: number;
   /** The bytes of all protobuf messages that calls have sent, for the metrics. */
   callBytesSent: number;

@@ -19,7 +19,7 @@ import { ByteQueue, putBytes } from './bytes.ts';
 import { expireCall } from './deadlines.ts';
 import { FRAME, kindOf, PAYLOAD_BYTES_MAX, PREFIX_BYTES, putHead, putPrefix } from './frames.ts';
 import type { RequestHead } from './headers.ts';
-import { MESSAGE_BYTES_MAX, STREAM_BYTES, STREAM_QUEUE_BYTES_MAX } from './limits.ts';
+import { type MessageLimit, STREAM_BYTES, STREAM_QUEUE_BYTES_MAX } from './limits.ts';
 import type { Http2Stream, Streams } from './stream-table.ts';
 
 const DATA = kindOf(FRAME.DATA);
@@ -28,9 +28,9 @@ const COMPRESSED = { code: GRPC.UNIMPLEMENTED, text: 'grpc: compression is not s
 const CUT_OFF = { code: GRPC.INTERNAL, text: 'grpc: the request ended before its message did' };
 
 /** gRPC's own words. */
-export const tooLarge = (bytes: number): CallStatus => ({
+export const tooLarge = (bytes: number, limit: MessageLimit): CallStatus => ({
   code: GRPC.RESOURCE_EXHAUSTED,
-  text: `grpc: received message larger than max (${bytes} vs. ${MESSAGE_BYTES_MAX})`,
+  text: `grpc: received message larger than max (${bytes} vs. ${limit.messageBytesMax})`,
 });
 
 export class Stream implements Call, Http2Stream {
@@ -122,8 +122,9 @@ export class Stream implements Call, Http2Stream {
     const at = partial.used < PREFIX_BYTES ? this.#gatherUpTo(PREFIX_BYTES, bytes, from) : from;
     if (partial.used < PREFIX_BYTES) return at;
     const size = getU32BE(partial.bytes, 1);
+    const { out } = this.#streams.http;
     if (partial.bytes[0] !== 0) this.fail(COMPRESSED);
-    else if (size > MESSAGE_BYTES_MAX) this.fail(tooLarge(size));
+    else if (size > out.messageBytesMax) this.fail(tooLarge(size, out));
     if (!this.isOpen) return at;
     const end = this.#gatherUpTo(PREFIX_BYTES + size, bytes, at);
     if (partial.used < PREFIX_BYTES + size) return end;

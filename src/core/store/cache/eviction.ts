@@ -55,6 +55,7 @@ export function setSettings(state: StoreState, settings: Settings): void {
   const isOn = hasKeys && named.maxmemoryPolicy !== 'noeviction';
   state.eviction = isOn ? renewed(state, named, shareBytes) : null;
   state.limitBytes = state.eviction?.isExhausted === false ? quotaBytes : shareBytes;
+  state.etcdReserveBytes = groupCount === 1 ? Math.min(named.etcdReserve, quotaBytes) : 0;
   renewUses(state);
 }
 

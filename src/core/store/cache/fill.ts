@@ -2,6 +2,8 @@
  * The one figure that says how close a group is to refusing writes (ADR 0093). Metrics, alerts,
  * `kv status`, `kv doctor` and the dashboard all take it from here. Apply never reads it.
  */
+
+import { uncountedHistoryBytes, unreservedQuotaBytes } from '../etcd/share.ts';
 import { logicalBytes, type StoreState } from '../state.ts';
 import { isEvictionHeld } from './evict.ts';
 
@@ -17,7 +19,10 @@ export function fillOf(state: StoreState): Fill {
   const isHeld = isHeldNow(state);
   const limitBytes = isHeld ? state.settings!.quotaBytes : usualLimitBytes(state);
   const freeable = (isHeld ? 0 : evictableBytes(state)) + compactableBytes(state, limitBytes);
-  return { pinnedBytes: Math.max(0, logicalBytes(state) - freeable), limitBytes };
+  return {
+    pinnedBytes: Math.max(0, logicalBytes(state) - freeable),
+    limitBytes: Math.min(limitBytes, Math.max(1, unreservedQuotaBytes(state))),
+  };
 }
 
 /** The catalog must not be read in the middle of an entry, so what was read last counts then. */
@@ -32,6 +37,8 @@ const usualLimitBytes = ({ eviction, limitBytes }: StoreState): number =>
 const evictableBytes = ({ eviction }: StoreState): number =>
   eviction === null || eviction.isExhausted ? 0 : eviction.census.evictableBytes;
 
-/** Only the quota makes a store compact etcd's history. A lower `maxmemory` does not. */
-const compactableBytes = ({ etcd, settings }: StoreState, limitBytes: number): number =>
-  etcd !== null && limitBytes === settings!.quotaBytes ? etcd.historyBytes : 0;
+/** Below level 6, only the quota makes a store compact etcd's history. A lower `maxmemory` does not. */
+const compactableBytes = (state: StoreState, limitBytes: number): number =>
+  limitBytes === state.settings!.quotaBytes
+    ? (state.etcd?.historyBytes ?? 0)
+    : uncountedHistoryBytes(state);

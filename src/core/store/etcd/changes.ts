@@ -27,6 +27,12 @@ export interface KeyValue {
 export const storedBytesMax = (key: Uint8Array, valueBytes: number): number =>
   2 * key.length + valueBytes + 384;
 
+/** The same for a put, which may keep the key's present value. */
+export function storedBytesOf({ version }: EtcdSpace, put: Put): number {
+  const isKept = put.keepsValue && version.find(put.key);
+  return storedBytesMax(put.key, isKept ? version.end - version.valueAt : put.value.length);
+}
+
 /** Returns whether the key existed. `space.version` is then its version before. */
 export function putKey(space: EtcdSpace, put: Put): boolean {
   const { version: before, names, cell } = space;

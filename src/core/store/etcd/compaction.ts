@@ -6,10 +6,13 @@
  *    watcher that lags still gets previous values.
  * 3. History counts towards the quota. When room is short, the store compacts the older half, again
  *    and again if need be. The last step passes even the present revision: it may have deleted all.
+ * 4. From level 6 on, room is also short near `maxmemory`, and other keys may take the room of history
+ *    at once (share.ts). An entry that overdraws the quota in this way frees history before it ends.
  */
 import { assert } from '../../../base/assert.ts';
 import { getU32, getU64 } from '../../../base/bytes.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
+import { LEVEL_6 } from '../../settings.ts';
 import { LIST } from './names.ts';
 import type { EtcdSpace } from './space.ts';
 import type { Steps } from './walk.ts';
@@ -19,6 +22,8 @@ const POINT_BYTES = 4096;
 /** Room is short below this share of the quota. History below the second share is not worth it. */
 const SHORT_SHARE = 16;
 const WORTH_SHARE = 64;
+/** A low `maxmemory` leaves this much history, so that watchers get their events before they are gone. */
+const KEPT_BYTES_MIN = 1024 * 1024;
 
 export function compact(space: EtcdSpace, revision: number): EtcdError | null {
   if (revision > space.revision) return ETCD_ERROR.FUTURE_REVISION;
@@ -33,9 +38,22 @@ const isSweeping = ({ sweptRevision, compacted }: EtcdSpace): boolean => sweptRe
 
 /** Other protocols cannot make room when they need it. So rule 3 also applies ahead of time. */
 function isShortOfRoom(space: EtcdSpace): boolean {
-  const { quotaBytes } = space.state.settings!;
-  if (space.historyBytes <= quotaBytes / WORTH_SHARE) return false;
-  return space.roomBytes < Math.min(quotaBytes / SHORT_SHARE, space.historyBytes);
+  const { state, historyBytes } = space;
+  const { quotaBytes, featureLevel } = state.settings!;
+  const limitBytes =
+    featureLevel < LEVEL_6 ? quotaBytes : (state.eviction?.shareBytes ?? state.limitBytes);
+  if (historyBytes <= limitBytes / WORTH_SHARE) return false;
+  if (historyBytes <= Math.min(quotaBytes / WORTH_SHARE, KEPT_BYTES_MIN)) return false;
+  return space.roomUnder(limitBytes) < Math.min(limitBytes / SHORT_SHARE, historyBytes);
+}
+
+/** Rule 4. */
+function isOverdrawn(space: EtcdSpace): boolean {
+  const { quotaBytes, featureLevel } = space.state.settings!;
+  const slackBytes = quotaBytes / WORTH_SHARE;
+  return (
+    featureLevel >= LEVEL_6 && space.historyBytes > slackBytes && space.roomBytes < -slackBytes
+  );
 }
 
 /** Whether an entry without commands would free history. */
@@ -58,14 +76,22 @@ export function* sweepSome(space: EtcdSpace): Steps<void> {
     points -= 1 + Math.floor((historyBytes - space.historyBytes) / POINT_BYTES);
     if (space.budget.isSpent) yield;
   }
+  while (isOverdrawn(space)) {
+    sweepOrCompact(space);
+    if (space.budget.isSpent) yield;
+  }
+}
+
+function sweepOrCompact(space: EtcdSpace): void {
+  if (isSweeping(space)) sweepOne(space);
+  else compactOlderHalf(space);
 }
 
 /** Frees history until the quota has room for `bytes`. False: it cannot, and has freed nothing. */
 export function* makeRoom(space: EtcdSpace, bytes: number): Steps<boolean> {
   if (space.roomBytes + space.historyBytes < bytes) return false;
   while (space.roomBytes < bytes) {
-    if (isSweeping(space)) sweepOne(space);
-    else compactOlderHalf(space);
+    sweepOrCompact(space);
     if (space.budget.isSpent) yield;
   }
   return true;

@@ -9,7 +9,7 @@ import { ETCD_ERROR } from '../../etcd/errors.ts';
 import { ProtoReader } from '../../etcd/protobuf.ts';
 import { KIND, parseRequest } from '../../etcd/requests.ts';
 import { type Call, call, encode, put, range, remove, txn } from '../../etcd/testing/calls.ts';
-import { COMMANDS_LEVEL, LEVEL_5 } from '../../settings.ts';
+import { COMMANDS_LEVEL, LEVEL_5, LEVEL_6 } from '../../settings.ts';
 import { OPERATION, type Settings, STATUS } from '../../types.ts';
 import { fillOf } from '../cache/fill.ts';
 import { checkWholeStore } from '../check.ts';
@@ -230,4 +230,27 @@ test('history is pinned only below a limit that does not compact it', () => {
   expect(fillOf(replica.state).pinnedBytes).toBe(bytes - historyBytes);
   reply(replica, 'EVICTION SET maxmemory 100000');
   expect(fillOf(replica.state)).toEqual({ pinnedBytes: bytes, limitBytes: 100_000 });
+});
+
+test('from level 6 on, a write whose response would be too long changes nothing', () => {
+  const replica = formed({ featureLevel: LEVEL_6 });
+  const large = 'v'.repeat(1_000_000);
+  write(replica, ...[...'abcdefghi'].map((key) => put(key, large)), put('0'));
+  const nine = (request: Call) => Array<Call>(9).fill(request);
+  const refused = [
+    remove(...ALL, [3, 1]),
+    txn([...'abcdefghi'].map((key) => put(key, '', [4, 1]))),
+    txn([put('new'), range(...ALL)]),
+    txn([put('new', large), ...nine(range('new'))]),
+    // The delete moves a large key within the limit.
+    txn([remove('0'), ...nine(range(...ALL, [3, 1]))]),
+    txn([remove(...ALL), range(...ALL, [REVISION, 11])]),
+    txn([range(...ALL)], [put('new')]),
+  ];
+  for (const request of refused)
+    expect(write(replica, request)).toBe(ETCD_ERROR.WRITE_REPLY_TOO_LARGE);
+  expect(etcdSpace(replica.state).revision).toBe(11);
+  expect(write(replica, txn([put('new'), range(...ALL, [3, 2], [6, 3])]))).toBe(null);
+  expect(write(replica, txn([remove('a'), remove(...ALL, [3, 1]), range(...ALL)]))).toBe(null);
+  expect(etcdSpace(replica.state).keys).toBe(0);
 });

@@ -10,7 +10,7 @@ import { countKeys, isDue, type Run, type Steps, walkKeys } from './walk.ts';
 
 const RESPONSE = { KEY_VALUES: 2, MORE: 3, COUNT: 4 } as const;
 /** About the memory of a Candidate. Those of one range may take as much as its reply. */
-const CANDIDATE_BYTES = 64;
+export const CANDIDATE_BYTES = 64;
 
 interface Totals {
   count: number;
@@ -23,8 +23,8 @@ export function errorOfRange({ space, present }: Run, { revision }: Range): Etcd
   return revision > 0 && revision < space.oldest ? ETCD_ERROR.COMPACTED : null;
 }
 
-/** Writes the fields of the response. */
-export function* answerRange(run: Run, range: Range): Steps<void> {
+/** Writes the fields of the response. `passes` stands for the range's filters. */
+export function* answerRange(run: Run, range: Range, passes = passesFilters): Steps<void> {
   const { reply } = run;
   const revision = range.revision > 0 ? range.revision : run.present;
   const limit = range.limit > 0 ? range.limit : Number.MAX_SAFE_INTEGER;
@@ -40,7 +40,7 @@ export function* answerRange(run: Run, range: Range): Steps<void> {
   if (!range.isCountOnly) {
     isCounted = isInKeyOrder(range)
       ? yield* walkKeys(run, range, revision, add)
-      : yield* addSorted(run, { ...range, revision, limit }, totals);
+      : yield* addSorted(run, { ...range, revision, limit }, totals, passes);
   }
   if (reply.isOver) return;
   const count = isCounted ? totals.count : yield* countKeys(run, range, revision);
@@ -48,7 +48,7 @@ export function* answerRange(run: Run, range: Range): Steps<void> {
   reply.writer.int(RESPONSE.COUNT, count);
 }
 
-const passes = ({ mod, create }: Version, range: Range): boolean =>
+export const passesFilters = ({ mod, create }: Version, range: Range): boolean =>
   mod >= range.modMin &&
   create >= range.createMin &&
   (range.modMax === 0 || mod <= range.modMax) &&
@@ -63,7 +63,12 @@ interface Candidate {
 }
 
 /** A heap keeps the best `limit` keys, with the worst on top. Returns whether it saw all keys. */
-function* addSorted(run: Run, range: Range, totals: Totals): Steps<boolean> {
+function* addSorted(
+  run: Run,
+  range: Range,
+  totals: Totals,
+  passes: typeof passesFilters,
+): Steps<boolean> {
   const { space, reply } = run;
   const sign = range.sortOrder === SORT_ORDER.DESCEND ? -1 : 1;
   const isByValue = range.sortTarget === SORT_TARGET.VALUE;

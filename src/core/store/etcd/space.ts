@@ -92,7 +92,14 @@ export class EtcdSpace {
 
   /** What the quota leaves. It may be negative. */
   get roomBytes(): number {
-    return this.state.settings!.quotaBytes - logicalBytes(this.state);
+    return this.roomUnder(this.state.settings!.quotaBytes);
+  }
+
+  /** What a limit on the whole group leaves, or the unused reserve if that is more (share.ts). */
+  roomUnder(limitBytes: number): number {
+    const { etcdReserveBytes } = this.state;
+    const leftBytes = limitBytes - logicalBytes(this.state);
+    return etcdReserveBytes === 0 ? leftBytes : Math.max(leftBytes, etcdReserveBytes - this.bytes);
   }
 
   get isFull(): boolean {

@@ -1,7 +1,7 @@
 /**
  * Runs a Range, Put, DeleteRange or Txn in three passes, so that an error changes nothing.
  *
- *   decide all conditions, on the state before → check leases, revisions and room → run in order
+ *   decide all conditions, on the state before → check leases, revisions and sizes → run in order
  *
  * A range in a Txn sees the writes before it.
  */
@@ -17,10 +17,12 @@ import {
   type Put,
   type Txn,
 } from '../../etcd/requests.ts';
-import { deleteKey, putKey, storedBytesMax } from './changes.ts';
+import { LEVEL_6 } from '../../settings.ts';
+import { deleteKey, putKey, storedBytesOf } from './changes.ts';
 import { makeRoom } from './compaction.ts';
 import { LIST } from './names.ts';
 import { answerRange, errorOfRange } from './range.ts';
+import { isReplyTooLarge, returnsKeys } from './reply-size.ts';
 import type { EtcdSpace } from './space.ts';
 import type { Version } from './version.ts';
 import { isDue, type Run, type Steps, walkKeys } from './walk.ts';
@@ -42,6 +44,10 @@ export function* runOperation(run: Run, operation: Operation): Steps<EtcdError |
   if (operation.kind === KIND.TXN) yield* decide(run, operation, plan);
   else plan.chosen.push(operation);
   let error = errorIn(run, plan.chosen);
+  const isMeasured = error === null && needsMeasuring(run.space, plan.chosen);
+  if (isMeasured && (yield* isReplyTooLarge(run, plan.chosen, plan.outcomes.length))) {
+    return ETCD_ERROR.WRITE_REPLY_TOO_LARGE;
+  }
   const growth = error === null ? growthOf(run.space, plan.chosen) : 0;
   if (growth > 0 && growth > run.space.roomBytes) {
     // Making room may compact a revision that a range names.
@@ -50,6 +56,12 @@ export function* runOperation(run: Run, operation: Operation): Steps<EtcdError |
   if (error === null) yield* perform(run, operation, plan.outcomes.reverse());
   return error;
 }
+
+const isChange = ({ kind }: Operation): boolean => kind !== KIND.RANGE;
+
+/** Operations that only read can still be refused after they have run. */
+const needsMeasuring = ({ state }: EtcdSpace, chosen: readonly Operation[]): boolean =>
+  state.settings!.featureLevel >= LEVEL_6 && chosen.some(returnsKeys) && chosen.some(isChange);
 
 function* decide(run: Run, txn: Txn, plan: Plan): Steps<void> {
   let succeeds = true;
@@ -119,14 +131,9 @@ function errorOfPut({ records, version }: EtcdSpace, put: Put): EtcdError | null
 }
 
 /** A delete counts nothing, so that a full store can be emptied. */
-function growthOf({ version }: EtcdSpace, chosen: readonly Operation[]): number {
+function growthOf(space: EtcdSpace, chosen: readonly Operation[]): number {
   let growth = 0;
-  for (const put of chosen) {
-    if (put.kind !== KIND.PUT) continue;
-    const isKept = put.keepsValue && version.find(put.key);
-    const valueBytes = isKept ? version.end - version.valueAt : put.value.length;
-    growth += storedBytesMax(put.key, valueBytes);
-  }
+  for (const put of chosen) if (put.kind === KIND.PUT) growth += storedBytesOf(space, put);
   return growth;
 }
 

@@ -6,12 +6,12 @@
 import { concatBytes } from '../../../base/bytes.ts';
 import type { CommandView } from '../../command.ts';
 import type { Job } from '../../commands/collections/collection.ts';
-import { checkRequest, isWrite } from '../../etcd/checks.ts';
+import { checkRequest, isWrite, limitsAt } from '../../etcd/checks.ts';
 import { APPLY_ERRORS } from '../../etcd/command.ts';
-import type { EtcdError } from '../../etcd/errors.ts';
+import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
 import { KIND, type Operation, type Request } from '../../etcd/requests.ts';
 import type { ResultLane } from '../../results.ts';
-import { LEVEL_5 } from '../../settings.ts';
+import { LEVEL_5, LEVEL_6 } from '../../settings.ts';
 import { CATALOG_GROUP, STATUS } from '../../types.ts';
 import { isRestoring } from '../restore.ts';
 import type { StoreState } from '../state.ts';
@@ -19,6 +19,7 @@ import { PHASE } from '../transactions/progress.ts';
 import { compact, sweepSome } from './compaction.ts';
 import { expireSome, grant, renew, revoke } from './leases.ts';
 import { Reply, WRITE_REPLY_BYTES_MAX } from './reply.ts';
+import { MEASURED_REPLY_BYTES_MAX } from './reply-size.ts';
 import { type EtcdSpace, etcdSpace } from './space.ts';
 import { runOperation } from './txn.ts';
 import type { Run, Steps } from './walk.ts';
@@ -34,7 +35,8 @@ export function beginEtcdWrite(
   const isKnown = state.settings!.featureLevel >= LEVEL_5 && state.config.group === CATALOG_GROUP;
   const isWhole = isKnown && database === 0 && valueBytes > 0;
   const end = valueAt + valueBytes;
-  const request = isWhole ? checkRequest(bytes[valueAt]!, bytes, valueAt + 1, end) : null;
+  const limits = limitsAt(state.settings!.featureLevel);
+  const request = isWhole ? checkRequest(bytes[valueAt]!, bytes, limits, valueAt + 1, end) : null;
   if (request === null || 'code' in request || !isWrite(request)) {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
   } else if (isRestoring(state)) lane.push(STATUS.RESTORING, 0, NONE, 0, 0);
@@ -53,17 +55,20 @@ export function continueEtcdWrite({ etcd, scratch }: StoreState): void {
 }
 
 function* applyRequest(space: EtcdSpace, request: Request, lane: ResultLane): Job {
-  const reply = new Reply(space, WRITE_REPLY_BYTES_MAX);
+  const isMeasured = space.state.settings!.featureLevel >= LEVEL_6;
+  const reply = new Reply(space, isMeasured ? MEASURED_REPLY_BYTES_MAX : WRITE_REPLY_BYTES_MAX);
   const present = space.revision;
   const run: Run = { space, reply, pauseBytes: Number.MAX_SAFE_INTEGER, present, oldest: present };
-  const error = yield* request.kind <= KIND.TXN
+  let error = yield* request.kind <= KIND.TXN
     ? runOperation(run, request as Operation)
     : runOther(run, request);
   space.endRevision();
   const { revision } = space;
+  const isOver = reply.isOver || reply.bytes > WRITE_REPLY_BYTES_MAX;
+  if (isOver && isMeasured && revision === present) error = ETCD_ERROR.WRITE_REPLY_TOO_LARGE;
   if (error !== null) {
     lane.push(STATUS.ETCD_ERROR, revision, Uint8Array.of(APPLY_ERRORS.indexOf(error)), 0, 1);
-  } else if (reply.isOver || reply.bytes > reply.bytesMax) {
+  } else if (isOver) {
     lane.push(STATUS.APPLIED_RESULT_DROPPED, revision, NONE, 0, 0);
   } else {
     const { bytes: length, parts, writer } = reply;

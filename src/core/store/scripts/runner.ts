@@ -39,7 +39,8 @@ import { LEVEL_5, LEVEL_6 } from '../../settings.ts';
 import { SCRIPT_FLAG, scriptFlags } from '../../shebang.ts';
 import { CATALOG, SCRIPTS } from '../../types.ts';
 import { tableOf } from '../databases.ts';
-import { logicalBytes, type StoreState } from '../state.ts';
+import { countedBytes } from '../etcd/share.ts';
+import type { StoreState } from '../state.ts';
 import type { TxContext } from '../transactions/context.ts';
 import type { DraftKey } from '../transactions/draft.ts';
 import { RUN } from '../transactions/progress.ts';
@@ -337,7 +338,8 @@ export class ScriptRunner implements Scripts {
   #spareBytes(): number {
     const { draft, progress } = this.#context;
     if (progress.mustNotGrow) return 0;
-    return this.#state.limitBytes - logicalBytes(this.#state) - draft.addedBytes;
+    const { limitBytes } = this.#state;
+    return limitBytes - countedBytes(this.#state, limitBytes) - draft.addedBytes;
   }
 
   #recordOf(source: Uint8Array): DraftKey {

@@ -1,6 +1,7 @@
 /** The margin by which a request that drains a queue may exceed the quota. */
 import { isEvictionHeld } from '../cache/evict.ts';
-import { logicalBytes, type StoreState } from '../state.ts';
+import { countedBytes } from '../etcd/share.ts';
+import type { StoreState } from '../state.ts';
 import type { Draft } from './draft.ts';
 
 const MARGIN_SHARE = 16;
@@ -13,5 +14,5 @@ export function spareBytes(state: StoreState, { addedBytes }: Draft, hasMargin: 
   const isLifted = state.limitBytes < quotaBytes && isEvictionHeld(state);
   const limitBytes = isLifted ? quotaBytes : state.limitBytes;
   const margin = Math.min(Math.floor(limitBytes / MARGIN_SHARE), MARGIN_BYTES_MAX);
-  return limitBytes + (hasMargin ? margin : 0) - logicalBytes(state) - addedBytes;
+  return limitBytes + (hasMargin ? margin : 0) - countedBytes(state, limitBytes) - addedBytes;
 }

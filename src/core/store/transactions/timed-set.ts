@@ -13,7 +13,8 @@ import type { Command } from '../../commands/row.ts';
 import type { ResultLane } from '../../results.ts';
 import { KEY_OVERHEAD_BYTES, STATUS } from '../../types.ts';
 import { nextRevision, storeRecord } from '../changes.ts';
-import { logicalBytes, type StoreState } from '../state.ts';
+import { countedBytes } from '../etcd/share.ts';
+import type { StoreState } from '../state.ts';
 import { hasPassed, isLarge, readRecord } from '../table/record.ts';
 import { logicalBytesOf } from '../table/table.ts';
 
@@ -45,7 +46,8 @@ function set(state: StoreState, { source, at, bytes, count }: Arguments, ms: num
     if (record.isTyped || hasPassed(record.deadline, logTime)) return false;
     addedBytes -= logicalBytesOf(record, table.level);
   }
-  if (addedBytes > 0 && logicalBytes(state) + addedBytes > state.limitBytes) return false;
+  if (addedBytes > 0 && countedBytes(state, state.limitBytes) + addedBytes > state.limitBytes)
+    return false;
   write.key = source;
   write.keyAt = at[1]!;
   write.keyBytes = bytes[1]!;

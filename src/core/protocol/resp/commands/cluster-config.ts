@@ -147,9 +147,10 @@ export class ClusterChange {
   #checkSizes(assignments: readonly Assignment[]): Reply | null {
     const stores = this.#call.server.directory.stores();
     const problem = stores && checkRequest(stores.settings, assignments.map(changeOf));
-    const { quota } = valuesFrom(assignments);
+    const { quota, etcdReserve } = valuesFrom(assignments);
     if (problem === null) return quota === undefined ? null : this.#checkStored(quota);
     if (quota !== undefined) return setFailure('quota', problem.detail);
+    if (etcdReserve !== undefined) return setFailure('etcd-reserve', problem.detail);
     const { quotaBytes } = this.#call.server.status();
     return setFailure(
       'maxmemory',

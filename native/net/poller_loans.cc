@@ -58,7 +58,7 @@ void Poller::end_loan(Connection& connection) {
 
 // ---- wake-ups
 
-// Rule 2.
+// Whether this wake-up may still read from the lent connection (rule 2).
 bool Poller::may_read_lent(Connection& connection) {
   if (connection.round == round_) return false;
   if (reader_->busy_ms() > kWakeMsMax) {
@@ -69,7 +69,8 @@ bool Poller::may_read_lent(Connection& connection) {
   return true;
 }
 
-// The batch has space for the held bytes and `fresh`. False: the connection is gone.
+// Passes input to the reader, and returns false if the connection is gone afterwards. The batch
+// must have space for the held bytes and `fresh`.
 bool Poller::serve(Connection& connection, reader::Bytes fresh) {
   const bool is_clogged = connection.unsent_bytes() > 0;
   const auto outcome = reader_->serve(*connection.loan, connection.held, fresh, is_clogged);
@@ -123,7 +124,7 @@ void Poller::run_retries() {
   }
 }
 
-// The end of a wake-up, or of an exchange.
+// Retries waiting reads and advances the rounds, at the end of a wake-up or an exchange.
 void Poller::finish_loans() {
   if (reader_->confirmer().take_news()) {
     // The next round travels while the reads of the last one are answered.

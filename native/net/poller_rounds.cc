@@ -1,7 +1,7 @@
 // The poller's part in the rounds with which readers confirm reads (reader/confirmer.h).
 //
-// 1. It uses only connections that the driver has authenticated and entrusted to it: a link to send
-//    to a node, and accepted connections to hear from that node.
+// 1. The poller uses only connections that the driver has authenticated and entrusted to it: a link
+//    to send to a node, and accepted connections to hear from that node.
 // 2. Frames that the reader does not take go to the driver, in their order.
 // 3. The driver sends only whole frames on an entrusted link, so the reader's fit between them.
 #include "net/poller.h"

@@ -46,16 +46,19 @@ export interface Quorum {
 
 /** The core reuses this object, so the port keeps no reference to it. */
 export interface Mandate {
-  /** Null: there is no mandate. */
+  /** The quorum that the mandate is for, or null if there is no mandate. */
   quorum: Quorum | null;
-  /** The mandate stands while the turns' monotonic clock shows less. */
+  /** The mandate ends at this time on the turns' monotonic clock. */
   end: number;
-  /** It also needs the wall clock minus the monotonic clock to be within 5 ms of this. */
+  /** The mandate also needs the wall clock minus the monotonic clock to be within 5 ms of this. */
   wallOffset: number;
   commitIndex: number;
   /** A leader's stamp is at most the monotonic clock plus this. */
   stampOffset: number;
-  /** False: this node's own reads ask for tickets, and the reader only serves its peers. */
+  /**
+   * Whether the reader may confirm this node's own reads. If not, they ask for tickets, and the
+   * reader only serves its peers.
+   */
   mayAsk: boolean;
 }
 
@@ -68,7 +71,7 @@ export interface ConfirmedCounts {
 export interface MandatePort {
   /** Replaces the mandate before it returns. The gate and the loans have no effect on it. */
   setMandate(mandate: Mandate): void;
-  /** Covers the time since the last call. Null: no read was confirmed. */
+  /** Returns the counts since the last call, or null if no read was confirmed. */
   takeConfirmed(): ConfirmedCounts | null;
 }
 

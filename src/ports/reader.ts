@@ -21,19 +21,19 @@ import type { ConnectionId } from './net.ts';
 
 export type { ReadTable };
 
-/** One key, or all keys that start with it. */
+/** The right to read one key, or all keys with a prefix. */
 export interface ReadGrant {
-  /** One character for each byte. */
+  /** The key or prefix, with one character for each byte. */
   readonly name: string;
   readonly isPrefix: boolean;
-  /** -1: every database. */
+  /** The database that the grant covers, or -1 for every database. */
   readonly database: number;
 }
 
-/** They never change. Other terms are another object. */
+/** The terms of a loan. They are immutable, so changed terms are a new object. */
 export interface Terms {
   readonly protocol: 'resp2' | 'resp3' | 'frames';
-  /** For RESP. A frame names its own. */
+  /** The selected database of a RESP connection. A native frame names its own database. */
   readonly database: number;
   /** For frames: the FLAG bits that HELLO adds to each request, and the sender of replies. */
   readonly flags: number;
@@ -47,19 +47,19 @@ export interface Terms {
 
 /** What the core publishes. It reuses the object, so the port keeps no reference to it. */
 export interface Permit {
-  /** The permit stands while the turns' monotonic clock shows less. 0: there is none. */
+  /** The permit ends at this time on the turns' monotonic clock. It is 0 if there is no permit. */
   end: number;
-  /** It also needs the wall clock minus the monotonic clock to be within 5 ms of this. */
+  /** The permit also needs the wall clock minus the monotonic clock to be within 5 ms of this. */
   wallOffset: number;
   /** Reads up to this number may run, with or without a permit. */
   ticket: number;
   /** The tables hold all entries through this index, and their users are in effect. */
   appliedIndex: number;
-  /** A log time. A key with an earlier deadline goes to the core. */
+  /** A read of a key whose deadline is before this log time goes to the core. */
   horizon: number;
-  /** False: a frame with FLAG.REDIRECT goes to the core. */
+  /** Whether this node leads. If it does not, a frame with FLAG.REDIRECT goes to the core. */
   isLeader: boolean;
-  /** By database. Null: it is empty. An item is another object once its table was replaced. */
+  /** The table of each database, or null for an empty one. A replaced table is a new object. */
   readonly tables: (ReadTable | null)[];
 }
 
@@ -78,13 +78,13 @@ export interface ReaderPort extends MandatePort {
   publish(permit: Permit): void;
   /** No read that arrives from now on runs under the permit. The gate and the ticket stay. */
   withdraw(): void;
-  /** Covers every reply since the last call. Null: there was none. */
+  /** Returns the counts of all replies since the last call, or null if there was no reply. */
   takeCounts(): ReadCounts | null;
-  /** Whether it remembers the keys that it finds, except for EXISTS. At first it does not. */
+  /** Sets whether the reader records the keys that it finds, except for EXISTS. At first it does not. */
   noteFoundKeys(isWanted: boolean): void;
   /**
-   * Those since the last call, each as the upper half of its hash and its database. Of very many it
-   * has only the latest. Null: there was none.
+   * Returns the keys found since the last call, each as the upper half of its hash and its
+   * database, or null if there were none. If there were very many, only the latest are returned.
    */
   takeFoundKeys(): ArrayLike<number> | null;
 }
@@ -101,15 +101,18 @@ export type ReturnReason =
   | 'large'
   /** The client has not taken earlier replies. */
   | 'unread'
-  /** It has waited for too long. */
+  /** The read has waited for too long. */
   | 'late'
   | 'revoked';
 
 export type ReaderEvent =
   | CommitWanted
-  /** At most one for each wake-up. `reads` have begun to wait since the last, up to `number`. */
+  /** `reads` more reads have begun to wait, up to `number`. A wake-up has at most one such event. */
   | { readonly kind: 'reads-waiting'; readonly number: number; readonly reads: number }
-  /** It precedes the `received` event with the reads. A loan that ends for no such reason has none. */
+  /**
+   * This event precedes the `received` event with the returned reads. It comes only if the loan
+   * ends for a ReturnReason.
+   */
   | {
       readonly kind: 'reads-returned';
       readonly connection: ConnectionId;
@@ -135,14 +138,14 @@ export interface ReadCounts {
     readonly micros: number;
     readonly reads: number;
   }[];
-  /** Those of them that ran under a ticket, or after a round of the readers. */
+  /** The number of reads that ran under a ticket, or after a round of the readers. */
   readonly ticketed: number;
-  /** Keys. */
+  /** The numbers of keys that the reads found, and did not find. */
   readonly hits: number;
   readonly misses: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
-  /** Closed connections may be missing. */
+  /** The counts of each connection. Closed connections may be missing. */
   readonly connections: readonly LoanCounts[];
 }
 
@@ -151,7 +154,10 @@ export interface LoanCounts {
   readonly reads: number;
   readonly bytesIn: number;
   readonly bytesOut: number;
-  /** These describe its last read: the loan's `consumedBytes`, and when it ran on the turns' clock. */
+  /**
+   * The fields from here on describe the connection's last read: the loan's `consumedBytes`, and
+   * when it ran on the turns' clock.
+   */
   readonly consumedBytes: number;
   readonly at: number;
   readonly command: ReadCommand;

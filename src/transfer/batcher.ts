@@ -58,7 +58,7 @@ class Batch {
   readonly first: number;
   units = 0;
   words = 0;
-  /** Its first unit must wait for the batches before it. */
+  /** Whether the batch's first unit must wait for the batches before it. */
   waits = false;
 
   constructor(first: number) {
@@ -70,7 +70,7 @@ export class Batcher {
   readonly #gate: Gate;
   #batch = new Batch(0);
   #inFlight = 0;
-  /** It ends when all batches so far are applied or have failed. */
+  /** This promise settles when all batches so far are applied or have failed. */
   #latest: Promise<unknown> = Promise.resolve();
   #failure: unknown = null;
   readonly #waiters: (() => void)[] = [];
@@ -79,7 +79,7 @@ export class Batcher {
     this.#gate = gate;
   }
 
-  /** If it is, wait for `room` before the next unit. */
+  /** Whether the open batch is full. If it is, wait for `room` before the next unit. */
   get isFull(): boolean {
     const { list, units, words } = this.#batch;
     const most = this.#gate.limits ?? USUAL_LIMITS;
@@ -91,7 +91,7 @@ export class Batcher {
     return this.#inFlight === 0 && this.#batch.units === 0;
   }
 
-  /** Nothing may be awaited until `endUnit`. */
+  /** Adds a command to the open unit. Nothing may be awaited until `endUnit`. */
   add(args: Arguments, database: number): void {
     this.#batch.list.add(args, 0, database, false);
     this.#batch.words += args.count;
@@ -210,7 +210,7 @@ export interface Refusal {
   readonly text: string;
 }
 
-/** The first command of a payload whose reply is an error. Null: all have succeeded. */
+/** Returns the first command of a payload whose reply is an error, or null if all have succeeded. */
 export function refusalIn(payload: Uint8Array, result: { value: Uint8Array }): Refusal | null {
   const replies = new RespReader().receive(result.value);
   const failed = replies.findIndex(({ kind }) => kind === '-');

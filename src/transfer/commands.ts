@@ -52,7 +52,7 @@ export class CollectionCommands {
     if (words.length > 0) yield command();
   }
 
-  /** What follows the last part. */
+  /** Yields the commands that complete a stream after its last part. Other types need none. */
   *last(): Generator<Template> {
     if (this.#head === null) return;
     const { lastId, entriesAdded, maxDeletedId, idempotence } = this.#head;

@@ -41,7 +41,10 @@ export class ClusterConnection {
     return featureLevelOf(this);
   }
 
-  /** The commands must be harmless to repeat. An error that does not pass is returned as its reply. */
+  /**
+   * Sends commands, which must be harmless to repeat. A permanent error is returned as the
+   * command's reply.
+   */
   send(commands: Commands): Promise<RespReply[]> {
     const rules = { isRepeatable: true, retryForMs: this.#timeoutMs };
     this.#caller.database = this.database;

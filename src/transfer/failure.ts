@@ -22,11 +22,11 @@ export class Overtaken extends TransferFailure {
 
 export const usage = (message: string): TransferFailure => new TransferFailure(EXIT.USAGE, message);
 
-/** A server is unavailable, so trying again may help. */
+/** Whether the error is temporary: a server is unavailable, so trying again may help. */
 export const isPassing = (error: unknown): boolean =>
   error instanceof TransferFailure && error.exit === EXIT.UNAVAILABLE;
 
-/** For `catch`: null if the cluster has refused a command. It throws an outage again. */
+/** Turns the cluster's refusal of a command into null, in a `catch`. It rethrows outages and other errors. */
 export function unlessRefused(error: unknown): null {
   if (isPassing(error) || !(error instanceof TransferFailure || error instanceof AccessError))
     throw error;

@@ -23,7 +23,7 @@ export interface KeyedPart {
 export class FieldTimes {
   readonly #server: Server;
   readonly #note: (text: string) => void;
-  /** Null: the server has not been asked yet. */
+  /** Whether the server answers HPEXPIRETIME, or null if it has not been asked yet. */
   #tells: boolean | null = null;
 
   constructor(server: Server, note: (text: string) => void) {
@@ -31,7 +31,10 @@ export class FieldTimes {
     this.#note = note;
   }
 
-  /** The same parts with their times, and without the fields that have gone since they were read. */
+  /**
+   * Returns the parts with their fields' expiry times, and without the fields that have gone since
+   * they were read.
+   */
   async addTo(hashes: readonly KeyedPart[]): Promise<HashPart[]> {
     if (hashes.length > 0) this.#tells ??= await this.#probe(hashes[0]!.key);
     if (hashes.length === 0 || !this.#tells) return hashes.map(({ part }) => part);

@@ -5,7 +5,7 @@
  * does not compile until every tool carries it, or says that it does not.
  */
 
-/** In the order in which they are written: what keys depend on comes before them. */
+/** The parts' names, in the order in which they are written: what keys depend on comes before them. */
 const NAMES = {
   settings: 'settings',
   users: 'users',
@@ -29,7 +29,7 @@ export type Carriers<Carrier extends object> = {
 export const carriersIn = <Carrier extends object>(table: Carriers<Carrier>): Carrier[] =>
   HOLDINGS.map((name) => table[name]).filter((it): it is Carrier => typeof it !== 'string');
 
-/** The same, each with the name of its part in messages. */
+/** Returns the carriers of a table, each with the name that its part has in messages. */
 export const namedCarriersIn = <Carrier extends object>(table: Carriers<Carrier>) =>
   HOLDINGS.flatMap((name) => {
     const carrier: Carrier | string = table[name];

@@ -18,7 +18,7 @@ export const PAGE_ELEMENTS = 1000;
 export const PAGE_BYTES = 1024 * 1024;
 
 export interface Server {
-  /** Errors are replies. */
+  /** Sends a pipeline. A command's error is returned as its reply, and is not thrown. */
   send(commands: Commands): Promise<RespReply[]>;
   /** What to throw for an error in reply to this command. */
   refusalOf(command: string, reply: RespReply): Error;
@@ -39,7 +39,7 @@ const SCANS = { hash: 'HSCAN', set: 'SSCAN', zset: 'ZSCAN' } as const;
 
 /** What is left of a stream's entries, or of one group's pending entries. */
 interface Lane<Item> {
-  /** Null: all are read. */
+  /** The id to read from next, or null once all items are read. */
   from: bigint | null;
   items: Item[];
   readonly read: (from: string) => Promise<Item[]>;
@@ -48,7 +48,7 @@ interface Lane<Item> {
 export class Pages {
   readonly #server: Server;
   readonly #key: Uint8Array;
-  /** Elements in a page. */
+  /** The number of elements to ask for in each page. */
   #count: number;
 
   /** `elementBytes` is an estimate. */
@@ -58,7 +58,7 @@ export class Pages {
     this.#count = Math.max(1, Math.min(PAGE_ELEMENTS, Math.floor(PAGE_BYTES / elementBytes)));
   }
 
-  /** Throws KeyChanged. A scan may return an element twice. */
+  /** Yields the collection's parts. Throws KeyChanged. A scan may return an element twice. */
   of(type: Exclude<Part['type'], 'string'>): AsyncGenerator<Part> {
     if (type === 'stream') return this.#stream();
     return type === 'list' ? this.#list() : this.#scan(type);
@@ -118,7 +118,10 @@ export class Pages {
     lane.from = end < last ? end + 1n : null;
   }
 
-  /** `waiting`: the groups that have pending entries. */
+  /**
+   * Reads the stream's counters and consumer groups. `waiting` names the groups that have pending
+   * entries.
+   */
   async #head(): Promise<{ head: StreamHead; waiting: Uint8Array[] }> {
     const groups: StreamGroup[] = [];
     const waiting: Uint8Array[] = [];
@@ -197,7 +200,7 @@ function takeUpTo<Item extends { readonly id: string }>(lane: Lane<Item>, bound:
   return lane.items.splice(0, count < 0 ? lane.items.length : count);
 }
 
-/** In a list of names and values. */
+/** Finds a value by its name in a reply of alternating names and values. */
 function fieldOf({ items }: RespReply, name: string): RespReply | undefined {
   return items.find((_, at) => at % 2 === 1 && textOf(items[at - 1]!) === name);
 }

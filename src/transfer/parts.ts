@@ -12,15 +12,18 @@ export type Part =
   | { readonly type: 'string'; readonly value: Bytes }
   | { readonly type: 'list' | 'set'; readonly elements: readonly Bytes[] }
   | HashPart
-  /** Each member, then its score as text. */
+  /** The elements of a sorted set alternate: a member, then its score as text. */
   | { readonly type: 'zset'; readonly elements: readonly Bytes[] }
   | StreamPart;
 
 export interface HashPart {
   readonly type: 'hash';
-  /** Each field, then its value. */
+  /** The elements alternate: a field, then its value. */
   readonly elements: readonly Bytes[];
-  /** For each field: Unix milliseconds, or null. It is missing if no field of this part expires. */
+  /**
+   * Each field's expiry in Unix milliseconds, or null. The list is missing if no field of this part
+   * expires.
+   */
   readonly expiresAt?: readonly (number | null)[];
 }
 
@@ -30,24 +33,27 @@ export const hasExpiringFields = (part: Part): part is Required<HashPart> =>
 /** Parts ascend by id. A pending entry is in the same part as its entry, unless that was deleted. */
 export interface StreamPart {
   readonly type: 'stream';
-  /** Only the first part has it. */
+  /** The stream's counters and consumer groups. Only the first part has them. */
   readonly head: StreamHead | null;
   readonly entries: readonly StreamEntry[];
   readonly pending: readonly PendingEntry[];
 }
 
-/** The nulls are what Redis before 7 does not tell. */
+/**
+ * A stream's counters and consumer groups. A counter is null if Redis does not tell it, as before
+ * version 7.
+ */
 export interface StreamHead {
   readonly lastId: string;
   readonly entriesAdded: string | null;
   readonly maxDeletedId: string | null;
   readonly groups: readonly StreamGroup[];
-  /** It is missing if the stream has not used idempotent XADD. */
+  /** The state of idempotent XADD, which is missing if the stream has not used it. */
   readonly idempotence?: Idempotence;
 }
 
 export interface Idempotence extends Omit<Window, 'kind'> {
-  /** Only snapshots and RDB files tell them. */
+  /** The messages that the stream remembers. Only snapshots and RDB files have them. */
   readonly messages: readonly Omit<Produced, 'kind'>[];
 }
 
@@ -60,7 +66,7 @@ export interface StreamGroup {
 
 export interface StreamEntry {
   readonly id: string;
-  /** Each field, then its value. */
+  /** The entry's words alternate: a field, then its value. */
   readonly fields: readonly Bytes[];
 }
 
@@ -68,12 +74,12 @@ export interface PendingEntry {
   readonly id: string;
   readonly group: Bytes;
   readonly consumer: Bytes;
-  /** Unix milliseconds, by this machine's clock. */
+  /** When the entry was delivered, in Unix milliseconds by this machine's clock. */
   readonly deliveredAt: number;
-  /** It is by the clocks of a cluster instead, as in a backup. */
+  /** Whether `deliveredAt` is by the clocks of a cluster instead, as in a backup. */
   readonly isByCluster?: boolean;
   readonly deliveries: string;
-  /** XNACK has released it, so its consumer is empty. Releases are in the order of these numbers. */
+  /** The entry's place in the order of releases, if XNACK has released it. Its consumer is then empty. */
   readonly release?: number;
 }
 
@@ -84,7 +90,7 @@ export const needsLevel6 = (part: Part): part is StreamPart =>
   part.type === 'stream' &&
   (part.head?.idempotence !== undefined || part.pending.some((it) => it.release !== undefined));
 
-/** What a cluster below feature level 6 can take of it. */
+/** Returns the part without what a cluster below feature level 6 cannot store. */
 export function belowLevel6(part: StreamPart): StreamPart {
   const plain = ({ idempotence: _, ...head }: StreamHead): StreamHead => head;
   const pending = part.pending.map(({ release: _, ...entry }) => entry);
@@ -105,7 +111,7 @@ export const bytesIn = (words: readonly { readonly length: number }[]): number =
 /** The store adds at most this to each field and value of an entry. */
 const ENTRY_WORD_BYTES = 5;
 
-/** Null: a cluster can hold it. */
+/** Returns which limit the key or the part exceeds, or null if a cluster can hold both. */
 export function whyTooLarge(key: Bytes, part: Part): string | null {
   if (key.length > KEY_BYTES_MAX) return 'key over 64 KiB';
   if (part.type === 'string')

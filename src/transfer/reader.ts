@@ -1,7 +1,7 @@
 /**
  * Reads the keys of one database from Redis or from a cluster. It sends only commands that read.
  *
- * It is no snapshot. A string or a small collection is read at one moment, but a large one in pages.
+ * The result is no snapshot. A string or a small collection is read at one moment, but a large one in pages.
  */
 
 import { type RespReply, textOf, type Word } from '../core/protocol/resp/client.ts';
@@ -34,7 +34,7 @@ export interface Expiry {
   /** The remaining time at `readAt`, which is a value of `performance.now()`. */
   readonly leftMs: bigint;
   readonly readAt: number;
-  /** Unix milliseconds by the server's clock. Null before Redis 7. */
+  /** The time of expiry in Unix milliseconds by the server's clock, or null before Redis 7. */
   readonly at: bigint | null;
 }
 
@@ -47,9 +47,9 @@ export interface Item {
 export interface LargeKey {
   readonly key: Uint8Array;
   readonly type: KeyType;
-  /** Its elements when it was found. */
+  /** The number of elements that the key had when it was found. */
   readonly length: number;
-  /** Throws KeyChanged. */
+  /** The key's parts, which are read on demand. Iterating may throw KeyChanged. */
   readonly parts: AsyncIterable<Part>;
 }
 
@@ -68,7 +68,10 @@ export interface Batch {
 export interface ReaderOptions {
   /** Whether the user may call PTTL and PEXPIRETIME. One is enough. */
   readonly tells: { readonly remaining: boolean; readonly exact: boolean };
-  /** Why collections are left out, or null. It is asked only if there is one. */
+  /**
+   * Returns why collections are left out, or null if they are read. It is called only when a
+   * collection is found.
+   */
   readonly whyNoCollections: () => Promise<string | null>;
   readonly note: (text: string) => void;
 }
@@ -168,7 +171,7 @@ export class KeyReader {
     yield await this.#fill(batch, small);
   }
 
-  /** For a large key, after its last part. */
+  /** Reads a key's expiry. For a large key, call it after the last part. */
   async expiryOf(key: Uint8Array): Promise<Expiry | null | 'gone'> {
     return this.#expiryIn(await this.#ask(this.#askingExpiry(key)));
   }

@@ -50,7 +50,7 @@ export class KeyWriter {
     this.#client = client;
   }
 
-  /** `timeoutMs`: how long the cluster may be unavailable. */
+  /** Connects to the cluster. `timeoutMs` is how long the cluster may be unavailable. */
   static async open(to: readonly Address[], timeoutMs: number, given: Access): Promise<KeyWriter> {
     const { addresses, access } = await routesOf(to, given);
     const waits = { timeoutMs, stallTimeoutMs: Math.ceil(timeoutMs / 3) };
@@ -58,7 +58,10 @@ export class KeyWriter {
     return new KeyWriter(new ApexClient(addresses, options));
   }
 
-  /** False: the key exists, and `onlyIfMissing` is set. Throws TransferFailure or AccessError. */
+  /**
+   * Writes a whole key. Returns false if the key exists and `onlyIfMissing` is set. Throws
+   * TransferFailure or AccessError.
+   */
   async write(to: Destination, parts: readonly Part[], expiry: Expiry): Promise<boolean> {
     const [first] = parts;
     if (first?.type === 'string') return await putString(this.#client, to, first.value, expiry);
@@ -67,7 +70,7 @@ export class KeyWriter {
     return await upload.finish(expiry);
   }
 
-  /** For a key whose parts come one by one. Check each with `whyTooLarge`. */
+  /** Begins to write a key whose parts come one by one. Check each with `whyTooLarge`. */
   begin(to: Destination): Upload {
     return new Upload(this.#client, to);
   }
@@ -104,12 +107,12 @@ export class Upload {
   /** The commands of the first request. It is the only one for most keys. */
   readonly #first: Template[] = [];
   #firstBytes = 0;
-  /** The key that grows, and the writer of the later requests. Null: nothing has been sent. */
+  /** The key that grows, and the writer of the later requests. It is null until something has been sent. */
   #growing: { readonly key: Uint8Array; readonly batcher: Batcher } | null = null;
   #lease: { readonly key: Uint8Array; readonly token: number } | null = null;
   #hasExpiringFields = false;
   #isRefused = false;
-  /** A field that keeps a staged hash from ending with its other fields. Null: it needs none. */
+  /** A field that keeps a staged hash from ending with its other fields, or null if none is needed. */
   #placeholder: Uint8Array | null = null;
 
   constructor(client: ApexClient, to: Destination) {
@@ -127,7 +130,7 @@ export class Upload {
     await this.#write(this.#commands.of(part)).catch((error) => this.#giveUp(error));
   }
 
-  /** Returns like `KeyWriter.write`. */
+  /** Completes the key. Returns false if the key exists and `onlyIfMissing` is set. */
   async finish(expiry: Expiry): Promise<boolean> {
     if (this.#string !== null) return await putString(this.#client, this.#to, this.#string, expiry);
     const { key } = this.#to;
@@ -250,7 +253,7 @@ export class Upload {
     this.#growing = { key, batcher };
   }
 
-  /** False: the key exists, and must stay. */
+  /** Runs the commands on the final key as one transaction. Returns false if the key exists and must stay. */
   async #replace(commands: readonly Template[]): Promise<boolean> {
     assert(this.#growing?.batcher.isIdle ?? true, 'internal', 'a key would appear in part');
     const { key, onlyIfMissing } = this.#to;
@@ -271,9 +274,9 @@ export class Upload {
   }
 }
 
-/** It changes nothing. It fails if the staged key is gone, or the user may not rename it. */
+/** This command changes nothing. It fails if the staged key is gone, or the user may not rename it. */
 const PROBE: Template = ['RENAME', KEY, KEY];
-/** Both have the same length. */
+/** Both suffixes have the same length, so `stagedKeyOf` checks only one against the limit. */
 const [LEASE_SUFFIX, ASIDE_SUFFIX] = [Buffer.from(':lease'), Buffer.from(':aside')];
 const STAGED_IS_GONE =
   'a large key was deleted, evicted or had expired before it was complete. In a full cache, raise `maxmemory`.';
@@ -284,7 +287,7 @@ function unlessForbidden(error: unknown): undefined {
   if (!(error instanceof AccessError && error.code === 'FORBIDDEN')) throw error;
 }
 
-/** The request was applied, and only its replies are gone. */
+/** Ignores the error which says that a request was applied, and only its replies are gone. */
 function unlessLost(error: unknown): undefined {
   if (!(error instanceof ResultLostError)) throw error;
 }
@@ -294,7 +297,10 @@ function expiring({ ttlMs, expiresAtMs }: Expiry): Template {
   return ttlMs === undefined ? ['PERSIST', KEY] : ['PEXPIRE', KEY, ttlMs];
 }
 
-/** It starts with the key, for rights on prefixes, and has the key's group. Null: there is none. */
+/**
+ * Returns a temporary name in the key's group, or null if there is none. The name starts with the
+ * key, so that rights on prefixes cover it.
+ */
 function stagedKeyOf(key: Uint8Array): Uint8Array | null {
   const name = Buffer.from(key).toString('latin1');
   const hasTag = /^[^{]*\{[^}]+\}/.test(name);

@@ -18,12 +18,12 @@ const SPLICE_BYTES = 256 * 1024;
 export interface Image {
   readonly type: number;
   readonly cells: readonly Leaf[];
-  /** Those of a hash's fields. */
+  /** The leaves with the deadlines of a hash's fields. */
   readonly deadlines: readonly Leaf[];
   readonly stream: StreamImage | null;
 }
 
-/** Null: it is small, so it is rewritten whole after each change. */
+/** Returns null for a small collection, which is rewritten whole after each change. */
 export function imageOf(collection: Collection): Image | null {
   const { type, cells, sequences, expiring } = collection;
   if (sequences.every(({ isSmall }) => isSmall)) return null;
@@ -35,7 +35,10 @@ export function imageOf(collection: Collection): Image | null {
   };
 }
 
-/** `after` is the collection's image. Null: it must be rewritten whole. */
+/**
+ * Returns the commands that lead from `before` to `after`, the collection's present image. Returns
+ * null if the collection must be rewritten whole.
+ */
 export function editsOf(
   key: Uint8Array,
   collection: Collection,

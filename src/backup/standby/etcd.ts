@@ -2,8 +2,8 @@
  * Keeps etcd's keys in the target equal to those of a replica (ADR 0076).
  *
  * 1. A round's changes are stored before its mark is sent. So these keys are never behind the position.
- * 2. The replica's history tells which keys have changed. At the start, and if that history is gone,
- *    it compares all keys instead.
+ * 2. The replica's history tells which keys have changed. At the start, and if that history is
+ *    gone, the importer compares all keys instead.
  * 3. Leases and their keys come only while the source is sealed, because a promotion ends them anyway.
  * 4. After that, only the ends of leases change keys. The target gets none of these changes: its lease
  *    could still be renewed, and would lack its keys.
@@ -25,18 +25,24 @@ import { etcdKeysOf, type Stamps } from '../../transfer/follow/scan.ts';
 import type { CommandSink } from '../../transfer/follow/sink.ts';
 import type { MirroredPart, Step } from './mirror.ts';
 
-/** They are large, so that the changes of one round usually arrive together. */
+/** Batches are large, so that the changes of one round usually arrive together. */
 const LIMITS = { commands: 50_000, words: 50_000, bytes: 4 * 1024 * 1024 };
 
 export class MirroredEtcd implements MirroredPart {
   readonly #state: StoreState;
   readonly #sink: CommandSink;
   readonly #target: ClusterConnection;
-  /** Names have one character for each byte. Null: any key may have changed. */
+  /**
+   * The keys changed since the last round, with one character for each byte, or null if any key may
+   * have changed.
+   */
   #changed: Set<string> | null = null;
   /** The replica's counters after the last entry. */
   #seen = { revision: 0, restoredKeys: 0 };
-  /** The seal whose leases the target has, or the empty text for none. Null: that is not known. */
+  /**
+   * The seal whose leases the target has. It is empty if the target has none, and null if that is
+   * unknown.
+   */
   #leasesOf: string | null = null;
 
   constructor(state: StoreState, sink: CommandSink, target: ClusterConnection) {
@@ -45,7 +51,7 @@ export class MirroredEtcd implements MirroredPart {
     this.#target = target;
   }
 
-  /** Call it after each entry. */
+  /** Collects the keys that have changed. Call it after each entry. */
   noteChanges(): void {
     const space = this.#state.etcd;
     if (space === null || this.#changed === null) return;
@@ -60,7 +66,7 @@ export class MirroredEtcd implements MirroredPart {
     this.#seen.revision = revision;
   }
 
-  /** The replica must apply nothing meanwhile. */
+  /** Sends the changed keys to the target. The replica must apply nothing meanwhile. */
   async prepare({ kind }: Step): Promise<void> {
     const [space, seal] = [this.#state.etcd, this.#seal];
     if (kind === 'resume') {
@@ -120,7 +126,10 @@ export class MirroredEtcd implements MirroredPart {
   }
 }
 
-/** Their revision rises above `floor`. Many changes take several requests. */
+/**
+ * Applies changes to etcd's keys in the target, and raises their revision above `floor`. Many
+ * changes take several requests.
+ */
 export async function applyToEtcd(
   { fence, attempt }: Pick<CommandSink, 'fence' | 'attempt'>,
   floor: number,

@@ -51,10 +51,10 @@ const RETRY_MS = 1000;
 
 interface Sides {
   readonly origin: ClusterOrigin;
-  /** Both lead to the target. */
+  /** The fence and the connection both lead to the target. */
   readonly fence: Fence;
   readonly connection: ClusterConnection;
-  /** The first copy also replaces a part of an earlier one that has many more keys. */
+  /** Whether the first copy may replace an unfinished earlier copy that has many more keys. */
   readonly isForced?: boolean;
   /** An empty cluster that has taken over is closed only with force. By default a note names it. */
   readonly sparesSuccessor?: boolean;
@@ -177,7 +177,7 @@ export class ClusterFollower {
     this.#note('took-over', `${this.#fence.name} had taken over, and may have clients. ${effect}`);
   }
 
-  /** `mayBeOld`: the snapshot that a node has anyway will do. */
+  /** Loads a snapshot of a source group. With `mayBeOld`, the snapshot that a node already has will do. */
   async #load(group: number, mayBeOld: boolean, signal: AbortSignal): Promise<Tail> {
     const { source } = this.#origin;
     const from = mayBeOld ? { group, index: 1 } : await source.position(group, signal);
@@ -195,7 +195,7 @@ export class ClusterFollower {
     return { replica, log: new LogQueue(source, { group, index, term }, signal) };
   }
 
-  /** It comes before the target is closed. */
+  /** Prints notes on what the standby will lack. Call it before the target is closed. */
   #explain(): void {
     const { state } = this.#tails[0]!.replica;
     const notes: string[] = [];

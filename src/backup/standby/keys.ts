@@ -1,8 +1,8 @@
 /**
  * The commands that make the target's keys equal to those of a replica.
  *
- * It remembers what the target has of large collections and of leases. So every command that it
- * yields must reach the target, unless that has it already.
+ * MirroredKeys remembers what the target has of large collections and of leases. So every command
+ * that it yields must reach the target, unless the target already has its effect.
  */
 import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
 import { viewOf } from '../../core/commands/collections/collection.ts';
@@ -21,7 +21,7 @@ import { editsOf, type Image, imageOf } from './edits.ts';
 /** A command for one group of the target. */
 export type Write = readonly [group: number, database: number, words: Words];
 
-/** LEASE GRANT takes no more. */
+/** The longest time to live that LEASE GRANT accepts. */
 const LEASE_MS_MAX = 2 ** 40;
 
 const keyOf = ({ bytes, keyAt, keyBytes }: RecordView): Uint8Array =>
@@ -31,7 +31,7 @@ const keyOf = ({ bytes, keyAt, keyBytes }: RecordView): Uint8Array =>
 export interface Leftovers {
   /** The keys that the replica lacks. */
   readonly gone: Uint8Array[];
-  /** The names of all its leases. */
+  /** The names of all leases that the target has in this database. */
   readonly leases: Set<string>;
 }
 
@@ -43,7 +43,7 @@ export interface KeyNotes {
   readonly onTooLong: (text: string) => void;
 }
 
-/** One database. Names have one character for each byte. */
+/** Mirrors the keys of one database. Names have one character for each byte. */
 export class MirroredKeys {
   readonly #state: StoreState;
   readonly #database: number;
@@ -62,7 +62,7 @@ export class MirroredKeys {
     this.#notes = notes;
   }
 
-  /** The target has none of these records. */
+  /** Yields the writes that create these records in a target that has none of them. */
   *copy(records: Iterable<RecordView>): Generator<Write> {
     const leases: Uint8Array[] = [];
     for (const record of records) {
@@ -74,8 +74,9 @@ export class MirroredKeys {
   }
 
   /**
-   * The target has those of these records that have not changed after the revision `since`. Each lease
-   * is granted again right after its keys are detached, so that few are ever without their lease.
+   * Yields the writes that update a target which has the records as of the revision `since`. Each
+   * lease is granted again right after its keys are detached, so that few are ever without their
+   * lease.
    */
   *catchUp(records: Iterable<RecordView>, since: number, { gone, leases }: Leftovers) {
     for (const name of leases) {
@@ -96,7 +97,7 @@ export class MirroredKeys {
     }
   }
 
-  /** The target has these records already. */
+  /** Remembers records that the target already has, without writing them. */
   adopt(records: Iterable<RecordView>): void {
     for (const record of records) {
       if (!record.isTyped) continue;
@@ -108,8 +109,9 @@ export class MirroredKeys {
   }
 
   /**
-   * These keys have changed. A lease goes first and comes back last, with each change of one of its
-   * keys. Otherwise its end would remove a key that has left it, but has the same revision there.
+   * Yields the writes for keys that have changed. A lease with a changed key is removed first and
+   * granted again last. Otherwise its end would remove a key that has left it, but has the same
+   * revision in the target.
    */
   *update(names: ReadonlySet<string>): Generator<Write> {
     const leases = new Set<string>();
@@ -225,7 +227,7 @@ export class MirroredKeys {
     return this.#ring.ownerOf(key, 0, key.length);
   }
 
-  /** With the fields that have expired: only the source's entries remove them. */
+  /** Opens a collection including its expired fields, because only the source's entries remove them. */
   #open(record: RecordView) {
     const { clockOffset } = this.#state;
     if (this.#opener?.clockOffset !== clockOffset) {

@@ -15,12 +15,15 @@ import type { Sequence } from '../../core/store/collections/sequence.ts';
 
 export interface Leaf {
   readonly count: number;
-  /** With 0, the text is its cells as JSON. Otherwise it is their bytes, each with such a head. */
+  /**
+   * The size of each cell's header in `text`, which holds the cells' bytes. If it is 0, `text`
+   * holds the cells as JSON.
+   */
   readonly headBytes: number;
   readonly text: string;
 }
 
-/** One character for each byte. A long value is only its hash. */
+/** A cell's key and value, with one character for each byte. A long value is replaced by its hash. */
 type Cell = readonly [key: string, value: string];
 
 export const textOf = ({ source, at, bytes }: Span): string =>
@@ -66,7 +69,7 @@ function cellsIn({ headBytes, text }: Leaf): Cell[] {
 
 export type CellChange = 'added' | 'changed' | 'removed';
 
-/** By key. Those that exist now come first, in their order. */
+/** Returns how each cell has changed, by key. The cells that exist now come first, in their order. */
 export function changedCells(before: readonly Leaf[], after: readonly Leaf[]) {
   const only = (leaves: readonly Leaf[], others: readonly Leaf[]): Cell[] => {
     const shared = new Set(others.map(({ text }) => text));
@@ -89,7 +92,7 @@ export interface Splice {
   readonly added: number;
 }
 
-/** Applied in their order, they turn one list into the other. */
+/** Yields the splices that, applied in order, turn the list `before` into the list `after`. */
 export function* splicesOf(before: readonly Leaf[], after: readonly Leaf[]): Generator<Splice> {
   const texts = (leaves: readonly Leaf[]): string[] => leaves.map(({ text }) => text);
   const values = (leaves: readonly Leaf[]): string[] => leaves.flatMap(cellsIn).map((it) => it[1]);

@@ -9,7 +9,10 @@ import { keysOf } from '../../transfer/follow/scan.ts';
 import { recordAt } from '../contents.ts';
 import type { Leftovers } from './keys.ts';
 
-/** By group of the source, and then by database. Nothing may write to the target meanwhile. */
+/**
+ * Returns the leftovers by group of the source, and then by database. Nothing may write to the
+ * target meanwhile.
+ */
 export async function leftoversOf(
   target: ClusterConnection,
   states: readonly StoreState[],

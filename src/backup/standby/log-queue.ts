@@ -7,7 +7,10 @@ import { entriesIn, plain } from '../replica.ts';
 import type { Source } from '../source.ts';
 
 const RETRY_MS = 250;
-/** For all groups together. Beyond it the nodes wait, and may compact what was not read. */
+/**
+ * The most bytes queued for all groups together. Beyond that, reading pauses, and the nodes may
+ * compact what was not read.
+ */
 const QUEUED_BYTES_MAX = 256 * 1024 * 1024;
 
 export class LogQueue {
@@ -21,7 +24,7 @@ export class LogQueue {
   #failure: unknown = null;
   #wake = (): void => {};
 
-  /** It reads until `signal` fires, and outlasts outages. */
+  /** The queue reads until `signal` fires, and outlasts outages. */
   constructor(
     source: Source,
     after: { group: number; index: number; term: number },
@@ -36,7 +39,7 @@ export class LogQueue {
     });
   }
 
-  /** Null: none has arrived yet. */
+  /** Removes and returns the next entry, or returns null if none has arrived yet. */
   take(): Uint8Array | null {
     if (this.#older.length === 0) [this.#older, this.#newer] = [this.#newer.reverse(), []];
     const entry = this.#older.pop() ?? null;

@@ -32,7 +32,7 @@ export type Revisions = Pick<GroupFacts, 'revision' | 'etcdRevision'>;
 export interface Fork {
   /** For each group of the old cluster: the active one got all of its writes up to here. */
   readonly shared: readonly Revisions[];
-  /** All writes of the active cluster's own clients are above these. */
+  /** All writes of the active cluster's own clients are above these revisions. */
   readonly opened: Revisions;
 }
 
@@ -121,9 +121,9 @@ const FINDERS: Carriers<Finder> = {
 
 export const LEFT_OUT = leftOutText('the file', FINDERS);
 
-/** Its methods yield the lines of the file. */
+/** Finds the lost writes. `written` and `against` yield them as the lines of the saved file. */
 export class LostWrites {
-  /** The keys that `kv import` can read from those lines, and the lines that it leaves out. */
+  /** The number of keys that `kv import` can read from the file, and of the lines that it leaves out. */
   keys = 0;
   others = 0;
   readonly #search: Search;

@@ -40,7 +40,7 @@ const ROUND_BYTES = 512 * 1024;
 const UNIT_COMMANDS = 20_000;
 const UNIT_BYTES = 12 * 1024 * 1024;
 
-/** Rule 2. */
+/** Whether the mark is that of a round which has arrived only in part (rule 2). */
 export const isPartial = ({ offset }: Mark): boolean => !Number.isInteger(offset);
 
 export interface Tail {
@@ -51,7 +51,7 @@ export interface Tail {
 /** What the mirrors of all groups share. */
 export interface Mirroring {
   readonly sink: CommandSink;
-  /** For reading the target. */
+  /** The connection through which the target is read. */
   readonly connection: ClusterConnection;
   readonly cluster: string;
   readonly tails: readonly Tail[];
@@ -88,7 +88,7 @@ export class Mirror {
   readonly #tail: Tail;
   readonly #state: StoreState;
   readonly #changes = new ChangeLane();
-  /** By database. */
+  /** The mirrored keys of each database. */
   readonly #keys: MirroredKeys[];
   readonly #parts: readonly MirroredPart[];
   /** Only group 0 has etcd's keys. */
@@ -151,7 +151,10 @@ export class Mirror {
     return this.#replayTo(Math.max(...this.#stored.map(({ offset }) => offset)));
   }
 
-  /** Rule 4. Call `overtake` before you look for the leftovers, which are by database. */
+  /**
+   * Sends all that has changed since the stored position as one round (rule 4). Call `overtake`
+   * before you look for the leftovers, which are by database.
+   */
   async catchUp(leftovers: readonly Leftovers[]): Promise<void> {
     const moments = this.#stored.map(({ facts }) => facts!.whole ?? facts!);
     const revision = Math.min(...moments.map((it) => it.revision));
@@ -159,7 +162,7 @@ export class Mirror {
     await this.#send({ kind: 'catch-up', since: revision, leftovers });
   }
 
-  /** It ends only by throwing. */
+  /** Applies the source's log, and sends round after round. It ends only by throwing. */
   async follow(signal: AbortSignal): Promise<never> {
     const { replica, log } = this.#tail;
     const stored = new Set(this.#stored.map(({ offset }) => offset));

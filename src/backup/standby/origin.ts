@@ -31,7 +31,7 @@ import { throwOfSource } from './source-flags.ts';
 const RETRY_MS = 100;
 
 export interface ClusterAccess {
-  /** Its client ports, and its HTTP ports. */
+  /** The addresses of the cluster's client ports, and of its HTTP ports. */
   readonly nodes: readonly Address[];
   readonly http: readonly Address[];
   readonly access: Access;
@@ -61,7 +61,7 @@ export class ClusterOrigin implements Origin {
     );
   }
 
-  /** The caller closes it. It needs feature level 5. */
+  /** Opens a fence to the source, which must be at feature level 5 or higher. The caller closes the fence. */
   fence(): Promise<Fence> {
     const { nodes, timeoutMs, access, http } = this.#cluster;
     return Fence.open(nodes, timeoutMs, access, http).catch(throwOfSource);
@@ -82,7 +82,7 @@ export class ClusterOrigin implements Origin {
     throw failureOf({ reason: 'follows-other' }, wording);
   }
 
-  /** By default it waits for elections. */
+  /** Returns the end of each group's log. It waits up to `patienceMs` for groups that have no leader. */
   tips(patienceMs = this.#cluster.timeoutMs): Promise<Tip[]> {
     const { source } = this;
     const endAt = performance.now() + patienceMs;

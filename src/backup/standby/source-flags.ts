@@ -15,7 +15,10 @@ const REMEDIES: Readonly<Record<string, string>> = {
   AUTH_FAILED: "Check the user in the source's URL, and the password in APEX_SOURCE_PASSWORD.",
 };
 
-/** For `catch`, where the source was asked. The error keeps its class and its code. */
+/**
+ * Rethrows an error of the source, reworded to name the source's flags. The error keeps its class
+ * and its code.
+ */
 export function throwOfSource(error: unknown): never {
   if (!(error instanceof CommandError)) throw error;
   const { code, detail } = error;

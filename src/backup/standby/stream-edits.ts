@@ -30,19 +30,22 @@ export interface StreamImage {
   readonly lastId: Id;
   readonly deletedId: Id;
   readonly added: bigint;
-  /** False: its counters contradict its entries, so the target gets others (restore/parts.ts). */
+  /**
+   * Whether the stream's counters agree with its entries. If not, the target gets corrected
+   * counters (restore/parts.ts).
+   */
   readonly isSound: boolean;
-  /** By name. */
+  /** The consumer groups, by name. */
   readonly groups: ReadonlyMap<string, GroupImage>;
   readonly pending: readonly Leaf[];
-  /** They hold what idempotent XADD remembers. There are none if the stream has not used it. */
+  /** These leaves hold what idempotent XADD remembers. There are none if the stream has not used it. */
   readonly messages: readonly Leaf[];
 }
 
 interface Changed {
   readonly key: Uint8Array;
   readonly stream: Collection;
-  /** Of its entries. */
+  /** The changes of the stream's entries. */
   readonly changes: ReadonlyMap<string, CellChange>;
 }
 
@@ -80,7 +83,10 @@ export function streamImageOf(stream: Collection): StreamImage {
   };
 }
 
-/** Null: no commands lead there, for example because another stream has taken the key. */
+/**
+ * Returns the commands that lead from `before` to `after`, or null if none can, for example because
+ * another stream has taken the key.
+ */
 export function streamEdits(changed: Changed, before: StreamImage, after: StreamImage) {
   const { stream, changes } = changed;
   const written = [...changes].filter(([, change]) => change !== 'removed');

@@ -58,7 +58,7 @@ export async function reopen({ origin, old, fence }: Pair, progress: Progress): 
   await drive(order, { ...sides, progress }, sides);
 }
 
-/** It does not ask the target, and only names it. */
+/** Lets the source take writes again without asking the target, which only appears in messages. */
 export async function reopenForced(
   source: Fence,
   target: Named,
@@ -84,7 +84,7 @@ export interface Promotion {
   readonly lookout: Lookout;
   readonly fence: Fence;
   readonly connection: ClusterConnection;
-  /** Also beside a source that answers, and without a whole copy. */
+  /** Whether to promote even if the source answers, or the copy is incomplete. */
   readonly isForced: boolean;
 }
 
@@ -114,7 +114,10 @@ export async function promote(promotion: Promotion, progress: Progress): Promise
   progress.say(`promoted: ${fence.name} takes writes. ${advice}`);
 }
 
-/** The source may have given their names to others since (ADR 0035). Their keys go with them. */
+/**
+ * Removes all leases with their keys, because the source may have granted them to others since (ADR
+ * 0035). Returns their number.
+ */
 async function removeLeases(sink: CommandSink, connection: ClusterConnection): Promise<number> {
   let leases = 0;
   for (let database = 0; database < DATABASES; database++) {
@@ -133,7 +136,7 @@ async function removeLeases(sink: CommandSink, connection: ClusterConnection): P
   return leases;
 }
 
-/** One line for each group of the source. */
+/** Describes which writes may be missing, in one line for each group of the source. */
 function lossesOf(statuses: Statuses): string[] {
   const sources = new Set(statuses.flatMap(({ marks }) => [...marks.keys()]));
   if (sources.size === 0) return ['any key may be missing'];

@@ -40,7 +40,7 @@ import { goBack } from './switch-over.ts';
 import { removeOldUsers } from './users.ts';
 
 const WRITE_CHARACTERS = 1024 * 1024;
-/** It owns the old cluster's attempt from the end of step 3 until an importer begins. */
+/** This name owns the old cluster's attempt from the end of step 3 until an importer begins. */
 const EMPTIED = 'emptied';
 
 export interface Site {
@@ -51,12 +51,12 @@ export interface Site {
 export interface WayBack {
   readonly active: Site;
   readonly old: Site;
-  /** It leads to the old cluster. */
+  /** The connection to the old cluster. */
   readonly connection: ClusterConnection;
   readonly path: string;
-  /** Also if the active cluster has no record of the old one. All keys are then saved. */
+  /** Whether to go on even if the active cluster has no record of the old one. All keys are then saved. */
   readonly isForced: boolean;
-  /** Step 1. It throws if the operator does not confirm. */
+  /** Asks the operator whether the clients have moved (step 1), and throws unless the operator confirms. */
   readonly confirm: () => Promise<void>;
 }
 
@@ -171,7 +171,7 @@ async function save(
   progress.say(LEFT_OUT);
 }
 
-/** Each group with all that it has acknowledged by now. */
+/** Yields the state of each group, with every write that the group has acknowledged by now. */
 async function* statesOf({ origin }: Site, progress: Progress): AsyncGenerator<StoreState> {
   for (const [group, { offset: index }] of (await origin.tips()).entries()) {
     const show = (done = 0, total = 0): void =>

@@ -15,7 +15,7 @@ import {
 } from './status.ts';
 import { catchUp, demandNoPromotion, open } from './target.ts';
 
-/** A source that cannot be sealed must have had no write for so long. */
+/** A source that cannot be sealed must have had no write for this long. */
 const QUIET_MS = 500;
 const POLL_MS = 50;
 
@@ -77,7 +77,7 @@ function* carryOut({ seals, seen }: Decision): Procedure<Statuses> {
   return yield* open(seen, null);
 }
 
-/** For a source that cannot be sealed, such as Redis. The operator stops its writers. */
+/** Cuts over from a source that cannot be sealed, such as Redis. The operator stops its writers. */
 export function* cutOverUnsealed(state: SwitchState, isForced: boolean): Procedure<Statuses> {
   const target = yield* read(state, 'target');
   demand(

@@ -8,22 +8,22 @@ export interface Mark {
   readonly source: string;
   /** Names the history that the offset counts in. For Redis it is the replication id. */
   readonly history: string;
-  /** It grows with every change. */
+  /** The position in the history, which grows with every change. */
   readonly offset: number;
   /** The database that the stream has selected here. */
   readonly database: number;
-  /** Only for a group of another cluster. */
+  /** A mark has facts only if its source is a group of another cluster. */
   readonly facts?: GroupFacts;
 }
 
 /** What a promotion must know of a group that is gone. */
 export interface GroupFacts {
   readonly revision: number;
-  /** 0: etcd's keys were never used. */
+  /** The revision of etcd's keys, or 0 if they were never used. */
   readonly etcdRevision: number;
-  /** By its clocks. */
+  /** The time of the group's last entry, by the source's clocks. */
   readonly time: number;
-  /** Only while a change has arrived in part: the state before it. */
+  /** The state before a change that has arrived only in part. It is missing otherwise. */
   readonly whole?: Moment;
 }
 
@@ -59,7 +59,7 @@ export interface Span {
   readonly highest: Mark;
 }
 
-/** How far the groups have come. Null: one lacks the source's snapshot. */
+/** Returns the groups' lowest and highest mark of a source, or null if a group lacks its snapshot. */
 export function spanOf(groups: readonly { readonly marks: Marks }[], source: string): Span | null {
   const all = groups.flatMap(({ marks }) => marks.get(source) ?? []);
   all.sort((left, right) => left.offset - right.offset);
@@ -71,11 +71,14 @@ export interface Tip {
   readonly source: string;
   readonly history: string;
   readonly offset: number;
-  /** It changes when a client writes, but not when a key expires. */
+  /** A token that changes when a client writes, but not when a key expires. */
   readonly writes: string;
 }
 
-/** The bytes of history that some group still lacks. Null: it follows another history, or none yet. */
+/**
+ * Returns the bytes of history that some group still lacks, or null if a group follows another
+ * history, or none yet.
+ */
 export function bytesBehind(
   groups: readonly { readonly marks: Marks }[],
   tips: readonly Tip[],

@@ -14,7 +14,7 @@ import {
 } from './status.ts';
 import { open, takeOver } from './target.ts';
 
-/** Nodes that answer get so long to elect their leaders, before they count as lost. */
+/** Nodes that answer get this long to elect their leaders, before they count as lost. */
 export const ELECTION_PATIENCE_MS = 5000;
 const LOOK_MS = 250;
 
@@ -41,7 +41,10 @@ export function* promote(state: SwitchState, isForced: boolean): Procedure<Statu
   return yield* open(statuses, floor);
 }
 
-/** One group that serves is enough to give out a lock twice. */
+/**
+ * Refuses the promotion if the source may still serve. One group that serves is enough to give out
+ * a lock twice.
+ */
 function* demandGone(state: SwitchState, target: Statuses): Procedure<void> {
   const endAt = state.now + ELECTION_PATIENCE_MS;
   for (;;) {
@@ -59,7 +62,7 @@ function* demandGone(state: SwitchState, target: Statuses): Procedure<void> {
   }
 }
 
-/** The source has given out no higher revision, also in the writes that never arrived. */
+/** Returns a revision above all that the source has given out, also in writes that never arrived. */
 function floorOf(statuses: Statuses): number {
   const facts = marksOf(statuses).flatMap((mark) => mark.facts ?? []);
   const highest = facts.reduce(

@@ -35,7 +35,7 @@ export function* reopen(state: SwitchState, cluster: string): Procedure<Statuses
   return yield* confirm(after);
 }
 
-/** It does not ask whether the target has opened. */
+/** Lifts the source's seals without asking whether the target has opened. */
 export function* reopenForced(state: SwitchState): Procedure<Statuses> {
   const source = yield* read(state, 'source');
   if (!source.some(isSealed)) {

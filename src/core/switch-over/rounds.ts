@@ -29,7 +29,7 @@ export function demand(condition: boolean, reason: Reason): void {
   if (!condition) refuse({ reason });
 }
 
-/** Returns the Stop that would have ended the run. A failed assertion still does. */
+/** Returns the Stop that would have ended the run. A failed assertion still ends the run. */
 export function* caught<Value>(procedure: Procedure<Value>): Procedure<Value | Stop> {
   try {
     return yield* procedure;
@@ -78,7 +78,7 @@ export function* change(
       kind: 'change' as const,
       side,
       words: ['FOLLOW', verb, status.group, ...wordsOf(status)].map(String),
-      // Neither has a condition, so a second copy could bring back a name that another run has read.
+      // SEAL and BEGIN have no condition, so a repeat could bring back a name that another run has read.
       isRepeatable: verb !== 'SEAL' && verb !== 'BEGIN',
     })),
   );

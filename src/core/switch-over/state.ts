@@ -46,7 +46,7 @@ export type Request =
       readonly side: Side;
       /** A FOLLOW command. Its third word is the group. */
       readonly words: readonly string[];
-      /** Whether the driver may send it again if it cannot tell that it has run. */
+      /** Whether the driver may send the command again if it cannot tell that it has run. */
       readonly isRepeatable: boolean;
     }
   | { readonly kind: 'tips' }
@@ -62,8 +62,9 @@ export type Request =
 export interface Answers {
   readonly status: GroupStatus;
   /**
-   * False: the group has another attempt or another number of claims. Or the change is not repeatable,
-   * and the cluster no longer knows whether it has run.
+   * Whether the group has confirmed the change. It is false if the group has another attempt or
+   * another number of claims, or if the change is not repeatable and the cluster no longer knows
+   * whether it has run.
    */
   readonly change: boolean;
   /** The tips cover every write that was acknowledged before the request. */
@@ -137,10 +138,10 @@ export type Outcome =
   | { readonly kind: 'failed'; readonly cause: unknown };
 
 export interface SwitchOut {
-  /** They may run in any order. The machine sends no others until each has its result. */
+  /** The requests may run in any order. The machine sends no others until each has its result. */
   readonly requests: Request[];
   readonly notices: Notice[];
-  /** It is set in the last step. */
+  /** The outcome of the run, which is null until the last step. */
   outcome: Outcome | null;
 }
 
@@ -157,7 +158,7 @@ export type Procedure<Value> = Generator<Effect, Value, readonly Result[]>;
 
 export interface SwitchState {
   readonly config: SwitchConfig;
-  /** It is null before the first tick. */
+  /** The running procedure, which is null before the first tick. */
   procedure: Procedure<Statuses> | null;
   now: Millis;
   wakeAt: Millis;

@@ -8,7 +8,7 @@ export interface GroupStatus extends Pick<FollowRecord, 'phase' | 'attempt' | 'c
   readonly cluster: string;
   readonly marks: Marks;
   readonly isEmpty: boolean;
-  /** By the cluster's clocks. */
+  /** When the status was read, by the cluster's clocks. */
   readonly time: number;
 }
 

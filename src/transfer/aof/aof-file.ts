@@ -14,19 +14,19 @@ import { demandKeys } from '../safety/second-check.ts';
 
 const START_BYTES = 64;
 
-/** Whether it starts with a command, perhaps after a timestamp. */
+/** Whether the file starts with a command, perhaps after a timestamp. */
 export async function startsWithCommand(handle: FileHandle): Promise<boolean> {
   const start = await (await Content.of(handle)).start(START_BYTES);
   return /^(#TS:\d+\r\n)?\*\d+\r\n\$\d+\r\n/.test(start.toString('latin1'));
 }
 
-/** Its methods throw FileFault. */
+/** An append-only file that is first checked and then replayed. Its methods throw FileFault. */
 export class AofFile {
   readonly path: string;
-  /** What the check has found. */
+  /** The numbers of keys and commands that the check has found. */
   keys = 0;
   commands = 0;
-  /** Offsets in its content: of the first command, after the last whole one, and of its end. */
+  /** Offsets in the file's content: of the first command, after the last whole command, and of the end. */
   #start = 0;
   end = 0;
   length = 0;
@@ -63,7 +63,10 @@ export class AofFile {
     this.end = stream.mark.offset;
   }
 
-  /** It writes just what was checked, although a server may append more. `base` makes its marks rise. */
+  /**
+   * Replays only what was checked, although a server may append more. `base` is added to the
+   * offsets, so that marks rise from file to file.
+   */
   async replay(sink: CommandSink, base: number): Promise<void> {
     if (this.#snapshot !== null) {
       await loadSnapshot(sink, this.#snapshot, this.#progress);
@@ -86,7 +89,7 @@ export class AofFile {
     throw new FileFault(`${cause}. To leave such out, have Redis SAVE, and import its dump.rdb`);
   }
 
-  /** Returns the offset that it has reached. */
+  /** Feeds the file's commands to the stream, up to `end`, and returns the offset reached. */
   async #feed(stream: CommandStream, label: string, end: number): Promise<number> {
     const place = { position: 0 };
     let offset = this.#start;

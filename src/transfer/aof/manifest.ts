@@ -15,7 +15,10 @@ const UNPACK = 'Unpack its folder with gunzip -r, and name that folder.';
 const isFolder = async (path: string): Promise<boolean> =>
   (await stat(path).catch(() => null))?.isDirectory() === true;
 
-/** `path` may be a manifest, its folder, or Redis' own folder. Null: it is another file. */
+/**
+ * Returns the manifest's path if `path` is a manifest, its folder or Redis' own folder, and null
+ * for any other file.
+ */
 export async function manifestAt(path: string): Promise<string | null> {
   if (path === '-') return null;
   const [part, kind, gzipped] = PART.exec(path) ?? [];
@@ -29,7 +32,7 @@ export async function manifestAt(path: string): Promise<string | null> {
   }
   if (GZIPPED_MANIFEST.test(path)) throw usage(`${path} is gzipped. ${UNPACK}`);
   if (!(await isFolder(path))) return /\.manifest$/i.test(path) ? path : null;
-  // Redis renames a manifest whose name starts so. macOS adds files that start with a dot.
+  // A manifest named temp-… is one that Redis has yet to rename. macOS adds files that start with a dot.
   const all = await readdir(path);
   const names = all.filter((it) => /^(?!temp-|\.).*\.manifest$/i.test(it));
   if (names.length === 1) return join(path, names[0]!);
@@ -65,7 +68,7 @@ export async function readManifest(path: string): Promise<string[]> {
   return [...bases, ...increments].map((name) => join(dirname(path), name));
 }
 
-/** Pairs of a name and a value. Null: the line has none. */
+/** Parses a line of names and values. Returns null if the line is malformed. */
 function fieldsOf(line: string): Map<string, string> | null {
   const words: string[] = [];
   for (const [word] of line.matchAll(/"(?:[^"\\]|\\.)*"|[^ \t]+/g)) {

@@ -4,7 +4,7 @@
  * `'tis` in a file that a person wrote stays as it is.
  */
 
-/** Every spreadsheet saves these again as they are. */
+/** Every spreadsheet saves such integers unchanged. */
 const SMALL_INTEGER = /^(0|[1-9]\d{0,8})$/;
 const HARMLESS_START = /^[\p{L}{[<_/]/u;
 const TRUTH =
@@ -26,5 +26,5 @@ export const guarded = (text: string): string => (isAtRisk(text) ? `'${text}` : 
 export const unguarded = (cell: string): string =>
   cell.startsWith("'") && isAtRisk(cell) ? cell.slice(1) : cell;
 
-/** Spreadsheets drop or change these. LibreOffice loses even tabs. */
+/** Spreadsheets drop or change these characters. LibreOffice loses even tabs. */
 export const UNSAFE_CHARACTER = /[^\P{Cc}\n]|[\u2028\u2029\ufeff\ufffe\uffff]/u;

@@ -44,7 +44,7 @@ export class CsvWriter {
     return this.#lines([HEADER]);
   }
 
-  /** They must be strings. */
+  /** Formats records as rows. Every record must be of the type string. */
   rows(records: readonly KeyRecord[]): string {
     return this.#lines(records.map((record) => this.#row(record)));
   }
@@ -79,7 +79,7 @@ export class CsvWriter {
 
 interface Header {
   readonly line: number;
-  /** The characters before it. */
+  /** The number of characters before the header's line. */
   readonly offset: number;
   readonly delimiter: string;
   readonly cells: readonly string[];

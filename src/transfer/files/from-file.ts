@@ -34,24 +34,24 @@ const hasNoFieldLeft = (part: Part): boolean =>
 
 /** One reading of a file. */
 export interface Pass {
-  /** For its progress. */
+  /** The name of the pass in the progress line. */
   readonly label: string;
   readonly note: Note;
-  /** Null: all keys. */
+  /** Selects the keys to read. With null, all keys are read. */
   readonly wants: ((key: Uint8Array) => boolean) | null;
-  /** No other follows. */
+  /** Whether this is the last pass over the file. */
   readonly isLast: boolean;
 }
 
 export interface RecordSource {
   /** What the `line` of a record or a fault counts. */
   readonly unit: 'line' | 'byte';
-  /** It grows with the bytes that the records of the latest pass hold. */
+  /** A counter that grows with the bytes that the records of the latest pass hold. */
   readonly position: number;
   records(pass: Pass): AsyncGenerator<ReadRecord>;
 }
 
-/** `wanted` is null for the format that the content has. */
+/** Reads the records of a text file. If `wanted` is null, the content decides the format. */
 export const textRecords = (
   file: TextFile,
   wanted: Format | null,
@@ -72,21 +72,21 @@ export const textRecords = (
 });
 
 export interface FileWish {
-  /** It is only checked. */
+  /** Whether the file is only checked, and not imported. */
   readonly isDryRun: boolean;
-  /** Null: that of each record. */
+  /** The database to import into, or null to use each record's own. */
   readonly db: number | null;
   readonly pattern: string;
 }
 
 export class FileImport {
-  /** What the check has found. */
+  /** The number of keys that the check has found. */
   keys = 0;
   imported = 0;
   expired = 0;
   readonly #file: RecordSource;
   readonly #wish: FileWish;
-  /** By database and key. The writes of one batch may be applied in any order. */
+  /** The pending writes, by database and key. The writes of one batch may be applied in any order. */
   readonly #batch = new Map<string, () => Promise<unknown>>();
   #flushedAt = 0;
   #level = LEVEL_6;
@@ -96,7 +96,10 @@ export class FileImport {
     this.#wish = wish;
   }
 
-  /** Throws FileFault. `level`: 4 has databases and collections, and 5 has expiring fields. */
+  /**
+   * Checks the whole file, and throws FileFault. `level` is the cluster's feature level: 4 has
+   * databases and collections, and 5 has expiring fields.
+   */
   async check(note: Note, level: number): Promise<void> {
     this.#level = level;
     let first: ReadRecord | null = null;

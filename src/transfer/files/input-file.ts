@@ -14,7 +14,7 @@ export async function openInput(path: string): Promise<FileHandle> {
   return await copyOf(handle.createReadStream()).finally(() => handle.close());
 }
 
-/** A pipe can be read only once. */
+/** Copies a pipe to a scratch file, because a pipe can be read only once. */
 export async function copyOf(pipe: AsyncIterable<Uint8Array>): Promise<FileHandle> {
   const handle = await openScratchFile();
   try {
@@ -26,7 +26,10 @@ export async function copyOf(pipe: AsyncIterable<Uint8Array>): Promise<FileHandl
   }
 }
 
-/** For `catch`, while the cluster has nothing of the file. `unit` is what a fault's place counts. */
+/**
+ * Returns a `catch` callback that reports a file's fault before anything is imported. `unit` is
+ * what a fault's place counts.
+ */
 export const refusing =
   (path: string, unit: 'line' | 'byte') =>
   (error: unknown): never => {

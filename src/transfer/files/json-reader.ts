@@ -47,7 +47,7 @@ export async function* readJsonLines(file: TextFile, note: Note): AsyncGenerator
 
 class LineParser {
   readonly #note: Note;
-  /** The record before, if its key goes on. */
+  /** The previous record, if the next line must continue its key. */
   #open: ReadRecord | null = null;
   #stream: StreamLines;
 

@@ -33,7 +33,7 @@ export class Fields {
     return value;
   }
 
-  /** Empty if it is missing. */
+  /** Returns a field's text, which is empty if the field is missing. */
   text(name: string): string {
     const value = this.optional(name) ?? '';
     if (typeof value === 'string') return value;
@@ -46,7 +46,7 @@ export class Fields {
     throw new FileFault(`"${name}" must be true or false`);
   }
 
-  /** Empty if it is missing. */
+  /** Returns a field's array, which is empty if the field is missing. */
   list(name: string): Json[] {
     return listOf(this.optional(name) ?? [], `"${name}"`);
   }
@@ -73,7 +73,7 @@ export function bytesOf(json: Json, what: string): Uint8Array {
   throw new FileFault(`${what} must be a text, a number or {"base64": …}`);
 }
 
-/** From an array of pairs, or from an object. */
+/** Reads names and values from an array of pairs, or from an object. */
 export function pairsOf(json: Json, what: string): [Json, Json][] {
   if (isObject(json)) return Object.entries(json);
   const isPair = (item: Json): item is [Json, Json] => Array.isArray(item) && item.length === 2;

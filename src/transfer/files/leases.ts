@@ -13,7 +13,7 @@ const LEASES_AT_ONCE = 100;
 export interface Search {
   readonly connection: ClusterConnection;
   readonly readable: readonly Readable[];
-  /** Of the connection's database. */
+  /** The keys to export from the connection's database. */
   readonly scope: Scope;
   readonly refusalOf: (command: string, reply: RespReply) => Error;
 }

@@ -8,7 +8,10 @@ export interface KeyRecord {
   readonly db: number;
   readonly key: Uint8Array;
   readonly part: Part;
-  /** Unix milliseconds. Null: never. Only a key's last record has it. */
+  /**
+   * The key's expiry in Unix milliseconds, or null if it has none. Only a key's last record carries
+   * the expiry.
+   */
   readonly expiresAt: number | null;
   /** `more`: the next record continues this key. `gone`: the key was lost while it was exported. */
   readonly end: 'last' | 'more' | 'gone';
@@ -18,9 +21,9 @@ export interface ReadRecord extends KeyRecord {
   readonly line: number;
 }
 
-/** The message says what is wrong, and what to do. */
+/** A fault in an imported file. The message says what is wrong, and what to do. */
 export class FileFault extends Error {
-  /** Null: the reader of lines adds it, or it is about the whole file. */
+  /** The line of the fault. It is null until `atLine` adds it, or if the fault is about the whole file. */
   line: number | null;
 
   constructor(message: string, line: number | null = null) {
@@ -93,7 +96,7 @@ export function timeIn(text: string, note: Note): number {
   return moment.ms;
 }
 
-/** From a time, or from seconds to live. An empty text is not given, and neither is a ttl of -1. */
+/** Reads an expiry from a time, or from seconds to live. An empty text and a ttl of -1 count as not given. */
 export function expiryIn(given: { at: string; ttl: string }, note: Note): number | null {
   const [at, ttl] = [given.at.trim(), given.ttl.trim().replace(/^-1$/, '')];
   if (ttl === '') return at === '' ? null : timeIn(at, note);

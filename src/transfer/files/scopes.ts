@@ -9,13 +9,16 @@ import type { ClusterConnection } from '../connection.ts';
 import type { Batch, KeyReader } from '../reader.ts';
 
 export interface Readable {
-  /** One character for each byte. */
+  /** The key or prefix, with one character for each byte. */
   readonly name: string;
   readonly isPrefix: boolean;
   readonly database: number;
 }
 
-/** A node without the command refuses the scan itself, if need be. */
+/**
+ * Asks what the user may read. If a node lacks ACL READABLE, all keys are assumed, and the node may
+ * refuse the scan.
+ */
 export async function readableOf(connection: ClusterConnection): Promise<Readable[]> {
   const [reply] = await connection.send([['ACL', 'READABLE']]);
   if (reply!.kind === '-') return [{ name: '', isPrefix: true, database: EVERY_DATABASE }];
@@ -28,7 +31,7 @@ export async function readableOf(connection: ClusterConnection): Promise<Readabl
 
 /** The keys of one database that match a pattern, and that the user may read. */
 export class Scope {
-  /** The user's rights hide no match. */
+  /** Whether the user may read every key that matches the pattern. */
   readonly isWhole: boolean;
   readonly #pattern: Uint8Array;
   readonly #open: readonly Readable[];
@@ -57,13 +60,16 @@ export class Scope {
     return !this.isWhole && this.#open.length === 0;
   }
 
-  /** The user may list each. Together they cover the scope, but for keys that are open by name. */
+  /** The prefixes that the user may scan. They cover the scope, except for keys that are granted by name. */
   get prefixes(): string[] {
     if (this.isWhole) return [splitPattern(latin1(this.#pattern)).start];
     return this.#open.filter(({ isPrefix }) => isPrefix).map(({ name }) => name);
   }
 
-  /** 0: the user's rights hide some matches, so the cluster cannot count the rest. */
+  /**
+   * Counts the matching keys. Returns 0 if the user's rights hide some, because the cluster cannot
+   * count the rest.
+   */
   async count(reader: KeyReader, progress: Progress): Promise<number> {
     return this.isWhole ? await reader.count(this.#pattern, progress) : 0;
   }

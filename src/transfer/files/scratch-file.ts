@@ -2,7 +2,10 @@ import { type FileHandle, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { makeTemporaryFolder } from '../../runtime/disk/temporary-folder.ts';
 
-/** It has no name, so nothing is left of it. `parents` are the folders to try, by default TMPDIR. */
+/**
+ * Opens an unlinked temporary file, which disappears when it is closed. `parents` are the folders
+ * to try, by default TMPDIR.
+ */
 export async function openScratchFile(parents?: readonly string[]): Promise<FileHandle> {
   const folder = makeTemporaryFolder('.apex-kv-', parents);
   try {

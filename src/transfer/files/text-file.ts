@@ -3,7 +3,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { FileFault } from './records.ts';
 
 const CHUNK_BYTES = 256 * 1024;
-/** The mark of a tar archive ends there. */
+/** This many bytes are read to detect the kind of file. The magic of a tar archive ends there. */
 const START_BYTES = 265;
 
 const OTHER_KINDS: readonly (readonly [start: RegExp, message: string])[] = [
@@ -37,7 +37,7 @@ export class TextFile {
     return new TextFile(handle, (await handle.stat()).size, own ?? encoding);
   }
 
-  /** From the start, without a byte-order mark. CRLF and CR become LF. */
+  /** Yields the text from the start, without a byte-order mark. CRLF and CR become LF. */
   async *chunks(): AsyncGenerator<string> {
     const decoder = new TextDecoder(this.#encoding, { fatal: true });
     const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
@@ -80,7 +80,10 @@ export function countLineEnds(text: string): number {
   return count;
 }
 
-/** `start` is in hexadecimal. No text in another encoding has a zero byte there. */
+/**
+ * Detects the encoding from the file's first bytes, given in hexadecimal. A zero among the first
+ * two means UTF-16.
+ */
 function encodingOf(start: string): string | null {
   for (const [pattern, message] of OTHER_KINDS)
     if (pattern.test(start)) throw new FileFault(message);

@@ -34,7 +34,7 @@ const SKIPPED_SHOWN_MAX = 20;
 const NAME_BYTES_SHOWN = 100;
 
 export interface Selection {
-  /** Null: all. */
+  /** The database to export, or null for all databases. */
   readonly db: number | null;
   readonly pattern: Uint8Array;
 }
@@ -42,14 +42,14 @@ export interface Selection {
 export class FileExport {
   exported = 0;
   skipped = 0;
-  /** Leases and their keys. An import would make them last for ever. */
+  /** The number of leases and attached keys left out, because an import would make them last for ever. */
   leased = 0;
   readonly #connection: ClusterConnection;
   readonly #progress: Progress;
-  /** Null: JSON lines. */
+  /** The writer of CSV, or null if the format is JSON lines. */
   readonly #csv: CsvWriter | null;
   readonly #reader: KeyReader;
-  /** 0: unknown. */
+  /** The number of keys to export, or 0 if it is unknown. */
   #total = 0;
 
   constructor(connection: ClusterConnection, csv: CsvWriter | null, progress: Progress) {
@@ -99,7 +99,7 @@ export class FileExport {
     }
   }
 
-  /** Returns the number of keys that it has read. */
+  /** Exports the selected database, and returns the number of keys read. */
   async #writeDatabase(scope: Scope, attached: ReadonlySet<string>, write: Write): Promise<number> {
     const [db, before] = [this.#connection.database, this.#read];
     const isWanted = (key: Uint8Array): boolean => {

@@ -12,7 +12,7 @@ export class CommandStream {
   readonly #reader: UnitReader;
   readonly #filter: Filter;
 
-  /** Without a sink it only checks the stream. */
+  /** Without a sink, the commands are only checked. */
   constructor(sink: CommandSink | null, start: Mark, filter: Filter = (units) => units) {
     this.#sink = sink;
     this.#reader = new UnitReader(start);

@@ -56,7 +56,7 @@ type Read = (keys: Iterable<string>) => Promise<Digests>;
 
 /** One database, or another part of a cluster whose items have names. */
 interface Space {
-  /** For a key's line. The default database has none. */
+  /** The name that is printed beside a differing key, or null for database 0. */
   readonly name: string | null;
   readonly inSource: Read;
   readonly inCluster: Read;
@@ -65,7 +65,7 @@ interface Space {
 export class Comparison {
   keys = 0;
   differing = 0;
-  /** Keys that never matched, but kept changing. */
+  /** The number of keys that never matched, but kept changing. */
   undecided = 0;
   readonly #sides: Sides;
   readonly #progress: Progress;
@@ -134,7 +134,7 @@ export class Comparison {
     if (note !== null) this.#progress.say(note);
   }
 
-  /** The cluster may have items of its own. */
+  /** Compares indexes or functions. The cluster may have items of its own. */
   async #compareListed(name: string, list: Listing, source: ClusterConnection): Promise<void> {
     const { connection } = this.#sides;
     const [wanted, held] = [await list(asking(source)), await list(asking(connection))];
@@ -180,7 +180,7 @@ export class Comparison {
     };
   }
 
-  /** It reads a batch from the source while it reads the one before from the cluster. */
+  /** Compares the source's keys with the cluster. The next batch is read from the source meanwhile. */
   async #compare(space: Space, batches: AsyncGenerator<Digests>, total: number): Promise<void> {
     const before = this.keys;
     for (let batch = await batches.next(); !batch.done; ) {

@@ -31,7 +31,7 @@ export async function demandNoStandby({ origin, fence }: Sides): Promise<void> {
 
 export interface CutOverOptions {
   readonly timeoutMs: number;
-  /** It runs once the counts agree, and throws to keep the cluster closed. */
+  /** This check runs once the counts agree, and throws to keep the cluster closed. */
   readonly checkValues: () => Promise<void>;
 }
 

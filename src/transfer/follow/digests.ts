@@ -20,10 +20,10 @@ export interface Digest {
   readonly expiry: Expiry | null;
 }
 
-/** By key, with one character for each byte. */
+/** The digests by key, with one character for each byte. */
 export type Digests = Map<string, Digest>;
 
-/** How the second differs. Null: not at all. */
+/** Describes how `got` differs from `wanted`, or returns null if they are equal. */
 export function differenceOf(wanted: Digest | undefined, got: Digest | undefined): string | null {
   if (wanted === undefined) return got === undefined ? null : 'only in the cluster';
   if (got === undefined) return 'missing in the cluster';
@@ -115,7 +115,7 @@ class Sum {
     return this.#sum.toString(36);
   }
 
-  /** It leaves out idle times and counters, which Redis does not replicate exactly. */
+  /** A stream's digest leaves out idle times and counters, which Redis does not replicate exactly. */
   #addStream({ head, entries, pending }: StreamPart): void {
     if (head !== null) this.#item('last', head.lastId);
     for (const { name, lastId } of head?.groups ?? []) this.#item('group', name, lastId);

@@ -25,7 +25,7 @@ import { type Named, namesOf, type Reach, SOME_SOURCE } from '../switch-over/adv
 import { drive } from '../switch-over/drive.ts';
 import { throwFailure } from '../writer.ts';
 
-/** After these the outcome is unknown. */
+/** After these errors the outcome is unknown, so a repeatable request is sent again. */
 const REPEATED_AFTER = ['SESSION_EXPIRED', 'APPLIED_RESULT_DROPPED'];
 const ATTEMPTS_MAX = 3;
 const PAYLOAD_BYTES_MAX = 16 * 1024 * 1024 - 64;
@@ -81,7 +81,10 @@ export class Fence {
     this.reach = reach;
   }
 
-  /** `timeoutMs`: how long the cluster may be unavailable. `http` is only for advised commands. */
+  /**
+   * Connects to the cluster. `timeoutMs` is how long the cluster may be unavailable. `http` is only
+   * for advised commands.
+   */
   static async open(
     to: readonly Address[],
     timeoutMs: number,
@@ -106,7 +109,7 @@ export class Fence {
     }
   }
 
-  /** With several, the first has no keys. */
+  /** The ids of the cluster's groups. If there are several, the first has no keys. */
   get groups(): number[] {
     return Array.from({ length: this.ring.groups }, (_, group) => group);
   }
@@ -119,7 +122,7 @@ export class Fence {
     return statusIn(group, await this.#fieldsOf(group));
   }
 
-  /** The importer's latest report, and the time by the same clocks. Null: there is none. */
+  /** Returns the importer's latest report and the time by the same clocks, or null if there is no report. */
   async report(): Promise<(FollowReport & { readonly now: number }) | null> {
     const fields = await this.#fieldsOf(0);
     const report = readFollowReport(latin1Bytes(fields.get('report') ?? ''));
@@ -137,7 +140,10 @@ export class Fence {
     return statuses;
   }
 
-  /** False: there was a cut-over. It throws if another importer has taken over. */
+  /**
+   * Whether the cluster still follows, which ends with a cut-over. It throws if another importer
+   * has taken over.
+   */
   async isFollowing(importer: string): Promise<boolean> {
     const standing = standingOf(await this.statuses(), importer);
     if (standing !== 'replaced') return standing === 'current';
@@ -162,7 +168,7 @@ export class Fence {
     }
   }
 
-  /** An error reply throws. */
+  /** Sends one command and returns its reply. An error reply is thrown. */
   async demand(words: readonly Word[], database = 0, isRepeatable = true): Promise<RespReply> {
     const [reply] = repliesIn(
       await this.call(encodeCommandList([{ words, database, protocol: 2 }]), isRepeatable),

@@ -1,4 +1,4 @@
-/** Fills an empty cluster in one go. It refuses other writers and holds expiry until the end. */
+/** Fills an empty cluster in one go. The cluster refuses other writers and holds expiry until the end. */
 import { EXIT } from '../../base/exit.ts';
 import { isFollowing, ownerOf, type Statuses } from '../../core/switch-over/status.ts';
 import type { Progress } from '../../terminal/progress.ts';

@@ -1,8 +1,8 @@
 /**
  * Tells the target every second that its importer runs, and how far it is behind (ADR 0092).
  *
- * The importer starts it only once it has closed the target. One that fails at every start, or that
- * names another source, must look dead.
+ * The importer starts the heartbeat only once it has closed the target. An importer that fails at
+ * every start, or that names another source, must look dead.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SOURCE_NAME_BYTES_MAX } from '../../core/commands/follow/standby.ts';
@@ -22,7 +22,7 @@ export class Heartbeat {
   readonly #stopping = new AbortController();
   #running: Promise<void> | null = null;
   #isSourceUp = true;
-  /** These two are by `performance.now()`. */
+  /** When the target was last current, and when it last stored a report, both by `performance.now()`. */
   #currentAt: number | null = null;
   #storedAt = 0;
 
@@ -32,7 +32,7 @@ export class Heartbeat {
     this.#note = notesOn(progress);
   }
 
-  /** An attempt has reached both sides. */
+  /** Starts the reports. Call it when an attempt has reached both sides. */
   start(): void {
     this.#isSourceUp = true;
     this.#running ??= this.#run(this.#stopping.signal);
@@ -42,7 +42,7 @@ export class Heartbeat {
     this.#stopping.abort();
   }
 
-  /** `currentAt`: the target has all that the source had then. Null: that is not known. */
+  /** The target has all that the source had at `currentAt`, which is null if no such time is known. */
   update(isSourceUp: boolean, currentAt: number | null): void {
     this.#isSourceUp = isSourceUp;
     this.#currentAt = currentAt ?? this.#currentAt;

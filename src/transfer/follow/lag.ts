@@ -15,7 +15,10 @@ interface Sample {
 }
 
 export class Lag {
-  /** The cluster has all that the source had at this `performance.now()`. Null: no such time is known. */
+  /**
+   * The cluster has all that the source had at this `performance.now()`. It is null if no such time
+   * is known.
+   */
   currentAt: number | null = null;
   readonly #progress: Progress;
   /** The source's earlier tips that the cluster has not reached, the oldest first. */

@@ -43,7 +43,7 @@ export class Lane implements Gate {
     return this.#marks.get(source);
   }
 
-  /** Its next unit removes the marks from the group too. */
+  /** Forgets the marks. The lane's next unit removes them from the group too. */
   forgetMarks(): void {
     assert(this.batcher.isIdle, 'internal', 'a batch in flight would bring forgotten marks back');
     this.#marks.clear();

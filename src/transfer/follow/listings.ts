@@ -10,10 +10,10 @@ import {
   settingText,
 } from '../../core/setting-table.ts';
 
-/** Sends one command. Null: the cluster has refused it. */
+/** Sends one command. Returns its reply, or null if the cluster has refused it. */
 export type Ask = (words: string[]) => Promise<RespReply | null>;
 
-/** The items by their names. Null: the cluster has refused to list them. */
+/** Returns the items by their names, or null if the cluster has refused to list them. */
 export type Listing = (ask: Ask) => Promise<Map<string, string> | null>;
 
 /** A name is the database, a space and the prefix. */
@@ -32,7 +32,10 @@ export const librariesIn: Listing = async (ask) => {
   );
 };
 
-/** It leaves out the settings that the cluster does not tell, as most are below feature level 6. */
+/**
+ * Reads these settings, and leaves out those that the cluster does not tell, which below feature
+ * level 6 is most.
+ */
 export async function settingsIn(ask: Ask, settings: readonly Setting[]): Promise<Assignment[]> {
   const found: Assignment[] = [];
   for (const setting of settings) {

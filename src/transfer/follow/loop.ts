@@ -34,7 +34,7 @@ const WATCH_MS = 500;
 export type Setback = 'outage' | 'gap' | 'opened';
 
 export interface Occasion {
-  /** It fires when the attempt has ended. */
+  /** This signal fires when the attempt has ended. */
   readonly signal: AbortSignal;
   /** This importer has not closed the target yet. */
   readonly isFirst: boolean;
@@ -48,14 +48,14 @@ export interface Feed {
   readonly retryMs: number;
   /** Reaches the source and changes nothing. The loop then closes the target, and calls the result. */
   open(occasion: Occasion): Promise<(sink: CommandSink) => Attempt>;
-  /** What one of this source's own errors means. Null: it is another error. */
+  /** Returns what one of this source's own errors means, or null for any other error. */
   setbackOf(error: unknown): Setback | null;
 }
 
 export interface Attempt {
   /** Copies the source or resumes, and returns the streams of changes. They end only by throwing. */
   start(): Promise<Promise<unknown>[]>;
-  /** Null: the source does not answer. */
+  /** Returns the ends of the source's histories, or null if the source does not answer. */
   tips(): Promise<readonly Tip[] | null>;
   /** The numbers of keys that the target should have. */
   counts(): Promise<Counts>;
@@ -72,7 +72,7 @@ class Importer {
   readonly #fence: Fence;
   readonly #progress: Progress;
   readonly #heartbeat: Heartbeat;
-  /** The name that its attempts start with. Null: it has not closed the target yet. */
+  /** The name that this importer's attempts start with, or null until it has closed the target. */
   #name: string | null = null;
   #needsSnapshot = false;
   /** The message of the latest setback, which a long outage does not repeat. */
@@ -112,7 +112,10 @@ class Importer {
     }
   }
 
-  /** It throws if another importer has taken over. */
+  /**
+   * Whether the target was opened after this importer closed it. It throws if another importer has
+   * taken over.
+   */
   async #isOpened(): Promise<boolean> {
     return this.#name !== null && !(await this.#fence.isFollowing(this.#name));
   }
@@ -148,7 +151,10 @@ class Importer {
     ]);
   }
 
-  /** Says that the target has caught up, once both sides count the same keys. False: one is unavailable. */
+  /**
+   * Says that the target has caught up, once both sides count the same keys. Returns false if a
+   * side is unavailable.
+   */
   async #confirm(attempt: Attempt, sink: CommandSink, signal: AbortSignal): Promise<boolean> {
     const { name, heldCounts = countsOf } = this.#feed.origin;
     const tips = async (): Promise<Tip[]> => {

@@ -8,11 +8,11 @@ import type { Fence } from './fence.ts';
 
 /** The keys of one source. */
 export interface OriginKeys {
-  /** Those that have keys. */
+  /** The databases that have keys. */
   readonly databases: readonly { readonly index: number; readonly keys: number }[];
   /** If the source is a cluster, its other parts are read through this. */
   readonly cluster?: ClusterConnection;
-  /** It reads the selected database. */
+  /** The reader of the selected database. */
   readonly reader: KeyReader;
   select(database: number): Promise<void>;
   /** Those of the keys that belong to this source, but do not exist. */
@@ -21,12 +21,12 @@ export interface OriginKeys {
 
 /** What the importer's loop and a cut-over need of any source. */
 export interface Followed {
-  /** For messages. */
+  /** The source's name in messages. */
   readonly name: string;
-  /** By default offsets count bytes. */
+  /** Formats a difference of offsets. By default offsets count bytes. */
   readonly distanceText?: (offsets: number) => string;
   tips(): Promise<Tip[]>;
-  /** The numbers of keys that its servers report. It does not rely on what `keys` finds. */
+  /** Returns the numbers of keys that the source's servers report, independently of what `keys` finds. */
   counts(): Promise<Counts>;
   /** Counts the target's keys in the same way. By default these are the keys of its databases. */
   readonly heldCounts?: (target: Fence) => Promise<Counts>;
@@ -34,6 +34,6 @@ export interface Followed {
 
 /** A source with Redis' types of keys. */
 export interface Origin extends Followed {
-  /** Each is closed when the next is asked for. */
+  /** Yields the keys of each of the source's servers. Each item is closed when the next is asked for. */
   keys(): AsyncIterable<OriginKeys>;
 }

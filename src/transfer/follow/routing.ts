@@ -28,7 +28,10 @@ interface Piece {
   readonly args: Arguments;
 }
 
-/** Null: it is done. Most units are, and a promise for each would cost much. */
+/**
+ * Passes a unit to its groups. Returns null if there is nothing to wait for, as for most units,
+ * because a promise for each would cost much.
+ */
 export function route(sink: CommandSink, unit: Unit): Promise<void> | null {
   const { changes, mark } = unit;
   const { ring } = sink.fence;

@@ -18,7 +18,7 @@ export type Stamps = Map<string, string>;
 export const refusalOf = (command: string, reply: RespReply): TransferFailure =>
   new TransferFailure(EXIT.ERROR, `the cluster refused ${command}: ${textOf(reply)}`);
 
-/** An error reply throws. */
+/** Sends a pipeline and returns its replies. An error reply is thrown. */
 export async function demand(
   connection: ClusterConnection,
   commands: Commands,
@@ -29,7 +29,7 @@ export async function demand(
   return replies;
 }
 
-/** Those of the connection's database. A key may come twice. */
+/** Yields the keys of the connection's database. A key may come twice. */
 export async function* keysOf(
   connection: ClusterConnection,
   which: 'all' | 'leases',
@@ -56,7 +56,7 @@ export function stampsIn({ items }: RespReply): Stamps {
   return stamps;
 }
 
-/** Those without a lease, in their order. */
+/** Yields the stamps of etcd's keys that have no lease, in the order of the keys. */
 export async function* etcdKeysOf(connection: ClusterConnection): AsyncGenerator<Stamps> {
   for (let from: Word | null = ''; from !== null; ) {
     const [page]: RespReply[] = await demand(connection, [etcdScanOf(from, STAMPS_MAX)]);
@@ -65,7 +65,7 @@ export async function* etcdKeysOf(connection: ClusterConnection): AsyncGenerator
   }
 }
 
-/** It leaves out keys that are missing, or have a lease. */
+/** Returns the stamps of these keys of etcd, and leaves out keys that are missing or have a lease. */
 export async function etcdStampsOf(
   connection: ClusterConnection,
   keys: Iterable<string>,

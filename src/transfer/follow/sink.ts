@@ -49,12 +49,12 @@ export class CommandSink {
     return this.attempt.split('_')[0]!;
   }
 
-  /** By group. */
+  /** The marks that each group has stored. */
   get stored(): Pick<GroupStatus, 'marks'>[] {
     return this.#lanes.map(({ stored }) => ({ marks: stored }));
   }
 
-  /** What the groups have stored of a source. Null: one lacks its snapshot. */
+  /** Returns the lowest and the highest stored mark of a source, or null if a group lacks its snapshot. */
   spanOf(source: string): Span | null {
     return spanOf(this.stored, source);
   }
@@ -89,7 +89,10 @@ export class CommandSink {
     await this.drain();
   }
 
-  /** Sends one change at once, outside the units. Null: it was refused, as it is below feature level 6. */
+  /**
+   * Sends one change at once, outside the units. Returns null if it was refused, as it is below
+   * feature level 6.
+   */
   changeCatalog(verb: 'DELUSER' | 'SETTING', ...words: Word[]): Promise<RespReply | null> {
     return this.fence
       .demand(['FOLLOW', verb, `${CATALOG_GROUP}`, this.attempt, ...words])
@@ -123,7 +126,10 @@ export class CommandSink {
     lane.batcher.add(args, database);
   }
 
-  /** `isWhole` is false if other groups get their part of it as a later unit, with the same mark. */
+  /**
+   * Ends the open unit. `isWhole` is false if other groups get their part as a later unit with the
+   * same mark.
+   */
   endUnit(isWhole = true): void {
     const mark = this.#mark;
     for (let lane = this.#open.pop(); lane !== undefined; lane = this.#open.pop()) {
@@ -140,7 +146,7 @@ export class CommandSink {
     this.endUnit();
   }
 
-  /** The source has no further change up to this mark. */
+  /** Notes that the source has no further change up to this mark. */
   reach(mark: Mark): void {
     this.#reached.set(mark.source, mark);
   }
@@ -150,7 +156,7 @@ export class CommandSink {
     for (const { batcher } of this.#lanes) batcher.flush();
   }
 
-  /** The same, and groups without changes store the latest marks too. */
+  /** Sends what has gathered, and makes groups without changes store the latest marks too. */
   advance(): void {
     assert(this.#open.length === 0, 'internal', 'a mark would be stored within a unit');
     for (const lane of this.#lanes) {

@@ -51,7 +51,7 @@ function* commandsOf(
   { part, expiresAt, end }: KeyRecord,
   collection: CollectionCommands,
 ): Generator<Template> {
-  // Time 0 would be past even here.
+  // Time 0 would be in the past even for a group that holds back its expiry.
   const at = expiresAt === null ? null : Math.max(1, expiresAt);
   if (end === 'gone') yield ['DEL', null];
   else if (part.type === 'string')

@@ -18,15 +18,15 @@ import { printable } from '../../terminal/quoting.ts';
 const [ARRAY, BULK, COMMENT, CR, LF, ZERO] = [0x2a, 0x24, 0x23, 0x0d, 0x0a, 0x30];
 const DIGITS_MAX = 10;
 const COMMENT_BYTES_MAX = 1024;
-/** It bounds the memory. One group takes much less. */
+/** This limit bounds the importer's memory. A transaction in one group must be much smaller. */
 const UNIT_BYTES_MAX = 256 * 1024 * 1024;
 const WORD_BYTES_SHOWN = 60;
 const REFUSED = COMMAND.ADMIN | COMMAND.CATALOG;
 
 export interface Unit {
-  /** It may be empty, and then only moves the mark. */
+  /** The unit's writes. A unit without any only moves the mark. */
   readonly changes: Change[];
-  /** Its end. */
+  /** The position in the stream at which the unit ends. */
   readonly mark: Mark;
 }
 
@@ -40,7 +40,7 @@ export class StreamFault extends Error {
   }
 }
 
-/** Its name and first word, for a message. */
+/** Returns a command's name and first argument, for a message. */
 export const commandText = (args: Arguments): string =>
   [0, 1]
     .slice(0, args.count)
@@ -55,10 +55,10 @@ export class UnitReader {
   #offset: number;
   #pieces: Uint8Array[] = [];
   #bytes = 0;
-  /** Reading it again is pointless until it has this many. */
+  /** Parsing the incomplete command again is pointless until this many of its bytes have arrived. */
   #bytesNeeded = 0;
   #database: number;
-  /** Null: outside MULTI. */
+  /** The changes since MULTI, or null outside a transaction. */
   #queued: Change[] | null = null;
   /** What `#number` has read. */
   #value = 0;
@@ -106,7 +106,7 @@ export class UnitReader {
     this.#pieces = this.#bytes === 0 ? [] : [source.subarray(at)];
   }
 
-  /** Reads the words at `from`, and returns their end. 0: they are incomplete. */
+  /** Reads the words at `from`, and returns their end, or 0 if they are incomplete. */
   #read(source: Uint8Array, from: number): number {
     const args = this.#args;
     args.begin(source);
@@ -143,7 +143,7 @@ export class UnitReader {
     return at;
   }
 
-  /** Passes over what has arrived of one word, and returns its end. 0: nothing has arrived. */
+  /** Passes over what has arrived of one word, and returns its end, or 0 if nothing has arrived. */
   #skipMessage(source: Uint8Array, from: number): number {
     if (this.#bytesToSkip === 0) {
       const at = this.#number(source, from, BULK);
@@ -158,7 +158,7 @@ export class UnitReader {
     return bytes === 0 ? 0 : from + bytes;
   }
 
-  /** Reads a line such as `$5`, and returns its end. 0: it is incomplete. */
+  /** Reads a line such as `$5`, and returns its end, or 0 if the line is incomplete. */
   #number(source: Uint8Array, from: number, first: number): number {
     if (from >= source.length) return 0;
     if (source[from] !== first) throw this.#damage();
@@ -181,7 +181,7 @@ export class UnitReader {
     return end;
   }
 
-  /** The changes of the unit that these words end. Null: a transaction goes on. */
+  /** Returns the changes of the unit that the last command ends, or null while a transaction is open. */
   #take(): Change[] | null {
     const args = this.#args;
     const queued = this.#queued;
@@ -197,7 +197,7 @@ export class UnitReader {
       if (control === 'SELECT') this.#database = (args.count === 2 ? args.integer(1) : null) ?? -1;
       else if (control === 'MULTI') this.#queued = [];
       else if (control === 'EXEC' && queued !== null) {
-        // Redis 6.2 sometimes sends one without MULTI, which its replicas pass over too.
+        // Redis 6.2 sometimes sends EXEC without MULTI, which its replicas pass over too.
         this.#queued = null;
         return queued;
       }

@@ -24,7 +24,7 @@ export class RdbRecords implements RecordSource {
   readonly unit = 'byte';
   position = 0;
   skipped = 0;
-  /** The last pass collects them, unless it takes only some keys. */
+  /** The sources of the function libraries. The last pass collects them, unless it takes only some keys. */
   readonly libraries: Uint8Array[] = [];
   readonly #file: RdbFile;
   readonly #progress: Progress;
@@ -37,7 +37,7 @@ export class RdbRecords implements RecordSource {
 
   async *records(pass: Pass): AsyncGenerator<ReadRecord> {
     const tails = new StreamTails(this.#file);
-    /** Null: the key is left out. */
+    /** The pages of the current key, or null if the key is left out. */
     let pages: KeyPages | null = null;
     let offsetBefore = 0;
     this.position = 0;
@@ -70,7 +70,7 @@ export class RdbRecords implements RecordSource {
     }
   }
 
-  /** Returns how many it has loaded. */
+  /** Loads the file's function libraries into the cluster, and returns how many it accepted. */
   async loadLibraries(connection: ClusterConnection): Promise<number> {
     let loaded = 0;
     for (const source of this.libraries) {
@@ -131,7 +131,7 @@ function whyNotTaken({ name, type, database }: KeyStart): string | null {
   return database < DATABASES ? null : 'database over 15';
 }
 
-/** Of a library. */
+/** Returns the name of a function library, from its source. */
 export const nameOf = (source: Uint8Array): string =>
   /name=(\w+)/.exec(latin1(source.subarray(0, NAME_BYTES_SHOWN)))?.[1] ?? '?';
 

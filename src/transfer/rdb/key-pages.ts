@@ -12,7 +12,7 @@ export class KeyPages {
   readonly start: KeyStart;
   /** The bytes of the page so far. */
   bytes = 0;
-  /** No part has come. Old servers have written such keys, and load none of them. */
+  /** Whether the key has had no part yet. Old servers have written such keys, and load none of them. */
   isEmpty = true;
   readonly #tail: Tail | null;
   #isFirst = true;

@@ -1,6 +1,6 @@
 import type { Job, Meter } from '../../core/rdb/format.ts';
 
-/** It bounds what a job produces before its caller takes that. */
+/** A job pauses after this much work, which bounds the output that waits for its caller. */
 const WORK_PER_STEP = 1024 * 1024;
 
 /** The meter for the codec's jobs in a tool. */

@@ -20,13 +20,13 @@ const NAME_BYTES_SHOWN = 60;
 
 export interface Batch {
   readonly events: readonly FileEvent[];
-  /** How far it has come: in the content, and in the file. They differ if it is gzipped. */
+  /** How far the reading has come in the content, and in the file. The two differ for a gzipped file. */
   readonly offset: number;
   readonly position: number;
 }
 
 export class RdbFile {
-  /** After a whole reading: where it ends in the content. */
+  /** The offset in the content at which the RDB data ends. It is set once all of it has been read. */
   end = 0;
   readonly #content: Content;
   readonly #isPreamble: boolean;
@@ -36,7 +36,7 @@ export class RdbFile {
     this.#isPreamble = isPreamble;
   }
 
-  /** Null: it is some other file. Commands may follow a preamble. The caller closes `handle`. */
+  /** Returns null if the file is no RDB file. Commands may follow a preamble. The caller closes `handle`. */
   static async of(handle: FileHandle, { isPreamble = false } = {}): Promise<RdbFile | null> {
     const content = await Content.of(handle);
     const isRdb = versionIn(await content.start(HEADER_BYTES)) !== null;
@@ -47,7 +47,10 @@ export class RdbFile {
     return this.#content.size;
   }
 
-  /** A replica passes on its master's stream, which need not start with SELECT. Throws FileFault. */
+  /**
+   * Returns the database that is selected when the commands begin. A replica passes on its master's
+   * stream, which need not start with SELECT. Throws FileFault.
+   */
   async selectedDatabase(): Promise<number> {
     for await (const { events } of this.batches()) {
       const [first] = events;
@@ -56,7 +59,7 @@ export class RdbFile {
     return 0;
   }
 
-  /** From the start. Throws FileFault. */
+  /** Yields the file's events from the start. Throws FileFault. */
   async *batches(): AsyncGenerator<Batch> {
     const place = { position: 0 };
     const content = this.#content.chunks(place);

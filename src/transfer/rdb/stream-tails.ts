@@ -14,7 +14,7 @@ export type Pending = PendingEntry & { readonly number: StreamId };
 
 export interface Tail {
   readonly head: StreamHead;
-  /** The highest id comes first. */
+  /** The pending entries, with the highest id first. */
   readonly pending: Pending[];
 }
 
@@ -25,7 +25,7 @@ export class StreamTails {
     this.#tails = tailsIn(file);
   }
 
-  /** Call it once for each stream. */
+  /** Returns the tail of the next stream. Call it once for each stream. */
   async next(): Promise<Tail> {
     const next = await this.#tails.next();
     if (next.done === true) throw new FileFault('it has changed while it was read');

@@ -26,10 +26,10 @@ const MIB = 1024 * 1024;
 const QUOTA_FACTOR = 1.5;
 const BACKLOG_BYTES_WANTED = 64 * MIB;
 const OURS = new Set(COMMANDS.flatMap(({ name }) => [name, name.split('|')[0]!]));
-/** Only operators and other servers send these. */
+/** Only operators and other servers send these commands. */
 const OF_OPERATORS =
   /^(p?sync|replconf|replicaof|slaveof|failover|(bg|last)?save|bgrewriteaof|debug|shutdown|migrate|.*\|help|(cluster|module|config|memory|latency|acl)(\|.*)?)$/;
-/** What Redis and Valkey bring along. */
+/** The modules that are built into Redis and Valkey. */
 const BUILT_IN_MODULES = ['lua', 'vectorset'];
 
 export class RedisCheck {
@@ -38,10 +38,10 @@ export class RedisCheck {
   readonly #origin: RedisOrigin;
   readonly #progress: Progress;
   readonly #types = new Map<string, { keys: number; bytes: number }>();
-  /** By topic. The masters of a Redis Cluster mostly say the same. */
+  /** The report's lines, by topic. The masters of a Redis Cluster mostly say the same. */
   readonly #lines = new Map<string, Set<string>>();
   #expiring = 0;
-  /** Of the masters that evict. Here one limit counts for all keys. */
+  /** The summed maxmemory and the policy of the masters that evict. A cluster has one limit for all keys. */
   readonly #cache = { bytes: 0, policy: '' };
 
   constructor(origin: RedisOrigin, progress: Progress) {
@@ -51,7 +51,7 @@ export class RedisCheck {
 
   async run(): Promise<void> {
     const origin = this.#origin;
-    // Without the right to INFO, it still tells about the server in the URL.
+    // Without the right to INFO, the check still tells about the server in the URL.
     const masters = await origin.masters().catch(async (error) => {
       if (!(error instanceof TransferFailure) || error.exit === EXIT.UNAVAILABLE) throw error;
       this.#add('unknown', `other masters: ${error.message}`);
@@ -225,7 +225,7 @@ export class RedisCheck {
       if (reason === null) this.#count(key, type, estimate.bytes);
       else left.push({ key, type, reason });
     }
-    // There may be any number of these, so they are not kept.
+    // Any number of keys may stay behind, so their lines are printed at once and not kept.
     for (const { key, type, reason } of left) {
       const place = database === 0 ? '' : ` in database ${database}`;
       this.#progress.print(
@@ -241,7 +241,10 @@ export class RedisCheck {
     this.#types.set(type, { keys: keys + 1, bytes: bytes + added });
   }
 
-  /** Keys may count much more here, and Redis' own limit would then evict them. 0: Redis has none. */
+  /**
+   * Advises and returns a maxmemory, or returns 0 if Redis does not evict. Keys may count much more
+   * in a cluster, so Redis' own limit could evict them.
+   */
   #adviseMaxmemory(keyBytes: number): number {
     const { bytes, policy } = this.#cache;
     if (bytes === 0) return 0;

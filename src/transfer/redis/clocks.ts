@@ -20,13 +20,16 @@ type Send = (commands: readonly (readonly Word[])[]) => Promise<RespReply[]>;
 
 const ASKING = ['PEXPIRETIME', 'PTTL', 'PEXPIRETIME'];
 
-/** Null: the key has gone, or no longer expires. */
+/**
+ * Reads a server's clock from a key's expiry. Returns null if the key has gone, or its expiry has
+ * changed.
+ */
 export async function clockByKey(send: Send, key: Uint8Array): Promise<Reading | null> {
   const sentAt = performance.now();
   return readingBy(await send(ASKING.map((name) => [name, key])), sentAt);
 }
 
-/** The same for a field of a hash. */
+/** Reads a server's clock from the expiry of a hash's field, as `clockByKey` does from a key. */
 export async function clockByField(send: Send, key: Word, field: Word): Promise<Reading | null> {
   const sentAt = performance.now();
   const replies = await send(ASKING.map((name) => onFields(`H${name}`, key, [field])));
@@ -39,7 +42,7 @@ function readingBy(replies: readonly RespReply[], sentAt: number): Reading | nul
   return at === again && at! >= 0n && left! >= 0n ? readingOf(Number(at! - left!), sentAt) : null;
 }
 
-/** For a Redis without PEXPIRETIME. Null: it refuses. */
+/** Reads a server's clock with TIME, for a Redis without PEXPIRETIME. Returns null if TIME is refused. */
 export async function clockByTime(send: Send): Promise<Reading | null> {
   const sentAt = performance.now();
   const [reply] = await send([['TIME']]);

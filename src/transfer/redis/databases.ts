@@ -13,7 +13,7 @@ export interface Database {
 export interface Survey {
   /** The URL's database, or 0. */
   readonly first: Database;
-  /** The others that have keys, as far as Redis tells. */
+  /** The other databases that have keys, as far as Redis tells. */
   readonly others: readonly Database[];
   readonly maySelect: boolean;
   /** What could not be checked. */
@@ -21,7 +21,7 @@ export interface Survey {
 }
 
 export interface Wish {
-  /** The URL's database and that of `--db`. Null: not given. */
+  /** The URL's database and that of `--db`. Each is null if it was not given. */
   readonly source: number | null;
   readonly target: number | null;
 }

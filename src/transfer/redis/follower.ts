@@ -33,7 +33,7 @@ const RETRY_MS = 250;
 
 /** The attempt cannot go on, but the next one can. */
 class StartOver extends Error {
-  /** Even if Redis could go on from the stored marks. */
+  /** Whether the next attempt needs a snapshot even if Redis could go on from the stored marks. */
   readonly needsSnapshot: boolean;
 
   constructor(reason: string, needsSnapshot = false) {
@@ -45,18 +45,18 @@ class StartOver extends Error {
 export interface Following {
   readonly origin: RedisOrigin;
   readonly fence: Fence;
-  /** It also follows a Redis that has lost its keys. */
+  /** Whether to follow even a Redis that has lost its keys. */
   readonly isForced: boolean;
 }
 
-/** Returns after the cut-over. It outlasts outages of either side, once it has begun. */
+/** Follows Redis until the cut-over. It outlasts outages of either side, once it has begun. */
 export async function followRedis({ origin, fence, isForced }: Following, progress: Progress) {
   await checkSource(origin, fence, progress);
   const feed: Feed = {
     origin,
     retryMs: RETRY_MS,
     async open({ signal, isFirst, needsSnapshot }) {
-      // It refuses a Redis Cluster whose slots are moving.
+      // Counting throws for a Redis Cluster whose slots are moving.
       await origin.counts();
       const masters = await origin.masters();
       const terms = { masters, signal, needsSnapshot, isForced: isForced && isFirst };
@@ -70,7 +70,7 @@ export async function followRedis({ origin, fence, isForced }: Following, progre
   await follow(feed, fence, progress);
 }
 
-/** What can be known before the cluster is closed. */
+/** Checks PSYNC and the two sides' clocks, before the cluster is closed to writers. */
 async function checkSource(origin: RedisOrigin, fence: Fence, progress: Progress): Promise<void> {
   const address = await origin.entry();
   const refusal = await origin.using(address, psyncRefusalOf);
@@ -96,7 +96,7 @@ class RedisAttempt implements Attempt {
   readonly #sink: CommandSink;
   readonly #progress: Progress;
   readonly #isForced: boolean;
-  /** By source. */
+  /** The link to each master, by the name of its source. */
   readonly #links = new Map<string, ReplicaLink>();
   readonly #files: FileHandle[] = [];
   readonly #masters: readonly Master[];
@@ -126,7 +126,7 @@ class RedisAttempt implements Attempt {
     return this.#masters.map((master, at) => this.#stream(master, starts[at]!));
   }
 
-  /** Null: some master cannot go on. */
+  /** Returns the mark from which each master resumes, or null if one of them needs a new snapshot. */
   async #resume(): Promise<Mark[] | null> {
     const spans = this.#masters.map(({ source }) => this.#sink.spanOf(source));
     if (spans.includes(null) || this.#sink.sources.size !== spans.length) return null;
@@ -145,7 +145,10 @@ class RedisAttempt implements Attempt {
     return spans.map((span) => span!.lowest);
   }
 
-  /** Redis may have lost its data. The guard then keeps the cluster's, which is the only copy. */
+  /**
+   * Empties the cluster for a new snapshot. If Redis seems to have lost its data, the guard keeps
+   * the cluster's, which is the only copy.
+   */
   async #empty(histories: readonly string[]): Promise<void> {
     const [source, keys] = [this.#origin.name, totalOf(await this.counts())];
     await this.#sink.reset(
@@ -281,7 +284,10 @@ function* ofOneMaster(units: Iterable<Unit>, hasLibraries: boolean): Generator<U
   }
 }
 
-/** Times that were read before this command arrived may be those of the other database. */
+/**
+ * Starts over at a SWAPDB, because expiry times that were read before it arrived may be those of
+ * the other database.
+ */
 function* unswapped(units: Iterable<Unit>): Generator<Unit> {
   for (const unit of units) {
     if (unit.changes.some(({ command }) => command.scope === 'databases')) {

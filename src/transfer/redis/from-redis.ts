@@ -41,17 +41,17 @@ export class RedisImport {
   readonly #progress: Progress;
   readonly #reader: KeyReader;
   #total = 0;
-  /** Redis' database that is being copied. Null: the first one. */
+  /** Redis' database that is being copied, or null during the first one. */
   #database: number | null = null;
   #knowsClocks = false;
   #hasNotedClocks = false;
   #whyNoCollections: Promise<string | null> | null = null;
   #level: number | null = null;
   #hasNotedLevel = false;
-  /** What is added to the times of fields. Null: the clocks have not been compared for them. */
+  /** The shift of the fields' expiry times, or null until the clocks have been compared for fields. */
   #fieldShiftMs: number | null = null;
 
-  /** Both sides are open. */
+  /** The source and the target must already be open. */
   constructor(source: Source, target: Target, progress: Progress) {
     this.#source = source;
     this.#target = target;
@@ -90,7 +90,7 @@ export class RedisImport {
     demandNoOpenSlot(this.#source.name, (await this.#source.send([CLUSTER_NODES]))[0]!);
   }
 
-  /** Returns the number of keys that it has read. */
+  /** Copies the selected database, and returns the number of keys read. */
   async #copyDatabase(pattern: string): Promise<number> {
     const before = this.copied + this.skipped;
     for await (const { items, large, skipped } of this.#reader.batches(encodeUtf8(pattern))) {
@@ -138,7 +138,10 @@ export class RedisImport {
     return adapted;
   }
 
-  /** Fields keep their time, or their remaining time if the clocks differ. Null: they cannot expire. */
+  /**
+   * Fields keep their time, or their remaining time if the clocks differ. Returns null if the
+   * cluster cannot expire fields.
+   */
   async #byClusterClock(key: Uint8Array, part: Part): Promise<Part | null> {
     if (!hasExpiringFields(part)) return await this.#atLevel(part);
     const { connection } = this.#target;
@@ -232,7 +235,7 @@ export class RedisImport {
     await this.#target.connection.send([['PEXPIREAT', key, `${expiry.at}`]]);
   }
 
-  /** `key` has an expiry on both sides. */
+  /** Compares the two sides' clocks by `key`, which must have an expiry on both. */
   async #compareClocks(key: Uint8Array): Promise<void> {
     const redis = await this.#source.readClock(key);
     const cluster = redis && (await this.#target.readClock(key));

@@ -31,14 +31,17 @@ export interface RedisAccess {
   readonly url: RedisUrl;
   readonly tls: ConnectionOptions | null;
   readonly timeoutMs: number;
-  /** For a URL without one. */
+  /** The password to use if the URL has none. */
   readonly password: string;
-  /** For a Sentinel whose password is not that of its master. */
+  /** The password for a Sentinel whose password is not that of its master. */
   readonly sentinelPassword?: string;
 }
 
 export interface Master {
-  /** In a Redis Cluster it names the slots. So it outlasts a failover, but not a move of slots. */
+  /**
+   * The master's name in marks. In a Redis Cluster it is derived from the slots, so it outlasts a
+   * failover, but not a move of slots.
+   */
   readonly source: string;
   readonly address: Address;
   readonly isInCluster: boolean;
@@ -73,7 +76,7 @@ export class RedisOrigin implements Origin {
     this.#known = [access.url.address];
   }
 
-  /** It is not logged in yet. */
+  /** Returns a new connection, which is not logged in yet. */
   connect(address: Address): Source {
     const { url, tls, timeoutMs } = this.access;
     return new Source({ ...url, address }, tls, timeoutMs);
@@ -130,7 +133,7 @@ export class RedisOrigin implements Origin {
     return isInSync ? address : master;
   }
 
-  /** In the order of their slots. */
+  /** Finds the current masters, in the order of their slots. */
   async masters(): Promise<Master[]> {
     let failure: unknown = null;
     for (const address of this.#known) {
@@ -145,7 +148,10 @@ export class RedisOrigin implements Origin {
     throw failure;
   }
 
-  /** Throws SlotsMoving, because the streams then delete keys that clients still reach. */
+  /**
+   * Returns the end of each master's stream. Throws SlotsMoving during a resharding, because the
+   * streams then delete keys that clients still reach.
+   */
   async tips(): Promise<Tip[]> {
     const tipOf = async ({ source, address, isInCluster }: Master): Promise<Tip> => {
       if (isInCluster) await this.#mastersKnownTo(address);
@@ -223,7 +229,7 @@ export class RedisOrigin implements Origin {
     for (const { id, isSelf } of listed) if (isSelf) others.delete(id);
     for (const address of others.values()) {
       const own = (await this.#mastersKnownTo(address)).find(({ isSelf }) => isSelf);
-      // Just after a failover, the others may not know yet that it is a replica.
+      // Just after a failover, the others may not know yet that this node is a replica.
       if (own === undefined) continue;
       if (own.hasSlots) {
         const cause = `the nodes of the Redis Cluster disagree about the slots of ${addressText(address)}.`;

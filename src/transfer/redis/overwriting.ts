@@ -48,7 +48,10 @@ export async function guardImport(
   }
 }
 
-/** It is 0 if the audit trail does not tell. Every key then counts as written since. */
+/**
+ * Returns the group's revision at the cut-over, or 0 if the audit trail does not tell. Every key
+ * then counts as written since.
+ */
 async function openingRevision(fence: Fence, { group, attempt }: GroupStatus): Promise<number> {
   const reply = await fence
     .demand(['AUDIT', 'READ', `${group}`, `${RECORDS_MAX}`, 'cutover'])

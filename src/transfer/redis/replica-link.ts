@@ -49,7 +49,7 @@ const forbidden = (server: string, command: string, text: string): TransferFailu
     `${server} refused ${command} (${text.trim()}). ${OTHER_WAYS}`,
   );
 
-/** Finds the usual refusals of PSYNC without starting one. Null: it has found none. */
+/** Finds the usual refusals of PSYNC without starting one. Returns null if it has found none. */
 export async function psyncRefusalOf(source: Source): Promise<TransferFailure | null> {
   const [listed, bare, user] = await source.send([
     ['COMMAND', 'INFO', 'psync'],
@@ -67,10 +67,10 @@ export async function psyncRefusalOf(source: Source): Promise<TransferFailure | 
 }
 
 export class ReplicaLink {
-  /** Where its commands start. */
+  /** The replication id and the offset at which the link's commands start. */
   history = '';
   offset = 0;
-  /** A snapshot comes first. */
+  /** Whether Redis sends a snapshot before the commands. */
   isFull = false;
   readonly #address: Address;
   readonly #socket: Socket;
@@ -84,7 +84,7 @@ export class ReplicaLink {
     this.#address = address;
     this.#socket = socket;
     this.#pieces = socket[Symbol.asyncIterator]();
-    // The iterator reports it.
+    // The socket's iterator reports errors, so this listener only keeps them from ending the process.
     socket.on('error', () => {});
   }
 
@@ -116,7 +116,10 @@ export class ReplicaLink {
     }
   }
 
-  /** The caller closes the file. `received` gets the bytes so far, and all of them or 0. */
+  /**
+   * Receives the snapshot into a file, which the caller closes. `received` gets the bytes so far,
+   * and the total or 0 if that is unknown.
+   */
   async snapshot(received: (bytes: number, total: number) => void): Promise<FileHandle> {
     const file = await copyOf(this.#snapshotPieces(received));
     this.#spool = new Spool(await openScratchFile(), () => this.#next());
@@ -126,7 +129,7 @@ export class ReplicaLink {
     return file;
   }
 
-  /** It ends only by throwing. */
+  /** Yields the bytes of the replication stream. It ends only by throwing. */
   async *commands(): AsyncGenerator<Buffer> {
     if (this.#spool !== null) yield* this.#spool.pieces();
     for (;;) yield await this.#next();
@@ -143,7 +146,7 @@ export class ReplicaLink {
     this.#spool?.close();
   }
 
-  /** Its length comes first, or else a mark that also ends it. */
+  /** Yields the snapshot's bytes. Redis first sends their length, or else a delimiter that also ends them. */
   async *#snapshotPieces(received: (bytes: number, total: number) => void): AsyncGenerator<Buffer> {
     const head = await this.#line();
     const mark = head.startsWith('$EOF:') ? Buffer.from(head.slice(5)) : null;

@@ -9,7 +9,7 @@ import type { RedisAccess } from './origin.ts';
 import { Source } from './source.ts';
 import { fieldOf } from './survey.ts';
 
-/** Null: the URL names no Sentinel. */
+/** Returns the master's address, or null if the URL names no Sentinel. */
 export async function masterBySentinel(access: RedisAccess): Promise<Address | null> {
   const { url, tls, timeoutMs } = access;
   const server = new Source(url, tls, timeoutMs);

@@ -34,7 +34,7 @@ export function demandNoOpenSlot(server: string, nodes: RespReply): void {
 export interface ListedMaster {
   readonly id: string;
   readonly address: Address;
-  /** It is the node that has answered. */
+  /** Whether this master is the node that was asked. */
   readonly isSelf: boolean;
   readonly hasSlots: boolean;
 }

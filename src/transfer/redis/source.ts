@@ -56,20 +56,20 @@ export class Source {
     if (error !== null) throw refusalOf(this.name, 'SELECT', error);
   }
 
-  /** `key` has an expiry. Null: Redis does not tell. */
+  /** Reads Redis' clock by `key`, which must have an expiry. Returns null if Redis does not tell. */
   readClock(key: Uint8Array): Promise<Reading | null> {
     const { exact, remaining } = this.#tells;
     if (exact && remaining) return clockByKey((commands) => this.ask(commands), key);
     return clockByTime((commands) => this.send(commands));
   }
 
-  /** The field has an expiry. Null: Redis does not tell. */
+  /** Reads Redis' clock by a field that has an expiry. Returns null if Redis does not tell. */
   async readFieldClock(key: Uint8Array, field: Uint8Array): Promise<Reading | null> {
     const send = this.send.bind(this);
     return (await clockByField(send, key, field)) ?? (await clockByTime(send));
   }
 
-  /** It reads the selected database. */
+  /** Returns a reader of the selected database. */
   reader(options: Omit<ReaderOptions, 'tells'>): KeyReader {
     const server = {
       send: this.send.bind(this),
@@ -91,7 +91,7 @@ export class Source {
     return null;
   }
 
-  /** The databases after 0 that have keys. Null: Redis refuses SELECT. */
+  /** Returns the databases after 0 that have keys, or null if Redis refuses SELECT. */
   async #probeDatabases(): Promise<Database[] | null> {
     const found: Database[] = [];
     for (let index = 1; index < PROBED_DATABASES_MAX; index++) {
@@ -127,7 +127,7 @@ export class Source {
     throw refusalOf(this.name, 'AUTH', textOf(reply!)!);
   }
 
-  /** Any error ends the import. */
+  /** Sends a pipeline, and throws if any reply is an error. */
   async ask(commands: readonly (readonly Word[])[]): Promise<RespReply[]> {
     const replies = await this.send(commands);
     const at = replies.findIndex(({ kind }) => kind === '-');

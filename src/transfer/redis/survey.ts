@@ -14,7 +14,7 @@ export function databasesIn(info: RespReply): Database[] {
   return [...lines].map(([, index, keys]) => ({ index: Number(index), keys: Number(keys) }));
 }
 
-/** Reads a reply of names and values. Null: it lacks that name. */
+/** Finds a value by its name in a reply of names and values. Returns null if the name is missing. */
 export function fieldOf({ items }: RespReply, name: string): string | null {
   const value = items.find((_, at) => at % 2 === 1 && textOf(items[at - 1]!) === name);
   return value === undefined ? null : textOf(value);

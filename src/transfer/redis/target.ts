@@ -14,7 +14,10 @@ import { allEnded, KeyWriter, type Upload } from '../writer.ts';
 import { clockByKey, type Reading } from './clocks.ts';
 
 export class Target {
-  /** Keys keep the exact time of their expiry. Otherwise they keep their remaining time. */
+  /**
+   * If the two sides' clocks agree, keys keep the exact time of their expiry. Otherwise they keep
+   * their remaining time.
+   */
   clocksAgree = false;
   readonly connection: ClusterConnection;
   readonly writer: KeyWriter;

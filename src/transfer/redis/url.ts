@@ -7,16 +7,19 @@ export const URL_FORM =
 export interface RedisUrl {
   readonly address: Address;
   readonly usesTls: boolean;
-  /** Null: there is no colon before the `@`. This and the password have one character a byte. */
+  /**
+   * The user, or null if there is no colon before the `@`. User and password have one character for
+   * each byte.
+   */
   readonly user: string | null;
   readonly password: string;
-  /** Null: the URL names none. */
+  /** The database, or null if the URL names none. */
   readonly database: number | null;
-  /** The name under which a Sentinel watches the master. Null: the URL names none. */
+  /** The name under which a Sentinel watches the master, or null if the URL names none. */
   readonly masterName: string | null;
 }
 
-/** Null: it does not have the form `URL_FORM`. */
+/** Returns null if the text does not have the form `URL_FORM`. */
 export function parseRedisUrl(text: string): RedisUrl | null {
   const url = URL.parse(text);
   if (url === null || !['redis:', 'rediss:'].includes(url.protocol)) return null;

@@ -35,7 +35,7 @@ export async function countsOf(cluster: Fence): Promise<Counts> {
 
 export interface Counters {
   source(): Promise<Counts>;
-  /** It first waits for the changes that the source has had so far. */
+  /** Counts the target's keys, after waiting for the changes that the source has had so far. */
   target(): Promise<Counts>;
   /** The result changes when a client writes to the source. */
   writes(): Promise<string>;
@@ -45,11 +45,11 @@ export interface Mismatch {
   readonly database: number;
   readonly sourceKeys: number;
   readonly targetKeys: number;
-  /** False: clients wrote meanwhile, which may explain it. */
+  /** This is false if clients wrote meanwhile, which may explain the mismatch. */
   readonly isCertain: boolean;
 }
 
-/** Null: each database has matched in some round. */
+/** Returns a database whose counts differ, or null if each has matched in some round. */
 export async function findMismatch(counters: Counters): Promise<Mismatch | null> {
   const writes = await counters.writes();
   const first = await counters.source();
@@ -76,13 +76,13 @@ export async function findMismatch(counters: Counters): Promise<Mismatch | null>
 
 export interface Shortfall {
   readonly keys: number;
-  /** False: the server's count kept changing, which may explain it. */
+  /** This is false if the server's count kept changing, which may explain the shortfall. */
   readonly isCertain: boolean;
 }
 
 /**
- * For a tool that scans a live server. `scan` returns the number of keys that it has taken or listed.
- * Null: those are at least as many as the server counted before or after.
+ * Checks a scan of a live server. `scan` returns the number of keys that it has taken or listed.
+ * Returns null if those are at least as many as the server counted before or after.
  */
 export async function findShortfall(
   count: () => Promise<number>,

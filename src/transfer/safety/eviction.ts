@@ -10,7 +10,7 @@ const MIB = 1024 * 1024;
 const HEADROOM = 1.25;
 
 export interface Memory {
-  /** With the catalog's group, if there are several. */
+  /** The number of groups, which includes the catalog's group if there are several. */
   readonly groups: number;
   readonly policy: string | undefined;
   /** Bytes: the limit of all groups or 0, the quota of one group, and what the fullest group holds. */
@@ -19,7 +19,7 @@ export interface Memory {
   readonly fullest: number;
 }
 
-/** Null: the keys fit, or the cluster does not evict. */
+/** Returns a warning with advice, or null if the keys fit or the cluster does not evict. */
 export function evictionOf(name: string, memory: Memory): string | null {
   const { policy = 'noeviction', maxmemory, quota, fullest } = memory;
   if (policy === 'noeviction') return null;
@@ -53,7 +53,7 @@ export async function evictionAt(target: Fence): Promise<string | null> {
   });
 }
 
-/** For a step that opens the cluster in an emergency, and so does not stop for this. */
+/** Only prints the warning, for a step that opens the cluster in an emergency and must not stop. */
 export async function noteEviction(target: Fence, progress: Progress): Promise<void> {
   const eviction = await evictionAt(target).catch(
     ({ message }) => `could not check whether ${target.name} evicts keys: ${message}`,

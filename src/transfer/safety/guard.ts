@@ -39,7 +39,7 @@ export async function guardDeletion(target: Fence, replacement: Replacement): Pr
   if (refusal !== null) throw new TransferFailure(EXIT.ERROR, refusal);
 }
 
-/** Null: the step may go on. */
+/** Returns why the target's data must stay, or null if the step may delete it. */
 export function whyNotDelete({ name, keys, statuses }: Held, by: Replacement): string | null {
   // The count leaves out etcd's keys, which a saved file must have too.
   if (keys === 0 && by.kind !== 'saved') return null;

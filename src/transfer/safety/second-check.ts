@@ -33,7 +33,10 @@ function mismatchText({ origin, fence }: Checked, { database, sourceKeys, target
   return `${origin.name} counts ${countText(sourceKeys, 'key')}${place}, and ${fence.name} counts ${targetKeys}`;
 }
 
-/** Clients may write meanwhile. If that leaves the result open, a note says so. */
+/**
+ * Throws if the two sides count different numbers of keys. Clients may write meanwhile. If that
+ * leaves the result open, a note says so.
+ */
 export async function demandSameCounts(sides: Checked, progress: Progress): Promise<void> {
   const mismatch = await findMismatch(countersOf(sides));
   if (mismatch === null) return;
@@ -57,7 +60,7 @@ export async function demandFitToOpen(sides: Checked, sealed: Fence | null = nul
   if (eviction !== null) throw refusal(`${eviction}, and try again.`);
 }
 
-/** For a target that has stored a snapshot of so many keys, and nothing else. */
+/** Throws unless the target has exactly `keys` keys. Call it when the target has stored only a snapshot. */
 export async function demandKeys(target: Fence, keys: number): Promise<void> {
   const held = totalOf(await countsOf(target));
   if (held === keys) return;

@@ -27,7 +27,10 @@ const NAME_BYTES_SHOWN = 100;
 /** `endsAt` is the earliest time at which the key may expire, in Unix milliseconds. */
 type Row = [database: number, name: string, endsAt: number | null];
 
-/** A hash may also end with its fields. Null: neither `endsAt` nor a field sets a time. */
+/**
+ * Returns the earliest of `endsAt` and the fields' expiry times, because a hash may end with its
+ * fields. Returns null if there is no such time.
+ */
 export function earliestEnd(endsAt: number | null, part: Part): number | null {
   if (!hasExpiringFields(part)) return endsAt;
   return part.expiresAt.reduce((least, ms) => earlierOf(least, ms), endsAt);
@@ -50,13 +53,13 @@ export class WrittenKeys {
   #count = 0;
   #rows: Row[] = [];
   #rowBytes = 0;
-  /** It resolves when all full pages are stored. Null: there is none yet. */
+  /** The scratch file, once all full pages are stored in it. It is null until the first page is full. */
   #file: Promise<FileHandle> | null = null;
   readonly #pageLengths: number[] = [];
   /** Why the scratch file cannot be used. That ends the check, but not the tool's work. */
   #fault: string | null = null;
 
-  /** Calls may overlap. */
+  /** Remembers a written key. Calls may overlap. */
   async add(database: number, key: Uint8Array, endsAt: number | null): Promise<void> {
     if (this.#fault !== null) return;
     this.#count++;

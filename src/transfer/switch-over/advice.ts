@@ -12,24 +12,24 @@ export interface Reach {
 }
 
 export interface Named {
-  /** For a cluster, its addresses as `--to` takes them. */
+  /** The name in messages. A cluster is named by its addresses, as `--to` takes them. */
   readonly name: string;
-  /** Only a cluster has one. */
+  /** How a cluster is reached. Other kinds of source lack this. */
   readonly reach?: Reach;
-  /** By default offsets count bytes. */
+  /** Formats a difference of offsets. By default offsets count bytes. */
   readonly distanceText?: (offsets: number) => string;
 }
 
 export interface Wording {
   readonly source: Named;
   readonly target: Named;
-  /** It starts the message when a wait is over. */
+  /** The words that start the message when a wait times out. */
   readonly waitFailure?: string;
   /** The sides are not those of the operator's command, so its variables do not fit. */
   readonly isReversed?: boolean;
 }
 
-/** For steps that know only the target. */
+/** Stands for the source in the messages of steps that know only the target. */
 export const SOME_SOURCE: Named = { name: 'its source' };
 
 const listText = (nodes: readonly Address[]): string =>

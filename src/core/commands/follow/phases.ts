@@ -52,14 +52,17 @@ const BAD_NUMBERS = 'ERR the numbers or the position are out of range';
 
 export const isAttempt = (text: string): boolean => /^\w{1,64}$/.test(text);
 
-/** The optional number in `word`, which must be the last one. Null: it is invalid. */
+/**
+ * Returns the optional number in `word`, 0 if it is missing, or null if it is invalid or not the
+ * last word.
+ */
 function lastNumberIn(args: Arguments, word: number): number | null {
   if (args.count <= word) return 0;
   const value = args.integer(word) ?? -1;
   return args.count === word + 1 && value >= 0 && value <= REVISION_FLOOR_MAX ? value : null;
 }
 
-/** No bytes: the group has never followed. */
+/** Decodes the record `follow`. Empty bytes stand for the phase `none`. */
 export function readFollowRecord(bytes: Uint8Array): FollowRecord {
   if (bytes.length === 0) return { phase: 'none', attempt: '', count: 0, position: '' };
   const [phase, attempt, count, ...rest] = latin1(bytes).split(' ');
@@ -117,7 +120,7 @@ const begin: Run = (args, keys, out) => {
   out.raw('+OK\r\n');
 };
 
-/** It names the record that its sender has read, so it cannot undo a cut-over or promotion since. */
+/** TAKEOVER names the record that its sender has read, so it cannot undo a cut-over or promotion since. */
 const takeOver: Run = (args, keys, out) => {
   const { phase, attempt } = recordIn(keys);
   const isWord = (word: number, text: string): boolean =>
@@ -145,7 +148,7 @@ const apply: Run = (args, keys, out) => {
   out.raw('+OK\r\n');
 };
 
-/** It names the attempt, so it fails if another importer has begun since its sender looked. */
+/** END and PROMOTE name the attempt, so they fail if another importer has begun since their sender looked. */
 const end: Run = (args, keys, out) => {
   const floor = lastNumberIn(args, 4);
   if (floor === null) return out.error(BAD_NUMBERS);
@@ -173,7 +176,10 @@ const seal: Run = (args, keys, out) => {
   out.raw('+OK\r\n');
 };
 
-/** A cut-over sends it before it opens the target. Of it and an UNSEAL under way, only one succeeds. */
+/**
+ * A cut-over sends CLAIM before it opens the target. Of a CLAIM and a concurrent UNSEAL, only one
+ * succeeds.
+ */
 const claim: Run = (args, keys, out) => {
   const record = recordIn(keys);
   if (record.phase !== 'sealed' || record.attempt !== attemptIn(args)) {
@@ -183,7 +189,7 @@ const claim: Run = (args, keys, out) => {
   out.raw('+OK\r\n');
 };
 
-/** It names the seal's attempt, so a late copy of it cannot undo a later seal. */
+/** UNSEAL names the seal's attempt, so a late copy of it cannot undo a later seal. */
 const unseal: Run = (args, keys, out) => {
   const claims = lastNumberIn(args, 4);
   if (claims === null) return out.error(BAD_NUMBERS);

@@ -22,10 +22,13 @@ export const SOURCE_NAME_BYTES_MAX = 256;
 
 export interface FollowReport {
   readonly reportedAt: number;
-  /** The cluster has every write that the source acknowledged before this time. 0: none is known. */
+  /**
+   * The cluster has every write that the source acknowledged before this time. It is 0 if no such
+   * time is known.
+   */
   readonly currentAt: number;
   readonly isSourceUp: boolean;
-  /** It has one character for each byte. */
+  /** The source's name, with one character for each byte. */
   readonly source: string;
 }
 
@@ -55,7 +58,7 @@ const report: Run = (args, keys, out) => {
   out.raw('+OK\r\n');
 };
 
-/** It names the seal, so the group has taken no write since its sender saved the keys. */
+/** REJOIN names the seal, so the group has taken no write since its sender saved the keys. */
 const rejoin: Run = (args, keys, out) => {
   const attempt = attemptIn(args);
   if (!isAttempt(attempt)) return out.error(BAD_ATTEMPT);

@@ -33,7 +33,7 @@ const HIGHEST_LIMITS: RequestLimits = {
 export const limitsAt = (level: number): RequestLimits =>
   level < LEVEL_6 ? USUAL_NAMED : HIGHEST_LIMITS;
 
-/** etcd's default. */
+/** The default limit on a request's size, which is the same as etcd's. */
 export const REQUEST_BYTES_MAX = SETTING_ROWS.etcdRequestBytesMax.usual;
 export const TTL_SECONDS_MAX = 9_000_000_000;
 /** With a tag and a lease's id, a key must fit a key of the store. */
@@ -153,7 +153,7 @@ function countWhile(puts: readonly Placed<Put>[], holds: (key: Uint8Array) => bo
   return low;
 }
 
-/** False if the paths part into the two branches of one Txn. */
+/** Whether both writes may run. They cannot if their paths part into the two branches of one Txn. */
 function mayMeet(left: readonly number[], right: readonly number[]): boolean {
   for (let at = 0; at < left.length && at < right.length; at++) {
     if (left[at] !== right[at]) return (left[at]! ^ right[at]!) !== 1;
@@ -161,7 +161,7 @@ function mayMeet(left: readonly number[], right: readonly number[]): boolean {
   return true;
 }
 
-/** Whether it goes through the log. */
+/** Whether the request may write, and so goes through the log. */
 export function isWrite(request: Request): boolean {
   if (request.kind === KIND.TXN)
     return request.success.some(isWrite) || request.failure.some(isWrite);

@@ -10,7 +10,7 @@ import { ETCD_ERROR, type EtcdError } from './errors.ts';
 import { KIND, parseRequest, type Request } from './requests.ts';
 
 const NO_LABEL = new Uint8Array(0);
-/** It holds nothing between calls. */
+/** A scratch view, which holds nothing between calls. */
 const HEAD = newCommandView();
 
 /** `label` is empty, or has LABEL_BYTES. */
@@ -53,7 +53,7 @@ export const APPLY_ERRORS: readonly EtcdError[] = [
   ETCD_ERROR.WRITE_REPLY_TOO_LARGE,
 ];
 
-/** Null: it succeeded, and the value is the response. */
+/** Returns the error of a result, or null if the write succeeded and the value is its response. */
 export function errorOfResult(status: number, value: Uint8Array): EtcdError | null {
   switch (status) {
     case STATUS.OK:

@@ -37,20 +37,20 @@ export class ProtoReader {
     return this;
   }
 
-  /** The tag of the next field. 0: there is none. */
+  /** Reads the tag of the next field. Returns 0 if there is no further field. */
   tag(): number {
     if (this.at >= this.end) return 0;
     this.#varint();
     return this.#high !== 0 || this.#low < 8 ? this.#fail() : this.#low;
   }
 
-  /** An int64, an int32 or an enum. */
+  /** Reads an int64, an int32 or an enum. */
   int(): number {
     this.#varint();
     return this.#high === 0 ? this.#low >>> 0 : this.#high * TWO_32 + (this.#low >>> 0);
   }
 
-  /** An int64. For a uint64, pass it to `BigInt.asUintN`. */
+  /** Reads an int64. For a uint64, pass the result to `BigInt.asUintN`. */
   bigint(): bigint {
     this.#varint();
     if ((this.#high | this.#low) === 0) return 0n;
@@ -156,14 +156,14 @@ export class ProtoWriter {
     return this.bytes.slice(0, this.used);
   }
 
-  /** Any safe integer. */
+  /** Writes a field with any safe integer. */
   int(field: number, value: number): void {
     if (value === 0) return;
     this.#varint(intTag(field), 0);
     this.#varint(value | 0, Math.floor(value / TWO_32) | 0);
   }
 
-  /** An int64 or a uint64. */
+  /** Writes a field with an int64 or a uint64. */
   bigint(field: number, value: bigint): void {
     if (value === 0n) return;
     this.#varint(intTag(field), 0);
@@ -174,24 +174,24 @@ export class ProtoWriter {
     this.int(field, value ? 1 : 0);
   }
 
-  /** Bytes or a string. */
+  /** Writes a field with bytes or a string, unless it is empty. */
   span(field: number, source: Uint8Array, at = 0, end = source.length): void {
     if (at < end) this.message(field, source, at, end);
   }
 
-  /** An encoded message, or an element of a list. It is written even if it is empty. */
+  /** Writes an encoded message or an element of a list, even if it is empty. */
   message(field: number, source: Uint8Array, at = 0, end = source.length): void {
     this.head(field, end - at);
     this.raw(source, at, end);
   }
 
-  /** The tag and the length of a field whose content follows. */
+  /** Writes the tag and the length of a field whose content follows. */
   head(field: number, length: number): void {
     this.#varint(bytesTag(field), 0);
     this.#varint(length, 0);
   }
 
-  /** Fields that are already encoded. */
+  /** Appends fields that are already encoded. */
   raw(source: Uint8Array, at = 0, end = source.length): void {
     const to = this.reserve(end - at);
     copyBytes(this.bytes, to, source, at, end - at);

@@ -24,7 +24,7 @@ export const SORT_TARGET = { KEY: 0, VERSION: 1, CREATE: 2, MOD: 3, VALUE: 4 } a
 export const COMPARE_RESULT = { EQUAL: 0, GREATER: 1, LESS: 2, NOT_EQUAL: 3 } as const;
 export const COMPARE_TARGET = { VERSION: 0, CREATE: 1, MOD: 2, VALUE: 3, LEASE: 4 } as const;
 
-/** The conditions and operations of a Txn at all depths, and its depth. */
+/** The limits on a Txn: its conditions and operations at all depths, and its depth. */
 export const TXN_PARTS_MAX = 2048;
 const TXN_DEPTH_MAX = 129;
 
@@ -78,7 +78,7 @@ export interface Txn {
   readonly compares: Compare[];
   readonly success: Operation[];
   readonly failure: Operation[];
-  /** It exceeds one of our two bounds, and was not read to its end. */
+  /** Whether the Txn exceeds TXN_PARTS_MAX or TXN_DEPTH_MAX, and so was not read to its end. */
   isTooLarge: boolean;
 }
 
@@ -92,9 +92,9 @@ export interface Compact {
 export interface LeaseRequest {
   readonly kind: (typeof KIND)[Extract<keyof typeof KIND, `LEASE${string}`>];
   id: bigint;
-  /** Only in LEASE_GRANT. */
+  /** The requested time to live, which only LEASE_GRANT has. */
   ttlSeconds: number;
-  /** Only in LEASE_TIME_TO_LIVE. */
+  /** Whether to list the lease's keys, which only LEASE_TIME_TO_LIVE can ask for. */
   wantsKeys: boolean;
 }
 
@@ -115,11 +115,11 @@ export const hasFilter = ({ modMin, modMax, createMin, createMax }: Range): bool
   modMin !== 0 || modMax !== 0 || createMin !== 0 || createMax !== 0;
 
 const NONE = new Uint8Array(0);
-/** Neither holds anything between calls. */
+/** The parser's scratch state. Neither object holds anything between calls. */
 const reader = new ProtoReader();
 const counted = { parts: 0 };
 
-/** Null: the kind is unknown, or the bytes are not valid protobuf. */
+/** Returns null if the kind is unknown, or the bytes are not valid protobuf. */
 export function parseRequest(
   kind: number,
   bytes: Uint8Array,

@@ -10,7 +10,7 @@ import type { EtcdSpace } from './space.ts';
 import { KEY_VALUE, VERSION_HEAD_BYTES } from './version.ts';
 
 const NONE = new Uint8Array(0);
-/** It holds nothing between calls. */
+/** A scratch buffer, which holds nothing between calls. */
 const ADDRESS = new Uint8Array(ADDRESS_BYTES);
 
 /** The fields of a KeyValue. A delete has only a key and `mod`. */
@@ -27,13 +27,16 @@ export interface KeyValue {
 export const storedBytesMax = (key: Uint8Array, valueBytes: number): number =>
   2 * key.length + valueBytes + 384;
 
-/** The same for a put, which may keep the key's present value. */
+/** Returns `storedBytesMax` for a put, which may keep the key's present value. */
 export function storedBytesOf({ version }: EtcdSpace, put: Put): number {
   const isKept = put.keepsValue && version.find(put.key);
   return storedBytesMax(put.key, isKept ? version.end - version.valueAt : put.value.length);
 }
 
-/** Returns whether the key existed. `space.version` is then its version before. */
+/**
+ * Writes a new version, and returns whether the key existed. If so, `space.version` is its previous
+ * version.
+ */
 export function putKey(space: EtcdSpace, put: Put): boolean {
   const { version: before, names, cell } = space;
   const { key } = put;
@@ -57,7 +60,10 @@ export function putKey(space: EtcdSpace, put: Put): boolean {
   return exists;
 }
 
-/** The key exists, and is no view into a page. Afterwards `space.version` is its version before. */
+/**
+ * Deletes a key that exists. `key` must not be a view into a page. Afterwards `space.version` is
+ * the key's previous version.
+ */
 export function deleteKey(space: EtcdSpace, key: Uint8Array): void {
   const { version: before, records, names, cell } = space;
   const mod = space.revision + 1;
@@ -88,7 +94,7 @@ export function restoreKey(space: EtcdSpace, fields: KeyValue): void {
   storeVersion(space, fields, false);
 }
 
-/** Undoes `restoreKey`, if the key exists. It is no view into a page. */
+/** Undoes `restoreKey`, if the key exists. `key` must not be a view into a page. */
 export function eraseKey(space: EtcdSpace, key: Uint8Array): void {
   const { version, records, names, cell } = space;
   if (!version.loadNewest(key)) return;
@@ -124,7 +130,7 @@ function addName(space: EtcdSpace, key: Uint8Array, wasGone: boolean): void {
   space.historyBytes -= headBytesOf(key.length);
 }
 
-/** Stores it at the address located last. With `hasPrevious`, `space.version` is the one before. */
+/** Stores a version at the address located last. With `hasPrevious`, `space.version` is the one before. */
 function storeVersion(space: EtcdSpace, fields: KeyValue, hasPrevious: boolean): void {
   const { version: before } = space;
   const writer = space.recordWriter.clear();

@@ -2,8 +2,8 @@
  * etcd's keys in a group that copies an etcd, or one of its snapshots (ADR 0099).
  *
  * 1. The group has the source's revision, unless its own was higher before. It has no history.
- * 2. It is compacted past that revision. A watch from the next one misses nothing. A watch from the
- *    revision itself is refused, because its events are not there.
+ * 2. The group is compacted past that revision. A watch from the next one misses nothing. A watch
+ *    from the revision itself is refused, because its events are not there.
  * 3. Only a DEL removes a key. A key may come before its lease, and a lease stays while it has keys.
  */
 import { crc32c } from '../../../base/crc32c.ts';
@@ -26,7 +26,7 @@ import type { Steps } from './walk.ts';
 export const stampOf = ({ create, mod, count, lease, value }: Omit<KeyValue, 'key'>): string =>
   `${create} ${mod} ${count} ${lease} ${crc32c(value, 0, value.length)}`;
 
-/** Returns why it cannot, or null. A refusal has changed nothing. */
+/** Applies an importer's changes. Returns null, or the reason for a refusal, which changes nothing. */
 export function* copy(
   space: EtcdSpace,
   revision: number,

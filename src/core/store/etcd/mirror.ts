@@ -14,7 +14,7 @@ import { beginRestore, compactTo, NO_ROOM } from './restore.ts';
 import type { EtcdSpace } from './space.ts';
 import type { Steps } from './walk.ts';
 
-/** A page ends once it has read so much. */
+/** A page of stamps ends once this many bytes of keys and values were read for it. */
 export const PAGE_BYTES = 1024 * 1024;
 
 /** The most that these changes add to the quota. */
@@ -27,7 +27,7 @@ export function growthOf(changes: readonly (EtcdChange | CopiedChange)[]): numbe
   return bytes;
 }
 
-/** Returns why it cannot, or null. A refusal has changed nothing. */
+/** Applies an importer's changes. Returns null, or the reason for a refusal, which changes nothing. */
 export function* mirror(
   space: EtcdSpace,
   floor: number,
@@ -67,7 +67,7 @@ function* revokeAll(space: EtcdSpace): Steps<void> {
   }
 }
 
-/** It looks at up to `count` keys from `from` on, and leaves out those with a lease. */
+/** Returns the stamps of up to `count` keys from `from` on, leaving out those with a lease. */
 export function stampsOf(space: EtcdSpace | null, from: Uint8Array, count: number): StampPage {
   const stamps: [Uint8Array, string][] = [];
   if (space === null) return { stamps, next: null };

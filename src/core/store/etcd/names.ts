@@ -86,7 +86,10 @@ export class Names extends StoredTree {
     this.count = other.count;
   }
 
-  /** Goes to the first key of LIVE or GONE in a range that has an end. Returns how many it has. */
+  /**
+   * Goes to the first key of LIVE or GONE in a range that has an end. Returns the number of keys in
+   * the range.
+   */
   seekRange(list: number, range: KeyRange): number {
     if (this.root === 0) return 0;
     const cell = this.#cell;
@@ -95,7 +98,7 @@ export class Names extends StoredTree {
     return Math.max(0, to - this.seekFrom(cell.of(list).key(range.key).span));
   }
 
-  /** Goes to the first cell from `cell` on. False: it differs in the first `prefixBytes`. */
+  /** Goes to the first cell from `cell` on. Returns false unless the two share their first `prefixBytes`. */
   seekWithin({ span }: Cell, prefixBytes: number): boolean {
     if (this.root === 0 || this.seekFrom(span) === this.count) return false;
     return this.hasPrefix(span.source, prefixBytes);

@@ -14,7 +14,7 @@ export const CANDIDATE_BYTES = 64;
 
 interface Totals {
   count: number;
-  /** The keys that have passed the filters. */
+  /** The number of keys that have passed the filters. */
   passed: number;
 }
 
@@ -57,7 +57,7 @@ export const passesFilters = ({ mod, create }: Version, range: Range): boolean =
 interface Candidate {
   readonly revision: number;
   readonly position: number;
-  /** Its place in the order of keys, which breaks ties. */
+  /** The key's place in the order of keys, which breaks ties. */
   readonly place: number;
   readonly rank: number;
 }

@@ -1,9 +1,9 @@
 /**
  * A read of etcd's API. It runs between entries, in slices, and writes go on between them.
  *
- * 1. Its first step fixes the revision. So its data and its header come from one state.
- * 2. If a compaction passes what it reads, it starts again. A revision that it names is then refused.
- *    A stream that has given parts cannot start again.
+ * 1. A read's first step fixes the revision. So its data and its header come from one state.
+ * 2. If a compaction passes the revision being read, the read starts again. A revision that it
+ *    names is then refused. A stream that has given parts cannot start again.
  */
 import { assert } from '../../../base/assert.ts';
 import { WORK } from '../../budget.ts';
@@ -23,13 +23,13 @@ const STARTS_MAX = 8;
 export interface ReadOptions {
   /** The log time that an entry would get now. Only TimeToLive needs it. */
   readonly stampNow: number;
-  /** A RangeStream: its parts are taken after each step. */
+  /** Whether the read is a RangeStream, whose parts are taken after each step. */
   readonly isStream: boolean;
 }
 
 export class EtcdRead {
   error: EtcdError | null = null;
-  /** For the header. */
+  /** The revision for the response's header. */
   revision = 0;
   readonly #space: EtcdSpace;
   readonly #request: Request;
@@ -47,7 +47,10 @@ export class EtcdRead {
     this.#options = options;
   }
 
-  /** Works until the store's budget is spent, but does at least a little. True: it has ended. */
+  /**
+   * Works until the store's budget is spent, but does at least a little. Returns whether the read
+   * has ended.
+   */
   step(): boolean {
     const space = this.#space;
     assert(space.state.paused === null, 'internal', 'half a command is exposed');

@@ -50,7 +50,7 @@ export class Records {
     this.table = tableOf(state, ETCD);
   }
 
-  /** What that record counts towards the quota. */
+  /** The bytes that the record in `found` counts towards the quota. */
   get foundBytes(): number {
     return this.found.keyBytes + this.found.valueBytes + KEY_OVERHEAD_BYTES;
   }

@@ -21,11 +21,11 @@ import { Reply, WRITE_REPLY_BYTES_MAX } from './reply.ts';
 import type { Version } from './version.ts';
 import { isDue, type Run, type Steps, walkKeys } from './walk.ts';
 
-/** More than the response to one operation or Txn has besides its keys. */
+/** An upper bound on the response to one operation or Txn, without its keys. */
 const PART_BYTES = 64;
 /** The most that a KeyValue's tag and length take. */
 const FIELD_BYTES = 5;
-/** It leaves room for the request's own puts among the candidates of a sorted range. */
+/** This limit leaves room for the request's own puts among the candidates of a sorted range. */
 export const MEASURED_REPLY_BYTES_MAX = WRITE_REPLY_BYTES_MAX + TXN_PARTS_MAX * CANDIDATE_BYTES;
 
 type Change = Put | DeleteRange;

@@ -25,7 +25,7 @@ const HEADER_REVISION = 3;
 export class Reply {
   readonly writer: ProtoWriter;
   readonly bytesMax: number;
-  /** It has exceeded `bytesMax`, and holds nothing of use. */
+  /** Whether the reply has exceeded `bytesMax`, and holds nothing of use. */
   isOver = false;
   parts: Uint8Array[] = [];
   /** The bytes in `parts`. */
@@ -48,7 +48,7 @@ export class Reply {
     this.check();
   }
 
-  /** Call it after adding an element of a list to `writer`. */
+  /** Enforces the limit, and closes a full part. Call it after adding an element of a list to `writer`. */
   check(): void {
     if (this.bytes > this.bytesMax) this.giveUp();
     else if (this.writer.used >= PART_BYTES) this.closePart();
@@ -101,7 +101,7 @@ export class Reply {
     writer.clear();
   }
 
-  /** No nested message may be open. */
+  /** Removes and returns the closed parts. No nested message may be open. */
   takeParts(): Uint8Array[] {
     const { parts } = this;
     this.parts = [];

@@ -76,7 +76,10 @@ function* decide(run: Run, txn: Txn, plan: Plan): Steps<void> {
   }
 }
 
-/** It must hold for every key of its range. Without keys, numbers are 0 and no value matches. */
+/**
+ * Whether the condition holds for every key of its range. Without keys, numbers are 0 and no value
+ * matches.
+ */
 function* holds(run: Run, compare: Compare): Steps<boolean> {
   let hasKeys = false;
   const holdsForAll = yield* walkKeys(run, compare, run.present, (version) => {
@@ -137,7 +140,7 @@ function growthOf(space: EtcdSpace, chosen: readonly Operation[]): number {
   return growth;
 }
 
-/** `outcomes` has the next one last. */
+/** Runs one operation. `outcomes` is a stack of the Txns' decisions, with the next one last. */
 function* perform(run: Run, operation: Operation, outcomes: boolean[]): Steps<void> {
   const { space, reply } = run;
   if (operation.kind === KIND.PUT) {

@@ -24,12 +24,12 @@ const LEASE_TAG = intTag(KEY_VALUE.LEASE);
 const NONE = new Uint8Array(0);
 
 export class Version {
-  /** Its address. That of a restored key has revision 0. */
+  /** The version's address is its revision and position. The address of a restored key has revision 0. */
   revision = 0;
   position = 0;
   isDelete = false;
   bytes: Uint8Array = NONE;
-  /** The KeyValue, and where it would end without its value. */
+  /** The offsets of the KeyValue in `bytes`, and where it would end without its value. */
   at = 0;
   end = 0;
   bareEnd = 0;
@@ -48,7 +48,7 @@ export class Version {
     this.#space = space;
   }
 
-  /** False: there is no such version. It leaves the view as it was. */
+  /** Loads the version at this address. If there is none, it returns false and leaves the view as it was. */
   load(revision: number, position: number): boolean {
     const { records } = this.#space;
     if (!records.locateVersion(revision, position)) return false;

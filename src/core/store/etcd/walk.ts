@@ -16,11 +16,11 @@ import type { Version } from './version.ts';
 export interface Run {
   readonly space: EtcdSpace;
   readonly reply: Reply;
-  /** It yields once the reply has this many bytes. */
+  /** The request yields once the reply has this many bytes. */
   readonly pauseBytes: number;
   /** The revision that counts as the present. */
   present: number;
-  /** The oldest revision that it has begun to read. */
+  /** The oldest revision that the request has begun to read. */
   oldest: number;
 }
 
@@ -62,7 +62,7 @@ export function* walkKeys(
   return true;
 }
 
-/** Follows `space.version` back to the revision. False: the key has no version there. */
+/** Follows `space.version` back to the revision. Returns false if the key has no version there. */
 function* goBack(run: Run, revision: number): Steps<boolean> {
   const { version } = run.space;
   while (version.loadPrevious(version)) {

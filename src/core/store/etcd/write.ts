@@ -86,7 +86,7 @@ function* runOther(run: Run, request: Request): Steps<EtcdError | null> {
   return null;
 }
 
-/** What an entry does after its commands. */
+/** Expires leases, sweeps history and saves the counters, after the commands of each entry. */
 export function* endEtcdEntry(space: EtcdSpace): Job {
   yield* expireSome(space);
   yield* sweepSome(space);

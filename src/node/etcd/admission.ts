@@ -43,7 +43,7 @@ export function takeEvent(node: EtcdNode, event: CallEvent): void {
   }
 }
 
-/** False: it must wait. */
+/** Starts the call, or ends it with an error. Returns false if the call must wait. */
 function tryStart(node: EtcdNode, { call, bytes }: CallEvent): boolean {
   const { logins, replies } = node.etcd;
   const { name, shape } = call.method;

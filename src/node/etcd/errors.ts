@@ -22,7 +22,7 @@ export const NOT_ELECTED = { code: GRPC.UNKNOWN, text: 'election: not leader' };
 export const NOBODY_ELECTED = { code: GRPC.UNKNOWN, text: 'election: no leader' };
 export const NO_LEADER_KEY = { code: GRPC.UNKNOWN, text: '"leader" field must be provided' };
 
-/** For a write that was certainly not applied. */
+/** Returns etcd's error for a write that was refused, and so certainly not applied. */
 export function errorOfRefusal(code: ErrorCode): EtcdError {
   switch (code) {
     case 'NO_LEADER':

@@ -40,7 +40,7 @@ export class Health {
   /** The open calls of Watch, and whether each has named the service that exists. */
   readonly watches = new Map<Call, boolean>();
   #bytes = 0;
-  /** What those calls were told last. */
+  /** The status that the calls of Watch were told last. */
   #status: Status = 'UNKNOWN';
 
   start(node: EtcdNode, call: Call, message: Uint8Array): void {

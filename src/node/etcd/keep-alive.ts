@@ -14,7 +14,7 @@ export class KeepAlive implements Stream {
   /** The numbers of requests and of responses so far. */
   #requests = 0;
   #responses = 0;
-  /** By number: the outcomes that wait for earlier ones. */
+  /** The outcomes that wait for earlier ones, by the number of their request. */
   readonly #outcomes = new Map<number, Outcome>();
   #isHalfClosed = false;
 

@@ -18,7 +18,7 @@ import { decodeMessage, encodeMessage } from '../../core/protocol/grpc/objects.t
 import { NO_LEADER_KEY, NOBODY_ELECTED, NOT_ELECTED, SESSION_EXPIRED } from './errors.ts';
 import type { Decided, Recipe, Run, Steps } from './recipes.ts';
 
-/** For a contender without a lease. Nobody renews it. */
+/** The TTL of the lease that a contender gets if it brings none. Nobody renews that lease. */
 const TTL_SECONDS = 60;
 const NONE = new Uint8Array(0);
 
@@ -29,7 +29,7 @@ const contendersOf = (name: Uint8Array): KeyRange => ({
   end: within(name, '0'),
 });
 
-/** Revision 0: the key does not exist. */
+/** The condition that the key was created at this revision. Revision 0 means that it does not exist. */
 const createdAt = (key: Uint8Array, createRevision: number): Draft<'Compare'>[] => [
   { key, target: COMPARE_TARGET.CREATE, createRevision },
 ];
@@ -44,7 +44,7 @@ function byCreation(name: Uint8Array, options: Draft<'RangeRequest'>): Draft<'Re
 const foundIn = ({ responses }: Decided): Message<'KeyValue'> | undefined =>
   responses[0]?.responseRange?.kvs[0];
 
-/** Null: its key went while it waited. */
+/** Enters the contest and waits to win it. Returns null if the contender's key was deleted meanwhile. */
 function* contend(
   run: Run,
   request: Message<'CampaignRequest'>,
@@ -142,7 +142,7 @@ const leader: Recipe = function* (run, message) {
   return { revision: found.revision, parts: [encodeMessage('LeaderResponse', { kv })] };
 };
 
-/** It reads at the revision of each change, so it leaves out no proclamation. */
+/** Observe reads at the revision of each change, so it leaves out no proclamation. */
 const observe: Recipe = function* (run, message) {
   const request = decodeMessage('LeaderRequest', message);
   if (request === null) return ETCD_ERROR.MALFORMED;

@@ -33,20 +33,20 @@ interface Token {
   readonly name: string;
   readonly created: number;
   readonly endsAt: number;
-  /** The hash that it was signed with. Empty: its user needs no password. */
+  /** The password hash that the token's signature covers. It is empty if the user needs no password. */
   readonly hash: string;
 }
 
-/** Rule 3. */
+/** Whether tokens count: the cluster has users, and authentication is not disabled (rule 3). */
 const usesTokens = (users: Users): boolean => users.revision > 0 && users.etcdGuest === null;
 
 export class Logins {
-  /** Those whose signature was right, the oldest first. */
+  /** The tokens whose signature was right, the oldest first. */
   readonly #tokens = new Map<string, Token>();
   readonly #checks = new Map<number, (answer: PasswordAnswer) => void>();
   #next = FIRST_CHECK;
 
-  /** The host has checked a password. False: it was not ours. */
+  /** Takes the host's verdict on a password. Returns false if this object did not ask for the check. */
   takeAnswer(id: number, verdict: PasswordAnswer): boolean {
     const checked = this.#checks.get(id);
     this.#checks.delete(id);
@@ -54,7 +54,7 @@ export class Logins {
     return checked !== undefined;
   }
 
-  /** Null: ask again later. */
+  /** Returns the call's user or an error, or null while the key that signed its token is being fetched. */
   userOf(node: EtcdNode, call: Call): User | EtcdError | null {
     const { users, gate } = node.connections.logins;
     if (call.token === '' || !usesTokens(users)) {
@@ -71,7 +71,7 @@ export class Logins {
     return ETCD_ERROR.INVALID_AUTH_TOKEN;
   }
 
-  /** Rule 1. Null: it is not valid. */
+  /** Parses the call's token and verifies its signature (rule 1). Returns null if the token is not valid. */
   #open(node: EtcdNode, call: Call): Token | 'wait' | null {
     const [, claims = '', name = '', created, endsAt, keyId = '', signature = ''] =
       TOKEN.exec(call.token) ?? [];
@@ -90,7 +90,7 @@ export class Logins {
     return token;
   }
 
-  /** Rule 4. */
+  /** Answers Authenticate, after catching up with the leader (rule 4). */
   authenticate(node: EtcdNode, call: Call, message: Uint8Array): void {
     const request = decodeMessage('AuthenticateRequest', message);
     if (request === null) {

@@ -1,9 +1,9 @@
 /**
  * Tells watchers their progress: "you have had all events through this revision".
  *
- * 1. It is the revision before the front, and only for watchers that are current (watchers.ts).
- * 2. One that a stream has asked for holds for all its watchers, so it waits for the last.
- * 3. It is never below a start that a client has named. The client would resume too early.
+ * 1. Progress is the revision before the front. Only watchers that are current get it (watchers.ts).
+ * 2. Progress that a stream has asked for holds for all its watchers, so it waits for the last.
+ * 3. Progress is never below a start that a client has named. The client would resume too early.
  */
 import { type Budget, WORK } from '../../core/budget.ts';
 import type { Etcd } from './state.ts';
@@ -14,17 +14,17 @@ const PERIOD_MS = 5000;
 const NO_EVENTS: readonly Uint8Array[] = [];
 
 export class Progress {
-  /** The streams that have asked. */
+  /** The streams that have requested their progress, and wait for it. */
   readonly asking = new Set<WatchStream>();
   periodAt = 0;
-  /** The watchers that have yet to get this period's. */
+  /** The watchers that have yet to get this period's progress notification. */
   #untold: Iterator<Watcher> | null = null;
 
   get hasWork(): boolean {
     return this.#untold !== null;
   }
 
-  /** Call it while the front is settled. */
+  /** Sends requested and periodic progress. Call it while the front is settled. */
   tell({ watchers }: Etcd, now: number, budget: Budget): void {
     const through = watchers.front.revision - 1;
     for (const stream of this.asking) {

@@ -30,10 +30,10 @@ const NO_WORK: ReadJob = { step: () => true, error: null, revision: 0, takeParts
 
 export interface Read {
   readonly call: Call;
-  /** Its bytes must not change. Null: the read brings its own job. */
+  /** The request, whose bytes must not change. It is null if the read brings its own job. */
   readonly request: Request | null;
   readonly done: Done;
-  /** Takes the parts of a stream before its last. Null: it is no stream. */
+  /** Sends the parts of a stream before its last. It is null if the read is no stream. */
   readonly sendPart: ((parts: readonly Uint8Array[]) => void) | null;
   job: ReadJob | null;
 }
@@ -45,13 +45,13 @@ interface Round {
 }
 
 export class Reads {
-  /** Oldest first. */
+  /** The rounds that wait for their barrier, oldest first. */
   readonly rounds: Round[] = [];
   /** The reads that have arrived since the last round began. */
   #arrived: Read[] = [];
   readonly ready: Read[] = [];
   readonly long: Read[] = [];
-  /** Rule 4. */
+  /** The streams that wait until their client reads again (rule 4). */
   readonly stalled = new Map<Call, Read>();
 
   get hasWork(): boolean {
@@ -76,13 +76,16 @@ export class Reads {
     else this.catchUp(call, (error) => then(isLeaderless(error) ? null : error));
   }
 
-  /** The stream's client reads again, or has gone. */
+  /** Ends a stream's stall, because its client reads again or has gone. */
   resume(call: Call): void {
     const read = this.stalled.get(call);
     if (this.stalled.delete(call) && call.isOpen) this.long.push(read!);
   }
 
-  /** Rule 1. Call it before the turn's proposals, and again after apply. */
+  /**
+   * Begins a round for new reads, and releases the reads whose barrier has passed (rule 1). Call it
+   * before the turn's proposals, and again after apply.
+   */
   ask(node: NodeState): void {
     const { rounds } = this;
     if (this.#arrived.length > 0) {
@@ -106,7 +109,10 @@ export class Reads {
     }
   }
 
-  /** `budget` is the store's. Each of the two queues may use its limit. */
+  /**
+   * Runs the ready reads, and then the long ones. `budget` is the store's. Each of the two queues
+   * may use its limit.
+   */
   run(node: NodeState, budget: Budget): void {
     const { ready, long } = this;
     const { limit } = budget;
@@ -126,7 +132,10 @@ export class Reads {
     budget.limit = limit;
   }
 
-  /** Returns its work. An unfinished read goes to `place` among the long ones. Null: to their end. */
+  /**
+   * Runs one slice of a read, and returns the work spent. An unfinished read goes to `place` among
+   * the long reads, or to their end if `place` is null.
+   */
   #slice(node: NodeState, read: Read, work: number, place: number | null): number {
     const { call, request, sendPart } = read;
     if (!call.isOpen) {
@@ -152,7 +161,7 @@ export class Reads {
     return spent;
   }
 
-  /** The replica has lost its state. */
+  /** Ends all reads with an error, because the replica has lost its state. */
   failAll(error: EtcdError): void {
     const reads = [
       ...this.#arrived.splice(0),

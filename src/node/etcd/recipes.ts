@@ -25,7 +25,7 @@ import { WATCHER_BYTES_MAX } from './watch-streams.ts';
 import { type Outlet, Watcher } from './watchers.ts';
 
 export type Steps<Result> = Generator<(done: Done) => void, Result, Response>;
-/** It returns the call's last response, or its error. */
+/** A recipe returns the call's last response, or its error. */
 export type Recipe = (run: Run, message: Uint8Array) => Steps<Outcome>;
 export type Decided = Message<'TxnResponse'> & { readonly revision: number };
 
@@ -41,7 +41,7 @@ export class Run implements Stream, Outlet {
   readonly #steps: Steps<Outcome>;
   readonly #requestBytes: number;
   #watcher: Watcher | null = null;
-  /** Ends the wait for the watcher, or for the client to read. Null: a request is open instead. */
+  /** Ends the wait for the watcher, or for the client to read. It is null while a request is open instead. */
   #wake: Done | null = null;
   #state: 'running' | 'cancelled' | 'ended' = 'running';
 
@@ -96,7 +96,7 @@ export class Run implements Stream, Outlet {
     return decodeMessage('LeaseGrantResponse', concatBytes(parts))!.id;
   }
 
-  /** Returns the revision of the range's first change after `revision`. 0: a compaction hides it. */
+  /** Returns the revision of the range's first change after `revision`, or 0 if a compaction hides it. */
   *change({ key, end }: KeyRange, revision: number, wantsPuts: boolean): Steps<number> {
     const { watchers } = this.#node.etcd;
     const kinds = { wantsPuts, wantsDeletes: true, previousAfter: Number.POSITIVE_INFINITY };

@@ -12,12 +12,12 @@ import { type EtcdNode, groupOf, type Outcome, type Stream } from './state.ts';
 const COPIED_BYTES_MAX = 8 * 1024;
 
 export class Replies {
-  /** By the method's number: the calls so far. */
+  /** The number of calls so far, indexed by the method's number. */
   readonly calls = METHODS.map(() => 0);
-  /** By gRPC's code: the calls that ended with it. */
+  /** The number of calls that ended with each of gRPC's error codes. */
   readonly errors = Object.values(GRPC).map(() => 0);
   readonly counts: CallCounts;
-  /** It holds nothing between two messages. */
+  /** This writer holds nothing between two messages. */
   readonly #writer = new ProtoWriter();
   /** The fields of a header that never change. */
   #ids: Uint8Array | null = null;
@@ -49,7 +49,10 @@ export class Replies {
   }
 }
 
-/** Member ids are the nodes' ids. A cluster's is the start of its own, and never 0. */
+/**
+ * Encodes the header's ids. The member id is the node's id. The cluster id is the start of our
+ * cluster's id, and never 0.
+ */
 function idsOf({ cluster, config }: NodeState): Uint8Array {
   const writer = new ProtoWriter();
   writer.bigint(1, BigInt(`0x${cluster!.slice(0, 16)}`) | 1n);
@@ -82,7 +85,10 @@ export function answer(node: EtcdNode, call: Call, outcome: Outcome): void {
   }
 }
 
-/** `requestBytes`: the size of the request that the stream keeps. */
+/**
+ * Registers a stream, and counts its memory. `requestBytes` is the size of the request that the
+ * stream keeps.
+ */
 export function openStream({ etcd }: EtcdNode, stream: Stream, requestBytes = 0): void {
   const bytes = streamBytesOf(stream.call) + requestBytes;
   stream.call.owner = stream;
@@ -90,7 +96,7 @@ export function openStream({ etcd }: EtcdNode, stream: Stream, requestBytes = 0)
   etcd.streamBytes += bytes;
 }
 
-/** Null: the client has cancelled it. */
+/** Ends a stream, and frees its memory. `status` is null if the client has cancelled the call. */
 export function endStream({ etcd }: EtcdNode, stream: Stream, status: CallStatus | null): void {
   etcd.streamBytes -= etcd.streams.get(stream) ?? 0;
   if (!etcd.streams.delete(stream)) return;

@@ -31,14 +31,14 @@ const NONE = new Uint8Array(0);
 /** The memory of a read of one lease's keys, before it runs. */
 const CHECK_BYTES = 512;
 
-/** `message` is copied. */
+/** Checks a request and the caller's rights, and starts the request. `message` is copied. */
 export function submit(
   node: EtcdNode,
   caller: Caller,
   { kind, message }: { readonly kind: number; readonly message: Uint8Array },
   done: Done,
 ): void {
-  // The request has views into it, and a read outlives the turn.
+  // The message is copied, because the request has views into it and a read outlives the turn.
   const bytes = kind === KIND.PUT ? message : new Uint8Array(message);
   const request = checkRequest(kind, bytes, storeOf(node).settings?.named);
   if ('code' in request) done(request);
@@ -75,7 +75,7 @@ function allows(user: User, request: Request): boolean {
   );
 }
 
-/** The leases that it revokes, renews or may put a key on. */
+/** The leases that the request revokes, renews or may put a key on. */
 function leasesIn(request: Request): bigint[] {
   if (request.kind === KIND.TXN) return [...request.success, ...request.failure].flatMap(leasesIn);
   if (request.kind === KIND.PUT) return request.lease === 0n ? [] : [request.lease];
@@ -84,7 +84,7 @@ function leasesIn(request: Request): bigint[] {
     : [];
 }
 
-/** `outcome` lists a lease's keys. Null: the caller has the right to them all. */
+/** `outcome` lists a lease's keys. Returns null if the caller has the right to them all. */
 function errorInLease(node: EtcdNode, caller: Caller, outcome: Outcome, access: number) {
   if ('code' in outcome) return outcome;
   const { keys } = decodeMessage('LeaseTimeToLiveResponse', concatBytes(outcome.parts))!;
@@ -135,7 +135,7 @@ function startWithLeases(
   }
 }
 
-/** RangeStream. Only its last message has a header. */
+/** Answers a RangeStream. Only its last message has a header. */
 export function streamRange(node: EtcdNode, caller: Caller, message: Uint8Array): void {
   const { call, user } = caller;
   const { reads, replies } = node.etcd;

@@ -19,7 +19,7 @@ const KEYS_MAX = 256;
 const UNKNOWN_MAX = 1024;
 const ASK_EVERY_MS = 200;
 const WAIT_MS = 1000;
-/** After that, an unknown key is asked for again. */
+/** After this time, an unknown key is asked for again. */
 const GIVEN_UP_MS = 10_000;
 
 const TYPE = { ASK: 1, KEYS: 2 } as const;
@@ -28,7 +28,7 @@ const ENDS_AT = 40;
 const KEY_BYTES = 48;
 
 export interface TokenKey {
-  /** Both are in hexadecimal. */
+  /** The id and the secret are both in hexadecimal. */
   readonly id: string;
   readonly secret: string;
   readonly endsAt: number;
@@ -37,11 +37,11 @@ export interface TokenKey {
 export class TokenKeys {
   readonly #byId = new Map<string, TokenKey>();
   #own: TokenKey | null = null;
-  /** Rule 2: since when each id is wanted, the oldest first. */
+  /** When each unknown key was first asked for, oldest first (rule 2). */
   readonly #unknown = new Map<string, number>();
   #askedAt = Number.NEGATIVE_INFINITY;
 
-  /** Rule 1. */
+  /** Returns the key that this node signs with. It draws and shares a new one when that is due (rule 1). */
   own(node: NodeState): TokenKey {
     const wall = Math.floor(node.wall);
     if (this.#own !== null && wall + TOKEN_LIFETIME_MS <= this.#own.endsAt) return this.#own;
@@ -53,7 +53,10 @@ export class TokenKeys {
     return this.#own;
   }
 
-  /** Rule 2. Null: no node has it, or it has ended. */
+  /**
+   * Finds a key, and asks the members for an unknown one (rule 2). Returns null if no node has the
+   * key, or it has expired.
+   */
   find(node: NodeState, id: string): TokenKey | 'wait' | null {
     const key = id === this.#own?.id ? this.#own : this.#byId.get(id);
     if (key !== undefined) return node.wall < key.endsAt ? key : null;

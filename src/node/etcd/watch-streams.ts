@@ -34,9 +34,9 @@ export interface Watch {
   readonly watcher: Watcher;
   readonly allowsFragments: boolean;
   readonly wantsProgress: boolean;
-  /** The start that its client has named. 0: none. */
+  /** The start revision that the client has named, or 0 if it has named none. */
   readonly namedStart: number;
-  /** It has had no event since the last periodic progress. */
+  /** Whether the watch has had no event since the last periodic progress. */
   isQuiet: boolean;
 }
 
@@ -46,7 +46,7 @@ export class WatchStream implements Stream, Outlet {
   readonly watches = new Map<bigint, Watch>();
   behind = 0;
   readonly stalled = new Set<Watcher>();
-  /** Progress that it has asked for must be at this revision or later. */
+  /** Progress that the client has asked for must be at this revision or later. */
   askedRevision = 0;
   /** The watches whose named start the front may not have passed yet. */
   readonly early = new Set<Watch>();
@@ -109,7 +109,7 @@ export class WatchStream implements Stream, Outlet {
     this.#respond({ watchId: id, created: true });
   }
 
-  /** Clients match these texts. */
+  /** Returns why the watch cannot be created, or null. Clients match these texts. */
   #refusalOf(request: Message<'WatchCreateRequest'>, range: KeyRange): string | null {
     const { key, end } = range;
     if (request.startRevision < 0) return ETCD_ERROR.COMPACTED.text;
@@ -144,7 +144,10 @@ export class WatchStream implements Stream, Outlet {
     send(this.call, writer, [encodeMessage('WatchResponse', fields)]);
   }
 
-  /** Without events it tells the progress. The header never has a later revision than `through`. */
+  /**
+   * Sends a response, which is a progress notification if it has no events. The header never has a
+   * later revision than `through`.
+   */
   sendEvents(id: bigint, through: number, events: readonly Uint8Array[], isFragment = false): void {
     const writer = this.#node.etcd.replies.begin(this.#node, through);
     writer.bigint(FIELD.WATCH_ID, id);

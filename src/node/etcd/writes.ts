@@ -32,17 +32,17 @@ interface Write {
   readonly done: Done;
   /** The revision of a Compact, which takes none itself. Otherwise 0. */
   readonly compacted: number;
-  /** From its result. */
+  /** The revision in the write's result, which this replica must reach before it answers. */
   revision: number;
   outcome: Outcome | null;
 }
 
 export class Writes implements Requester {
-  /** It counts as a native client whose connection has closed. */
+  /** This requester counts as a native client whose connection has closed. */
   readonly kind = 'client';
   readonly id = -1;
   readonly origin = null;
-  /** Of all unanswered writes. */
+  /** The memory of all unanswered writes. */
   bytes = 0;
   /** How many writes did not reach the log, or have an unknown outcome. */
   failed = 0;
@@ -52,14 +52,17 @@ export class Writes implements Requester {
   readonly #sent = new Map<number, Write>();
   readonly #unsent: Write[] = [];
   readonly #refused: Write[] = [];
-  /** They have an outcome. Only `answer` tells it, so no request starts in the middle of an entry. */
+  /**
+   * The writes that have an outcome. Only `answer` tells it, so no request starts in the middle of
+   * an entry.
+   */
   #held: Write[] = [];
 
   constructor(node: NodeState) {
     this.#node = node;
   }
 
-  /** Those that have no result yet. */
+  /** The number of writes that were sent, and have no result yet. */
   get open(): number {
     return this.#sent.size;
   }
@@ -77,13 +80,13 @@ export class Writes implements Requester {
     return all.reduce((sum, write) => sum + bytesOf(write), 0);
   }
 
-  /** `message` is the request's. It is copied. */
+  /** Queues a write. `message` is the encoded request, and is copied. */
   add(request: Request, message: Uint8Array, done: Done): void {
     const compacted = request.kind === KIND.COMPACT ? request.revision : 0;
     this.#add(OPERATION.ETCD, encodeEtcdCommand(request.kind, message), compacted, done);
   }
 
-  /** For a command on the catalog. The outcome's part is its result, which rule 1 does not hold back. */
+  /** Queues a command on the catalog. The outcome's part is its result, which rule 1 does not hold back. */
   addCommands(command: Uint8Array, done: Done): void {
     this.#add(OPERATION.COMMANDS, command, 0, done);
   }
@@ -109,7 +112,7 @@ export class Writes implements Requester {
     execute(this.#node, this.#node.routes[0]!, request);
   }
 
-  /** Call it before the turn's proposals. */
+  /** Sends new writes, and retries refused ones. Call it before the turn's proposals. */
   send(): void {
     if (this.#node.now >= this.retryAt) {
       this.retryAt = Number.POSITIVE_INFINITY;
@@ -119,7 +122,7 @@ export class Writes implements Requester {
     clearList(this.#unsent);
   }
 
-  /** Rule 1. Call it after apply. */
+  /** Answers the held writes that this replica now shows (rule 1). Call it after apply. */
   answer(): void {
     const { now, config } = this.#node;
     const held = this.#held;

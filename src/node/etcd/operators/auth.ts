@@ -60,7 +60,7 @@ const NEEDS_LEVEL_6 = ours(
 const mayChangeUsers = (user: User): boolean =>
   user.etcdRoles.includes(ROOT) || (isAdmin(user) && user.rights.allows(SET_USER));
 
-/** Rule 1. */
+/** Wraps a call so that it runs once this node has all committed changes (rule 1). */
 const whenCurrent =
   <Name extends MessageName>(
     name: Name,
@@ -98,7 +98,7 @@ function getUser(users: Users, { name }: Message<'UserGetRequest'>) {
   return encodeMessage('UserGetResponse', { roles: user.etcdRoles });
 }
 
-/** It leaves out the users who were given nothing for etcd's API. */
+/** Lists the users, except those who were given nothing for etcd's API. */
 function listUsers({ all }: Users): Uint8Array {
   const isListed = (user: User): boolean =>
     user.isEtcdManaged || user.etcdRoles.length > 0 || (user.etcdKeys.length > 0 && !isAdmin(user));
@@ -127,7 +127,7 @@ function listRoles({ all }: Users): Uint8Array {
 interface Change {
   /** The words after ETCDAUTH. They and the password have one character for each byte. */
   readonly words: readonly string[];
-  /** Its hash becomes the last word. Null: there is nothing to hash. */
+  /** The password whose hash becomes the last word, or null if there is nothing to hash. */
   readonly password: string | null;
 }
 
@@ -185,7 +185,10 @@ const changing = <Name extends MessageName>(
     else hashAndPropose(node, caller, change.words, change.password);
   });
 
-/** Rule 3. The hash may wait long for its turn, so the caller's rights are checked again. */
+/**
+ * Hashes the password before the change is proposed (rule 3). The hash may wait long for its turn,
+ * so the caller's rights are checked again.
+ */
 function hashAndPropose(
   node: EtcdNode,
   { call }: Caller,

@@ -14,7 +14,7 @@ import { type EtcdNode, groupOf, storeOf } from '../state.ts';
 
 const ROUND_MS_MIN = 500;
 const ROUND_MS_MAX = 5000;
-/** So many samples cover the retained time. */
+/** This many samples cover the retained time. */
 const SAMPLES = 10;
 
 interface Sample {
@@ -25,7 +25,7 @@ interface Sample {
 export class Compactor {
   /** The time of the next round. A round needs no deadline of its own, because gossip causes turns. */
   dueAt = 0;
-  /** The oldest comes first. */
+  /** The revisions that this node had at earlier times, oldest first. */
   readonly #samples: Sample[] = [];
   #lastRevision = 0;
 

@@ -28,7 +28,7 @@ class KeyHash implements ReadJob {
   readonly #space: EtcdSpace;
   /** The revision that is hashed. */
   #hashed: number;
-  /** How often it may still start at the newest revision. A named revision never changes. */
+  /** How often the hash may still start at the newest revision. A named revision never changes. */
   #startsLeft: number;
   #hash = 0;
   #steps: Steps<boolean> | null = null;

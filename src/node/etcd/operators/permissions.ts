@@ -3,7 +3,10 @@ import { ACCESS, escapePattern, type Grant } from '../../../core/access/rights.t
 import { latin1, latin1Bytes } from '../../../core/commands/arguments.ts';
 import type { Message } from '../../../core/protocol/grpc/messages.ts';
 
-/** As a range's key it is the first possible key. As its end it means that there is no end. */
+/**
+ * As a range's key, a zero byte is the first possible key. As a range's end, it means that there is
+ * no end.
+ */
 const ZERO = '\0';
 
 /** Both lists are in the order of etcd's PermissionType. */
@@ -16,7 +19,7 @@ function endOfPrefix(prefix: string): string {
   return last < 0 ? ZERO : prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);
 }
 
-/** The pattern that matches exactly the keys of the range. Null: there is none. */
+/** Returns the pattern that matches exactly the keys of the range, or null if no pattern does. */
 export function patternOf(range: Pick<Message<'Permission'>, 'key' | 'rangeEnd'>): string | null {
   const [key, end] = [latin1(range.key), latin1(range.rangeEnd)];
   if (end === '') return escapePattern(key);

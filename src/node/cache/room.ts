@@ -32,25 +32,25 @@ import { type InFlight, Room } from './state.ts';
 
 const EXTRA_SHARE = 128;
 const EXTRA_BYTES_MAX = 256 * 1024;
-/** One key in so many is a victim. */
+/** The sweep picks one victim among this many keys. A smaller sample is faster and less accurate. */
 const SAMPLE = { CAREFUL: 8, BUSY: 3, HASTY: 2 } as const;
 /** A leader is busy if it must evict this fast. */
 const BUSY_BYTES_PER_MS = 8 * 1024;
 const VISIT_WORK = 32;
-/** An entry ends after so many bytes of victims. */
+/** An entry ends after this many bytes of victims. */
 const LIST_BYTES_MAX = 2 * 1024 * 1024;
-/** Between writes it chooses no more victims while so many are in flight. */
+/** Between writes, the leader chooses no more victims while this many are in flight. */
 const CHOSEN_MAX = 32 * 1024;
-/** A fruitless round over so many keys is followed by a rest of 1 ms. */
+/** After a round without a victim, the leader backs off for 1 ms per this many keys in the store. */
 const KEYS_PER_REST_MS = 500;
 
 const NONE: readonly number[] = [];
 
-/** The keys that the turn may still visit. */
+/** Returns how many more keys this turn may visit. */
 export const visitsLeft = ({ config, cache }: NodeState): number =>
   config.turnWorkMax / VISIT_WORK - cache.visitedKeys;
 
-/** Call it just before `entry` is proposed, if the store evicts. */
+/** Evicts to make space for `entry`. Call it just before `entry` is proposed, if the store evicts. */
 export function evictAhead(node: NodeState, group: Group, entry: Uint8Array): void {
   const room = roomOf(group);
   if (room === null) return;
@@ -59,7 +59,10 @@ export function evictAhead(node: NodeState, group: Group, entry: Uint8Array): vo
   addInFlight(room, { index: lastIndex(group.raft.log) + 1, bytes, victims: NONE, written });
 }
 
-/** A forecast looks up every key. It is spared while counting them all as new can do little harm. */
+/**
+ * Estimates what the entry adds. A forecast looks up every key, so it is skipped while counting all
+ * keys as new can do little harm.
+ */
 function foresee({ summary }: NodeState, group: Group, room: Room, entry: Uint8Array) {
   const bytes = summary.growthOf(entry, false);
   const ceiling = ceilingUnder(unreservedQuotaBytes(group.store));
@@ -68,7 +71,7 @@ function foresee({ summary }: NodeState, group: Group, room: Room, entry: Uint8A
   return room.forecast.read(summary, entry);
 }
 
-/** Call it after apply. Returns when to call it again. */
+/** Evicts what exceeds the target. Call it after apply. Returns when to call it again. */
 export function evictExcess(node: NodeState, group: Group): number {
   const room = roomOf(group);
   if (room === null || room.sweep.chosen.size > CHOSEN_MAX) return Number.POSITIVE_INFINITY;
@@ -77,7 +80,7 @@ export function evictExcess(node: NodeState, group: Group): number {
   return isUnfinished ? node.now + 1 : Number.POSITIVE_INFINITY;
 }
 
-/** Null: this node may not evict now. */
+/** Returns the leader's state of eviction, brought up to date, or null if this node may not evict now. */
 function roomOf(group: Group): Room | null {
   const { store, raft } = group;
   const { leading } = raft;
@@ -88,7 +91,7 @@ function roomOf(group: Group): Room | null {
   }
   const { room } = group;
   const { inFlight } = room;
-  // Raft may have refused the last one.
+  // Raft may have refused the entry that was proposed last.
   if ((inFlight.at(-1)?.index ?? 0) > lastIndex(raft.log)) forget(room, inFlight.pop()!);
   while (inFlight.length > 0 && inFlight[0]!.index <= store.appliedIndex) {
     forget(room, takeFirst(inFlight));

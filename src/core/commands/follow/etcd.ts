@@ -48,7 +48,7 @@ export interface EtcdLease {
 export interface StampPage {
   /** Two keys with the same stamp have the same value and the same numbers. */
   readonly stamps: readonly (readonly [key: Uint8Array, stamp: string])[];
-  /** Where the next page starts. Null: this is the last. */
+  /** The key at which the next page starts, or null on the last page. */
   readonly next: Uint8Array | null;
 }
 
@@ -67,11 +67,11 @@ export interface CopyPage extends StampPage {
 /** The TTL of a lease that a copied key names, until a GRANT gives the true one. */
 export const UNKNOWN_TTL_SECONDS = 1;
 export const STAMPS_MAX = 1000;
-/** With the word that names it. */
+/** The number of words in each kind of change, including the word that names the kind. */
 const WORDS = { PUT: 7, DEL: 2, GRANT: 4, DROP: 2, REVOKEALL: 1, CLEAR: 1 } as const;
 const FIRST_CHANGE = 5;
 
-/** Null: it is not valid. */
+/** Parses the change that starts at word `at`. Returns null if the change is not valid. */
 function changeAt(
   args: Arguments,
   at: number,

@@ -3,7 +3,7 @@
  *
  * 1. Each data group gets an equal share of `maxmemory`.
  * 2. Without eviction, apply refuses writes beyond that share.
- * 3. With it, the leader keeps the group within its share, and apply refuses only beyond the quota.
+ * 3. With eviction, the leader keeps the group within its share, and apply refuses only beyond the quota.
  *    So a write need not fail because the leader has misjudged it, or is still catching up.
  * 4. A leader that finds nothing to evict says so in the log. Rule 2 then holds until it takes that back.
  */
@@ -19,23 +19,26 @@ import { Scope } from './scope.ts';
 import { UseCounts } from './use-counts.ts';
 import { renewUses } from './uses.ts';
 
-/** The catalog has this record while rule 4 holds. */
+/** The catalog has this record while the leader finds nothing to evict (rule 4). */
 export const EXHAUSTED_RECORD = latin1Bytes('exhausted');
 
 const RESERVE_SHARE = 16;
 const RESERVE_BYTES_MAX = 64 * 1024 * 1024;
 
-/** A leader that evicts keeps its group below this, as a reserve for growth that it cannot foresee. */
+/**
+ * A leader that evicts keeps its group below this size, which leaves a reserve for growth that it
+ * cannot foresee.
+ */
 export const ceilingUnder = (quotaBytes: number): number =>
   quotaBytes - Math.min(quotaBytes / RESERVE_SHARE, RESERVE_BYTES_MAX);
 
 export interface Eviction {
   readonly named: NamedSettings;
   readonly scope: Scope;
-  /** Rule 1. */
+  /** The group's share of `maxmemory`, or its quota if that is lower or `maxmemory` is 0 (rule 1). */
   readonly shareBytes: number;
   isExhausted: boolean;
-  /** The rest is local to this replica. */
+  /** This field and those below are local to the replica, and are not replicated. */
   readonly counts: UseCounts;
   /** The ids of keys that were read here, until the other replicas are told. */
   readonly unsharedReads: number[];
@@ -43,7 +46,7 @@ export interface Eviction {
   readonly census: Census;
 }
 
-/** Puts them into force. Call it too when the catalog may have gained or lost that record. */
+/** Puts the settings into force. Call it also when EXHAUSTED_RECORD may have been added or removed. */
 export function setSettings(state: StoreState, settings: Settings): void {
   const { quotaBytes, groupCount, named } = settings;
   if (state.settings !== settings) state.eviction?.census.restart();

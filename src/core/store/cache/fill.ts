@@ -14,7 +14,7 @@ export interface Fill {
   readonly limitBytes: number;
 }
 
-/** The store must have been formed. */
+/** Returns how full the group is. The store must have been formed. */
 export function fillOf(state: StoreState): Fill {
   const isHeld = isHeldNow(state);
   const limitBytes = isHeld ? state.settings!.quotaBytes : usualLimitBytes(state);

@@ -32,7 +32,7 @@ const LONG = [
 
 /** The slowest tests with real sockets and processes. Only `npm run ci` runs them. */
 const SLOW = [
-  'src/**/{before,catching-up,large-pairs,races,standby,whole,upkeep}.test.ts',
+  'src/**/{before,catching-up,encryption,large-pairs,races,standby,whole,upkeep}.test.ts',
   'src/cli/{audit,completion,serve,user,client/value-files}.test.ts',
   'src/runtime/{access/refusals,members/members,tls/peers}.test.ts',
   'src/cli/serve/settings.test.ts',

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { presentClients, setVersion } from '../scripts/package/clients.ts';
 import { releaseNotes } from '../scripts/package/notes.ts';
+import { billOfMaterials, partsOf } from '../scripts/package/parts.ts';
 import { temporaryFolder } from '../scripts/package/run.ts';
 
 const CHANGELOG =
@@ -14,6 +15,21 @@ test("the notes are the version's section, or else the unreleased changes", () =
   expect(releaseNotes(CHANGELOG, '1.0.0')).toBe('# APEX-KV 1.0.0\n\n## Added\n');
   expect(releaseNotes(CHANGELOG, '1.1.0')).toBe('# APEX-KV 1.1.0\n\n- next\n');
   expect(releaseNotes(CHANGELOG.replace('- next', ''), '1.1.0')).toBeNull();
+});
+
+test('the bill of materials has each part once, with the locked version of every dependency', () => {
+  const bill = JSON.parse(billOfMaterials('1.2.3', partsOf(null, '12.2.0', null)));
+  const purls: string[] = bill.components.map(({ purl }: { purl: string }) =>
+    decodeURIComponent(purl),
+  );
+  const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8'));
+  const locked = Object.keys(packages)
+    .filter((folder) => folder !== '' && !packages[folder].dev)
+    .map((folder) => `pkg:npm/${folder.split('node_modules/').at(-1)}@${packages[folder].version}`);
+  expect(purls).toEqual(
+    expect.arrayContaining([...locked, `pkg:generic/node@${process.versions.node}`]),
+  );
+  expect(purls).toEqual([...new Set(purls)]);
 });
 
 const manifests = presentClients().flatMap(({ folder, manifest }) =>

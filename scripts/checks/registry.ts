@@ -77,6 +77,7 @@ const SYSTEM_TESTS: readonly Check[] = [
   { name: 'groups', run: 'node test/system/groups/main.ts', short: '--short' },
   { name: 'tag-patterns', run: 'node test/system/groups/tags.ts', short: '--short' },
   { name: 'backup', run: 'node test/system/backup/main.ts', short: '--short' },
+  { name: 'backup-encrypted', run: 'node test/system/backup/encrypted.ts', short: '--short' },
   { name: 'poison', run: 'node test/system/poison/main.ts', short: 'runbook tools' },
   { name: 'moving', run: 'node test/system/moving/main.ts', short: '--short' },
   { name: 'doctor', run: 'node test/system/doctor/main.ts' },

@@ -22,7 +22,15 @@ const USAGE = `usage: scripts/release.sh vX.Y.Z           every file of a releas
        scripts/release.sh vX.Y.Z --check   the same, but only if \`npm run ci:full\` passes first
        scripts/release.sh --host           only this machine's executable, as dist/kv`;
 const TAG = /^v(0|[1-9]\d*)\.(0|[1-9]\d*)\.(0|[1-9]\d*)(-(alpha|beta|rc)\.\d+)?$/;
-const ARCHIVED = ['README.md', 'CHANGELOG.md', 'LICENSE', 'docs', 'deploy'];
+const ARCHIVED = [
+  'README.md',
+  'CHANGELOG.md',
+  'SECURITY.md',
+  'CONTRIBUTING.md',
+  'LICENSE',
+  'docs',
+  'deploy',
+];
 const DIST = resolve('dist');
 
 async function buildHost(): Promise<void> {

@@ -7,8 +7,10 @@
  * 3. It is read before each write, and what a second archiver has put there is kept.
  */
 import { buffer } from 'node:stream/consumers';
+import { entryStamp } from '../core/entry.ts';
 import { type Archive, type Full, readFulls, readHead } from './archive.ts';
-import { FileWriter } from './file.ts';
+import { areSameKeys } from './encryption/keys.ts';
+import { manifestFile, payloadsOf } from './file.ts';
 import type { Piece } from './group-tail.ts';
 import { logBytes } from './log-file.ts';
 import { type GroupHead, type HeadManifest, headName, isBaseName, logName } from './manifest.ts';
@@ -49,13 +51,17 @@ export class ArchiveWriter {
     return this.#isHeadDue(now) || this.#queue.length > 0;
   }
 
-  /** The newest backup that the current log continues, or null. */
+  /** The newest backup that the current log continues and that has the current keys, or null. */
   get base(): Full | null {
     const isContinued = (full: Full): boolean =>
       this.#groups.every(({ group, first, gaps }) => {
         return stateIn(full, group).index >= (gaps.at(-1)?.until ?? first);
       });
-    const usable = this.archive.fulls.filter(({ manifest }) => manifest.origin !== 'recover');
+    const { fulls, place } = this.archive;
+    const usable = fulls.filter(
+      ({ manifest }) =>
+        manifest.origin !== 'recover' && areSameKeys(manifest.recipients, place.recipients?.labels),
+    );
     return usable.findLast(isContinued) ?? null;
   }
 
@@ -136,7 +142,12 @@ export class ArchiveWriter {
   async #pack({ log, entries }: NonNullable<Piece['file']>): Promise<Buffer> {
     const rawBytes = entries.reduce((sum, { length }) => sum + length, 0);
     this.bufferedBytes += rawBytes;
-    const packed = await buffer(logBytes(this.#cluster, entries, () => log));
+    const { recipients } = this.archive.place;
+    const common = { cluster: this.#cluster, recipients: recipients?.labels };
+    // A merge sees no encrypted stamps, so it must keep each `quietUntil`. Few have any effect.
+    const isNeeded = !recipients || entries.some((entry) => entryStamp(entry) < log.quietUntil);
+    const stored = isNeeded ? log : { ...log, quietUntil: 0 };
+    const packed = await buffer(logBytes(common, payloadsOf(entries, recipients), () => stored));
     this.bufferedBytes += packed.length - rawBytes;
     return packed;
   }
@@ -150,15 +161,13 @@ export class ArchiveWriter {
     const changes = [...this.#bases];
     for (const [name, isKept] of changes) isKept ? bases.add(name) : bases.delete(name);
     const [cluster, groups, askedAt] = [this.#cluster, [...this.#groups], this.#oldestAskedAt];
-    const head: HeadManifest = { kind: 'head', cluster, groups, bases: [...bases] };
-    const writer = new FileWriter();
+    const recipients = archive.place.recipients?.labels ?? stored?.recipients;
+    const head: HeadManifest = { kind: 'head', cluster, recipients, groups, bases: [...bases] };
     this.#isChanged = false;
-    await archive.place
-      .write(headName(cluster), [writer.header, writer.end(head)])
-      .catch((error) => {
-        this.#isChanged = true;
-        throw error;
-      });
+    await archive.place.write(headName(cluster), manifestFile(head)).catch((error) => {
+      this.#isChanged = true;
+      throw error;
+    });
     for (const [name, isKept] of changes)
       if (this.#bases.get(name) === isKept) this.#bases.delete(name);
     archive.head = head;

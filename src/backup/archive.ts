@@ -1,4 +1,5 @@
 /** What a place holds of each cluster. It reads names and manifests, and no data. */
+import { openFullFile } from './encryption/full-file.ts';
 import type { Omissions } from './entries/omissions.ts';
 import { BackupError, expecting } from './failure.ts';
 import { BackupFile } from './file.ts';
@@ -30,6 +31,9 @@ export interface Unreadable {
 /** Such a file is whole as far as we know, so it is no fault. */
 export const isCold = ({ error }: Pick<Unreadable, 'error'>): boolean =>
   error.code === 'BACKUP_COLD';
+
+/** Such a file is encrypted and has no outline, and no given key fits. */
+export const lacksKey = ({ error }: Unreadable): boolean => error.code === 'BACKUP_ENCRYPTED';
 
 export interface Archive {
   readonly place: Place;
@@ -72,7 +76,7 @@ export const newArchive = (place: Place, id: string): Archive => ({
   head: null,
 });
 
-const UNREADABLE = ['BACKUP_DAMAGED', 'BACKUP_COLD'] as const;
+const UNREADABLE = ['BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_ENCRYPTED'] as const;
 
 /** Null: the file has been removed since it was listed. */
 function unreadableOf({ name, storedAt }: PlaceFile, thrown: unknown): Unreadable | null {
@@ -82,7 +86,7 @@ function unreadableOf({ name, storedAt }: PlaceFile, thrown: unknown): Unreadabl
 }
 
 const openFull = (place: Place, file: PlaceFile): Promise<Full | Unreadable | null> =>
-  BackupFile.open(place, file, 'full').catch((thrown) => unreadableOf(file, thrown));
+  openFullFile(place, file).catch((thrown) => unreadableOf(file, thrown));
 
 export async function readArchives({ place, file }: Location): Promise<Archive[]> {
   const archives = new Map<string, Archive>();
@@ -99,7 +103,7 @@ export async function readArchives({ place, file }: Location): Promise<Archive[]
   let files = await list();
   const heads = file === null ? files.filter(({ name }) => isHead(name)) : [];
   for (const each of heads) {
-    const head = await BackupFile.readHead(place, each.name).catch((thrown) =>
+    const head = await BackupFile.readManifest(place, each.name, 'head').catch((thrown) =>
       note(unreadableOf(each, thrown)),
     );
     if (head !== null) archiveOf(idInName(each.name)).head = head;
@@ -132,7 +136,9 @@ export function endOf({ fulls, head, unreadable }: Archive): number {
 
 /** Null: there is none that can be read. */
 export async function readHead({ place, id }: Archive): Promise<HeadManifest | null> {
-  const head = await BackupFile.readHead(place, headName(id)).catch(expecting(...UNREADABLE));
+  const head = await BackupFile.readManifest(place, headName(id), 'head').catch(
+    expecting(...UNREADABLE),
+  );
   return head instanceof BackupError ? null : head;
 }
 

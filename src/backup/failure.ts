@@ -11,6 +11,9 @@ export class BackupError extends CommandError {}
 export const damaged = (file: string, cause: string): BackupError =>
   new BackupError('BACKUP_DAMAGED', `${file} ${cause}`);
 
+export const removed = (path: string): BackupError =>
+  new BackupError('BACKUP_NOT_FOUND', `${path} was removed while it was being read`);
+
 /** For `catch`: returns a failure with one of these codes, and throws anything else again. */
 export const expecting =
   (...codes: ErrorCode[]) =>

@@ -41,7 +41,7 @@ test('a flip in any byte, and a cut at any length, is damage', async () => {
 });
 
 test('a later format is refused as too new, and not as damaged', async () => {
-  const bytes = await fileOf([], { version: 2 });
-  bytes.writeUInt32LE(2, 8);
-  await expect(contentOf(bytes)).rejects.toThrow(/DATA_DIR_TOO_NEW file has format 2/);
+  const bytes = await fileOf([], { version: 3 });
+  bytes.writeUInt32LE(3, 8);
+  await expect(contentOf(bytes)).rejects.toThrow(/DATA_DIR_TOO_NEW file has format 3/);
 });

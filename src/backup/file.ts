@@ -8,7 +8,8 @@
 import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
 import { crc32, zstdCompress, zstdDecompress } from 'node:zlib';
-import { BackupError, damaged } from './failure.ts';
+import { type Identities, keyFaultOf, type Recipients } from './encryption/keys.ts';
+import { BackupError, damaged, removed } from './failure.ts';
 import { FORMAT_VERSION, type Manifest, type Section } from './manifest.ts';
 import type { Chunks, Place, PlaceFile } from './places/place.ts';
 
@@ -39,19 +40,29 @@ const crcOf = (chunk: Buffer): number =>
 
 /** Yield `header`, each `section` and the `end`, in this order. */
 export class FileWriter {
-  readonly header = headerOf(FORMAT_VERSION);
+  readonly header: Buffer;
+  readonly #version: number;
   #bytes = HEADER_BYTES;
+
+  constructor({ recipients }: Pick<Manifest, 'recipients'> = {}) {
+    this.#version = recipients === undefined ? FORMAT_VERSION.plain : FORMAT_VERSION.encrypted;
+    this.header = headerOf(this.#version);
+  }
 
   get bytes(): number {
     return this.#bytes;
   }
 
   /** No piece is split between chunks. */
-  async *section(pieces: Chunks): AsyncGenerator<Buffer, Section> {
+  section(pieces: Chunks): AsyncGenerator<Buffer, Section> {
+    return this.sectionOfPayloads(payloadsOf(pieces));
+  }
+
+  /** Each payload becomes one chunk, unchanged. */
+  async *sectionOfPayloads(payloads: Chunks): AsyncGenerator<Buffer, Section> {
     const start = this.#bytes;
     const hash = sha256();
-    for await (const raw of gathered(pieces)) {
-      const packed = await compress(raw, { chunkSize: CHUNK_BYTES / 4 });
+    for await (const packed of payloads) {
       const chunk = Buffer.concat([Buffer.alloc(CHUNK_HEADER_BYTES), packed]);
       chunk.writeUInt32LE(packed.length);
       chunk.writeUInt32LE(crcOf(chunk), 4);
@@ -63,11 +74,25 @@ export class FileWriter {
   }
 
   end(manifest: Manifest): Buffer {
-    const text = Buffer.from(`${JSON.stringify({ version: FORMAT_VERSION, ...manifest })}\n`);
+    const text = Buffer.from(`${JSON.stringify({ version: this.#version, ...manifest })}\n`);
     const length = Buffer.alloc(4);
     length.writeUInt32LE(text.length);
     this.#bytes += text.length + TRAILER_BYTES;
     return Buffer.concat([text, length, sha256().update(text).digest(), END_MAGIC]);
+  }
+}
+
+/** The bytes of a file without chunks. */
+export function manifestFile(manifest: Manifest): Buffer[] {
+  const writer = new FileWriter(manifest);
+  return [writer.header, writer.end(manifest)];
+}
+
+/** Compresses the pieces. With `recipients`, each payload is an age file of its own. */
+export async function* payloadsOf(pieces: Chunks, recipients?: Recipients) {
+  for await (const raw of gathered(pieces)) {
+    const packed = await compress(raw, { chunkSize: CHUNK_BYTES / 4 });
+    yield recipients === undefined ? packed : await recipients.encrypt(packed);
   }
 }
 
@@ -86,8 +111,8 @@ async function* gathered(pieces: Chunks): AsyncGenerator<Buffer> {
 
 type Kinded<Kind> = Extract<Manifest, { kind: Kind }>;
 
-const removed = (path: string): BackupError =>
-  new BackupError('BACKUP_NOT_FOUND', `${path} was removed while it was being read`);
+/** Reads bytes [from, to) of a file. Null: the file is gone. */
+type RangeReader = (from: number, to: number) => Promise<Buffer | null>;
 
 /** The manifest of a merged log may be longer than the usual tail. */
 async function withManifest(place: Place, file: PlaceFile, tail: Buffer): Promise<Buffer> {
@@ -108,17 +133,19 @@ export class BackupFile<Known extends Manifest = Manifest> {
   readonly path: string;
   readonly bytes: number;
   readonly manifest: Known;
-  readonly #place: Place;
-  /** A small log file is read in one request. */
-  readonly #whole: Buffer | null;
+  /** The BACKUP_ENCRYPTED that `read` would throw. Null: the file is plain, or a key fits. */
+  readonly keyFault: BackupError | null;
+  readonly #identities: Identities | undefined;
+  readonly #read: RangeReader;
 
-  private constructor(place: Place, file: PlaceFile, manifest: Known, whole: Buffer | null) {
+  constructor(place: Place, file: PlaceFile, manifest: Known, read: RangeReader) {
     this.name = file.name;
     this.path = place.pathOf(file.name);
     this.bytes = file.bytes;
     this.manifest = manifest;
-    this.#place = place;
-    this.#whole = whole;
+    this.keyFault = keyFaultOf(this.path, manifest.recipients, place.identities);
+    this.#identities = place.identities;
+    this.#read = read;
   }
 
   static async open<Kind extends Manifest['kind']>(place: Place, file: PlaceFile, kind: Kind) {
@@ -133,24 +160,52 @@ export class BackupFile<Known extends Manifest = Manifest> {
     if (manifest.kind !== kind) {
       throw new BackupError('BAD_PLACE', `${path} is a part of an archive; name its folder`);
     }
+    // A small log file is read in one request.
     const whole = isSmall && kind === 'log' ? tail : null;
-    return new BackupFile(place, file, manifest as Kinded<Kind>, whole);
+    const read: RangeReader = async (from, to) =>
+      whole?.subarray(from, to) ?? (await place.read(file.name, from, to));
+    return new BackupFile(place, file, manifest as Kinded<Kind>, read);
   }
 
-  /** It is overwritten all the time, so its size is not known. Null: there is none. */
-  static async readHead(place: Place, name: string): Promise<Kinded<'head'> | null> {
+  /** Reads a file without chunks, whose size need not be known. Null: there is no such file. */
+  static async readManifest<Kind extends 'head' | 'outline'>(
+    place: Place,
+    name: string,
+    kind: Kind,
+  ) {
     const bytes = await place.read(name, 0, READ_BYTES);
     if (bytes === null) return null;
     const manifest = manifestOf(place.pathOf(name), bytes.subarray(0, HEADER_BYTES), bytes);
-    if (manifest.kind !== 'head') throw damaged(place.pathOf(name), 'is not a head');
-    return manifest;
+    if (manifest.kind === kind) return manifest as Kinded<Kind>;
+    throw damaged(place.pathOf(name), `is not ${kind === 'head' ? 'a head' : 'an outline'}`);
   }
 
-  /** Each chunk is checked before it is yielded, and the SHA-256 after the last. */
+  /** Yields the content of each chunk. */
   async *read(
     section: Section,
     advance: (bytes: number) => void = () => {},
   ): AsyncGenerator<Buffer> {
+    if (this.keyFault !== null) throw this.keyFault;
+    // A full backup is encrypted as a whole, so its reader has decrypted the payloads already.
+    const isEncrypted = this.manifest.kind === 'log' && this.manifest.recipients !== undefined;
+    let at = section.start;
+    for await (const payload of this.payloads(section)) {
+      const size = CHUNK_HEADER_BYTES + payload.length;
+      const options = {
+        maxOutputLength: CHUNK_BYTES_MAX,
+        chunkSize: Math.min(8 * size, 2 * CHUNK_BYTES),
+      };
+      const packed = isEncrypted ? await this.#identities!.decrypt(payload) : payload;
+      const content = packed && (await decompress(packed, options).catch(() => null));
+      if (content === null) throw damaged(this.path, `has a damaged chunk at byte ${at}`);
+      yield content;
+      at += size;
+      advance(size);
+    }
+  }
+
+  /** Each chunk is checked before its payload is yielded, and the SHA-256 after the last. */
+  async *payloads(section: Section): AsyncGenerator<Buffer> {
     const hash = sha256();
     let held: Buffer = Buffer.alloc(0);
     for (let at = section.start; at < section.end; ) {
@@ -162,16 +217,9 @@ export class BackupFile<Known extends Manifest = Manifest> {
       const chunk = held.subarray(0, size);
       if (chunk.readUInt32LE(4) !== crcOf(chunk)) throw wrong();
       hash.update(chunk);
-      const options = {
-        maxOutputLength: CHUNK_BYTES_MAX,
-        chunkSize: Math.min(8 * size, 2 * CHUNK_BYTES),
-      };
-      yield await decompress(chunk.subarray(CHUNK_HEADER_BYTES), options).catch(() => {
-        throw wrong();
-      });
+      yield chunk.subarray(CHUNK_HEADER_BYTES);
       held = held.subarray(size);
       at += size;
-      advance(size);
     }
     if (hash.digest('hex') !== section.sha256) throw damaged(this.path, 'has the wrong SHA-256');
   }
@@ -179,11 +227,25 @@ export class BackupFile<Known extends Manifest = Manifest> {
   /** `held` has the bytes from `at` on. */
   async #more(held: Buffer, at: number, { end }: Section): Promise<Buffer> {
     const [from, to] = [at + held.length, Math.min(end, at + held.length + READ_BYTES)];
-    const bytes = this.#whole?.subarray(from, to) ?? (await this.#place.read(this.name, from, to));
+    const bytes = await this.#read(from, to);
     if (bytes === null) throw removed(this.path);
     if (bytes.length === 0) throw damaged(this.path, `is cut off at byte ${from}`);
     return held.length === 0 ? bytes : Buffer.concat([held, bytes]);
   }
+}
+
+/** The manifest of a full backup that can only be read from its start to its end. */
+export async function manifestAfter(path: string, pieces: Chunks): Promise<Manifest> {
+  let header: Buffer | null = null;
+  const tail: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const piece of pieces) {
+    header ??= Buffer.from(piece.subarray(0, HEADER_BYTES));
+    tail.push(piece);
+    bytes += piece.length;
+    if (bytes > READ_BYTES) bytes -= tail.shift()!.length;
+  }
+  return manifestOf(path, header ?? Buffer.alloc(0), Buffer.concat(tail));
 }
 
 function manifestOf(path: string, header: Buffer, tail: Buffer): Manifest {
@@ -197,7 +259,7 @@ function manifestOf(path: string, header: Buffer, tail: Buffer): Manifest {
   if (!sha256().update(text).digest().equals(sum)) throw damaged(path, 'has a damaged manifest');
   const manifest = JSON.parse(`${text}`);
   if (!header.equals(headerOf(manifest.version))) throw damaged(path, 'has a damaged header');
-  if (manifest.version <= FORMAT_VERSION) return manifest;
-  const versions = `has format ${manifest.version}, and this version reads up to ${FORMAT_VERSION}`;
+  if (manifest.version <= FORMAT_VERSION.encrypted) return manifest;
+  const versions = `has format ${manifest.version}, and this version reads up to ${FORMAT_VERSION.encrypted}`;
   throw new BackupError('DATA_DIR_TOO_NEW', `${path} ${versions}`);
 }

@@ -7,6 +7,7 @@ import type { SnapshotHead } from '../core/store/snapshot/format.ts';
 import { DATABASES } from '../core/types.ts';
 import { type Progress, sizeText } from '../terminal/progress.ts';
 import { type Carriers, carriersIn, namedCarriersIn } from '../transfer/holdings.ts';
+import { writeEncrypted } from './encryption/full-file.ts';
 import { BackupError, expecting } from './failure.ts';
 import { FileWriter } from './file.ts';
 import type { FullManifest, Mark } from './manifest.ts';
@@ -75,6 +76,9 @@ export async function writeFull(
       groups.push({ ...stateOf(heads[0] ?? null, time), ...section });
     }
     yield writer.end(manifest);
+  }
+  if (place.recipients !== undefined) {
+    return { manifest, bytes: await writeEncrypted(place, name, chunks(), manifest) };
   }
   await place.write(name, chunks());
   return { manifest, bytes: writer.bytes };

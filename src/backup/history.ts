@@ -49,7 +49,9 @@ const EVENTS: Readonly<Record<number, KeyEvent['event']>> = {
 
 export async function historyOf(archive: Archive, question: Question): Promise<void> {
   const { key, since, until } = question;
-  const tagPatterns = archive.fulls[0]?.manifest.groups[0]?.tagPatterns;
+  // The patterns of an encrypted snapshot are known only with its key.
+  const readable = archive.fulls.find(({ keyFault }) => keyFault === null);
+  const tagPatterns = readable?.manifest.groups[0]?.tagPatterns;
   const group = keyRing(groupsOf(archive).length, tagPatterns).ownerOf(key, 0, key.length);
   const runs = runsOf(archive, group);
   const clockOf = (full: Full): number => stateIn(full, group).time - stateIn(full, group).offset;

@@ -8,7 +8,13 @@ import { entryIndex, entryStamp } from '../core/entry.ts';
 import type { Archive, LogFile } from './archive.ts';
 import { damaged } from './failure.ts';
 import { BackupFile, FileWriter } from './file.ts';
-import { type GroupLog, type LogRange, rangeInName, shortId } from './manifest.ts';
+import {
+  type GroupLog,
+  type LogManifest,
+  type LogRange,
+  rangeInName,
+  shortId,
+} from './manifest.ts';
 import type { Chunks } from './places/place.ts';
 
 type Where = Pick<Archive, 'place' | 'id'>;
@@ -45,16 +51,21 @@ export function outermost(logs: readonly LogFile[]): LogFile[] {
   return kept;
 }
 
-/** It and `chunks` throw BACKUP_DAMAGED, BACKUP_COLD, or BACKUP_NOT_FOUND if the file is gone. */
+/**
+ * It and its generators throw BACKUP_DAMAGED, BACKUP_COLD, or BACKUP_NOT_FOUND if the file is gone.
+ * `chunks` has the entries. `payloads` has them as they are stored, and needs no private key.
+ */
 export async function openLog({ place, id }: Where, file: LogFile) {
   const opened = await BackupFile.open(place, file, 'log');
-  const { cluster, groups } = opened.manifest;
+  const { cluster, groups, recipients } = opened.manifest;
   const log = groups[0]!;
   const fields = ['group', 'after', 'index', 'from', 'time', 'offset'] as const;
   if (shortId(cluster) !== id || fields.some((field) => log[field] !== file[field])) {
     throw damaged(opened.path, 'does not have the entries that its name says');
   }
-  return { file, path: opened.path, log, chunks: opened.read(log) };
+  const { path, keyFault } = opened;
+  const [chunks, payloads] = [opened.read(log), opened.payloads(log)];
+  return { file, path, log, recipients, keyFault, chunks, payloads };
 }
 
 /** Gives the log time at which an entry of the file counts as made. Ask in the entries' order. */
@@ -66,10 +77,14 @@ export function timesIn({ quietUntil, quiet = [] }: GroupLog): (entry: Uint8Arra
   };
 }
 
-/** The bytes of a log file. `logOf` is called after the last entry. */
-export async function* logBytes(cluster: string, entries: Chunks, logOf: () => GroupLog) {
-  const writer = new FileWriter();
+/** The bytes of a log file. `logOf` is called after the last payload. */
+export async function* logBytes(
+  common: Pick<LogManifest, 'cluster' | 'recipients'>,
+  payloads: Chunks,
+  logOf: () => GroupLog,
+) {
+  const writer = new FileWriter(common);
   yield writer.header;
-  const section = yield* writer.section(entries);
-  yield writer.end({ kind: 'log', cluster, groups: [{ ...logOf(), ...section }] });
+  const section = yield* writer.sectionOfPayloads(payloads);
+  yield writer.end({ kind: 'log', ...common, groups: [{ ...logOf(), ...section }] });
 }

@@ -5,7 +5,8 @@
 import type { LogPosition } from '../runtime/backup/types.ts';
 import { EXTENSION } from './places/place.ts';
 
-export const FORMAT_VERSION = 1;
+/** Only a file with `recipients` has the later version, so earlier releases read all plain files. */
+export const FORMAT_VERSION = { plain: 1, encrypted: 2 } as const;
 
 /** A group's log through `index`, with every entry from before `time`. */
 export interface Mark extends LogPosition {
@@ -52,6 +53,8 @@ export interface GroupHead extends Mark {
 
 interface Common {
   readonly cluster: string;
+  /** The labels of the public keys that the data is encrypted to. Missing: the data is plain. */
+  readonly recipients?: readonly string[] | undefined;
 }
 
 export interface FullManifest extends Common {
@@ -73,7 +76,17 @@ export interface HeadManifest extends Common {
   readonly bases: readonly string[];
 }
 
-export type Manifest = FullManifest | LogManifest | HeadManifest;
+/** What can be known of an encrypted full backup without a private key. */
+export interface OutlineManifest extends Common, Pick<FullManifest, 'origin'> {
+  readonly kind: 'outline';
+  readonly groups: readonly (Mark & Pick<GroupState, 'keys' | 'revision'>)[];
+  /** The last bytes of the backup, in hexadecimal. They tell it from another file of its name. */
+  readonly tag: string;
+  /** The backup's whole manifest as an age file, in base64. */
+  readonly manifest: string;
+}
+
+export type Manifest = FullManifest | LogManifest | HeadManifest | OutlineManifest;
 
 export const clockOf = ({ time, offset }: Pick<Mark, 'time' | 'offset'>): number => time - offset;
 
@@ -84,6 +97,8 @@ export const timeOfFull = ({ groups }: Pick<FullManifest, 'groups'>): number =>
 export const shortId = (cluster: string): string => cluster.slice(0, 12);
 
 export const headName = (cluster: string): string => `${shortId(cluster)}-head${EXTENSION}`;
+
+export const outlineName = (name: string): string => `${name}.outline`;
 
 export function fullName(cluster: string, origin: FullManifest['origin'], ms: number): string {
   const word = { create: 'full', follow: 'base', recover: 'recovered' }[origin];

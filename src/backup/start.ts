@@ -1,5 +1,7 @@
 /** Where `kv backup follow` goes on. It holds the names of only one group's log files at a time. */
 import { type Archive, newArchive, readFulls, readHead } from './archive.ts';
+import { labelsText } from './encryption/keys.ts';
+import { BackupError } from './failure.ts';
 import { listLogs, openLog } from './log-file.ts';
 import { clockOf, type GroupHead, shortId } from './manifest.ts';
 import type { Place } from './places/place.ts';
@@ -23,6 +25,11 @@ export async function startOf(
   const archive = newArchive(place, shortId(source.cluster));
   archive.head = await readHead(archive);
   await readFulls(archive, 'base');
+  const { recipients } = archive.head ?? archive.fulls.at(-1)?.manifest ?? {};
+  if (recipients !== undefined && place.recipients === undefined) {
+    const cause = `the archive in ${place.pathOf('')} is encrypted to ${labelsText(recipients)}`;
+    throw new BackupError('BAD_BACKUP_KEY', `${cause}, and --encrypt-to is missing`);
+  }
   await readFulls(archive, 'full');
   const groups: GroupHead[] = [];
   const filedUntil: number[] = [];

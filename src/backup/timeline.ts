@@ -12,6 +12,7 @@ import {
   type Full,
   isCold,
   type LogFile,
+  lacksKey,
   type Unreadable,
 } from './archive.ts';
 import { BackupError } from './failure.ts';
@@ -293,5 +294,6 @@ function notCovered(archive: Archive, what: string, faults: string[], cold: stri
     ...(choices.length > 0 ? [`--at takes ${choices.slice(-5).join(', ')}`] : []),
   ];
   const code = cold.length > 0 ? 'BACKUP_COLD' : 'BACKUP_NOT_FOUND';
-  return new BackupError(faults.length > 0 ? 'BACKUP_DAMAGED' : code, parts.join('; '));
+  const faultCode = archive.unreadable.some(lacksKey) ? 'BACKUP_ENCRYPTED' : 'BACKUP_DAMAGED';
+  return new BackupError(faults.length > 0 ? faultCode : code, parts.join('; '));
 }

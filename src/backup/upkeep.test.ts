@@ -178,7 +178,7 @@ test('no merged file spans a snapshot, a hole, a change of the offset or a large
   const late = [9, 10, 11, 12, 13].map((it) => file(it, { offset: 5, bytes: it === 11 ? 1e9 : 1 }));
   const logs = [...[0, 1, 2, 3, 4, 7, 8].map((it) => file(it)), ...late];
   const head = { group: 0, index: 20, term: 1, time: 20, offset: 5 };
-  const merges = mergesOf(logs, { head, snapshots: [3, 20], windowMs: 1000 });
+  const merges = mergesOf(logs, { head, snapshots: [3, 20], windowMs: 1000, keyChanges: [] });
   const names = merges.map((parts) => parts.map(({ name }) => name).join(' '));
   expect(names).toEqual(['0 1', '2 3 4', '7 8', '9 10', '12 13']);
 });
@@ -191,7 +191,7 @@ test('a large log file with a long manifest opens', async () => {
   const log = { ...range, term: 1, quietUntil: 0, quiet };
   await place.write(
     logName(id, range),
-    logBytes(id, [data], () => log),
+    logBytes({ cluster: id }, [data], () => log),
   );
   const [file] = await listLogs({ place, id }, 0);
   expect((await openLog({ place, id }, file!)).log.quiet).toHaveLength(quiet.length);

@@ -26,9 +26,10 @@ import {
   type HeadManifest,
   isBaseName,
   type LogRange,
+  outlineName,
   timeInName,
 } from './manifest.ts';
-import { merge, mergesOf, rangeOf } from './merge.ts';
+import { KeyChange, merge, mergesOf, rangeOf } from './merge.ts';
 import { isSuperseded, stateIn } from './timeline.ts';
 
 const ROUND_EVERY_MS_MAX = 60_000;
@@ -57,6 +58,8 @@ export class Upkeep {
   readonly #windowMs: number;
   /** By group: merges that have met an unreadable file. They are not tried again. */
   readonly #failed = new Map<number, LogRange[]>();
+  /** By group: the indexes at which merges have met other keys. The next round merges each side. */
+  readonly #keyChanges = new Map<number, number[]>();
 
   constructor(writer: ArchiveWriter, options: UpkeepOptions, progress: Progress) {
     const { intervalMs, snapshotEveryMs, keepMs } = options;
@@ -121,7 +124,18 @@ export class Upkeep {
       !head.bases.includes(name) && (full === null || isSuperseded(this.#archive, head, name));
     const dropped = files.filter(({ name }) => isOld(name) && mayGo(name));
     await this.#remove(dropped, signal);
+    if (dropped.length > 0 && head.recipients !== undefined)
+      await this.#pruneOutlines(isOld, signal);
     return dropped.length;
+  }
+
+  /** Removes the old outlines that have no snapshot, also those that a crash has left. */
+  async #pruneOutlines(isOld: (name: string) => boolean, signal: AbortSignal): Promise<void> {
+    const files = await this.#archive.place.list(`${this.#archive.id}-base-`);
+    const needed = new Set(files.map(({ name }) => outlineName(name)));
+    const outlines = files.filter(({ name }) => name.endsWith(outlineName('')));
+    const orphans = outlines.filter(({ name }) => isOld(name) && !needed.has(name));
+    await this.#remove(orphans, signal);
   }
 
   async #merge(logs: LogFile[], head: GroupHead, cluster: string, signal: AbortSignal) {
@@ -132,10 +146,18 @@ export class Upkeep {
       failed.some(({ after, index }) => log.after >= after && log.index <= index);
     const snapshots = this.#bases.map((it) => stateIn(it, group).index).sort((a, b) => a - b);
     const readable = logs.filter((log) => !hasFailed(log));
-    for (const parts of mergesOf(readable, { head, snapshots, windowMs: this.#windowMs })) {
+    const keyChanges = (this.#keyChanges.get(group) ?? []).filter((index) => index >= head.first);
+    this.#keyChanges.set(group, keyChanges);
+    const unreadable = expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND');
+    const borders = { head, snapshots, keyChanges, windowMs: this.#windowMs };
+    for (const parts of mergesOf(readable, borders)) {
       const error = await merge(parts, { archive: this.#archive, cluster, signal }).catch(
-        expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND'),
+        (thrown) => (thrown instanceof KeyChange ? thrown : unreadable(thrown)),
       );
+      if (error instanceof KeyChange) {
+        keyChanges.push(error.after);
+        continue;
+      }
       // If a part is gone, another archiver has merged or pruned it.
       if (error === undefined || error.code === 'BACKUP_NOT_FOUND') continue;
       failed.push(rangeOf(parts));

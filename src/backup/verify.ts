@@ -9,8 +9,9 @@ import { clientKeys, type StoreState } from '../core/store/state.ts';
 import { CATALOG_GROUP } from '../core/types.ts';
 import type { Progress } from '../terminal/progress.ts';
 import { type Carriers, namedCarriersIn } from '../transfer/holdings.ts';
-import { type Archive, type Full, inOrder, isCold, type LogFile } from './archive.ts';
+import { type Archive, type Full, inOrder, isCold, type LogFile, lacksKey } from './archive.ts';
 import { librariesOf, scriptsOf, unusualSettingsOf } from './contents.ts';
+import { readOutline } from './encryption/full-file.ts';
 import { BackupError, expecting } from './failure.ts';
 import { findArchives } from './finding.ts';
 import { isWithin, listLogs, openLog } from './log-file.ts';
@@ -40,7 +41,8 @@ const COUNTERS: Carriers<Counter> = {
 
 /**
  * Returns each fault once. `cold` gets the names of the files that are in cold storage, and `held`
- * the count of each part in the newest snapshot, if all of it could be read.
+ * the count of each part in the newest snapshot, if all of it could be read. Throws BACKUP_ENCRYPTED
+ * unless it has a key for every file.
  */
 export async function verifyArchive(
   archive: Archive,
@@ -48,7 +50,9 @@ export async function verifyArchive(
   cold = new Set<string>(),
   held = new Map<string, number>(),
 ): Promise<string[]> {
-  const faults = new Set(faultsOf(archive));
+  for (const { keyFault } of archive.fulls) if (keyFault !== null) throw keyFault;
+  for (const file of archive.unreadable) if (lacksKey(file)) throw file.error;
+  const faults = new Set([...faultsOf(archive), ...(await outlineFaults(archive))]);
   if (faults.size + archive.fulls.length + archive.unreadable.length === 0) {
     faults.add(
       `cluster ${archive.id} has no snapshot here, so nothing can be restored. ` +
@@ -103,6 +107,16 @@ export async function verifyArchive(
   // Only the head of now tells whether they were meant to go.
   const now = await findArchives({ place: archive.place, file: null }, archive.id);
   return [...new Set([...faults, ...now.flatMap(faultsOf)])];
+}
+
+/** A restore does without a damaged outline, but `list` and `follow` need it. */
+async function outlineFaults({ place, fulls }: Archive): Promise<string[]> {
+  const faults: string[] = [];
+  for (const full of place.identities === undefined ? [] : fulls) {
+    const error = await readOutline(place, full).catch(expecting('BACKUP_DAMAGED', 'BACKUP_COLD'));
+    if (error instanceof BackupError && !isCold({ error })) faults.push(error.detail);
+  }
+  return faults;
 }
 
 /** The new files that have replaced those of `logs` that are gone. */

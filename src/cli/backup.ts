@@ -2,6 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { type Command, Option } from 'commander';
+import { labelsText } from '../backup/encryption/keys.ts';
 import { BackupError, runAction } from '../backup/failure.ts';
 import { findArchives } from '../backup/finding.ts';
 import { Follower } from '../backup/follower.ts';
@@ -21,7 +22,9 @@ import { type Moment, timeText } from '../terminal/time.ts';
 import {
   chooseArchive,
   clusterOption,
+  encryptToOption,
   freeName,
+  identityOption,
   moment,
   msOf,
   PLACE,
@@ -71,9 +74,11 @@ export function register(program: Command): void {
   };
   const commands = [
     withNodeFlags(add('create', 'write a consistent backup', create))
+      .addOption(encryptToOption())
       .option('--force', 'replace the backup file if it exists')
       .addOption(timeoutOption(TIMEOUT_MS)),
     withNodeFlags(add('follow', 'archive every write, for a restore to any moment', follow))
+      .addOption(encryptToOption())
       .addOption(
         spanOption('--interval <duration>', 'how often new writes are stored in the archive', '5s'),
       )
@@ -89,13 +94,15 @@ export function register(program: Command): void {
       )
       .option('--metrics <address>', 'serve /metrics at this HOST:PORT', (it) => addresses(it)[0]),
     add('list', 'show what can be restored', list)
+      .addOption(identityOption())
       .addOption(clusterOption())
       .addOption(outputOption('table on a terminal, else raw')),
-    add('verify', 'read and replay the backups, and report each fault', verify).addOption(
-      clusterOption(),
-    ),
+    add('verify', 'read and replay the backups, and report each fault', verify)
+      .addOption(identityOption())
+      .addOption(clusterOption()),
     add('history', "print a key's changes, with their times", history)
       .argument('<key>', 'the key whose changes to print')
+      .addOption(identityOption())
       .option('--db <number>', "the key's database", databaseNumber, 0)
       .option('--since <time>', 'leave out the changes before this time', moment)
       .option('--until <time>', 'leave out the changes after this time', moment)
@@ -142,6 +149,12 @@ const follow: Action = async (command, flags, progress) => {
   const stop = stopSignal();
   const served = metrics === undefined ? '' : `, metrics at ${addressText(metrics)}`;
   progress.say(`archiving cluster ${shortId(source.cluster)} to ${place.pathOf('')}${served}`);
+  if (place.recipients !== undefined) {
+    progress.say(`encrypting to ${labelsText(place.recipients.labels)}`);
+    if (follower.writer.archive.fulls.some(({ manifest }) => manifest.recipients === undefined)) {
+      progress.say('note: the earlier files in this place stay unencrypted');
+    }
+  }
   await follower.run(stop).finally(() => server?.close().closeAllConnections());
   progress.say('stopped; everything that was read is stored');
 };

@@ -11,7 +11,15 @@ import type { Progress } from '../terminal/progress.ts';
 import { escapeControls } from '../terminal/quoting.ts';
 import type { Moment } from '../terminal/time.ts';
 import { type EntryFlags, omissionsOf, withEntryFlags } from './backup/entry-flags.ts';
-import { freeName, moment, msOf, PLACE, withPlaceFlags, writtenText } from './backup/flags.ts';
+import {
+  encryptToOption,
+  freeName,
+  moment,
+  msOf,
+  PLACE,
+  withPlaceFlags,
+  writtenText,
+} from './backup/flags.ts';
 
 interface Flags extends PlaceFlags, EntryFlags {
   readonly at?: Moment;
@@ -31,6 +39,7 @@ export function register(program: Command): void {
       '--to <place>',
       `where to write the backup: ${PLACE}; without it, only report which writes may be missing`,
     )
+    .addOption(encryptToOption())
     .option('--force', 'replace the backup file if it exists')
     .option(
       '--at <time>',

@@ -4,6 +4,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ApexClient } from '../../clients/js/apex_kv.mjs';
 import { type Archive, isCold } from '../backup/archive.ts';
 import { parseRevisions, planBefore } from '../backup/before.ts';
+import { decryptablePlan } from '../backup/encryption/plan.ts';
 import { entryNameText } from '../backup/entries/names.ts';
 import { planWithout } from '../backup/entries/plan.ts';
 import { withWatchdog } from '../backup/entries/watchdog.ts';
@@ -32,6 +33,7 @@ import { type EntryFlags, omissionsOf, withEntryFlags } from './backup/entry-fla
 import {
   chooseArchive,
   clusterOption,
+  identityOption,
   moment,
   msOf,
   PLACE,
@@ -114,6 +116,7 @@ export function register(program: Command): void {
     .option('--dry-run', 'show what would change, and write nothing')
     .option('--keep-users', "leave the cluster's users as they are")
     .option('--trust-clock', "restore although the cluster's clock is before the backup's end")
+    .addOption(identityOption())
     .addOption(clusterOption())
     .addOption(nodesOption())
     .option(
@@ -172,7 +175,9 @@ async function restore(
     const target = new Target(client);
     const omissions = omissionsOf(flags, progress);
     const complete = await planOf(archives, flags, target, progress);
-    const plan = omissions === null ? complete : planWithout(complete, omissions);
+    const plan = await decryptablePlan(
+      omissions === null ? complete : planWithout(complete, omissions),
+    );
     const job = { plan, target, progress, isDryRun: flags.dryRun === true };
     const { before } = flags;
     const when = before

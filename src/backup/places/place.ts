@@ -2,6 +2,7 @@
 import { statSync } from 'node:fs';
 import { basename, dirname, extname } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
+import { type KeyFlags, type Keys, keysOf } from '../encryption/keys.ts';
 import { BackupError } from '../failure.ts';
 import type { CredentialSource } from './credential-source.ts';
 import { Folder } from './folder.ts';
@@ -17,8 +18,11 @@ export interface PlaceFile {
 
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
-/** Its methods throw PLACE_FAILED, BAD_PLACE or CREDENTIALS_EXPIRED, and `read` also BACKUP_COLD. */
-export interface Place {
+/**
+ * Its methods throw PLACE_FAILED, BAD_PLACE or CREDENTIALS_EXPIRED, and `read` also BACKUP_COLD.
+ * They move bytes unchanged: the writers and readers of files use the keys.
+ */
+export interface Place extends Keys {
   /** How messages name a file, or with '' the place. */
   pathOf(name: string): string;
   /** The files whose names start with `prefix`, in no order. */
@@ -37,7 +41,7 @@ export interface Location {
   readonly file: string | null;
 }
 
-export interface PlaceFlags {
+export interface PlaceFlags extends KeyFlags {
   readonly s3Endpoint?: string;
   readonly s3Region?: string;
   readonly s3Credentials?: CredentialSource;
@@ -46,10 +50,16 @@ export interface PlaceFlags {
 }
 
 export async function locate(text: string, flags: PlaceFlags): Promise<Location> {
+  const keys = await keysOf(flags);
+  const { place, file } = await locationOf(text, flags);
+  return { place: Object.assign(place, keys), file };
+}
+
+async function locationOf(text: string, flags: PlaceFlags): Promise<Location> {
   const [, bucket, path = ''] = /^s3:\/\/([^/]+)\/?(.*)$/is.exec(text) ?? [];
   if (bucket !== undefined) {
     const { openBucket } = await import('./bucket.ts');
-    const file = path.endsWith(EXTENSION) ? basename(path) : null;
+    const file = path.replace(/\.age$/, '').endsWith(EXTENSION) ? basename(path) : null;
     const prefix = path.slice(0, path.length - (file?.length ?? 0)).replace(/([^/])$/, '$1/');
     return { place: await openBucket({ bucket, prefix }, flags), file };
   }

@@ -72,8 +72,8 @@ export class VirtualCluster {
     }
   }
 
-  async follow(options: UpkeepOptions): Promise<Archiver> {
-    const [cluster, groups, place] = [this.#cluster, this.#replicas.length, this.#place];
+  async follow(options: UpkeepOptions, place = this.#place): Promise<Archiver> {
+    const [cluster, groups] = [this.#cluster, this.#replicas.length];
     const position = async (group: number) => this.position(group);
     const start = await startOf(place, { cluster, groups, position });
     const [writer, progress] = [

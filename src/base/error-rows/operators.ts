@@ -202,6 +202,16 @@ export const BACKUPS = {
     'A file that is needed is in cold storage, such as Glacier, and cannot be read now.',
     'Retrieve the file from cold storage (`aws s3api restore-object`), and run the command again.',
   ),
+  BACKUP_ENCRYPTED: notApplied(
+    EXIT.NOT_AUTHORISED,
+    'A file that is needed is encrypted, and no given private key fits it.',
+    'Name the file of a fitting private key with `--identity`. `age-keygen -y FILE` shows its public key.',
+  ),
+  BAD_BACKUP_KEY: notApplied(
+    EXIT.USAGE,
+    'A key for backups is invalid or cannot be read, or an encrypted archive would continue without one.',
+    'Give `--encrypt-to` a public key (`age1…`), and `--identity` the file that `age-keygen` has written.',
+  ),
   BACKUP_NOT_FOUND: notApplied(
     EXIT.NOT_FOUND,
     'The file, folder or bucket has no backup of the requested cluster, or none for the requested time.',

@@ -39,6 +39,20 @@ export function withPlaceFlags(command: Command): Command {
   return command;
 }
 
+const repeated = (word: string, before: readonly string[] = []): string[] => [...before, word];
+
+export const encryptToOption = (): Option =>
+  new Option(
+    '--encrypt-to <key>',
+    'encrypt to this public key of age, or to those in this file; can be repeated',
+  ).argParser(repeated);
+
+export const identityOption = (): Option =>
+  new Option(
+    '--identity <file>',
+    'decrypt with the private keys of age in this file; can be repeated',
+  ).argParser(repeated);
+
 export const clusterOption = (): Option =>
   new Option(
     '--cluster <id>',

@@ -1,6 +1,6 @@
 /** `kv backup list`: the backups of a place, the periods that it can restore, and its gaps. */
 
-import { type Archive, isCold } from '../../backup/archive.ts';
+import { type Archive, isCold, lacksKey } from '../../backup/archive.ts';
 import { timeOfFull } from '../../backup/manifest.ts';
 import { holesOf, periodsOf } from '../../backup/timeline.ts';
 import { column, type OutputForm, textIn } from '../../terminal/output.ts';
@@ -9,7 +9,15 @@ import { timeText } from '../../terminal/time.ts';
 
 interface Row {
   readonly cluster: string;
-  readonly kind: 'full' | 'recovered' | 'log' | 'gap' | 'missing' | 'damaged' | 'cold';
+  readonly kind:
+    | 'full'
+    | 'recovered'
+    | 'log'
+    | 'gap'
+    | 'missing'
+    | 'damaged'
+    | 'cold'
+    | 'encrypted';
   readonly from: string | null;
   readonly to: string | null;
   readonly keys: number | null;
@@ -39,7 +47,8 @@ export function rowsOf(archive: Archive): Row[] {
   const holes = holesOf(archive).map((it) => row(it.isGap ? 'gap' : 'missing', it.from, it.to));
   const unreadable = archive.unreadable.map((it) => {
     const time = isCold(it) ? (it.time ?? 0) : 0;
-    return row(isCold(it) ? 'cold' : 'damaged', time, time, { file: it.name });
+    const kind = isCold(it) ? 'cold' : lacksKey(it) ? 'encrypted' : 'damaged';
+    return row(kind, time, time, { file: it.name });
   });
   const rows = [...unreadable, ...fulls, ...periods, ...holes];
   return rows.sort((left, right) => (left.from ?? '').localeCompare(right.from ?? ''));

@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { start } from '../../../scripts/package/run.ts';
 import { addressText } from '../../../src/client/address.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
@@ -99,13 +100,19 @@ async function exerciseScripts(cluster: Cluster): Promise<void> {
   }
 }
 
-/** Only these commands load the libraries for certificates and CSV. */
+/** Only these commands load the libraries for certificates, CSV and encryption. */
 async function exerciseLibraries(installation: Installation, cluster: Cluster): Promise<void> {
   const made = await kv(installation, 'tls', 'init', '--dir', join(cluster.folder, 'tls'));
   assert.match(made, /apex-kv:\/\/apex\/node\/3/);
   const nodes = cluster.ids.map((id) => addressText(cluster.address(id))).join(',');
   const csv = await kv(installation, 'export', '--format', 'csv', '--nodes', nodes);
   assert.match(csv, /^0,greeting,hello,,/m);
+  const [backup, keyFile] = [join(cluster.folder, 'today.apexkv'), join(cluster.folder, 'age.key')];
+  const identity = await generateIdentity();
+  writeFileSync(keyFile, identity);
+  const key = await identityToRecipient(identity);
+  await kv(installation, 'backup', 'create', backup, '--encrypt-to', key, '--nodes', nodes);
+  assert.match(await kv(installation, 'backup', 'verify', backup, '--identity', keyFile), /^ok: /);
 }
 
 /** An executable has a selection of the S3 library's files. This one signs, sends and parses. */

@@ -1,0 +1,34 @@
+/**
+ * Finds a missing key before a restore writes anything. A restore fills one group after another, and
+ * an archive's keys may have changed, so the first file that it reads does not speak for the others.
+ */
+import { type Archive, inOrder, type LogFile } from '../archive.ts';
+import { BackupError, expecting } from '../failure.ts';
+import { openLog, outermost } from '../log-file.ts';
+import { type GroupPlan, type Plan, stateIn } from '../timeline.ts';
+
+/** Returns the plan without the snapshots for other keys. Throws BACKUP_ENCRYPTED. */
+export async function decryptablePlan(plan: Plan): Promise<Plan> {
+  const { archive } = plan;
+  const manifests = [archive.head, ...archive.fulls.map(({ manifest }) => manifest)];
+  if (manifests.every((it) => it?.recipients === undefined)) return plan;
+  const groups = plan.groups.map((group) => {
+    const bases = group.bases.filter(({ keyFault }) => keyFault === null);
+    if (bases.length === 0) throw group.bases[0]!.keyFault;
+    return { ...group, bases };
+  });
+  const logs = groups.flatMap((group) => replayedLogs(archive, group));
+  // The replay deals with these failures, if it comes to such a file.
+  const later = expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND');
+  for await (const opened of inOrder(logs, (file) => openLog(archive, file).catch(later))) {
+    if (!(opened instanceof BackupError) && opened.keyFault !== null) throw opened.keyFault;
+  }
+  return { ...plan, groups };
+}
+
+function replayedLogs({ fulls }: Archive, { group, bases, logs, before }: GroupPlan): LogFile[] {
+  const start = stateIn(bases[0]!, group).index;
+  const states = fulls.map((full) => stateIn(full, group));
+  const end = states.find(({ revision }) => revision >= (before ?? Infinity))?.index ?? Infinity;
+  return outermost(logs).filter(({ after, index }) => index > start && after < end);
+}

@@ -20,6 +20,7 @@ import type { NodeDriver, NodeEvent, NodePorts } from '../../src/node/contract.t
 import type { Clock } from './clock.ts';
 import type { ProcessKnobs } from './config.ts';
 import type { CrashKind, SimulatedDisk } from './disk.ts';
+import { simulatedEtcdFiles } from './etcd-files.ts';
 import type { Failure, FaultLedger } from './faults.ts';
 import { SimulatedKeyLookup } from './key-lookup.ts';
 import type { SimulatedNet } from './net.ts';
@@ -383,6 +384,9 @@ export class SimulatedProcess {
       },
       entropy: { word: () => (isAlive() ? entropyStream.word() : 0) },
       scripts: SIMULATED_SCRIPTS,
+      etcdFiles: simulatedEtcdFiles((event) => {
+        if (isAlive()) this.accept(event);
+      }),
       access: {
         ...NO_ACCESS,
         ...TOKENS,

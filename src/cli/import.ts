@@ -38,6 +38,7 @@ import { parseRedisUrl, URL_FORM } from '../transfer/redis/url.ts';
 import { type FileFlags, type FileJob, fromAof, fromManifest } from './import/aof.ts';
 import { CLUSTER_URL_FORM, fromCluster } from './import/cluster.ts';
 import { fromEtcd } from './import/etcd.ts';
+import { fromEtcdFile, isEtcdFile, ONLY_FOR_SNAPSHOTS } from './import/etcd-file.ts';
 import { addLiveFlags, isClusterUrl, type LiveFlags, runStep, stepOf } from './import/live.ts';
 import { addTlsFlags, NEED_TLS, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
 import {
@@ -62,7 +63,10 @@ export function register(program: Command): void {
     .description(
       'copy the keys of a running Redis or etcd, or of a file in JSON lines, CSV, RDB or AOF',
     )
-    .argument('<source>', `a file, Redis' append-only folder, - for standard input, or ${URL_FORM}`)
+    .argument(
+      '<source>',
+      `a file, etcd's snapshot, Redis' append-only folder, - for standard input, or ${URL_FORM}`,
+    )
     .addOption(nodesOption('--to <addresses>'))
     .option('--nodes <addresses>', 'the same as --to', addresses)
     .option(
@@ -78,6 +82,7 @@ export function register(program: Command): void {
     )
     .option('--dry-run', 'check the file, and write nothing')
     .option('--skip-cut-tail', 'leave out an incomplete command at the end of an append-only file')
+    .option('--skip-hash-check', "accept etcd's member/snap/db, which has no SHA-256")
     .option(
       '--http <addresses>',
       'the HTTP addresses of a source cluster (default: its client ports + 2000)',
@@ -95,6 +100,7 @@ export function register(program: Command): void {
     const from = importerOf(source);
     return runTransfer((progress) => {
       if (flags.http && from !== fromCluster) throw usage('--http is only for an apex:// URL.');
+      if (flags.skipHashCheck && from !== fromFile) throw usage(ONLY_FOR_SNAPSHOTS);
       return from(source, flags, progress);
     });
   });
@@ -163,9 +169,13 @@ async function fromFile(path: string, flags: ImportFlags, progress: Progress): P
   const access = await accessOf({ ...flags, tls: flags.toTls ?? flags.tls });
   const job = { flags, access, progress };
   const manifest = await manifestAt(path).catch(refusing(path, 'byte'));
+  if (manifest !== null && flags.skipHashCheck) throw usage(ONLY_FOR_SNAPSHOTS);
   if (manifest !== null) return await fromManifest(manifest, job);
   const handle = await openInput(path).catch(refusing(path, 'byte'));
   try {
+    if (await isEtcdFile(handle).catch(refusing(path, 'byte')))
+      return await fromEtcdFile(path, handle, job);
+    if (flags.skipHashCheck) throw usage(ONLY_FOR_SNAPSHOTS);
     const isAof =
       /\.aof(\.gz)?$/i.test(path) ||
       (await startsWithCommand(handle).catch(refusing(path, 'byte')));

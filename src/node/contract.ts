@@ -19,6 +19,7 @@ import type { Member } from '../core/types.ts';
 import type { AccessPort, PasswordEvent } from '../ports/access.ts';
 import type { DiskPort } from '../ports/disk.ts';
 import type { EntropyPort } from '../ports/entropy.ts';
+import type { EtcdFileEvent, EtcdFilesPort } from '../ports/etcd-files.ts';
 import type { MemoryPort } from '../ports/memory.ts';
 import type { NetEvent, NetPort } from '../ports/net.ts';
 import type { ReaderEvent, ReaderPort } from '../ports/reader.ts';
@@ -29,6 +30,7 @@ export type NodeEvent =
   | NetEvent
   | PasswordEvent
   | ReaderEvent
+  | EtcdFileEvent
   | { readonly kind: 'disk'; readonly completion: DiskCompletion }
   /** An operator's request. It has no reply; the result shows in the node's state. */
   | { readonly kind: 'admin'; readonly request: AdminRequest };
@@ -78,6 +80,8 @@ export interface NodePorts {
   readonly scripts: ScriptsPort;
   /** Without it, every read takes a turn. */
   readonly reader?: ReaderPort | null;
+  /** Without it, the node does not serve etcd's call Snapshot. */
+  readonly etcdFiles?: EtcdFilesPort;
   /** Without it, INFO leaves these facts out. */
   readonly processFacts?: () => ProcessFacts | null;
 }

@@ -93,6 +93,10 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       if (node.etcd?.logins.takeAnswer(event.connection, event.answer) === true) break;
       node.connections.logins.answer(event.connection, event.answer);
       break;
+    case 'etcd-file-part':
+    case 'etcd-file-failed':
+      node.etcd?.snapshots.take(event);
+      break;
     case 'received':
       node.connections.receive(event.connection, event.bytes, node.now);
       break;

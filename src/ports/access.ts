@@ -20,7 +20,12 @@ export type CloseCause =
   | 'stopping';
 
 /** A limit of memory at which a node refuses a request, and keeps the connection. */
-export type ClientLimit = 'etcd-streams' | 'etcd-watchers' | 'etcd-waiting-calls' | 'watches';
+export type ClientLimit =
+  | 'etcd-snapshots'
+  | 'etcd-streams'
+  | 'etcd-watchers'
+  | 'etcd-waiting-calls'
+  | 'watches';
 
 export interface ClosedClient {
   readonly cause: CloseCause;

@@ -35,6 +35,9 @@ import { History } from './api/history.ts';
 import { latencyOf } from './api/status.ts';
 import { EntryNote } from './apply/entry-note.ts';
 import { applyFailure } from './apply/report.ts';
+import { BackupNotes } from './audit/backups.ts';
+import { TrailWriter } from './audit/trail.ts';
+import { EtcdFileThreads } from './backup/etcd-file-threads.ts';
 import { restoreWarnings } from './backup/warnings.ts';
 import { type Clock, SYSTEM_CLOCK } from './clock.ts';
 import type { DaemonDisk } from './disk/contract.ts';
@@ -140,6 +143,11 @@ export class Daemon {
   readonly #disk: DaemonDisk;
   readonly #diskErrors: DiskErrors;
   readonly #loop = new TurnLoop();
+  readonly #backupNotes: BackupNotes;
+  readonly #etcdFiles = new EtcdFileThreads({
+    deliver: (event) => this.#loop.accept(event),
+    record: (caller) => this.#backupNotes.record(caller, 'SNAPSHOT', 0),
+  });
   readonly #watch: Watch;
   readonly #entryNote: EntryNote;
   readonly #roster: RosterHost;
@@ -192,6 +200,8 @@ export class Daemon {
     });
     const { node, driver } = this.#build(config);
     this.node = node;
+    const openLocal = this.#local.open.bind(this.#local);
+    this.#backupNotes = new BackupNotes(new TrailWriter({ node: node.state, openLocal }), options);
     this.#entryNote = new EntryNote(node.state, directory, log);
     this.#roster = new RosterHost(node.state, this.net, options);
     this.#supervisor = this.#supervise();
@@ -247,6 +257,7 @@ export class Daemon {
     this.#end({ kind: 'stopped' });
     this.#supervisor.stopAll();
     this.tls?.close();
+    this.#etcdFiles.closeAll();
     this.#closeApi();
     this.#options.listeners.http.closeAllConnections();
     this.#options.listeners.http.close();
@@ -266,6 +277,7 @@ export class Daemon {
       entropy: new SystemEntropy(),
       processFacts: openProcessFacts(this.#options.listeners.ports.port),
       access: this.access,
+      etcdFiles: this.#etcdFiles,
       scripts: { engine: luaEngine(), log: scriptLog(this.#options.log, this.#options.clock) },
     };
     const newNode = (own: NodeConfig, tapped: NodePorts): Node =>

@@ -5,7 +5,9 @@
  *    have done all that needs no timer, such as committing a write.
  * 2. Nothing here reads a real clock. The same seed and the same calls give the same run.
  */
+import { createHash } from 'node:crypto';
 import { calmWorldConfig, type WorldConfig } from '../../sim/world/config.ts';
+import { simulatedEtcdFiles } from '../../sim/world/etcd-files.ts';
 import type { Failure } from '../../sim/world/faults.ts';
 import type { ClientConnection } from '../../sim/world/net-clients.ts';
 import type { ClientSink } from '../../sim/world/net-connection.ts';
@@ -285,6 +287,10 @@ export class Nodes {
     return {
       ...ports,
       access: { ...ports.access, checkPasswords, signToken, isTokenSigned },
+      etcdFiles: simulatedEtcdFiles(
+        (event) => this.world.process(id).accept(event),
+        () => createHash('sha256'),
+      ),
       memory: { ...ports.memory, keyLookup: null },
     };
   }

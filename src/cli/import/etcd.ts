@@ -1,5 +1,7 @@
 /** `kv import etcd://…`: a plain copy, and the steps of a live move (docs/migrate/from-etcd.md). */
+
 import { EXIT } from '../../base/exit.ts';
+import type { Access } from '../../client/access.ts';
 import { countText, type Progress } from '../../terminal/progress.ts';
 import { ClusterConnection } from '../../transfer/connection.ts';
 import { checkEtcd } from '../../transfer/etcd/check.ts';
@@ -37,7 +39,7 @@ export async function fromEtcd(text: string, flags: Flags, progress: Progress): 
   let fence: Fence | null = null;
   try {
     if (step === 'check') return reportCheck(await checkEtcd(client, progress), progress);
-    fence = await openTarget(flags);
+    fence = await openTarget(flags, await accessOf({ ...flags, tls: flags.toTls }));
     fence.source = { name: client.name };
     if (step === null) return await copy(client, fence, progress);
     if (step === 'compare')
@@ -67,8 +69,8 @@ function clientOf(text: string, flags: Flags): EtcdClient {
   return new EtcdClient({ ...withLoginOf(process.env, url), tls, timeoutMs: flags.timeout });
 }
 
-async function openTarget(flags: Flags): Promise<Fence> {
-  const [to, access] = [flags.nodes ?? flags.to, await accessOf({ ...flags, tls: flags.toTls })];
+export async function openTarget(flags: FileFlags, access: Access): Promise<Fence> {
+  const to = flags.nodes ?? flags.to;
   const connection = new ClusterConnection(to, flags.timeout, access);
   await connection.open('--to').finally(() => connection.close());
   return await Fence.open(to, flags.timeout, access);

@@ -165,7 +165,7 @@ test('a status keeps its code and any text', async () => {
 test.each([
   [
     'an unknown method',
-    { ':path': '/etcdserverpb.Maintenance/Snapshot' },
+    { ':path': '/etcdserverpb.Maintenance/Downgrade' },
     [0, 0, 0, 0, 0],
     200,
     GRPC.UNIMPLEMENTED,

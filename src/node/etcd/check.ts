@@ -15,6 +15,8 @@ export function checkEtcd({ etcd }: NodeState): void {
     assert(stream.call.owner === stream, 'watch', 'a stream has no call');
   for (const stream of progress.asking)
     assert(streams.has(stream), 'watch', 'an ended stream asks');
+  for (const save of etcd.snapshots.saves.values())
+    assert(streams.has(save), 'memory-bound', 'a snapshot has outlived its stream');
   for (const { owner } of reads.stalled.keys()) {
     assert(owner !== null, 'memory-bound', 'a read waits for an ended call');
   }

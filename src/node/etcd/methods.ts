@@ -46,6 +46,7 @@ export const STARTS: Readonly<Record<WithUser, Start>> = {
   Alarm: (node, { call }, message) => answer(node, call, alarm(node, message)),
   HashKV: hashKeys,
   MoveLeader: moveLeader,
+  Snapshot: (node, caller) => node.etcd.snapshots.start(node, caller),
   Status: (node, { call }) => answer(node, call, status(node)),
   // Memory is compacted all the time.
   Defragment: (node, { call }) => answer(node, call, responseOf(node)),

@@ -7,7 +7,7 @@
  *           health.ts                  ├─ watch-streams.ts → watchers.ts, progress.ts
  *                                      ├─ keep-alive.ts, locks.ts: they make such requests
  *                                      ├─ operators/: users and roles, HashKV, MoveLeader
- *                                      └─ cluster.ts
+ *                                      └─ cluster.ts, snapshots.ts
  *
  * 1. A write is answered once this node shows it. Its client's next watch or stale read starts there.
  * 2. Reads and watchers look at the store between two entries, each with a budget of its own.
@@ -18,6 +18,7 @@
  * Leases expire and history is swept in entries (proposals/expiry.ts). This folder's only proposals
  * of its own are those of operators/compactor.ts.
  */
+
 import type { User } from '../../core/access/users.ts';
 import type { EtcdError } from '../../core/etcd/errors.ts';
 import type { Call, CallEvent } from '../../core/protocol/grpc/call.ts';
@@ -33,6 +34,7 @@ import type { LeaderMove } from './operators/leader-moves.ts';
 import type { Progress } from './progress.ts';
 import type { Reads } from './reads.ts';
 import type { Replies } from './replies.ts';
+import type { Snapshots } from './snapshots.ts';
 import type { Watchers } from './watchers.ts';
 import type { Writes } from './writes.ts';
 
@@ -55,6 +57,7 @@ export interface Etcd {
   streamBytes: number;
   readonly health: Health;
   readonly compactor: Compactor;
+  readonly snapshots: Snapshots;
   /** When waiting calls and streams are looked at again, and the users' revision at the last time. */
   reviewAt: number;
   usersRevision: number;

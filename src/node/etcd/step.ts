@@ -1,4 +1,5 @@
 /** The parts of a turn that serve etcd's calls. state.ts says how they work. */
+
 import { clearList } from '../../base/lists.ts';
 import { askForCommits } from '../feeds/barrier.ts';
 import type { NodeState } from '../state.ts';
@@ -12,6 +13,7 @@ import { Progress } from './progress.ts';
 import { hasState } from './readiness.ts';
 import { Reads } from './reads.ts';
 import { Replies } from './replies.ts';
+import { Snapshots } from './snapshots.ts';
 import { type Etcd, type EtcdNode, groupOf, spaceOf, storeOf } from './state.ts';
 import { Watchers } from './watchers.ts';
 import { Writes } from './writes.ts';
@@ -33,6 +35,7 @@ const newEtcd = (node: NodeState): Etcd => ({
   streamBytes: 0,
   health: new Health(),
   compactor: new Compactor(),
+  snapshots: new Snapshots(),
   reviewAt: 0,
   usersRevision: 0,
   hasWork: false,

@@ -24,6 +24,12 @@ export interface Caller {
   readonly address: string;
 }
 
+/** What the audit trail records of a caller. */
+export interface Actor {
+  readonly user: Pick<User, 'name'>;
+  readonly address: string;
+}
+
 type Proof = Omit<Caller, 'address'>;
 
 /** Anyone can log in as a user without a password, so that proves nothing. */
@@ -33,7 +39,7 @@ export const isProven = ({ proof, user }: Caller): boolean =>
 export const addressOf = ({ socket }: IncomingMessage): string =>
   `${socket.remoteAddress ?? '?'}:${socket.remotePort ?? 0}`;
 
-export const hostOf = ({ address }: Caller): string => address.replace(/:\d+$/, '');
+export const hostOf = ({ address }: Actor): string => address.replace(/:\d+$/, '');
 
 const FAILURES = {
   AUTH_FAILED: failure('AUTH_FAILED', 'the user or the password is wrong'),

@@ -6,7 +6,7 @@
  * 2. A cluster that takes no writes needs a backup most. If the record fails, the node logs that and
  *    serves the read. For a minute it then waits for no further record.
  */
-import { type Caller, hostOf } from '../api/callers.ts';
+import { type Actor, hostOf } from '../api/callers.ts';
 import type { Clock } from '../clock.ts';
 import type { DaemonLog } from '../log/log.ts';
 import type { TrailWriter } from './trail.ts';
@@ -40,7 +40,7 @@ export class BackupNotes {
     this.#log = host.log;
   }
 
-  async record(caller: Caller, what: Read, group: number): Promise<void> {
+  async record(caller: Actor, what: Read, group: number): Promise<void> {
     const name = `${what} ${caller.user.name} ${hostOf(caller)}`;
     const now = this.#clock.now();
     let round = this.#rounds.get(name);
@@ -58,7 +58,7 @@ export class BackupNotes {
     if (now >= this.#impatientUntil) await round.recorded;
   }
 
-  async #write(caller: Caller, what: Read, name: string): Promise<void> {
+  async #write(caller: Actor, what: Read, name: string): Promise<void> {
     if ((await this.#trail.note(caller, 'backup', ['READ', what])) === null) return;
     this.#rounds.delete(name);
     this.#impatientUntil = this.#clock.now() + IMPATIENT_MS;

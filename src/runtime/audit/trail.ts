@@ -9,7 +9,7 @@ import { LEVEL_5 } from '../../core/settings.ts';
 import { stretched } from '../../node/replicas/timeouts.ts';
 import type { NodeState } from '../../node/state.ts';
 import { type Answer, unavailable } from '../api/answer.ts';
-import type { Caller } from '../api/callers.ts';
+import type { Actor } from '../api/callers.ts';
 import type { OpenLocal } from '../api/links.ts';
 import { settingsOf } from '../groups/catalog.ts';
 
@@ -26,16 +26,16 @@ export class TrailWriter {
   }
 
   /** The route has checked the caller's rights. Null: it may act. */
-  note(caller: Caller, kind: Kind, words: readonly Word[]): Promise<Answer | null> {
+  note(caller: Actor, kind: Kind, words: readonly Word[]): Promise<Answer | null> {
     return this.#send(caller, ['AUDIT', 'NOTE', kind, ...words], 0);
   }
 
   /** The same before a delete by pattern. Each group's record marks the state that undoes it. */
-  deleting(caller: Caller, db: number, pattern: Uint8Array): Promise<Answer | null> {
+  deleting(caller: Actor, db: number, pattern: Uint8Array): Promise<Answer | null> {
     return this.#send(caller, ['AUDIT', 'DELETING', pattern], db);
   }
 
-  async #send({ user, address }: Caller, words: readonly Word[], db: number) {
+  async #send({ user, address }: Actor, words: readonly Word[], db: number) {
     if ((settingsOf(this.#node)?.featureLevel ?? LEVEL_5) < LEVEL_5) return null;
     const client = new ApexClient('this-node:1', {
       openStream: () => this.#open(null, { address, user: user.name }),

@@ -15,12 +15,12 @@ export class Content {
   /** Of the file. */
   readonly size: number;
   readonly #handle: FileHandle;
-  readonly #isGzipped: boolean;
+  readonly isGzipped: boolean;
 
   private constructor(handle: FileHandle, size: number, isGzipped: boolean) {
     this.#handle = handle;
     this.size = size;
-    this.#isGzipped = isGzipped;
+    this.isGzipped = isGzipped;
   }
 
   /** The caller closes `handle`. */
@@ -41,7 +41,7 @@ export class Content {
 
   /** `from` counts unpacked bytes. Throws FileFault. */
   async *chunks(place: Place, from = 0): AsyncGenerator<Buffer> {
-    if (!this.#isGzipped) return yield* this.#stored(place, from);
+    if (!this.isGzipped) return yield* this.#stored(place, from);
     const gunzip = createGunzip({ chunkSize: CHUNK_BYTES });
     // Its errors end the loop below.
     pipeline(Readable.from(this.#stored(place, 0), { objectMode: false }), gunzip, () => {});

@@ -198,6 +198,8 @@ export const MESSAGES = {
   },
   MoveLeaderRequest: { targetId: [1, 'uid', 'targetID'] },
   MoveLeaderResponse: { header },
+  SnapshotRequest: {},
+  SnapshotResponse: { header, remainingBytes: [2, 'int'], blob: [3, 'bytes'] },
 
   ...AUTH_MESSAGES,
   AuthenticateRequest: { name: [1, 'string'], password: [2, 'string'] },

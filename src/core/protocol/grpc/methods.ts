@@ -37,6 +37,7 @@ const ROWS = {
   Alarm: [MAINTENANCE, 'unary', 'Alarm', 'maintenance/alarm'],
   HashKV: [MAINTENANCE, 'unary', 'HashKV', 'maintenance/hashkv'],
   MoveLeader: [MAINTENANCE, 'unary', 'MoveLeader', 'maintenance/transfer-leadership'],
+  Snapshot: [MAINTENANCE, 'responses', 'Snapshot', 'maintenance/snapshot'],
   Status: [MAINTENANCE, 'unary', 'Status', 'maintenance/status'],
   Defragment: [MAINTENANCE, 'unary', 'Defragment', 'maintenance/defragment'],
   Authenticate: [AUTH, 'unary', 'Authenticate', 'auth/authenticate'],

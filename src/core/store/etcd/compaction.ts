@@ -9,12 +9,14 @@
  * 4. From level 6 on, room is also short near `maxmemory`, and other keys may take the room of history
  *    at once (share.ts). An entry that overdraws the quota in this way frees history before it ends.
  */
+
 import { assert } from '../../../base/assert.ts';
 import { getU32, getU64 } from '../../../base/bytes.ts';
 import { ETCD_ERROR, type EtcdError } from '../../etcd/errors.ts';
 import { LEVEL_6 } from '../../settings.ts';
 import { LIST } from './names.ts';
 import type { EtcdSpace } from './space.ts';
+import type { Version } from './version.ts';
 import type { Steps } from './walk.ts';
 
 /** Sweeping a version costs a point, and another for each time that it frees this many bytes. */
@@ -102,7 +104,7 @@ function sweepOne(space: EtcdSpace): void {
   const { version, otherVersion, records } = space;
   space.touch();
   if (version.load(space.sweptRevision, space.sweptPosition)) {
-    if (version.count !== 1 && otherVersion.loadPrevious(version)) freeLocated(space);
+    if (version.count !== 1 && otherVersion.loadPrevious(version)) freeVersion(space, otherVersion);
     if (version.isDelete) freeDelete(space);
     space.sweptPosition++;
   }
@@ -121,6 +123,12 @@ function freeDelete(space: EtcdSpace): void {
     names.remove(cell.of(LIST.GONE).key(version.key()));
   }
   records.locateVersion(revision, position);
+  freeVersion(space, version);
+}
+
+/** The version's record must be the one that was located last. */
+function freeVersion(space: EtcdSpace, version: Version): void {
+  for (const reader of space.frozen) reader.keep(version, space.sweptRevision);
   freeLocated(space);
 }
 

@@ -169,7 +169,7 @@ function cellsOf<Item>({ names, cell }: EtcdSpace, list: number, read: () => Ite
 }
 
 /** Calls `write` with `space.names` at each cell that has the prefix. */
-function* listCells(run: Run, prefix: Uint8Array, write: () => void): Steps<void> {
+export function* listCells(run: Run, prefix: Uint8Array, write: () => void): Steps<void> {
   const { space, reply } = run;
   for (let from = NONE; !reply.isOver; ) {
     const { names, cell } = space;

@@ -9,6 +9,7 @@
  *
  * write.ts and read.ts are the places to begin reading.
  */
+
 import { getU32, getU64, getU64BE, putU32, putU64 } from '../../../base/bytes.ts';
 import { Arena } from '../../arena.ts';
 import type { Budget } from '../../budget.ts';
@@ -16,6 +17,7 @@ import type { Job } from '../../commands/collections/collection.ts';
 import { ProtoWriter } from '../../etcd/protobuf.ts';
 import { ETCD } from '../../types.ts';
 import { logicalBytes, type StoreState } from '../state.ts';
+import type { FrozenKeys } from './frozen.ts';
 import { Cell, LIST, Names } from './names.ts';
 import { Records } from './records.ts';
 import { Version } from './version.ts';
@@ -48,6 +50,8 @@ export class EtcdSpace {
   /** The write that has paused. */
   job: Job | null = null;
   #isChanged = false;
+  /** This node's readers that copy what they need before it is swept. They change no state. */
+  readonly frozen: FrozenKeys[] = [];
 
   readonly state: StoreState;
   readonly budget: Budget;

@@ -24,6 +24,8 @@ const KINDS = [
   'acts-for',
   'commit-wanted',
   'peer-gone',
+  'etcd-file-part',
+  'etcd-file-failed',
 ] as const satisfies NodeEvent['kind'][];
 
 const CODES = ['OK', 'EIO', 'ENOSPC', 'ENOENT'] as const satisfies DiskCode[];
@@ -65,6 +67,10 @@ export function writeEvent(writer: JournalWriter, event: NodeEvent): void {
     case 'passwords':
       writer.number(event.connection).text(JSON.stringify(event.answer));
       break;
+    case 'etcd-file-part':
+      writer.text(JSON.stringify({ ...event, bytes: null })).bytes(event.bytes);
+      break;
+    case 'etcd-file-failed':
     case 'commit-wanted':
     case 'reads-waiting':
     case 'acts-for':
@@ -110,6 +116,9 @@ export function readEvent(reader: JournalReader): NodeEvent {
       return { kind, completion: readCompletion(reader) };
     case 'passwords':
       return { kind, connection: reader.number(), answer: JSON.parse(reader.text()) };
+    case 'etcd-file-part':
+      return { ...JSON.parse(reader.text()), bytes: reader.bytes() };
+    case 'etcd-file-failed':
     case 'commit-wanted':
     case 'reads-waiting':
     case 'acts-for':

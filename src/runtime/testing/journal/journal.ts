@@ -89,6 +89,11 @@ export function tappedPorts(ports: NodePorts, ask: Ask, digest: OutputDigest): N
         },
       },
     },
+    etcdFiles: {
+      begin: (...given) => ports.etcdFiles?.begin(...given),
+      supply: (file, values) => ports.etcdFiles?.supply(file, values),
+      close: (file) => ports.etcdFiles?.close(file),
+    },
     processFacts: () => ask(() => ports.processFacts?.() ?? null),
     entropy: { word: () => ask(() => entropy.word()) },
     disk: {

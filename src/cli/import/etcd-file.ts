@@ -1,0 +1,68 @@
+/** `kv import FILE` with etcd's snapshot file (docs/migrate/files.md). */
+import { readSync } from 'node:fs';
+import type { FileHandle } from 'node:fs/promises';
+import { EXIT } from '../../base/exit.ts';
+import { META } from '../../core/etcd/file/format.ts';
+import { countText } from '../../terminal/progress.ts';
+import { loadEtcdState } from '../../transfer/etcd/load.ts';
+import { startsAsBolt } from '../../transfer/etcd-file/bolt.ts';
+import { type EtcdSnapshot, readEtcdSnapshot } from '../../transfer/etcd-file/snapshot.ts';
+import { usage } from '../../transfer/failure.ts';
+import { Content } from '../../transfer/files/content.ts';
+import { copyOf, refusing } from '../../transfer/files/input-file.ts';
+import type { FileJob } from './aof.ts';
+import { openTarget } from './etcd.ts';
+
+export const ONLY_FOR_SNAPSHOTS = "--skip-hash-check is only for etcd's snapshot file.";
+
+export const isEtcdFile = async (handle: FileHandle): Promise<boolean> =>
+  startsAsBolt(await (await Content.of(handle)).start(META.BYTES));
+
+export async function fromEtcdFile(
+  path: string,
+  handle: FileHandle,
+  job: FileJob,
+): Promise<number> {
+  const { flags, access, progress } = job;
+  if (flags.db !== undefined || flags.match !== '*' || flags.encoding || flags.skipCutTail) {
+    throw usage(
+      "etcd's snapshot is imported whole: without --db, --match, --encoding and --skip-cut-tail.",
+    );
+  }
+  const plain = await unpacked(handle).catch(refusing(path, 'byte'));
+  try {
+    const snapshot = await snapshotIn(plain, job).catch(refusing(path, 'byte'));
+    const { keyCount, leases, revision, userCount } = snapshot;
+    if (!flags.dryRun) {
+      const fence = await openTarget(flags, access);
+      await loadEtcdState(fence, snapshot, progress).finally(() => fence.close());
+    }
+    if (userCount > 0) {
+      progress.say(
+        `note: users and roles are not imported, and the file has ${countText(userCount, 'user')}. Add them with etcdctl`,
+      );
+    }
+    const counts = `${countText(keyCount, 'key')} and ${countText(leases.length, 'lease')}`;
+    progress.say(
+      `${flags.dryRun ? 'checked' : 'imported'} ${counts} of etcd, at revision ${revision}`,
+    );
+    return EXIT.OK;
+  } finally {
+    if (plain !== handle) await plain.close();
+  }
+}
+
+/** A tree is not read in order, so a gzipped file needs a plain copy. */
+async function unpacked(handle: FileHandle): Promise<FileHandle> {
+  const content = await Content.of(handle);
+  return content.isGzipped ? await copyOf(content.chunks({ position: 0 })) : handle;
+}
+
+async function snapshotIn(handle: FileHandle, { flags, progress }: FileJob): Promise<EtcdSnapshot> {
+  const { size } = await handle.stat();
+  const read = (at: number, length: number): Uint8Array => {
+    const bytes = Buffer.allocUnsafe(length);
+    return bytes.subarray(0, readSync(handle.fd, bytes, 0, length, at));
+  };
+  return readEtcdSnapshot({ size, read }, { checksHash: !flags.skipHashCheck, progress });
+}

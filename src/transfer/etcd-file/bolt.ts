@@ -1,0 +1,183 @@
+/**
+ * Reads the buckets of a bbolt database, one node at a time. Everything here throws FileFault.
+ *
+ * It trusts no number in the file. No page belongs to two nodes, and no two elements overlap. So its
+ * work is linear in the file's size, and each bucket can be walked only once.
+ */
+import { compareBytes, getU16, getU32, getU64, isSafeU64 } from '../../base/bytes.ts';
+import { latin1 } from '../../core/commands/arguments.ts';
+import {
+  BRANCH,
+  BUCKET_BYTES,
+  ELEMENT_BYTES,
+  FORMAT_VERSION,
+  IS_BUCKET,
+  LEAF,
+  MAGIC,
+  META,
+  META_PAGES,
+  metaChecksum,
+  PAGE,
+  PAGE_KIND,
+  wordsOf,
+} from '../../core/etcd/file/format.ts';
+import { FileFault } from '../files/records.ts';
+
+export const PAGE_BYTES_MIN = 512;
+const NODE_BYTES_MAX = 512 * 1024 * 1024;
+const DEPTH_MAX = 32;
+const BUCKET_NAME_BYTES_MAX = 64;
+
+export interface ByteSource {
+  readonly size: number;
+  /** Returns fewer bytes at the end of the file. */
+  read(at: number, length: number): Uint8Array;
+}
+
+export interface Entry {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  /** The offset of the value in the file. */
+  readonly at: number;
+  readonly isBucket: boolean;
+}
+
+export const damaged = (cause: string, at: number | null): FileFault =>
+  new FileFault(`etcd's snapshot is damaged: ${cause}. Copy or save it again`, at);
+
+const cut = ({ size }: ByteSource, bytes: number): FileFault =>
+  new FileFault(
+    `etcd's snapshot is cut: it needs at least ${bytes} bytes. Copy or save it again`,
+    size,
+  );
+
+export const startsAsBolt = (start: Uint8Array): boolean =>
+  start.length >= META.VERSION && getU32(start, META.MAGIC) === MAGIC;
+
+const numberAt = (bytes: Uint8Array, at: number): number =>
+  isSafeU64(bytes, at) ? getU64(bytes, at) : Number.POSITIVE_INFINITY;
+
+export class BoltFile {
+  readonly #source: ByteSource;
+  readonly #pageBytes: number;
+  readonly #root: number;
+  /** For each page: 1 if it was read. */
+  readonly #visited: Uint8Array;
+
+  constructor(source: ByteSource) {
+    this.#source = source;
+    const first = this.#metaAt(0);
+    this.#pageBytes = getU32(first, META.PAGE_BYTES);
+    if (this.#pageBytes < PAGE_BYTES_MIN) throw damaged('its pages are too small', META.PAGE_BYTES);
+    const second = this.#metaAt(this.#pageBytes);
+    const meta =
+      numberAt(second, META.TRANSACTION) > numberAt(first, META.TRANSACTION) ? second : first;
+    const pages = numberAt(meta, META.PAGES);
+    if (pages * this.#pageBytes > source.size) throw cut(source, pages * this.#pageBytes);
+    this.#root = numberAt(meta, META.ROOT);
+    this.#visited = new Uint8Array(pages).fill(1, 0, META_PAGES);
+  }
+
+  /** Those of the named buckets that exist. Each gives its entries from the last key to the first. */
+  buckets(names: readonly string[]): Map<string, Iterable<Entry>> {
+    const buckets = new Map<string, Iterable<Entry>>();
+    for (const { key, value, at, isBucket } of descending(this.#tree(this.#root, 0, 0))) {
+      if (!isBucket || value.length < BUCKET_BYTES) throw damaged('a bucket has no head', at);
+      const name = latin1(key.subarray(0, BUCKET_NAME_BYTES_MAX));
+      if (!names.includes(name)) continue;
+      const root = numberAt(value, 0);
+      const entries =
+        root === 0
+          ? entriesIn(value.subarray(BUCKET_BYTES), at + BUCKET_BYTES)
+          : this.#tree(root, at, 0);
+      buckets.set(name, descending(entries));
+    }
+    return buckets;
+  }
+
+  #metaAt(at: number): Uint8Array {
+    const page = this.#bytesAt(at, META.BYTES);
+    const checksum = wordsOf(page).getBigUint64(META.CHECKSUM, true);
+    if (!startsAsBolt(page) || checksum !== metaChecksum(page))
+      throw damaged('a meta page has a wrong checksum', at);
+    const version = getU32(page, META.VERSION);
+    if (version === FORMAT_VERSION) return page;
+    throw new FileFault(
+      `it has bbolt's unknown format ${version}. Import from the running etcd`,
+      at,
+    );
+  }
+
+  #bytesAt(at: number, length: number): Uint8Array {
+    const bytes = this.#source.read(at, length);
+    if (bytes.length < length) throw cut(this.#source, at + length);
+    return bytes;
+  }
+
+  /** `parentAt` is the offset of what refers to the page. */
+  *#tree(page: number, parentAt: number, depth: number): Generator<Entry> {
+    if (this.#visited[page] !== 0 || depth > DEPTH_MAX)
+      throw damaged('its pages do not form a tree', parentAt);
+    const at = page * this.#pageBytes;
+    const node = this.#nodeAt(page);
+    if (getU16(node, PAGE.KIND) !== PAGE_KIND.BRANCH) return yield* entriesIn(node, at);
+    const children = elementsOf(node, at).map((element) => numberAt(node, element + BRANCH.CHILD));
+    if (children.length === 0) throw damaged('a branch is empty', at);
+    for (const child of children.reverse()) yield* this.#tree(child, at, depth + 1);
+  }
+
+  #nodeAt(page: number): Uint8Array {
+    const at = page * this.#pageBytes;
+    const head = this.#bytesAt(at, PAGE.BYTES);
+    if (numberAt(head, PAGE.ID) !== page) throw damaged('a page has a wrong number', at);
+    const pages = 1 + getU32(head, PAGE.OVERFLOW);
+    const marks = this.#visited.subarray(page, page + pages);
+    if (marks.length < pages || marks.includes(1) || pages * this.#pageBytes > NODE_BYTES_MAX) {
+      throw damaged('a page has a wrong length', at);
+    }
+    marks.fill(1);
+    return this.#bytesAt(at, pages * this.#pageBytes);
+  }
+}
+
+/** The offsets of a node's elements. */
+function elementsOf(node: Uint8Array, at: number): number[] {
+  const length = getU16(node, PAGE.COUNT);
+  if (PAGE.BYTES + length * ELEMENT_BYTES > node.length)
+    throw damaged('a page has too many elements', at);
+  return Array.from({ length }, (_, place) => PAGE.BYTES + place * ELEMENT_BYTES);
+}
+
+/** A leaf's entries, from the last to the first. */
+function entriesIn(node: Uint8Array, at: number): Entry[] {
+  if (node.length < PAGE.BYTES || getU16(node, PAGE.KIND) !== PAGE_KIND.LEAF)
+    throw damaged('a page is of a wrong kind', at);
+  const elements = elementsOf(node, at);
+  let end = PAGE.BYTES + elements.length * ELEMENT_BYTES;
+  const entries = elements.map((element) => {
+    const keyAt = end;
+    const valueAt = keyAt + getU32(node, element + LEAF.KEY_BYTES);
+    end = valueAt + getU32(node, element + LEAF.VALUE_BYTES);
+    if (keyAt !== element + getU32(node, element + LEAF.OFFSET) || end > node.length) {
+      throw damaged('an element has a wrong offset or length', at + element);
+    }
+    const isBucket = getU32(node, element + LEAF.FLAGS) === IS_BUCKET;
+    return {
+      key: node.subarray(keyAt, valueAt),
+      value: node.subarray(valueAt, end),
+      at: at + valueAt,
+      isBucket,
+    };
+  });
+  return entries.reverse();
+}
+
+function* descending(entries: Iterable<Entry>): Generator<Entry> {
+  let later: Uint8Array | null = null;
+  for (const entry of entries) {
+    if (later !== null && compareBytes(entry.key, later) >= 0)
+      throw damaged('its keys are out of order', entry.at);
+    later = entry.key;
+    yield entry;
+  }
+}

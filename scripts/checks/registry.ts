@@ -107,6 +107,7 @@ const READ_MODES = ['on', 'off'].flatMap((thread) =>
 const FULL_ONLY = rows({ list: 'full' }, [
   ...READ_MODES,
   { name: 'fuzz-etcd', run: 'vitest run --testTimeout 3600000 node-http2 http-fuzz hpack.test grpc/codecs', full: 'APEX_FUZZ_RUNS=1000' },
+  { name: 'resumed-watchers', run: 'node bench/resumed-watchers.ts' },
   { name: 'etcd-haproxy', run: 'node test/system/etcd/main.ts haproxy' },
   { name: 'fuzz-etcd-file', run: 'vitest run --testTimeout 3600000 src/transfer/etcd-file', full: 'APEX_FUZZ_RUNS=200000' },
   { name: 'fuzz-rdb', run: 'vitest run restored-keys', full: 'RDB_FUZZ_ROUNDS=300000' },

@@ -109,3 +109,34 @@ test('RangeStream keeps its revision while its client does not read and others w
     1000, 1000, 11,
   ]);
 });
+
+test('resumed watchers share their passes over the history, also within a large revision', () => {
+  const { scenario, client } = start();
+  fill(client, 10);
+  const { revision: deleted } = client.ask('DeleteRange', under('/k/')).header!;
+  const keys = Array.from({ length: 40 }, (_, n) => `/k/${n % 10}/${50 + n}`);
+  const watches = keys.map((key, n) =>
+    client.start('Watch', { createRequest: { key: bytes(key), startRevision: 2 + (n % 3) } }),
+  );
+  const last = client.put(keys[0]!, '');
+  for (const [n, watch] of watches.entries()) {
+    const put = n % 10 >= n % 3 ? [2 + (n % 10)] : [];
+    expect(drain(watch)).toEqual([...put, deleted, ...(n === 0 ? [last] : []), last]);
+  }
+  const { ownReads, search } = scenario.state(1).etcd!.watchers;
+  expect(ownReads + search.reads).toBeLessThan(3 * 2000);
+});
+
+test('a compaction that passes the search cancels its watcher', () => {
+  const { scenario, client } = start();
+  fill(client, 20);
+  const { watchers } = scenario.state(1).etcd!;
+  const { searchHistory } = watchers;
+  // The search is much faster than a write, so it is held back until the compaction is applied.
+  watchers.searchHistory = (space, budget) => {
+    if (space.compacted > 2) searchHistory.call(watchers, space, budget);
+  };
+  const watch = client.start('Watch', { createRequest: { ...under('/k/5/'), startRevision: 2 } });
+  client.ask('Compact', { revision: 20 });
+  expect([watch.next().created, watch.next().compactRevision]).toEqual([true, 20]);
+});

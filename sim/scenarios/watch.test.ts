@@ -1,7 +1,11 @@
 /** Watches on a simulated cluster: what they get, where they resume, and why they end. */
 import { expect, test } from 'vitest';
 import { latin1 } from '../../src/core/commands/arguments.ts';
-import { type WatchNews, WatchReader } from '../../src/core/protocol/resp/watch-pushes.ts';
+import {
+  type WatchNews,
+  WatchReader,
+  watchIdOf,
+} from '../../src/core/protocol/resp/watch-pushes.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import type { NodeKnobs } from '../run/config.ts';
@@ -302,4 +306,26 @@ test('with three groups and a leader that dies, watchers miss nothing', () => {
   watches.finish(true);
   scenario.finish();
   expect(watches.ends.has('COMPACTED')).toBe(false);
+});
+
+test('resumed watches share their passes over the history, and each gets a flush', () => {
+  const { scenario, one, connect, watch, writer, fill } = start({ turnWorkMax: 100_000 });
+  const { cursor } = watch(one, 'KEY quiet');
+  fill(600, (n) => `SET k${n} v`);
+  writer.ask('SELECT 1', 'SET k100 other', 'FLUSHDB', 'SELECT 0', 'FLUSHDB');
+  const client = connect(one);
+  client.ask('HELLO 3');
+  const keys = Array.from({ length: 30 }, (_, n) => `k${20 * n}`);
+  client.send(keys.map((key) => `CHANGES WATCH ${key} KEY ${key} AFTER ${cursor}`));
+  const seen = new Map(keys.map((key) => [key, [] as string[]]));
+  while ([...seen.values()].some((texts) => !texts.includes('progress'))) {
+    const reply = client.read(1)[0]!;
+    if (reply.kind !== '>') continue;
+    seen.get(watchIdOf(reply)!)!.push(...new WatchReader().read(reply).map(textOf));
+  }
+  for (const [key, texts] of seen) {
+    expect(texts.slice(0, 4)).toEqual(['start', `put ${key} v`, 'flush', 'progress']);
+  }
+  const { ownReads, watchers } = scenario.state(one).watch;
+  expect(ownReads + watchers.search.reads).toBeLessThan(4 * 600);
 });

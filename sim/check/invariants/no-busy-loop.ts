@@ -33,7 +33,9 @@ export class BusyLoopCheck {
     const hasRetried = this.#retryAt > before + NEAR_MS && this.#retryAt <= node.now;
     this.#retryAt = node.waiters.laterAt;
     const progress = this.#progress;
-    this.#progress = node.watch.watchers.position;
+    this.#progress = node.watch.watchers.position + node.watch.watchers.search.reads;
+    if (node.etcd !== null)
+      this.#progress += node.etcd.watchers.search.reads + node.etcd.watchers.ownReads;
     for (const { position } of node.watch.watchers.all) this.#progress += position;
     for (const group of node.groups) this.#progress += group.store.eviction?.census.position ?? 0;
     const isBusy = hasRetried || this.#progress !== progress || hasWork(node);

@@ -25,7 +25,7 @@ export function checkEtcd({ etcd }: NodeState): void {
 
 /** A watcher that is nowhere gets nothing more. A wrong count of those behind overstates progress. */
 function checkWatchers(
-  { all, due, touched, bytes }: Watchers,
+  { all, due, search, touched, bytes }: Watchers,
   streams: ReadonlyMap<object, number>,
 ): void {
   const behind = new Map<Outlet, number>();
@@ -33,7 +33,7 @@ function checkWatchers(
   for (const watcher of all) {
     const { outlet, cursor, batch } = watcher;
     const isBehind = cursor !== null;
-    const places = Number(due.has(watcher)) + Number(outlet.stalled.has(watcher));
+    const places = [due, search, outlet.stalled].filter((place) => place.has(watcher)).length;
     assert(places === Number(isBehind), 'watch', 'a watcher is not in exactly one place');
     const isOwed = isBehind ? cursor.position > 0 : touched.has(watcher);
     assert(batch.length === 0 || isOwed, 'watch', 'a batch that no turn will send');

@@ -104,6 +104,8 @@ function serveWatchers(node: EtcdNode): void {
     budget.spent = 0;
     watchers.catchUp(space, budget);
     budget.spent = 0;
+    if (watchers.search.size > 0) watchers.searchHistory(space, budget);
+    budget.spent = 0;
     progress.tell(etcd, node.now, budget);
   }
   etcd.hasWork ||= watchers.hasWork(space) || progress.hasWork;

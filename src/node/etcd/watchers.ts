@@ -6,7 +6,8 @@
  *
  * 1. One cursor, the *front*, reads each new version once, and finds the current watchers that it
  *    matches. They share its encoded event. Idle ones move with it, so no compaction ends them.
- * 2. A watcher that is behind has a cursor of its own.
+ * 2. A watcher that is behind has a cursor of its own, which follows a trail. If most versions are of
+ *    other keys, the shared search (watch/search.ts) finds its own.
  * 3. Events are collected in a watcher's batch, and sent only between two revisions. A cursor may
  *    stop within a large revision, and the turn that finishes it begins no other.
  * 4. The front is *settled* when it is between two revisions and all batches are sent. Only then do
@@ -20,7 +21,9 @@ import { isInRange, type KeyRange } from '../../core/etcd/requests.ts';
 import { PREFIX_BYTES_MAX } from '../../core/protocol/resp/watching.ts';
 import type { EtcdSpace } from '../../core/store/etcd/space.ts';
 import { Version } from '../../core/store/etcd/version.ts';
-import { type Named, NameIndex } from '../watch/name-index.ts';
+import { type Key, type Named, NameIndex } from '../watch/name-index.ts';
+import { Search, type Searched } from '../watch/search.ts';
+import { Trail } from '../watch/trail.ts';
 import { sharedBytes } from './rights.ts';
 
 /** A batch ends at the first revision after so many bytes. Many clients take messages of 4 MiB. */
@@ -70,6 +73,8 @@ export class Watcher implements Named {
   readonly isPrefix: boolean;
   /** Null: it is current. */
   cursor: Cursor | null;
+  /** It guides the cursor. A current watcher has none. */
+  trail: Trail | null = null;
   /** Encoded events, their bytes, and the revision of the first. */
   batch: Uint8Array[] = [];
   batchBytes = 0;
@@ -94,11 +99,14 @@ export class Watchers {
   bytes = 0;
   /** Events sent so far, one for each watcher. */
   events = 0;
+  /** The number of versions that were read for a single watcher that was behind. */
+  ownReads = 0;
   readonly front: Cursor = { revision: 0, position: 0 };
   /** Current watchers with a batch. */
   readonly touched = new Set<Watcher>();
-  /** Those that are behind and not stalled, in the order of their turns. */
+  /** Those that are behind, and neither stalled nor in the search, in the order of their turns. */
   readonly due = new Set<Watcher>();
+  readonly search: Search<Watcher>;
   /** The one whose cursor is within a revision. It goes first, so that only one such batch grows. */
   #unfinished: Watcher | null = null;
   readonly #index: NameIndex<Watcher>;
@@ -115,6 +123,7 @@ export class Watchers {
 
   constructor(seed: number) {
     this.#index = new NameIndex(seed);
+    this.search = new Search(seed);
   }
 
   get isSettled(): boolean {
@@ -123,7 +132,9 @@ export class Watchers {
 
   hasWork({ revision }: EtcdSpace): boolean {
     if (this.all.size === 0) return false;
-    return this.front.revision <= revision || this.touched.size + this.due.size > 0;
+    return (
+      this.front.revision <= revision || this.touched.size + this.due.size + this.search.size > 0
+    );
   }
 
   add(watcher: Watcher, space: EtcdSpace): void {
@@ -142,7 +153,9 @@ export class Watchers {
     else watcher.outlet.behind--;
     this.touched.delete(watcher);
     this.due.delete(watcher);
+    this.search.remove(watcher);
     watcher.outlet.stalled.delete(watcher);
+    if (this.#unfinished === watcher) this.#unfinished = null;
   }
 
   /** The outlet is writable again. */
@@ -158,7 +171,7 @@ export class Watchers {
     const wasSettled = this.isSettled;
     while (front.revision <= space.revision || !this.isSettled) {
       const mustScan = front.position > 0 || this.touched.size === 0;
-      if (mustScan) this.#scan(space, front, space.revision, budget, this.#visitCurrent);
+      if (mustScan) this.#moveFront(space, budget);
       if (front.position > 0) return;
       this.#sendBatches(budget);
       if (budget.isSpent || !wasSettled) return;
@@ -206,12 +219,34 @@ export class Watchers {
 
   /** Rule 2. Call it while the front is settled. */
   catchUp(space: EtcdSpace, budget: Budget): void {
-    const unfinished = this.#unfinished;
-    if (unfinished !== null && this.due.has(unfinished)) this.#serve(space, unfinished, budget);
+    if (this.#unfinished !== null) this.#serve(space, this.#unfinished, budget);
     for (const watcher of this.due) {
       if (budget.isSpent) return;
       this.#serve(space, watcher, budget);
     }
+  }
+
+  /** Runs the shared search, and serves the watchers that it releases. The front must be settled. */
+  searchHistory(space: EtcdSpace, budget: Budget): void {
+    const searched: Searched<Watcher> = {
+      start: space.compacted,
+      end: this.front.revision,
+      watcherCount: this.all.size,
+      read: (place) => {
+        if (this.#load(space, place.position, place.offset++)) return this.#keyToFind;
+        place.position++;
+        place.offset = 0;
+        return 'none';
+      },
+      isWanted: (watcher) => this.#isWanted(watcher),
+      release: (watcher, trail) => {
+        watcher.trail = trail;
+        watcher.cursor!.revision = trail.skip(watcher.cursor!.revision);
+        if (this.#unfinished === null) this.#serve(space, watcher, budget);
+        else this.due.add(watcher);
+      },
+    };
+    this.search.step(searched, budget);
   }
 
   #serve(space: EtcdSpace, watcher: Watcher, budget: Budget): void {
@@ -223,58 +258,123 @@ export class Watchers {
     if (cursor.revision < space.compacted) {
       this.remove(watcher);
       outlet.compacted(watcher, space.compacted);
-    } else if (cursor.revision >= this.front.revision) {
-      watcher.cursor = null;
-      outlet.behind--;
-      this.#index.add(watcher);
-    } else if (!outlet.isWritable && cursor.position === 0) outlet.stalled.add(watcher);
+    } else if (cursor.revision >= this.front.revision) this.#joinFront(watcher);
+    else if (!outlet.isWritable && cursor.position === 0) outlet.stalled.add(watcher);
     else {
-      this.#scan(space, cursor, this.front.revision - 1, budget, () => this.#collect(watcher));
-      this.due.add(watcher);
+      watcher.trail ??= new Trail();
+      this.#followTrail(space, watcher, budget);
       if (cursor.position > 0) this.#unfinished = watcher;
       else if (watcher.batch.length > 0) this.#send(watcher, cursor);
+      // Its outlet may have removed it on delivery.
+      if (this.all.has(watcher)) this.#requeue(watcher);
     }
   }
 
-  /** Moves the cursor by one batch, and by at least one version. `visit` returns its work. */
-  #scan(space: EtcdSpace, cursor: Cursor, through: number, budget: Budget, visit: () => number) {
-    if (this.#space !== space) this.#version = new Version(space);
-    this.#space = space;
-    const version = this.#version!;
+  #requeue(watcher: Watcher): void {
+    const { revision: from, position } = watcher.cursor!;
+    const end = this.front.revision;
+    if (from >= end) this.#joinFront(watcher);
+    else if (position === 0 && watcher.trail!.needsSearch) {
+      watcher.trail = null;
+      this.search.add(watcher, watcher, { from, end });
+    } else this.due.add(watcher);
+  }
+
+  #joinFront(watcher: Watcher): void {
+    watcher.cursor = watcher.trail = null;
+    watcher.outlet.behind--;
+    this.#index.add(watcher);
+  }
+
+  /** Moves the watcher's cursor by one batch, or until it needs a search. */
+  #followTrail(space: EtcdSpace, watcher: Watcher, budget: Budget): void {
+    const cursor = watcher.cursor!;
     const isResumed = cursor.position > 0;
     this.#encodedBytes = 0;
-    while (cursor.revision <= through) {
-      if (version.load(cursor.revision, cursor.position)) {
-        this.#revision = cursor.revision;
-        this.#key = version.bytes.subarray(version.keyAt, version.keyEnd);
-        this.#encoded.fill(null);
-        budget.spent += visit();
-        if (++cursor.position >= WHOLE_VERSIONS && budget.isSpent) return;
-      } else {
-        cursor.revision++;
+    while (cursor.revision < this.front.revision && this.#readRevision(space, watcher, budget)) {
+      cursor.revision = watcher.trail!.skip(cursor.revision + 1);
+      cursor.position = 0;
+      if (isResumed || budget.isSpent || this.#encodedBytes >= BATCH_BYTES) return;
+    }
+  }
+
+  /** Collects the watcher's events of its cursor's revision. Returns whether it has all of them. */
+  #readRevision(space: EtcdSpace, watcher: Watcher, budget: Budget): boolean {
+    const [cursor, trail] = [watcher.cursor!, watcher.trail!];
+    const { revision } = cursor;
+    let hasEvents = cursor.position > 0;
+    for (let reads = 0; trail.skip(revision, cursor.position) === revision; reads++) {
+      if (hasEvents && reads >= WHOLE_VERSIONS && budget.isSpent) return false;
+      if (!hasEvents && trail.needsSearch) {
         cursor.position = 0;
+        return false;
+      }
+      cursor.position = trail.skipWithin(revision, cursor.position);
+      budget.spent += WORK.CELL;
+      if (!this.#load(space, revision, cursor.position++)) break;
+      const isOwn = this.#isWanted(watcher);
+      if (isOwn) budget.spent += this.#collect(watcher);
+      hasEvents ||= isOwn;
+      trail.count(isOwn);
+      this.ownReads++;
+    }
+    return true;
+  }
+
+  /** Moves the front by one batch, and by at least one version. */
+  #moveFront(space: EtcdSpace, budget: Budget): void {
+    const { front } = this;
+    const isResumed = front.position > 0;
+    this.#encodedBytes = 0;
+    while (front.revision <= space.revision) {
+      if (this.#load(space, front.revision, front.position)) {
+        budget.spent += this.#visitCurrent();
+        if (++front.position >= WHOLE_VERSIONS && budget.isSpent) return;
+      } else {
+        front.revision++;
+        front.position = 0;
         if (isResumed || budget.isSpent || this.#encodedBytes >= BATCH_BYTES) return;
       }
     }
   }
 
-  readonly #visitCurrent = (): number => {
-    const bytes = this.#key;
+  /** Returns false if the revision has no version at that position. */
+  #load(space: EtcdSpace, revision: number, position: number): boolean {
+    if (this.#space !== space) this.#version = new Version(space);
+    this.#space = space;
+    const version = this.#version!;
+    if (!version.load(revision, position)) return false;
+    this.#revision = revision;
+    this.#key = version.bytes.subarray(version.keyAt, version.keyEnd);
+    this.#encoded.fill(null);
+    return true;
+  }
+
+  get #keyToFind(): Key {
+    return { bytes: this.#key, keyAt: 0, keyBytes: this.#key.length };
+  }
+
+  /** Returns the work. */
+  #visitCurrent(): number {
     let work = 0;
-    const found = this.#index.find({ bytes, keyAt: 0, keyBytes: bytes.length }, (watcher) => {
+    const found = this.#index.find(this.#keyToFind, (watcher) => {
+      work += WORK.CELL;
+      if (!this.#isWanted(watcher)) return;
       work += this.#collect(watcher);
-      if (watcher.batch.length > 0) this.touched.add(watcher);
+      this.touched.add(watcher);
     });
     return work + found;
-  };
+  }
 
-  /** Adds the version to the watcher's batch, if it wants it. Returns the work. */
+  #isWanted({ options }: Watcher): boolean {
+    const wantsKind = this.#version!.isDelete ? options.wantsDeletes : options.wantsPuts;
+    return wantsKind && this.#revision >= options.start && isInRange(this.#key, options);
+  }
+
+  /** Adds the version to the watcher's batch. Returns the work of encoding it. */
   #collect(watcher: Watcher): number {
     const { options } = watcher;
     const version = this.#version!;
-    const isWanted = version.isDelete ? options.wantsDeletes : options.wantsPuts;
-    if (!isWanted || this.#revision < options.start || !isInRange(this.#key, options))
-      return WORK.CELL;
     const withPrevious = this.#revision > options.previousAfter;
     const form = Number(withPrevious);
     const before = this.#encodedBytes;
@@ -288,6 +388,6 @@ export class Watchers {
     if (watcher.batch.length === 0) watcher.first = this.#revision;
     if (watcher.batchBytes <= RESPONSE_BYTES_MAX) watcher.batch.push(event);
     watcher.batchBytes += event.length;
-    return WORK.CELL + this.#encodedBytes - before;
+    return this.#encodedBytes - before;
   }
 }

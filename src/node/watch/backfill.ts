@@ -171,8 +171,9 @@ function answerForEvents(node: WatchNode, route: Route, from: Member, body: Uint
   const end = history.seekEnd(only(through));
   const out = new RespWriter();
   out.isResp3 = true;
-  const input = { record, end, out, through, turnWorkMax: node.config.turnWorkMax };
+  const input = { record, end, out, through, trail: null, turnWorkMax: node.config.turnWorkMax };
   const batch = new Interest(scope, route.id).read(input, start, only(after));
+  node.watch.ownReads += batch.reads;
   const outcome = !batch.isWhole
     ? OUTCOME.INSIDE_REVISION
     : batch.to < end

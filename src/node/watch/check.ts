@@ -32,8 +32,8 @@ function checkPlace({ watchers }: WatchState, watcher: Watcher): void {
   const { outlet, interest, request } = watcher;
   const isIdle = interest?.idle.has(watcher) === true;
   const isStalled = outlet.stalled.has(watcher);
-  const queued = Number(watchers.due.has(watcher)) + Number(watchers.searching.has(watcher));
-  const places = queued + Number(isIdle) + Number(isStalled);
+  const queued = Number(watchers.due.has(watcher)) + Number(watchers.behind.has(watcher));
+  const places = queued + Number(watchers.search.has(watcher)) + Number(isIdle) + Number(isStalled);
   assert(places === Number(interest !== null), 'watch', 'a watcher is not in exactly one place');
   const isOwed = watcher.syncs > 0 || watcher.wantsProgress;
   assert(!(isIdle && isOwed), 'watch', 'an idle watcher waits for a push');

@@ -8,11 +8,14 @@
 
 import { type Budget, WORK } from '../../core/budget.ts';
 import { allowsScope } from '../../core/protocol/resp/watching.ts';
+import { CHANGE } from '../../core/store/change-lane.ts';
 import { reportedAge } from '../feeds/progress.ts';
 import type { Outlet } from './outlets.ts';
 import { endCompacted, endWatcher, pushCursor, pushEvents, pushProgress } from './pushes.ts';
 import { routesOf } from './scopes.ts';
+import type { Searched } from './search.ts';
 import type { WatchNode } from './state.ts';
+import { Trail } from './trail.ts';
 import { ownRevisions, type Watcher } from './watcher.ts';
 
 /** A state that is older than this many election timeouts gives no progress. */
@@ -22,11 +25,40 @@ export function deliver(node: WatchNode, queue: Set<Watcher>, budget: Budget): v
   for (const watcher of queue) {
     if (budget.isSpent) return;
     queue.delete(watcher);
-    budget.spent += WORK.KEY + checkRights(node, watcher.outlet);
-    if (watcher.hasEnded) continue;
-    if (watcher.outlet.hasRoom(node)) budget.spent += serve(node, watcher);
-    else node.watch.watchers.stall(watcher);
+    budget.spent += takeTurn(node, watcher);
   }
+}
+
+/** Returns the work. */
+function takeTurn(node: WatchNode, watcher: Watcher): number {
+  const work = WORK.KEY + checkRights(node, watcher.outlet);
+  if (watcher.hasEnded) return work;
+  if (watcher.outlet.hasRoom(node)) return work + serve(node, watcher);
+  node.watch.watchers.stall(watcher);
+  return work;
+}
+
+/** Runs the shared search, and serves the watchers that it releases. */
+export function searchHistory(node: WatchNode, budget: Budget): void {
+  const { history, record, watchers } = node.watch;
+  const searched: Searched<Watcher> = {
+    start: history.start,
+    end: history.end,
+    watcherCount: watchers.all.size,
+    read(place) {
+      record.read(place.position);
+      place.position = record.next;
+      return record.kind === CHANGE.FLUSH ? 'all' : record;
+    },
+    isWanted: ({ interest, revisions }) =>
+      interest!.isInScope(record) && record.revision > revisions[record.group]!,
+    release(watcher, trail) {
+      watcher.trail = trail;
+      watcher.position = trail.skip(watcher.position);
+      budget.spent += takeTurn(node, watcher);
+    },
+  };
+  watchers.search.step(searched, budget);
 }
 
 /** Ends the connection's watchers that it may no longer have. Returns the work. */
@@ -64,10 +96,12 @@ function sendBatch(node: WatchNode, watcher: Watcher): number {
   const interest = watcher.interest!;
   const mayShare = position >= watcher.startedAt;
   const isShared = mayShare && interest.batch?.from === position;
+  watcher.trail = interest.knows(position) ? null : (watcher.trail ?? new Trail());
   const source = {
     record,
     end: history.end,
     through: Number.POSITIVE_INFINITY,
+    trail: watcher.trail,
     out,
     turnWorkMax: node.config.turnWorkMax,
   };
@@ -77,6 +111,7 @@ function sendBatch(node: WatchNode, watcher: Watcher): number {
     interest.batch = batch;
     shared.push(interest);
   }
+  if (!isShared && watcher.trail !== null) node.watch.ownReads += batch.reads;
   watcher.position = batch.to;
   const work = isShared ? 0 : batch.work;
   if (batch.count === 0) return work;

@@ -7,6 +7,7 @@ import type { WatchRequest } from '../../core/protocol/resp/watching.ts';
 import { CHANGE } from '../../core/store/change-lane.ts';
 import { type HistoryReader, NO_VALUE_BYTES } from '../../core/store/history.ts';
 import { matchesKey, type Named } from './name-index.ts';
+import type { Trail } from './trail.ts';
 import { ALL_GROUPS, type Watcher } from './watcher.ts';
 
 export const RECORD_WORK = 32 * WORK.STEP;
@@ -32,6 +33,8 @@ export interface Batch {
   /** False: the next batch has more of that revision. */
   readonly isWhole: boolean;
   readonly work: number;
+  /** The number of changes that were read for it. */
+  readonly reads: number;
   /** Its last push without the watcher's own head, and the cursor in that. */
   frame: { readonly revisions: readonly number[]; readonly bytes: Uint8Array } | null;
 }
@@ -42,6 +45,8 @@ export interface Source {
   readonly end: number;
   /** Later revisions are left out. */
   readonly through: number;
+  /** The batch follows it, and ends when it needs a search. */
+  readonly trail: Trail | null;
   readonly out: RespWriter;
   readonly turnWorkMax: number;
 }
@@ -97,28 +102,33 @@ export class Interest implements Named {
 
   /** Leaves out the changes through the revisions in `after`. */
   read(source: Source, from: number, after: readonly number[] | null): Batch {
-    const { record, end, through, out, turnWorkMax } = source;
+    const { record, end, through, trail, out, turnWorkMax } = source;
     const [bytesMax, workMax] = [turnWorkMax / BATCH_BYTES_SHARE, turnWorkMax / BATCH_WORK_SHARE];
     const isKnown = this.knows(from);
     let rank = isKnown ? this.#rankOf(from) : 0;
-    let [to, count, group, revision, work, isWhole] = [from, 0, 0, 0, 0, true];
-    for (; to < end; to = isKnown ? (this.#matches[++rank] ?? end) : record.next) {
+    let [to, count, group, revision, reads, isWhole] = [from, 0, 0, 0, 0, true];
+    while (to < end) {
       record.read(to);
       const isSame = count > 0 && record.revision === revision && record.group === group;
-      if (!isSame && (out.mark >= bytesMax || work >= workMax)) break;
-      work += RECORD_WORK;
-      if ((!isKnown && !this.#covers(record)) || record.revision > through) continue;
-      if (after !== null && record.revision <= after[record.group]!) continue;
-      isWhole = !isSame || out.mark < 4 * bytesMax;
-      if (!isWhole || (count > 0 && record.group !== group)) break;
-      this.#write(record, out);
-      count++;
-      group = record.group;
-      revision = record.revision;
+      const isFull = out.mark >= bytesMax || reads * RECORD_WORK >= workMax;
+      if (!isSame && (isFull || trail?.needsSearch === true)) break;
+      reads++;
+      const isNew = after === null || record.revision > after[record.group]!;
+      const isOwn = isNew && record.revision <= through && (isKnown || this.#covers(record));
+      trail?.count(isOwn);
+      if (isOwn) {
+        isWhole = !isSame || out.mark < 4 * bytesMax;
+        if (!isWhole || (count > 0 && record.group !== group)) break;
+        this.#write(record, out);
+        count++;
+        group = record.group;
+        revision = record.revision;
+      }
+      to = isKnown ? (this.#matches[++rank] ?? end) : (trail?.skip(record.next) ?? record.next);
     }
-    work += 2 * out.mark;
+    const work = reads * RECORD_WORK + 2 * out.mark;
     const bytes = out.arena.take();
-    return { from, to, count, bytes, group, revision, isWhole, work, frame: null };
+    return { from, to, count, bytes, group, revision, isWhole, work, reads, frame: null };
   }
 
   isInScope({ database, group }: HistoryReader): boolean {

@@ -11,7 +11,7 @@ export interface Named {
   readonly isPrefix: boolean;
 }
 
-type Key = Pick<HistoryReader, 'bytes' | 'keyAt' | 'keyBytes'>;
+export type Key = Pick<HistoryReader, 'bytes' | 'keyAt' | 'keyBytes'>;
 
 /** A step of FNV-1a. */
 const mix = (hash: number, byte: number): number => Math.imul(hash ^ byte, 0x0100_0193);

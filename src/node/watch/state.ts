@@ -62,6 +62,8 @@ export class WatchState {
   unticked: Iterator<Watcher> | null = null;
   /** The next turn has work at once. */
   hasWork = false;
+  /** The number of changes that were read for a single watcher that was behind. */
+  ownReads = 0;
   /** Since the start: events sent, and watchers that the node has ended. */
   events = 0;
   readonly ended = Object.fromEntries(END_CODES.map((code) => [code, 0])) as Record<

@@ -14,7 +14,7 @@ import { followGroup } from '../feeds/entries.ts';
 import { reportingReplica, wantReports } from '../feeds/progress.ts';
 import { KIND } from '../feeds/report.ts';
 import type { Route } from '../route.ts';
-import { checkRights, deliver } from './delivery.ts';
+import { checkRights, deliver, searchHistory } from './delivery.ts';
 import { serveTrackers } from './invalidations.ts';
 import { endCompacted, endWatcher } from './pushes.ts';
 import { start } from './rounds.ts';
@@ -97,14 +97,16 @@ function stepWatchers(node: WatchNode, fault: EndCode | null): void {
     tick(node, newBudget());
     resumeStalled(node);
     deliver(node, watchers.due, newBudget());
-    deliver(node, watchers.searching, newBudget());
+    deliver(node, watchers.behind, newBudget());
+    if (watchers.search.size > 0) searchHistory(node, newBudget());
   }
   for (const interest of shared) interest.batch = null;
   clearList(shared);
   watchers.outlets.send(node);
   if (!node.ports.net.keepsBytes) watch.out.arena.rewind();
   if (isCurrent) resumeStalled(node);
-  const hasTurns = watchers.due.size + watchers.searching.size > 0 || watch.unticked !== null;
+  const queued = watchers.due.size + watchers.behind.size + watchers.search.size;
+  const hasTurns = queued > 0 || watch.unticked !== null;
   watch.hasWork = isEnding(node) || rounds.isUnfinished || (isCurrent && hasTurns);
   watch.hasWork ||= mayServe && !isFollowed;
 }

@@ -1,11 +1,12 @@
 /**
  * This node's watchers, and which of them have work.
  *
- *   starting → idle ⇄ due ⇄ stalled
+ *   starting → idle ⇄ due or behind ⇄ stalled, or in the search
  *
  * 1. One pass over the new changes wakes the idle watchers that they concern. So a watcher costs
  *    nothing while other keys change.
- * 2. A watcher that must search the history waits in a queue of its own, and delays no other.
+ * 2. A watcher that needs older changes is *behind*. It waits in a queue of its own, and delays no
+ *    other. If most of those changes are of other keys, the shared search finds its own.
  */
 import { assert } from '../../base/assert.ts';
 import { type Budget, WORK } from '../../core/budget.ts';
@@ -16,6 +17,7 @@ import { type History, HistoryReader } from '../../core/store/history.ts';
 import { Interest, interestName, RECORD_WORK } from './interest.ts';
 import { NameIndex } from './name-index.ts';
 import { Outlet, Outlets } from './outlets.ts';
+import { Search } from './search.ts';
 import { Watcher } from './watcher.ts';
 
 const WAKE_WORK = 16 * WORK.STEP;
@@ -28,7 +30,8 @@ export class Watchers {
   readonly outlets = new Outlets();
   /** Both are served in turn. */
   readonly due = new Set<Watcher>();
-  readonly searching = new Set<Watcher>();
+  readonly behind = new Set<Watcher>();
+  readonly search: Search<Watcher>;
   bytes = 0;
   /** By a watcher's group: how many there are, and how many of them have started. */
   readonly countOf = new Uint32Array(GROUPS_MAX);
@@ -45,6 +48,7 @@ export class Watchers {
     this.#history = history;
     this.#record = new HistoryReader(history);
     this.#index = new NameIndex(seed);
+    this.search = new Search(seed);
   }
 
   find({ connection }: Observer, id: string): Watcher | null {
@@ -79,7 +83,8 @@ export class Watchers {
   remove(watcher: Watcher): void {
     const { outlet, interest, request } = watcher;
     watcher.hasEnded = true;
-    for (const set of [this.all, this.due, this.searching, outlet.stalled]) set.delete(watcher);
+    for (const set of [this.all, this.due, this.behind, outlet.stalled]) set.delete(watcher);
+    this.search.remove(watcher);
     outlet.watchers.delete(request.id);
     outlet.bytes -= watcher.bytes;
     this.bytes -= watcher.bytes;
@@ -97,12 +102,17 @@ export class Watchers {
   enqueue(watcher: Watcher): void {
     const { interest, position } = watcher;
     const isKnown = position === this.position || interest!.knows(position);
-    (isKnown ? this.due : this.searching).add(watcher);
+    if (isKnown) this.due.add(watcher);
+    else if (watcher.trail?.needsSearch === true) {
+      watcher.trail = null;
+      this.search.add(watcher, interest!, { from: position, end: this.position });
+    } else this.behind.add(watcher);
   }
 
   /** It has had every change. */
   rest(watcher: Watcher): void {
     const interest = watcher.interest!;
+    watcher.trail = null;
     interest.idle.add(watcher);
     if (interest.idle.size === interest.count) interest.dropMatches();
   }

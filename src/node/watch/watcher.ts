@@ -2,6 +2,7 @@
 import type { WatchRequest } from '../../core/protocol/resp/watching.ts';
 import type { Interest } from './interest.ts';
 import type { Outlet } from './outlets.ts';
+import type { Trail } from './trail.ts';
 
 /** With several groups, group 0 has no keys. */
 export const ALL_GROUPS = 0;
@@ -25,11 +26,13 @@ export class Watcher {
   isBackfilled = false;
   /** The start of its pushes of events, once it has had one. */
   eventsHead: Uint8Array | null = null;
-  /** Null until it has started. From then on it is exactly one of idle, due, searching, stalled. */
+  /** Null until it has started. From then on it is in exactly one place (watcher-table.ts). */
   interest: Interest | null = null;
   hasEnded = false;
   /** Its next change is here or later. It is not kept current while the watcher is idle. */
   position = 0;
+  /** It guides the watcher where its interest does not know the changes. An idle one has none. */
+  trail: Trail | null = null;
   /** By group: it has had all changes through this revision. Never ahead of the history. */
   revisions: number[] = [];
   /** Before this position lie changes that its first cursor may cover. */

@@ -25,6 +25,11 @@ export function registerEtcdMetrics({ counter, gauge }: Series, node: NodeState)
     "Events sent to watchers of etcd's API, counted once for each watcher.",
     () => node.etcd?.watchers.events ?? 0,
   );
+  counter(
+    'apex_etcd_history_reads_total',
+    'Changes read from the history for watchers that were behind.',
+    () => (node.etcd === null ? 0 : node.etcd.watchers.ownReads + node.etcd.watchers.search.reads),
+  );
   gauge(
     'apex_etcd_watchers',
     "Watchers of etcd's API on this node, including calls that wait for a lock or an election.",

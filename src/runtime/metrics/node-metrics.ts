@@ -125,6 +125,11 @@ function registerWatches({ counter, gauge }: Series, { watch }: NodeState): void
     () => watch.events,
   );
   counter(
+    'apex_watch_history_reads_total',
+    'Changes read from the history for watchers that were behind.',
+    () => watch.ownReads + watchers.search.reads,
+  );
+  counter(
     'apex_watch_history_written_bytes_total',
     'Bytes added to the history of changes that watches resume from.',
     () => history.end,

@@ -248,3 +248,25 @@ test.each([7, 65_535])(
     session.destroy();
   },
 );
+
+test('over HTTP/2 too, the gateway takes headers with Grpc-Metadata-, and answers Expect', async () => {
+  const bench = new HttpBench();
+  const { session } = open(bench);
+  const seen: unknown[] = [];
+  bench.serve = ({ call }) => {
+    seen.push(call.token, call.needsLeader);
+    call.send(encodeMessage('PutResponse', {}));
+    call.end(OK);
+  };
+  const stream = session.request({
+    ':method': 'POST',
+    ':path': '/v3/kv/put',
+    'grpc-metadata-token': 'secret',
+    'grpc-metadata-hasleader': 'true',
+    expect: '100-continue',
+  });
+  await once(stream, 'continue');
+  const [headers] = await once(stream.end('{}'), 'response');
+  expect([headers[':status'], ...seen]).toEqual([200, 'secret', true]);
+  session.destroy();
+});

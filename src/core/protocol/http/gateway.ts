@@ -63,8 +63,8 @@ export class Gateway implements Dialect, Framing {
         const code = status === 403 ? GRPC.PERMISSION_DENIED : GRPC.INVALID_ARGUMENT;
         this.#fail({ ...errorResponse({ code, text }), status });
       } else if (reader.phase === 'whole') this.#serve(now);
-      else if (reader.expects && reader.phase !== 'head') {
-        reader.expects = false;
+      else if (reader.head.expects && !reader.isOld && reader.phase !== 'head') {
+        reader.head.expects = false;
         putText(http.output, 'HTTP/1.1 100 Continue\r\n\r\n');
         http.markReady();
       }
@@ -77,7 +77,6 @@ export class Gateway implements Dialect, Framing {
     const reader = this.#reader;
     const { head } = reader;
     const routed = route(http, head, reader.takeBody());
-    reader.expects = false;
     if ('status' in routed) this.#respond(routed);
     else {
       http.isWaiting = true;

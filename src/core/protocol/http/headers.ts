@@ -11,6 +11,7 @@ export const HEADER = {
   HAS_LEADER: 6,
   TIMEOUT: 7,
   ORIGIN: 8,
+  EXPECT: 9,
 } as const;
 
 const MEANINGS: ReadonlyMap<string, number> = new Map([
@@ -22,10 +23,15 @@ const MEANINGS: ReadonlyMap<string, number> = new Map([
   ['hasleader', HEADER.HAS_LEADER],
   ['grpc-timeout', HEADER.TIMEOUT],
   ['origin', HEADER.ORIGIN],
+  ['expect', HEADER.EXPECT],
 ]);
 
+/** etcd's gateway passes headers with this prefix on to gRPC. */
+const METADATA = /^grpc-metadata-(?=token|authorization|hasleader|grpc-timeout)/;
+
 /** `name` is in lower case. */
-export const meaningOf = (name: string): number => MEANINGS.get(name) ?? HEADER.OTHER;
+export const meaningOf = (name: string): number =>
+  MEANINGS.get(name.replace(METADATA, '')) ?? HEADER.OTHER;
 
 const UNIT_MS: Readonly<Record<string, number>> = {
   H: 3_600_000,
@@ -46,10 +52,12 @@ export class RequestHead {
   timeoutMs: number = NEVER;
   /** A browser sends `Origin` with every POST. */
   isFromPage = false;
+  /** The client waits for the status 100 before it sends the body. */
+  expects = false;
 
   clear(): void {
     this.verb = this.path = this.contentType = this.token = '';
-    this.needsLeader = this.isFromPage = false;
+    this.needsLeader = this.isFromPage = this.expects = false;
     this.timeoutMs = NEVER;
   }
 
@@ -75,6 +83,9 @@ export class RequestHead {
         break;
       case HEADER.TIMEOUT:
         this.timeoutMs = timeoutOf(value);
+        break;
+      case HEADER.EXPECT:
+        this.expects = true;
         break;
       case HEADER.ORIGIN:
         this.isFromPage = true;

@@ -24,6 +24,7 @@ import {
 import { route } from './routes.ts';
 import type { Http2Stream, Streams } from './stream-table.ts';
 
+const CONTINUE = encodeHeaders([[':status', '100']]);
 const TOO_LONG = {
   ...errorResponse({ code: GRPC.INVALID_ARGUMENT, text: LONG_BODY.text }),
   status: LONG_BODY.status,
@@ -49,6 +50,9 @@ export class JsonStream implements Http2Stream, Framing {
     this.#head = Object.assign(new RequestHead(), head);
     this.#responder = new Responder(streams.http, this);
     this.#hold(STREAM_BYTES + head.path.length + head.contentType.length + head.token.length);
+    if (!head.expects) return;
+    streams.beginBody(id, CONTINUE);
+    streams.http.markReady();
   }
 
   get #source(): Exchange | Responder {

@@ -23,9 +23,6 @@ const LONG_HEAD = { status: 431, text: `the headers have more than ${HEADER_BYTE
 export const LONG_BODY = { status: 413, text: 'etcdserver: request is too large' };
 const FROM_PAGE = { status: 403, text: 'web pages may not call etcd' };
 
-/** etcd's gateway passes headers with this prefix on to gRPC. */
-const METADATA = /^grpc-metadata-/;
-
 type Phase = 'head' | 'body' | 'size' | 'chunk' | 'chunk-end' | 'trailers' | 'whole';
 
 export class RequestReader {
@@ -36,8 +33,6 @@ export class RequestReader {
   /** HTTP/1.0 has no chunks, and closes after each response. */
   isOld = false;
   isLast = false;
-  /** The client waits for `100 Continue`. */
-  expects = false;
   readonly #line = newGather();
   /** Of the head, or of all that stands between two chunks. */
   #lineBytes = 0;
@@ -137,8 +132,7 @@ export class RequestReader {
       return this.#length !== null || this.#isChunked ? null : BROKEN;
     }
     if (name === 'connection') this.isLast ||= /\bclose\b/i.test(value);
-    else if (name === 'expect') this.expects = !this.isOld;
-    else this.head.note(meaningOf(name.replace(METADATA, '')), value);
+    else this.head.note(meaningOf(name), value);
     return null;
   }
 

@@ -189,6 +189,28 @@ describe('at a node without the replica', () => {
     expect(values(client, 61)).toEqual([...numbers, 'last']);
   });
 
+  test("many resumed watches share a pass over the leader's history", () => {
+    const cluster = new SpreadCluster({ turnWorkMax: 256 * 1024 });
+    const { client: first, cursor } = watch(cluster, 'KEY {a}', cluster.leader);
+    first.connection.close(false);
+    const writer = cluster.connect(cluster.leader);
+    const fill = Array.from({ length: 500 }, (_, n) => `{a}busy${n} v`).join(' ');
+    writer.ask('SET {a}0 1', `MSET {a}1 1 ${fill} {a}2 1`, `MSET ${fill}`, 'SET {a}0 2');
+    const client = cluster.connect();
+    client.ask('HELLO 3');
+    const seen = Array.from({ length: 60 }, (): string[] => []);
+    client.send(seen.map((_, n) => `CHANGES WATCH ${n} KEY {a}${n} AFTER ${cursor}`));
+    for (const current = new Set(); current.size < seen.length; ) {
+      const [, id, kind, ...rest] = wordsOf(client.read(1)[0]!);
+      expect(kind).not.toBe('end');
+      if (kind === 'progress') current.add(id);
+      for (let at = 6; kind === 'events' && at < rest.length; at += 5)
+        seen[Number(id)]!.push(rest[at]!);
+    }
+    expect(seen).toEqual([['1', '2'], ['1'], ['1'], ...Array(57).fill([])]);
+    expect(cluster.scenario.state(cluster.leader).watch.ownReads).toBeLessThan(8 * 1000);
+  });
+
   // Another question could be answered with COMPACTED, although the watcher lacks nothing.
   test('a watch asks the leader no more once it has the last event that it lacked', () => {
     const cluster = new SpreadCluster({ turnWorkMax: 64 * 1024 });

@@ -2,139 +2,159 @@
  * With several groups, this node's history of a group may begin after a watcher's cursor: it follows
  * a group that it does not hold only while it has a watcher. The leader then supplies the events
  * between the two, a batch at a time. Afterwards the watcher starts like any other.
+ *
+ * If many watchers wait, one shared pass first finds the revisions that each needs (remote-search.ts).
  */
 
-import { WORK } from '../../core/budget.ts';
-import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { Budget, WORK } from '../../core/budget.ts';
+import { latin1 } from '../../core/commands/arguments.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
 import { encodeFields, FieldReader } from '../../core/forward/fields.ts';
 import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { Member } from '../../core/types.ts';
 import { send } from '../feeds/pull.ts';
 import { FEED_TYPE, NOTHING } from '../feeds/report.ts';
-import { leaderOf, type Route } from '../route.ts';
+import type { Route } from '../route.ts';
 import { checkRights } from './delivery.ts';
 import { Interest } from './interest.ts';
+import { OUTCOME, type Page, Pages } from './pages.ts';
 import { endCompacted, endWatcher, pushEvents } from './pushes.ts';
+import { RemoteSearch } from './remote-search.ts';
 import type { WatchNode } from './state.ts';
+import type { Trail } from './trail.ts';
 import { ownRevisions, type Watcher } from './watcher.ts';
 
 /** Each costs the leader up to an eighth of a turn. */
 const OPEN_MAX = 8;
-const REPEAT_HEARTBEATS = 4;
-const OUTCOME = { MORE: 0, INSIDE_REVISION: 1, DONE: 2, COMPACTED: 3 } as const;
+/** A shared pass moves every changed key to this node, which does not pay for fewer watchers. */
+const SHARING_WATCHERS_MIN = 2 * OPEN_MAX;
+const START_WORK = 16 * WORK.KEY;
 
 interface Fetch {
   readonly watcher: Watcher;
-  readonly id: number;
-  readonly group: number;
-  /** It wants the events through this revision. */
-  readonly through: number;
-  /** Where the last batch ended: the process, and the position in its history. */
-  source: number;
-  position: number;
-  isInsideRevision: boolean;
-  /** The number of the open question. */
-  page: number;
-  askAt: number;
-  heardAt: number;
-  answer: Uint8Array | null;
+  readonly pages: Pages;
+  /** The revisions that the watcher needs, if a shared pass has found them. */
+  readonly trail: Trail | null;
 }
 
 export class Backfills {
-  readonly #queued = new Set<Watcher>();
+  /** The next turn has work at once. */
+  hasWork = false;
+  /** The watchers whose next group is still to be chosen. */
+  readonly #arrived = new Set<Watcher>();
+  /** The passes that collect watchers, by group and database, and the one that runs. */
+  readonly #searches = new Map<string, RemoteSearch>();
+  #running: { readonly search: RemoteSearch; readonly pages: Pages } | null = null;
+  /** The watchers that wait for a fetch of their own. */
+  readonly #queued = new Map<Watcher, { readonly group: number; readonly trail: Trail | null }>();
   readonly #open = new Map<number, Fetch>();
   #nextId = 1;
 
   get isBusy(): boolean {
-    return this.#queued.size + this.#open.size > 0;
+    const waiting = this.#arrived.size + this.#searches.size + this.#queued.size;
+    return waiting + this.#open.size > 0 || this.#running !== null;
   }
 
   add(watcher: Watcher): void {
     watcher.isBackfilled = true;
-    this.#queued.add(watcher);
+    this.#arrived.add(watcher);
   }
 
   receive({ nonce }: WatchNode, body: Uint8Array): void {
     const reader = new FieldReader(body);
-    const fetch = reader.number() === nonce ? this.#open.get(reader.number()) : undefined;
-    if (fetch?.page === reader.number()) fetch.answer = new Uint8Array(body.subarray(reader.at));
+    if (reader.number() !== nonce) return;
+    const [id, number] = [reader.number(), reader.number()];
+    const asker = this.#running?.pages.id === id ? this.#running : this.#open.get(id);
+    asker?.pages.receive(number, body.subarray(reader.at));
   }
 
   /** `start` takes a watcher that needs nothing more. */
   step(node: WatchNode, start: (watcher: Watcher) => void): void {
-    for (const fetch of this.#open.values()) {
-      checkRights(node, fetch.watcher.outlet);
-      if (!fetch.watcher.hasEnded && !advance(node, fetch)) continue;
-      this.#open.delete(fetch.id);
-      this.#queued.add(fetch.watcher);
-    }
-    let left = node.config.turnWorkMax / (16 * WORK.KEY);
-    for (const watcher of this.#queued) {
-      if (this.#open.size >= OPEN_MAX || left-- <= 0) return;
-      this.#queued.delete(watcher);
+    const budget = new Budget(node.config.turnWorkMax);
+    for (const fetch of this.#open.values()) this.#advance(node, fetch);
+    for (const watcher of this.#arrived) {
+      if (budget.isSpent) break;
+      budget.spent += START_WORK;
+      this.#arrived.delete(watcher);
       if (watcher.hasEnded) continue;
       const { floors } = node.watch.history;
       const group = ownRevisions(watcher).findIndex((revision, at) => revision < floors[at]!);
       if (group < 0) start(watcher);
-      else this.#begin(node, watcher, group);
+      else this.#enqueue(node, watcher, group);
+    }
+    this.#search(node, budget);
+    for (const [watcher, { group, trail }] of this.#queued) {
+      if (this.#open.size >= OPEN_MAX || budget.isSpent) break;
+      budget.spent += START_WORK;
+      this.#queued.delete(watcher);
+      const fetch = { watcher, trail, pages: new Pages(node, { id: this.#nextId++, group }) };
+      this.#open.set(fetch.pages.id, fetch);
+      this.#advance(node, fetch);
+    }
+    this.hasWork = this.isBusy && (budget.isSpent || this.#arrived.size > 0);
+  }
+
+  #enqueue({ nonce: seed }: WatchNode, watcher: Watcher, group: number): void {
+    const { database } = watcher.request;
+    const name = `${group} ${database}`;
+    const release = (released: Watcher, trail: Trail | null) =>
+      this.#queued.set(released, { group, trail });
+    const areMany = this.#arrived.size + this.#queued.size >= SHARING_WATCHERS_MIN;
+    if (areMany && !this.#searches.has(name)) {
+      this.#searches.set(name, new RemoteSearch({ group, database, seed }, release));
+    }
+    const search = this.#searches.get(name);
+    if (search === undefined) release(watcher, null);
+    else search.add(watcher);
+  }
+
+  #search(node: WatchNode, budget: Budget): void {
+    while (this.#running?.search.step(node, this.#running.pages, budget) !== false) {
+      this.#running = null;
+      const [oldest] = this.#searches;
+      if (oldest === undefined) return;
+      const [name, search] = oldest;
+      const pages = new Pages(node, { id: this.#nextId++, group: search.group });
+      this.#searches.delete(name);
+      this.#running = { search, pages };
     }
   }
 
-  #begin(node: WatchNode, watcher: Watcher, group: number): void {
-    const through = node.watch.history.floors[group]!;
-    const place = { source: 0, position: 0, isInsideRevision: false, page: 0 };
-    const times = { askAt: 0, heardAt: node.now };
-    const fetch = { watcher, id: this.#nextId++, group, through, ...place, ...times, answer: null };
-    this.#open.set(fetch.id, fetch);
-    advance(node, fetch);
+  #advance(node: WatchNode, fetch: Fetch): void {
+    checkRights(node, fetch.watcher.outlet);
+    if (!fetch.watcher.hasEnded && !advance(node, fetch)) return;
+    this.#open.delete(fetch.pages.id);
+    this.#arrived.add(fetch.watcher);
   }
 }
 
 /** True: the fetch is over. */
-function advance(node: WatchNode, fetch: Fetch): boolean {
-  const { now, config } = node;
-  const { watcher, group } = fetch;
-  if (fetch.answer !== null && takeAnswer(node, fetch, fetch.answer)) return true;
-  // A client that does not read would keep others waiting too.
-  if (now - fetch.heardAt >= config.requestTimeoutMs) {
-    endWatcher(node, watcher, 'UNAVAILABLE');
-    return true;
+function advance(node: WatchNode, { watcher, pages, trail }: Fetch): boolean {
+  const { revisions, outlet, request } = watcher;
+  const { group, through } = pages;
+  // A client that does not read runs into the timeout too, because it would keep others waiting.
+  const page = pages.take(node);
+  if (page === 'COMPACTED') endCompacted(node, watcher);
+  else if (page === 'UNAVAILABLE') endWatcher(node, watcher, page);
+  else if (page !== null) pushPage(node, watcher, pages, page);
+  if (watcher.hasEnded) return true;
+  if (trail !== null && !pages.isInsideRevision) {
+    revisions[group] = trail.skip(revisions[group]! + 1) - 1;
   }
-  const leader = leaderOf(node, node.routes[group]!);
-  if (leader === null || now < fetch.askAt || !watcher.outlet.hasRoom(node)) return false;
-  if (leader.id === config.id) {
+  // The leader may say MORE after the last event, because it reads its history to a chunk's end.
+  if (revisions[group]! >= through) return true;
+  if (outlet.hasRoom(node) && !pages.ask(node, request, revisions[group]!)) {
     endCompacted(node, watcher);
-    return true;
   }
-  const { database, isPrefix, hasValues, name } = watcher.request;
-  const range = [watcher.revisions[group]!, fetch.through, fetch.source, fetch.position];
-  const scope = [database, Number(isPrefix), Number(hasValues), latin1Bytes(name)];
-  const body = encodeFields([node.nonce, fetch.id, fetch.page, ...range, ...scope]);
-  send(node, leader, { type: FEED_TYPE.ASK_EVENTS, group }, [body]);
-  fetch.askAt = now + REPEAT_HEARTBEATS * config.heartbeatMs;
-  return false;
+  return watcher.hasEnded;
 }
 
-function takeAnswer(node: WatchNode, fetch: Fetch, answer: Uint8Array): boolean {
-  const { watcher, group } = fetch;
-  const reader = new FieldReader(answer);
-  const [outcome, source, position] = [reader.number(), reader.number(), reader.number()];
-  const [count, revision, bytes] = [reader.number(), reader.number(), reader.bytes()];
-  if (outcome === OUTCOME.COMPACTED) endCompacted(node, watcher);
-  else if (!reader.isValid || (fetch.isInsideRevision && source !== fetch.source)) {
-    endWatcher(node, watcher, 'UNAVAILABLE');
-  }
-  if (watcher.hasEnded) return true;
+function pushPage(node: WatchNode, watcher: Watcher, { group, through }: Pages, page: Page): void {
+  const { outcome, count, revision, bytes } = page;
   const isWhole = outcome !== OUTCOME.INSIDE_REVISION;
   if (count > 0 && isWhole) watcher.revisions[group] = revision;
   if (count > 0) pushEvents(node, watcher, { group, isWhole, count, bytes, frame: null });
-  if (outcome === OUTCOME.DONE) watcher.revisions[group] = fetch.through;
-  Object.assign(fetch, { source, position, isInsideRevision: !isWhole, answer: null, askAt: 0 });
-  fetch.page++;
-  fetch.heardAt = node.now;
-  // The leader may say MORE after the last event, because it reads its history to a chunk's end.
-  return watcher.revisions[group]! >= fetch.through;
+  if (outcome === OUTCOME.DONE) watcher.revisions[group] = through;
 }
 
 /** Takes a message of the FEED channel. False: it is not about a backfill. */

@@ -15,15 +15,11 @@
 import { Heap } from '../../base/heap.ts';
 import { type Budget, WORK } from '../../core/budget.ts';
 import { type Key, type Named, NameIndex } from './name-index.ts';
-import { type Place, Trail } from './trail.ts';
+import { type Place, placesMaxOf, Trail } from './trail.ts';
 
 /** The distances in one lane differ by at most this factor. */
 const LANE_FACTOR = 16;
 const READ_WORK = 32 * WORK.STEP;
-/** The places that a node's watchers share, and the bounds of one watcher's part. */
-const PLACES_MAX = 1024 * 1024;
-const OWN_PLACES_MIN = 16;
-const OWN_PLACES_MAX = 16 * 1024;
 
 /** A history, as one turn of the search sees it. */
 export interface Searched<Watcher> {
@@ -148,8 +144,7 @@ export class Search<Watcher> {
   /** Rule 1. It stops before the position `end`. */
   #read(lane: Lane<Watcher>, history: Searched<Watcher>, end: number, budget: Budget): void {
     const { joined, index, place, full } = lane;
-    const share = Math.max(OWN_PLACES_MIN, PLACES_MAX / history.watcherCount);
-    const placesMax = Math.min(OWN_PLACES_MAX, share);
+    const placesMax = placesMaxOf(history.watcherCount);
     let { position, offset } = place;
     const visit = (query: Query<Watcher>): void => {
       budget.spent += WORK.CELL;

@@ -106,7 +106,7 @@ function stepWatchers(node: WatchNode, fault: EndCode | null): void {
   if (!node.ports.net.keepsBytes) watch.out.arena.rewind();
   if (isCurrent) resumeStalled(node);
   const queued = watchers.due.size + watchers.behind.size + watchers.search.size;
-  const hasTurns = queued > 0 || watch.unticked !== null;
+  const hasTurns = queued > 0 || watch.unticked !== null || watch.backfills.hasWork;
   watch.hasWork = isEnding(node) || rounds.isUnfinished || (isCurrent && hasTurns);
   watch.hasWork ||= mayServe && !isFollowed;
 }

@@ -9,6 +9,14 @@
 /** A watcher may read so many changes of other keys at first, and so many more for each event. */
 const MISSES_PER_EVENT = 8;
 const MISSES_SAVED_MAX = 256;
+/** The places that a node's watchers share, and the bounds of one watcher's part. */
+const PLACES_MAX = 1024 * 1024;
+const OWN_PLACES_MIN = 16;
+const OWN_PLACES_MAX = 16 * 1024;
+
+/** Returns the size of a full trail. */
+export const placesMaxOf = (watcherCount: number): number =>
+  Math.min(OWN_PLACES_MAX, Math.max(OWN_PLACES_MIN, PLACES_MAX / watcherCount));
 
 /** The address of a change. Only etcd's history has several changes at one position, its revision. */
 export interface Place {

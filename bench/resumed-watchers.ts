@@ -31,8 +31,9 @@ const QUIET_KEYS = 10_000;
 const STARTS = 100;
 const VALUE = 'v'.repeat(50);
 /** Watchers that come during a pass share the next one. */
-const PASSES_MAX = 4;
-const READS_PER_WATCHER_MAX = 32;
+const PASSES_MAX = 3;
+/** Passes also run while watchers start. A turn starts about 450 watchers, and reads 30,000 changes. */
+const READS_PER_WATCHER_MAX = 100;
 
 interface Api {
   readonly name: string;

@@ -143,13 +143,15 @@ export class EtcdClient {
     return connection;
   }
 
+  /** A connection from before `auth enable` has no token, so etcd judges it by its certificate. */
   #needsLogin(error: unknown): boolean {
     if (!(error instanceof GrpcStatus) || this.#access.user === '') return false;
     const { code, message } = error;
     return (
       code === GRPC.UNAUTHENTICATED ||
       message.includes(OLD_TOKEN) ||
-      message === ETCD_ERROR.USER_EMPTY.text
+      message === ETCD_ERROR.USER_EMPTY.text ||
+      message === ETCD_ERROR.PERMISSION_DENIED.text
     );
   }
 

@@ -132,6 +132,8 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'etcd-operators', run: 'node test/system/etcd/operators.ts', full: '--groups 3', programs: KUBERNETES },
   { name: 'etcd-snapshots', run: 'node test/system/etcd/snapshots/main.ts', full: '--mib 1024' },
   { name: 'kubernetes-api', run: 'node test/system/etcd/main.ts kubernetes', programs: KUBERNETES },
+  { name: 'etcd-move', run: 'node test/system/etcd/move/main.ts', programs: KUBERNETES },
+  { name: 'kubernetes-move', run: 'node test/system/etcd/move/kubernetes.ts', short: '--objects 100 --untimed', programs: KUBERNETES },
   { name: 'kubernetes-manifests', run: 'node scripts/deploy/kubernetes.ts', programs: KUBERNETES },
   { name: 'git-package', run: 'node scripts/package/check.ts git', short: '--short' },
   { name: 'executable-build', run: 'scripts/release.sh --host' },

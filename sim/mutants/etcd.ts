@@ -38,6 +38,35 @@ const rows: readonly MutantRow[] = [
     edits: [{ file: 'src/node/etcd/writes.ts', find: 'this.#isApplied(write);', replace: 'true;' }],
   },
   {
+    id: 'ETCD19',
+    tier: 'directed',
+    violates: [],
+    also: ['state-machine-safety', 'watch'],
+    note: 'a copy of an etcd accepts a watch from its last revision, whose events it lacks',
+    edits: [
+      {
+        file: 'src/core/store/etcd/copy.ts',
+        find: 'reached + 1;\n  space.sweptRevision = reached + 1;',
+        replace: 'reached;\n  space.sweptRevision = reached;',
+      },
+      {
+        file: 'src/core/store/etcd/copy.ts',
+        find: 'sweptRevision <= space.revision',
+        replace: 'sweptRevision < space.revision',
+      },
+    ],
+  },
+  {
+    id: 'ETCD20',
+    tier: 'directed',
+    violates: [],
+    also: ['state-machine-safety'],
+    note: 'a copy of an etcd drops a lease that still has keys',
+    edits: [
+      { file: 'src/core/store/etcd/copy.ts', find: ' && !hasKeys(space, change.id)', replace: '' },
+    ],
+  },
+  {
     id: 'ETCD4',
     tier: 2,
     violates: ['SMS'],

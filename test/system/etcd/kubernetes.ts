@@ -2,93 +2,17 @@
  * An unchanged kube-apiserver, with a client certificate, through kills of the leader, a rolling
  * restart, and a restore to an earlier moment.
  */
-import { generateKeyPairSync, randomUUID } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
-import https from 'node:https';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort } from '../../../src/runtime/testing/ports.ts';
 import { until } from '../harness/cluster.ts';
 import { demand } from '../harness/verdict.ts';
+import { ApiServer, type ConfigMap, MAPS, mapOf, PATIENCE_MS, versionOf } from './api-server.ts';
 import type { Lab } from './lab.ts';
 
 const KILLS = 10;
 const WRITERS = 4;
-const PATIENCE_MS = 180_000;
-const MAPS = '/api/v1/namespaces/default/configmaps';
-
-interface ConfigMap {
-  readonly metadata: { readonly name: string; readonly resourceVersion?: string };
-  readonly data: { readonly count: string };
-}
-
-const versionOf = ({ metadata }: ConfigMap): number => Number(metadata.resourceVersion);
-const mapOf = (name: string, count: number): ConfigMap => ({
-  metadata: { name },
-  data: { count: `${count}` },
-});
-
-class ApiServer {
-  readonly #options: https.RequestOptions;
-
-  private constructor(options: https.RequestOptions) {
-    this.#options = options;
-  }
-
-  static async start(lab: Lab): Promise<ApiServer> {
-    const { cert, key, ca } = await lab.cluster.authority.user('kubernetes');
-    const [token, port] = [randomUUID(), await freePort(new Set())];
-    const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
-    const accounts = lab.write(
-      'accounts.key',
-      `${privateKey.export({ type: 'pkcs1', format: 'pem' })}`,
-    );
-    const certificates = join(lab.cluster.folder, 'certificates');
-    lab.start([
-      ...['kube-apiserver', `--etcd-servers=${lab.urls()}`, `--etcd-cafile=${ca}`],
-      ...[`--etcd-certfile=${cert}`, `--etcd-keyfile=${key}`, `--cert-dir=${certificates}`],
-      ...['--bind-address=127.0.0.1', '--advertise-address=127.0.0.1', `--secure-port=${port}`],
-      `--token-auth-file=${lab.write('tokens', `${token},test,test,system:masters\n`)}`,
-      `--service-account-key-file=${accounts}`,
-      `--service-account-signing-key-file=${accounts}`,
-      ...['--service-account-issuer=test', '--service-cluster-ip-range=10.96.0.0/24'],
-      ...['--endpoint-reconciler-type=none', '--etcd-compaction-interval=30s'],
-    ]);
-    const own = join(certificates, 'apiserver.crt');
-    await until("the API server's certificate", PATIENCE_MS, async () =>
-      existsSync(join(certificates, 'apiserver.key')),
-    );
-    const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
-    const server = new ApiServer({ host: '127.0.0.1', port, headers, ca: readFileSync(own) });
-    await until('the API server', PATIENCE_MS, async () => {
-      const response = await server.open('GET', '/readyz');
-      return response?.resume().statusCode === 200;
-    });
-    return server;
-  }
-
-  open(method: string, path: string, body?: object): Promise<IncomingMessage | null> {
-    return new Promise((resolve) => {
-      const request = https.request({ ...this.#options, method, path }, resolve);
-      request.on('error', () => resolve(null)).end(body && JSON.stringify(body));
-    });
-  }
-
-  /** Null: it has failed, and may or may not have taken effect. */
-  async ask<Reply>(method: string, path: string, body?: object): Promise<Reply | null> {
-    const response = await this.open(method, path, body);
-    const reply = response && ((await json(response).catch(() => null)) as Reply | null);
-    return (response?.statusCode ?? 500) < 300 ? reply : null;
-  }
-
-  async list(): Promise<Map<string, ConfigMap> | null> {
-    const list = await this.ask<{ items: ConfigMap[] }>('GET', MAPS);
-    return list && new Map(list.items.map((map) => [map.metadata.name, map]));
-  }
-}
 
 /** Writers that create objects and count up in them, and one watcher. */
 class Load {
@@ -244,7 +168,8 @@ async function restore(lab: Lab, server: ApiServer): Promise<void> {
 
 export async function kubernetes(lab: Lab): Promise<void> {
   await lab.kv(['user', 'add', 'kubernetes', '--no-password', '--etcd', '--read-write', '']);
-  const server = await ApiServer.start(lab);
+  const server = await ApiServer.create(lab);
+  await server.start(lab.urls(), await lab.cluster.authority.user('kubernetes'));
   await failures(lab, server);
   await restore(lab, server);
 }

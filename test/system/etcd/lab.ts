@@ -1,11 +1,12 @@
 /** A closed cluster, and the programs that a test runs against it. */
-import { writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Started, start } from '../deploy/processes.ts';
 import { ADMIN_PASSWORD, bootClosed } from '../harness/closed-cluster.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
-import { demand } from '../harness/verdict.ts';
+import { CheckFailed, demand } from '../harness/verdict.ts';
 
 export class Lab {
   readonly cluster: Cluster;
@@ -18,8 +19,7 @@ export class Lab {
     this.flags = flags;
   }
 
-  static async boot(folder: string): Promise<Lab> {
-    const flags: string[] = [];
+  static async boot(folder: string, flags: string[] = []): Promise<Lab> {
     const argsOf = (own: readonly string[]) => ['serve', ...own, '--wal-dir', folder, ...flags];
     return new Lab(await bootClosed({ name: 'etcd', folder, argsOf }), flags);
   }
@@ -64,4 +64,20 @@ export class Lab {
     }
     await this.cluster.close();
   }
+}
+
+/** If `test` fails, the exit status is 1 and the logs are kept. */
+export async function withLab(flags: string[], test: (lab: Lab) => Promise<void>): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'apex-kv-etcd-'));
+  const lab = await Lab.boot(folder, flags);
+  try {
+    await test(lab);
+  } catch (error) {
+    console.log('FAIL ', error instanceof CheckFailed ? error.message : error);
+    console.log(`The logs are in ${folder}.`);
+    process.exitCode = 1;
+  } finally {
+    await lab.close();
+  }
+  if (process.exitCode !== 1) rmSync(folder, { recursive: true });
 }

@@ -8,14 +8,10 @@
  *
  * Exits with 0 on success. Otherwise it exits with 1, and keeps the logs.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { CheckFailed } from '../harness/verdict.ts';
 import { etcdctl } from './etcdctl.ts';
 import { haproxy } from './haproxy.ts';
 import { kubernetes } from './kubernetes.ts';
-import { Lab } from './lab.ts';
+import { withLab } from './lab.ts';
 
 const PARTS = new Map([
   ['etcdctl', etcdctl],
@@ -29,15 +25,6 @@ if (!names.every((name) => PARTS.has(name))) {
   process.exit(2);
 }
 
-const folder = mkdtempSync(join(tmpdir(), 'apex-kv-etcd-'));
-const lab = await Lab.boot(folder);
-try {
+await withLab([], async (lab) => {
   for (const name of names) await PARTS.get(name)!(lab);
-} catch (error) {
-  if (!(error instanceof CheckFailed)) throw error;
-  console.log(`FAIL  ${error.message}\nThe logs are in ${folder}.`);
-  process.exitCode = 1;
-} finally {
-  await lab.close();
-}
-if (process.exitCode !== 1) rmSync(folder, { recursive: true });
+});

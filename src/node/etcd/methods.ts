@@ -48,7 +48,7 @@ export const STARTS: Readonly<Record<WithUser, Start>> = {
   MoveLeader: moveLeader,
   Snapshot: (node, caller) => node.etcd.snapshots.start(node, caller),
   Status: (node, { call }) => answer(node, call, status(node)),
-  // Memory is compacted all the time.
+  // Defragment has nothing to do, because memory is compacted all the time.
   Defragment: (node, { call }) => answer(node, call, responseOf(node)),
   AuthStatus: (node, { call }) =>
     node.etcd.reads.tryCatchUp(node, call, (error) =>

@@ -50,7 +50,7 @@ export interface Etcd {
   waitingBytes: number;
   /** The calls of MoveLeader that wait for the new leader. */
   readonly leaderMoves: Set<LeaderMove>;
-  /** Of the writes that wait for the check of their leases' keys. */
+  /** The bytes of the writes that wait for the check of their leases' keys. */
   checkedBytes: number;
   /** The open streams with the memory of each, and its sum (limits.ts). */
   readonly streams: Map<Stream, number>;
@@ -61,7 +61,7 @@ export interface Etcd {
   /** When waiting calls and streams are looked at again, and the users' revision at the last time. */
   reviewAt: number;
   usersRevision: number;
-  /** The next turn has work at once. */
+  /** Whether work is left, so that the next turn must come at once. */
   hasWork: boolean;
 }
 
@@ -74,23 +74,23 @@ export interface Caller {
   readonly user: User;
 }
 
-/** Rule 3. It is its call's `owner`. */
+/** A call that lasts (rule 3). The stream is its call's `owner`. */
 export interface Stream extends Caller {
   /** Takes the events after the first, except for `cancel`. */
   take(event: CallEvent): void;
-  /** Frees what it holds. The call has ended, or its client has cancelled it. */
+  /** Frees what the stream holds. The call has ended, or its client has cancelled it. */
   close(isCancelled: boolean): void;
 }
 
 export interface Response {
-  /** The revision for its header. */
+  /** The revision for the response's header. */
   readonly revision: number;
-  /** The other fields. They never change. */
+  /** The encoded fields after the header. Their bytes never change. */
   readonly parts: readonly Uint8Array[];
 }
 
 export type Outcome = Response | EtcdError;
-/** It is called once. */
+/** Takes the outcome of a request. It is called once. */
 export type Done = (outcome: Outcome) => void;
 
 /** Call these three only once a call has been admitted. */

@@ -41,7 +41,7 @@ const newEtcd = (node: NodeState): Etcd => ({
   hasWork: false,
 });
 
-/** Before the turn's proposals. */
+/** Admits new calls, and sends their writes. Call it before the turn's proposals. */
 export function takeCalls(state: NodeState): void {
   state.etcd ??= newEtcd(state);
   const node = state as EtcdNode;
@@ -65,7 +65,7 @@ export function takeCalls(state: NodeState): void {
   if (etcd.writes.bytes + etcd.watchers.all.size > 0) askForCommits(node, [groupOf(node)]);
 }
 
-/** After apply, and before the replies are sent. */
+/** Answers writes, and runs reads and watchers. Call it after apply, and before the replies are sent. */
 export function serveCalls(state: NodeState): void {
   const node = state as EtcdNode;
   const { etcd } = node;

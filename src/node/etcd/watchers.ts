@@ -40,7 +40,7 @@ const WATCHER_BYTES = 512;
 /** Where a watcher's events go. */
 export interface Outlet {
   readonly isWritable: boolean;
-  /** Its watchers that are behind, and those of them that wait until it is writable. */
+  /** The number of the outlet's watchers that are behind, and those that wait until it is writable. */
   behind: number;
   readonly stalled: Set<Watcher>;
   /** Takes the batch, which has all events through that revision. */
@@ -51,11 +51,11 @@ export interface Outlet {
 
 export interface WatchOptions extends KeyRange {
   readonly id: bigint;
-  /** The first revision that it wants. */
+  /** The first revision that the watcher wants. */
   readonly start: number;
   readonly wantsPuts: boolean;
   readonly wantsDeletes: boolean;
-  /** Events after this revision have their previous values. Infinity: none has. */
+  /** Events after this revision have their previous values. With Infinity, no event has one. */
   readonly previousAfter: number;
 }
 
@@ -68,10 +68,10 @@ interface Cursor {
 export class Watcher implements Named {
   readonly outlet: Outlet;
   readonly options: WatchOptions;
-  /** What all its keys start with. */
+  /** The prefix that all watched keys share. */
   readonly name: Uint8Array;
   readonly isPrefix: boolean;
-  /** Null: it is current. */
+  /** The watcher's own place in the history, or null if the watcher is current. */
   cursor: Cursor | null;
   /** It guides the cursor. A current watcher has none. */
   trail: Trail | null = null;
@@ -107,7 +107,7 @@ export class Watchers {
   /** Those that are behind, and neither stalled nor in the search, in the order of their turns. */
   readonly due = new Set<Watcher>();
   readonly search: Search<Watcher>;
-  /** The one whose cursor is within a revision. It goes first, so that only one such batch grows. */
+  /** The watcher whose cursor is within a revision. It goes first, so that only one such batch grows. */
   #unfinished: Watcher | null = null;
   readonly #index: NameIndex<Watcher>;
   readonly #writer = new ProtoWriter();
@@ -118,7 +118,7 @@ export class Watchers {
   #revision = 0;
   #key: Uint8Array = new Uint8Array(0);
   readonly #encoded: [Uint8Array | null, Uint8Array | null] = [null, null];
-  /** Since the cursor was last started. */
+  /** The bytes of the events encoded since the current scan began. */
   #encodedBytes = 0;
 
   constructor(seed: number) {
@@ -158,13 +158,13 @@ export class Watchers {
     if (this.#unfinished === watcher) this.#unfinished = null;
   }
 
-  /** The outlet is writable again. */
+  /** Lets an outlet's stalled watchers go on, because the outlet is writable again. */
   resume({ stalled }: Outlet): void {
     for (const watcher of stalled) this.due.add(watcher);
     stalled.clear();
   }
 
-  /** Rule 1. `budget` is the store's. */
+  /** Advances the front, and sends events to the current watchers (rule 1). `budget` is the store's. */
   follow(space: EtcdSpace, budget: Budget): void {
     const { front } = this;
     if (front.revision < space.compacted) this.#leaveFront(space);
@@ -187,7 +187,7 @@ export class Watchers {
     Object.assign(front, { revision: space.revision + 1, position: 0 });
   }
 
-  /** Drops its batch, and gives it a cursor. It has had all events before `revision` or the batch. */
+  /** Drops a watcher's batch, and gives it a cursor. It has had all events before `revision` or the batch. */
   #fallBehind(watcher: Watcher, revision: number): void {
     const next = watcher.batch.length > 0 ? watcher.first : revision;
     watcher.cursor = { revision: Math.max(next, watcher.options.start), position: 0 };
@@ -217,7 +217,7 @@ export class Watchers {
     watcher.batchBytes = 0;
   }
 
-  /** Rule 2. Call it while the front is settled. */
+  /** Advances the watchers that are behind (rule 2). Call it while the front is settled. */
   catchUp(space: EtcdSpace, budget: Budget): void {
     if (this.#unfinished !== null) this.#serve(space, this.#unfinished, budget);
     for (const watcher of this.due) {

@@ -21,7 +21,10 @@ import type { Steps } from './walk.ts';
 
 /** Sweeping a version costs a point, and another for each time that it frees this many bytes. */
 const POINT_BYTES = 4096;
-/** Room is short below this share of the quota. History below the second share is not worth it. */
+/**
+ * Space is short when less than 1/SHORT_SHARE of the limit is free. History smaller than
+ * 1/WORTH_SHARE of the limit is not worth compacting.
+ */
 const SHORT_SHARE = 16;
 const WORTH_SHARE = 64;
 /** A low `maxmemory` leaves this much history, so that watchers get their events before they are gone. */
@@ -49,7 +52,7 @@ function isShortOfRoom(space: EtcdSpace): boolean {
   return space.roomUnder(limitBytes) < Math.min(limitBytes / SHORT_SHARE, historyBytes);
 }
 
-/** Rule 4. */
+/** Whether the group is so far above its quota that the entry must free history now (rule 4). */
 function isOverdrawn(space: EtcdSpace): boolean {
   const { quotaBytes, featureLevel } = space.state.settings!;
   const slackBytes = quotaBytes / WORTH_SHARE;
@@ -68,7 +71,7 @@ function compactOlderHalf(space: EtcdSpace): void {
   space.compacted += Math.ceil((space.revision + 1 - space.compacted) / 2);
 }
 
-/** What each entry does. It sweeps faster than it has added versions. */
+/** Sweeps some history at the end of each entry, and more versions than the entry has added. */
 export function* sweepSome(space: EtcdSpace): Steps<void> {
   if (!isSweeping(space) && isShortOfRoom(space)) compactOlderHalf(space);
   let points = 2 * (space.state.config.expiredPerEntryMax + space.addedVersions);
@@ -89,7 +92,10 @@ function sweepOrCompact(space: EtcdSpace): void {
   else compactOlderHalf(space);
 }
 
-/** Frees history until the quota has room for `bytes`. False: it cannot, and has freed nothing. */
+/**
+ * Frees history until the quota has room for `bytes`. If that is impossible, it frees nothing and
+ * returns false.
+ */
 export function* makeRoom(space: EtcdSpace, bytes: number): Steps<boolean> {
   if (space.roomBytes + space.historyBytes < bytes) return false;
   while (space.roomBytes < bytes) {
@@ -99,7 +105,7 @@ export function* makeRoom(space: EtcdSpace, bytes: number): Steps<boolean> {
   return true;
 }
 
-/** Rule 1. */
+/** Sweeps the next version, which frees the version before it (rule 1). */
 function sweepOne(space: EtcdSpace): void {
   const { version, otherVersion, records } = space;
   space.touch();

@@ -20,7 +20,7 @@ import { LEASE_ID_BYTES } from './records.ts';
 import type { EtcdSpace } from './space.ts';
 import { isDue, type Run, type Steps } from './walk.ts';
 
-/** As in etcd with its default election timeout. */
+/** The shortest TTL of a lease, as in etcd with its default election timeout. */
 const TTL_SECONDS_MIN = 2;
 /** As in etcd, a lease also lasts at least this many election timeouts. */
 const TTL_TIMEOUTS_MIN = 1.5;
@@ -34,7 +34,7 @@ const NONE = new Uint8Array(0);
 
 const leaseTimeOf = ({ state }: EtcdSpace): number => state.logTime - state.leaseClock.lagMs;
 
-/** Both read the lease that was located last. */
+/** `ttlOf` and `deadlineOf` read the lease that was located last. */
 export const ttlOf = ({ records: { found } }: EtcdSpace): number =>
   getU64(found.bytes, found.valueAt);
 const deadlineOf = ({ records: { found } }: EtcdSpace): number =>
@@ -89,7 +89,7 @@ export function renew({ space, reply }: Run, id: bigint): void {
   reply.writer.int(RESPONSE.TTL, ttlSeconds);
 }
 
-/** The caller ends the revision. */
+/** Removes a lease and deletes its keys. The caller ends the revision. */
 export function* revoke(space: EtcdSpace, id: bigint): Steps<EtcdError | null> {
   const { records, names, cell, version } = space;
   if (!records.locateLease(id)) return ETCD_ERROR.LEASE_NOT_FOUND;
@@ -108,7 +108,10 @@ export function* revoke(space: EtcdSpace, id: bigint): Steps<EtcdError | null> {
   return null;
 }
 
-/** Rule 2, in the order of deadlines. It stops after so many leases and keys, but splits no lease. */
+/**
+ * Revokes expired leases in the order of their deadlines (rule 2). It stops after
+ * `expiredPerEntryMax` leases and keys, but splits no lease.
+ */
 export function* expireSome(space: EtcdSpace): Steps<void> {
   let left = space.state.fence.holdsExpiry ? 0 : space.state.config.expiredPerEntryMax;
   while (left > 0 && hasPassed(space.leaseDeadline, leaseTimeOf(space))) {
@@ -120,7 +123,10 @@ export function* expireSome(space: EtcdSpace): Steps<void> {
   }
 }
 
-/** `stampNow` is the log time that an entry would get now. Keys may change between its slices. */
+/**
+ * Answers LeaseTimeToLive. `stampNow` is the log time that an entry would get now. Keys may change
+ * between its slices.
+ */
 export function* describeLease(run: Run, request: LeaseRequest, stampNow: number): Steps<void> {
   const { space, reply } = run;
   const { id } = request;
@@ -147,7 +153,7 @@ export function listLeases(run: Run): Steps<void> {
   });
 }
 
-/** For tools, like the next. */
+/** Lists all leases without pausing. Like `attachedKeysOf`, it is meant for tools. */
 export function leasesOf(space: EtcdSpace): EtcdLease[] {
   return cellsOf(space, LIST.LEASES, () => {
     const id = space.names.lastLease();

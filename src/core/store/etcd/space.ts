@@ -28,7 +28,10 @@ const FULL_BYTES = 1024;
 
 export class EtcdSpace {
   revision = 1;
-  /** Reads and watches may start here. It is `revision` + 1 if the quota has needed all history. */
+  /**
+   * Reads and watches may start at this revision. It is `revision` + 1 if the quota has needed all
+   * history.
+   */
   compacted = 0;
   /** The next version to sweep. */
   sweptRevision = 1;
@@ -39,12 +42,12 @@ export class EtcdSpace {
   historyBytes = 0;
   /** The last id that apply has chosen for a lease. */
   lastLeaseId = 0n;
-  /** The keys that a restore has written. */
+  /** The number of keys that a restore has written. */
   restoredKeys = 0;
 
   /** The earliest deadline of a lease, in lease time. */
   leaseDeadline = Number.POSITIVE_INFINITY;
-  /** The versions of the running request, and those of the running entry. */
+  /** The numbers of versions that the running request and the running entry have added. */
   position = 0;
   addedVersions = 0;
   /** The write that has paused. */
@@ -57,7 +60,10 @@ export class EtcdSpace {
   readonly budget: Budget;
   records!: Records;
   names!: Names;
-  /** The rest holds nothing from one step of the store or of a read to the next. */
+  /**
+   * The fields from here on are scratch space, and hold nothing between two steps of the store or
+   * of a read.
+   */
   goneNames!: Names;
   readonly cell = new Cell();
   readonly version: Version;
@@ -74,7 +80,7 @@ export class EtcdSpace {
     this.load();
   }
 
-  /** An entry has written something. */
+  /** Whether any entry has written to this space. */
   get isUsed(): boolean {
     return this.names.root !== 0;
   }
@@ -94,7 +100,7 @@ export class EtcdSpace {
     return this.records.table.logicalBytes;
   }
 
-  /** What the quota leaves. It may be negative. */
+  /** The bytes that the quota leaves for etcd's keys. The number may be negative. */
   get roomBytes(): number {
     return this.roomUnder(this.state.settings!.quotaBytes);
   }
@@ -110,7 +116,7 @@ export class EtcdSpace {
     return this.roomBytes + this.historyBytes < FULL_BYTES;
   }
 
-  /** Call it before a change. */
+  /** Marks the counters as changed, and creates the tree on first use. Call it before a change. */
   touch(): void {
     this.#isChanged = true;
     if (this.isUsed) return;
@@ -132,7 +138,7 @@ export class EtcdSpace {
     this.leaseDeadline = hasLease ? getU64BE(source, at + 1) : Number.POSITIVE_INFINITY;
   }
 
-  /** Rule 2. */
+  /** Writes the counters to their record, if the entry has changed them (rule 2). */
   save(): void {
     this.addedVersions = 0;
     if (!this.#isChanged) return;
@@ -153,7 +159,7 @@ export class EtcdSpace {
     this.records.store(bytes, COUNTERS_BYTES);
   }
 
-  /** Call it after the tables were replaced. */
+  /** Reads the counters from their record. Call it after the tables were replaced. */
   load(): void {
     this.records = new Records(this.state);
     const { found } = this.records;
@@ -174,13 +180,13 @@ export class EtcdSpace {
   }
 }
 
-/** The store must have been formed. */
+/** Returns the store's space, which is created on first use. The store must have been formed. */
 export function etcdSpace(state: StoreState): EtcdSpace {
   state.etcd ??= new EtcdSpace(state);
   return state.etcd;
 }
 
-/** Call it after the tables were replaced. */
+/** Reloads the space, if the store has one. Call it after the tables were replaced. */
 export function loadEtcd(state: StoreState): void {
   if (state.etcd !== null) state.etcd.load();
   else if (state.tables.some(({ database }) => database === ETCD)) etcdSpace(state);

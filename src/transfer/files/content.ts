@@ -12,7 +12,7 @@ interface Place {
 }
 
 export class Content {
-  /** Of the file. */
+  /** The size of the file on disk, before any unpacking. */
   readonly size: number;
   readonly #handle: FileHandle;
   readonly isGzipped: boolean;
@@ -29,7 +29,7 @@ export class Content {
     return new Content(handle, (await handle.stat()).size, buffer.readUint16BE() === 0x1f8b);
   }
 
-  /** The first `count` bytes, or all. */
+  /** Returns the first `count` bytes, or all bytes of a shorter file. */
   async start(count: number): Promise<Buffer> {
     let start = Buffer.alloc(0);
     for await (const chunk of this.chunks({ position: 0 })) {
@@ -43,7 +43,7 @@ export class Content {
   async *chunks(place: Place, from = 0): AsyncGenerator<Buffer> {
     if (!this.isGzipped) return yield* this.#stored(place, from);
     const gunzip = createGunzip({ chunkSize: CHUNK_BYTES });
-    // Its errors end the loop below.
+    // The pipeline's errors surface in the loop below.
     pipeline(Readable.from(this.#stored(place, 0), { objectMode: false }), gunzip, () => {});
     let offset = 0;
     try {

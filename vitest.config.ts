@@ -35,7 +35,7 @@ const SLOW = [
   'src/**/{before,catching-up,encryption,large-pairs,races,standby,whole,upkeep}.test.ts',
   'src/cli/{audit,completion,serve,user,client/value-files}.test.ts',
   'src/runtime/{access/refusals,members/members,tls/peers}.test.ts',
-  'src/cli/serve/settings.test.ts',
+  'src/cli/{serve/settings,tls/revoke}.test.ts',
   'src/{backup/standby/catalog,transfer/writer}.test.ts',
   'src/runtime/native/daemon.test.ts',
   'src/runtime/peers/diagnosis.test.ts',

@@ -4,6 +4,7 @@ import { nodeId } from '../../src/base/units.ts';
 import { textOf } from '../../src/core/protocol/resp/client.ts';
 import { currentConfiguration } from '../../src/core/raft/state.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
+import { refusesPeer } from '../../src/node/membership/removed-peers.ts';
 import type { NodeKnobs } from '../run/config.ts';
 import { startGrowing } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
@@ -157,7 +158,7 @@ test('a moved member is found at its new address, whatever the flags say', () =>
   finish();
 });
 
-test('a certificate admits a node, but not the store that was removed', () => {
+test('a certificate admits a node, but only an admin brings a removed id back', () => {
   const { scenario, ask, shapes, become } = start(2, 3, { arePeersCertified: true });
   become('123/');
   expect(ask('MEMBER REMOVE 3')).toBe(OK);
@@ -166,7 +167,57 @@ test('a certificate admits a node, but not the store that was removed', () => {
   scenario.pass(1000);
   expect(shapes()).toEqual(['12/']);
   scenario.replaceDisk(3);
+  scenario.pass(1000);
+  expect(shapes()).toEqual(['12/']);
+  expect(ask('MEMBER ADD 3 node:3')).toBe(OK);
   become('123/');
+});
+
+function startCertified(nodes: number) {
+  const started = start(nodes, nodes, { arePeersCertified: true });
+  const { scenario } = started;
+  for (const client of scenario.workload) client.isStopped = true;
+  const passTimeouts = (count: number): void =>
+    scenario.pass(count * scenario.state(1).config.electionTimeoutMs);
+  return { ...started, passTimeouts };
+}
+
+test('a refused node still learns of its removal, and a partition does not let it in', () => {
+  const { scenario, ask, become, passTimeouts } = startCertified(3);
+  scenario.kill(3);
+  passTimeouts(5);
+  expect(ask('MEMBER REMOVE 3')).toBe(OK);
+  become('12/');
+  passTimeouts(25);
+  expect(scenario.state(1).roster.links.has(nodeId(3))).toBe(false);
+  scenario.kill(2);
+  scenario.start(3);
+  scenario.until(() => scenario.state(3).roster.standing === 'removed', SLOWLY);
+  passTimeouts(50);
+  expect(refusesPeer(scenario.state(1), nodeId(3))).toBe(true);
+});
+
+test('a node that was down while a removed id replaced all that it knows still returns', () => {
+  const { scenario, ask, become } = startCertified(3);
+  expect(ask('MEMBER ADD 2 node:2 LEARNER')).toBe(OK);
+  become('13/2');
+  expect(ask('MEMBER REMOVE 3')).toBe(OK);
+  become('1/2');
+  scenario.pass(500);
+  scenario.kill(2);
+  scenario.replaceDisk(3);
+  expect(ask('MEMBER ADD 3 node:3')).toBe(OK);
+  become('13/2');
+  expect(ask('MEMBER REMOVE 1')).toBe(OK);
+  become('3/2');
+  scenario.kill(1);
+  scenario.start(2);
+  expect(ask('MEMBER ADD 2 node:2')).toBe(OK);
+  scenario.pass(1000);
+  expect(refusesPeer(scenario.state(2), nodeId(3))).toBe(true);
+  become('23/');
+  scenario.pass(300);
+  expect(refusesPeer(scenario.state(2), nodeId(1))).toBe(true);
 });
 
 test('a joining node admits no client until it knows the users', () => {

@@ -2,6 +2,7 @@
 
 import { getU64BE } from '../base/bytes.ts';
 import { USERS_RECORD } from '../core/access/record.ts';
+import { REVOKED_RECORD, type Revocation, readRevocations } from '../core/access/revoked-keys.ts';
 import { latin1 } from '../core/commands/arguments.ts';
 import type { RestoredKey } from '../core/commands/backup.ts';
 import { type Collection, viewOf } from '../core/commands/collections/collection.ts';
@@ -221,6 +222,11 @@ export const unusualSettingsOf = (state: StoreState): Assignment[] =>
 export function usersOf(state: StoreState, name = USERS_RECORD): string[] {
   const record = readCatalog(state, name);
   return record === null ? [] : latin1(record.value).split('\n');
+}
+
+export function revocationsOf(state: StoreState): Revocation[] {
+  const record = readCatalog(state, REVOKED_RECORD);
+  return record === null ? [] : readRevocations(latin1(record.value));
 }
 
 /** The users of a standby's source, which take effect when the standby opens. */

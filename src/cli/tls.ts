@@ -1,10 +1,11 @@
-/** `kv tls init` and `kv tls issue`: an authority and its certificates, as files in a folder. */
+/** `kv tls`: makes an authority and its certificates as files in a folder, and revokes certificates. */
 import { isIP } from 'node:net';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CLUSTER_NAME } from '../runtime/tls/identity.ts';
 import { integerWithin, textParser } from './options/arguments.ts';
 import { asciiHost, NODE_ID_MAX } from './serve/peer-list.ts';
 import type { InitFlags, IssueFlags, ListedNode } from './tls/folder.ts';
+import { registerRevoking } from './tls/revoke.ts';
 
 const DAYS_MAX = 36_500;
 const NODE = /^(\[[^\]]+\]|[^:]+)(?::\d+(?:\/\d+)?(?::(\d+))?)?$/;
@@ -18,7 +19,7 @@ const folder = () => import('./tls/folder.ts');
 export function register(program: Command): void {
   const command = program
     .command('tls')
-    .description('make a certificate authority (CA) and certificates');
+    .description('make a certificate authority (CA), and issue or revoke certificates');
   withFolder(command.command('init'))
     .description('make a certificate authority (CA), and a certificate for each node')
     .addOption(
@@ -61,6 +62,7 @@ export function register(program: Command): void {
     .action(async (flags: IssueFlags & { host?: string[] }) =>
       (await folder()).issueOne({ kind: 'server', hosts: flags.host ?? [] }, flags),
     );
+  registerRevoking(command);
 }
 
 const withFolder = (command: Command): Command =>

@@ -46,6 +46,7 @@ import { receiveForward } from './forwarding/follower.ts';
 import { joinCluster, stepFormation } from './membership/bootstrap.ts';
 import { stepGossip } from './membership/gossip.ts';
 import { noteLink, receiveMembers } from './membership/messages.ts';
+import { noteRefusedPeer, refusesPeer } from './membership/removed-peers.ts';
 import { receivePlacement } from './placement/announce.ts';
 import { replicaToFill } from './placement/drop.ts';
 import { receivePubSub } from './pubsub/step.ts';
@@ -131,6 +132,9 @@ function takeInput(node: NodeState, event: NodeEvent): void {
     case 'peer-gone':
       peerGone(node, event.peer);
       break;
+    case 'peer-refused':
+      noteRefusedPeer(node, event.peer);
+      break;
     case 'gossip':
       stepGossip(node, { kind: 'datagram', bytes: event.bytes });
       break;
@@ -184,6 +188,10 @@ function receiveFrame(node: NodeState, bytes: Uint8Array): void {
   const cluster = peerFrameCluster(view);
   const toStore = peerFrameToStore(view);
   const from: Member = { id: view.from as NodeId, store: peerFrameFromStore(view) as StoreId };
+  if (node.roster.removedIds.length > 0 && refusesPeer(node, from.id)) {
+    noteRefusedPeer(node, from.id);
+    return;
+  }
   noteCluster(node, from.id, cluster as ClusterId);
   node.levels.note(from, peerFrameLevel(view));
   if (from.store === NO_ID) node.counters.badFrames++;

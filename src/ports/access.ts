@@ -51,6 +51,8 @@ export interface AccessPort {
   readonly audited: ((group: number, record: TrailRecord) => void) | null;
   /** For INFO. Peers need no login, so users mean little unless TLS or loopback keeps strangers out. */
   arePeersProtected(): boolean;
+  /** The reachable members, this node included, whose current certificate has this key digest. */
+  membersWithKey(digest: string): readonly number[];
 }
 
 export interface PasswordEvent {

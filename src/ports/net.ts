@@ -75,4 +75,6 @@ export type NetEvent =
   | { readonly kind: 'peer-link'; readonly peer: NodeId; readonly up: boolean }
   /** The peer's connections have ended, and a new one has failed. It may be alive all the same. */
   | { readonly kind: 'peer-gone'; readonly peer: NodeId }
+  /** The net has refused a connection of this node, because the node was removed. */
+  | { readonly kind: 'peer-refused'; readonly peer: NodeId }
   | { readonly kind: 'gossip'; readonly bytes: Uint8Array };

@@ -55,6 +55,7 @@ import type { Asked } from './log/ignored-flags.ts';
 import type { RaftTraceFile } from './log/raft-trace-file.ts';
 import { scriptLog } from './log/script-log.ts';
 import { Watch } from './log/state-changes.ts';
+import { RevocationHost } from './members/revocation-host.ts';
 import { endpointsIn, RosterHost, type RosterSources } from './members/roster-host.ts';
 import { loadRoster } from './members/saved-roster.ts';
 import { openCollector } from './memory/collector.ts';
@@ -151,6 +152,7 @@ export class Daemon {
   readonly #watch: Watch;
   readonly #entryNote: EntryNote;
   readonly #roster: RosterHost;
+  readonly #revocations: RevocationHost | null;
   readonly #history: History;
   readonly #memory: MemoryCheck;
   readonly #metrics: Metrics;
@@ -197,6 +199,7 @@ export class Daemon {
       deliver: (event) => this.#loop.accept(event),
       gate: () => this.node.state.connections.logins.gate,
       arePeersProtected: () => (options.exposure ?? null) === null || this.peersRequireTls(),
+      membersWithKey: (digest) => this.net.peers.membersWithKey(digest),
     });
     const { node, driver } = this.#build(config);
     this.node = node;
@@ -204,6 +207,8 @@ export class Daemon {
     this.#backupNotes = new BackupNotes(new TrailWriter({ node: node.state, openLocal }), options);
     this.#entryNote = new EntryNote(node.state, directory, log);
     this.#roster = new RosterHost(node.state, this.net, options);
+    const parts = { node: node.state, peers: this.net.peers, directory, log };
+    this.#revocations = this.tls && new RevocationHost({ ...parts, tls: this.tls });
     this.#supervisor = this.#supervise();
     this.#history = new History(config.id, options.clock, () => latencyOf(node.state));
     this.#watch = new Watch({
@@ -261,7 +266,7 @@ export class Daemon {
     this.#closeApi();
     this.#options.listeners.http.closeAllConnections();
     this.#options.listeners.http.close();
-    await Promise.all([this.#roster.close(), this.#disk.close()]);
+    await Promise.all([this.#roster.close(), this.#revocations?.close(), this.#disk.close()]);
   }
 
   #build(config: NodeConfig): { readonly node: Node; readonly driver: NodeDriver } {
@@ -406,6 +411,7 @@ export class Daemon {
   #afterTurn(now: number): void {
     this.#watch.look(now);
     this.#roster.look(now);
+    this.#revocations?.look(now);
     const { failure, state } = this.node;
     if (this.#entryNote.isActive || state.running.isPaused) this.#entryNote.look();
     this.#memory.check(settingsOf(state), fillingGroups(state));

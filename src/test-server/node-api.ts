@@ -123,6 +123,7 @@ function openApi(cluster: Cluster, node: NodeState): NodeApi {
       deliver: () => {},
       gate: () => node.connections.logins.gate,
       arePeersProtected: () => true,
+      membersWithKey: () => [],
     }),
     openLocal: (user) => openLocal(cluster, { node: id, address: HTTP_ADDRESS, user }),
     ask: (request) =>

@@ -16,6 +16,7 @@ const RECORDS: Record<string, Holding | null> = {
   notify: 'settings',
   placement: 'settings',
   restore: null,
+  revoked: 'users',
   users: 'users',
 };
 

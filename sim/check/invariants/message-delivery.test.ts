@@ -38,7 +38,13 @@ const refusal = (term: number): Uint8Array =>
 function setup() {
   const raft = { config: { self: { id: 1 } }, currentTerm: 3, lastLeaderContact: 100 };
   const node = {
-    ...{ phase: 'serving', self: { store: TO }, cluster: CLUSTER, now: 100 },
+    ...{
+      phase: 'serving',
+      config: { arePeersCertified: false },
+      self: { store: TO },
+      cluster: CLUSTER,
+      now: 100,
+    },
     ...{ groups: [{ id: 0, raft }] },
     wal: { config: { queueBytesMax: 1_000 }, queuedBytes: 0 },
   };

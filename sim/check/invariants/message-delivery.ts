@@ -7,6 +7,8 @@
  *    Otherwise the follower would campaign.
  * 3. A leader does not step down for lack of a quorum in a turn in which a quorum replied (§6.2).
  *    The leader itself may have been paused.
+ *
+ * Where peers need certificates, a node may drop the messages of a removed id (ADR 0103).
  */
 import { getU32, getU64 } from '../../../src/base/bytes.ts';
 import { isVoter } from '../../../src/core/members.ts';
@@ -41,6 +43,7 @@ const APPEND_REPLY = MESSAGE_TYPE['append-reply'];
 const COUNT_AT = 48;
 
 interface Received {
+  readonly from: number;
   readonly isHeartbeat: boolean;
   /** The sender of an append reply. Null for other messages. */
   readonly follower: string | null;
@@ -55,6 +58,8 @@ export class DeliveryCheck {
   #received: Received[] = [];
   /** A node ignores messages until it serves. */
   #wasServing = false;
+  /** The ids that the node could refuse at the end of its last turn. */
+  #removed: readonly number[] = [];
   readonly #known = new WeakSet<RaftState>();
   /** The term of each group that the node led at the end of its last turn. */
   readonly #leaderships = new Map<number, number>();
@@ -73,6 +78,7 @@ export class DeliveryCheck {
       const isHeartbeat = view.type === MESSAGE_TYPE.append && isEmpty(view);
       if (!isHeartbeat && !REPLY_TYPES.includes(view.type)) continue;
       this.#received.push({
+        from: view.from,
         isHeartbeat,
         follower: view.type === APPEND_REPLY ? `${view.from} ${peerFrameFromStore(view)}` : null,
         cluster: peerFrameCluster(view),
@@ -84,7 +90,11 @@ export class DeliveryCheck {
   }
 
   afterTurn(node: NodeState): void {
-    const received = this.#received;
+    const before = this.#removed;
+    if (node.config.arePeersCertified) this.#removed = node.roster.removedIds;
+    const received = this.#received.filter(
+      ({ from }) => !before.includes(from) && !this.#removed.includes(from),
+    );
     this.#received = [];
     for (const { id, raft } of node.groups) {
       const term = this.#leaderships.get(id);

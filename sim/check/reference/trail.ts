@@ -37,6 +37,7 @@ export const AUDITED: ReadonlyMap<string, Show> = new Map<string, Show>([
   ...'ENABLE DISABLE DELUSER GRANTROLE REVOKEROLE ADDROLE DELROLE GRANTKEYS REVOKEKEYS'
     .split(' ')
     .map((it) => shown('users', `ETCDAUTH ${it}`)),
+  ...['REVOKE', 'UNREVOKE'].map((it) => shown('users', `CERTIFICATE ${it}`)),
   ...['ADD', 'REMOVE', 'MOVE'].map((it) => shown('members', `MEMBER ${it}`, untilFrom)),
   shown('settings', 'GROUPS SET'),
   shown('settings', 'SETTINGS SET'),

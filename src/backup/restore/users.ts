@@ -3,34 +3,56 @@
  * of a user or the change of a stolen password.
  */
 
+import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import { isEtcdRule } from '../../core/access/etcd-rules.ts';
 import { promotedLines } from '../../core/access/promotion.ts';
 import { DEFAULT_USER, linesOf, nameIn, readLine } from '../../core/access/record.ts';
+import type { Revocation } from '../../core/access/revoked-keys.ts';
 import type { StoreState } from '../../core/store/state.ts';
-import { awaitingUsersOf, usersOf } from '../contents.ts';
+import { awaitingUsersOf, revocationsOf, usersOf } from '../contents.ts';
 import { BackupError } from '../failure.ts';
 import { shortId } from '../manifest.ts';
 import { replicaAt } from '../replica.ts';
 import { planLatest } from '../timeline.ts';
 import type { Job } from './target.ts';
 
+export interface LatestUsers {
+  readonly lines: readonly string[];
+  readonly revocations: readonly Revocation[];
+}
+
 /**
  * The users at the archive's end, if the restore goes to an earlier moment. Otherwise null, and also
  * for a restore into the archived cluster itself, whose own users are more recent.
  */
-export async function latestUsers({ plan, progress }: Job, cluster: string) {
+export async function latestUsers(
+  { plan, progress }: Job,
+  cluster: string,
+): Promise<LatestUsers | null> {
   if (shortId(cluster) === plan.archive.id) return null;
   try {
     const latest = planLatest(plan.archive).groups[0]!;
     if (latest.time <= plan.groups[0]!.time) return null;
-    return linesOf(
-      restoredUsersOf((await replicaAt(plan.archive, latest, progress)).state).join('\n'),
-    );
+    const { state } = await replicaAt(plan.archive, latest, progress);
+    return { lines: linesOf(restoredUsersOf(state).join('\n')), revocations: revocationsOf(state) };
   } catch (error) {
     // Damage is a reason to go to an earlier moment, and must not prevent it.
     if (!(error instanceof BackupError)) throw error;
     progress.say(`note: later changes of users are unknown: ${error.detail}`);
     return null;
+  }
+}
+
+/** The cluster keeps its own revocations, and refuses one of a certificate that its nodes use. */
+export async function addRevocations(
+  { target, progress }: Pick<Job, 'target' | 'progress'>,
+  all: readonly Revocation[],
+) {
+  for (const [at, { digest, label }] of all.entries()) {
+    progress.show('revoking certificates', at, all.length, String);
+    const [reply] = (await target.ask(0, [['CERTIFICATE', 'REVOKE', digest, label]]))!;
+    if (reply instanceof ApexError)
+      progress.say(`note: the key ${digest} is not revoked: ${reply.detail}`);
   }
 }
 

@@ -239,6 +239,22 @@ test('a restore to an earlier moment names the users that return or change', asy
   expect(await notesOf(target)).toEqual([expect.stringMatching(/later changes .* are unknown/)]);
 });
 
+test('a restore to an earlier moment also takes the later revocations', async () => {
+  const [[source, target], place] = [await boot(), new MemoryPlace()];
+  const all = ['own', 'early', 'late'].map((label, at) => [`${at}`.repeat(64), label]);
+  const [own, early, late] = all.map((it) => `CERTIFICATE REVOKE ${it.join(' ')}`);
+  await target.run(own!);
+  await source.run(early!);
+  const { time } = await source.backUp(place, 'early.apexkv');
+  await until(async () => (await new Target(source.client).status(0)).time > time);
+  await source.run(late!);
+  const latest = await source.backUp(place, 'late.apexkv');
+  await target.restore(planAt(await archiveIn(place), time, null));
+  expect(await target.run('CERTIFICATE REVOKED')).toEqual(all);
+  const older = await LoneNode.boot({ featureLevel: 5 });
+  await expect(older.restore(latest)).rejects.toEqual(code('FEATURE_LEVEL_TOO_LOW'));
+});
+
 test('a dry run, a cluster with keys and a small quota leave the cluster as it was', async () => {
   const [source, target] = [await LoneNode.boot(), await LoneNode.boot({ quotaBytes: 1000 })];
   await source.run('SET a 1');

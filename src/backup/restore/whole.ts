@@ -30,6 +30,7 @@ import {
   type Item,
   itemsOf,
   librariesOf,
+  revocationsOf,
   scriptsOf,
 } from '../contents.ts';
 import { BackupError } from '../failure.ts';
@@ -41,7 +42,14 @@ import { Filler } from './fill.ts';
 import { chooseQuota } from './quota.ts';
 import { earlySettings, lateSettings } from './settings.ts';
 import type { GroupStatus, Job } from './target.ts';
-import { chooseUsers, latestUsers, needLevel6, restoredUsersOf } from './users.ts';
+import {
+  addRevocations,
+  chooseUsers,
+  type LatestUsers,
+  latestUsers,
+  needLevel6,
+  restoredUsersOf,
+} from './users.ts';
 
 export type SettingsChange = SettingValues;
 
@@ -153,7 +161,7 @@ class WholeRestore {
   /** By group of the target: what the keys so far count towards the quota. */
   readonly #bytes: number[];
   #users: string[] = [];
-  #latestUsers: string[] | null = null;
+  #latestUsers: LatestUsers | null = null;
   readonly #carriers: Carriers<Carrier> = {
     settings: inCatalog(({ state }) => this.#takeSettings(state)),
     users: inCatalog(({ state }) => this.#takeUsers(state)),
@@ -379,15 +387,19 @@ class WholeRestore {
     if (hasEtcd) await this.#filler.beginEtcd(Math.max(floor, state.etcd?.revision ?? 0));
   }
 
-  /** They are written when the last group opens. */
-  async #takeUsers(state: StoreState): Promise<null> {
+  /** The users are written when the last group opens, and the revocations before the keys. */
+  async #takeUsers(state: StoreState) {
     if (this.#job.keepsUsers) return null;
     if (awaitingUsersOf(state).length > 0) {
       this.#job.progress.say(
         "note: this is a standby's backup, so its users are those after a promotion",
       );
     }
-    this.#users = await chooseUsers(this.#job, restoredUsersOf(state), this.#latestUsers);
+    this.#users = await chooseUsers(
+      this.#job,
+      restoredUsersOf(state),
+      this.#latestUsers?.lines ?? null,
+    );
     if (this.#status.level === undefined && needLevel6(this.#users)) {
       throw new BackupError(
         'FEATURE_LEVEL_TOO_LOW',
@@ -395,6 +407,15 @@ class WholeRestore {
       );
     }
     this.report.users = this.#users.length;
-    return null;
+    return this.#takeRevocations(state);
+  }
+
+  /** A key that was stolen after the restored moment is still stolen, so the latest list counts. */
+  #takeRevocations(state: StoreState) {
+    const all = this.#latestUsers?.revocations ?? revocationsOf(state);
+    if (all.length === 0) return null;
+    if (this.#status.level !== undefined) return () => addRevocations(this.#job, all);
+    const detail = 'the backup has revoked certificates, which need level 6';
+    throw new BackupError('FEATURE_LEVEL_TOO_LOW', detail);
   }
 }

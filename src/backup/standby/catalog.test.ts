@@ -40,6 +40,22 @@ test('a user that the source has removed cannot log in at the other site', async
   ]);
 });
 
+test("a standby takes its source's revocations at once, and keeps its own", async () => {
+  const { source, target, follow, caughtUp, miss } = await start(1, 2);
+  const all = ['own', 'early', 'live', 'missed'].map((label, at) => [`${at}`.repeat(64), label]);
+  const [own, early, live, missed] = all.map((it) => `CERTIFICATE REVOKE ${it.join(' ')}`);
+  await target.run(own!);
+  await source.run(early!);
+  await follow();
+  await source.run(live!);
+  await caughtUp();
+  expect(await target.run('CERTIFICATE REVOKED')).toEqual(all.slice(0, 3));
+  await miss(() => source.run(missed!));
+  await follow();
+  await caughtUp();
+  expect(await target.run('CERTIFICATE REVOKED')).toEqual(all);
+});
+
 test.each([5, 6])(
   'at level %d, an importer removes no user after a promotion',
   async (featureLevel) => {

@@ -15,6 +15,7 @@ import {
   type LoadedScript,
   librariesOf,
   recordAt,
+  revocationsOf,
   scriptsOf,
   settingsOf,
   usersOf,
@@ -22,7 +23,7 @@ import {
 import { absentFrom, needLevel6, wouldOpen } from '../restore/users.ts';
 import type { Write } from './keys.ts';
 import type { MirroredPart, Mirroring, Step } from './mirror.ts';
-import { awaitingIn, removeUsers, usersIn } from './users.ts';
+import { awaitingIn, removeUsers, sendRevocation, usersIn } from './users.ts';
 
 /** A script's record starts with its place in the queue. */
 const PLACE_BYTES = 8;
@@ -65,6 +66,7 @@ export function mirroredUsers(state: StoreState, { sink, progress }: Mirroring):
   const { fence } = sink;
   let own: string[] = [];
   let lines: string[] = [];
+  let revoked = new Set<string>();
   let sent: string | null = null;
   return {
     async prepare(step) {
@@ -80,6 +82,9 @@ export function mirroredUsers(state: StoreState, { sink, progress }: Mirroring):
         );
       }
       await removeUsers(sink, absentFrom(lines, before), progress);
+      const all = revocationsOf(state);
+      for (const it of all) if (!revoked.has(it.digest)) await sendRevocation(fence, it, progress);
+      revoked = new Set(all.map(({ digest }) => digest));
     },
     *writes(step) {
       if (!touchesCatalog(step) || sent === lines.join('\n')) return;

@@ -5,9 +5,11 @@
  * 2. Opening removes nobody. So a user that the source removes is removed from the standby at once.
  * 3. A site that goes back loses the users that the active site lacks.
  * 4. Neither removes the tool's own login, which might be the last admin.
+ * 5. A certificate that the source revokes is revoked at the standby at once, and stays so.
  */
 import { promotedLines } from '../../core/access/promotion.ts';
 import { DEFAULT_USER, nameIn } from '../../core/access/record.ts';
+import type { Revocation } from '../../core/access/revoked-keys.ts';
 import { textOf } from '../../core/protocol/resp/client.ts';
 import { hasLevel6, isFollowing } from '../../core/switch-over/status.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
@@ -48,6 +50,20 @@ async function removeUser(sink: CommandSink, name: string) {
   if (hasLevel6(status)) return await sink.changeCatalog('DELUSER', name);
   if (!isFollowing(status) || status.attempt !== sink.attempt) throw new Overtaken();
   return await sink.fence.demand(['ACL', 'DELUSER', name]).catch(unlessRefused);
+}
+
+/** Rule 5. A refusal must not stop the copy of the keys. */
+export async function sendRevocation(
+  fence: Fence,
+  { digest, label }: Revocation,
+  progress: Progress,
+) {
+  const reply = await fence.demand(['CERTIFICATE', 'REVOKE', digest, label]).catch(unlessRefused);
+  if (reply === null) {
+    progress.say(`note: ${fence.name} refused a revocation; run there: kv tls revoke ${digest}`);
+  } else if (textOf(reply) === '1') {
+    progress.say(`revoked the key ${digest} at ${fence.name}, as its source has done`);
+  }
 }
 
 /** Rule 3. The others are stored as the source's, so that rule 2 covers the time until the first copy. */

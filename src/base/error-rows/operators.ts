@@ -36,8 +36,8 @@ export const MEMBERSHIP = {
   ),
   UNSAFE_CHANGE: notApplied(
     EXIT.PRECONDITION_FAILED,
-    'A change of members would leave the cluster without a reachable majority.',
-    'Start the nodes that are down, or remove them before you make this change.',
+    'A change of members would leave the cluster without a reachable majority, or a member uses the certificate that is to be revoked.',
+    'Start the nodes that are down, or remove them before you make this change. Before a revocation, give the member a new certificate.',
   ),
   WRONG_CLUSTER: notApplied(
     EXIT.ERROR,

@@ -1,4 +1,4 @@
-/** An admin's connections to the nodes: it sends ACL commands to one, and sees all apply them. */
+/** An admin's connections to the nodes: it sends commands to one, and sees all apply them. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isErrorCode } from '../../base/errors.ts';
 import { type Access, AccessError, asFailure } from '../../client/access.ts';
@@ -13,22 +13,40 @@ const POLL_MS = 50;
 /** INFO's fields by name. Null: the node no longer admits this connection. */
 type Info = ReadonlyMap<string, string> | null;
 
+/** What the commands change. */
+export interface Subject {
+  readonly name: string;
+  /** The field of INFO that has the revision of its last change. */
+  readonly field: string;
+  /** The command that shows whether a change was made. */
+  readonly listing: string;
+}
+
+const USERS: Subject = { name: 'users', field: 'apex_users_revision', listing: 'kv user list' };
+
 export class AdminLinks {
   /** The nodes that could not be asked, each with the reason. */
   readonly missing: string[];
   readonly #links: readonly NodeLink[];
   readonly #timeoutMs: number;
+  readonly #subject: Subject;
 
-  private constructor(links: readonly NodeLink[], missing: string[], timeoutMs: number) {
+  private constructor(
+    links: readonly NodeLink[],
+    missing: string[],
+    timeoutMs: number,
+    subject: Subject,
+  ) {
+    this.#subject = subject;
     this.#links = links;
     this.missing = missing;
     this.#timeoutMs = timeoutMs;
   }
 
-  static async open(nodes: readonly Address[], access: Access, timeoutMs: number) {
+  static async open(nodes: readonly Address[], access: Access, timeoutMs: number, subject = USERS) {
     const { links, faults } = await new RespCaller(nodes, access, timeoutMs).connectAll();
     const missing = faults.map(({ detail }) => detail);
-    return new AdminLinks(links, missing, timeoutMs);
+    return new AdminLinks(links, missing, timeoutMs, subject);
   }
 
   close(): void {
@@ -43,9 +61,12 @@ export class AdminLinks {
     const rules = { isRepeatable, retryForMs: this.#timeoutMs };
     const [reply] = await callOver(this.#links, [words], rules).catch((error) => {
       const { code, detail } = asFailure(error);
-      throw new AccessError(code, code === 'UNCERTAIN' ? `${detail}; see kv user list` : detail);
+      throw new AccessError(
+        code,
+        code === 'UNCERTAIN' ? `${detail}; see ${this.#subject.listing}` : detail,
+      );
     });
-    if (reply!.kind === '-') throw errorOf(reply!);
+    if (reply!.kind === '-') throw errorOf(reply!, this.#subject);
     return reply!;
   }
 
@@ -77,7 +98,7 @@ export class AdminLinks {
   /** A node that has logged this connection out has applied the change. NaN: no answer. */
   async #revisionAt(link: NodeLink): Promise<number> {
     const info = await infoOf(link);
-    return info === null ? Number.POSITIVE_INFINITY : Number(info.get('apex_users_revision'));
+    return info === null ? Number.POSITIVE_INFINITY : Number(info.get(this.#subject.field));
   }
 }
 
@@ -88,10 +109,13 @@ async function infoOf({ connection }: NodeLink): Promise<Info> {
   return new Map(lines.map((line) => line.split(':', 2) as [string, string]));
 }
 
-function errorOf(reply: RespReply): AccessError {
+function errorOf(reply: RespReply, { name }: Subject): AccessError {
   const { code, detail } = readRefusal(Buffer.from(reply.value!).toString());
   if (code === 'UNKNOWN_COMMAND') {
-    return new AccessError('FEATURE_LEVEL_TOO_LOW', 'this node runs a version without users');
+    return new AccessError(
+      'FEATURE_LEVEL_TOO_LOW',
+      `this node's version or feature level has no ${name}`,
+    );
   }
   return new AccessError(isErrorCode(code) ? code : 'BAD_FLAG', detail);
 }

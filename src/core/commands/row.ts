@@ -292,7 +292,14 @@ export interface Traits {
    */
   readonly passesFence: boolean;
   /** The record of the catalog that it may change, for those that a node guards. */
-  readonly record: 'users' | 'settings' | 'members' | 'group-settings' | 'placement' | null;
+  readonly record:
+    | 'users'
+    | 'revoked'
+    | 'settings'
+    | 'members'
+    | 'group-settings'
+    | 'placement'
+    | null;
   /** What the audit trail records when it succeeds. Such a command is not for scripts. Replicated. */
   readonly audit: Audit | null;
 }

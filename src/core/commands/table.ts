@@ -5,6 +5,7 @@ import { KEY_BYTES_MAX, STORED_KEY_BYTES_MAX } from '../types.ts';
 import type { Arguments } from './arguments.ts';
 import { AUDIT_COMMANDS } from './audit/table.ts';
 import { BACKUP_COMMANDS } from './backup.ts';
+import { CERTIFICATE_COMMANDS } from './certificates.ts';
 import { BLOCKING_COMMANDS } from './collections/blocking.ts';
 import { FIELD_EXPIRY_COMMANDS } from './collections/field-expiry.ts';
 import { HASH_COMMANDS } from './collections/hashes.ts';
@@ -82,6 +83,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...PUBLISH_COMMANDS,
   ...USER_COMMANDS,
   ...ETCD_AUTH_COMMANDS,
+  ...CERTIFICATE_COMMANDS,
   ...MEMBER_COMMANDS,
   ...GROUP_COMMANDS,
   ...BACKUP_COMMANDS,

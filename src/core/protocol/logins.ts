@@ -106,7 +106,7 @@ export class Gate {
   isSeeding = false;
   /** The setting `sentinel-without-login` is on. The node keeps this current. */
   isSentinelOpen = false;
-  /** The node's check of a MEMBER or GROUPS command. It returns the words for the log. */
+  /** The node's check of a MEMBER, GROUPS or CERTIFICATE command. It returns the words for the log. */
   checkMembers: (login: Login, change: CatalogChange) => readonly string[] | Refusal = () =>
     UNKNOWN;
   /** The job of the request that has just returned 'wait'. */

@@ -29,7 +29,10 @@ export function newUsersFilter(): (entry: Uint8Array) => boolean {
   return (entry) => mayChangeUsers([entry], list);
 }
 
-/** Whether one of the entries may change the users. Such commands come first in their payload. */
+/**
+ * Whether one of the entries may change the users or the revoked certificates. Such commands come
+ * first in their payload.
+ */
 export function mayChangeUsers(entries: readonly Uint8Array[], list = new ListReader()): boolean {
   const view = newCommandView();
   for (const entry of entries) {
@@ -40,7 +43,7 @@ export function mayChangeUsers(entries: readonly Uint8Array[], list = new ListRe
       if (view.operation !== OPERATION.COMMANDS) continue;
       list.begin(entry, view.valueAt, view.valueAt + view.valueBytes);
       const command = list.conditions === 0 && list.nextCommand() ? storeCommand(list.args) : null;
-      if (command?.record === 'users') return true;
+      if (command?.record === 'users' || command?.record === 'revoked') return true;
     }
   }
   return false;

@@ -22,6 +22,7 @@ export const NO_ACCESS: AccessPort = {
   usersChanged() {},
   audited: null,
   arePeersProtected: () => true,
+  membersWithKey: () => [],
 };
 
 export class Logins {

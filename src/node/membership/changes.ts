@@ -25,6 +25,7 @@ import { mayProposeOwn, proposeWords } from '../proposals/own-entries.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { hostsOf, plannedMoves } from './hosts.ts';
 import { planChange } from './plan.ts';
+import { checkRevocation } from './revocations.ts';
 
 /** The members of a cluster that has no record yet, or why they are not known. */
 export function firstRecord(node: NodeState): MemberRecord | string {
@@ -48,12 +49,13 @@ function loggedWords(node: NodeState, change: MemberChange, record: MemberRecord
   return node.roster.wanted === null ? [...words, 'FROM', writeRecord(record)] : words;
 }
 
-/** Checks a client's MEMBER or GROUPS command, and returns the words for the log. */
+/** Checks a client's MEMBER, GROUPS or CERTIFICATE command, and returns the words for the log. */
 export function prepareMemberChange(
   node: NodeState,
   login: Login,
   { words, record: changed }: CatalogChange,
 ): readonly string[] | Refusal {
+  if (changed === 'revoked') return checkRevocation(node, words) ?? words;
   const { proof, user, connection } = login;
   const isProven = proof === 'certificate' || (proof === 'password' && user?.isOpen === false);
   const address = node.connections.find(connection)?.address ?? '';
@@ -142,7 +144,8 @@ export function admitCertified(node: NodeState, join: Join): void {
   const { id, address, role } = join;
   const change = { kind: 'add', members: [{ id, address, role }] } as const;
   const plan = planChange(record, change, { voters: [config.id], reachable: [config.id] });
-  if (roster.isBuried(join) || 'code' in plan) return;
+  // Only an admin adds an id that was removed.
+  if (roster.removedIds.includes(id) || 'code' in plan) return;
   const author = node.connections.logins.gate.authors.of(`node/${id}`, clientAddressOf(address));
   if (!proposeChange(node, group, change, author)) return;
   const what = wordsOf(change).join(' ');

@@ -42,6 +42,8 @@ export class Roster {
   standing: Standing;
   /** Sorted. This node is among them, whatever its standing. */
   ids: readonly NodeId[] = [];
+  /** The ids that were removed, and have not been added again. */
+  removedIds: readonly NodeId[] = [];
   /** Client addresses of `ids`. */
   addresses: ReadonlyMap<NodeId, string> = new Map();
   /** The nodes to dial, with their peer ports. It includes removed ones that are still to be told. */
@@ -147,6 +149,8 @@ export class Roster {
     const { id: self, ids, addresses } = this.#config;
     const listed = this.record?.members.map(({ id }) => id) ?? ids;
     this.ids = [...new Set([...listed, self])].sort((left, right) => left - right);
+    const removed = new Set(this.record?.removed.map(({ id }) => id));
+    this.removedIds = [...removed].filter((id) => !listed.includes(id));
     const members = this.ids.map((id) => [id, this.addressOf(id)!] as const);
     const clients = members.map(([id, address]) => [id, clientAddressOf(address)] as const);
     this.addresses = this.record === null ? addresses : new Map(clients);

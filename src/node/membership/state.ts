@@ -14,6 +14,10 @@ export interface MemberWatch {
   readonly drainingSince: Map<NodeId, Millis>;
   /** When this node learned of its own removal. */
   removedAt: Millis | null;
+  /** When this node first refused a removed node, since its start. */
+  firstRefusalAt: Millis | null;
+  /** This node has caught up with a leader of the catalog at least once since its start. */
+  hasCaughtUp: boolean;
 }
 
 export const newMemberWatch = (): MemberWatch => ({
@@ -24,4 +28,6 @@ export const newMemberWatch = (): MemberWatch => ({
   linksUp: new Set(),
   drainingSince: new Map(),
   removedAt: null,
+  firstRefusalAt: null,
+  hasCaughtUp: false,
 });

@@ -9,6 +9,7 @@ import { findGroup, type NodeState } from '../state.ts';
 import { stepFormation } from './bootstrap.ts';
 import { updateLinks, updateStanding } from './follow.ts';
 import { tellMembers } from './messages.ts';
+import { noteCatchUp } from './removed-peers.ts';
 import { advanceReplacements, SILENT_TIMEOUTS } from './replacement.ts';
 import { steerMembers } from './steer.ts';
 
@@ -21,6 +22,7 @@ export function updateMembership(node: NodeState): void {
   advanceReplacements(node);
   steerMembers(node);
   checkOwnMembership(node);
+  noteCatchUp(node);
   updateLinks(node);
   tellMembers(node);
 }

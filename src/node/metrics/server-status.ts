@@ -71,6 +71,7 @@ export function serverStatus(node: NodeState): ServerStatus {
     blockedClients: node.waiters.blocked,
     trackingClients: node.watch.trackers.byConnection.size,
     trackedKeys: node.watch.trackers.names.size,
+    revocationsRevision: node.userWatch.revoked.revision,
     usersRevision: connections.logins.users.revision,
     topics: node.pubsub.subscribers.topics.byKind.map(({ size }) => size),
     expiredKeys: groups.reduce((all, { store }) => all + store.expiredKeys, 0),

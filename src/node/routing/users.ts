@@ -11,11 +11,12 @@
  *
  * Rule 3 holds only if this node or a peer has users, so a cluster without them is not affected.
  * Under rule 3, a request that the known users allow is parked until the node has caught up. It is
- * refused if the users change before that.
+ * refused if the users change before that. A change of the revoked certificates counts as one of users.
  */
 
 import { type Millis, NOBODY } from '../../base/units.ts';
 import { linesOf, readLine, USERS_RECORD } from '../../core/access/record.ts';
+import { REVOKED_RECORD, readRevocations } from '../../core/access/revoked-keys.ts';
 import { encodeCommand } from '../../core/command.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
@@ -31,6 +32,12 @@ import { stepRaft } from '../replication/step-raft.ts';
 import { entryOf } from '../requests/batch.ts';
 import { refuseParked } from '../requests/park.ts';
 import { findGroup, type NodeState } from '../state.ts';
+
+/** The key digests of the revoked certificates, as of a revision of their record. */
+export interface RevokedKeys {
+  readonly revision: number;
+  readonly digests: readonly string[];
+}
 
 export interface UserWatch {
   /** The store whose catalog was read, and its count of changes then. */
@@ -50,6 +57,8 @@ export interface UserWatch {
   foundAt: Millis | null;
   /** A replica may be this far behind, and this long without a leader. */
   lagMsMax: number;
+  /** The host reads this after each turn, and closes the connections of these certificates. */
+  revoked: RevokedKeys;
 }
 
 export const newUserWatch = (): UserWatch => ({
@@ -63,6 +72,7 @@ export const newUserWatch = (): UserWatch => ({
   leaderAt: 0 as Millis,
   foundAt: null,
   lagMsMax: USERS_LAG_MS,
+  revoked: { revision: 0, digests: [] },
 });
 
 /** Before routing: this turn's frames may have shown that the node is behind. */
@@ -97,7 +107,17 @@ export function followUsers(node: NodeState): void {
   logins.users.isKnown ||= watch.hasJustLearnt;
 }
 
-function loadUsers(node: NodeState, { store, raft }: Group): void {
+function loadRevoked(node: NodeState, { store, raft }: Group): void {
+  const record = readCatalog(store, REVOKED_RECORD);
+  if (record === null || record.revision <= node.userWatch.revoked.revision) return;
+  if (!node.connections.logins.users.isKnown || raft.leader === NOBODY) refuseParked(node);
+  const digests = readRevocations(latin1(record.value)).map(({ digest }) => digest);
+  node.userWatch.revoked = { revision: record.revision, digests };
+}
+
+function loadUsers(node: NodeState, group: Group): void {
+  loadRevoked(node, group);
+  const { store, raft } = group;
   const { userWatch: watch } = node;
   watch.store = store;
   watch.changes = store.catalogChanges;

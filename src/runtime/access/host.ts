@@ -20,6 +20,7 @@ export interface AccessOptions {
   readonly deliver: (event: PasswordEvent) => void;
   readonly gate: () => Gate;
   readonly arePeersProtected: () => boolean;
+  readonly membersWithKey: AccessPort['membersWithKey'];
 }
 
 export type LoginFailure = 'AUTH_FAILED' | 'OVERLOADED' | 'UNAVAILABLE';
@@ -45,6 +46,10 @@ export class AccessHost extends Audit implements AccessPort {
 
   arePeersProtected(): boolean {
     return this.#options.arePeersProtected();
+  }
+
+  membersWithKey(digest: string): readonly number[] {
+    return this.#options.membersWithKey(digest);
   }
 
   /** Counts and logs a refusal that did not pass through the node. */

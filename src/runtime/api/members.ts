@@ -59,6 +59,7 @@ export class Members {
     const { self, tls } = options;
     this.#options = options;
     this.#agents = new PeerAgents(tls);
+    tls?.onRevocation(() => this.#confirmed.clear());
     this.#secret = `${self}.${randomBytes(32).toString('base64url')}`;
   }
 

@@ -15,6 +15,7 @@ export class PeerAgents {
   constructor(tls: NodeTls | null) {
     this.#tls = tls;
     tls?.certificates.onChange(() => this.#closeSecure());
+    tls?.onRevocation(() => this.#closeSecure());
   }
 
   /** In the order to try them. Under `--tls allow` a peer may have no TLS yet. */
@@ -37,11 +38,13 @@ export class PeerAgents {
   }
 }
 
-function secureAgent({ certificates: { set } }: NodeTls, node: number): https.Agent {
+function secureAgent(tls: NodeTls, node: number): https.Agent {
+  const { set } = tls.certificates;
   return new https.Agent({
     ...POOL,
     ca: [set.ca],
     ...expecting(PEER_SERVER_NAME, (certificate) => {
+      if (tls.isRevoked(certificate)) return new Error('the certificate was revoked');
       const identities = identitiesOf(certificate);
       const fits = identities.some((one) => one.cluster === set.cluster && namesNode(one, node));
       return fits ? null : new Error(`the certificate is not that of node ${node}`);

@@ -19,7 +19,7 @@ export function standingText({ roster, config }: NodeState): string | null {
     case 'removed':
       return (
         `NOT_A_MEMBER: node ${id} was removed from the cluster, and serves nothing. ` +
-        'Stop it. Its id can return with an empty directory'
+        'Stop it. Its id can return with an empty directory and `kv member add`'
       );
   }
 }

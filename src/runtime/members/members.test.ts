@@ -1,8 +1,9 @@
 /** Daemons that join, move and leave, on both nets. */
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { nodeId } from '../../base/units.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { NODE_DEFAULTS } from '../../node/config.ts';
 import type { MembersView } from '../api/membership/types.ts';
@@ -40,6 +41,7 @@ interface Started {
   readonly daemon: Daemon;
   readonly port: number;
   readonly address: string;
+  readonly directory: string;
   readonly stop: () => Promise<void>;
 }
 
@@ -91,7 +93,7 @@ async function start(number: number, { net, seed, authority, ...rest }: Start): 
     await daemon.close();
     directory.release();
   };
-  running.set(id, { daemon, port, address, stop });
+  running.set(id, { daemon, port, address, directory: directory.path, stop });
   return running.get(id)!;
 }
 
@@ -161,6 +163,69 @@ test.each(NETS)('on the %s net only a certificate of the cluster admits a node',
   await until(async () => (await readiness(foreign)).includes('TLS_FAILED'));
   await untilListed(two, '1 voter active true, 2 voter active true');
   await Promise.all([untilGossiped(one, 2, two), untilGossiped(two, 1, one)]);
+});
+
+test.each(NETS)(
+  'on the %s net a removed node is refused until an admin adds it again',
+  async (net) => {
+    const authority = await TestAuthority.create(join(folder, 'tls'));
+    const restart = async (id: number, how: { seed?: Started; isEmptied?: true } = {}) => {
+      const { stop, directory, port } = running.get(id)!;
+      await stop();
+      if (how.isEmptied) rmSync(directory, { recursive: true });
+      return await start(id, { net, authority, port, ...how });
+    };
+    const untilRefusedAt = async (seed: Started): Promise<void> => {
+      const three = await restart(3, { seed, isEmptied: true });
+      await until(async () => (await readiness(three)).includes('refuses node 3: it was removed'));
+      expect(three.daemon.node.state.cluster).toBeNull();
+    };
+    let one = await start(1, { net, authority });
+    const ports = [await freePort(taken), await freePort(taken)] as const;
+    const add = ports.map((port, at) => ({
+      id: at + 2,
+      address: `${HOST}:${port}`,
+      role: 'learner',
+    }));
+    const [TWO, THREE] = ['1 voter active true, 2 learner active true', '3 learner active true'];
+    await post(one, { add });
+    await start(2, { net, authority, seed: one, port: ports[0] });
+    const three = await start(3, { net, authority, seed: one, port: ports[1] });
+    await untilListed(three, `${TWO}, ${THREE}`);
+
+    await post(one, { remove: [3] });
+    await until(async () => (await readiness(three)).includes('node 3 was removed'));
+    await until(() => three.daemon.net.peers.links.every(({ refusal }) => refusal !== null));
+    expect(one.daemon.tls!.refusals.total('removed')).toBeGreaterThan(0);
+    one = await restart(1);
+    await untilRefusedAt(one);
+    const emptied = await restart(2, { seed: one, isEmptied: true });
+    await until(() => emptied.daemon.node.state.roster.record !== null);
+    await untilRefusedAt(emptied);
+
+    await post(one, { add });
+    await until(async () => (await readiness(running.get(3)!)) === 'ready\n');
+    await untilGossiped(one, 3, running.get(3)!);
+  },
+);
+
+test('a node that was down at its removal learns of it, though its calls are refused', async () => {
+  const how = { net: 'node', authority: await TestAuthority.create(join(folder, 'tls')) } as const;
+  const [one, port] = [await start(1, how), await freePort(taken)];
+  await post(one, { add: [{ id: 2, address: `${HOST}:${port}`, role: 'learner' }] });
+  const two = await start(2, { ...how, port, seed: one });
+  await untilListed(two, '1 voter active true, 2 learner active true');
+  await two.stop();
+  await post(one, { remove: [2] });
+  await untilListed(one, '1 voter active true');
+  await until(
+    () => currentConfiguration(one.daemon.node.state.groups[0]!.raft).learners.length === 0,
+  );
+  // A restart ends the link that node 1 keeps for a while after a removal.
+  await one.stop();
+  await start(1, { ...how, port: one.port });
+  const removed = await start(2, { ...how, port });
+  await until(async () => (await readiness(removed)).includes('node 2 was removed'));
 });
 
 test('a change that is malformed, unsafe or from a web page is refused', async () => {

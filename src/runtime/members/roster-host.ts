@@ -12,7 +12,8 @@ import type { DaemonLog } from '../log/log.ts';
 import type { DaemonNet } from '../net/contract.ts';
 import type { PeerEndpoint } from '../net/endpoints.ts';
 import { gossipPortOf } from '../net/listeners.ts';
-import { ROSTER_FILE, saveRoster } from './saved-roster.ts';
+import { saveJson } from './saved-file.ts';
+import { ROSTER_FILE } from './saved-roster.ts';
 
 const RETRY_MS = 5000;
 
@@ -109,7 +110,7 @@ export class RosterHost {
     const { roster } = this.#node;
     const { revision } = roster;
     try {
-      await saveRoster(directory, roster.saved()!);
+      await saveJson(directory, ROSTER_FILE, roster.saved()!);
       this.#savedRevision = revision;
     } catch (error) {
       this.#saveAt = now + RETRY_MS;

@@ -3,7 +3,6 @@
  * found a leader, so it cannot take the addresses from there.
  */
 import { readFileSync } from 'node:fs';
-import { open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readRevised } from '../../core/roster/codec.ts';
 import type { SavedRoster } from '../../node/membership/roster.ts';
@@ -27,16 +26,4 @@ export function loadRoster(directory: string, log: DaemonLog): SavedRoster | nul
     log.warn(line, `ignored ${path}; using --peers until a member calls`);
     return null;
   }
-}
-
-export async function saveRoster(directory: string, roster: SavedRoster): Promise<void> {
-  const path = join(directory, ROSTER_FILE);
-  {
-    await using file = await open(`${path}.tmp`, 'w');
-    await file.writeFile(`${JSON.stringify(roster)}\n`);
-    await file.sync();
-  }
-  await rename(`${path}.tmp`, path);
-  await using folder = await open(directory, 'r');
-  await folder.sync();
 }

@@ -25,7 +25,10 @@ export interface DaemonNet extends NetPort {
   readonly implementation: Implementation;
   /** Its sockets are served by a thread of their own. */
   readonly isThreaded: boolean;
-  readonly peers: Pick<PeerLinks, 'links' | 'moving' | 'setPeers' | 'diagnose'>;
+  readonly peers: Pick<
+    PeerLinks,
+    'links' | 'moving' | 'setPeers' | 'diagnose' | 'refuseRemoved' | 'membersWithKey'
+  >;
   readonly gossip: GossipStatus;
   /** Connections closed as soon as they came: too many sockets, or no descriptor left. */
   readonly socketsRefused: number;

@@ -1,13 +1,14 @@
 /** A node's connections with its peers, on either net: a link to each, and the streams from them. */
 
 import { randomBytes, randomInt } from 'node:crypto';
+import type { Failure } from '../../base/errors.ts';
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import type { NetEvent } from '../../ports/net.ts';
 import type { DaemonNetOptions } from '../net/contract.ts';
 import type { HttpListener } from '../net/listeners.ts';
 import { GOSSIP_KEY_BYTES } from '../tls/gossip-keys.ts';
-import type { NodeTls } from '../tls/node-tls.ts';
+import type { Admitted, NodeTls } from '../tls/node-tls.ts';
 import { refusalFrame } from '../tls/refusal.ts';
 import { diagnosePeers, type PeerDiagnosis } from './diagnosis.ts';
 import { FirstContact } from './first-contact.ts';
@@ -34,6 +35,7 @@ export class PeerLinks {
   /** When this node started; null once a peer has connected. */
   #uncalledSince: number | null = performance.now();
   #sweep: NodeJS.Timeout | undefined;
+  #removed: readonly NodeId[] = [];
   #isClosed = false;
   /** Gets the socket of a peer's express link whenever it changes. Null: there is none. */
   expressChanged: (peer: NodeId, socket: LinkSocket | null) => void = () => {};
@@ -130,7 +132,7 @@ export class PeerLinks {
 
   /** `node` has greeted on `socket`. If it is refused, it is told why, and its bytes are dropped. */
   adopt(socket: IncomingSocket, node: NodeId): PeerStream {
-    const admitted = this.#tls?.admitPeer(socket, node) ?? null;
+    const admitted = this.#admit(socket, node);
     if (admitted !== null && 'code' in admitted) {
       socket.write(refusalFrame(new Uint8Array(0), this.#self.node, admitted));
       socket.end();
@@ -145,6 +147,22 @@ export class PeerLinks {
       this.#reportIfGone(node);
     };
     return { ...stream, closed };
+  }
+
+  /** Closes the connections from these removed nodes, and refuses new ones. Links to them stay. */
+  refuseRemoved(ids: readonly NodeId[]): void {
+    this.#removed = ids;
+    if (this.#tls !== null) this.#tls.gossip.removed = ids;
+    for (const id of ids) this.#streams.closeAllOf(id);
+  }
+
+  /** The reachable members, this node included, whose current certificate has this key. */
+  membersWithKey(digest: string): NodeId[] {
+    const links = this.links.filter(({ answer }) => answer?.keyDigest === digest);
+    const own = this.#tls?.keyDigest === digest ? [this.#self.node] : [];
+    return [...own, ...links.map(({ endpoint }) => endpoint.id)].sort(
+      (left, right) => left - right,
+    );
   }
 
   /** What the links show to be wrong with ids and addresses. `isRecorded`: the flags do not decide. */
@@ -167,6 +185,16 @@ export class PeerLinks {
     clearInterval(this.#sweep);
     this.#isClosed = true;
     for (const link of this.#links.every) link.close(reset);
+  }
+
+  /** The certificate is checked first, so that a stranger cannot make this node dial anyone. */
+  #admit(socket: IncomingSocket, node: NodeId): Admitted | Failure | null {
+    if (this.#tls === null) return null;
+    const admitted = this.#tls.admitPeer(socket, node);
+    if ('code' in admitted || !this.#removed.includes(node)) return admitted;
+    admitted.closed();
+    this.#deliver({ kind: 'peer-refused', peer: node });
+    return this.#tls.refuseRemoved(node, socket.address);
   }
 
   /** A peer that still has a connection to us is alive, or its last frames have yet to arrive. */
@@ -198,6 +226,7 @@ export class PeerLinks {
       tls: this.#tls === null ? 'off' : offer,
       offersExpress: true,
       gossipKey,
+      keyDigest: this.#tls?.keyDigest ?? null,
     });
   }
 

@@ -4,7 +4,7 @@ import { nodeId } from '../../base/units.ts';
 import { AnswerReader, encodeAnswer, type GreetingAnswer } from './greeting-answer.ts';
 
 const from = { node: nodeId(2), nonce: 0xf1f2f3f4 };
-const plain = { from, tls: 'off', offersExpress: false, gossipKey: null } as const;
+const plain = { from, tls: 'off', offersExpress: false, gossipKey: null, keyDigest: null } as const;
 const bare: GreetingAnswer = { ...plain, address: null, isUnreachable: false, reached: null };
 const reached = { node: nodeId(3), nonce: 9 };
 const full = { ...plain, address: 'a:1', isUnreachable: true, reached };
@@ -15,6 +15,12 @@ test('the offer of TLS is in the flags, and the gossip key follows the address',
   expect(Buffer.from(encodeAnswer(secure)).toString('hex')).toBe(hex.replaceAll(' ', ''));
   expect(new AnswerReader().push(encodeAnswer(secure))).toEqual(secure);
   expect(new AnswerReader().push(encodeAnswer({ ...bare, tls: 'allow' }))?.tls).toBe('allow');
+});
+
+test.each([null, new Uint8Array(32).fill(7)])('the key digest comes last', (gossipKey) => {
+  const answer = { ...full, gossipKey, keyDigest: 'ab'.repeat(32) };
+  expect(encodeAnswer(answer).subarray(-32)).toEqual(new Uint8Array(32).fill(0xab));
+  expect(new AnswerReader().push(encodeAnswer(answer))).toEqual(answer);
 });
 
 test('an answer has the documented layout', () => {

@@ -13,11 +13,13 @@ import { GOSSIP_KEY_BYTES } from '../tls/gossip-keys.ts';
 const MAGIC = 0xa9414e53;
 const FIXED_BYTES = 22;
 const ANSWER_BYTES_MAX = 1024;
-const ADDRESS_BYTES_MAX = ANSWER_BYTES_MAX - FIXED_BYTES - GOSSIP_KEY_BYTES;
+const DIGEST_BYTES = 32;
+const ADDRESS_BYTES_MAX = ANSWER_BYTES_MAX - FIXED_BYTES - GOSSIP_KEY_BYTES - DIGEST_BYTES;
 const FLAG_UNREACHABLE = 1;
 const TLS_FLAGS = { off: 0, allow: 2, require: 2 | 4 } as const;
 const FLAG_GOSSIP_KEY = 8;
 const FLAG_EXPRESS = 16;
+const FLAG_KEY_DIGEST = 32;
 /** Where a FAILURE frame has its code. */
 const CODE_AT = FRAME_HEADER_BYTES + 12;
 
@@ -41,15 +43,21 @@ export interface GreetingAnswer {
   readonly offersExpress: boolean;
   /** Only over TLS. */
   readonly gossipKey: Uint8Array | null;
+  /** The key digest of the sender's current certificate, which may be newer than the handshake. */
+  readonly keyDigest: string | null;
 }
 
 export function encodeAnswer(answer: GreetingAnswer): Uint8Array {
   const address = encodeUtf8(answer.address ?? '').subarray(0, ADDRESS_BYTES_MAX);
   const { gossipKey } = answer;
-  const bytes = new Uint8Array(FIXED_BYTES + address.length + (gossipKey?.length ?? 0));
+  const digest = Buffer.from(answer.keyDigest ?? '', 'hex');
+  const digestAt = FIXED_BYTES + address.length + (gossipKey?.length ?? 0);
+  const bytes = new Uint8Array(digestAt + digest.length);
+  bytes.set(digest, digestAt);
   const flags =
     TLS_FLAGS[answer.tls] |
     (gossipKey === null ? 0 : FLAG_GOSSIP_KEY) |
+    (answer.keyDigest === null ? 0 : FLAG_KEY_DIGEST) |
     (answer.offersExpress ? FLAG_EXPRESS : 0);
   putU32BE(bytes, 0, MAGIC);
   putU16BE(bytes, 4, bytes.length);
@@ -80,7 +88,8 @@ export class AnswerReader {
       }
       const size = getU16BE(bytes, 4);
       const keyBytes = getU16BE(bytes, 6) & FLAG_GOSSIP_KEY ? GOSSIP_KEY_BYTES : 0;
-      const used = FIXED_BYTES + getU16BE(bytes, 20) + keyBytes;
+      const digestBytes = getU16BE(bytes, 6) & FLAG_KEY_DIGEST ? DIGEST_BYTES : 0;
+      const used = FIXED_BYTES + getU16BE(bytes, 20) + keyBytes + digestBytes;
       if (getU32BE(bytes, 0) !== MAGIC || size < used || size > ANSWER_BYTES_MAX) {
         this.#unread = null;
         return newest;
@@ -108,7 +117,10 @@ function decodeAnswer(bytes: Uint8Array): GreetingAnswer {
     reached: reached.nonce === 0 ? null : reached,
     tls: (['require', 'allow'] as const).find((mode) => has(TLS_FLAGS[mode])) ?? 'off',
     offersExpress: has(FLAG_EXPRESS),
-    gossipKey: has(FLAG_GOSSIP_KEY) ? bytes.slice(keyAt) : null,
+    gossipKey: has(FLAG_GOSSIP_KEY) ? bytes.slice(keyAt, keyAt + GOSSIP_KEY_BYTES) : null,
+    keyDigest: has(FLAG_KEY_DIGEST)
+      ? Buffer.from(bytes.subarray(-DIGEST_BYTES)).toString('hex')
+      : null,
   };
 }
 

@@ -155,6 +155,10 @@ export class PeerStreams {
     return this.#incoming.has(node);
   }
 
+  closeAllOf(node: NodeId): void {
+    for (const { socket } of this.#incoming.get(node) ?? []) socket.destroy();
+  }
+
   /** Rule 6. */
   #onlyOf(node: NodeId, socket: IncomingSocket): (frame: Uint8Array) => void {
     const { deliver, reportForgery } = this.#options;

@@ -24,7 +24,7 @@ const OLD_KEYS_FOR_MS = 3000;
 
 interface Key {
   readonly secret: Uint8Array;
-  /** False once the authority of the peer's certificate has gone. */
+  /** False once the peer's certificate is revoked, or its authority has gone. */
   readonly isTrusted: () => boolean;
   sent: number;
   highest: number;
@@ -33,6 +33,8 @@ interface Key {
 }
 
 export class GossipKeys {
+  /** The datagrams of these nodes are dropped. The links that tell them of their removal bring keys. */
+  removed: readonly number[] = [];
   readonly #self: number;
   readonly #isRequired: boolean;
   readonly #refusals: RefusalLog;
@@ -114,6 +116,7 @@ export class GossipKeys {
   #keyOf(bytes: Buffer): Key | null {
     const isWhole = bytes.length >= SENDER_AT + 2 + MAC_BYTES;
     const peer = isWhole ? bytes.readUInt16LE(2) : 0;
+    if (this.removed.includes(peer)) return null;
     const keys = this.#keys.get(peer);
     if (keys === undefined && performance.now() - this.#startedAt < OLD_KEYS_FOR_MS) return null;
     const isForUs =

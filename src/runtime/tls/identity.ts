@@ -6,7 +6,7 @@
  *   apex-kv://CLUSTER/user/NAME    a user; NAME is percent-encoded
  */
 
-import type { X509Certificate } from 'node:crypto';
+import { hash, type X509Certificate } from 'node:crypto';
 import { attempt } from '../../base/attempt.ts';
 import { isUserName } from '../../core/access/record.ts';
 
@@ -36,6 +36,10 @@ export function commonNameOf(certificate: X509Certificate): string | null {
   const name: unknown = certificate.toLegacyObject().subject?.CN;
   return typeof name === 'string' && isUserName(name) ? name : null;
 }
+
+/** A revocation names a certificate by this digest of its public key. */
+export const keyDigestOf = ({ publicKey }: X509Certificate): string =>
+  hash('sha256', publicKey.export({ type: 'spki', format: 'der' }));
 
 export const namesNode = (identity: Identity, node: number): boolean =>
   identity.kind === 'node' && (identity.node === '*' || identity.node === node);

@@ -13,9 +13,10 @@ import {
   type Identity,
   identitiesOf,
   identitiesText,
+  keyDigestOf,
   namesNode,
 } from './identity.ts';
-import { RefusalLog } from './refusal-log.ts';
+import { type Refusal, RefusalLog } from './refusal-log.ts';
 
 export const TLS_MODES = ['allow', 'require-peers', 'require'] as const;
 export type TlsMode = (typeof TLS_MODES)[number];
@@ -25,6 +26,8 @@ export const TLS_FIRST_BYTE = 0x16;
 /** The server name that a node sends to its peers. They then show their node certificate. */
 export const PEER_SERVER_NAME = 'peer.apex-kv.invalid';
 export const HANDSHAKE_WITHIN_MS = 10_000;
+
+const REVOKED = 'its certificate was revoked, and it needs one with a new key';
 
 export const CONNECTION_KINDS = ['client', 'peer', 'http'] as const;
 export type ConnectionKind = (typeof CONNECTION_KINDS)[number];
@@ -67,6 +70,9 @@ export class NodeTls {
   readonly #log: DaemonLog;
   readonly #trustsCommonNames: boolean;
   readonly #open = new Map<Remote, ConnectionKind>();
+  /** The key digests of the revoked certificates. */
+  #revoked: ReadonlySet<string> = new Set();
+  readonly #revocationListeners: (() => void)[] = [];
 
   private constructor(mode: TlsMode, certificates: Certificates, sources: TlsSources) {
     this.mode = mode;
@@ -86,6 +92,30 @@ export class NodeTls {
 
   get isRequiredOfPeers(): boolean {
     return this.mode !== 'allow';
+  }
+
+  /** The key digest of this node's current certificate. */
+  get keyDigest(): string {
+    return keyDigestOf(this.certificates.set.node.chain[0]!);
+  }
+
+  isRevoked(certificate: X509Certificate): boolean {
+    return this.#revoked.size > 0 && this.#revoked.has(keyDigestOf(certificate));
+  }
+
+  /** Replaces the revoked keys, and closes every connection that was opened with one of them. */
+  setRevoked(digests: readonly string[]): void {
+    this.#revoked = new Set(digests);
+    this.gossip.dropUntrusted();
+    const closed = this.#closeUnless(({ chain: [leaf] }) => !leaf || !this.isRevoked(leaf));
+    for (const listener of this.#revocationListeners) listener();
+    const revoked = digests.length;
+    const line = { component: 'net', event: 'tls.revocations', revoked, closed } as const;
+    this.#log.info(line, `revoked certificates: ${revoked}; connections closed: ${closed}`);
+  }
+
+  onRevocation(listener: () => void): void {
+    this.#revocationListeners.push(listener);
   }
 
   /** A client has sent its first bytes. On a failure, send `refusalFor` and close. */
@@ -112,6 +142,7 @@ export class NodeTls {
     if (leaf === undefined) return this.#refuse('identity', who, address, 'it has no certificate');
     const distrust = this.#distrust(handshake);
     if (distrust !== null) return this.#refuse('certificate', who, address, distrust);
+    if (this.isRevoked(leaf)) return this.#refuse('revoked', who, address, REVOKED);
     const { cluster } = this.certificates.set;
     const identities = identitiesOf(leaf);
     const fits = (one: Identity): boolean =>
@@ -127,6 +158,11 @@ export class NodeTls {
     return failure('TLS_REQUIRED', `node ${this.self} requires TLS; connect with TLS`);
   }
 
+  refuseRemoved(node: number, address: string): Failure {
+    const cause = 'it was removed from the cluster, and only `kv member add` lets it return';
+    return this.#refuse('removed', `node ${node}`, address, cause);
+  }
+
   /** A handshake has failed or timed out, in either direction. */
   handshakeFailed(address: string, reason: string): void {
     this.refusals.add('handshake', `TLS_FAILED: the handshake failed: ${reason}`, address);
@@ -136,8 +172,13 @@ export class NodeTls {
     this.#refuse('identity', `node ${node}`, address, `it sent a frame as node ${sender}`);
   }
 
-  /** Whether today's authorities vouch for a handshake that was accepted earlier. */
-  isTrusted({ chain: [leaf, ...others] }: Handshake): boolean {
+  /** Whether a handshake that was accepted earlier still has an authority, and is not revoked. */
+  isTrusted(handshake: Handshake): boolean {
+    const [leaf] = handshake.chain;
+    return (leaf === undefined || !this.isRevoked(leaf)) && this.#hasAuthority(handshake);
+  }
+
+  #hasAuthority({ chain: [leaf, ...others] }: Handshake): boolean {
     if (leaf === undefined) return true;
     const now = new Date();
     const chain = chainFrom(leaf, others, now);
@@ -162,6 +203,7 @@ export class NodeTls {
     if (handshake === null || leaf === undefined) return this.#keep(remote, kind);
     const distrust = this.#distrust(handshake);
     if (distrust !== null) return this.#refuse('certificate', 'a client', address, distrust);
+    if (this.isRevoked(leaf)) return this.#refuse('revoked', 'a client', address, REVOKED);
     const { cluster } = this.certificates.set;
     const users = identitiesOf(leaf).filter((identity) => identity.kind === 'user');
     if (users.length === 0) {
@@ -176,14 +218,14 @@ export class NodeTls {
 
   /** The authorities may have changed since the handshake began. */
   #distrust(handshake: Handshake): string | null {
-    const isCurrent = this.certificates.reloads === 0 || this.isTrusted(handshake);
+    const isCurrent = this.certificates.reloads === 0 || this.#hasAuthority(handshake);
     const error = handshake.error ?? (isCurrent ? null : 'its authority was removed');
     if (error === null) return null;
     const issuer = nameText(handshake.chain[0]!.issuer);
     return `its certificate, issued by ${issuer}, is not trusted (${error})`;
   }
 
-  #refuse(reason: 'certificate' | 'identity', who: string, address: string, why: string): Failure {
+  #refuse(reason: Refusal, who: string, address: string, why: string): Failure {
     // It quotes a stranger's certificate, and goes into a line of RESP and of the log.
     const cause = why.replace(/[^ -~]/g, '?').slice(0, 400);
     this.refusals.add(reason, `TLS_FAILED: refused ${who}: ${cause}`, address);
@@ -197,17 +239,23 @@ export class NodeTls {
 
   #closeUntrusted(): void {
     this.gossip.dropUntrusted();
-    // Many connections share a certificate, and each check verifies a signature.
+    const closed = this.#closeUnless((handshake) => this.#hasAuthority(handshake));
+    if (closed === 0) return;
+    const line = { component: 'net', event: 'tls.authority-gone', closed } as const;
+    this.#log.warn(line, `connections closed because their authority was removed: ${closed}`);
+  }
+
+  /** Returns the number of connections that it has closed. */
+  #closeUnless(mayStay: (handshake: Handshake) => boolean): number {
+    // Many connections share a certificate, and a check may verify a signature.
     const verdicts = new Map<string, boolean>();
     const gone = [...this.#open.keys()].filter(({ handshake }) => {
       if (handshake === null) return false;
       const key = handshake.chain.map(({ fingerprint256 }) => fingerprint256).join();
-      if (!verdicts.has(key)) verdicts.set(key, this.isTrusted(handshake));
+      if (!verdicts.has(key)) verdicts.set(key, mayStay(handshake));
       return !verdicts.get(key);
     });
-    if (gone.length === 0) return;
     for (const remote of gone) remote.destroy();
-    const line = { component: 'net', event: 'tls.authority-gone', closed: gone.length } as const;
-    this.#log.warn(line, `connections closed because their authority was removed: ${gone.length}`);
+    return gone.length;
   }
 }

@@ -6,6 +6,8 @@ export const REFUSALS = [
   'handshake',
   'certificate',
   'identity',
+  'revoked',
+  'removed',
   'datagram-unsigned',
   'datagram-invalid',
   'datagram-replayed',

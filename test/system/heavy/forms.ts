@@ -21,6 +21,7 @@ const WORDS: Readonly<Record<string, readonly string[]>> = {
   command: ['MGET'],
   cursor: ['0'],
   end: ['-1'],
+  'key-digest': ['0'.repeat(64)],
   numkeys: ['0'],
   'password-rule': ['resetpass'],
   protover: ['3'],

@@ -14,6 +14,7 @@ import { AUDITED } from '../trail.ts';
 import { AUDIT_ROWS } from './audit.ts';
 import { BACKUP_ROWS } from './backup.ts';
 import { BITMAP_ROWS } from './bitmaps.ts';
+import { CERTIFICATE_ROWS } from './certificates.ts';
 import { DUMP_ROWS } from './dump.ts';
 import { ETCD_AUTH_ROWS } from './etcd-auth.ts';
 import { EVICTION_ROWS } from './eviction.ts';
@@ -85,6 +86,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...PUBLISH_ROWS,
     ...USER_ROWS,
     ...ETCD_AUTH_ROWS,
+    ...CERTIFICATE_ROWS,
     ...MEMBER_ROWS,
     ...GROUP_ROWS,
     ...BACKUP_ROWS,

@@ -115,6 +115,7 @@ export interface ServerStatus {
   readonly topics: readonly number[];
   /** The rest describes this node's replica, which may lag behind. */
   readonly usersRevision: number;
+  readonly revocationsRevision: number;
   readonly expiredKeys: number;
   readonly evictedKeys: number;
   readonly databases: readonly DatabaseStatus[];
@@ -168,6 +169,7 @@ export const NO_SERVER: Server = {
     trackedKeys: 0,
     topics: [0, 0, 0],
     usersRevision: 0,
+    revocationsRevision: 0,
     expiredKeys: 0,
     evictedKeys: 0,
     databases: [],

@@ -189,7 +189,7 @@ test('the reference knows every command on keys, and the workload sends it', () 
   const names = onKeys.map(({ name }) => name.toUpperCase().replace('|', ' '));
   const known = [...ROWS.keys()].filter(
     (name) =>
-      !/^(ACL|AUDIT|ETCDAUTH|MEMBER|GROUPS|BACKUP|FOLLOW|NOTIFICATIONS|EVICTION|SETTINGS|INDEX) |^FUNCTION (OFFER|ADOPT)/.test(
+      !/^(ACL|AUDIT|CERTIFICATE|ETCDAUTH|MEMBER|GROUPS|BACKUP|FOLLOW|NOTIFICATIONS|EVICTION|SETTINGS|INDEX) |^FUNCTION (OFFER|ADOPT)/.test(
         name,
       ),
   );

@@ -26,6 +26,7 @@ const KINDS = [
   'peer-gone',
   'etcd-file-part',
   'etcd-file-failed',
+  'peer-refused',
 ] as const satisfies NodeEvent['kind'][];
 
 const CODES = ['OK', 'EIO', 'ENOSPC', 'ENOENT'] as const satisfies DiskCode[];
@@ -59,6 +60,7 @@ export function writeEvent(writer: JournalWriter, event: NodeEvent): void {
       writer.u32(event.peer).u8(Number(event.up));
       break;
     case 'peer-gone':
+    case 'peer-refused':
       writer.u32(event.peer);
       break;
     case 'disk':
@@ -111,6 +113,7 @@ export function readEvent(reader: JournalReader): NodeEvent {
     case 'peer-link':
       return { kind, peer: reader.u32() as NodeId, up: reader.u8() === 1 };
     case 'peer-gone':
+    case 'peer-refused':
       return { kind, peer: reader.u32() as NodeId };
     case 'disk':
       return { kind, completion: readCompletion(reader) };

@@ -72,6 +72,7 @@ export function tappedPorts(ports: NodePorts, ask: Ask, digest: OutputDigest): N
         ask(() => Number(access.audited !== null)) === 1
           ? (group, record) => access.audited?.(group, record)
           : null,
+      membersWithKey: (key) => ask(() => access.membersWithKey(key)),
       arePeersProtected: () => ask(() => Number(access.arePeersProtected())) === 1,
     },
     scripts: {

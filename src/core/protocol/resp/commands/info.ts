@@ -59,6 +59,7 @@ function sectionsOf(
       apex_leader: status.leaderId,
       apex_feature_level: level,
       apex_users_revision: status.usersRevision,
+      apex_revocations_revision: status.revocationsRevision,
       apex_peers_protected: Number(status.arePeersProtected()),
     },
     Clients: {

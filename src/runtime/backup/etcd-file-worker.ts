@@ -5,7 +5,9 @@ import { writeEtcdFile } from '../../core/etcd/file/writer.ts';
 
 const writer = writeEtcdFile(workerData, createHash('sha256'));
 
-parentPort!.on('message', (values: Uint8Array) => {
+parentPort!.on('message', (values: Uint8Array<ArrayBuffer>) => {
   const part = writer.next(values).value;
+  // This thread rarely collects garbage, so it frees the values itself.
+  values.buffer.transfer(0);
   parentPort!.postMessage(part, [part.bytes.buffer]);
 });

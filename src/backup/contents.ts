@@ -165,6 +165,7 @@ export function* itemsAmong(
 export interface EtcdItem extends RestoredKey {
   /** The most that it counts towards the quota. */
   readonly bytes: number;
+  readonly lease: bigint;
   readonly isLeased: boolean;
 }
 
@@ -178,7 +179,8 @@ export function* etcdItemsOf({ etcd }: StoreState): Generator<EtcdItem> {
     const { create, mod, count } = version;
     const [key, value] = [version.key(), version.value()];
     const bytes = storedBytesMax(key, value.length);
-    yield { key, value, create, mod, count, bytes, isLeased: version.lease() !== 0n };
+    const lease = version.lease();
+    yield { key, value, create, mod, count, bytes, lease, isLeased: lease !== 0n };
   }
 }
 

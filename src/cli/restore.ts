@@ -59,6 +59,7 @@ interface Flags extends ClusterFlags, PlaceFlags, EntryFlags {
   readonly overwrite?: true;
   readonly dryRun?: true;
   readonly keepUsers?: true;
+  readonly keepEtcdLeases?: true;
   readonly trustClock?: true;
 }
 
@@ -115,6 +116,7 @@ export function register(program: Command): void {
     )
     .option('--dry-run', 'show what would change, and write nothing')
     .option('--keep-users', "leave the cluster's users as they are")
+    .option('--keep-etcd-leases', "restore etcd's leases and their keys, each with its whole TTL")
     .option('--trust-clock', "restore although the cluster's clock is before the backup's end")
     .addOption(identityOption())
     .addOption(clusterOption())
@@ -144,6 +146,9 @@ export function register(program: Command): void {
       command.error(
         'error: --keep-users and --trust-clock have no effect with --match or --prefix',
       );
+    }
+    if (match !== undefined && flags.keepEtcdLeases) {
+      command.error('error: --keep-etcd-leases has no effect with --match or --prefix');
     }
     const http = () => flags.http ?? flags.nodes.map((node) => httpAddressOrExit(node, command));
     return runAction((progress) => withWatchdog(() => restore(place, flags, http, progress)));
@@ -190,6 +195,7 @@ async function restore(
       const choices = {
         trustsClock: flags.trustClock === true,
         keepsUsers: flags.keepUsers === true,
+        keepsEtcdLeases: flags.keepEtcdLeases === true,
       };
       reportWhole(
         await restoreWhole({ ...job, ...choices, changeSettings }),

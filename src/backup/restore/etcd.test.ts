@@ -36,6 +36,7 @@ test.each([1, 4])("etcd's keys come back with their numbers, in %d groups", asyn
   expect(after.kvs).toEqual(before.kvs!.filter(({ lease }) => lease === undefined));
   const revision = Number(after.header.revision);
   expect(revision).toBeGreaterThan(2 ** 40);
+  expect(revision).toBeLessThan(1e14);
   expect((await list(target, { revision: revision - 1 })).message).toMatch(/has been compacted/);
   await put(target, 'a');
   expect((await list(target, { revision })).kvs).toEqual(after.kvs);
@@ -46,6 +47,26 @@ test.each([1, 4])("etcd's keys come back with their numbers, in %d groups", asyn
     version: '3',
   });
 });
+
+test.each([1, 4])(
+  'on request, leases come back with their keys and TTLs, in %d groups',
+  async (groupCount) => {
+    const [source, target] = [await LoneNode.boot(), await LoneNode.boot({ groupCount })];
+    const [held, empty] = ['9223372036854775807', '-8'];
+    for (const ID of [held, empty]) await ask(source, 'lease/grant', { ID, TTL: 600 });
+    for (const key of ['a', 'c']) await put(source, key, 'v', { lease: held });
+    await put(source, 'b');
+    await source.run('SET a redis');
+    const report = await target.restore(await source.backUp(), { keepsEtcdLeases: true });
+    expect(report).toMatchObject({ keys: 4, leased: 0 });
+    expect((await list(target)).kvs).toEqual((await list(source)).kvs);
+    for (const ID of [held, empty])
+      expect(await ask(target, 'lease/timetolive', { ID })).toMatchObject({ grantedTTL: '600' });
+    await ask(target, 'lease/revoke', { ID: held });
+    expect((await list(target)).kvs).toMatchObject([{ key: btoa('b') }]);
+    await expect(target.run('BACKUP ETCDLEASE 0 other 7 600')).rejects.toThrow(/RESTORING/);
+  },
+);
 
 test('an archive verifies, and gives the keys of an earlier moment', async () => {
   const [source, target, place] = [await LoneNode.boot(), await LoneNode.boot(), new MemoryPlace()];

@@ -1,7 +1,9 @@
 /** Writes a replica's keys and scripts to a closed cluster, by the ring of that cluster. */
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
 import { assert } from '../../base/assert.ts';
+import type { EtcdLease } from '../../core/commands/follow/etcd.ts';
 import type { Declared } from '../../core/commands/ranges/declared.ts';
+import { TTL_SECONDS_MAX } from '../../core/etcd/checks.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { Batcher } from '../../transfer/batcher.ts';
@@ -32,6 +34,8 @@ export class Filler {
   readonly #batchers: Batcher[];
   readonly #expected: Expected[];
   readonly #etcd: Batcher;
+  /** Commands on etcd's leases cannot follow a write of another key in a request. */
+  readonly #etcdLeases: Batcher;
 
   /** `onIncomplete` hears of each key of which an element is left out. */
   constructor(
@@ -53,6 +57,7 @@ export class Filler {
     this.#expected = this.#batchers.map(() => ({ lasting: 0, unsure: 0, expiresAt: [] }));
     const head = () => [['BACKUP', 'ETCDFILL', CATALOG_GROUP, attempt]];
     this.#etcd = new Batcher({ ...gate, head, joinsWords: true });
+    this.#etcdLeases = new Batcher({ ...gate, head: () => [this.#guard(CATALOG_GROUP)] });
   }
 
   /** Null if the item only joined a batch. Most do, and a promise for each would cost much. */
@@ -120,19 +125,36 @@ export class Filler {
   }
 
   /** Null if the item only joined a batch. */
-  addEtcd({ key, value, create, mod, count }: EtcdItem): Promise<void> | null {
+  addEtcd({ key, value, create, mod, count, lease }: EtcdItem): Promise<void> | null {
     this.#expected[CATALOG_GROUP]!.lasting++;
-    this.#etcd.write([key, value, create, mod, count], 0, false);
+    const words = [key, value, create, mod, count];
+    // However long the restore takes, the lease must last until `startEtcdLeases`.
+    if (lease !== 0n) return this.#addEtcdLease([`${lease}`, TTL_SECONDS_MAX, ...words]);
+    this.#etcd.write(words, 0, false);
     return this.#etcd.isFull ? this.#etcd.room() : null;
   }
 
+  /** Gives each lease its whole TTL from now on, as etcd does when it starts. */
+  async startEtcdLeases(leases: readonly EtcdLease[]): Promise<void> {
+    for (const { id, ttlSeconds } of leases) await this.#addEtcdLease([`${id}`, ttlSeconds]);
+    await this.flush();
+  }
+
+  #addEtcdLease(words: readonly (Uint8Array | string | number)[]): Promise<void> | null {
+    const batcher = this.#etcdLeases;
+    batcher.write(['BACKUP', 'ETCDLEASE', CATALOG_GROUP, this.#attempt, ...words], 0, false);
+    return batcher.isFull ? batcher.room() : null;
+  }
+
   async flush(): Promise<void> {
-    await Promise.all([...this.#batchers, this.#etcd].map((batcher) => batcher.drain()));
+    await Promise.all(
+      [...this.#batchers, this.#etcd, this.#etcdLeases].map((batcher) => batcher.drain()),
+    );
   }
 
   /** The final check: a group has exactly the written keys that have not expired since. */
   check(group: number, { keys, time }: GroupStatus): void {
-    const isIdle = this.#batchers[group]!.isIdle && this.#etcd.isIdle;
+    const isIdle = this.#batchers[group]!.isIdle && this.#etcd.isIdle && this.#etcdLeases.isIdle;
     assert(isIdle, 'internal', 'a restore counts keys that are still on their way');
     const { lasting, unsure, expiresAt } = this.#expected[group]!;
     let [least, most] = [lasting, lasting + unsure];

@@ -4,6 +4,7 @@
  */
 import { dataGroupCount } from '../../core/router/ring.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
+import { GRANT_BYTES } from '../../core/store/etcd/leases.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CATALOG, CATALOG_GROUP, SCRIPTS } from '../../core/types.ts';
 import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
@@ -18,8 +19,10 @@ const RECORDS_BYTES = 16 * 1024;
 /** A raised quota leaves the fullest group below the 80 % of the alerts. */
 const ROOM = 1.3;
 
+type QuotaJob = Job & { readonly keepsEtcdLeases: boolean };
+
 /** `first`: the backup's group 0. It says what becomes of the total. */
-export async function chooseQuota(job: Job, first: StoreState, status: GroupStatus) {
+export async function chooseQuota(job: QuotaJob, first: StoreState, status: GroupStatus) {
   const { quotaBytes, groupCount } = first.settings!;
   const [before, groups] = [dataGroupCount(groupCount), dataGroupCount(status.groups)];
   const total = quotaBytes * before;
@@ -43,7 +46,8 @@ export async function chooseQuota(job: Job, first: StoreState, status: GroupStat
 }
 
 /** Keys with one tag stay together, so only their sizes tell. It loads one group at a time. */
-async function fullestBytes({ plan, progress }: Job, first: StoreState, status: GroupStatus) {
+async function fullestBytes(job: QuotaJob, first: StoreState, status: GroupStatus) {
+  const { plan, progress, keepsEtcdLeases } = job;
   const ring = ringIn(status);
   const bytes = Array.from({ length: status.groups }, () => 0);
   let scriptBytes = 0;
@@ -54,7 +58,9 @@ async function fullestBytes({ plan, progress }: Job, first: StoreState, status: 
       if (item.isLeased || (item.endsAt !== null && item.endsAt <= status.time)) continue;
       bytes[ring.ownerOf(item.key, 0, item.key.length)]! += item.bytes;
     }
-    for (const item of etcdItemsOf(state)) if (!item.isLeased) bytes[CATALOG_GROUP]! += item.bytes;
+    for (const item of etcdItemsOf(state))
+      if (keepsEtcdLeases || !item.isLeased) bytes[CATALOG_GROUP]! += item.bytes;
+    if (keepsEtcdLeases) bytes[CATALOG_GROUP]! += GRANT_BYTES * (state.etcd?.leases ?? 0);
     const scripts = state.tables.find(({ database }) => database === SCRIPTS);
     scriptBytes = Math.max(scriptBytes, scripts?.logicalBytes ?? 0);
   }

@@ -8,14 +8,16 @@
 
 import { randomBytes } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
+import type { EtcdLease } from '../../core/commands/follow/etcd.ts';
 import { wordsToSet } from '../../core/commands/settings/general.ts';
 import type { NamedSettings } from '../../core/named-settings.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import { assignmentsIn, type SettingValues } from '../../core/setting-table.ts';
+import { GRANT_BYTES, leasesOf } from '../../core/store/etcd/leases.ts';
 import { followRecordOf } from '../../core/store/fence.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import type { StoreState } from '../../core/store/state.ts';
-import { CLOCK_ERROR_MS, revisionAt } from '../../core/switch-over/revisions.ts';
+import { CLOCK_ERROR_MS, etcdRevisionAt, revisionAt } from '../../core/switch-over/revisions.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import { sizeText } from '../../terminal/progress.ts';
 import { printable } from '../../terminal/quoting.ts';
@@ -56,6 +58,7 @@ export type SettingsChange = SettingValues;
 export interface WholeJob extends Job {
   readonly trustsClock: boolean;
   readonly keepsUsers: boolean;
+  readonly keepsEtcdLeases: boolean;
   readonly changeSettings: (change: SettingsChange) => Promise<void>;
 }
 
@@ -160,6 +163,7 @@ class WholeRestore {
   readonly #filler: Filler;
   /** By group of the target: what the keys so far count towards the quota. */
   readonly #bytes: number[];
+  #etcdLeases: readonly EtcdLease[] = [];
   #users: string[] = [];
   #latestUsers: LatestUsers | null = null;
   readonly #carriers: Carriers<Carrier> = {
@@ -198,6 +202,7 @@ class WholeRestore {
     for (const assignment of assignmentsIn(this.report.lateSettings)) {
       await target.write(0, [wordsToSet(assignment)]);
     }
+    await this.#filler.startEtcdLeases(this.#etcdLeases);
   }
 
   /** The backup keeps every key, so this is no reason to leave the cluster closed. */
@@ -312,14 +317,26 @@ class WholeRestore {
   }
 
   #takeEtcd(state: StoreState) {
+    const { keepsEtcdLeases } = this.#job;
+    if (keepsEtcdLeases && state.etcd !== null) this.#takeEtcdLeases(leasesOf(state.etcd));
+    const isKept = ({ isLeased }: EtcdItem): boolean => keepsEtcdLeases || !isLeased;
     let total = 0;
-    for (const { bytes, isLeased } of etcdItemsOf(state)) {
-      this.report[isLeased ? 'leased' : 'keys']++;
-      if (!isLeased) total += bytes;
+    for (const item of etcdItemsOf(state)) {
+      this.report[isKept(item) ? 'keys' : 'leased']++;
+      if (isKept(item)) total += item.bytes;
     }
     this.#bytes[CATALOG_GROUP]! += total;
-    const kept = filtered(etcdItemsOf(state), ({ isLeased }) => !isLeased);
+    const kept = filtered(etcdItemsOf(state), isKept);
     return () => this.#write(kept, total, (item) => this.#filler.addEtcd(item));
+  }
+
+  #takeEtcdLeases(leases: readonly EtcdLease[]): void {
+    if (leases.length > 0 && this.#status.level === undefined) {
+      throw new BackupError('FEATURE_LEVEL_TOO_LOW', '--keep-etcd-leases needs level 6');
+    }
+    // The shortest start last, so that they lose the least time before the cluster opens.
+    this.#etcdLeases = leases.toSorted((left, right) => right.ttlSeconds - left.ttlSeconds);
+    this.#bytes[CATALOG_GROUP]! += GRANT_BYTES * leases.length;
   }
 
   #takeKeys({ state, time, now }: Loaded) {
@@ -384,7 +401,11 @@ class WholeRestore {
     }
     // Any key that is left is one of etcd's, from an earlier attempt.
     const hasEtcd = state.etcd !== null || (await target.status(CATALOG_GROUP)).keys > 0;
-    if (hasEtcd) await this.#filler.beginEtcd(Math.max(floor, state.etcd?.revision ?? 0));
+    const last = {
+      etcdRevision: state.etcd?.revision ?? 0,
+      time: state.logTime - state.clockOffset,
+    };
+    if (hasEtcd) await this.#filler.beginEtcd(etcdRevisionAt(latest, [last]));
   }
 
   /** The users are written when the last group opens, and the revocations before the keys. */

@@ -148,6 +148,7 @@ test('a source opens again if the cut-over fails, and a promotion ends the lease
   expect(progress.lines.join('\n')).toMatch(/group 0: it has the entries up to \d+; writes after/);
   expect(`${await target.run('KEYS *')} ${await target.run('GET kept')}`).toBe('kept 3');
   const [before, after] = [await allOfEtcd(source), await allOfEtcd(target)];
+  expect(Number(after.header.revision)).toBeLessThan(1e14);
   expect(after.kvs).toEqual(before.kvs!.filter(({ key }) => key === btoa('kept')));
   expect(Number(after.header.revision)).toBeGreaterThan(Number(before.header.revision));
   expect(`${await target.run('AUDIT READ 0 9 promote')}`).toContain('PROMOTE');

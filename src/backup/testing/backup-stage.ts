@@ -156,7 +156,12 @@ export class LoneNode extends Stage {
   }
 
   restore(plan: Plan, given: Partial<WholeJob> = {}) {
-    const choices = { isDryRun: false, trustsClock: false, keepsUsers: false };
+    const choices = {
+      isDryRun: false,
+      trustsClock: false,
+      keepsUsers: false,
+      keepsEtcdLeases: false,
+    };
     const job = { plan, target: new Target(this.client), progress: new Transcript(), ...choices };
     return restoreWhole({ ...job, changeSettings: async () => {}, ...given });
   }

@@ -6,7 +6,7 @@
  */
 
 import { asciiBytes, encodeUtf8 } from '../../base/text.ts';
-import { ETCD_KEY_BYTES_MAX, limitsAt } from '../etcd/checks.ts';
+import { ETCD_KEY_BYTES_MAX, limitsAt, TTL_SECONDS_MAX } from '../etcd/checks.ts';
 import { namedAt } from '../named-settings.ts';
 import type { SettingChange } from '../settings.ts';
 import { COMMANDS_LEVEL, LEVEL_5, LEVEL_6 } from '../settings.ts';
@@ -14,7 +14,14 @@ import type { Settings } from '../types.ts';
 import { type Arguments, latin1, latin1Bytes } from './arguments.ts';
 import { auditAttempt } from './audit/actions.ts';
 import type { Job } from './collections/collection.ts';
-import type { CopiedChange, CopyPage, CopyQuery, EtcdChange, StampPage } from './follow/etcd.ts';
+import type {
+  CopiedChange,
+  CopyPage,
+  CopyQuery,
+  EtcdChange,
+  EtcdLease,
+  StampPage,
+} from './follow/etcd.ts';
 import type { KeySpace } from './key-space.ts';
 import { CHANGES, COMMAND, commands, FREES, NO_KEY, type Run, SLOW } from './row.ts';
 import { mergeUsers } from './users.ts';
@@ -41,9 +48,10 @@ export interface WholeGroup {
   changeSettings(changes: readonly SettingChange[]): void;
   /** The request's revision becomes higher than this. */
   raiseRevision(floor: number): void;
-  /** These four act on etcd's keys at once, not on the draft. They return why they cannot, or null. */
+  /** These five act on etcd's keys at once, not on the draft. They return why they cannot, or null. */
   beginEtcd(floor: number): string | null;
   addToEtcd(restored: RestoredKey): string | null;
+  addEtcdLease(lease: EtcdLease, restored: RestoredKey | null): string | null;
   mirrorEtcd(floor: number, changes: readonly EtcdChange[]): Generator<void, string | null, void>;
   copyEtcd(
     revision: number,
@@ -149,6 +157,20 @@ function* fillEtcd(args: Arguments, keys: KeySpace, out: RespWriter): Job {
   out.raw('+OK\r\n');
 }
 
+const LEASE_WORDS = 6;
+
+const fillEtcdLease: Run = (args, keys, out) => {
+  const hasKey = args.count === LEASE_WORDS + KEY_WORDS;
+  if (!hasKey && args.count !== LEASE_WORDS) return out.error('ERR syntax error');
+  const [id, ttlSeconds] = [args.bigint(4) ?? 0n, args.integer(5) ?? 0];
+  if (id === 0n || ttlSeconds < 1 || ttlSeconds > TTL_SECONDS_MAX)
+    return out.error('ERR the lease is not valid');
+  const restored = hasKey ? restoredKeyIn(args, LEASE_WORDS) : null;
+  if (restored !== null && !isValidKey(restored)) return out.error('ERR a key is not valid');
+  const error = keys.group.addEtcdLease({ id, ttlSeconds, leftMs: 1000 * ttlSeconds }, restored);
+  return error === null ? out.raw('+OK\r\n') : out.error(`ERR ${error}`);
+};
+
 /** The five words from `at` on. */
 export function restoredKeyIn(args: Arguments, at: number): RestoredKey {
   const numberAt = (word: number): number => args.integer(at + word) ?? 0;
@@ -204,4 +226,11 @@ const LEVEL_5_ROWS = commands('server', LEVEL_5, [
     "Adds etcd's keys to a group that is being restored, with their revisions and versions"],
 ]);
 
-export const BACKUP_COMMANDS = [...LEVEL_4_ROWS, ...LEVEL_5_ROWS];
+// biome-ignore format: a table
+const LEVEL_6_ROWS = commands('server', LEVEL_6, [
+  ['BACKUP|ETCDLEASE group attempt lease ttl [key value created modified version]', -6,
+    FLAGS | CHANGES | SLOW | COMMAND.FILLS, NO_KEY, inGroup(fillEtcdLease),
+    "Starts one of etcd's leases anew in a closed group, and may add a key to it"],
+]);
+
+export const BACKUP_COMMANDS = [...LEVEL_4_ROWS, ...LEVEL_5_ROWS, ...LEVEL_6_ROWS];

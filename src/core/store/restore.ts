@@ -19,6 +19,7 @@ import type {
   CopyPage,
   CopyQuery,
   EtcdChange,
+  EtcdLease,
   StampPage,
 } from '../commands/follow/etcd.ts';
 import type { ListReader } from '../commands/payload-reader.ts';
@@ -29,7 +30,7 @@ import { CATALOG_GROUP, DATABASES, type Settings, STATUS } from '../types.ts';
 import { readCatalog } from './catalog.ts';
 import { copy, pageOf } from './etcd/copy.ts';
 import { mirror, stampsOf } from './etcd/mirror.ts';
-import { addRestored, beginRestore } from './etcd/restore.ts';
+import { addRestored, addRestoredLease, beginRestore } from './etcd/restore.ts';
 import { etcdSpace } from './etcd/space.ts';
 import type { StoreState } from './state.ts';
 import { SHARDS } from './table/shard.ts';
@@ -146,6 +147,10 @@ export class DraftGroup implements WholeGroup {
 
   addToEtcd(restored: RestoredKey): string | null {
     return this.#etcdRefusal() ?? addRestored(etcdSpace(this.#state), restored);
+  }
+
+  addEtcdLease(lease: EtcdLease, restored: RestoredKey | null): string | null {
+    return this.#etcdRefusal() ?? addRestoredLease(etcdSpace(this.#state), lease, restored);
   }
 
   *mirrorEtcd(floor: number, changes: readonly EtcdChange[]): Generator<void, string | null, void> {

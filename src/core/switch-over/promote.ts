@@ -1,5 +1,5 @@
 /** Opens a standby without its source. */
-import { REVISION_MARGIN, revisionAt } from './revisions.ts';
+import { etcdRevisionAt, REVISION_MARGIN, revisionAt } from './revisions.ts';
 import { ask, demand, read, refuse } from './rounds.ts';
 import type { Procedure, SwitchState } from './state.ts';
 import {
@@ -36,9 +36,8 @@ export function* promote(state: SwitchState, isForced: boolean): Procedure<Statu
     return PROMOTER;
   });
   demand(isForced || hasWholeCopy(statuses), 'no-whole-copy');
-  const floor = floorOf(statuses);
-  yield* ask({ kind: 'end-leases', statuses, floor });
-  return yield* open(statuses, floor);
+  yield* ask({ kind: 'end-leases', statuses, floor: etcdFloorOf(statuses) });
+  return yield* open(statuses, floorOf(statuses));
 }
 
 /**
@@ -70,4 +69,12 @@ function floorOf(statuses: Statuses): number {
     revisionAt(statuses[0]!.time),
   );
   return highest + REVISION_MARGIN;
+}
+
+/** The same for etcd's keys. */
+function etcdFloorOf(statuses: Statuses): number {
+  const facts = marksOf(statuses).flatMap((mark) => mark.facts ?? []);
+  const now = facts.reduce((most, { time }) => Math.max(most, time), statuses[0]!.time);
+  const known = facts.filter(({ etcdRevision }) => etcdRevision > 0);
+  return etcdRevisionAt(now, known) + REVISION_MARGIN;
 }

@@ -11,3 +11,26 @@ export const REVISION_MARGIN = REVISIONS_PER_MS * CLOCK_ERROR_MS;
 
 /** No cluster has a higher revision at this time. */
 export const revisionAt = (time: number): number => REVISIONS_PER_MS * (time - EPOCH_MS);
+
+/** Clients in Lua write numbers with 14 digits. At this rate, etcd's revision has no more until 2074. */
+const ETCD_REVISIONS_PER_MS = 64;
+const FIFTEEN_DIGITS = 1e14;
+
+/** etcd's revision in the lost cluster at an earlier time. */
+export interface KnownRevision {
+  readonly etcdRevision: number;
+  readonly time: number;
+}
+
+/**
+ * The same for etcd's keys (ADR 0097). It follows the clock, so a second restore lies above the first.
+ * A revision can be ahead of that, after a move from etcd or a restore by an earlier version.
+ */
+export function etcdRevisionAt(now: number, known: readonly KnownRevision[]): number {
+  const floors = [{ etcdRevision: 0, time: EPOCH_MS }, ...known].map(
+    ({ etcdRevision, time }) => etcdRevision + ETCD_REVISIONS_PER_MS * Math.max(0, now - time),
+  );
+  const floor = Math.max(...floors);
+  // Earlier versions used `revisionAt`. Once the digits are lost anyway, it stays above their restores too.
+  return floor < FIFTEEN_DIGITS ? floor : Math.max(floor, revisionAt(now));
+}

@@ -243,7 +243,12 @@ class Run {
       );
       demand(error === null, `the backup's settings were refused: ${error}`);
     };
-    const choices = { isDryRun: false, trustsClock: false, keepsUsers: false };
+    const choices = {
+      isDryRun: false,
+      trustsClock: false,
+      keepsUsers: false,
+      keepsEtcdLeases: false,
+    };
     const client = subject.client(100);
     const job = { plan, target: new Target(client), progress: SILENT, changeSettings, ...choices };
     const { tooLong, incomplete } = (await restoreWhole(job).finally(() => client.close()))!;

@@ -1,9 +1,11 @@
 /** What `kv restore` does to etcd's keys. It runs only while the group is closed, and is never undone. */
 import type { RestoredKey } from '../../commands/backup.ts';
+import type { EtcdLease } from '../../commands/follow/etcd.ts';
 import { retireTable } from '../changes.ts';
 import { dropSubtree } from '../collections/garbage.ts';
 import { newTable } from '../databases.ts';
 import { restoreKey, storedBytesMax } from './changes.ts';
+import { GRANT_BYTES, setLease } from './leases.ts';
 import type { EtcdSpace } from './space.ts';
 
 export const NO_ROOM = 'QUOTA_EXCEEDED the keys do not fit';
@@ -28,11 +30,22 @@ export function compactTo(space: EtcdSpace, revision: number): void {
 }
 
 /** Returns why it cannot, or null. */
-export function addRestored(space: EtcdSpace, restored: RestoredKey): string | null {
+export function addRestored(space: EtcdSpace, restored: RestoredKey, lease = 0n): string | null {
   const { key, value, mod } = restored;
   if (mod >= space.compacted) return 'the revision of a key is not below the restored one';
   if (space.version.loadNewest(key)) return 'a key comes twice';
   if (storedBytesMax(key, value.length) > space.roomBytes) return NO_ROOM;
-  restoreKey(space, { ...restored, lease: 0n });
+  restoreKey(space, { ...restored, lease });
   return null;
+}
+
+/** Adds the lease or replaces its times, and then adds its key. Returns why it cannot, or null. */
+export function addRestoredLease(
+  space: EtcdSpace,
+  lease: EtcdLease,
+  restored: RestoredKey | null,
+): string | null {
+  if (!space.records.locateLease(lease.id) && GRANT_BYTES > space.roomBytes) return NO_ROOM;
+  setLease(space, lease);
+  return restored === null ? null : addRestored(space, restored, lease.id);
 }

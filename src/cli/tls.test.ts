@@ -100,6 +100,7 @@ test.each([
   ['--tls-cert a', 'need --tls allow'],
   ['--tls yes', 'Allowed choices are off, allow, require-peers, require'],
   ['--tls allow --tls-cert a --peers b:7001:2', 'needs --tls-ca'],
+  ['--tls allow --tls-cert a --tls-ca b --tls-client-auth require', 'needs --tls require'],
   ['--tls-users common-name', 'needs --tls'],
   ['--tls allow --tls-cert a --tls-users common-name', 'needs --tls-ca'],
   ['--tls allow --tls-cert a --tls-public-key b', 'needs --tls-public-cert'],
@@ -115,6 +116,7 @@ test("the clients' variables alone leave a node as it was", () => {
   expect(serveTls('--id 1')).toEqual({
     mode: 'allow',
     trustsCommonNames: false,
+    requiresClientCertificates: false,
     files: { node, public: null, ca: null },
   });
 });

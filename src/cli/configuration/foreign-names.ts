@@ -16,7 +16,7 @@ const DATA = 'Use --wal-dir. The data is in its folder apex-ID.';
 const CIPHERS =
   'A node always offers TLS 1.3, and TLS 1.2 with ECDHE and AES-GCM or ChaCha20. Check that your policy allows these.';
 const CLIENT_CERTIFICATES =
-  'A client without a certificate is the user default, which --admin-password-file turns off. With --tls-users common-name, a certificate logs in as the user that it names: add those with `kv user add`.';
+  '--tls-client-auth require refuses a client without a certificate. Otherwise it is the user default, which --admin-password-file turns off. With --tls-users common-name, a certificate logs in as the user that it names: add those with `kv user add`.';
 const PEER_CERTIFICATES =
   "Peers need certificates that name their node's id. Make them with `kv tls init`, for --tls-cert, --tls-key and --tls-ca.";
 const LIMITS = 'This limit is fixed. Compare yours with docs/reference/limits.md.';
@@ -92,13 +92,15 @@ const ETCD: readonly Row[] = [
   ['root-password*', 'The first user is admin, whom --admin-password-file creates.', 'security'],
   ['auth-token* bcrypt-cost', 'Tokens and the hashes of passwords have fixed forms. Add users with `kv user add`.', 'security'],
   ['cors host-whitelist', 'There is no list of origins or hosts. See docs/reference/api.md for who may use HTTP.', 'security'],
-  ['auto-compaction-*', 'The store compacts its history before that fills the quota. Use `etcdctl compaction` to do it sooner.'],
+  ['auto-compaction-*', 'Use --etcd-history-age with a unit, or --etcd-history-revisions.'],
   ['snapshot-* max-snapshots max-wals backend-*', 'A node takes its own snapshots and trims its log. There is nothing to set.'],
   ['unsafe-no-fsync', 'Use --durability unsafe.'],
   ['election-timeout', 'Use --election-timeout with a unit, from 500ms to 5s.'],
   ['heartbeat-interval initial-election-* grpc-keepalive-* socket-reuse-*', TIMERS],
   ['pre-vote strict-reconfig-check enable-grpc-gateway *corrupt-check*', 'This is always on. There is nothing to set.'],
-  ['max-txn-ops max-request-bytes max-concurrent-streams max-learners', LIMITS],
+  ['max-request-bytes', 'Use --etcd-max-request.'],
+  ['max-txn-ops', 'Use --etcd-max-txn-ops.'],
+  ['max-concurrent-streams max-learners', LIMITS],
   ['listen-metrics-urls metrics enable-pprof', 'Metrics and health are at the HTTP port, which is --port + 2000.'],
   ['log-level log-package-levels', LOG_LEVEL],
   ['logger log-output* log-format *log-rotation*', LOGS],

@@ -3,7 +3,8 @@
 import type { Option } from 'commander';
 import { exactSizeText, parseSize } from '../../base/quantities.ts';
 import { addressText, isLoopback } from '../../client/address.ts';
-import { SETTING_ROWS } from '../../core/setting-table.ts';
+import type { NumberKind } from '../../core/setting-kinds.ts';
+import { SETTING_ROWS, settingText } from '../../core/setting-table.ts';
 import { checkQuota } from '../../core/settings.ts';
 import { adviceOn } from './foreign-names.ts';
 import { type Directive, SECRETS_FOLDER, Translation } from './translation.ts';
@@ -44,6 +45,9 @@ export function translateEtcd(all: readonly Directive[], options: readonly Optio
   to.carryDirectory(to.find('data-dir') ?? to.find('wal-dir'));
   translateQuota(to);
   translateElectionTimeout(to);
+  translateCompaction(to);
+  translateLimit(to, 'max-request-bytes', SETTING_ROWS.etcdRequestBytesMax);
+  translateLimit(to, 'max-txn-ops', SETTING_ROWS.etcdTxnOperationsMax);
   if (to.find('log-level')?.value === 'debug') to.carry(to.find('log-level'), 'debug', 'true');
   to.carry(to.find('debug'), 'debug');
   to.close(to.find('config-file'));
@@ -167,6 +171,7 @@ function translateTls(to: Translation): void {
   // etcd demands certificates as soon as it has an authority for them.
   const demand = to.find('client-cert-auth') ?? to.find('trusted-ca-file');
   to.close(demand, adviceOn('etcd', 'client-cert-auth')!.text);
+  if (demand !== null && cause === urls && to.has('tls-ca')) to.set('tls-client-auth', 'require');
   if (demand?.name === 'client-cert-auth') to.set('tls-users', 'common-name');
 }
 
@@ -188,4 +193,32 @@ function translateElectionTimeout(to: Translation): void {
   const ms = Number(timeout?.value);
   if (SETTING_ROWS.electionTimeoutMs.kind.accepts(ms))
     to.carry(timeout, 'election-timeout', `${ms}ms`);
+}
+
+/** In the default mode, `periodic`, a number without a unit means hours. */
+function translateCompaction(to: Translation): void {
+  const [mode, retention] = [to.find('auto-compaction-mode'), to.find('auto-compaction-retention')];
+  if (mode !== null && mode.value !== 'periodic' && mode.value !== 'revision') {
+    to.warn(mode, 'The mode must be periodic or revision. Correct it, and translate again.');
+    return;
+  }
+  to.cover(mode);
+  if (retention === null || retention.value === '0') to.cover(retention);
+  else if (mode?.value === 'revision') to.carry(retention, 'etcd-history-revisions');
+  else to.carry(retention, 'etcd-history-age', retention.value.replace(/^\d+$/, '$&h'));
+}
+
+/** A limit above our highest becomes that, which is nearer to it than the default. */
+function translateLimit(
+  to: Translation,
+  option: string,
+  setting: { readonly name: string; readonly kind: NumberKind },
+): void {
+  const limit = to.find(option);
+  const { name, kind } = setting;
+  if (Number(limit?.value) > kind.high) {
+    const highest = settingText(setting, kind.high);
+    to.set(name, highest);
+    to.warn(limit, `${name} is at most ${highest}. Check that your clients stay within that.`);
+  } else to.carry(limit, name);
 }

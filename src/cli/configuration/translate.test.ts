@@ -100,9 +100,28 @@ test("etcd's YAML, variables and flags give the same member", () => {
       quota: '8GiB',
       tls: 'require',
       'tls-public-cert': 'b.crt',
+      'tls-client-auth': 'require',
       'tls-users': 'common-name',
     });
   }
+});
+
+test.each([
+  ['auto-compaction-retention: 8', { 'etcd-history-age': '8h' }, []],
+  [
+    'auto-compaction-mode: periodic\nauto-compaction-retention: 1h30m',
+    { 'etcd-history-age': '1h30m' },
+    [],
+  ],
+  [
+    'auto-compaction-mode: revision\nauto-compaction-retention: 8',
+    { 'etcd-history-revisions': '8' },
+    [],
+  ],
+  ['max-txn-ops: 1024', { 'etcd-max-txn-ops': '1024' }, []],
+  ['max-request-bytes: 33554432', { 'etcd-max-request': '7MiB' }, ['max-request-bytes']],
+])('%j becomes a setting', (source, values, warned) => {
+  expect(translated(source)).toMatchObject({ values, warned });
 });
 
 test('a member whose place is unknown gets no id, so that it cannot start', () => {

@@ -12,6 +12,7 @@ export interface ServeTls {
   readonly mode: TlsMode;
   readonly files: TlsFiles;
   readonly trustsCommonNames: boolean;
+  readonly requiresClientCertificates: boolean;
 }
 
 interface Given {
@@ -22,6 +23,7 @@ interface Given {
   readonly tlsPublicCert?: string;
   readonly tlsPublicKey?: string;
   readonly tlsUsers?: 'uri' | 'common-name';
+  readonly tlsClientAuth?: 'optional' | 'require';
 }
 
 const CHOICES = ['off', ...TLS_MODES];
@@ -56,6 +58,10 @@ export function serveTlsOptions(): Option[] {
       '--tls-users <name>',
       "the field of a client's certificate that names its user (default: uri)",
     ).choices(['uri', 'common-name']),
+    new Option(
+      '--tls-client-auth <mode>',
+      'whether clients must show a certificate (default: optional)',
+    ).choices(['optional', 'require']),
   ];
 }
 
@@ -65,6 +71,10 @@ export function readServeTls(command: Command, hasPeers: boolean): ServeTls | nu
   const { tls, tlsCert, tlsKey, tlsCa, tlsPublicCert, tlsPublicKey } = given;
   const usage = (message: string): never =>
     command.error(`error: ${message}`, { exitCode: EXIT.USAGE });
+  const requiresClientCertificates = given.tlsClientAuth === 'require';
+  if (requiresClientCertificates && (tls !== 'require' || !tlsCa)) {
+    return usage('--tls-client-auth require needs --tls require and --tls-ca');
+  }
   if (tls === 'off') return null;
   if (tls === undefined) {
     // A shell may have the variables for the clients' sake. A flag or a key is the node's.
@@ -85,7 +95,7 @@ export function readServeTls(command: Command, hasPeers: boolean): ServeTls | nu
     public: tlsPublicCert ? pair(tlsPublicCert, tlsPublicKey) : null,
     ca: tlsCa ? resolve(tlsCa) : null,
   };
-  return { mode: tls, files, trustsCommonNames };
+  return { mode: tls, files, trustsCommonNames, requiresClientCertificates };
 }
 
 export async function openTls(
@@ -98,9 +108,10 @@ export async function openTls(
     node: id,
     hasPeers: peers.some((peer) => peer.id !== id) || flags.join.length > 0,
     advertised: advertise,
+    trustsCommonNames: tls.trustsCommonNames,
   };
-  const { files, trustsCommonNames } = tls;
-  return await NodeTls.open(tls.mode, { files, holder, log, trustsCommonNames });
+  const { files, requiresClientCertificates } = tls;
+  return await NodeTls.open(tls.mode, { files, holder, log, requiresClientCertificates });
 }
 
 /** The clients read APEX_TLS too, and take the same words for off. */

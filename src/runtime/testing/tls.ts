@@ -70,6 +70,7 @@ export interface StationPlan {
   readonly files: TestFiles;
   readonly public?: TestFiles;
   readonly trustsCommonNames?: boolean;
+  readonly requiresClientCertificates?: boolean;
   /** The listeners of nodes 1, 2, …; this station takes its own. */
   readonly all: readonly Opened[];
 }
@@ -84,14 +85,14 @@ export interface Station {
 }
 
 export async function openStation(plan: StationPlan): Promise<Station> {
-  const { id, mode, files, all } = plan;
+  const { id, mode, files, all, trustsCommonNames = false } = plan;
   const listeners = all[id - 1]!;
   const log = new TestLog();
   const sources = {
     files: { node: files, public: plan.public ?? null, ca: files.ca },
-    holder: { node: id, hasPeers: all.length > 1, advertised: null },
+    holder: { node: id, hasPeers: all.length > 1, advertised: null, trustsCommonNames },
     log: log.log,
-    trustsCommonNames: plan.trustsCommonNames ?? false,
+    requiresClientCertificates: plan.requiresClientCertificates ?? false,
   };
   const own = mode === 'off' ? null : good(await NodeTls.open(mode, sources));
   const events: NetEvent[] = [];

@@ -62,6 +62,23 @@ describe.each(TLS_NETS)('clients of the $name net', ({ open }) => {
     expect(await Caller.secure(port, { ca }).echoes()).toBe(true);
   });
 
+  test('a node can require a trusted certificate, which need not name a user', async () => {
+    const authority = await testAuthority();
+    const [files, all] = [await authority.node(1), [await open(ANY_PORTS)]];
+    const { ports, tls } = await openStation({
+      id: 1,
+      mode: 'require',
+      files,
+      all,
+      requiresClientCertificates: true,
+    });
+    const refusal = await Caller.secure(ports.port, { ca: authority.ca }).lastWords('PING\r\n');
+    expect(refusal).toMatch(/^-TLS_FAILED .*must show a client certificate/);
+    expect(await Caller.secure(ports.port, await authority.named('kube')).echoes()).toBe(true);
+    const browser = { address: HOST, handshake: { chain: [], error: null }, destroy: () => {} };
+    expect(tls.admitHttp(browser)).toMatchObject({ code: 'TLS_FAILED' });
+  });
+
   test("a user's certificate identifies the connection before its first bytes", async () => {
     const { port, authority, events } = await boot('require');
     expect(await Caller.secure(port, await authority.user('a, "b"')).echoes()).toBe(true);

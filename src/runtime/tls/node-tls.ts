@@ -57,8 +57,8 @@ export interface Admitted {
 }
 
 export interface TlsSources extends CertificateSources {
-  /** A client's certificate without our URIs names a user by its common name, as in etcd. */
-  readonly trustsCommonNames?: boolean;
+  /** A client that uses TLS must show a trusted certificate. The mode decides about plain clients. */
+  readonly requiresClientCertificates?: boolean;
 }
 
 export class NodeTls {
@@ -68,6 +68,7 @@ export class NodeTls {
   readonly refusals: RefusalLog;
   readonly gossip: GossipKeys;
   readonly #log: DaemonLog;
+  readonly #requiresClientCertificates: boolean;
   readonly #trustsCommonNames: boolean;
   readonly #open = new Map<Remote, ConnectionKind>();
   /** The key digests of the revoked certificates. */
@@ -79,7 +80,8 @@ export class NodeTls {
     this.self = sources.holder.node;
     this.certificates = certificates;
     this.#log = sources.log;
-    this.#trustsCommonNames = sources.trustsCommonNames ?? false;
+    this.#trustsCommonNames = sources.holder.trustsCommonNames ?? false;
+    this.#requiresClientCertificates = sources.requiresClientCertificates ?? false;
     this.refusals = new RefusalLog(sources.log);
     this.gossip = new GossipKeys(this.self, this.isRequiredOfPeers, this.refusals);
     certificates.onChange(() => this.#closeUntrusted());
@@ -200,6 +202,9 @@ export class NodeTls {
   #admitUser(remote: Remote, kind: ConnectionKind): Admitted | Failure {
     const { address, handshake } = remote;
     const leaf = handshake?.chain[0];
+    if (handshake !== null && leaf === undefined && this.#requiresClientCertificates) {
+      return this.#refuse('identity', 'a client', address, 'it must show a client certificate');
+    }
     if (handshake === null || leaf === undefined) return this.#keep(remote, kind);
     const distrust = this.#distrust(handshake);
     if (distrust !== null) return this.#refuse('certificate', 'a client', address, distrust);

@@ -192,6 +192,19 @@ describe.skipIf(spawnSync('openssl', ['version']).status !== 0)('files from open
     expect(warnings).toEqual([expect.stringMatching(/"CN=root" expired at .* is not sent/)]);
   });
 
+  test.each([false, true])(
+    'without a URI, only common names log users in (%s)',
+    async (trustsCommonNames) => {
+      const { warnings } = await load({
+        cert: 'web.crt',
+        key: 'web.key',
+        hasPeers: false,
+        trustsCommonNames,
+      });
+      expect(warnings.join().includes('no certificate can log a user in')).toBe(!trustsCommonNames);
+    },
+  );
+
   test('a lone node needs no URI, and is warned of a host that its certificate lacks', async () => {
     const lone = { cert: 'web.crt', key: 'web.key', hasPeers: false };
     const warnings = async (advertised: string) =>

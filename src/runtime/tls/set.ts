@@ -26,6 +26,8 @@ export interface Holder {
   readonly hasPeers: boolean;
   /** The name that clients are redirected to; null: none was given. */
   readonly advertised: string | null;
+  /** A client's certificate without our URIs names a user by its common name, as in etcd. */
+  readonly trustsCommonNames?: boolean;
 }
 
 export interface Credential {
@@ -115,7 +117,7 @@ export function checkedSet(
     hostWarning(shown ?? node, holder.advertised),
     ...[node, shown].map((one) => one && issuerWarning(one, authorities, now)),
   ].filter((warning) => warning !== null);
-  if (cluster === null && files.ca !== null) {
+  if (cluster === null && files.ca !== null && holder.trustsCommonNames !== true) {
     warnings.push(`${node.path} has no apex-kv:// URI, so no certificate can log a user in`);
   }
   const ca = authorities.join('');

@@ -29,7 +29,7 @@ export function compactTo(space: EtcdSpace, revision: number): void {
   space.sweptRevision = revision;
 }
 
-/** Returns why it cannot, or null. */
+/** Adds a key from a backup. Returns null, or the reason why the key is refused. */
 export function addRestored(space: EtcdSpace, restored: RestoredKey, lease = 0n): string | null {
   const { key, value, mod } = restored;
   if (mod >= space.compacted) return 'the revision of a key is not below the restored one';

@@ -4,7 +4,7 @@
  * 1. The source's users wait in a record until the standby opens. They then replace their namesakes.
  * 2. Opening removes nobody. So a user that the source removes is removed from the standby at once.
  * 3. A site that goes back loses the users that the active site lacks.
- * 4. Neither removes the tool's own login, which might be the last admin.
+ * 4. Neither rule 2 nor rule 3 removes the tool's own login, which might be the last admin.
  * 5. A certificate that the source revokes is revoked at the standby at once, and stays so.
  */
 import { promotedLines } from '../../core/access/promotion.ts';
@@ -22,7 +22,10 @@ import { absentFrom, asRecorded, changedFrom } from '../restore/users.ts';
 export const usersIn = async (fence: Fence): Promise<string[]> =>
   (await fence.demand(['ACL', 'LIST'])).items.map((it) => asRecorded(textOf(it)!));
 
-/** Null: the standby does not tell them, because it is below feature level 6. */
+/**
+ * Returns the users that wait for the cut-over, or null if the standby does not tell them, as below
+ * feature level 6.
+ */
 export async function awaitingIn(fence: Fence): Promise<string[] | null> {
   const reply = await fence.demand(['FOLLOW', 'AWAITING', `${CATALOG_GROUP}`]).catch(unlessRefused);
   return reply && (textOf(reply)!.match(/[^\n]+/g) ?? []);
@@ -66,7 +69,10 @@ export async function sendRevocation(
   }
 }
 
-/** Rule 3. The others are stored as the source's, so that rule 2 covers the time until the first copy. */
+/**
+ * Removes the users that the active site lacks (rule 3). The others are stored as the source's, so
+ * that rule 2 covers the time until the first copy.
+ */
 export async function removeOldUsers(active: Fence, old: CommandSink, progress: Progress) {
   const own = await usersIn(old.fence);
   const absent = absentFrom(await usersIn(active), own);

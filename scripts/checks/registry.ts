@@ -55,6 +55,7 @@ const BACKGROUND = rows({ turn: 'background' }, [
   { name: 'engines', run: 'node scripts/engines/main.ts', short: '--seeds 5..5', full: '--seeds 1..20', hasDeadlines: true },
   { name: 'request-costs', run: 'node bench/main.ts cost --check', needs: 'native helper', hasDeadlines: true },
   { name: 'deployment-files', run: 'scripts/deploy/lint.sh' },
+  { name: 'helm-render', run: 'node --test test/system/helm/render.ts' },
   { name: 'simulator', run: 'node sim/cli/main.ts --jobs 2 --keep-going --json', test: '--seeds 1..4', short: '--seeds 1..12', full: '--seeds 1..300', list: 'test', tally: simulatorTally },
   { name: 'simulated-moves', run: 'node sim/cli/main.ts --world moves --jobs 2 --keep-going --json --seeds 1..3000', list: 'full', tally: simulatorTally },
   // The short form has fixed seeds for about two minutes of one core. The full form draws new ones.
@@ -135,6 +136,7 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'etcd-move', run: 'node test/system/etcd/move/main.ts', programs: KUBERNETES },
   { name: 'kubernetes-move', run: 'node test/system/etcd/move/kubernetes.ts', short: '--objects 100 --untimed', programs: KUBERNETES },
   { name: 'kubernetes-manifests', run: 'node scripts/deploy/kubernetes.ts', programs: KUBERNETES },
+  { name: 'helm-chart', run: 'node test/system/helm/main.ts', programs: KUBERNETES },
   { name: 'git-package', run: 'node scripts/package/check.ts git', short: '--short' },
   { name: 'executable-build', run: 'scripts/release.sh --host' },
   // It starts a name server, so it gets a network of its own.

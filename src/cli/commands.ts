@@ -34,6 +34,7 @@ const COMMANDS: readonly Row[] = [
   ['doctor', () => import('./doctor.ts')],
   ['lock', () => import('./lock.ts')],
   ['healthcheck', () => import('./healthcheck.ts')],
+  ['kubernetes', () => import('./kubernetes/command.ts')],
   ['sim', () => import('./sim.ts')],
   ['test', () => import('./test.ts')],
 ];

@@ -103,7 +103,7 @@ const callerOf = async (command: Command, flags: ConfigFlags): Promise<HttpCalle
   });
 
 /** The bytes of the largest group. 0 without a leader: the change then reports why. */
-async function storedBytes(caller: HttpCaller): Promise<number> {
+export async function storedBytes(caller: HttpCaller): Promise<number> {
   try {
     return await caller.call({ path: '/metrics', read: storedBytesIn, isRepeatable: true });
   } catch (error) {

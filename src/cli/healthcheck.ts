@@ -85,7 +85,7 @@ async function problemsOf(
 }
 
 /** Null: the node is ready. */
-async function problemOf(
+export async function problemOf(
   address: Address,
   timeoutMs: number,
   access: Access,

@@ -276,6 +276,21 @@ export const TOOLS = {
     'A health check found a node or a group that does not make progress.',
     'See `/readyz?verbose` on the node named in the message.',
   ),
+  KUBERNETES_FAILED: notApplied(
+    EXIT.UNAVAILABLE,
+    'A Job of the Helm chart could not reach the API server of Kubernetes, or was refused by it.',
+    'Check that the pod of the Job may reach the API server and has its Role. Then run `helm upgrade` again.',
+  ),
+  ROLLOUT_REFUSED: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'A Job of the Helm chart found that the values do not fit the cluster or its secrets.',
+    'Take the steps in the message, or change the values. Then run `helm upgrade` again.',
+  ),
+  ROLLOUT_STALLED: notApplied(
+    EXIT.CLUSTER_UNHEALTHY,
+    'A Job of the Helm chart waited for `hooks.waitSeconds`, and its next step was still not safe or not done.',
+    'See `kubectl describe pods` and remove the cause. Then run `helm upgrade` again, or `helm rollback`.',
+  ),
   LOCK_HELD: notApplied(
     EXIT.PRECONDITION_FAILED,
     'Another client holds the lock, so `kv lock` did not run the program.',

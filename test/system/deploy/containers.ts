@@ -25,6 +25,8 @@ export interface Spec {
   readonly program?: readonly string[];
   /** Folders of this machine, by the path at which the container reads them. */
   readonly mounts: Record<string, string>;
+  /** A folder that keeps /data for a later container. */
+  readonly volume?: string;
 }
 
 export interface Container extends Started {
@@ -37,12 +39,13 @@ export class Engine {
   image: Image;
   readonly #folder: string;
   readonly #defer: Defer;
-  readonly #network = new Network();
+  readonly #network: Network;
   readonly #host: string;
   #count = 0;
 
-  constructor(image: Image, folder: string, defer: Defer) {
-    defer(() => this.#network.remove());
+  constructor(image: Image, folder: string, defer: Defer, network = new Network()) {
+    defer(() => network.remove());
+    this.#network = network;
     this.image = image;
     this.#folder = folder;
     this.#defer = defer;
@@ -59,10 +62,12 @@ export class Engine {
     const hosts = join(this.#folder, `hosts-${this.#count}`);
     const lines = specs.map((spec, at) => `${addresses[at]} ${spec.hosts.join(' ')}\n`);
     writeFileSync(hosts, `127.0.0.1 localhost\n${lines.join('')}`);
-    return specs.map((spec, at) => this.#start(spec, addresses[at]!, hosts));
+    return specs.map((spec, at) => this.start(spec, addresses[at]!, hosts));
   }
 
-  #start({ environment, args, mounts, program }: Spec, address: string, hosts: string): Container {
+  /** `hosts` is the file that becomes its /etc/hosts. */
+  start(spec: Omit<Spec, 'hosts'>, address: string, hosts: string): Container {
+    const { environment, args, mounts, program } = spec;
     const { root, user, entrypoint, command, borrowed } = this.image;
     const env = { PATH: SYSTEM_PATH };
     const settings = Object.entries({ ...this.image.environment, ...environment });
@@ -70,7 +75,7 @@ export class Engine {
     const asUser = ['setpriv', '--bounding-set=-all,+sys_chroot,+setuid,+setgid', '--no-new-privs'];
     asUser.push('env', ...settings.map(([name, value]) => `${name}=${value}`));
     asUser.push('/usr/sbin/chroot', `--userspec=${user}`, '--groups=', root);
-    const volume = mkdtempSync(join(this.#folder, 'volume-'));
+    const volume = spec.volume ?? mkdtempSync(join(this.#folder, 'volume-'));
     const folders = Object.entries({ ...borrowed, ...mounts });
     for (const [path] of folders) mkdirSync(join(root, path), { recursive: true });
     const script = [

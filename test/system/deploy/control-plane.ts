@@ -50,12 +50,13 @@ function podOf({ metadata, spec, status: { phase, conditions = [] } }: PodJson):
 
 export class ControlPlane {
   readonly kubeconfig: string;
+  readonly network = new Network();
   readonly #folder: string;
   readonly #defer: Defer;
   readonly #inside: readonly string[];
 
   constructor(folder: string, defer: Defer) {
-    const network = new Network();
+    const { network } = this;
     defer(() => network.remove());
     this.#folder = folder;
     this.#defer = defer;
@@ -87,7 +88,8 @@ export class ControlPlane {
     return path;
   }
 
-  async boot(): Promise<void> {
+  /** `more` names the controllers that are needed beside those of a StatefulSet. */
+  async boot(more: readonly string[] = []): Promise<void> {
     const token = randomUUID();
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
     const key = this.write('key.pem', `${privateKey.export({ type: 'pkcs1', format: 'pem' })}`);
@@ -102,7 +104,7 @@ export class ControlPlane {
     const api = this.start(
       'kube-apiserver',
       ...['--etcd-servers=http://127.0.0.1:2379', `--cert-dir=${this.#folder}/certificates`],
-      ...['--bind-address=127.0.0.1', '--advertise-address=10.0.0.1'],
+      ...['--bind-address=0.0.0.0', '--advertise-address=10.0.0.1', '--authorization-mode=RBAC'],
       `--token-auth-file=${this.write('tokens', `${token},test,test,system:masters\n`)}`,
       ...[`--service-account-key-file=${key}`, `--service-account-signing-key-file=${key}`],
       ...['--service-account-issuer=test', '--service-cluster-ip-range=10.96.0.0/24'],
@@ -113,7 +115,7 @@ export class ControlPlane {
     });
     const common = [`--kubeconfig=${this.kubeconfig}`, '--leader-elect=false', '--secure-port=0'];
     const controllers = 'statefulset,disruption,persistentvolume-binder,garbagecollector';
-    this.start('kube-controller-manager', ...common, `--controllers=${controllers}`);
+    this.start('kube-controller-manager', ...common, `--controllers=${[controllers, ...more]}`);
     this.start('kube-scheduler', ...common);
   }
 

@@ -84,7 +84,7 @@ const ETCD: readonly Row[] = [
   ['cert-file', 'Use --tls-cert, with --tls require.', 'security'],
   ['key-file', 'Use --tls-key, with --tls require.', 'security'],
   ['trusted-ca-file', "Use --tls-ca, with the clients' and the peers' authorities in one file.", 'security'],
-  ['*crl-file', 'There are no revocation lists. Use `kv user disable`, or change the authority.', 'security'],
+  ['*crl-file', 'Nodes read no revocation list. Revoke each certificate with `kv tls revoke`.', 'security'],
   ['peer-*cert* peer-*-file peer-*allowed-* *auto-tls *skip-client-san* client-*-file', PEER_CERTIFICATES, 'security'],
   ['client-cert-* allowed-*', CLIENT_CERTIFICATES, 'security'],
   ['self-signed-cert-validity', 'A node makes no certificate itself. Use `kv tls init --days`.'],

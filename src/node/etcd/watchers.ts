@@ -73,7 +73,7 @@ export class Watcher implements Named {
   readonly isPrefix: boolean;
   /** The watcher's own place in the history, or null if the watcher is current. */
   cursor: Cursor | null;
-  /** It guides the cursor. A current watcher has none. */
+  /** The trail guides the cursor. A current watcher has none. */
   trail: Trail | null = null;
   /** Encoded events, their bytes, and the revision of the first. */
   batch: Uint8Array[] = [];
@@ -104,7 +104,7 @@ export class Watchers {
   readonly front: Cursor = { revision: 0, position: 0 };
   /** Current watchers with a batch. */
   readonly touched = new Set<Watcher>();
-  /** Those that are behind, and neither stalled nor in the search, in the order of their turns. */
+  /** The watchers that are behind, and neither stalled nor in the search, in the order of their turns. */
   readonly due = new Set<Watcher>();
   readonly search: Search<Watcher>;
   /** The watcher whose cursor is within a revision. It goes first, so that only one such batch grows. */

@@ -27,7 +27,7 @@ export function registerEtcdMetrics({ counter, gauge }: Series, node: NodeState)
   );
   counter(
     'apex_etcd_history_reads_total',
-    'Changes read from the history for watchers that were behind.',
+    "Changes read from the history for watchers of etcd's API that were behind.",
     () => (node.etcd === null ? 0 : node.etcd.watchers.ownReads + node.etcd.watchers.search.reads),
   );
   gauge(

@@ -13,12 +13,31 @@ import { areSameKeys } from './encryption/keys.ts';
 import { manifestFile, payloadsOf } from './file.ts';
 import type { Piece } from './group-tail.ts';
 import { logBytes } from './log-file.ts';
-import { type GroupHead, type HeadManifest, headName, isBaseName, logName } from './manifest.ts';
+import {
+  type GroupHead,
+  type HeadManifest,
+  headName,
+  isBaseName,
+  logName,
+  type Manifest,
+} from './manifest.ts';
 import type { Start } from './start.ts';
 import { stateIn } from './timeline.ts';
 
 interface Queued extends Omit<Piece, 'file'> {
   readonly file: { readonly name: string; readonly packed: Promise<Buffer> } | null;
+}
+
+/**
+ * The backups from before the archive's last change of keys. One of them may have the current keys,
+ * as after a change that was undone, but the log that follows it needs other keys.
+ */
+function beforeKeyChange({ place, head, fulls }: Archive): Full[] {
+  const hasOtherKeys = (it: Manifest) => !areSameKeys(it.recipients, place.recipients?.labels);
+  if (head !== null && hasOtherKeys(head)) return fulls;
+  // An archiver may have rewritten the head, and then stopped before its first snapshot.
+  const last = fulls.findLastIndex((it) => isBaseName(it.name) && hasOtherKeys(it.manifest));
+  return fulls.slice(0, last + 1);
 }
 
 export class ArchiveWriter {
@@ -34,6 +53,8 @@ export class ArchiveWriter {
   readonly #askedAt: (number | null)[];
   /** Snapshots that the next head adds (true) or drops. */
   readonly #bases = new Map<string, boolean>();
+  /** The names from `beforeKeyChange`, as of the start. */
+  readonly #outdated: ReadonlySet<string>;
   #isChanged = true;
   /** When `hasWork` first saw the change. */
   #changedAt: number | null = null;
@@ -44,6 +65,7 @@ export class ArchiveWriter {
     this.#intervalMs = intervalMs;
     this.#groups = [...groups];
     this.#askedAt = groups.map(() => null);
+    this.#outdated = new Set(beforeKeyChange(archive).map(({ name }) => name));
   }
 
   /** `now` is by the clock of `askedAt`. */
@@ -59,8 +81,10 @@ export class ArchiveWriter {
       });
     const { fulls, place } = this.archive;
     const usable = fulls.filter(
-      ({ manifest }) =>
-        manifest.origin !== 'recover' && areSameKeys(manifest.recipients, place.recipients?.labels),
+      ({ name, manifest }) =>
+        manifest.origin !== 'recover' &&
+        !this.#outdated.has(name) &&
+        areSameKeys(manifest.recipients, place.recipients?.labels),
     );
     return usable.findLast(isContinued) ?? null;
   }

@@ -1,4 +1,5 @@
 /** What a place holds of each cluster. It reads names and manifests, and no data. */
+import type { Progress } from '../terminal/progress.ts';
 import { openFullFile } from './encryption/full-file.ts';
 import type { Omissions } from './entries/omissions.ts';
 import { BackupError, expecting } from './failure.ts';
@@ -8,6 +9,7 @@ import {
   type HeadManifest,
   headName,
   type LogRange,
+  outlineName,
   rangeInName,
   shortId,
   timeInName,
@@ -85,10 +87,23 @@ function unreadableOf({ name, storedAt }: PlaceFile, thrown: unknown): Unreadabl
   return error.code === 'BACKUP_NOT_FOUND' ? null : { name, error, time };
 }
 
-const openFull = (place: Place, file: PlaceFile): Promise<Full | Unreadable | null> =>
-  openFullFile(place, file).catch((thrown) => unreadableOf(file, thrown));
+const openFull = (
+  place: Place,
+  file: PlaceFile,
+  progress?: Progress,
+): Promise<Full | Unreadable | null> =>
+  openFullFile(place, file, progress).catch((thrown) => unreadableOf(file, thrown));
 
-export async function readArchives({ place, file }: Location): Promise<Archive[]> {
+/** The files of a folder that are ours. An outline marks a backup of any name, such as `a.apexkv.age`. */
+function backupsAmong(files: readonly PlaceFile[]): PlaceFile[] {
+  const others = new Set(files.map(({ name }) => name).filter((it) => !it.endsWith(EXTENSION)));
+  return files.filter(({ name }) => !others.has(name) || others.has(outlineName(name)));
+}
+
+export async function readArchives(
+  { place, file }: Location,
+  progress?: Progress,
+): Promise<Archive[]> {
   const archives = new Map<string, Archive>();
   const archiveOf = (id: string): Archive =>
     archives.get(id) ?? archives.set(id, newArchive(place, id)).get(id)!;
@@ -97,9 +112,9 @@ export async function readArchives({ place, file }: Location): Promise<Archive[]
     return null;
   };
   const list = async () =>
-    (await place.list(file ?? '')).filter(({ name }) =>
-      file === null ? name.endsWith(EXTENSION) : name === file,
-    );
+    file === null
+      ? backupsAmong(await place.list(''))
+      : (await place.list(file)).filter(({ name }) => name === file);
   let files = await list();
   const heads = file === null ? files.filter(({ name }) => isHead(name)) : [];
   for (const each of heads) {
@@ -116,7 +131,7 @@ export async function readArchives({ place, file }: Location): Promise<Archive[]
     if (range !== null) archiveOf(idInName(each.name)).logs.push({ ...each, ...range });
     else if (file !== null || !isHead(each.name)) fulls.push(each);
   }
-  for await (const full of inOrder(fulls, (each) => openFull(place, each))) {
+  for await (const full of inOrder(fulls, (each) => openFull(place, each, progress))) {
     if (full === null || 'error' in full) note(full);
     else archiveOf(shortId(full.manifest.cluster)).fulls.push(full);
   }

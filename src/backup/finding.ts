@@ -1,4 +1,5 @@
 /** Reads a place that `kv backup follow` may be changing. */
+import type { Progress } from '../terminal/progress.ts';
 import { type Archive, readArchives } from './archive.ts';
 import { BackupError } from './failure.ts';
 import { shortId } from './manifest.ts';
@@ -11,10 +12,14 @@ const READINGS_MAX = 8;
  * There is at least one. A head and a listing are not of one moment, so a file may only seem to be
  * missing. It reads again until it finds no new fault.
  */
-export async function findArchives(location: Location, cluster = ''): Promise<Archive[]> {
+export async function findArchives(
+  location: Location,
+  cluster = '',
+  progress?: Progress,
+): Promise<Archive[]> {
   let before = new Set<string>();
   for (let reading = 1; ; reading++) {
-    const all = await readArchives(location);
+    const all = await readArchives(location, progress);
     const found = all.filter(({ id }) => id.startsWith(shortId(cluster.toLowerCase())));
     if (found.length === 0) {
       const path = location.place.pathOf(location.file ?? '');

@@ -2,6 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { type Command, Option } from 'commander';
+import { demandRecipients } from '../backup/encryption/full-file.ts';
 import { labelsText } from '../backup/encryption/keys.ts';
 import { BackupError, runAction } from '../backup/failure.ts';
 import { findArchives } from '../backup/finding.ts';
@@ -115,14 +116,15 @@ export function register(program: Command): void {
 const sourceOf = async (command: Command, flags: Flags): Promise<Source> =>
   await Source.open(nodesIn(command), await accessOf(flags));
 
-const archivesOf = async ({ args }: Command, flags: Flags) =>
-  await findArchives(await locate(args[0]!, flags), flags.cluster);
+const archivesOf = async ({ args }: Command, flags: Flags, progress: Progress) =>
+  await findArchives(await locate(args[0]!, flags), flags.cluster, progress);
 
 const create: Action = async (command, flags, progress) => {
   const location = await locate(command.args[0]!, flags);
   const source = await sourceOf(command, flags);
   const usual = fullName(source.cluster, 'create', Date.now());
   const { place } = location;
+  await demandRecipients(location, source.cluster);
   const name = await freeName(location, usual, flags.force === true);
   const signal = stopSignal();
   try {
@@ -160,13 +162,13 @@ const follow: Action = async (command, flags, progress) => {
 };
 
 const list: Action = async (command, flags, progress) => {
-  const rows = (await archivesOf(command, flags)).flatMap(rowsOf);
+  const rows = (await archivesOf(command, flags, progress)).flatMap(rowsOf);
   progress.print(listingText(rows, formOf(flags.output)));
 };
 
 const verify: Action = async (command, flags, progress) => {
   let [count, checked, passed] = [0, 0, 0];
-  for (const archive of await archivesOf(command, flags)) {
+  for (const archive of await archivesOf(command, flags, progress)) {
     const [cold, held] = [new Set<string>(), new Map<string, number>()];
     const faults = await verifyArchive(archive, progress, cold, held);
     for (const name of cold) progress.print(`cold: ${escapeControls(archive.place.pathOf(name))}`);
@@ -193,7 +195,7 @@ const verify: Action = async (command, flags, progress) => {
 };
 
 const history: Action = async (command, flags, progress) => {
-  const archive = chooseArchive(await archivesOf(command, flags));
+  const archive = chooseArchive(await archivesOf(command, flags, progress));
   const since = flags.since === undefined ? 0 : msOf('--since', flags.since, progress);
   const until = flags.until === undefined ? Infinity : msOf('--until', flags.until, progress);
   for (const hole of holesOf(archive).filter(({ from, to }) => to >= since && from <= until)) {

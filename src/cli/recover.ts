@@ -2,6 +2,7 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { directoriesIn } from '../backup/directory.ts';
+import { demandRecipients } from '../backup/encryption/full-file.ts';
 import { withWatchdog } from '../backup/entries/watchdog.ts';
 import { BackupError, runAction } from '../backup/failure.ts';
 import { fullName } from '../backup/manifest.ts';
@@ -60,6 +61,7 @@ async function run(paths: string[], flags: Flags, progress: Progress): Promise<v
   }
   const destination = async (cluster: string, time: number) => {
     if (location === null) return null;
+    await demandRecipients(location, cluster);
     const usual = fullName(cluster, 'recover', time);
     return { place: location.place, name: await freeName(location, usual, flags.force === true) };
   };

@@ -167,7 +167,7 @@ async function restore(
   http: () => readonly Address[],
   progress: Progress,
 ) {
-  const archives = await findArchives(await locate(place, flags), flags.cluster);
+  const archives = await findArchives(await locate(place, flags), flags.cluster, progress);
   const access = await accessOf(flags);
   const { timeout: timeoutMs, match } = flags;
   const routes = await routesOf(flags.nodes, access);
@@ -182,6 +182,7 @@ async function restore(
     const complete = await planOf(archives, flags, target, progress);
     const plan = await decryptablePlan(
       omissions === null ? complete : planWithout(complete, omissions),
+      progress,
     );
     const job = { plan, target, progress, isDryRun: flags.dryRun === true };
     const { before } = flags;

@@ -9,8 +9,9 @@ import {
   generateX25519Identity,
   identityToRecipient,
 } from 'age-encryption';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { BackupError } from '../failure.ts';
+import { findArchives } from '../finding.ts';
 import { writeFull } from '../full.ts';
 import { listLogs } from '../log-file.ts';
 import { replicaAt } from '../replica.ts';
@@ -18,6 +19,7 @@ import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-
 import { type Archiver, VirtualCluster } from '../testing/virtual-archive.ts';
 import { planAt, planLatest } from '../timeline.ts';
 import { verifyArchive } from '../verify.ts';
+import { demandRecipients } from './full-file.ts';
 import { type KeyFlags, keysOf } from './keys.ts';
 import { decryptablePlan } from './plan.ts';
 
@@ -48,7 +50,7 @@ const faultsIn = async (place: MemoryPlace, ...identity: string[]) =>
 
 async function indexAt(place: MemoryPlace, ms: number, ...identity: string[]): Promise<number> {
   const archive = await archiveIn(await seenWith(place, { identity }));
-  const { groups } = await decryptablePlan(planAt(archive, ms, null));
+  const { groups } = await decryptablePlan(planAt(archive, ms, null), new Transcript());
   return (await replicaAt(archive, groups[0]!, new Transcript())).state.appliedIndex;
 }
 
@@ -109,9 +111,9 @@ test('after a change of keys, a plan names the key that only a log file needs', 
   expect(archiver.writer.base, 'a snapshot is due at once').toBe(null);
   await run(archiver, 30);
   const archive = await archiveIn(await seenWith(place, { identity: [one.file] }));
-  await expect(decryptablePlan(planAt(archive, change.time + 2000, null))).rejects.toThrow(
-    new RegExp(`BACKUP_ENCRYPTED .*-log-.* to ${two.key.slice(0, 20)}`),
-  );
+  await expect(
+    decryptablePlan(planAt(archive, change.time + 2000, null), new Transcript()),
+  ).rejects.toThrow(new RegExp(`BACKUP_ENCRYPTED .*-log-.* to ${two.key.slice(0, 20)}`));
   expect(await indexAt(place, change.time - 1000, one.file)).toBe(change.index - 1);
   expect(await indexAt(place, change.time + 2000, one.file, two.file)).toBe(change.index + 2);
   expect(await indexAt(place, cluster.now, two.file)).toBe(change.index + 30);
@@ -121,6 +123,56 @@ test('after a change of keys, a plan names the key that only a log file needs', 
   expect(around, 'each side of the change is merged').toHaveLength(2);
   expect(await faultsIn(place, one.file, two.file)).toEqual([]);
   await expect(faultsIn(place, two.file)).rejects.toThrow(/BACKUP_ENCRYPTED/);
+});
+
+test('after a return to an earlier key, later moments need only that key', async () => {
+  const { place, cluster, follow, run } = await open();
+  await run(await follow(one.key), 18);
+  await run(await follow(two.key), 1);
+  expect((await follow(one.key)).writer.base, 'only the log has the other key').toBe(null);
+  await run(await follow(two.key), 18);
+  await run(await follow(one.key), 2);
+  const archiver = await follow(one.key);
+  expect(archiver.writer.base, 'the head has the earlier key again').toBe(null);
+  await run(archiver, 18);
+  expect((await follow(one.key)).writer.base).not.toBe(null);
+  expect(await indexAt(place, cluster.now, one.file)).toBe(cluster.position(0).index);
+});
+
+test('a plain backup is not added to an encrypted archive', async () => {
+  const { place, follow, run } = await open();
+  const { id } = await archiveIn(place);
+  await demandRecipients({ place, file: null }, id);
+  await run(await follow(one.key), 18);
+  await expect(demandRecipients({ place, file: null }, id)).rejects.toThrow(/BAD_BACKUP_KEY/);
+  await demandRecipients({ place, file: null }, 'another');
+});
+
+test('a folder shows an encrypted backup of any name, and no file of another program', async () => {
+  const place = await seenWith(new MemoryPlace(), { encryptTo: [one.key] });
+  await (await LoneNode.boot()).backUp(place);
+  for (const [name, bytes] of [...place.files]) {
+    place.files.delete(name);
+    place.files.set(name.replace('.apexkv', '.apexkv.age'), bytes);
+  }
+  place.files.set('other.apexkv.age', place.files.get('full.apexkv.age')!);
+  expect(await findArchives({ place, file: null })).toMatchObject([
+    { fulls: [{ name: 'full.apexkv.age' }], unreadable: [] },
+  ]);
+});
+
+test('the scan of a backup without its outline and the check of keys show progress', async () => {
+  const { place, follow, run } = await open();
+  await run(await follow(one.key), 20);
+  const { name, bytes } = (await archiveIn(place)).fulls.at(-1)!;
+  place.files.delete(`${name}.outline`);
+  const progress = new Transcript();
+  const show = vi.spyOn(progress, 'show');
+  const location = { place: await seenWith(place, { identity: [one.file] }), file: null };
+  const [archive] = await findArchives(location, '', progress);
+  expect(show).toHaveBeenCalledWith(`scanning ${name}`, bytes, bytes, expect.any(Function));
+  await decryptablePlan(planLatest(archive!), progress);
+  expect(show).toHaveBeenCalledWith(expect.stringMatching(/^checking/), 1, expect.any(Number));
 });
 
 test('groups are read in any order, and damage anywhere in a backup or its outline is a fault', async () => {

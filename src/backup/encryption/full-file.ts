@@ -6,16 +6,30 @@
  * 2. The outline is stored before the backup appears, so a listed backup has it.
  * 3. The backup and a private key are enough for a restore. Without the outline, it is read twice.
  */
+import { type Progress, sizeText } from '../../terminal/progress.ts';
+import { escapeControls } from '../../terminal/quoting.ts';
 import { BackupError, damaged, expecting, removed } from '../failure.ts';
 import { BackupFile, manifestAfter, manifestFile } from '../file.ts';
-import { type FullManifest, type OutlineManifest, outlineName } from '../manifest.ts';
-import type { Place, PlaceFile } from '../places/place.ts';
+import { type FullManifest, type OutlineManifest, outlineName, shortId } from '../manifest.ts';
+import type { Location, Place, PlaceFile } from '../places/place.ts';
 import { keyFaultOf } from './keys.ts';
 import { decrypted, plaintextReader } from './plaintext.ts';
 
 const AGE_MAGIC = Buffer.from('age-encryption.org/');
 /** An age file ends with an authentication tag, which differs between any two files. */
 const TAG_BYTES = 16;
+
+/**
+ * Throws BAD_BACKUP_KEY if a plain backup would go into the cluster's encrypted archive. It only lists,
+ * because the machine that takes backups may have no right to read them.
+ */
+export async function demandRecipients({ place, file }: Location, cluster: string): Promise<void> {
+  if (file !== null || place.recipients !== undefined) return;
+  const files = await place.list(`${shortId(cluster)}-base-`);
+  if (!files.some(({ name }) => name.endsWith(outlineName('')))) return;
+  const cause = `the archive in ${place.pathOf('')} is encrypted, and --encrypt-to is missing`;
+  throw new BackupError('BAD_BACKUP_KEY', cause);
+}
 
 /** `place` has recipients, and `manifest` is complete when `plain` ends. Returns the file's size. */
 export async function writeEncrypted(
@@ -58,7 +72,7 @@ export async function writeEncrypted(
 }
 
 /** Opens a plain or an encrypted backup. Throws BACKUP_ENCRYPTED if it has neither outline nor key. */
-export async function openFullFile(place: Place, file: PlaceFile) {
+export async function openFullFile(place: Place, file: PlaceFile, progress?: Progress) {
   const plain = await BackupFile.open(place, file, 'full').catch(expecting('BACKUP_DAMAGED'));
   if (!(plain instanceof BackupError)) return plain;
   if (file.bytes < AGE_MAGIC.length) throw plain;
@@ -70,9 +84,11 @@ export async function openFullFile(place: Place, file: PlaceFile) {
   if (start === null || tag === null) throw removed(path);
   if (!start.equals(AGE_MAGIC)) throw plain;
   const outline = await readOutline(place, file).catch(expecting('BACKUP_DAMAGED', 'BACKUP_COLD'));
+  const label = `scanning ${escapeControls(file.name)}`;
+  const show = (bytes: number) => progress?.show(label, bytes, file.bytes, sizeText);
   const manifest =
     outline instanceof BackupError || outline?.tag !== tag.toString('hex')
-      ? await manifestAfter(path, decrypted(place, file))
+      ? await manifestAfter(path, decrypted(place, file, show))
       : await manifestIn(outline, place, path);
   if (manifest.kind !== 'full') throw damaged(path, 'is not a full backup');
   const read = plaintextReader(place, file, manifest.groups.at(-1)!.end);

@@ -11,13 +11,19 @@ import { keyNeeded } from './keys.ts';
 /** `verify` has a stream open for each snapshot, and each stream holds a few such pieces. */
 const READ_BYTES = 2 * 1024 * 1024;
 
-export function decrypted(place: Place, file: PlaceFile): AsyncGenerator<Uint8Array, void> {
+/** `show` gets the number of stored bytes that have been read. */
+export function decrypted(
+  place: Place,
+  file: PlaceFile,
+  show?: (bytes: number) => void,
+): AsyncGenerator<Uint8Array, void> {
   const path = place.pathOf(file.name);
   if (place.identities === undefined) throw keyNeeded(path, []);
   async function* stored() {
     for (let at = 0; at < file.bytes; at += READ_BYTES) {
       const bytes = await place.read(file.name, at, Math.min(file.bytes, at + READ_BYTES));
       if (bytes === null) throw removed(path);
+      show?.(at + bytes.length);
       yield bytes;
     }
   }

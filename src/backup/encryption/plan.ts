@@ -2,13 +2,14 @@
  * Finds a missing key before a restore writes anything. A restore fills one group after another, and
  * an archive's keys may have changed, so the first file that it reads does not speak for the others.
  */
+import type { Progress } from '../../terminal/progress.ts';
 import { type Archive, inOrder, type LogFile } from '../archive.ts';
 import { BackupError, expecting } from '../failure.ts';
 import { openLog, outermost } from '../log-file.ts';
 import { type GroupPlan, type Plan, stateIn } from '../timeline.ts';
 
 /** Returns the plan without the snapshots for other keys. Throws BACKUP_ENCRYPTED. */
-export async function decryptablePlan(plan: Plan): Promise<Plan> {
+export async function decryptablePlan(plan: Plan, progress: Progress): Promise<Plan> {
   const { archive } = plan;
   const manifests = [archive.head, ...archive.fulls.map(({ manifest }) => manifest)];
   if (manifests.every((it) => it?.recipients === undefined)) return plan;
@@ -20,8 +21,10 @@ export async function decryptablePlan(plan: Plan): Promise<Plan> {
   const logs = groups.flatMap((group) => replayedLogs(archive, group));
   // The replay deals with these failures, if it comes to such a file.
   const later = expecting('BACKUP_DAMAGED', 'BACKUP_COLD', 'BACKUP_NOT_FOUND');
+  let checked = 0;
   for await (const opened of inOrder(logs, (file) => openLog(archive, file).catch(later))) {
     if (!(opened instanceof BackupError) && opened.keyFault !== null) throw opened.keyFault;
+    progress.show('checking the encryption keys of log files', ++checked, logs.length);
   }
   return { ...plan, groups };
 }

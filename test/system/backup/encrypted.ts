@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { zstdDecompressSync } from 'node:zlib';
+import { timeInName } from '../../../src/backup/manifest.ts';
 import { attempt } from '../../../src/base/attempt.ts';
 import { until } from '../harness/cluster.ts';
 import { PATIENCE_MS } from '../harness/redis-server.ts';
@@ -105,6 +106,7 @@ async function archive(place: readonly string[], files: string): Promise<void> {
   const moment = 1000 * Math.ceil(Date.now() / 1000 + 0.5);
   await sleep(moment + 500 - Date.now());
   await assertRefused(source, follow, /BAD_BACKUP_KEY.*--encrypt-to is missing/);
+  await assertRefused(source, ['backup', 'create', ...place], /BAD_BACKUP_KEY/);
   const resumed = source.start([...follow, ...ENCRYPT], ARCHIVER);
   const logs = new Set<string>();
   await until('log files are merged', 2 * PATIENCE_MS, async () => {
@@ -147,6 +149,32 @@ async function archive(place: readonly string[], files: string): Promise<void> {
   await assertRestores([...place, ...wrong.identity, ...second.identity, '--match', '*'], 'late');
 }
 
+/** The archiver goes from the first key to a wrong one and back, and then prunes the wrong key's files. */
+async function pruning(place: readonly string[], files: string): Promise<void> {
+  const follow = async (key: string, ...pace: string[]) => {
+    const words = ['backup', 'follow', ...place, '--interval', '200ms', '--encrypt-to', key];
+    const archiver = source.start([...words, ...pace], ARCHIVER);
+    await archiver.untilSaid(/took the snapshot/);
+    await write(key);
+    return archiver;
+  };
+  for (const { key } of [first, wrong, first]) await (await follow(key)).finish();
+  const old = readdirSync(files).filter((name) => !name.includes('-head'));
+  const archiver = await follow(first.key, '--snapshot-every', '2s', '--keep', '2s');
+  await write('kept');
+  const written = Date.now();
+  await until('the old files are pruned', 2 * PATIENCE_MS, async () => {
+    await write('kept');
+    await sleep(300);
+    const names = readdirSync(files);
+    const hasNewer = names.some((name) => (timeInName(name) ?? 0) > written);
+    return hasNewer && !names.some((name) => old.includes(name));
+  });
+  await archiver.finish();
+  assert.match(await source.kv(['backup', 'verify', ...place, ...first.identity]), /^ok: /);
+  await assertRestores([...place, ...first.identity], 'kept');
+}
+
 async function multipart(): Promise<void> {
   const values = Array.from({ length: 300 }, () => randomBytes(65_536));
   for (const [at, value] of values.entries()) await source.client.put(`big:${at}`, value);
@@ -172,6 +200,7 @@ const CHECKS = Object.entries({
   'age decrypts a backup': ageDecrypts,
   'an archive in a folder': () => archive([join(folder, 'archive')], join(folder, 'archive')),
   'an archive in S3': () => archive(s3!.place('kv'), join(folder, 's3/buckets/backups/kv')),
+  'pruning in S3': () => pruning(s3!.place('pruned'), join(folder, 's3/buckets/backups/pruned')),
   'a backup in several parts': multipart,
   'a backup of a stopped node': recover,
 });

@@ -270,3 +270,14 @@ test('over HTTP/2 too, the gateway takes headers with Grpc-Metadata-, and answer
   expect([headers[':status'], ...seen]).toEqual([200, 'secret', true]);
   session.destroy();
 });
+
+test('a body of JSON that is too long gets its 413 only after its end', async () => {
+  const { session } = open(new HttpBench());
+  const stream = session.request({ ':method': 'POST', ':path': '/v3/kv/put' });
+  const response = once(stream, 'response');
+  const sent = new Promise((resolve) => stream.write(Buffer.alloc(8 * 1024 * 1024), resolve));
+  expect(await Promise.race([sent.then(() => 'sent'), response])).toBe('sent');
+  stream.end();
+  expect((await response)[0][':status']).toBe(413);
+  session.destroy();
+});

@@ -43,6 +43,8 @@ export class JsonStream implements Http2Stream, Framing {
   /** Null once the request is whole, or has been refused. */
   #head: RequestHead | null;
   #exchange: Exchange | null = null;
+  /** The rest of the body is dropped, and 413 follows it. curl loses a response that comes earlier. */
+  #isTooLong = false;
 
   constructor(streams: Streams, id: number, head: RequestHead) {
     this.#streams = streams;
@@ -86,12 +88,11 @@ export class JsonStream implements Http2Stream, Framing {
   receive(bytes: Uint8Array, from: number, to: number): void {
     const body = this.#body;
     const before = body.bytes.length;
-    if (this.#head === null) return;
-    if (body.used + to - from > bodyBytesMaxOf(this.#streams.http.out)) this.#respond(TOO_LONG);
-    else {
-      appendGather(body, bytes.subarray(from, to));
-      this.#hold(body.bytes.length - before);
-    }
+    if (this.#head === null || this.#isTooLong) return;
+    this.#isTooLong = body.used + to - from > bodyBytesMaxOf(this.#streams.http.out);
+    if (this.#isTooLong) return;
+    appendGather(body, bytes.subarray(from, to));
+    this.#hold(body.bytes.length - before);
   }
 
   halfClose(): void {
@@ -99,7 +100,7 @@ export class JsonStream implements Http2Stream, Framing {
     const head = this.#head;
     this.isHalfClosed = true;
     if (head === null) return;
-    const routed = route(http, head, this.#takeBody());
+    const routed = this.#isTooLong ? TOO_LONG : route(http, head, this.#takeBody());
     if ('status' in routed) this.#respond(routed);
     else {
       this.#exchange = new Exchange(http, this.#responder, { routed, head, now });

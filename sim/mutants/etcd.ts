@@ -87,7 +87,7 @@ const rows: readonly MutantRow[] = [
     note: "the leader evicts keys to make room for etcd's history",
     edits: [
       {
-        file: 'src/node/cache/room.ts',
+        file: 'src/node/cache/evictor.ts',
         find: 'countedBytes(store, target)',
         replace: 'logicalBytes(store)',
       },

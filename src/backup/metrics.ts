@@ -5,10 +5,10 @@ import http from 'node:http';
 import type { Registry } from 'prom-client';
 import { type Address, addressText } from '../client/address.ts';
 import { newSeries } from '../runtime/metrics/series.ts';
+import type { Archiver } from './archiver.ts';
 import { BackupError } from './failure.ts';
-import type { Follower } from './follower.ts';
 
-function registryOf(follower: Follower): Registry {
+function registryOf(follower: Archiver): Registry {
   const { registry, counter, gauge } = newSeries();
   const { counts, writer } = follower;
   const age = 'A restore from the archive would lose the writes of this many seconds.';
@@ -31,7 +31,7 @@ function registryOf(follower: Follower): Registry {
   return registry;
 }
 
-export async function serveMetrics(follower: Follower, address: Address): Promise<http.Server> {
+export async function serveMetrics(follower: Archiver, address: Address): Promise<http.Server> {
   const registry = registryOf(follower);
   const server = http.createServer(async (request, response) => {
     if (request.url?.split('?')[0] !== '/metrics') response.writeHead(404).end('try /metrics\n');

@@ -2,11 +2,11 @@
 
 import { isUtf8 } from 'node:buffer';
 import { type Command, Option } from 'commander';
+import { Archiver } from '../backup/archiver.ts';
 import { demandRecipients } from '../backup/encryption/full-file.ts';
 import { labelsText } from '../backup/encryption/keys.ts';
 import { BackupError, runAction } from '../backup/failure.ts';
 import { findArchives } from '../backup/finding.ts';
-import { Follower } from '../backup/follower.ts';
 import { BACKED_UP_PARTS, takeFull } from '../backup/full.ts';
 import { historyOf, type KeyEvent } from '../backup/history.ts';
 import { fullName, shortId } from '../backup/manifest.ts';
@@ -146,7 +146,7 @@ const follow: Action = async (command, flags, progress) => {
   const source = await sourceOf(command, flags);
   const { interval: intervalMs, snapshotEvery: snapshotEveryMs, keep: keepMs, metrics } = flags;
   const options = { intervalMs, snapshotEveryMs, keepMs, bufferBytes: flags.buffer };
-  const follower = await Follower.open(place, source, options, progress);
+  const follower = await Archiver.open(place, source, options, progress);
   const server = metrics === undefined ? null : await serveMetrics(follower, metrics);
   const stop = stopSignal();
   const served = metrics === undefined ? '' : `, metrics at ${addressText(metrics)}`;

@@ -8,8 +8,8 @@ import { readCursor } from '../core/protocol/resp/watching.ts';
 import { exitOnClosedStdout, note, printFailure } from '../terminal/output.ts';
 import { accessOf, type ClusterFlags, nodesOption, withAccess } from './options/access-flags.ts';
 import { databaseNumber, integerWithin, outputOption, timeoutOption } from './options/arguments.ts';
-import { Follower } from './watch/follower.ts';
 import { jsonLine, textLines } from './watch/lines.ts';
+import { Watcher } from './watch/watcher.ts';
 
 const TIMEOUT_MS = 30_000;
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
@@ -66,7 +66,7 @@ async function watch(key: string | undefined, flags: WatchFlags): Promise<number
       stop.abort(EXIT.OK);
     } else if (!hasRoom) await once(stdout, 'drain', { signal }).catch(() => {});
   };
-  const follower: Follower = new Follower(
+  const follower: Watcher = new Watcher(
     { nodes: flags.nodes, access: await accessOf(flags), timeoutMs: flags.timeout },
     {
       name: Buffer.from(key ?? flags.prefix!),

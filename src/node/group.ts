@@ -13,7 +13,7 @@ import { isSaving } from '../core/snapshots/state.ts';
 import type { ChainAt, HashesState } from '../core/state-hashes/state.ts';
 import type { StoreState } from '../core/store/state.ts';
 import type { Member, SnapshotMeta } from '../core/types.ts';
-import type { Room } from './cache/state.ts';
+import type { Evictor } from './cache/state.ts';
 import type { GroupReads } from './entries/state.ts';
 import type { IndexQuestion, IndexRound } from './feeds/read-indexes.ts';
 import type { Retry } from './reads/expiring-reads.ts';
@@ -42,7 +42,7 @@ export interface Group {
   rebuild: Rebuild | null;
   drain: Drain | null;
   /** Null unless it leads and evicts. */
-  room: Room | null;
+  evictor: Evictor | null;
   readonly freshness: Freshness;
   readonly logClock: LogClock;
   readonly batch: TurnBatch;

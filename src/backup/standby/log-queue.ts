@@ -1,8 +1,8 @@
 /** Reads a group's log ahead, because nodes keep none for a reader that is busy with a snapshot. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readEntryHeader } from '../../core/entry.ts';
+import { chunksOf } from '../archiver.ts';
 import { BackupError, expecting } from '../failure.ts';
-import { chunksOf } from '../follower.ts';
 import { entriesIn, plain } from '../replica.ts';
 import type { Source } from '../source.ts';
 

@@ -11,9 +11,9 @@ import { HOST } from '../../runtime/testing/ports.ts';
 import { Stage } from '../../runtime/testing/stage.ts';
 import { Progress } from '../../terminal/progress.ts';
 import type { Archive } from '../archive.ts';
+import { Archiver, type FollowOptions } from '../archiver.ts';
 import { BackupError } from '../failure.ts';
 import { findArchives } from '../finding.ts';
-import { Follower, type FollowOptions } from '../follower.ts';
 import { takeFull } from '../full.ts';
 import type { Chunks, Place } from '../places/place.ts';
 import { Target } from '../restore/target.ts';
@@ -138,7 +138,7 @@ export class LoneNode extends Stage {
       await this.source(),
       new AbortController(),
     ];
-    const follower = await Follower.open(place, source, { ...usual, ...given }, progress);
+    const follower = await Archiver.open(place, source, { ...usual, ...given }, progress);
     const running = follower.run(abort.signal);
     const stop = (): Promise<void> => {
       abort.abort();

@@ -9,7 +9,7 @@ import { Comparison } from '../../transfer/follow/compare.ts';
 import { catchUp } from '../../transfer/follow/cut-over.ts';
 import { Fence } from '../../transfer/follow/fence.ts';
 import { randomName } from '../../transfer/switch-over/drive.ts';
-import { ClusterFollower } from '../standby/follower.ts';
+import { ClusterImporter } from '../standby/importer.ts';
 import { lookoutFor } from '../standby/lookout.ts';
 import { ClusterOrigin } from '../standby/origin.ts';
 import { LoneNode, Transcript } from './backup-stage.ts';
@@ -42,7 +42,7 @@ export async function start(from: number | LoneNode, to: number) {
   const follow = async (): Promise<void> => {
     const said = progress.lines.length;
     running.catch(() => {});
-    running = new ClusterFollower(sides, progress).run();
+    running = new ClusterImporter(sides, progress).run();
     const hasBegun = () => progress.lines.slice(said).some((it) => /^(copied|going on)/.test(it));
     await Promise.race([running, until(hasBegun)]);
   };

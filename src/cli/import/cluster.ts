@@ -3,7 +3,7 @@
  * (docs/migrate/between-clusters.md).
  */
 
-import { ClusterFollower } from '../../backup/standby/follower.ts';
+import { ClusterImporter } from '../../backup/standby/importer.ts';
 import { lookoutFor, withImporter } from '../../backup/standby/lookout.ts';
 import { type ClusterAccess, ClusterOrigin } from '../../backup/standby/origin.ts';
 import { throwOfSource } from '../../backup/standby/source-flags.ts';
@@ -92,7 +92,7 @@ async function runStep(
   }
   connection.close();
   if (step === 'follow') {
-    await new ClusterFollower({ origin, fence, connection, ...choices }, progress).run();
+    await new ClusterImporter({ origin, fence, connection, ...choices }, progress).run();
     progress.say(`${fence.name} takes writes now, and follows ${origin.name} no more`);
     return EXIT.OK;
   }

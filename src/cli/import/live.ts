@@ -14,7 +14,7 @@ import { type CutOverOptions, cutOver, demandNoStandby } from '../../transfer/fo
 import { Fence } from '../../transfer/follow/fence.ts';
 import type { Origin } from '../../transfer/follow/origin.ts';
 import { RedisCheck } from '../../transfer/redis/check.ts';
-import { type Following, followRedis } from '../../transfer/redis/follower.ts';
+import { type Following, followRedis } from '../../transfer/redis/importer.ts';
 import { type RedisAccess, RedisOrigin } from '../../transfer/redis/origin.ts';
 import { demandSameStreams } from '../../transfer/redis/trimmed-streams.ts';
 

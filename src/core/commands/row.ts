@@ -191,7 +191,7 @@ export interface Portion {
 
 export const portion = (cells: Portion['cells'], cellWork = 0): Portion => ({ cells, cellWork });
 
-/** The columns that most rows leave out. `USUAL` has their defaults. */
+/** The columns that most rows leave out. `DEFAULT_TRAITS` has their defaults. */
 export interface Traits {
   /** Its keyspace notifications. Every `run` that writes keys has them; steps have their own. */
   readonly events: Events | null;
@@ -315,7 +315,7 @@ type Scope =
   | 'patterns'
   | 'libraries';
 
-const USUAL: Traits = {
+const DEFAULT_TRAITS: Traits = {
   events: null,
   split: null,
   effect: null,
@@ -387,7 +387,17 @@ function fieldsOf(group: string, [usage, arity, flags, keys, , summary, traits]:
   const cost: Traits['cost'] = COLLECTION_GROUPS.includes(group) ? 'cells' : other;
   const isUse = (flags & READS) !== 0;
   const all = traits?.audit ? flags | COMMAND.AUDITED : flags;
-  const fields = { arity, flags: all, keys, summary, group, ...USUAL, cost, isUse, ...traits };
+  const fields = {
+    arity,
+    flags: all,
+    keys,
+    summary,
+    group,
+    ...DEFAULT_TRAITS,
+    cost,
+    isUse,
+    ...traits,
+  };
   return { name: name!.toLowerCase(), syntax: syntax.join(' '), ...fields };
 }
 

@@ -4,7 +4,7 @@
  *
  *   reads here, and in the reader ──► the store's use counts ◄── reads at other replicas
  *                                              │                      (shared-reads.ts)
- *   writes in flight ──► the leader's choice (room.ts) ──► EVICT in the log ──► every replica
+ *   writes in flight ──► the leader (evictor.ts) ────────► EVICT in the log ──► every replica
  *
  * The store's side is core/store/cache. While no store counts uses, nothing here runs.
  */
@@ -46,7 +46,7 @@ export interface InFlight {
  * A leader's back-off after a round without a victim. It ends when the settings change, or when
  * `until` has passed and the keys have changed.
  */
-interface Rest {
+interface BackOff {
   /** This is false if the round skipped victims in flight, which apply may still spare. */
   readonly isFinal: boolean;
   readonly until: number;
@@ -57,7 +57,7 @@ interface Rest {
 }
 
 /** The state of eviction that a leader keeps for its group, for the time of one leadership. */
-export class Room {
+export class Evictor {
   readonly leading: LeaderState;
   readonly sweep: Sweep;
   readonly forecast: Forecast;
@@ -72,7 +72,7 @@ export class Room {
   isOver = false;
   /** When the leader last chose victims. */
   choseAt = 0;
-  rest: Rest | null = null;
+  backOff: BackOff | null = null;
 
   constructor(leading: LeaderState, store: StoreState) {
     this.leading = leading;

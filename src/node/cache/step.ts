@@ -4,7 +4,7 @@ import { clientKeys } from '../../core/store/state.ts';
 import { CATALOG_GROUP } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { findGroup, type NodeState } from '../state.ts';
-import { evictExcess, visitsLeft } from './room.ts';
+import { evictExcess, visitsLeft } from './evictor.ts';
 import { shareReads } from './shared-reads.ts';
 
 /** The interval between two visits of all groups: BUSY while keys are being read, and IDLE otherwise. */
@@ -54,7 +54,7 @@ function visitGroups(node: NodeState): void {
   let isBusy = false;
   for (const group of groups) {
     const { eviction } = group.store;
-    if (eviction === null) group.room = null;
+    if (eviction === null) group.evictor = null;
     if (eviction === null || eviction.unsharedReads.length === 0) continue;
     shareReads(node, group, eviction.unsharedReads);
     isBusy = true;

@@ -13,7 +13,7 @@ import { lastIndex } from '../../core/raft/log.ts';
 import type { Refusal } from '../../core/raft/out.ts';
 import { LEVEL_5 } from '../../core/settings.ts';
 import { ENTRY_BODY_BYTES_MAX, isRead, OPERATION } from '../../core/types.ts';
-import { evictAhead } from '../cache/room.ts';
+import { evictAhead } from '../cache/evictor.ts';
 import { confirmIndexQuestions } from '../feeds/read-indexes.ts';
 import { type Group, isTied } from '../group.ts';
 import { noteStage } from '../metrics/stages.ts';

@@ -171,7 +171,7 @@ function newGroup(parts: Pick<Group, 'route' | 'raft' | 'store' | 'files' | 'has
     sleep: null,
     rebuild: null,
     drain: null,
-    room: null,
+    evictor: null,
     freshness: {
       currentAt: null,
       awaited: null,

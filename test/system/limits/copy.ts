@@ -1,9 +1,9 @@
 /** A backup of the node, loaded into stores of this process. They can then follow the node's log. */
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
+import { chunksOf } from '../../../src/backup/archiver.ts';
 import { BackupError, expecting } from '../../../src/backup/failure.ts';
 import { findArchives } from '../../../src/backup/finding.ts';
-import { chunksOf } from '../../../src/backup/follower.ts';
 import { takeFull } from '../../../src/backup/full.ts';
 import { Folder } from '../../../src/backup/places/folder.ts';
 import {

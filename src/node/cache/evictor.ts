@@ -28,7 +28,7 @@ import { stepRaft } from '../replication/step-raft.ts';
 import type { NodeState } from '../state.ts';
 import { hasDiskSpace } from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
-import { type InFlight, Room } from './state.ts';
+import { Evictor, type InFlight } from './state.ts';
 
 const EXTRA_SHARE = 128;
 const EXTRA_BYTES_MAX = 256 * 1024;
@@ -42,7 +42,7 @@ const LIST_BYTES_MAX = 2 * 1024 * 1024;
 /** Between writes, the leader chooses no more victims while this many are in flight. */
 const CHOSEN_MAX = 32 * 1024;
 /** After a round without a victim, the leader backs off for 1 ms per this many keys in the store. */
-const KEYS_PER_REST_MS = 500;
+const KEYS_PER_BACK_OFF_MS = 500;
 
 const NONE: readonly number[] = [];
 
@@ -52,65 +52,65 @@ export const visitsLeft = ({ config, cache }: NodeState): number =>
 
 /** Evicts to make space for `entry`. Call it just before `entry` is proposed, if the store evicts. */
 export function evictAhead(node: NodeState, group: Group, entry: Uint8Array): void {
-  const room = roomOf(group);
-  if (room === null) return;
-  const { bytes, written } = foresee(node, group, room, entry);
-  makeRoom(node, group, room, { bytes, entryBytes: entry.length });
-  addInFlight(room, { index: lastIndex(group.raft.log) + 1, bytes, victims: NONE, written });
+  const evictor = evictorOf(group);
+  if (evictor === null) return;
+  const { bytes, written } = foresee(node, group, evictor, entry);
+  makeRoom(node, group, evictor, { bytes, entryBytes: entry.length });
+  addInFlight(evictor, { index: lastIndex(group.raft.log) + 1, bytes, victims: NONE, written });
 }
 
 /**
  * Estimates what the entry adds. A forecast looks up every key, so it is skipped while counting all
  * keys as new can do little harm.
  */
-function foresee({ summary }: NodeState, group: Group, room: Room, entry: Uint8Array) {
+function foresee({ summary }: NodeState, group: Group, evictor: Evictor, entry: Uint8Array) {
   const bytes = summary.growthOf(entry, false);
   const ceiling = ceilingUnder(unreservedQuotaBytes(group.store));
   const harmless = Math.max((ceiling - logicalBytes(group.store)) / 2, ceiling / EXTRA_SHARE);
-  if (room.addedBytes + bytes <= harmless) return { bytes, written: NONE };
-  return room.forecast.read(summary, entry);
+  if (evictor.addedBytes + bytes <= harmless) return { bytes, written: NONE };
+  return evictor.forecast.read(summary, entry);
 }
 
 /** Evicts what exceeds the target. Call it after apply. Returns when to call it again. */
 export function evictExcess(node: NodeState, group: Group): number {
-  const room = roomOf(group);
-  if (room === null || room.sweep.chosen.size > CHOSEN_MAX) return Number.POSITIVE_INFINITY;
-  makeRoom(node, group, room, { bytes: 0, entryBytes: 0 });
-  const isUnfinished = visitsLeft(node) <= 0 && room.rest === null;
+  const evictor = evictorOf(group);
+  if (evictor === null || evictor.sweep.chosen.size > CHOSEN_MAX) return Number.POSITIVE_INFINITY;
+  makeRoom(node, group, evictor, { bytes: 0, entryBytes: 0 });
+  const isUnfinished = visitsLeft(node) <= 0 && evictor.backOff === null;
   return isUnfinished ? node.now + 1 : Number.POSITIVE_INFINITY;
 }
 
 /** Returns the leader's state of eviction, brought up to date, or null if this node may not evict now. */
-function roomOf(group: Group): Room | null {
+function evictorOf(group: Group): Evictor | null {
   const { store, raft } = group;
   const { leading } = raft;
-  if (leading === null || store.eviction === null) group.room = null;
+  if (leading === null || store.eviction === null) group.evictor = null;
   if (leading === null || store.eviction === null || leading.transfer !== null) return null;
-  if (group.room?.leading !== leading) {
-    group.room = new Room(leading, store);
+  if (group.evictor?.leading !== leading) {
+    group.evictor = new Evictor(leading, store);
   }
-  const { room } = group;
-  const { inFlight } = room;
+  const { evictor } = group;
+  const { inFlight } = evictor;
   // Raft may have refused the entry that was proposed last.
-  if ((inFlight.at(-1)?.index ?? 0) > lastIndex(raft.log)) forget(room, inFlight.pop()!);
+  if ((inFlight.at(-1)?.index ?? 0) > lastIndex(raft.log)) forget(evictor, inFlight.pop()!);
   while (inFlight.length > 0 && inFlight[0]!.index <= store.appliedIndex) {
-    forget(room, takeFirst(inFlight));
+    forget(evictor, takeFirst(inFlight));
   }
-  if (room.last !== null && room.last.index <= store.appliedIndex) room.last = null;
-  return room;
+  if (evictor.last !== null && evictor.last.index <= store.appliedIndex) evictor.last = null;
+  return evictor;
 }
 
-function addInFlight(room: Room, entry: InFlight): void {
-  room.inFlight.push(entry);
-  if (entry.bytes > 0) room.addedBytes += entry.bytes;
-  else room.freedBytes -= entry.bytes;
+function addInFlight(evictor: Evictor, entry: InFlight): void {
+  evictor.inFlight.push(entry);
+  if (entry.bytes > 0) evictor.addedBytes += entry.bytes;
+  else evictor.freedBytes -= entry.bytes;
 }
 
-function forget(room: Room, { bytes, victims, written }: InFlight): void {
-  if (bytes > 0) room.addedBytes -= bytes;
-  else room.freedBytes += bytes;
-  room.forecast.forget(written);
-  for (const id of victims) room.sweep.chosen.delete(id);
+function forget(evictor: Evictor, { bytes, victims, written }: InFlight): void {
+  if (bytes > 0) evictor.addedBytes -= bytes;
+  else evictor.freedBytes += bytes;
+  evictor.forecast.forget(written);
+  for (const id of victims) evictor.sweep.chosen.delete(id);
 }
 
 /** The entry that is about to be proposed: what it may add, and its own size. */
@@ -119,19 +119,19 @@ interface Coming {
   readonly entryBytes: number;
 }
 
-function makeRoom(node: NodeState, group: Group, room: Room, coming: Coming): void {
+function makeRoom(node: NodeState, group: Group, evictor: Evictor, coming: Coming): void {
   const { store } = group;
   const eviction = store.eviction!;
   const quotaBytes = unreservedQuotaBytes(store);
   const ceiling = ceilingUnder(quotaBytes);
   const target = Math.min(eviction.shareBytes, ceiling);
   const storedBytes = countedBytes(store, target);
-  const keptBytes = storedBytes - room.freedBytes;
-  const expected = keptBytes + room.addedBytes + coming.bytes;
-  const wasExhausted = room.last?.isExhausted ?? eviction.isExhausted;
+  const keptBytes = storedBytes - evictor.freedBytes;
+  const expected = keptBytes + evictor.addedBytes + coming.bytes;
+  const wasExhausted = evictor.last?.isExhausted ?? eviction.isExhausted;
   // While the cache is exhausted, apply refuses writes beyond the target too.
   const excess = Math.max(keptBytes - target, expected - (wasExhausted ? target : ceiling));
-  room.isOver &&= storedBytes > target;
+  evictor.isOver &&= storedBytes > target;
   if (excess <= 0 && !wasExhausted) return;
   if (!eviction.leased.isKnown || !hasSpaceFor(node, coming.entryBytes)) return;
   // The catalog must not be read in the middle of an entry. Apply checks this too.
@@ -139,18 +139,18 @@ function makeRoom(node: NodeState, group: Group, room: Room, coming: Coming): vo
 
   // Only a round that begins after the group has exceeded its target shows that it is exhausted.
   const isOver = storedBytes > target;
-  if (isOver && !room.isOver) endRest(room);
-  room.isOver = isOver;
+  if (isOver && !evictor.isOver) endBackOff(evictor);
+  evictor.isOver = isOver;
   const victims = new Victims();
-  if (excess > 0 && !isResting(node, group, room)) {
+  if (excess > 0 && !isBackingOff(node, group, evictor)) {
     const extra = Math.min(target / EXTRA_SHARE, EXTRA_BYTES_MAX);
     const needs = { wanted: excess + extra, urgent: expected - quotaBytes };
-    choose(node, group, { room, victims }, needs);
+    choose(node, group, { evictor, victims }, needs);
   }
-  const hasNone = room.sweep.chosen.size === 0 && excess > 0;
-  const isExhausted = hasNone && (wasExhausted || (isOver && room.rest?.isFinal === true));
+  const hasNone = evictor.sweep.chosen.size === 0 && excess > 0;
+  const isExhausted = hasNone && (wasExhausted || (isOver && evictor.backOff?.isFinal === true));
   if (victims.ids.length === 0 && isExhausted === wasExhausted) return;
-  propose(node, group, { room, victims }, { isExhausted, entryBytes: coming.entryBytes });
+  propose(node, group, { evictor, victims }, { isExhausted, entryBytes: coming.entryBytes });
 }
 
 class Victims {
@@ -160,37 +160,37 @@ class Victims {
 }
 
 interface Choice {
-  readonly room: Room;
+  readonly evictor: Evictor;
   readonly victims: Victims;
 }
 
-function isResting({ now }: NodeState, { store }: Group, room: Room): boolean {
-  const { rest } = room;
-  if (rest === null) return false;
-  const isSame = rest.isFinal
-    ? rest.revision === store.revision
-    : rest.index === store.appliedIndex;
-  if (rest.settings === store.settings && (now < rest.until || isSame)) return true;
-  endRest(room);
+function isBackingOff({ now }: NodeState, { store }: Group, evictor: Evictor): boolean {
+  const { backOff } = evictor;
+  if (backOff === null) return false;
+  const isSame = backOff.isFinal
+    ? backOff.revision === store.revision
+    : backOff.index === store.appliedIndex;
+  if (backOff.settings === store.settings && (now < backOff.until || isSame)) return true;
+  endBackOff(evictor);
   return false;
 }
 
-function endRest(room: Room): void {
-  room.rest = null;
-  room.sweep.beginRound();
+function endBackOff(evictor: Evictor): void {
+  evictor.backOff = null;
+  evictor.sweep.beginRound();
 }
 
 function choose(
   node: NodeState,
   { store }: Group,
-  { room, victims }: Choice,
+  { evictor, victims }: Choice,
   { wanted, urgent }: { readonly wanted: number; readonly urgent: number },
 ): void {
   const eviction = store.eviction!;
-  const { sweep } = room;
-  const isBusy = wanted >= BUSY_BYTES_PER_MS * (node.now - room.choseAt + 1);
+  const { sweep } = evictor;
+  const isBusy = wanted >= BUSY_BYTES_PER_MS * (node.now - evictor.choseAt + 1);
   const sample = isBusy ? SAMPLE.BUSY : SAMPLE.CAREFUL;
-  room.choseAt = node.now;
+  evictor.choseAt = node.now;
   while (victims.bytes < wanted && victims.list.used < LIST_BYTES_MAX && !sweep.isBarren) {
     const left = visitsLeft(node);
     if (left <= 0 && (victims.bytes >= urgent || -2 * left > node.cache.visitedKeys)) return;
@@ -201,24 +201,24 @@ function choose(
       const id = sweep.ids[at]!;
       victims.ids.push(id);
       sweep.chosen.add(id);
-      if (room.forecast.isWritten(id)) continue;
+      if (evictor.forecast.isWritten(id)) continue;
       victims.bytes += logicalBytesOf(record, store.settings!.featureLevel);
     }
   }
   if (!sweep.isBarren) return;
   const isFinal = sweep.chosen.size === 0;
-  const until = node.now + (isFinal ? Math.floor(clientKeys(store) / KEYS_PER_REST_MS) : 0);
+  const until = node.now + (isFinal ? Math.floor(clientKeys(store) / KEYS_PER_BACK_OFF_MS) : 0);
   const { revision, appliedIndex: index } = store;
-  room.rest = { isFinal, until, revision, index, settings: store.settings! };
+  evictor.backOff = { isFinal, until, revision, index, settings: store.settings! };
 }
 
 function propose(
   node: NodeState,
   group: Group,
-  { room, victims }: Choice,
+  { evictor, victims }: Choice,
   { isExhausted, entryBytes }: { readonly isExhausted: boolean; readonly entryBytes: number },
 ): void {
-  const bytes = victims.list.entry(room.sweep.cacheKeys, isExhausted);
+  const bytes = victims.list.entry(evictor.sweep.cacheKeys, isExhausted);
   writeOrigins(bytes, []);
   const count = victims.list.commands;
   const entryKind = ENTRY_KIND.COMMANDS;
@@ -227,9 +227,9 @@ function propose(
     : null;
   if (outcome?.kind === 'accepted') {
     const { index } = outcome;
-    addInFlight(room, { index, bytes: 0 - victims.bytes, victims: victims.ids, written: NONE });
-    room.last = { index, isExhausted };
-  } else for (const id of victims.ids) room.sweep.chosen.delete(id);
+    addInFlight(evictor, { index, bytes: 0 - victims.bytes, victims: victims.ids, written: NONE });
+    evictor.last = { index, isExhausted };
+  } else for (const id of victims.ids) evictor.sweep.chosen.delete(id);
 }
 
 const hasSpaceFor = (node: NodeState, bytes: number): boolean =>

@@ -60,7 +60,7 @@ interface Sides {
   readonly sparesSuccessor?: boolean;
 }
 
-export class ClusterFollower {
+export class ClusterImporter {
   readonly #origin: ClusterOrigin;
   readonly #fence: Fence;
   readonly #connection: ClusterConnection;

@@ -32,7 +32,7 @@ export interface FollowOptions extends UpkeepOptions {
   readonly bufferBytes: number;
 }
 
-export class Follower {
+export class Archiver {
   readonly counts = { gaps: 0, failures: 0 };
   readonly writer: ArchiveWriter;
   readonly #source: Source;
@@ -60,7 +60,7 @@ export class Follower {
 
   static async open(place: Place, source: Source, options: FollowOptions, progress: Progress) {
     useHelper();
-    return new Follower(await startOf(place, source), source, options, progress);
+    return new Archiver(await startOf(place, source), source, options, progress);
   }
 
   /** How much a restore from the archive would lose now. */

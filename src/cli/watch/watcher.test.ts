@@ -4,8 +4,8 @@ import { closeCluster, until } from '../../runtime/testing/cluster.ts';
 import { HOST } from '../../runtime/testing/ports.ts';
 import { stageOfAll } from '../../runtime/testing/stage.ts';
 import { openClient } from '../client/connect.ts';
-import { Follower } from './follower.ts';
 import { jsonLine, textLines } from './lines.ts';
+import { Watcher } from './watcher.ts';
 
 const stage = stageOfAll(3);
 const PATIENCE_MS = 60_000;
@@ -14,7 +14,7 @@ function follow(after: string | null, given = 3) {
   const nodes = stage.members.map(({ listeners }) => ({ host: HOST, port: listeners.ports.port }));
   const stop = new AbortController();
   const lines: string[] = [];
-  const follower = new Follower(
+  const follower = new Watcher(
     { nodes: nodes.slice(0, given), access: ANONYMOUS, timeoutMs: PATIENCE_MS },
     { name: 'app/', isPrefix: true, database: 0, after, hasValues: true },
     {

@@ -41,7 +41,7 @@ const isOwnFault = ({ code }: Pick<Failure, 'code'>): boolean =>
 const rankOf = (code: ErrorCode): number =>
   code === 'COMPACTED' ? 2 : Number(isOwnFault({ code }));
 
-export class Follower {
+export class Watcher {
   /** All changes through it have been printed. */
   cursor: string | null;
   /** Whether the current node has served the watch. */

@@ -43,6 +43,9 @@ function secureAgent(tls: NodeTls, node: number): https.Agent {
   return new https.Agent({
     ...POOL,
     ca: [set.ca],
+    // The peer may run with `--tls-client-auth require`, even if this node does not yet.
+    cert: set.node.cert,
+    key: set.node.key,
     ...expecting(PEER_SERVER_NAME, (certificate) => {
       if (tls.isRevoked(certificate)) return new Error('the certificate was revoked');
       const identities = identitiesOf(certificate);

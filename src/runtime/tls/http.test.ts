@@ -1,12 +1,14 @@
 import { once } from 'node:events';
 import http from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
+import { Members } from '../api/members.ts';
 import { listen } from '../net/listeners.ts';
 import { openTestTls, until } from '../testing/cluster.ts';
 import { HOST } from '../testing/ports.ts';
 import { stageOfTest } from '../testing/stage.ts';
-import { Caller, testAuthority } from '../testing/tls.ts';
-import { acceptTls, securityOf } from './http.ts';
+import { Caller, TestLog, testAuthority } from '../testing/tls.ts';
+import { acceptTls, securityOf, tlsRefusal } from './http.ts';
+import { NodeTls } from './node-tls.ts';
 
 const stage = stageOfTest();
 
@@ -54,4 +56,36 @@ test('a route learns whether a request is encrypted, and whose certificate it ha
   await once(server, 'connection');
   closeEarly();
   expect(await silent.closed).toBe('');
+});
+
+test('a node reaches a peer that requires client certificates, and is no user there', async () => {
+  const authority = await testAuthority();
+  const own = await openTestTls('require', 1, await authority.node(1));
+  const peer = await NodeTls.open('require', {
+    files: { node: await authority.node(2), public: null, ca: authority.ca },
+    holder: { node: 2, hasPeers: true, advertised: null, trustsCommonNames: true },
+    log: new TestLog().log,
+    requiresClientCertificates: true,
+  });
+  if ('code' in peer) throw new Error(peer.detail);
+  const server = http.createServer((request, response) => {
+    response.end(JSON.stringify(tlsRefusal(peer, request, '/') ?? securityOf(request)));
+  });
+  acceptTls(server, peer);
+  const port = await listen(server, HOST, 0);
+  const members = new Members({
+    self: 1,
+    addresses: () => new Map([[2, `${HOST}:${port}`]]),
+    ownPort: 0,
+    peerPortOf: () => port,
+    urlPattern: null,
+    tls: own,
+  });
+  onTestFinished(() => {
+    for (const part of [members, server, own, peer]) part.close();
+  });
+  expect(await members.get(members.peers[0]!, '/', 30_000)).toEqual({
+    isEncrypted: true,
+    user: null,
+  });
 });

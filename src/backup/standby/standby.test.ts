@@ -1,6 +1,7 @@
 /** Real clusters of one node follow each other. test/system/moving has processes, and kills them. */
 import { expect, test } from 'vitest';
 import type { Word } from '../../../clients/js/apex_kv.mjs';
+import { CLOCK_ERROR_MS, etcdRevisionAt } from '../../core/switch-over/revisions.ts';
 import {
   allOfEtcd,
   beforeChange,
@@ -148,7 +149,9 @@ test('a source opens again if the cut-over fails, and a promotion ends the lease
   expect(progress.lines.join('\n')).toMatch(/group 0: it has the entries up to \d+; writes after/);
   expect(`${await target.run('KEYS *')} ${await target.run('GET kept')}`).toBe('kept 3');
   const [before, after] = [await allOfEtcd(source), await allOfEtcd(target)];
-  expect(Number(after.header.revision)).toBeLessThan(1e14);
+  const { time } = await sides.fence.status(0);
+  const ofLaterRestore = etcdRevisionAt(time + 2 * CLOCK_ERROR_MS, []);
+  expect(Number(after.header.revision)).toBeLessThan(Math.min(ofLaterRestore, 1e14));
   expect(after.kvs).toEqual(before.kvs!.filter(({ key }) => key === btoa('kept')));
   expect(Number(after.header.revision)).toBeGreaterThan(Number(before.header.revision));
   expect(`${await target.run('AUDIT READ 0 9 promote')}`).toContain('PROMOTE');

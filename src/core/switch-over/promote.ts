@@ -1,5 +1,5 @@
 /** Opens a standby without its source. */
-import { etcdRevisionAt, REVISION_MARGIN, revisionAt } from './revisions.ts';
+import { CLOCK_ERROR_MS, etcdRevisionAt, REVISION_MARGIN, revisionAt } from './revisions.ts';
 import { ask, demand, read, refuse } from './rounds.ts';
 import type { Procedure, SwitchState } from './state.ts';
 import {
@@ -71,10 +71,13 @@ function floorOf(statuses: Statuses): number {
   return highest + REVISION_MARGIN;
 }
 
-/** The same for etcd's keys. */
+/**
+ * Returns such a revision for etcd's keys. Their revision follows the clock more slowly, so with
+ * REVISION_MARGIN it would lie above that of any restore in the next minutes.
+ */
 function etcdFloorOf(statuses: Statuses): number {
   const facts = marksOf(statuses).flatMap((mark) => mark.facts ?? []);
   const now = facts.reduce((most, { time }) => Math.max(most, time), statuses[0]!.time);
   const known = facts.filter(({ etcdRevision }) => etcdRevision > 0);
-  return etcdRevisionAt(now, known) + REVISION_MARGIN;
+  return etcdRevisionAt(now + CLOCK_ERROR_MS, known);
 }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { defaultQuotaBytes } from '../../runtime/memory/limit.ts';
 import { HOST } from '../../runtime/testing/ports.ts';
 import { archiveIn, LoneNode, MemoryPlace, Transcript } from '../testing/backup-stage.ts';
 import { planAt, planLatest } from '../timeline.ts';
@@ -99,4 +100,14 @@ test("a cluster with etcd's keys is not empty, and a new attempt drops those of 
     expect(reply.message).toMatch(/restored/);
   await target.restore(plan);
   expect((await list(target)).kvs).toBeUndefined();
+});
+
+test('a cluster that its reserve has taken beyond the quota gets a quota that fits', async () => {
+  const source = await LoneNode.boot({ quotaBytes: 100_000 });
+  const target = await LoneNode.boot({ quotaBytes: defaultQuotaBytes(1) });
+  await source.run('SETRANGE backlog 90000 v');
+  await source.run('SETTINGS SET etcd-reserve 50000');
+  await put(source, 'a', 'v'.repeat(40_000));
+  const report = await target.restore(await source.backUp(), { isDryRun: true });
+  expect(report).toMatchObject({ keys: 2, settings: { quota: 1024 * 1024 } });
 });

@@ -37,10 +37,12 @@ export async function chooseQuota(job: QuotaJob, first: StoreState, status: Grou
   if (status.quota !== defaultQuotaBytes(groups)) {
     return status.quota === share ? share : named(status.quota, 'the cluster keeps its own');
   }
-  if (groups === before && share <= QUOTA_BYTES_MAX) return share;
   if (share > QUOTA_BYTES_MAX) return named(QUOTA_BYTES_MAX, 'a group holds no more');
-  const needed = groups === 1 ? 0 : await fullestBytes(job, first, status);
-  if (needed <= share) return named(share, null);
+  const isSpreadAnew = groups > 1 && groups !== before;
+  // etcd's keys can exceed the total: by a reserve, or because they had a group of their own.
+  const mayNotFit = isSpreadAnew || (groups === 1 && (first.etcd?.keys ?? 0) > 0);
+  const needed = mayNotFit ? await fullestBytes(job, first, status) : 0;
+  if (needed <= share) return groups === before ? share : named(share, null);
   const raised = Math.min(Math.ceil((needed * ROOM) / MIB) * MIB, QUOTA_BYTES_MAX);
   return named(raised, `the fullest group needs ${sizeText(needed)}`);
 }

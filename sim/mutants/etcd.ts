@@ -101,6 +101,24 @@ const rows: readonly MutantRow[] = [
     edits: [{ file: 'src/core/store/etcd/share.ts', find: ' + reservedBytes;', replace: ';' }],
   },
   {
+    id: 'ETCD30',
+    tier: 'directed',
+    violates: ['SMS'],
+    note: 'a write takes effect although its response is too large',
+    edits: [
+      { file: 'src/core/store/etcd/txn.ts', find: 'if (isMeasured && ', replace: 'if (false && ' },
+    ],
+  },
+  {
+    id: 'ETCD31',
+    tier: 'directed',
+    violates: ['SMS'],
+    note: 'a restored key loses its lease, and never expires',
+    edits: [
+      { file: 'src/core/store/etcd/restore.ts', find: 'restored, lease.id)', replace: 'restored)' },
+    ],
+  },
+  {
     id: 'ETCD16',
     tier: 'directed',
     violates: ['SMS'],

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { ETCD_ERROR } from '../../src/core/etcd/errors.ts';
 import { logicalBytes } from '../../src/core/store/state.ts';
 import { startScenario } from './directed.ts';
-import { bytes, ScriptedEtcdClient } from './etcd-client.ts';
+import { bytes, ScriptedEtcdClient, under } from './etcd-client.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 
 const VALUE = 'v'.repeat(1000);
@@ -102,4 +102,29 @@ test('the limits of a request follow their settings', () => {
   ]);
   configure('etcd-max-request 3mb etcd-max-txn-ops 129');
   expect(errorsWith(2_100_000)).toEqual(['', '']);
+});
+
+test('a write that is refused for the size of its response has changed nothing', () => {
+  const { scenario, leader, etcd } = start(3, 'quota 1000000');
+  const revision = etcd.put('/large', 'v'.repeat(100_000));
+  const watch = etcd.watch(under('/'));
+  // The reads alone stay below 8 MiB. The previous value of the delete exceeds that.
+  const reads = Array.from({ length: 83 }, () => ({ requestRange: under('/') }));
+  const removal = { ...under('/'), prevKv: true };
+  const success = [
+    { requestPut: { key: bytes('other') } },
+    ...reads,
+    { requestDeleteRange: removal },
+  ];
+  expect(etcd.start('Txn', { success }).end()).toBe(ETCD_ERROR.WRITE_REPLY_TOO_LARGE.text);
+  scenario.kill(leader);
+  scenario.awaitNewLeader(leader);
+  scenario.start(leader);
+  scenario.converge();
+  expect(scenario.replicas().map(({ store }) => store.etcd!.revision)).toEqual(
+    Array(3).fill(revision),
+  );
+  expect([etcd.list('other'), watch.responses]).toEqual([[], []]);
+  expect(etcd.ask('DeleteRange', removal).prevKvs).toMatchObject([{ modRevision: revision }]);
+  scenario.finish();
 });

@@ -1,6 +1,7 @@
 /** A group that is being restored refuses its clients, whatever happens to its nodes. */
 import { expect, test } from 'vitest';
 import { startScenario } from './directed.ts';
+import { ScriptedEtcdClient } from './etcd-client.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
 
 const OK = '+OK\r\n';
@@ -20,7 +21,7 @@ function start() {
 
 type Scenario = ReturnType<typeof start>['scenario'];
 
-test.each<[string, (scenario: Scenario) => void]>([
+const FAULTS: [string, (scenario: Scenario) => void][] = [
   [
     'a new leader',
     (scenario) => {
@@ -39,7 +40,9 @@ test.each<[string, (scenario: Scenario) => void]>([
     },
   ],
   ['a replaced disk', (scenario) => scenario.replaceDisk(scenario.follower())],
-])('a restore keeps clients out, and its revisions high, through %s', (_, fault) => {
+];
+
+test.each(FAULTS)('a restore keeps clients out, and its revisions high, through %s', (_, fault) => {
   const { scenario, ask, fill, revisions } = start();
   expect(ask(`BACKUP BEGIN 0 one ${FLOOR}`)).toEqual([OK]);
   expect(fill('one', 'SET a 1')).toBe(`*2\r\n${OK}${OK}`);
@@ -54,6 +57,31 @@ test.each<[string, (scenario: Scenario) => void]>([
   expect(revisions()).toEqual(Array(3).fill(FLOOR + 3));
   scenario.finish();
 });
+
+test.each(FAULTS)(
+  "etcd's restored leases last for their TTL, and no longer, after %s",
+  (_, fault) => {
+    const { scenario, ask } = start();
+    const run = (...lines: string[]): void => {
+      for (const line of lines) expect(ask(`BACKUP ${line}`)).toEqual([OK]);
+    };
+    run('BEGIN 0 one 5', 'ETCDBEGIN 0 one 50', 'ETCDLEASE 0 one 8 9000 /dropped v 2 2 1');
+    run('BEGIN 0 two 5', 'ETCDBEGIN 0 two 50', 'ETCDFILL 0 two /plain v 2 3 2');
+    run('ETCDLEASE 0 two 7 9000 /a v 4 4 1');
+    fault(scenario);
+    scenario.converge();
+    expect(ask('BACKUP ETCDLEASE 0 one 8 9000')).toEqual([CLOSED]);
+    run('ETCDLEASE 0 two 7 9000 /b v 5 5 1', 'ETCDLEASE 0 two 7 3', 'END 0 two');
+    expect(ask('BACKUP ETCDLEASE 0 two 7 9000')).toEqual([CLOSED]);
+    const etcd = new ScriptedEtcdClient(scenario, scenario.follower());
+    scenario.pass(2000);
+    expect(etcd.ask('LeaseLeases', {}).leases).toEqual([{ id: 7n }]);
+    expect(etcd.list('/')).toEqual(['/a=v', '/b=v', '/plain=v']);
+    scenario.pass(2000);
+    expect(etcd.list('/')).toEqual(['/plain=v']);
+    scenario.finish();
+  },
+);
 
 test('a second attempt drops the keys of the first, and locks it out', () => {
   const { scenario, ask, fill, revisions } = start();

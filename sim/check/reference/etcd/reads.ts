@@ -24,7 +24,7 @@ const order = <Value>(left: Value, right: Value): number =>
   Number(left > right) - Number(left < right);
 
 export function rangeAt(
-  history: EtcdHistory,
+  history: Pick<EtcdHistory, 'at'>,
   present: number,
   range: Message<'RangeRequest'>,
 ): Draft<'RangeResponse'> {

@@ -14,6 +14,7 @@ import { type Answer, answer } from '../answer.ts';
 import { bytesOf } from '../commands.ts';
 import { ALL, EtcdHistory, type KeyValue, text } from './history.ts';
 import { decide, type Operation, operationsOf, rangeAt, respond } from './reads.ts';
+import { isTooLarge } from './reply-size.ts';
 
 interface Host {
   readonly time: number;
@@ -60,6 +61,7 @@ const NO_STEP = {
   requestDeleteRange: null,
   requestTxn: null,
 };
+const NO_ROOM = 'QUOTA_EXCEEDED the keys do not fit';
 const COUNTERS_BYTES = 64 + 1 + 64;
 const LEASE_BYTES = 64 + 9 + 16;
 
@@ -158,7 +160,7 @@ export class ReferenceEtcd {
       if ('id' in it || it.lease !== 0n) growth += 256;
       if ('key' in it && it.version > 0) growth += 2 * it.key.length + it.value.length + 384;
     }
-    if (growth > 0 && growth > this.#room) return 'QUOTA_EXCEEDED the keys do not fit';
+    if (growth > 0 && growth > this.#room) return NO_ROOM;
     this.#host.keys.hasHadCollections = true;
     history.compactTo(revision);
     this.compacted = history.revision + 1;
@@ -177,6 +179,38 @@ export class ReferenceEtcd {
         history.replace(it);
       }
     }
+    this.#count();
+    return null;
+  }
+
+  /** BACKUP ETCDBEGIN. */
+  beginRestore(floor: number): void {
+    const { history } = this;
+    this.#host.keys.hasHadCollections = true;
+    for (const kv of history.at(history.revision, ALL)) history.replace({ ...kv, version: 0 });
+    this.leases.clear();
+    history.compactTo(Math.max(history.revision, floor) + 1);
+    this.compacted = history.revision;
+    this.#swept = { revision: history.revision, position: 0 };
+    this.#lastLeaseId = 0n;
+    this.#count();
+  }
+
+  /** Adds a key of BACKUP ETCDFILL or ETCDLEASE. Returns why it is refused, or null. */
+  restoreKey(kv: KeyValue): string | null {
+    if (kv.modRevision >= this.compacted)
+      return 'the revision of a key is not below the restored one';
+    if (this.#find(kv.key) !== null) return 'a key comes twice';
+    if (2 * kv.key.length + kv.value.length + 384 > this.#room) return NO_ROOM;
+    this.history.replace(kv);
+    this.#count();
+    return null;
+  }
+
+  /** Starts the lease of BACKUP ETCDLEASE. Returns why it is refused, or null. */
+  restoreLease(id: bigint, ttl: number): string | null {
+    if (!this.leases.has(id) && this.#room < 256) return NO_ROOM;
+    this.leases.set(id, { ttl, deadline: this.#host.time + 1000 * ttl });
     this.#count();
     return null;
   }
@@ -307,6 +341,8 @@ export class ReferenceEtcd {
     const decided = decide(history, history.revision, txn);
     const operations = operationsOf(decided);
     const firstError = () => operations.map((it) => this.#errorOf(it)).find((it) => it !== null);
+    const isMeasured = this.#host.settings.featureLevel >= 6 && firstError() === undefined;
+    if (isMeasured && isTooLarge(history, decided)) return ETCD_ERROR.WRITE_REPLY_TOO_LARGE;
     let growth = 0;
     for (const { requestPut: put } of operations) {
       const value = put?.ignoreValue === true ? this.#find(put.key)?.value : put?.value;

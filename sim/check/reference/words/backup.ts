@@ -1,10 +1,12 @@
 /**
  * The start and the end of a restore, as docs/internals/protocol/commands.md describes them. The
- * simulator names the right group and a valid revision, and restores no users.
+ * simulator names the right group and valid revisions, keys and leases, and restores no users.
  */
 import { STATUS } from '../../../../src/core/types.ts';
+import { bytesOf } from '../commands.ts';
 import type { Draft } from '../draft.ts';
 import { CATALOG, type KeySpace, NEVER } from '../key-space.ts';
+import { LEVEL } from '../operands.ts';
 import { fail, OK, type Rows, upper } from './row.ts';
 
 const RECORD = 'restore';
@@ -27,7 +29,8 @@ export function refusalOf(keys: KeySpace, commands: readonly (readonly string[])
   if (!has('BACKUP'))
     return attempt === null || has('ACL', 'MEMBER', 'GROUPS', 'SETTINGS') ? null : STATUS.RESTORING;
   const [name, verb, , own] = commands[0]!;
-  if (upper(`${name} ${verb}`) === 'BACKUP FILL') return own === attempt ? null : STATUS.RESTORING;
+  if (/^BACKUP (FILL|ETCD\w+)$/.test(upper(`${name} ${verb}`)))
+    return own === attempt ? null : STATUS.RESTORING;
   return commands.length > 1 ? STATUS.MALFORMED : null;
 }
 
@@ -48,8 +51,44 @@ function end(draft: Draft, _group: string, attempt: string) {
   return OK;
 }
 
+function etcdOf(draft: Draft) {
+  if (draft.isChanged) fail('it cannot follow a write in its transaction');
+  return draft.etcd;
+}
+
+function beginEtcd(draft: Draft, _group: string, _attempt: string, floor: string) {
+  etcdOf(draft).beginRestore(Number(floor));
+  return OK;
+}
+
+function addEtcdKeys(draft: Draft, lease: bigint, words: readonly string[]) {
+  for (let at = 0; at < words.length; at += 5) {
+    const [key, value, created, modified, version] = words.slice(at, at + 5);
+    const refusal = etcdOf(draft).restoreKey({
+      key: bytesOf(key!),
+      value: bytesOf(value!),
+      createRevision: Number(created),
+      modRevision: Number(modified),
+      version: Number(version),
+      lease,
+    });
+    if (refusal !== null) fail(refusal);
+  }
+  return OK;
+}
+
+function addEtcdLease(draft: Draft, ...[, , id, ttl, ...words]: string[]) {
+  const refusal = etcdOf(draft).restoreLease(BigInt(id!), Number(ttl));
+  return refusal === null ? addEtcdKeys(draft, BigInt(id!), words) : fail(refusal);
+}
+
+const fillEtcd = (draft: Draft, ...words: string[]) => addEtcdKeys(draft, 0n, words.slice(2));
+
 export const BACKUP_ROWS: Rows = {
   'BACKUP BEGIN': [5, 'free', begin],
   'BACKUP FILL': [4, 'free', () => OK],
   'BACKUP END': [4, 'free', end],
+  'BACKUP ETCDBEGIN': [5, 'free', beginEtcd, LEVEL.FIVE],
+  'BACKUP ETCDFILL': [-9, 'write', fillEtcd, LEVEL.FIVE],
+  'BACKUP ETCDLEASE': [-6, 'write', addEtcdLease, LEVEL.SIX],
 };

@@ -1,4 +1,5 @@
 /** Tells what a move from an etcd would bring along, and what not. It needs no cluster. */
+import { REQUEST_BYTES_MAX } from '../../core/etcd/checks.ts';
 import { storedBytesMax } from '../../core/store/etcd/changes.ts';
 import { GRANT_BYTES } from '../../core/store/etcd/leases.ts';
 import { countText, type Progress, sizeText } from '../../terminal/progress.ts';
@@ -25,10 +26,12 @@ export async function checkEtcd(client: EtcdClient, progress: Progress): Promise
   for (const alarm of status?.errors ?? []) print('alarm', alarm.trim());
   const leases = (await leaseIdsOf(client)).size;
   let [keys, leased, obstacles, bytes] = [0, 0, 0, leases * GRANT_BYTES];
+  let largestBytes = 0;
   for await (const page of pagesOf(client)) {
     for (const fields of page.keys) {
       const obstacle = obstacleOf(fields);
       if (obstacle !== null) print('refused', `${keyText(fields.key)}: ${obstacle}`);
+      else largestBytes = Math.max(largestBytes, fields.key.length + fields.value.length);
       obstacles += Number(obstacle !== null);
       leased += Number(fields.lease !== 0n);
       bytes += storedBytesMax(fields.key, fields.value.length);
@@ -39,6 +42,10 @@ export async function checkEtcd(client: EtcdClient, progress: Progress): Promise
   print('keys', `${keys}, of which ${leased} belong to ${countText(leases, 'lease')}`);
   const quota = `kv config set quota ${Math.max(1, Math.ceil((HEADROOM * bytes) / GIB))}GiB`;
   print('quota', `they count up to ${sizeText(bytes)}; \`${quota}\` leaves room for their history`);
+  if (largestBytes > REQUEST_BYTES_MAX) {
+    const remedy = 'clients can write it again only after `kv config set etcd-max-request SIZE`';
+    print('settings', `the largest key has ${sizeText(largestBytes)}; ${remedy}`);
+  }
   print('stays', 'users and roles, and the history before the cut-over');
   return obstacles;
 }

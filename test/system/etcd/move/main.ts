@@ -70,8 +70,16 @@ async function keepsTime({ etcd, target }: Move, open: () => Promise<void>): Pro
   assert.ok(isKept, `the lease has ${held} s, and in etcd it went from ${before} to ${after} s`);
 }
 
-async function check({ lab, etcd, start }: Move): Promise<void> {
-  await ends(start('--check'), EXIT.OK, new RegExp(`keys +${KEYS + 2},.*all keys can move`, 's'));
+async function check({ lab, etcd, writer, start }: Move): Promise<void> {
+  const key = Buffer.from('/huge');
+  await writer.call('Put', { key, value: Buffer.alloc(8_000_000) });
+  await ends(start('--check'), EXIT.ERROR, /refused +\/huge: it is too large/);
+  await writer.call('DeleteRange', { key });
+  await ends(
+    start('--check'),
+    EXIT.OK,
+    new RegExp(`keys +${KEYS + 2},.*etcd-max-request.*all keys can move`, 's'),
+  );
   const as = (login: string, files = etcd.files) =>
     lab.startKv(['import', `etcds://${login}${etcd.hosts}`, ...tlsFlagsOf(files), '--follow']);
   await ends(as('mover:wrong@'), EXIT.NOT_AUTHORISED, /authentication failed/);

@@ -112,7 +112,7 @@ export class RealEtcd implements Side {
         ...['etcd', ...this.identityOf(member), '--listen-peer-urls', this.#peerUrl(member)],
         ...['--listen-client-urls', urls[member]!, '--advertise-client-urls', urls[member]!],
         ...['--cert-file', cert, '--key-file', key, '--trusted-ca-file', ca, '--client-cert-auth'],
-        ...['--bcrypt-cost', '4'],
+        ...['--bcrypt-cost', '4', '--max-request-bytes', '10000000'],
       ]);
     }
     for (const member of members)

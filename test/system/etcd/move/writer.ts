@@ -50,7 +50,7 @@ export class Writer {
       await this.call('Txn', { success });
     }
     await this.call('Put', { key: Uint8Array.of(0) });
-    await this.call('Put', { key: Uint8Array.of(255), value: Buffer.alloc(1_500_000, 'large') });
+    await this.call('Put', { key: Uint8Array.of(255), value: Buffer.alloc(2_000_000, 'large') });
   }
 
   /** Compacts at a revision that only deletes. Older versions of etcd drop that event. */

@@ -22,7 +22,7 @@ const LONG = [
   'sim/budgets/{disk,log-bound}.test.ts',
   'sim/run/{raft-trace,safety}.test.ts',
   'sim/swim/world.test.ts',
-  'sim/scenarios/client-pause.test.ts',
+  'sim/scenarios/{client-pause,revocations}.test.ts',
   'sim/scenarios/{blocked-followers,costly-entries,forward-window,large-requests}.test.ts',
   'sim/scenarios/{low-disk-space,removed-members,rolling-restart,superseded-snapshots}.test.ts',
   'sim/scenarios/{audit,crash-points,discard-approval,full-disk,large-state,lease-time}.test.ts',

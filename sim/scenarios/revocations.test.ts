@@ -42,6 +42,48 @@ test.each([1, 3])(
   },
 );
 
+test.each(['restarted', 'was cut off'])(
+  'without users, a node that %s serves nobody before its host has closed the revoked connections',
+  (how) => {
+    const { scenario, ask } = start();
+    const [leader, id] = [scenario.awaitLeader(), scenario.follower()];
+    scenario.snapshot(id);
+    scenario.until(() => scenario.snapshotIndex(id) > 0);
+    scenario.pass(500);
+    scenario.isolate(id);
+    expect(ask(`REVOKE ${A} ann`, leader)).toBe(DONE);
+    if (how === 'restarted') scenario.powerCycle([id]);
+    scenario.pass(how === 'restarted' ? 500 : 6000);
+    const client = new ScriptedRedisClient(scenario, id, '127.0.0.1:1');
+    client.send(['SET stolen 1']);
+    scenario.until(() => scenario.replica(id)!.routing.parked.length > 0);
+    scenario.heal();
+    const { userWatch, connections } = scenario.state(id);
+    scenario.until(() => userWatch.revoked.revision > 0, { stepUs: 50 });
+    // Watchers and subscribers are served whenever the users are known.
+    expect(connections.logins.users.isKnown).toBe(false);
+    const second = new ScriptedRedisClient(scenario, id, '127.0.0.1:2');
+    expect(second.ask('SET stolen 2')[0]).toContain('UNAVAILABLE');
+    expect(client.texts(1)[0]).toContain('UNAVAILABLE');
+    scenario.until(() => connections.logins.users.isKnown);
+    expect(client.ask('EXISTS stolen')).toEqual([NOTHING]);
+  },
+);
+
+test('without users, a node that knows the revocations holds requests while it is cut off', () => {
+  const { scenario, ask } = start();
+  expect(ask(`REVOKE ${A} ann`)).toBe(DONE);
+  scenario.converge();
+  const id = scenario.follower();
+  scenario.isolate(id);
+  scenario.pass(6000);
+  const client = new ScriptedRedisClient(scenario, id, '127.0.0.1:1');
+  client.send(['INCR held']);
+  scenario.pass(100);
+  scenario.heal();
+  expect(client.texts(1)).toEqual([DONE]);
+});
+
 test('invalid words revoke nothing', () => {
   const { ask } = start();
   expect(ask(`REVOKE ${A}a ann`)).toContain('64 hexadecimal digits');

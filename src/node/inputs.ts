@@ -18,6 +18,7 @@ import { decodeStatus } from '../core/formation/codec.ts';
 import { allMembers } from '../core/members.ts';
 import {
   CHANNEL,
+  HAS_REVOCATIONS,
   HAS_USERS,
   nextMessage,
   type PeerFrameView,
@@ -243,7 +244,9 @@ function receiveStatus(node: NodeState, view: PeerFrameView, from: Member): void
 }
 
 function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): void {
-  if ((peerFrameFlags(view) & HAS_USERS) !== 0) node.userWatch.exist = true;
+  const flags = peerFrameFlags(view);
+  if ((flags & HAS_USERS) !== 0) node.userWatch.exist = true;
+  if ((flags & HAS_REVOCATIONS) !== 0) node.userWatch.hasRevocations = true;
   while (nextMessage(view)) {
     if (view.group >= GROUPS_MAX) {
       node.counters.badFrames++;

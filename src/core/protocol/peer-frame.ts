@@ -62,6 +62,8 @@ export const CHANNEL = {
 export const HAS_USERS = 1;
 /** The frame takes the express link, or is dropped if there is none. */
 export const EXPRESS = 2;
+/** The sender's catalog has a record of revoked certificates. */
+export const HAS_REVOCATIONS = 4;
 
 const FLAGS_AT = 6;
 const LEVEL_AT = 20;

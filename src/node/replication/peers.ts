@@ -21,7 +21,6 @@ import { encodeLeaderAddress } from '../../core/forward/leader-address.ts';
 import {
   CHANNEL,
   EXPRESS,
-  HAS_USERS,
   type MessageHead,
   type PeerAddress,
   PeerFrameWriter,
@@ -61,7 +60,8 @@ export class Peers {
   #cluster: Uint8Array = UNKNOWN_ID;
   /** A short list with one item per target member and link. A replacement store is a new target. */
   readonly #outgoing: Outgoing[] = [];
-  hasUsers = false;
+  /** Every frame carries these flags: HAS_USERS and HAS_REVOCATIONS. */
+  catalogFlags = 0;
   framesSent = 0;
   messagesSent = 0;
 
@@ -119,7 +119,7 @@ export class Peers {
     const outgoing = this.#find(to, isExpress);
     if (outgoing.isOpen && outgoing.writer.wouldExceed(bytes)) this.#finish(outgoing);
     if (!outgoing.isOpen) {
-      const flags = (this.hasUsers ? HAS_USERS : 0) | (isExpress ? EXPRESS : 0);
+      const flags = this.catalogFlags | (isExpress ? EXPRESS : 0);
       outgoing.writer.begin(outgoing.address, flags);
       outgoing.isOpen = true;
     }

@@ -6,10 +6,12 @@
  *
  * 1. until the boot has loaded the snapshot,
  * 2. until it has caught up, if at the boot its log held a change of users, or it lacked the
- *    catalog: it is joining or empty, or its snapshot is damaged, and
- * 3. while it knows a leader but is far behind it, or has not caught up since it found one.
+ *    catalog: it is joining or empty, or its snapshot is damaged,
+ * 3. while it knows a leader but is far behind it, or has not caught up since it found one, and
+ * 4. for a moment after it has learnt of a revocation late. The host closes the connections only after
+ *    the turn. Until then their watchers would get all that the node has missed.
  *
- * Rule 3 holds only if this node or a peer has users, so a cluster without them is not affected.
+ * Rule 3 holds only if this node or a peer has users or revocations, so other clusters are not affected.
  * Under rule 3, a request that the known users allow is parked until the node has caught up. It is
  * refused if the users change before that. A change of the revoked certificates counts as one of users.
  */
@@ -21,6 +23,7 @@ import { encodeCommand } from '../../core/command.ts';
 import { latin1 } from '../../core/commands/arguments.ts';
 import { encodeCommandList } from '../../core/commands/payload.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
+import { HAS_REVOCATIONS, HAS_USERS } from '../../core/protocol/peer-frame.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { readCatalog } from '../../core/store/catalog.ts';
@@ -32,6 +35,9 @@ import { stepRaft } from '../replication/step-raft.ts';
 import { entryOf } from '../requests/batch.ts';
 import { refuseParked } from '../requests/park.ts';
 import { findGroup, type NodeState } from '../state.ts';
+
+/** Rule 4 lasts this long, and at least until the next turn has routed its requests. */
+const CLOSING_MS = 100;
 
 /** The key digests of the revoked certificates, as of a revision of their record. */
 export interface RevokedKeys {
@@ -45,6 +51,10 @@ export interface UserWatch {
   changes: number;
   /** This node or a peer has had a record of users. */
   exist: boolean;
+  /** This node or a peer has had a record of revoked certificates. */
+  hasRevocations: boolean;
+  /** When rule 4 began, or null if it does not apply. */
+  closingSince: Millis | null;
   /** Rule 2. */
   hasPendingChange: boolean;
   /** Rule 2 as well, but nothing shows that there are users: the cluster may be a new one. */
@@ -65,6 +75,8 @@ export const newUserWatch = (): UserWatch => ({
   store: null,
   changes: 0,
   exist: false,
+  hasRevocations: false,
+  closingSince: null,
   hasPendingChange: false,
   lacksCatalog: false,
   isCaughtUp: false,
@@ -75,24 +87,35 @@ export const newUserWatch = (): UserWatch => ({
   revoked: { revision: 0, digests: [] },
 });
 
+const isGuarded = (watch: UserWatch): boolean => watch.exist || watch.hasRevocations;
+
+/** Whether the node has read the record of users or, in a cluster without users, of revocations. */
+const hasRecord = ({ userWatch, connections }: NodeState): boolean =>
+  (userWatch.exist ? connections.logins.users : userWatch.revoked).revision > 0;
+
+/** Rules 2 and 4. */
+const refusesAll = (watch: UserWatch): boolean =>
+  watch.hasPendingChange || watch.lacksCatalog || watch.closingSince !== null;
+
 /** Before routing: this turn's frames may have shown that the node is behind. */
 export function doubtUsers(node: NodeState): void {
   const { logins } = node.connections;
   logins.flush();
-  if (!node.userWatch.exist || !logins.users.isKnown || knowsUsers(node)) return;
+  if (!isGuarded(node.userWatch) || !logins.users.isKnown || knowsUsers(node)) return;
   logins.users.isKnown = false;
   if (!mayHoldRequests(node)) refuseParked(node);
 }
 
 /** Whether a node that doubts its users has had a record of them, and only needs to catch up. */
-export const mayHoldRequests = ({ userWatch, connections }: NodeState): boolean =>
-  !userWatch.hasPendingChange && !userWatch.lacksCatalog && connections.logins.users.revision > 0;
+export const mayHoldRequests = (node: NodeState): boolean =>
+  !refusesAll(node.userWatch) && hasRecord(node);
 
 /** After apply. */
 export function followUsers(node: NodeState): void {
   if (node.phase !== 'serving') return;
   const { userWatch: watch, config } = node;
   const { logins } = node.connections;
+  if (node.now - (watch.closingSince ?? node.now) >= CLOSING_MS) watch.closingSince = null;
   const group = findGroup(node, CATALOG_GROUP);
   if (group !== null) {
     const { store } = group;
@@ -110,7 +133,14 @@ export function followUsers(node: NodeState): void {
 function loadRevoked(node: NodeState, { store, raft }: Group): void {
   const record = readCatalog(store, REVOKED_RECORD);
   if (record === null || record.revision <= node.userWatch.revoked.revision) return;
-  if (!node.connections.logins.users.isKnown || raft.leader === NOBODY) refuseParked(node);
+  node.userWatch.hasRevocations = true;
+  node.peers!.catalogFlags |= HAS_REVOCATIONS;
+  const { users } = node.connections.logins;
+  if (!users.isKnown || raft.leader === NOBODY) {
+    users.isKnown = false;
+    node.userWatch.closingSince = node.now;
+    refuseParked(node);
+  }
   const digests = readRevocations(latin1(record.value)).map(({ digest }) => digest);
   node.userWatch.revoked = { revision: record.revision, digests };
 }
@@ -125,7 +155,7 @@ function loadUsers(node: NodeState, group: Group): void {
   // The record is never removed, but a store that is being rebuilt is empty.
   if (record === null) return;
   watch.exist = true;
-  node.peers!.hasUsers = true;
+  node.peers!.catalogFlags |= HAS_USERS;
   const { logins } = node.connections;
   const wasCurrent = logins.users.isKnown && raft.leader !== NOBODY;
   if (!wasCurrent && record.revision !== logins.users.revision) refuseParked(node);
@@ -160,11 +190,12 @@ function noteProgress(node: NodeState, group: Group): void {
 
 function knowsUsers(node: NodeState): boolean {
   const { userWatch: watch, now } = node;
-  if (watch.hasPendingChange || watch.lacksCatalog) return false;
-  const group = watch.exist ? findGroup(node, CATALOG_GROUP) : null;
+  if (refusesAll(watch)) return false;
+  if (!isGuarded(watch)) return true;
+  const group = findGroup(node, CATALOG_GROUP);
   // Other groups can have a leader before group 0 has reached this node.
-  if (group === null) return !watch.exist;
-  if (group.raft.leader === NOBODY) return node.connections.logins.users.revision > 0;
+  if (group === null) return false;
+  if (group.raft.leader === NOBODY) return hasRecord(node);
   const { index, since } = group.freshness.goal;
   const lags = group.store.appliedIndex < index && now - (since ?? now) > watch.lagMsMax;
   return watch.isCaughtUp && !wasAway(node) && !lags;

@@ -50,8 +50,8 @@ metadata:
     app.kubernetes.io/name: apex-kv
 spec:
   serviceName: apex-kv-peers
-  # Raising this adds members. Before you lower it, run `kv member remove`: see
-  # docs/operate/kubernetes.md.
+  # Raising this adds members. Before you lower it, run `kv member remove`. An id that was
+  # removed returns only with `kv member add`: see docs/operate/kubernetes.md.
   replicas: 3
   # A pod's ordinal is its node id, and ids start at 1.
   ordinals:

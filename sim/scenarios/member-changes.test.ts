@@ -173,6 +173,21 @@ test('a certificate admits a node, but only an admin brings a removed id back', 
   become('123/');
 });
 
+test('below feature level 6 a certificate brings a removed id back, but not its store', () => {
+  const settings = { ...DEFAULT_SETTINGS, featureLevel: 5 };
+  const { scenario, ask, shapes, become } = start(2, 3, { settings, arePeersCertified: true });
+  for (const client of scenario.workload) client.isStopped = true;
+  become('123/');
+  expect(ask('MEMBER REMOVE 3')).toBe(OK);
+  become('12/');
+  scenario.powerCycle([1, 2, 3]);
+  become('12/');
+  scenario.pass(1000);
+  expect(shapes()).toEqual(['12/']);
+  scenario.replaceDisk(3);
+  become('123/');
+});
+
 function startCertified(nodes: number) {
   const started = start(nodes, nodes, { arePeersCertified: true });
   const { scenario } = started;

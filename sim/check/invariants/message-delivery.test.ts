@@ -35,17 +35,25 @@ const append = (term: number, entries: readonly Uint8Array[] = []): Uint8Array =
 const refusal = (term: number): Uint8Array =>
   frameOf({ type: 'vote-reply', term, granted: false, wall: 0 });
 
-function setup() {
-  const raft = { config: { self: { id: 1 } }, currentTerm: 3, lastLeaderContact: 100 };
+function setup({
+  removedIds = [] as number[],
+  voter = 1,
+  featureLevel = 6,
+  arePeersCertified = true,
+} = {}) {
+  const configurations = [{ configuration: { voters: [{ id: voter }], outgoing: [] } }];
+  const raft = {
+    config: { self: { id: 1 } },
+    currentTerm: 3,
+    lastLeaderContact: 100,
+    configurations,
+  };
   const node = {
-    ...{
-      phase: 'serving',
-      config: { arePeersCertified: false },
-      self: { store: TO },
-      cluster: CLUSTER,
-      now: 100,
-    },
-    ...{ groups: [{ id: 0, raft }] },
+    ...{ phase: 'serving', self: { store: TO }, cluster: CLUSTER, now: 100 },
+    config: { arePeersCertified },
+    roster: { removedIds },
+    memberWatch: { hasCaughtUp: true },
+    groups: [{ id: 0, raft, store: { settings: { featureLevel } } }],
     wal: { config: { queueBytesMax: 1_000 }, queuedBytes: 0 },
   };
   const check = new DeliveryCheck();
@@ -62,6 +70,18 @@ test('a node adopts a higher term in the same turn', () => {
   const { turn } = setup();
   turn(110, refusal(3));
   expect(() => turn(120, refusal(4))).toThrow('received term 4, but is in 3');
+});
+
+test('only a removed id without a vote may be ignored, with certificates and from level 6 on', () => {
+  const ignore = (change: object) => setup({ removedIds: [2], ...change }).turn(110, refusal(4));
+  expect(() => ignore({})).not.toThrow();
+  const changes = [
+    { removedIds: [3] },
+    { voter: 2 },
+    { featureLevel: 5 },
+    { arePeersCertified: false },
+  ];
+  for (const change of changes) expect(() => ignore(change)).toThrow('received term 4');
 });
 
 test('a heartbeat counts as leader contact', () => {

@@ -8,7 +8,8 @@
  * 3. A leader does not step down for lack of a quorum in a turn in which a quorum replied (§6.2).
  *    The leader itself may have been paused.
  *
- * Where peers need certificates, a node may drop the messages of a removed id (ADR 0103).
+ * Where peers need certificates, a node may drop the messages of a removed id that has no vote in any
+ * of its groups, unless the node knows that the feature level is below 6 (ADR 0103).
  */
 import { getU32, getU64 } from '../../../src/base/bytes.ts';
 import { isVoter } from '../../../src/core/members.ts';
@@ -24,6 +25,7 @@ import {
 } from '../../../src/core/protocol/peer-frame.ts';
 import { MESSAGE_TYPE } from '../../../src/core/raft/codec.ts';
 import { currentConfiguration, type RaftState } from '../../../src/core/raft/state.ts';
+import { LEVEL_6 } from '../../../src/core/settings.ts';
 import { queueFreeBytes } from '../../../src/core/wal/state.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { isQuorum } from '../online/quorum.ts';
@@ -58,8 +60,9 @@ export class DeliveryCheck {
   #received: Received[] = [];
   /** A node ignores messages until it serves. */
   #wasServing = false;
-  /** The ids that the node could refuse at the end of its last turn. */
+  /** `removedWithoutVote` and `mayRefuse` at the end of the node's last turn. */
   #removed: readonly number[] = [];
+  #couldRefuse = false;
   readonly #known = new WeakSet<RaftState>();
   /** The term of each group that the node led at the end of its last turn. */
   readonly #leaderships = new Map<number, number>();
@@ -90,11 +93,7 @@ export class DeliveryCheck {
   }
 
   afterTurn(node: NodeState): void {
-    const before = this.#removed;
-    if (node.config.arePeersCertified) this.#removed = node.roster.removedIds;
-    const received = this.#received.filter(
-      ({ from }) => !before.includes(from) && !this.#removed.includes(from),
-    );
+    const received = node.config.arePeersCertified ? this.#withoutRefused(node) : this.#received;
     this.#received = [];
     for (const { id, raft } of node.groups) {
       const term = this.#leaderships.get(id);
@@ -106,6 +105,15 @@ export class DeliveryCheck {
     }
     this.#checkHandled(node, received);
     if (node.groups.length > 1) for (const { raft } of node.groups) this.#known.add(raft);
+  }
+
+  /** Each condition can change within a turn, so it counts if it held at the turn's start or end. */
+  #withoutRefused(node: NodeState): Received[] {
+    const [before, couldRefuse] = [this.#removed, this.#couldRefuse];
+    this.#removed = removedWithoutVote(node);
+    this.#couldRefuse = mayRefuse(node);
+    const exempt = couldRefuse || this.#couldRefuse ? [...before, ...this.#removed] : [];
+    return this.#received.filter(({ from }) => !exempt.includes(from));
   }
 
   #checkHandled(
@@ -129,6 +137,19 @@ export class DeliveryCheck {
       violate('liveness', `node ${id} received term ${term}, but is in ${raft.currentTerm}`);
     }
   }
+}
+
+const removedWithoutVote = ({ roster, groups }: NodeState): number[] =>
+  roster.removedIds.filter((id) =>
+    groups.every(({ raft }) => {
+      const { voters, outgoing } = currentConfiguration(raft);
+      return [...voters, ...outgoing].every((voter) => voter.id !== id);
+    }),
+  );
+
+function mayRefuse({ memberWatch, groups }: NodeState): boolean {
+  const level = groups.find(({ id }) => id === 0)?.store.settings?.featureLevel ?? LEVEL_6;
+  return !memberWatch.hasCaughtUp || level >= LEVEL_6;
 }
 
 /** Runs when the leader stepped down in this turn without a term change. */

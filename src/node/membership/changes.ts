@@ -25,6 +25,7 @@ import { mayProposeOwn, proposeWords } from '../proposals/own-entries.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { hostsOf, plannedMoves } from './hosts.ts';
 import { planChange } from './plan.ts';
+import { isBarred } from './removed-peers.ts';
 import { checkRevocation } from './revocations.ts';
 
 /** The members of a cluster that has no record yet, or why they are not known. */
@@ -144,8 +145,7 @@ export function admitCertified(node: NodeState, join: Join): void {
   const { id, address, role } = join;
   const change = { kind: 'add', members: [{ id, address, role }] } as const;
   const plan = planChange(record, change, { voters: [config.id], reachable: [config.id] });
-  // Only an admin adds an id that was removed.
-  if (roster.removedIds.includes(id) || 'code' in plan) return;
+  if (roster.isBuried(join) || isBarred(node, id) || 'code' in plan) return;
   const author = node.connections.logins.gate.authors.of(`node/${id}`, clientAddressOf(address));
   if (!proposeChange(node, group, change, author)) return;
   const what = wordsOf(change).join(' ');

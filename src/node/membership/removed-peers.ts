@@ -7,20 +7,29 @@
  * 4. While the node was down, the id may have been added again, and all other members that the node
  *    knows may have left. So a node that cannot catch up after its start stops refusing until it has
  *    caught up. After that it never stops, or a partition would let a removed node in.
+ * 5. Below feature level 6 an id may return by its certificate, so a node refuses none. It knows the
+ *    level only once it has caught up: its snapshot may be older than the raise.
  */
 import type { NodeId } from '../../base/units.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import type { NodeState } from '../state.ts';
+import { LEVEL_6 } from '../../core/settings.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
+import { findGroup, type NodeState } from '../state.ts';
 import { keepLink } from './follow.ts';
 
 /** Rule 4 applies this many election timeouts after the first refusal. */
 const STRANDED_TIMEOUTS = 40;
 
+/** Whether only an admin may bring this id back. */
+export const isBarred = (node: NodeState, id: NodeId): boolean =>
+  node.roster.removedIds.includes(id) && !isBelowLevel6(node);
+
+const isBelowLevel6 = (node: NodeState): boolean =>
+  node.memberWatch.hasCaughtUp &&
+  (findGroup(node, CATALOG_GROUP)?.store.settings?.featureLevel ?? LEVEL_6) < LEVEL_6;
+
 export const refusesPeer = (node: NodeState, id: NodeId): boolean =>
-  node.config.arePeersCertified &&
-  node.roster.removedIds.includes(id) &&
-  !isStranded(node) &&
-  !hasVote(node, id);
+  node.config.arePeersCertified && isBarred(node, id) && !isStranded(node) && !hasVote(node, id);
 
 const isStranded = ({ memberWatch, now, config }: NodeState): boolean =>
   !memberWatch.hasCaughtUp &&

@@ -49,7 +49,8 @@ export async function bootSite(folder: string, defer: Defer): Promise<Site> {
     await kube.kubectl('create -f', kube.write('definition.json', definitionOf(kind)));
   }
   for (let id = 1; id <= 5; id++) await kube.addWorker(`worker-${id}`);
-  for (let id = 1; id <= 12; id++) await kube.addVolume(`volume-${id}`);
+  // Each of the two parts binds seven volumes, and a released volume is never bound again.
+  for (let id = 1; id <= 16; id++) await kube.addVolume(`volume-${id}`);
   const api = await openApi(kube, folder);
   const engine = new Engine(images.get('apex-kv:current')!, folder, defer, kube.network);
   return { kube, api, folder, kubelet: new Kubelet(api, engine, images, folder) };

@@ -79,7 +79,9 @@ test('after a death halfway, it goes on from the last whole state, and can be pr
 
   await dieHalfway('b');
   await promote({ ...sides, isForced: false }, progress);
-  expect(progress.lines.at(-2)).toMatch(/it has the earlier entries, and a part of those up to/);
+  expect(progress.lines.at(-2)).toMatch(
+    /standby has the earlier entries, and a part of those up to/,
+  );
   expect(await target.run('EXISTS kept k0 k1 k2')).toBe(4);
 });
 

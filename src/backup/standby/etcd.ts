@@ -85,6 +85,13 @@ export class MirroredEtcd implements MirroredPart {
     this.#leasesOf = seal;
   }
 
+  /** Counts the keys that a copy of the replica brings to the target (rule 3). */
+  countKeys(): number {
+    const space = this.#state.etcd;
+    if (space === null || !space.isUsed) return 0;
+    return space.keys - (this.#seal === '' ? attachedKeysOf(space).length : 0);
+  }
+
   /** The attempt that has sealed the replica, or the empty text. */
   get #seal(): string {
     const { phase, attempt } = followRecordOf(this.#state);

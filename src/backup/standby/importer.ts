@@ -201,7 +201,9 @@ export class ClusterImporter {
     const notes: string[] = [];
     if (usersOf(state).length > 0) notes.push('users take effect with the cut-over or a promotion');
     if (state.etcd?.isUsed === true) {
-      notes.push("etcd's history stays behind, and its leases come only with a cut-over");
+      notes.push(
+        "etcd's history stays behind, and its leases and their keys come only with a cut-over or a switch-over",
+      );
     }
     const { featureLevel, named } = state.settings!;
     const { isSplit, tagPatterns } = this.#fence.ring;
@@ -252,6 +254,7 @@ export class ClusterImporter {
       await mirror.copy((sent) => this.#progress.show(`${label}: ${sent} commands`, 0, 0));
     }
     await sink.drain();
-    this.#progress.say(`copied ${countText(keys, 'key')}; following the changes`);
+    const copied = mirrors.reduce((sum, mirror) => sum + mirror.countEtcdKeys(), keys);
+    this.#progress.say(`copied ${countText(copied, 'key')}; following the changes`);
   }
 }

@@ -132,6 +132,10 @@ export class Mirror {
     sink.reach(this.mark);
   }
 
+  countEtcdKeys(): number {
+    return this.#etcd.countKeys();
+  }
+
   /** Whether the log leads from the replica to the stored position. Each group of the target has one. */
   get canResume(): boolean {
     const stored = this.#stored;

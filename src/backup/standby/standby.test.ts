@@ -88,6 +88,18 @@ test('large collections follow by their changes, also after another importer has
   await ended();
 });
 
+test("the count of copied keys includes etcd's, apart from those with a lease", async () => {
+  const { source, target, progress, sides, follow, ended } = await start(1, 1);
+  await source.run('SET plain 1');
+  await etcd(source, 'lease/grant', { ID: 7, TTL: 600 });
+  await Promise.all([putEtcd(source, 'a'), putEtcd(source, 'b'), putEtcd(source, 'leased', '', 7)]);
+  await follow();
+  expect((await allOfEtcd(target)).kvs).toHaveLength(2);
+  expect(progress.lines).toContain('copied 3 keys; following the changes');
+  await cutOverFrom(sides, progress, TIMEOUT_MS);
+  await ended();
+});
+
 test("a cut-over brings users, scripts, functions, indexes, leases and etcd's keys, and seals the source", async () => {
   const { source, target, progress, sides, follow, differences, ended } = await start(3, 1);
   const library = "#!lua name=l\nredis.register_function('one', function() return 1 end)";
@@ -146,7 +158,9 @@ test('a source opens again if the cut-over fails, and a promotion ends the lease
 
   await promote({ ...sides, isForced: false }, progress);
   await ended().catch((error) => expect(error.message).toMatch(/taken over/));
-  expect(progress.lines.join('\n')).toMatch(/group 0: it has the entries up to \d+; writes after/);
+  expect(progress.lines.join('\n')).toMatch(
+    /group 0: the standby has the entries up to \d+; writes after/,
+  );
   expect(`${await target.run('KEYS *')} ${await target.run('GET kept')}`).toBe('kept 3');
   const [before, after] = [await allOfEtcd(source), await allOfEtcd(target)];
   const { time } = await sides.fence.status(0);

@@ -148,6 +148,6 @@ function lossesOf(statuses: Statuses): string[] {
     const part = isEven ? '' : `, and a part of those up to ${Math.ceil(highest.offset)}`;
     const held = isPartial(lowest) ? 'the earlier entries' : `the entries up to ${lowest.offset}`;
     const since = `writes after ${timeText((lowest.facts!.whole ?? lowest.facts!).time)}`;
-    return `group ${source}: it has ${held}${part}; ${since} may be missing`;
+    return `group ${source}: the standby has ${held}${part}; ${since} may be missing`;
   });
 }

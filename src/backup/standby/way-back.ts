@@ -166,7 +166,7 @@ async function save(
   await syncFolder(dirname(path));
   const counts = `${countText(lost.keys, 'key')} and ${countText(lost.others, 'other change')}`;
   progress.say(
-    `saved ${counts} to ${path}, which ${old.fence.name} has and ${active.fence.name} never got`,
+    `saved ${counts} to ${path}: the writes at ${old.fence.name} that ${active.fence.name} never got`,
   );
   progress.say(LEFT_OUT);
 }

@@ -19,7 +19,7 @@ export const FILL_REMEDIES = {
   QUOTA_NEARLY_FULL:
     'Delete keys, let more of them be evicted, or raise the limit with `kv config set quota` or `maxmemory`. `kv memory` shows what takes the room.',
   EVICTION_SCOPE_EMPTY:
-    'Compare `maxmemory-prefixes`, `maxmemory-databases` and `maxmemory-policy` with the keys that `kv memory` shows.',
+    'If the store is full, other keys may have pushed the whole cache out. Otherwise compare `maxmemory-prefixes`, `maxmemory-databases` and `maxmemory-policy` with the keys that `kv memory` shows.',
 } as const;
 
 export const fillText = (ratio: number): string => `${Math.round(100 * ratio)} %`;

@@ -180,7 +180,7 @@ export class RedisCheck {
     }
     if (events) this.#add('settings', `CONFIG SET notify-keyspace-events ${events}`);
     if (Number(backlog) < BACKLOG_BYTES_WANTED) {
-      const risk = 'after a longer break, --follow copies everything again';
+      const risk = 'if more is written while the link is down, --follow copies everything again';
       this.#add(
         'follow',
         `raise Redis' repl-backlog-size from ${sizeText(Number(backlog))}: ${risk}`,

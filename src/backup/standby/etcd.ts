@@ -133,6 +133,16 @@ export class MirroredEtcd implements MirroredPart {
   }
 }
 
+/** Removes etcd's keys and leases from the target. Call it after a reset, which leaves only those. */
+export async function emptyEtcd(sink: CommandSink, target: ClusterConnection): Promise<void> {
+  if ((await sink.fence.status(CATALOG_GROUP)).isEmpty) return;
+  await applyToEtcd(sink, 0, [['REVOKEALL']]);
+  for await (const page of etcdKeysOf(target)) {
+    const removals = [...page.keys()].map((name) => ['DEL', latin1Bytes(name)]);
+    await applyToEtcd(sink, 0, removals);
+  }
+}
+
 /**
  * Applies changes to etcd's keys in the target, and raises their revision above `floor`. Many
  * changes take several requests.

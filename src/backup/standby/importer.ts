@@ -39,6 +39,7 @@ import { BackupError, expecting } from '../failure.ts';
 import { contentOf } from '../full.ts';
 import { Replica, useHelper } from '../replica.ts';
 import { absentFrom } from '../restore/users.ts';
+import { emptyEtcd } from './etcd.ts';
 import { KeyCounter } from './key-counter.ts';
 import type { KeyNotes } from './keys.ts';
 import { leftoversOf } from './leftovers.ts';
@@ -242,10 +243,14 @@ export class ClusterImporter {
       name: source,
       source: { cluster },
     } = this.#origin;
-    const snapshot = { kind: 'snapshot', source, keys, histories: [cluster] } as const;
+    const etcdKeys = mirrors.reduce((sum, mirror) => sum + mirror.countEtcdKeys(), 0);
+    const snapshot = { kind: 'snapshot', source, keys, etcdKeys, histories: [cluster] } as const;
     // The reset forgets which users the source had earlier.
     const earlier = (await awaitingIn(sink.fence)) ?? [];
     await sink.reset(this.#isForced ? { kind: 'forced' } : snapshot);
+    // A mirror compares etcd's keys only if the source has used that API. And keys that were given up
+    // must be gone before the next attempt meets the guard.
+    if (this.#isForced || etcdKeys === 0) await emptyEtcd(sink, this.#connection);
     this.#isForced = false;
     const removed = absentFrom(usersOf(this.#tails[0]!.replica.state), earlier);
     await removeUsers(sink, removed, this.#progress);
@@ -254,7 +259,6 @@ export class ClusterImporter {
       await mirror.copy((sent) => this.#progress.show(`${label}: ${sent} commands`, 0, 0));
     }
     await sink.drain();
-    const copied = mirrors.reduce((sum, mirror) => sum + mirror.countEtcdKeys(), keys);
-    this.#progress.say(`copied ${countText(copied, 'key')}; following the changes`);
+    this.#progress.say(`copied ${countText(keys + etcdKeys, 'key')}; following the changes`);
   }
 }

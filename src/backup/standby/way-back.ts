@@ -10,7 +10,6 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { EXIT } from '../../base/exit.ts';
-import { latin1Bytes } from '../../core/commands/arguments.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { isRejoining, REJOINER } from '../../core/switch-over/go-back.ts';
 import { REVISION_MARGIN, revisionAt } from '../../core/switch-over/revisions.ts';
@@ -26,13 +25,12 @@ import type { ClusterConnection } from '../../transfer/connection.ts';
 import { TransferFailure, usage } from '../../transfer/failure.ts';
 import { type Write, withOutput } from '../../transfer/files/output-file.ts';
 import type { Fence } from '../../transfer/follow/fence.ts';
-import { etcdKeysOf } from '../../transfer/follow/scan.ts';
 import { CommandSink } from '../../transfer/follow/sink.ts';
 import { demandKeysInFile } from '../../transfer/safety/read-back.ts';
 import { contentOf } from '../full.ts';
 import { syncFolder } from '../places/folder.ts';
 import { Replica } from '../replica.ts';
-import { applyToEtcd } from './etcd.ts';
+import { emptyEtcd } from './etcd.ts';
 import { type Fork, LEFT_OUT, LostWrites } from './lost-writes.ts';
 import type { ClusterOrigin } from './origin.ts';
 import { readSavedLines } from './saved-file.ts';
@@ -208,16 +206,7 @@ async function empty(
   const sink = await CommandSink.begin(fence, REJOINER);
   await sink.reset({ kind: 'saved', file: path, unsavedKeys });
   await removeOldUsers(active.fence, sink, progress);
-  if (!(await fence.status(0)).isEmpty) {
-    await applyToEtcd(sink, 0, [['REVOKEALL']]);
-    for await (const page of etcdKeysOf(connection)) {
-      await applyToEtcd(
-        sink,
-        0,
-        [...page.keys()].map((name) => ['DEL', latin1Bytes(name)]),
-      );
-    }
-  }
+  await emptyEtcd(sink, connection);
   if (!(await fence.statuses()).every(({ isEmpty }) => isEmpty)) {
     throw failure(`${fence.name} still has keys. Repeat the command.`);
   }

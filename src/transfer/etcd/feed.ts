@@ -8,7 +8,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT } from '../../base/exit.ts';
 import { ETCD_SOURCE } from '../../core/switch-over/marks.ts';
-import { isFollowing, marksOf, type Statuses } from '../../core/switch-over/status.ts';
+import { isFollowing, type Statuses } from '../../core/switch-over/status.ts';
 import type { Progress } from '../../terminal/progress.ts';
 import { isPassing, TransferFailure } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
@@ -65,11 +65,13 @@ export class EtcdFeed implements Feed {
     return error instanceof OutOfRange ? 'gap' : null;
   }
 
-  /** An etcd that is formed again with the same flags has the same id, so its keys are counted too. */
+  /**
+   * Compares the numbers of keys. An etcd that is formed again with the same flags has the same id,
+   * and an interrupted copy has no mark that names an id.
+   */
   async #guardKeys(statuses: Statuses): Promise<void> {
     const [client, fence] = [this.#client, this.#fence];
-    const [mark] = marksOf(statuses.filter(isFollowing));
-    if (mark === undefined) return;
+    if (!statuses.some(isFollowing)) return;
     const { total, revision } = await heldTotal(fence, 'KEYS');
     const keys = await atOrNear(revision, (at) => countOf(client, at));
     const refusal = whyNotDelete(
@@ -97,7 +99,6 @@ export class EtcdFeed implements Feed {
 
   async #copy(sink: CommandSink, sides: Sides): Promise<Changes> {
     if (this.#isForced) await sink.forgetMarks();
-    this.#isForced = false;
     if (sink.sources.size === 0 && !this.#hasCleared) {
       await sides.writer.clear();
       this.#hasCleared = true;
@@ -105,6 +106,7 @@ export class EtcdFeed implements Feed {
       if (revision > (await revisionOf(this.#client)))
         this.#progress.say(higherRevisionText(this.#fence, revision));
     }
+    this.#isForced = false;
     const changes = await copyKeys(sides, this.#progress);
     this.#hasCopied = true;
     return changes;

@@ -7,9 +7,11 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AccessError } from '../../client/access.ts';
-import { textOf } from '../../core/protocol/resp/client.ts';
+import { STAMPS_MAX } from '../../core/commands/follow/etcd.ts';
+import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { DATABASES } from '../../core/types.ts';
 import type { Fence } from '../follow/fence.ts';
+import { etcdScanOf, stampsIn } from '../follow/scan.ts';
 import { databasesIn } from '../redis/survey.ts';
 
 const ROUNDS = 20;
@@ -31,6 +33,17 @@ export async function countsOf(cluster: Fence): Promise<Counts> {
     if (info === null || info.kind === '-') throw error;
     return new Map(databasesIn(info).map(({ index, keys }) => [index, keys]));
   }
+}
+
+/** Counts etcd's keys that have no lease. It lists them, because level 5 has no command for their number. */
+export async function etcdCountOf(cluster: Fence): Promise<number> {
+  let keys = 0;
+  for (let from: Word | null = ''; from !== null; ) {
+    const page: RespReply = await cluster.demand(etcdScanOf(from, STAMPS_MAX));
+    keys += stampsIn(page).size;
+    from = page.items[0]!.value;
+  }
+  return keys;
 }
 
 export interface Counters {

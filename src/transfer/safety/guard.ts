@@ -7,7 +7,7 @@ import type { GroupStatus } from '../../core/switch-over/status.ts';
 import { countText } from '../../terminal/progress.ts';
 import { TransferFailure } from '../failure.ts';
 import type { Fence } from '../follow/fence.ts';
-import { countsOf, totalOf } from './counts.ts';
+import { countsOf, etcdCountOf, totalOf } from './counts.ts';
 
 export type Replacement =
   /** A new snapshot of the source takes the data's place. `histories` has one for each master. */
@@ -15,6 +15,8 @@ export type Replacement =
       readonly kind: 'snapshot';
       readonly source: string;
       readonly keys: number;
+      /** The keys of etcd's API that the snapshot brings. Without this field, the target's stay. */
+      readonly etcdKeys?: number;
       readonly histories: readonly string[];
     }
   /** A plain import from the former source overwrites so many keys that were written after the cut-over. */
@@ -29,20 +31,24 @@ export type Replacement =
 export interface Held {
   readonly name: string;
   readonly keys: number;
+  /** The keys of etcd's API without a lease, if the step replaces them. */
+  readonly etcdKeys?: number;
   readonly statuses: readonly Pick<GroupStatus, 'attempt' | 'marks'>[];
 }
 
 /** Throws TransferFailure if the target may have the only copy of its data. */
 export async function guardDeletion(target: Fence, replacement: Replacement): Promise<void> {
   const [keys, statuses] = await Promise.all([countsOf(target).then(totalOf), target.statuses()]);
-  const refusal = whyNotDelete({ name: target.name, keys, statuses }, replacement);
+  const etcdKeys = 'etcdKeys' in replacement ? await etcdCountOf(target) : 0;
+  const refusal = whyNotDelete({ name: target.name, keys, etcdKeys, statuses }, replacement);
   if (refusal !== null) throw new TransferFailure(EXIT.ERROR, refusal);
 }
 
 /** Returns why the target's data must stay, or null if the step may delete it. */
-export function whyNotDelete({ name, keys, statuses }: Held, by: Replacement): string | null {
-  // The count leaves out etcd's keys, which a saved file must have too.
-  if (keys === 0 && by.kind !== 'saved') return null;
+export function whyNotDelete(held: Held, by: Replacement): string | null {
+  const { name, keys, etcdKeys = 0, statuses } = held;
+  // The counts may leave out etcd's keys, which a saved file must have too.
+  if (keys + etcdKeys === 0 && by.kind !== 'saved') return null;
   const marks = statuses.flatMap((status) => [...status.marks.values()]);
   const followed = new Set(marks.map(({ history }) => history));
   switch (by.kind) {
@@ -51,8 +57,13 @@ export function whyNotDelete({ name, keys, statuses }: Held, by: Replacement): s
       // lack up to half of their share of the keys.
       const ended = [...followed].filter((history) => !by.histories.includes(history)).length;
       const share = followed.size === 0 ? 1 : ended / followed.size;
-      if (share === 0 || 2 * (keys - by.keys) <= share * keys) return null;
-      const cause = `${by.source} may have lost data: it has ${countText(by.keys, 'key')}, and ${name} has ${keys}.`;
+      // Each API counts by itself, so that a refilled cache cannot hide the loss of etcd's keys.
+      const loss = [
+        { before: keys, after: by.keys, place: '' },
+        { before: etcdKeys, after: by.etcdKeys ?? etcdKeys, place: " in etcd's API" },
+      ].find(({ before, after }) => 2 * (before - after) > share * before);
+      if (share === 0 || loss === undefined) return null;
+      const cause = `${by.source} may have lost data: it has ${countText(loss.after, 'key')}${loss.place}, and ${name} has ${loss.before}.`;
       const keeping = '--cut-over --force (a standby: --promote --force)';
       return `${cause} Keep those with ${keeping}, or replace them with --follow --force.`;
     }

@@ -7,6 +7,7 @@ import { isIP } from 'node:net';
 import { getCACertificates } from 'node:tls';
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
 import { BadFile, certificatesIn, readTlsFile } from '../../runtime/tls/pem.ts';
+import { homeFolder } from '../../terminal/home.ts';
 import { BackupError } from '../failure.ts';
 import { chooseSource, providerOf } from './bucket-credentials.ts';
 import { causeOf, failureOf, nameOf } from './bucket-failure.ts';
@@ -34,7 +35,7 @@ const AMAZON_S3 = /^s3(?:-fips)?[.-](?:dualstack\.)?(?:([a-z0-9-]+)\.)?amazonaws
 /** It sends no request. Throws BAD_PLACE. */
 export async function connect(flags: PlaceFlags): Promise<BucketClient> {
   const { AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, AWS_REGION, AWS_DEFAULT_REGION } = process.env;
-  const { AWS_CA_BUNDLE, APEX_S3_CREDENTIALS, APEX_S3_VIRTUAL_HOSTS = '' } = process.env;
+  const { AWS_CA_BUNDLE, APEX_S3_CREDENTIALS, APEX_S3_VIRTUAL_HOSTS = '', HOME } = process.env;
   const url = URL.parse(flags.s3Endpoint || AWS_ENDPOINT_URL_S3 || AWS_ENDPOINT_URL || '');
   if (url === null || !/^https?:$/.test(url.protocol) || url.password !== '') {
     const example = 'such as https://s3.eu-west-1.amazonaws.com';
@@ -47,6 +48,8 @@ export async function connect(flags: PlaceFlags): Promise<BucketClient> {
   if (flags.s3Ca && url.protocol === 'http:') {
     throw new BackupError('BAD_PLACE', '--s3-ca needs an endpoint with https://');
   }
+  // The library always looks for its files, and throws if the user has no home.
+  Object.assign(process.env, { HOME: HOME || homeFolder() });
   const source = await chooseSource(flags.s3Credentials || APEX_S3_CREDENTIALS || '');
   const caFile = url.protocol === 'https:' ? flags.s3Ca || AWS_CA_BUNDLE : '';
   const regionInName = AMAZON_S3.exec(url.hostname)?.[1];

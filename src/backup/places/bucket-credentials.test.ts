@@ -1,3 +1,5 @@
+import { syncBuiltinESMExports } from 'node:module';
+import os from 'node:os';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { stageOfTest } from '../../runtime/testing/stage.ts';
 import { LoneNode } from '../testing/backup-stage.ts';
@@ -23,6 +25,21 @@ test('keys in the environment come first, and nobody else is asked', async () =>
   const s3 = await S3Mock.open(stage.directory);
   s3.writeFile('credentials', '[other]', ...keysOf('other'));
   await (await s3.place({}, { ...KEYS, ...webIdentity(s3), AWS_PROFILE: 'other' })).list('');
+  expect([s3.signers, s3.asked]).toEqual([['made-up'], []]);
+});
+
+test('a user with neither HOME nor a passwd entry can use keys in the environment', async () => {
+  const s3 = await S3Mock.open(stage.directory);
+  const homedir = vi.spyOn(os, 'homedir').mockImplementation(() => {
+    throw new Error('uv_os_homedir returned ENOENT');
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    homedir.mockRestore();
+    syncBuiltinESMExports();
+  });
+  Reflect.deleteProperty(process.env, 'HOME');
+  await (await s3.place()).list('');
   expect([s3.signers, s3.asked]).toEqual([['made-up'], []]);
 });
 

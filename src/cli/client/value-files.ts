@@ -7,8 +7,8 @@
  *    happened. A missing file that is clearly a path is an error.
  */
 import { closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
+import { homeFolder } from '../../terminal/home.ts';
 import { type ByteString, toByteString } from '../../terminal/quoting.ts';
 import { BadArguments, quoted, TEXT_ONLY, type ValueSource } from './arguments.ts';
 
@@ -62,7 +62,7 @@ function standardInputIfAny(note: Note): Uint8Array | null {
 }
 
 function pathOf(text: ByteString): Buffer {
-  const path = text.startsWith('@~/') ? toByteString(homedir()) + text.slice(2) : text.slice(1);
+  const path = text.startsWith('@~/') ? toByteString(homeFolder()) + text.slice(2) : text.slice(1);
   return Buffer.from(path, 'latin1');
 }
 

@@ -34,18 +34,31 @@ export async function prepare(workload: Workload, connect: () => Promise<Nodes>)
   if (!pods.some((it) => it.isReady) && !leaving.some((it) => it.isRunning)) return;
   // A secret that this Job has just created takes up to a minute to appear in its volume.
   const nodes = await waitFor(plan, () => connect().catch((error) => asFailure(error).detail));
-  const surplus = surplusIn(await waitFor(plan, () => nodes.view()), plan);
+  const view = await waitFor(plan, () => (leaving.length > 0 ? wholeView(nodes) : nodes.view()));
+  const surplus = surplusIn(view, plan);
   await waitFor(plan, () => prepareSettings(plan, nodes));
   if (surplus.length > 0) await removeMembers(workload, nodes, surplus);
   // A removed store never returns, so its volume would keep a later pod from joining.
   for (const id of new Set([...surplus, ...leaving.map((pod) => pod.id)])) {
-    if ((await waitFor(plan, () => nodes.view())).members.some((it) => it.id === id)) {
+    const { members, revision } = await waitFor(plan, () => wholeView(nodes));
+    if (members.some((it) => it.id === id)) {
       const detail = `node ${id} is still a member. Run kv member remove ${id}`;
       throw new CommandError('ROLLOUT_REFUSED', detail);
+    }
+    // If the first three pods have lost their volumes and formed anew, this is the last copy.
+    if (revision === 0) {
+      note(`node ${id} was never a member of this cluster, so its volume claim stays`);
+      continue;
     }
     await workload.deleteClaim(id);
     note(`node ${id} has left, and its volume claim goes with its pod`);
   }
+}
+
+/** Without the report of every group's leader, a node may hold a replica and not be listed. */
+async function wholeView(nodes: Nodes): Promise<MembersView | string> {
+  const view = await nodes.view();
+  return view.survives >= 0 ? view : (view.blocked ?? 'a group has no majority');
 }
 
 function checkVolumes({ spec }: StatefulSet, { name, volumeBytes }: Plan): void {
@@ -86,10 +99,8 @@ async function removeMembers(workload: Workload, nodes: Nodes, remove: readonly 
     return faults.length > 0 ? faults.join('; ') : await nodes.changeMembers({ remove });
   });
   await waitFor(plan, async () => {
-    const view = await nodes.view();
-    // Without the report of every group's leader, a node may hold a replica and not be listed.
-    return view.survives >= 0 && surplusIn(view, plan).length === 0
-      ? null
-      : waitingText(view, remove);
+    const view = await wholeView(nodes);
+    if (typeof view === 'string') return view;
+    return surplusIn(view, plan).length === 0 ? null : waitingText(view, remove);
   });
 }

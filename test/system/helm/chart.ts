@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { REPOSITORY } from '../deploy/processes.ts';
 
-/** `.ci/run` installs it. */
-export const HELM = join(REPOSITORY, 'build/helm/bin/helm');
+/** `.ci/run` installs Helm 4. The variable names another version. */
+export const { HELM = join(REPOSITORY, 'build/helm/bin/helm') } = process.env;
 export const CHART = join(REPOSITORY, 'deploy/helm/apex-kv');
 
 /** An object of Kubernetes, or a part of one. */

@@ -2,9 +2,10 @@
  * Plays the kubelet and the cluster's DNS. It runs each scheduled pod's command in a container, with
  * the pod's variables, secrets, volume and token, and reports the result of its readiness probe.
  *
- * It restarts no container, updates no mounted secret, and enforces no limit or NetworkPolicy.
+ * It restarts no container, and enforces no limit or NetworkPolicy. An optional secret that is created
+ * later appears in its volume, but no mounted file changes.
  */
-import { chownSync, copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { chownSync, copyFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Container, Engine } from '../deploy/containers.ts';
@@ -73,6 +74,7 @@ export class Kubelet {
     if (running !== undefined && !running.isUnreported) await this.#report(running);
     if (deletionTimestamp === undefined) {
       if (running === undefined) await this.#start(pod);
+      else if (running.exitCode === null) await this.#projectOptional(pod);
     } else if (running?.exitCode === null) this.#stop(running);
     else
       await this.#api(`pods/${name}`, 'DELETE', { gracePeriodSeconds: 0, preconditions: { uid } });
@@ -168,11 +170,20 @@ export class Kubelet {
     return { mounts, volume };
   }
 
+  async #projectOptional({ metadata, spec }: Manifest): Promise<void> {
+    for (const { name, projected } of spec.volumes) {
+      if (!projected?.sources.some((it: Manifest) => it.secret.optional)) continue;
+      const folder = this.#makeFolder(metadata.uid, name);
+      await this.#project(projected, folder, spec.securityContext.fsGroup);
+    }
+  }
+
   async #project({ sources, defaultMode }: Manifest, folder: string, group: number) {
     for (const { secret } of sources) {
       const data = await readSecret(this.#api, secret.name);
       if (data === null && !secret.optional) return false;
       for (const { key, path } of data === null ? [] : secret.items) {
+        if (existsSync(join(folder, path))) continue;
         writeFileSync(join(folder, path), data![key]!, { mode: defaultMode });
         chownSync(join(folder, path), 0, group);
       }

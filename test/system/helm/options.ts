@@ -95,6 +95,19 @@ async function resizeWithNewHost(east: Release): Promise<void> {
   await east.expectVoters(3);
 }
 
+async function replaceCertificateAndStatefulSet(east: Release): Promise<void> {
+  const { api, kube } = east.site;
+  const state = async () => ({
+    authority: (await readSecret(api, 'east-tls'))!['ca.crt'],
+    pods: [1, 2, 3].map((id) => east.pod(id).pod.metadata.uid),
+  });
+  const before = await state();
+  await api('secrets/east-tls', 'DELETE');
+  await kube.kubectl('delete statefulset east --cascade=orphan');
+  await east.upgrade({ storage: { size: '9Gi' } });
+  assert.deepEqual(await state(), before);
+}
+
 async function follow(site: Site): Promise<void> {
   const authority = await newAuthority('west', 1);
   const hosts = ['west', `*.west-peers.${NAMESPACE}.svc`, 'localhost'];
@@ -129,6 +142,9 @@ export async function checkOptions(site: Site): Promise<void> {
   await step("the monitors' endpoints answer", () => scrape(east));
   await step('groups grow and shrink, with a new certificate and less quota', () =>
     resizeWithNewHost(east),
+  );
+  await step('a deleted certificate and a new size of the volumes restart no pod', () =>
+    replaceCertificateAndStatefulSet(east),
   );
   await step('a standby with existing secrets follows', () => follow(site));
 }

@@ -72,7 +72,7 @@ test('the plain manifests describe the same nodes, monitor and archive', () => {
   for (const { kind, metadata, spec } of plain('apex-kv')) {
     const wanted = kind === 'Service' && !spec.clusterIP ? { ...spec, type: 'ClusterIP' } : spec;
     assert.deepEqual(
-      without(find(usual, kind, metadata.name).spec, ...differing),
+      without(find(usual, kind, metadata.name).spec, ...differing, 'annotations'),
       without(wanted, ...differing),
     );
   }
@@ -148,6 +148,15 @@ test('replicas and settings reach the Jobs, and change no pod', () => {
     new Set(unlimited.map((it) => `${it.verbs} ${it.resources}`)),
     new Set(['list pods', 'create secrets']),
   );
+});
+
+test('Argo CD sees a change that only the Jobs apply, and may not delete a volume claim', () => {
+  const set = find(usual, 'StatefulSet');
+  for (const values of [{ settings: { maxclients: 500 } }, { tls: { extraHosts: ['kv.test'] } }]) {
+    assert.notDeepEqual(find(render(values), 'StatefulSet').metadata, set.metadata);
+  }
+  const { annotations } = set.spec.volumeClaimTemplates[0].metadata;
+  assert.equal(annotations['argocd.argoproj.io/sync-options'], 'Prune=false,Delete=false');
 });
 
 test("cert-manager is asked for a node's certificate, in the secret that the pods mount", () => {

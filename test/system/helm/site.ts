@@ -72,7 +72,7 @@ export class Release {
   }
 
   helm(verb: string, ...words: string[]): Promise<string> {
-    return this.site.kube.run(HELM, verb, this.name, ...words, '--timeout=10m');
+    return this.site.kube.run(HELM, verb, this.name, '--timeout=10m', ...words);
   }
 
   async upgrade(changes: object, ...flags: string[]): Promise<string> {

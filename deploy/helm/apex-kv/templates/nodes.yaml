@@ -15,6 +15,9 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{- include "apex-kv.metadata" (list . "" "apex-kv") | nindent 2 }}
+  annotations:
+    # Argo CD does not compare hooks. Without this, a changed setting would start no sync.
+    checksum/plan: {{ include "apex-kv.plan" . | sha256sum | quote }}
 spec:
   serviceName: {{ $name }}-peers
   replicas: {{ .Values.replicas }}
@@ -133,6 +136,9 @@ spec:
       kind: PersistentVolumeClaim
       metadata:
         name: data
+        annotations:
+          # Where Argo CD tracks by label, it would prune the claims while they have no StatefulSet.
+          argocd.argoproj.io/sync-options: Prune=false,Delete=false
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.storage.className }}

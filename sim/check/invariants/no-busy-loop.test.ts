@@ -5,7 +5,8 @@ import { BusyLoopCheck } from './no-busy-loop.ts';
 
 const IDLE = {
   waiters: { laterAt: Number.POSITIVE_INFINITY },
-  watch: { watchers: { position: 0, all: [] } },
+  watch: { watchers: { position: 0, all: [], search: { reads: 0 } } },
+  etcd: null,
   storeBudget: { spent: 0 },
   connections: { intake: { budget: { spent: 0 } } },
 };

@@ -47,7 +47,7 @@ export function storeRecord(state: StoreState): void {
   const { table, slab } = state;
   const { write } = state.scratch;
   const valueBytes = write.headBytes + write.tailBytes;
-  const units = recordUnits(write.keyBytes, valueBytes, write.deadline);
+  const units = recordUnits(write.keyBytes, valueBytes, write.deadline !== NO_DEADLINE);
   // The value is hashed and copied.
   state.budget.spent += WORK.KEY + write.keyBytes + 2 * valueBytes;
   reportWrite(state);

@@ -28,7 +28,6 @@ import { allocateRecord } from '../table/large-records.ts';
 import {
   CRC_AT,
   isLarge,
-  NO_DEADLINE,
   newRecordView,
   recordRevision,
   recordUnits,
@@ -380,7 +379,7 @@ export class Pages {
   #allocate(id: number, valueBytes: number, crc: number): number {
     const { slab } = this;
     const record = this.#record;
-    const units = recordUnits(ID_BYTES, valueBytes, NO_DEADLINE);
+    const units = recordUnits(ID_BYTES, valueBytes, false);
     const address = allocateRecord(slab, units, valueBytes);
     record.keyBytes = ID_BYTES;
     record.valueBytes = valueBytes;

@@ -15,13 +15,7 @@ import { saveLocated } from '../changes.ts';
 import { tableOf } from '../databases.ts';
 import type { StoreState } from '../state.ts';
 import { allocateRecord } from '../table/large-records.ts';
-import {
-  NO_DEADLINE,
-  newRecordView,
-  readRecord,
-  recordUnits,
-  writeRecordHead,
-} from '../table/record.ts';
+import { newRecordView, readRecord, recordUnits, writeRecordHead } from '../table/record.ts';
 import type { Table } from '../table/table.ts';
 
 export const RECORD = { COUNTERS: 0, VERSION: 1, HEAD: 2, LEASE: 3 } as const;
@@ -82,7 +76,7 @@ export class Records {
     const record = this.#written;
     const valueBytes = headBytes + tail.length;
     if (this.table.address !== 0) this.#savePreimage();
-    const units = recordUnits(this.#keyBytes, valueBytes, NO_DEADLINE);
+    const units = recordUnits(this.#keyBytes, valueBytes, false);
     const address = allocateRecord(state.slab, units, valueBytes);
     record.keyBytes = this.#keyBytes;
     record.valueBytes = valueBytes;

@@ -18,7 +18,13 @@ import { type Session, Sessions } from '../sessions/sessions.ts';
 import { contentDigest, liveKeys, logicalBytes } from '../state.ts';
 import { allocateRecord } from '../table/large-records.ts';
 import { prefetchKeys } from '../table/prefetch.ts';
-import { copyKeyAndValue, newRecordView, recordUnits, writeRecordHead } from '../table/record.ts';
+import {
+  copyKeyAndValue,
+  NO_DEADLINE,
+  newRecordView,
+  recordUnits,
+  writeRecordHead,
+} from '../table/record.ts';
 import type { Slab } from '../table/slab.ts';
 import { hashOfTable, Table } from '../table/table.ts';
 import { BlockChecks } from './block-checks.ts';
@@ -243,7 +249,11 @@ export class SnapshotReader {
     const { slab } = this.#options;
     if (table.locate(source.bytes, source.keyAt, source.keyAt + source.keyBytes)) return false;
     const { keyBytes, valueBytes, revision, deadline } = source;
-    const address = allocateRecord(slab, recordUnits(keyBytes, valueBytes, deadline), valueBytes);
+    const address = allocateRecord(
+      slab,
+      recordUnits(keyBytes, valueBytes, deadline !== NO_DEADLINE),
+      valueBytes,
+    );
     target.keyBytes = keyBytes;
     target.valueBytes = valueBytes;
     target.revision = revision;

@@ -16,7 +16,7 @@ import { VALUE_BYTES_MAX } from '../../types.ts';
 import type { StoreState } from '../state.ts';
 import type { ValueEdits } from '../value-edits.ts';
 import { UNIT_BYTES } from './blocks.ts';
-import { isLarge, readRecord, recordUnits, writeRecordHead } from './record.ts';
+import { isLarge, NO_DEADLINE, readRecord, recordUnits, writeRecordHead } from './record.ts';
 import type { Slab } from './slab.ts';
 
 const FRONT_SHARE = 128;
@@ -74,7 +74,7 @@ export function editRecord(state: StoreState, address: number, edits: ValueEdits
 function makeRoom(state: StoreState, address: number, valueBytes: number): number {
   const { slab } = state;
   const { record, write } = state.scratch;
-  const units = recordUnits(write.keyBytes, valueBytes, write.deadline);
+  const units = recordUnits(write.keyBytes, valueBytes, write.deadline !== NO_DEADLINE);
   const headUnits = units - unitsOf(valueBytes);
   const inPlace = address + (record.valueAt - slab.offsetAt(address)) / UNIT_BYTES - headUnits;
   const front = inPlace - slab.runStart(address);

@@ -49,9 +49,9 @@ export const NO_DEADLINE = Number.POSITIVE_INFINITY;
 /** A deadline has passed only when log time is strictly greater. */
 export const hasPassed = (deadline: number, time: number): boolean => time > deadline;
 
-/** Units that a record of this shape takes. */
-export function recordUnits(keyBytes: number, valueBytes: number, deadline: number): number {
-  const fixed = deadline === NO_DEADLINE ? HEAD_BYTES : HEAD_BYTES + DEADLINE_BYTES;
+/** The units that a record takes. The deadline itself is no argument, because V8 would box it. */
+export function recordUnits(keyBytes: number, valueBytes: number, expires: boolean): number {
+  const fixed = expires ? HEAD_BYTES + DEADLINE_BYTES : HEAD_BYTES;
   return Math.ceil((valueStart(fixed + keyBytes, valueBytes) + valueBytes) / UNIT_BYTES);
 }
 

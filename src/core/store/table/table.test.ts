@@ -6,7 +6,7 @@ import { checkWholeStore } from '../check.ts';
 import { LeaseClock } from '../lease-clock.ts';
 import { bytesOf, Replica, textOf } from '../testing/fixture.ts';
 import { TableIterator } from './iterator.ts';
-import { NO_DEADLINE, newRecordView, readRecord, recordUnits, writeRecordHead } from './record.ts';
+import { newRecordView, readRecord, recordUnits, writeRecordHead } from './record.ts';
 import { Slab } from './slab.ts';
 import { type KeyHash, Table, tableHash } from './table.ts';
 
@@ -37,7 +37,7 @@ class Tabled {
     const view = newRecordView();
     const bytes = bytesOf(key);
     this.table.locate(bytes, 0, bytes.length);
-    const address = this.slab.allocate(recordUnits(bytes.length, 0, NO_DEADLINE));
+    const address = this.slab.allocate(recordUnits(bytes.length, 0, false));
     const region = this.slab.bytesAt(address);
     Object.assign(view, { keyBytes: bytes.length, revision, valueCrc: crc32c(bytes, 0, 0) });
     writeRecordHead(this.slab.blocks, address, view);

@@ -190,3 +190,14 @@ test.each([1, 4])('MoveLeader answers once the target leads (%i groups)', (group
   client.ask('MoveLeader', { targetId });
   expect([client.ask('Status', {}).leader, put.end()]).toEqual([targetId, '']);
 });
+
+test('MoveLeader replaces a transfer to a member that does not answer', () => {
+  const { scenario, leader, follower, third, at } = start();
+  const client = at(leader);
+  scenario.hold(leader, follower);
+  const stuck = client.start('MoveLeader', { targetId: BigInt(follower) });
+  scenario.pass(50);
+  expect(client.start('MoveLeader', { targetId: BigInt(third) }).end()).toBe('');
+  expect(client.ask('Status', {}).leader).toBe(BigInt(third));
+  expect(stuck.end()).toBe(ETCD_ERROR.TIMEOUT.text);
+});

@@ -5,8 +5,8 @@ import { decodeMessage } from '../../../core/protocol/grpc/objects.ts';
 import { currentConfiguration } from '../../../core/raft/state.ts';
 import type { Member } from '../../../core/types.ts';
 import { isUp } from '../../directory/topology.ts';
-import { isLeading, isTransferring } from '../../group.ts';
-import { transferLeadership } from '../../leadership/transfer.ts';
+import { isLeading } from '../../group.ts';
+import { transferLeadership, transferTarget } from '../../leadership/transfer.ts';
 import { wake } from '../../state.ts';
 import { deny } from '../logins.ts';
 import { answer } from '../replies.ts';
@@ -45,7 +45,8 @@ export function moveLeader(node: EtcdNode, caller: Caller, message: Uint8Array):
   }
   const group = groupOf(node);
   node.etcd.leaderMoves.add({ call, target, since: node.now });
-  if (target.id === node.config.id || isTransferring(group)) return;
+  // As in etcd, a running transfer to another member gives way to this one.
+  if (target.id === node.config.id || target.id === transferTarget(group)?.id) return;
   const { gate } = node.connections.logins;
   gate.report(call.login, 'change-requested', `MoveLeader ${target.id}`, user.name);
   wake(node, group);

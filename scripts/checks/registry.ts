@@ -134,7 +134,7 @@ const FULL_ONLY = rows({ list: 'full' }, [
   { name: 'etcd-snapshots', run: 'node test/system/etcd/snapshots/main.ts', full: '--mib 1024' },
   { name: 'kubernetes-api', run: 'node test/system/etcd/main.ts kubernetes', programs: KUBERNETES },
   { name: 'etcd-move', run: 'node test/system/etcd/move/main.ts', programs: KUBERNETES },
-  { name: 'etcd-move-latest', run: 'node test/system/etcd/move/main.ts', programs: 'build/etcd-3.7/bin' },
+  { name: 'etcd-move-latest', run: 'node test/system/etcd/move/main.ts --etcd build/etcd-3.7/bin' },
   { name: 'kubernetes-move', run: 'node test/system/etcd/move/kubernetes.ts', short: '--objects 100 --untimed', programs: KUBERNETES },
   { name: 'kubernetes-manifests', run: 'node scripts/deploy/kubernetes.ts', programs: KUBERNETES },
   { name: 'helm-chart', run: 'node test/system/helm/main.ts', programs: KUBERNETES },

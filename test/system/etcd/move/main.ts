@@ -2,13 +2,14 @@
  * Moves a real etcd of three members, with TLS and logins, into a closed cluster of three groups.
  * It also makes plain copies, and loses the source. etcdctl judges whether both sides are equal.
  *
- *   node test/system/etcd/move/main.ts
+ *   node test/system/etcd/move/main.ts [--etcd FOLDER]
  *
- * It uses the etcd and etcdctl on the PATH, of any version from 3.4 on.
+ * It uses the etcd and etcdctl in FOLDER, by default those on the PATH. Any version from 3.4 on will do.
  */
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, rmSync } from 'node:fs';
+import { delimiter, join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
 import { EXIT } from '../../../../src/base/exit.ts';
 import { addressText } from '../../../../src/client/address.ts';
 import { eventually, run, type Started, step } from '../../deploy/processes.ts';
@@ -239,6 +240,19 @@ async function liveMove(move: Move): Promise<void> {
   await step('kills on both sides, a gap, and a lost token', () => failures(move, importer));
   await step('the cut-over keeps revisions and leases', () => cutOver(move, importer));
 }
+
+function useProgramsIn(folder: string): void {
+  for (const name of ['etcd', 'etcdctl'])
+    assert(
+      existsSync(join(folder, name)),
+      `${folder} lacks ${name}. \`.ci/run ci:full\` builds it.`,
+    );
+  const { PATH } = process.env;
+  Object.assign(process.env, { PATH: `${resolve(folder)}${delimiter}${PATH}` });
+}
+
+const { values } = parseArgs({ options: { etcd: { type: 'string' } } });
+if (values.etcd !== undefined) useProgramsIn(values.etcd);
 
 await withLab(['--groups', '3'], async (lab) => {
   const etcd = await RealEtcd.create(lab, 'source', 3);

@@ -5,6 +5,7 @@ import { latin1 } from '../../src/core/commands/arguments.ts';
 import { ETCD_ERROR } from '../../src/core/etcd/errors.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { stampOf } from '../../src/core/store/etcd/copy.ts';
+import { COPYING } from '../../src/core/store/etcd/frozen.ts';
 import { SAVES_MAX, STALLED, STALLED_MS_MAX } from '../../src/node/etcd/snapshots.ts';
 import { fieldsOf } from '../../src/transfer/etcd/keys.ts';
 import { readBytes } from '../../src/transfer/etcd-file/testing/files.ts';
@@ -103,4 +104,19 @@ test('a save needs the right backup or the role root', () => {
   for (const name of ['root', 'saver']) expect(stateIn(saveAs(name))).toEqual(state);
   expect(saveAs('app').end()).toBe(ETCD_ERROR.PERMISSION_DENIED.text);
   expect(at().start('Snapshot', {}).end()).toBe(ETCD_ERROR.USER_EMPTY.text);
+});
+
+test.each([
+  ['a stored position', ['MULTI', 'FOLLOW APPLY 0 one 0 1 here', 'EXEC']],
+  ['the end of the import', ['FOLLOW END 0 one']],
+])('a cluster that is being filled refuses a save until %s', (_, lines) => {
+  const { scenario, leader, at, writer } = start(0);
+  writer.ask('LeaseRevoke', { id: LEASE });
+  const importer = new ScriptedRedisClient(scenario, leader);
+  for (const line of ['FOLLOW BEGIN 0 one', 'FOLLOW ETCDCOPY 0 one 9 CLEAR PUT /a 1 5 9 3 0']) {
+    expect(importer.ask(line)).toEqual(['+OK\r\n']);
+    expect(at().start('Snapshot', {}).end()).toBe(COPYING.text);
+  }
+  importer.ask(...lines);
+  expect([...stateIn(at().start('Snapshot', {})).keys.keys()]).toEqual(['/a']);
 });

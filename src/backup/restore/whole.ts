@@ -14,7 +14,7 @@ import type { NamedSettings } from '../../core/named-settings.ts';
 import { dataGroupCount } from '../../core/router/ring.ts';
 import { assignmentsIn, type SettingValues } from '../../core/setting-table.ts';
 import { GRANT_BYTES, leasesOf } from '../../core/store/etcd/leases.ts';
-import { followRecordOf } from '../../core/store/fence.ts';
+import { isCopying } from '../../core/store/fence.ts';
 import { isRestoring } from '../../core/store/restore.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { CLOCK_ERROR_MS, etcdRevisionAt, revisionAt } from '../../core/switch-over/revisions.ts';
@@ -243,8 +243,7 @@ class WholeRestore {
     for (const take of carriersIn(this.#carriers))
       writes.push(await take({ state, time: group.time, now }));
     this.#demandQuota();
-    const { phase, position } = followRecordOf(state);
-    if (phase === 'following' && position === '') {
+    if (isCopying(state)) {
       progress.say(
         `note: an import was still filling group ${group.group}, so keys may be missing`,
       );

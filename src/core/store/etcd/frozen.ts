@@ -11,6 +11,7 @@
 import { ETCD_ERROR, type EtcdError, GRPC } from '../../etcd/errors.ts';
 import { addLease, addRow, type Listing, newListing } from '../../etcd/file/listing.ts';
 import { ProtoWriter } from '../../etcd/protobuf.ts';
+import { isCopying } from '../fence.ts';
 import { isRestoring } from '../restore.ts';
 import { listCells, ttlOf } from './leases.ts';
 import { LIST } from './names.ts';
@@ -31,6 +32,11 @@ const KEPT_OVERHEAD_BYTES = 256;
 export const OVERTAKEN: EtcdError = {
   code: GRPC.ABORTED,
   text: "apex-kv: a compaction or an import has removed keys of the snapshot's revision; save it again",
+};
+
+export const COPYING: EtcdError = {
+  code: GRPC.FAILED_PRECONDITION,
+  text: 'apex-kv: the first copy into this cluster is unfinished, so a snapshot would lack keys; let `kv import` or the standby finish it, or save the source',
 };
 
 export class FrozenKeys {
@@ -55,6 +61,7 @@ export class FrozenKeys {
     const space = this.#space;
     for (let starts = 0; starts < STARTS_MAX; starts++) {
       if (isRestoring(space.state)) return ETCD_ERROR.RESTORING;
+      if (isCopying(space.state)) return COPYING;
       const { revision, records, restoredKeys } = space;
       const listing = newListing(revision);
       const steps = fill(listing, space);

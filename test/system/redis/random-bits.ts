@@ -89,7 +89,7 @@ export class RandomBits {
 
   #bitop(): Words {
     const draw = this.#draw;
-    const operation = this.#mostly(['AND', 'or', 'XOR', 'Not'], ['', 'NAND', 'DIFF']);
+    const operation = this.#mostly(['AND', 'or', 'XOR', 'Not'], ['', 'NAND', 'NOR']);
     return ['BITOP', operation, draw.key(), ...draw.some(draw.pick([1, 2, 4]), draw.key)];
   }
 

@@ -196,7 +196,11 @@ export class RandomScripts {
 
   #pack(): string {
     const draw = this.#draw;
-    const parts = draw.layout();
+    // `c0` takes its length from the previous number. C does not define that for one of 2⁶⁴ or more.
+    const parts = draw.layout().map((part, at, all) => {
+      const previous = all.slice(0, at).findLast((it) => /^[^x<>! ]/.test(it)) ?? '';
+      return part === 'c0' && /^(f|d|L|T|I8)$/.test(previous) ? 'c3' : part;
+    });
     const values = parts
       .filter((part) => /^[^x<>! ]/.test(part))
       .map((part) => (/^[cs]/.test(part) ? 's' : 'n'));

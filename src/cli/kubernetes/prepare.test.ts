@@ -28,6 +28,6 @@ test('no claim is deleted while a group that may need it has no leader', async (
   expect(await shrinkWith({ survives: -1 })).toEqual({ deleted: [], code: 'ROLLOUT_STALLED' });
 });
 
-test('a cluster that has formed anew leaves the claims of the earlier one alone', async () => {
+test('a cluster that has formed again leaves the claims of the earlier one alone', async () => {
   expect(await shrinkWith({ revision: 0 })).toEqual({ deleted: [] });
 });

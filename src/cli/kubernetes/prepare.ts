@@ -45,7 +45,7 @@ export async function prepare(workload: Workload, connect: () => Promise<Nodes>)
       const detail = `node ${id} is still a member. Run kv member remove ${id}`;
       throw new CommandError('ROLLOUT_REFUSED', detail);
     }
-    // If the first three pods have lost their volumes and formed anew, this is the last copy.
+    // If the first three pods have lost their volumes and formed again, this is the last copy.
     if (revision === 0) {
       note(`node ${id} was never a member of this cluster, so its volume claim stays`);
       continue;

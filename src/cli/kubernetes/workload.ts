@@ -80,7 +80,7 @@ export class Workload {
     return items.map(podOf).filter(({ id, metadata }) => metadata.name === `${name}-${id}`);
   }
 
-  /** An eviction obeys the disruption budget, so it also allows for a drain that runs meanwhile. */
+  /** An eviction respects the disruption budget, so it also allows for a drain that runs meanwhile. */
   evict({ metadata: { name, uid } }: Pod): Promise<boolean> {
     return this.api.change('POST', `pods/${name}/eviction`, {
       apiVersion: 'policy/v1',

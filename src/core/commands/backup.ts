@@ -230,7 +230,7 @@ const LEVEL_5_ROWS = commands('server', LEVEL_5, [
 const LEVEL_6_ROWS = commands('server', LEVEL_6, [
   ['BACKUP|ETCDLEASE group attempt lease ttl [key value created modified version]', -6,
     FLAGS | CHANGES | SLOW | COMMAND.FILLS, NO_KEY, inGroup(fillEtcdLease),
-    "Starts one of etcd's leases anew in a closed group, and may add a key to it"],
+    "Restarts one of etcd's leases in a closed group, and may add a key to it"],
 ]);
 
 export const BACKUP_COMMANDS = [...LEVEL_4_ROWS, ...LEVEL_5_ROWS, ...LEVEL_6_ROWS];

@@ -71,7 +71,7 @@ function endpointsIn(to: Translation, directive: Directive | null): Endpoint[] {
   });
 }
 
-/** Of several URLs, the first one that other machines can reach. */
+/** Returns the first of an option's URLs that other machines can reach. */
 function chosenEndpoint(to: Translation, name: string): Endpoint | null {
   const all = endpointsIn(to, to.find(name));
   const chosen = all.find(({ host }) => !isLoopback(host)) ?? all[0] ?? null;

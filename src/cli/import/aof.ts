@@ -34,7 +34,7 @@ interface Opened {
   readonly handle: FileHandle;
 }
 
-/** It opens all files at once, because a running server may rewrite and delete them. */
+/** The import opens all files at once, because a running server may rewrite and delete them. */
 export async function fromManifest(manifest: string, job: FileJob): Promise<number> {
   const opened: Opened[] = [];
   try {

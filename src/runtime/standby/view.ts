@@ -16,7 +16,7 @@ export interface StandbyView {
   readonly reportAgeMs: number | null;
   /** As of that report. */
   readonly isSourceUp: boolean;
-  /** It has all of the source's writes that are older than this. Null: that is not known. */
+  /** The standby has all of the source's writes that are older than this lag. Null if unknown. */
   readonly lagMs: number | null;
 }
 
@@ -56,7 +56,7 @@ export function newestView(views: readonly (StandbyView | null | undefined)[]): 
 
 export const secondsText = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
-/** It continues a sentence whose subject is the cluster. */
+/** The text continues a sentence whose subject is the cluster. */
 export function standbyText(view: StandbyView): string {
   if (view.phase === 'sealed') return 'is sealed, because its clients move to another cluster';
   if (view.phase === 'copying') return `has no whole copy of ${sourceText(view)} yet`;

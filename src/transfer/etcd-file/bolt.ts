@@ -78,7 +78,7 @@ export class BoltFile {
     this.#visited = new Uint8Array(pages).fill(1, 0, META_PAGES);
   }
 
-  /** Those of the named buckets that exist. Each gives its entries from the last key to the first. */
+  /** Returns the named buckets that exist. Each gives its entries in descending key order. */
   buckets(names: readonly string[]): Map<string, Iterable<Entry>> {
     const buckets = new Map<string, Iterable<Entry>>();
     for (const { key, value, at, isBucket } of descending(this.#tree(this.#root, 0, 0))) {

@@ -40,7 +40,7 @@ const NAME_SETS = 64;
 const NEEDED_BUCKETS = ['key', 'lease', 'meta'];
 
 export interface EtcdSnapshot extends EtcdState {
-  /** They are read from the file again, once. That throws TransferFailure if the file has changed. */
+  /** The keys are read from the file again, once. A changed file throws TransferFailure. */
   readonly keys: Iterable<KeyValue>;
   readonly leases: readonly EtcdLease[];
   readonly userCount: number;

@@ -69,7 +69,7 @@ export class EtcdClient {
     });
   }
 
-  /** It also checks that all responses come from one cluster. */
+  /** Decodes a response, and checks that all responses come from one cluster. */
   decode<Name extends MessageName>(name: Name, bytes: Uint8Array): Message<Name> {
     const message = decodeMessage(name, bytes);
     const header = (message as Pick<Message<'RangeResponse'>, 'header'> | null)?.header ?? null;

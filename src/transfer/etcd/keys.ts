@@ -33,7 +33,7 @@ export function fieldsOf(kv: Message<'KeyValue'>): KeyValue {
   return { key, value, create, mod, count, lease };
 }
 
-/** It is a linearizable read, so the member has caught up afterwards. */
+/** Reads the revision linearizably, so the member has caught up afterwards. */
 export async function revisionOf(client: EtcdClient): Promise<number> {
   return (await client.call('Range', { key: ALL_KEYS.key, countOnly: true })).header!.revision;
 }

@@ -30,7 +30,7 @@ export async function leaseIdsOf(client: EtcdClient): Promise<Set<bigint>> {
   return new Set((await client.call('LeaseLeases', {})).leases.map(({ id }) => id));
 }
 
-/** It leaves out those that have ended. */
+/** Leases that have ended are left out. */
 export async function* leasesOf(
   client: EtcdClient,
   ids: readonly bigint[],

@@ -17,7 +17,7 @@ export interface EtcdState {
   readonly keyCount: number;
   /** The keys that exist, in any order. Their bytes are copied before the next one is asked for. */
   readonly keys: Iterable<KeyValue> | AsyncIterable<KeyValue>;
-  /** Their time runs from the end of the load. */
+  /** Each lease's time runs from the end of the load. */
   readonly leases: Iterable<EtcdLease>;
 }
 

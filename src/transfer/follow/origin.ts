@@ -15,7 +15,7 @@ export interface OriginKeys {
   /** The reader of the selected database. */
   readonly reader: KeyReader;
   select(database: number): Promise<void>;
-  /** Those of the keys that belong to this source, but do not exist. */
+  /** Returns the given keys that belong to this source, but do not exist there. */
   missing(keys: readonly Uint8Array[]): Promise<Uint8Array[]>;
 }
 

@@ -32,7 +32,7 @@ const RECORD_BYTES_MAX = (USERS_BYTES_MAX / 4) * 3;
 /** Only ENABLE and DISABLE may use this much more, so that a full record cannot keep the API open. */
 const SWITCH_BYTES = USERS_BYTES_MAX - RECORD_BYTES_MAX;
 
-/** It gets the words after the subcommand. After an error, its changes are dropped. */
+/** A change gets the words after the subcommand. After an error, its edits are dropped. */
 type Change = (accounts: Accounts, ...words: string[]) => EtcdError | null;
 
 const changing =

@@ -32,7 +32,7 @@ export interface Entries {
   readonly count: number;
   keyAt(index: number): Uint8Array;
   valueBytesAt(index: number): number;
-  /** It is called once for each entry, in order. */
+  /** Returns an entry's value. The caller asks once for each entry, in order. */
   valueAt(index: number): Uint8Array;
 }
 

@@ -134,7 +134,7 @@ class VersionEntries implements Entries {
   }
 }
 
-/** It leaves out the remaining TTL. An etcd without checkpoints would use that for every renewal. */
+/** Entries omit the remaining TTL, which an etcd without checkpoints would use for every renewal. */
 function leaseEntries(leases: Rows): Entries {
   const { HIGH, LOW, TTL_SECONDS } = LEASE_ROW;
   const order = sortedBy(leases, [HIGH, LOW, TTL_SECONDS]).filter((row, index, rows) => {

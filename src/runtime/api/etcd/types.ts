@@ -13,7 +13,7 @@ export interface EtcdKeys {
 
 export interface EtcdVersion {
   readonly revision: number;
-  /** It counts from 1, since the key was last created. */
+  /** The version counts from 1, since the key was last created. */
   readonly version: number;
   /** In hexadecimal, as etcdctl shows it. */
   readonly lease: string | null;

@@ -9,7 +9,7 @@ const GENERATED = '<!-- "node scripts/commands.ts" writes this page. -->';
 
 /** Only nodes, `kv` and the dashboard send the commands with these names. */
 const INTERNAL =
-  /^(backup|follow|etcdauth|crossslot|eviction)\||^(audit\|deleting|groups\|place|member\|forget)$/;
+  /^(backup|follow|etcdauth|crossslot|eviction)\||^(audit\|deleting|function\|(adopt|offer)|groups\|place|member\|forget|script\|keep|settings\|set|xidmprestore)$/;
 
 const SORTED = COMMANDS.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 

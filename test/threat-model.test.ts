@@ -1,18 +1,24 @@
-/**
- * The threat model in docs/operate/security.md names a test for each threat. These names must stay
- * true.
- */
+/** docs/internals/security-tests.md names a test for each threat in docs/operate/security.md. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
-const PAGE = new URL('../docs/operate/security.md', import.meta.url);
+const MODEL = new URL('../docs/operate/security.md', import.meta.url);
+const PAGE = new URL('../docs/internals/security-tests.md', import.meta.url);
 const NAMED = /\[[\w-]+\]\((\S+)\) ("[^"]+"(?:, "[^"]+")*)/g;
 
-const rows = readFileSync(PAGE, 'utf8')
-  .split('\n## Threat model\n')[1]!
-  .split('\n')
-  .filter((line) => line.startsWith('|'))
-  .slice(2);
+const rowsOf = (page: URL): string[] =>
+  readFileSync(page, 'utf8')
+    .split('\n## Threat model\n')[1]!
+    .split('\n')
+    .filter((line) => line.startsWith('|'))
+    .slice(2);
+
+const rows = rowsOf(PAGE);
+
+test('both pages list the same threats', () => {
+  const threatOf = (row: string): string[] => row.split('|').slice(1, 3);
+  expect(rows.map(threatOf)).toEqual(rowsOf(MODEL).map(threatOf));
+});
 
 test('each threat names tests that exist', () => {
   expect(rows.length).toBeGreaterThan(10);

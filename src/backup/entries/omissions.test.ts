@@ -140,6 +140,18 @@ test('restore leaves out an entry that a later snapshot of the archive has', asy
   expect(lone).toEqual({ status: 2, text: expect.stringContaining('already has its effects') });
 });
 
+test('a stop in group 0 warns that it loses the later revocations', async () => {
+  const node = await LoneNode.boot();
+  const [early, late] = ['a'.repeat(64), 'b'.repeat(64)];
+  await node.run(`CERTIFICATE REVOKE ${early} early`, 'RPUSH list a');
+  await node.run(`CERTIFICATE REVOKE ${late} late`);
+  await stop(node);
+  const { entry } = await find(node, 'RPUSH');
+  const { text, target } = await recovered(node, '--before-entry', entry);
+  expect(await target.run('CERTIFICATE REVOKED')).toEqual([[early, 'early']]);
+  expect(text).toMatch(/warning: .*revocations of certificates/);
+});
+
 test('recover refuses a choice that it cannot honour', async () => {
   const node = await LoneNode.boot();
   await node.run('RPUSH list a');

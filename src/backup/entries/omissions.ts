@@ -32,7 +32,7 @@ const AFTER_ETCD_SKIP =
   'takes its other branch. If a node had applied this entry, prefer --before-entry';
 export const AFTER_STOP =
   'warning: all later writes of a stopped group are left out, even if they were acknowledged. In ' +
-  'group 0 that includes changes of users and passwords';
+  'group 0 that includes changes of users and passwords, and revocations of certificates';
 
 export class Omissions {
   readonly #skips: readonly EntryName[];

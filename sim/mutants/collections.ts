@@ -6,6 +6,8 @@ const rows: readonly MutantRow[] = [
     id: 'TREE1',
     tier: 1,
     violates: ['SMS', 'LIN'],
+    // The list of roots is in such a page, and then names a tree that no key owns.
+    also: ['memory-bound'],
     note: 'a request that is refused keeps its changes to the pages that it found',
     edits: [
       {

@@ -15,6 +15,8 @@ import { longestWaitBeside } from './second-client.ts';
 import { Target } from './target.ts';
 
 const HOUR_MS = 3_600_000;
+/** Ending a full lease counts 768 KiB, and a request may count 128 MiB. */
+const FULL_LEASES_MAX = 170;
 
 const numbered = <Item>(length: number, make: (n: number) => Item): Item[] =>
   Array.from({ length }, (_, n) => make(n));
@@ -103,7 +105,7 @@ async function storeLeases(scene: Scene, leases: readonly string[]): Promise<voi
 }
 
 async function leases(scene: Scene): Promise<void> {
-  const names = numbered(scene.count(200), (n) => `lease:${n}`);
+  const names = numbered(scene.count(FULL_LEASES_MAX), (n) => `lease:${n}`);
   const together = (commands: Words[]): Words[] => [['MULTI'], ...commands, ['EXEC']];
   const endings: Record<string, Words[]> = {
     expiry: together(names.map((name) => ['PEXPIRE', name, '1'])),

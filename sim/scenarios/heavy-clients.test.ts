@@ -47,6 +47,29 @@ describe.each(['leader', 'follower'] as const)('at the %s', (place) => {
   });
 });
 
+describe('a pipeline gets the one large element of a collection every time', () => {
+  const large = 'v'.repeat(200_000);
+  const small = Array.from({ length: 4_000 }, (_, n) => `${n}`);
+  const hash = ['HSET', 'k', 'large', large, ...small];
+  const list = ['RPUSH', 'k', large, ...small];
+
+  test.each([
+    ['HGET k large', hash],
+    ['HMGET k large', hash],
+    ['LINDEX k 0', list],
+    ['LRANGE k 0 0', list],
+  ])('%s', (read, write) => {
+    const limits = { ...LIMITS, openWorkMax: 25_000 };
+    const knobs = { turnWorkMax: 50_000, turnValueBytesMax: 1_000_000, limits };
+    const scenario = startScenario(1, knobs, { clients: 0 });
+    scenario.request((client) => client.put('first', ''));
+    const client = new ScriptedRedisClient(scenario, scenario.leader()!);
+    client.ask(write);
+    const replies = client.ask(...times(20, read));
+    expect(replies.filter((reply) => !reply.includes(large))).toEqual([]);
+  });
+});
+
 test('another client waits for a few requests of a long pipeline, not for all', () => {
   const scenario = start();
   const leader = scenario.leader()!;

@@ -40,6 +40,11 @@ const COMPILE_WORK = 16 * WORK.STEP;
 const ADDED_CELL_WORK = WORK.KEY;
 /** So many cells without large values cost about as much as their key. */
 const FEW_CELLS = 16;
+/**
+ * A command may or may not return a collection's outsized cell. This share of its bytes keeps a turn's
+ * replies below `turnValueBytesMax` if all do, and still lets requests for the small cells share a turn.
+ */
+const OUTSIZED_SHARE = 1 / 32;
 const CELLS_MAX = 2 ** 30;
 const WORK_MAX = 2 ** 28;
 
@@ -165,6 +170,7 @@ export class Estimator {
       const size = sizes.cellsOf(node, this.#keyAt(at[word]!, bytes[word]!));
       const count = Math.max(1, size.count);
       work += (portion?.cells(args, count) ?? count) * Math.ceil(perCell + size.bytes / count);
+      work += Math.ceil(OUTSIZED_SHARE * size.outsizedBytes);
       return work >= node.config.limits.openWorkMax;
     });
     return work;

@@ -8,7 +8,9 @@
  */
 import { Wyhash } from '../../base/hash.ts';
 import { TYPE } from '../../core/commands/collections/collection.ts';
-import { peekCollection } from '../../core/store/collections/peek.ts';
+import { OUTSIZED_BYTES, outsizedCellBytes } from '../../core/store/collections/outsized-cell.ts';
+import { type Peeked, peekCollection } from '../../core/store/collections/peek.ts';
+import type { StoreState } from '../../core/store/state.ts';
 import { newRecordView, readRecord } from '../../core/store/table/record.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import { findGroup, type NodeState } from '../state.ts';
@@ -18,6 +20,7 @@ export const LARGE_BYTES = 2048;
 const PERIOD_MS = 1000;
 /** Beyond this many keys in a period, only very large writes are remembered. */
 const KEYS_MAX = 4096;
+const OUTSIZED_KEYS_MAX = 256;
 const VERY_LARGE_BYTES = 64 * 1024;
 
 export interface KeyName {
@@ -27,6 +30,13 @@ export interface KeyName {
   database: number;
 }
 
+interface CellSizes {
+  readonly count: number;
+  readonly bytes: number;
+  /** The bytes of a cell that is far larger than the others, or 0. */
+  readonly outsizedBytes: number;
+}
+
 export class ValueSizes {
   readonly #hash = new Wyhash(0, 0);
   readonly #record = newRecordView();
@@ -34,6 +44,8 @@ export class ValueSizes {
   #current = new Map<number, number>();
   #previous = new Map<number, number>();
   #periodEnd = 0;
+  /** The bytes of the outsized cell that was last found in a collection, by the hash of its key. */
+  readonly #outsized = new Map<number, number>();
   /** The last period in which a key was found to be large ends then. */
   #largeUntil = 0;
 
@@ -53,12 +65,29 @@ export class ValueSizes {
   }
 
   /** The cells of a collection and their bytes, with the large writes that it may still get. */
-  cellsOf(node: NodeState, key: KeyName): { readonly count: number; readonly bytes: number } {
+  cellsOf(node: NodeState, key: KeyName): CellSizes {
     const store = storeOf(node, key);
     const stored = store && peekCollection(store, key.database, key);
     const isCollection = stored != null && stored.type !== TYPE.STRING;
     const bytes = (isCollection ? stored.bytes : 0) + this.#addedTo(node, key);
-    return { count: isCollection ? stored.count : 0, bytes };
+    if (!isCollection) return { count: 0, bytes, outsizedBytes: 0 };
+    return {
+      count: stored.count,
+      bytes,
+      outsizedBytes: this.#outsizedIn(node, key, store!, stored),
+    };
+  }
+
+  /** A paused store may have changed half a tree, so the last finding counts then. */
+  #outsizedIn(node: NodeState, key: KeyName, store: StoreState, stored: Peeked): number {
+    if (stored.bytes < OUTSIZED_BYTES || store.slab.largeRecords === 0) return 0;
+    const known = this.#outsized;
+    if (store.paused !== null) return known.get(this.#hashOf(node, key)) ?? 0;
+    const bytes = outsizedCellBytes(store.pages, stored.root);
+    if (known.size >= OUTSIZED_KEYS_MAX) known.clear();
+    if (bytes > 0) known.set(this.#hashOf(node, key), bytes);
+    else if (known.size > 0) known.delete(this.#hashOf(node, key));
+    return bytes;
   }
 
   sizeOf(node: NodeState, key: KeyName): number {

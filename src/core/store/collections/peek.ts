@@ -2,7 +2,7 @@
 import { type Span, TYPE } from '../../commands/collections/collection.ts';
 import type { StoreState } from '../state.ts';
 import { hasPassed, newRecordView, readRecord } from '../table/record.ts';
-import { countOfTyped, quotaOfTyped } from './typed-value.ts';
+import { countOfTyped, firstRootOfTyped, quotaOfTyped } from './typed-value.ts';
 
 export interface Peeked {
   /** A TYPE. */
@@ -11,6 +11,8 @@ export interface Peeked {
   readonly count: number;
   /** A string's length, or the flat bytes of the cells. */
   readonly bytes: number;
+  /** The root page of the first sequence, or 0 if there is no tree. */
+  readonly root: number;
 }
 
 /** Null: the key is missing or has expired. While the store is paused, it may see half a request. */
@@ -23,7 +25,8 @@ export function peekCollection(state: StoreState, database: number, key: Span): 
   const time = state.fence.holdsExpiry ? 0 : state.logTime;
   if (hasPassed(state.leaseClock.deadlineOf(record), time)) return null;
   const { bytes, valueAt, valueBytes } = record;
-  if (!record.isTyped) return { type: TYPE.STRING, count: 0, bytes: valueBytes };
+  if (!record.isTyped) return { type: TYPE.STRING, count: 0, bytes: valueBytes, root: 0 };
   const count = countOfTyped(bytes, valueAt);
-  return { type: bytes[valueAt]!, count, bytes: quotaOfTyped(bytes, valueAt) };
+  const root = firstRootOfTyped(bytes, valueAt);
+  return { type: bytes[valueAt]!, count, bytes: quotaOfTyped(bytes, valueAt), root };
 }

@@ -51,16 +51,23 @@ export function discountOfTyped(bytes: Uint8Array, at: number): number {
 
 /** The number of cells in the first sequence. */
 export function countOfTyped(bytes: Uint8Array, at: number): number {
-  let first = at + TYPED.META + COLLECTION_TYPES[bytes[at + TYPED.TYPE]!]!.metaBytes;
-  if (bytes[at + TYPED.TREES]! >= HAS_FIELD_DEADLINES) first += EXPIRING_META_BYTES;
+  const first = firstSequenceAt(bytes, at);
   return (bytes[at + TYPED.TREES]! & 1) === 0 ? getU16(bytes, first) : getU32(bytes, first + 4);
+}
+
+/** Returns the root of a collection's first sequence, or 0 if that sequence is not a tree. */
+export const firstRootOfTyped = (bytes: Uint8Array, at: number): number =>
+  (bytes[at + TYPED.TREES]! & 1) === 0 ? 0 : getU32(bytes, firstSequenceAt(bytes, at));
+
+function firstSequenceAt(bytes: Uint8Array, at: number): number {
+  const first = at + TYPED.META + COLLECTION_TYPES[bytes[at + TYPED.TYPE]!]!.metaBytes;
+  return bytes[at + TYPED.TREES]! >= HAS_FIELD_DEADLINES ? first + EXPIRING_META_BYTES : first;
 }
 
 /** The roots of its trees. */
 export function rootsOfTyped(bytes: Uint8Array, at: number): number[] {
   const roots: number[] = [];
-  let next = at + TYPED.META + COLLECTION_TYPES[bytes[at + TYPED.TYPE]!]!.metaBytes;
-  if (bytes[at + TYPED.TREES]! >= HAS_FIELD_DEADLINES) next += EXPIRING_META_BYTES;
+  let next = firstSequenceAt(bytes, at);
   for (let trees = bytes[at + TYPED.TREES]! & ~HAS_FIELD_DEADLINES; trees !== 0; trees >>>= 1) {
     if ((trees & 1) !== 0) roots.push(getU32(bytes, next));
     next += (trees & 1) !== 0 ? TREE_BYTES : SMALL_HEAD_BYTES + getU16(bytes, next + 2);

@@ -47,11 +47,11 @@ describe.each(['leader', 'follower'] as const)('at the %s', (place) => {
   });
 });
 
-describe('a pipeline gets the one large element of a collection every time', () => {
+describe.each(['old', 'new'])('a pipeline gets a large %s element among small ones', (age) => {
   const large = 'v'.repeat(200_000);
   const small = Array.from({ length: 4_000 }, (_, n) => `${n}`);
-  const hash = ['HSET', 'k', 'large', large, ...small];
-  const list = ['RPUSH', 'k', large, ...small];
+  const hash = ['HSET', 'k', 'large', large];
+  const list = ['LPUSH', 'k', large];
 
   test.each([
     ['HGET k large', hash],
@@ -64,10 +64,29 @@ describe('a pipeline gets the one large element of a collection every time', () 
     const scenario = startScenario(1, knobs, { clients: 0 });
     scenario.request((client) => client.put('first', ''));
     const client = new ScriptedRedisClient(scenario, scenario.leader()!);
-    client.ask(write);
-    const replies = client.ask(...times(20, read));
+    client.ask([write[0]!, 'k', ...small]);
+    const writer = new ScriptedRedisClient(scenario, scenario.leader()!);
+    const { counters } = scenario.state(scenario.leader()!);
+    const before = counters.proposals;
+    writer.send([write]);
+    if (age === 'old') scenario.pass(3_000);
+    else scenario.until(() => counters.proposals > before, { stepUs: 5 });
+    // The SET orders the reads after the large write.
+    const replies = client.ask('SET other 1', ...times(20, read)).slice(1);
     expect(replies.filter((reply) => !reply.includes(large))).toEqual([]);
   });
+});
+
+test('writes that return a large field among small ones do not share an entry', () => {
+  const scenario = startScenario(1, { limits: LIMITS }, { clients: 0 });
+  scenario.request((client) => client.put('first', ''));
+  const client = new ScriptedRedisClient(scenario, scenario.leader()!);
+  const small = Array.from({ length: 4_000 }, (_, n) => `${n}`);
+  client.ask(['HSET', 'k', 'large', 'v'.repeat(100_000), ...small]);
+  const { counters } = scenario.state(scenario.leader()!);
+  const before = counters.proposals;
+  client.ask(...times(10, 'HGETEX k FIELDS 1 large'));
+  expect(counters.proposals - before).toBeGreaterThanOrEqual(10);
 });
 
 test('another client waits for a few requests of a long pipeline, not for all', () => {

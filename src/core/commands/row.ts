@@ -238,6 +238,8 @@ export interface Traits {
   readonly cost: 'values' | 'cells' | 'copy' | 'page' | 'script';
   /** With `cells`: how many of them it visits. Null: all, or with SHALLOW none. */
   readonly portion: Portion | null;
+  /** It is a write that returns the cells that it names and keeps them, so it can return one again and again. */
+  readonly echoesCells: boolean;
   /** For a command that pads its key's value: about the length to which these words pad it. */
   readonly reach: Reach | null;
   /** It reads only a part of a value: words 2 and 3, if it has them, are the first and last byte. */
@@ -323,6 +325,7 @@ const DEFAULT_TRAITS: Traits = {
   merge: 'latest',
   cost: 'values',
   portion: null,
+  echoesCells: false,
   reach: null,
   readsRange: false,
   isSharded: false,

@@ -152,7 +152,9 @@ export class Estimator {
     const { portion } = command;
     const work = ADDED_CELL_WORK * (args.count - 1);
     if (args.spanBytes >= LARGE_BYTES && hasFlag(command, COMMAND.GROWS)) {
-      sizes.noteAppend(node, this.#keyAt(args.at[1]!, args.bytes[1]!), args.spanBytes);
+      const key = this.#keyAt(args.at[1]!, args.bytes[1]!);
+      sizes.noteAppend(node, key, args.spanBytes);
+      sizes.noteCell(node, key, longestWordBytes(args));
     }
     if (hasFlag(command, COMMAND.SHALLOW)) return work;
     const isFew = portion !== null && portion.cells(args, CELLS_MAX) <= FEW_CELLS;
@@ -165,12 +167,14 @@ export class Estimator {
     const { portion } = command;
     let work = 0;
     const visit = hasFlag(command, COMMAND.EXPANDS) ? ADDED_CELL_WORK : 2 * WORK.CELL;
+    // Every replica builds the replies of a write, and holds them until the entry ends.
+    const outsizedShare = command.echoesCells ? 1 : OUTSIZED_SHARE;
     const perCell = visit + (portion?.cellWork ?? 0);
     someKey(command, args, ({ at, bytes }, word) => {
       const size = sizes.cellsOf(node, this.#keyAt(at[word]!, bytes[word]!));
       const count = Math.max(1, size.count);
       work += (portion?.cells(args, count) ?? count) * Math.ceil(perCell + size.bytes / count);
-      work += Math.ceil(OUTSIZED_SHARE * size.outsizedBytes);
+      work += Math.ceil(outsizedShare * size.outsizedBytes);
       return work >= node.config.limits.openWorkMax;
     });
     return work;
@@ -231,6 +235,12 @@ export class Estimator {
     }
     return 0;
   }
+}
+
+function longestWordBytes({ count, bytes }: Arguments): number {
+  let longest = 0;
+  for (let word = 2; word < count; word++) longest = Math.max(longest, bytes[word]!);
+  return longest;
 }
 
 /** A source may have to be compiled, and a word becomes a Lua string or is looked up. */

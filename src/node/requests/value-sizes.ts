@@ -9,8 +9,7 @@
 import { Wyhash } from '../../base/hash.ts';
 import { TYPE } from '../../core/commands/collections/collection.ts';
 import { OUTSIZED_BYTES, outsizedCellBytes } from '../../core/store/collections/outsized-cell.ts';
-import { type Peeked, peekCollection } from '../../core/store/collections/peek.ts';
-import type { StoreState } from '../../core/store/state.ts';
+import { peekCollection } from '../../core/store/collections/peek.ts';
 import { newRecordView, readRecord } from '../../core/store/table/record.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import { findGroup, type NodeState } from '../state.ts';
@@ -20,7 +19,6 @@ export const LARGE_BYTES = 2048;
 const PERIOD_MS = 1000;
 /** Beyond this many keys in a period, only very large writes are remembered. */
 const KEYS_MAX = 4096;
-const OUTSIZED_KEYS_MAX = 256;
 const VERY_LARGE_BYTES = 64 * 1024;
 
 export interface KeyName {
@@ -40,12 +38,13 @@ interface CellSizes {
 export class ValueSizes {
   readonly #hash = new Wyhash(0, 0);
   readonly #record = newRecordView();
-  /** Added bytes by the hash of the key, in this period and the one before. */
+  /**
+   * Added bytes by the hash of the key, in this period and the one before. The complement of the hash
+   * has the bytes of a collection's outsized cell.
+   */
   #current = new Map<number, number>();
   #previous = new Map<number, number>();
   #periodEnd = 0;
-  /** The bytes of the outsized cell that was last found in a collection, by the hash of its key. */
-  readonly #outsized = new Map<number, number>();
   /** The last period in which a key was found to be large ends then. */
   #largeUntil = 0;
 
@@ -70,24 +69,30 @@ export class ValueSizes {
     const stored = store && peekCollection(store, key.database, key);
     const isCollection = stored != null && stored.type !== TYPE.STRING;
     const bytes = (isCollection ? stored.bytes : 0) + this.#addedTo(node, key);
-    if (!isCollection) return { count: 0, bytes, outsizedBytes: 0 };
-    return {
-      count: stored.count,
-      bytes,
-      outsizedBytes: this.#outsizedIn(node, key, store!, stored),
-    };
+    const mayHaveOutsized = isCollection && stored.bytes >= OUTSIZED_BYTES;
+    if (mayHaveOutsized && store!.slab.largeRecords > 0) {
+      // A paused store may have changed half a tree, so the last finding stays in force then.
+      const isPaused = store!.paused !== null;
+      const found = isPaused
+        ? this.#notedCell(node, key)
+        : outsizedCellBytes(store!.pages, stored.root);
+      this.noteCell(node, key, found);
+    }
+    const outsizedBytes = this.#notedCell(node, key);
+    return { count: isCollection ? stored.count : 0, bytes, outsizedBytes };
   }
 
-  /** A paused store may have changed half a tree, so the last finding counts then. */
-  #outsizedIn(node: NodeState, key: KeyName, store: StoreState, stored: Peeked): number {
-    if (stored.bytes < OUTSIZED_BYTES || store.slab.largeRecords === 0) return 0;
-    const known = this.#outsized;
-    if (store.paused !== null) return known.get(this.#hashOf(node, key)) ?? 0;
-    const bytes = outsizedCellBytes(store.pages, stored.root);
-    if (known.size >= OUTSIZED_KEYS_MAX) known.clear();
-    if (bytes > 0) known.set(this.#hashOf(node, key), bytes);
-    else if (known.size > 0) known.delete(this.#hashOf(node, key));
-    return bytes;
+  /** The collection has a cell of this size, or a write may add one. */
+  noteCell(node: NodeState, key: KeyName, bytes: number): void {
+    if (bytes < OUTSIZED_BYTES) return;
+    const slot = ~this.#hashOf(node, key);
+    this.#remember(slot, Math.max(this.#current.get(slot) ?? 0, bytes));
+  }
+
+  #notedCell(node: NodeState, key: KeyName): number {
+    if (node.now >= this.#largeUntil) return 0;
+    const slot = ~this.#hashOf(node, key);
+    return Math.max(this.#current.get(slot) ?? 0, this.#previous.get(slot) ?? 0);
   }
 
   sizeOf(node: NodeState, key: KeyName): number {

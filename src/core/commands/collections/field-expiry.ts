@@ -254,7 +254,7 @@ export const FIELD_EXPIRY_COMMANDS = commands('hash', LEVEL_5, [
   [`HPEXPIRETIME key ${FIELDS}`, -5, READS, ONE_KEY, time(UNITS.PXAT),
     'Returns the expiry of hash fields in Unix milliseconds', READING],
   [`HGETEX key [${TIME} | PERSIST] ${FIELDS}`, -5, GROWS, ONE_KEY, hgetex,
-    'Returns the values of hash fields, and sets or removes their expiry', WRITING],
+    'Returns the values of hash fields, and sets or removes their expiry', { ...WRITING, echoesCells: true }],
   [`HSETEX key [NX | XX] [FNX | FXX] [${TIME} | KEEPTTL] FIELDS numfields field value [field value ...]`,
     -6, GROWS | BLIND, ONE_KEY, hsetex, 'Sets hash fields and their expiry', WRITING],
 ]);

@@ -313,7 +313,7 @@ export const PENDING_COMMANDS = commands('stream', COMMANDS_LEVEL, [
     'Counts or lists the entries that are delivered and not acknowledged', { portion: costly(LISTED) }],
   [`XCLAIM ${CLAIMER} id [id ...] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] ` +
     '[LASTID lastid]', -6, FREES, ONE_KEY, xclaim,
-    'Gives pending entries to another consumer', { events: NO_EVENTS, portion: CELL_PER_WORD }],
+    'Gives pending entries to another consumer', { events: NO_EVENTS, portion: CELL_PER_WORD, echoesCells: true }],
   [`XAUTOCLAIM ${CLAIMER} start [COUNT count] [JUSTID]`, -6, FREES, ONE_KEY, xautoclaim,
     'Finds and claims entries that have been pending for too long',
     { events: NO_EVENTS, portion: costly(countOption(CLAIMS_DEFAULT)) }],

@@ -57,7 +57,11 @@ export const LOCKS: Script[] = [
         const verbs = serveLeases(server, (verb) =>
           verb === 'GRANT' ? TOKEN : (renewals.shift() ?? GONE),
         );
-        await client.expect(lock('a', { ttlMs }), 7);
+        // The lease of an earlier round may still renew itself. It must not use up these replies.
+        const [name, { rule }] = [`lock of ${ttlMs} ms`, server];
+        server.rule = (request) =>
+          request.command === 'CALL' && !request.payload.includes(name) ? GONE : rule(request);
+        await client.expect(lock(name, { ttlMs }), 7);
         const { error } = await client.start({ op: 'ended' });
         assert.equal(error?.code, 'LEASE_LOST');
         if (error.message.includes('in time')) continue;

@@ -231,7 +231,8 @@ async def hold(client: Any, line: Json, named: Json) -> Any:
             return await call(lease, op)
         case "ended":
             await call(lease, "wait_ended")
-            raise lease.error
+            # A renewal may have undone the loss by now, and then `error` is None.
+            raise lease.error or lease._tenure.error()
         case "guardedCall":
             return describe(await call(lease, "call_bytes", *map(unhex, line["words"]), **named))
         case "guardedAll":
@@ -303,6 +304,8 @@ async def answer(line: Json) -> None:
         reply = failure(error)
     except asyncio.CancelledError:
         reply = {"error": {"code": "CANCELLED", "outcome": "unknown", "message": "cancelled"}}
+    except Exception as error:  # Without a reply, the script would hang.
+        reply = {"error": {"code": "DRIVER_FAILED", "outcome": "unknown", "message": repr(error)}}
     finally:
         del tasks[line["id"]]
     print(json.dumps({"id": line["id"], **reply}), flush=True)

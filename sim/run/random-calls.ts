@@ -191,7 +191,7 @@ const ADDING = /^(HSET|[LR]PUSH|SADD|ZADD|XADD) .*many\*/;
 const MANY = [1, 2, 3, 40, 140];
 const TIMES_MS = [-5, 0, 20, 400, 1_400, 3_000];
 /** Between entries these count from a time that no checker knows. So only writes have them. */
-const TIMED = /^(H?P?TTL |LEASE INFO|XINFO CONSUMERS|XPENDING .* idle)/;
+const TIMED = /^(H?P?TTL |LEASE INFO|XINFO (CONSUMERS|IDLE)|XPENDING .* idle)/;
 const FAVOURITE_PERMILLE = 700;
 const FLUSH_PERMILLE = 250;
 

@@ -89,6 +89,37 @@ test('writes that return a large field among small ones do not share an entry', 
   expect(counters.proposals - before).toBeGreaterThanOrEqual(10);
 });
 
+describe('at a follower that has not applied the write of a collection', () => {
+  function entriesFor(command: string): number {
+    const scenario = start();
+    const follower = scenario.follower();
+    const client = new ScriptedRedisClient(scenario, follower);
+    scenario.stallDisk(follower, 4_000);
+    const members = Array.from({ length: 400 }, (_, n) => ['1', `${n}`]).flat();
+    client.ask(['ZADD', 'large', ...members], 'ZADD small 1 a');
+    scenario.pass(2_500);
+    const { counters } = scenario.state(scenario.leader()!);
+    const before = counters.proposals;
+    expect(client.ask(...times(10, command)).filter((reply) => reply[0] !== ':')).toEqual([]);
+    expect(scenario.replica(follower)!.store.table.locate(asciiBytes('large'), 0, 5)).toBe(false);
+    return counters.proposals - before;
+  }
+
+  test.each([
+    'ZRANGESTORE copy large 0 -1',
+    'ZUNIONSTORE copy 1 large',
+    'SORT large STORE copy',
+    'COPY large copy REPLACE',
+  ])('each %s of a pipeline gets an entry of its own', (command) => {
+    expect(entriesFor(command)).toBeGreaterThanOrEqual(10);
+  });
+
+  test.each(['ZRANGESTORE copy large 0 1', 'ZUNIONSTORE copy 1 small'])(
+    'a pipeline of %s shares its entries',
+    (command) => expect(entriesFor(command)).toBeLessThan(4),
+  );
+});
+
 test('another client waits for a few requests of a long pipeline, not for all', () => {
   const scenario = start();
   const leader = scenario.leader()!;

@@ -25,6 +25,7 @@ import { hasTarget, SCAN_KEYS_MAX, TX, usesKey } from '../../core/transaction.ts
 import type { TxReader } from '../../core/transaction-reader.ts';
 import { OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
 import type { NodeState } from '../state.ts';
+import { RecentCells } from './recent-cells.ts';
 import { type KeyName, LARGE_BYTES, ValueSizes } from './value-sizes.ts';
 
 /** A report such as INFO or COMMAND DOCS. CLIENT LIST adds a line for each connection. */
@@ -60,6 +61,7 @@ export function localWork(node: NodeState, requests: RequestLane, row: number): 
 /** Each estimate also notes how large the request may leave its values. So ask only once. */
 export class Estimator {
   readonly sizes = new ValueSizes();
+  readonly #recent = new RecentCells();
   readonly #key: KeyName = { source: NO_BYTES, at: 0, bytes: 0, database: 0 };
 
   plainWork(node: NodeState, source: Uint8Array, head: CommandView): number {
@@ -140,10 +142,20 @@ export class Estimator {
     return WORK.KEY * keys + Math.min(bytes, RANGE_BYTES_MAX);
   }
 
+  #mayFindManyCells(node: NodeState): boolean {
+    return this.sizes.hasTrees(node) || this.#recent.hasAny(node.now);
+  }
+
   #copyWork(node: NodeState, key: KeyName): number {
-    if (!this.sizes.hasTrees(node)) return 0;
+    if (!this.#mayFindManyCells(node)) return 0;
     const { count, bytes } = this.sizes.cellsOf(node, key);
-    return Math.min(ADDED_CELL_WORK * count + bytes, WORK_MAX);
+    return Math.min(ADDED_CELL_WORK * this.#cellsToCopy(node, key, count) + bytes, WORK_MAX);
+  }
+
+  /** Copying is so slow that the estimate allows for a replica that lags behind its leader. */
+  #cellsToCopy({ now }: NodeState, key: KeyName, stored: number): number {
+    this.#recent.note(now, key, stored);
+    return Math.max(stored, this.#recent.countOf(now, key));
   }
 
   /** Each word may add or find a cell. The row says how much of the stored ones it visits. */
@@ -155,10 +167,11 @@ export class Estimator {
       const key = this.#keyAt(args.at[1]!, args.bytes[1]!);
       sizes.noteAppend(node, key, args.spanBytes);
       sizes.noteCell(node, key, longestWordBytes(args));
+      this.#recent.note(node.now, key, args.count);
     }
     if (hasFlag(command, COMMAND.SHALLOW)) return work;
     const isFew = portion !== null && portion.cells(args, CELLS_MAX) <= FEW_CELLS;
-    if (!sizes.hasLarge(node) && (isFew || !sizes.hasTrees(node))) return work;
+    if (!sizes.hasLarge(node) && (isFew || !this.#mayFindManyCells(node))) return work;
     return Math.min(work + this.#visitsWork(node, command, args), WORK_MAX);
   }
 
@@ -166,13 +179,15 @@ export class Estimator {
     const { sizes } = this;
     const { portion } = command;
     let work = 0;
-    const visit = hasFlag(command, COMMAND.EXPANDS) ? ADDED_CELL_WORK : 2 * WORK.CELL;
+    const isCopying = hasFlag(command, COMMAND.EXPANDS);
+    const visit = isCopying ? ADDED_CELL_WORK : 2 * WORK.CELL;
     // Every replica builds the replies of a write, and holds them until the entry ends.
     const outsizedShare = command.echoesCells ? 1 : OUTSIZED_SHARE;
     const perCell = visit + (portion?.cellWork ?? 0);
     someKey(command, args, ({ at, bytes }, word) => {
-      const size = sizes.cellsOf(node, this.#keyAt(at[word]!, bytes[word]!));
-      const count = Math.max(1, size.count);
+      const key = this.#keyAt(at[word]!, bytes[word]!);
+      const size = sizes.cellsOf(node, key);
+      const count = Math.max(1, isCopying ? this.#cellsToCopy(node, key, size.count) : size.count);
       work += (portion?.cells(args, count) ?? count) * Math.ceil(perCell + size.bytes / count);
       work += Math.ceil(outsizedShare * size.outsizedBytes);
       return work >= node.config.limits.openWorkMax;

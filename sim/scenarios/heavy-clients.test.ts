@@ -120,6 +120,21 @@ describe('at a follower that has not applied the write of a collection', () => {
   );
 });
 
+test.each(['ZUNIONSTORE copy 1 small', 'ZRANGESTORE copy small 0 -1', 'SORT small STORE copy'])(
+  'a pipeline of %s shares its entries although the destination was large before',
+  (command) => {
+    const scenario = start();
+    const client = new ScriptedRedisClient(scenario, scenario.leader()!);
+    const members = Array.from({ length: 400 }, (_, n) => ['1', `${n}`]).flat();
+    client.ask(['ZADD', 'large', ...members], 'ZADD small 1 1', 'ZUNIONSTORE copy 1 large');
+    client.ask(command);
+    const { counters } = scenario.state(scenario.leader()!);
+    const before = counters.proposals;
+    expect(client.ask(...times(10, command))).toEqual(Array(10).fill(':1\r\n'));
+    expect(counters.proposals - before).toBeLessThan(4);
+  },
+);
+
 test('another client waits for a few requests of a long pipeline, not for all', () => {
   const scenario = start();
   const leader = scenario.leader()!;

@@ -187,7 +187,8 @@ export class Estimator {
     someKey(command, args, ({ at, bytes }, word) => {
       const key = this.#keyAt(at[word]!, bytes[word]!);
       const size = sizes.cellsOf(node, key);
-      const count = Math.max(1, isCopying ? this.#cellsToCopy(node, key, size.count) : size.count);
+      const isSource = isCopying && !isDestination(command, word);
+      const count = Math.max(1, isSource ? this.#cellsToCopy(node, key, size.count) : size.count);
       work += (portion?.cells(args, count) ?? count) * Math.ceil(perCell + size.bytes / count);
       work += Math.ceil(outsizedShare * size.outsizedBytes);
       return work >= node.config.limits.openWorkMax;
@@ -250,6 +251,11 @@ export class Estimator {
     }
     return 0;
   }
+}
+
+/** A command on collections that stores in its last key has only one source, which is word 1. */
+function isDestination({ effect }: Command, word: number): boolean {
+  return effect === (word === 1 ? 'stores-first' : 'stores-last');
 }
 
 function longestWordBytes({ count, bytes }: Arguments): number {

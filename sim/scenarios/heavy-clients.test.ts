@@ -135,6 +135,37 @@ test.each(['ZUNIONSTORE copy 1 small', 'ZRANGESTORE copy small 0 -1', 'SORT smal
   },
 );
 
+describe('on a stream with many pending entries', () => {
+  function entriesFor(command: string): number {
+    const scenario = startScenario(
+      1,
+      { limits: { ...LIMITS, openWorkMax: 32_000 } },
+      { clients: 0 },
+    );
+    scenario.request((client) => client.put('first', ''));
+    const client = new ScriptedRedisClient(scenario, scenario.leader()!);
+    client.ask(...times(2_000, 'XADD x * f v'));
+    client.ask('XGROUP CREATE x g 0', 'XREADGROUP GROUP g c STREAMS x >');
+    const { counters } = scenario.state(scenario.leader()!);
+    const before = counters.proposals;
+    expect(client.ask(...times(10, command)).filter((reply) => reply[0] === '-')).toEqual([]);
+    return counters.proposals - before;
+  }
+
+  test.each([
+    'XTRIM x MAXLEN 1 ACKED',
+    'XADD x ACKED MAXLEN 1 * f v',
+    'XREADGROUP GROUP g d COUNT 1 CLAIM 0 STREAMS x >',
+  ])('each %s of a pipeline gets an entry of its own', (command) => {
+    expect(entriesFor(command)).toBeGreaterThanOrEqual(10);
+  });
+
+  test.each(['XADD x MAXLEN 1 * f v', 'XADD other ACKED MAXLEN 1 * f v'])(
+    'a pipeline of %s shares its entries',
+    (command) => expect(entriesFor(command)).toBeLessThan(4),
+  );
+});
+
 test('another client waits for a few requests of a long pipeline, not for all', () => {
   const scenario = start();
   const leader = scenario.leader()!;

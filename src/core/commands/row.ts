@@ -240,6 +240,8 @@ export interface Traits {
   readonly portion: Portion | null;
   /** It is a write that returns the cells that it names and keeps them, so it can return one again and again. */
   readonly echoesCells: boolean;
+  /** With one of these words, it may visit all groups and pending entries of its streams. */
+  readonly visitsPendingWith: readonly string[] | null;
   /** For a command that pads its key's value: about the length to which these words pad it. */
   readonly reach: Reach | null;
   /** It reads only a part of a value: words 2 and 3, if it has them, are the first and last byte. */
@@ -326,6 +328,7 @@ const DEFAULT_TRAITS: Traits = {
   cost: 'values',
   portion: null,
   echoesCells: false,
+  visitsPendingWith: null,
   reach: null,
   readsRange: false,
   isSharded: false,

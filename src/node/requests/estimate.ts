@@ -46,6 +46,11 @@ const FEW_CELLS = 16;
  * replies below `turnValueBytesMax` if all do, and still lets requests for the small cells share a turn.
  */
 const OUTSIZED_SHARE = 1 / 32;
+/**
+ * Most trims end before the first pending entry, so each counts far less than a visit. That still
+ * limits a connection's open requests to about 130,000 pending entries in all.
+ */
+const PENDING_WORK = WORK.CELL / 4;
 const CELLS_MAX = 2 ** 30;
 const WORK_MAX = 2 ** 28;
 
@@ -162,7 +167,8 @@ export class Estimator {
   #cellsWork(node: NodeState, command: Command, args: Arguments): number {
     const { sizes } = this;
     const { portion } = command;
-    const work = ADDED_CELL_WORK * (args.count - 1);
+    let work = ADDED_CELL_WORK * (args.count - 1);
+    if (visitsPending(command, args)) work += this.#pendingWork(node, command, args);
     if (args.spanBytes >= LARGE_BYTES && hasFlag(command, COMMAND.GROWS)) {
       const key = this.#keyAt(args.at[1]!, args.bytes[1]!);
       sizes.noteAppend(node, key, args.spanBytes);
@@ -173,6 +179,16 @@ export class Estimator {
     const isFew = portion !== null && portion.cells(args, CELLS_MAX) <= FEW_CELLS;
     if (!sizes.hasLarge(node) && (isFew || !this.#mayFindManyCells(node))) return work;
     return Math.min(work + this.#visitsWork(node, command, args), WORK_MAX);
+  }
+
+  #pendingWork(node: NodeState, command: Command, args: Arguments): number {
+    let work = 0;
+    someKey(command, args, ({ at, bytes }, word) => {
+      const stream = this.sizes.groupsOf(node, this.#keyAt(at[word]!, bytes[word]!));
+      if (stream !== null) work += WORK.KEY * stream.groups + PENDING_WORK * stream.pending;
+      return work >= node.config.limits.openWorkMax;
+    });
+    return Math.min(work, WORK_MAX);
   }
 
   #visitsWork(node: NodeState, command: Command, args: Arguments): number {
@@ -256,6 +272,13 @@ export class Estimator {
 /** A command on collections that stores in its last key has only one source, which is word 1. */
 function isDestination({ effect }: Command, word: number): boolean {
   return effect === (word === 1 ? 'stores-first' : 'stores-last');
+}
+
+/** A field or a name that spells the option only makes the estimate higher. */
+function visitsPending({ visitsPendingWith: options }: Command, args: Arguments): boolean {
+  if (options === null) return false;
+  for (let word = 1; word < args.count; word++) if (args.oneOf(word, options) !== null) return true;
+  return false;
 }
 
 function longestWordBytes({ count, bytes }: Arguments): number {

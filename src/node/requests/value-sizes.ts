@@ -9,7 +9,7 @@
 import { Wyhash } from '../../base/hash.ts';
 import { TYPE } from '../../core/commands/collections/collection.ts';
 import { OUTSIZED_BYTES, outsizedCellBytes } from '../../core/store/collections/outsized-cell.ts';
-import { peekCollection } from '../../core/store/collections/peek.ts';
+import { peekCollection, peekStream } from '../../core/store/collections/peek.ts';
 import { newRecordView, readRecord } from '../../core/store/table/record.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import { findGroup, type NodeState } from '../state.ts';
@@ -80,6 +80,15 @@ export class ValueSizes {
     }
     const outsizedBytes = this.#notedCell(node, key);
     return { count: isCollection ? stored.count : 0, bytes, outsizedBytes };
+  }
+
+  /** Counts a stream's groups and pending entries. Null: the key holds no stream. */
+  groupsOf(node: NodeState, key: KeyName): { groups: number; pending: number } | null {
+    const store = storeOf(node, key);
+    const stream = store ? peekStream(store, key.database, key) : null;
+    // The request that has paused the store may be delivering every entry.
+    if (stream !== null && store!.paused !== null) stream.pending += stream.entries;
+    return stream;
   }
 
   /** The collection has a cell of this size, or a write may add one. */

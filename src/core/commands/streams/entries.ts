@@ -45,7 +45,7 @@ import {
   writeIdIn,
 } from './ids.ts';
 import { Producers } from './producers.ts';
-import { POLICY_SYNTAX } from './references.ts';
+import { POLICY_SYNTAX, VISITING_POLICIES } from './references.ts';
 import {
   addedOf,
   deletedIdOf,
@@ -312,9 +312,9 @@ const ALL_OR_COUNT = countOption(Number.MAX_SAFE_INTEGER);
 // biome-ignore format: a table
 export const ENTRY_COMMANDS = commands('stream', COMMANDS_LEVEL, [
   [`XADD key [NOMKSTREAM] ${POLICY_SYNTAX} [IDMPAUTO pid | IDMP pid iid] [${TRIMMING}] <* | id> field value [field value ...]`, -5, GROWS | SHALLOW | BLIND,
-    ONE_KEY, xadd, 'Adds an entry to a stream, and returns its id', { events: emits('t', 'xadd') }],
+    ONE_KEY, xadd, 'Adds an entry to a stream, and returns its id', { events: emits('t', 'xadd'), visitsPendingWith: VISITING_POLICIES }],
   [`XTRIM key ${TRIMMING} ${POLICY_SYNTAX}`, -4, FREES | SHALLOW | BLIND, ONE_KEY, xtrim,
-    'Removes the oldest entries of a stream', { events: emits('t', 'xtrim') }],
+    'Removes the oldest entries of a stream', { events: emits('t', 'xtrim'), visitsPendingWith: VISITING_POLICIES }],
   ['XDEL key id [id ...]', -3, FREES | SHALLOW | BLIND, ONE_KEY, xdel,
     'Removes entries from a stream', { events: emits('t', 'xdel') }],
   ['XLEN key', 2, READS | SHALLOW, ONE_KEY, xlen, 'Counts the entries of a stream'],

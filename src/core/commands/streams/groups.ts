@@ -102,7 +102,9 @@ export interface Delivery {
 export const oneMore = (count: bigint, { level }: KeySpace): bigint =>
   count === I64_MAX && level >= LEVEL_6 ? count : count + 1n;
 
-export const groupsOf = (stream: Collection): Cells => stream.sequences[1]!;
+export const SEQUENCE = { GROUPS: 1, CONSUMERS: 2, PENDING: 3, OWNED: 4 } as const;
+
+export const groupsOf = (stream: Collection): Cells => stream.sequences[SEQUENCE.GROUPS]!;
 
 export class Group {
   readonly stream: Collection;
@@ -117,9 +119,9 @@ export class Group {
   private constructor(stream: Collection, name: Span, number: number) {
     this.stream = stream;
     this.name = name;
-    this.consumers = stream.sequences[2]!;
-    this.pending = stream.sequences[3]!;
-    this.owned = stream.sequences[4]!;
+    this.consumers = stream.sequences[SEQUENCE.CONSUMERS]!;
+    this.pending = stream.sequences[SEQUENCE.PENDING]!;
+    this.owned = stream.sequences[SEQUENCE.OWNED]!;
     this.#number = number;
   }
 

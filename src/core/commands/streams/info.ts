@@ -254,5 +254,5 @@ export const INFO_COMMANDS = commands('stream', COMMANDS_LEVEL, [
 // biome-ignore format: a table
 export const IDLE_COMMANDS = commands('stream', LEVEL_6, [
   ['XINFO|IDLE key group', 4, READS, AFTER_SUBCOMMAND, idle,
-    'Returns the idle time of the entry that XREADGROUP CLAIM would take first', { portion: SOME }],
+    'Returns the idle time of the entry that XREADGROUP CLAIM would take first', { portion: SOME, visitsPendingWith: ['IDLE'] }],
 ]);

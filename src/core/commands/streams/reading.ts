@@ -361,5 +361,5 @@ export const READING_COMMANDS = commands('stream', COMMANDS_LEVEL, [
     'Returns the entries after an id, from several streams', { portion: portionOf(false), belowLevel6: withoutClaim(1) }],
   [`XREADGROUP GROUP group consumer ${LIMITS} [CLAIM min-idle-time] [NOACK] ${STREAMS}`, -7, FREES | COMMAND.BLOCKS, afterStreams(4), read(true),
     'Delivers new entries to a consumer, or its pending ones again',
-    { events: NO_EVENTS, portion: costly(portionOf(true)), belowLevel6: withoutClaim(4) }],
+    { events: NO_EVENTS, portion: costly(portionOf(true)), visitsPendingWith: ['CLAIM'], belowLevel6: withoutClaim(4) }],
 ]);

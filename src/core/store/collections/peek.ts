@@ -1,8 +1,9 @@
 /** Looks at a key of the local replica, outside any request. */
 import { type Span, TYPE } from '../../commands/collections/collection.ts';
+import { SEQUENCE } from '../../commands/streams/groups.ts';
 import type { StoreState } from '../state.ts';
-import { hasPassed, newRecordView, readRecord } from '../table/record.ts';
-import { countOfTyped, firstRootOfTyped, quotaOfTyped } from './typed-value.ts';
+import { hasPassed, newRecordView, type RecordView, readRecord } from '../table/record.ts';
+import { countOfSequence, countOfTyped, firstRootOfTyped, quotaOfTyped } from './typed-value.ts';
 
 export interface Peeked {
   /** A TYPE. */
@@ -15,18 +16,36 @@ export interface Peeked {
   readonly root: number;
 }
 
-/** Null: the key is missing or has expired. While the store is paused, it may see half a request. */
-export function peekCollection(state: StoreState, database: number, key: Span): Peeked | null {
+function peekRecord(state: StoreState, database: number, key: Span): RecordView | null {
   const { slab, tables } = state;
   const table = database === 0 ? tables[0] : tables.find((each) => each.database === database);
   if (table?.locate(key.source, key.at, key.at + key.bytes) !== true) return null;
   const record = newRecordView();
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
   const time = state.fence.holdsExpiry ? 0 : state.logTime;
-  if (hasPassed(state.leaseClock.deadlineOf(record), time)) return null;
+  return hasPassed(state.leaseClock.deadlineOf(record), time) ? null : record;
+}
+
+/** Null: the key is missing or has expired. While the store is paused, it may see half a request. */
+export function peekCollection(state: StoreState, database: number, key: Span): Peeked | null {
+  const record = peekRecord(state, database, key);
+  if (record === null) return null;
   const { bytes, valueAt, valueBytes } = record;
   if (!record.isTyped) return { type: TYPE.STRING, count: 0, bytes: valueBytes, root: 0 };
   const count = countOfTyped(bytes, valueAt);
   const root = firstRootOfTyped(bytes, valueAt);
   return { type: bytes[valueAt]!, count, bytes: quotaOfTyped(bytes, valueAt), root };
+}
+
+/** Counts a stream's entries, its groups, and the pending entries of all groups. Null: it is no stream. */
+export function peekStream(state: StoreState, database: number, key: Span) {
+  const record = peekRecord(state, database, key);
+  if (record?.isTyped !== true) return null;
+  const { bytes, valueAt } = record;
+  if (bytes[valueAt] !== TYPE.STREAM) return null;
+  return {
+    entries: countOfTyped(bytes, valueAt),
+    groups: countOfSequence(bytes, valueAt, SEQUENCE.GROUPS),
+    pending: countOfSequence(bytes, valueAt, SEQUENCE.PENDING),
+  };
 }

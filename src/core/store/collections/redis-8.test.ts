@@ -87,3 +87,27 @@ test('below level 6, the words after CLAIM are no keys, and + is no id', () => {
     /^-ERR syntax error\r\n-ERR Invalid stream ID/,
   );
 });
+
+test('ACKED passes runs of pending entries quickly, and keeps exactly those entries', () => {
+  const replica = at(6);
+  reply(replica, ...numbers(3000).map((id) => `XADD x ${id} f v`));
+  const isPendingIn = {
+    g: (id: number) => id <= 1500 && id !== 700,
+    h: (id: number) => id > 1400 && id <= 2900 && id !== 2000,
+  };
+  for (const [group, isPending] of Object.entries(isPendingIn)) {
+    const done = numbers(3000).filter((id) => !isPending(id));
+    reply(replica, `XGROUP CREATE x ${group} 0`, `XREADGROUP GROUP ${group} c STREAMS x >`);
+    reply(replica, ['XACK', 'x', group, ...done.map(String)]);
+  }
+  reply(replica, 'XDEL x 1 300 699 2001');
+  expect(reply(replica, 'XTRIM x MINID 2000 ACKED')).toBe(':1\r\n');
+  const slices = runInSlices(replica, [call('XTRIM x MAXLEN 0 ACKED')], 50_000);
+  expect(slices).toBeGreaterThan(2);
+  expect(slices).toBeLessThan(20);
+  const left = reply(replica, 'XRANGE x - +')
+    .match(/\d+(?=-0)/g)!
+    .map(Number);
+  expect(left).toEqual(numbers(2900).filter((id) => ![1, 300, 699, 700, 2000, 2001].includes(id)));
+  checkWholeStore(replica.state);
+});

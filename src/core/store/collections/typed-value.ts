@@ -50,9 +50,17 @@ export function discountOfTyped(bytes: Uint8Array, at: number): number {
 }
 
 /** The number of cells in the first sequence. */
-export function countOfTyped(bytes: Uint8Array, at: number): number {
-  const first = firstSequenceAt(bytes, at);
-  return (bytes[at + TYPED.TREES]! & 1) === 0 ? getU16(bytes, first) : getU32(bytes, first + 4);
+export const countOfTyped = (bytes: Uint8Array, at: number): number =>
+  countOfSequence(bytes, at, 0);
+
+/** Returns the number of cells in one of a collection's sequences. */
+export function countOfSequence(bytes: Uint8Array, at: number, sequence: number): number {
+  let next = firstSequenceAt(bytes, at);
+  let trees = bytes[at + TYPED.TREES]!;
+  for (let n = 0; n < sequence; n++, trees >>>= 1) {
+    next += (trees & 1) === 0 ? SMALL_HEAD_BYTES + getU16(bytes, next + 2) : TREE_BYTES;
+  }
+  return (trees & 1) === 0 ? getU16(bytes, next) : getU32(bytes, next + 4);
 }
 
 /** Returns the root of a collection's first sequence, or 0 if that sequence is not a tree. */

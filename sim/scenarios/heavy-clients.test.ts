@@ -144,8 +144,10 @@ describe('on a stream with many pending entries', () => {
     );
     scenario.request((client) => client.put('first', ''));
     const client = new ScriptedRedisClient(scenario, scenario.leader()!);
-    client.ask(...times(2_000, 'XADD x * f v'));
-    client.ask('XGROUP CREATE x g 0', 'XREADGROUP GROUP g c STREAMS x >');
+    client.ask(...times(200, 'XADD x * f v'));
+    for (const group of 'abcdefghij') {
+      client.ask(`XGROUP CREATE x ${group} 0`, `XREADGROUP GROUP ${group} c STREAMS x >`);
+    }
     const { counters } = scenario.state(scenario.leader()!);
     const before = counters.proposals;
     expect(client.ask(...times(10, command)).filter((reply) => reply[0] === '-')).toEqual([]);

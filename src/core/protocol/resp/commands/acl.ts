@@ -62,14 +62,15 @@ const listOf =
 
 const categories =
   (index: IndexOf): Answer =>
-  ({ args }) => {
+  (call) => {
+    const { args } = call;
     if (args.count === 2) return listOf(CATEGORY_NAMES);
     if (args.count > 3) return wrongSubcommand(args, 'ACL');
     const category = args.quoted(2).toLowerCase();
     if (!CATEGORY_NAMES.includes(category))
       return error(`ERR Unknown category '${args.quoted(2)}'`);
     const rows = index().commands.filter((row) => rulingCategories(row).includes(category));
-    return listOf(rows.map(({ name }) => name));
+    return inOrder(call, listOf(rows.map(({ name }) => name)));
   };
 
 function lackedRight({ denial, command, name }: Denied): string {

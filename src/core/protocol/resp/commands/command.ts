@@ -232,11 +232,11 @@ export function describingCommands(indexAt: (level: number) => Index): readonly 
   const list: Answer = (call) => {
     const filter = listFilter(call.args);
     if (filter === null) return SYNTAX_ERROR;
-    return (out) => {
+    return inOrder(call, (out) => {
       const found = everyEntry(index(call)).map(described).filter(filter);
       out.array(found.length);
       for (const { name } of found) out.string(name);
-    };
+    });
   };
   // biome-ignore format: a table
   return localCommands('server', [

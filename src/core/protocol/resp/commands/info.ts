@@ -8,7 +8,7 @@ import { COMMANDS_LEVEL, FEATURE_LEVEL_MAX } from '../../../settings.ts';
 import { TX } from '../../../transaction.ts';
 import { DATABASES, STATUS } from '../../../types.ts';
 import type { Counts } from '../activity/counts.ts';
-import type { Answer } from '../local.ts';
+import { type Answer, inOrder } from '../local.ts';
 import { TOPIC } from '../pubsub.ts';
 import type { DatabaseStatus, Server, ServerStatus } from '../server.ts';
 import type { Call } from '../state.ts';
@@ -178,7 +178,7 @@ export const info: Answer = (call) => {
   const wantsAll = wanted.has('all') || wanted.has('everything');
   const wantsDefault = args.count === 1 || wanted.has('default');
   const count = wanted.has('keyspace') && call.mayAskStore ? countKeys(call) : null;
-  return (out, rows) => {
+  return inOrder(call, (out, rows) => {
     activity.clients.updateCounts();
     let status = server.status();
     if (count !== null) {
@@ -194,5 +194,5 @@ export const info: Answer = (call) => {
       texts.push(`# ${title}\r\n${lines.join('')}`);
     }
     out.verbatim(texts.join('\r\n'));
-  };
+  });
 };

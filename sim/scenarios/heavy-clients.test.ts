@@ -168,6 +168,37 @@ describe('on a stream with many pending entries', () => {
   );
 });
 
+test('calls of a cheap script do not share an entry once they read a huge value', () => {
+  const script =
+    "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end";
+  const limits = { ...LIMITS, openWorkMax: 250_000 };
+  const scenario = startScenario(1, { limits }, { clients: 0 });
+  scenario.request((client) => client.put('first', ''));
+  const client = new ScriptedRedisClient(scenario, scenario.leader()!);
+  const { counters } = scenario.state(scenario.leader()!);
+  const entriesFor = (key: string): number => {
+    const before = counters.proposals;
+    client.ask(...times(8, ['EVAL', script, '1', key, 'other']));
+    return counters.proposals - before;
+  };
+  client.ask(['SET', 'huge', 'v'.repeat(300_000)]);
+  scenario.pass(3_000);
+  expect(entriesFor('first')).toBeLessThan(4);
+  expect(entriesFor('huge')).toBeGreaterThanOrEqual(8);
+});
+
+test.each(['INFO', 'COMMAND LIST', 'ACL CAT read'])(
+  'a write after %s waits for that report',
+  (report) => {
+    const scenario = start();
+    const client = new ScriptedRedisClient(scenario, scenario.leader()!);
+    const { counters } = scenario.state(scenario.leader()!);
+    const before = counters.proposals;
+    client.ask(...Array(5).fill([report, 'SET k v']).flat());
+    expect(counters.proposals - before).toBeGreaterThanOrEqual(5);
+  },
+);
+
 test('another client waits for a few requests of a long pipeline, not for all', () => {
   const scenario = start();
   const leader = scenario.leader()!;

@@ -37,6 +37,7 @@ const SHORT_PATTERN_BYTES = 64;
 const WORD_WORK = 16 * WORK.STEP;
 /** For each byte of a script. */
 const COMPILE_WORK = 16 * WORK.STEP;
+const SCRIPT_WORDS_MAX = 16;
 
 const ADDED_CELL_WORK = WORK.KEY;
 /** So many cells without large values cost about as much as their key. */
@@ -92,7 +93,7 @@ export class Estimator {
   wordsWork(node: NodeState, command: Command, args: Arguments, database: number): number {
     this.#key.source = args.source;
     this.#key.database = database;
-    if (command.cost === 'script') return scriptWork(node, command, args);
+    if (command.cost === 'script') return this.#scriptWork(node, command, args);
     if (command.cost === 'page') return this.#pageWork(node, args);
     if (hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW)) return node.config.limits.openWorkMax;
     if (command.cost === 'cells') return WORK.KEY + this.#cellsWork(node, command, args);
@@ -139,6 +140,24 @@ export class Estimator {
     const gained = Math.max(0, size - this.sizes.sizeOf(node, key));
     this.sizes.noteValue(node, key, size);
     return gained;
+  }
+
+  /** A source may have to be compiled, and a word becomes a Lua string or is looked up. */
+  #scriptWork(node: NodeState, command: Command, args: Arguments): number {
+    if (!hasFlag(command, COMMAND.SCRIPT))
+      return WORK.KEY * args.count + COMPILE_WORK * args.spanBytes;
+    const namedBytes = this.sizes.hasHuge(node) ? this.#largestNamed(node, args) : 0;
+    return node.scriptCosts.estimate(args, namedBytes) + WORD_WORK * args.count;
+  }
+
+  /** Returns the size of the largest value that a script's first words name. Any argument may be a key. */
+  #largestNamed(node: NodeState, { count, at, bytes }: Arguments): number {
+    let largest = 0;
+    for (let word = 3; word < Math.min(count, SCRIPT_WORDS_MAX); word++) {
+      if (bytes[word]! >= LARGE_BYTES) continue;
+      largest = Math.max(largest, this.sizes.sizeOf(node, this.#keyAt(at[word]!, bytes[word]!)));
+    }
+    return largest;
   }
 
   #pageWork(node: NodeState, args: Arguments): number {
@@ -285,12 +304,6 @@ function longestWordBytes({ count, bytes }: Arguments): number {
   let longest = 0;
   for (let word = 2; word < count; word++) longest = Math.max(longest, bytes[word]!);
   return longest;
-}
-
-/** A source may have to be compiled, and a word becomes a Lua string or is looked up. */
-function scriptWork({ scriptCosts }: NodeState, command: Command, args: Arguments): number {
-  if (hasFlag(command, COMMAND.SCRIPT)) return scriptCosts.estimate(args) + WORD_WORK * args.count;
-  return WORK.KEY * args.count + COMPILE_WORK * args.spanBytes;
 }
 
 /** The bytes of a value from `first` through `last`. A negative position counts from the end. */

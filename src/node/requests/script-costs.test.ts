@@ -63,3 +63,19 @@ test('the turns that finish the request of a long script count too, and a follow
   leader.beginTurn(millis(2_000), false);
   expect(leader.busyMs).toBe(0);
 });
+
+test('a call that names a huge value counts it, unless the script has proved to leave it alone', () => {
+  const costs = new ScriptCosts(NODE_DEFAULTS);
+  const [reading, touching] = [evalOf('get'), evalOf('setbit')];
+  const huge = 8_000_000;
+  for (const script of [reading, touching]) {
+    costs.ran(script, 3_000, true);
+    expect(costs.estimate(script, huge)).toBe(huge);
+  }
+  costs.ran(touching, 3_000, true);
+  costs.ran(reading, huge, true);
+  for (let run = 0; run < 50; run++) costs.ran(reading, 3_000, true);
+  expect(openWorkMax / costs.estimate(touching, huge)).toBe(128);
+  expect(openWorkMax / costs.estimate(reading, 100)).toBe(128);
+  expect(costs.estimate(reading, huge)).toBe(huge);
+});

@@ -9,11 +9,14 @@
  *    scripts go one at a time for a while.
  * 4. Requests wait for the scripts that are ahead of them. So the time of all turns that long scripts
  *    take, here or at the leader, is added to the timeout of requests.
+ * 5. Runs on small values say nothing about a call that names a huge one. Such a call is expected to
+ *    read the whole value, unless the script has run since the first such call and stayed cheap.
  */
 import { getU32 } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import type { Millis } from '../../base/units.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
+import { HUGE_BYTES } from '../../core/store/table/slab.ts';
 import type { NodeConfig } from '../config.ts';
 
 const KNOWN_MAX = 4096;
@@ -34,6 +37,8 @@ const LONG_WORK = 2 * 1024 * 1024;
 const TIMEOUTS_ADDED_MAX = 24;
 /** A node says that it is busy for this fraction of a timeout after a long script. */
 const BUSY_PER_TIMEOUT = 5;
+/** Rule 5 starts afresh this often, so that one dear run does not count for ever. */
+const PEAKS_MS = 60_000;
 
 type Config = Pick<NodeConfig, 'limits' | 'requestTimeoutMs'>;
 
@@ -50,6 +55,9 @@ export class ScriptCosts {
   #addedMs = 0;
   readonly #config: Config;
   readonly #known = new Map<number, number>();
+  /** For rule 5: each script's most work since a call of it has named a huge value. */
+  readonly #peaks = new Map<number, number>();
+  #peaksUntil = 0;
   #now = 0;
   #waryUntil = 0;
   /** The new scripts since the last pause between them, and when the last one came. */
@@ -77,15 +85,28 @@ export class ScriptCosts {
       : this.#addedMs;
   }
 
-  /** `args`: the words of EVAL or one of its relatives. */
-  estimate(args: Arguments): number {
+  /** `args`: the words of EVAL or one of its relatives. `namedBytes`: the largest value that they name. */
+  estimate(args: Arguments, namedBytes = 0): number {
     const { openWorkMax } = this.#config.limits;
     const name = nameOf(args);
     const work = this.#known.get(name);
-    if (work !== undefined && work !== UNKNOWN)
-      return Math.ceil(Math.max(openWorkMax / OPEN_MAX, work));
+    if (work !== undefined && work !== UNKNOWN) {
+      const readBytes = namedBytes >= HUGE_BYTES && this.#mayReadHuge(name) ? namedBytes : 0;
+      return Math.ceil(Math.max(openWorkMax / OPEN_MAX, work, readBytes));
+    }
     const isAlone = (work === undefined && this.#noteNew(name)) || this.#now < this.#waryUntil;
     return Math.ceil(isAlone ? openWorkMax : openWorkMax / OPEN_UNKNOWN_MAX);
+  }
+
+  #mayReadHuge(name: number): boolean {
+    const peaks = this.#peaks;
+    if (this.#now >= this.#peaksUntil || peaks.size === KNOWN_MAX) {
+      peaks.clear();
+      this.#peaksUntil = this.#now + PEAKS_MS;
+    }
+    const peak = peaks.get(name) ?? UNKNOWN;
+    if (peak === UNKNOWN) peaks.set(name, UNKNOWN);
+    return peak === UNKNOWN || peak >= HUGE_BYTES;
   }
 
   /** Returns whether the script goes alone. */
@@ -104,6 +125,7 @@ export class ScriptCosts {
     const before = known.get(name) ?? UNKNOWN;
     if (before === UNKNOWN && known.size === KNOWN_MAX) known.clear();
     known.set(name, Math.max(work, Math.floor(DECAY * before)));
+    if (this.#peaks.size > 0 && work > (this.#peaks.get(name) ?? work)) this.#peaks.set(name, work);
     if (work >= LONG_WORK && before < LONG_WORK) this.beWary();
     if (work >= LONG_WORK || hasPaused) this.#hasRunLong ||= isCredited;
   }

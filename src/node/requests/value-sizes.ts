@@ -11,6 +11,7 @@ import { TYPE } from '../../core/commands/collections/collection.ts';
 import { OUTSIZED_BYTES, outsizedCellBytes } from '../../core/store/collections/outsized-cell.ts';
 import { peekCollection, peekStream } from '../../core/store/collections/peek.ts';
 import { newRecordView, readRecord } from '../../core/store/table/record.ts';
+import { HUGE_BYTES } from '../../core/store/table/slab.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import { findGroup, type NodeState } from '../state.ts';
 
@@ -47,12 +48,22 @@ export class ValueSizes {
   #periodEnd = 0;
   /** The last period in which a key was found to be large ends then. */
   #largeUntil = 0;
+  #hugeUntil = 0;
 
   /** False: every value is small. */
   hasLarge({ groups, now }: NodeState): boolean {
     if (now < this.#largeUntil) return true;
     for (let at = 0; at < groups.length; at++) {
       if (groups[at]!.store.slab.largeRecords > 0) return true;
+    }
+    return false;
+  }
+
+  /** False: no value has HUGE_BYTES. */
+  hasHuge({ groups, now }: NodeState): boolean {
+    if (now < this.#hugeUntil) return true;
+    for (let at = 0; at < groups.length; at++) {
+      if (groups[at]!.store.slab.hugeRecords > 0) return true;
     }
     return false;
   }
@@ -132,6 +143,7 @@ export class ValueSizes {
     if (current.size >= KEYS_MAX && bytes < VERY_LARGE_BYTES && !current.has(hash)) return;
     current.set(hash, bytes);
     if (bytes >= LARGE_BYTES) this.#largeUntil = this.#periodEnd + PERIOD_MS;
+    if (bytes >= HUGE_BYTES) this.#hugeUntil = this.#largeUntil;
   }
 
   /** Also starts a new period when one is due. */

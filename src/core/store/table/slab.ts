@@ -23,7 +23,7 @@ import { assert } from '../../../base/assert.ts';
 import { getU32, putU32 } from '../../../base/bytes.ts';
 import type { KeyLookup } from '../../../base/key-lookup.ts';
 import { grownBytes, grownInt32, grownWords } from '../grown.ts';
-import { BLOCK_UNITS, Blocks, UNIT_BYTES } from './blocks.ts';
+import { BLOCK_BYTES, BLOCK_UNITS, Blocks, UNIT_BYTES } from './blocks.ts';
 
 const PAGE_BLOCKS = 16;
 export const PAGE_UNITS = PAGE_BLOCKS * BLOCK_UNITS;
@@ -31,6 +31,7 @@ export const PAGE_UNITS = PAGE_BLOCKS * BLOCK_UNITS;
 export const EXACT_UNITS_MAX = 128;
 /** Up to this size, each number of slots per page has its own class: 31 down to 4. */
 export const PAGED_UNITS_MAX = 1024;
+export const HUGE_BYTES = 256 * 1024;
 const SLOTS_MIN = PAGE_UNITS / PAGED_UNITS_MAX;
 const SLOTS_MAX = PAGE_UNITS / EXACT_UNITS_MAX - 1;
 const CLASSES = EXACT_UNITS_MAX + 1 + (SLOTS_MAX - SLOTS_MIN + 1);
@@ -80,6 +81,8 @@ export class Slab {
   freeUnits = 0;
   /** Records of more than 2 KiB. */
   largeRecords = 0;
+  /** Records of at least HUGE_BYTES. */
+  hugeRecords = 0;
   movedFrom = 0;
   movedTo = 0;
 
@@ -210,12 +213,14 @@ export class Slab {
     for (let at = 0; at < Math.min(count, PAGE_BLOCKS); at++) this.#pageOffset[block + at] = at;
     this.usedUnits += count * BLOCK_UNITS;
     this.largeRecords++;
+    if (count * BLOCK_BYTES >= HUGE_BYTES) this.hugeRecords++;
     return block * BLOCK_UNITS;
   }
 
   #freeRun(block: number): void {
     this.usedUnits -= this.blocks.runLength(block) * BLOCK_UNITS;
     this.largeRecords--;
+    if (this.blocks.runLength(block) * BLOCK_BYTES >= HUGE_BYTES) this.hugeRecords--;
     this.blocks.free(block);
   }
 

@@ -6,7 +6,7 @@
  * harmlessly at exit, so only the helper's own allocations count.
  */
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Cluster } from '../harness/cluster.ts';
@@ -70,7 +70,7 @@ export async function endClean(clusters: readonly Cluster[], folder: string): Pr
 
 /** Whether process `pid` loaded this addon. A node also runs without one. */
 function isSanitized(pid: number): boolean {
-  return readFileSync(`/proc/${pid}/maps`, 'utf8').includes(ADDON);
+  return readFileSync(`/proc/${pid}/maps`, 'utf8').includes(realpathSync(ADDON));
 }
 
 /** The sanitizer's findings for the nodes that ran in `folder`. */

@@ -49,7 +49,7 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
   },
   {
     id: 'long-key-stays',
-    seed: 27,
+    seed: 3,
     finding: /DEL .* was refused: .*KEY_TOO_LARGE/,
     edits: [
       { file: 'src/core/commands/table.ts', find: 'level >= LEVEL_6 &&', replace: 'false &&' },
@@ -57,7 +57,7 @@ export const KNOWN_FAULTS: readonly KnownFault[] = [
   },
   {
     id: 'long-key-blocks-restore',
-    seed: 27,
+    seed: 3,
     finding: /KEY_TOO_LARGE.*during the restore/s,
     edits: [
       { file: 'src/backup/long-keys.ts', find: 'key.length > KEY_BYTES_MAX', replace: 'false' },

@@ -187,7 +187,7 @@ test('calls of a cheap script do not share an entry once they read a huge value'
   expect(entriesFor('huge')).toBeGreaterThanOrEqual(8);
 });
 
-test.each(['INFO', 'COMMAND LIST', 'ACL CAT read'])(
+test.each(['INFO', 'INFO keyspace', 'COMMAND LIST', 'ACL CAT read'])(
   'a write after %s waits for that report',
   (report) => {
     const scenario = start();

@@ -34,6 +34,19 @@ test.each(['leader', 'follower'] as const)(
   },
 );
 
+test('a refused INFO keyspace leaves a WATCH intact', () => {
+  const scenario = start(3);
+  const node = scenario.follower();
+  const client = new ScriptedRedisClient(scenario, node);
+  client.ask('SET k 1', 'WATCH k');
+  scenario.isolate(node);
+  scenario.pass(scenario.timeouts(14));
+  expect(client.ask('INFO keyspace')[0]).toContain('NO_LEADER');
+  scenario.heal();
+  scenario.pass(scenario.timeouts(4));
+  expect(client.ask('MULTI', 'SET k 2', 'EXEC')[2]).toBe('*1\r\n+OK\r\n');
+});
+
 test('a node stays a master throughout an election', () => {
   const scenario = start(3);
   const client = new ScriptedRedisClient(scenario, scenario.follower());

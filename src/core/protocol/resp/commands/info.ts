@@ -1,5 +1,6 @@
 /** INFO. Figures that we do not have are left out. */
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
+import type { Reply } from '../../../commands/replies.ts';
 import type { Rows } from '../../../commands/result-reader.ts';
 import { READS, SPANS_KEYS } from '../../../commands/row.ts';
 import { redisVersionAt } from '../../../commands/settings/redis-version.ts';
@@ -178,7 +179,7 @@ export const info: Answer = (call) => {
   const wantsAll = wanted.has('all') || wanted.has('everything');
   const wantsDefault = args.count === 1 || wanted.has('default');
   const count = wanted.has('keyspace') && call.mayAskStore ? countKeys(call) : null;
-  return inOrder(call, (out, rows) => {
+  const reply: Reply = (out, rows) => {
     activity.clients.updateCounts();
     let status = server.status();
     if (count !== null) {
@@ -194,5 +195,7 @@ export const info: Answer = (call) => {
       texts.push(`# ${title}\r\n${lines.join('')}`);
     }
     out.verbatim(texts.join('\r\n'));
-  });
+  };
+  // Counting keys fills the connection's open work already, and a blocking request that fails breaks a WATCH.
+  return count === null ? inOrder(call, reply) : reply;
 };

@@ -144,7 +144,7 @@ export class Estimator {
 
   /** A source may have to be compiled, and a word becomes a Lua string or is looked up. */
   #scriptWork(node: NodeState, command: Command, args: Arguments): number {
-    if (!hasFlag(command, COMMAND.SCRIPT))
+    if ((command.flags & COMMAND.SCRIPT) === 0)
       return WORK.KEY * args.count + COMPILE_WORK * args.spanBytes;
     const namedBytes = this.sizes.hasHuge(node) ? this.#largestNamed(node, args) : 0;
     return node.scriptCosts.estimate(args, namedBytes) + WORD_WORK * args.count;
@@ -187,7 +187,9 @@ export class Estimator {
     const { sizes } = this;
     const { portion } = command;
     let work = ADDED_CELL_WORK * (args.count - 1);
-    if (visitsPending(command, args)) work += this.#pendingWork(node, command, args);
+    const options = command.visitsPendingWith;
+    if (options !== null && hasOption(args, options))
+      work += this.#pendingWork(node, command, args);
     if (args.spanBytes >= LARGE_BYTES && hasFlag(command, COMMAND.GROWS)) {
       const key = this.#keyAt(args.at[1]!, args.bytes[1]!);
       sizes.noteAppend(node, key, args.spanBytes);
@@ -294,8 +296,7 @@ function isDestination({ effect }: Command, word: number): boolean {
 }
 
 /** A field or a name that spells the option only makes the estimate higher. */
-function visitsPending({ visitsPendingWith: options }: Command, args: Arguments): boolean {
-  if (options === null) return false;
+function hasOption(args: Arguments, options: readonly string[]): boolean {
   for (let word = 1; word < args.count; word++) if (args.oneOf(word, options) !== null) return true;
   return false;
 }

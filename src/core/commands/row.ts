@@ -240,7 +240,7 @@ export interface Traits {
   readonly portion: Portion | null;
   /** It is a write that returns the cells that it names and keeps them, so it can return one again and again. */
   readonly echoesCells: boolean;
-  /** With one of these words, it may visit all groups and pending entries of its streams. */
+  /** With one of these words, the command may visit all groups and pending entries of its streams. */
   readonly visitsPendingWith: readonly string[] | null;
   /** For a command that pads its key's value: about the length to which these words pad it. */
   readonly reach: Reach | null;

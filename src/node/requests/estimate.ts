@@ -26,7 +26,8 @@ import type { TxReader } from '../../core/transaction-reader.ts';
 import { OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
 import type { NodeState } from '../state.ts';
 import { RecentCells } from './recent-cells.ts';
-import { type KeyName, LARGE_BYTES, ValueSizes } from './value-sizes.ts';
+import type { KeyName } from './recent-sizes.ts';
+import { LARGE_BYTES, ValueSizes } from './value-sizes.ts';
 
 /** A report such as INFO or COMMAND DOCS. CLIENT LIST adds a line for each connection. */
 const REPORT_WORK = 512 * WORK.KEY;

@@ -6,7 +6,6 @@
  *    remembered for one or two periods.
  * 3. A large write that another node has just accepted is not known.
  */
-import { Wyhash } from '../../base/hash.ts';
 import { TYPE } from '../../core/commands/collections/collection.ts';
 import { OUTSIZED_BYTES, outsizedCellBytes } from '../../core/store/collections/outsized-cell.ts';
 import { peekCollection, peekStream } from '../../core/store/collections/peek.ts';
@@ -14,20 +13,13 @@ import { newRecordView, readRecord } from '../../core/store/table/record.ts';
 import { HUGE_BYTES } from '../../core/store/table/slab.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import { findGroup, type NodeState } from '../state.ts';
+import { type KeyName, RecentSizes } from './recent-sizes.ts';
 
 /** A smaller value costs about as much as its key. */
 export const LARGE_BYTES = 2048;
 const PERIOD_MS = 1000;
-/** Beyond this many keys in a period, only very large writes are remembered. */
-const KEYS_MAX = 4096;
+/** A write of this size is remembered even if its period is full. */
 const VERY_LARGE_BYTES = 64 * 1024;
-
-export interface KeyName {
-  source: Uint8Array;
-  at: number;
-  bytes: number;
-  database: number;
-}
 
 interface CellSizes {
   readonly count: number;
@@ -37,15 +29,9 @@ interface CellSizes {
 }
 
 export class ValueSizes {
-  readonly #hash = new Wyhash(0, 0);
   readonly #record = newRecordView();
-  /**
-   * Added bytes by the hash of the key, in this period and the one before. The complement of the hash
-   * has the bytes of a collection's outsized cell.
-   */
-  #current = new Map<number, number>();
-  #previous = new Map<number, number>();
-  #periodEnd = 0;
+  /** A key's slot has the added bytes. Its complement has those of a collection's outsized cell. */
+  readonly #recent = new RecentSizes(PERIOD_MS);
   /** The last period in which a key was found to be large ends then. */
   #largeUntil = 0;
   #hugeUntil = 0;
@@ -105,14 +91,12 @@ export class ValueSizes {
   /** The collection has a cell of this size, or a write may add one. */
   noteCell(node: NodeState, key: KeyName, bytes: number): void {
     if (bytes < OUTSIZED_BYTES) return;
-    const slot = ~this.#hashOf(node, key);
-    this.#remember(slot, Math.max(this.#current.get(slot) ?? 0, bytes));
+    this.#remember(~this.#recent.slotOf(node.now, key), bytes);
   }
 
   #notedCell(node: NodeState, key: KeyName): number {
     if (node.now >= this.#largeUntil) return 0;
-    const slot = ~this.#hashOf(node, key);
-    return Math.max(this.#current.get(slot) ?? 0, this.#previous.get(slot) ?? 0);
+    return this.#recent.highest(~this.#recent.slotOf(node.now, key));
   }
 
   sizeOf(node: NodeState, key: KeyName): number {
@@ -122,40 +106,26 @@ export class ValueSizes {
 
   #addedTo(node: NodeState, key: KeyName): number {
     if (node.now >= this.#largeUntil) return 0;
-    const hash = this.#hashOf(node, key);
-    return (this.#current.get(hash) ?? 0) + (this.#previous.get(hash) ?? 0);
+    const slot = this.#recent.slotOf(node.now, key);
+    return this.#recent.current(slot) + this.#recent.previous(slot);
   }
 
   /** A write may give the key a value of this size. */
   noteValue(node: NodeState, key: KeyName, bytes: number): void {
     if (bytes < LARGE_BYTES) return;
-    const hash = this.#hashOf(node, key);
-    this.#remember(hash, Math.max(this.#current.get(hash) ?? 0, bytes));
+    this.#remember(this.#recent.slotOf(node.now, key), bytes);
   }
 
   noteAppend(node: NodeState, key: KeyName, bytes: number): void {
-    const hash = this.#hashOf(node, key);
-    this.#remember(hash, Math.min((this.#current.get(hash) ?? 0) + bytes, VALUE_BYTES_MAX));
+    const slot = this.#recent.slotOf(node.now, key);
+    this.#remember(slot, Math.min(this.#recent.current(slot) + bytes, VALUE_BYTES_MAX));
   }
 
-  #remember(hash: number, bytes: number): void {
-    const current = this.#current;
-    if (current.size >= KEYS_MAX && bytes < VERY_LARGE_BYTES && !current.has(hash)) return;
-    current.set(hash, bytes);
-    if (bytes >= LARGE_BYTES) this.#largeUntil = this.#periodEnd + PERIOD_MS;
+  #remember(slot: number, bytes: number): void {
+    if (bytes < VERY_LARGE_BYTES && !this.#recent.hasRoomFor(slot)) return;
+    this.#recent.raise(slot, bytes);
+    if (bytes >= LARGE_BYTES) this.#largeUntil = this.#recent.expiry;
     if (bytes >= HUGE_BYTES) this.#hugeUntil = this.#largeUntil;
-  }
-
-  /** Also starts a new period when one is due. */
-  #hashOf({ now }: NodeState, { source, at, bytes }: KeyName): number {
-    if (now >= this.#periodEnd) {
-      this.#previous = now < this.#periodEnd + PERIOD_MS ? this.#current : new Map();
-      this.#current = new Map();
-      this.#periodEnd = now + PERIOD_MS;
-    }
-    this.#hash.hash(source, at, at + bytes);
-    // A small integer, which a map stores without an allocation.
-    return this.#hash.low >>> 2;
   }
 
   #storedSize(node: NodeState, key: KeyName): number {

@@ -9,6 +9,7 @@ import {
   formatI64,
   I64_MAX,
   I64_MIN,
+  isI64,
   isUtf8,
   parseI64,
   toUpperAscii,
@@ -118,6 +119,19 @@ describe('decimal i64', () => {
     const bytes = asciiBytes(`x${text}x`);
     return parseI64(bytes, 1, bytes.length - 1);
   };
+
+  test('isI64 accepts exactly what parseI64 accepts', () => {
+    const nearLimit = fc
+      .tuple(fc.constantFrom(I64_MIN, I64_MAX), fc.bigInt(-9n, 9n), fc.bigInt(0n, 19n))
+      .map(([limit, digit, place]) => `${limit + digit * 10n ** place}`);
+    const texts = fc.oneof(nearLimit, fc.stringMatching(/^[-+ /:019]{0,4}$/));
+    fc.assert(
+      fc.property(texts, (text) => {
+        expect(isI64(asciiBytes(`-${text}1`), 1, 1 + text.length)).toBe(parse(text) !== null);
+      }),
+      { seed: 1, numRuns: 5000 },
+    );
+  });
 
   test('round-trips for any value', () => {
     const value = fc.oneof(

@@ -160,6 +160,8 @@ export const I64_MAX = 2n ** 63n - 1n;
 const EXACT_DIGITS = 15;
 /** Digits of the largest i64. */
 const I64_DIGITS_MAX = 19;
+const POSITIVE_LIMIT_TEXT = `${I64_MAX}`;
+const NEGATIVE_LIMIT_TEXT = `${-I64_MIN}`;
 
 /**
  * The i64 that bytes [from, to) spell in decimal, or null. Only the canonical form counts: no plus
@@ -179,6 +181,22 @@ export function parseI64(bytes: Uint8Array, from: number, to: number): bigint | 
   if (split < to) value = value * 10n ** BigInt(to - split) + BigInt(tail);
   if (negative) value = -value;
   return value < I64_MIN || value > I64_MAX ? null : value;
+}
+
+/** Whether `parseI64` accepts the bytes. It makes no bigint, which is most of the cost of parsing. */
+export function isI64(bytes: Uint8Array, from: number, to: number): boolean {
+  const negative = from < to && bytes[from] === 0x2d;
+  const digitsAt = negative ? from + 1 : from;
+  const digits = to - digitsAt;
+  if (digits < 1 || digits > I64_DIGITS_MAX) return false;
+  if (bytes[digitsAt] === 0x30) return to - from === 1;
+  const largest = negative ? NEGATIVE_LIMIT_TEXT : POSITIVE_LIMIT_TEXT;
+  let order = digits - I64_DIGITS_MAX;
+  for (let at = digitsAt; at < to; at++) {
+    if (bytes[at]! < 0x30 || bytes[at]! > 0x39) return false;
+    order ||= bytes[at]! - largest.charCodeAt(at - digitsAt);
+  }
+  return order <= 0;
 }
 
 /** Parses at most fifteen digits. Returns -1 if a byte is not a digit. */

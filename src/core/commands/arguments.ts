@@ -1,6 +1,6 @@
 /** The words of one command. They are offsets into `source`, so reading them copies nothing. */
 import { concatBytes } from '../../base/bytes.ts';
-import { equalsIgnoringCase, parseI64 } from '../../base/text.ts';
+import { equalsIgnoringCase, isI64, parseI64 } from '../../base/text.ts';
 import type { Span } from './collections/collection.ts';
 
 /** A command with more words has more keys than the steps of a transaction can hold. */
@@ -100,6 +100,12 @@ export class Arguments {
   oneOf<Option extends string>(word: number, options: readonly Option[]): Option | null {
     for (const option of options) if (this.is(word, option)) return option;
     return null;
+  }
+
+  /** Whether the word is an i64. It allocates nothing. */
+  isInteger(word: number): boolean {
+    const at = this.at[word]!;
+    return isI64(this.source, at, at + this.bytes[word]!);
   }
 
   /** The word as an i64, or null. */

@@ -2,7 +2,7 @@
 import { COMMANDS } from '../../../src/core/protocol/resp/table.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { CheckFailed, demand } from '../harness/verdict.ts';
-import { isOnCollections, scaled } from './data.ts';
+import { dataGroupOf, isOnCollections, scaled } from './data.ts';
 import { runNative } from './native.ts';
 import type { Options } from './options.ts';
 import { RowTrial, type Sizes } from './row-trial.ts';
@@ -29,7 +29,7 @@ function trialsOf({ scale, isShort, seed, only }: Options): Trial[] {
   const trials: Trial[] = rows.map((row) => ({
     name: row.name,
     async run(target, isHeavy) {
-      const share = isShort && isOnCollections(row.group) ? SHORT_COLLECTION_SCALE : 1;
+      const share = isShort && isOnCollections(dataGroupOf(row)) ? SHORT_COLLECTION_SCALE : 1;
       const trial = new RowTrial(row, target, { ...sizes, scale: scale * share });
       const forms = await trial.validForms();
       const chosen = forms[Math.floor(seed / SHORT_STRIDE) % forms.length]!;

@@ -40,6 +40,10 @@ const ADDING: Readonly<
 };
 const BYTES_PER_ELEMENT = 64;
 
+/** The group of commands whose type the row's keys get. SORT is a generic command, but refuses a string. */
+export const dataGroupOf = ({ name, group }: { name: string; group: string }): string =>
+  name.startsWith('sort') ? 'set' : group;
+
 export const isOnCollections = (group: string): boolean => group in ADDING;
 
 export function storeElements(address: Address, group: string, key: Word, count: number) {

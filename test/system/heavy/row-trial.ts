@@ -9,6 +9,7 @@ import { PATTERN_BYTES_MAX } from '../../../src/core/transaction.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import { demand } from '../harness/verdict.ts';
 import {
+  dataGroupOf,
   flush,
   isOnCollections,
   MIB,
@@ -65,7 +66,7 @@ export class RowTrial {
     const valid: Form[] = [];
     let complaint = 'no form has its arity';
     for (const form of formsOf(this.#row)) {
-      await storeFor(this.#row.group, this.#target.address, keysOf(form), 1);
+      await storeFor(dataGroupOf(this.#row), this.#target.address, keysOf(form), 1);
       const { error, lost } = await exchange(this.#target.address, repeated(wordsOf(form), 1));
       if (lost !== null && this.#isLocal) this.#closing.add(form);
       const isValid = error === null || !INVALID.test(error);
@@ -148,7 +149,7 @@ export class RowTrial {
       slot.kind === 'key' ? shortKey(time) : slot.word;
     await this.#prepare(form, this.#valueBytes);
     await this.#sendLongest(form, 'the same words', ({ word }) => word);
-    if (isOnCollections(this.#row.group)) {
+    if (isOnCollections(dataGroupOf(this.#row))) {
       const other = (slot: Slot, time: number) => (slot.kind === 'open' ? `${time}` : slot.word);
       await this.#sendLongest(form, 'other words', other);
     }
@@ -191,7 +192,7 @@ export class RowTrial {
     const { address } = this.#target;
     await this.#target.watch(`${textOf(form)}: storing its keys`, async () => {
       await flush(address);
-      if (bytes !== null) await storeFor(this.#row.group, address, keysOf(form), bytes);
+      if (bytes !== null) await storeFor(dataGroupOf(this.#row), address, keysOf(form), bytes);
       if (!hasFlag(this.#row, COMMAND.SPANS_KEYS)) return;
       await storeLongKeys(address);
       await storeShortKeys(address, scaled(LISTED_KEYS, this.#sizes.scale));

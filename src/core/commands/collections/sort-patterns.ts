@@ -12,7 +12,16 @@ import { HASH } from './types.ts';
 
 const [STAR, DASH, GREATER] = [0x2a, 0x2d, 0x3e] as const;
 
-export const hasStar = (args: Arguments, word: number): boolean => args.view(word).includes(STAR);
+/** In a shorter word, a loop finds the star in less time than it takes to make a view. */
+const LONG_PATTERN_BYTES = 128;
+
+export function hasStar(args: Arguments, word: number): boolean {
+  const { source, at, bytes } = args;
+  if (bytes[word]! >= LONG_PATTERN_BYTES) return args.view(word).includes(STAR);
+  const end = at[word]! + bytes[word]!;
+  for (let next = at[word]!; next < end; next++) if (source[next] === STAR) return true;
+  return false;
+}
 
 /** Why this option cannot have a pattern, or null. Neither routing nor the node's check sees its keys. */
 export function refusalOf(option: 'BY' | 'GET', keys: KeySpace): string | null {

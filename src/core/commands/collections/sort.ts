@@ -34,13 +34,10 @@ interface Options {
   isSorting: boolean;
   isAlpha: boolean;
   isDown: boolean;
-  offset: number;
-  /** Negative: no limit. */
-  limit: number;
+  /** The word of LIMIT's offset, or 0. The count follows it. */
+  range: number;
   /** The word of BY's pattern, or 0. */
   by: number;
-  /** The words of all GET. */
-  readonly gets: number[];
   /** The word of the destination, or 0. */
   target: number;
   /** The first option that level 4 refuses, and the first that names other keys. */
@@ -50,15 +47,17 @@ interface Options {
   fault: string | null;
 }
 
-function readOptions(args: Arguments, mayStore: boolean): Options {
+/**
+ * Routing, rights and estimates each call this in one turn, and a command may repeat an option
+ * 260,000 times. So it allocates nothing for an option, except that it adds the words of GET to `gets`.
+ */
+function readOptions(args: Arguments, mayStore: boolean, gets?: number[]): Options {
   const options: Options = {
     isSorting: true,
     isAlpha: false,
     isDown: false,
-    offset: 0,
-    limit: -1,
+    range: 0,
     by: 0,
-    gets: [],
     target: 0,
     firstNew: null,
     firstPattern: null,
@@ -69,11 +68,9 @@ function readOptions(args: Arguments, mayStore: boolean): Options {
     if (args.is(word, 'ASC') || args.is(word, 'DESC')) options.isDown = args.is(word, 'DESC');
     else if (args.is(word, 'ALPHA')) options.isAlpha = true;
     else if (left >= 2 && args.is(word, 'LIMIT')) {
-      const offset = args.integer(++word);
-      const limit = args.integer(++word);
-      if (offset === null || limit === null) options.fault = NOT_AN_INTEGER_TEXT;
-      options.offset = Math.max(0, offset ?? 0);
-      options.limit = limit ?? 0;
+      options.range = word + 1;
+      word += 2;
+      if (!args.isInteger(word - 1) || !args.isInteger(word)) options.fault = NOT_AN_INTEGER_TEXT;
     } else if (left > 0 && mayStore && args.is(word, 'STORE')) options.target = ++word;
     else if (left > 0 && args.is(word, 'BY')) {
       if (hasStar(args, ++word)) {
@@ -82,7 +79,8 @@ function readOptions(args: Arguments, mayStore: boolean): Options {
         options.firstPattern ??= 'BY';
       } else options.isSorting = false;
     } else if (left > 0 && args.is(word, 'GET')) {
-      options.gets.push(++word);
+      word++;
+      gets?.push(word);
       if (args.is(word, '#')) continue;
       options.firstNew ??= 'GET';
       if (hasStar(args, word)) options.firstPattern ??= 'GET';
@@ -197,13 +195,16 @@ function storedOrder({ cells, current }: Elements): Order {
 
 const sort = (mayStore: boolean): Run =>
   function* (args, keys, out): Job {
-    const options = readOptions(args, mayStore);
+    const gets: number[] = [];
+    const options = readOptions(args, mayStore, gets);
     const fault = faultOf(args, options, keys);
     if (fault !== null) return out.error(fault);
     const elements = elementsOf(args, keys);
     if (elements === null) return out.error(WRONG_TYPE_TEXT);
     const { cells, isSet } = elements;
-    const { isSorting, offset, limit, gets, target } = options;
+    const { isSorting, range, target } = options;
+    const offset = range === 0 ? 0 : Math.max(0, args.integer(range)!);
+    const limit = range === 0 ? -1 : args.integer(range + 1)!;
     const patterns = new Patterns(args, keys);
     // As in Redis, the order of a set reaches neither a key nor a script.
     const isSorted = isSorting || (isSet && (target > 0 || keys.isInScript));

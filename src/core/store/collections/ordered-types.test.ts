@@ -1,5 +1,5 @@
 /** What a comparison of replies cannot show about sorted sets, streams and SORT: work, limits and keys. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { Millis } from '../../../base/units.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import { encodeCommandList } from '../../commands/payload.ts';
@@ -202,4 +202,13 @@ test.each([
   const keys: string[] = [];
   someKey(storeCommand(args)!, args, (_, word) => keys.push(args.text(word)) < 0);
   expect(keys.join(' ')).toBe(wanted);
+});
+
+test("finding SORT's keys makes no view and no bigint for a repeated option", () => {
+  const line = `SORT a ${'GET b GET c* BY d LIMIT -1 -1 '.repeat(100)}STORE e`;
+  const args = Arguments.of(line.split(' ').map(bytesOf));
+  const command = storeCommand(args)!;
+  const spies = [vi.spyOn(args, 'view'), vi.spyOn(args, 'bigint')];
+  expect(someKey(command, args, (_, word) => word === args.count - 1)).toBe(true);
+  for (const spy of spies) expect(spy).not.toHaveBeenCalled();
 });

@@ -1,6 +1,7 @@
 /** One client asks for much more than a turn may do. The invariant turn-budget judges each turn. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
+import { Arguments } from '../../src/core/commands/arguments.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { STATUS } from '../../src/core/types.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';
@@ -87,6 +88,24 @@ test('writes that return a large field among small ones do not share an entry', 
   const before = counters.proposals;
   client.ask(...times(10, 'HGETEX k FIELDS 1 large'));
   expect(counters.proposals - before).toBeGreaterThanOrEqual(10);
+});
+
+test("XREAD's options are not read again for each of its keys, and make no bigint", () => {
+  const scenario = startScenario(1, {}, { clients: 0 });
+  scenario.request((client) => client.put('large', VALUE));
+  const client = new ScriptedRedisClient(scenario, scenario.leader()!);
+  const repeats = 200;
+  const options = 'COUNT -1 BLOCK 1 '.repeat(repeats);
+  const integer = vi.spyOn(Arguments.prototype, 'integer');
+  const bigint = vi.spyOn(Arguments.prototype, 'bigint');
+  const replies = client.ask(
+    `XREAD ${options}STREAMS${' k'.repeat(repeats)}${' 0'.repeat(repeats)}`,
+  );
+  const [integers, bigints] = [integer.mock.calls.length, bigint.mock.calls.length];
+  vi.restoreAllMocks();
+  expect(replies).toEqual(['*-1\r\n']);
+  expect(integers).toBeLessThan(50 * repeats);
+  expect(bigints).toBe(0);
 });
 
 describe('at a follower that has not applied the write of a collection', () => {

@@ -9,8 +9,8 @@ import {
   formatI64,
   I64_MAX,
   I64_MIN,
-  isI64,
   isUtf8,
+  parseClampedI64,
   parseI64,
   toUpperAscii,
 } from './text.ts';
@@ -120,14 +120,21 @@ describe('decimal i64', () => {
     return parseI64(bytes, 1, bytes.length - 1);
   };
 
-  test('isI64 accepts exactly what parseI64 accepts', () => {
+  test('parseClampedI64 agrees with parseI64', () => {
+    const safe = Number.MAX_SAFE_INTEGER;
     const nearLimit = fc
-      .tuple(fc.constantFrom(I64_MIN, I64_MAX), fc.bigInt(-9n, 9n), fc.bigInt(0n, 19n))
+      .tuple(
+        fc.constantFrom(I64_MIN, I64_MAX, BigInt(safe), BigInt(-safe)),
+        fc.bigInt(-9n, 9n),
+        fc.bigInt(0n, 19n),
+      )
       .map(([limit, digit, place]) => `${limit + digit * 10n ** place}`);
     const texts = fc.oneof(nearLimit, fc.stringMatching(/^[-+ /:019]{0,4}$/));
     fc.assert(
       fc.property(texts, (text) => {
-        expect(isI64(asciiBytes(`-${text}1`), 1, 1 + text.length)).toBe(parse(text) !== null);
+        const exact = parse(text);
+        const clamped = exact === null ? null : Math.max(-safe, Math.min(safe, Number(exact)));
+        expect(parseClampedI64(asciiBytes(`-${text}1`), 1, 1 + text.length)).toBe(clamped);
       }),
       { seed: 1, numRuns: 5000 },
     );

@@ -183,20 +183,25 @@ export function parseI64(bytes: Uint8Array, from: number, to: number): bigint | 
   return value < I64_MIN || value > I64_MAX ? null : value;
 }
 
-/** Whether `parseI64` accepts the bytes. It makes no bigint, which is most of the cost of parsing. */
-export function isI64(bytes: Uint8Array, from: number, to: number): boolean {
+/** Like `parseI64`, clamped to ±(2^53 − 1). It makes no bigint, which is most of the cost of parsing. */
+export function parseClampedI64(bytes: Uint8Array, from: number, to: number): number | null {
   const negative = from < to && bytes[from] === 0x2d;
   const digitsAt = negative ? from + 1 : from;
   const digits = to - digitsAt;
-  if (digits < 1 || digits > I64_DIGITS_MAX) return false;
-  if (bytes[digitsAt] === 0x30) return to - from === 1;
-  const largest = negative ? NEGATIVE_LIMIT_TEXT : POSITIVE_LIMIT_TEXT;
+  if (digits < 1 || digits > I64_DIGITS_MAX) return null;
+  if (bytes[digitsAt] === 0x30 && (digits > 1 || negative)) return null;
+  const limit = negative ? NEGATIVE_LIMIT_TEXT : POSITIVE_LIMIT_TEXT;
+  // The length decides the comparison with the limit, or else the first digit that differs.
   let order = digits - I64_DIGITS_MAX;
+  let value = 0;
   for (let at = digitsAt; at < to; at++) {
-    if (bytes[at]! < 0x30 || bytes[at]! > 0x39) return false;
-    order ||= bytes[at]! - largest.charCodeAt(at - digitsAt);
+    const digit = bytes[at]! - 0x30;
+    if (digit < 0 || digit > 9) return null;
+    order ||= bytes[at]! - limit.charCodeAt(at - digitsAt);
+    value = Math.min(value * 10 + digit, Number.MAX_SAFE_INTEGER);
   }
-  return order <= 0;
+  if (order > 0) return null;
+  return negative ? -value : value;
 }
 
 /** Parses at most fifteen digits. Returns -1 if a byte is not a digit. */

@@ -1,6 +1,6 @@
 /** The words of one command. They are offsets into `source`, so reading them copies nothing. */
 import { concatBytes } from '../../base/bytes.ts';
-import { equalsIgnoringCase, isI64, parseI64 } from '../../base/text.ts';
+import { equalsIgnoringCase, parseClampedI64, parseI64 } from '../../base/text.ts';
 import type { Span } from './collections/collection.ts';
 
 /** A command with more words has more keys than the steps of a transaction can hold. */
@@ -102,25 +102,17 @@ export class Arguments {
     return null;
   }
 
-  /** Whether the word is an i64. It allocates nothing. */
-  isInteger(word: number): boolean {
-    const at = this.at[word]!;
-    return isI64(this.source, at, at + this.bytes[word]!);
-  }
-
   /** The word as an i64, or null. */
   bigint(word: number): bigint | null {
     const at = this.at[word]!;
     return parseI64(this.source, at, at + this.bytes[word]!);
   }
 
-  /** Like `bigint`, clamped to ±(2^53 − 1). Short natural numbers allocate nothing. */
+  /** Like `bigint`, clamped to ±(2^53 − 1). It makes no bigint. */
   integer(word: number): number | null {
     const at = this.at[word]!;
     const natural = readNatural(this.source, at, at + this.bytes[word]!);
-    if (natural >= 0) return natural;
-    const value = this.bigint(word);
-    return value === null ? null : clampSafe(Number(value));
+    return natural >= 0 ? natural : parseClampedI64(this.source, at, at + this.bytes[word]!);
   }
 
   #use(source: Uint8Array): void {

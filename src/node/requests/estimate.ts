@@ -53,6 +53,8 @@ const OUTSIZED_SHARE = 1 / 32;
  * limits a connection's open requests to about 130,000 pending entries in all.
  */
 const PENDING_WORK = WORK.CELL / 4;
+/** A row reads all options to tell its portion of a key, so it is asked for only this many keys. */
+const EXACT_KEYS_MAX = 2;
 const CELLS_MAX = 2 ** 30;
 const WORK_MAX = 2 ** 28;
 
@@ -198,9 +200,10 @@ export class Estimator {
       this.#recent.note(node.now, key, args.count);
     }
     if (hasFlag(command, COMMAND.SHALLOW)) return work;
-    const isFew = portion !== null && portion.cells(args, CELLS_MAX) <= FEW_CELLS;
+    const visitsMax = portion === null ? CELLS_MAX : portion.cells(args, CELLS_MAX);
+    const isFew = visitsMax <= FEW_CELLS;
     if (!sizes.hasLarge(node) && (isFew || !this.#mayFindManyCells(node))) return work;
-    return Math.min(work + this.#visitsWork(node, command, args), WORK_MAX);
+    return Math.min(work + this.#visitsWork(node, command, args, visitsMax), WORK_MAX);
   }
 
   #pendingWork(node: NodeState, command: Command, args: Arguments): number {
@@ -213,10 +216,12 @@ export class Estimator {
     return Math.min(work, WORK_MAX);
   }
 
-  #visitsWork(node: NodeState, command: Command, args: Arguments): number {
+  /** The command visits at most `visitsMax` cells of each key. */
+  #visitsWork(node: NodeState, command: Command, args: Arguments, visitsMax: number): number {
     const { sizes } = this;
     const { portion } = command;
     let work = 0;
+    let keys = 0;
     const isCopying = hasFlag(command, COMMAND.EXPANDS);
     const visit = isCopying ? ADDED_CELL_WORK : 2 * WORK.CELL;
     // Every replica builds the replies of a write, and holds them until the entry ends.
@@ -227,7 +232,9 @@ export class Estimator {
       const size = sizes.cellsOf(node, key);
       const isSource = isCopying && !isDestination(command, word);
       const count = Math.max(1, isSource ? this.#cellsToCopy(node, key, size.count) : size.count);
-      work += (portion?.cells(args, count) ?? count) * Math.ceil(perCell + size.bytes / count);
+      const isExact = portion !== null && ++keys <= EXACT_KEYS_MAX;
+      const visits = isExact ? portion.cells(args, count) : Math.min(count, visitsMax);
+      work += visits * Math.ceil(perCell + size.bytes / count);
       work += Math.ceil(outsizedShare * size.outsizedBytes);
       return work >= node.config.limits.openWorkMax;
     });

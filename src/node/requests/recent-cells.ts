@@ -13,6 +13,7 @@ const PERIOD_MS = 15_000;
 
 export class RecentCells {
   readonly #counts = new RecentSizes(PERIOD_MS);
+  /** The expiry of the last note. That of `#counts` also advances with lookups. */
   #expiry = 0;
 
   /** The collection has this many cells, or one write may add as many. */

@@ -1,4 +1,7 @@
-/** Keeps a size for each key during the period in which it was noted, and at most one period more. */
+/**
+ * Keeps a size for each key during the period in which it was noted, and during the next. A period
+ * starts only with a lookup, so a size lasts for one to three periods.
+ */
 import { Wyhash } from '../../base/hash.ts';
 
 /** A period takes this many keys before it counts as full. */
@@ -27,7 +30,10 @@ export class RecentSizes {
     return this.#periodEnd + this.#periodMs;
   }
 
-  /** Returns the key's slot, which is never negative. It also starts a new period when one is due. */
+  /**
+   * Returns the key's slot, and starts a new period when one is due. The slot is never negative, so
+   * its complement can hold a second size.
+   */
   slotOf(now: number, { source, at, bytes }: KeyName): number {
     if (now >= this.#periodEnd) {
       this.#previous = now < this.expiry ? this.#current : new Map();

@@ -3,7 +3,7 @@
  *
  * 1. The store knows the present size. It is asked only if it has large values.
  * 2. Writes that this node has accepted may not be applied here yet. So what they add to a key is
- *    remembered for one or two periods.
+ *    remembered for one to three periods.
  * 3. A large write that another node has just accepted is not known.
  */
 import { TYPE } from '../../core/commands/collections/collection.ts';

@@ -34,8 +34,9 @@ interface Options {
   isSorting: boolean;
   isAlpha: boolean;
   isDown: boolean;
-  /** The word of LIMIT's offset, or 0. The count follows it. */
-  range: number;
+  offset: number;
+  /** Negative: no limit. */
+  limit: number;
   /** The word of BY's pattern, or 0. */
   by: number;
   /** The word of the destination, or 0. */
@@ -48,15 +49,16 @@ interface Options {
 }
 
 /**
- * Routing, rights and estimates each call this in one turn, and a command may repeat an option
- * 260,000 times. So it allocates nothing for an option, except that it adds the words of GET to `gets`.
+ * A node looks for a command's keys several times in one turn, and a command may repeat an option
+ * 260,000 times. So each option must stay cheap, and the words of GET are only collected on request.
  */
 function readOptions(args: Arguments, mayStore: boolean, gets?: number[]): Options {
   const options: Options = {
     isSorting: true,
     isAlpha: false,
     isDown: false,
-    range: 0,
+    offset: 0,
+    limit: -1,
     by: 0,
     target: 0,
     firstNew: null,
@@ -68,9 +70,11 @@ function readOptions(args: Arguments, mayStore: boolean, gets?: number[]): Optio
     if (args.is(word, 'ASC') || args.is(word, 'DESC')) options.isDown = args.is(word, 'DESC');
     else if (args.is(word, 'ALPHA')) options.isAlpha = true;
     else if (left >= 2 && args.is(word, 'LIMIT')) {
-      options.range = word + 1;
-      word += 2;
-      if (!args.isInteger(word - 1) || !args.isInteger(word)) options.fault = NOT_AN_INTEGER_TEXT;
+      const offset = args.integer(++word);
+      const limit = args.integer(++word);
+      if (offset === null || limit === null) options.fault = NOT_AN_INTEGER_TEXT;
+      options.offset = Math.max(0, offset ?? 0);
+      options.limit = limit ?? 0;
     } else if (left > 0 && mayStore && args.is(word, 'STORE')) options.target = ++word;
     else if (left > 0 && args.is(word, 'BY')) {
       if (hasStar(args, ++word)) {
@@ -202,9 +206,7 @@ const sort = (mayStore: boolean): Run =>
     const elements = elementsOf(args, keys);
     if (elements === null) return out.error(WRONG_TYPE_TEXT);
     const { cells, isSet } = elements;
-    const { isSorting, range, target } = options;
-    const offset = range === 0 ? 0 : Math.max(0, args.integer(range)!);
-    const limit = range === 0 ? -1 : args.integer(range + 1)!;
+    const { isSorting, offset, limit, target } = options;
     const patterns = new Patterns(args, keys);
     // As in Redis, the order of a set reaches neither a key nor a script.
     const isSorted = isSorting || (isSet && (target > 0 || keys.isInScript));

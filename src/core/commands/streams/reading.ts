@@ -64,11 +64,14 @@ function readTimeout(args: Arguments, word: number, keys: KeySpace | null): numb
   if (keys?.isInScript === true) {
     return `ERR ${args.quoted(0)} command is not allowed with BLOCK option from scripts`;
   }
-  const ms = args.bigint(word);
+  const ms = args.integer(word);
   if (ms === null) return 'ERR timeout is not an integer or out of range';
-  if (ms < 0n) return 'ERR timeout is negative';
-  const isTooLong = ms + BigInt(keys?.clockMs ?? 0) > I64_MAX;
-  return isTooLong ? 'ERR timeout is out of range' : args.integer(word)!;
+  if (ms < 0) return 'ERR timeout is negative';
+  if (keys === null) return ms;
+  const { clockMs } = keys;
+  const isClamped = ms === Number.MAX_SAFE_INTEGER;
+  const isTooLong = isClamped && args.bigint(word)! + BigInt(clockMs) > I64_MAX;
+  return isTooLong ? 'ERR timeout is out of range' : ms;
 }
 
 /** The options, or the text of an error. Outside the store, `keys` is null. */

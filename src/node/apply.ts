@@ -153,7 +153,7 @@ function applyEntry(node: NodeState, group: Group, index: LogIndex, entry: Uint8
 /** A function of its own, so that only a paused entry pays for the closure. */
 function pauseEntry(node: NodeState, applying: Applying): void {
   node.running.isPaused = true;
-  node.pausedJob = { group: applying.group, end: () => endEntry(node, applying) };
+  node.pausedJob = { group: applying.group, since: node.now, end: () => endEntry(node, applying) };
 }
 
 function endEntry(node: NodeState, applying: Applying): void {

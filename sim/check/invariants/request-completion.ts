@@ -151,7 +151,7 @@ const oldestOf = ({ routing, replica }: Route, isSwept: boolean): (number | unde
     routing.stream?.held.batches,
   ].map((rows) => rows?.[0]?.since);
 
-/** Runs periodically, after a turn. The time of long scripts does not count. */
+/** Runs periodically, after a turn. The time of long scripts and commands does not count. */
 export function checkRequestTimeouts(node: NodeState): void {
   const { config, routes, now, nextSweep, phase, scriptCosts } = node;
   if (phase !== 'serving') return;

@@ -1,6 +1,6 @@
 /**
- * A leader that runs long scripts tells the nodes that wait for it, so that their requests do not
- * time out. They cannot see it themselves if the script only reads, or if they lack its group.
+ * A leader that runs long scripts or commands tells the nodes that wait for it, so that their requests
+ * do not time out. They cannot see it themselves if the work only reads, or if they lack its group.
  */
 import { BUSY_NONCE, type ForwardRequest } from '../../core/forward/codec.ts';
 import type { Member } from '../../core/types.ts';

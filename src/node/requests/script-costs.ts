@@ -8,7 +8,8 @@
  *    connection's open work. If one exceeds a limit, or the leader says that it is busy, unknown
  *    scripts go one at a time for a while.
  * 4. Requests wait for the scripts that are ahead of them. So the time of all turns that long scripts
- *    take, here or at the leader, is added to the timeout of requests.
+ *    take, here or at the leader, is added to the timeout of requests. So is the rest of any other
+ *    job that has become long (store-jobs.ts).
  * 5. Runs on small values say nothing about a call that names a huge one. Such a call is expected to
  *    read the whole value, unless the script has run since the first such call and stayed cheap.
  */
@@ -63,10 +64,10 @@ export class ScriptCosts {
   /** The new scripts since the last pause between them, and when the last one came. */
   #newCount = 0;
   #newAt = 0;
-  /** A long script has run in this turn, or in the job that is paused. */
+  /** This turn counts for rule 4, and so does the rest of the job that is paused. */
   #hasRunLong = false;
   #ranLongAt = 0;
-  /** When one last ran on this node. */
+  /** When a long script or job last ran on this node. */
   #ranHereAt = Number.NEGATIVE_INFINITY;
 
   constructor(config: Config) {
@@ -78,7 +79,7 @@ export class ScriptCosts {
     return share * this.#config.requestTimeoutMs + this.#addedMs;
   }
 
-  /** What this node's own long scripts add to the timeout. 0: none has run lately. */
+  /** What this node's own long scripts and jobs add to the timeout. 0: none has run lately. */
   get busyMs(): number {
     return this.#now - this.#ranHereAt > this.#config.requestTimeoutMs / BUSY_PER_TIMEOUT
       ? 0
@@ -128,6 +129,11 @@ export class ScriptCosts {
     if (this.#peaks.size > 0 && work > (this.#peaks.get(name) ?? work)) this.#peaks.set(name, work);
     if (work >= LONG_WORK && before < LONG_WORK) this.beWary();
     if (work >= LONG_WORK || hasPaused) this.#hasRunLong ||= isCredited;
+  }
+
+  /** The rest of the paused job counts for rule 4, like a long script. */
+  noteLongJob(): void {
+    this.#hasRunLong = true;
   }
 
   /** A script was dearer than expected, so unknown ones may be too. */

@@ -4,18 +4,24 @@
  * At most one job of a node is paused, and no other starts meanwhile. So its rows stay together in
  * the result lanes, and its requests are answered together when it ends.
  */
+import type { Millis } from '../../base/units.ts';
 import type { StoreEvent, StoreState } from '../../core/store/state.ts';
 import { store } from '../../core/store/step.ts';
 import type { Group } from '../group.ts';
+import { leaderOf } from '../route.ts';
 import type { NodeState } from '../state.ts';
 
 export interface PausedJob {
   readonly group: Group;
+  /** The time of the turn in which the job began. */
+  readonly since: Millis;
   /** Answers the job's requests. */
   readonly end: () => void;
 }
 
 const RESUME = { kind: 'resume' } as const;
+/** A job is long once it has lasted for this share of the timeout of requests. */
+const LONG_SHARE = 1 / 10;
 
 /** Every step of a store goes through here, so that the reader never sees a table change. */
 export function stepStore(node: NodeState, state: StoreState, event: StoreEvent): void {
@@ -25,13 +31,14 @@ export function stepStore(node: NodeState, state: StoreState, event: StoreEvent)
 
 export function runJob(node: NodeState, group: Group, event: StoreEvent, end: () => void): void {
   stepStore(node, group.store, event);
-  node.pausedJob = group.store.paused === null ? null : { group, end };
+  node.pausedJob = group.store.paused === null ? null : { group, since: node.now, end };
   if (node.pausedJob === null) end();
 }
 
-export function resumeJob(node: NodeState, { group, end }: PausedJob): void {
+export function resumeJob(node: NodeState, { group, since, end }: PausedJob): void {
   const { running, storeBudget } = node;
   const { spent } = storeBudget;
+  if (node.now - since >= LONG_SHARE * node.config.requestTimeoutMs) extendTimeouts(node, group);
   running.isPaused = false;
   stepStore(node, group.store, RESUME);
   if (running.entry !== null) {
@@ -41,6 +48,12 @@ export function resumeJob(node: NodeState, { group, end }: PausedJob): void {
   if (group.store.paused !== null) return;
   node.pausedJob = null;
   end();
+}
+
+/** Stale reads go on without a quorum, and must not put off the timeouts that report that. */
+function extendTimeouts(node: NodeState, { id }: Group): void {
+  const isLogged = node.running.entry !== null;
+  if (isLogged || leaderOf(node, node.routes[id]!) !== null) node.scriptCosts.noteLongJob();
 }
 
 /**
@@ -57,5 +70,5 @@ export function afterJob(node: NodeState, group: Group, replace: () => void): vo
     pausedJob.end();
     replace();
   };
-  node.pausedJob = { group, end };
+  node.pausedJob = { ...pausedJob, end };
 }

@@ -30,7 +30,7 @@ import {
   timeoutOption,
 } from './options/arguments.ts';
 
-/** Longer than a node's request timeout, so that the node's own error arrives first. */
+/** Longer than a node's usual request timeout, so that the node's own error arrives first. */
 const TIMEOUT_MS = 15_000;
 
 /** If stdout closes early, the script is incomplete. */

@@ -21,7 +21,7 @@ import { GroupReads } from '../entries/state.ts';
 import { type Group, isLeading } from '../group.ts';
 import { HeldMessages } from '../replication/held-messages.ts';
 import { ReadBatchBuilder, WriteBatchBuilder } from '../requests/batch.ts';
-import { leaderOf } from '../route.ts';
+import { readExtendsTimeouts } from '../requests/store-jobs.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { loggedBytes } from '../storage/log-limits.ts';
 import { routeOf } from './create-route.ts';
@@ -53,8 +53,7 @@ function scriptServices(node: NodeState, id: GroupId): ScriptServices {
     engine: scripts.engine,
     ringOf,
     ran(args, work, isLogged, hasPaused) {
-      // Stale reads go on without a quorum, and must not put off the timeouts that report that.
-      node.scriptCosts.ran(args, work, isLogged || hasLeader(node, id), hasPaused);
+      node.scriptCosts.ran(args, work, isLogged || readExtendsTimeouts(node, id), hasPaused);
       if (node.crossings.isOn) node.crossings.endScript(args, isOwn(isLogged));
     },
     log(level, line, isLogged) {
@@ -63,9 +62,6 @@ function scriptServices(node: NodeState, id: GroupId): ScriptServices {
     observer: node.crossings,
   };
 }
-
-const hasLeader = (node: NodeState, id: GroupId): boolean =>
-  leaderOf(node, node.routes[id]!) !== null;
 
 /** Starts to open a group's snapshot files. `mark`: the index of the WAL's newest snapshot mark. */
 export function openFiles(node: NodeState, group: GroupId, mark: LogIndex): SnapshotsState {

@@ -53,7 +53,7 @@ const OUTSIZED_SHARE = 1 / 32;
  * limits a connection's open requests to about 130,000 pending entries in all.
  */
 const PENDING_WORK = WORK.CELL / 4;
-/** A row reads all options to tell its portion of a key, so it is asked for only this many keys. */
+/** `portion.cells` may parse all options, so it is called for only this many keys. */
 const EXACT_KEYS_MAX = 2;
 const CELLS_MAX = 2 ** 30;
 const WORK_MAX = 2 ** 28;

@@ -4,7 +4,7 @@
  * At most one job of a node is paused, and no other starts meanwhile. So its rows stay together in
  * the result lanes, and its requests are answered together when it ends.
  */
-import type { Millis } from '../../base/units.ts';
+import type { GroupId, Millis } from '../../base/units.ts';
 import type { StoreEvent, StoreState } from '../../core/store/state.ts';
 import { store } from '../../core/store/step.ts';
 import type { Group } from '../group.ts';
@@ -38,7 +38,10 @@ export function runJob(node: NodeState, group: Group, event: StoreEvent, end: ()
 export function resumeJob(node: NodeState, { group, since, end }: PausedJob): void {
   const { running, storeBudget } = node;
   const { spent } = storeBudget;
-  if (node.now - since >= LONG_SHARE * node.config.requestTimeoutMs) extendTimeouts(node, group);
+  const isLong = node.now - since >= LONG_SHARE * node.config.requestTimeoutMs;
+  if (isLong && (running.entry !== null || readExtendsTimeouts(node, group.id))) {
+    node.scriptCosts.noteLongJob();
+  }
   running.isPaused = false;
   stepStore(node, group.store, RESUME);
   if (running.entry !== null) {
@@ -50,11 +53,12 @@ export function resumeJob(node: NodeState, { group, since, end }: PausedJob): vo
   end();
 }
 
-/** Stale reads go on without a quorum, and must not put off the timeouts that report that. */
-function extendTimeouts(node: NodeState, { id }: Group): void {
-  const isLogged = node.running.entry !== null;
-  if (isLogged || leaderOf(node, node.routes[id]!) !== null) node.scriptCosts.noteLongJob();
-}
+/**
+ * Whether a long read of the group extends the timeouts of requests, as a long entry always does. Stale
+ * reads go on without a quorum, and must not put off the timeouts that report that.
+ */
+export const readExtendsTimeouts = (node: NodeState, id: GroupId): boolean =>
+  leaderOf(node, node.routes[id]!) !== null;
 
 /**
  * Runs `replace`, which gives up the group's state, once the group has no paused job. To end that job

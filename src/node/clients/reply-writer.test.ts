@@ -180,6 +180,20 @@ describe('replies', () => {
     ]);
   });
 
+  test('of several megabytes are sent to a Redis client one by one', () => {
+    const fixture = new Fixture();
+    const { connections } = fixture;
+    connections.receive(1, asciiBytes('*2\r\n$3\r\nGET\r\n$1\r\nk\r\n'.repeat(3)), millis(1));
+    for (const row of [0, 1, 2]) {
+      connections.openSlot(connections.find(1)!, row);
+      fixture.answer(row, STATUS.VALUE, new Uint8Array(5_000_000).fill(row));
+    }
+    connections.flush(millis(1));
+    const replyBytes = 5_000_000 + '$5000000\r\n\r\n'.length;
+    const pieces = fixture.sent.map((bytes) => [bytes.length, bytes.at(-3)]);
+    expect(pieces).toEqual([0, 1, 2].map((row) => [replyBytes, row]));
+  });
+
   test('reuse their buffer if the port copies them', () => {
     const fixture = new Fixture(false);
     const memories = new Set<unknown>();

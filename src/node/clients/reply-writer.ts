@@ -34,6 +34,9 @@ import type { Connection } from './connection.ts';
 import { type ReplyCounter, resultError } from './reply-counter.ts';
 import { SLOT, type Slots } from './slots.ts';
 
+/** RESP replies are sent once they have this size, because a growing arena would copy them again. */
+const PIECE_BYTES = 4 * 1024 * 1024;
+
 /** What local replies need to know. */
 export interface LocalAnswers extends Server {
   readonly server: string;
@@ -133,6 +136,7 @@ export class ReplyWriter {
     const { slots } = connection;
     const answers = this.#resp.to(connection.protocol.resp!, slots.flags[at]!);
     const { arena } = answers.out;
+    if (arena.used - arena.start >= PIECE_BYTES) this.#sendWritten(connection.id);
     const before = arena.pendingBytes;
     const reply = slots.reply[at]!;
     slots.reply[at] = null;

@@ -1,4 +1,4 @@
-// A FIFO of one connection's unsent bytes.
+// A short FIFO of bytes, for the output of a TLS session. Long queues use block_queue.h.
 //
 // It is contiguous, so it needs one iovec. It frees its memory when empty, so an idle connection
 // holds none.

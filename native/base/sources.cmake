@@ -2,6 +2,7 @@ add_library(apex_base STATIC base/crc32c.cc base/key_lookup.cc base/pool.cc base
             base/wakeup.cc base/wyhash.cc)
 target_link_libraries(apex_base PUBLIC Threads::Threads)
 
+apex_test(base block_queue)
 apex_test(base crc32c)
 apex_test(base pool)
 apex_test(base queues)

@@ -16,7 +16,7 @@
 #include <memory>
 #include <vector>
 
-#include "base/byte_queue.h"
+#include "base/block_queue.h"
 #include "base/unique_fd.h"
 #include "net/delimiter.h"
 #include "reader/reader.h"
@@ -50,7 +50,7 @@ struct Connection {
   // What the delimiter or the reader held back.
   std::vector<uint8_t> held;
   // Plain bytes that the kernel, or the session, has not taken.
-  base::ByteQueue queue;
+  base::BlockQueue queue;
   std::unique_ptr<tls::Session> session;
   // Sent in the exchange under way, not yet tried; points into the order bytes.
   std::vector<iovec> gather;

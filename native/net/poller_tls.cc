@@ -42,10 +42,10 @@ bool send_output(Connection& connection) {
 
 // Encrypts up to a slice of the queue, or else of `gather` from `*first` on. Returns its size.
 size_t encrypt_slice(Connection& connection, size_t* first, std::vector<uint8_t>& joined) {
-  base::ByteQueue& queue = connection.queue;
+  base::BlockQueue& queue = connection.queue;
   if (!queue.is_empty()) {
-    const size_t size = std::min(queue.size(), kSliceBytes);
-    connection.session->encrypt({queue.data(), size});
+    const size_t size = std::min(queue.front().size(), kSliceBytes);
+    connection.session->encrypt({queue.front().data(), size});
     queue.take(size);
     return size;
   }

@@ -113,7 +113,7 @@ bool Poller::flush(Connection& connection) {
     drop(connection);
     return false;
   }
-  base::ByteQueue& queue = connection.queue;
+  base::BlockQueue& queue = connection.queue;
   for (const iovec& piece : connection.gather) {
     queue.append(static_cast<const uint8_t*>(piece.iov_base), piece.iov_len);
   }
@@ -143,18 +143,16 @@ bool Poller::flush(Connection& connection) {
 
 // Writes until done or until the kernel's buffer is full. False: the write failed.
 bool Poller::write_queued(Connection& connection) {
-  base::ByteQueue& queue = connection.queue;
+  base::BlockQueue& queue = connection.queue;
   std::vector<iovec>& gather = connection.gather;
   size_t first = 0;
   bool is_full = false;
   while (!is_full && (!queue.is_empty() || first < gather.size())) {
     iovec pieces[kPiecesPerWrite];
-    size_t count = 0;
+    // New bytes get a piece only if the whole queue has found room before them.
+    size_t count = queue.peek(pieces);
     size_t total = 0;
-    if (!queue.is_empty()) {
-      pieces[count++] = {const_cast<uint8_t*>(queue.data()), queue.size()};
-      total += queue.size();
-    }
+    for (size_t at = 0; at < count; at++) total += pieces[at].iov_len;
     for (size_t at = first; at < gather.size() && count < kPiecesPerWrite; at++) {
       pieces[count++] = gather[at];
       total += gather[at].iov_len;

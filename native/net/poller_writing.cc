@@ -149,7 +149,7 @@ bool Poller::write_queued(Connection& connection) {
   bool is_full = false;
   while (!is_full && (!queue.is_empty() || first < gather.size())) {
     iovec pieces[kPiecesPerWrite];
-    // New bytes get a piece only if the whole queue has found room before them.
+    // A queue with more blocks than fit fills all pieces, so new bytes cannot overtake it.
     size_t count = queue.peek(pieces);
     size_t total = 0;
     for (size_t at = 0; at < count; at++) total += pieces[at].iov_len;

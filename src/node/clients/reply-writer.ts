@@ -1,5 +1,5 @@
 /**
- * Encodes replies, and sends consecutive ones in one piece.
+ * Encodes replies, and sends consecutive ones in one piece unless they are very large.
  *
  * 1. A result with header space before it (core/results.ts) is framed in place. Adjacent frames are
  *    sent together, and no value is copied again.
@@ -34,7 +34,7 @@ import type { Connection } from './connection.ts';
 import { type ReplyCounter, resultError } from './reply-counter.ts';
 import { SLOT, type Slots } from './slots.ts';
 
-/** RESP replies are sent once they have this size, because a growing arena would copy them again. */
+/** This many pending RESP bytes are sent before the next reply, because a growing arena copies them. */
 const PIECE_BYTES = 4 * 1024 * 1024;
 
 /** What local replies need to know. */

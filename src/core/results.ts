@@ -24,6 +24,11 @@ const VALUES_FIRST = 4096;
  * Buffer size of a lane that shares its bytes. It lasts several turns: shared bytes are not reused.
  */
 const SHOWN_BYTES = 256 * 1024;
+/**
+ * A lane that holds so many bytes grows to this size at once, because each further doubling would copy
+ * them in one turn. The kernel provides only the pages that are written.
+ */
+const LEAP = { FROM: 8 * 1024 * 1024, TO: 256 * 1024 * 1024 } as const;
 
 /** Bytes left free before a result with a value, and before one without. */
 export interface Headroom {
@@ -171,7 +176,8 @@ export class ResultLane {
     const used = this.#used - this.#base;
     const least = this.headroom === NO_HEADROOM ? 0 : SHOWN_BYTES;
     const bound = Math.max(this.bytesMax, used + more);
-    const values = new Uint8Array(Math.max(least, Math.min(2 * (used + more), bound)));
+    const wanted = Math.max(2 * (used + more), used >= LEAP.FROM ? LEAP.TO : 0);
+    const values = new Uint8Array(Math.max(least, Math.min(wanted, bound)));
     values.set(this.values.subarray(this.#base, this.#used));
     for (let row = 0; row < this.count; row++) {
       if (this.valueAt[row] !== SHORT) this.valueAt[row]! -= this.#base;

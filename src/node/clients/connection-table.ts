@@ -10,6 +10,8 @@
  * 5. A monitor or a subscriber cannot slow its source down, so it is closed at its limit of unsent
  *    bytes.
  * 6. Each client that the node closes is reported once, with the cause.
+ * 7. Once a flush has sent several megabytes to a Redis client, its other replies wait for a later turn.
+ *    Copying them all at once could delay the heartbeats.
  */
 
 import type { ErrorCode } from '../../base/errors.ts';
@@ -59,6 +61,8 @@ import { SEVERAL, SLOT } from './slots.ts';
 const IDLE_MS = 100;
 
 const PUSHED_BYTES_MAX = 32 * 1024 * 1024;
+/** Rule 7 applies from this many bytes. */
+const FLUSH_BYTES_MAX = 8 * 1024 * 1024;
 
 export class Connections {
   readonly out: ProtocolOut;
@@ -83,10 +87,10 @@ export class Connections {
   readonly #limits: ConnectionLimits;
   readonly #writer: ReplyWriter;
   readonly #dirty: Connection[] = [];
-  /** Connections whose next reply waits for silence (retry-words.ts). */
-  readonly #awaitingSilence = new Set<Connection>();
-  /** The earliest time at which one of them may have been silent for long enough. */
-  silenceDeadline = Number.POSITIVE_INFINITY;
+  /** Connections whose next reply waits for silence (retry-words.ts), or for a later turn (rule 7). */
+  readonly #postponed = new Set<Connection>();
+  /** The earliest time at which one of them may go on. */
+  flushDeadline = Number.POSITIVE_INFINITY;
   slowReadersClosed = 0;
   /** Connections closed because of the total limit on unsent bytes. */
   evicted = 0;
@@ -408,7 +412,7 @@ export class Connections {
 
   /** Sends every reply that is ready, and keeps a copy of those that must wait. */
   flush(now: Millis): void {
-    if (now >= this.silenceDeadline) this.#endSilence();
+    if (now >= this.flushDeadline) this.#resumePostponed();
     this.flushedAt = now;
     if (this.#activity.monitors.hasLines) feedMonitors(this, this.#local.status().wallMs);
     if (this.out.ready.length > 0) this.http.collect();
@@ -421,7 +425,7 @@ export class Connections {
         http === null ? this.#writer.takeSentBytes() : this.http.write(connection, http);
       this.#activity.counts.bytesOut += sentBytes;
       noteReplies(connection, sentBytes, now);
-      this.intake.settle(connection);
+      this.intake.settle(connection, sentBytes);
       this.flow.update(connection, now);
       if (isFinished(connection, now)) connection.isClosing = true;
       if (connection.isClosing && connection.slots.pending === 0 && http?.isBusy !== true) {
@@ -464,6 +468,7 @@ export class Connections {
     let isInOrder = true;
     let lastWrite: number | null = null;
     for (let slot = slots.head; slot < slots.tail; slot++) {
+      if (this.#writer.sentBytes >= FLUSH_BYTES_MAX && this.#postponeRest(connection, now)) break;
       const state = slots.state[slots.at(slot)]!;
       if (state === SLOT.FAILED && isInOrder && protocol.resp !== null) {
         lastWrite ??= lastPossibleWrite(slots);
@@ -480,6 +485,22 @@ export class Connections {
     this.#writer.flush(connection.id);
   }
 
+  /** Applies rule 7. False: the connection's replies cannot wait for that reason. */
+  #postponeRest(connection: Connection, now: Millis): boolean {
+    const { slots, protocol } = connection;
+    if (protocol.resp === null || this.intake.isStopping) return false;
+    let isBehindPending = false;
+    for (let slot = slots.head; slot < slots.tail; slot++) {
+      const state = slots.state[slots.at(slot)];
+      isBehindPending ||= state === SLOT.PENDING;
+      if (state !== SLOT.RESULT) continue;
+      if (isBehindPending) this.#writer.keep(connection, slot);
+      else this.#writer.keepBriefly(connection, slot);
+    }
+    this.#postpone(connection, now + 1);
+    return true;
+  }
+
   /** Chooses the first word of a Redis client's refusal. False: the refusal must wait. */
   #chooseWord(connection: Connection, slot: number, lastWrite: number, now: Millis): boolean {
     const { slots } = connection;
@@ -489,14 +510,18 @@ export class Connections {
       slot < lastWrite || (!this.intake.isStopping && hasUnseenInput(connection, slot, now));
     if (mayWrite === true) slots.flags[at]! |= RESP_FLAG.WRITES_FOLLOW;
     if (mayWrite !== 'wait') return true;
-    this.#awaitingSilence.add(connection);
-    this.silenceDeadline = Math.min(this.silenceDeadline, connection.heardAt + SILENCE_MS);
+    this.#postpone(connection, connection.heardAt + SILENCE_MS);
     return false;
   }
 
-  #endSilence(): void {
-    for (const connection of this.#awaitingSilence) this.markDirty(connection);
-    this.#awaitingSilence.clear();
-    this.silenceDeadline = Number.POSITIVE_INFINITY;
+  #postpone(connection: Connection, until: number): void {
+    this.#postponed.add(connection);
+    this.flushDeadline = Math.min(this.flushDeadline, until);
+  }
+
+  #resumePostponed(): void {
+    for (const connection of this.#postponed) this.markDirty(connection);
+    this.#postponed.clear();
+    this.flushDeadline = Number.POSITIVE_INFINITY;
   }
 }

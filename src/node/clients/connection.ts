@@ -59,6 +59,8 @@ export interface Connection {
   /** The requests parsed so far, and the estimated work of the unanswered ones (intake.ts). */
   requests: number;
   openWork: number;
+  /** By this factor its recent replies have exceeded their estimates (intake.ts, rule 5). */
+  underestimate: number;
   readonly charges: Charges;
   /** Its part of the node's total of partial requests. */
   heldBytes: number;
@@ -102,6 +104,7 @@ export function newConnection(requester: Requester, now: Millis, address: string
     isWritingFirst: false,
     requests: 0,
     openWork: 0,
+    underestimate: 1,
     charges: new Charges(),
     heldBytes: 0,
     bytesIn: 0,

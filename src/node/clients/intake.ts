@@ -8,6 +8,8 @@
  *    request has little to wait for in the log.
  * 3. While all connections together have many turns of work open, each gets one request at a time.
  * 4. A connection waits while it is throttled, or while many of its replies are unread.
+ * 5. Some estimates are guesses, such as that of a geo search. If a Redis client's large replies exceed
+ *    their estimate, its limit shrinks by that factor. The limit doubles again with each smaller batch.
  */
 import type { Millis } from '../../base/units.ts';
 import { Budget } from '../../core/budget.ts';
@@ -19,6 +21,9 @@ import type { PartialRequests } from './partial-requests.ts';
 
 /** Rule 3 applies from this many times a connection's limit. */
 export const CROWDED = 16;
+
+/** Rule 5 ignores fewer bytes of replies than this in a turn. */
+const LARGE_REPLIES_BYTES = 512 * 1024;
 
 const RESUME = { kind: 'resume' } as const;
 
@@ -73,10 +78,16 @@ export class Intake {
     if (this.#creditOf(connection) > 0) this.#queue.add(connection);
   }
 
-  /** Call it after replies were written. */
-  settle(connection: Connection): void {
+  /** Call it after `sentBytes` of replies were written. */
+  settle(connection: Connection, sentBytes: number): void {
     const work = connection.charges.settle(connection.slots.head);
-    if (work > 0) this.#addWork(connection, -work);
+    if (work <= 0) return;
+    this.#addWork(connection, -work);
+    // Other protocols may reply out of order, so their bytes need not belong to this work.
+    const isLarge = sentBytes >= LARGE_REPLIES_BYTES && connection.protocol.resp !== null;
+    if (!isLarge && connection.underestimate === 1) return;
+    const factor = isLarge ? Math.floor(sentBytes / work) : 1;
+    connection.underestimate = Math.max(1, factor, connection.underestimate >> 1);
   }
 
   /** An HTTP connection counts its own work, because its calls end in any order. */
@@ -100,7 +111,7 @@ export class Intake {
     const isUnread = !this.isStopping && connection.unsent >= unreadLimit(connection, limits);
     if (connection.isThrottled || isUnread) return 0;
     const limit = this.openWork < CROWDED * limits.openWorkMax ? limits.openWorkMax : 1;
-    return limit - connection.openWork;
+    return Math.ceil(limit / connection.underestimate) - connection.openWork;
   }
 
   #step(connection: Connection, event: ProtocolEvent, now: Millis): void {

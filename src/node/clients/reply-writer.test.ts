@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { asciiBytes } from '../../base/text.ts';
 import { millis } from '../../base/units.ts';
+import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import { newRequestView, writeRequest } from '../../core/protocol/client.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { ReplyReader } from '../../core/protocol/replies.ts';
@@ -33,7 +34,7 @@ class Fixture {
   readonly #view = newRequestView();
   #asked = 0;
 
-  constructor(keepsBytes = true) {
+  constructor(keepsBytes = true, unsentTotalBytesMax = limits.unsentTotalBytesMax) {
     const net = {
       keepsBytes,
       sendPeer: () => {},
@@ -62,7 +63,7 @@ class Fixture {
       access: NO_ACCESS,
       nodeId: 1,
       net,
-      limits,
+      limits: { ...limits, unsentTotalBytesMax },
       local,
       turnWorkMax: 1_000,
       estimate: () => 1,
@@ -192,6 +193,33 @@ describe('replies', () => {
     const replyBytes = 5_000_000 + '$5000000\r\n\r\n'.length;
     const pieces = fixture.sent.map((bytes) => [bytes.length, bytes.at(-3)]);
     expect(pieces).toEqual([0, 1, 2].map((row) => [replyBytes, row]));
+  });
+
+  test('beyond the bytes of one flush wait for later turns, and survive the reuse of their lane', () => {
+    const fixture = new Fixture(true, 1e8);
+    const { connections, lane, sent } = fixture;
+    const rows = [0, 1, 2, 3, 4, 5, 6];
+    const replyOf = (row: number): Buffer => Buffer.from(`+${`${row}`.repeat(5_000_000)}\r\n`);
+    connections.receive(1, asciiBytes('*2\r\n$5\r\nHVALS\r\n$1\r\nk\r\n'.repeat(7)), millis(1));
+    for (const row of rows) {
+      connections.openSlot(connections.find(1)!, row);
+      fixture.answer(
+        row,
+        STATUS.VALUE,
+        Buffer.concat([Buffer.alloc(RESULT_HEAD_BYTES), replyOf(row)]),
+      );
+    }
+    const laneBuffer = lane.values.buffer;
+    const sentByTurn = [1, 2, 3].map((now) => {
+      connections.flush(millis(now));
+      lane.clear();
+      lane.push(STATUS.VALUE, 1, new Uint8Array(20_000_000), 0, 20_000_000);
+      return sent.length;
+    });
+    expect(sentByTurn).toEqual([3, 5, 7]);
+    expect(connections.flushDeadline).toBe(Number.POSITIVE_INFINITY);
+    expect(rows.filter((row) => !replyOf(row).equals(sent[row]!))).toEqual([]);
+    expect(sent[6]!.buffer === laneBuffer).toBe(true);
   });
 
   test('reuse their buffer if the port copies them', () => {

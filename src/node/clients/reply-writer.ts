@@ -7,12 +7,14 @@
  * 3. RESP replies have an arena of their own. A connection uses only one protocol.
  */
 import { NOBODY, type NodeId } from '../../base/units.ts';
+import { REPLIES } from '../../core/commands/replies.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/result-reader.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { TAG } from '../../core/protocol/resp/activity/activity.ts';
 import { errorWord } from '../../core/protocol/resp/activity/counts.ts';
 import { RespAnswers } from '../../core/protocol/resp/answer.ts';
 import type { Server } from '../../core/protocol/resp/server.ts';
+import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FLAG, isCall, REQUEST } from '../../core/protocol/wire.ts';
 import {
   framePlainResult,
@@ -36,6 +38,8 @@ import { SLOT, type Slots } from './slots.ts';
 
 /** This many pending RESP bytes are sent before the next reply, because a growing arena copies them. */
 const PIECE_BYTES = 4 * 1024 * 1024;
+/** `keepBriefly` copies a smaller reply. */
+const SHARED_BYTES_MIN = 64 * 1024;
 
 /** What local replies need to know. */
 export interface LocalAnswers extends Server {
@@ -51,6 +55,8 @@ export class ReplyWriter {
   readonly latencies = new Latencies();
   /** The turn's time in microseconds. */
   micros = 0;
+  /** The bytes sent since the last call of `takeSentBytes`. */
+  sentBytes = 0;
   readonly #net: NetPort;
   readonly #local: LocalAnswers;
   readonly #counter: ReplyCounter;
@@ -63,7 +69,6 @@ export class ReplyWriter {
   #lane: ResultLane | null = null;
   #from = 0;
   #to = 0;
-  #sentBytes = 0;
 
   constructor(nodeId: number, net: NetPort, local: LocalAnswers, counter: ReplyCounter) {
     this.#counter = counter;
@@ -100,21 +105,39 @@ export class ReplyWriter {
     slots.setKept(slot, resp === null ? this.#writer.take() : this.#resp.out.arena.take().slice());
   }
 
+  /**
+   * Like `keep`, for a Redis client's reply that leaves within a few turns. A large reply that the store
+   * has encoded is not copied, so it holds its lane's whole buffer until then.
+   */
+  keepBriefly(connection: Connection, slot: number): void {
+    const { slots } = connection;
+    const at = slots.at(slot);
+    if (!isLargeAndFinal(slots, at)) {
+      this.keep(connection, slot);
+      return;
+    }
+    const lane = slots.lane[at]!;
+    const row = slots.row[at]!;
+    const from = lane.valueAt[row]!;
+    this.#note(slots, at);
+    this.#counter.count(connection, at, null);
+    slots.setKept(slot, lane.show(from + RESULT_HEAD_BYTES, from + lane.valueBytes[row]!, true));
+  }
+
   /** Sends everything written so far. */
   flush(id: ConnectionId): void {
     this.#sendFrames(id);
     this.#sendWritten(id);
   }
 
-  /** Bytes sent since the last call. */
   takeSentBytes(): number {
-    const bytes = this.#sentBytes;
-    this.#sentBytes = 0;
+    const bytes = this.sentBytes;
+    this.sentBytes = 0;
     return bytes;
   }
 
   #send(id: ConnectionId, bytes: Uint8Array): void {
-    this.#sentBytes += bytes.length;
+    this.sentBytes += bytes.length;
     this.#net.send(id, bytes);
   }
 
@@ -269,4 +292,19 @@ export class ReplyWriter {
       writeWelcome(this.#writer, seq, { features, server: this.#local.server, ...ring });
     }
   }
+}
+
+/** Whether a Redis client's result is large, and writing its reply would do nothing but copy it. */
+function isLargeAndFinal(slots: Slots, at: number): boolean {
+  const { status, values, valueAt, valueBytes } = slots.lane[at]!;
+  const row = slots.row[at]!;
+  return (
+    valueBytes[row]! >= SHARED_BYTES_MIN &&
+    status[row] === STATUS.VALUE &&
+    slots.reply[at] === REPLIES &&
+    isCall(slots.command[at]!) &&
+    (slots.flags[at]! & RESP_FLAG.BLOCKS) === 0 &&
+    (slots.tag[at]! & TAG.SILENT) === 0 &&
+    errorWord(values, valueAt[row]! + RESULT_HEAD_BYTES) === null
+  );
 }

@@ -13,6 +13,8 @@ import { LargeBuffer } from '../base/large-buffer.ts';
 /** Slabs double in size, so a writer with little output uses little memory. */
 const SLAB_BYTES_FIRST = 4 * 1024;
 const SLAB_BYTES_MAX = 256 * 1024;
+/** The room after a large reservation. Without it, the next few bytes would move all of that. */
+const SPARE_BYTES = 16 * 1024;
 
 export class Arena {
   bytes = new Uint8Array(0);
@@ -59,7 +61,8 @@ export class Arena {
     const pending = this.pendingBytes;
     // A piece that outgrows its slab doubles, so that its bytes are moved a constant number of times.
     const slab = Math.min(SLAB_BYTES_MAX, Math.max(SLAB_BYTES_FIRST, this.bytes.length * 2));
-    const bytes = new Uint8Array(Math.max(slab, pending * 2, pending + size));
+    const spare = size > SLAB_BYTES_MAX ? SPARE_BYTES : 0;
+    const bytes = new Uint8Array(Math.max(slab, pending * 2, pending + size + spare));
     bytes.set(this.bytes.subarray(this.start, this.used));
     this.#use(bytes);
     this.start = 0;

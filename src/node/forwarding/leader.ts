@@ -221,7 +221,7 @@ export class ServedStreams {
       kind: ROW_KIND.RESULT,
       status: lane.status[at]!,
       revision: lane.revision[at]!,
-      value: lane.value(at).slice(),
+      value: lane.value(at),
       isDone: true,
     });
   }
@@ -294,7 +294,11 @@ export class ServedStreams {
     if (batch === undefined || batch.rows[slot]!.isDone) return;
     batch.rows[slot] = row;
     batch.open--;
-    if (batch.open > 0) return;
+    if (batch.open > 0) {
+      // The value may lie in a lane, which the next turn overwrites. The last row is encoded at once.
+      if (row.value !== NO_BYTES) row.value = row.value.slice();
+      return;
+    }
     this.#batches.delete(batchId);
     // An abandoned stream needs no reply.
     if (batch.nonce !== batch.stream.nonce) return;

@@ -14,6 +14,9 @@ import { STATUS } from '../types.ts';
 export const RESULT_HEAD_BYTES = 12;
 
 const LF = 10;
+const MINUS = 0x2d;
+/** The first bytes of the RESP values that go on after their first line. */
+const KIND = { BULK: 0x24, VERBATIM: 0x3d, ARRAY: 0x2a, SET: 0x7e, PUSH: 0x3e, MAP: 0x25 } as const;
 
 export class Rows {
   /** The fields of the current row. */
@@ -66,16 +69,24 @@ export class Rows {
     this.end = end;
   }
 
-  /** Moves past the next RESP reply. */
+  /** Moves past the next RESP reply. It may have a million elements, so the loop calls nothing. */
   skipReply(): void {
-    for (let left = 1; left > 0; left--) {
-      const kind = String.fromCharCode(this.source[this.at]!);
-      const count = this.nextInteger();
-      if (count < 0) continue;
-      if (kind === '$' || kind === '=') this.at += count + 2;
-      else if (kind === '*' || kind === '~' || kind === '>') left += count;
-      else if (kind === '%') left += 2 * count;
+    const { source } = this;
+    let { at } = this;
+    for (let left = 1; left > 0 && at < source.length; left--) {
+      const kind = source[at++];
+      const isNull = source[at] === MINUS;
+      let count = 0;
+      for (; at + 1 < source.length && source[at + 1] !== LF; at++) {
+        count = (count * 10 + (source[at]! - 0x30)) & 0x7fff_ffff;
+      }
+      at += 2;
+      if (isNull) continue;
+      if (kind === KIND.BULK || kind === KIND.VERBATIM) at += count + 2;
+      else if (kind === KIND.ARRAY || kind === KIND.SET || kind === KIND.PUSH) left += count;
+      else if (kind === KIND.MAP) left += 2 * count;
     }
+    this.at = at;
   }
 
   /** Moves past the next line of RESP, and returns its number. A negative one counts as -1. */
@@ -124,7 +135,7 @@ export class Rows {
   /** The row's value as a length or a time, which are at most 2^53 − 1. A `-1` stays -1. */
   number(): number {
     const { source, valueAt } = this;
-    if (source[valueAt] === 0x2d) return -1;
+    if (source[valueAt] === MINUS) return -1;
     let value = 0;
     for (let at = valueAt; at < valueAt + this.valueBytes; at++) {
       value = value * 10 + (source[at]! - 0x30);

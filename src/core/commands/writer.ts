@@ -93,7 +93,12 @@ export class RespWriter {
 
   /** A bulk string. */
   string(text: string): void {
-    this.raw(`$${text.length}\r\n${text}\r\n`);
+    const { length } = text;
+    const at = this.#header(0x24, length, length + 2);
+    const { bytes } = this.arena;
+    for (let n = 0; n < length; n++) bytes[at + n] = text.charCodeAt(n);
+    bytes[at + length] = CR;
+    bytes[at + length + 1] = LF;
   }
 
   /** `text` is from `formatDouble`. */

@@ -9,8 +9,6 @@ export const COMMAND_WORDS_MAX = 2 ** 20;
 const WORDS_FIRST = 16;
 /** Longer columns are freed before the next command. */
 const WORDS_KEPT_MAX = 4096;
-/** Any integer with this many digits fits a number exactly. */
-const EXACT_DIGITS = 15;
 /** An error reply repeats at most this much of a word. */
 export const QUOTED_BYTES_MAX = 128;
 
@@ -111,8 +109,7 @@ export class Arguments {
   /** Like `bigint`, clamped to ±(2^53 − 1). It makes no bigint. */
   integer(word: number): number | null {
     const at = this.at[word]!;
-    const natural = readNatural(this.source, at, at + this.bytes[word]!);
-    return natural >= 0 ? natural : parseClampedI64(this.source, at, at + this.bytes[word]!);
+    return parseClampedI64(this.source, at, at + this.bytes[word]!);
   }
 
   #use(source: Uint8Array): void {
@@ -132,19 +129,6 @@ export class Arguments {
 
 export const clampSafe = (value: number): number =>
   Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, value));
-
-/** Reads 1 to 15 digits without a leading zero. Returns -1 for anything else. */
-function readNatural(source: Uint8Array, from: number, to: number): number {
-  const digits = to - from;
-  if (digits < 1 || digits > EXACT_DIGITS || (digits > 1 && source[from] === 0x30)) return -1;
-  let value = 0;
-  for (let at = from; at < to; at++) {
-    const digit = source[at]! - 0x30;
-    if (digit < 0 || digit > 9) return -1;
-    value = value * 10 + digit;
-  }
-  return value;
-}
 
 const LATIN1_PIECE = 4096;
 

@@ -15,7 +15,9 @@ export const SILENCE_MS_MAX = 120_000;
 const END = 'end-of-the-pipeline';
 const TAIL = encodeCommands([['RESET'], [END]]);
 const UNAVAILABLE = /^(TRYAGAIN|CLUSTERDOWN|REFUSED|UNCERTAIN|MISCONF|OOM)\b/;
+const CR = 13;
 const LF = 10;
+const ZERO = 0x30;
 
 export type Words = readonly Word[];
 
@@ -39,31 +41,40 @@ class ReplyCounter {
     lost: null,
   };
   isAtEnd = false;
-  #line = '';
+  /** The current line's first character, its number so far, and its text if it is an error. */
+  #kind = '';
+  #number = 0;
+  #text = '';
   #bulkBytesLeft = 0;
   #elementsLeft = 0;
 
+  /** It makes no string of other lines, or it would be slower than the node that it tests. */
   receive(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length; ) {
-      const skipped = Math.min(this.#bulkBytesLeft, bytes.length - at);
-      this.#bulkBytesLeft -= skipped;
-      at += skipped;
-      const end = bytes.indexOf(LF, at);
-      this.#line += bytes.toString('latin1', at, end < 0 ? bytes.length : end);
-      if (end < 0) return;
-      this.#read(this.#line[0]!, this.#line.slice(1, -1));
-      this.#line = '';
-      at = end + 1;
+    let at = this.#bulkBytesLeft;
+    while (at < bytes.length) {
+      const byte = bytes[at++]!;
+      if (this.#kind === '') this.#kind = String.fromCharCode(byte);
+      else if (byte === LF) {
+        at += this.#read(this.#kind, this.#number, this.#text);
+        this.#kind = '';
+        this.#number = 0;
+        this.#text = '';
+      } else if (byte === CR) continue;
+      else if (this.#kind === '-') this.#text += String.fromCharCode(byte);
+      // A minus sign lies below the digits, so it makes the number negative.
+      else this.#number = (10 * this.#number + byte - ZERO) | 0;
     }
+    this.#bulkBytesLeft = at - bytes.length;
   }
 
-  #read(kind: string, text: string): void {
+  /** Returns the bytes of the bulk string that follows the line, or 0. */
+  #read(kind: string, number: number, text: string): number {
     const { outcome } = this;
     if (kind === '-' && text.includes(END)) {
       this.isAtEnd = true;
       // The reply to RESET.
       outcome.replies--;
-      return;
+      return 0;
     }
     if (this.#elementsLeft > 0) this.#elementsLeft--;
     else outcome.replies++;
@@ -71,9 +82,11 @@ class ReplyCounter {
       if (outcome.error === null) outcome.errorAt = outcome.replies - 1;
       outcome.error ??= text;
       if (UNAVAILABLE.test(text)) outcome.unavailable ??= text;
-    } else if (text === '-1') return;
-    else if ('$='.includes(kind)) this.#bulkBytesLeft = Number(text) + 2;
-    else if ('*~%'.includes(kind)) this.#elementsLeft += Number(text) * (kind === '%' ? 2 : 1);
+    }
+    if (number < 0) return 0;
+    if (kind === '*' || kind === '~') this.#elementsLeft += number;
+    else if (kind === '%') this.#elementsLeft += 2 * number;
+    return kind === '$' || kind === '=' ? number + 2 : 0;
   }
 }
 
